@@ -71,6 +71,7 @@
 #define REST_MS		 20
 #define COUNT_MS	 2000 /* less than ABORT_GRACE_MS */
 #define EXPIRY_WARNING_S (14 * 86400L)
+#define LAG_WARNING_MS	 300000
 #define ZMQ_THREADS	 1
 
 /* What only this file needs of a worker. */
@@ -236,9 +237,22 @@ static void report_problems(struct worker_process *p)
 
 static void report_standby(const struct worker *w)
 {
+	int64_t limit_ms = w->set->database_standby_max_lag;
 	struct standby_state standby;
+	char unusable[512] = "", lagging[64] = "";
 
 	metadb_standby(w->metadb, &standby);
+	if (limit_ms > LAG_WARNING_MS)
+		limit_ms = LAG_WARNING_MS;
+	if (standby.error != NULL)
+		snprintf(unusable, sizeof(unusable), "cannot use the standby: %.*s",
+			 (int)strcspn(standby.error, "\n"), standby.error);
+	else if (standby.lag_ms > limit_ms && !standby.fallback)
+		snprintf(lagging, sizeof(lagging),
+			 "its standby is more than %lld seconds behind",
+			 (long long)limit_ms / 1000);
+	problem_set(PROBLEM_STANDBY_UNUSABLE, unusable);
+	problem_set(PROBLEM_STANDBY_LAGGING, lagging);
 	metric_set(M_DATABASE_FALLBACK, standby.fallback);
 	metric_set(M_STANDBY_UP, standby.connected && standby.error == NULL);
 	if (standby.lag_ms >= 0 && w->index == 1) /* the workers' values are summed */
@@ -431,7 +445,8 @@ static void open_clients(struct worker_process *p)
 	w->issuer_keys = issuer_keys_new();
 	w->issuer_places = issuer_places_new();
 	w->bad_copies = bad_copy_reports_new(w->loop, w->metadb);
-	w->downloads = download_counter_new(w->loop, w->metadb);
+	w->downloads = download_counter_new(
+		w->loop, w->metadb, w->set->database_standby_url[0] != '\0' ? w->name : NULL);
 	if (w->set->cluster_key_file[0] != '\0' && !at_second_site(w)) {
 		if (zkeys_open(w->set->cluster_key_file) < 0)
 			fatal("cannot load cluster.key_file");

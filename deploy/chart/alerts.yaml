@@ -28,6 +28,15 @@ groups:
       summary: "PostgreSQL queries are failing in {{ $labels.namespace }}"
       runbook: "Check that PostgreSQL is running, has free disk space, and has not reached its connection limit"
       manual: "alerts.md#packhousedatabasefails"
+  - alert: PackhouseDatabaseFallback
+    # This comes from the gateways, because keepers cannot read the list of problems without the primary.
+    expr: max by (namespace) (packhouse_gateway_standby_lag_seconds and packhouse_gateway_database_fallback > 0)
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "Pulls in {{ $labels.namespace }} are served from a standby whose data is {{ $value | humanizeDuration }} old"
+      runbook: "Restore the primary PostgreSQL server, or promote the standby. Private pulls stop at `database.standby_max_lag`"
+      manual: "alerts.md#packhousedatabasefallback"
   - alert: PackhouseRequestsFail
     expr: >-
       sum by (namespace) (rate(packhouse_gateway_requests_total{class="5xx"}[5m]))

@@ -70,6 +70,8 @@ void signer_remove(void);
 void scanner_list(void);
 void scanner_add(void);
 void scanner_remove(void);
+void site_list(void);
+void site_remove(void);
 void robot_list(void);
 void robot_add(void);
 void robot_token(void);

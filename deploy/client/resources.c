@@ -359,3 +359,16 @@ json_t *find_undeleted_versions(const char *package, size_t first)
 		     count > 1 ? "were" : "was");
 	return found;
 }
+
+void mention_cleanup_pause(const json_t *response)
+{
+	static bool mentioned;
+
+	if (mentioned || !json_is_object(member(response, "cleanup_pause")))
+		return;
+	mentioned = true;
+	notice("packhouse: deletion by last pull is paused until %s, because pull counts may "
+	       "be incomplete",
+	       or_else(string_at(response, "cleanup_pause.until"),
+		       "a silent second site reports or is removed"));
+}

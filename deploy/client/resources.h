@@ -64,3 +64,6 @@ json_t *find_version(const char *package, const char *reference, bool deleted);
  * already deleted. The error names all references that match neither kind.
  */
 json_t *find_undeleted_versions(const char *package, size_t first);
+
+/* Tells the user, once, if this response says that cleanup is paused. */
+void mention_cleanup_pause(const json_t *response);

@@ -221,6 +221,11 @@ const struct command command_table[] = {
 	{"scanner remove NAME [--dry-run]", "deletes a scanner and keeps its results",
 	 scanner_remove},
 
+	{"site list", "lists the second sites, with their last report and lag", site_list},
+	{"site remove NAME [--dry-run]",
+	 "removes a second site that no longer exists, so that cleanup does not wait for it",
+	 site_remove},
+
 	{"robot list ORG", "lists the robots (service accounts) of an organization",
 	 robot_list},
 	{"robot add ORG/NAME [--description TEXT] [--create-packages]",

@@ -48,8 +48,8 @@ static const struct area {
 	{"delegations", "Delegations", {"delegations.json"}},
 	{"audit-log", "Audit log", {"audit.json"}},
 	{"cluster",
-	 "Problems, storage cluster and maintenance mode",
-	 {"problems.json", "storage.json", "modes.json"}},
+	 "Problems, storage cluster, sites and maintenance mode",
+	 {"problems.json", "storage.json", "sites.json", "modes.json"}},
 	{"server", "Server information", {"base.json"}},
 };
 #define AREA_COUNT (sizeof(AREAS) / sizeof(AREAS[0]))

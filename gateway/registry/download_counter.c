@@ -11,12 +11,15 @@
 #include <time.h>
 
 #include "gateway/registry/download_table.h"
+#include "metadb/retention/sites.h"
 #include "proto/async/task.h"
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/settings/settings.h"
 
 #define GATHER_MS 1000
+#define REPORT_MS 5000
 
 struct download_counter {
 	struct loop *loop;
@@ -30,6 +33,13 @@ struct download_counter {
 	bool waits;	/* the last try failed: logged once */
 	bool full;	/* likewise */
 	bool closing;
+
+	const char *reporter;	 /* NULL: no reports, or the last one has been sent */
+	int64_t swapped_ms;	 /* `open` has only the pulls since then */
+	int64_t report_due_ms;	 /* compared with swapped_ms */
+	int64_t server_ahead_ms; /* the server's clock minus clock_now_ms(); 0: unknown */
+	bool lost;		 /* counts were dropped, and that is not reported yet */
+	bool exiting;
 };
 
 static bool any(const struct download_table *t)
@@ -54,11 +64,45 @@ static int await_append(struct download_counter *c)
 	return rc;
 }
 
+static bool report_due(const struct download_counter *c)
+{
+	return c->reporter != NULL && (c->exiting || c->swapped_ms >= c->report_due_ms);
+}
+
+/* Requires that the batch is stored. */
+static int await_report(struct download_counter *c)
+{
+	const struct pulls_report report = {
+		.source = c->source,
+		.name = c->reporter,
+		.site = settings()->site_name,
+		.until_ms = c->server_ahead_ms != 0 ? c->swapped_ms + c->server_ahead_ms : 0,
+		.lost = c->lost,
+		.exiting = c->exiting && !any(c->open)};
+	int64_t server_ms = 0;
+	int rc;
+
+	c->lost = false;
+	rc = await_pulls_report(c->db, &report, &server_ms);
+	if (rc == 0 && server_ms != 0)
+		c->server_ahead_ms = server_ms - clock_now_ms();
+	else
+		c->lost |= report.lost;
+	if (rc < 0)
+		return rc;
+	c->report_due_ms = c->swapped_ms + REPORT_MS;
+	if (report.exiting)
+		c->reporter = NULL;
+	return 0;
+}
+
 static void TASK_ENTRY append_main(void *arg)
 {
 	struct download_counter *c = arg;
-	int rc = await_append(c);
+	int rc = any(c->batch) ? await_append(c) : 0;
 
+	if (rc >= 0 && report_due(c))
+		rc = await_report(c);
 	if (rc < 0 && rc != -ECANCELED && !c->waits)
 		log_warn("cannot write download counts to the database; will retry",
 			 "err=\"%s\"", err_text(rc));
@@ -67,7 +111,8 @@ static void TASK_ENTRY append_main(void *arg)
 	c->waits = rc < 0;
 	c->full = c->full && rc < 0;
 	c->task = NULL;
-	if (!c->closing && (any(c->batch) || any(c->open)) && !timer_running(&c->timer))
+	if (!c->closing && (any(c->batch) || any(c->open) || c->reporter != NULL) &&
+	    !timer_running(&c->timer))
 		timer_start(&c->timer, GATHER_MS);
 }
 
@@ -78,14 +123,14 @@ static void append(struct download_counter *c)
 	if (c->task != NULL)
 		return; /* it starts the timer when it ends */
 	if (!any(c->batch)) {
-		if (!any(gathered))
-			return;
+		c->swapped_ms = clock_now_ms();
 		c->open = c->batch;
 		c->batch = gathered;
-		c->number++;
+		c->number += any(gathered);
 	}
-	c->task = task_spawn(c->loop, "downloads", NULL, append_main, c);
-	if (c->task == NULL)
+	if (any(c->batch) || report_due(c))
+		c->task = task_spawn(c->loop, "downloads", NULL, append_main, c);
+	if (c->task == NULL && (any(c->batch) || c->reporter != NULL))
 		timer_start(&c->timer, GATHER_MS);
 }
 
@@ -104,7 +149,7 @@ void download_counter_add(struct download_counter *c, const struct manifest_info
 			metric_inc(M_DOWNLOADS_LOST);
 		else
 			lose(1, "too many counts are waiting for the database");
-		c->full = true;
+		c->full = c->lost = true;
 	}
 	if (c->task != NULL)
 		return;
@@ -116,21 +161,26 @@ void download_counter_add(struct download_counter *c, const struct manifest_info
 
 bool download_counter_drained(struct download_counter *c)
 {
+	c->exiting = true;
 	append(c);
-	return c->task == NULL && !any(c->batch) && !any(c->open);
+	return c->task == NULL && !any(c->batch) && !any(c->open) && c->reporter == NULL;
 }
 
-struct download_counter *download_counter_new(struct loop *l, struct metadb *db)
+struct download_counter *download_counter_new(struct loop *l, struct metadb *db,
+					      const char *reporter)
 {
 	struct download_counter *c = xcalloc(1, sizeof(*c));
 
 	c->loop = l;
 	c->db = db;
+	c->reporter = reporter;
 	c->open = download_table_new();
 	c->batch = download_table_new();
 	if (getrandom(&c->source, sizeof(c->source), 0) != sizeof(c->source))
 		fatal("cannot get random bytes: %s", err_text(-errno));
 	timer_init(&c->timer, l, on_gathered, c);
+	if (reporter != NULL)
+		timer_start(&c->timer, 1);
 	return c;
 }
 

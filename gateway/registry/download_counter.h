@@ -6,6 +6,9 @@
  * A batch that could not be appended is sent again under its number until it is, while the next
  * ones gather; when PostgreSQL is away for so long that the table is full, pulls that need a
  * new entry are not counted, which a metric and the log tell. One a worker, loop thread only.
+ *
+ * With a standby, the counter also reports regularly up to which time its counts are stored, so
+ * that cleanup pauses if they are not (metadb/retention/sites.h).
  */
 #pragma once
 
@@ -16,7 +19,10 @@
 
 struct download_counter;
 
-struct download_counter *download_counter_new(struct loop *l, struct metadb *db);
+/* `reporter` names the worker in its reports, and must outlive the counter; NULL: no reports.
+ */
+struct download_counter *download_counter_new(struct loop *l, struct metadb *db,
+					      const char *reporter);
 /* Before metadb_close(); turns the loop until a batch under way has ended. What is left is
  * lost, and logged. */
 void download_counter_free(struct download_counter *c);

@@ -451,6 +451,8 @@ ROUTE(GET,    "/api/v3/admin/inventory",            SITE_ADMIN,      api_invento
 ROUTE(GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list)
 ROUTE(POST,   "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_create)
 ROUTE(DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete)
+ROUTE(GET,    "/api/v3/admin/sites",                SITE_ADMIN,      api_site_list)
+ROUTE(DELETE, "/api/v3/admin/sites/{name}",         SITE_ADMIN,      api_site_delete)
 ROUTE(POST,   "/api/v3/scanner/jobs",               SCANNER,         api_scan_job_take)
 ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_renew)
 ROUTE(DELETE, "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_release)

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "metadb/core/query.h"
+#include "metadb/core/standby.h"
+#include "proto/async/task.h"
 #include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
@@ -37,7 +39,7 @@ static bool has(const json_t *found, enum problem p)
 static json_t *list_json(json_t *found)
 {
 	bool stale = has(found, PROBLEM_DATABASE_UNAVAILABLE) ||
-		     has(found, PROBLEM_KEEPER_DOWN) ||
+		     has(found, PROBLEM_DATABASE_FALLBACK) || has(found, PROBLEM_KEEPER_DOWN) ||
 		     has(found, PROBLEM_BUCKET_STATE_UNKNOWN) ||
 		     has(found, PROBLEM_UPGRADE_UNFINISHED);
 	json_t *list = json_array(), *value;
@@ -55,28 +57,67 @@ static json_t *list_json(json_t *found)
 	return json_pack("{s:b, s:o}", "stale", stale, "problems", list);
 }
 
-int await_problem_list(struct metadb *db, json_t **out)
+static json_t *only(enum problem p, const char *detail)
+{
+	return json_pack("{s:{s:i, s:[s]}}", problem_catalog[p].code, "count", 1, "details",
+			 detail);
+}
+
+static int await_query(struct metadb *db, struct arena *a, const char **text)
 {
 	const struct settings *s = settings();
 	bool site = *s->site_name != '\0'; /* which may read a replica of the bucket */
-	struct arena *a = arena_new();
-	json_t *found = NULL;
-	const char *text;
-	int rc = await_db_text(
+
+	return await_db_text(
 		db, a,
 		DB_READ("SELECT problem_list($1 * interval '1 ms', "
 			"$2 * interval '1 ms', $3 * interval '1 ms', $4, $5)::text",
 			s->keeper_heartbeat_timeout, s->gateway_scan_lease,
 			s->gateway_scan_stale, site ? NULL : s->bucket_url,
 			site ? NULL : s->bucket_mode),
-		&text);
+		text);
+}
 
-	if (rc == 0 && (found = json_loads(text, 0, NULL)) == NULL)
+static int await_fallback(struct metadb *db, struct arena *a, json_t **found)
+{
+	const char *detail;
+	int rc = await_db_text(
+		db, a,
+		DB_READ("SELECT format('the primary database is unreachable; the "
+			"standby is %s seconds behind', standby_lag_ms() / 1000)"),
+		&detail);
+
+	if (rc == 0)
+		*found = only(PROBLEM_DATABASE_FALLBACK, detail);
+	return rc;
+}
+
+/*
+ * Only the primary's list counts, also at a second site: on a standby, every heartbeat and
+ * report looks expired.
+ */
+int await_problem_list(struct metadb *db, json_t **out)
+{
+	struct task_caller *caller = task_caller(), before = *caller;
+	struct arena *a = arena_new();
+	struct standby_state standby;
+	json_t *found = NULL;
+	const char *text;
+	int rc;
+
+	metadb_standby(db, &standby);
+	if (standby.in_use)
+		caller->may_use_standby = caller->waits_for_database = false;
+	rc = await_query(db, a, &text);
+	if (standby.in_use)
+		*caller = before;
+	if (standby.in_use ? rc == ERR_UNAVAILABLE : caller->used_standby)
+		rc = await_fallback(db, a, &found);
+	else if (rc == 0 && (found = json_loads(text, 0, NULL)) == NULL)
 		rc = ERR_PROTOCOL;
 	if (rc < 0)
-		found = json_pack("{s:{s:i, s:[s+]}}",
-				  problem_catalog[PROBLEM_DATABASE_UNAVAILABLE].code, "count",
-				  1, "details", "cannot query the database: ", err_text(rc));
+		found = only(PROBLEM_DATABASE_UNAVAILABLE,
+			     arena_printf(a, "cannot query the database: %s", err_text(rc)));
 	*out = list_json(found);
 	arena_free(a);
 	return rc;

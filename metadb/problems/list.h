@@ -7,6 +7,7 @@
 
 /*
  * Sets *out to a new object of the OpenAPI schema `Problems`, also if it returns an error: the
- * only problem is then `database_unavailable`.
+ * only problem is then `database_unavailable`. If the task may use a standby and only that
+ * is reachable, the only problem is `database_fallback`.
  */
 int await_problem_list(struct metadb *db, json_t **out) MUST_CHECK;

@@ -32,6 +32,7 @@ struct bulk {
 	struct retention_rules rules[3]; /* the request's, then the stored ones */
 	size_t rules_count;
 	const char *stamp;
+	bool paused;
 	unsigned part_kinds;	/* parts of these kinds are selected on their own */
 	struct int64_list gone; /* deleted so far */
 	struct bulk_page *page; /* NULL during a replay */
@@ -73,6 +74,7 @@ static int await_prepare(struct bulk *b)
 		b->rules[b->rules_count++] = (struct retention_rules){
 			.fixed = stored.rules[i].fixed, .protect = stored.rules[i].protect};
 	b->stamp = stored.stamp;
+	b->paused = stored.verdict.paused;
 	b->part_kinds = part_kinds(q->kinds);
 	return 0;
 }
@@ -133,6 +135,7 @@ static int await_evaluate(const struct bulk *b, struct arena *a, const struct in
 	*c = (struct retention_case){.rules = b->rules,
 				     .rules_count = b->rules_count,
 				     .at = FAR_FUTURE,
+				     .paused = b->paused,
 				     .bulk = true,
 				     .tagged_elsewhere = true};
 	rc = await_retention_load(b->db, a, &scope, ids, c);

@@ -39,7 +39,8 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 			  struct retention_evaluation *out)
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT own, its_owner, stamp, moment "
+	struct pg_stmt *s = pg_tx_add(tx, "SELECT own, its_owner, stamp, moment, "
+					  "cleanup_paused_until() IS NOT NULL "
 					  "FROM retention_documents($1)");
 	struct pg_rows *r;
 	int rc;
@@ -53,6 +54,7 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 	if (pg_null(r, 0, 2))
 		return ERR_NOT_FOUND;
 	out->stamp = arena_strdup(a, pg_text(r, 0, 2));
+	out->verdict.paused = pg_bool(r, 0, 4) && !draft->ignore_pause;
 	if (out->verdict.at == 0)
 		out->verdict.at = pg_int(r, 0, 3);
 	for (int i = 0; i < 2; i++) {

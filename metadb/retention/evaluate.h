@@ -18,6 +18,7 @@
 struct retention_draft {
 	const struct retention_rules *rules; /* NULL: use the stored rules */
 	bool of_package;
+	bool ignore_pause; /* evaluate as if pull times were complete */
 };
 
 /* An image can have thousands of attachments. One statement deletes about this many. */

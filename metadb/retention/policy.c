@@ -26,6 +26,7 @@ const char *const retention_reason_names[] = {
 	[RETENTION_NEWEST] = "newest",
 	[RETENTION_PUSHED] = "pushed_within",
 	[RETENTION_PULLED] = "pulled_within",
+	[RETENTION_PAUSED] = "paused",
 };
 
 /* A tag, or an image without any. */
@@ -269,6 +270,13 @@ static void evaluate_image(const struct retention_case *c, const struct claim *c
 			image->rule = claim[i].rule;
 			image->tag = claim[i].tag;
 		}
+	}
+	for (size_t i = 0; c->paused && i < count && image->why == RETENTION_DELETE; i++) {
+		if (claim[i].rule->pulled_within == 0)
+			continue;
+		image->why = RETENTION_PAUSED;
+		image->rule = claim[i].rule;
+		image->tag = claim[i].tag;
 	}
 }
 

@@ -24,6 +24,7 @@ enum retention_why {
 	RETENTION_NEWEST,
 	RETENTION_PUSHED,
 	RETENTION_PULLED,
+	RETENTION_PAUSED, /* its last pull may be unknown */
 };
 extern const char *const retention_reason_names[];
 
@@ -100,6 +101,7 @@ struct retention_case {
 	size_t rules_count;
 	int64_t at;		       /* the time of the evaluation */
 	bool tagged_elsewhere;	       /* a tagged version outside this set is kept */
+	bool paused;		       /* pull times may be incomplete */
 	bool bulk;		       /* a version can be deleted although its holders stay */
 	struct retention_image *image; /* by descending id */
 	size_t count, capacity;

@@ -16,6 +16,13 @@ PROBLEM(WRITES_DISABLED, "writes_disabled", "info", "The registry is in read-onl
 PROBLEM(CERTIFICATE_EXPIRING, "certificate_expiring", "warning", "A TLS certificate has expired, or expires within 14 days", "Replace the certificate's files or Secret; the gateways reload them. `packhouse up` renews a certificate that `--tls` generated")
 PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
 
+/* Standbys and second sites */
+PROBLEM(DATABASE_FALLBACK, "database_fallback", "critical", "The primary database is unreachable. Pulls are served from a standby, changes fail, and no other problem is known", "Restore the primary, or promote the standby. Pulls of private packages stop when the lag exceeds `database.standby_max_lag`")
+PROBLEM(STANDBY_UNUSABLE, "standby_unusable", "warning", "A gateway cannot use its standby, so pulls would fail without the primary database", "Check that the standby is running and in recovery, and that `database.standby_url` is correct")
+PROBLEM(STANDBY_LAGGING, "standby_lagging", "warning", "A standby is far behind the primary database", "The standby's log shows why replication has stopped. Check that replay is not paused, and that the primary still has the WAL that it needs")
+PROBLEM(SITE_SILENT, "site_silent", "warning", "A second site does not report its pulls, so retention by last pull and cache eviction are paused", "Check that its gateways are running and can reach the primary database. If the site no longer exists, run `packhouse site remove NAME`")
+PROBLEM(CLEANUP_PAUSED, "cleanup_paused", "info", "Pull counts may be incomplete, so retention by last pull and cache eviction are paused", "The pause ends by itself, at the latest at the time in the details. Watch the free disk space until then")
+
 /* Disks */
 PROBLEM(STORAGE_MISSING, "storage_missing", "critical", "The registry has no storage, because its storage daemons have not registered", "Start all daemons in `cluster.daemons`, and check that they can reach the keeper")
 PROBLEM(WRITE_QUORUM_LOST, "write_quorum_lost", "critical", "Pushes fail, because a gateway reaches too few working storage daemons", "Start the daemons, and check the network between them and the gateway")

@@ -97,7 +97,14 @@ def test_unused_images_are_purged_with_their_parts_and_package(cluster, upstream
     cache.age("31 days")
     cache.age("-2 days", used.children[1])  # the use of one platform keeps the whole image
     before = evicted_total(cluster)
-    cache.update(keep_days=30)
+    stored = cache.stored()
+    cluster.query("INSERT INTO second_site (name, reported_at) VALUES ('silent', 'epoch')")
+    try:
+        cache.update(keep_days=30)
+        cache.wait_for_scan()
+        assert cache.stored() == stored
+    finally:
+        cluster.query("DELETE FROM second_site")
     cache.expect(used, *used.children)
     assert evicted_total(cluster) == before + 2
     assert [package["name"] for package in cache.owner.get(f"orgs/{cache.org}/packages?package_type=container")] == [

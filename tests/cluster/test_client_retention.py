@@ -5,9 +5,10 @@ import re
 
 import pytest
 
-from harness.client import push
+from harness.client import push, tags_of
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.mock import body_of, send
+from harness.retention import make_older, run_rules
 
 SHARES_CLUSTER = True
 
@@ -114,3 +115,33 @@ def test_retention_errors_name_the_option_and_the_value(packhouse, owner):
     for field in ("protected", "base", "at"):
         assert f"unknown field {field}; valid fields: rules, protect, minimum_age, fixed_tags\n" in packhouse.error(
             *from_file, stdin=json.dumps({field: []}))
+
+
+def test_a_silent_site_pauses_deletion_by_last_pull(cluster, packhouse, owner):
+    package = f"{owner.org}/app"
+    for tag in ("commit", "pr", "stable"):
+        push(owner, package, tag)
+    make_older(cluster, owner.org, 9)
+    cluster.query("INSERT INTO second_site (name, reported_at, lag_ms) VALUES ('a/b', '2020-01-01Z', 7000)")
+    try:
+        plan = packhouse.attempt("retention", "add", package, "used", "--tag=commit", "--pulled-within=7d", "--yes")
+        assert "paused until a silent second site" in plan.stderr and re.search("commit +delete later", plan.stdout)
+        assert "paused until" in packhouse.attempt("retention", "show", package).stderr
+        images = packhouse.json("retention", "preview", package, "--kept")
+        reasons = {image["tags"][0]: image["reason"] for image in images}
+        assert reasons == {"commit": "paused", "pr": "no_rule", "stable": "no_rule"}
+        pruned = packhouse.attempt("version", "prune", package, "--tag=pr", "--unused-for=7d", "--yes")
+        assert "paused until" in pruned.stderr and re.search("paused.*nothing to delete", pruned.stdout, flags=re.S)
+
+        packhouse("retention", "add", package, "prs", "--tag=pr", "--pushed-within=7d", "--yes")
+        run_rules(cluster, lambda: "pr" not in tags_of(packhouse, package))
+        assert "commit" in tags_of(packhouse, package)
+
+        packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+        assert re.search(r"^a/b +silent +2020-01-01T00:00:00Z +7s$", packhouse("site", "list"), flags=re.M)
+        packhouse("site", "remove", "a/b", "--yes")
+        assert "no site a/b" in packhouse.error("site", "remove", "a/b", "--yes")
+    finally:
+        cluster.query("DELETE FROM second_site")
+    assert cluster.query("SELECT detail ->> 'site' FROM audit WHERE action = 'site.delete'") == [("a/b",)]
+    run_rules(cluster, lambda: owner.registry().tags(package) == ["stable"])

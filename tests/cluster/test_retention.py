@@ -10,7 +10,7 @@ import pytest
 
 from harness.people import Person, enroll, invalid, refused
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
-from harness.run import wait_for
+from harness.retention import make_older, run_rules
 
 SHARES_CLUSTER = True
 RULES = {
@@ -36,25 +36,6 @@ def an_organization(cluster, owner):
 
 def in_days(days):
     return (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days)).strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
-def make_older(cluster, org, days):
-    """All that the organization has, as if it had been pushed so many days before."""
-    packages = "SELECT p.id FROM package p JOIN account a ON a.id = p.namespace_id WHERE a.login = %s"
-    for table, column in (("manifest", "created_at"), ("tag", "updated_at")):
-        cluster.query(f"UPDATE {table} SET {column} = {column} - make_interval(days => %s)"
-                      f" WHERE package_id IN ({packages}) RETURNING 1", days, org)
-
-
-def run_rules(cluster, done):
-    """The keeper does it each hour; here its next round begins at once, until it has done it."""
-    def is_done():
-        if done():
-            return True
-        cluster.query("UPDATE retention_place SET began_at = '-infinity' WHERE account_id IS NULL RETURNING 1")
-        return False
-
-    wait_for("the retention rules are not applied", is_done)
 
 
 def test_rules_are_previewed_and_then_applied(cluster, owner, org):

@@ -106,6 +106,13 @@ static const struct {
 	 "PERFORM backup_record(true, true, now())"},
 	{"backup_unencrypted", "bucket", "PERFORM backup_record(true, false, now())",
 	 "PERFORM backup_record(true, true, now())"},
+	{"site_silent", "the site b has",
+	 "INSERT INTO second_site (name, reported_at) VALUES ('b', " AGO("61 seconds") ")",
+	 "PERFORM site_delete(NULL, 'b')"},
+	{"cleanup_paused", "g may have lost",
+	 "PERFORM pulls_report(1, 'g', '', 0, 0, true, true);"
+	 "UPDATE pull_reporter SET reported_at = NULL",
+	 "DELETE FROM pull_reporter"},
 	{"secrets_key_missing", "gateway-1/1", "UPDATE secret_process SET key_ids = '{k0}'",
 	 "UPDATE secret_process SET key_ids = '{k1}'"},
 	{"secrets_key_pending", "key k2", "UPDATE secret_process SET key_ids = '{k2,k1}'",
@@ -203,6 +210,69 @@ H_TEST(each_cause_produces_its_code)
 		await_script(cases[i].undo);
 		(void)await_expect(NULL, NULL);
 	}
+}
+
+#define REPORT(id, site, exiting) \
+	"PERFORM pulls_report(" id ", 'g', '" site "', 0, 0, false, " exiting ");"
+#define CHECK(has_standby) "PERFORM pull_reporters_check(" has_standby ");"
+#define PASS(time)                                                                         \
+	"UPDATE second_site SET reported_at = reported_at - interval '" time "';"          \
+	"UPDATE pull_reporter SET reported_at = reported_at - interval '" time "', "       \
+	"missed_at = missed_at - interval '" time "', lost_at = lost_at - interval '" time \
+	"';"
+
+H_TEST(cleanup_pauses_while_pull_counts_may_be_missing)
+{
+	enum { FOREVER = 999 };
+	static const struct {
+		const char *steps;
+		int hours;
+	} pauses[] = {
+		{REPORT("1", "", "false"), 0},
+		/* A gateway is killed, and no keeper has noticed it yet. */
+		{REPORT("1", "", "false") PASS("3 days"), 24},
+		{REPORT("1", "", "false") PASS("3 days") CHECK("true") PASS("5 hours"), 19},
+		{REPORT("1", "", "false") PASS("3 days") CHECK("true") PASS("1 day"), 0},
+		{REPORT("1", "", "false") "UPDATE pull_reporter SET reported_at = "
+					  "pg_postmaster_start_time() - interval '1 ms';",
+		 24},
+		/* A short outage, and a long one. */
+		{REPORT("1", "", "false") PASS("50 s") CHECK("true") REPORT("1", "", "false"),
+		 0},
+		{REPORT("1", "", "false") PASS("70 s") REPORT("1", "", "true") CHECK("true"),
+		 24},
+		/* A report that waited in a frozen server. */
+		{REPORT("1", "", "false")
+			 PASS("50 s") "PERFORM pulls_report(1, 'g', '', 0, 1, false, false);",
+		 24},
+		/* All gateways exit, and others start, with or without a standby. */
+		{REPORT("1", "", "true") PASS("50 s") CHECK("true") REPORT("2", "", "false"),
+		 0},
+		{REPORT("1", "", "true") PASS("70 s") CHECK("true") REPORT("2", "", "false"),
+		 24},
+		{REPORT("1", "", "true") PASS("70 s") CHECK("false"), 0},
+		/* A site returns with its counts, or with new gateways. */
+		{REPORT("1", "b", "true") PASS("3 days") CHECK("true"), FOREVER},
+		{REPORT("1", "b", "false") PASS("3 days") CHECK("true")
+			 REPORT("1", "b", "false"),
+		 0},
+		{REPORT("1", "b", "false") PASS("1 hour") CHECK("true") PASS("3 days")
+			 CHECK("true") REPORT("2", "b", "false"),
+		 24},
+		{REPORT("1", "b", "true") PASS("3 days") "PERFORM site_delete(NULL, 'b');", 0},
+	};
+	struct arena *a = arena_new();
+
+	/* One transaction for each case, so that only PASS() advances the time. */
+	for (size_t i = 0; i < sizeof(pauses) / sizeof(*pauses); i++)
+		await_script(arena_printf(
+			a,
+			"%s IF least(coalesce(cleanup_paused_until(), now()), "
+			"now() + %d * interval '1 hour') <> now() + %d * interval '1 hour' "
+			"THEN RAISE 'wrong pause in case %zu'; END IF;"
+			"DELETE FROM pull_reporter; DELETE FROM second_site",
+			pauses[i].steps, FOREVER, pauses[i].hours, i));
+	arena_free(a);
 }
 
 #define WATCH(marker, claim)                                                           \
@@ -341,6 +411,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_cause_produces_its_code),
+		cmocka_unit_test(cleanup_pauses_while_pull_counts_may_be_missing),
 		cmocka_unit_test(webhooks_wait_until_the_registry_holds_the_marker),
 		cmocka_unit_test(markers_of_the_loser_of_a_takeover_show_that_it_runs),
 		cmocka_unit_test(reports_are_merged_escaped_and_cleared),

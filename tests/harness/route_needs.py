@@ -252,6 +252,8 @@ ROUTES = {
         ("admin", "site"))},
     "/api/v3/admin/scanners": {"GET": ("site", 200), "POST": ("site", 422)},
     "/api/v3/admin/scanners/{id}": {"DELETE": ("site", 404)},
+    "/api/v3/admin/sites": {"GET": ("site", 200)},
+    "/api/v3/admin/sites/{name}": {"DELETE": ("site", 404)},
     **{f"/api/v3/scanner/jobs{path}": {method: ("scanner", None) for method in methods.split()}  # test_trust_jobs.py
        for path, methods in (("", "POST"), ("/{job_id}/lease", "POST DELETE"), ("/{job_id}/manifests/{digest}", "GET"),
                              ("/{job_id}/blobs/{digest}", "GET"), ("/{job_id}/parts/{part}", "PUT"),

@@ -10,6 +10,7 @@
 
 #include "gateway/registry/download_counter.h"
 #include "gateway/registry/download_table.h"
+#include "metadb/retention/sites.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -27,6 +28,8 @@ static struct {
 	int64_t number; /* of the newest batch */
 	int64_t downloads, checks;
 	size_t rows;
+	struct pulls_report report; /* the last one */
+	bool loss_reported;
 } base;
 
 static void take(const struct download_count *count, size_t counts)
@@ -58,12 +61,23 @@ int await_downloads_append(struct metadb *db, int64_t source, int64_t number,
 	return base.lost ? ERR_UNKNOWN_OUTCOME : 1;
 }
 
+int await_pulls_report(struct metadb *db, const struct pulls_report *report, int64_t *server_ms)
+{
+	(void)db;
+	if (base.answer < 0)
+		return base.answer;
+	base.report = *report;
+	base.loss_reported |= report->lost;
+	*server_ms = clock_now_ms() + 1000000;
+	return 0;
+}
+
 static int set_up(void **state)
 {
 	(void)state;
 	base = (typeof(base)){0};
 	loop = loop_new();
-	counter = download_counter_new(loop, NULL);
+	counter = download_counter_new(loop, NULL, "gateway-1/1");
 	return 0;
 }
 
@@ -141,6 +155,7 @@ static void each_pull_arrives_once(void **state)
 	base.lost = false;
 	assert_true(drained(1000));
 	assert_int_equal(base.downloads, 11);
+	assert_true(base.report.exiting && !base.loss_reported);
 	assert_int_equal(base.number, 2); /* the first one, and what came later */
 }
 
@@ -169,6 +184,16 @@ static void what_waits_is_bounded(void **state)
 	base.answer = 0;
 	assert_true(drained(1000));
 	assert_int_equal(base.downloads, DOWNLOAD_ENTRIES + 1);
+	assert_true(base.loss_reported);
+}
+
+static void an_idle_counter_reports(void **state)
+{
+	(void)state;
+	while (base.report.name == NULL)
+		loop_turn(loop, 1);
+	assert_false(base.report.exiting);
+	assert_int_equal(base.calls, 0);
 }
 
 static void an_end_without_the_database_tells(void **state)
@@ -192,6 +217,7 @@ int main(void)
 		CASE(all_that_gathers_is_one_batch), CASE(what_comes_meanwhile_is_the_next_one),
 		CASE(each_pull_arrives_once),	     CASE(half_a_table_is_enough),
 		CASE(what_waits_is_bounded),	     CASE(an_end_without_the_database_tells),
+		CASE(an_idle_counter_reports),
 	};
 
 	log_open("test", LOG_ERROR);

@@ -89,6 +89,9 @@ void retention_show(void)
 				    {"KEEP", "keep", as_conditions}));
 	if (adds_namespace)
 		mention_namespace(split_package(operand(0)).owner);
+	if (option("--json") == NULL)
+		mention_cleanup_pause(try_get(
+			format("%s/storage?include=retention", target_path(operand(0)))));
 }
 
 struct preview {
@@ -106,6 +109,7 @@ static struct preview preview(const char *path, json_t *trial)
 
 	do {
 		page = request("POST", format("%s/preview", path), trial);
+		mention_cleanup_pause(page);
 		json_array_extend(all.images, member(page, "images"));
 		age = json_integer_value(member(page, "minimum_age_seconds"));
 		if (age > all.longest_age && age <= MINIMUM_AGE_MAX / 1000)

@@ -280,6 +280,7 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 	json_object_update(extra, conditions);
 	do {
 		page = request("POST", path, extra);
+		mention_cleanup_pause(page);
 		add_outcome(outcome, page);
 		if (member(extra, "dry_run") == NULL)
 			report_page(page);

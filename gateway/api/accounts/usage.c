@@ -13,6 +13,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/credentials/tokens.h"
 #include "metadb/registry/quotas.h"
+#include "metadb/retention/sites.h"
 #include "metadb/retention/stored.h"
 
 #define LARGEST 30 /* packages that are listed */
@@ -67,6 +68,8 @@ static int await_add_included(struct request *rq, const struct retention_owner *
 		rc = await_retention(rq->worker->metadb, rq->arena, of, &document);
 		json_object_set_new(json, "retention",
 				    rc == 0 ? json_loads(document, 0, NULL) : json_null());
+		if (rc == 0)
+			rc = await_cleanup_pause_into(rq->worker->metadb, json);
 	}
 	return rc < 0 ? reply_failure(rq, rc, "looking up quota and rules") : 0;
 }

@@ -14,6 +14,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/strict_json.h"
 #include "metadb/retention/bulk.h"
+#include "metadb/retention/sites.h"
 #include "proto/async/task.h"
 #include "proto/model/tag_glob.h"
 
@@ -178,7 +179,7 @@ static int await_reply(struct request *rq, const struct bulk_request *q,
 		list[BULK_DEFERRED], "refused", list[BULK_REFUSED], "dry_run", q->dry_run,
 		"looked_at", (json_int_t)page->looked_at, "cursor", cursor_json(rq, q, cursor));
 	size_t work = 0;
-	int rc = 0;
+	int rc = q->unpulled != 0 ? await_cleanup_pause_into(rq->worker->metadb, json) : 0;
 
 	for (size_t i = 0; rc == 0 && i < page->count; i++) {
 		const struct bulk_effect *e = &page->effect[i];

@@ -19,6 +19,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/strict_json.h"
 #include "metadb/retention/evaluate.h"
+#include "metadb/retention/sites.h"
 #include "metadb/retention/stored.h"
 
 /* Every page evaluates all images of a package, so pages are large to keep their number low. */
@@ -62,7 +63,8 @@ static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 		return status;
 	if (retention_rules_read(rq->arena, body, &p->rules, &field, &words) < 0)
 		return api_json_wrong(rq, "Retention", field, "%s", words);
-	p->draft = (struct retention_draft){&p->rules, p->of.package_id != 0};
+	p->draft = (struct retention_draft){.rules = &p->rules,
+					    .of_package = p->of.package_id != 0};
 	return 0;
 }
 
@@ -89,6 +91,7 @@ static int await_read_request(struct request *rq, json_t *body, struct preview *
 
 	if (status == 0)
 		status = read_cursor(rq, body, p);
+	p->draft.ignore_pause = at != NULL;
 	p->kept = json_is_true(json_object_get(body, "kept"));
 	if (status == 0 && at != NULL && api_json_time_parse(at, &p->at) < 0)
 		status = api_json_invalid(rq, "Retention", "at", "invalid");
@@ -203,9 +206,9 @@ static int await_preview_packages(struct request *rq, struct preview *p, bool *m
 
 static int await_reply_preview(struct request *rq, struct preview *p)
 {
-	json_t *cursor = json_null();
+	json_t *cursor = json_null(), *json;
 	bool more = false;
-	int rc, status;
+	int rc;
 
 	p->images = json_array();
 	p->found = json_array();
@@ -217,19 +220,16 @@ static int await_reply_preview(struct request *rq, struct preview *p)
 	}
 	if (rc == 0 && more)
 		cursor = json_sprintf("%lld.%s", (long long)p->below, p->name);
-	status = rc < 0 ? reply_failure(rq, rc, "previewing retention rules")
-			: await_api_json_reply(
-				  rq, 200,
-				  json_pack("{s:o, s:o, s:O, s:O, s:O}", "at",
-					    time_json(rq, p->at), "minimum_age_seconds",
-					    p->minimum_age < 0 ? json_null()
-							       : json_integer(p->minimum_age),
-					    "packages", p->found, "images", p->images, "cursor",
-					    cursor));
-	json_decref(cursor);
-	json_decref(p->images);
-	json_decref(p->found);
-	return status;
+	json = json_pack("{s:o, s:o, s:o, s:o, s:o}", "at", time_json(rq, p->at),
+			 "minimum_age_seconds",
+			 p->minimum_age < 0 ? json_null() : json_integer(p->minimum_age),
+			 "packages", p->found, "images", p->images, "cursor", cursor);
+	if (rc == 0)
+		rc = await_cleanup_pause_into(rq->worker->metadb, json);
+	if (rc == 0)
+		return await_api_json_reply(rq, 200, json);
+	json_decref(json);
+	return reply_failure(rq, rc, "previewing retention rules");
 }
 
 int api_retention_preview(struct request *rq)

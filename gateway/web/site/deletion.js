@@ -8,7 +8,7 @@ const IMAGE_KINDS = /** @type {const} */ (["image", "index", "artifact"]);
 const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 
 /** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: unknown[]}} Brief */
-/** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[]}} Effects */
+/** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause}} Effects */
 
 /** @param {Brief} one */
 function line(one) {
@@ -52,8 +52,9 @@ async function restoreWindow() {
 }
 
 /** @param {Effects} effects @param {string} restorable from restoreWindow() */
-function effectsOf({deleted, deferred, refused}, restorable) {
+function effectsOf({deleted, deferred, refused, pause}, restorable) {
 	return [
+		pause && notice("warning", t.cleanupPaused(pause.until)),
 		group(t.goesNow, deleted, ""),
 		group(t.waits, deferred, t.waitsWhy),
 		group(t.refused, refused, ""),
@@ -260,6 +261,7 @@ async function bulkDelete(path, rules, goesOn) {
 				reason: t.reasons[one.reason ?? ""],
 			})),
 		);
+		effects.pause = data.cleanup_pause;
 		cursor = data.cursor;
 		if (cursor === null || !goesOn(effects)) break;
 	}

@@ -241,7 +241,7 @@ async function previewRules(draft, seconds) {
 	const end = Date.now() + 60000;
 	// The extra minutes allow for a browser whose clock is behind the server's.
 	const at = seconds > 0 && {at: new Date(Date.now() + (seconds + 300) * 1000).toISOString().replace(/\.\d+/, "")};
-	const found = {gone: 0, bytes: 0, age: 0, cursor: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
+	const found = {gone: 0, bytes: 0, age: 0, cursor: null, pause: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
 	do {
 		const body = {...draft, ...at, kept: OF_PACKAGE, cursor: found.cursor};
 		const {data} = await api(`${path}/retention/preview`, {method: "POST", body});
@@ -255,9 +255,13 @@ async function previewRules(draft, seconds) {
 		}
 		found.age = Math.max(found.age, data.minimum_age_seconds ?? 0);
 		found.cursor = data.cursor;
+		found.pause = data.cleanup_pause;
 	} while (found.cursor !== null && Date.now() < end);
 	return found;
 }
+
+/** @param {Api.CleanupPause} pause */
+const pauseNotice = pause => pause && notice("warning", t.cleanupPaused(pause.until));
 
 /** @param {any[]} images */
 function imageTable(images) {
@@ -298,6 +302,7 @@ async function previewEffects(draft, days = 0) {
 		el("p", null, when, " ", el("strong", null, texts.goes(gone, size(bytes))));
 	const deletes = now.gone + later.gone > 0;
 	const content = [
+		pauseNotice(now.pause),
 		notice(
 			deletes ? "warning" : "",
 			line(texts.nextRun, now),
@@ -504,7 +509,7 @@ function draw(used, mayChange, inherited) {
 	return [
 		card(texts.storage, usageSummary(used), quota(used)),
 		!OF_PACKAGE && largestPackages(used.packages),
-		el("section", {class: "part tidy"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, editor(used.retention, mayChange)),
+		el("section", {class: "part tidy"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), editor(used.retention, mayChange)),
 	];
 }
 

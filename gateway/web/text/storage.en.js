@@ -99,6 +99,7 @@ const texts = {
 		no_rule: (_, tag) => (tag ? `Kept: no rule matches ${tag}` : "Kept: no rule matches"),
 		newest: rule => `Kept by “${rule}”: among the newest`,
 		pushed_within: rule => `Kept by “${rule}”: pushed recently`,
+		paused: rule => `Kept while “${rule}” is paused`,
 		pulled_within: rule => `Kept by “${rule}”: used recently`,
 	},
 };

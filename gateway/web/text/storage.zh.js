@@ -95,6 +95,7 @@ const texts = {
 		no_rule: (_, tag) => (tag ? `没有规则选中 ${tag}` : "没有规则选中"),
 		newest: rule => `属于“${rule}”的最新镜像`,
 		pushed_within: rule => `近期推送：“${rule}”`,
+		paused: rule => `规则已暂停：“${rule}”`,
 		pulled_within: rule => `近期使用：“${rule}”`,
 	},
 };

@@ -8,6 +8,7 @@
 #include "metadb/packages/downloads.h"
 #include "metadb/packages/usage.h"
 #include "metadb/registry/quotas.h"
+#include "metadb/retention/sites.h"
 #include "proto/async/task.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
@@ -46,6 +47,8 @@ int await_download_totals_job(struct job *job)
 
 	if (rc >= 0)
 		rc = await_expire_downloads(job->keeper, next_expiry);
+	if (rc >= 0)
+		rc = await_pull_reporters_check(job->keeper->db);
 	return rc < 0 ? rc : 0;
 }
 

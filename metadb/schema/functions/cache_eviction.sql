@@ -110,7 +110,10 @@ BEGIN
 		CONTINUE WHEN NOT FOUND;
 		PERFORM cache_refs_expire(r);
 		SELECT r.id, r.account_id, r.version INTO id, account_id, version;
-		IF NOT e.draining THEN
+		IF cleanup_paused_until() IS NOT NULL THEN	-- the claim counts as a scan, not as an outage
+			excess := 0;
+			RETURN;
+		ELSIF NOT e.draining THEN
 			excess := 0;
 		END IF;
 		IF e.age_paused_until < now() AND cache_can_refetch(r) THEN

@@ -212,6 +212,16 @@ BEGIN
 	FROM scan_job WHERE priority <= :PRIORITY_PUSH HAVING min(due_at) < now() - interval '30 minutes';
 END $$;
 
+CREATE OR REPLACE FUNCTION problems_of_sites() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT 'site_silent', format('the site %s has been silent since %s; retention by last pull '
+		'and cache eviction are paused', s.name, rfc3339(s.reported_at))
+	FROM second_site s WHERE site_silent(s)
+	UNION ALL
+	SELECT 'cleanup_paused', format('cleanup by last pull is paused until %s: %s', rfc3339(max(p.until)), p.cause)
+	FROM cleanup_pauses() p WHERE isfinite(p.until) GROUP BY p.cause;
+END $$;
+
 -- Returns {CODE: {count, details}}, with at most ten details for each code.
 CREATE OR REPLACE FUNCTION problem_list(p_heartbeat interval, p_scan_lease interval, p_scan_stale interval,
 	p_bucket_url text, p_bucket_mode text) RETURNS json LANGUAGE plpgsql STABLE SET jit = off AS $$
@@ -223,6 +233,7 @@ BEGIN
 			UNION SELECT * FROM problems_of_storage(p_heartbeat)
 			UNION SELECT * FROM problems_of_bucket(p_bucket_url, p_bucket_mode)
 			UNION SELECT * FROM problems_of_backups()
+			UNION SELECT * FROM problems_of_sites()
 			UNION SELECT * FROM problems_of_remotes()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
 			UNION SELECT code, unnest(details) FROM problem_report

@@ -63,10 +63,11 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Identifies the owner and the revisions of the rules that apply to a package. NULL if the package is deleted.
+-- Identifies the owner and the revisions of the rules that apply to a package, and whether cleanup is paused. NULL if
+-- the package is deleted.
 CREATE OR REPLACE FUNCTION retention_stamp(in_package bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT concat_ws(' ', p.namespace_id,
+	RETURN (SELECT concat_ws(' ', p.namespace_id, cleanup_paused_until() IS NOT NULL,
 			(SELECT extract(epoch FROM r.changed_at) FROM account_retention r
 				WHERE r.account_id = p.namespace_id),
 			(SELECT extract(epoch FROM r.changed_at) FROM package_retention r WHERE r.package_id = p.id))

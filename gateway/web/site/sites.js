@@ -1,0 +1,25 @@
+// The table of second sites on the Health page.
+import {admin} from "./admin.js";
+import {ago, badge, confirmDialog, count, el, t, table} from "./core.js";
+
+/** @param {string} name */
+async function remove(name) {
+	const send = () => admin(`admin/sites/${encodeURIComponent(name)}`, {method: "DELETE"});
+	await confirmDialog(texts.removeTitle(name), texts.removeWhy, t.remove, send);
+	location.reload();
+}
+
+/** @param {Api.Site[]} sites @param {boolean} mayChange */
+export function siteSection(sites, mayChange) {
+	const row = (/** @type {Api.Site} */ {name, reported_at, silent, lag_seconds}) =>
+		el(
+			"tr",
+			null,
+			el("td", {class: "wide"}, el("bdi", {class: "name"}, name)),
+			el("td", {class: "time", "data-label": texts.reported}, ago(reported_at), silent && [" ", badge(texts.silent, "warning")]),
+			el("td", {class: "time", "data-label": texts.lag}, lag_seconds === null ? texts.unknown : texts.seconds(count(lag_seconds))),
+			el("td", {class: "act"}, mayChange && el("button", {type: "button", class: "danger", click: () => remove(name)}, t.remove)),
+		);
+	const columns = [t.name, [texts.reported, "time"], [texts.lag, "time"], ["", "act"]];
+	return sites.length > 0 && el("section", null, el("h2", null, texts.title), table(columns, sites.map(row)));
+}
