@@ -18,9 +18,9 @@ def test_invitation_carries_the_bucket_settings(cluster, hosts, start_store):
     with pytest.raises(Failed, match="the file does not exist"):
         two.join(invitation, "--gateways", 1, "--set", absent)
     two.join(invitation, "--gateways", 1, "--bind", two.address)
-    for process in ("metadb", "gateway-1"):
+    for process, unread in ("metadb", {}), ("gateway-1", {"watch_time": None}):
         started = (two.dir / f"run/{process}.started").read_text(encoding="utf-8")
-        assert all(f"{key} = {value}\n" in started for key, value in store.settings("tier").items())
+        assert all(f"{key} = {value}\n" in started for key, value in store.settings("tier", **unread).items())
     wait_until_cold(cluster, digest_of(blob))
     registry = Registry(f"http://{two.address}:5000", user.login, user.token)
     assert ok(registry.blob(f"{user.login}/app", digest_of(blob)), 200).content == blob

@@ -25,6 +25,7 @@ class Handler(socketserver.StreamRequestHandler):
         with contextlib.suppress(OSError):
             while data := target.recv(1 << 20):
                 self.connection.sendall(data)
+        with contextlib.suppress(OSError):  # also after a reset, or the client would wait for a response
             self.connection.shutdown(socket.SHUT_RDWR)
 
 
