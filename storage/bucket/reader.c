@@ -115,20 +115,23 @@ static int await_connect(struct bucket_reader *r)
 }
 
 /*
- * Handles a response that ended early. Stores close connections that a slow client has left
- * idle, so a response that has delivered bytes is resumed without a delay.
+ * Handles a response that ended early or timed out. Stores and firewalls drop connections that
+ * a slow client has left idle, sometimes without a reset. A response that has delivered bytes
+ * is therefore resumed without a delay, and the new request has the whole timeout.
  */
 static int await_recover(struct bucket_reader *r, int64_t rc)
 {
 	const struct outgoing_response *response = r->request.response;
-	bool timed_out = response->failure == OUTGOING_TIMEOUT;
 
 	s3_fail(&r->request.error, 0, "GET %.200s: %s", r->key,
 		rc < 0 ? response->reason : "the response ended early");
 	disconnect(r);
 	if (rc == -ECANCELED)
 		return -ECANCELED;
-	return r->has_advanced && !timed_out ? 0 : await_s3_backoff(r->bucket, &r->request);
+	if (!r->has_advanced)
+		return await_s3_backoff(r->bucket, &r->request);
+	r->request.progress_ms = clock_now_ms();
+	return 0;
 }
 
 /* Reads into `data`, or only waits for bytes if that is NULL. */

@@ -126,6 +126,13 @@ def test_broken_read_resumes_at_its_offset(store, connect):
         f"bytes={first}-{MIB - 1}" for first in (0, MIB // 2, 3 * MIB // 4)]
 
 
+def test_silent_read_resumes_only_if_it_has_advanced(store, connect):
+    s3 = connect(timeout="300ms")
+    store.write("k", b"abcd")
+    with store.hold_body(times=None):  # the responses deliver two bytes, one byte and none
+        wait_for("the read is not resumed", lambda: s3.read("k", 4).value == b"abc")
+
+
 def test_read_fails_if_the_store_ignores_the_range(store, connect):
     store.write("k", b"0123456789")
     store.ignores_ranges = True
