@@ -17,6 +17,7 @@ from harness.run import Failed, run, wait_for
 TAKES_LONG = True
 SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 DELAYS = {"keeper.trash_window": 0, "keeper.restore_window": 0, "gateway.blob_protection": "3s"}
+WATCH = "24s"  # the original has a quarter of this for five requests, which take seconds on a busy machine
 
 
 class Images:
@@ -51,7 +52,7 @@ class Images:
 def images_fixture(start_store, start_cluster):
     store = start_store("minio")
     cluster = start_cluster(storage=1, workers=1,
-                            settings={**DELAYS, **store.settings("primary", evict_after="1s", watch_time="8s")})
+                            settings={**DELAYS, **store.settings("primary", evict_after="1s", watch_time=WATCH)})
     return Images(cluster, store)
 
 
@@ -71,7 +72,6 @@ def cloned_directory(original, copy):
     original.stop()
     copy_directory(original, copy)
     original.up()
-    wait_one_watch(original)
 
 
 def volume_snapshot(original, copy):
@@ -119,6 +119,8 @@ def test_copy_deletes_no_layer_of_the_original(images, make_copy):
         with contextlib.closing(copy.database(superuser=True)) as connection:
             for _ in range(4):
                 connection.cursor().execute("SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()")
+        wait_for("the original does not hold the bucket",
+                 lambda: original.query("SELECT FROM bucket_writer_state() WHERE sole"))
         configure(copy, {**DELAYS, "bucket.read_only": None, "bucket.mode": "primary"})
         wait_for_problem(original, "bucket_shared")
         wait_for_problem(copy, "bucket_taken")

@@ -365,6 +365,15 @@ def test_one_registry_raises_no_false_alarm(cluster, store, blobs):
     cluster.query("UPDATE bucket_state SET old_keeper_at = '-infinity'")
 
 
+def test_watch_starts_after_a_slow_first_claim(cluster, store):
+    with store.hold(op="put", key=CLAIM) as held, keeper_with(cluster, "--bucket.watch_time=1h"):
+        held.wait()
+        [(unwritten,)] = cluster.query("SELECT now()")
+        held.release()
+        wait_for("the watch includes time in which no other registry could see the claim", lambda: cluster.query(
+            "SELECT FROM bucket_state WHERE least(watched_since, quiet_since) > %s", unwritten))
+
+
 def test_marker_of_a_running_old_release_is_a_second_writer(cluster):
     with contextlib.closing(cluster.database()) as connection:
         cursor = connection.cursor()

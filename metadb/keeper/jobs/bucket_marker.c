@@ -17,6 +17,7 @@
 struct marker_job {
 	int64_t read_at_ms;
 	int64_t adoption; /* that this keeper last read or tried to write */
+	bool announced;	  /* its last write succeeded, so other registries can see it */
 };
 
 static bool watches(void)
@@ -90,7 +91,7 @@ static int await_update_due(struct keeper *k, const struct marker_job *j)
 
 	if (!b->usable || !bucket_writable() || (!watches() && k->position.adoption == 0))
 		return 0;
-	if (b->write_error.reason[0] != '\0' ||
+	if (b->write_error.reason[0] != '\0' || (watches() && !j->announced) ||
 	    (b->watch.holds && k->position.adoption > j->adoption))
 		return 1;
 	return await_bucket_marker_due(k->db, b->watch.holds ? MARKER_INTERVAL_MS
@@ -99,7 +100,7 @@ static int await_update_due(struct keeper *k, const struct marker_job *j)
 
 /* Writes the marker if this registry holds it, and otherwise the claim. After a failure, the
  * other keepers must try too, or their status would hide it. */
-static int await_update(struct keeper *k, struct marker *m)
+static int await_update(struct keeper *k, struct marker_job *j, struct marker *m)
 {
 	struct keeper_bucket *b = &k->bucket;
 	bool marks = b->watch.holds && k->position.adoption > 0;
@@ -118,6 +119,12 @@ static int await_update(struct keeper *k, struct marker *m)
 		m->position = position;
 	rc = await_marker_write(&b->transfer, marks ? BUCKET_MARKER_KEY : BUCKET_CLAIM_KEY, m,
 				&error);
+	/* Another registry can respond only from now on, however long the write took. */
+	if (rc == 0 && !j->announced && watches()) {
+		b->watch.continues = false;
+		j->read_at_ms = 0;
+	}
+	j->announced = rc == 0;
 	if (rc == 0)
 		b->write_error = (struct bucket_error){0};
 	if (rc == 0 || rc == -ECANCELED)
@@ -155,7 +162,7 @@ int await_bucket_marker_job(struct job *job)
 	k->bucket.marker_started_ms = clock_now_ms();
 	rc = await_bucket_confirm(k, &m);
 	if (rc == 0 || rc == ERR_NOT_ADOPTED) {
-		rc = due ? await_update(k, &m) : 0;
+		rc = due ? await_update(k, j, &m) : 0;
 		j->adoption = m.position.adoption;
 	} else {
 		rc = 0; /* the status reports it */
