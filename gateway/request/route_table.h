@@ -269,6 +269,7 @@ ROUTE(GET,    "/admin/issuers",                     ADMIN_PAGE,      web_issuers
 ROUTE(GET,    "/admin/packages",                    ADMIN_PAGE,      web_admin_packages_get)
 ROUTE(GET,    "/admin/inventory",                   ADMIN_PAGE,      web_admin_inventory_get)
 ROUTE(GET,    "/admin/scanners",                    ADMIN_PAGE,      web_admin_scanners_get)
+ROUTE(GET,    "/admin/sites",                       ADMIN_PAGE,      web_admin_sites_get)
 ROUTE(GET,    "/admin/hooks",                       ADMIN_PAGE,      web_admin_hooks_get)
 ROUTE(GET,    "/admin/remotes",                     ADMIN_PAGE,      web_admin_remotes_get)
 ROUTE(GET,    "/admin/delegations",                 ADMIN_PAGE,      web_admin_delegations_get)

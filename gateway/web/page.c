@@ -252,6 +252,11 @@ int web_admin_inventory_get(struct request *rq)
 	return reply_page(rq, "admin_inventory", "");
 }
 
+int web_admin_sites_get(struct request *rq)
+{
+	return reply_page(rq, "admin_sites", "");
+}
+
 int web_admin_scanners_get(struct request *rq)
 {
 	return reply_page(rq, "admin_scanners", "");

@@ -125,7 +125,7 @@ ROUTES = {
     "/search": {"GET": ("page", 200)},
     **{f"/admin{section}": {"GET": ("page", 200)} for section in (
         "", "/users", "/organizations", "/issuers", "/packages", "/hooks", "/remotes", "/delegations",
-        "/audit-log", "/inventory", "/scanners")},
+        "/audit-log", "/inventory", "/scanners", "/sites")},
     "/settings/tokens": {"GET": ("page", 200)},
     "/settings/tokens/new": {"GET": ("page", 200)},
     "/settings/profile": {"GET": ("page", 200)},

@@ -15,6 +15,7 @@ const SECTIONS = {
 	"/admin/packages": t.packages,
 	"/admin/inventory": t.accountPages.inventory,
 	"/admin/scanners": a.scanners,
+	"/admin/sites": a.sites,
 	"/admin/hooks": t.accountPages.hooks,
 	"/admin/remotes": t.accountPages.remotes,
 	"/admin/delegations": t.accountPages.delegations,

@@ -54,7 +54,7 @@ async function restoreWindow() {
 /** @param {Effects} effects @param {string} restorable from restoreWindow() */
 function effectsOf({deleted, deferred, refused, pause}, restorable) {
 	return [
-		pause && notice("warning", t.cleanupPaused(pause.until)),
+		pause && notice("warning", texts.cleanupPaused(pause.until)),
 		group(t.goesNow, deleted, ""),
 		group(t.waits, deferred, t.waitsWhy),
 		group(t.refused, refused, ""),

@@ -1,8 +1,7 @@
-// /admin: the list of problems, the state of the storage, the lists of disks and second sites, and the switches for read-only and maintenance mode.
+// /admin: the list of problems, the state of the storage, the list of disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
 import {bucketSection} from "./bucket.js";
 import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
-import {siteSection} from "./sites.js";
 
 /** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
 
@@ -221,24 +220,16 @@ function keepFresh(show, stale) {
 adminPage(async state => {
 	const stale = el("div"),
 		status = el("div"),
-		controls = el("div", {class: "health-controls"}),
-		sites = el("div", {class: "health-controls"});
-	/** The list of problems explains a failure. @param {import("./core.js").Session} modes */
-	const showSites = async modes => {
-		const found = modes.maintenance === null && (await api("admin/sites", {anonymous: true}).catch(() => null));
-		if (found && !sites.querySelector(":focus") && !document.querySelector("dialog"))
-			fill(sites, siteSection(found.data.sites, modes.read_only === null));
-	};
+		controls = el("div", {class: "health-controls"});
 	/** @param {Storage} storage @param {Api.Problems} list @param {import("./core.js").Session} modes */
 	const show = (storage, list, modes) => {
 		const parts = drawHealth(storage, list, modes);
 		fill(status, parts[0]);
 		// Replacing the controls would close an open menu and move the keyboard focus.
 		if (!controls.querySelector("[open], :focus") && !document.querySelector("dialog")) fill(controls, parts[1]);
-		showSites(modes);
 	};
 	// In sequence, because the first request may have to elevate the session.
 	show((await admin(STORAGE)).data, (await admin(PROBLEMS)).data, state);
 	keepFresh(show, stale);
-	return [stale, status, controls, sites];
+	return [stale, status, controls];
 });

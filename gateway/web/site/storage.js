@@ -261,7 +261,7 @@ async function previewRules(draft, seconds) {
 }
 
 /** @param {Api.CleanupPause} pause */
-const pauseNotice = pause => pause && notice("warning", t.cleanupPaused(pause.until));
+const pauseNotice = pause => pause && notice("warning", texts.cleanupPaused(pause.until));
 
 /** @param {any[]} images */
 function imageTable(images) {

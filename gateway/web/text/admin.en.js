@@ -6,6 +6,7 @@ const a = {
 	users: "Users",
 	issuers: "Identity providers",
 	scanners: "Scanners",
+	sites: "Sites",
 	auditLog: "Audit log",
 	confirm: "Confirm access",
 	confirmWhy: "After you confirm, you can administer the registry for 15 minutes.",

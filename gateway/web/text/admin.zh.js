@@ -6,6 +6,7 @@ const a = {
 	users: "用户",
 	issuers: "身份提供商",
 	scanners: "扫描器",
+	sites: "站点",
 	auditLog: "审计日志",
 	confirm: "确认您的身份",
 	confirmWhy: "确认后 15 分钟内可以管理整个镜像仓库。",

@@ -234,8 +234,6 @@ const t = {
 	lookFirst: "Run a complete preview before you delete.",
 	deleteThese: "Delete these versions",
 	deleted: (/** @type {number} */ n) => `${plural(n, "version", "versions")} deleted`,
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`Deletion by last pull is paused until ${until ? new Date(until).toLocaleString("en") : "a silent second site reports or is removed"}, because pull counts may be incomplete.`,
 	reasons: words({
 		paused: "deletion by last pull is paused",
 		needed: "referenced by another image",

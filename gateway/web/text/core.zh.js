@@ -220,8 +220,6 @@ const t = {
 	lookFirst: "请先预览将删除的内容。",
 	deleteThese: "删除这些",
 	deleted: (/** @type {number} */ n) => `已删除 ${n} 个版本`,
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`拉取计数可能不完整，按最近拉取的删除已暂停，直到${until ? new Date(until).toLocaleString("zh") : "无报告的第二站点恢复报告或被移除"}。`,
 	reasons: words({
 		paused: "按最近拉取的删除已暂停",
 		needed: "有其他镜像需要它",

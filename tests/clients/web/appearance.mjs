@@ -55,6 +55,7 @@ const PAGES = {
 	"/admin/issuers": given.admin,
 	"/admin/packages": given.admin,
 	"/admin/scanners": given.admin,
+	"/admin/sites": given.admin,
 	"/admin/hooks": given.admin,
 	"/admin/remotes": given.admin,
 	"/admin/delegations": given.admin,

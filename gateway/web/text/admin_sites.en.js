@@ -1,7 +1,8 @@
-// The English texts of site/sites.js.
+// The English texts of site/admin_sites.js.
 
 const texts = {
-	title: "Second sites",
+	why: "Retention by last pull and cache eviction pause while a second site is silent.",
+	none: "No second site is registered. A site registers when its first gateway starts.",
 	reported: "Last report",
 	silent: "Silent",
 	lag: "Lag",

@@ -1,5 +1,5 @@
-// The table of second sites on the Health page.
-import {admin} from "./admin.js";
+// /admin/sites: lists and removes the registered second sites.
+import {admin, adminPage} from "./admin.js";
 import {ago, badge, confirmDialog, count, el, t, table} from "./core.js";
 
 /** @param {string} name */
@@ -9,8 +9,9 @@ async function remove(name) {
 	location.reload();
 }
 
-/** @param {Api.Site[]} sites @param {boolean} mayChange */
-export function siteSection(sites, mayChange) {
+adminPage(async ({read_only}) => {
+	/** @type {Api.SiteList} */
+	const {sites} = (await admin("admin/sites")).data;
 	const row = (/** @type {Api.Site} */ {name, reported_at, silent, lag_seconds}) =>
 		el(
 			"tr",
@@ -18,8 +19,8 @@ export function siteSection(sites, mayChange) {
 			el("td", {class: "wide"}, el("bdi", {class: "name"}, name)),
 			el("td", {class: "time", "data-label": texts.reported}, ago(reported_at), silent && [" ", badge(texts.silent, "warning")]),
 			el("td", {class: "time", "data-label": texts.lag}, lag_seconds === null ? texts.unknown : texts.seconds(count(lag_seconds))),
-			el("td", {class: "act"}, mayChange && el("button", {type: "button", class: "danger", click: () => remove(name)}, t.remove)),
+			el("td", {class: "act"}, read_only === null && el("button", {type: "button", class: "danger", click: () => remove(name)}, t.remove)),
 		);
 	const columns = [t.name, [texts.reported, "time"], [texts.lag, "time"], ["", "act"]];
-	return sites.length > 0 && el("section", null, el("h2", null, texts.title), table(columns, sites.map(row)));
-}
+	return [el("p", {class: "quiet"}, sites.length > 0 ? texts.why : texts.none), sites.length > 0 && table(columns, sites.map(row))];
+});
