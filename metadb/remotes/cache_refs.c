@@ -24,20 +24,30 @@ static void read_claim(void *arg, struct pg_rows *r, int row)
 	};
 }
 
+#define CLAIM_SQL(lease)                                                       \
+	"SELECT verdict, valid_ms, package_id, (ref).lookups, (ref).outcome, " \
+	"(ref).digest, CASE WHEN verdict <> 2 OR $6 < 0 THEN (ref).body END, " \
+	"(ref).message, (ref).state, (ref).retry_after, "                      \
+	"(ref).absent IS TRUE, (ref).previous_id "                             \
+	"FROM cache_ref_claim($1, $2, $3, $4, $5, nullif($6, -1), " lease ")"
+
 int await_cache_ref_claim(struct metadb *db, struct arena *a, const struct cache_key *key,
 			  const char *stored, int64_t seen, struct cache_claim *out)
 {
-	return await_db_row(
-		db, a,
-		DB_WRITE("SELECT verdict, valid_ms, package_id, (ref).lookups, (ref).outcome, "
-			 "(ref).digest, CASE WHEN verdict <> 2 OR $6 < 0 THEN (ref).body END, "
-			 "(ref).message, (ref).state, (ref).retry_after, "
-			 "(ref).absent IS TRUE, (ref).previous_id "
-			 "FROM cache_ref_claim($1, $2, $3, $4, $5, nullif($6, -1), "
-			 "$7 * interval '1 ms')",
-			 key->remote_id, key->name, key->reference, key->anonymous, stored,
-			 seen, CACHE_CLAIM_MS),
-		read_claim, out);
+	return await_db_row(db, a,
+			    DB_WRITE(CLAIM_SQL("$7 * interval '1 ms'"), key->remote_id,
+				     key->name, key->reference, key->anonymous, stored, seen,
+				     CACHE_CLAIM_MS),
+			    read_claim, out);
+}
+
+int await_cache_ref_read(struct metadb *db, struct arena *a, const struct cache_key *key,
+			 const char *stored, struct cache_claim *out)
+{
+	return await_db_row(db, a,
+			    DB_READ(CLAIM_SQL("NULL"), key->remote_id, key->name,
+				    key->reference, key->anonymous, stored, INT64_C(-1)),
+			    read_claim, out);
 }
 
 int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,

@@ -48,7 +48,7 @@ struct cache_claim {
 		CLAIM_NOT_NEEDED, /* `ref` is valid */
 		CLAIM_GRANTED,
 		CLAIM_TAKEN,	 /* by another worker: try again with `lookups` */
-		CLAIM_READ_ONLY, /* the database is not adopted */
+		CLAIM_READ_ONLY, /* the database is not adopted, or the row was only read */
 		CLAIM_PINNED,	 /* the stored tag is immutable */
 	} verdict;
 	struct cache_ref ref; /* the last result */
@@ -63,6 +63,10 @@ struct cache_claim {
  */
 int await_cache_ref_claim(struct metadb *db, struct arena *a, const struct cache_key *key,
 			  const char *stored, int64_t seen, struct cache_claim *out) MUST_CHECK;
+
+/* The same without a claim, for a lookup that stores nothing. */
+int await_cache_ref_read(struct metadb *db, struct arena *a, const struct cache_key *key,
+			 const char *stored, struct cache_claim *out) MUST_CHECK;
 
 /* Records the result of a granted claim and releases it. */
 int await_cache_ref_finish(struct metadb *db, const struct cache_key *key,

@@ -6,6 +6,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/request/worker.h"
+#include "metadb/core/standby.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
@@ -89,14 +90,32 @@ static bool await_prepare(struct manifest_source *source, int64_t remote_id, boo
 	return true;
 }
 
+/* A lookup that loses the primary database continues without a claim if there is a standby. */
+static int await_try_claim(struct lookup *l, const struct cache_key *key, int64_t seen,
+			   struct cache_claim *claim)
+{
+	struct metadb *db = l->source.worker->metadb;
+
+	if (!l->read_only) {
+		int rc = await_cache_ref_claim(db, l->source.arena, key, l->query.stored, seen,
+					       claim);
+		struct standby_state standby;
+
+		metadb_standby(db, &standby);
+		if (rc == 0 || rc == -ECANCELED || !standby.in_use)
+			return rc;
+		l->read_only = true;
+	}
+	return await_cache_ref_read(db, l->source.arena, key, l->query.stored, claim);
+}
+
 /* Polls until the lookup is ours or another worker has finished it. */
 static int await_claim(struct lookup *l, const struct cache_key *key, struct cache_claim *claim)
 {
 	int64_t seen = -1, delay = POLL_MIN_MS, deadline = clock_now_ms() + MISS_WAIT_MS;
 
 	for (;;) {
-		int rc = await_cache_ref_claim(l->source.worker->metadb, l->source.arena, key,
-					       l->query.stored, seen, claim);
+		int rc = await_try_claim(l, key, seen, claim);
 
 		if (rc < 0)
 			return rc;
@@ -129,7 +148,7 @@ static void await_run(struct lookup *l, int64_t remote_id)
 		return;
 	/* Removing the login must not expose the results that needed it. */
 	key.anonymous = l->source.anonymous || l->remote.username[0] == '\0';
-	if (!l->read_only && !l->query.unrecorded)
+	if (!l->query.unrecorded)
 		rc = await_claim(l, &key, &claim);
 	if (rc < 0) {
 		lookup_set_error(result, &l->source, rc);
@@ -147,7 +166,7 @@ static void await_run(struct lookup *l, int64_t remote_id)
 		result->valid_ms = claim.valid_ms;
 		return;
 	}
-	l->read_only = claim.verdict == CLAIM_READ_ONLY;
+	l->read_only |= claim.verdict == CLAIM_READ_ONLY;
 	rc = l->query.await_fetch(l);
 	if (rc < 0)
 		lookup_set_error(result, &l->source, rc);

@@ -247,7 +247,7 @@ END $$;
 
 -- Claims a lookup for p_lease, unless its last result is still valid or another gateway holds the claim. Returns the
 -- row afterwards. p_stored: the digest that the tag points to here, or NULL. p_seen: the value of `lookups` when the
--- caller began to wait; any later result is valid for it.
+-- caller began to wait; any later result is valid for it. A NULL p_lease only reads, and so works on a standby.
 -- verdict: 0 use the row, 1 claimed, 2 claimed by another gateway, 3 the database accepts no changes,
 -- 4 the tag is immutable
 CREATE OR REPLACE FUNCTION cache_ref_claim(p_remote bigint, p_name text, p_reference text, p_anonymous boolean,
@@ -262,15 +262,19 @@ BEGIN
 	package_id := (SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.name = p_name
 		AND p.deleted_at IS NULL);
 	IF p_stored IS NOT NULL AND tag_rule(package_id, p_reference) IS NOT NULL THEN
-		PERFORM cache_prefetch(p_remote, package_id, p_reference);
+		PERFORM cache_prefetch(p_remote, package_id, p_reference) WHERE p_lease IS NOT NULL;
 		verdict := :CLAIM_PINNED;
 		RETURN;
 	END IF;
 	SELECT * INTO ref FROM remote_ref f WHERE f.remote_id = p_remote AND f.name = p_name
 	AND f.reference = p_reference AND f.anonymous = p_anonymous;
 	-- The image may have been stored after the 404 for its signature.
-	IF ref.outcome IN (:CACHE_ABSENT, :CACHE_DENIED) AND ref.manifest_id IS NULL
-		AND p_reference LIKE 'sha256-%' AND adopted() THEN
+	IF (ref.outcome IN (:CACHE_ABSENT, :CACHE_DENIED) AND ref.manifest_id IS NULL
+		AND p_reference LIKE 'sha256-%') IS NOT TRUE THEN
+		NULL;
+	ELSIF p_lease IS NULL THEN
+		ref.absent := cache_tag_subject(package_id, p_reference) IS NOT NULL;
+	ELSIF adopted() THEN
 		UPDATE remote_ref f SET manifest_id = m.id, absent = true
 		FROM (SELECT l.id FROM manifest l
 			WHERE l.id = cache_tag_subject(cache_ref_claim.package_id, p_reference) FOR KEY SHARE) m
@@ -287,6 +291,8 @@ BEGIN
 	valid_ms := extract(epoch FROM ref.checked_at - now()) * 1000 + lifetime * 1000::bigint;
 	IF valid_ms > 0 OR ref.lookups > p_seen THEN
 		verdict := :CLAIM_NOT_NEEDED;
+	ELSIF p_lease IS NULL THEN
+		verdict := :CLAIM_READ_ONLY;
 	ELSIF ref.claimed_until > now() THEN
 		verdict := :CLAIM_TAKEN;
 	ELSIF NOT adopted() THEN
