@@ -96,6 +96,8 @@ static int await_inspect_first(struct request *rq, const struct manifest_info *m
 	rc = await_inspection_for_pull(rq->worker->metadb, rq->arena, m->id, &job);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
+	if (task_caller()->used_standby)
+		cache = NULL; /* only stored blobs can be inspected */
 	if (cache != NULL && job.has_config)
 		rc = cache->await_fetch(rq, &job.config);
 	if (rc == 0 && cache != NULL && job.has_layer)

@@ -10,6 +10,7 @@
 #include "gateway/text/strict_json.h"
 #include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/config_read.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/compute/compute.h"
 #include "proto/json/image_keys.h"
@@ -89,7 +90,10 @@ int await_inspect(struct worker *w, struct arena *a, const struct inspection *jo
 
 	if (rc == 0 && job->has_layer)
 		rc = await_inspect_layer(w, a, job);
-	return rc < 0 ? rc : await_inspection_finish(w->metadb, job->manifest_id, rc > 0);
+	/* A standby cannot record the result, and its verdicts assume a negative one. */
+	if (rc < 0 || (rc == 0 && task_caller()->used_standby))
+		return rc;
+	return await_inspection_finish(w->metadb, job->manifest_id, rc > 0);
 }
 
 bool await_inspect_next(struct worker *w)
