@@ -98,6 +98,8 @@ const char *auth_create_denial_reason(struct request *rq, const char *owner,
 				      const struct permissions *s);
 /* Likewise *why the registry's mode stops every change. Codes of metadb/core/metadb.h. */
 int await_auth_changes_stopped(struct request *rq, const char **why) MUST_CHECK;
+/* Why a second site rejects changes. */
+const char *auth_site_message(struct request *rq);
 
 /*
  * May the caller pull from that other package? 0 and its id; ERR_NOT_FOUND: no, or it does not

@@ -14,6 +14,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "proto/async/task.h"
 #include "proto/base/metrics.h"
 
 #define RETRY_AFTER "60"
@@ -51,7 +52,7 @@ static int refuse_mode(struct request *rq, const struct registry_modes *m)
 	return reply_error_by_kind(rq, UNAVAILABLE, "%s", mode_words(rq, m));
 }
 
-static const char *site_words(struct request *rq)
+const char *auth_site_message(struct request *rq)
 {
 	const struct settings *s = rq->worker->set;
 
@@ -65,8 +66,8 @@ static const char *site_words(struct request *rq)
 static int refuse_site(struct request *rq)
 {
 	if (rq->api_kind == API_REGISTRY)
-		return reply_error_with(rq, 403, DENIED, "[]", "%s", site_words(rq));
-	return reply_error_by_kind(rq, DENIED, "%s", site_words(rq));
+		return reply_error_with(rq, 403, DENIED, "[]", "%s", auth_site_message(rq));
+	return reply_error_by_kind(rq, DENIED, "%s", auth_site_message(rq));
 }
 
 int await_auth_changes_stopped(struct request *rq, const char **why)
@@ -74,12 +75,14 @@ int await_auth_changes_stopped(struct request *rq, const char **why)
 	struct registry_modes now;
 	int rc;
 
-	*why = at_second_site(rq->worker) ? site_words(rq) : NULL;
+	*why = at_second_site(rq->worker) ? auth_site_message(rq) : NULL;
 	if (*why != NULL || rq->caller->mode == MODE_NORMAL)
 		return 0;
 	rc = await_modes(rq->worker->metadb, rq->arena, &now);
 	if (rc == 0 && modes_effective(&now) != MODE_NORMAL)
 		*why = mode_words(rq, &now);
+	else if (task_caller()->used_standby)
+		*why = "the registry is read-only while its primary database is unreachable";
 	return rc;
 }
 

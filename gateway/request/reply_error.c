@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "metadb/core/standby.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/base/utf8.h"
 
@@ -334,6 +337,12 @@ static const char no_room[] =
 /* What to tell the user about a failure that lasts; NULL: the usual "try again". */
 static const char *excuse(const struct request *rq, int rc)
 {
+	struct standby_state standby;
+
+	metadb_standby(rq->worker->metadb, &standby);
+	if (rc == ERR_UNAVAILABLE && standby.fallback && !task_caller()->may_use_standby)
+		return "the registry's primary database is unreachable: existing tokens can "
+		       "still pull, but changes, sign-ins and new tokens fail until it returns";
 	if (rc == ERR_NOT_ADOPTED)
 		return not_adopted;
 	if (rc == ERR_STANDBY_LAG)

@@ -59,6 +59,9 @@ void caller_limit(const struct metadb *db, const struct batch_item *lookup, stru
 	if (c->mode == MODE_NORMAL)
 		c->mode = MODE_READ_ONLY;
 	c->stale = lookup->standby_lag_ms > db->standby_max_lag_ms;
+	/* A browser cannot sign out now, but can still show public packages anonymously. */
+	if (c->stale && c->state == CALLER_ACTIVE && c->kind == TOKEN_SESSION)
+		c->state = CALLER_EXPIRED;
 }
 
 static void bind(struct pg_stmt *s, struct batch_item *const *item, size_t count)

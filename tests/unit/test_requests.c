@@ -21,6 +21,7 @@
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/core/standby.h"
 #include "proto/base/cidr.h"
 #include "tests/unit/http_fake.h"
 
@@ -28,6 +29,12 @@ static struct worker worker;
 static struct settings set = {
 	.gateway_public_url = "", .gateway_cors_origins = "", .gateway_requests = 3};
 static int handled;
+
+void metadb_standby(const struct metadb *db, struct standby_state *out)
+{
+	(void)db;
+	*out = (struct standby_state){.lag_ms = -1};
+}
 
 int await_mirror_resolve(struct request *rq)
 {

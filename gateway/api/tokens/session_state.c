@@ -16,6 +16,7 @@
 #include "metadb/core/modes.h"
 #include "metadb/credentials/identities.h"
 #include "metadb/problems/list.h"
+#include "proto/async/task.h"
 #include "proto/problems/problems.h"
 
 #define ISSUERS_MAX	  20
@@ -137,6 +138,16 @@ static int await_storage_problems(struct request *rq, json_t **out)
 	return rc;
 }
 
+/* For an empty message, the web UI shows a translated text of its own. */
+static json_t *read_only_message(struct request *rq, const struct registry_modes *modes)
+{
+	if (at_second_site(rq->worker))
+		return json_string(auth_site_message(rq));
+	if (modes->read_only.on)
+		return json_string(modes->read_only.message);
+	return task_caller()->used_standby ? json_string("") : json_null();
+}
+
 static int await_reply_session(struct request *rq, bool with_storage)
 {
 	const struct caller *c = rq->caller;
@@ -169,8 +180,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o}, s:o, s:o, s:o*}", "user", user,
 			  "organizations", orgs.all, "owned_organizations", orgs.owns,
 			  "sign_on_needed", orgs.hidden, "sign_in", "password", true, "issuers",
-			  api_objects(rq, issuers), "read_only",
-			  now.read_only.on ? json_string(now.read_only.message) : json_null(),
+			  api_objects(rq, issuers), "read_only", read_only_message(rq, &now),
 			  "maintenance",
 			  now.maintenance.on ? json_string(now.maintenance.message)
 					     : json_null(),
