@@ -98,6 +98,7 @@ def test_changes_are_rejected_with_the_url_of_the_first_site(first, site, user, 
                          ("DELETE", f"/v2/{name}/manifests/latest"), ("POST", "/api/v3/session"),
                          ("DELETE", "/api/v3/user/packages/container/app")):
         assert url in ok(registry.call(method, path), 403).text
+    assert url in ok(registry.call("GET", "/api/v3/session"), 200).json()["read_only"]
     # The client obtains its token from this site, and does not retry.
     with pytest.raises(Failed, match=f"read-only site frankfurt.*{url}"):
         run("skopeo", "copy", "--src-tls-verify=false", "--dest-tls-verify=false", "--src-creds", user.credentials,

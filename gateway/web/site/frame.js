@@ -189,7 +189,7 @@ export async function page(title, draw) {
 		if (state.user) new BroadcastChannel(SIGNED_IN).postMessage(state.user.login);
 		fill(
 			top,
-			state.read_only !== null && el("p", {class: "notice", role: "status"}, state.read_only || t.readOnly),
+			state.read_only !== null && el("p", {class: "notice", role: "status"}, translateError(state.read_only, t.apiErrors) || t.readOnly),
 			header(state),
 		);
 		document.documentElement.classList.toggle("read-only", state.read_only !== null);

@@ -58,6 +58,7 @@ const t = {
 		[/^Not Found$/, "该内容不存在，或者您无权访问。"],
 		[/^Requires authentication$/, "请登录后继续。"],
 		[/^this is the read-only site (\S+): .* at (\S+)$/, "这是只读站点 $1。请在 $2 推送、登录或进行更改。"],
+		[/^the registry's primary database is unreachable:.*/, "数据库暂时不可用。可以拉取，但不能登录或修改。"],
 		[/^Package not found\.$/, "该软件包已被删除，或者您已无权访问。"],
 		[/^you need the write role on the package (\S+):.*/, "您需要 $1 的写入角色。软件包的管理员可以授予该角色。"],
 		[/^you need the admin role on the package (\S+):.*/, "您需要 $1 的管理角色。软件包的管理员可以授予该角色。"],
