@@ -17,7 +17,7 @@ WORKLOADS = {"gateway": "Deployment", "keeper": "Deployment", "storage": "Statef
 # Values that the first chart did not have. `helm upgrade --reuse-values` from that chart leaves them undefined.
 ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes", "extraVolumeMounts", "encryption",
          "backendTls", "nodePort", "loadBalancerIP", "preflight", "updateStrategy", "bucket", "serviceAccount",
-         "ephemeral", "toBucket", "recipients", "scanner", "standby"}
+         "ephemeral", "toBucket", "recipients", "scanner", "standby", "site"}
 
 
 def objects_with(**values):

@@ -52,6 +52,7 @@ app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 {{- $sets := dict -}}
 {{- range .Values.storage.zones }}{{ $_ := set $sets (printf "%s-storage-%s" $name .) . }}{{ end -}}
 {{- if not $sets }}{{ $_ := set $sets (printf "%s-storage" $name) "" }}{{ end -}}
+{{- if include "packhouse.site" . }}{{ $sets = dict }}{{ end -}}
 {{- toJson $sets }}
 {{- end }}
 

@@ -14,6 +14,8 @@ bucket.{{ . }}: use the chart value bucket.{{ . }} instead
 {{- end }}
 bucket.credentials_file: use the chart value bucket.existingSecret instead
 bucket.ca: use the chart value bucket.caSecret instead
+site.name: use the chart value site.name instead
+site.primary_url: use the chart value site.primaryUrl instead
 keeper.storage_pods: use the chart value storage.updateStrategy instead
 gateway.cache_dir: use the chart value gateway.cacheVolume instead, or set gateway.cache_size to 0 to turn the cache off
 gateway.drain_delay: use the chart value gateway.drainDelay instead

@@ -79,7 +79,7 @@ volumes:
 {{- with .values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}
 
-{{- if .Values.backup.enabled }}
+{{- if and .Values.backup.enabled (not (include "packhouse.site" .)) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "backup" "values" .Values.backup }}
 apiVersion: v1

@@ -1,6 +1,6 @@
 {{- $name := include "packhouse.name" . }}
 {{- $new := .Capabilities.APIVersions.Has "policy/v1" }}
-{{- range list "storage" "gateway" }}
+{{- range ternary (list "storage" "gateway") (list "gateway") (empty (include "packhouse.site" .)) }}
 {{- $who := dict "root" $ "component" . }}
 ---
 apiVersion: policy/{{ ternary "v1" "v1beta1" $new }}

@@ -105,6 +105,7 @@ spec:
         {{- include "packhouse.databaseUrl" . | nindent 8 }}
         {{- with include "packhouse.standbyEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.encryptionEnv" . }}{{ . | nindent 8 }}{{ end }}
+        {{- with include "packhouse.siteEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.bucketEnv" (dict "root" $ "reader" "gateway") }}{{ . | nindent 8 }}{{ end }}
         {{- with .Values.gateway.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}

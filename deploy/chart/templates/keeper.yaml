@@ -1,3 +1,4 @@
+{{- if not (include "packhouse.site" .) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "keeper" "values" .Values.keeper }}
 {{- $rollout := eq (include "packhouse.updateStrategy" .) "OnDelete" }}
@@ -112,3 +113,4 @@ spec:
       {{- with include "packhouse.bucketVolume" . }}{{ trim . | nindent 6 }}{{ end }}
       {{- with .Values.keeper.extraVolumes }}{{ toYaml . | nindent 6 }}{{ end }}
       {{- end }}
+{{- end }}

@@ -60,7 +60,7 @@ env:
 {{- $containers := list }}
 {{- $volumes := list }}
 {{- /* Each program runs with --check and with the image, arguments, environment and files of its rendered workload. */}}
-{{- range $component := list "gateway" "keeper" "storage" }}
+{{- range $component := ternary (list "gateway" "keeper" "storage") (list "gateway") (empty (include "packhouse.site" .)) }}
 {{- $pod := dict }}
 {{- range include (printf "%s/%s.yaml" $.Template.BasePath $component) $ | splitList "\n---\n" }}
 {{- $object := fromYaml . }}

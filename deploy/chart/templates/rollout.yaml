@@ -1,6 +1,6 @@
 {{/* The keepers replace outdated storage pods one at a time, which Kubernetes cannot do across StatefulSets. */}}
 
-{{- if eq (include "packhouse.updateStrategy" .) "OnDelete" }}
+{{- if and (eq (include "packhouse.updateStrategy" .) "OnDelete") (not (include "packhouse.site" .)) }}
 {{- $rules := list
   (dict "apiGroups" (list "apps") "resources" (list "statefulsets") "verbs" (list "list"))
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))

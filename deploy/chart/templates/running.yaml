@@ -1,4 +1,4 @@
-{{- if .Values.running.enabled }}
+{{- if and .Values.running.enabled (not (include "packhouse.site" .)) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "running" "values" dict }}
 {{- $url := include "packhouse.publicUrl" . | required "running.enabled requires publicUrl, the URL from which nodes pull images" }}

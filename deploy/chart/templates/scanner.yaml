@@ -1,5 +1,5 @@
 {{- $values := .Values.scanner | default dict }}
-{{- if $values.enabled }}
+{{- if and $values.enabled (not (include "packhouse.site" .)) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "scanner" "values" $values }}
 {{- $url := include "packhouse.scannerUrl" . }}

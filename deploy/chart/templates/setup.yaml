@@ -1,4 +1,4 @@
-{{- if .Values.secrets.create }}
+{{- if and .Values.secrets.create (not (include "packhouse.site" .)) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "setup" "values" dict }}
 # Creates the Secrets once, through the Kubernetes API. They are not part of the release, so an upgrade does not change

@@ -10,6 +10,7 @@
 {{- fail (printf "storage.ephemeral cannot change while the StatefulSet %s exists: run `packhouse-metadb bucket wait` in mode primary, then delete that StatefulSet" .metadata.name) }}
 {{- end }}
 {{- end }}
+{{- if not (include "packhouse.site" .) }}
 # The headless Service that a StatefulSet requires. No client connects to it.
 apiVersion: v1
 kind: Service
@@ -141,4 +142,5 @@ spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: 1Gi}}
   {{- end }}
+{{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- if .Values.secrets.create }}
+{{- if and .Values.secrets.create (not (include "packhouse.site" .)) }}
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "test" "values" (pick .Values.gateway "nodeSelector" "tolerations") }}
 apiVersion: v1
