@@ -111,14 +111,14 @@ int await_claim_read(struct transfer *t, struct marker *out, struct bucket_error
 }
 
 int await_marker_inspect(struct transfer *t, struct arena *a,
-			 const struct bucket_identity *ours, struct bucket_error *error)
+			 const struct bucket_identity *ours, struct marker *out,
+			 struct bucket_error *error)
 {
-	struct marker m;
-	int rc = await_marker_get(t, a, &m, error);
+	int rc = await_marker_get(t, a, out, error);
 
 	if (rc == ERR_NOT_FOUND)
-		return ours->has_objects ? await_marker_missing(t, a, false, &m, error) : 0;
-	return rc < 0 ? rc : compare_identity(&m, ours, error);
+		return ours->has_objects ? await_marker_missing(t, a, false, out, error) : 0;
+	return rc < 0 ? rc : compare_identity(out, ours, error);
 }
 
 int await_marker_read(struct transfer *t, bool create, struct marker *out,

@@ -38,9 +38,9 @@ int await_marker_read(struct transfer *t, bool create, struct marker *out,
 		      struct bucket_error *error) MUST_CHECK;
 
 /* Like await_marker_read(), but changes neither the bucket nor the database. It returns 0 for a
- * missing marker that the registry would create. */
+ * missing marker that the registry would create, and then leaves *out unchanged. */
 int await_marker_inspect(struct transfer *t, struct arena *a,
-			 const struct bucket_identity *ours,
+			 const struct bucket_identity *ours, struct marker *out,
 			 struct bucket_error *error) MUST_CHECK;
 
 /*

@@ -22,10 +22,17 @@ enum bucket_mode bucket_mode(void)
 	return strcmp(mode, "drain") == 0 ? BUCKET_DRAIN : BUCKET_COPY;
 }
 
+static bool promoting;
+
+void bucket_allow_promotion(void)
+{
+	promoting = true;
+}
+
 bool bucket_writable(void)
 {
 	return *settings()->bucket_url != '\0' && !settings()->bucket_read_only &&
-	       *settings()->site_name == '\0';
+	       (*settings()->site_name == '\0' || promoting);
 }
 
 enum bucket_redirect bucket_redirect(void)

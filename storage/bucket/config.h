@@ -22,6 +22,8 @@ enum bucket_redirect { BUCKET_REDIRECT_NEVER, BUCKET_REDIRECT_COLD, BUCKET_REDIR
 enum bucket_mode bucket_mode(void);
 /* Whether there is a bucket, bucket.read_only is off, and this is not a second site. */
 bool bucket_writable(void);
+/* Lets this process write although it belongs to a second site. */
+void bucket_allow_promotion(void);
 /* BUCKET_REDIRECT_NEVER if there is no bucket. */
 enum bucket_redirect bucket_redirect(void);
 

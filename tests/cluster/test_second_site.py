@@ -4,12 +4,15 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import re
+import threading
 
 import pytest
 
 from harness.bucket import object_key
 from harness.bucket_relay import Relay
 from harness.bucket_store import find_program
+from harness.cluster import ROOT
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, run, wait_for
 from harness.second_site import ADDRESS, SecondSite, add_address
@@ -17,6 +20,7 @@ from harness.second_site import ADDRESS, SecondSite, add_address
 TAKES_LONG = True
 
 MIB = 1 << 20
+RELOAD = "SELECT pg_reload_conf()"
 # Longer than a client waits, so a request that needs a delayed link fails.
 PATIENT = {"database.timeout": "10m", "database.stall_timeout": "10m"}
 
@@ -30,7 +34,7 @@ def start_minio(start_store):
 
 @pytest.fixture(name="first", scope="module")
 def start_first(start_cluster, store):
-    return start_cluster(storage=1, workers=1, hosts=add_address(), settings=store.settings("primary"))
+    return start_cluster(storage=1, workers=1, hosts=add_address(), settings=store.settings("primary", watch_time="1s"))
 
 
 @pytest.fixture(name="user", scope="module")
@@ -181,8 +185,101 @@ def assert_independent(first, site, user, count, after_push=lambda: None):
         assert sum(clients.map(pull, images)) == count
 
 
+def promote_error(site, *options):
+    """As the role packhouse, which may not promote PostgreSQL."""
+    with pytest.raises(Failed) as failure:
+        site.metadb("promote", *options)
+    return failure.value.output
+
+
+def as_superuser(cluster, *statements):
+    with contextlib.closing(cluster.database(superuser=True, name="packhouse")) as server, server.cursor() as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        return cursor.fetchall() if cursor.description else None
+
+
+def test_promotion_is_refused_while_the_first_site_is_alive(first, site, user, store):
+    site.catch_up()
+    with pytest.raises(Failed, match="(?s)A promotion loses.*standby still receives"):
+        site.packhouse("promote", "--dry-run")
+    as_superuser(site, "ALTER SYSTEM SET primary_conninfo = ''", RELOAD)
+    wait_for("the primary is not noticed", lambda: "primary PostgreSQL server responds" in promote_error(site))
+    cut_off = (f"--database.url=host={site.dir}/missing", f"--bucket.url={store.url}")
+    wait_for("the keeper is not noticed", lambda: "keeper still writes" in promote_error(site, *cut_off))
+    assert "cannot promote PostgreSQL" in promote_error(site, "--force")
+    as_superuser(site, "ALTER SYSTEM RESET primary_conninfo", RELOAD)
+    with pytest.raises(Failed, match="does not belong to a second site"):
+        run(ROOT / "deploy/packhouse", "--dir", first.dir, "promote", "--yes")
+
+    # For the promotion below.
+    user.registry().start_upload(f"{user.login}/app")
+    as_superuser(first, "GRANT EXECUTE ON FUNCTION pg_promote TO packhouse")
+
+
 def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay):
     assert_independent(first, site, user, 8, after_push=lambda: replicate(store))
     assert set(relay.take()) == {"GET"}
     with pytest.raises(Failed, match="gateway-1 +ready"):
         site.packhouse("status")
+
+
+def test_dry_run_lists_the_losses(site, user, store):
+    layer = site.registry(user).pull_image(f"{user.login}/many", "v7")[1][1]
+    [(key,)] = as_superuser(site, f"SELECT key FROM object WHERE digest = '\\x{digest_of(layer)[7:]}'")
+    store.delete(f"/replica/{key}")
+    before = store.list("/replica/"), store.read("/replica/packhouse-claim.json")
+    output = site.packhouse("promote", "--dry-run")
+    assert re.search(r"made after \d{4}-.* ago\)\n  uploads in progress: 1\n", output)
+    assert f"bucket: 1\n    {user.login}/many:v7\n" in output
+    assert (store.list("/replica/"), store.read("/replica/packhouse-claim.json")) == before
+    assert as_superuser(site, "SELECT pg_is_in_recovery()") == [(True,)]
+    replicate(store)
+
+
+def test_interrupted_promotion_is_completed_while_pulls_continue(site, user):
+    name, done = f"{user.login}/many", threading.Event()
+    layers = site.registry(user).pull_image(name, "v1")[1]
+
+    def pull():
+        while not done.wait(0.4):
+            assert site.registry(user).pull_image(name, "v1")[1] == layers
+
+    as_superuser(site, "ALTER SYSTEM SET synchronous_standby_names = 'absent'", RELOAD)
+    with concurrent.futures.ThreadPoolExecutor(8) as clients:
+        pulls = [clients.submit(pull) for _ in range(8)]
+        try:
+            assert "Clear synchronous_standby_names" in promote_error(site)
+            assert as_superuser(site, "SELECT pg_is_in_recovery()") == [(False,)]
+            with pytest.raises(Failed, match="--storage 0"):
+                site.packhouse("promote", "--yes", "--storage", 0)
+            site.packhouse("promote", "--yes", "--storage", 1)
+        finally:
+            done.set()
+        for client in pulls:
+            client.result()
+    site.read_environment()
+    new = [*layers, random_bytes(2 * MIB)]
+    site.registry(user).push_image(name, "new", new)
+    assert site.registry(user).pull_image(name, "new")[1] == new
+    site.packhouse("check")
+    assert site.query("SELECT name FROM node WHERE retired_at IS NULL") == [("storage-1",)]
+    assert site.query("SELECT name FROM second_site") == []
+    ok(site.admin("GET", "user"), 200)
+
+    # A repetition must not write off the new disk.
+    site.metadb("promote", "--site.name=frankfurt", f"--database.standby_url={site.env['PACKHOUSE_DATABASE_URL']}")
+    assert site.query("SELECT count(*) FROM node WHERE retired_at IS NULL") == [(1,)]
+
+
+def test_first_site_that_returns_cannot_damage_the_bucket(first, site, user, store):
+    objects = store.list("/replica/blobs/")
+    first.first = ["--set", f"bucket.url=s3://{store.bucket}/replica"]
+    first.up()
+    wait_for("the first site has not noticed", lambda: first.query("SELECT behind FROM cluster") == [(True,)])
+    registry = user.registry()
+    ok(registry.call("POST", f"/v2/{user.login}/many/blobs/uploads/"), 503)
+    with pytest.raises(Failed, match="another registry|restored or replaced"):
+        first.metadb("bucket", "sweep", "--yes", "--keeper.trash_window=1s")
+    assert store.list("/replica/blobs/") == objects
+    site.registry(user).push_image(f"{user.login}/many", "later", [random_bytes(100)])

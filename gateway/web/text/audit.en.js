@@ -163,6 +163,7 @@ const log = {
 		"cluster.pause": "paused rebalancing for {seconds} seconds",
 		"cluster.out_pause": "paused marking disks as out for {seconds} seconds",
 		"cluster.adopt": "adopted the database, accepting its contents as authoritative",
+		"site.promote": "promoted the second site {site}",
 		"cluster.behind": "found that the database is older than the stored data",
 		"bucket.detach": "detached objects in {url} (objects: {objects})",
 		"bucket.own": "took ownership of another registry's objects in {url} (objects: {objects})",

@@ -173,6 +173,7 @@ const log = {
 		"cluster.pause": "将再平衡暂停 {seconds} 秒",
 		"cluster.out_pause": "将磁盘失效标记暂停 {seconds} 秒",
 		"cluster.adopt": "确认了数据库",
+		"site.promote": "将第二站点 {site} 提升为主站点",
 		"cluster.behind": "发现数据库比存储的数据旧",
 		"bucket.detach": "解除了与 {url} 中 {objects} 个对象的关联",
 		"bucket.own": "接管了 {url} 中 {objects} 个原地导入的对象",

@@ -177,7 +177,7 @@ static bool await_test_marker(struct bucket_command *c, struct bucket_probe *pro
 	if (c->db == NULL || await_bucket_identity(c->db, c->arena, settings()->bucket_url,
 						   NULL, NULL, false, &ours) < 0)
 		return false;
-	rc = await_marker_inspect(&t, c->arena, &ours, &c->error);
+	rc = await_marker_inspect(&t, c->arena, &ours, &(struct marker){0}, &c->error);
 	if (rc == 0)
 		probe->checks++;
 	else

@@ -133,4 +133,8 @@ COMMAND(await_adopt_command, IN_TASK, "adopt [--take-over]",
 	"of the registry has used the same bucket, also choose this registry as the\n"
 	"bucket's writer. The command refuses while the other registry is running,\n"
 	"unless you specify --take-over; that registry then rejects pushes.")
+COMMAND(await_promote_command, IN_TASK, "promote [--dry-run] [--force]",
+	"Make this second site's standby the primary, write off the first site's\n"
+	"disks, and take over the bucket. The command refuses while the first site\n"
+	"is alive, unless you specify --force. --dry-run lists what would be lost.")
 /* clang-format on */
