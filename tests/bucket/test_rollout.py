@@ -14,7 +14,7 @@ def test_up_evicts_only_after_all_gateways_have_the_bucket(start_cluster, start_
     user.registry().push_blob(f"{user.login}/app", blob)
     output = configure(cluster, store.settings("tier", evict_after="1s"))
     steps = [line.split(":")[0] for line in output.splitlines() if "bucket" in line]
-    assert steps == ["starting with bucket.mode=copy, until all gateways can read from the bucket",
+    assert steps == ["changed settings", "starting with bucket.mode=copy, until all gateways can read from the bucket",
                      *["restarting metadb", "replacing gateway-1"] * 2]
     wait_until_cold(cluster, digest)
     wait_for_status(cluster, mode="tier", cold_blobs=1, cold_bytes=1000, hot_bytes=0)
