@@ -65,7 +65,6 @@ const t = {
 		[/^Not Found$/, "This item does not exist, or you do not have access to it."],
 		[/^Requires authentication$/, "Sign in to continue."],
 		[/^this is the read-only site (\S+): (.*)/, "This is the read-only site $1: $2"],
-		[/^the registry's primary database is unreachable:.*/, "The database is unavailable. You can pull, but not sign in or make changes."],
 		[/^Package not found\.$/, "The package has been deleted, or you no longer have access to it."],
 		[/^you need the (\w+) role on the package (\S+):.*/, "You need the $1 role on $2. A package admin can grant it."],
 		[/^the registry is temporarily unavailable; try again$/, "The registry is temporarily unavailable. Try again later."],
