@@ -111,5 +111,13 @@ def test_external_postgresql_needs_the_operators_standby(first, user):
             assert set(site.pids()) == {"gateway-1"}
             wait_for("the standby lags", lambda: site.registry(user).manifest(f"{user.login}/app", "external").ok)
             assert site.registry(user).pull_image(f"{user.login}/app", "external")[1] == [layer]
+
+            # A forced promotion after pg_ctl's stops the running first site, which has the same bucket.
+            standby.control("promote")
+            with pytest.raises(Failed, match="primary PostgreSQL server responds"):
+                site.packhouse("promote", "--yes")
+            site.packhouse("promote", "--yes", "--force", "--storage", 1)
+            site.registry(user).push_image(f"{user.login}/app", "promoted", [layer, random_bytes(1000)])
+            wait_for("the first site has not noticed", lambda: first.query("SELECT behind FROM cluster") == [(True,)])
     finally:
         standby.control("stop")
