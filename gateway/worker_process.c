@@ -450,7 +450,7 @@ static void open_clients(struct worker_process *p)
 	if (w->set->cluster_key_file[0] != '\0' && !at_second_site(w)) {
 		if (zkeys_open(w->set->cluster_key_file) < 0)
 			fatal("cannot load cluster.key_file");
-		p->key = gateway_key_new(w->metadb, w->set->cluster_key_file,
+		p->key = gateway_key_new(w->metadb, w->keys, w->set->cluster_key_file,
 					 w->set->gateway_name);
 	}
 	w->store = store_client_new(w->loop, w->bufs, w->name, &hooks);

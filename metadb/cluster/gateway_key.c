@@ -3,20 +3,28 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/credentials/key_watch.h"
 #include "metadb/pg/poller.h"
 #include "proto/async/zkeys.h"
 #include "proto/base/log.h"
 
+#define CHECK_MS  500
 #define RETRY_MS  2000
 #define REPORT_MS 10000
+#define IDLE_MS	  3600000
 
 /* Results of gateway_key_note(). */
 enum { REVOKED, UNKNOWN, KNOWN, OLD };
 
 struct gateway_key {
 	struct poller *poller;
+	struct poller *fallback_poller; /* NULL: this gateway has no fallback key */
+	const struct key_watch *signing;
+	struct peer_key fallback; /* in the latest poll */
+	bool on_fallback;	  /* it uses the fallback key */
 	const char *file;
 	const char *gateway;
 	struct zkey_pair reported; /* the key in the latest poll */
@@ -59,6 +67,28 @@ static void choose_key(struct gateway_key *g)
 	explicit_bzero(&pair, sizeof(pair));
 }
 
+/*
+ * Waits for the gateway's own key, because transactions that add two keys can deadlock. A
+ * temporary signing key, whose signs_from is 0, is not shared with other gateways.
+ */
+static void bind_fallback_key(struct gateway_key *g, struct arena *a, struct pg_stmt *stmt)
+{
+	const struct signing_key *signer = key_watch_signer(g->signing, time(NULL));
+	struct zkey_pair pair;
+
+	if (g->fallback_poller == NULL || g->state < KNOWN || !in_use(&g->reported) ||
+	    signer == NULL || signer->signs_from == 0) {
+		pg_stmt_init(stmt, a, "SELECT 0");
+		return;
+	}
+	zkeys_derive(signer->seed, &pair);
+	g->fallback = pair.public;
+	explicit_bzero(&pair, sizeof(pair));
+	pg_stmt_init(stmt, a, "SELECT gateway_key_note($1, fallback_key_name($2), NULL)");
+	pg_bind_bytes(stmt, g->fallback.bytes, PEER_KEY_BYTES);
+	pg_bind_int8(stmt, signer->id);
+}
+
 static void bind_key(void *arg, struct arena *a, struct pg_stmt *stmt)
 {
 	struct gateway_key *g = arg;
@@ -68,10 +98,11 @@ static void bind_key(void *arg, struct arena *a, struct pg_stmt *stmt)
 	pg_stmt_init(&stmt[0], a, "SELECT gateway_key_note($1, $2, $3)");
 	pg_bind_bytes(&stmt[0], g->reported.public.bytes, PEER_KEY_BYTES);
 	pg_bind_text(&stmt[0], g->gateway);
-	if (in_use(&g->reported))
+	if (in_use(&g->reported) || g->on_fallback)
 		pg_bind_null(&stmt[0], PG_BYTEA);
 	else
 		pg_bind_bytes(&stmt[0], own->bytes, PEER_KEY_BYTES);
+	bind_fallback_key(g, a, &stmt[1]);
 }
 
 static void activate_key(struct gateway_key *g)
@@ -85,7 +116,11 @@ static void activate_key(struct gateway_key *g)
 	}
 	zkeys_use(&g->reported);
 	g->state = KNOWN;
-	log_info("gateway key rotated", NULL);
+	if (g->on_fallback)
+		log_info("switched from the fallback key to this gateway's own key", NULL);
+	else
+		log_info("gateway key rotated", NULL);
+	g->on_fallback = false;
 }
 
 static int read_key_state(void *arg, struct pg_rows *rows)
@@ -97,7 +132,7 @@ static int read_key_state(void *arg, struct pg_rows *rows)
 		return rows[0].error;
 	g->pause_ms = RETRY_MS;
 	if (!in_use(&g->reported)) {
-		if (state >= KNOWN)
+		if (state >= KNOWN || (state == REVOKED && g->on_fallback))
 			activate_key(g);
 		return 0;
 	}
@@ -105,6 +140,8 @@ static int read_key_state(void *arg, struct pg_rows *rows)
 		log_error("this gateway's key was revoked; delete cluster.key_file so that the "
 			  "gateway generates a new key",
 			  NULL);
+	if (state == KNOWN && g->state == UNKNOWN && g->fallback_poller != NULL)
+		poller_now(g->poller); /* to register the fallback key */
 	g->state = state;
 	if (state != OLD || g->stuck)
 		g->pause_ms = REPORT_MS;
@@ -118,24 +155,72 @@ static int64_t pause_ms(void *arg)
 	return g->pause_ms;
 }
 
-/* The statement writes, but it is idempotent, as pollers require. */
+/* The statements write, but they are idempotent, as pollers require. */
 static const struct poller_kind kind = {
 	.what = "registration of the gateway's key",
-	.count = 1,
+	.count = 2,
 	.bind = bind_key,
 	.take = read_key_state,
 	.pause = pause_ms,
 };
 
-struct gateway_key *gateway_key_new(struct metadb *db, const char *file, const char *gateway)
+static bool may_need_fallback(const struct gateway_key *g)
+{
+	return g->state == UNKNOWN && !g->on_fallback;
+}
+
+static void bind_fallback_check(void *arg, struct arena *a, struct pg_stmt *stmt)
+{
+	(void)arg;
+	pg_stmt_init(stmt, a, "SELECT fallback_signing_key($1)");
+	pg_bind_bytes(stmt, zkeys_own()->public.bytes, PEER_KEY_BYTES);
+}
+
+static int use_fallback_key(void *arg, struct pg_rows *rows)
+{
+	struct gateway_key *g = arg;
+	const struct signing_key *key =
+		key_watch_find(g->signing, pg_int(rows, 0, 0), time(NULL));
+	struct zkey_pair pair;
+
+	if (!may_need_fallback(g) || !poller_failed(g->poller) || key == NULL || !key->has_seed)
+		return 0;
+	zkeys_derive(key->seed, &pair);
+	zkeys_use(&pair);
+	explicit_bzero(&pair, sizeof(pair));
+	g->on_fallback = true;
+	log_warn("cannot register this gateway's key; using the fallback key", NULL);
+	return 0;
+}
+
+static int64_t fallback_pause_ms(void *arg)
+{
+	return may_need_fallback(arg) ? CHECK_MS : IDLE_MS;
+}
+
+static const struct poller_kind fallback_kind = {
+	.what = "the fallback key",
+	.server = POLL_STANDBY,
+	.count = 1,
+	.bind = bind_fallback_check,
+	.take = use_fallback_key,
+	.pause = fallback_pause_ms,
+};
+
+struct gateway_key *gateway_key_new(struct metadb *db, const struct key_watch *signing,
+				    const char *file, const char *gateway)
 {
 	struct gateway_key *g = xcalloc(1, sizeof(*g));
 
+	g->signing = signing;
 	g->file = file;
 	g->gateway = gateway;
 	g->state = UNKNOWN;
 	g->pause_ms = RETRY_MS;
 	g->poller = poller_new(db->loop, &db->router, &kind, g);
+	/* The gateways of a second site do not connect to storage daemons. */
+	if (db->router.standby != NULL && !db->router.prefer_standby)
+		g->fallback_poller = poller_new(db->loop, &db->router, &fallback_kind, g);
 	return g;
 }
 
@@ -144,6 +229,8 @@ void gateway_key_free(struct gateway_key *g)
 	if (g == NULL)
 		return;
 	poller_free(g->poller);
+	if (g->fallback_poller != NULL)
+		poller_free(g->fallback_poller);
 	explicit_bzero(&g->reported, sizeof(g->reported));
 	free(g);
 }

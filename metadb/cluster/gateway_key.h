@@ -6,13 +6,19 @@
  * file once every storage daemon knows it. The file thus always holds a key that daemons
  * accept, even if the gateway crashes. A key that an operator puts in the file is distributed
  * in the same way.
+ *
+ * A new gateway cannot register its key while the primary is down. Gateways with a standby
+ * therefore also register a fallback key, which they all derive from the token signing key. A
+ * new gateway uses it until the daemons know its own key.
  */
 #pragma once
 
 #include "metadb/core/metadb.h"
 
 struct gateway_key;
+struct key_watch;
 
-/* Call after zkeys_open(file). Both strings must outlive the result. */
-struct gateway_key *gateway_key_new(struct metadb *db, const char *file, const char *gateway);
+/* Call after zkeys_open(file). The arguments must outlive the result. */
+struct gateway_key *gateway_key_new(struct metadb *db, const struct key_watch *signing,
+				    const char *file, const char *gateway);
 void gateway_key_free(struct gateway_key *g);

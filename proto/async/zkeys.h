@@ -34,6 +34,9 @@ int zkeys_next(const char *path, struct zkey_pair *out) MUST_CHECK;
  */
 int zkeys_advance(const char *path) MUST_CHECK;
 
+/* Derives a pair from 32 secret bytes. The pair reveals nothing about them. */
+void zkeys_derive(const unsigned char *seed, struct zkey_pair *out);
+
 /* Sets this process's key pair for all connections opened from now on. */
 void zkeys_use(const struct zkey_pair *own);
 /* Loads or creates the pair in a file, and calls zkeys_use(). Logs errors. */

@@ -140,6 +140,27 @@ H_TEST(gateway_key_is_rotated)
 	assert_int_equal(await_kind(0x22, &number), PEER_GATEWAY);
 }
 
+H_TEST(fallback_key_serves_only_new_gateways_and_expires)
+{
+	int64_t number;
+
+	await_h_sql("SELECT signing_key_insert('', " KEY("40") ", now(), 'infinity')");
+	await_h_sql("SELECT gateway_key_note(" KEY(
+		"41") ", fallback_key_name(max(id)), NULL) FROM signing_key");
+	assert_int_equal(await_h_int("SELECT fallback_signing_key(" KEY("42") ")"), 0);
+	(void)await_distributed(0);
+	await_h_sql("SELECT gateway_key_note(" KEY("42") ", 'new', NULL)");
+	assert_true(await_h_int("SELECT fallback_signing_key(" KEY("42") ")") > 0);
+	(void)await_distributed(0);
+	assert_int_equal(await_h_int("SELECT fallback_signing_key(" KEY("42") ")"), 0);
+	await_h_sql("SELECT key_revoke(" KEY("42") ")");
+	assert_int_equal(await_h_int("SELECT fallback_signing_key(" KEY("42") ")"), 0);
+	assert_int_equal(await_kind(0x41, &number), PEER_GATEWAY);
+	await_h_sql("UPDATE signing_key SET expires_at = now()");
+	(void)await_distributed(0);
+	assert_int_equal(await_kind(0x41, &number), PEER_UNKNOWN);
+}
+
 H_TEST(storage_daemon_key_is_rotated)
 {
 	struct node_announcement n = {.uuid = "00000000-0000-4000-8000-000000000006",
@@ -174,6 +195,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keys_are_listed_until_revoked),
 		cmocka_unit_test(gateway_key_is_rotated),
+		cmocka_unit_test(fallback_key_serves_only_new_gateways_and_expires),
 		cmocka_unit_test(storage_daemon_key_is_rotated),
 		cmocka_unit_test(former_keeper_key_is_revoked),
 		cmocka_unit_test(concurrently_invited_hosts_get_distinct_numbers),

@@ -46,14 +46,30 @@ BEGIN
 	RETURN CASE WHEN FOUND THEN 1 WHEN key_is_old(k.made_at) THEN 3 ELSE 2 END;
 END $$;
 
+-- The name of the fallback key that gateways derive from a signing key.
+CREATE OR REPLACE FUNCTION fallback_key_name(signing_key_id bigint) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT 'fallback key ' || signing_key_id
+$$;
+
+-- For a gateway that cannot register its_key: the signing key whose fallback key the storage daemons know. Returns 0 if
+-- there is none, if the daemons know its_key, or if its_key is revoked.
+CREATE OR REPLACE FUNCTION fallback_signing_key(its_key bytea) RETURNS bigint LANGUAGE sql STABLE AS $$
+	SELECT coalesce(max(s.id), 0) FROM cluster c, signing_key s JOIN peer_key k ON k.name = fallback_key_name(s.id)
+	WHERE k.kind = :KEY_GATEWAY AND k.listed <= c.keys_told AND NOT EXISTS (
+		SELECT FROM peer_key WHERE public = its_key AND (kind <> :KEY_GATEWAY OR listed <= c.keys_told))
+$$;
+
 -- Records that all reachable storage daemons have the list with this number; 0 if some lack the newest. Deletes
--- replaced gateway keys once every worker has had time to switch. If daemons without a key are no longer accepted
--- (`closed`), it also deletes the next keys that they announced. Returns the daemon keys that are due for rotation.
+-- replaced gateway keys once every worker has had time to switch, and fallback keys when their signing keys expire. If
+-- daemons without a key are no longer accepted (`closed`), it also deletes the next keys that they announced. Returns
+-- the daemon keys that are due for rotation.
 CREATE OR REPLACE FUNCTION keys_note_told(its_number bigint, closed boolean) RETURNS bytea LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE node SET next_key = NULL WHERE closed AND key IS NULL AND next_key IS NOT NULL;
 	UPDATE cluster SET keys_told = its_number WHERE keys_told < its_number;
 	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at < now() - interval '10 minutes';
+	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND name LIKE 'fallback key %'
+		AND name NOT IN (SELECT fallback_key_name(id) FROM signing_key WHERE expires_at > now());
 	RETURN (SELECT string_agg(key, '') FROM node WHERE key IS NOT NULL AND retired_at IS NULL
 		AND key_is_old(key_since));
 END $$;
@@ -64,7 +80,8 @@ BEGIN
 	UPDATE cluster SET keys_from = now();
 	PERFORM record(NULL, 'key.rotate', NULL, NULL, '{}');
 	RETURN (SELECT count(*) FROM node WHERE key IS NOT NULL AND key_since < 'infinity' AND retired_at IS NULL)
-		+ (SELECT count(*) FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at IS NULL);
+		+ (SELECT count(*) FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at IS NULL
+			AND name NOT LIKE 'fallback key %');
 END $$;
 
 -- node_announce() for a daemon with this key, or with NULL if it has none and accepts all peers. its_next: its next

@@ -1,0 +1,52 @@
+"""A host and a new gateway start while the primary is unreachable."""
+
+import pytest
+
+from harness.cluster import free_ports
+from harness.registry import random_bytes
+from harness.run import Failed
+from harness.standbys import first_server
+from harness.whole import wait_for
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    made = start_cluster(storage=1, workers=1, keys=True, settings={"storage.local_reads": "off"})
+    yield made
+    made.stop()
+
+
+@pytest.fixture(scope="module")
+def standby(cluster):
+    made = first_server(cluster).standby(free_ports(1))
+    yield made
+    made.control("stop", "--mode=immediate")
+
+
+def test_new_gateway_reads_layers_with_the_fallback_key(cluster, standby):
+    user, layer = cluster.new_user(), random_bytes(300_000)
+    name = f"{user.login}/app"
+    user.registry().push_image(name, "v1", [layer])
+    standby_url = cluster.env["PACKHOUSE_DATABASE_URL"].replace(f":{cluster.ports()['postgres']}/", f":{standby.port}/")
+    cluster.restart("gateway-1", flags=[f"--database.standby_url={standby_url}"])
+    wait_for("the daemon does not know the fallback key", lambda: standby.sql("SELECT fallback_signing_key('')") != "0")
+
+    for process in "gateway-1", "metadb", "storage-1":
+        cluster.kill(process)
+    (cluster.dir / "data/keys/gateway-1").unlink()
+    link = cluster.dir / "primary"  # the primary is unreachable until this link exists
+    cluster.first = ["--set", f"database.url=postgresql://packhouse@/packhouse?host={link}"
+                              f"&port={cluster.ports()['postgres']}", "--set", f"database.standby_url={standby_url}"]
+    with pytest.raises(Failed, match="gateways serve pulls from the standby. Skipped"):
+        cluster.up()
+    assert "migration skipped" in cluster.log("migrate") and "using the fallback key" in cluster.log("gateway-1")
+    assert user.registry().pull_image(name, "v1")[1] == [layer]
+    cluster.first = ["--new-keeper-key"]
+    with pytest.raises(Failed, match="need the primary; nothing was changed"):
+        cluster.up()
+
+    link.symlink_to(standby.socket)
+    cluster.first = []
+    assert "nothing to restart" in cluster.up()
+    wait_for("the gateway keeps the fallback key", lambda: "switched from the fallback key" in cluster.log("gateway-1"))
+    user.registry().push_image(name, "v2", [b"another"])
