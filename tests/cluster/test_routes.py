@@ -304,7 +304,7 @@ def methods_for(name, pattern):
     return [method for method in METHODS if method in ROUTES[pattern] or name == "anonymous" or pattern in SAMPLE]
 
 
-def fill(world, pattern, name="", session=None):
+def fill(world, pattern, name="none", session=None):
     settings = "{package_name}" in pattern
     path = pattern.format(name=name, session=session or world.session, digest=digest_of(world.loose), reference="v1",
                           org=world.namespaces["organization"],
