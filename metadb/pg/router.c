@@ -36,9 +36,14 @@ static struct pg_pool *choose(const struct pg_router *r, const struct pg_pool *f
 
 static bool may_wait(const struct pg_router *r, int64_t began_ms)
 {
-	return task_caller()->waits_for_database && r->waiting < r->waiting_max &&
-	       clock_now_ms() - began_ms < r->wait_ms &&
-	       pg_pool_down_ms(r->primary) < r->wait_ms;
+	const struct task_caller *caller = task_caller();
+
+	if (!caller->waits_for_database || r->waiting >= r->waiting_max ||
+	    clock_now_ms() - began_ms >= r->wait_ms)
+		return false;
+	return pg_pool_down_ms(r->primary) < r->wait_ms ||
+	       (caller->may_use_standby && r->standby != NULL && !r->standby_rejected &&
+		pg_pool_down_ms(r->standby) < r->wait_ms);
 }
 
 static int await_pause(struct pg_router *r)

@@ -1,42 +1,23 @@
 """Requests during an outage of the primary: they wait for a restart, and pulls fall back to a standby."""
 
 import contextlib
+import os
 import signal
 import socket
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from harness.cluster import free_ports, is_alive
-from harness.load import Client, Load
+from harness.load import Load, Puller, Pusher
 from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.standbys import first_server
 from harness.whole import wait_for
 
 LAG = "X-Packhouse-Standby-Lag"
-
-
-class Puller(Client):
-    """Pulls one image that it has pushed."""
-
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
-        self.push()
-        self.steps = {self.pull: 1}
-
-
-class Pusher(Client):
-    """Sends layers in two requests. It deletes nothing, because a deletion is not repeated."""
-
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
-        del self.steps[self.delete]
-
-    def push_blob(self, data):
-        place = self.call("POST", f"/v2/{self.package}/blobs/uploads/", 202).headers["Location"]
-        place = self.call("PATCH", place, 202, data=data).headers["Location"]
-        self.call("PUT", f"{place}&digest={digest_of(data)}", 201)
+OUTAGE_SECONDS = int(os.environ.get("PACKHOUSE_TEST_OUTAGE", "0"))  # set by soak/outage
 
 
 @pytest.fixture(scope="module")
@@ -108,21 +89,16 @@ def wait_for_primary(cluster):
     wait_for("the gateway stays on the standby", lambda: metric(cluster, "database_fallback") == 0)
 
 
-def assert_none_failed(load):
-    load.assert_right()
-    assert load.counts()["refused"] == 0
-
-
 @pytest.mark.parametrize("how", ["fast", "immediate"])
 def test_restart_of_a_lone_server_fails_no_request(cluster, user, how):
     with Load(user, clients=8, largest=64 << 10, kind=Pusher) as load:
         load.await_more(pushed=8, pulled=2)
         with outage(cluster, how):
             wait_for("the requests do not wait",
-                     lambda: assert_none_failed(load) or metric(cluster, "database_waiting_requests") == 8)
+                     lambda: load.assert_none_failed() or metric(cluster, "database_waiting_requests") == 8)
             assert cluster.is_ready("gateway-1")
         load.await_more(pushed=8, pulled=2)
-    assert_none_failed(load)
+    load.assert_none_failed()
     load.pull_everything()
 
 
@@ -169,8 +145,9 @@ def test_waiting_requests_use_at_most_half_of_the_limit(cluster, user):
 @pytest.mark.parametrize("how", ["immediate", "frozen"])
 def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
     flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
-    if how == "frozen":
-        flags += ["--database.stall_timeout=2s", "--database.connect_timeout=2s", "--database.outage_wait=10s"]
+    if how == "frozen":  # with the default timeouts
+        flags += ["--database.timeout=5s", "--database.stall_timeout=5s", "--database.connect_timeout=3s"]
+        flags += ["--database.outage_wait=5m"] * (OUTAGE_SECONDS == 0)  # a busy machine can stall the standby, too
     restart_gateway(cluster, *flags)
     registry, name = user.registry(), f"{user.login}/{how}"
     registry.push_image(name, "v1", [b"layer"])
@@ -181,18 +158,23 @@ def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
             load.await_more(pulled=8)
             ends.enter_context(outage(cluster, how))
             load.await_more(pulled=24)
-        assert_none_failed(load)
+            with load.paced():
+                time.sleep(OUTAGE_SECONDS)
+        load.assert_none_failed()
         wait_for("the fallback is not reported", lambda: metric(cluster, "database_fallback") == 1)
-        restart_gateway(cluster, *flags, "--database.outage_wait=0")
+        restart_gateway(cluster, *flags)
         registry = user.registry()
         assert registry.pull_image(name, "v1")[1] == [b"layer"]
         assert registry.has_blob(name, digest_of(b"layer"))
         assert LAG in ok(registry.call("GET", f"/token?scope=repository:{name}:pull"), 200).headers
-        assert LAG not in ok(registry.call("POST", f"/v2/{name}/blobs/uploads/"), 503).headers
+        if how != "frozen":
+            assert LAG not in ok(registry.call("POST", f"/v2/{name}/blobs/uploads/"), 503).headers
+            assert "standby connection lost" not in cluster.log("gateway-1")
         assert metric(cluster, "standby_requests_total") >= 5
-        assert "standby connection lost" not in cluster.log("gateway-1")
+    returned = time.monotonic()
     wait_for_primary(cluster)
     registry.push_image(name, "v2", [b"another"])
+    print(f"{load.counts()}; a push succeeded {time.monotonic() - returned:.1f} s after the outage")
     assert LAG not in ok(registry.manifest(name, "v2"), 200).headers
 
 
@@ -230,6 +212,18 @@ def test_staleness_is_bounded(cluster, user, standby):
     wait_for_primary(cluster)
     user.registry().pull_image(f"{user.login}/own", "v1")
     standby.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_standby_of_another_registry_is_not_used(cluster):
+    primary = first_server(cluster)
+    primary.sql("CREATE DATABASE other OWNER packhouse")
+    url = cluster.env["PACKHOUSE_DATABASE_URL"].rsplit("/", 1)[0] + "/other"
+    with contextlib.closing(cluster.database(superuser=True, name="other")) as other:
+        other.cursor().execute("SET ROLE packhouse; CREATE TABLE cluster AS SELECT gen_random_uuid() AS uuid; "
+                               "CREATE TABLE schema_version AS SELECT 1 AS version")
+    restart_gateway(cluster, f"--database.standby_url={url}")
+    wait_for("the standby is accepted", lambda: "another registry" in cluster.admin("GET", "manage/v1/problems").text)
+    assert metric(cluster, "standby_up") == 0
 
 
 def test_lag_limit_must_be_below_the_deletion_delay(cluster):

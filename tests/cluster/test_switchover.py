@@ -2,6 +2,7 @@
 operator. The tests run in order, and each one fails over again.
 """
 
+import os
 import signal
 import time
 from urllib.parse import urlsplit
@@ -10,14 +11,16 @@ import pytest
 import requests
 
 from harness.cluster import Stopped
-from harness.load import Load
+from harness.load import Load, Puller, Pusher
 from harness.registry import ok, random_bytes
 from harness.standbys import first_server, know_servers
 from harness.whole import check, number, wait_for, wait_until_whole
 
 TAKES_LONG = True
 
-SETTINGS = {"keeper.reconcile_rate": 10000}
+SOAK = "PACKHOUSE_TEST_OUTAGE" in os.environ
+WAIT = "20s" if SOAK else "5m"
+SETTINGS = {"keeper.reconcile_rate": 10000, "database.outage_wait": WAIT}
 COMMAND = "packhouse-metadb adopt"
 
 
@@ -65,10 +68,11 @@ def adoptions(cluster):
 
 
 def assert_pushes_continue(cluster, load, begin):
-    """By themselves, within seconds; and nothing that was acknowledged is lost."""
+    """Without an operator, and without a failed request."""
     load.await_more(pushed=1)
     print(f"pushes went on after {time.monotonic() - begin:.1f} s")
     load.await_more(pushed=10, pulled=10)
+    load.assert_none_failed()
     assert adoptions(cluster)[-1] == ("true",)
 
 
@@ -76,7 +80,7 @@ def assert_pushes_continue(cluster, load, begin):
 def test_clean_switchover_resumes_pushes(cluster, servers):
     """No commit waits for the standby, but a primary that is shut down waits until it has everything."""
     standby = servers.new_standby()
-    with Load(cluster.new_user(), clients=3, largest=64 << 10) as load:
+    with Load(cluster.new_user(), clients=8, largest=64 << 10, kind=Pusher) as load:
         load.await_more(pushed=10, pulled=5)
         begin = time.monotonic()
         servers.primary.control("stop", "--mode=fast")
@@ -92,6 +96,7 @@ def test_errors_do_not_request_an_operator_before_the_keeper_decides(cluster, se
     standby = servers.new_standby()
     servers.primary.commits_wait(True)
     wait_for("the standby does not know it", lambda: standby.sql("SELECT replicated FROM cluster") == "t")
+    cluster.restart("gateway-1", flags=["--database.outage_wait=0"])
     with Stopped(cluster, "metadb"):
         servers.primary.control("stop", "--mode=fast")
         servers.promote(standby)
@@ -100,6 +105,7 @@ def test_errors_do_not_request_an_operator_before_the_keeper_decides(cluster, se
         for method, path in ("POST", "blobs/uploads/"), ("DELETE", "manifests/v1"):
             assert "try again" in ok(registry.call(method, f"/v2/{name}/{path}"), 503).text
     wait_for("uploads do not resume", lambda: registry.call("POST", f"/v2/{name}/blobs/uploads/").status_code == 202)
+    cluster.restart("gateway-1", flags=[f"--database.outage_wait={WAIT}"])
 
 
 def test_synchronous_failover_resumes_pushes(cluster, servers):
@@ -108,10 +114,11 @@ def test_synchronous_failover_resumes_pushes(cluster, servers):
     wait_for("the keeper does not see it", lambda: number(cluster, "SELECT replicated::integer FROM cluster") == 1)
     hosts = f"host=127.0.0.1,127.0.0.1 port={standby.port},{servers.primary.port}"
     cluster.metadb("migrate", f"--database.url={hosts} dbname=packhouse user=packhouse password={servers.password}")
-    with Load(cluster.new_user(), clients=3, largest=64 << 10) as load:
+    with Load(cluster.new_user(), clients=8, largest=64 << 10, kind=Pusher) as load:
         load.await_more(pushed=10, pulled=5)
         begin = time.monotonic()
         servers.primary.signal(signal.SIGKILL)
+        time.sleep(10 if SOAK else 0)
         servers.promote(standby)
         standby.sql("ALTER SYSTEM SET synchronous_standby_names = ''", "SELECT pg_reload_conf()")
         assert_pushes_continue(cluster, load, begin)
@@ -148,14 +155,18 @@ def test_asynchronous_failover_waits_for_an_operator(cluster, servers):
     user = cluster.new_user()
     registry, name = user.registry(), f"{user.login}/failover"
     registry.push_image(name, "kept", [random_bytes(3000)])
+    pulls = Load(user, clients=8, largest=64 << 10, kind=Puller)
     standby = servers.new_standby()
     wait_for("the keeper does not see it", lambda: number(cluster, "SELECT replicated::integer FROM cluster") == 0)
     standby.control("stop", "--mode=fast")
     missed = [random_bytes(4000)]
     registry.push_image(name, "missed", missed)
-    servers.primary.signal(signal.SIGKILL)
-    standby.start()
-    servers.promote(standby)
+    with pulls:
+        servers.primary.signal(signal.SIGKILL)
+        standby.start()
+        servers.promote(standby)
+        pulls.await_more(pulled=16)
+    pulls.assert_none_failed()
 
     assert_waits(cluster, registry, name)
     registry.pull_image(name, "kept")

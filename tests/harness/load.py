@@ -126,6 +126,28 @@ class LosingUploads(Client):
     loses_uploads = True
 
 
+class Puller(Client):
+    """Pulls one image that it has pushed."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.push()
+        self.steps = {self.pull: 1}
+
+
+class Pusher(Client):
+    """Sends layers in two requests. It deletes nothing, because a deletion is not repeated."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        del self.steps[self.delete]
+
+    def push_blob(self, data):
+        place = self.call("POST", f"/v2/{self.package}/blobs/uploads/", 202).headers["Location"]
+        place = self.call("PATCH", place, 202, data=data).headers["Location"]
+        self.call("PUT", f"{place}&digest={digest_of(data)}", 201)
+
+
 class Resting(Client):
     """For what takes minutes. It works a third of the time: at full speed it would take the processors from what the
     test waits for, and each of its images is more to copy and to compare."""
@@ -169,6 +191,10 @@ class Load:
     def assert_right(self):
         wrong = [wrong for client in self.clients for wrong in client.wrong]
         assert not wrong, wrong
+
+    def assert_none_failed(self):
+        self.assert_right()
+        assert self.counts()["refused"] == self.counts()["broken"] == 0
 
     def counts(self):
         return {key: sum(client.counts[key] for client in self.clients) for key in self.clients[0].counts}
