@@ -68,6 +68,7 @@ struct pg_pool {
 	uint64_t reconnects;
 	bool tried; /* the first attempt to connect has ended */
 	bool unreachable;
+	bool pooler_failing; /* it accepts connections, but its server has not answered */
 	bool was_up;
 	bool logged_down; /* the outage was logged; once is enough */
 	bool closing;
@@ -99,7 +100,7 @@ bool pg_pool_up(const struct pg_pool *p, FILE *why)
 
 bool pg_pool_unreachable(const struct pg_pool *p)
 {
-	return p->unreachable;
+	return p->unreachable || p->pooler_failing;
 }
 
 int64_t pg_pool_down_ms(const struct pg_pool *p)
@@ -143,6 +144,8 @@ static void finish(struct pg_job *job, int rc)
 	job->work.rc = rc;
 	job->outage = (rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) && !p->closing &&
 		      (job->outage || slots_up(p) == 0 || is_silent(p, job));
+	if (p->options.pooled && job->outage && job->work.effect == PG_READ)
+		p->pooler_failing = true;
 	metric_observe_us(M_DATABASE_SECONDS, clock_now_us() - job->queued_us);
 	/* A caller that exhausts its own share is no failure of the database. */
 	if ((rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) &&
@@ -214,10 +217,12 @@ static void on_done(void *arg, struct pg_work *w)
 	slot->used_ms = clock_now_ms();
 	if (p->watchdog != NULL)
 		pg_watchdog_end(p->watchdog, !closed);
-	if (closed)
+	if (closed) {
 		set_up(slot, false);
-	else
+	} else {
 		p->answered_ms = slot->used_ms;
+		p->pooler_failing = false;
+	}
 	for (unsigned i = 0; i < slot->group.count; i++)
 		slot->group.member[i]->outage =
 			w->not_ready || (closed && slot->used_ms < w->deadline_ms);

@@ -76,7 +76,8 @@ void pg_job_submit(struct pg_job *job);
 void pg_job_end(struct pg_job *job);
 
 bool pg_pool_up(const struct pg_pool *p, FILE *why);
-/* True if there is no connection, and the server has refused or ignored an attempt since. */
+/* True if there is no connection, and the server has refused or ignored an attempt since.
+ * Behind a pooler, also from a read's outage until the next response. */
 bool pg_pool_unreachable(const struct pg_pool *p);
 /* How long there has been no connection; 0 while there is one. */
 int64_t pg_pool_down_ms(const struct pg_pool *p);
