@@ -425,6 +425,18 @@ static void watch_signals(struct worker_process *p)
 	sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
+static void load_database_options(struct metadb_options *o, const char *name)
+{
+	metadb_options_load(o, name);
+	if (settings()->database_standby_url[0] != '\0')
+		o->standby_url = settings()->database_standby_url;
+	o->prefer_standby = settings()->site_name[0] != '\0';
+	o->standby_max_lag_ms = settings()->database_standby_max_lag;
+	o->outage_wait_ms = settings()->database_outage_wait;
+	/* Waiting pushes must leave room for the pulls that a standby serves. */
+	o->waiting_max = (unsigned)(settings()->gateway_requests + 1) / 2;
+}
+
 static void open_clients(struct worker_process *p)
 {
 	struct worker *w = &p->worker;
@@ -432,7 +444,7 @@ static void open_clients(struct worker_process *p)
 	struct store_hooks hooks = {
 		.on_stale = on_stale, .on_copy_problem = on_copy_problem, .arg = w};
 
-	metadb_options_load_gateway(&options, w->name);
+	load_database_options(&options, w->name);
 	w->metadb = metadb_open(w->loop, &options);
 	p->problems = problem_reporter_new(w->metadb, w->name, w->set->gateway_name);
 	p->secrets = secret_watch_new(w->metadb, false);

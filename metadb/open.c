@@ -37,18 +37,6 @@ void metadb_options_load(struct metadb_options *o, const char *name)
 	o->chunk_cache = CHUNK_CACHE;
 }
 
-void metadb_options_load_gateway(struct metadb_options *o, const char *name)
-{
-	metadb_options_load(o, name);
-	if (settings()->database_standby_url[0] != '\0')
-		o->standby_url = settings()->database_standby_url;
-	o->prefer_standby = settings()->site_name[0] != '\0';
-	o->standby_max_lag_ms = settings()->database_standby_max_lag;
-	o->outage_wait_ms = settings()->database_outage_wait;
-	/* Waiting pushes must leave room for the pulls that a standby serves. */
-	o->waiting_max = (unsigned)(settings()->gateway_requests + 1) / 2;
-}
-
 void metadb_options_load_command(struct metadb_options *o, const char *name)
 {
 	metadb_options_load(o, name);

@@ -47,10 +47,8 @@ struct metadb_options {
 	unsigned waiting_max;
 };
 
-/* Reads all members from settings(); `name` is kept by reference. */
+/* Reads the common members from settings(); `name` is kept by reference. */
 void metadb_options_load(struct metadb_options *o, const char *name);
-/* The same for a gateway, whose requests wait during an outage and may use a standby. */
-void metadb_options_load_gateway(struct metadb_options *o, const char *name);
 /* The same for a command that somebody waits for: one connection, and patience with a server
  * that is busy. */
 void metadb_options_load_command(struct metadb_options *o, const char *name);

@@ -149,7 +149,8 @@ def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
     flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
     if how == "frozen":  # with the default timeouts
         flags += ["--database.timeout=5s", "--database.stall_timeout=5s", "--database.connect_timeout=3s"]
-        flags += ["--database.outage_wait=5m"] * (OUTAGE_SECONDS == 0)  # a busy machine can stall the standby, too
+        if OUTAGE_SECONDS == 0:  # a busy machine can stall the standby, too
+            flags += ["--database.outage_wait=5m"]
     restart_gateway(cluster, *flags)
     registry, name = user.registry(), f"{user.login}/{how}"
     registry.push_image(name, "v1", [b"layer"])
