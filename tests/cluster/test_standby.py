@@ -118,7 +118,7 @@ def test_push_is_repeated_after_the_response_to_a_commit_was_lost(cluster, user)
             # The keeper's commits are released too, because they hold locks.
             wait_for(f"{function} is not called", lambda: response.done() or "t" in primary.sql(
                 f"SELECT CASE WHEN query ~ '{function}' THEN pg_terminate_backend(pid) "
-                f"ELSE pg_cancel_backend(pid) AND false END {waiting}"))
+                f"ELSE pg_cancel_backend(pid) IS NULL END {waiting}"))
         finally:
             set_standbys("")
         return ok(response.result(), status)
@@ -186,7 +186,8 @@ def test_staleness_is_bounded(cluster, user, standby):
     private, public = f"{revoked.login}/private", f"{revoked.login}/public"
     for name in private, public:
         revoked.registry().push_image(name, "v1", [b"layer"])
-    ok(revoked.registry().call("PUT", "/api/v3/user/packages/container/public/visibility", json={"visibility": "public"}), 200)
+    ok(revoked.registry().call("PUT", "/api/v3/user/packages/container/public/visibility",
+                               json={"visibility": "public"}), 200)
     user.registry().push_image(f"{user.login}/own", "v1", [b"layer"])
     flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
     restart_gateway(cluster, *flags)
