@@ -10,6 +10,7 @@
 #include "metadb/pg/poller.h"
 #include "proto/async/zkeys.h"
 #include "proto/base/log.h"
+#include "proto/model/digest.h"
 
 #define CHECK_MS  500
 #define RETRY_MS  2000
@@ -67,6 +68,21 @@ static void choose_key(struct gateway_key *g)
 	explicit_bzero(&pair, sizeof(pair));
 }
 
+static void derive_fallback_key(const struct signing_key *key, struct zkey_pair *out)
+{
+	static const char label[] = "packhouse cluster key";
+	struct hasher h;
+	struct digest d;
+
+	hasher_init(&h, DIGEST_SHA256);
+	hasher_add(&h, label, sizeof(label));
+	hasher_add(&h, key->seed, sizeof(key->seed));
+	hasher_digest(&h, &d);
+	zkeys_from_secret(d.bytes, out);
+	explicit_bzero(&h, sizeof(h));
+	explicit_bzero(&d, sizeof(d));
+}
+
 /*
  * Waits for the gateway's own key, because transactions that add two keys can deadlock. A
  * temporary signing key, whose signs_from is 0, is not shared with other gateways.
@@ -81,7 +97,7 @@ static void bind_fallback_key(struct gateway_key *g, struct arena *a, struct pg_
 		pg_stmt_init(stmt, a, "SELECT 0");
 		return;
 	}
-	zkeys_derive(signer->seed, &pair);
+	derive_fallback_key(signer, &pair);
 	g->fallback = pair.public;
 	explicit_bzero(&pair, sizeof(pair));
 	pg_stmt_init(stmt, a, "SELECT gateway_key_note($1, fallback_key_name($2), NULL)");
@@ -185,7 +201,7 @@ static int use_fallback_key(void *arg, struct pg_rows *rows)
 
 	if (!may_need_fallback(g) || !poller_failed(g->poller) || key == NULL || !key->has_seed)
 		return 0;
-	zkeys_derive(key->seed, &pair);
+	derive_fallback_key(key, &pair);
 	zkeys_use(&pair);
 	explicit_bzero(&pair, sizeof(pair));
 	g->on_fallback = true;

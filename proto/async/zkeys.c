@@ -18,7 +18,6 @@
 #include "proto/async/zsock_private.h"
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
-#include "proto/model/digest.h"
 
 #define Z85_TEXT    41
 #define FILE_BYTES  256
@@ -92,26 +91,17 @@ static void generate_pair(char text[FILE_BYTES])
 	explicit_bzero(hex, sizeof(hex));
 }
 
-void zkeys_derive(const unsigned char *seed, struct zkey_pair *out)
+void zkeys_from_secret(const unsigned char *bytes, struct zkey_pair *out)
 {
-	static const char label[] = "packhouse cluster key";
 	char public[Z85_TEXT], secret[Z85_TEXT];
-	struct hasher h;
-	struct digest d;
 
-	hasher_init(&h, DIGEST_SHA256);
-	hasher_add(&h, label, sizeof(label));
-	hasher_add(&h, seed, PEER_KEY_BYTES);
-	hasher_digest(&h, &d);
-	memcpy(out->secret, d.bytes, sizeof(out->secret));
+	memcpy(out->secret, bytes, sizeof(out->secret));
 	out->public.set = true;
 	if (zmq_z85_encode(secret, out->secret, sizeof(out->secret)) == NULL ||
 	    zmq_curve_public(public, secret) < 0 ||
 	    zmq_z85_decode(out->public.bytes, public) == NULL)
-		fatal("libzmq could not derive a key pair");
+		fatal("libzmq could not compute a public key");
 	explicit_bzero(secret, sizeof(secret));
-	explicit_bzero(&h, sizeof(h));
-	explicit_bzero(&d, sizeof(d));
 }
 
 /* Writes a temporary file and links it to `path`. If processes race, the first link wins. */

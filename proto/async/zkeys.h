@@ -34,8 +34,8 @@ int zkeys_next(const char *path, struct zkey_pair *out) MUST_CHECK;
  */
 int zkeys_advance(const char *path) MUST_CHECK;
 
-/* Derives a pair from 32 secret bytes. The pair reveals nothing about them. */
-void zkeys_derive(const unsigned char *seed, struct zkey_pair *out);
+/* Makes the pair whose secret key is these PEER_KEY_BYTES bytes. */
+void zkeys_from_secret(const unsigned char *bytes, struct zkey_pair *out);
 
 /* Sets this process's key pair for all connections opened from now on. */
 void zkeys_use(const struct zkey_pair *own);
