@@ -1,5 +1,7 @@
 """A host and a new gateway start while the primary is unreachable."""
 
+import contextlib
+
 import pytest
 
 from harness.cluster import free_ports
@@ -49,4 +51,9 @@ def test_new_gateway_reads_layers_with_the_fallback_key(cluster, standby):
     cluster.first = []
     assert "nothing to restart" in cluster.up()
     wait_for("the gateway keeps the fallback key", lambda: "switched from the fallback key" in cluster.log("gateway-1"))
-    user.registry().push_image(name, "v2", [b"another"])
+
+    def pushes():  # with a single daemon, requests fail while the gateway reconnects with its new key
+        with contextlib.suppress(AssertionError):
+            return user.registry().push_image(name, "v2", [b"another"])
+
+    wait_for("pushes do not resume", pushes)
