@@ -70,7 +70,7 @@ def kubelet_pull(release):
     host = release.get("service", "packhouse-gateway")["spec"]["clusterIP"] + ":80"
     config = pathlib.Path(os.environ["PACKHOUSE_REGISTRY_HOSTS"], host, "hosts.toml")
     config.parent.mkdir(parents=True)
-    config.write_text(f'server = "http://{host}"\n', encoding="utf-8")
+    config.write_text(f'server = "http://{host}"\n[host."http://{host}"]\n', encoding="utf-8")
     context = release.get("deployment", "packhouse-keeper")["spec"]["template"]["spec"]
     token = push_private_images(release, f"http://{host}")
     release.kubectl("create", "secret", "docker-registry", "pull", f"--docker-server={host}",
