@@ -127,10 +127,10 @@ static void check_standby_lag(void)
 
 	if (set->database_standby_url[0] != '\0' &&
 	    set->database_standby_max_lag >= set->keeper_trash_window)
-		settings_wrong("database.standby_max_lag",
-			       "must be less than keeper.trash_window, which is %lld seconds; "
-			       "lower this setting or raise that one",
-			       (long long)set->keeper_trash_window / 1000);
+		settings_wrong(
+			"database.standby_max_lag",
+			"must be less than keeper.trash_window when database.standby_url "
+			"is set; lower this limit or raise that delay");
 }
 
 void gateway_check_settings(void)

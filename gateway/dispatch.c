@@ -19,6 +19,7 @@
 #include "gateway/request/secret_words.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/traceparent.h"
+#include "metadb/core/standby.h"
 #include "metadb/registry/lookups.h"
 #include "proto/async/log_ratelimit.h"
 #include "proto/async/task.h"
@@ -207,6 +208,34 @@ static void await_serve(struct request *rq)
 	}
 }
 
+/* Could the response be wrong because the standby lacks a new token, permission or image? */
+static bool may_be_outdated(struct request *rq)
+{
+	int status = rq->answer.status;
+
+	if (!task_caller()->used_standby || rq->answer.head_sent || rq->answer.none ||
+	    (rq->stream->bytes_in > 0 && rq->form.len == 0))
+		return false;
+	/* Clients begin a pull with an anonymous request, which must not wait. */
+	if (status == 401)
+		return rq->form.len > 0 || request_header(rq, "Authorization") != NULL;
+	return status == 403 || status == 404 || status == 503;
+}
+
+/* During a short outage, a standby must not fail a request that would succeed without it. */
+static void await_serve_confirmed(struct request *rq)
+{
+	struct request fresh = *rq;
+
+	await_serve(rq);
+	if (!may_be_outdated(rq) || !await_metadb_primary(rq->worker->metadb))
+		return;
+	fresh.form = rq->form;
+	fresh.rate_counted = rq->rate_counted;
+	*rq = fresh;
+	await_serve(rq);
+}
+
 static void await_finish(struct request *rq)
 {
 	int rc = await_reply_flush(rq);
@@ -288,7 +317,7 @@ static void TASK_ENTRY run(void *arg)
 	struct http_stream *stream = rq->stream;
 	int64_t us;
 
-	await_serve(rq);
+	await_serve_confirmed(rq);
 	await_finish(rq);
 	us = clock_now_us() - rq->started_us;
 	count(rq, us);

@@ -100,6 +100,7 @@ struct request {
 	const struct auth_snapshot *confirmed_auth;
 	bool bypass_auth_cache; /* the next lookup asks PostgreSQL */
 	struct json_t *said;	/* under /api/v3, once read: by await_api_json() */
+	struct slice form;	/* of POST /token, once read; kept if the request starts over */
 
 	/* The answer; for reply.c and reply_error.c alone; auth_cached.c may put it aside. */
 	struct {

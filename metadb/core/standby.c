@@ -18,13 +18,16 @@ struct standby_watch {
 	int64_t lag_ms; /* -1: not read yet */
 	int64_t read_ms;
 	bool migrated;
+	bool writable;
 };
 
 static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
 {
 	const struct standby_watch *w = arg;
 
-	pg_stmt_init(&stmt[0], a, "SELECT uuid::text, (" SCHEMA_VERSION_SQL ") FROM cluster");
+	pg_stmt_init(&stmt[0], a,
+		     "SELECT uuid::text, (" SCHEMA_VERSION_SQL
+		     "), pg_is_in_recovery() FROM cluster");
 	/* An older schema lacks the function. */
 	pg_stmt_init(&stmt[1], a, w->migrated ? PG_STANDBY_LAG_SQL : "SELECT -1::bigint");
 }
@@ -38,6 +41,7 @@ static int take(void *arg, struct pg_rows *rows)
 	db->router.standby_rejected = db->cluster_uuid[0] != '\0' &&
 				      strcmp(db->cluster_uuid, pg_text(&rows[0], 0, 0)) != 0;
 	w->migrated = pg_int(&rows[0], 0, 1) >= db->schema_needed;
+	w->writable = !pg_bool(&rows[0], 0, 2);
 	w->lag_ms = pg_int(&rows[1], 0, 0);
 	w->read_ms = clock_now_ms();
 	if (w->migrated && !was_migrated)
@@ -95,7 +99,14 @@ void metadb_standby(const struct metadb *db, struct standby_state *out)
 	else if (r->standby_rejected)
 		out->error = "it holds the database of another registry";
 	else if (poller_failed(w->poller))
-		out->error = "it does not respond to queries, or holds no registry's database";
+		out->error = "queries fail; check that the URL names the registry's database";
 	else if (w->read_ms != 0 && !w->migrated)
 		out->error = "its schema is older than this gateway needs";
+	else if (w->writable)
+		out->error = "it is not in recovery, so it is a primary and no standby";
+}
+
+bool await_metadb_primary(struct metadb *db)
+{
+	return await_pg_primary(&db->router);
 }

@@ -14,6 +14,9 @@ struct standby_state {
 
 void metadb_standby(const struct metadb *db, struct standby_state *out);
 
+/* See await_pg_primary() in metadb/pg/router.h. */
+bool await_metadb_primary(struct metadb *db);
+
 /* For metadb_open() and metadb_close(). */
 struct standby_watch *standby_watch_new(struct metadb *db);
 void standby_watch_free(struct standby_watch *w);

@@ -68,7 +68,7 @@ struct pg_pool {
 	uint64_t reconnects;
 	bool tried; /* the first attempt to connect has ended */
 	bool unreachable;
-	bool pooler_failing; /* it accepts connections, but its server has not answered */
+	int64_t pooler_failed_ms; /* since when a pooler's server has not answered; or 0 */
 	bool was_up;
 	bool logged_down; /* the outage was logged; once is enough */
 	bool closing;
@@ -100,11 +100,13 @@ bool pg_pool_up(const struct pg_pool *p, FILE *why)
 
 bool pg_pool_unreachable(const struct pg_pool *p)
 {
-	return p->unreachable || p->pooler_failing;
+	return p->unreachable || p->pooler_failed_ms != 0;
 }
 
 int64_t pg_pool_down_ms(const struct pg_pool *p)
 {
+	if (p->pooler_failed_ms != 0)
+		return clock_now_ms() - p->pooler_failed_ms;
 	return slots_up(p) > 0 ? 0 : clock_now_ms() - p->down_ms;
 }
 
@@ -144,8 +146,9 @@ static void finish(struct pg_job *job, int rc)
 	job->work.rc = rc;
 	job->outage = (rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) && !p->closing &&
 		      (job->outage || slots_up(p) == 0 || is_silent(p, job));
-	if (p->options.pooled && job->outage && job->work.effect == PG_READ)
-		p->pooler_failing = true;
+	if (p->options.pooled && job->outage && job->work.effect == PG_READ &&
+	    p->pooler_failed_ms == 0)
+		p->pooler_failed_ms = clock_now_ms();
 	metric_observe_us(M_DATABASE_SECONDS, clock_now_us() - job->queued_us);
 	/* A caller that exhausts its own share is no failure of the database. */
 	if ((rc == ERR_UNAVAILABLE || rc == ERR_UNKNOWN_OUTCOME) &&
@@ -221,7 +224,7 @@ static void on_done(void *arg, struct pg_work *w)
 		set_up(slot, false);
 	} else {
 		p->answered_ms = slot->used_ms;
-		p->pooler_failing = false;
+		p->pooler_failed_ms = 0;
 	}
 	for (unsigned i = 0; i < slot->group.count; i++)
 		slot->group.member[i]->outage =

@@ -79,7 +79,7 @@ bool pg_pool_up(const struct pg_pool *p, FILE *why);
 /* True if there is no connection, and the server has refused or ignored an attempt since.
  * Behind a pooler, also from a read's outage until the next response. */
 bool pg_pool_unreachable(const struct pg_pool *p);
-/* How long there has been no connection; 0 while there is one. */
+/* How long the server has been without a connection, or unreachable behind a pooler. */
 int64_t pg_pool_down_ms(const struct pg_pool *p);
 /* Why the last connection or attempt has ended. */
 const char *pg_pool_error(const struct pg_pool *p);

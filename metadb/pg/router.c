@@ -56,6 +56,21 @@ static int await_pause(struct pg_router *r)
 	return rc;
 }
 
+bool await_pg_primary(struct pg_router *r)
+{
+	struct task_caller *caller = task_caller();
+	int64_t began_ms = clock_now_ms();
+
+	if (r->prefer_standby)
+		return false;
+	caller->may_use_standby = false;
+	while (pg_pool_unreachable(r->primary))
+		if (!may_wait(r, began_ms) || await_pause(r) < 0)
+			return false;
+	caller->used_standby = false;
+	return true;
+}
+
 int await_pg_routed(struct pg_router *r, enum pg_effect effect, bool idempotent,
 		    pg_attempt *await_attempt, void *arg)
 {

@@ -19,6 +19,11 @@ struct pg_router {
 /* Returns the pool that now serves reads for which the standby is acceptable. */
 struct pg_pool *pg_router_reader(const struct pg_router *r);
 
+/* For a task whose result from the standby was negative, perhaps only because of the lag. Waits
+ * as if there were no standby, and returns true if the task should start over on the primary.
+ */
+bool await_pg_primary(struct pg_router *r);
+
 /* One execution on `pool`. Sets *outage if it failed because of the server's state. */
 typedef int pg_attempt(void *arg, struct pg_pool *pool, bool *outage);
 

@@ -85,6 +85,12 @@ def wait_for_replay(cluster, standby):
     wait_for("the standby is behind", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
 
 
+def pause_replay(cluster, standby):
+    wait_for_replay(cluster, standby)
+    standby.sql("SELECT pg_wal_replay_pause()")
+    wait_for("replay continues", lambda: standby.sql("SELECT pg_get_wal_replay_pause_state()") == "paused")
+
+
 def wait_for_primary(cluster):
     wait_for("the gateway stays on the standby", lambda: metric(cluster, "database_fallback") == 0)
 
@@ -191,9 +197,7 @@ def test_staleness_is_bounded(cluster, user, standby):
     user.registry().push_image(f"{user.login}/own", "v1", [b"layer"])
     flags = [f"--database.standby_url={standby.url}", "--database.outage_wait=0"]
     restart_gateway(cluster, *flags)
-    wait_for_replay(cluster, standby)
-    standby.sql("SELECT pg_wal_replay_pause()")
-    wait_for("replay continues", lambda: standby.sql("SELECT pg_get_wal_replay_pause_state()") == "paused")
+    pause_replay(cluster, standby)
     assert cluster.admin("PUT", f"users/{revoked.login}/suspended", {"reason": "test"}).status_code == 204
     ok(revoked.registry().manifest(private, "v1"), 401, 403)
 
@@ -216,6 +220,31 @@ def test_staleness_is_bounded(cluster, user, standby):
     wait_for_primary(cluster)
     user.registry().pull_image(f"{user.login}/own", "v1")
     standby.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_lagging_standby_fails_no_request_during_a_restart(cluster, standby):
+    restart_gateway(cluster, f"--database.standby_url={standby.url}")
+    pause_replay(cluster, standby)
+    new = cluster.new_user()
+    name = f"{new.login}/new"
+    new.registry().push_image(name, "v1", [b"layer"])
+    form = {"grant_type": "password", "password": new.token, "scope": f"repository:{name}:pull"}
+    with ThreadPoolExecutor(2) as threads:
+        with outage(cluster):
+            wait_for("the fallback does not start", lambda: metric(cluster, "database_fallback") == 1)
+            assert LAG in ok(cluster.anonymous().manifest(name, "v1"), 401).headers
+            responses = [threads.submit(new.registry().manifest, name, "v1"),
+                         threads.submit(cluster.anonymous().call, "POST", "/token", data=form)]
+            wait_for("the requests do not wait", lambda: any(response.done() for response in responses)
+                     or metric(cluster, "database_waiting_requests") == 2)
+        for response in responses:
+            assert LAG not in ok(response.result(), 200).headers
+    standby.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_primary_is_not_reported_as_a_standby(cluster):
+    restart_gateway(cluster, f"--database.standby_url={cluster.env['PACKHOUSE_DATABASE_URL']}")
+    wait_for("it is accepted", lambda: "it is not in recovery" in cluster.admin("GET", "manage/v1/problems").text)
 
 
 def test_standby_of_another_registry_is_not_used(cluster):
