@@ -28,7 +28,8 @@ def test_a_setting_restarts_readers_that_its_prefix_does_not_name(cluster, setti
 
 
 def test_an_alias_is_stored_under_the_released_name(cluster):
-    assert restarted_by(cluster, "--set", "keeper.trash_window=2d", "--set", "keeper.deletion_delay=3d") == ["metadb"]
+    restarted = restarted_by(cluster, "--set", "keeper.trash_window=2d", "--set", "keeper.deletion_delay=3d")
+    assert restarted == ["gateway-1", "metadb"]
     for name, line in ("conf", "keeper.trash_window = 3d\n"), ("options", "set=keeper.trash_window=3d\n"):
         text = (cluster.dir / f"packhouse.{name}").read_text(encoding="utf-8")
         assert line in text and "deletion_delay" not in text

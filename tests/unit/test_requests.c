@@ -36,6 +36,12 @@ void metadb_standby(const struct metadb *db, struct standby_state *out)
 	*out = (struct standby_state){.lag_ms = -1};
 }
 
+bool await_metadb_primary(struct metadb *db)
+{
+	(void)db;
+	return false;
+}
+
 int await_mirror_resolve(struct request *rq)
 {
 	(void)rq;
