@@ -22,6 +22,7 @@ finish_checks() {
 	local pipe line
 	for pipe in "${checks[@]}"; do
 		while IFS= read -r -u "$pipe" line; do
+			line=${line//packhouse-metadb adopt/packhouse adopt} # the name of that command on a host
 			case ${line%% *} in
 			process) processes+=("${line#* }") ;;
 			critical | warning) problems+=("${line#* }"$'\t'"${line%% *}") ;;
@@ -90,6 +91,12 @@ inspect_process() {
 	if [ -n "${why-}" ]; then
 		state=troubled
 		report_finding critical process_not_ready "$name: $why" "see \`packhouse logs $name --problems\`"
+	elif [[ $name = gateway-* &&
+		$(read_private "$name" /metrics) = *$'\npackhouse_gateway_database_fallback '[1-9]* ]]; then
+		state=fallback
+		report_finding critical database_fallback \
+			"$name cannot use the primary database, and reads from the standby" \
+			"\`packhouse logs $name --problems\` shows why"
 	fi
 	[ "$name" = postgres ] || why=$(why_restart "$name")
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
@@ -196,6 +203,10 @@ print_status() {
 		printf '\nPROCESS\tSTATE\tPID\tSINCE\tVERSION\n'
 		printf '%s\n' "${processes[@]}"
 	} | align_columns
+	if [[ ${processes[0]-} = postgres* ]] && has_external_database && ! is_joined &&
+		[[ ${setting[database.url]} != *@(127.0.0.1|localhost):"${ports[postgres]}"* ]]; then
+		echo "postgres is the built-in server, which is unused. The registry uses the server in database.url."
+	fi
 	jq -r 'def gib: . / 1073741824 * 10 | round / 10 | tostring + " GiB";
 		if .nodes then [""], ["DISK", "STATE", "USED", "SIZE", "ZONE"], (.nodes[] |
 			[.name, if .heard then .state else "unreachable" end, (.used_bytes | gib), (.bytes | gib),

@@ -342,7 +342,8 @@ static const char *excuse(const struct request *rq, int rc)
 	metadb_standby(rq->worker->metadb, &standby);
 	if (rc == ERR_UNAVAILABLE && standby.fallback && !task_caller()->may_use_standby)
 		return "the registry's primary database is unreachable: existing tokens can "
-		       "still pull, but changes, sign-ins and new tokens fail until it returns";
+		       "still pull, but you cannot sign in, create access tokens or make other "
+		       "changes until it returns";
 	if (rc == ERR_NOT_ADOPTED)
 		return not_adopted;
 	if (rc == ERR_STANDBY_LAG)

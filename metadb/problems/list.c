@@ -83,8 +83,12 @@ static int await_fallback(struct metadb *db, struct arena *a, json_t **found)
 	const char *detail;
 	int rc = await_db_text(
 		db, a,
-		DB_READ("SELECT format('the primary database is unreachable; the "
-			"standby is %s seconds behind', standby_lag_ms() / 1000)"),
+		DB_READ("SELECT format('the primary database is unreachable%s; the standby is "
+			"%s seconds behind, and database.standby_max_lag is %s seconds', "
+			"CASE WHEN lag > $1::bigint "
+			"THEN ', and only public packages are served' END, "
+			"lag / 1000, $1 / 1000) FROM standby_lag_ms() lag",
+			settings()->database_standby_max_lag),
 		&detail);
 
 	if (rc == 0)

@@ -17,7 +17,7 @@ PROBLEM(CERTIFICATE_EXPIRING, "certificate_expiring", "warning", "A TLS certific
 PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
 
 /* Standbys and second sites */
-PROBLEM(DATABASE_FALLBACK, "database_fallback", "critical", "The primary database is unreachable. Pulls are served from a standby, changes fail, and no other problem is known", "Restore the primary, or promote the standby. Pulls of private packages stop when the lag exceeds `database.standby_max_lag`")
+PROBLEM(DATABASE_FALLBACK, "database_fallback", "critical", "The primary database is unreachable. Pulls are served from a standby, changes fail, and no other problem is known", "Restore the primary, or promote the standby. To keep serving private packages when the lag exceeds `database.standby_max_lag`, raise that limit")
 PROBLEM(STANDBY_UNUSABLE, "standby_unusable", "warning", "A gateway cannot use its standby, so pulls would fail without the primary database", "Check that the standby is running and in recovery, and that `database.standby_url` is correct")
 PROBLEM(STANDBY_LAGGING, "standby_lagging", "warning", "A standby is far behind the primary database", "The standby's log shows why replication has stopped. Check that replay is not paused, and that the primary still has the WAL that it needs")
 PROBLEM(SITE_SILENT, "site_silent", "warning", "A second site does not report its pulls, so retention by last pull and cache eviction are paused", "Check that its gateways are running and can reach the primary database. If the site no longer exists, run `packhouse site remove NAME`")

@@ -3,15 +3,16 @@
 The tests run in order.
 """
 
+import re
 import signal
 
 import pytest
 
-from harness.cluster import free_ports, is_alive
+from harness.cluster import ROOT, free_ports, is_alive
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import ok
 from harness.retention import make_older, run_rules
-from harness.run import wait_for
+from harness.run import Failed, run, wait_for
 from harness.standbys import first_server
 
 RULES = {"rules": [{"name": "used", "tags": ["v*"], "keep": {"pulled_within": "7d"}}]}
@@ -75,19 +76,29 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     listed = ok(cluster.admin("GET", "manage/v1/problems"), 200).json()
     assert listed["stale"] and [problem["code"] for problem in listed["problems"]] == ["database_fallback"]
     assert "seconds behind" in listed["problems"][0]["details"][0]
-    assert "database_fallback" in run_status(cluster.dir)
+    assert "only public" not in run_status(cluster.dir)["database_fallback"]["what"]
+    with (cluster.dir / "packhouse.conf").open("a", encoding="utf-8") as config:
+        config.write("database.standby_max_lag = 1s\n")
+    with pytest.raises(Failed) as failure:
+        run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+    for pattern in (r"gateway-1 +fallback", r"only public packages are served.*standby_max_lag is 1 seconds",
+                    "promote the standby.*raise that limit"):
+        assert re.search(pattern, failure.value.output), failure.value.output
+    with pytest.raises(Failed, match="nodes: the primary database is unavailable; start it"):
+        cluster.metadb("nodes", "--database.command_connect_timeout=1s")
 
     cluster.kill("gateway-1")
     (cluster.dir / "run/gateway-1.pid").unlink()
     cluster.launch("postgres", commands["postgres"])
     cluster.idle.clear()
-    cluster.launch("gateway-1", [*commands["gateway-1"], "--database.standby_max_lag=1s"])
+    cluster.launch("gateway-1", commands["gateway-1"])
     wait_for("the gateway does not use the primary", lambda: cluster.is_ready("gateway-1") and user.registry().call(
         "PUT", "/api/v3/user/retention", json=RULES).status_code == 200)
     preview = ok(user.registry().call("POST", "/api/v3/user/retention/preview", json={"kept": True}), 200).json()
     assert [image["reason"] for image in preview["images"]] == ["no_rule", "paused", "paused"]
     assert preview["cleanup_pause"]["until"] > preview["at"]
-    wait_for_problem(cluster, "cleanup_paused", "gateway-1/1 stopped reporting")
+    wait_for_problem(cluster, "cleanup_paused", "gateway-1/1 may have lost pull counts")
+    assert list_problems(cluster)["cleanup_paused"]["count"] == 1
     wait_for("no keeper starts the pause", lambda: cluster.query("SELECT FROM pull_reporter WHERE missed_at <= now()"))
 
 

@@ -235,13 +235,13 @@ def test_workflow_token_pulls_but_no_new_one_is_issued(cluster, project):
     ok(cluster.anonymous().call("GET", f"/v2/{project.name}/manifests/built",
                                 headers={"Authorization": f"Bearer {bearer}"}), 200)
     message = ok(cluster.anonymous().call("POST", "/api/v3/oidc/token"), 503).json()["message"]
-    assert "existing tokens can still pull" in message
+    assert "existing tokens can still pull" in message and "create access tokens" in message
 
 
 def test_web_ui_is_read_only(cluster, project, browser):
     state = ok(browser.call("GET", "session?include=storage_problems"), 200).json()
     assert (state["user"]["login"], state["owned_organizations"]) == (project.owner.login, [project.org])
-    assert state["read_only"] is not None
+    assert state["read_only"].startswith("The primary database is unreachable. You can pull")
     assert ok(Browser(cluster).call("GET", "session"), 200).json()["read_only"] == state["read_only"]
     actions = ok(browser.call("GET", f"{project.path}?include=viewer"), 200).json()["viewer"]["actions"]
     assert not actions["delete"]["allowed"]
@@ -250,5 +250,7 @@ def test_web_ui_is_read_only(cluster, project, browser):
 def test_session_is_anonymous_beyond_the_lag_limit(cluster, project, cache, browser):
     cluster.restart("gateway-1", environment=["PACKHOUSE_DATABASE_STANDBY_MAX_LAG=1s"])
     wait_for("the session is still valid", lambda: ok(browser.call("GET", "session"), 200).json()["user"] is None)
+    wait_for("the banner does not name the limit",
+             lambda: "Only public packages" in ok(browser.call("GET", "session"), 200).json()["read_only"])
     ok(browser.call("GET", f"orgs/{cache.org}/packages/container/app"), 200)
     ok(browser.call("GET", project.path), 503)

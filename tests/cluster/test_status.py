@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from harness.cluster import ROOT, Stopped
+from harness.cluster import ROOT, Stopped, free_ports
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
@@ -112,6 +112,18 @@ def test_an_unreachable_database_is_reported_without_the_long_wait_of_commands(c
     found = [(problem["code"], problem["what"]) for problem in report["problems"]]
     assert report["stale"] and ("process_not_ready", "postgres: not responding") in found
     assert any(code == "database_unavailable" and "cannot query" in text for code, text in found), found
+
+
+def test_the_unused_built_in_database_is_named(cluster):
+    options = cluster.dir / "packhouse.options"
+    before = options.read_text(encoding="utf-8")
+    options.write_text(f"{before}set=database.url=postgresql://packhouse@127.0.0.1:{free_ports(1)}/x\n", "utf-8")
+    try:
+        done = subprocess.run([PACKHOUSE, "--dir", cluster.dir, "status"], capture_output=True, text=True, timeout=120,
+                              check=False)
+    finally:
+        options.write_text(before, encoding="utf-8")
+    assert "postgres is the built-in server, which is unused" in done.stdout
 
 
 def test_a_full_database_disk_is_named(cluster):

@@ -14,6 +14,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_list.h"
 #include "metadb/core/modes.h"
+#include "metadb/core/standby.h"
 #include "metadb/credentials/identities.h"
 #include "metadb/problems/list.h"
 #include "proto/async/task.h"
@@ -141,11 +142,19 @@ static int await_storage_problems(struct request *rq, json_t **out)
 /* For an empty message, the web UI shows a translated text of its own. */
 static json_t *read_only_message(struct request *rq, const struct registry_modes *modes)
 {
+	struct standby_state standby;
+
 	if (at_second_site(rq->worker))
 		return json_string(auth_site_message(rq));
-	if (modes->read_only.on)
-		return json_string(modes->read_only.message);
-	return task_caller()->used_standby ? json_string("") : json_null();
+	if (!task_caller()->used_standby)
+		return modes->read_only.on ? json_string(modes->read_only.message)
+					   : json_null();
+	metadb_standby(rq->worker->metadb, &standby);
+	if (standby.lag_ms > rq->worker->set->database_standby_max_lag)
+		return json_string("The primary database is unreachable. Only public packages "
+				   "are available, and you are signed out until it returns.");
+	return json_string("The primary database is unreachable. You can pull, but you cannot "
+			   "sign in or make changes.");
 }
 
 static int await_reply_session(struct request *rq, bool with_storage)

@@ -11,7 +11,7 @@ const problemTexts = {
 	writes_disabled: ["镜像仓库处于只读或维护模式", "可在本页下方结束该模式"],
 	certificate_expiring: ["TLS 证书已过期或将在 14 天内过期", "请替换证书文件或 Secret，网关会自动重新加载。`packhouse up` 会续期由 `--tls` 生成的证书"],
 	chunk_cache_failing: ["网关无法使用数据块缓存，拉取会变慢", "网关日志记录了原因。请释放 `gateway.cache_dir` 的空间，或使其可写"],
-	database_fallback: ["主数据库无法访问。拉取由备库提供，更改会失败，且无法得知其他问题", "请恢复主库或提升备库。延迟超过 `database.standby_max_lag` 后，私有软件包将无法拉取"],
+	database_fallback: ["主数据库无法访问。拉取由备库提供，更改会失败，且无法得知其他问题", "请恢复主库或提升备库。延迟超过 `database.standby_max_lag` 后，如需继续提供私有软件包，请提高该上限"],
 	standby_unusable: ["网关无法使用其备库，主数据库不可用时拉取会失败", "请检查备库是否在运行并处于恢复模式，以及 `database.standby_url` 是否正确"],
 	standby_lagging: ["备库远远落后于主数据库", "备库日志记录了复制停止的原因。请检查回放是否被暂停，以及主库是否仍保留所需的 WAL"],
 	site_silent: ["第二站点未报告拉取，按最近拉取的保留清理和缓存淘汰已暂停", "请检查其网关是否在运行、能否连接主数据库。如果该站点已不存在，请运行 `packhouse site remove NAME`"],

@@ -73,6 +73,11 @@ static int run_in_task(struct invocation *in)
 		fatal("cannot start a task");
 	while (!job.ended)
 		loop_turn(loop, 1000);
+	if (job.rc == ERR_UNAVAILABLE && !metadb_up(in->db, NULL))
+		job.rc = command_fail(in, EXIT_FAILURE,
+				      "the primary database is unavailable; start it or check "
+				      "database.url, then try again. `packhouse status` shows "
+				      "what still works");
 	metadb_close(in->db);
 	loop_free(loop);
 	return job.rc;

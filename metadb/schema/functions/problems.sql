@@ -218,8 +218,11 @@ BEGIN
 		'and cache eviction are paused', s.name, rfc3339(s.reported_at))
 	FROM second_site s WHERE site_silent(s)
 	UNION ALL
-	SELECT 'cleanup_paused', format('cleanup by last pull is paused until %s: %s', rfc3339(max(p.until)), p.cause)
-	FROM cleanup_pauses() p WHERE isfinite(p.until) GROUP BY p.cause;
+	SELECT 'cleanup_paused', format('cleanup by last pull is paused until %s: %s may have lost pull counts in an '
+		'outage or a crash', rfc3339(max(p.until)),
+		CASE WHEN count(DISTINCT p.cause) > 5 THEN 'the gateways'
+		ELSE coalesce(string_agg(DISTINCT nullif(p.cause, 'the gateways'), ', '), 'the gateways') END)
+	FROM cleanup_pauses() p WHERE isfinite(p.until) HAVING count(*) > 0;
 END $$;
 
 -- Returns {CODE: {count, details}}, with at most ten details for each code.

@@ -17,17 +17,16 @@ CREATE OR REPLACE FUNCTION cleanup_pause_length() RETURNS interval LANGUAGE sql 
 	SELECT interval '24 hours'
 $$;
 
--- The causes of the pause, and when each ends: 'infinity' for a silent site.
+-- The sites and workers that cause the pause, and when it ends for each: 'infinity' for a silent site.
 CREATE OR REPLACE FUNCTION cleanup_pauses() RETURNS TABLE (until timestamptz, cause text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT * FROM (
-		SELECT 'infinity'::timestamptz, format('the site %s is silent', s.name)
-		FROM second_site s WHERE site_silent(s)
+		SELECT 'infinity'::timestamptz, s.name FROM second_site s WHERE site_silent(s)
 		UNION ALL
-		SELECT coalesce(r.missed_at, now()) + cleanup_pause_length(), r.name || ' stopped reporting pulls'
+		SELECT coalesce(r.missed_at, now()) + cleanup_pause_length(), r.name
 		FROM pull_reporter r WHERE pull_reporter_silent(r)
 		UNION ALL
-		SELECT r.lost_at + cleanup_pause_length(), r.name || ' may have lost pull counts' FROM pull_reporter r
+		SELECT r.lost_at + cleanup_pause_length(), r.name FROM pull_reporter r
 	) p (ends, text) WHERE p.ends > now();
 END $$;
 
