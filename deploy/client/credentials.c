@@ -109,6 +109,7 @@ static struct credentials read_local(const char *dir)
 	c.public_url = or_else(value_in(conf, "gateway.public_url = "), c.origin);
 	c.token = value_in(env, "PACKHOUSE_ADMIN_TOKEN=");
 	c.is_local_admin = true;
+	c.is_second_site = value_in(conf, "site.name = ") != NULL;
 	c.ca = value_in(env, "PACKHOUSE_CA=");
 	c.certificate = c.ca == NULL ? value_in(conf, "gateway.tls_certificate = ") : NULL;
 	return c;
@@ -125,6 +126,10 @@ NORETURN static void fail_without_registry(const char *dir)
 	if (access(format("%s/packhouse.options", dir), F_OK) < 0 && errno != EACCES)
 		fail("there is no registry in %s: create one with `packhouse up`, or select "
 		     "another directory with --dir",
+		     dir);
+	if (access(format("%s/packhouse.env", dir), F_OK) < 0 && errno == ENOENT)
+		fail("%s/packhouse.env is missing: run `packhouse up` to finish the first "
+		     "start",
 		     dir);
 	fail("cannot read %s/packhouse.env: run this command as the user who started the "
 	     "registry",

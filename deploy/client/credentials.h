@@ -11,6 +11,7 @@ struct credentials {
 	const char *certificate; /* a file with the server's own certificate, or NULL */
 	const char *dir;	 /* the registry directory, if the registry is on this host */
 	bool is_local_admin;	 /* the token is the one in that directory */
+	bool is_second_site;	 /* that directory belongs to a second site */
 };
 
 /* The credentials of this invocation. The first call selects them, or fails. */

@@ -71,6 +71,8 @@ static void open_connection(const struct credentials *c)
 {
 	bool is_local = c->dir != NULL || url_is_loopback(invocation.arena, c->origin);
 
+	if (c->token == NULL && c->is_second_site)
+		fail("this host belongs to a second site: run this command at the first site");
 	if (c->token == NULL && c->is_local_admin)
 		fail("this host has no administrator token: run this command on the host with "
 		     "the registry's database");

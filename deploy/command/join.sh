@@ -72,8 +72,9 @@ check_join_state() {
 	is_joined || die "$dir already contains a registry: delete it with \`$down --purge\`, or choose another" \
 		"directory with --dir"
 	[ "$(invitation_field number)" = 0 ] ||
-		die "this host has already joined: use \`packhouse up\` to start it, \`packhouse leave\` to remove" \
-			"it, or an invitation from \`packhouse invite --again\` to update its addresses and keys"
+		die "this host has already joined: use \`packhouse up\` to start it (with --set KEY=VALUE to correct" \
+			"a setting), \`packhouse leave\` to remove it, or an invitation from" \
+			"\`packhouse invite --again\` to update its addresses and keys"
 }
 
 # check_new_disk DIRECTORY: rejects a disk that holds a storage daemon's data
@@ -195,6 +196,14 @@ apply_invitation() {
 	check_settings
 }
 
+# has_join_programs: finds the programs that `packhouse up` will use, and fails if it has yet to build them
+has_join_programs() {
+	has_source || build_dir=$root/../../bin want_build=no
+	build_dir=$(absolute_path "${build_dir:-$root/build/release}") || exit
+	settle_programs
+	[ -x "$build_dir/${program_paths[0]}" ] && { [ "$want_build" = no ] || programs_are_current; }
+}
+
 # accept_invitation URL: exchanges the one-time password for permanent credentials, and saves them
 accept_invitation() {
 	local password secrets own new keys=$dir/data/keys
@@ -311,6 +320,8 @@ command_join() {
 	((${#disks_given[@]} > 0)) || [ "${given[gateways]-0}" != 0 ] || [ "$(invitation_field keeper)" = yes ] ||
 		is_site_invitation ||
 		die "this host has nothing to run: specify disks with --disk DIR, gateways with --gateways N, or both"
+	((${#disks_given[@]} == 0)) || ! is_site_invitation ||
+		die "this invitation is for a second site, which reads layers from the bucket: omit --disk"
 	for word in "${disks_given[@]}"; do
 		check_new_disk "${word#?}"
 	done
@@ -318,13 +329,17 @@ command_join() {
 	check_with_registry "$(invitation_url packhouse "$(invitation_field password)" "$certificate")"
 	check_keepers
 	apply_invitation
+	! has_join_programs || judge_settings "$build_dir/${program_paths[0]}"
 	open_registry_directory
+	! is_site || ! has_join_programs || test_bucket
 	"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/keys" || die "cannot create $dir/data/keys"
 	install_owned "$dir/data/keys/postgres.crt" <"$certificate"
 	accept_invitation "$(invitation_url postgres "$(invitation_field password)" "$certificate")"
 	unlock_registry
 	say "this host has joined the registry as $name"
-	(command_up "${rest[@]}") || die "some processes did not start: fix the error above, then run \`$up\`"
+	(command_up "${rest[@]}") ||
+		die "some processes did not start: fix the error above, then run \`$up\`, with --set KEY=VALUE to" \
+			"correct a setting"
 }
 
 # revoke_own_keys: revokes this host's gateway keys and its database role
@@ -389,10 +404,12 @@ leave() {
 		for name in "${!disk[@]}"; do
 			words+=(--no-disk "${disk[$name]}")
 		done
-		(command_up "${words[@]}" >/dev/null) ||
-			die "this host has not left yet; any draining that has started continues. Run this command" \
-				"again"
-		check_drained
+		if [[ -e $dir/packhouse.conf || -e $dir/bin/packhouse-gateway ]]; then # otherwise, it never started
+			(command_up "${words[@]}" >/dev/null) ||
+				die "this host has not left yet; any draining that has started continues. Run this" \
+					"command again"
+			check_drained
+		fi
 		revoke_own_keys
 	fi
 	command_down --purge

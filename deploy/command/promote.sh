@@ -24,7 +24,7 @@ choose_first_host_options() {
 	option[joined]=0 option[keeper]=yes option[storage]=${given[storage]-3}
 	option[hosts]='' given[hosts]='' # PostgreSQL would have to restart to listen for other hosts
 	apply_hosts_option
-	((${#disks_given[@]} == 0)) || option[storage]=${given[storage]-0}
+	((${#disks_given[@]} == 0)) || option[storage]=${given[storage]-1} # raised to one for each disk
 	check_options
 }
 
@@ -45,6 +45,7 @@ replace_database_credentials() {
 
 promote() {
 	local said
+	[ -z "${flag[json]-}" ] || usage_error "--json is not available for promote"
 	settle_account
 	read_registry
 	is_site || [[ -e $dir/run/promoting && -z ${flag[dry-run]-} ]] ||

@@ -11,6 +11,8 @@ api_seconds=60            # the timeout of a request
 read_environment() {
 	local name value
 	[ ${#environment[@]} -eq 0 ] || return 0
+	[ -e "$dir/packhouse.env" ] ||
+		die "$dir/packhouse.env is missing: run \`packhouse up\` to finish the first start"
 	[ -r "$dir/packhouse.env" ] ||
 		die "cannot read $dir/packhouse.env: run this command as the user who started the registry"
 	while read_pair; do
@@ -54,6 +56,8 @@ api_request() {
 	url=${environment[PACKHOUSE_URL]}
 	choose_tls_options
 	token=${as_token:-${environment[PACKHOUSE_ADMIN_TOKEN]}}
+	[[ -n $token || -z $(read_setting site.name) ]] ||
+		die "this host belongs to a second site: run this command at the first site"
 	[ -n "$token" ] ||
 		die "this host has no administrator token: run this command on the host with the registry's database"
 	[ -z "${3-}" ] || body=(--data-binary @-)

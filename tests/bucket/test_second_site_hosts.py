@@ -9,7 +9,7 @@ import pytest
 from cluster.test_second_site import PATIENT, assert_independent, push
 from cluster.test_second_site import new_user, start_first, start_minio  # noqa: F401
 from harness.bucket import configure
-from harness.cluster import free_ports
+from harness.cluster import ROOT, free_ports
 from harness.dockerd import Dockerd
 from harness.registry import ok, random_bytes
 from harness.run import Failed, run, wait_for
@@ -96,6 +96,29 @@ def test_host_that_leaves_cannot_replicate(first, site):
     site.packhouse("leave")
     assert first_server(first).sql("SELECT count(*) FROM pg_roles WHERE rolreplication AND rolcanlogin"
                                    " AND NOT rolsuper") == "0"
+
+
+def test_typos_in_join_can_be_corrected(first, store, request):
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-site-", dir="/var/tmp"))
+    request.addfinalizer(lambda: shutil.rmtree(folder, ignore_errors=True))
+    folder.chmod(0o755)
+    packhouse = [ROOT / "deploy/packhouse", "--dir", folder / "registry"]
+    join = [*packhouse, "join", invite(first, "--site", "paris"), "--name", "paris-1", "--address", ADDRESS,
+            "--build-dir", first.build_dir, "--no-build", "--no-install"]
+    for options, message in ((["--disk", folder], "omit --disk"),
+                             (["--set", "site.primary_url=registry.example.org"], "the settings are invalid"),
+                             (["--set", f"bucket.url=s3://{store.bucket}-typo/x"], "the test of the bucket failed")):
+        with pytest.raises(Failed, match=message) as failure:
+            run(*join, *options)
+        assert "has joined" not in failure.value.output
+
+    # The port is in use, so the host joins but does not start.
+    with pytest.raises(Failed, match="(?s)has joined.*--set KEY=VALUE to correct"):
+        run(*join, "--port", first.port)
+    for command in (["status"], ["site", "list"]):
+        with pytest.raises(Failed, match="`packhouse up` to finish the first start"):
+            run(*packhouse, *command)
+    assert "has left the registry" in run(*packhouse, "leave", "--yes")
 
 
 def test_external_postgresql_needs_the_operators_standby(first, user):

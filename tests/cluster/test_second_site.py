@@ -94,6 +94,12 @@ def test_site_is_healthy_without_storage_daemons(first, site):
     assert "msg=ready" in site.packhouse("logs").replace('"', "")
 
 
+def test_commands_of_the_first_site_say_so(site):
+    for command in (["check"], ["site", "list"]):
+        with pytest.raises(Failed, match="run this command at the first site"):
+            site.packhouse(*command)
+
+
 def test_changes_are_rejected_with_the_url_of_the_first_site(first, site, user, store):
     registry, url = site.registry(user), f"http://{ADDRESS}:{first.port}"
     name = push(user, site, random_bytes(100))
@@ -202,7 +208,9 @@ def as_superuser(cluster, *statements):
 def test_promotion_is_refused_while_the_first_site_is_alive(first, site, user, store):
     site.catch_up()
     with pytest.raises(Failed, match="(?s)A promotion loses.*standby still receives"):
-        site.packhouse("promote", "--dry-run")
+        site.packhouse("promote", "--dry-run", "--disk", site.dir)
+    with pytest.raises(Failed, match="--json is not available"):
+        site.packhouse("promote", "--dry-run", "--json")
     as_superuser(site, "ALTER SYSTEM SET primary_conninfo = ''", RELOAD)
     wait_for("the primary is not noticed", lambda: "primary PostgreSQL server responds" in promote_error(site))
     cut_off = (f"--database.url=host={site.dir}/missing", f"--bucket.url={store.url}")
@@ -222,6 +230,7 @@ def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay)
     assert set(relay.take()) == {"GET"}
     with pytest.raises(Failed, match="gateway-1 +ready"):
         site.packhouse("status")
+    assert json.loads(site.packhouse("bucket", "test", "--json"))["marker_checked"]
 
 
 def test_dry_run_lists_the_losses(site, user, store):
@@ -232,6 +241,7 @@ def test_dry_run_lists_the_losses(site, user, store):
     output = site.packhouse("promote", "--dry-run")
     assert re.search(r"made after \d{4}-.* ago\)\n  uploads in progress: 1\n", output)
     assert f"bucket: 1\n    {user.login}/many:v7\n" in output
+    assert "not checked: whether this site's credentials may write" in output and "connection lost" not in output
     assert (store.list("/replica/"), store.read("/replica/packhouse-claim.json")) == before
     assert as_superuser(site, "SELECT pg_is_in_recovery()") == [(True,)]
     replicate(store)

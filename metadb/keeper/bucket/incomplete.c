@@ -118,6 +118,26 @@ static void read_layer(void *out, struct pg_rows *r, int row)
 	pg_digest(r, row, 4, &l->digest);
 }
 
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void print_images(json_t *images)
+{
+	const char **names = xrealloc(NULL, (json_object_size(images) + 1) * sizeof(*names));
+	size_t count = 0;
+
+	for (void *i = json_object_iter(images); i != NULL;
+	     i = json_object_iter_next(images, i))
+		names[count++] = json_object_iter_key(i);
+	qsort(names, count, sizeof(*names), compare_names);
+	printf("  images with layers that are not in this site's bucket: %zu\n", count);
+	for (size_t i = 0; i < count; i++)
+		printf("    %s\n", names[i]);
+	free(names);
+}
+
 int await_print_incomplete_images(struct transfer *t, struct bucket_error *error)
 {
 	struct search s = {.transfer = t, .error = error, .images = json_object()};
@@ -141,11 +161,7 @@ int await_print_incomplete_images(struct transfer *t, struct bucket_error *error
 		arena_free(a);
 	}
 	if (rc == 0)
-		printf("  images with layers that are not in this site's bucket: %zu\n",
-		       json_object_size(s.images));
-	for (void *i = json_object_iter(s.images); rc == 0 && i != NULL;
-	     i = json_object_iter_next(s.images, i))
-		printf("    %s\n", json_object_iter_key(i));
+		print_images(s.images);
 	json_decref(s.images);
 	free(s.listed);
 	return rc;

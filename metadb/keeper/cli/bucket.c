@@ -315,6 +315,8 @@ int keeper_bucket(struct invocation *in)
 		options.timeout_ms = optional ? OPTIONAL_DATABASE_MS : STATEMENT_MS;
 		if (optional)
 			options.connect_timeout_ms = OPTIONAL_DATABASE_MS;
+		if (optional && *settings()->site_name && *settings()->database_standby_url)
+			options.url = command_standby_url(in);
 		c->db = metadb_open(c->loop, &options);
 	}
 	if (task_spawn(c->loop, "bucket", NULL, job_main, &job) == NULL)

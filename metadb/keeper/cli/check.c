@@ -287,5 +287,9 @@ int keeper_check(struct invocation *in)
 	if (text != NULL && (*end != '\0' || sample < 1 || sample > PARTITIONS))
 		return command_usage_error("--sample must be a number of partitions, not %s",
 					   text);
+	if (*settings()->site_name != '\0')
+		return command_fail(in, EXIT_USAGE,
+				    "a second site has no disks to check: run this command at "
+				    "the first site");
 	return run_check(sample, command_switch(in, "--json"));
 }

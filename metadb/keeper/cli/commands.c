@@ -3,10 +3,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "metadb/core/metadb.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 
 const char *command_option(const struct invocation *in, const char *name)
 {
@@ -42,6 +44,18 @@ int command_usage_error(const char *fmt, ...)
 	va_end(args);
 	arena_free(a);
 	return EXIT_USAGE;
+}
+
+const char *command_standby_url(const struct invocation *in)
+{
+	const char *url = settings()->database_standby_url;
+	bool uri =
+		strncmp(url, "postgres://", 11) == 0 || strncmp(url, "postgresql://", 13) == 0;
+
+	return arena_printf(in->arena, "%s%ctarget_session_attrs=any", url,
+			    !uri	       ? ' '
+			    : strchr(url, '?') ? '&'
+					       : '?');
 }
 
 struct job {

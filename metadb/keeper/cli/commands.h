@@ -46,6 +46,8 @@ bool command_switch(const struct invocation *in, const char *name);
 /* Prints "packhouse-metadb: NAME: MESSAGE", and returns `status`. */
 int command_fail(const struct invocation *in, int status, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
+/* Returns database.standby_url in a form that connects both before and after a promotion. */
+const char *command_standby_url(const struct invocation *in);
 /* Prints the message with a reference to the help, and returns EXIT_USAGE. */
 int command_usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 

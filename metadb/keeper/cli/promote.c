@@ -20,6 +20,7 @@
 #include "metadb/keeper/bucket/watch.h"
 #include "metadb/keeper/cli/commands.h"
 #include "proto/async/task.h"
+#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
@@ -83,7 +84,13 @@ static int await_claim(struct promotion *p)
 		return rc;
 	claim.position = (struct wire_pg_position){0};
 	snprintf(claim.token, sizeof(claim.token), "%s", token);
-	return await_marker_write(&p->site, BUCKET_CLAIM_KEY, &claim, &p->error);
+	if (await_marker_write(&p->site, BUCKET_CLAIM_KEY, &claim, &p->error) == 0)
+		return 0;
+	return command_fail(p->in, EXIT_FAILURE,
+			    "cannot write to the bucket: %s. Nothing was changed. Give this "
+			    "site's credentials the permissions to write (see bucket.md), and "
+			    "repeat the command",
+			    p->error.reason);
 }
 
 /* Only the marker shows a first site that is running, but cut off from this one. */
@@ -137,7 +144,7 @@ static int await_checks(struct promotion *p)
 	fflush(stdout);
 	if (rc == 0 && p->alive == NULL && !p->force)
 		rc = await_check_marker(p, since_ms);
-	if (rc < 0 || p->alive == NULL)
+	if (rc != 0 || p->alive == NULL)
 		return rc;
 	return command_fail(p->in, EXIT_FAILURE,
 			    "the first site is alive: %s. Nothing was changed. Stop the first "
@@ -206,16 +213,20 @@ static int await_promotion(struct promotion *p)
 	int rc = await_db_object(db, p->in->arena,
 				 DB_READ("SELECT * FROM promotion_state($1)", name), &p->state);
 
-	if (rc < 0)
-		return command_fail(p->in, EXIT_FAILURE,
-				    "cannot query the server in database.standby_url: %s",
-				    err_text(rc));
+	if (rc < 0) {
+		command_fail(p->in, EXIT_FAILURE,
+			     "cannot query the server in database.standby_url: %s",
+			     err_text(rc));
+		(void)metadb_up(db, stderr); /* prints why the connection failed */
+		return EXIT_FAILURE;
+	}
 	if ((rc = await_marker(p, &p->marker)) < 0 ||
 	    (!row_bool(p->state, "promoted") && (rc = await_checks(p)) != 0))
 		return rc;
 	if (p->dry_run) {
 		printf("dry run: the site %s %s promoted\n", name,
 		       row_bool(p->state, "promoted") ? "is already" : "would be");
+		puts("not checked: whether this site's credentials may write to the bucket");
 		return 0;
 	}
 	if ((row_bool(p->state, "in_recovery") && (rc = await_end_recovery(p)) != 0) ||
@@ -228,18 +239,6 @@ static int await_promotion(struct promotion *p)
 	printf("promoted the site %s; pushes work once it runs a keeper and storage daemons\n",
 	       name);
 	return 0;
-}
-
-/* The connection must work both before and after the promotion. */
-static const char *url_of_any_server(struct arena *a, const char *url)
-{
-	bool uri =
-		strncmp(url, "postgres://", 11) == 0 || strncmp(url, "postgresql://", 13) == 0;
-
-	return arena_printf(a, "%s%ctarget_session_attrs=any", url,
-			    !uri	       ? ' '
-			    : strchr(url, '?') ? '&'
-					       : '?');
 }
 
 int await_promote_command(struct invocation *in)
@@ -262,9 +261,10 @@ int await_promote_command(struct invocation *in)
 		return command_fail(in, EXIT_FAILURE,
 				    "the promoted site must write to its bucket; specify "
 				    "--bucket.read_only=false");
+	log_open("metadb", LOG_ERROR); /* the first site is expected to be unreachable */
 	metrics_setup(1);
 	metadb_options_load_command(&options, "packhouse-metadb promote");
-	options.url = url_of_any_server(in->arena, settings()->database_standby_url);
+	options.url = command_standby_url(in);
 	options.timeout_ms = STATEMENT_MS;
 	p.site.db = metadb_open(in->loop, &options);
 	p.site.bucket = bucket_new(in->loop, BUCKET_IN_KEEPER);
