@@ -21,6 +21,12 @@ int await_rule_package(struct metadb *db, const struct remote_job *job, int64_t 
 	return rc == 0 && *id < 0 ? ERR_DENIED : rc;
 }
 
+int await_manifest_has_lost_blob(struct metadb *db, int64_t package_id, const struct digest *d)
+{
+	return await_db_count(db, DB_READ("SELECT manifest_has_lost_blob($1, $2, $3)::integer",
+					  package_id, d));
+}
+
 int await_rule_add_packages(struct metadb *db, int64_t remote_id, const char *const *names,
 			    size_t count)
 {

@@ -25,6 +25,10 @@ struct rule_tag {
  */
 int await_rule_package(struct metadb *db, const struct remote_job *job, int64_t *id) MUST_CHECK;
 
+/* Returns 1 if the manifest or one of its descendants uses a lost blob, otherwise 0. */
+int await_manifest_has_lost_blob(struct metadb *db, int64_t package_id,
+				 const struct digest *d) MUST_CHECK;
+
 /* Creates jobs for the names that match the rule. ERR_LIMIT: a pull rule has too many. */
 int await_rule_add_packages(struct metadb *db, int64_t remote_id, const char *const *names,
 			    size_t count) MUST_CHECK;

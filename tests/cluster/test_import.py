@@ -123,6 +123,15 @@ def test_all_images_are_imported_once(cluster, docker_registry, front, move):
     assert "Copied 0 tags. 5 were already imported, 0 failed." in move(f"{front.url}/all", "--to", house.login)
     assert {path: count for (method, path), count in front.asked.items() if "/manifests/" in path} == {
         f"/v2/all/kinds/manifests/{tag}": 1 for tag in tags}
+
+    # Two tags lead to this layer, through one index and through two.
+    child = house.registry.manifest(name, "1").json()["manifests"][0]["digest"]
+    layer = house.registry.pull_image(name, child)[1][0]
+    cluster.query("UPDATE blob SET lost_at = now() WHERE digest = decode(%s, 'hex')", digest_of(layer)[7:])
+    plan, = json.loads(move(f"{front.url}/all", "--to", house.login, "--dry-run", "--json").splitlines()[-1])
+    assert (plan["new"], plan["size"]) == (2, len(layer))
+    assert "Copied 2 tags. 3 were already imported, 0 failed." in move(f"{front.url}/all", "--to", house.login)
+    assert house.registry.pull_image(name, child)[1][0] == layer
     tokens = cluster.admin("GET", f"admin/users/{house.owner.login}/authorizations?per_page=100").json()
     assert {one["note"] for one in tokens} == {"test"}  # that of the import has ended with it
 

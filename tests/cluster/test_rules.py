@@ -299,14 +299,15 @@ def test_again_restores_what_the_target_of_a_push_rule_has_lost(cluster, upstrea
     assert not upstream.seen(pattern=f"{rule.org}/app/blobs/")
 
 
-def test_again_restores_a_lost_layer_of_a_pull_rule(cluster, upstream):
+@pytest.mark.parametrize("again", [False, True])
+def test_pull_rule_restores_a_lost_layer(cluster, upstream, again):
     rule = Rule(cluster, upstream, "pull", interval=0)
     image = rule.there.put_index("app", "v1").children[1]
     size = rule.run()["app"]["copied_size"]
     upstream.requests.clear()
     assert cluster.query("UPDATE blob SET lost_at = now() WHERE digest = decode(%s, 'hex') RETURNING true",
                          image.layer_digests[0].removeprefix("sha256:"))
-    assert rule.run(again=True)["app"]["copied_size"] == size + len(image.layers[0])
+    assert rule.run(again=again)["app"]["copied_size"] == size + len(image.layers[0])
     assert rule.here.pull("app", image.digest) == (image.manifest, image.layers)
     assert not upstream.seen("GET", f"{rule.org}/app/manifests/")
 

@@ -14,7 +14,7 @@ compare_repository() {
 		([.[].images[]? | select(.retry | not)] | (.[] |
 			if .message and .current == null then
 				"failed|\($package)\(if .tag then ":" + .tag else "@" + .digest end)|\(.message)"
-			elif .tag then "tag|\(.tag)|\(.digest)|\(.current // "")|\(.source_has_current)"
+			elif .tag then "tag|\(.tag)|\(.digest)|\(.current // "")|\(.source_has_current)|\(.lost_layers)"
 			else "untagged|\(.digest)" end, "untagged|\(.referrers[]?)"),
 		(map(select(.message and .current)) | unique_by(.digest) | length | select(. > 0) |
 			"failed|\($package)|\($host) did not list the referrers of \(.) images"))' <<<"$reports" |
@@ -42,6 +42,7 @@ select_tags() {
 		$1 == "untagged" { if (!seen[$2]++) print "-", $2 >list; next }
 		$1 != "tag" { print >>report; tags += index($2, start) == 1; next }
 		{ tag = start $2; tags++; present += $4 != ""; foreign = recorded[tag] != "" && recorded[tag] != from }
+		$6 == "true" { print $2, $3 >list; wanted++; next } # the same image, but with lost layers
 		$3 == $4 {
 			print "same|" tag "|" >>report
 			if (!dry && (digest[tag] != $3 || recorded[tag] != from && (replace || !foreign)))

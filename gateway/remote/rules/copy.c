@@ -1,7 +1,8 @@
 /*
  * Copies an image in dependency order: blobs, images, indexes, referrers. A manifest at the
  * target therefore implies that its children and blobs are there too, unless the target has
- * lost them. A verification does not rely on that, and asks for each of them.
+ * lost them. A verification does not rely on that, and asks for each of them. So does the copy
+ * of a manifest that this registry has with a blob that is marked as lost.
  *
  * Referrers can appear and disappear at any time, so each check of a tag lists those of every
  * manifest below it. The manifests themselves are read from this registry whenever it has them.
@@ -142,6 +143,7 @@ static int await_visit(struct copy *c, const struct digest *d, bool present, int
 	struct rule *r = c->rule;
 	struct manifest_body m = {.digest = *d};
 	char digest[DIGEST_TEXT_MAX];
+	bool verify = r->tag.verify;
 	struct arena *a;
 	int rc = 0;
 
@@ -154,16 +156,20 @@ static int await_visit(struct copy *c, const struct digest *d, bool present, int
 				 "or its indexes are nested too deeply");
 	json_object_set_new(c->seen, digest, json_true());
 	a = arena_new();
-	if (!present || r->tag.verify) {
+	if (!present || verify) {
 		rc = await_side_has(r, a, r->target, d);
 		present = rc > 0;
+	}
+	if (present && !verify && r->target == &local_side) {
+		rc = await_manifest_has_lost_blob(r->db, r->package_id, d);
+		verify = rc > 0;
 	}
 	if (rc >= 0)
 		rc = (present ? &local_side : r->source)->await_read(r, a, &m);
 	c->open_bytes += m.bytes.len;
 	if (rc == 0 && !present)
 		rc = await_copy_missing(c, a, &m, depth);
-	else if (rc == 0 && r->tag.verify)
+	else if (rc == 0 && verify)
 		rc = await_copy_parts(c, &m.parsed, depth);
 	else if (rc == 0)
 		rc = await_visit_children(c, &m.parsed, true, depth);

@@ -125,16 +125,18 @@ static int refuse_image(struct rule *r, struct arena *a, int status)
 				   "it; turn the policy off for the import");
 }
 
-/* Returns 1 or 0. */
+/* Returns 1 or 0. A manifest that is requested by digest must also have no lost blob. */
 static int await_package_has(struct rule *r, struct arena *a, const struct reference *ref,
 			     struct digest *out)
 {
 	int rc = local_side.await_resolve(r, a, ref, out);
 
+	if (rc == 0 && ref->is_digest)
+		rc = await_manifest_has_lost_blob(r->db, r->package_id, out);
 	if (rc < 0 && rc != ERR_NOT_FOUND && rc != -ECANCELED)
 		return rule_fail(r, rc, "cannot look up this tag in this registry: %s",
 				 err_text(rc));
-	return rc == ERR_NOT_FOUND ? 0 : rc < 0 ? rc : 1;
+	return rc == ERR_NOT_FOUND ? 0 : rc < 0 ? rc : rc == 0;
 }
 
 static int await_new_referrers(struct comparison *c, struct rule *r, struct arena *a,
@@ -194,9 +196,13 @@ static int await_compare_tag(struct comparison *c, struct rule *r, struct arena 
 	if (!exists)
 		return 0;
 	json_object_set_new(image, "current", json_string(digest_str(a, &current.digest)));
-	return digest_equal(&source, &current.digest)
-		       ? await_new_referrers(c, r, a, &source, image)
-		       : 0;
+	if (!digest_equal(&source, &current.digest))
+		return 0;
+	rc = await_manifest_has_lost_blob(r->db, r->package_id, &source);
+	if (rc <= 0)
+		return rc < 0 ? rc : await_new_referrers(c, r, a, &source, image);
+	json_object_set_new(image, "lost_layers", json_true());
+	return 0;
 }
 
 /* Harbor keeps the objects of a deleted image until its next garbage collection. */

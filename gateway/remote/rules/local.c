@@ -143,9 +143,9 @@ static int await_plan_blob(struct rule *r, struct arena *a, const struct manifes
 				    : await_blob_find(r->db, a, r->package_id, &blob->digest,
 						      false, &info);
 
-	if (rc != ERR_NOT_FOUND)
+	if (rc == 0 ? !info.lost : rc != ERR_NOT_FOUND)
 		return rc;
-	rc = await_adopt_blob(r, a, blob);
+	rc = rc == 0 ? 0 : await_adopt_blob(r, a, blob); /* adoption replaces no lost blob */
 	if (rc < 0)
 		return rc;
 	json_object_set_new(rc > 0 ? r->adoptable : r->planned_blobs,

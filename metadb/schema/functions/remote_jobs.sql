@@ -432,6 +432,22 @@ BEGIN
 	END LOOP;
 END $$;
 
+-- Whether a manifest of the package, or one of its descendants, uses a lost blob.
+CREATE OR REPLACE FUNCTION manifest_has_lost_blob(p_package bigint, p_algorithm smallint, p_digest bytea)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM blob WHERE lost_at IS NOT NULL) THEN
+		RETURN false;
+	END IF;
+	RETURN EXISTS (WITH RECURSIVE tree (id) AS (
+			SELECT m.id FROM manifest m
+			WHERE m.package_id = p_package AND m.algorithm = p_algorithm AND m.digest = p_digest
+			UNION SELECT m.id FROM tree t JOIN manifest_child c ON c.manifest_id = t.id
+			JOIN manifest m USING (package_id, algorithm, digest))
+		SELECT FROM tree t JOIN manifest_blob r ON r.manifest_id = t.id JOIN blob b USING (algorithm, digest)
+		WHERE b.lost_at IS NOT NULL);
+END $$;
+
 -- Reserves a blob for a run, so that packages that share it do not upload it at the same time. Returns no row while
 -- another run has it. The reservation ends with the run's lease.
 CREATE OR REPLACE FUNCTION rule_blob_claim(p_remote_id bigint, p_lease uuid, p_name text, p_url text, p_digest text)
