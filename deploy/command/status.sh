@@ -197,6 +197,8 @@ print_findings() {
 }
 
 print_status() {
+	local title=Bucket
+	! is_site || title="Bucket of the first site, as its keeper last reported"
 	echo "$(public_url 2>/dev/null), in $dir" # packhouse.conf may be missing
 	! is_site || echo "Second site ${setting[site.name]} of ${setting[site.primary_url]-}"
 	[ ${#processes[@]} -eq 0 ] || {
@@ -215,14 +217,19 @@ print_status() {
 	jq -r 'select(.nodes) | "Replicas of each layer: \(.replicas)" +
 		if .lost_blobs > 0 then " (except lost layers)" else "" end, (select(any(.nodes[]; .shares_filesystem))
 		| "The free space of a shared file system is divided equally among its daemons.")' <<<"$nodes"
-	jq -r 'values | "\nBucket: \(.url), mode \(.mode)\(if .read_only then ", read-only" else "" end), " +
+	jq -r --arg title "$title" 'values | "\n\($title): \(.url), mode \(.mode)" +
+		if .read_only then ", read-only, " else ", " end +
 		if .stale then "state unknown" elif .reachable then "reachable" else "unreachable" end,
 		(select(.stale | not) | "Layers in the bucket: \(.stored_blobs); only there: \(.cold_blobs); " +
 			"waiting to be copied: \(.waiting_blobs)")' <<<"$bucket"
+	! is_site || echo "This site's bucket was not checked. Run \`packhouse bucket check\`, or" \
+		"\`packhouse promote --dry-run\` if the first site is down."
 	[ ${#problems[@]} -eq 0 ] || print_findings "Problems:" "${problems[@]}"
 	[ ${#hints[@]} -eq 0 ] || print_findings "Recommendations:" "${hints[@]}"
 	if [ "$stale" = true ]; then
 		printf '\nThis list is incomplete, because some checks cannot run.\n'
+	elif [[ ${hints[*]} = *$'\tverification_pending\t'* ]]; then
+		printf '\nThis list may be incomplete until the layers are verified.\n'
 	elif [ ${#problems[@]} -eq 0 ]; then
 		printf '\nNo problems found.\n'
 	fi

@@ -205,12 +205,5 @@ int await_server_state(struct metadb *db, struct server_state *out)
 
 int await_adoption_backlog(struct metadb *db)
 {
-	return await_db_count(
-		db,
-		DB_READ("SELECT count(*) + count(*) FILTER (WHERE tries = 0) "
-			"FROM partition_owes WHERE tries <= 3 "
-			"AND (SELECT max(beat_at) FROM keeper) > now() - interval '30s' "
-			"AND since <= (SELECT at FROM audit WHERE action <> 'manifest.push' "
-			"AND action = 'cluster.adopt' AND detail->>'automatic' = 'false' "
-			"ORDER BY id DESC LIMIT 1)"));
+	return await_db_count(db, DB_READ("SELECT adoption_backlog()"));
 }

@@ -13,18 +13,18 @@ static void print_text(FILE *out, const char *before, const json_t *value, const
 	fprintf(out, "%s%s%s", before, line, after);
 }
 
-static bool is_info(const json_t *problem)
+static bool field_is(const json_t *problem, const char *name, const char *value)
 {
-	const char *severity = json_string_value(json_object_get(problem, "severity"));
+	const char *text = json_string_value(json_object_get(problem, name));
 
-	return severity != NULL && strcmp(severity, "info") == 0;
+	return text != NULL && strcmp(text, value) == 0;
 }
 
 bool problem_text_needs_action(const json_t *list)
 {
 	const json_t *first = json_array_get(json_object_get(list, "problems"), 0);
 
-	return first != NULL && !is_info(first);
+	return first != NULL && !field_is(first, "severity", "info");
 }
 
 static void print_problem(FILE *out, const json_t *problem)
@@ -46,11 +46,18 @@ static void print_problem(FILE *out, const json_t *problem)
 void problem_text_print(FILE *out, const json_t *list)
 {
 	const json_t *problems = json_object_get(list, "problems");
+	bool verifying = false;
 
-	for (size_t i = 0; i < json_array_size(problems); i++)
-		print_problem(out, json_array_get(problems, i));
+	for (size_t i = 0; i < json_array_size(problems); i++) {
+		const json_t *problem = json_array_get(problems, i);
+
+		print_problem(out, problem);
+		verifying |= field_is(problem, "code", "verification_pending");
+	}
 	if (!json_is_false(json_object_get(list, "stale")))
 		fputs("This list is incomplete, because some checks cannot run.\n", out);
+	else if (verifying)
+		fputs("This list may be incomplete until the layers are verified.\n", out);
 	else if (!problem_text_needs_action(list))
 		fputs("No problems found.\n", out);
 }

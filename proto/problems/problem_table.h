@@ -7,7 +7,7 @@
 /* clang-format off */
 /* Database and processes */
 PROBLEM(DATABASE_UNAVAILABLE, "database_unavailable", "critical", "The database cannot be queried, so no other problem is known", "Check that PostgreSQL is running and reachable, has free disk space, and has not reached its connection limit")
-PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected until an operator confirms this database", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`")
+PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected until an operator confirms this database", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`. If a second site was promoted, see \"The way back\" in the manual (second-site.md) instead")
 PROBLEM(TRANSACTION_STUCK, "transaction_stuck", "warning", "A long-running write transaction blocks repair and rebalancing", "End the transaction in its session, or with `pg_terminate_backend()`")
 PROBLEM(KEEPER_DOWN, "keeper_down", "critical", "No keeper is running, so repair and garbage collection have stopped, and the state of the storage is unknown", "The keeper's log shows why it stopped. Run `packhouse up`, or check its container")
 PROBLEM(UPGRADE_UNFINISHED, "upgrade_unfinished", "info", "Processes of an older release are running, and do not report their problems", "Finish the upgrade on all hosts")
@@ -33,6 +33,7 @@ PROBLEM(DAEMON_NOT_MARKED_OUT, "daemon_not_marked_out", "warning", "The replicas
 PROBLEM(DAEMON_MARKED_OUT, "daemon_marked_out", "info", "An unreachable storage daemon is marked out", "Bring the disk back, replace it, or run `packhouse nodes remove NAME`")
 PROBLEM(REPLICAS_MISSING, "replicas_missing", "warning", "Some partitions are under-replicated", "The keeper repairs them automatically. If their number does not fall, run `packhouse nodes` and look for an unreachable or full disk")
 PROBLEM(REBALANCING_BLOCKED, "rebalancing_blocked", "warning", "Rebalancing cannot move all replicas", "`packhouse nodes` shows the disks and the remaining moves")
+PROBLEM(VERIFICATION_PENDING, "verification_pending", "info", "The keeper is verifying the layers after a restore, failover or promotion, so lost layers may not be listed yet", "`packhouse check` waits for the result")
 PROBLEM(REBALANCING_PAUSED, "rebalancing_paused", "info", "An operator has paused rebalancing", "`packhouse nodes resume` ends the pause")
 PROBLEM(DISK_WRITE_FAILED, "disk_write_failed", "critical", "A write to a disk has failed, so its storage daemon rejects new data", "Check the kernel log, and restart the daemon. If the error recurs, replace the disk")
 PROBLEM(DISK_FULL, "disk_full", "critical", "A disk is full. Pushes fail if too few other disks have free space", "Add or enlarge a disk, or delete and purge unused images")

@@ -205,6 +205,16 @@ def as_superuser(cluster, *statements):
         return cursor.fetchall() if cursor.description else None
 
 
+def test_status_attributes_the_bucket_figures_to_the_first_site(site):
+    def status():
+        try:
+            return site.packhouse("status")
+        except Failed as failure:  # a warning, such as a lagging standby
+            return failure.output
+
+    wait_for("no figures", lambda: re.search("(?s)Bucket of the first site.*packhouse bucket check", status()))
+
+
 def test_promotion_is_refused_while_the_first_site_is_alive(first, site, user, store):
     site.catch_up()
     with pytest.raises(Failed, match="(?s)A promotion loses.*standby still receives"):

@@ -66,6 +66,9 @@ static const struct {
 	 "INSERT INTO partition_owes (part, node, since) VALUES (1, "
 	 "1, 'epoch'), (1, 2, 'epoch')",
 	 "UPDATE partition_owes SET urgent = false"},
+	{"verification_pending", "still verifying",
+	 "UPDATE cluster SET behind = true; PERFORM cluster_adopt()",
+	 "DELETE FROM partition_owes"},
 	{"rebalancing_paused", "until 2100",
 	 "UPDATE cluster SET moves_paused_until = '2100-02-01'",
 	 "UPDATE cluster SET moves_paused_until = now()"},

@@ -3,7 +3,7 @@
 /** The summary and the remedy of each code in proto/problems/problem_table.h. @type {Record<string, string[]>} */
 const problemTexts = {
 	database_unavailable: ["无法查询数据库，因此无法得知其他问题", "请检查 PostgreSQL 是否在运行、能否连接、磁盘是否有空间，以及连接数是否已达上限"],
-	database_not_adopted: ["在运维人员确认此数据库之前，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`"],
+	database_not_adopted: ["在运维人员确认此数据库之前，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`。如果第二站点已被提升，请改为参阅手册中的“The way back”（second-site.md）"],
 	transaction_stuck: ["长时间运行的写事务阻塞了修复和再平衡", "请在其会话中结束该事务，或使用 `pg_terminate_backend()`"],
 	keeper_down: ["没有 keeper 在运行，修复和垃圾回收已停止，存储状态未知", "keeper 的日志记录了停止原因。请运行 `packhouse up`，或检查其容器"],
 	upgrade_unfinished: ["仍有旧版本的进程在运行，它们不会报告问题", "请在所有主机上完成升级"],
@@ -25,6 +25,7 @@ const problemTexts = {
 	daemon_marked_out: ["无法访问的存储服务已被放弃", "请恢复或更换该磁盘，或运行 `packhouse nodes remove NAME`"],
 	replicas_missing: ["部分分区的副本不足", "keeper 会自动修复。如果数量没有减少，请运行 `packhouse nodes`，查找无法访问或已满的磁盘"],
 	rebalancing_blocked: ["再平衡无法迁移全部副本", "`packhouse nodes` 会显示各磁盘和剩余的迁移"],
+	verification_pending: ["keeper 正在恢复、故障转移或提升之后校验各层，因此丢失的层可能尚未列出", "`packhouse check` 会等待校验结果"],
 	rebalancing_paused: ["运维人员已暂停再平衡", "`packhouse nodes resume` 可结束暂停"],
 	disk_write_failed: ["写入磁盘失败，其存储服务拒绝接收新数据", "请检查内核日志并重启该存储服务。如果再次出错，请更换磁盘"],
 	disk_full: ["有磁盘已满。如果有空间的其他磁盘太少，推送会失败", "请添加或扩容磁盘，或删除并清除不用的镜像"],

@@ -80,7 +80,8 @@ int await_adopt_command(struct invocation *in)
 			"bucket.read_only here and repeat the command. To make it the "
 			"bucket's writer, stop the other registry permanently and repeat the "
 			"command, or specify --take-over, which makes the other registry "
-			"reject pushes",
+			"reject pushes. If the other registry is a promoted second site, see "
+			"\"The way back\" in the manual (second-site.md) instead",
 			settings()->bucket_url);
 	if (rc == -EBUSY)
 		return command_fail(

@@ -171,7 +171,8 @@ static int await_catch_up(const struct check *k)
 			return 0;
 		if (!k->quiet && now - printed_ms >= PROGRESS_MS) {
 			fprintf(stderr,
-				"waiting for the repairs after `adopt`: %d checks remaining\n",
+				"waiting for the repairs after a restore, failover or "
+				"promotion: %d checks remaining\n",
 				left);
 			printed_ms = now;
 		}

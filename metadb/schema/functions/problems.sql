@@ -94,6 +94,9 @@ BEGIN
 	SELECT 'replicas_missing', format('%s of 16384 partitions are under-replicated', count(DISTINCT part))
 	FROM partition_owes WHERE urgent AND since < now() - interval '5 seconds' HAVING count(*) > 0
 	UNION ALL
+	SELECT 'verification_pending', format('the keeper is still verifying the layers: %s checks remaining', checks)
+	FROM adoption_backlog() checks WHERE checks > 0
+	UNION ALL
 	SELECT 'layers_lost', format('lost layers: %s. Images that use them cannot be pulled', count(*))
 	FROM blob WHERE lost_at IS NOT NULL HAVING count(*) > 0;
 END $$;

@@ -118,6 +118,15 @@ BEGIN
 	RETURN true;
 END $$;
 
+-- The number of comparisons that remain after cluster_adopt(); see await_adoption_backlog().
+CREATE OR REPLACE FUNCTION adoption_backlog() RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT count(*) + count(*) FILTER (WHERE tries = 0) FROM partition_owes WHERE tries <= 3
+		AND (SELECT max(beat_at) FROM keeper) > now() - interval '30 seconds'
+		AND since <= (SELECT at FROM audit WHERE action <> 'manifest.push' AND action = 'cluster.adopt'
+			AND detail ->> 'automatic' = 'false' ORDER BY id DESC LIMIT 1));
+END $$;
+
 -- which: 1 or 2, as in `mode`. A NULL message is left unchanged. A call that changes nothing is not audited.
 CREATE OR REPLACE FUNCTION registry_mode_set(who actor, which smallint, its_on boolean, its_message text)
 RETURNS void LANGUAGE plpgsql AS $$
