@@ -137,6 +137,18 @@ static int await_attempt(void *arg, struct pg_pool *pool, bool *outage)
 	return rc;
 }
 
+/*
+ * A repeated write may only find the first attempt's commit, which need not have reached the
+ * synchronous standby. A row lock is written to the WAL, so this commit waits for both.
+ */
+static int await_replication(const struct pg_tx *repeated)
+{
+	struct pg_tx *tx = pg_tx_new(repeated->db, repeated->arena, PG_WRITE);
+
+	pg_tx_add(tx, "SELECT one FROM registry_mode WHERE one FOR KEY SHARE");
+	return await_pg_routed(&tx->db->router, PG_WRITE, true, await_attempt, tx);
+}
+
 int await_pg_tx(struct pg_tx *tx)
 {
 	bool outage;
@@ -153,6 +165,9 @@ int await_pg_tx(struct pg_tx *tx)
 		rc = await_pg_routed(&tx->db->router, tx->effect, tx->idempotent, await_attempt,
 				     tx);
 	}
+	if (tx->outcome_was_unknown && rc != ERR_UNKNOWN_OUTCOME && rc != -ECANCELED &&
+	    await_replication(tx) < 0)
+		rc = ERR_UNKNOWN_OUTCOME;
 	for (unsigned i = 0; i < tx->count; i++) {
 		tx->rows[i].result = rc == 0 ? tx->job->work.result[i] : NULL;
 		tx->rows[i].error = rc;

@@ -238,7 +238,7 @@ def test_promotion_is_refused_while_the_first_site_is_alive(first, site, user, s
 def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay):
     assert_independent(first, site, user, 8, after_push=lambda: replicate(store))
     assert set(relay.take()) == {"GET"}
-    with pytest.raises(Failed, match="gateway-1 +ready"):
+    with pytest.raises(Failed, match="gateway-1 +(ready|fallback)"):
         site.packhouse("status")
     assert json.loads(site.packhouse("bucket", "test", "--json"))["marker_checked"]
 

@@ -189,6 +189,10 @@ def test_a_commit_that_ends_while_it_waits_for_its_standby(cluster, user, end):
         wait_for("no commit waits for the standby", lambda: number(
             cluster, f"SELECT count({end}(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
             " AND query LIKE '%%upload_commit%%'") == 1)
+        # A repeated commit must wait for the standby as well.
+        wait_for("there is no response", lambda: cluster.query(
+            "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+            " AND query LIKE '%%FOR KEY SHARE'") and not call.is_alive())
         assert call.result().status_code == 503 and call.answer.headers["Retry-After"]
     assert number(cluster, "SELECT count(*) FROM blob WHERE digest = %s", hashlib.sha256(data).digest()) == 1
     ok(user.registry(2).finish_upload(place, data, digest_of(data)), 201)
