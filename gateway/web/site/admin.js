@@ -1,29 +1,19 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time.
-import {api, ApiError, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showToast, signInAddress, t, tabs, whileBusy} from "./core.js";
+import {api, ApiError, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
 
 export {a};
 
 const asked = new URLSearchParams(location.search);
 
-/** The pages below /admin and their titles. @type {Record<string, string>} */
-const SECTIONS = {
-	"/admin": a.health,
-	"/admin/users": a.users,
-	"/admin/organizations": a.organizations,
-	"/admin/issuers": a.issuers,
-	"/admin/sign-in": a.signIn,
-	"/admin/groups": a.groups,
-	"/admin/directories": a.directories,
-	"/admin/packages": t.packages,
-	"/admin/inventory": t.accountPages.inventory,
-	"/admin/scanners": a.scanners,
-	"/admin/sites": a.sites,
-	"/admin/hooks": t.accountPages.hooks,
-	"/admin/remotes": t.accountPages.remotes,
-	"/admin/delegations": t.accountPages.delegations,
-	"/admin/audit-log": a.auditLog,
-};
+/** The pages below /admin and their titles, in groups. @type {[string, [string, string][]][]} */
+const MENU = [
+	[t.menuGroups.operations, [["/admin", a.health], ["/admin/scanners", a.scanners], ["/admin/sites", a.sites], ["/admin/audit-log", a.auditLog]]],
+	[t.menuGroups.access, [["/admin/users", a.users], ["/admin/organizations", a.organizations], ["/admin/delegations", t.accountPages.delegations]]],
+	[t.menuGroups.signIn, [["/admin/sign-in", a.signIn], ["/admin/issuers", a.issuers], ["/admin/directories", a.directories], ["/admin/groups", a.groups]]],
+	[t.packages, [["/admin/packages", a.allPackages], ["/admin/inventory", t.accountPages.inventory]]],
+	[t.menuGroups.integrations, [["/admin/remotes", t.accountPages.remotes], ["/admin/hooks", t.accountPages.hooks]]],
+];
 
 /** @param {HTMLInputElement} password */
 const elevate = password =>
@@ -186,18 +176,13 @@ export function openedBy(hash, button) {
  * @param {(state: import("./core.js").Session) => Promise<any>} draw
  */
 export function adminPage(draw) {
-	page(`${SECTIONS[location.pathname]} · ${a.title}`, async state => {
+	const name = new Map(MENU.flatMap(([, entries]) => entries)).get(location.pathname);
+	page(`${name} · ${a.title}`, async state => {
 		const {user} = state;
 		if (user === null) return redirectTo(signInAddress());
 		if (!user.elevation) return notFoundPage();
 		if (user.elevation.expires_at === null && user.elevation.needs_password) return elevationForm(state);
 		if (user.elevation.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
-		return [
-			masthead(
-				el("h1", null, a.title),
-				tabs(a.title, location.pathname, Object.entries(SECTIONS).map(([path, name]) => [path, path, name])),
-			),
-			await draw(state),
-		];
+		return [masthead(el("h1", null, a.title)), sideMenu(a.title, location.pathname, MENU), await draw(state)];
 	});
 }

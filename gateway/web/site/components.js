@@ -88,7 +88,30 @@ export function tabs(label, now, list) {
 	return el("div", {class: "bar"}, el("nav", {class: "tabs", "aria-label": label}, links));
 }
 
-/** The band at the top of a group of pages. @param {Child} title with the h1 @param {Child} navigation from tabs() */
+/**
+ * A menu beside everything that follows it on the page. On a phone, it is closed and shows the current entry.
+ * @param {string} label @param {string} now the address of the current entry
+ * @param {[string, [string, string][]][]} groups each group's heading, and the address and text of its entries
+ */
+export function sideMenu(label, now, groups) {
+	const link = (/** @type {[string, string]} */ [href, text]) => el("a", {href, "aria-current": href === now && "page"}, text);
+	const narrow = matchMedia("(max-width: 760px)"),
+		current = groups.flatMap(([, entries]) => entries).find(([href]) => href === now);
+	const menu = el(
+		"details",
+		{class: "side", open: !narrow.matches},
+		el("summary", null, current?.[1] ?? label, icon("down")),
+		el(
+			"nav",
+			{"aria-label": label},
+			groups.map(([heading, entries]) => entries.length > 0 && [el("strong", null, heading), entries.map(link)]),
+		),
+	);
+	narrow.onchange = () => menu.toggleAttribute("open", !narrow.matches);
+	return menu;
+}
+
+/** The band at the top of a group of pages. @param {Child} title with the h1 @param {Child} [navigation] from tabs() */
 export function masthead(title, navigation) {
 	return el("div", {class: "masthead"}, el("div", {class: "title"}, title), navigation);
 }

@@ -89,10 +89,32 @@ function preferences() {
 	);
 }
 
-/** The heading and tabs of the user's own settings. @param {string} now */
+/** The heading and menu of the user's own settings. @param {string} now */
 export function accountHeader(now) {
-	const links = Object.entries(t.accountPages).map(([name, text]) => [name, `/settings/${name}`, text]);
-	return masthead(el("h1", null, t.settings), tabs(t.settings, now, /** @type {any} */ (links)));
+	/** @param {...string} names @returns {[string, string][]} */
+	const entries = (...names) => names.map(name => [`/settings/${name}`, t.accountPages[name]]);
+	return [
+		masthead(el("h1", null, t.settings)),
+		sideMenu(t.settings, `/settings/${now}`, [
+			[t.menuGroups.account, entries("profile", "security", "tokens")],
+			[t.packages, entries("repositories", "inventory", "policy", "storage", "deleted")],
+			[t.menuGroups.integrations, entries("hooks", "remotes", "delegations")],
+		]),
+	];
+}
+
+/** The header's links to the main sections. @param {Session} state */
+function sections({user}) {
+	const now = `/${location.pathname.split("/")[1]}`;
+	const link = (/** @type {string} */ href, /** @type {string} */ text) => el("a", {href, "aria-current": href === now && "page"}, text);
+	return el(
+		"nav",
+		{class: "sections", "aria-label": t.sections},
+		link("/packages", t.packages),
+		user && link("/security", t.security),
+		user?.site_admin && link("/admin", t.administration),
+		link("/help", t.help),
+	);
 }
 
 /** @param {Session} state */
@@ -116,9 +138,6 @@ function accountMenu({user, organizations}) {
 				el("a", {href: "/settings/profile"}, t.settings),
 				el("hr"),
 			],
-			user?.site_admin && el("a", {href: "/admin"}, t.administration),
-			el("a", {href: "/help"}, t.help),
-			el("hr"),
 			preferences(),
 			user && [el("hr"), el("button", {type: "button", click: out}, t.signOut)],
 		),
@@ -146,6 +165,7 @@ function header(state) {
 		"header",
 		null,
 		el("a", {class: "brand", href: "/"}, icon("box"), "Packhouse"),
+		sections(state),
 		el(
 			"form",
 			{class: "search", role: "search", "aria-label": t.searchPackages, action: "/search"},

@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, signInAddress, t, tabs} from "./core.js";
+import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs} from "./core.js";
 import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
@@ -71,9 +71,13 @@ export async function membershipOf({user, organizations, owned_organizations, si
 /** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
 const TABS = {packages: "box", repositories: "book", people: "people", teams: "layers", inventory: "list"};
 
-/** The pages under Settings that the viewer can open. @param {boolean} owner */
-const settingsOf = owner =>
-	/** @type {Place[]} */ (Object.keys(ADDRESSES)).filter(place => !(place in TABS) && (owner || !(place in OWNERS)));
+/** The pages under Settings, in groups. @type {[string, Place[]][]} */
+const SETTINGS = [
+	[t.menuGroups.account, ["general", "audit"]],
+	[t.menuGroups.access, ["roles", "robots", "sso", "groups", "delegations"]],
+	[t.packages, ["rules", "policy", "storage", "deleted"]],
+	[t.menuGroups.integrations, ["remotes", "hooks"]],
+];
 
 /** The name and tabs that begin every page of the organization. @param {boolean} owner @param {Place} here */
 export function organizationHeader(owner, here) {
@@ -87,12 +91,11 @@ export function organizationHeader(owner, here) {
 	);
 }
 
-/** A page under Settings, beside the list of the others. @param {boolean} owner @param {Place} here @param {any} content */
-function withSidebar(owner, here, content) {
-	const links = settingsOf(owner).map(place =>
-		el("a", {href: ADDRESSES[place], "aria-current": place === here && "page"}, texts.places[place]),
-	);
-	return el("div", {class: "sidebar"}, el("nav", {"aria-label": t.settings}, links), el("div", null, content));
+/** The pages under Settings that the viewer can open. @param {boolean} owner @param {Place} here */
+function settingsMenu(owner, here) {
+	/** @param {Place[]} places @returns {[string, string][]} */
+	const entries = places => places.filter(place => owner || !(place in OWNERS)).map(place => [ADDRESSES[place], texts.places[place]]);
+	return sideMenu(t.settings, ADDRESSES[here], SETTINGS.map(([heading, places]) => [heading, entries(places)]));
 }
 
 /**
@@ -143,7 +146,7 @@ export function organizationPage(here, load, draw, nameOf) {
 		const place = texts.places[here];
 		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
 		const body = [el("div", {class: "title"}, heading, action), content];
-		return [organizationHeader(owner, here), here in TABS ? body : withSidebar(owner, here, body)];
+		return [organizationHeader(owner, here), !(here in TABS) && settingsMenu(owner, here), body];
 	});
 }
 

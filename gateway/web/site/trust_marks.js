@@ -16,7 +16,30 @@ export const toneOf = key => TONES[key] ?? "";
 
 /** @param {string} severity */
 export function severityBadge(severity) {
-	return badge(severityNames[severity] ?? severity, toneOf(severity));
+	return el("span", {class: `severity ${severity}`}, severityNames[severity] ?? severity);
+}
+
+/**
+ * The number of findings of each severity, as one bar with the worst first.
+ * @param {Record<string, number>} counts @param {string | null} [href]
+ */
+export function severityBar(counts, href) {
+	const levels = Object.keys(severityNames).filter(severity => severity !== "unknown" || counts.unknown > 0);
+	const found = levels.filter(severity => counts[severity] > 0),
+		label = found.map(severity => texts.counted(counts[severity], severityNames[severity])).join(texts.comma) || texts.noneFound;
+	return el(
+		href ? "a" : "span",
+		{class: "severities", href, title: label},
+		el("span", {class: "away"}, label),
+		levels.map(severity =>
+			el("span", {
+				class: `severity ${found.includes(severity) ? severity : "zero"}`,
+				"aria-hidden": "true",
+				"data-count": count(counts[severity] ?? 0),
+				"data-letter": texts.severityLetters[severity],
+			}),
+		),
+	);
 }
 
 /** @param {string} state */
@@ -24,22 +47,20 @@ export function policyBadge(state) {
 	return badge(texts.policyStates[state] ?? state, toneOf(state));
 }
 
-/** The two worst severities. The tooltip has all of them. @param {Api.TrustSummary} trust */
-function scanBadge({scan, stale, partial, empty, vulnerabilities}) {
+/** The findings, or why there are none. @param {Api.TrustSummary} trust @param {string | null} [href] the report */
+export function scanMark({scan, stale, partial, empty, vulnerabilities}, href) {
 	if (scan === "unsupported") return null;
 	if (scan === "failed") return badge(texts.failed, "warning", "warning");
 	if (scan !== "done" || !vulnerabilities) return badge(texts.notScanned, "", "clock");
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
-	const found = Object.keys(severityNames).filter(severity => counts[severity] > 0);
-	const parts = found.map(severity => texts.counted(counts[severity], severityNames[severity]));
-	if (found.length === 0) return stale || partial ? null : badge(empty ? texts.noComponents : texts.noneFound);
-	return badge(parts.slice(0, 2).join(texts.comma), toneOf(found[0]), undefined, parts.join(texts.comma));
+	if (Object.keys(severityNames).some(severity => counts[severity] > 0)) return severityBar(counts, href);
+	return stale || partial ? null : badge(empty ? texts.noComponents : texts.noneFound);
 }
 
-/** @param {{trust?: Api.TrustSummary, signed?: boolean}} version */
-export function trustCell({trust, signed}) {
+/** @param {{trust?: Api.TrustSummary, signed?: boolean}} version @param {string} [href] the version's report */
+export function trustCell({trust, signed}, href) {
 	const marks = trust && [
-		scanBadge(trust),
+		scanMark(trust, href),
 		trust.partial && trust.scan === "done" && badge(texts.partial, "warning", "warning"),
 		trust.stale && badge(texts.stale, "warning", "clock"),
 		trust.signed_by.length > 0

@@ -2,8 +2,9 @@
 import {count, words} from "./core.js";
 
 const texts = {
-	trust: "Trust",
+	trust: "Security",
 	severities: words({critical: "Critical", high: "High", medium: "Medium", low: "Low", unknown: "Unknown"}),
+	severityLetters: words({critical: "C", high: "H", medium: "M", low: "L", unknown: "?"}),
 	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} ${severity.toLowerCase()}`,
 	comma: ", ",
 	noneFound: "No findings",

@@ -2,8 +2,9 @@
 import {count, words} from "./core.js";
 
 const texts = {
-	trust: "可信状态",
+	trust: "安全",
 	severities: words({critical: "严重", high: "高危", medium: "中危", low: "低危", unknown: "未知"}),
+	severityLetters: words({critical: "严重", high: "高", medium: "中", low: "低", unknown: "?"}),
 	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} 个${severity}`,
 	comma: "、",
 	noneFound: "未发现漏洞",

@@ -376,7 +376,7 @@ await tests({
 				assert.equal(await page.locator("tbody select").count(), 0);
 				assert.deepEqual(await page.locator("main button").allInnerTexts(), ["Leave"]);
 				await page.click(".tabs >> text=Settings");
-				assert.equal(await words(page, ".sidebar nav"), "Pull policy\nDeleted packages");
+				assert.equal(await words(page, ".side nav"), "Packages\nPull policy\nDeleted packages");
 				await go(page, `${SETTINGS}/robots`);
 				assert.match(await words(page), /You must be an owner of the organization/);
 				await go(page, `${TEAMS}/${given.team}`);

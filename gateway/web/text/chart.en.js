@@ -1,0 +1,6 @@
+// The English texts of site/chart.js.
+const texts = {
+	day: "Day (UTC)",
+	peak: (/** @type {string} */ value) => `Peak ${value}`,
+	showTable: "Show as table",
+};
