@@ -48,32 +48,7 @@ bool directory_url_parse(const char *url, struct directory_address *out)
 	return len > 0 && len <= 5 && rest[len] == '\0' && strtol(rest, NULL, 10) <= 65535;
 }
 
-/*
- * The lowercase form of a Latin, Greek or Cyrillic letter with two bytes in UTF-8. The table
- * does not depend on a locale, because the results are stored. It has only one-to-one pairs, so
- * that no look-alike such as U+0130 can name another group.
- */
-static unsigned fold_letter(unsigned letter)
-{
-	static const struct {
-		unsigned first, last, step, lower;
-	} capitals[] = {
-		{0xc0, 0xd6, 1, 0xe0},	  {0xd8, 0xde, 1, 0xf8},    {0x100, 0x12e, 2, 0x101},
-		{0x132, 0x136, 2, 0x133}, {0x139, 0x147, 2, 0x13a}, {0x14a, 0x176, 2, 0x14b},
-		{0x178, 0x178, 1, 0xff},  {0x179, 0x17d, 2, 0x17a}, {0x218, 0x21a, 2, 0x219},
-		{0x386, 0x386, 1, 0x3ac}, {0x388, 0x38a, 1, 0x3ad}, {0x38c, 0x38c, 1, 0x3cc},
-		{0x38e, 0x38f, 1, 0x3cd}, {0x391, 0x3a1, 1, 0x3b1}, {0x3a3, 0x3ab, 1, 0x3c3},
-		{0x400, 0x40f, 1, 0x450}, {0x410, 0x42f, 1, 0x430}, {0x490, 0x4be, 2, 0x491},
-	};
-
-	for (size_t i = 0; i < sizeof(capitals) / sizeof(capitals[0]); i++)
-		if (letter >= capitals[i].first && letter <= capitals[i].last &&
-		    (letter - capitals[i].first) % capitals[i].step == 0)
-			return letter - capitals[i].first + capitals[i].lower;
-	return letter;
-}
-
-static void print_folded(FILE *out, const struct berval *text)
+static void print_escaped(FILE *out, const struct berval *text)
 {
 	for (ber_len_t i = 0; i < text->bv_len; i++) {
 		unsigned char c = (unsigned char)text->bv_val[i];
@@ -82,14 +57,8 @@ static void print_folded(FILE *out, const struct berval *text)
 			fprintf(out, "\\%02x", c);
 		} else if (strchr("\"+,;<>\\", c) != NULL || (c == '#' && i == 0)) {
 			fprintf(out, "\\%c", c);
-		} else if (utf8_length_in(text->bv_val + i, text->bv_len - i) == 2) {
-			unsigned rest = (unsigned char)text->bv_val[++i] & 0x3fU;
-			unsigned letter = fold_letter((c & 0x1fU) << 6 | rest);
-
-			fputc((int)(0xc0 | letter >> 6), out);
-			fputc((int)(0x80 | (letter & 0x3f)), out);
 		} else {
-			fputc(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c, out);
+			fputc(c, out);
 		}
 	}
 }
@@ -110,14 +79,15 @@ char *directory_dn_normalize(struct arena *a, const char *text)
 	for (size_t i = 0; dn[i] != NULL; i++) {
 		for (size_t j = 0; dn[i][j] != NULL; j++) {
 			fputs(j > 0 ? "+" : i > 0 ? "," : "", out);
-			print_folded(out, &dn[i][j]->la_attr);
+			print_escaped(out, &dn[i][j]->la_attr);
 			fputc('=', out);
-			print_folded(out, &dn[i][j]->la_value);
+			print_escaped(out, &dn[i][j]->la_value);
 			binary |= (dn[i][j]->la_flags & LDAP_AVA_BINARY) != 0;
 		}
 	}
 	if (fclose(out) != 0)
 		fatal("out of memory");
+	utf8_lower(printed);
 	if (!binary && utf8_valid(printed))
 		result = arena_strdup(a, printed);
 	free(printed);

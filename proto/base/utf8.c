@@ -100,3 +100,43 @@ size_t escape_line(char *out, size_t size, const char *text, size_t len)
 	out[used] = '\0';
 	return used;
 }
+
+/*
+ * The lowercase form of a Latin, Greek or Cyrillic letter with two bytes in UTF-8. The table
+ * does not depend on a locale, because the results are stored. It has only one-to-one pairs, so
+ * that no look-alike such as U+0130 can name another group.
+ */
+static unsigned fold_letter(unsigned letter)
+{
+	static const struct {
+		unsigned first, last, step, lower;
+	} capitals[] = {
+		{0xc0, 0xd6, 1, 0xe0},	  {0xd8, 0xde, 1, 0xf8},    {0x100, 0x12e, 2, 0x101},
+		{0x132, 0x136, 2, 0x133}, {0x139, 0x147, 2, 0x13a}, {0x14a, 0x176, 2, 0x14b},
+		{0x178, 0x178, 1, 0xff},  {0x179, 0x17d, 2, 0x17a}, {0x218, 0x21a, 2, 0x219},
+		{0x386, 0x386, 1, 0x3ac}, {0x388, 0x38a, 1, 0x3ad}, {0x38c, 0x38c, 1, 0x3cc},
+		{0x38e, 0x38f, 1, 0x3cd}, {0x391, 0x3a1, 1, 0x3b1}, {0x3a3, 0x3ab, 1, 0x3c3},
+		{0x400, 0x40f, 1, 0x450}, {0x410, 0x42f, 1, 0x430}, {0x490, 0x4be, 2, 0x491},
+	};
+
+	for (size_t i = 0; i < sizeof(capitals) / sizeof(capitals[0]); i++)
+		if (letter >= capitals[i].first && letter <= capitals[i].last &&
+		    (letter - capitals[i].first) % capitals[i].step == 0)
+			return letter - capitals[i].first + capitals[i].lower;
+	return letter;
+}
+
+void utf8_lower(char *text)
+{
+	for (; *text != '\0'; text++) {
+		if (*text >= 'A' && *text <= 'Z') {
+			*text += 'a' - 'A';
+		} else if (utf8_length(text) == 2) {
+			unsigned letter = fold_letter(((unsigned char)text[0] & 0x1fU) << 6 |
+						      ((unsigned char)text[1] & 0x3fU));
+
+			*text++ = (char)(0xc0 | letter >> 6);
+			*text = (char)(0x80 | (letter & 0x3f));
+		}
+	}
+}

@@ -11,6 +11,8 @@ size_t utf8_length(const char *text);
 bool utf8_valid(const char *text);
 /* Characters of a valid text. */
 size_t utf8_count(const char *text);
+/* Converts Latin, Greek and Cyrillic capitals to lowercase, in place. */
+void utf8_lower(char *text);
 
 /*
  * These escape the characters with which text can control or mislead a terminal: C0, DEL, C1,

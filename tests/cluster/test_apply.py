@@ -36,7 +36,7 @@ directories:
      bind_password: {env: CLIENT}, sync_interval: 1h}
 group_mappings:
   - {issuer: https://id.example.org, group: Admins}
-  - {issuer: "ldaps://ldap.example.org", group: "CN=Site Admins, DC=example, DC=org"}
+  - {issuer: "ldaps://ldap.example.org", group: "CN=Ärzte und Admins, DC=example, DC=org"}
 sign_in_policy: {owner_invitations: true, emergency_accounts: [ada], max_token_lifetime: 90d}
 webhooks: [*hook]
 mirrors:

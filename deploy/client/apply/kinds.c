@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "proto/base/utf8.h"
+
 #define LOGIN	"^[a-z0-9]+(-[a-z0-9]+)*$"
 #define SLUG	"^[a-z0-9_]([a-z0-9._-]*[a-z0-9_])?$"
 #define PACKAGE "^[a-z0-9]+([._/-]+[a-z0-9]+)*$"
@@ -277,8 +279,7 @@ const char *lowercase(const char *text)
 {
 	char *copy = format("%s", text);
 
-	for (char *c = copy; *c != '\0'; c++)
-		*c = (char)tolower((unsigned char)*c);
+	utf8_lower(copy);
 	return copy;
 }
 
