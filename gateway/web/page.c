@@ -330,8 +330,9 @@ static int reply_package(struct request *rq, const char *name)
 {
 	return reply_page(
 		rq, "package",
-		package_path(rq, name,
-			     "?include=viewer,tags,readme,downloads,default_tag,source,trust"));
+		package_path(
+			rq, name,
+			"?include=viewer,tags,readme,downloads,default_tag,source,tagged,trust"));
 }
 
 int web_package_get(struct request *rq)

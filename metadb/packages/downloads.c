@@ -49,17 +49,23 @@ int await_downloads_expire(struct metadb *db, int days)
 struct downloads downloads_from_row(struct pg_rows *r, int row, int column, struct arena *a)
 {
 	int64_t *number;
+	size_t count = pg_int8s(r, row, column, a, &number);
 
-	if (pg_int8s(r, row, column, a, &number) == 2)
-		return (struct downloads){number[0], number[1]};
+	if (count == 2 || count == 3)
+		return (struct downloads){number[0], number[1], number[count == 3 ? 2 : 0]};
 	if (r->error == 0)
 		r->error = ERR_PROTOCOL;
-	return (struct downloads){0, 0};
+	return (struct downloads){0};
 }
 
-/* Of d, a result of version_downloads() or package_downloads(). */
+/* Of d, a result of version_downloads() or package_pulls(). */
 #define TOTAL "d[1] AS download_count, to_timestamp(nullif(d[2], 0)) AS last_downloaded_at, "
-/* The last $2 days in package $1, of the version $3 (NULL: all) or of the tag $3. */
+/* The last $2 days of package $1, or of its version or tag $3. */
+#define PACKAGE_DAYS                                                                        \
+	"(SELECT json_agg(json_build_object('day', c.day, 'download_count', c.downloads, "  \
+	"'pull_count', c.downloads - coalesce((SELECT l.parts FROM download_package_day l " \
+	"WHERE l.package_id = $1 AND l.day = c.day::date), 0)) ORDER BY c.day) "            \
+	"FROM downloads_by_day($1, NULL, NULL, $2) c) AS days "
 #define DAYS                                                                           \
 	"(SELECT json_agg(json_build_object('day', day, 'download_count', downloads) " \
 	"ORDER BY day) FROM downloads_by_day($1, $3, NULL, $2)) AS days "
@@ -87,8 +93,9 @@ int await_downloads_by_day(struct metadb *db, struct arena *a, int64_t package_i
 				package_id, days, version),
 			out);
 	return await_db_object(db, a,
-			       DB_READ("SELECT " TOTAL DAYS "FROM package_downloads($1) d",
-				       package_id, days, db_id(0)),
+			       DB_READ("SELECT " TOTAL "d[3] AS pull_count, " PACKAGE_DAYS
+				       "FROM package_pulls($1) d",
+				       package_id, days),
 			       out);
 }
 

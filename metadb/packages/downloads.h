@@ -42,6 +42,7 @@ int await_downloads_expire(struct metadb *db, int days) MUST_CHECK;
 struct downloads {
 	int64_t total;
 	int64_t last_at; /* 0: never */
+	int64_t pulls;	 /* of a package: the total without the parts of images */
 };
 
 /*

@@ -102,6 +102,19 @@ int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 			      read_counts, out);
 }
 
+int await_package_tagged_counts(struct metadb *db, struct arena *a, int64_t package_id,
+				int64_t most, json_t **out)
+{
+	return await_db_object(
+		db, a,
+		DB_READ("SELECT count(*) AS tags, count(DISTINCT t.manifest_id) AS images, "
+			"count(*) < $2 AS complete FROM (SELECT l.manifest_id FROM tag l "
+			"WHERE l.package_id = $1 AND NOT l.aside "
+			"ORDER BY l.updated_at DESC LIMIT $2) t",
+			package_id, most),
+		out);
+}
+
 int await_package_default_tag(struct metadb *db, struct arena *a, int64_t package_id,
 			      const char **out)
 {

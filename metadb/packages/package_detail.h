@@ -45,6 +45,9 @@ struct package_counts {
 };
 int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
 			 struct package_counts *out) MUST_CHECK;
+/* Counts at most `most` tags, other than signature tags, and the versions that have them. */
+int await_package_tagged_counts(struct metadb *db, struct arena *a, int64_t package_id,
+				int64_t most, json_t **out) MUST_CHECK;
 /* The name of the default tag, and the source label of its version; "" if there is none. */
 int await_package_default_tag(struct metadb *db, struct arena *a, int64_t package_id,
 			      const char **out) MUST_CHECK;

@@ -36,7 +36,7 @@ void repository_brief_from_row(struct pg_rows *r, int row, int column, struct ar
 	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                         \
 	"WHERE l.id = p.repository_id) IS NOT FALSE, "                                      \
 	"p.linked_by, extract(epoch FROM p.linked_at)::bigint, "                            \
-	"extract(epoch FROM p.deleted_at)::bigint, package_downloads(p.id), "               \
+	"extract(epoch FROM p.deleted_at)::bigint, package_pulls(p.id), "                   \
 	"deleter.id, deleter.login, newest.tag, package_kind(p.id, newest.tag)"             \
 	", " ACCOUNT_BRIEF ", " REPOSITORY_BRIEF
 

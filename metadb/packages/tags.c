@@ -117,8 +117,10 @@ int await_tag_query(struct metadb *db, struct arena *a, const struct tag_query *
 
 static void read_key(void *out, struct pg_rows *r, int row)
 {
-	*(struct tag_key *)out = (struct tag_key){
-		pg_text(r, row, 0), {pg_int(r, row, 1), pg_int(r, row, 2)}, pg_bool(r, row, 3)};
+	*(struct tag_key *)out =
+		(struct tag_key){pg_text(r, row, 0),
+				 {.total = pg_int(r, row, 1), .last_at = pg_int(r, row, 2)},
+				 pg_bool(r, row, 3)};
 }
 
 int await_tag_keys(struct metadb *db, struct arena *a, int64_t package_id, int64_t most,

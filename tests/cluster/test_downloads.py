@@ -124,6 +124,24 @@ def test_what_counts_as_what(person):
     assert person.get(path(person, "kinds", f"/versions/{first['id']}")) == first
 
 
+def test_pull_of_a_signed_multi_platform_image_counts_once(person):
+    name, registry = f"{person.login}/multi", person.registry()
+    image, signature = (registry.push_image(name, "part", [layer]) for layer in (b"image", b"signature"))
+    index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": [descriptor(image, MANIFEST)]}).encode()
+    signature_tag = digest_of(index).replace(":", "-") + ".sig"
+    ok(registry.put_manifest(name, signature_tag, signature), 201)
+    for tag in ("1.0", "latest"):
+        ok(registry.put_manifest(name, tag, index, INDEX), 201)
+    ok(registry.call("DELETE", f"/v2/{name}/manifests/part"), 202)
+    for reference in ("latest", digest_of(image), signature_tag) * 2:
+        ok(registry.manifest(name, reference), 200)
+    until(lambda: person.get(path(person, "multi"))["download_count"], 6)
+    found = person.get(path(person, "multi", "?include=downloads,tagged"))
+    assert found["pull_count"] == found["downloads"]["pull_count"] == 2
+    assert sum(day["pull_count"] for day in found["downloads"]["days"]) == 2
+    assert found["tagged"] == {"tags": 2, "images": 1, "complete": True}
+
+
 def test_days_are_apart(cluster, person):
     name = f"{person.login}/days"
     digest = digest_of(person.registry().push_image(name, "v1", [b"1"]))

@@ -37,6 +37,8 @@ def test_full_organization_rejects_pushes(cluster, owner, org):
     ok(cluster.admin("PUT", f"orgs/{org}/quota", {"size": 1000}), 200)
     wait_for("the quota is not enforced", lambda: registry.call("POST", begin).status_code == 403)
     denied(registry.call("POST", begin), f"quota exceeded: {org} ", "is limited to 1.0 kB")
+    wait_for("the package's page does not report the quota", lambda: owner.get(
+        f"orgs/{org}/packages/container/app?include=viewer")["viewer"]["full_quota"] == "account")
 
     quota = {"size": 50000, "warn_size": 10000}
     assert ok(cluster.admin("PUT", f"orgs/{org}/quota", quota), 200).json()["size"] == 50000

@@ -123,6 +123,7 @@ json_t *api_package_json(struct request *rq, const struct package_detail *d)
 		api_deletion_add(rq, json, &d->deleted_by, d->deleted_at);
 	}
 	api_download_add(rq, json, &d->downloads);
+	json_object_set_new(json, "pull_count", json_integer(d->downloads.pulls));
 	return json;
 }
 

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/api/packages/download.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
@@ -22,6 +23,8 @@
 #include "gateway/request/worker.h"
 #include "metadb/remotes/remotes.h"
 #include "proto/json/strict_json.h"
+
+#define TAGS_COUNTED_MAX 1000
 
 static json_t *package_readme_json(struct request *rq, const struct package_detail *d,
 				   const char *text)
@@ -164,10 +167,34 @@ static int await_load_source(struct request *rq, json_t **out)
 	return 0;
 }
 
-enum { VIEWER, TAGS, README, DOWNLOADS, ACCESS, ALIASES, DEFAULT_TAG, SOURCE, TRUST, PARTS };
-static const char *const part_names[] = {"viewer",	"tags",	  "readme",
-					 "downloads",	"access", "aliases",
-					 "default_tag", "source", "trust"};
+static int await_load_tagged(struct request *rq, json_t **out)
+{
+	json_t *found;
+	int rc = await_package_tagged_counts(rq->worker->metadb, rq->arena, rq->package_id,
+					     TAGS_COUNTED_MAX, &found);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "counting tags");
+	*out = api_object(rq, found);
+	return 0;
+}
+
+enum {
+	VIEWER,
+	TAGS,
+	README,
+	DOWNLOADS,
+	ACCESS,
+	ALIASES,
+	DEFAULT_TAG,
+	SOURCE,
+	TAGGED,
+	TRUST,
+	PARTS
+};
+static const char *const part_names[] = {"viewer", "tags",    "readme",	     "downloads",
+					 "access", "aliases", "default_tag", "source",
+					 "tagged", "trust"};
 
 static int await_load_included_part(struct request *rq, int part,
 				    const struct package_detail *d, json_t **out)
@@ -190,6 +217,8 @@ static int await_load_included_part(struct request *rq, int part,
 		return await_load_default_tag(rq, d, out);
 	case SOURCE:
 		return await_load_source(rq, out);
+	case TAGGED:
+		return await_load_tagged(rq, out);
 	default:
 		return await_api_downloads(rq, 0, out);
 	}
@@ -207,6 +236,20 @@ static int await_add_origin(struct request *rq, const struct package_detail *d, 
 			    json_pack("{s:I, s:s, s:s++}", "id", (json_int_t)cache.id, "mode",
 				      "cache", "url", cache.url, "/", d->package.name));
 	return 0;
+}
+
+/* Adds `trust` to the included tags. Returns 0, or an error response's status. */
+static int await_add_trust(struct request *rq, const json_t *json)
+{
+	json_t *tags = json_array(), *main_tag = json_object_get(json, "default_tag");
+	int status;
+
+	json_array_extend(tags, json_object_get(json, "tags"));
+	if (json_is_object(main_tag))
+		json_array_append(tags, main_tag);
+	status = await_api_trust_add(rq, tags, "version_id");
+	json_decref(tags);
+	return status;
 }
 
 int api_package_get(struct request *rq)
@@ -231,7 +274,7 @@ int api_package_get(struct request *rq)
 			json_object_set_new(json, part_names[i], part);
 	}
 	if (status == 0 && (wanted & (1u << TRUST)) != 0)
-		status = await_api_trust_add(rq, json_object_get(json, "tags"), "version_id");
+		status = await_add_trust(rq, json);
 	if (status == 0)
 		return api_json_reply(rq, 200, json);
 	json_decref(json);

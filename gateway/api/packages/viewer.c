@@ -15,6 +15,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/registry/quotas.h"
 
 /* Conditions other than permissions that can block a change. */
 struct obstacles {
@@ -112,11 +113,20 @@ int await_api_package_viewer(struct request *rq, json_t **out)
 {
 	struct obstacles o;
 	json_t *actions, *explanation;
-	const char *purge;
+	const char *purge, *full = "";
+	struct quota quota;
 	int rc, status = await_load_obstacles(rq, 0, &o);
 
 	if (status != 0)
 		return status;
+	if (denial_reason(rq, &o, ACTION_PUSH) == NULL) {
+		rc = await_quota(rq->worker->metadb, rq->namespace_id, rq->package_id, false,
+				 &quota);
+		if (rc < 0)
+			return reply_failure(rq, rc, "looking up a quota");
+		if (quota_remaining(&quota) <= 0)
+			full = quota.of_package ? "package" : "account";
+	}
 	rc = await_explain_role(rq, &explanation);
 	if (rc < 0)
 		return reply_failure(rq, rc, "explaining the caller's access");
@@ -131,8 +141,8 @@ int await_api_package_viewer(struct request *rq, json_t **out)
 			       : purge,
 		       NULL);
 	add_settings(rq, actions, &o);
-	*out = json_pack("{s:s, s:o, s:o}", "role", caller_role_name(rq), "explanation",
-			 explanation, "actions", actions);
+	*out = json_pack("{s:s, s:o, s:o, s:o}", "role", caller_role_name(rq), "explanation",
+			 explanation, "actions", actions, "full_quota", api_json_maybe(full));
 	return 0;
 }
 

@@ -86,6 +86,9 @@ export function kindName(version) {
 	return t.kinds[version.kind === "attestation" && sbom ? "sbom" : version.kind];
 }
 
+/** The heading of a column of platformsOf(). @param {Version[]} versions */
+export const platformsHeading = versions => (versions.some(version => version.platforms.length > 0) ? t.platforms : t.type);
+
 /** A version's platforms, or else its kind. @param {Version} version */
 export function platformsOf(version) {
 	if (version.platforms.length === 0) return el("span", {class: "quiet"}, kindName(version));

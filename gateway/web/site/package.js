@@ -6,17 +6,21 @@ import {
 	copyButton,
 	count,
 	el,
+	fill,
 	icon,
+	list,
 	notFoundPage,
 	notice,
 	nullIfNotFound,
 	page,
 	redirectTo,
+	session,
 	t,
 	table,
+	whileBusy,
 } from "./core.js";
 import {artifactView} from "./artifact.js";
-import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing.js";
+import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing.js";
 import {hasTrust, versionMarks} from "./marks.js";
 import {pulls} from "./pulls.js";
 import {readmeCard} from "./readme.js";
@@ -41,7 +45,7 @@ function tagRow(version, withActor) {
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, tagChips(tags, below(version.id)), versionMarks(version)),
-		trustColumn?.trustCell(version),
+		trustColumn?.trustCell(version, `${below(version.id)}?tab=vulnerabilities`),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
 		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
 		el("td", null, platformsOf(version)),
@@ -60,7 +64,7 @@ function tagTable(versions) {
 			trustColumn?.trustHeading ?? false,
 			[t.pushed, "time"],
 			withActor && [t.by, "time"],
-			t.platforms,
+			platformsHeading(versions),
 			[t.size, "number"],
 			[t.pulls, "number"],
 			el("th", {class: "act"}, el("span", {class: "away"}, t.copyCommand)),
@@ -101,6 +105,7 @@ function details(about) {
 				fact(overview.repository, linked),
 				fact(overview.description, about.description && el("bdi", null, about.description)),
 				fact(t.licence, about.licenses && el("bdi", null, about.licenses)),
+				fact(overview.tagged, el("a", {href: below("versions")}, overview.taggedCount(about.tagged))),
 				fact(t.pullsInMonth, pulls(about.downloads)),
 				fact(t.lastPull, about.last_downloaded_at && ago(about.last_downloaded_at)),
 				fact(t.lastChange, ago(about.updated_at)),
@@ -127,13 +132,50 @@ function usageAndTags(about, login) {
 			el("h2", null, t.noTags),
 			el("a", {href: `${below("versions")}?view=all`}, t.allVersions),
 		);
-	const version = {...tag, id: tag.version_id, name: tag.digest};
+	const version = {...tag, id: tag.version_id, name: tag.digest},
+		refused =
+			tag.trust?.policy === "refused" &&
+			notice("danger", overview.refused(tag.name), " ", el("a", {href: `${below(version.id)}?tag=${tag.name}`}, overview.why));
+	const artifact = artifactView(here, version, tag.name);
 	return [
-		artifactView(here, version, tag.name) ?? useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login),
+		artifact ? [refused, artifact] : useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login, refused),
 		el("h2", null, t.tags),
 		tagTable(versionsOf(about.tags).slice(0, ROWS)),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),
 	];
+}
+
+/** Warns those who may push that a quota is full. @param {Required<Api.PackageFull>} about */
+function quotaNotice({viewer}) {
+	const link = viewer.role === "admin" && el("a", {href: below("storage")}, overview.showStorage);
+	return viewer.full_quota && notice("warning", overview.overQuota(viewer.full_quota === "package" ? full : here.owner), " ", link);
+}
+
+/** Offers to restore the package if the viewer is an admin of a deleted one with this name. */
+async function missingPage() {
+	const deleted = path.replace(/\/packages\/container\/.*/, "/deleted-packages");
+	const found = (await session).user && (await list(`${deleted}?after=&per_page=100`, 500).catch(() => null));
+	const one = found?.data.find((/** @type {Api.Package} */ each) => each.name === here.name);
+	if (!one) return notFoundPage();
+	const wrong = el("p", {class: "wrong", role: "alert"});
+	const restore = async () => {
+		await api(`${deleted}/${one.id}/restore`, {method: "POST"});
+		location.reload();
+	};
+	const button = el(
+		"button",
+		{type: "button", class: "main", click: () => whileBusy(button, restore).catch(error => fill(wrong, error.message))},
+		t.restore,
+	);
+	return el(
+		"div",
+		{class: "empty"},
+		icon("box"),
+		el("h1", null, overview.deleted(full)),
+		one.restorable_until && el("p", null, overview.permanent, ago(one.restorable_until)),
+		button,
+		wrong,
+	);
 }
 
 /** The page of a tag or digest, or null. @param {string} reference */
@@ -149,11 +191,11 @@ async function versionAddress(reference) {
 }
 
 page(full, async ({user}) => {
-	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source,trust`).catch(nullIfNotFound);
+	const found = await api(`${path}?include=viewer,tags,readme,downloads,default_tag,source,tagged,trust`).catch(nullIfNotFound);
 	if (found === null) {
 		// the package's other pages have their own URLs
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
-		return shorter === location.pathname ? notFoundPage() : redirectTo(shorter + location.search);
+		return shorter === location.pathname ? missingPage() : redirectTo(shorter + location.search);
 	}
 	const about = found.data,
 		own = new URL(about.html_url).pathname;
@@ -168,6 +210,7 @@ page(full, async ({user}) => {
 	return [
 		await packageHeader(here, "overview", about),
 		reference && !SHORT_DIGEST.test(reference) && notice("warning", overview.missing(reference)),
+		quotaNotice(about),
 		about.description && el("p", {class: "lead"}, el("bdi", null, about.description)),
 		el(
 			"div",

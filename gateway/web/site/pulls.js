@@ -4,14 +4,14 @@ import {plot, pointTable} from "./chart.js";
 
 /**
  * The recent pulls, in total and by day, and the all-time total.
- * @param {{days: {day: string, download_count: number}[], download_count: number}} downloads
+ * @param {Api.Downloads} downloads
  */
-export function pulls({days, download_count}) {
-	const points = days.map(({day, download_count: value}) => ({day, value})),
+export function pulls({days, download_count, pull_count}) {
+	const points = days.map(one => ({day: one.day, value: one.pull_count ?? one.download_count})),
 		month = points.reduce((sum, point) => sum + point.value, 0);
 	return [
 		el("div", {class: "figure"}, el("strong", null, count(month)), plot(points)),
 		month > 0 && el("div", {class: "away"}, pointTable(t.pullsInMonth, points.filter(point => point.value > 0))),
-		el("span", {class: "quiet"}, t.pullsSoFar(count(download_count))),
+		el("span", {class: "quiet"}, t.pullsSoFar(count(pull_count ?? download_count))),
 	];
 }

@@ -64,13 +64,16 @@ export function readmeCard(path, about, source) {
 			section.querySelector("button").focus();
 			showToast(t.saved);
 		};
+		const button = admin && el("button", {type: "button", click: edit}, ownFile(file) ? t.editReadme : t.writeReadme);
+		// A chart usually has a README of its own, which is shown above.
+		if (!file && about.kind === "chart") return fill(section, el("p", {class: "below"}, button));
 		const inherited = file && !ownFile(file) && about.repository;
 		fill(
 			section,
 			card(
 				["README ", inherited && el("span", {class: "quiet"}, t.readmeOf(inherited.full_name))],
 				file ? markdownView(textOf(file), source) : el("p", {class: "quiet"}, t.noReadme),
-				admin && el("button", {type: "button", click: edit}, ownFile(file) ? t.editReadme : t.writeReadme),
+				button,
 			),
 		);
 	};

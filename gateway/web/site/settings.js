@@ -267,7 +267,7 @@ async function gone() {
 function deletion() {
 	const {allowed, reason, allowed_with: parameters} = about.viewer.actions.delete;
 	const facts = [
-		s.contents(about.version_count, about.download_count),
+		s.contents(about.version_count, about.pull_count ?? 0),
 		about.last_downloaded_at && [" ", s.lastPulled, ago(about.last_downloaded_at)],
 	];
 	const remove = () =>

@@ -32,8 +32,9 @@ spec:
 /**
  * @param {string} full OWNER/NAME @param {string} tag @param {string} digest
  * @param {boolean} restricted whether a pull needs a token @param {string} [login] the viewer
+ * @param {import("./core.js").Child} [warning] why the commands would fail
  */
-export function useImageCard(full, tag, digest, restricted, login = "USERNAME") {
+export function useImageCard(full, tag, digest, restricted, login = "USERNAME", warning = null) {
 	const repository = `${location.host}/${full}`,
 		image = `${repository}:${tag}`;
 	// A DNS label, quoted if YAML would read it as a number, a date or a boolean.
@@ -69,5 +70,5 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME") 
 		draw(client);
 	});
 	draw(first);
-	return card(snippets.title, [el("div", {class: "pull"}, select, output), restricted && hint]);
+	return card(snippets.title, [warning, el("div", {class: "pull"}, select, output), restricted && hint]);
 }

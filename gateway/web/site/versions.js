@@ -20,7 +20,7 @@ import {
 	whileBusy,
 } from "./core.js";
 import {tagHistory} from "./history.js";
-import {packageHeader, packageHere, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing.js";
+import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing.js";
 import {digestInTag, hasTrust, versionMarks} from "./marks.js";
 import {trustCell, trustHeading} from "./trust_marks.js";
 
@@ -28,7 +28,7 @@ import {trustCell, trustHeading} from "./trust_marks.js";
 
 const ROWS = 30;
 const where = packageHere(true),
-	about = api(`${where.path}?include=viewer`).then(({data}) => data, () => null),
+	about = api(`${where.path}?include=viewer,tagged`).then(({data}) => data, () => null),
 	header = about.then(loaded => loaded && packageHeader(where, "versions", loaded));
 const {owner, name, full, path, below} = where;
 const asked = new URLSearchParams(location.search);
@@ -155,7 +155,7 @@ function row(version, versions, deletes) {
 				}),
 			),
 		el("td", {class: "wide"}, nameOf(version, versions)),
-		showsTrust(versions) && trustCell(version),
+		showsTrust(versions) && trustCell(version, `${below(version.id)}?tab=vulnerabilities`),
 		el(
 			"td",
 			{class: "minor"},
@@ -183,8 +183,6 @@ function row(version, versions, deletes) {
 	);
 }
 
-const compareLink = el("a", {class: "button"}, texts.compare);
-
 /** Compares two versions, or the first two tagged ones of a longer list, from the older to the newer. @param {Version[]} versions */
 function compareAddress(versions) {
 	const top = versions.length <= 2 ? versions : versions.filter(one => tagsOf(one).some(text => !digestInTag(text)));
@@ -203,7 +201,6 @@ function versionTable(versions, deletes) {
 		{
 			type: "button",
 			class: "danger",
-			disabled: true,
 			click: () =>
 				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches, () => location.reload())).catch(error =>
 					showToast(error.message),
@@ -211,6 +208,9 @@ function versionTable(versions, deletes) {
 		},
 		t.deleteChosen(0),
 	);
+	const selected = el("strong", {role: "status"}),
+		compare = el("a", {class: "button"}, texts.compareSelected),
+		bar = el("div", {class: "selection", hidden: true}, selected, compare, button);
 	const all = el("input", {
 		type: "checkbox",
 		"aria-label": t.chooseAll,
@@ -225,7 +225,7 @@ function versionTable(versions, deletes) {
 			t.tag,
 			showsTrust(versions) && trustHeading,
 			t.digest,
-			t.platforms,
+			platformsHeading(versions),
 			[t.size, "number"],
 			[view === "deleted" ? t.deletedAt : t.pushed, "time"],
 			versions.some(actorOf) && [t.by, "time"],
@@ -237,13 +237,16 @@ function versionTable(versions, deletes) {
 		{
 			change: () => {
 				const number = chosen().length;
-				button.disabled = number === 0;
+				bar.hidden = number === 0;
+				compare.hidden = number > 2;
+				compare.href = compareAddress(chosen());
+				fill(selected, texts.selected(count(number)));
 				fill(button, t.deleteChosen(number));
-				compareLink.href = compareAddress(number > 0 ? chosen() : versions);
 			},
 		},
 	);
-	return [rows, deletes && el("div", {class: "below"}, button)];
+	// The bar precedes the table, so that the keyboard reaches it quickly from the first rows.
+	return [deletes && bar, rows];
 }
 
 function searchForm() {
@@ -275,8 +278,12 @@ function emptyState() {
 	);
 }
 
-/** A tab's count, from "tags=412, versions=10000, deleted=1000+". @param {string} counts @param {string} view */
-function tabCount(counts, view) {
+/**
+ * A tab's count. @param {string} view @param {string} counts such as "tags=412, versions=10000, deleted=1000+"
+ * @param {Api.PackageFull["tagged"]} tagged the count without signature tags, which the list hides
+ */
+function tabCount(view, counts, tagged) {
+	if (view === "tags" && tagged) counts = `tags=${tagged.tags}${tagged.complete ? "" : "+"}`;
 	const [, number, more] = new RegExp(`${view === "all" ? "versions" : view}=(\\d+)(\\+?)`).exec(counts) ?? [];
 	return number && [" ", el("span", {class: "count"}, count(Number(number)), more)];
 }
@@ -294,7 +301,7 @@ page(`${full} · ${t.versions}`, async state => {
 	const admin = found.role === "admin" && state.read_only === null,
 		data = found.data.filter(isListed);
 	const mayMove = (await about)?.viewer.actions.push.allowed === true && !data[0]?.immutable_tags?.includes(tag);
-	compareLink.href = compareAddress(data);
+	const tagged = (await about)?.tagged;
 	purges = [state.user?.login, ...state.owned_organizations].includes(owner);
 	// the session names the first 100 organizations only
 	if (!purges && view === "deleted" && state.organizations.length >= 100)
@@ -315,7 +322,7 @@ page(`${full} · ${t.versions}`, async state => {
 							"aria-current": one === view && sought + tag === "" && "page",
 						},
 						t.views[one],
-						tabCount(found.counts, one),
+						tabCount(one, found.counts, tagged),
 					),
 				),
 			),
@@ -328,7 +335,7 @@ page(`${full} · ${t.versions}`, async state => {
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
 			searchForm(),
-			view !== "deleted" && compareLink,
+			view !== "deleted" && el("a", {class: "button", href: compareAddress(data)}, texts.compare),
 			admin &&
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),

@@ -47,6 +47,17 @@ BEGIN
 		WHERE l.id = q.id LIMIT 1) m WHERE q.id <> ALL (held));
 END $$;
 
+-- Is the version an untagged platform image or an attachment? A client downloads those as part of another pull.
+CREATE OR REPLACE FUNCTION version_is_part(p_version bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM manifest m WHERE m.id = p_version
+		AND (SELECT true FROM tag t WHERE t.manifest_id = m.id AND NOT t.aside LIMIT 1) IS NULL
+		AND (m.subject_digest IS NOT NULL
+			OR (SELECT true FROM tag t WHERE t.manifest_id = m.id LIMIT 1)
+			OR (SELECT true FROM manifest_child c WHERE c.package_id = m.package_id
+				AND c.algorithm = m.algorithm AND c.digest = m.digest LIMIT 1)));
+END $$;
+
 -- Aggregates at most `most` appended rows and returns their number. Several keepers may run it at once: each takes
 -- different rows, and updates the totals table by table in key order.
 CREATE OR REPLACE FUNCTION downloads_fold(most integer) RETURNS bigint LANGUAGE plpgsql AS $$
@@ -54,6 +65,7 @@ DECLARE
 	ids bigint[];
 	versions record;
 	rows download[];
+	part_ids bigint[];
 BEGIN
 	ids := ARRAY(SELECT d.id FROM download d ORDER BY d.id LIMIT most FOR UPDATE SKIP LOCKED);
 	IF cardinality(ids) = 0 THEN
@@ -80,15 +92,17 @@ BEGIN
 	FROM unnest(rows) r WHERE r.downloads > 0 AND r.manifest_id = ANY (versions.held)
 	GROUP BY r.manifest_id, r.day ORDER BY r.manifest_id, r.day
 	ON CONFLICT (manifest_id, day) DO UPDATE SET downloads = v.downloads + excluded.downloads;
-	INSERT INTO download_package AS v (package_id, downloads, last_at)
-	SELECT r.package_id, sum(r.downloads), max(r.last_at)
+	part_ids := ARRAY(SELECT h.id FROM unnest(versions.held) h(id) WHERE version_is_part(h.id));
+	INSERT INTO download_package AS v (package_id, downloads, last_at, parts)
+	SELECT r.package_id, sum(r.downloads), max(r.last_at), sum(r.downloads * (r.manifest_id = ANY (part_ids))::int)
 	FROM unnest(rows) r WHERE r.downloads > 0 GROUP BY r.package_id ORDER BY r.package_id
 	ON CONFLICT (package_id) DO UPDATE SET downloads = v.downloads + excluded.downloads,
-		last_at = greatest(v.last_at, excluded.last_at);
-	INSERT INTO download_package_day AS v (package_id, day, downloads)
-	SELECT r.package_id, r.day, sum(r.downloads)
+		last_at = greatest(v.last_at, excluded.last_at), parts = v.parts + excluded.parts;
+	INSERT INTO download_package_day AS v (package_id, day, downloads, parts)
+	SELECT r.package_id, r.day, sum(r.downloads), sum(r.downloads * (r.manifest_id = ANY (part_ids))::int)
 	FROM unnest(rows) r WHERE r.downloads > 0 GROUP BY r.package_id, r.day ORDER BY r.package_id, r.day
-	ON CONFLICT (package_id, day) DO UPDATE SET downloads = v.downloads + excluded.downloads;
+	ON CONFLICT (package_id, day) DO UPDATE SET downloads = v.downloads + excluded.downloads,
+		parts = v.parts + excluded.parts;
 	INSERT INTO download_tag_day AS v (package_id, tag, day, downloads, checks)
 	SELECT r.package_id, r.tag, r.day, sum(r.downloads), sum(r.checks)
 	FROM unnest(rows) r WHERE r.tag IS NOT NULL
@@ -133,12 +147,14 @@ BEGIN
 	RETURN ARRAY[coalesce(d.downloads, 0), coalesce(extract(epoch FROM d.last_at)::bigint, 0)];
 END $$;
 
-CREATE OR REPLACE FUNCTION package_downloads(which bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+-- The same for a package, followed by the number of pulls.
+CREATE OR REPLACE FUNCTION package_pulls(p_package bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	d record;
 BEGIN
-	SELECT v.downloads, v.last_at INTO d FROM download_package v WHERE v.package_id = which;
-	RETURN ARRAY[coalesce(d.downloads, 0), coalesce(extract(epoch FROM d.last_at)::bigint, 0)];
+	SELECT v.downloads, v.last_at, v.parts INTO d FROM download_package v WHERE v.package_id = p_package;
+	RETURN ARRAY[coalesce(d.downloads, 0), coalesce(extract(epoch FROM d.last_at)::bigint, 0),
+		coalesce(d.downloads - d.parts, 0)];
 END $$;
 
 -- Returns the daily counts of the last `most` days including today, oldest first. They are those of the version, or of

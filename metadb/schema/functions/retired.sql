@@ -253,3 +253,8 @@ RETURNS SETOF text LANGUAGE sql STABLE AS $$
 	SELECT l.name FROM listed_packages(person, token, in_namespace, :VIEW_LIMITED::smallint, :ROLE_READ) l
 	WHERE l.name > after ORDER BY l.name LIMIT most
 $$;
+
+-- Replaced by package_pulls().
+CREATE OR REPLACE FUNCTION package_downloads(which bigint) RETURNS bigint[] LANGUAGE sql STABLE AS $$
+	SELECT (package_pulls(which))[1:2]
+$$;

@@ -24,13 +24,15 @@ CREATE INDEX download_manifest ON download (manifest_id);
 CREATE TABLE download_package (
 	package_id bigint PRIMARY KEY,
 	downloads bigint NOT NULL,
-	last_at timestamptz NOT NULL
+	last_at timestamptz NOT NULL,
+	parts bigint NOT NULL DEFAULT 0	-- the downloads that were not pulls; see version_is_part()
 );
 
 CREATE TABLE download_package_day (
 	package_id bigint NOT NULL,
 	day date NOT NULL,
 	downloads bigint NOT NULL,
+	parts bigint NOT NULL DEFAULT 0,
 	PRIMARY KEY (package_id, day)
 );
 CREATE INDEX download_package_day_old ON download_package_day (day);

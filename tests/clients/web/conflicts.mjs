@@ -134,7 +134,7 @@ await tests({
 				for (const [finish, left] of [[SUBMIT, 2], ["dialog button:text-is('Cancel')", 1]]) {
 					await failSecond();
 					for (const at of [0, 1]) await rows.nth(at).locator("[type=checkbox]").check();
-					await page.click(".below button");
+					await page.click(".selection button");
 					await page.click(SUBMIT);
 					await page.waitForSelector("dialog >> text=1 deleted, 1 failed.");
 					assert.equal(await words(page, SUBMIT), "Delete 1 version");
@@ -148,7 +148,7 @@ await tests({
 				}
 
 				await rows.locator("[type=checkbox]").check();
-				await page.click(".below button");
+				await page.click(".selection button");
 				await page.waitForSelector(SUBMIT);
 				await asOwner(page, "DELETE", given.many);
 				await page.click(SUBMIT);

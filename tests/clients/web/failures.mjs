@@ -32,7 +32,7 @@ await tests({
 				list();
 				await settled(page);
 				await page.check("tbody input");
-				await page.click(".below button");
+				await page.click(".selection button");
 				const deletion = await hold(page, /[/]versions[/]\d+$/, "DELETE");
 				const button = page.locator("dialog >> text=Delete 1 version");
 				await button.dblclick();
@@ -106,7 +106,7 @@ await tests({
 				const tags = (await page.locator("tbody .name").allInnerTexts()).slice(0, 2);
 				await boxes.nth(0).check();
 				await boxes.nth(1).check();
-				await page.click(".below button");
+				await page.click(".selection button");
 				await page.waitForSelector("dialog >> text=Will be deleted (2)");
 				assert.equal(await change("DELETE", first), 204);
 				await page.click("dialog >> text=Delete 2 versions");
@@ -142,7 +142,7 @@ await tests({
 							await go(page, VERSIONS);
 							await page.check("tbody input");
 							assert.equal(await readOnly(other, true), 200);
-							await page.click(".below button");
+							await page.click(".selection button");
 							await page.waitForSelector(`.live >> text=${message}`);
 							await go(page, VERSIONS);
 							assert.match(await words(page, ".notice"), new RegExp(message));
@@ -152,7 +152,7 @@ await tests({
 						}
 						await go(page, VERSIONS);
 						await page.check("tbody input");
-						await page.click(".below button");
+						await page.click(".selection button");
 						await page.waitForSelector("dialog >> text=Will be deleted (1)");
 						assert.equal(await page.locator(".notice").count(), 0);
 					},

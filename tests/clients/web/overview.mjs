@@ -139,4 +139,19 @@ await tests({
 			{refused: response => [401, 404].includes(response.status())},
 		);
 	},
+
+	async "the page of a deleted package offers to restore it"() {
+		await open(
+			async page => {
+				await go(page, home);
+				assert.match(await words(page, "aside"), /Tagged images\s+2, with 3 tags/);
+				await page.evaluate(() => fetch("/api/v3/user/packages/container/app", {method: "DELETE"}));
+				await go(page, home);
+				assert.match(await words(page, "h1"), /app was deleted/);
+				await page.click("button:text-is('Restore')");
+				await page.waitForSelector("text=Use this image");
+			},
+			{login: owner, refused: response => response.status() === 404},
+		);
+	},
 });

@@ -102,13 +102,13 @@ await tests({
 			async page => {
 				await go(page, `${VERSIONS}?tag=v09`);
 				await page.check("tbody input");
-				await page.click(".below button");
+				await page.click(".selection button");
 				assert.match(await words(page, "dialog"), /Will be deleted \(1\)\s+v09/);
 				await page.click("dialog >> text=Cancel");
 				await page.reload();
 				await settled(page);
 				await page.check("tbody input");
-				await page.click(".below button");
+				await page.click(".selection button");
 				await page.dblclick("dialog >> text=Delete 1 version");
 				await page.waitForSelector("text=No tag contains");
 				await page.click("text=Deleted");
@@ -188,7 +188,7 @@ await tests({
 				await call(page, "PUT", "holds/production", {digests: [(await call(page, "GET", "tags/held")).digest]});
 				await call(page, "PUT", "retention", {protect: ["stable"]});
 				for (const tag of ["held", "stable", "pr-3"]) await page.check(`tbody tr:has-text('${tag}') input`);
-				await page.click(".below button");
+				await page.click(".selection button");
 				const warning = await words(page, "dialog .content [role=alert]");
 				assert.match(warning, /^Warning: held or protected \(2\)/);
 				assert.match(warning, /held held by a cluster/);

@@ -103,7 +103,7 @@ await tests({
 				await go(page, `${VERSIONS}?q=pr-1`);
 				assert.match(await words(page, "tbody"), /pr-1\s+1\.0\.0/);
 				await page.check("tbody input");
-				await page.click(".below button");
+				await page.click(".selection button");
 				assert.match(await words(page, "dialog"), /Deleted tab for 30 days/);
 				assert.notEqual(await page.evaluate(() => document.activeElement.tagName), "BUTTON");
 				await assertAccessible(page);
