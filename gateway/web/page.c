@@ -136,6 +136,11 @@ int web_home_get(struct request *rq)
 	return reply_page(rq, "packages", "packages?after=&amp;per_page=30");
 }
 
+int web_packages_get(struct request *rq)
+{
+	return reply_page(rq, "packages", "packages?after=&amp;per_page=30");
+}
+
 int web_sign_in_get(struct request *rq)
 {
 	return reply_page(rq, "login", "");
@@ -297,16 +302,24 @@ int web_own_remotes_get(struct request *rq)
 	return reply_page(rq, "remotes", "user/remotes?per_page=100");
 }
 
-int web_owner_get(struct request *rq)
+static int reply_owner_packages(struct request *rq, const char *login)
 {
-	const char *login = request_param(rq, "login");
-
 	login = login_fold(rq->arena, login, strlen(login));
 	if (!login_valid(login, strlen(login)) || login_reserved(login))
 		return reply_not_found(rq);
 	return reply_page(
 		rq, "packages",
 		arena_printf(rq->arena, "packages?after=&amp;per_page=30&amp;owner=%s", login));
+}
+
+int web_owner_get(struct request *rq)
+{
+	return reply_owner_packages(rq, request_param(rq, "login"));
+}
+
+int web_org_packages_get(struct request *rq)
+{
+	return reply_owner_packages(rq, request_param(rq, "org"));
 }
 
 /*

@@ -120,6 +120,8 @@ ROUTES = {
 
     "/assets/{hash}/{language}/{file}": {"GET": ("nothing", 404)},  # done in tests/clients/test_web.py, as the pages
     "/": {"GET": ("page", 200)},
+    "/packages": {"GET": ("page", 200)},
+    "/orgs/{org}/packages": {"GET": ("page", 200)},
     "/login": {"GET": ("page", 200)},
     "/setup": {"GET": ("page", 200)},
     "/join": {"GET": ("page", 200)},

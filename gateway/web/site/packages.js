@@ -20,12 +20,12 @@ import {
 } from "./core.js";
 import {checklist} from "./checklist.js";
 import {packageTable} from "./listing.js";
-import {membershipOf, organizationHeader, personField} from "./organization.js";
+import {membershipOf, org, organizationHeader, personField} from "./organization.js";
 import {newLoginOf} from "./renamed.js";
 import {storageWarning} from "./warning.js";
 
 const ROWS = 30;
-const owner = location.pathname === "/" ? null : decodeURIComponent(location.pathname.slice(1)).toLowerCase();
+const owner = ["/", "/packages"].includes(location.pathname) ? null : org;
 const asked = new URLSearchParams(location.search);
 const FILTERS = ["q", "visibility", "repository", "creator"];
 
@@ -198,9 +198,9 @@ function ownerLinks({user, organizations}) {
  */
 function ssoNotices({sign_on_needed}) {
 	return sign_on_needed
-		.filter(org => owner === null || org === owner)
-		.map(org =>
-			notice("warning", texts.hidden(org), " ", el("a", {href: signOnAddress(`/orgs/${org}/sso`)}, t.signIn)),
+		.filter(login => owner === null || login === owner)
+		.map(login =>
+			notice("warning", texts.hidden(login), " ", el("a", {href: signOnAddress(`/orgs/${login}/sso`)}, t.signIn)),
 		);
 }
 
