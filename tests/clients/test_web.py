@@ -11,8 +11,6 @@ import re
 import pytest
 import requests
 
-import showcase
-from harness.cluster import ROOT
 from harness.issuer import Key
 from harness.nginx import Nginx
 from harness.provider import Provider
@@ -270,15 +268,6 @@ def test_ui_works_over_https(browser, https_site):
     set_password(cluster, user.login)
     user.registry().push_image(f"{user.login}/team/app", "v1", [b"own"])
     browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login)
-
-
-def test_picture_for_the_readme(browser):
-    """Writes build/package.png. tests/clients/README.md explains how it gets into README.md."""
-    picture = ROOT / "build/package.png"
-    picture.unlink(missing_ok=True)
-    address = showcase.make(browser.world.cluster, set_password)
-    browser("picture", owner=showcase.OWNER, page=address, picture=str(picture))
-    assert 10_000 < picture.stat().st_size < 120_000
 
 
 @pytest.mark.quick

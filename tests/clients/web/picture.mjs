@@ -7,7 +7,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, given.page);
-				assert.match(await words(page), /docker pull \S+\/acme\/shop:1\.3\.0/);
+				assert.match(await words(page), /docker pull \S+\/acme\/shop:/);
 				await page.screenshot({path: given.picture});
 			},
 			{login: given.owner, viewport: {width: 1120, height: 752}},

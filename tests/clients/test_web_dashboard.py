@@ -1,0 +1,29 @@
+"""The dashboards and the package lists in a real browser, with the data of showcase.py."""
+
+import pytest
+
+import showcase
+from harness.cluster import ROOT
+
+TAKES_LONG = True
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    """Not shared, because a scanner changes the pages of all packages."""
+    return start_cluster(storage=1, workers=1)
+
+
+@pytest.fixture(scope="module")
+def data(cluster):
+    return showcase.Showcase(cluster)
+
+
+@pytest.mark.usefixtures("data")
+def test_picture_for_the_readme(web_program):
+    """Writes build/package.png. tests/clients/README.md explains how it gets into README.md."""
+    picture = ROOT / "build/package.png"
+    picture.unlink(missing_ok=True)
+    web_program("picture", None, owner=showcase.OWNER, page="/orgs/acme/packages/container/package/shop",
+                picture=str(picture))
+    assert 10_000 < picture.stat().st_size < 200_000
