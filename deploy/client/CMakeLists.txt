@@ -9,7 +9,7 @@ packhouse_library(packhouse_client_document invocation.c
 	LINK packhouse_client_syntax PkgConfig::YAML)
 
 add_executable(packhouse-client
-	credentials.c help.c http.c main.c output.c resources.c table.c
+	complete.c credentials.c filter.c help.c http.c lookup.c main.c output.c resources.c table.c
 	apply/checks.c apply/command.c apply/compare.c apply/execute.c apply/prune.c apply/records.c apply/registry.c
 	apply/report.c
 	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
@@ -20,7 +20,7 @@ add_executable(packhouse-client
 	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/sign_in.c commands/sites.c
 	commands/holds.c commands/pods.c
 	commands/groups.c commands/status.c)
-target_link_libraries(packhouse-client PRIVATE packhouse_client_document)
+target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
 
 # The kubelet's credential provider. Sanitizers do not support static linking.
 if(NOT PACKHOUSE_CLIENT_ONLY)

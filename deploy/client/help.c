@@ -1,37 +1,108 @@
-/*
- * Everything that is generated from the command table. On a server, deploy/packhouse passes its
- * own commands in PACKHOUSE_HOST_COMMANDS, as one line of SYNOPSIS|DESCRIPTION each.
- */
+/* Prints the help and the man page from the command table. */
 #include "deploy/client/help.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "deploy/client/output.h"
-#include "deploy/client/table.h"
-#include "proto/base/spelling.h"
 
-#define COMMANDS_MAX   256
+#define LINE_WIDTH     80
 #define SYNOPSIS_WIDTH 120
+#define TERM_WIDTH_MAX 26
 
 struct topic {
 	const char *name, *description;
 	bool server_only;
 };
 
+/* The overview: a heading, or a command's first word and a summary of at most 26 columns. */
+static const struct topic GROUPS[] = {
+	{NULL, "Images", false},
+	{"package", "list, rename, delete", false},
+	{"version", "inspect, prune, restore", false},
+	{"tag", "move, roll back, delete", false},
+	{"compare", "changes between two tags", false},
+	{"retention", "automatic cleanup", false},
+	{"hold", "protect running images", false},
+	{"quota", "storage limits", false},
+	{"webhook", "event notifications", false},
+	{"remote", "caches and replication", false},
+	{"mirror", "stand in for a registry", false},
+	{NULL, "Security", false},
+	{"image", "vulnerabilities and SBOM", false},
+	{"find", "images with a CVE", false},
+	{"policy", "which images may be pulled", false},
+	{"signer", "trusted signatures", false},
+	{"scanner", "vulnerability scanners", false},
+	{"audit", "who changed what", false},
+	{NULL, "Accounts and access", false},
+	{"access", "roles on one package", false},
+	{"role", "roles on all packages", false},
+	{"user", "accounts", false},
+	{"org", "organizations", false},
+	{"team", "teams and their members", false},
+	{"robot", "service accounts", false},
+	{"token", "personal access tokens", false},
+	{"repo", "source repositories", false},
+	{"sign-in", "passwords and time limits", false},
+	{"directory", "LDAP directories", false},
+	{"group", "identity provider groups", false},
+	{"kubernetes", "pulls without a Secret", false},
+	{"delegation", "what acts for a user", false},
+	{NULL, "General", false},
+	{"login", "store a token", false},
+	{"logout", "delete the stored token", false},
+	{"whoami", "current registry and user", false},
+	{"status", "problems and remedies", false},
+	{"apply", "configure from YAML files", false},
+	{"export", "print the configuration", false},
+	{"site", "second sites", false},
+	{"api", "send a REST request", false},
+	{NULL, "Server", false},
+	{"up", "start or reconfigure", false},
+	{"down", "stop the registry", false},
+	{"logs", "logs of all processes", false},
+	{"import", "copy another registry", false},
+	{"backup", "create and verify backups", false},
+	{"restore", "restore a backup", false},
+	{"invite", "invite another host", false},
+	{"join", "add this host", false},
+	{"leave", "remove a host", false},
+	{"nodes", "storage daemons", false},
+	{"bucket", "the S3 bucket", false},
+	{"check", "check consistency", false},
+	{"sync", "users and teams of a forge", false},
+	{"adopt", "confirm a restore", false},
+	{"promote", "fail over to this site", false},
+	{"key", "cluster keys", false},
+	{"secrets", "encryption of secrets", false},
+	{NULL, NULL, false},
+};
 static const struct topic OPTIONS[] = {
 	{"--dir DIR",
 	 "registry directory (default: $PACKHOUSE_DIR, else var/ in the clone, else "
 	 "/var/lib/packhouse)",
 	 true},
 	{"--json", "print the result as JSON", false},
+	{"--jq EXPR", "filter that JSON with a jq expression", false},
 	{"--yes", "do not ask for confirmation", false},
 	{NULL, NULL, false},
 };
+/* Options that mean the same in every command that has them. */
+static const char COMMON_DETAILS[] =
+	"--dry-run run the checks and show the effect, but change nothing\n"
+	"--limit list at most COUNT entries\n"
+	"--no-build in a clone, use the programs that are already built\n"
+	"--no-install in a clone, do not install missing Debian packages\n"
+	"--build-dir in a clone, the directory in which the programs are built\n";
 static const struct topic OPERANDS[] = {
 	{"TARGET", "a user or an organization (OWNER), or a package (OWNER/NAME)", false},
-	{"VERSION", "a tag, a digest or its first digits (sha256:1a2b3c4), or id:NUMBER",
+	{"VERSION",
+	 "a tag, a digest or its first digits (sha256:1a2b3c4), or id:NUMBER. It can also "
+	 "follow OWNER/NAME after `@` or a space. The default, where it is optional, is latest",
 	 false},
+	{"DURATION", "a number with the unit s, m, h, d or w, such as 90m or 30d", false},
+	{"PATTERN", "a name in which `*` matches any text, such as 'pr-*'", false},
+	{"SIZE", "bytes, or a number with the unit K, M, G or T (powers of 1024)", false},
 	{NULL, NULL, false},
 };
 static const struct topic VARIABLES[] = {
@@ -40,43 +111,6 @@ static const struct topic VARIABLES[] = {
 	{"PACKHOUSE_CA", "a PEM file with the private CA of PACKHOUSE_URL", false},
 	{NULL, NULL, false},
 };
-
-/* The completions of an operand or an option. */
-static const struct {
-	const char *name, *lines;
-} VALUES[] = {
-	{"VISIBILITY", "private\ninternal\npublic"},
-	{"--visibility", "private\ninternal\npublic"},
-	{"ROLE", "read\nwrite\nadmin"},
-	{"STATE", "on\noff"},
-	{"--active", "on\noff"},
-	{"--mode", "audit\nenforce"},
-	{"--severity", "low\nmedium\nhigh\ncritical"},
-	{"--auth", "basic\naws"},
-};
-
-static bool on_server(void)
-{
-	return environment("PACKHOUSE_HOST_COMMANDS") != NULL;
-}
-
-static const struct command *all_commands(void)
-{
-	struct command *all = arena_alloc(invocation.arena, (COMMANDS_MAX + 1) * sizeof(*all));
-	char *rest = format("%s", or_else(environment("PACKHOUSE_HOST_COMMANDS"), "")), *line;
-	size_t count = 0;
-
-	for (const struct command *c = command_table; c->synopsis != NULL; c++)
-		if (!on_server() || !equal(c->synopsis, "status")) /* the script has its own */
-			all[count++] = *c;
-	while (count < COMMANDS_MAX && (line = strsep(&rest, "\n")) != NULL) {
-		const char *synopsis = strsep(&line, "|");
-
-		if (line != NULL)
-			all[count++] = (struct command){synopsis, line, NULL};
-	}
-	return all;
-}
 
 /* Does `text` start with the complete words `prefix`? */
 static bool starts_with_words(const char *text, const char *prefix)
@@ -87,169 +121,177 @@ static bool starts_with_words(const char *text, const char *prefix)
 	       (strncmp(text, prefix, len) == 0 && (text[len] == ' ' || text[len] == '\0'));
 }
 
-static int compare_words(const void *a, const void *b)
+/* Continues a line at `column`, and breaks it before `separator` to stay within `width`. */
+static void print_wrapped(const char *text, const char *separator, int column, int indent,
+			  int width)
 {
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
+	for (bool first = true; *text != '\0'; first = false) {
+		const char *next = strstr(text + 1, separator);
+		int len = (int)(next != NULL ? (size_t)(next - text) : strlen(text));
 
-/* The sorted words that can follow `first` in a command's name; NULL: the first words. */
-static json_t *next_words(const char *first)
-{
-	const char *words[COMMANDS_MAX];
-	json_t *unique = pack("[]");
-	size_t count = 0, index = first != NULL;
-
-	for (const struct command *c = all_commands(); c->synopsis != NULL; c++) {
-		const struct syntax *s = read_synopsis(c->synopsis);
-
-		if (s->word_count > index && (first == NULL || equal(first, s->words[0])))
-			words[count++] = s->words[index];
-	}
-	qsort(words, count, sizeof(*words), compare_words);
-	for (size_t i = 0; i < count; i++)
-		if (i == 0 || !equal(words[i], words[i - 1]))
-			json_array_append(unique, pack("s", words[i]));
-	return unique;
-}
-
-static const char *closest_word(const json_t *words, const char *typed)
-{
-	const char *best = NULL;
-
-	for (size_t i = 0; i < json_array_size(words); i++) {
-		const char *word = json_string_value(json_array_get(words, i));
-
-		if (spelling_close(typed, word) &&
-		    (best == NULL ||
-		     spelling_distance(typed, word) < spelling_distance(typed, best)))
-			best = word;
-	}
-	return best;
-}
-
-void reject_command(const char *first, const char *second)
-{
-	json_t *subcommands = next_words(first);
-	char *names = format("%s", as_text(subcommands));
-	const char *similar;
-
-	for (char *comma = names; (comma = strchr(comma, ',')) != NULL;)
-		*comma = ' ';
-	if (*names == '\0') {
-		if ((similar = closest_word(next_words(NULL), first)) != NULL)
-			set_hint(format("Did you mean `packhouse %s`?", similar));
-		fail("there is no command %s (`packhouse help` lists the commands)%s", first,
-		     on_server() ? ""
-				 : "; run commands such as up, status, logs and backup on the "
-				   "server");
-	}
-	if (second == NULL)
-		fail("%s must be followed by one of: %s", first, names);
-	if ((similar = closest_word(subcommands, second)) != NULL)
-		set_hint(format("Did you mean `packhouse %s %s`?", first, similar));
-	fail("there is no command %s %s; the subcommands of %s are: %s", first, second, first,
-	     names);
-}
-
-static void print_topics(const char *heading, const struct topic *topics, int width)
-{
-	printf("\n%s:\n", heading);
-	for (; topics->name != NULL; topics++)
-		if (on_server() || !topics->server_only)
-			printf("  %-*s  %s\n", width, topics->name, topics->description);
-}
-
-/* Breaks a long synopsis before an optional parameter. */
-static void print_synopsis(const char *text)
-{
-	size_t column = (size_t)printf("  ");
-
-	while (*text != '\0') {
-		const char *next = strstr(text + 1, " [");
-		size_t len = next != NULL ? (size_t)(next - text) : strlen(text);
-
-		if (column + len > SYNOPSIS_WIDTH)
-			column = (size_t)printf("\n   ") - 1;
-		column += (size_t)printf("%.*s", (int)len, text);
+		if (!first && column + len > width)
+			column = printf("\n%*s", indent - 1, "") - 1;
+		column += printf("%.*s", len, text);
 		text += len;
 	}
 	putchar('\n');
 }
 
-void print_help(const char *prefix)
+/* Prints a heading and a table. `terms` is an object with the description of each term. */
+static void print_terms(const char *heading, json_t *terms)
 {
-	const struct command *all = all_commands();
-	bool found = false, uses_operands = false;
+	json_t *description;
+	const char *term;
+	int width = 0;
 
-	if (*prefix == '\0')
-		printf("usage: packhouse %sCOMMAND\n\nRegistry commands:\n",
-		       on_server() ? "[--dir DIR] " : "");
-	for (const struct command *c = all; c->synopsis != NULL; c++) {
-		if (!starts_with_words(c->synopsis, prefix))
-			continue;
-		if (*prefix == '\0' && c > all && c->run == NULL && c[-1].run != NULL)
-			puts("\nServer commands:");
-		print_synopsis(c->synopsis);
-		printf("        %s\n", c->description);
-		found = true;
-		for (const struct topic *t = OPERANDS; t->name != NULL; t++)
-			uses_operands |= strstr(c->synopsis, t->name) != NULL;
-	}
-	if (!found) {
-		char *second = format("%s", prefix), *first = strsep(&second, " ");
-
-		reject_command(first, second);
-	}
-	if (uses_operands)
-		print_topics("Arguments", OPERANDS, (int)strlen("VERSION"));
-	print_topics("Global options", OPTIONS, (int)strlen("--dir DIR"));
-	if (*prefix == '\0')
-		print_topics("Environment", VARIABLES, (int)strlen("PACKHOUSE_TOKEN"));
+	json_object_foreach(terms, term, description)
+		if ((int)strlen(term) > width && strlen(term) <= TERM_WIDTH_MAX)
+			width = (int)strlen(term);
+	if (json_object_size(terms) > 0)
+		printf("\n%s:\n", heading);
+	json_object_foreach(terms, term, description)
+		print_wrapped(as_text(description), " ", printf("  %-*s  ", width, term),
+			      width + 4, LINE_WIDTH);
 }
 
-static bool print_values(const char *name)
+/* The topics that `text` mentions; NULL selects all. */
+static json_t *topics_in(const struct topic *topics, const char *text)
 {
-	for (size_t i = 0; i < sizeof(VALUES) / sizeof(VALUES[0]); i++)
-		if (equal(name, VALUES[i].name)) {
-			puts(VALUES[i].lines);
+	json_t *terms = pack("{}");
+
+	for (; topics->name != NULL; topics++)
+		if ((on_server() || !topics->server_only) &&
+		    (text == NULL || strstr(text, topics->name) != NULL))
+			json_object_set(terms, topics->name, pack("s", topics->description));
+	return terms;
+}
+
+/* The rest of each line of the command's details that starts with the word `key`. */
+static json_t *details_of(const struct command *c, const char *key)
+{
+	char *rest = format("%s\n%s", or_else(c->details, ""), COMMON_DETAILS), *line;
+	json_t *found = pack("[]");
+
+	while ((line = strsep(&rest, "\n")) != NULL)
+		if (starts_with_words(line, key))
+			json_array_append(found, pack("s", line + strlen(key) + 1));
+	return found;
+}
+
+static json_t *options_of(const struct command *c)
+{
+	const struct syntax *s = syntax_read(invocation.arena, c->synopsis);
+	json_t *terms = pack("{}");
+
+	for (const struct parameter *p = s->options; p < s->options + s->option_count; p++)
+		json_object_set(
+			terms,
+			format("%s%s%s%s", p->letter != 0 ? format("-%c, ", p->letter) : "",
+			       p->name, p->metavar != NULL ? " " : "", or_else(p->metavar, "")),
+			pack("s", as_text(json_array_get(details_of(c, p->name), 0))));
+	return terms;
+}
+
+static void print_command(const struct command *c)
+{
+	const struct syntax *s = read_synopsis(c->synopsis);
+	json_t *examples = details_of(c, "$"), *aliases = aliases_of(s->words[1]), *example;
+	size_t i;
+
+	print_wrapped(format("packhouse %s %s.", s->name, c->description), " ", 0, 1,
+		      LINE_WIDTH);
+	puts("\nUsage:");
+	print_wrapped(c->synopsis, " [", printf("  packhouse "), 6, LINE_WIDTH);
+	if (json_array_size(aliases) > 0)
+		printf("\nAliases of %s: %s\n", s->words[1], as_enumeration(aliases));
+	print_terms("Arguments", topics_in(OPERANDS, c->synopsis));
+	print_terms("Options", options_of(c));
+	json_array_foreach(examples, i, example)
+		printf("%s  $ packhouse %s\n", i == 0 ? "\nExamples:\n" : "", as_text(example));
+}
+
+/* Lists the commands whose name starts with `prefix` and is longer. Returns their number. */
+static size_t print_subcommands(const char *prefix, const char *heading, int width)
+{
+	const struct command *all = all_commands();
+	size_t count = 0;
+
+	for (const struct command *c = all; c->synopsis != NULL; c++) {
+		if (!starts_with_words(c->synopsis, prefix) ||
+		    equal(read_synopsis(c->synopsis)->name, prefix))
+			continue;
+		if (count++ == 0)
+			puts(heading);
+		else if (*prefix == '\0' && c->run == NULL && c[-1].run != NULL)
+			puts("\nServer commands:");
+		print_wrapped(c->synopsis, " [", printf("  "), 4, width);
+		print_wrapped(c->description, " ", printf("        "), 8, width);
+	}
+	return count;
+}
+
+static bool has_command(const char *word)
+{
+	for (const struct command *c = all_commands(); c->synopsis != NULL; c++)
+		if (starts_with_words(c->synopsis, word))
 			return true;
-		}
 	return false;
 }
 
-void print_completions(char *const *words)
+static void print_overview(void)
 {
-	char **typed;
-	const char *first;
-	size_t count = 0, i;
-	struct arguments args;
-	json_t *word;
+	const char *heading = NULL;
+	int count = 0, column = 0;
 
-	while (words[count] != NULL)
-		count++;
-	if (count > 1 && print_values(words[count - 2]))
+	printf("usage: packhouse %sCOMMAND [--json | --jq EXPR] [--yes]",
+	       on_server() ? "[--dir DIR] " : "");
+	for (const struct topic *t = GROUPS; t->description != NULL; t++) {
+		if (t->name == NULL) {
+			heading = t->description;
+		} else if (has_command(t->name)) {
+			if (heading != NULL)
+				printf("\n\n%s:", heading);
+			count = heading != NULL ? 0 : count + 1;
+			heading = NULL;
+			printf("%*s", count % 2 == 0 ? 0 : LINE_WIDTH / 2 - column,
+			       count % 2 == 0 ? "\n" : "");
+			column = printf("  %-11s %s", t->name, t->description);
+		}
+	}
+	puts("\n\nRun `packhouse COMMAND --help` for details, or `packhouse help all`.");
+}
+
+void print_help(const char *name)
+{
+	char *second = format("%s", name), *first = strsep(&second, " ");
+	const struct syntax *s;
+	size_t found = 0;
+
+	if (*name == '\0') {
+		print_overview();
 		return;
-	typed = arena_alloc(invocation.arena, (count + 1) * sizeof(*typed));
-	memcpy(typed, words, (count > 0 ? count - 1 : 0) * sizeof(*typed));
-	args = syntax_parse(invocation.arena, read_synopsis("help"), typed);
-	first = args.operands[0];
-	if (args.operand_count < 2) {
-		json_t *next = next_words(first);
-
-		json_array_foreach(next, i, word)
-			puts(json_string_value(word));
 	}
+	if (equal(name, "all")) {
+		print_subcommands("", "Registry commands:", SYNOPSIS_WIDTH);
+		print_terms("Arguments", topics_in(OPERANDS, NULL));
+		print_terms("Global options", topics_in(OPTIONS, NULL));
+		print_terms("Environment", topics_in(VARIABLES, NULL));
+		return;
+	}
+	if (find_command(all_commands(), (char *[]){first, second, NULL}, &s) != NULL)
+		name = s->name; /* it may have been an alias */
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++) {
-		const struct syntax *s = read_synopsis(c->synopsis);
-
-		args = syntax_parse(invocation.arena, s, typed);
-		if (args.matched_words < s->word_count)
+		if (!equal(read_synopsis(c->synopsis)->name, name))
 			continue;
-		if (args.operand_count < s->operand_count)
-			print_values(s->operands[args.operand_count].metavar);
-		for (i = 0; i < s->option_count; i++)
-			puts(s->options[i].name);
+		fputs(found++ > 0 ? "\n" : "", stdout);
+		print_command(c);
 	}
+	if (print_subcommands(name, found > 0 ? "\nCommands:" : "Commands:", LINE_WIDTH) > 0)
+		printf("\nRun `packhouse %s COMMAND --help` for options and examples.\n", name);
+	else if (found == 0)
+		reject_command(first, second);
+	if (found > 0)
+		print_terms("Global options", topics_in(OPTIONS, NULL));
 }
 
 /* Prints text for roff, with `quoted` words in bold. */
@@ -271,12 +313,26 @@ static void print_man_entry(const char *name, const char *description)
 	print_roff(format("%s\n%s.\n", name, description));
 }
 
-static void print_man_section(const char *heading, const struct topic *topics)
+static void print_man_terms(const char *request, json_t *terms)
 {
-	printf(".SH %s\n", heading);
-	for (; topics->name != NULL; topics++)
-		if (on_server() || !topics->server_only)
-			print_man_entry(topics->name, topics->description);
+	json_t *description;
+	const char *term;
+
+	puts(request);
+	json_object_foreach(terms, term, description)
+		print_man_entry(term, as_text(description));
+}
+
+static void print_man_command(const struct command *c)
+{
+	json_t *examples = details_of(c, "$"), *example;
+	size_t i;
+
+	print_man_entry(c->synopsis, c->description);
+	print_man_terms(".RS", options_of(c));
+	json_array_foreach(examples, i, example)
+		print_roff(format(".PP\n$ packhouse %s\n", as_text(example)));
+	puts(".RE");
 }
 
 void print_man_page(void)
@@ -292,10 +348,10 @@ void print_man_page(void)
 		     "registry.");
 	puts(".SH COMMANDS");
 	for (const struct command *c = all_commands(); c->synopsis != NULL; c++)
-		print_man_entry(c->synopsis, c->description);
-	print_man_section("ARGUMENTS", OPERANDS);
-	print_man_section("OPTIONS", OPTIONS);
-	print_man_section("ENVIRONMENT", VARIABLES);
+		print_man_command(c);
+	print_man_terms(".SH ARGUMENTS", topics_in(OPERANDS, NULL));
+	print_man_terms(".SH OPTIONS", topics_in(OPTIONS, NULL));
+	print_man_terms(".SH ENVIRONMENT", topics_in(VARIABLES, NULL));
 	puts(".SH EXIT STATUS\n0 on success and 1 on failure.");
 	if (on_server())
 		puts("\\fBbackup\\fR exits with 2 if it saved everything except the layers, "

@@ -34,8 +34,15 @@ char *format(const char *fmt, ...)
 
 const struct syntax *read_synopsis(const char *synopsis)
 {
-	return syntax_read(invocation.arena,
-			   format("%s [--json] [--yes] [--dir DIR] [-h|--help]", synopsis));
+	char *text =
+		format("%s [--json] [--jq EXPR] [--yes] [--dir DIR] [-h|--help]", synopsis);
+	char *colon = strchr(text, ':');
+
+	if (colon != NULL && colon[-1] == '[')
+		memcpy(colon - 1, " [", 2);
+	else if (colon != NULL)
+		*colon = ' ';
+	return syntax_read(invocation.arena, text);
 }
 
 const char *escaped(const char *text)

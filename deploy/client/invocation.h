@@ -20,7 +20,10 @@ struct invocation {
 
 extern struct invocation invocation;
 
-/* Adds the options that all commands have. */
+/*
+ * Reads a synopsis of proto/settings/syntax.h, and adds the options that all commands have.
+ * OWNER/NAME:VERSION and OWNER/NAME[:VERSION] are two operands, which main.c separates.
+ */
 const struct syntax *read_synopsis(const char *synopsis);
 
 /* Allocates the text in the arena. */

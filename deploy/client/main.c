@@ -1,54 +1,94 @@
 /* The command-line client: finds the command in the table, checks its arguments and runs it. */
 #include <string.h>
 
+#include "deploy/client/complete.h"
+#include "deploy/client/filter.h"
 #include "deploy/client/help.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
-#include "deploy/client/table.h"
-
-/* Makes `synopsis` the running command, and returns its syntax. */
-static const struct syntax *parse_as(const char *synopsis, char *const *argv)
-{
-	const struct syntax *s = read_synopsis(synopsis);
-
-	invocation.synopsis = synopsis;
-	invocation.args = syntax_parse(invocation.arena, s, argv);
-	return s;
-}
 
 static void check_arguments(const struct syntax *s)
 {
 	const char *error = syntax_check(invocation.arena, s, &invocation.args);
-	const char *package = operand(0), *version;
 
-	if ((equal(error, "TAG is missing") || equal(error, "VERSION is missing")) &&
-	    package != NULL && (version = split_version(&package)) != NULL)
-		set_hint(format(
-			"Write the package and the tag or digest as two arguments: %s %s",
-			package, version));
 	if (error != NULL && invocation.args.suggestion != NULL)
 		set_hint(format("Did you mean %s?", invocation.args.suggestion));
 	if (error != NULL)
 		usage_error("%s", error);
+	if (option("--jq") == NULL)
+		return;
+	filter_compile(option("--jq"));
+	/* --jq implies --json. syntax_parse() leaves room for one more option. */
+	invocation.args.options[invocation.args.option_count++] =
+		(struct given_option){"--json", "yes"};
 }
 
-/* Each command's options determine which words are values, so each command is tried in turn. */
+/* Removes the tag or digest from *reference and returns it, or NULL if it has neither. */
+static const char *take_version(const char **reference, const char *metavar)
+{
+	const char *given = *reference, *version = split_version(reference);
+
+	/* The tag may be an unset variable in a script. */
+	if (version == NULL && !equal(given, *reference))
+		usage_error("%s: the tag or digest is empty", given);
+	if (equal(metavar, "TAG") && strchr(given, '@') != NULL)
+		usage_error("%s: expected a tag, not a digest", given);
+	return version;
+}
+
+/*
+ * Lets the user write OWNER/NAME:TAG for a package and a version. The command gets the package
+ * as its first operand, and only tags or digests after it.
+ */
+static void split_references(const struct command *c, const struct syntax *s)
+{
+	struct arguments *args = &invocation.args;
+	const char **split, *package = operand(0), *version;
+	size_t count = 1;
+
+	if (strchr(c->synopsis, ':') == NULL || package == NULL || args->error != NULL)
+		return;
+	split = arena_alloc(invocation.arena, (args->operand_count + 2) * sizeof(*split));
+	version = take_version(&package, s->operands[1].metavar);
+	if (version == NULL && operand(1) == NULL && s->operands[1].optional)
+		version = "latest";
+	split[0] = package;
+	if (version != NULL)
+		split[count++] = version;
+	for (size_t i = 1; i < args->operand_count; i++) {
+		const char *other = operand(i);
+		size_t position = count < s->operand_count ? count : s->operand_count - 1;
+
+		version = other;
+		if (strchr(other, '/') != NULL) {
+			version = take_version(&other, s->operands[position].metavar);
+			split_package(other); /* rejects the host of another registry */
+			if (version == NULL ||
+			    strcasecmp(without_host(other), without_host(package)) != 0)
+				usage_error("%s: expected a version of %s", operand(i),
+					    package);
+		}
+		split[count++] = version;
+	}
+	args->operands = split;
+	args->operand_count = count;
+}
+
 static bool run_command(char *const *argv)
 {
-	for (const struct command *c = command_table; c->synopsis != NULL; c++) {
-		const struct syntax *s = parse_as(c->synopsis, argv);
+	const struct syntax *s;
+	const struct command *c = find_command(command_table, argv, &s);
 
-		if (invocation.args.matched_words < s->word_count)
-			continue;
-		if (option("--help") != NULL && invocation.args.error == NULL) {
-			print_help(s->name);
-		} else {
-			check_arguments(s);
-			c->run();
-		}
-		return true;
+	if (c == NULL)
+		return false;
+	if (option("--help") != NULL && invocation.args.error == NULL) {
+		print_help(s->name);
+	} else {
+		split_references(c, s);
+		check_arguments(s);
+		c->run();
 	}
-	return false;
+	return true;
 }
 
 /* Handles the commands that are not in the table, and words that are no command. */

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "deploy/client/filter.h"
 #include "proto/base/utf8.h"
 
 #define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
@@ -55,15 +56,43 @@ const char *as_enumeration(const json_t *list)
 
 const char *as_size(const json_t *bytes)
 {
-	static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
+	static const char *const units[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
 	double size = json_number_value(bytes);
 	size_t unit = 0;
 
 	if (!json_is_number(bytes))
 		return "";
-	for (; size >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
-		size /= 1024;
-	return format("%.*f %s", unit > 0, size, units[unit]);
+	for (; size >= 999.5 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
+		size /= 1000;
+	return format("%.3g %s", size, units[unit]);
+}
+
+const char *as_size_setting(const json_t *bytes)
+{
+	json_int_t count = json_integer_value(bytes);
+	int unit = -1;
+
+	for (; count > 0 && count % 1024 == 0 && unit < 4; unit++)
+		count /= 1024;
+	if (unit < 0 || count > 9999)
+		return as_size(bytes);
+	return format("%s (%d %ciB)", as_size(bytes), (int)count, "KMGTP"[unit]);
+}
+
+const char *as_duration(const json_t *seconds)
+{
+	static const struct {
+		json_int_t seconds;
+		char unit;
+	} units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}, {1, 's'}};
+	json_int_t count = json_integer_value(seconds);
+	size_t i = count == 0 ? 3 : 0;
+
+	if (!json_is_integer(seconds))
+		return "";
+	while (count % units[i].seconds != 0)
+		i++;
+	return format("%lld%c", (long long)(count / units[i].seconds), units[i].unit);
 }
 
 const char *as_short_digest(const json_t *digest)
@@ -167,10 +196,23 @@ void report_deletion(const char *description)
 	flush_output();
 }
 
+void print_json(const json_t *value)
+{
+	if (option("--jq") != NULL)
+		filter_print(as_json(value));
+	else
+		print_line("%s", as_json(value));
+}
+
 void print_document(const json_t *document)
 {
-	char *text = json_dumps(document, JSON_INDENT(2));
+	char *text;
 
+	if (option("--jq") != NULL) {
+		print_json(document);
+		return;
+	}
+	text = json_dumps(document, JSON_INDENT(2));
 	if (text == NULL)
 		fail("the registry's response is not a JSON document");
 	print_text((struct slice){text, strlen(text)});
@@ -180,7 +222,7 @@ void print_document(const json_t *document)
 static bool printed_as_json(const json_t *value)
 {
 	if (option("--json") != NULL)
-		print_line("%s", as_json(value));
+		print_json(value);
 	return option("--json") != NULL;
 }
 

@@ -22,7 +22,12 @@ struct column {
 const char *as_text(const json_t *value);
 /* "a, b", for a sentence. */
 const char *as_enumeration(const json_t *list);
+/* In decimal units, as in the web UI. */
 const char *as_size(const json_t *bytes);
+/* Adds the binary unit in which an option such as --size takes it: "53.7 GB (50 GiB)". */
+const char *as_size_setting(const json_t *bytes);
+/* As options take it: "90m", "30d". */
+const char *as_duration(const json_t *seconds);
 const char *as_short_digest(const json_t *digest);
 const char *as_time_or_never(const json_t *time);
 /* The API calls an owner "admin". */
@@ -37,7 +42,9 @@ const char *counted(size_t count, const char *noun);
 void print_text(struct slice text);
 void print_line(const char *fmt, ...) PRINTF_LIKE(1, 2);
 void print_table(const json_t *rows, const struct column *columns);
-/* Prints indented JSON, with or without --json. */
+/* Prints one line of JSON, or the results of --jq. */
+void print_json(const json_t *value);
+/* The same, but indented. */
 void print_document(const json_t *document);
 /* Fails if standard output cannot be written. */
 void flush_output(void);

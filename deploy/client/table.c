@@ -5,147 +5,277 @@
 
 #include "deploy/client/handlers.h"
 
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+
+/* Options that several commands share. */
+#define REMOTE_OPTIONS                                                                     \
+	"--login a file with USERNAME:PASSWORD, or `-` to be asked for them\n"             \
+	"--auth basic, or aws for Amazon ECR\n"                                            \
+	"--token-url the token service, if it is on another host\n"                        \
+	"--ca the certificate of the other registry's private CA\n"                        \
+	"--allow-private-network allow HTTP and private addresses (site administrators)\n" \
+	"--api-prefix the path before /v2/ in the other registry\n"                        \
+	"--packages only packages whose name matches\n"                                    \
+	"--tags rule: only tags that match\n"                                              \
+	"--prune delete tags that are gone at the source\n"                                \
+	"--replace rule: overwrite tags that the rule did not set\n"                       \
+	"--interval rule: the time between full comparisons\n"                             \
+	"--team cache: a team that can pull its packages\n"                                \
+	"--max-age cache: how long a tag is served without a new check\n"                  \
+	"--keep-days cache: evict images that were not pulled for N days\n"                \
+	"--max-size cache: evict the least recently pulled images above this size\n"       \
+	"--default-path cache: the path for names without a slash, such as library\n"      \
+	"--share-private cache: let public and internal packages hold private images\n"    \
+	"--prefetch cache: platforms to fetch in advance, such as linux/arm64\n"
+#define DIRECTORY_OPTIONS                                                                  \
+	"--base-dn where users are searched\n"                                             \
+	"--bind-dn the account with which Packhouse searches\n"                            \
+	"--bind-password a file with that account's password, or `-` to be asked for it\n" \
+	"--ca the certificate of the server's private CA\n"                                \
+	"--user-filter the LDAP filter for users who may sign in\n"                        \
+	"--login-attribute the attribute that contains the username\n"                     \
+	"--group-base-dn where groups are searched\n"                                      \
+	"--group-filter the LDAP filter for groups\n"                                      \
+	"--link-by-username link existing accounts that have the same username\n"          \
+	"--sync-interval how often users and groups are synced\n"                          \
+	"--enabled whether the directory is used\n"
+#define TOKEN_OPTIONS                                                                      \
+	"--scope what the token allows, such as read:packages (default: write:packages)\n" \
+	"--note what the token is for\n"                                                   \
+	"--days the token expires after N days\n"
+#define LIMIT_OPTIONS                                                      \
+	"--max-sign-in-age how long access lasts after a single sign-on\n" \
+	"--max-token-lifetime the longest lifetime of a personal token\n"
+#define IN_USE_OPTIONS                                \
+	"--running only images that a cluster runs\n" \
+	"--tagged only images with a tag\n"           \
+	"--pulled-within only images that were pulled within this period\n"
+#define DELEGATION_OPTIONS                                                  \
+	"--org the delegations of this organization, instead of your own\n" \
+	"--user the delegations of this user (site administrators)\n"
+
 const struct command command_table[] = {
 	{"login URL [--ca FILE]",
 	 "verifies and stores a token, which it reads from a prompt or standard input; FILE "
 	 "contains a private CA",
-	 command_login},
-	{"logout", "deletes the stored login; the token stays valid", command_logout},
-	{"whoami", "shows which registry and which user the commands use", command_whoami},
+	 command_login,
+	 "--ca the certificate of the registry's private CA, in PEM format\n"
+	 "$ login https://registry.example.org"},
+	{"logout", "deletes the stored login; the token stays valid", command_logout,
+	 "$ logout"},
+	{"whoami", "shows which registry and which user the commands use", command_whoami,
+	 "$ whoami"},
 
 	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--deleted]",
 	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
 	 "can be restored",
-	 package_list},
-	{"package view OWNER/NAME", "shows the details of a package", package_view},
+	 package_list,
+	 "--search words, a digest or an image reference\n"
+	 "--visibility only private, internal or public packages\n"
+	 "--deleted list the packages that can be restored\n"
+	 "$ package list acme\n"
+	 "$ package list --search web --jq '.[].name'"},
+	{"package show OWNER/NAME", "shows the details of a package", package_view,
+	 "$ package show acme/web"},
 	{"package visibility OWNER/NAME VISIBILITY [--dry-run]",
-	 "sets a package's visibility to private, internal or public", package_visibility},
+	 "sets a package's visibility to private, internal or public", package_visibility,
+	 "$ package visibility acme/web public"},
 	{"package link OWNER/NAME REPOSITORY",
-	 "links a package to a source repository of the same owner", package_link},
+	 "links a package to a source repository of the same owner", package_link,
+	 "$ package link acme/web web"},
 	{"package unlink OWNER/NAME",
-	 "removes the link between a package and its source repository", package_unlink},
+	 "removes the link between a package and its source repository", package_unlink,
+	 "$ package unlink acme/web"},
 	{"package rename OWNER/NAME NEW",
 	 "renames a package to OWNER/NEW (NEW may include `OWNER/`); pulls by the old name "
 	 "keep working",
-	 package_rename},
+	 package_rename, "$ package rename acme/web shop/web"},
 	{"package transfer OWNER/NAME NEW-OWNER [--dry-run]",
-	 "transfers a package to another user or organization", package_transfer},
+	 "transfers a package to another user or organization", package_transfer,
+	 "$ package transfer acme/web tools --dry-run"},
 	{"package delete OWNER/NAME [--dry-run]", "deletes a package with all of its versions",
-	 package_delete},
+	 package_delete, "$ package delete acme/web"},
 	{"package restore OWNER/NAME",
-	 "restores the most recently deleted package of that name", package_restore},
+	 "restores the most recently deleted package of that name", package_restore,
+	 "$ package restore acme/web"},
 
 	{"version list OWNER/NAME [--untagged] [--deleted] [--limit COUNT]",
 	 "lists the versions of a package, newest first; --deleted lists those that can be "
 	 "restored",
-	 version_list},
-	{"version view OWNER/NAME [VERSION]",
-	 "shows the details of a version; without VERSION, give `OWNER/NAME:TAG` or "
-	 "`OWNER/NAME@DIGEST`",
-	 version_view},
-	{"version delete OWNER/NAME VERSION… [--force] [--dry-run]",
+	 version_list,
+	 "--untagged only versions without a tag\n"
+	 "--deleted list the versions that can be restored\n"
+	 "$ version list acme/web --limit 10"},
+	{"version show OWNER/NAME[:VERSION]", "shows the details of a version", version_view,
+	 "$ version show acme/web:1.4\n"
+	 "$ version show acme/web --jq .name"},
+	{"version delete OWNER/NAME:VERSION… [--force] [--dry-run]",
 	 "deletes versions with all of their tags; --force also deletes the last tagged "
 	 "version",
-	 version_delete},
+	 version_delete,
+	 "--force also delete the package's last tagged version\n"
+	 "$ version delete acme/web:1.0 acme/web:1.1"},
 	{"version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
 	 "[--unused-for DURATION] [--keep COUNT] [--dry-run]",
 	 "deletes the images that meet all given conditions, except for the newest COUNT of "
 	 "them",
-	 version_prune},
-	{"version restore OWNER/NAME VERSION", "restores a deleted version and its tags",
-	 version_restore},
+	 version_prune,
+	 "--untagged images without a tag\n"
+	 "--tag images whose tags all match these patterns\n"
+	 "--older-than images that were pushed before this period\n"
+	 "--unused-for images that were not pulled within this period\n"
+	 "--keep keep the newest COUNT of the matching images\n"
+	 "$ version prune acme/web --tag 'pr-*' --older-than 14d --dry-run"},
+	{"version restore OWNER/NAME:VERSION", "restores a deleted version and its tags",
+	 version_restore, "$ version restore acme/web:1.0"},
 
 	{"tag list OWNER/NAME [--search TEXT] [--limit COUNT]", "lists the tags of a package",
-	 tag_list},
-	{"tag history OWNER/NAME TAG",
-	 "lists the versions that a tag has pointed to, newest first", tag_history},
-	{"tag set OWNER/NAME TAG VERSION [--dry-run]",
-	 "creates a tag, or moves it to another version", tag_set},
-	{"tag rollback OWNER/NAME TAG [--dry-run]",
-	 "moves a tag back to its previous version, or re-creates a deleted tag", tag_rollback},
-	{"tag delete OWNER/NAME TAG… [--dry-run]", "deletes tags and keeps their versions",
-	 tag_delete},
+	 tag_list,
+	 "--search only tags that contain TEXT\n"
+	 "$ tag list acme/web --jq '.[].name'"},
+	{"tag history OWNER/NAME:TAG",
+	 "lists the versions that a tag has pointed to, newest first", tag_history,
+	 "$ tag history acme/web:latest"},
+	{"tag set OWNER/NAME:TAG VERSION [--dry-run]",
+	 "creates a tag, or moves it to another version", tag_set,
+	 "$ tag set acme/web:stable 1.4"},
+	{"tag rollback OWNER/NAME:TAG [--dry-run]",
+	 "moves a tag back to its previous version, or re-creates a deleted tag", tag_rollback,
+	 "$ tag rollback acme/web:stable"},
+	{"tag delete OWNER/NAME:TAG… [--dry-run]", "deletes tags and keeps their versions",
+	 tag_delete, "$ tag delete acme/web:pr-17 acme/web:pr-18"},
 
 	{"access list OWNER/NAME",
 	 "lists the roles of users, teams and repositories' workflows (Actions access) on a "
 	 "package",
-	 access_list},
+	 access_list, "$ access list acme/web"},
 	{"access grant OWNER/NAME ROLE [--user USERNAME]… [--team TEAM]… "
 	 "[--actions REPOSITORY]…",
 	 "grants the role read, write or admin to users, robots, teams, or the workflows of "
 	 "repositories",
-	 access_grant},
+	 access_grant,
+	 "--user a user, or a robot as ORG+NAME\n"
+	 "--team a team of the package's organization\n"
+	 "--actions a repository whose workflows get the role\n"
+	 "$ access grant acme/web write --team frontend"},
 	{"access revoke OWNER/NAME [--user USERNAME]… [--team TEAM]… [--actions REPOSITORY]… "
 	 "[--dry-run]",
-	 "revokes roles on a package", access_revoke},
+	 "revokes roles on a package", access_revoke,
+	 "--user a user, or a robot as ORG+NAME\n"
+	 "--team a team of the package's organization\n"
+	 "--actions a repository whose workflows lose their role\n"
+	 "$ access revoke acme/web --user bob"},
 	{"access inherit OWNER/NAME STATE [--dry-run]",
 	 "sets whether a package inherits access from its linked repository; STATE is on or "
 	 "off",
-	 access_inherit},
+	 access_inherit, "$ access inherit acme/web on"},
 	{"access check OWNER/NAME [USERNAME]",
 	 "shows your role on a package, or that of another user, and the reason for it",
-	 access_check},
+	 access_check, "$ access check acme/web bob"},
 
 	{"role list ORG",
 	 "lists the roles of teams and robots on all packages of an "
 	 "organization",
-	 role_list},
+	 role_list, "$ role list acme"},
 	{"role grant ORG ROLE [--team TEAM] [--robot USERNAME] [--pattern PATTERN]",
 	 "grants the role read, write or admin on all present and future "
 	 "packages, or on those that match a pattern such as 'web/*'; the "
 	 "robot may belong to another organization",
-	 role_grant},
+	 role_grant,
+	 "--team the team that gets the role\n"
+	 "--robot the robot that gets the role, as ORG+NAME\n"
+	 "--pattern only packages whose name matches\n"
+	 "$ role grant acme read --robot acme+deploy --pattern 'web/*'"},
 	{"role revoke ORG [--team TEAM] [--robot USERNAME] [--pattern PATTERN] [--dry-run]",
-	 "revokes a role that `role grant` gave with the same options", role_revoke},
+	 "revokes a role that `role grant` gave with the same options", role_revoke,
+	 "--team the team that has the role\n"
+	 "--robot the robot that has the role\n"
+	 "--pattern the pattern with which the role was granted\n"
+	 "$ role revoke acme --team frontend"},
 
 	{"retention show TARGET",
-	 "shows the retention rules, protected tags and immutable tags", retention_show},
+	 "shows the retention rules, protected tags and immutable tags", retention_show,
+	 "$ retention show acme"},
 	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
 	 "adds or replaces a rule that deletes matching images; the rule keeps the COUNT "
 	 "newest images and any that were pushed or pulled within DURATION",
-	 retention_add},
-	{"retention remove TARGET RULE [--dry-run]", "removes a retention rule",
-	 retention_remove},
+	 retention_add,
+	 "--tag match images whose tags all match these patterns\n"
+	 "--untagged match images without a tag\n"
+	 "--keep keep the newest COUNT matching images\n"
+	 "--pushed-within keep images that were pushed within this period\n"
+	 "--pulled-within keep images that were pulled within this period\n"
+	 "$ retention add acme previews --tag 'pr-*' --pushed-within 14d --dry-run"},
+	{"retention delete TARGET RULE [--dry-run]", "removes a retention rule",
+	 retention_remove, "$ retention delete acme previews"},
 	{"retention set TARGET [--file FILE] [--protect PATTERN]… [--no-protect] "
 	 "[--immutable PATTERN]… [--no-immutable] [--minimum-age DURATION] [--dry-run]",
 	 "replaces the given retention settings; FILE is a retention document in JSON, or `-` "
 	 "for standard input",
-	 retention_set},
+	 retention_set,
+	 "--file a document as `retention show --json` prints it\n"
+	 "--protect the tags that no rule deletes\n"
+	 "--no-protect protect no tags\n"
+	 "--immutable the tags that cannot be moved or deleted\n"
+	 "--no-immutable make no tags immutable\n"
+	 "--minimum-age rules never delete an image that is newer\n"
+	 "$ retention set acme --protect latest --immutable 'v*'"},
 	{"retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
 	 "lists images that the saved rules (or FILE) would delete now or after "
 	 "DURATION; --kept also lists kept images",
-	 retention_preview},
+	 retention_preview,
+	 "--file evaluate this document instead of the saved rules\n"
+	 "--in evaluate the rules as if this period had passed\n"
+	 "--kept also list the images that are kept, with the reason\n"
+	 "$ retention preview acme --in 7d"},
 
 	{"hold renew CLUSTER [--pods FILE] [--days N]",
 	 "protects the images of a Kubernetes cluster's pods from deletion for N days (default "
 	 "7); FILE is the output of `kubectl get pods -A -o json`, or `-` for standard input, "
 	 "and can be omitted in a pod",
-	 hold_renew},
-	{"hold clusters", "lists the clusters that renew holds", hold_clusters},
-	{"hold retire CLUSTER", "stops expecting renewals from a cluster", hold_retire},
+	 hold_renew,
+	 "--pods the cluster's pods as JSON, or `-` for standard input\n"
+	 "--days how long the holds last (default 7)\n"
+	 "$ hold renew production --pods pods.json"},
+	{"hold clusters", "lists the clusters that renew holds", hold_clusters,
+	 "$ hold clusters"},
+	{"hold retire CLUSTER", "stops expecting renewals from a cluster", hold_retire,
+	 "$ hold retire staging"},
 
-	{"quota show TARGET", "shows the storage in use and its limits", quota_show},
+	{"quota show TARGET", "shows the storage in use and its limits", quota_show,
+	 "$ quota show acme"},
 	{"quota set TARGET [--size SIZE] [--warn-size SIZE] [--versions COUNT]",
 	 "changes the given limits and keeps the others; SIZE is a size such as 50G, and "
 	 "`none` removes a limit",
-	 quota_set},
+	 quota_set,
+	 "--size reject pushes above this size\n"
+	 "--warn-size warn above this size\n"
+	 "--versions the maximum number of versions\n"
+	 "$ quota set acme --size 50G --warn-size 40G"},
 
-	{"webhook list TARGET", "lists webhooks", webhook_list},
+	{"webhook list TARGET", "lists webhooks", webhook_list, "$ webhook list acme"},
 	{"webhook add TARGET URL [--event EVENT]… [--secret-file FILE]",
 	 "creates a JSON webhook (default event: package); FILE `-` reads the secret "
 	 "from a prompt or standard input",
-	 webhook_add},
-	{"webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping},
+	 webhook_add,
+	 "--event an event to deliver (default: package)\n"
+	 "--secret-file the secret that signs each delivery, or `-` to be asked for it\n"
+	 "$ webhook add acme https://ci.example.org/hook --secret-file -"},
+	{"webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping,
+	 "$ webhook ping acme 3"},
 	{"webhook deliveries TARGET ID [--limit COUNT]",
-	 "lists a webhook's deliveries, newest first", webhook_deliveries},
-	{"webhook remove TARGET ID [--dry-run]", "deletes a webhook", webhook_remove},
+	 "lists a webhook's deliveries, newest first", webhook_deliveries,
+	 "$ webhook deliveries acme 3 --limit 5"},
+	{"webhook delete TARGET ID [--dry-run]", "deletes a webhook", webhook_remove,
+	 "$ webhook delete acme 3"},
 
 	{"remote list [OWNER]",
 	 "lists caches and replication rules; without OWNER, lists your own (site "
 	 "administrators get all)",
-	 remote_list},
-	{"remote show OWNER ID", "shows the settings and the status of a remote", remote_show},
+	 remote_list, "$ remote list acme"},
+	{"remote show OWNER ID", "shows the settings and the status of a remote", remote_show,
+	 "$ remote show acme 2"},
 	{"remote add OWNER [--cache URL] [--pull URL] [--push URL] [--login FILE] [--auth "
 	 "METHOD] [--token-url URL] [--ca FILE] [--allow-private-network] [--packages "
 	 "PATTERN]… [--prune] [--tags PATTERN]… [--interval DURATION] [--replace] [--owner "
@@ -154,8 +284,16 @@ const struct command command_table[] = {
 	 "[--prefetch PLATFORM]… [--api-prefix PATH]",
 	 "creates a cache or a replication rule; --cache also creates the organization OWNER "
 	 "if needed; the --login FILE (or `-`) contains USERNAME:PASSWORD",
-	 remote_add},
-	{"remote update OWNER ID [--active STATE] [--url URL] [--login FILE] [--auth METHOD] "
+	 remote_add,
+	 "--cache serve this registry's images on demand, and keep copies\n"
+	 "--pull copy images from this registry\n"
+	 "--push copy images to this registry\n"
+	 "--owner cache: the owner of the new organization (default: you)\n"
+	 "--visibility cache: private, internal or public\n"
+	 "--mirror cache: also make it the mirror of this host\n" REMOTE_OPTIONS
+	 "$ remote add hub --cache https://docker.io --visibility internal\n"
+	 "$ remote add acme --push https://dr.example.org/acme --login -"},
+	{"remote set OWNER ID [--active STATE] [--url URL] [--login FILE] [--auth METHOD] "
 	 "[--token-url URL] [--ca FILE] [--allow-private-network STATE] [--packages "
 	 "PATTERN]… [--prune STATE] [--tags PATTERN]… [--interval DURATION] [--replace "
 	 "STATE] [--team TEAM] [--max-age DURATION] [--keep-days N] [--max-size SIZE] "
@@ -163,278 +301,413 @@ const struct command command_table[] = {
 	 "PATH]",
 	 "changes the given settings; STATE is on or off, and `none` removes a login, a limit "
 	 "or another optional value",
-	 remote_update},
+	 remote_update,
+	 "--active off pauses the remote\n"
+	 "--url the other registry\n" REMOTE_OPTIONS "$ remote set hub 2 --max-size 200G"},
 	{"remote test OWNER ID [IMAGE]",
 	 "checks the connection and the login, and looks up IMAGE (`NAME` or `NAME:TAG`) in "
 	 "the other registry",
-	 remote_test},
+	 remote_test, "$ remote test hub 2 alpine:latest"},
 	{"remote run OWNER ID [NAME]… [--again] [--wait] [--timeout DURATION]",
 	 "runs a replication rule, or forces a cache to check each tag at its next pull; "
 	 "--again verifies the target down to the layers and restores what is missing; "
 	 "--wait fails if any package fails",
-	 remote_run},
+	 remote_run,
+	 "--again verify the target down to the layers, and restore what is missing\n"
+	 "--wait wait for the result, and fail if a package fails\n"
+	 "--timeout how long to wait\n"
+	 "$ remote run acme 2 --wait"},
 	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",
 	 "lists the progress of a remote's packages; STATE is waiting, running, done or "
 	 "failing",
-	 remote_packages},
-	{"remote remove OWNER ID [--purge] [--dry-run]",
+	 remote_packages,
+	 "--state waiting, running, done or failing\n"
+	 "$ remote packages acme 2 --state failing"},
+	{"remote delete OWNER ID [--purge] [--dry-run]",
 	 "deletes a remote; --purge also permanently deletes the packages of a cache",
-	 remote_remove},
+	 remote_remove,
+	 "--purge also permanently delete the packages of a cache\n"
+	 "$ remote delete hub 2 --purge"},
 
-	{"mirror list", "lists the registries for which this one is a mirror", mirror_list},
+	{"mirror list", "lists the registries for which this one is a mirror", mirror_list,
+	 "$ mirror list"},
 	{"mirror set HOST [ORG] [--local] [--server-name SERVER-NAME]",
 	 "mirrors the registry HOST, serving HOST/NAME from the package ORG/NAME; --local "
 	 "omits the ORG/ prefix; dockerd clients need --server-name",
-	 mirror_set},
-	{"mirror remove HOST [--dry-run]", "deletes a mirror and keeps its organization",
-	 mirror_remove},
+	 mirror_set,
+	 "--local serve HOST/NAME from the package NAME\n"
+	 "--server-name the host name under which dockerd reaches this mirror\n"
+	 "$ mirror set docker.io hub"},
+	{"mirror delete HOST [--dry-run]", "deletes a mirror and keeps its organization",
+	 mirror_remove, "$ mirror delete docker.io"},
 
-	{"image report OWNER/NAME [VERSION] [--wait] [--timeout DURATION]",
+	{"image report OWNER/NAME[:VERSION] [--wait] [--timeout DURATION]",
 	 "shows an image's scan, signatures and policy verdict; --wait waits for them, and "
 	 "fails if the scan fails or pulls are refused",
-	 image_report},
-	{"image vulnerabilities OWNER/NAME [VERSION] [--severity WORD] [--fixable] "
+	 image_report,
+	 "--wait wait for the scan and the verdict\n"
+	 "--timeout how long to wait (default 20m)\n"
+	 "$ image report acme/web:1.4 --wait"},
+	{"image vulnerabilities OWNER/NAME[:VERSION] [--severity WORD] [--fixable] "
 	 "[--limit COUNT]",
 	 "lists an image's vulnerabilities, most severe first; --severity sets the lowest "
 	 "severity to list",
-	 image_vulnerabilities},
-	{"image components OWNER/NAME [VERSION] [--search TEXT] [--limit COUNT]",
-	 "lists the software packages that are installed in an image", image_components},
-	{"image sbom OWNER/NAME [VERSION]", "prints an image's SBOM in CycloneDX format",
-	 image_sbom},
-	{"image scan OWNER/NAME [VERSION]", "queues a new scan of an image", image_scan},
+	 image_vulnerabilities,
+	 "--severity the lowest severity to list: low, medium, high or critical\n"
+	 "--fixable only vulnerabilities that an upgrade fixes\n"
+	 "$ image vulnerabilities acme/web:1.4 --severity high --fixable"},
+	{"image components OWNER/NAME[:VERSION] [--search TEXT] [--limit COUNT]",
+	 "lists the software packages that are installed in an image", image_components,
+	 "--search only components whose name contains TEXT\n"
+	 "$ image components acme/web:1.4 --search ssl"},
+	{"image sbom OWNER/NAME[:VERSION]", "prints an image's SBOM in CycloneDX format",
+	 image_sbom, "$ image sbom acme/web:1.4"},
+	{"image scan OWNER/NAME[:VERSION]", "queues a new scan of an image", image_scan,
+	 "$ image scan acme/web:1.4"},
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",
 	 "lists the images that contain the component or vulnerability NAME (exact match); "
 	 "vulnerability IDs other than CVE and GHSA need --vulnerability",
-	 command_find},
+	 command_find,
+	 "--owner search only this account or package\n"
+	 "--below only versions of the component that are lower\n"
+	 "--type only components of this type, such as deb\n"
+	 "--vulnerability NAME is the ID of a vulnerability\n" IN_USE_OPTIONS
+	 "$ find CVE-2021-44228 --running\n"
+	 "$ find log4j-core --below 2.17.0 --owner acme"},
 
-	{"policy show TARGET", "prints the pull policy as JSON", policy_show},
+	{"policy show TARGET", "prints the pull policy as JSON", policy_show,
+	 "$ policy show acme"},
 	{"policy set TARGET [--file FILE] [--mode MODE]",
 	 "replaces the pull policy with the JSON in FILE (or `-`); MODE is audit or enforce",
-	 policy_set},
+	 policy_set,
+	 "--file a policy as `policy show` prints it\n"
+	 "--mode audit only reports violations; enforce refuses pulls\n"
+	 "$ policy set acme --file policy.json --mode audit"},
 	{"policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
 	 "lists the images that violate a pull policy, even if it is in audit mode",
-	 policy_violations},
+	 policy_violations, IN_USE_OPTIONS "$ policy violations acme --running"},
 	{"policy grace TARGET", "shows when the policy's grace period after an upgrade ends",
-	 policy_grace},
+	 policy_grace, "$ policy grace acme"},
 	{"policy end-grace TARGET [--dry-run]",
-	 "ends that period, so that the stricter rules apply to older images",
-	 policy_end_grace},
-	{"policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete},
+	 "ends that period, so that the stricter rules apply to older images", policy_end_grace,
+	 "$ policy end-grace acme"},
+	{"policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete,
+	 "$ policy delete acme"},
 
 	{"signer list OWNER", "lists the keys and identities whose signatures OWNER trusts",
-	 signer_list},
-	{"signer show OWNER NAME", "shows the details of a signer", signer_show},
+	 signer_list, "$ signer list acme"},
+	{"signer show OWNER NAME", "shows the details of a signer", signer_show,
+	 "$ signer show acme release"},
 	{"signer set OWNER NAME [--key FILE] [--issuer URL] [--identity PATTERN] "
 	 "[--trusted-root FILE]",
 	 "creates or replaces a signer, with a cosign public key or a keyless identity",
-	 signer_set},
-	{"signer remove OWNER NAME [--dry-run]", "deletes a signer", signer_remove},
+	 signer_set,
+	 "--key a cosign public key\n"
+	 "--issuer keyless: the OIDC issuer in the certificate\n"
+	 "--identity keyless: the identity in the certificate\n"
+	 "--trusted-root keyless: the Sigstore trusted root, as JSON\n"
+	 "$ signer set acme release --key cosign.pub"},
+	{"signer delete OWNER NAME [--dry-run]", "deletes a signer", signer_remove,
+	 "$ signer delete acme release"},
 
-	{"scanner list", "lists the scanners and the length of their queue", scanner_list},
+	{"scanner list", "lists the scanners and the length of their queue", scanner_list,
+	 "$ scanner list"},
 	{"scanner add NAME [--replace]",
 	 "registers a scanner and prints its token; --replace gives an existing scanner a new "
 	 "token",
-	 scanner_add},
-	{"scanner remove NAME [--dry-run]", "deletes a scanner and keeps its results",
-	 scanner_remove},
+	 scanner_add,
+	 "--replace give an existing scanner a new token\n"
+	 "$ scanner add scanner-2"},
+	{"scanner delete NAME [--dry-run]", "deletes a scanner and keeps its results",
+	 scanner_remove, "$ scanner delete scanner-2"},
 
 	{"kubernetes list", "lists the clusters whose pods pull without a Secret",
-	 kubernetes_list},
+	 kubernetes_list, "$ kubernetes list"},
 	{"kubernetes set AUDIENCE [--robot USERNAME] [--namespace PATTERN]… "
 	 "[--service-account PATTERN]… [--issuer URL] [--keys FILE]",
 	 "registers kubectl's current cluster or updates its keys, and sets which pods "
 	 "pull as the robot; with --issuer, the keys come from FILE or from that URL",
-	 kubernetes_set},
-	{"kubernetes remove AUDIENCE [--issuer URL] [--dry-run]",
-	 "deletes a cluster's issuer, which ends its access at once", kubernetes_remove},
+	 kubernetes_set,
+	 "--robot the robot whose access the pods get\n"
+	 "--namespace only pods in these namespaces\n"
+	 "--service-account only pods with these service accounts\n"
+	 "--issuer the cluster's issuer, instead of asking kubectl\n"
+	 "--keys the issuer's public keys, as a JWKS\n"
+	 "$ kubernetes set production --robot acme+deploy --namespace 'shop-*'"},
+	{"kubernetes delete AUDIENCE [--issuer URL] [--dry-run]",
+	 "deletes a cluster's issuer, which ends its access at once", kubernetes_remove,
+	 "--issuer select one of several clusters with this audience\n"
+	 "$ kubernetes delete production"},
 
 	{"directory list", "lists the LDAP directories and the state of their sync",
-	 directory_list},
+	 directory_list, "$ directory list"},
 	{"directory show ID", "shows a directory's settings and the result of its last sync",
-	 directory_show},
+	 directory_show, "$ directory show 1"},
 	{"directory add URL [--kind KIND] [--base-dn DN] [--bind-dn DN] [--bind-password "
 	 "FILE] [--ca FILE] [--user-filter FILTER] [--login-attribute NAME] [--group-base-dn"
 	 " DN] [--group-filter FILTER] [--link-by-username STATE] [--sync-interval DURATION]"
 	 " [--enabled STATE]",
 	 "adds an LDAP directory; --kind (openldap or active_directory) and --base-dn are "
 	 "required; the --bind-password FILE can be `-`",
-	 directory_add},
-	{"directory update ID [--url URL] [--base-dn DN] [--bind-dn DN] [--bind-password "
+	 directory_add,
+	 "--kind openldap or active_directory\n" DIRECTORY_OPTIONS
+	 "$ directory add ldaps://ldap.example.org --kind openldap --base-dn dc=example,dc=org"},
+	{"directory set ID [--url URL] [--base-dn DN] [--bind-dn DN] [--bind-password "
 	 "FILE] [--ca FILE] [--user-filter FILTER] [--login-attribute NAME] [--group-base-dn"
 	 " DN] [--group-filter FILTER] [--link-by-username STATE] [--sync-interval DURATION]"
 	 " [--enabled STATE]",
 	 "changes the given settings; STATE is on or off, and `none` restores a default",
-	 directory_update},
+	 directory_update,
+	 "--url the LDAP server\n" DIRECTORY_OPTIONS "$ directory set 1 --sync-interval 30m"},
 	{"directory test ID [USERNAME]",
 	 "checks the connection, and shows the account, groups and roles that USERNAME would"
 	 " get",
-	 directory_test},
+	 directory_test, "$ directory test 1 ada"},
 	{"directory sync ID [--removals N]",
 	 "syncs a directory and waits for the result; --removals confirms a mass removal",
-	 directory_sync},
-	{"directory remove ID [--dry-run]",
-	 "deletes a directory with its identities and group mappings", directory_remove},
+	 directory_sync,
+	 "--removals confirm a sync that removes this many users\n"
+	 "$ directory sync 1"},
+	{"directory delete ID [--dry-run]",
+	 "deletes a directory with its identities and group mappings", directory_remove,
+	 "$ directory delete 1"},
 
-	{"site list", "lists the second sites, with their last report and lag", site_list},
-	{"site remove NAME [--dry-run]",
+	{"site list", "lists the second sites, with their last report and lag", site_list,
+	 "$ site list"},
+	{"site delete NAME [--dry-run]",
 	 "removes a second site that no longer exists, so that cleanup does not wait for it",
-	 site_remove},
+	 site_remove, "$ site delete west"},
 
-	{"robot list ORG", "lists the robots (service accounts) of an organization",
-	 robot_list},
+	{"robot list ORG", "lists the robots (service accounts) of an organization", robot_list,
+	 "$ robot list acme"},
 	{"robot add ORG/NAME [--description TEXT] [--create-packages]",
 	 "creates a robot with the username ORG+NAME; --create-packages allows it to push new "
 	 "packages",
-	 robot_add},
+	 robot_add,
+	 "--description what the robot is for\n"
+	 "--create-packages allow it to push new packages\n"
+	 "$ robot add acme/deploy --description 'pulls in production'"},
 	{"robot token ORG/NAME [--scope SCOPE]… [--note TEXT] [--days N]",
 	 "creates and prints a token for a robot; the default scope is write:packages",
-	 robot_token},
-	{"robot remove ORG/NAME [--dry-run]", "deletes a robot and revokes its tokens",
-	 robot_remove},
+	 robot_token, TOKEN_OPTIONS "$ robot token acme/deploy --scope read:packages"},
+	{"robot delete ORG/NAME [--dry-run]", "deletes a robot and revokes its tokens",
+	 robot_remove, "$ robot delete acme/deploy"},
 
 	{"status",
 	 "lists the registry's problems, with a remedy for each; exits with 1 if one "
 	 "needs action",
-	 command_status},
+	 command_status, "$ status"},
 	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
 	 "lists ORG's audit log, newest first; without ORG, lists your own (site "
 	 "administrators get the registry's log)",
-	 audit_list},
+	 audit_list,
+	 "--search words and qualifiers, such as actor:ada or action:package.delete\n"
+	 "$ audit list acme --search actor:ada --limit 20"},
 
-	{"sign-in show", "shows the site's sign-in policy", sign_in_show},
+	{"sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign-in show"},
 	{"sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "
 	 "[--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	 "changes the given settings; STATE is on or off, --emergency replaces the list of "
 	 "accounts, and `none` removes a limit or the list",
-	 sign_in_set},
+	 sign_in_set,
+	 "--passwords whether users can sign in with a password\n"
+	 "--emergency accounts that can always use their password\n"
+	 "--invitations whether an invitation can create an account\n" LIMIT_OPTIONS
+	 "$ sign-in set --passwords off --emergency admin"},
 	{"sign-in renewal URL STATE [--interval DURATION] [--max-age DURATION] [--consent] "
 	 "[--no-offline-scope]",
 	 "turns the background renewal of an issuer's sign-ins on or off; users must sign in "
 	 "again after --max-age, and --consent makes the provider ask for their consent",
-	 sign_in_renewal},
+	 sign_in_renewal,
+	 "--interval how often a sign-in is renewed\n"
+	 "--max-age when users must sign in again\n"
+	 "--consent make the provider ask for the user's consent\n"
+	 "--no-offline-scope do not request the scope offline_access\n"
+	 "$ sign-in renewal https://id.example.org on"},
 
 	{"user list [TEXT]", "lists all users, or those whose username or name contains TEXT",
-	 user_list},
+	 user_list, "$ user list ada"},
 	{"user add USERNAME [--email ADDRESS] [--name NAME] [--admin]",
-	 "creates a user, and prints a one-time link for setting the password", user_add},
+	 "creates a user, and prints a one-time link for setting the password", user_add,
+	 "--email the user's email address\n"
+	 "--name the display name\n"
+	 "--admin make the user a site administrator\n"
+	 "$ user add ada --email ada@example.org"},
 	{"user password USERNAME", "prints a new one-time link for setting a user's password",
-	 user_password},
+	 user_password, "$ user password ada"},
 	{"user logout USERNAME", "ends all browser sessions of a user; tokens stay valid",
-	 user_logout},
+	 user_logout, "$ user logout ada"},
 	{"user rename USERNAME NEW",
-	 "changes a username; the old name redirects to the new one", user_rename},
+	 "changes a username; the old name redirects to the new one", user_rename,
+	 "$ user rename ada ada-l"},
 	{"user suspend USERNAME [--reason TEXT]",
 	 "suspends a user, so that the registry rejects all of the user's requests",
-	 user_suspend},
-	{"user resume USERNAME", "lifts a user's suspension", user_resume},
-	{"user promote USERNAME", "grants a user the site administrator role", user_promote},
-	{"user demote USERNAME", "removes the site administrator role from a user",
-	 user_demote},
-	{"user remove USERNAME [--dry-run]",
-	 "permanently deletes a user and the user's packages", user_remove},
+	 user_suspend,
+	 "--reason why the user is suspended\n"
+	 "$ user suspend bob --reason 'left the company'"},
+	{"user resume USERNAME", "lifts a user's suspension", user_resume, "$ user resume bob"},
+	{"user promote USERNAME", "grants a user the site administrator role", user_promote,
+	 "$ user promote ada"},
+	{"user demote USERNAME", "removes the site administrator role from a user", user_demote,
+	 "$ user demote ada"},
+	{"user delete USERNAME [--dry-run]",
+	 "permanently deletes a user and the user's packages", user_remove,
+	 "$ user delete bob --dry-run"},
 
-	{"org list", "lists all organizations", org_list},
+	{"org list", "lists all organizations", org_list, "$ org list"},
 	{"org add ORG --owner USERNAME",
-	 "creates an organization with the given user as its owner", org_add},
-	{"org members ORG", "lists the members of an organization and their roles",
-	 org_members},
+	 "creates an organization with the given user as its owner", org_add,
+	 "--owner the first owner\n"
+	 "$ org add acme --owner ada"},
+	{"org members ORG", "lists the members of an organization and their roles", org_members,
+	 "$ org members acme"},
 	{"org join ORG USERNAME [--owner]",
 	 "adds a user to an organization as a member, or as an owner with --owner; "
 	 "without --owner, demotes an existing owner to member",
-	 org_join},
+	 org_join,
+	 "--owner make the user an owner\n"
+	 "$ org join acme bob"},
 	{"org leave ORG USERNAME",
 	 "removes a user from an organization, with all access that the membership granted",
-	 org_leave},
+	 org_leave, "$ org leave acme bob"},
 	{"org invite ORG [--owner] [--team TEAM]… [--email ADDRESS] [--expires-in DURATION]",
 	 "prints a one-time link with which a person joins an organization and its teams; "
 	 "ADDRESS is only a label",
-	 org_invite},
+	 org_invite,
+	 "--owner invite the person as an owner\n"
+	 "--team a team that the person joins\n"
+	 "--email a label for the invitation; no email is sent\n"
+	 "--expires-in how long the link is valid\n"
+	 "$ org invite acme --team frontend"},
 	{"org invitations ORG", "lists the pending invitations of an organization",
-	 org_invitations},
-	{"org uninvite ORG ID", "revokes an invitation", org_uninvite},
+	 org_invitations, "$ org invitations acme"},
+	{"org uninvite ORG ID", "revokes an invitation", org_uninvite, "$ org uninvite acme 4"},
 	{"org limits ORG [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
-	 "shows or changes an organization's time limits; `none` removes a limit", org_limits},
-	{"org remove ORG [--dry-run]", "permanently deletes an organization and its packages",
-	 org_remove},
+	 "shows or changes an organization's time limits; `none` removes a limit", org_limits,
+	 LIMIT_OPTIONS "$ org limits acme --max-token-lifetime 90d"},
+	{"org delete ORG [--dry-run]", "permanently deletes an organization and its packages",
+	 org_remove, "$ org delete acme --dry-run"},
 
-	{"team list ORG", "lists the teams of an organization", team_list},
+	{"team list ORG", "lists the teams of an organization", team_list, "$ team list acme"},
 	{"team add ORG/TEAM [--secret]",
 	 "creates a team; a secret team is visible only to its members and the organization's "
 	 "owners",
-	 team_add},
-	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members},
+	 team_add,
+	 "--secret hide the team from other members of the organization\n"
+	 "$ team add acme/frontend"},
+	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members,
+	 "$ team members acme/frontend"},
 	{"team join ORG/TEAM USERNAME [--maintainer]",
 	 "adds a user to a team and to its organization; without --maintainer, "
 	 "demotes an existing maintainer to member",
-	 team_join},
-	{"team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave},
-	{"team remove ORG/TEAM [--dry-run]", "deletes a team", team_remove},
+	 team_join,
+	 "--maintainer let the user manage the team's members\n"
+	 "$ team join acme/frontend bob"},
+	{"team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave,
+	 "$ team leave acme/frontend bob"},
+	{"team delete ORG/TEAM [--dry-run]", "deletes a team", team_remove,
+	 "$ team delete acme/frontend"},
 
 	{"group list [TARGET] [--site-admin]",
 	 "lists the groups of identity providers that are mapped to TARGET, which is ORG or "
 	 "ORG/TEAM, or to the site administrator role",
-	 group_list},
+	 group_list,
+	 "--site-admin list the groups of site administrators\n"
+	 "$ group list acme"},
 	{"group map GROUP [TARGET] [--role ROLE] [--site-admin] [--issuer URL]",
 	 "grants the users in a group a role in ORG (member or owner) or ORG/TEAM (member or "
 	 "maintainer), or makes them site administrators",
-	 group_map},
+	 group_map,
+	 "--role member (default), owner or maintainer\n"
+	 "--site-admin make the group's users site administrators\n"
+	 "--issuer the identity provider, if there are several\n"
+	 "$ group map web-developers acme/frontend"},
 	{"group unmap GROUP [TARGET] [--site-admin] [--issuer URL] [--dry-run]",
-	 "deletes a mapping, and the roles that users had only through it", group_unmap},
+	 "deletes a mapping, and the roles that users had only through it", group_unmap,
+	 "--site-admin the mapping to the site administrator role\n"
+	 "--issuer the identity provider, if there are several\n"
+	 "$ group unmap web-developers acme/frontend"},
 	{"group show [USERNAME]",
 	 "shows the groups that identity providers last reported for you or for a user",
-	 group_show},
+	 group_show, "$ group show ada"},
 
 	{"token list [USERNAME]",
 	 "lists a user's tokens, without secrets; without USERNAME, lists your own (site "
 	 "administrators get all tokens)",
-	 token_list},
-	{"token add USERNAME [--scope SCOPE]… [--note TEXT] [--days N]",
+	 token_list, "$ token list"},
+	{"token add [USERNAME] [--scope SCOPE]… [--note TEXT] [--days N]",
 	 "creates and prints a token, which is the password for `docker login`; the default "
 	 "scope is write:packages",
-	 token_add},
+	 token_add, TOKEN_OPTIONS "$ token add --note laptop --days 90"},
 	{"token revoke ID", "revokes a token; `packhouse token list` shows the IDs",
-	 token_revoke},
+	 token_revoke, "$ token revoke 12"},
 
 	{"delegation list [--org ORG] [--user USERNAME] [--creator USERNAME] [--state STATE] "
 	 "[--kind KIND]",
 	 "lists objects (tokens, webhooks, remotes, aliases, image holds, password links) "
 	 "that use their creator's permissions",
-	 delegation_list},
+	 delegation_list,
+	 DELEGATION_OPTIONS "--creator only those that this user created\n"
+			    "--state only those in this state, such as disabled\n"
+			    "--kind only those of this kind, such as webhook\n"
+			    "$ delegation list --org acme --state disabled"},
 	{"delegation takeover ID… [--org ORG] [--user USERNAME]",
 	 "transfers delegations to you, which re-enables those that are disabled",
-	 delegation_takeover},
+	 delegation_takeover, DELEGATION_OPTIONS "$ delegation takeover webhook-3 --org acme"},
 	{"delegation revoke ID… [--org ORG] [--user USERNAME] [--dry-run]",
-	 "permanently revokes delegations", delegation_revoke},
+	 "permanently revokes delegations", delegation_revoke,
+	 DELEGATION_OPTIONS "$ delegation revoke token-12 --org acme"},
 
 	{"repo list OWNER",
 	 "lists an account's source repositories and the teams and direct collaborators of "
 	 "each; a collaborator's role may come from a team",
-	 repo_list},
+	 repo_list, "$ repo list acme"},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
 	 "creates or updates a source repository; pushing an image whose source label matches "
 	 "--source links the package to this repository",
-	 repo_add},
-	{"repo remove OWNER/NAME [--dry-run]",
-	 "deletes a source repository; its packages are unlinked and remain", repo_remove},
+	 repo_add,
+	 "--source the URL in the label org.opencontainers.image.source\n"
+	 "--visibility private, internal or public\n"
+	 "--team give a team the role read, triage, write, maintain or admin\n"
+	 "--user give a user such a role\n"
+	 "$ repo add acme/web --source https://git.example.org/acme/web --team frontend=write"},
+	{"repo delete OWNER/NAME [--dry-run]",
+	 "deletes a source repository; its packages are unlinked and remain", repo_remove,
+	 "$ repo delete acme/web"},
 
 	{"apply FILE… [--name NAME] [--prune] [--dry-run]",
 	 "configures the registry from YAML or JSON files, directories or `-`; --prune deletes "
 	 "what the configuration NAME no longer declares; --dry-run exits with 2 if there are "
 	 "changes",
-	 command_apply},
+	 command_apply,
+	 "--name the configuration's name, which marks the objects that it manages\n"
+	 "--prune delete the objects that this configuration no longer declares\n"
+	 "$ apply registry.yaml --dry-run"},
 	{"export [ORG]… [--packages] [--schema]",
 	 "prints the configuration as a file for `apply`; --packages adds the settings of "
 	 "single packages, and --schema prints the file's JSON Schema instead",
-	 command_export},
+	 command_export,
+	 "--packages add the settings of single packages\n"
+	 "--schema print the JSON Schema of the file format\n"
+	 "$ export acme"},
 
 	{"api PATH [-X|--method METHOD] [-f|--raw-field KEY=TEXT]… [-F|--field KEY=VALUE]… "
 	 "[--data JSON] [--input FILE] [-H|--header HEADER]… [-i|--include] [--paginate]",
 	 "sends a REST API request and prints the response; the options are a subset of "
 	 "those of `gh api`, plus --data",
-	 command_api},
-	{NULL, NULL, NULL},
+	 command_api,
+	 "--method the HTTP method (default: GET, or POST with a body or fields)\n"
+	 "--raw-field add a string to the body; KEY[] appends, and KEY[SUBKEY] sets a member\n"
+	 "--field the same, but converts integers, true, false and null, and reads @FILE\n"
+	 "--data the request body; fields then go into the query, as with GET\n"
+	 "--input read the request body from a file, or `-` for standard input\n"
+	 "--header add a request header, as 'NAME: VALUE'\n"
+	 "--include print the status line and the headers\n"
+	 "--paginate follow the links to all further pages\n"
+	 "$ api orgs/acme/members --paginate --jq '.[].login'\n"
+	 "$ api orgs/acme -X PATCH -f description='Our images'"},
+	{NULL, NULL, NULL, NULL},
 };

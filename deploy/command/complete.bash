@@ -1,8 +1,15 @@
 # shellcheck shell=bash
 # Completion of `packhouse` in bash.
 
+# COMP_WORDS splits NAME:TAG at the colon, so this reads the line itself. Bash replaces only the part after the colon.
 _packhouse() {
-	mapfile -t COMPREPLY < <(compgen -W "$(packhouse complete "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)" -- \
-		"${COMP_WORDS[COMP_CWORD]}")
+	local line=${COMP_LINE:0:COMP_POINT} words typed kept='' candidate
+	read -ra words <<<"$line"
+	[[ $line != *[[:space:]] ]] || words+=('')
+	typed=${words[-1]} COMPREPLY=()
+	[[ $typed != *:* || ${COMP_WORDBREAKS-:} != *:* ]] || kept=${typed%:*}:
+	while IFS= read -r candidate; do
+		[[ $candidate != "$typed"* ]] || COMPREPLY+=("${candidate#"$kept"}")
+	done < <(packhouse complete "${words[@]:1}" 2>/dev/null)
 }
 complete -o default -F _packhouse packhouse

@@ -18,6 +18,7 @@ find_command() {
 }
 
 print_command_help() {
+	! find_client || run_client help "$name"
 	print_usage "${name%% *}"
 }
 
@@ -36,7 +37,7 @@ find_client() {
 # and `host_syntax` to the synopses of all host commands.
 is_host_command() {
 	local operands=() word previous=
-	host_syntax="[--dir DIR] [--json] [--yes] $(list_commands | cut -d '|' -f 1 | tr '\n' ' ')"
+	host_syntax="[--dir DIR] [--json] [--jq EXPR] [--yes] $(list_commands | cut -d '|' -f 1 | tr '\n' ' ')"
 	for word; do
 		[[ $previous != --dir && $word != --dir=* ]] || client_dir=${word#--dir=}
 		[[ $word = -* || $previous = --* && $host_syntax = *"$previous "[[:upper:]]* ]] || operands+=("$word")
@@ -45,7 +46,7 @@ is_host_command() {
 	case ${operands[0]-} in
 	running | complete) ;;
 	'' | help) [[ " $* " = *' --version '* ]] || ! find_client ;;
-	version) [[ "${operands[*]} $word" = 'version version' && " $* " != *' --json '* ]] ;;
+	version) [[ "${operands[*]} $word" = 'version version' && " $* " != *' --'@(json|jq)[\ =]* ]] ;;
 	status) # without a local registry, the client asks the one to which the user is logged in
 		[[ -n ${client_dir-}${PACKHOUSE_DIR-} || -e $dir/packhouse.options ]] || ! find_client
 		;;
@@ -90,6 +91,20 @@ run_metadb() {
 	[[ ${arguments[0]} != secrets && "${arguments[*]:0:2}" != 'bucket test' ]] || settle_account
 	_PACKHOUSE_COMMAND="packhouse ${arguments[0]}" "${as_owner[@]}" "$dir/bin/packhouse-metadb" \
 		"${arguments[@]:0:1}" "${global_options[@]}" "--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@"
+}
+
+# run_filtered ARGUMENT…: if there is a --jq option, runs the command with --json instead, filters its output and exits
+run_filtered() {
+	local arguments=() taken
+	while [ $# -gt 0 ] && [ "$1" != -- ]; do
+		taken=1
+		if [ "${1%%=*}" = --jq ]; then take_option '[--jq EXPR]' "${@:1:2}"; else arguments+=("$1"); fi
+		shift $taken
+	done
+	[ -n "${flag[jq]-}" ] || return 0
+	jq "${flag[jq]}" </dev/null || die "--jq: the expression is not valid"
+	"$0" --json "${arguments[@]}" "$@" | jq -rc "${flag[jq]}" | printable
+	exit
 }
 
 run_command() {

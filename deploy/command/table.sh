@@ -1,58 +1,118 @@
 # shellcheck shell=bash
 # The table of the subcommands that manage a host. The client merges it with its own table for the help, the man page
-# and shell completion. Each entry is a synopsis, followed by a tab-indented description. [ ] marks what is optional
-# and … what may be repeated. A synopsis continues on a line that starts with two spaces.
+# and shell completion. Each entry is a synopsis, followed by tab-indented lines: a description, and the options and
+# examples as in ../client/table.h. [ ] marks what is optional and … what may be repeated. A synopsis continues on a
+# line that starts with two spaces.
 
-# list_commands: prints SYNOPSIS|DESCRIPTION, one command per line
+# list_commands: prints SYNOPSIS|DESCRIPTION|DETAIL|…, one command per line
 list_commands() {
 	sed -z 's/\n  / /g; s/\n\t/|/g' <<'TABLE'
 up [OPTION]…
 	starts the registry, or applies new options to a running one; `packhouse up --help` lists the options
+	$ up --port 5000
 up --from DIR
 	converts a registry created by deploy/up to the Debian package's service; the data stays in DIR
+	--from the directory of the existing registry
+	$ up --from /srv/packhouse/var
 down [--purge]
 	stops the registry until the next `packhouse up`; --purge also deletes all of its data
+	--purge also delete the database, the layers and the settings
+	$ down
 status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
+	$ status --jq '.problems[].what'
 logs [PROCESS]… [--follow] [--problems] [--lines N]
 	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
+	--follow print new lines as they are written
+	--problems only warnings, errors and failed requests
+	--lines how many lines to print (default 40)
+	$ logs gateway-1 --problems
 import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] [--api-prefix PATH] [--in-place ROOT]
   [--create-users] [--issuer URL] [--robot-tokens FILE] [--replace] [--dry-run]
 	copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; reruns copy only what is new
+	--to the account that receives the images
+	--login a file with the credentials for the source
+	--kind the type of the source, if it is not detected: github, hub, harbor or registry
+	--api the address of the source's own API
+	--api-prefix the path before /v2/ in the source
+	--in-place use the source's layers where they are, below this path in the bucket
+	--create-users create the accounts of users who do not exist here
+	--issuer map the groups of Harbor projects, which this identity provider reports
+	--robot-tokens write the new tokens of imported robots to this file
+	--replace overwrite tags that differ here
+	$ import ghcr.io/acme --login login.txt --dry-run
 backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	verifies a backup, including its layers; exits with 1 on failure, 2 if it is intact but omits layers
+	--identity the age private key of an encrypted backup
+	--set a setting of the bucket that has the backup
+	$ backup verify /mnt/backup
 backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
 	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
+	--bucket store the backup in the registry's bucket
+	--disks also copy the layers
+	--keep delete backups that are older (default 7)
+	--recipient encrypt the backup with this age public key
+	$ backup /mnt/backup --disks
 restore FROM [--identity FILE] [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
+	--identity the age private key of an encrypted backup
+	--port the port of the restored registry
+	--set a setting of the bucket that has the backup
+	$ restore /mnt/backup
 invite [--keeper] [--site NAME] [--again] [--hours N] [--out FILE]
 	prints an invitation to join; --keeper: with a keeper; --site: as a second site; --again: for a known host
+	--keeper the new host also runs a keeper
+	--site the new host belongs to this second site
+	--again invite a host that has joined before
+	--hours how long the invitation is valid
+	--out write the invitation to a file
+	$ invite --out invitation
 join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS] [OPTION]…
 	adds this host to the registry that issued the invitation; also accepts the options of `packhouse up`
+	--disk run a storage daemon in this directory
+	--gateways how many gateways to run
+	--name this host's name
+	--address the address at which other hosts reach this one
+	$ join invitation --disk /mnt/disk1
 leave [HOST]
 	drains this host's disks and removes the host from the registry; to remove a dead or compromised host, pass HOST
+	$ leave
 nodes [ARGUMENT]…
 	lists, admits, drains and removes storage daemons; `packhouse nodes --help` lists the subcommands
+	$ nodes
 bucket [ARGUMENT]…
 	shows, tests, checks and detaches the S3 bucket; `packhouse bucket --help` lists the subcommands
+	$ bucket test
 check [--sample N]
 	checks the consistency of the database, and compares it with the replicas on the storage daemons
+	--sample check only N of the 16,384 partitions
+	$ check
 sync [OPTION]…
 	synchronizes the members, teams and repositories of organizations from a file, GitHub, GitLab or Gitea
+	$ sync --file people.json --dry-run
 adopt [--take-over]
 	confirms a restored or failed-over database and re-enables writes; --take-over: even if a copy uses the bucket
+	--take-over even if another copy of the registry uses the bucket
+	$ adopt
 promote [--dry-run] [--force] [--storage N] [--disk DIR]…
 	makes this second site the first; --dry-run lists the losses; --force: even if the first site is alive
+	--force even if the first site is alive
+	--storage how many storage daemons to start
+	--disk run a storage daemon in this directory
+	$ promote --dry-run
 key [ARGUMENT]…
 	lists, adds, rotates and revokes the cluster keys with which processes authenticate each other
+	$ key rotate tokens
 secrets [ACTION]
 	shows whether stored secrets are encrypted; ACTION is rotate (adds a key), decrypt or encrypt
+	$ secrets rotate
 scanner database FILE
 	imports a vulnerability database into this host's scanner, for closed networks; `-` is standard input
+	$ scanner database vulnerabilities.tar.zst
 TABLE
 }
 
-# print_usage [COMMAND]: the help of one host command, or of all of them while there is no client
+# print_usage [COMMAND]: the help of one host command or of all of them, for as long as there is no client
 print_usage() {
 	local commands
 	if [ $# -gt 0 ]; then
@@ -69,6 +129,7 @@ print_usage() {
 		  --dir DIR  registry directory (default: $PACKHOUSE_DIR, else var/ in the clone,
 		             else /var/lib/packhouse)
 		  --json     print the result as JSON
+		  --jq EXPR  filter that JSON with a jq expression
 		  --yes      do not ask for confirmation
 	TEXT
 }

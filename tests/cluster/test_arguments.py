@@ -52,7 +52,7 @@ def test_help_needs_no_registry(cluster, tmp_path):
 
 def test_every_client_command_rejects_bad_options(cluster):
     client = cluster.dir / "bin/packhouse-client"
-    synopses = re.findall(r"^  ([a-z].*)", run(client, "help"), flags=re.M)
+    synopses = re.findall(r"^  ([a-z].*)", run(client, "help", "all"), flags=re.M)
     assert "org add ORG --owner USERNAME" in synopses
     for synopsis in synopses:
         check_syntax([client, *re.match(r"(?:[a-z ]|(?<=[a-z])-)+", synopsis)[0].split()], synopsis)

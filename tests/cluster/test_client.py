@@ -98,8 +98,9 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
     packhouse("robot", "remove", robot, "--yes")
     assert "(401)" in packhouse.error("whoami", PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=token)
 
-    own = packhouse.json("token", "add", owner.login, "--note", "laptop")
-    assert re.search(rf"^{own['id']} +{owner.login} +laptop .* active$", packhouse("token", "list"), flags=re.M)
+    own = packhouse.json("token", "add", "--note", "laptop", "--days", "30")
+    assert re.search(rf"^{own['id']} +{owner.login} +laptop .* {own['expires_at']} +active$",
+                     packhouse("token", "list"), flags=re.M)
     packhouse("token", "revoke", own["id"])
     assert "laptop" not in packhouse("token", "list")
     assert packhouse.json("delegation", "list") == []
@@ -259,6 +260,38 @@ def test_completion_offers_values(packhouse):
     assert "--detach" in run(ROOT / "deploy/packhouse", "complete", "up", "--de").split()
 
 
+def test_references_aliases_and_jq(cluster, packhouse, owner):
+    package = f"{owner.org}/web/app"
+    old, new = push(owner, package, "1.0"), push(owner, package, "latest")
+    assert packhouse("version", "view", package, "--jq", ".name") == f"{new}\n"
+    packhouse("tag", "set", f"{package}:stable", f"{package}@{old}")
+    packhouse("tag", "set", f"{package}:spare", "1.0")
+    assert packhouse("tag", "ls", package, "--jq", "map(.name) | sort") == '["1.0","latest","spare","stable"]\n'
+
+    def complete(*words):
+        return sorted(word for word in packhouse("complete", *words).split() if word[0] != "-")
+
+    assert complete("tag", "list", owner.org[:-1]) == complete("quota", "view", f"{owner.org}/web/a") == [package]
+    assert complete("image", "report", f"{package}:s") == [f"{package}:spare", f"{package}:stable"]
+    assert complete("tag", "set", f"{package}:new", "l") == complete("tag", "history", package, "l") == ["latest"]
+    script = f'''. {ROOT}/deploy/command/complete.bash; packhouse() {{ printf "%s\\n" "$3"able --json; }}
+        COMP_LINE='packhouse find a/b:st' COMP_POINT=21; _packhouse; echo "${{COMPREPLY[*]}}"'''
+    assert run("bash", "-c", script) == "stable\n"
+
+    packhouse("tag", "rm", f"{package}:stable", f"{package}:spare", "--yes")
+    packhouse("version", "remove", f"{package}:1.0", "--yes")
+    assert tags_of(packhouse, package) == {"latest": new}
+    packhouse("version", "restore", f"{package}@{old}")
+    assert packhouse("api", "user", "--jq", '.login, "", "\\u001b"') == f"{owner.login}\n\n\\u001b\n"
+    assert "--jq: Cannot index" in packhouse.error("tag", "list", package, "--jq", ".name")
+    assert run(ROOT / "deploy/packhouse", "--jq", ".replicas", "nodes", "--dir", cluster.dir) == "3\n"
+    assert re.search(r"(?s)\n  DURATION .*\n  --keep COUNT +keep .*\n  \$ packhouse retention add ",
+                     packhouse("retention", "create", "--help"))
+
+    packhouse("quota", "set", owner.org, "--size", "1", PACKHOUSE_TOKEN=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    assert "is over its size limit" in packhouse.attempt("quota", "show", owner.org).stderr
+
+
 def test_host_commands_accept_options_before_their_name(cluster):
     command = (ROOT / "deploy/packhouse", "--dir", cluster.dir)
     assert len(run(*command, "--lines", "1", "logs", "metadb").splitlines()) == 1
@@ -276,7 +309,7 @@ def test_quota_set_keeps_the_other_limits(cluster, packhouse, owner):
     packhouse("quota", "set", owner.login, "--warn-size", "1 GiB", "--versions", "none", **admin)
     quota = packhouse.json("quota", "show", owner.login)
     assert (quota["size"], quota["warn_size"], quota["versions"]) == (3 << 29, 1 << 30, None)
-    assert re.search(r"^Size limit: +1.5 GiB$", packhouse("quota", "show", owner.login), flags=re.M)
+    assert re.search(r"^Size limit: +1.61 GB \(1536 MiB\)$", packhouse("quota", "show", owner.login), flags=re.M)
 
 
 def test_webhooks(packhouse, owner, server):
@@ -319,7 +352,10 @@ def test_errors_name_what_was_not_found(cluster, packhouse, owner):
     (["pakage", "list"], "Did you mean `packhouse package`?"),
     (["tag", "lsit"], "Did you mean `packhouse tag list`?"),
     (["package", "delete", "a/b", "--dryrun"], "Did you mean --dry-run?"),
-    (["tag", "delete", "a/b:c"], "as two arguments: a/b c"),
+    (["tag", "delete", "a/b:c", "a/other:d"], "a/other:d: expected a version of a/b"),
+    (["tag", "delete", "a/b:c@sha256:1"], "expected a tag, not a digest"),
+    (["image", "report", "a/b:"], "the tag or digest is empty"),
+    (["user", "add", "nobody", "--jq", ".["], "--jq: the expression is not valid"),
     (["delegation", "revoke", *(f"token-{n}" for n in range(101)), "--dry-run"], "at most 100 delegations"),
     (["tag", "list", "a/b:1"], "expected OWNER/NAME without a tag"),
     (["version", "prune", "a/b"], "give at least one condition"),
@@ -347,7 +383,7 @@ def test_client_is_built_and_installed_without_the_server(tmp_path):
     run("cmake", "--install", build, "--prefix", prefix)
     assert os.listdir(prefix / "bin") == ["packhouse"]
     libraries = re.findall(r"NEEDED.*\[(\w+)", run("readelf", "-d", prefix / "bin/packhouse"))
-    assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libyaml"]
+    assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libjq", "libyaml"]
     page = (prefix / "share/man/man1/packhouse.1").read_text(encoding="utf-8")
     assert ".B tag rollback" in page and "backup" not in page
     assert run(prefix / "bin/packhouse", "complete", "quota", "").split() == ["set", "show"]

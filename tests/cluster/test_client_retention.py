@@ -47,7 +47,7 @@ def test_retention_uses_the_minimum_age_that_applies(packhouse, owner):
     packhouse("retention", "set", package, "--immutable", "v*", "--yes")
     packhouse("retention", "set", owner.org, "--minimum-age", "0s", "--yes")
     plan = packhouse("retention", "add", owner.org, *rule, "--yes")
-    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 24h (set by a package)." in plan
+    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 1d (set by a package)." in plan
     assert f"The settings of {owner.org} also apply (1 rule," in packhouse("retention", "show", package)
 
 

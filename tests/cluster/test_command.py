@@ -107,14 +107,19 @@ def test_invalid_arguments_are_reported(packhouse, words, complaint):
 def test_help_man_page_and_completion_cover_every_command(packhouse):
     """Help, man page and completion have each command, and each server command has its function."""
     client, server = ({tuple(line.split()) for line in part.splitlines() if re.match("  [a-z]", line)}
-                      for part in packhouse("help").split("Server commands:"))
+                      for part in packhouse("help", "all").split("Server commands:"))
     commands = client | server
     page = packhouse("man").replace("\\-", "-")
+    overview = packhouse("help")
     complete = functools.cache(lambda *words: packhouse("complete", *words, "").splitlines())
     for words in commands:
         name = [word for word in words if re.fullmatch("[a-z][a-z-]*", word)]
         assert f".B {' '.join(name)}" in page
         assert name[-1] in complete(*name[:-1])
+        assert re.search(rf"  {name[0]} +\w", overview)
+        assert f"$ packhouse {' '.join(name)}" in page, "the command needs an example"
+    assert len(overview.splitlines()) <= 45 and max(map(len, overview.splitlines())) <= 80
+    assert re.findall(r"^\.B (.*)\n\.$", page, flags=re.M) == [], "these options need a description"
     names = {"_".join(word for word in words if word.islower() and word.isalpha()) for words in server}
     parts = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "deploy/command").rglob("*.sh"))
     passed_on = {"up", "down", "join", "nodes", "check", "sync", "adopt", "key", "secrets", "bucket"}

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "deploy/client/filter.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
@@ -143,7 +144,10 @@ void command_api(void)
 		if (option("--include") != NULL)
 			print_head(r.head);
 		http_check(&r);
-		print_text(r.body);
+		if (option("--jq") == NULL)
+			print_text(r.body);
+		else if (r.body.len > 0)
+			filter_print(r.body.data);
 		count_page(&pages);
 		path = option("--paginate") != NULL ? r.next_page : NULL;
 	}

@@ -160,7 +160,7 @@ void directory_test(void)
 	size_t i;
 
 	if (option("--json") != NULL) {
-		print_line("%s", as_json(result));
+		print_json(result);
 	} else if (json_is_object(user)) {
 		show_fields(user,
 			    COLUMNS(COLUMN("dn", "dn"), COLUMN("subject", "subject"),

@@ -13,13 +13,8 @@
 /* The path of a resource below the version that the operands name. */
 static const char *image_path(const char *resource)
 {
-	const char *package = operand(0);
-	const char *version = operand(1) != NULL ? operand(1) : split_version(&package);
-
-	if (version == NULL)
-		usage_error("give OWNER/NAME:TAG, OWNER/NAME@DIGEST, or VERSION");
-	return format("%s/versions/%s/%s", package_path(package),
-		      text_at(find_version(package, version, false), "id"), resource);
+	return format("%s/versions/%s/%s", package_path(operand(0)),
+		      text_at(find_version(operand(0), operand(1), false), "id"), resource);
 }
 
 /* The operands as one reference, for messages. */
@@ -27,8 +22,6 @@ static const char *image_name(void)
 {
 	const char *version = operand(1);
 
-	if (version == NULL)
-		return operand(0);
 	return format("%s%s%s", operand(0), strchr(version, ':') != NULL ? "@" : ":", version);
 }
 

@@ -97,7 +97,7 @@ void package_view(void)
 			COLUMN("Repository", "repository.full_name"),
 			COLUMN("Inherits access", "inherits"), COLUMN("License", "licenses"),
 			COLUMN("Versions", "version_count"), COLUMN("Newest tag", "newest_tag"),
-			COLUMN("Downloads", "download_count"), COLUMN("Created", "created_at"),
+			COLUMN("Pulls", "download_count"), COLUMN("Created", "created_at"),
 			COLUMN("Updated", "updated_at"), COLUMN("Web page", "html_url")));
 }
 

@@ -16,12 +16,19 @@ static const struct {
 
 static const char *as_size_limit(const json_t *limit)
 {
-	return json_is_number(limit) ? as_size(limit) : "none";
+	return json_is_number(limit) ? as_size_setting(limit) : "none";
 }
 
 static const char *as_count_limit(const json_t *limit)
 {
 	return json_is_number(limit) ? as_text(limit) : "none";
+}
+
+static bool exceeds(const json_t *quota, const char *limit)
+{
+	return json_is_number(member(quota, limit)) &&
+	       json_number_value(member(quota, "used_size")) >
+		       json_number_value(member(quota, limit));
 }
 
 static void show_quota(const json_t *quota)
@@ -30,6 +37,11 @@ static void show_quota(const json_t *quota)
 				   {"Size limit", "size", as_size_limit},
 				   {"Warning at", "warn_size", as_size_limit},
 				   {"Version limit", "versions", as_count_limit}));
+	if (exceeds(quota, "size"))
+		notice("packhouse: warning: %s is over its size limit, so pushes that add data are rejected",
+		       operand(0));
+	else if (exceeds(quota, "warn_size"))
+		notice("packhouse: warning: %s is over its warning size", operand(0));
 }
 
 void quota_show(void)

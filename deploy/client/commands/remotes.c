@@ -169,12 +169,7 @@ static const char *as_limit(const json_t *limit)
 
 static const char *as_size_limit(const json_t *limit)
 {
-	return json_is_number(limit) ? as_size(limit) : as_limit(limit);
-}
-
-static const char *as_seconds(const json_t *seconds)
-{
-	return seconds != NULL ? format("%s s", as_text(seconds)) : "";
+	return json_is_number(limit) ? as_size_setting(limit) : as_limit(limit);
 }
 
 static void show_remote(const json_t *remote)
@@ -189,8 +184,8 @@ static void show_remote(const json_t *remote)
 			COLUMN("Private network", "allow_private_network"),
 			COLUMN("Packages", "packages"), COLUMN("Tags", "tags"),
 			COLUMN("Prune", "prune"), COLUMN("Replace", "replace"),
-			{"Interval", "interval", as_seconds},
-			{"Maximum age", "max_age", as_seconds},
+			{"Interval", "interval", as_duration},
+			{"Maximum age", "max_age", as_duration},
 			{"Days to keep", "keep_days", as_limit},
 			{"Maximum size", "max_size", as_size_limit},
 			{"Used size", "used_size", as_size_limit},

@@ -25,20 +25,6 @@ static const char *as_conditions(const json_t *keep)
 	return as_text(pairs);
 }
 
-static const char *format_age(int64_t seconds)
-{
-	static const struct {
-		int64_t seconds;
-		char unit;
-	} units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}};
-
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-		if (seconds > units[i].seconds && seconds % units[i].seconds == 0)
-			return format("%lld%c", (long long)(seconds / units[i].seconds),
-				      units[i].unit);
-	return format("%llds", (long long)seconds);
-}
-
 /* Only a preview reports the age that applies to a package, which may be its namespace's. */
 static const char *effective_age(const char *path, const char *own)
 {
@@ -49,7 +35,7 @@ static const char *effective_age(const char *path, const char *own)
 	if (!json_is_integer(seconds) ||
 	    (duration_parse(own, 0, &ms) >= 0 && ms / 1000 == json_integer_value(seconds)))
 		return own;
-	return format("%s (set by the namespace)", format_age(json_integer_value(seconds)));
+	return format("%s (set by the namespace)", as_duration(seconds));
 }
 
 static void mention_namespace(const char *owner)
@@ -332,7 +318,8 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 		fail("the minimum age %s is not " DURATION_EXAMPLE, age);
 	if (now.longest_age * 1000 > ms) {
 		ms = now.longest_age * 1000;
-		age = format("%s (set by %s)", format_age(now.longest_age),
+		age = format("%s (set by %s)",
+			     as_duration(pack("I", (json_int_t)now.longest_age)),
 			     strchr(operand(0), '/') != NULL ? "the namespace" : "a package");
 	}
 	if (is_dry_run() && json_array_size(member(changes, "rules")) > 0 && !is_site_admin() &&

@@ -195,5 +195,5 @@ void tag_delete(void)
 		report_deletion(format("deleted %s", tag_description(name)));
 	}
 	if (option("--json") != NULL)
-		print_line("%s", as_json(tags));
+		print_json(tags);
 }

@@ -1,6 +1,7 @@
 /* `packhouse token` and `robot`. Only site administrators use the routes below admin/. */
 #include <string.h>
 
+#include "deploy/client/credentials.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -44,6 +45,7 @@ void token_list(void)
 			  COLUMN("NOTE", "note"), COLUMN("SCOPES", "scopes"),
 			  COLUMN("ENDS-WITH", "token_last_eight"),
 			  {"LAST-USED", "last_used_at", as_time_or_never},
+			  {"EXPIRES", "expires_at", as_time_or_never},
 			  {"STATE", "", token_state}));
 }
 
@@ -77,8 +79,12 @@ static void show_new_token(const json_t *token, const char *login)
 void token_add(void)
 {
 	const json_t *body = token_from_options("packhouse token add");
+	const char *login = operand(0);
 
-	show_new_token(request("POST", tokens_path(operand(0)), body), operand(0));
+	if (login == NULL && credentials()->is_local_admin)
+		usage_error("USERNAME is missing");
+	login = login != NULL ? login : text_at(caller(), "login");
+	show_new_token(request("POST", tokens_path(login), body), login);
 }
 
 void token_revoke(void)

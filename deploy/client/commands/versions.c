@@ -106,14 +106,9 @@ static const char *as_platforms(const json_t *platforms)
 
 void version_view(void)
 {
-	const char *package = operand(0);
-	const char *version = operand(1) != NULL ? operand(1) : split_version(&package);
-	json_t *found;
+	json_t *found = find_version(operand(0), operand(1), false);
 
-	if (version == NULL)
-		usage_error("VERSION is missing");
-	found = find_version(package, version, false);
-	add_platform_notes(package_path(package), pack("[O]", found));
+	add_platform_notes(package_path(operand(0)), pack("[O]", found));
 	show_fields(found,
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
 			    COLUMN("Kind", "kind"), COLUMN("Media type", "media_type"),
@@ -121,8 +116,8 @@ void version_view(void)
 			    {"Size", "", version_size}, COLUMN("Description", "description"),
 			    COLUMN("Pushed", "created_at"),
 			    COLUMN("Pushed by", "pushed_by.login"),
-			    COLUMN("Downloads", "download_count"),
-			    {"Last download", "last_downloaded_at", as_time_or_never}));
+			    COLUMN("Pulls", "download_count"),
+			    {"Last pull", "last_downloaded_at", as_time_or_never}));
 }
 
 static json_t *empty_outcome(void)

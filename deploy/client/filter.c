@@ -1,0 +1,59 @@
+/* Evaluates the expression of --jq with libjq. */
+#include "deploy/client/filter.h"
+
+#include <jq.h>
+#include <string.h>
+
+#include "deploy/client/output.h"
+
+static jq_state *program;
+static const char *first_error;
+
+/* Consumes the value, as the functions of libjq do. */
+static struct slice text_of(jv value)
+{
+	jv string = jv_get_kind(value) == JV_KIND_STRING ? value : jv_dump_string(value, 0);
+	size_t len = (size_t)jv_string_length_bytes(jv_copy(string));
+	const char *text = arena_memdup(invocation.arena, jv_string_value(string), len);
+
+	jv_free(string);
+	return (struct slice){text, len};
+}
+
+static void record_error(void *unused, jv message)
+{
+	const char *text = text_of(message).data;
+
+	(void)unused;
+	first_error = or_else(first_error, format("%.*s", (int)strcspn(text, "\n"), text));
+}
+
+void filter_compile(const char *expression)
+{
+	if ((program = jq_init()) == NULL)
+		fail("out of memory");
+	jq_set_error_cb(program, record_error, NULL);
+	/* libjq needs these attributes to resolve `import` and `include`. */
+	jq_set_attr(program, jv_string("JQ_LIBRARY_PATH"), jv_array());
+	jq_set_attr(program, jv_string("JQ_ORIGIN"), jv_string("."));
+	jq_set_attr(program, jv_string("PROGRAM_ORIGIN"), jv_string("."));
+	if (!jq_compile(program, expression))
+		fail("--jq: the expression is not valid: %s", or_else(first_error, expression));
+}
+
+void filter_print(const char *json)
+{
+	jv value = jv_parse(json);
+
+	if (!jv_is_valid(value))
+		fail("--jq: the response is not JSON");
+	jq_start(program, value, 0);
+	while (jv_is_valid(value = jq_next(program))) {
+		struct slice text = text_of(value);
+
+		print_text(text.len > 0 ? text : (struct slice){"\n", 1});
+	}
+	if (jv_invalid_has_msg(jv_copy(value)))
+		fail("--jq: %s", text_of(jv_invalid_get_msg(value)).data);
+	jv_free(value);
+}
