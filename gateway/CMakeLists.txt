@@ -69,7 +69,7 @@ packhouse_program(packhouse-gateway
 	api/retention/document.c api/retention/hold.c api/retention/hold_cluster.c api/retention/preview.c api/retention/quota.c
 	api/retention/retention.c api/retention/scope.c
 	api/scanner/job.c api/scanner/result.c api/scanner/scanner.c
-	api/trust/inventory.c api/trust/policy.c api/trust/policy_document.c api/trust/report.c api/trust/signer.c
+	api/trust/inventory.c api/trust/policy.c api/trust/policy_document.c api/trust/report.c api/trust/security.c api/trust/signer.c
 	api/teams/invitation.c
 	api/teams/team.c api/teams/team_change.c api/teams/team_member.c api/teams/team_package.c api/teams/team_repository.c
 	api/site/admin.c api/site/audit.c api/site/base.c api/site/graphql_post.c api/site/markdown_post.c

@@ -48,7 +48,7 @@ packhouse_library(packhouse_metadb
 	retention/bulk.c retention/remove.c retention/series.c retention/sites.c retention/stored.c
 	accounts/managed_objects.c
 	secrets/reencrypt.c secrets/secret_watch.c secrets/secrets.c
-	trust/inspections.c trust/policies.c trust/reports.c trust/scan_jobs.c trust/scanners.c trust/signers.c trust/verdicts.c
+	trust/inspections.c trust/policies.c trust/reports.c trust/scan_jobs.c trust/scanners.c trust/security.c trust/signers.c trust/verdicts.c
 	${object_rows} ${schema_c}
 	LINK packhouse_planner PkgConfig::PQ PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::JANSSON)
 

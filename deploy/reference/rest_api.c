@@ -26,7 +26,7 @@ static const struct area {
 	{"tags", "Tags", {"tags.json"}},
 	{"access", "Package access", {"package_access.json"}},
 	{"retention", "Retention rules and holds", {"retention.json", "hold_clusters.json"}},
-	{"trust", "Vulnerability reports and inventory", {"trust.json"}},
+	{"trust", "Vulnerability reports and inventory", {"trust.json", "security.json"}},
 	{"policies", "Pull policies and signers", {"policies.json", "signers.json"}},
 	{"scanners", "Scanners and their jobs", {"scanners.json"}},
 	{"usage",

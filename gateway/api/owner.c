@@ -34,7 +34,7 @@ int await_api_self(struct request *rq, struct account *out)
 }
 
 /* Checks the route pattern, because a URL can contain any word in a query or package name. */
-static bool is_admin_route(const struct request *rq)
+bool api_is_admin_route(const struct request *rq)
 {
 	static const char admin[] = "/api/v3/admin/";
 
@@ -47,7 +47,7 @@ int await_api_owner(struct request *rq, struct retention_owner *out)
 	int status;
 
 	*out = (struct retention_owner){rq->namespace_id, rq->package_id};
-	if (rq->package_id != 0 || is_admin_route(rq))
+	if (rq->package_id != 0 || api_is_admin_route(rq))
 		return 0;
 	if (request_param_maybe(rq, "org") != NULL)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &a);

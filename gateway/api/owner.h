@@ -20,3 +20,5 @@ int await_api_account(struct request *rq, const char *param, enum account_kind k
  * an error response.
  */
 int await_api_owner(struct request *rq, struct retention_owner *out) MUST_CHECK;
+/* Whether the request's route is below /admin. */
+bool api_is_admin_route(const struct request *rq);

@@ -96,6 +96,15 @@ CREATE OR REPLACE TRIGGER trust_forget AFTER UPDATE OF emptied ON package
 FOR EACH ROW WHEN (NEW.emptied AND NOT OLD.emptied) EXECUTE FUNCTION package_trust_forget();
 CREATE OR REPLACE TRIGGER trust_forget AFTER UPDATE OF deleted_at ON account
 FOR EACH ROW WHEN (NEW.deleted_at IS NOT NULL AND OLD.deleted_at IS NULL) EXECUTE FUNCTION account_trust_forget();
+CREATE OR REPLACE TRIGGER security_hold_placed AFTER INSERT OR DELETE ON retention_hold
+FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION security_hold_changed();
+CREATE OR REPLACE TRIGGER security_hold_changed AFTER UPDATE ON retention_hold
+FOR EACH ROW WHEN (OLD.since IS DISTINCT FROM NEW.since OR NEW.until < OLD.until)
+EXECUTE FUNCTION security_hold_changed();
+CREATE OR REPLACE TRIGGER security_pull_changed AFTER INSERT OR UPDATE OF last_at ON download_version
+FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION security_pull_changed();
+CREATE OR REPLACE TRIGGER security_pull_changed AFTER INSERT OR UPDATE OF last_at ON download_check
+FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION security_pull_changed();
 CREATE OR REPLACE TRIGGER managed_objects_forget AFTER UPDATE OF deleted_at ON account
 FOR EACH ROW WHEN (NEW.deleted_at IS NOT NULL AND OLD.deleted_at IS NULL) EXECUTE FUNCTION managed_objects_forget();
 

@@ -17,3 +17,14 @@ int await_vulnerability_events_send(struct metadb *db)
 {
 	return await_db_count(db, DB_WRITE("SELECT vulnerability_events_send()"));
 }
+
+int await_security_summarize(struct metadb *db)
+{
+	int64_t package_id;
+	int rc = await_db_int64(db, DB_WRITE("SELECT security_claim()"), &package_id);
+
+	if (rc < 0 || package_id == 0)
+		return rc;
+	rc = await_db_exec(db, DB_WRITE("SELECT security_summarize($1)", package_id));
+	return rc < 0 ? rc : 1;
+}

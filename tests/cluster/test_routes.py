@@ -119,6 +119,8 @@ def decide_rest(need, caller, own=False):
         return None if caller.login is None or caller.holds({"read:packages"}) else 403
     if caller.login is None:
         return 401
+    if need == "reports":
+        return None if caller.holds({"read:packages"}) else 403
     if need == "acting":
         return None if "site_admin" in caller.scopes else decide_repository("admin", caller)
     if need == "packages of repo":

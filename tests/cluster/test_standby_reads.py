@@ -26,7 +26,8 @@ LAG = "X-Packhouse-Standby-Lag"
 SCOPES = ["write:packages", "delete:packages", "admin:org", "user", "repo", "read:audit_log", "site_admin"]
 READING_POSTS = {"NOTHING", "MARKDOWN", "GRAPHQL", "SETTINGS_TRIAL", "ORG_TRIAL", "SITE_TRIAL", "OWN_TRIAL"}
 WRITING_GETS = {"OIDC_CALLBACK", "UPLOAD_STATUS", "SCANNER"}
-QUERIES = {"inventory": "?component=zlib", "packages": "?package_type=container", "search": "?q=app"}
+QUERIES = {"inventory": "?component=zlib", "packages": "?package_type=container", "search": "?q=app",
+           "components": "?q=zlib"}
 ARCHIVE = layer_of({"file": b"content"})
 
 

@@ -1,4 +1,4 @@
-"""Searches for components, vulnerabilities and policy violations across packages. The test plays the scanner."""
+"""Searches and security summaries across packages. The test plays the scanner."""
 
 import pytest
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    return start_cluster(storage=1, replicas=1, gateways=1, workers=1)
+    return start_cluster(storage=1, replicas=1, gateways=1, workers=1, settings={"keeper.downloads_interval": "1s"})
 
 
 @pytest.fixture(scope="module")
@@ -206,3 +206,104 @@ def test_invalid_queries_name_the_parameter(org):
                          ("component=a&running=maybe", "running"),
                          ("component=a&cursor=nonsense", "cursor"), ("component=" + "a" * 513, "component")):
         invalid(org.owner.ask("GET", f"{org.path}/inventory?{query}"), field, "invalid")
+
+
+def summary(person, query, **images):
+    """Waits until the keeper is idle and the summary has these counts of images."""
+    def settled():
+        found = person.get(f"security?{query}")
+        return not found["pending"] and images.items() <= found["images"].items() and found
+    return wait_for(f"the summary does not reach {images}", settled)
+
+
+def image_names(person, query):
+    page = person.get(f"security/images?{query}")
+    assert page["total_count"] == len(page["images"])
+    return [image["package"].split("/", 1)[1] + ":" + ",".join(image["tags"]) for image in page["images"]]
+
+
+def test_the_summary_agrees_with_its_lists_and_follows_changes(cluster, org):
+    owner, mine = org.owner, f"owner={org.login}"
+    shell = component("summary-log", "2.14", [finding("CVE-2031-1", fixed_in="2.17"), finding("CVE-2031-2", "high")])
+    platforms = [org.push("app", None, [shell], architecture) for architecture in ("amd64", "arm64")]
+    org.push_index("app", "multi", platforms)
+    old = org.push("web", "old", [shell, component("summary-zlib", "1", [finding("CVE-2031-3", "low")])])
+    org.push("web", "clean", [component("summary-zlib", "2")])
+    org.scanner.read(digest_of(org.push("web", "broken")), error="not a tar archive")
+    found = summary(owner, mine, total=4, scanned=3, signed=0, in_use=0, refused=0)
+    assert found["vulnerabilities"] == {"critical": 1, "high": 1, "medium": 0, "low": 1, "unknown": 0}
+    assert [one["package"] for one in found["top_packages"]] == [f"{org.login}/web", f"{org.login}/app"]
+    assert [(one["id"], one["images"], one["fixed_in"]) for one in found["top_vulnerabilities"]] == [
+        ("CVE-2031-1", 2, "2.17"), ("CVE-2031-2", 2, None), ("CVE-2031-3", 1, None)]
+    assert found["truncated_at"] is None
+    assert tags(owner, "inventory?vulnerability=CVE-2031-1") == ["web:old", "app:multi"]
+    assert image_names(owner, f"{mine}&severity=low") == ["web:old"]
+    assert image_names(owner, f"{mine}&state=unscanned") == ["web:broken"]
+    assert owner.get(f"security/components?{mine}&q=ARY-") == ["summary-log", "summary-zlib"]
+    second = owner.get(f"security/vulnerabilities?{mine}&severity=high,low&per_page=1&page=2")
+    assert (second["total_count"], second["vulnerabilities"][0]["id"]) == (2, "CVE-2031-3")
+
+    org.hold("app", platforms[1], "production")
+    ok(owner.registry().call("GET", f"/v2/{org.login}/web/manifests/old"), 200)
+    summary(owner, mine, in_use=2, critical_in_use=2)
+    assert image_names(owner, f"{mine}&in_use=true") == ["app:multi", "web:old"]
+    wait_for("the pull is not aggregated", lambda: not cluster.query("SELECT FROM download"))
+    cluster.query("UPDATE download_version SET last_at = now() - interval '8 days'")
+    summary(owner, mine, in_use=1)
+    assert tags(owner, "inventory?vulnerability=CVE-2031-1&in_use=true") == ["app:multi"]
+    assert owner.get(f"security/vulnerabilities?{mine}&in_use=true")["total_count"] == 2
+
+    policy = {"mode": "enforce", "vulnerabilities": {"severity": "critical"}}
+    ok(owner.ask("PUT", f"{org.path}/policy", policy), 200)
+    summary(owner, mine, refused=2, violating=3)
+    assert image_names(owner, f"{mine}&state=refused") == ["web:old", "web:broken"]
+    ok(owner.ask("DELETE", org.version("web", old)), 204)
+    ok(owner.ask("DELETE", f"{org.package('app')}/holds/production"), 204)
+    assert summary(owner, mine, total=3, in_use=0, refused=2)["vulnerabilities"]["low"] == 0
+    for query, field in (("owner=no-such-owner", "owner"), ("severity=hihg", "severity"), ("state=bad", "state")):
+        invalid(owner.ask("GET", f"security/images?{query}"), field, "invalid")
+
+
+def test_summaries_reveal_nothing_about_unreadable_packages(cluster, org):
+    def everything(person):
+        wait_for("the keeper is busy", lambda: not person.get("security")["pending"])
+        return [[person.get(f"security{path}") for path in (
+                    "", "/images?per_page=1", "/images?in_use=true", "/vulnerabilities", "/components?q=leak-")],
+                list(pages(person, "inventory?vulnerability=CVE-2032-1&per_page=1")),
+                list(pages(person, "inventory?vulnerability=CVE-2032-1&in_use=true"))]
+
+    member, stranger, mine = Person(cluster), Person(cluster), f"owner={org.login}"
+    enroll(cluster, org.login, member.login)
+    shared = component("leak-shared", "1", [finding("CVE-2032-1", "high")])
+    public = org.push("public", "1", [shared])
+    org.push("granted", "1", [shared])
+    ok(org.owner.ask("PUT", f"{org.package('granted')}/access/users/{member.login}", {"role": "read"}), 200, 201, 204)
+    ok(org.owner.ask("PUT", org.package("public") + "/visibility", {"visibility": "public"}), 200)
+    summary(member, mine, total=2, scanned=2)
+    before = everything(member), everything(stranger)
+
+    secret = component("leak-secret", "1", [finding("CVE-2032-1"), finding("CVE-2032-2")])
+    org.hold("secret", org.push("secret", "1", [shared, secret]), "production")
+    org.hold("public", public, "production")  # holds need a role
+    assert summary(org.owner, mine, total=3, scanned=3, in_use=2)["vulnerabilities"]["critical"] == 2
+    assert (everything(member), everything(stranger)) == before
+    assert ok(cluster.admin("GET", f"admin/security?{mine}"), 200).json()["images"]["total"] == 3
+
+    unlimited = org.owner.token
+    org.owner.token = ok(cluster.admin("POST", f"admin/users/{org.owner.login}/authorizations", {
+        "scopes": ["read:packages"], "note": "limited",
+        "limits": [{"namespace": org.login, "package": "granted"}]}), 201).json()["token"]
+    assert tags(org.owner, "inventory?vulnerability=CVE-2032-1") == ["granted:1", "public:1"]
+    assert org.owner.get("security/components?q=leak-") == ["leak-shared"]
+    org.owner.token = unlimited
+    cluster.query("UPDATE account SET sso_required = true WHERE login = %s", org.login)
+    assert everything(org.owner) == before[1]
+    assert "X-GitHub-SSO" in ok(org.owner.ask("GET", f"security?{mine}"), 403).headers
+    cluster.query("UPDATE account SET sso_required = false WHERE login = %s", org.login)
+
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=off"])
+    assert image_names(member, mine) == ["granted:1", "public:1"]
+    assert tags(member, "inventory?vulnerability=CVE-2032-1") == ["granted:1", "public:1"]
+    assert stranger.get("security")["images"]["total"] == 0
+    assert tags(stranger, "inventory?vulnerability=CVE-2032-1") == stranger.get("security/components?q=leak") == []
+    cluster.restart("gateway-1", flags=["--gateway.public_reports=on"])

@@ -72,6 +72,9 @@ static const struct {
 	{WORK_VERDICTS, "UPDATE trust_place SET done = 0, upto = 0",
 	 "UPDATE trust_place SET done = 1e9, upto = 1e9"},
 	{WORK_VERDICTS, "SELECT trust_mark(id) FROM package", "DELETE FROM trust_due"},
+	{WORK_SCANS, "SELECT security_mark(id) FROM package", "SELECT security_claim()"},
+	{WORK_SCANS, "UPDATE package_security SET due_at = now()",
+	 "SELECT security_summarize(security_claim())"},
 	{WORK_SCANS,
 	 "INSERT INTO vulnerability_event (package_id, due_at) "
 	 "SELECT id, now() FROM package",

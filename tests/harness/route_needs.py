@@ -268,6 +268,10 @@ ROUTES = {
     **{f"/api/v3/{owner}/inventory": {"GET": (need, 422)} for owner, need in (
         ("orgs/{org}", "member's packages"), ("users/{username}", "site"), ("user", "read:packages"),
         ("admin", "site"))},
+    "/api/v3/inventory": {"GET": ("reports", 422)},
+    **{f"/api/v3/{prefix}security{part}": {"GET": (need, 422 if part == "/components" else 200)}
+       for prefix, need in (("", "reports"), ("admin/", "site"))
+       for part in ("", "/images", "/vulnerabilities", "/components")},
     "/api/v3/admin/scanners": {"GET": ("site", 200), "POST": ("site", 422)},
     "/api/v3/admin/scanners/{id}": {"DELETE": ("site", 404)},
     "/api/v3/admin/sites": {"GET": ("site", 200)},

@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "gateway/api/owner.h"
-#include "gateway/api/packages/package.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/api/slots.h"
 #include "gateway/api/trust/policy_document.h"
+#include "gateway/api/trust/security.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -60,6 +60,8 @@ static int read_filters(struct request *rq, json_t *search)
 
 	if (status == 0)
 		status = read_flag(rq, search, "tagged");
+	if (status == 0)
+		status = read_flag(rq, search, "in_use");
 	if (status != 0 || within == NULL)
 		return status;
 	if (duration_parse(within, 0, &ms) < 0 || ms == 0 || ms > PULLED_WITHIN_MAX_MS)
@@ -193,34 +195,13 @@ static const char *print_cursor(struct arena *a, const struct inventory_position
 				   : cursor_print(a, &(struct cursor){at->package_id, word});
 }
 
-static void add_html_url(struct request *rq, json_t *match)
-{
-	char *login =
-		arena_strdup(rq->arena, json_string_value(json_object_get(match, "package")));
-	char *slash = strchr(login, '/');
-	struct package_detail d = {0};
-
-	*slash = '\0';
-	d.owner.login = login;
-	d.owner.kind = json_is_true(json_object_get(match, "organization"))
-			       ? ACCOUNT_ORGANIZATION
-			       : ACCOUNT_USER;
-	d.package.name = slash + 1;
-	json_object_del(match, "organization");
-	json_object_set_new(
-		match, "html_url",
-		json_string(api_version_html_url(
-			rq, &d, json_integer_value(json_object_get(match, "version_id")))));
-}
-
 static json_t *former_names_json(struct request *rq, const char *text)
 {
-	json_t *names = text != NULL ? json_loads(text, 0, NULL) : NULL, *name, *match;
-	size_t i, j;
+	json_t *names = text != NULL ? json_loads(text, 0, NULL) : NULL, *name;
+	size_t i;
 
 	json_array_foreach(names, i, name)
-		json_array_foreach(json_object_get(name, "matches"), j, match)
-			add_html_url(rq, match);
+		api_matches_add_urls(rq, json_object_get(name, "matches"));
 	return names;
 }
 
@@ -236,15 +217,13 @@ struct page_job {
 static void reply_page(void *arg)
 {
 	struct page_job *job = arg;
-	json_t *matches = json_loads(job->matches, 0, NULL), *match;
-	size_t i;
+	json_t *matches = json_loads(job->matches, 0, NULL);
 
 	if (matches == NULL) {
 		job->status = reply_failure(job->rq, ERR_PROTOCOL, "reading an inventory page");
 		return;
 	}
-	json_array_foreach(matches, i, match)
-		add_html_url(job->rq, match);
+	api_matches_add_urls(job->rq, matches);
 	job->status = api_json_reply(
 		job->rq, 200,
 		json_pack("{s:o, s:o*, s:o, s:o*, s:s?}", "matches", matches, "former_names",
@@ -257,7 +236,7 @@ static void reply_page(void *arg)
 
 /* Selects the packages. Site administrators search all of an owner's, but need a role on a
  * single package like any other caller. */
-static int await_scope(struct request *rq, const json_t *search, struct inventory_query *q)
+static int await_owner_scope(struct request *rq, json_t *search, struct inventory_query *q)
 {
 	struct retention_owner owner;
 	int status = await_api_owner(rq, &owner);
@@ -288,12 +267,26 @@ static int await_scope(struct request *rq, const json_t *search, struct inventor
 								      : rq->caller->login);
 }
 
+static int await_readable_scope(struct request *rq, json_t *search, struct inventory_query *q)
+{
+	struct security_scope scope;
+	int status = await_api_security_scope(rq, &scope);
+
+	*q = (struct inventory_query){.reader = scope.reader,
+				      .namespace_id = scope.namespace_id};
+	if (!scope.public_reports)
+		json_object_set_new(search, "private_reports", json_true());
+	return status;
+}
+
+typedef int scope_reader(struct request *rq, json_t *search, struct inventory_query *q);
+
 static void release_json(void *json)
 {
 	json_decref(json);
 }
 
-static int await_search(struct request *rq, bool violations)
+static int await_search(struct request *rq, scope_reader *await_scope, bool violations)
 {
 	bool counts = !violations && (rq->org == NULL || rq->org->role == MEMBERSHIP_OWNER);
 	struct page_job job = {.rq = rq, .violations = violations};
@@ -336,10 +329,15 @@ static int await_search(struct request *rq, bool violations)
 
 int api_inventory_get(struct request *rq)
 {
-	return await_search(rq, false);
+	return await_search(rq, await_owner_scope, false);
+}
+
+int api_inventory_search(struct request *rq)
+{
+	return await_search(rq, await_readable_scope, false);
 }
 
 int api_policy_violations(struct request *rq)
 {
-	return await_search(rq, true);
+	return await_search(rq, await_owner_scope, true);
 }

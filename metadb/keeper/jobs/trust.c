@@ -1,6 +1,7 @@
 /*
- * The jobs behind pull policies. "verdicts" evaluates new and changed versions, and "scans"
- * maintains the scanners' queue and results. Both pause unless the registry is writable.
+ * The jobs behind pull policies. "verdicts" evaluates new and changed versions, "scans"
+ * maintains the scanners' queue and results, and "security summaries" adds up both for each
+ * package. All pause unless the registry is writable.
  */
 #include "metadb/core/modes.h"
 #include "metadb/keeper/jobs/job.h"
@@ -40,4 +41,18 @@ int await_scans_job(struct job *job)
 	if (maintained < 0 || sent < 0)
 		return maintained < 0 ? maintained : sent;
 	return maintained > 0 || sent > 0;
+}
+
+int await_security_summaries_job(struct job *job)
+{
+	struct keeper *k = job->keeper;
+	int64_t deadline_ms = clock_now_ms() + ROUND_MS;
+	int rc;
+
+	if (mode_seen(k->db) != MODE_NORMAL || !await_job_has_work(job, WORK_SCANS))
+		return 0;
+	do {
+		rc = await_security_summarize(k->db);
+	} while (rc > 0 && clock_now_ms() < deadline_ms && !k->stopping);
+	return rc;
 }

@@ -140,6 +140,16 @@ BEGIN
 			OR EXISTS (SELECT FROM download d WHERE d.manifest_id = t.id OFFSET 0)));
 END $$;
 
+-- The roots that were pulled recently, or that are running in a package on which the caller has a role.
+CREATE OR REPLACE FUNCTION inventory_in_use(p_reader package_query, p_roots bigint[], p_ids bigint[])
+RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN inventory_filter(p_roots, p_ids, false, false, now() - in_use_period()) || ARRAY(
+		SELECT q.id FROM unnest(inventory_filter(p_roots, p_ids, true, false, NULL)) q(id)
+		WHERE p_reader.whole OR (SELECT deleted_role(p_reader.whose, p_reader.token, p) > :ROLE_NONE
+			FROM manifest m JOIN package p ON p.id = m.package_id WHERE m.id = q.id));
+END $$;
+
 -- The versions that are listed themselves: those with a tag, and those that no live index lists.
 CREATE OR REPLACE FUNCTION inventory_listed(p_versions bigint[]) RETURNS bigint[] LANGUAGE plpgsql STABLE
 SET enable_bitmapscan = off AS $$
@@ -227,6 +237,7 @@ END $$;
 -- packages, unless p_package_id names one. p_search has the members of the query; without `component` and
 -- `vulnerability` it finds violations. `unscanned` continues the count p_unscanned, or is NULL if that is. `stale`: a
 -- search for a vulnerability has read an image with findings older than p_stale, or such images are too many to list.
+-- `private_reports` in p_search means that gateway.public_reports is off.
 CREATE OR REPLACE FUNCTION inventory_page(p_reader package_query, p_package_id bigint, p_search jsonb, p_at bigint,
 	p_before bigint, p_unscanned integer, p_limit integer, p_stale interval, OUT matches jsonb,
 	OUT unscanned integer, OUT stale boolean, OUT next_package bigint, OUT next_before bigint)
@@ -241,6 +252,7 @@ DECLARE
 	stale_images bigint[] := CASE WHEN vulnerabilities IS NULL THEN '{}'
 		ELSE inventory_rare_images(stale_components(p_stale, 5001)) END;
 	packages bigint[] := ARRAY[p_package_id];
+	scope read_scope;
 	last_package bigint := 0;	-- if more follow
 	batch record;
 	trees record;
@@ -255,6 +267,11 @@ BEGIN
 	IF p_package_id IS NULL THEN
 		SELECT l.ids, l.next_id INTO packages, last_package
 		FROM page_packages(p_reader, '', CASE p_at WHEN 0 THEN 0 ELSE p_at + 1 END, 500, 500) l;
+		IF p_search ? 'private_reports' THEN
+			scope := reader_scope(p_reader);
+			packages := ARRAY(SELECT q.id FROM unnest(packages) q(id) WHERE (SELECT true
+				FROM package p, reports_open(scope, p_reader.token, p) WHERE p.id = q.id));
+		END IF;
 		IF running AND NOT p_reader.whole THEN
 			packages := ARRAY(SELECT q.id FROM unnest(packages) q(id) WHERE (SELECT
 				deleted_role(p_reader.whose, p_reader.token, p) FROM package p WHERE p.id = q.id) > 0);
@@ -274,6 +291,10 @@ BEGIN
 			THEN inventory_filter(trees.roots, trees.ids, running, p_search ? 'tagged',
 				now() - (p_search -> 'pulled_within')::bigint * interval '1 millisecond')
 			ELSE batch.versions[:trees.taken] END;
+		IF p_search ? 'in_use' THEN
+			passing := ARRAY(SELECT unnest(passing)
+				INTERSECT SELECT unnest(inventory_in_use(p_reader, trees.roots, trees.ids)));
+		END IF;
 		hits := ARRAY(SELECT t.id FROM unnest(trees.roots, trees.ids) t(root, id)
 			WHERE (t.root IN (SELECT unnest(passing))) IS TRUE);
 		stale := stale OR coalesce(hits && stale_images, hits <> '{}');

@@ -55,8 +55,8 @@ BEGIN
 		RETURN EXISTS (SELECT FROM directories_due());
 	WHEN :WORK_VERDICTS THEN	-- trust_step()
 		RETURN trust_pending();
-	WHEN :WORK_SCANS THEN	-- scans_maintain() and vulnerability_events_send()
-		RETURN scans_pending()
+	WHEN :WORK_SCANS THEN	-- scans_maintain(), vulnerability_events_send() and security_claim()
+		RETURN scans_pending() OR security_pending()
 		OR (SELECT true FROM vulnerability_event WHERE due_at <= now() ORDER BY due_at LIMIT 1);
 	END CASE;
 END $$;

@@ -151,6 +151,7 @@ CREATE OR REPLACE FUNCTION package_trust_forget() RETURNS trigger LANGUAGE plpgs
 BEGIN
 	DELETE FROM policy WHERE package_id = NEW.id;
 	DELETE FROM vulnerability_event WHERE package_id = NEW.id;
+	PERFORM security_mark(s.package_id) FROM package_security s WHERE s.package_id = NEW.id;
 	RETURN NULL;
 END $$;
 
@@ -276,11 +277,13 @@ DECLARE
 	deadline timestamptz := clock_timestamp() + interval '100 milliseconds';
 	due trust_due;
 	version trust_due;
+	packages bigint[];
 BEGIN
 	FOR n IN 1 .. 50 LOOP
 		IF due.manifest_id IS DISTINCT FROM 0 THEN
 			due := trust_take(p_account_id, p_urgent);
 			EXIT WHEN due.package_id IS NULL;
+			packages := packages || due.package_id;
 		END IF;
 		version := due;
 		IF (SELECT p.deleted_at IS NOT NULL FROM package p WHERE p.id = due.package_id) THEN
@@ -303,6 +306,9 @@ BEGIN
 		INSERT INTO trust_due (package_id, after, account_id) VALUES (due.package_id, due.after,
 			due.account_id);
 	END IF;
+	-- During a backlog, a package is summarized once, after its last version.
+	PERFORM security_mark(q.id) FROM (SELECT DISTINCT unnest(packages)) AS q(id)
+	WHERE NOT EXISTS (SELECT FROM trust_due d WHERE d.package_id = q.id AND d.due_at <= now() OFFSET 0);
 END $$;
 
 -- The account after p_last, in a circle, that has rows due; NULL if none has.
