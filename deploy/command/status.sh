@@ -51,6 +51,15 @@ running_version() {
 	"${as_owner[@]}" "/proc/$1/exe" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1
 }
 
+# start_time PID. The timestamps of /proc/PID only tell when that directory was first accessed.
+start_time() {
+	local stat fields boot
+	read -r stat 2>/dev/null <"/proc/$1/stat" || return 0
+	read -ra fields <<<"${stat##*) }" # from the third field on
+	boot=$(sed -n 's/^btime //p' /proc/stat)
+	date -d "@$((boot + fields[19] / $(getconf CLK_TCK)))" '+%F %T'
+}
+
 # read_health_problems NAME: prints why the process is not ready or is degraded, or nothing if it is healthy
 read_health_problems() {
 	local said
@@ -102,8 +111,7 @@ inspect_process() {
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
 		report_finding info restart_needed "$name needs a restart: $why" \
 			"run \`packhouse up\`, which performs a rolling restart"
-	printf 'process %s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" \
-		"$(date -d "@$(stat -c %Y "/proc/$pid")" '+%F %T')" "$(running_version "$pid")"
+	printf 'process %s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" "$(start_time "$pid")" "$(running_version "$pid")"
 }
 
 inspect_keeper_key() {
