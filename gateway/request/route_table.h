@@ -570,6 +570,7 @@ ROUTE(GET,    "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_ident
 ROUTE(POST,   "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_create)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/identities/{id}", SITE_ADMIN, api_identity_delete)
 
+ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_account_list)
 ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list)
 ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create)
 ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename)
@@ -583,6 +584,7 @@ ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_t
 ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
 
 ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list)
+ROUTE(GET,    "/api/v3/manage/v1/status",           MODE_SWITCH,     api_status_get)
 ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)
 ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)

@@ -80,6 +80,44 @@ int await_account_search(struct metadb *db, struct arena *a, const struct accoun
 	return rc;
 }
 
+/* In usage_sum and quota, kind 2 is an account. */
+#define RANKED                                                                        \
+	"FROM account a LEFT JOIN usage_sum u ON u.kind = 2 AND u.id = a.id "         \
+	"LEFT JOIN quota q ON q.kind = 2 AND q.id = a.id "                            \
+	"WHERE a.kind <> 3 AND a.deleted_at IS NULL AND $1::smallint IN (0, a.kind) " \
+	"AND ($2::text IS NULL OR strpos(lower(a.login || ' ' || a.name), lower($2)) > 0)"
+#define PACKAGE_COUNT                                                  \
+	"(SELECT count(*) FROM package p WHERE p.namespace_id = a.id " \
+	"AND p.deleted_at IS NULL AND p.published_at IS NOT NULL)"
+#define MEMBER_COUNT "(SELECT count(*) FROM membership m WHERE m.organization_id = a.id)"
+
+int await_account_ranking(struct metadb *db, struct arena *a, const struct account_ranking *q,
+			  struct db_page *out)
+{
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT a.id, a.login, nullif(a.name, '') AS name, "
+			"CASE a.kind WHEN 1 THEN 'User' ELSE 'Organization' END AS type, "
+			"nullif(a.description, '') AS description, "
+			"nullif(a.email, '') AS email, a.site_admin, "
+			"a.site_admin AND EXISTS (SELECT FROM mapped_admin d "
+			"WHERE d.account_id = a.id OFFSET 0) AS site_admin_mapped, "
+			"a.created_at, a.suspended_at, l.size, f.bytes AS quota_size, "
+			"f.warn_bytes AS quota_warn_size, f.used AS quota_used, " PACKAGE_COUNT
+			" AS packages, " MEMBER_COUNT " AS members "
+			"FROM (SELECT a.id, a.login, coalesce(u.live, 0) AS size, "
+			"CASE $3::text WHEN 'size' THEN coalesce(u.live, 0) "
+			"WHEN 'quota' THEN q.bytes WHEN 'packages' THEN " PACKAGE_COUNT
+			" WHEN 'members' THEN " MEMBER_COUNT
+			" WHEN 'created' THEN a.id END AS rank " RANKED
+			" ORDER BY rank DESC NULLS LAST, a.login LIMIT $4 OFFSET $5) l "
+			"CROSS JOIN LATERAL (SELECT * FROM account WHERE id = l.id LIMIT 1) a "
+			"CROSS JOIN quota_find(l.id, 0) f "
+			"ORDER BY l.rank DESC NULLS LAST, l.login",
+			db_int2(q->kind), q->part, q->sort, q->limit, q->offset),
+		DB_READ("SELECT count(*) " RANKED, db_int2(q->kind), q->part), out);
+}
+
 int await_member_list(struct metadb *db, struct arena *a, int64_t organization,
 		      enum membership role, int64_t offset, int64_t limit, struct db_page *out)
 {

@@ -25,6 +25,18 @@ struct account_search {
 };
 int await_account_search(struct metadb *db, struct arena *a, const struct account_search *q,
 			 json_t **rows, int64_t *next) MUST_CHECK;
+/*
+ * Lists accounts with their usage, as rows of the OpenAPI schema `AccountUsage`. Unlike the
+ * other lists, it examines all accounts. Numbers are sorted in descending order.
+ */
+struct account_ranking {
+	enum account_kind kind; /* 0: users and organizations */
+	const char *part;	/* of the login or name; NULL: any */
+	const char *sort;	/* name, size, quota, packages, members or created */
+	int64_t offset, limit;
+};
+int await_account_ranking(struct metadb *db, struct arena *a, const struct account_ranking *q,
+			  struct db_page *out) MUST_CHECK;
 /* Members of an organization; role: MEMBERSHIP_NONE for all. */
 int await_member_list(struct metadb *db, struct arena *a, int64_t organization,
 		      enum membership role, int64_t offset, int64_t limit,

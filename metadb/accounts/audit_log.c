@@ -29,13 +29,14 @@ int await_audit_list(struct metadb *db, struct arena *a, const struct audit_quer
 	assert(q->count > 0 && q->count < INT32_MAX);
 	rc = await_db_objects(
 		db, a,
-		DB_READ("SELECT " ENTRY_COLUMNS " FROM audit_rows(ROW($1, $2, $3, $4, $5, "
+		DB_READ("SELECT " ENTRY_COLUMNS " FROM audit_search(ROW($1, $2, $3, $4, $5, "
 			"to_timestamp($6::bigint), to_timestamp($7::bigint), $8, "
-			"$9, $10, nullif($11, '{}'))::audit_wish, $12, $13, $14)",
+			"$9, $10, nullif($11, '{}'))::audit_wish, $12, $13, $14, $15)",
 			db_id(q->namespace_id), db_id(q->package_id), db_id(q->actor_id),
 			db_id(q->repository_id), q->action, db_id(q->since), db_id(q->until),
 			db_id(q->past), q->ascending, q->tag, db_int8s(q->token, q->tokens),
-			(int32_t)q->count, (int64_t)q->bytes, AUDIT_WITHIN),
+			db_texts(q->term, q->terms), (int32_t)q->count, (int64_t)q->bytes,
+			AUDIT_WITHIN),
 		&out->rows);
 	if (rc < 0)
 		return rc;

@@ -21,6 +21,8 @@ struct audit_query {
 	const char *tag; /* that was pushed, moved or deleted, also together with its version */
 	const int64_t *token; /* actions with one of these tokens; NULL: any */
 	size_t tokens;
+	const char *const *term; /* words and exclusions, for audit_search() */
+	size_t terms;
 	int64_t since, until; /* Unix seconds, from `since` to before `until`; 0: no bound */
 	int64_t past;	/* only rows after this id in the page's order; 0: from the start */
 	bool ascending; /* oldest first */

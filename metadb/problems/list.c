@@ -63,19 +63,22 @@ static json_t *only(enum problem p, const char *detail)
 			 detail);
 }
 
-static int await_query(struct metadb *db, struct arena *a, const char **text)
+/* Sets the columns `found` and, if it is wanted and known, `status`. */
+static int await_query(struct metadb *db, struct arena *a, bool status, json_t **row)
 {
 	const struct settings *s = settings();
 	bool site = *s->site_name != '\0'; /* which may read a replica of the bucket */
 
-	return await_db_text(
+	return await_db_object(
 		db, a,
-		DB_READ("SELECT problem_list($1 * interval '1 ms', "
-			"$2 * interval '1 ms', $3 * interval '1 ms', $4, $5)::text",
+		DB_READ("SELECT problem_list($1 * interval '1 ms', $2 * interval '1 ms', "
+			"$3 * interval '1 ms', $4, $5) AS found, CASE WHEN $6 THEN "
+			"registry_status($1 * interval '1 ms', $2 * interval '1 ms') "
+			"END AS status",
 			s->keeper_heartbeat_timeout, s->gateway_scan_lease,
 			s->gateway_scan_stale, site ? NULL : s->bucket_url,
-			site ? NULL : s->bucket_mode),
-		text);
+			site ? NULL : s->bucket_mode, status),
+		row);
 }
 
 static int await_fallback(struct metadb *db, struct arena *a, json_t **found)
@@ -100,29 +103,40 @@ static int await_fallback(struct metadb *db, struct arena *a, json_t **found)
  * Only the primary's list counts, also at a second site: on a standby, every heartbeat and
  * report looks expired.
  */
-int await_problem_list(struct metadb *db, json_t **out)
+static int await_list(struct metadb *db, bool status, json_t **out)
 {
 	struct task_caller *caller = task_caller(), before = *caller;
 	struct arena *a = arena_new();
 	struct standby_state standby;
-	json_t *found = NULL;
-	const char *text;
+	json_t *found = NULL, *row = NULL;
 	int rc;
 
 	metadb_standby(db, &standby);
 	if (standby.in_use)
 		caller->may_use_standby = caller->waits_for_database = false;
-	rc = await_query(db, a, &text);
+	rc = await_query(db, a, status, &row);
 	if (standby.in_use)
 		*caller = before;
 	if (standby.in_use ? rc == ERR_UNAVAILABLE : caller->used_standby)
 		rc = await_fallback(db, a, &found);
-	else if (rc == 0 && (found = json_loads(text, 0, NULL)) == NULL)
+	else if (rc == 0 && (found = json_incref(json_object_get(row, "found"))) == NULL)
 		rc = ERR_PROTOCOL;
 	if (rc < 0)
 		found = only(PROBLEM_DATABASE_UNAVAILABLE,
 			     arena_printf(a, "cannot query the database: %s", err_text(rc)));
 	*out = list_json(found);
+	if (json_is_object(json_object_get(row, "status")))
+		json_object_update(*out, json_object_get(row, "status"));
 	arena_free(a);
 	return rc;
+}
+
+int await_problem_list(struct metadb *db, json_t **out)
+{
+	return await_list(db, false, out);
+}
+
+int await_registry_status(struct metadb *db, json_t **out)
+{
+	return await_list(db, true, out);
 }

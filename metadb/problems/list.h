@@ -11,3 +11,5 @@
  * is reachable, the only problem is `database_fallback`.
  */
 int await_problem_list(struct metadb *db, json_t **out) MUST_CHECK;
+/* The same for the schema `Status`, which adds the processes and the last backup. */
+int await_registry_status(struct metadb *db, json_t **out) MUST_CHECK;

@@ -1,18 +1,22 @@
 /*
- * Reports this process's encryption keys with a poller that calls process_report(). The call is
- * idempotent, as pollers require.
+ * Reports this process and its encryption keys with a poller that calls process_report(). The
+ * call is idempotent, as pollers require.
  */
 #include "metadb/secrets/secret_watch.h"
 
+#include <limits.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/pg/poller.h"
 #include "metadb/secrets/secrets.h"
 #include "proto/base/log.h"
 #include "proto/problems/problems.h"
+#include "proto/settings/settings.h"
 
 #define REPORT_MS 5000
 
@@ -20,6 +24,8 @@ struct secret_watch {
 	struct poller *poller;
 	int64_t instance;
 	bool keeper;
+	char host[HOST_NAME_MAX + 1];
+	time_t started_at;
 	char key_id[SECRET_ID_DIGITS + 1];
 	bool key_missing;
 	/* In the arena of the running report. */
@@ -39,11 +45,16 @@ static void bind_report(void *arg, struct arena *a, struct pg_stmt *stmt)
 		end = mempcpy(end, w->ring.key[i].id, SECRET_ID_DIGITS);
 		*end++ = i > 0 ? ' ' : '\0';
 	}
-	pg_stmt_init(stmt, a, "SELECT process_report($1, $2, string_to_array($3, ' '), $4)");
+	pg_stmt_init(stmt, a,
+		     "SELECT process_report($1, $2, string_to_array($3, ' '), $4, $5, $6, "
+		     "to_timestamp($7::bigint))");
 	pg_bind_int8(stmt, w->instance);
 	pg_bind_text(stmt, PACKHOUSE_VERSION);
 	pg_bind_text(stmt, ids);
 	pg_bind_bool(stmt, w->keeper);
+	pg_bind_text(stmt, w->keeper ? settings()->keeper_bind : settings()->gateway_name);
+	pg_bind_text(stmt, w->host);
+	pg_bind_int8(stmt, w->started_at);
 }
 
 static int read_active_key(void *arg, struct pg_rows *rows)
@@ -89,6 +100,8 @@ struct secret_watch *secret_watch_new(struct metadb *db, bool keeper)
 		fatal("cannot generate a random number");
 	w->instance |= 1; /* 0 is reserved */
 	w->keeper = keeper;
+	(void)gethostname(w->host, HOST_NAME_MAX);
+	w->started_at = time(NULL);
 	w->poller = poller_new(db->loop, &db->router, &kind, w);
 	return w;
 }

@@ -104,7 +104,10 @@ def test_pages_lead_to_each_other(log):
     ("actor:{member}", 6), ("actor:{owner} action:org.member_set", 1), ("actor:nobody-here", 0),
     ("package:team/app action:manifest", 4), ("package:{org}/team/app action:package", 2), ("package:app", 0),
     ("repo:app", 0), ("repo:{org}/app", 0), ("org:{org} action:package", 2), ("org:other", 0),
-    ("created:>2020-01-01 action:package", 2), ("created:<2020-01-01", 0), ("created:*..2020-01-01", 0)])
+    ("created:>2020-01-01 action:package", 2), ("created:<2020-01-01", 0), ("created:*..2020-01-01", 0),
+    ("{member} action:org", 1), ("{org}/TEAM/app v3", 1), ("eam/app", 0), ("action:manifest -v0 -v1", 2),
+    ("actor:{member} -action:manifest.push", 2), ("actor:{member} -action:manifest -action:package.create", 1),
+    ("action:manifest -actor:{member}", 0), ("action:manifest -actor:nobody-here", 4), ("it's%\\", 0)])
 def test_it_is_searched(log, phrase, wanted):
     text = phrase.format(org=log.org.upper(), owner=log.owner.login, member=log.member.login)
     assert len(log.actions(phrase=text)) == wanted
@@ -114,7 +117,7 @@ def test_it_is_searched(log, phrase, wanted):
 
 @pytest.mark.parametrize("params, word", [
     ({"phrase": "hashed_token:x"}, "SHA-256"), ({"phrase": "token_last_eight:x"}, "last eight"),
-    ({"phrase": "ada"}, "qualifier"), ({"phrase": "country:de"}, "country"), ({"phrase": "created:x"}, "time"),
+    ({"phrase": "-org:a"}, "excluded"), ({"phrase": "country:de"}, "country"), ({"phrase": "created:x"}, "time"),
     ({"phrase": "x" * 2000}, "must not exceed"), ({"after": "x"}, "after"), ({"before": "-1"}, "before"),
     ({"after": "9" * 30}, "after"), ({"after": "1", "before": "1"}, "combined"), ({"per_page": "0"}, "per_page"),
     ({"per_page": "many"}, "per_page"), ({"order": "up"}, "order"), ({"include": "all,git"}, "include")])
@@ -252,3 +255,11 @@ def test_lines_are_looked_at_as_well(log, monkeypatch):
     monkeypatch.setattr(openapi, "description", lambda: openapi.Description(document))
     with pytest.raises(openapi.Undescribed, match="no_such_field"):
         log.ask(f"orgs/{log.org}/audit-log", headers={"Accept": "application/x-ndjson"})
+
+
+def test_changes_record_the_previous_value(log):
+    ok(log.ask(f"orgs/{log.org}/memberships/{log.member.login}", "PUT", json={"role": "admin"}), 200)
+    for size in (1000, 2000):
+        ok(log.cluster.admin("PUT", f"orgs/{log.org}/quota", {"size": size}), 200)
+    quota, first_quota, role = (entry["data"] for entry in log.page(phrase="-action:org.quota_warned")[0][:3])
+    assert (quota["before"]["size"], role["before"]) == (1000, "member") and "before" not in first_quota

@@ -78,6 +78,8 @@ def test_journey_from_another_account(cluster, packhouse):
 
     audit = packhouse("audit", "list", "cli-acme", "--search", "actor:cli-ada", "--limit", "3").splitlines()
     assert len(audit) == 4 and all(re.match(r"\d{4}-\S+Z +cli-ada ", line) for line in audit[1:])
+    audit = packhouse("audit", "list", "cli-acme", "--search=-action:manifest")
+    assert re.search(r"team\.create .* team=[a-z]", audit) and re.search(r"org\.member_set .*account=cli-", audit)
     packhouse("logout")
     assert "you are not logged in" in packhouse.error("whoami")
 

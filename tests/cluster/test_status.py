@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -56,7 +57,34 @@ def test_all_views_show_and_clear_a_problem(cluster):
         cluster.query("UPDATE node SET state = 1")
     wait_for_no_problem(cluster, code)
     wait_for("the metric still counts it", lambda: metric() == 0)
-    assert code not in run(cluster.dir / "bin/packhouse-client", "status", env=remote)
+    output = run(cluster.dir / "bin/packhouse-client", "status", env=remote)
+    assert code not in output and "gateway-1" in output and "Last backup: never" in output
+
+
+def test_every_process_and_the_last_backup_are_listed(cluster):
+    def report():
+        return ok(cluster.admin("GET", "manage/v1/status"), 200).json()
+
+    # A gateway from before a restart, one that has stopped, and one of the previous release.
+    cluster.query("""INSERT INTO secret_process (instance, name, key_ids, seen_at, version, keeper, label, host)
+        SELECT i, n, key_ids, now() - interval '5 minutes', v, false, l, host
+        FROM (SELECT * FROM secret_process LIMIT 1) p,
+        (VALUES (2, '', '1', 'gateway-1'), (4, '', '1', 'stopped'), (6, 'old/0', NULL, NULL)) x (i, n, v, l)""")
+    expected = [("database", "running"), ("gateway", "running"), ("gateway", "silent"), ("gateway", "silent"),
+                ("keeper", "running"), *[("storage", "running")] * 3]
+    wait_for("the states differ", lambda: [(one["kind"], one["state"]) for one in report()["processes"]] == expected)
+    assert [one["name"] for one in report()["processes"][1:4]] == ["gateway-1", "old", "stopped"]
+    assert report()["backup"] is None
+    cluster.query("SELECT backup_record(true, true, '2020-01-02Z'), backup_record(false, false, '2020-01-01Z')")
+    assert report()["backup"] == {"kind": "bucket", "made_at": "2020-01-02T00:00:00Z"}
+    cluster.query("DELETE FROM last_backup")
+
+
+def test_since_is_the_start_of_the_process(cluster):
+    """The process exists before PostgreSQL records its own start time."""
+    since = time.mktime(time.strptime(status(cluster.dir)["processes"][0]["since"], "%Y-%m-%d %H:%M:%S"))
+    [(recorded,)] = cluster.query("SELECT extract(epoch FROM pg_postmaster_start_time())::float")
+    assert recorded - 3600 < since <= recorded + 1
 
 
 def test_a_shared_filesystem_counts_once(cluster):

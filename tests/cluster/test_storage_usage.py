@@ -70,3 +70,28 @@ def test_only_owners_see_the_size_shared_with_other_packages(cluster, owner, org
           shared_size=None)
     refused(member.ask("GET", f"orgs/{org}/storage"), 403)
     until(member, "user/storage", size=0, deleted_size=0)
+
+
+def test_site_admins_see_who_uses_the_storage(cluster, owner):
+    prefix = f"rank-{owner.login}"
+    for name in "abc":
+        cluster.new_organization(f"{prefix}-{name}", owner.login)
+    large = push(owner, f"{prefix}-b/app", [random_bytes(5000)]) + 5000
+    for name in ("one", "two"):
+        push(owner, f"{prefix}-c/{name}", [b"small"])
+    ok(cluster.admin("PUT", f"orgs/{prefix}-b/quota", {"size": 1000}), 200)
+    until(owner, f"orgs/{prefix}-b/storage", size=large)
+
+    def listed(query):
+        return ok(cluster.admin("GET", f"admin/accounts?q={prefix.upper()}&{query}"), 200).json()
+
+    for query, order in (("", "abc"), ("sort=packages", "cba"), ("sort=quota", "bac"), ("sort=created", "cba"),
+                         ("type=user", ""), ("type=organization&sort=members&per_page=2&page=2", "c")):
+        assert "".join(account["login"][-1] for account in listed(query)) == order, query
+    first = listed("sort=size")[0]
+    assert (first["size"], first["quota_size"], first["packages"], first["members"]) == (large, 1000, 1, 1)
+    assert first["quota_used"] >= large
+    storage = ok(cluster.admin("GET", "manage/v1/storage?include=accounts"), 200).json()
+    sizes = [account["size"] for account in storage["accounts"]]
+    assert sizes == sorted(sizes, reverse=True) and sizes[0] >= large
+    ok(cluster.admin("GET", "admin/accounts?sort=largest"), 422)

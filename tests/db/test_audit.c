@@ -223,8 +223,8 @@ H_TEST(a_page_costs_a_page)
 			"(SELECT id FROM account WHERE login = 'acme') AS acme, "
 			"(SELECT p.id FROM package p JOIN account n ON n.id = p.namespace_id "
 			"WHERE p.name = 'app' AND n.login = 'acme') AS app) "
-			"SELECT p.* FROM ids, audit_rows(ROW(%s)::audit_wish, "
-			"100, 1000000, 10000) p",
+			"SELECT p.* FROM ids, audit_search(ROW(%s)::audit_wish, "
+			"'{}', 100, 1000000, 10000) p",
 			text);
 		await_h_cheap(tx, sql, cases[i / 3].rows, cases[i / 3].most);
 	}

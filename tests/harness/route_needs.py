@@ -274,6 +274,7 @@ ROUTES = {
        for part in ("", "/images", "/vulnerabilities", "/components")},
     "/api/v3/admin/scanners": {"GET": ("site", 200), "POST": ("site", 422)},
     "/api/v3/admin/scanners/{id}": {"DELETE": ("site", 404)},
+    "/api/v3/admin/accounts": {"GET": ("site", 200)},
     "/api/v3/admin/sites": {"GET": ("site", 200)},
     "/api/v3/admin/sites/{name}": {"DELETE": ("site", 404)},
     **{f"/api/v3/scanner/jobs{path}": {method: ("scanner", None) for method in methods.split()}  # test_trust_jobs.py
@@ -342,6 +343,7 @@ ROUTES = {
     MODES + "storage": {"GET": ("site", 200), "PATCH": ("site", 200)},
     MODES + "storage/bucket": {"GET": ("site", 404)},
     MODES + "problems": {"GET": ("site", 200)},
+    MODES + "status": {"GET": ("site", 200)},
     MODES + "storage/nodes": {"GET": ("site", 200)},
     MODES + "storage/nodes/{node}": {"GET": ("site", 404), "PATCH": ("site", 404)},
     MODES + "storage/bucket/blobs": {"POST": ("site", 404)},  # no bucket; done in test_bucket_adoption.py

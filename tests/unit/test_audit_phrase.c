@@ -54,6 +54,12 @@ static void terms(void **state)
 	assert_string_equal(p.action, "package.");
 	assert_string_equal(p.org, "ada");
 	assert_null(p.actor);
+	parse("bob -\"a: b\" -action:team -actor:ada actor:eve");
+	assert_int_equal(p.terms, 4);
+	assert_string_equal(p.term[0], "word:bob");
+	assert_string_equal(p.term[1], "-word:a: b");
+	assert_string_equal(p.term[2], "-action:team.");
+	assert_string_equal(p.term[3], "-actor:ada");
 	parse("actor:a:b");
 	assert_string_equal(p.actor, "a:b");
 	parse("tag:v1 token_last_eight:3dK9x2Ab");
@@ -98,9 +104,10 @@ static void refused(void **state)
 	static const struct {
 		const char *text, *word;
 	} cases[] = {
-		{"ada", "needs a qualifier"},
-		{"\"ada\"", "needs a qualifier"},
-		{":ada", "needs a qualifier"},
+		{"\"ada", "unclosed quote"},
+		{"- ada", "empty term"},
+		{"-tag:v1", "can be excluded"},
+		{"a b c d e f g h i j -k", "10 words and exclusions"},
 		{"actor:", "no value for the qualifier actor"},
 		{"actor: ada", "no value for the qualifier actor"},
 		{"actor:\"ada", "no value for the qualifier actor"},

@@ -183,6 +183,8 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	v->q.since = p.since;
 	v->q.until = p.until;
 	v->q.tag = p.tag;
+	v->q.terms = p.terms;
+	v->q.term = memcpy(arena_alloc(rq->arena, sizeof(p.term)), p.term, sizeof(p.term));
 	rc = 0;
 	if (p.actor != NULL)
 		rc = await_audit_login(db, login_fold(rq->arena, p.actor, strlen(p.actor)),

@@ -136,6 +136,28 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 	return ERR_SYNTAX;
 }
 
+/* A plain word, whose key is NULL, or an excluded term. */
+static int add_term(struct arena *a, bool excluded, const char *key, const char *value,
+		    struct audit_phrase *out, const char **why)
+{
+	bool action = key != NULL && strcmp(key, "action") == 0;
+
+	if (key != NULL && !action && strcmp(key, "actor") != 0) {
+		*why = "only actor:, action: and plain words can be excluded with a minus sign";
+		return ERR_SYNTAX;
+	}
+	if (out->terms == AUDIT_TERMS_MAX) {
+		*why = arena_printf(a,
+				    "the search phrase must not exceed %d words and exclusions",
+				    AUDIT_TERMS_MAX);
+		return ERR_SYNTAX;
+	}
+	out->term[out->terms++] =
+		arena_printf(a, "%s%s:%s", excluded ? "-" : "", key != NULL ? key : "word",
+			     action ? read_action(a, value) : value);
+	return 0;
+}
+
 /* The error does not repeat the value: it may be a whole token. */
 static int check_token(struct arena *a, struct audit_phrase *out, const char **why)
 {
@@ -178,22 +200,24 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 	}
 	for (const char *at = text + strspn(text, " \t"); *at != '\0';
 	     at += strspn(at, " \t")) {
-		size_t len = strcspn(at, ": \t\"");
-		const char *key = arena_memdup(a, at, len), *value;
+		bool excluded = *at == '-';
+		size_t len = strcspn(at += excluded, ": \t\"");
+		const char *key = len > 0 && at[len] == ':' ? arena_memdup(a, at, len) : NULL;
+		const char *value;
 
-		if (len == 0 || at[len] != ':') {
-			*why = "every search term needs a qualifier, for example actor:ada "
-			       "action:package";
+		at += key != NULL ? len + 1 : 0;
+		value = read_value(a, &at);
+		if (value == NULL && key == NULL) {
+			*why = "the search phrase has an empty term or an unclosed quote";
 			return ERR_SYNTAX;
 		}
-		at += len + 1;
-		value = read_value(a, &at);
 		if (value == NULL) {
 			*why = arena_printf(
 				a, "the search phrase has no value for the qualifier %s:", key);
 			return ERR_SYNTAX;
 		}
-		if (take(a, key, value, out, why) < 0)
+		if ((excluded || key == NULL ? add_term(a, excluded, key, value, out, why)
+					     : take(a, key, value, out, why)) < 0)
 			return ERR_SYNTAX;
 	}
 	return check_token(a, out, why);

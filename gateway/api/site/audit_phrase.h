@@ -5,8 +5,9 @@
  *   package:acme/app tag:v1    token_last_eight:3dK9x2Ab    hashed_token:"…="
  *
  * Terms are separated by blanks, and all of them must hold; values may be in double quotes.
- * Each qualifier may occur once, `created` twice. Other qualifiers and plain words are
- * refused. Pure functions; any thread.
+ * Each qualifier may occur once, `created` twice. A term may also be a plain word. A minus sign
+ * before a word, `actor:` or `action:` excludes the matches, and may be used repeatedly. Other
+ * qualifiers are refused. Pure functions; any thread.
  */
 #pragma once
 
@@ -16,6 +17,7 @@
 #include "proto/base/err.h"
 
 #define AUDIT_PHRASE_MAX 1024 /* bytes */
+#define AUDIT_TERMS_MAX	 10   /* words and exclusions */
 
 struct audit_phrase {
 	const char *actor;  /* NULL: not given, like those below */
@@ -28,6 +30,9 @@ struct audit_phrase {
 	const char *hashed;	/* hashed_token: SHA-256 in base64, as GitHub has it */
 	struct slice hash;	/* the same as bytes */
 	int64_t since, until;	/* Unix seconds, `until` not included; 0: no limit */
+	/* Words and exclusions, as word:TEXT, -word:TEXT, -actor:LOGIN or -action:ACTION. */
+	const char *term[AUDIT_TERMS_MAX];
+	size_t terms;
 };
 
 /*

@@ -15,11 +15,14 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/accounts/account_list.h"
 #include "metadb/cluster/map_watch.h"
 #include "metadb/cluster/node_change.h"
 #include "metadb/cluster/storage_state.h"
 #include "metadb/objects/status.h"
 #include "proto/async/thread_pool.h"
+
+#define LARGEST_ACCOUNTS 8
 
 /* What responses report of the cluster map, which itself is not valid after a wait. Zero until
  * the registry has a map. */
@@ -150,6 +153,19 @@ static int await_package_usage_json(struct request *rq, json_t **out)
 	return 0;
 }
 
+/* Returns 0, or the status of an error response. */
+static int await_largest_accounts_json(struct request *rq, json_t **out)
+{
+	const struct account_ranking largest = {.sort = "size", .limit = LARGEST_ACCOUNTS};
+	struct db_page found;
+	int rc = await_account_ranking(rq->worker->metadb, rq->arena, &largest, &found);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the storage used by accounts");
+	*out = api_objects(rq, found.rows);
+	return 0;
+}
+
 /* Leaves *out unchanged if there is no bucket. Returns 0, or the status of an error response.
  */
 static int await_bucket_json(struct request *rq, json_t **out)
@@ -174,13 +190,14 @@ int api_storage_bucket_get(struct request *rq)
 
 int api_storage_get(struct request *rq)
 {
-	static const char *const parts[] = {"nodes", "days", "packages", "bucket"};
+	static const char *const parts[] = {"nodes", "days", "packages", "bucket", "accounts"};
 	json_t *json, *moves = NULL, *days = NULL, *packages = NULL, *bucket = NULL;
+	json_t *accounts = NULL;
 	struct map_summary map = {0};
 	struct storage_state s;
 	unsigned wanted = 0;
 	int64_t lost = 0;
-	int status = api_query_words(rq, "Storage", "include", parts, 4, &wanted);
+	int status = api_query_words(rq, "Storage", "include", parts, 5, &wanted);
 
 	if (status == 0)
 		status = await_load_state(rq, &s, &map);
@@ -190,12 +207,15 @@ int api_storage_get(struct request *rq)
 		status = await_package_usage_json(rq, &packages);
 	if (status == 0 && (wanted & 8) != 0)
 		status = await_bucket_json(rq, &bucket);
+	if (status == 0 && (wanted & 16) != 0)
+		status = await_largest_accounts_json(rq, &accounts);
 	if (status == 0)
 		status = await_moves_json(rq, &moves, &lost);
 	if (status != 0) {
 		json_decref(days);
 		json_decref(packages);
 		json_decref(bucket);
+		json_decref(accounts);
 		return status;
 	}
 	json = json_pack("{s:I, s:i, s:i, s:I, s:I, s:i, s:o, s:o, s:o, s:o}", "epoch",
@@ -214,6 +234,8 @@ int api_storage_get(struct request *rq)
 		json_object_set_new(json, "packages", packages);
 	if (bucket != NULL)
 		json_object_set_new(json, "bucket", bucket);
+	if (accounts != NULL)
+		json_object_set_new(json, "accounts", accounts);
 	return api_json_reply(rq, 200, json);
 }
 

@@ -5,8 +5,11 @@
  *
  * Nobody can suspend, delete or demote themselves, so one site admin always remains.
  */
+#include <string.h>
+
 #include "gateway/api/accounts/account.h"
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/object.h"
 #include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
@@ -44,6 +47,44 @@ int api_admin_user_list(struct request *rq)
 		if (account_of(json_object_get(row, ":account")).kind == ACCOUNT_USER)
 			json_array_append_new(json, api_account_json(rq, row, true));
 	return api_after_reply(rq, json, next.id != 0 ? &next : NULL);
+}
+
+/* Sets *out to the index of the parameter's value in `words`, or to 0 without the parameter. */
+static int read_word(struct request *rq, const char *name, const char *const *words,
+		     unsigned *out)
+{
+	const char *text = request_query(rq, name);
+
+	for (*out = 0; words[*out] != NULL; ++*out)
+		if (text == NULL || strcmp(text, words[*out]) == 0)
+			return 0;
+	return api_json_invalid(rq, "Account", name, "invalid");
+}
+
+int api_admin_account_list(struct request *rq)
+{
+	static const char *const kinds[] = {
+		"all", [ACCOUNT_USER] = "user", [ACCOUNT_ORGANIZATION] = "organization", NULL};
+	static const char *const sorts[] = {"name",    "size",	  "quota", "packages",
+					    "members", "created", NULL};
+	struct db_page found;
+	struct api_page page;
+	unsigned kind = 0, sort = 0;
+	int rc = api_page_read(rq, &page);
+
+	if (rc == 0)
+		rc = read_word(rq, "type", kinds, &kind);
+	if (rc == 0)
+		rc = read_word(rq, "sort", sorts, &sort);
+	if (rc != 0)
+		return rc;
+	rc = await_account_ranking(rq->worker->metadb, rq->arena,
+				   &(struct account_ranking){kind, api_query_part(rq),
+							     sorts[sort], page.offset,
+							     page.size},
+				   &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing accounts")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 static int reply_accepted(struct request *rq, enum account_kind kind, const char *login,

@@ -143,21 +143,79 @@ BEGIN
 	RETURN jsonb_strip_nulls(names);
 END $$;
 
+-- Lowercases a text and starts each of its words with a space, so that strpos() finds prefixes of words.
+CREATE OR REPLACE FUNCTION audit_words(p_text text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT ' ' || translate(lower(p_text), '"/:._-+@', '        ')
+$$;
+
+-- The words of an event: its action, names and string values, as far as the log of p_namespace shows them.
+CREATE OR REPLACE FUNCTION audit_event_words(a audit, p_namespace bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN audit_words(concat_ws(' ', a.action, (SELECT l.login FROM account l WHERE l.id = a.actor_id),
+		(SELECT l.login FROM account l WHERE l.id = a.namespace_id),
+		CASE WHEN a.package_id IS NOT NULL THEN audit_package_name(a.package_id, p_namespace) END,
+		jsonb_path_query_array(jsonb_build_array(a.detail,
+			CASE WHEN a.action <> 'manifest.push' THEN audit_detail_names(a.detail, p_namespace) END),
+			'strict $.** ? (@.type() == "string")')) COLLATE "default");
+END $$;
+
+-- Adds words and exclusions (see gateway/api/site/audit_phrase.h) to the conditions of audit_wanted(). Words are
+-- expensive to match, so `slow` asks the caller to examine fewer rows.
+CREATE OR REPLACE FUNCTION audit_conditions(q audit_wish, p_terms text[], OUT walk text, OUT also text,
+	OUT slow boolean) LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	t record;
+	wanted text[] := '{}';
+	excluded text[] := '{}';
+BEGIN
+	SELECT * INTO walk, also FROM audit_wanted(q);
+	FOR t IN SELECT split_part(x, ':', 1) AS key, substr(x, strpos(x, ':') + 1) AS value FROM unnest(p_terms) x LOOP
+		CASE t.key
+		WHEN 'word' THEN
+			wanted := wanted || audit_words(t.value);
+		WHEN '-word' THEN
+			excluded := excluded || audit_words(t.value);
+		WHEN '-actor' THEN
+			also := concat_ws(' AND ', also,
+				'a.actor_id IS DISTINCT FROM ' || (namespace_find(lower(t.value))).id);
+		WHEN '-action' THEN
+			also := also || format(CASE WHEN t.value LIKE '%.' THEN ' AND NOT starts_with(a.action, %L)'
+				ELSE ' AND a.action <> %L' END, t.value);
+			-- The log and each namespace have an index without pushes.
+			IF t.value IN ('manifest.', 'manifest.push') AND q.package_id IS NULL
+				AND (q.actor_id IS NULL OR q.namespace_id IS NOT NULL AND q.tokens IS NULL)
+			THEN
+				walk := walk || format(' AND a.action <> %L', 'manifest.push');
+			END IF;
+		END CASE;
+	END LOOP;
+	slow := wanted || excluded <> '{}';
+	IF slow THEN
+		also := also || format(' AND (SELECT bool_and((strpos(e.words, w) > 0) = (n <= %s))'
+			' FROM audit_event_words(ROW(a.*)::audit, %L) e (words),'
+			' unnest(%L::text[]) WITH ORDINALITY u (w, n))',
+			cardinality(wanted), q.namespace_id, wanted || excluded);
+	END IF;
+END $$;
+
 -- Returns a page of events, with the last eight characters of each token. For a repository token it adds the repository
 -- (OWNER/NAME) and the issuer's claims about the job.
-CREATE OR REPLACE FUNCTION audit_rows(q audit_wish, most integer, room bigint, within integer)
+CREATE OR REPLACE FUNCTION audit_search(q audit_wish, p_terms text[], most integer, room bigint, within integer)
 RETURNS TABLE (id bigint, at_ms bigint, action text, actor_id bigint, actor text, token_id bigint, remote text,
 request_id text, namespace_id bigint, namespace text, namespace_kind smallint, package_id bigint, package text, detail
 text, go_on bigint, hint text, repository text, claims text) LANGUAGE plpgsql STABLE SET enable_sort = off SET
 enable_bitmapscan = off AS $$
 DECLARE
-	c record := audit_wanted(q);
+	c record := audit_conditions(q, p_terms);
 	way text := CASE WHEN q.ascending THEN 'ASC' ELSE 'DESC' END;
 	found integer := 0;
 	bytes bigint := 0;
 	made jsonb;
 	r record;
 BEGIN
+	IF c.slow THEN
+		within := greatest(within / 5, most + 1);
+	END IF;
 	FOR r IN EXECUTE format('SELECT a.* FROM (SELECT * FROM audit a WHERE %s ORDER BY a.id %s LIMIT %s) a'
 			' WHERE %s LIMIT %s', c.walk, way, within, c.also, most + 1) LOOP
 		IF found = most OR (found > 0 AND bytes > room) THEN

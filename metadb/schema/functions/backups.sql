@@ -6,11 +6,19 @@ RETURNS void LANGUAGE sql AS $$
 	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at
 $$;
 
--- WAL archiving counts as a backup. The advice to encrypt ends a week after the last backup to the bucket.
+-- Returns the most recent backup, or NULLs. WAL archiving counts as a backup.
+CREATE OR REPLACE FUNCTION backup_latest(OUT kind text, OUT made_at timestamptz) LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN b.in_bucket THEN 'bucket' ELSE 'files' END, b.made_at FROM last_backup b
+	UNION ALL
+	SELECT 'wal', last_archived_time FROM pg_stat_archiver WHERE last_archived_time IS NOT NULL
+	ORDER BY 2 DESC LIMIT 1
+$$;
+
+-- The advice to encrypt ends a week after the last backup to the bucket.
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
 	SELECT 'backup_old', CASE WHEN at IS NULL THEN 'there is no backup yet'
 		ELSE format('the last backup is %s days old', extract(day FROM now() - at)) END
-	FROM greatest((SELECT max(made_at) FROM last_backup), (SELECT last_archived_time FROM pg_stat_archiver)) at
+	FROM backup_latest() b (kind, at)
 	WHERE at IS NULL OR at < now() - interval '2 days'
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'

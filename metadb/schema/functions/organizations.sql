@@ -77,7 +77,8 @@ BEGIN
 	END IF;
 	IF p_new <> coalesce(p_old, 0) THEN
 		PERFORM record(who, 'org.member_set', p_organization, NULL, p_detail || jsonb_build_object(
-			'account', p_account, 'role', (ARRAY['none', 'member', 'owner'])[p_new + 1]));
+			'account', p_account, 'role', (ARRAY['none', 'member', 'owner'])[p_new + 1])
+			|| jsonb_strip_nulls(jsonb_build_object('before', (ARRAY['member', 'owner'])[p_old])));
 	END IF;
 	IF p_new = :MEMBERSHIP_OWNER THEN
 		PERFORM groups_apply(who, ARRAY[m.account_id], ARRAY[p_organization], false)

@@ -57,10 +57,14 @@ END $$;
 
 -- Keepers record the heartbeats of storage daemons. A keeper counts as down before those expire, so that its absence is
 -- not blamed on the daemons.
+CREATE OR REPLACE FUNCTION keeper_running(p_heartbeat interval) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM keeper WHERE beat_at > now() - p_heartbeat * 2 / 3)
+$$;
+
 CREATE OR REPLACE FUNCTION problems_of_storage(p_heartbeat interval) RETURNS TABLE (code text, detail text)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	keeper_runs boolean := EXISTS (SELECT FROM keeper WHERE beat_at > now() - p_heartbeat * 2 / 3);
+	keeper_runs boolean := keeper_running(p_heartbeat);
 	copies integer := (SELECT m.replicas FROM cluster_map m ORDER BY epoch DESC LIMIT 1);
 BEGIN
 	-- Daemons that share a file system divide its free space.

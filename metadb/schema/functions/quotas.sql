@@ -351,6 +351,9 @@ DECLARE
 	in_package bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN 0 ELSE which END;
 	home bigint := CASE its_kind WHEN :USAGE_ACCOUNT THEN which
 		ELSE (SELECT p.namespace_id FROM package p WHERE p.id = which AND p.deleted_at IS NULL) END;
+	before jsonb := (SELECT jsonb_build_object('before', jsonb_build_object('size', q.bytes,
+		'warn_size', q.warn_bytes, 'versions', q.versions))
+		FROM quota q WHERE q.kind = its_kind AND q.id = which);
 BEGIN
 	IF NOT EXISTS (SELECT FROM account a WHERE a.id = home AND a.deleted_at IS NULL) THEN
 		RAISE EXCEPTION 'account or package % no longer exists', which USING ERRCODE = 'PH404';
@@ -369,5 +372,6 @@ BEGIN
 	END IF;
 	PERFORM record(who, quota_whose(its_kind, home) || '.quota_set', home,
 		CASE its_kind WHEN :USAGE_PACKAGE THEN which END,
-		jsonb_build_object('size', its_bytes, 'warn_size', its_warning, 'versions', its_versions));
+		jsonb_build_object('size', its_bytes, 'warn_size', its_warning, 'versions', its_versions)
+		|| coalesce(before, '{}'));
 END $$;

@@ -1,10 +1,18 @@
 -- Functions that this release no longer calls. The previous release calls them, either directly or from its own
 -- functions while `migrate` replaces those. The next release drops them.
 
--- process_report() without a version.
+-- process_report() without the identity of the process.
 CREATE OR REPLACE FUNCTION secret_report(p_instance bigint, p_key_ids text[], p_keeper boolean) RETURNS text
 LANGUAGE sql AS $$
-	SELECT process_report(p_instance, NULL, p_key_ids, p_keeper)
+	SELECT process_report(p_instance, NULL, p_key_ids, p_keeper, NULL, NULL, NULL)
+$$;
+
+-- audit_search() without words and exclusions.
+CREATE OR REPLACE FUNCTION audit_rows(q audit_wish, most integer, room bigint, within integer)
+RETURNS TABLE (id bigint, at_ms bigint, action text, actor_id bigint, actor text, token_id bigint, remote text,
+	request_id text, namespace_id bigint, namespace text, namespace_kind smallint, package_id bigint, package text,
+	detail text, go_on bigint, hint text, repository text, claims text) LANGUAGE sql STABLE AS $$
+	SELECT * FROM audit_search(q, '{}', most, room, within)
 $$;
 
 -- manifest_refusal() for a gateway that does not tell whether the caller can push.

@@ -21,12 +21,12 @@ LANGUAGE sql STABLE AS $$
 	SELECT p.name, p.address, p.key_ids FROM secret_process p WHERE p.seen_at > now() - interval '1 minute'
 $$;
 
--- A process reports its version and its keys, newest first, and gets the ID of the active key.
+-- A process reports its identity and its keys, newest first, and gets the ID of the active key.
 --
 -- A keeper also activates its newest key if that is the newest key of all processes. It first waits a minute, in which
 -- the others can report after an upgrade or a database outage; a new registry has nothing to wait for.
-CREATE OR REPLACE FUNCTION process_report(p_instance bigint, p_version text, p_key_ids text[], p_keeper boolean)
-RETURNS text LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION process_report(p_instance bigint, p_version text, p_key_ids text[], p_keeper boolean,
+	p_label text, p_host text, p_started_at timestamptz) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	reporting_since timestamptz;
 	state secret_state;
@@ -35,8 +35,9 @@ BEGIN
 	IF current_setting('transaction_read_only')::boolean THEN	-- an error would cost the caller its connection
 		RETURN state.key_id;
 	END IF;
-	INSERT INTO secret_process AS p (instance, name, address, key_ids, version)
-	VALUES (p_instance, current_setting('application_name'), inet_client_addr(), p_key_ids, p_version)
+	INSERT INTO secret_process AS p (instance, name, address, key_ids, version, keeper, label, host, started_at)
+	VALUES (p_instance, current_setting('application_name'), inet_client_addr(), p_key_ids, p_version, p_keeper,
+		p_label, p_host, p_started_at)
 	ON CONFLICT (instance) DO UPDATE SET key_ids = p_key_ids, seen_at = now(),
 		since = CASE WHEN p.seen_at > now() - interval '30 seconds' THEN p.since ELSE now() END
 	RETURNING p.since INTO reporting_since;
@@ -44,7 +45,7 @@ BEGIN
 		RETURN state.key_id;
 	END IF;
 	DELETE FROM secret_process WHERE instance IN (SELECT p.instance FROM secret_process p
-		WHERE p.seen_at < now() - interval '1 minute' FOR UPDATE SKIP LOCKED);
+		WHERE p.seen_at < now() - interval '1 hour' FOR UPDATE SKIP LOCKED);
 	IF state.key_id <> p_key_ids[1] AND NOT state.paused THEN
 		SELECT * INTO state FROM secret_state FOR UPDATE;
 		IF NOT state.paused

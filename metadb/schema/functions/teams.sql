@@ -256,7 +256,8 @@ BEGIN
 			followed = m.followed AND m.unmapped_role IS DISTINCT FROM :TEAM_NONE;
 	END IF;
 	PERFORM record(who, 'team.member_set', t.organization_id, NULL, p_detail || jsonb_build_object('team', t.id,
-		'slug', t.slug, 'account', p_account, 'role', (ARRAY['none', 'member', 'maintainer'])[p_new + 1]))
+		'slug', t.slug, 'account', p_account, 'role', (ARRAY['none', 'member', 'maintainer'])[p_new + 1])
+		|| jsonb_strip_nulls(jsonb_build_object('before', (ARRAY['member', 'maintainer'])[p_old])))
 	FROM team t WHERE t.id = p_team AND p_new <> coalesce(p_old, 0);
 END $$;
 

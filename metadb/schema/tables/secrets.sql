@@ -5,7 +5,7 @@ CREATE TABLE secret_state (
 	paused boolean NOT NULL DEFAULT false	-- by `packhouse-metadb secrets decrypt`
 );
 
--- Running gateway workers and keepers, and their keys. Unlogged, so a report never waits for a standby.
+-- The gateway workers and keepers of the last hour, and their keys. Unlogged, so a report never waits for a standby.
 CREATE UNLOGGED TABLE secret_process (
 	instance bigint PRIMARY KEY,	-- random
 	name text NOT NULL,		-- application_name
@@ -13,5 +13,9 @@ CREATE UNLOGGED TABLE secret_process (
 	key_ids text[],			-- newest first
 	since timestamptz NOT NULL DEFAULT now(),	-- it has reported without a gap since then
 	seen_at timestamptz NOT NULL DEFAULT now(),
-	version text			-- NULL: release 0.3.0
+	version text,			-- NULL: release 0.3.0, which reports no label, host or start time either
+	keeper boolean,
+	label text,			-- gateway.name, or keeper.bind
+	host text,
+	started_at timestamptz
 );

@@ -1,0 +1,42 @@
+-- The processes of the registry and its last backup, for the members of the OpenAPI schema `Status`. The time limits
+-- are those of problems.sql, so that both lists agree.
+
+CREATE OR REPLACE FUNCTION process_list(p_heartbeat interval, p_scan_lease interval) RETURNS TABLE (kind text,
+	name text, host text, state text, version text, started_at timestamptz, seen_at timestamptz)
+LANGUAGE plpgsql STABLE AS $$
+#variable_conflict use_column
+BEGIN
+	RETURN QUERY SELECT 'database', current_database()::text, host(inet_server_addr()), 'running',
+		split_part(current_setting('server_version'), ' ', 1), pg_postmaster_start_time(), now();
+	-- The latest report represents all workers of a gateway, and replaces those from before a restart.
+	RETURN QUERY SELECT DISTINCT ON (1, 2, 3) CASE WHEN p.keeper THEN 'keeper' ELSE 'gateway' END,
+		coalesce(p.label, split_part(p.name, '/', 1)), coalesce(p.host, host(p.address)),
+		CASE WHEN p.seen_at > now() - interval '15 seconds'
+			AND (p.keeper IS NOT TRUE OR keeper_running(p_heartbeat)) THEN 'running' ELSE 'silent' END,
+		p.version, p.started_at, p.seen_at
+	FROM secret_process p WHERE p.seen_at > now() - interval '1 hour' ORDER BY 1, 2, 3, p.seen_at DESC;
+	RETURN QUERY SELECT 'storage', n.name COLLATE "default", nullif(n.host, '') COLLATE "default",
+		CASE WHEN NOT keeper_running(p_heartbeat) THEN 'unknown'
+		WHEN n.seen_at > now() - p_heartbeat THEN 'running' ELSE 'silent' END,
+		NULL::text, NULL::timestamptz, n.seen_at
+	FROM node n WHERE n.retired_at IS NULL AND NOT (n.state = :NODE_OUT AND n.leaves) ORDER BY n.name;
+	RETURN QUERY SELECT 'scanner', s.name COLLATE "default", NULL::text,
+		CASE WHEN s.seen_at >= now() - p_scan_lease THEN 'running' ELSE 'silent' END,
+		NULL::text, NULL::timestamptz, s.seen_at
+	FROM scanner s ORDER BY s.name;
+END $$;
+
+-- Returns NULL on a standby, which cannot read unlogged tables and sees outdated heartbeats.
+CREATE OR REPLACE FUNCTION registry_status(p_heartbeat interval, p_scan_lease interval) RETURNS json
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF pg_is_in_recovery() THEN
+		RETURN NULL;
+	END IF;
+	RETURN json_build_object(
+		'processes', (SELECT json_agg(json_build_object('kind', p.kind, 'name', p.name, 'host', p.host,
+			'state', p.state, 'version', p.version, 'started_at', rfc3339(p.started_at),
+			'seen_at', rfc3339(p.seen_at))) FROM process_list(p_heartbeat, p_scan_lease) p),
+		'backup', (SELECT json_build_object('kind', b.kind, 'made_at', rfc3339(b.made_at))
+			FROM backup_latest() b WHERE b.made_at IS NOT NULL));
+END $$;
