@@ -95,6 +95,7 @@ export function findField(label) {
 			placeholder: label,
 			value: asked.get("q") ?? "",
 		}),
+		asked.has("sort") && el("input", {type: "hidden", name: "sort", value: asked.get("sort")}),
 	);
 }
 

@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, el, icon, list, pager, showToast, table, translateError, whileBusy} from "./core.js";
+import {ago, api, choice, el, icon, list, pager, showToast, size, table, translateError, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -58,11 +58,60 @@ function sentence(entry) {
 	];
 }
 
+/** The address of the object that a field names, if it has a page. @param {Api.AuditEntry} entry @param {string} key @param {string} name */
+function pageOf({org, user}, key, name) {
+	if (key === "package") return `${org ? `/orgs/${org}` : `/users/${user}`}/packages/container/package/${encodeURIComponent(name)}`;
+	if (key === "team") return org && `/orgs/${org}/teams/${encodeURIComponent(name)}`;
+	return ["owner", "account"].includes(key) && !name.includes("+") && `/${encodeURIComponent(name)}`; // robots have no page
+}
+
+const VISIBILITIES = ["private", "internal", "public"];
+
+/** Converts the fields that are stored as numbers. @type {Record<string, (value: number) => string | string[]>} */
+const NUMBERS = {
+	size,
+	warn_size: size,
+	base_role: role => ["none", "read", "triage", "write", "maintain", "admin"][role],
+	creators: who => ["owner", "member"][who],
+	default_visibility: visibility => VISIBILITIES[visibility],
+	visibilities: bits => VISIBILITIES.filter((_, at) => bits & (1 << at)),
+};
+
+/** @param {any} value @param {string} [key] of its field @returns {string} */
+function plainText(value, key = "") {
+	if (typeof value === "number" && Object.hasOwn(NUMBERS, key)) return plainText(NUMBERS[key](value) ?? value);
+	if (value === null || value?.length === 0) return log.none;
+	if (Array.isArray(value)) return value.map(one => plainText(one)).join(", ");
+	if (typeof value !== "object") return String(value);
+	return `{${Object.entries(value).map(([name, inner]) => `${name}: ${plainText(inner, name)}`).join(", ")}}`;
+}
+
+/** The entry's objects and data as labels and values, with names for IDs and with previous values. @param {Api.AuditEntry} entry */
+function dataFacts(entry) {
+	const {before, slug, ...data} = entry.data,
+		owner = entry.org ?? entry.user,
+		changed = ["role", "visibility", "name"].find(key => key in data),
+		/** @type {Record<string, any>} */
+		previous = typeof before === "string" && changed ? {[changed]: before} : (before ?? {}),
+		fields = {owner, package: owner && entry.package, ...data, ...entry.names, ...(slug ? {team: slug} : {}), .../** @type {object} */ (entry.workflow?.claims)};
+	return Object.entries(fields).map(([key, value]) => {
+		const old = previous[key],
+			isChange = old !== undefined && old !== value,
+			href = typeof value === "string" && pageOf(entry, key, value),
+			text = el("bdi", null, plainText(value, key));
+		if (!isChange && (value === null || value === undefined || value.length === 0)) return [];
+		const label = log.fields[key] ?? key[0].toUpperCase() + key.slice(1).replaceAll("_", " ");
+		return [label, [isChange && [el("bdi", null, plainText(old, key)), " → "], href ? el("a", {href}, text) : text]];
+	});
+}
+
 /** @param {Api.AuditEntry} entry */
-function details({actor, action, actor_ip, token_last_eight, workflow, request_id, data}) {
+function details(entry) {
+	const {actor, action, actor_ip, token_last_eight, workflow, request_id} = entry;
 	const search = (/** @type {string} */ term, /** @type {string | null} */ value) =>
 		value && el("a", {href: address({phrase: `${term}:${value}`})}, value);
 	const facts = [
+		...dataFacts(entry),
 		[log.what, search("action", action)],
 		[log.who, search("actor", actor)],
 		[log.address, actor_ip],
@@ -70,11 +119,7 @@ function details({actor, action, actor_ip, token_last_eight, workflow, request_i
 		[log.workflow, workflow?.repository],
 		[log.request, request_id],
 	];
-	const raw = {...data, ...(workflow?.claims && {claims: workflow.claims})};
-	return [
-		el("dl", {class: "config"}, facts.map(([name, value]) => value && [el("dt", null, name), el("dd", null, value)])),
-		Object.keys(raw).length > 0 && el("pre", null, JSON.stringify(raw, null, 2)),
-	];
+	return el("dl", {class: "config"}, facts.map(([name, value]) => value && [el("dt", null, name), el("dd", null, value)]));
 }
 
 /** @param {Api.AuditEntry} entry */
@@ -96,6 +141,36 @@ async function download(path, phrase) {
 	const query = new URLSearchParams(phrase && {phrase});
 	await api(`${path}?per_page=1&${query}`);
 	el("a", {href: `/api/v3/${path}?format=ndjson&${query}`, download: "audit-log.ndjson"}).click();
+}
+
+/**
+ * Menus that each replace one term of the phrase.
+ * @param {string} phrase @param {Api.AuditEntry[]} entries whose actors are offered @param {boolean} site the log of the whole registry
+ */
+function filters(phrase, entries, site) {
+	/** @type {string[]} */
+	const terms = phrase.match(/(?:[^\s"]|"[^"]*"?)+/g) ?? [];
+	/** @param {string} label @param {string} prefix of the term @param {string[][]} choices values and texts; the first is no term */
+	const menu = (label, prefix, choices) => {
+		const current = terms.find(term => term.startsWith(prefix)),
+			value = current?.slice(prefix.length) ?? "",
+			all = new Map(choices.map(([one, text = one]) => [one, text]));
+		if (!all.has(value)) all.set(value, value);
+		return choice(label, [...all], value, chosen => {
+			const changed = [...terms.filter(term => term !== current), ...(chosen ? [prefix + chosen] : [])];
+			location.assign(address({phrase: changed.join(" ")}));
+		});
+	};
+	const actors = entries.flatMap(entry => entry.actor ?? []).toSorted(),
+		since = (/** @type {number} */ days) => `>=${new Date(Date.now() - days * 86400000).toISOString().slice(0, 10)}`;
+	return el(
+		"div",
+		{class: "filters"},
+		menu(log.who, "actor:", [["", log.anyActor], ...actors.map(actor => [actor])]),
+		menu(log.category, "action:", [["", log.anyCategory], ...Object.entries({...log.categories, ...(site && log.siteCategories)})]),
+		menu(log.when, "created:", [["", log.anyTime], [since(0), log.today], ...[7, 30, 90].map(days => [since(days), log.lastDays(days)])]),
+		menu(log.pushes, "-action:", [["", log.withPushes], ["manifest.push", log.withoutPushes]]),
+	);
 }
 
 /**
@@ -138,6 +213,7 @@ export async function auditLog(path) {
 			),
 			all,
 		),
+		filters(phrase, data, path.startsWith("admin/")),
 		el(
 			"p",
 			{class: wrong === "" ? "quiet" : "wrong", role: wrong === "" ? null : "alert"},
@@ -145,7 +221,7 @@ export async function auditLog(path) {
 		),
 		data.length > 0 &&
 			table([log.when, log.event], data.map(row), {class: "rows log"}),
-		data.length === 0 && wrong === "" && el("p", {class: "lead"}, log.nothing),
+		data.length === 0 && wrong === "" && el("p", {class: "lead"}, next === null ? log.nothing : log.nothingYet),
 		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];
 }

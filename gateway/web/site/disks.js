@@ -48,8 +48,8 @@ function nodeMenu(node) {
 	);
 }
 
-/** @param {Api.StorageNode} node */
-function nodeRow(node) {
+/** @param {Api.StorageNode} node @param {boolean} known whether a keeper records the heartbeats */
+function nodeRow(node, known) {
 	// Rounded down, like the API's value for the fullest disk.
 	const percent = node.bytes > 0 ? Math.floor((100 * node.used_bytes) / node.bytes) : 0;
 	return el(
@@ -69,14 +69,8 @@ function nodeRow(node) {
 		el(
 			"td",
 			null,
-			node.heard
-				? h.answers
-				: el(
-						"span",
-						{class: "soon"},
-						h.silentSince,
-						ago(new Date(Date.now() - node.silent_seconds * 1000).toISOString()),
-					),
+			known && node.heard ? badge(h.answers, "good", "done") : badge(known ? h.unreachable : h.unknown, "warning", "warning"),
+			known && !node.heard && el("span", {class: "about"}, h.silentSince, ago(new Date(Date.now() - node.silent_seconds * 1000).toISOString(), "short")),
 		),
 		el("td", {"data-label": h.zone}, el("bdi", null, node.zone)),
 		el(
@@ -90,8 +84,8 @@ function nodeRow(node) {
 	);
 }
 
-/** @param {Api.StorageNode[]} nodes */
-function nodeTable(nodes) {
+/** @param {Api.StorageNode[]} nodes @param {boolean} known */
+function nodeTable(nodes, known) {
 	return table(
 		[
 			t.name,
@@ -101,6 +95,6 @@ function nodeTable(nodes) {
 			el("th", {scope: "col", class: "number", title: h.shareWhy}, h.share),
 			"",
 		],
-		nodes.map(nodeRow),
+		nodes.map(node => nodeRow(node, known)),
 	);
 }

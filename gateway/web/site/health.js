@@ -1,9 +1,11 @@
-// /admin: the list of problems, the state of the storage, the list of disks, and the switches for read-only and maintenance mode.
+// /admin: the operations dashboard, with the list of problems, the disks, and the switches for read-only and maintenance mode.
 import {a, admin, adminPage, changeMenu} from "./admin.js";
 import {bucketSection} from "./bucket.js";
+import {storageSection} from "./capacity.js";
 import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
+import {processSection, processTiles} from "./processes.js";
 
-/** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
+/** @typedef {import("./capacity.js").Storage} Storage */
 
 /** @param {Api.RegistryProblem} problem */
 function problemItem({code, severity, count: total, details, ...english}) {
@@ -12,87 +14,42 @@ function problemItem({code, severity, count: total, details, ...english}) {
 		"li",
 		{"data-code": code},
 		badge(h.severities[severity], severity === "critical" ? "danger" : severity === "warning" ? "warning" : ""),
-		" ",
-		el("strong", null, summary),
-		" ",
-		el("code", {class: "quiet"}, code),
 		el(
-			"ul",
+			"div",
 			null,
-			details.map(detail => el("li", null, el("bdi", {lang: "en"}, detail))),
-			total > details.length && el("li", null, h.more(count(total - details.length))),
-		),
-		el("p", null, remedy.split("`").map((text, at) => (at % 2 ? el("code", null, text) : text)), h.fullStop),
-	);
-}
-
-/** The server's list, most severe first, under a headline that depends on nothing else. @param {Api.Problems} list */
-function problemList({stale, problems}) {
-	const needsAction = problems.some(problem => problem.severity !== "info"),
-		headline = stale ? h.incomplete : needsAction ? h.needsAction : problems.length > 0 ? h.onlyAdvice : h.noProblems;
-	return [
-		el("div", {class: stale || needsAction ? "health soon" : "health"}, icon(stale || needsAction ? "warning" : "done"), el("h2", null, headline)),
-		problems.length > 0 && el("ul", {class: "problems"}, problems.map(problemItem)),
-	];
-}
-
-/** @param {Storage} storage */
-function replicaStatus(storage) {
-	const short = Object.entries(storage.copies_short).filter(([, parts]) => parts > 0);
-	if (short.length > 0) return short.map(([left, parts]) => el("div", null, h.copiesLeft(Number(left), storage.replicas, count(parts))));
-	if (storage.bucket?.cold_blobs) return h.copiesOnDisks(storage.replicas);
-	return storage.lost_blobs > 0 ? h.copiesOfRest(storage.replicas) : h.copiesFine(storage.replicas);
-}
-
-/** The progress of rebalancing, and what blocks it. @param {Storage} storage */
-function rebalancingStatus({moves}) {
-	return (
-		moves.under_way + moves.left > 0 && [
-			el("dt", null, h.moves),
-			el("dd", null, h.movesLeft(count(moves.to_copy)), " ", el("span", {class: "quiet"}, moves.why_not)),
-		]
-	);
-}
-
-const DAY = 86400000;
-
-/** The recent growth as a chart and as text, and when the disks will be full at that rate. @param {Storage} storage */
-function growthTrend({days, used_bytes, usable_bytes}) {
-	const at = days.map(one => Date.parse(one.day) / DAY),
-		used = days.map(one => one.used_bytes);
-	const span = at[at.length - 1] - at[0],
-		grown = used[used.length - 1] - used[0],
-		left = Math.round(((usable_bytes - used_bytes) / grown) * span);
-	if (!(span > 0)) return null;
-	const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg"),
-		line = document.createElementNS("http://www.w3.org/2000/svg", "polyline"),
-		most = Math.max(1, ...used);
-	svg.setAttribute("viewBox", "0 0 130 30");
-	svg.setAttribute("class", "chart");
-	svg.setAttribute("aria-hidden", "true");
-	line.setAttribute(
-		"points",
-		at.map((/** @type {number} */ day, /** @type {number} */ i) => [
-			1 + (128 * (day - at[0])) / span,
-			29 - (20 * used[i]) / most, // level with the words where nothing grows
-		]).join(" "),
-	);
-	svg.append(line);
-	return [
-		el("dt", null, h.trend),
-		el(
-			"dd",
-			{class: "trend"},
-			svg,
+			el("strong", null, summary),
+			" ",
+			el("code", {class: "quiet"}, code),
 			el(
-				"span",
+				"ul",
 				null,
-				h.grown(size(Math.max(0, grown)), span),
-				" ",
-				grown > 0 && span >= 7 && left > 0 && left < 3650 && el("span", {class: "quiet"}, h.fullIn(count(left))),
+				details.map(detail => el("li", null, el("bdi", {lang: "en"}, detail))),
+				total > details.length && el("li", null, h.more(count(total - details.length))),
 			),
+			el("p", {class: "quiet"}, remedy.split("`").map((text, at) => (at % 2 ? el("code", null, text) : text)), h.fullStop),
 		),
-	];
+	);
+}
+
+/** The headline depends only on the server's list of problems, as the exit status of `packhouse status` does. @param {Api.Status} status */
+function verdict({stale, problems, processes = []}) {
+	const has = (/** @type {string} */ severity) => problems.some(problem => problem.severity === severity),
+		tone = has("critical") ? "danger" : stale || has("warning") ? "warning" : "good",
+		silent = processes.filter(process => process.state === "silent").length,
+		now = new Date();
+	return el(
+		"div",
+		{class: `note health ${tone}`},
+		icon(tone === "good" ? "done" : "warning"),
+		el(
+			"div",
+			null,
+			el("h2", null, has("critical") || has("warning") ? h.needsAction : stale ? h.incomplete : problems.length > 0 ? h.onlyAdvice : h.noProblems),
+			stale && (has("critical") || has("warning")) && el("p", null, h.incomplete, h.fullStop),
+			silent > 0 && el("p", null, h.silent(silent)),
+			processes.length > 0 && el("p", {class: "quiet"}, h.checkedAt, el("time", {datetime: now.toISOString()}, now.toLocaleTimeString(document.documentElement.lang))),
+		),
+	);
 }
 
 /** @param {"read-only" | "maintenance"} name @param {string | null} message null: it is off */
@@ -131,67 +88,43 @@ function modeRow(name, message) {
 	);
 }
 
-/**
- * @param {Storage} storage @param {Api.Problems} list @param {import("./core.js").Session} modes
- * @returns {[status: any[], controls: any[]]}
- */
-function drawHealth(storage, list, modes) {
-	const {nodes} = storage;
-	// Replaced, waiting and drained daemons need not be reachable.
-	const wanted = nodes.filter((/** @type {Api.StorageNode} */ node) => node.state !== "out" || !node.remove);
-	// Without a keeper, all disks appear unreachable although they may be serving.
-	const known = !list.problems.some(problem => problem.code === "keeper_down");
-	const status = [
-		problemList(list),
-		el(
-			"dl",
-			{class: "config"},
-			el("dt", null, h.disks),
-			el(
-				"dd",
-				null,
-				!known ? h.unknown : h.disksAnswer(wanted.filter((/** @type {Api.StorageNode} */ node) => node.heard).length, wanted.length),
-			),
-			el("dt", null, h.copies),
-			el("dd", null, known ? replicaStatus(storage) : h.unknown),
-			rebalancingStatus(storage),
-			el("dt", null, h.room),
-			el(
-				"dd",
-				null,
-				h.roomUsed(size(storage.used_bytes), size(storage.usable_bytes)),
-				" ",
-				el("span", {class: "quiet"}, h.fullest(`${storage.fullest}%`)),
-			),
-			growthTrend(storage),
-			el("dt", null, h.readAt),
-			el("dd", null, el("time", {datetime: new Date().toISOString()}, new Date().toLocaleTimeString(document.documentElement.lang))),
-		),
+/** @param {Storage} storage @param {Api.Status} status @param {import("./core.js").Session} modes */
+function dashboard(storage, status, modes) {
+	const {problems} = status,
+		known = !problems.some(problem => problem.code === "keeper_down");
+	return [
+		verdict(status),
+		problems.length > 0 && el("ul", {class: "problems"}, problems.map(problemItem)),
+		processTiles(status),
+		storageSection(storage, status),
 		storage.bucket && bucketSection(storage.bucket),
+		processSection(status),
+		el("section", {id: "disks"}, el("h2", null, h.disks), nodeTable(storage.nodes, known)),
+		el("section", null, el("h2", null, h.whoMay), modeRow("read-only", modes.read_only), modeRow("maintenance", modes.maintenance)),
 	];
-	const controls = [
-		el("section", null, el("h2", null, h.disks), nodeTable(nodes)),
-		el(
-			"section",
-			null,
-			el("h2", null, h.whoMay),
-			modeRow("read-only", modes.read_only),
-			modeRow("maintenance", modes.maintenance),
-		),
-	];
-	return [status, controls];
 }
 
-const STORAGE = "manage/v1/storage?include=nodes,days,bucket";
-const PROBLEMS = "manage/v1/problems";
+/** Replaces the content, but keeps the open menus and the keyboard focus. @param {HTMLElement} place @param {any[]} content */
+function redraw(place, content) {
+	const controls = () => [.../** @type {NodeListOf<HTMLElement>} */ (place.querySelectorAll("a, button, summary"))],
+		key = (/** @type {HTMLElement} */ control) => `${control.closest("tr")?.firstChild?.textContent} ${control.getAttribute("href") ?? control.textContent}`,
+		open = controls().filter(control => control.matches("[open] > summary")).map(key),
+		focused = controls().filter(control => control === document.activeElement).map(key);
+	fill(place, content);
+	for (const control of controls()) if (open.includes(key(control))) control.parentElement?.setAttribute("open", "");
+	controls().find(control => focused.includes(key(control)))?.focus({preventScroll: true});
+}
+
+const STORAGE = "manage/v1/storage?include=nodes,days,bucket,accounts";
+const STATUS = "manage/v1/status";
 const REFRESH_MS = 10000;
 
 /**
  * Refreshes while the tab is visible. It never renews the elevation and stops when that expires, so an open tab cannot
  * keep an idle session alive.
- * @param {(storage: Storage, list: Api.Problems, modes: import("./core.js").Session) => void} show @param {HTMLElement} stale
+ * @param {HTMLElement} place
  */
-function keepFresh(show, stale) {
+function keepFresh(place) {
 	let timer = 0,
 		paused = false;
 	const schedule = () => {
@@ -201,15 +134,14 @@ function keepFresh(show, stale) {
 	const refresh = async () => {
 		if (document.hidden || paused) return;
 		try {
-			const [storage, list, modes] = await Promise.all([STORAGE, PROBLEMS, "session"].map(path => api(path, {anonymous: true})));
-			show(storage.data, list.data, modes.data);
-			fill(stale);
+			const [storage, status, modes] = await Promise.all([STORAGE, STATUS, "session"].map(path => api(path, {anonymous: true})));
+			// A dialog returns the focus to the button that opened it, which must still exist.
+			if (!document.querySelector("dialog")) redraw(place, dashboard(storage.data, status.data, modes.data));
 		} catch (error) {
 			const {status, message} = /** @type {import("./core.js").ApiError} */ (error),
 				resume = el("button", {type: "button", click: () => location.reload()}, h.resume);
 			paused = status === 401 || status === 403;
-			document.querySelector(".health")?.replaceWith(problemList({stale: true, problems: []})[0] || "");
-			fill(stale, paused ? notice("warning", h.paused, " ", resume) : notice("danger", h.stale(message)));
+			fill(place, verdict({stale: true, problems: []}), paused ? notice("warning", h.paused, " ", resume) : notice("danger", h.stale(message)));
 		}
 		schedule();
 	};
@@ -218,18 +150,8 @@ function keepFresh(show, stale) {
 }
 
 adminPage(async state => {
-	const stale = el("div"),
-		status = el("div"),
-		controls = el("div", {class: "health-controls"});
-	/** @param {Storage} storage @param {Api.Problems} list @param {import("./core.js").Session} modes */
-	const show = (storage, list, modes) => {
-		const parts = drawHealth(storage, list, modes);
-		fill(status, parts[0]);
-		// Replacing the controls would close an open menu and move the keyboard focus.
-		if (!controls.querySelector("[open], :focus") && !document.querySelector("dialog")) fill(controls, parts[1]);
-	};
 	// In sequence, because the first request may have to elevate the session.
-	show((await admin(STORAGE)).data, (await admin(PROBLEMS)).data, state);
-	keepFresh(show, stale);
-	return [stale, status, controls];
+	const place = el("div", {class: "operations"}, dashboard((await admin(STORAGE)).data, (await admin(STATUS)).data, state));
+	keepFresh(place);
+	return place;
 });

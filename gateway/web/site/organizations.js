@@ -1,6 +1,7 @@
 // /admin/organizations: lists, creates, renames and deletes organizations, and sets their quotas.
-import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pages, renameAccount} from "./admin.js";
-import {api, avatar, el, field, icon, showDialog, showToast, t, table} from "./core.js";
+import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
+import {avatar, count, el, field, icon, showDialog, t, table} from "./core.js";
 import {deleteOrganization, personField} from "./organization.js";
 import {askQuota} from "./quota.js";
 
@@ -30,8 +31,9 @@ async function create(mine) {
 	location.assign(`/orgs/${data.login}/people`);
 }
 
-/** @param {Api.OrganizationBrief} organization */
-function row({login, name, description}) {
+/** @param {Api.AccountUsage} organization */
+function row(organization) {
+	const {login, name, description, members} = organization;
 	const about = name || description;
 	const link = el("a", {class: "name", href: `/${login}`}, login);
 	const note = about && el("span", {class: "about"}, el("bdi", null, about));
@@ -39,12 +41,14 @@ function row({login, name, description}) {
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, el("div", {class: "entry"}, avatar(login, true), el("div", null, link, note))),
+		usageCells(organization),
+		el("td", {class: "number", "data-label": texts.members}, count(members)),
 		el(
 			"td",
 			{class: "act"},
 			changeMenu(
 				login,
-				menuItem(a.quota, () => askQuota(`orgs/${login}`, admin).then(() => showToast(t.saved))),
+				menuItem(a.quota, () => askQuota(`orgs/${login}`, admin).then(() => location.reload())),
 				el("a", {href: `/organizations/${login}/settings/storage`}, texts.usage),
 				menuItem(a.rename, () => renameAccount("organizations", login)),
 				menuItem(a.delete, () => deleteOrganization(login, admin).then(() => location.reload())),
@@ -55,15 +59,13 @@ function row({login, name, description}) {
 
 adminPage(async ({user}) => {
 	const part = asked.get("q") ?? "",
-		query = new URLSearchParams({per_page: "30", since: asked.get("after") ?? "0", ...(part && {q: part})}),
-		{data, links} = await api(`organizations?${query}`),
-		next = /[?&]since=(\d+)[^>]*>; rel="next"/.exec(links)?.[1] ?? null,
+		{accounts, pager} = await accountPage("organization"),
 		click = () => create(user?.login ?? "");
 	return [
 		el("div", {class: "tools"}, findField(texts.find), openedBy("#new", el("button", {type: "button", class: "main", click}, texts.add))),
-		data.length > 0
-			? table([t.name, ["", "act"]], data.map(row))
+		accounts.length > 0
+			? table([sortHeading("name", t.name), ...usageHeadings(), sortHeading("members", texts.members, "number"), ["", "act"]], accounts.map(row))
 			: el("div", {class: "empty"}, icon("people"), el("h2", null, part ? texts.noMatch : texts.none), el("p", null, texts.noneWhy)),
-		pages(next),
+		pager,
 	];
 });

@@ -1,5 +1,6 @@
 // /admin/users: lists, creates and manages users. A new user receives a link with which to set a password.
-import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, pageOf, pages, renameAccount} from "./admin.js";
+import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
 import {ago, badge, choice, command, confirmDialog, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
 import {groupsOf} from "./identity_groups.js";
 import {askQuota} from "./quota.js";
@@ -95,7 +96,7 @@ async function editIdentities(login) {
 	return showToast(t.saved);
 }
 
-/** @param {Api.User} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
+/** @param {Api.AccountUsage} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
 function userActions({login, suspended_at, site_admin}) {
 	return [
 		[u.signOut, u.signOutQuestion(login), u.signOutWhy, "DELETE", `admin/users/${login}/sessions`],
@@ -108,13 +109,13 @@ function userActions({login, suspended_at, site_admin}) {
 	];
 }
 
-/** Admins cannot suspend, demote or delete themselves. @param {Api.User} user @param {boolean} self */
+/** Admins cannot suspend, demote or delete themselves. @param {Api.AccountUsage} user @param {boolean} self */
 function menu(user, self) {
 	const {login} = user;
 	return changeMenu(
 		login,
 		user.suspended_at === null && menuItem(u.passwordLink, () => showLink(login)),
-		menuItem(a.quota, () => askQuota(`users/${login}`, admin).then(() => showToast(t.saved))),
+		menuItem(a.quota, () => askQuota(`users/${login}`, admin).then(() => location.reload())),
 		menuItem(u.identities, () => editIdentities(login)),
 		menuItem(a.rename, () => renameAccount("users", login)),
 		userActions(user)
@@ -129,7 +130,7 @@ function menu(user, self) {
 	);
 }
 
-/** @param {Api.User} user @param {boolean} self */
+/** @param {Api.AccountUsage} user @param {boolean} self */
 function row(user, self) {
 	const about = [user.name, user.email]
 		.filter(Boolean)
@@ -154,13 +155,15 @@ function row(user, self) {
 			user.suspended_at !== null &&
 				el("span", {class: "soon"}, u.suspended, ago(user.suspended_at, "short")),
 		),
+		usageCells(user),
 		el("td", {class: "time"}, ago(user.created_at, "short")),
 		el("td", {class: "act"}, menu(user, self)),
 	);
 }
 
 adminPage(async ({user: mine}) => {
-	const {data, next} = await pageOf("admin/users", ["q"]);
+	const {accounts, pager} = await accountPage("user"),
+		headings = [sortHeading("name", t.login), a.state, ...usageHeadings(), sortHeading("created", u.since, "time"), ["", "act"]];
 	return [
 		el(
 			"div",
@@ -168,9 +171,9 @@ adminPage(async ({user: mine}) => {
 			findField(u.findUser),
 			openedBy("#new", el("button", {type: "button", class: "main", click: newUser}, u.newUser)),
 		),
-		data.length > 0
-			? table([t.login, a.state, [u.since, "time"], ["", "act"]], data.map((/** @type {Api.User} */ user) => row(user, user.id === mine?.id)))
+		accounts.length > 0
+			? table(headings, accounts.map(user => row(user, user.id === mine?.id)))
 			: el("p", {class: "lead"}, u.noUser),
-		pages(next),
+		pager,
 	];
 });

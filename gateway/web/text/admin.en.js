@@ -26,6 +26,7 @@ const a = {
 	noRole: "This page lists all packages, but links only to those that you can open. Being a site admin does not give you a role on any package.",
 	organizations: "Organizations",
 	quota: "Quota",
+	storage: "Storage",
 	rename: "Rename…",
 	renameTitle: (/** @type {string} */ login) => `Rename ${login}`,
 	renameWhy: "Image references will use the new name. The old name redirects to this account, and no other account can take it.",

@@ -26,6 +26,7 @@ const a = {
 	noRole: "这里列出所有软件包，但只有您能打开的软件包带有链接。站点管理员不会自动获得任何软件包的角色。",
 	organizations: "组织",
 	quota: "配额",
+	storage: "存储",
 	rename: "重命名…",
 	renameTitle: (/** @type {string} */ login) => `重命名 ${login}`,
 	renameWhy: "镜像地址中的名称将随之更改。旧名称会重定向到此账户，其他账户不能使用。",

@@ -3,7 +3,25 @@ import {words} from "./core.js";
 
 const log = {
 	find: "搜索审计日志",
-	terms: "记录必须满足所有条件。例如：actor:ada, action:package.create, org:acme, package:acme/web, tag:1.0, created:2026-01-01..2026-01-31, token_last_eight:3dK9x2Ab",
+	terms: "可以搜索词语，或使用 package:acme/web、tag:1.0、token_last_eight:3dK9x2Ab 这样的条件。在词语、actor: 或 action: 前加减号可将其排除。",
+	category: "类别",
+	pushes: "推送",
+	anyActor: "所有操作者",
+	anyCategory: "所有类别",
+	anyTime: "任何时间",
+	today: "今天（UTC）",
+	lastDays: (/** @type {number} */ n) => `最近 ${n} 天`,
+	withPushes: "包含推送",
+	withoutPushes: "不含推送",
+	categories: words({manifest: "版本", tag: "删除的标签", package: "软件包", org: "成员和设置", team: "团队", repo: "代码仓库", robot: "机器人", token: "令牌", hook: "Webhook", remote: "缓存和复制"}),
+	siteCategories: words({user: "用户和登录", issuer: "身份提供方", registry: "镜像仓库设置", node: "磁盘", cluster: "存储集群"}),
+	fields: words({
+		owner: "所有者", package: "软件包", account: "账户", team: "团队", repository: "代码仓库", robot: "机器人", issuer: "身份提供方", role: "角色",
+		name: "名称", login: "用户名", visibility: "可见性", digest: "摘要", tag: "标签", tags: "标签", size: "大小", warn_size: "警告阈值",
+		versions: "版本数", mode: "模式", url: "URL", fixed_tags: "不可变标签", from: "从", to: "到",
+	}),
+	none: "无",
+	nothingYet: "已搜索的记录中没有匹配项。请点击“下一页”继续搜索更早的记录。",
 	download: "导出全部",
 	downloadFound: "导出结果",
 	when: "时间",
@@ -23,7 +41,9 @@ const log = {
 	/** @type {[RegExp, string][]} translations of the API's errors for a search phrase */
 	errors: [
 		[/^unknown qualifier in the search phrase: (.*); the valid qualifiers are (.*)/s, "未知的限定词：$1。可用的限定词：$2"],
-		[/^every search term needs a qualifier.*/, "每个搜索条件都需要限定词，例如 actor:ada。"],
+		[/^only actor:, action: and plain words .*/, "只有 actor:、action: 和词语可以用减号排除。"],
+		[/^the search phrase has an empty term .*/, "搜索内容中有空的条件或未闭合的引号。"],
+		[/^the search phrase must not exceed (\d+) words .*/, "词语和排除条件不能超过 $1 个。"],
 		[/^the search phrase has no value for the qualifier (.*):$/s, "限定词 $1 缺少值。"],
 		[/^the search phrase contains the qualifier (.*): more than once$/s, "限定词 $1 只能出现一次。"],
 		[/^the search phrase must not exceed (\d+) bytes$/, "搜索内容不能超过 $1 字节。"],

@@ -8,6 +8,7 @@ const texts = {
 	displayName: "Display name (optional)",
 	owner: "Owner",
 	ownerWhy: "The username of the first owner, who can then add members and other owners.",
+	members: "Members",
 	usage: "Storage usage",
 	none: "No organizations",
 	noMatch: "No matching organizations",

@@ -8,6 +8,7 @@ const texts = {
 	displayName: "显示名称（可选）",
 	owner: "所有者",
 	ownerWhy: "第一位所有者的用户名。所有者可以添加成员和其他所有者。",
+	members: "成员",
 	usage: "存储用量",
 	none: "没有组织",
 	noMatch: "没有匹配的组织",

@@ -72,6 +72,10 @@ await tests({
 				assert.match(await words(page, "tbody .menu"), /Rename/);
 				assert.doesNotMatch(await words(page, "tbody .menu"), /Suspend|Remove site admin|Delete/);
 
+				await go(page, "/admin/organizations");
+				await Promise.all([page.waitForEvent("load"), page.click("th >> text=Packages")]);
+				assert.match(await words(page, "tbody tr"), new RegExp(`^${org}\\s+\\d+\\sB\\s+1\\s`));
+
 				await go(page, "/admin/packages");
 				assert.equal(await page.locator(`tbody span.name:has-text('${org}/web')`).count(), 1);
 				assert.equal(await page.locator(`tbody a.name:has-text('${admin}/own')`).count(), 1);

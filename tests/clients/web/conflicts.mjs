@@ -338,7 +338,7 @@ await tests({
 				assert.ok(log.includes(`${owner} pointed the tag prod of ${org}/app to ${digests[2].slice(0, 19)}`), log);
 				assert.ok(log.includes(`${owner} pushed next to ${org}/app`), log);
 				await context.addCookies([{name: "packhouse-language", value: "zh", url: given.url}]);
-				for (const phrase of ["actr:ada", "ada", "actor:", "actor:a actor:b", "created:soon", "token_last_eight:1", "hashed_token:1"]) {
+				for (const phrase of ["actr:ada", "-tag:1", "-", "actor:", "actor:a actor:b", "created:soon", "token_last_eight:1", "hashed_token:1"]) {
 					await page.goto(`/organizations/${org}/settings/audit-log?${new URLSearchParams({phrase})}`);
 					await settled(page);
 					assert.match(await error(page, "main"), /\p{Script=Han}/u, phrase);

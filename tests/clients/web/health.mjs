@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {given, go, open, settled, tests, words} from "./client.mjs";
 
 const STORAGE = "**/manage/v1/storage?*";
-const PROBLEMS = "**/manage/v1/problems";
+const STATUS = "**/manage/v1/status";
 
 await tests({
 	async "health is refreshed while the tab is visible and the session is elevated"() {
@@ -17,45 +17,71 @@ await tests({
 					window.setTimeout = (work, wait) => (wait > 5000 ? void (window.fire = work) : setTimeout(work, wait));
 				});
 				const fire = () => page.evaluate(() => window.fire());
-				let online = 2;
 				await page.route(STORAGE, async route => {
 					const response = await route.fetch(),
 						storage = await response.json();
-					// On a busy machine, the real state of the other disk could change.
-					storage.nodes.forEach((node, at) => Object.assign(node, {heard: at < online, bytes: 1e12, used_bytes: 7e9}));
-					await route.fulfill({response, json: {...storage, copies_short: {}, fullest: 0}});
+					storage.nodes.forEach(node => Object.assign(node, {bytes: 1e12, used_bytes: 7e9}));
+					await route.fulfill({response, json: {...storage, copies_short: {0: 0, 1: 16384}, fullest: 0}});
 				});
 				await go(page, "/admin");
-				assert.match(await words(page), /needs attention[^]*daemon_unreachable\s+storage-2 is unreachable[^]*2 of 2 online/);
+				assert.match(await words(page), /needs attention[^]*daemon_unreachable\s+storage-2 is unreachable/);
+				assert.match(await words(page, ".tiles"), /PostgreSQL \d[^]*Storage daemons\s+[01] of 2 online[^]*Last backup\s+None/);
+				assert.match(await words(page, "#storage"), /All layers have 1 of 2 replicas/);
 				assert.match(await words(page), /The fullest disk is 0% full[^]*\b0% of 1/);
-				const readAt = () => page.getAttribute(".config time", "datetime"),
+				const readAt = () => page.getAttribute(".health time", "datetime"),
 					first = await readAt();
 
-				online = 1;
-				await page.route(PROBLEMS, route => route.fulfill({json: {stale: false, problems: []}}));
+				const processes = [{kind: "gateway", name: "gone", state: "silent"}];
+				await page.route(STATUS, route => route.fulfill({json: {stale: false, problems: [], processes}}));
+				await page.click("#disks summary");
 				await page.evaluate(() => Object.defineProperty(document, "hidden", {value: true, configurable: true}));
 				await fire();
 				assert.equal(await readAt(), first);
 				await page.evaluate(() => delete document.hidden && document.dispatchEvent(new Event("visibilitychange")));
-				await page.waitForSelector("text=1 of 2 online");
-				assert.match(await words(page), /No problems found/);
+				await page.waitForSelector("text=0 of 1 online");
+				assert.match(await words(page, ".health"), /No problems found\s+1 process is not reporting/);
+				assert.equal(await page.locator("#disks [open] > summary:focus").count(), 1);
 				assert.notEqual(await readAt(), first);
 
 				await page.route(STORAGE, route => route.fulfill({status: 403, json: {}}), {times: 1});
 				await fire();
 				await page.waitForSelector("text=Automatic updates have stopped");
 				assert.match(await words(page, ".health"), /not fully known/);
+				assert.doesNotMatch(await words(page), /Running|Online/);
 				await fire();
 				await settled(page);
 				const count = part => requests.filter(request => request.url().includes(part)).length;
 				assert.deepEqual([count("manage/v1/storage"), count("session/elevation")], [3, 1]);
 
 				const problem = {code: "disks_shared", severity: "info", summary: "Shared", remedy: "Run `<b>`", count: 3, details: ["<i>"]};
-				await page.route(PROBLEMS, route => route.fulfill({json: {stale: false, problems: [problem]}}));
+				await page.route(STATUS, route => route.fulfill({json: {stale: false, problems: [problem]}}));
 				await go(page, "/admin");
 				assert.match(await words(page), /see the recommendations[^]*Shared disks_shared\s+<i>\s+and 2 more\s+Run <b>\./);
+				assert.match(await words(page, ".tiles"), /Database\s+Unknown\s+Not checked/);
 			},
 			{login: given.admin, refused: answer => answer.status() === 403, fresh: true},
+		);
+	},
+
+	async "the date on which the disks will be full is extrapolated"() {
+		await open(
+			async page => {
+				const cases = [
+					[{"2020-01-01": 100, "2020-01-11": 200}, /80 days left[^]*At 10\sB per day, the average of the last 10 days/],
+					[{"2020-01-01": 300, "2020-01-11": 200}, /Disks full\s+Not expected/],
+					[{"2020-01-10": 100, "2020-01-11": 200}, /Disks full\s+Unknown/],
+				];
+				for (const [history, expected] of cases) {
+					const days = Object.entries(history).map(([day, used_bytes]) => ({day, used_bytes}));
+					await page.route(STORAGE, async route => {
+						const response = await route.fetch();
+						await route.fulfill({response, json: {...(await response.json()), days, used_bytes: 200, usable_bytes: 1000}});
+					});
+					await go(page, "/admin");
+					assert.match(await words(page, "#storage"), expected);
+				}
+			},
+			{login: given.admin},
 		);
 	},
 

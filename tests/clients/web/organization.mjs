@@ -341,9 +341,13 @@ await tests({
 					lines.map(one => [one.action, one.package]),
 					[["package.purge", "wrong"]],
 				);
-				await go(page, `${SETTINGS}/audit-log?phrase=nonsense`);
-				assert.match(await words(page, "[role=alert]"), /needs a qualifier/);
-				assert.equal(await page.inputValue("[name=phrase]"), "nonsense");
+				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Category]", "org")]);
+				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Pushes]", "manifest.push")]);
+				assert.equal(await page.inputValue("[name=phrase]"), "action:org -action:manifest.push");
+				assert.equal(await page.locator("tbody dd a").first().getAttribute("href"), `/${SETTINGS.split("/")[2]}`);
+				await go(page, `${SETTINGS}/audit-log?phrase=no:sense`);
+				assert.match(await words(page, "[role=alert]"), /unknown qualifier/);
+				assert.equal(await page.inputValue("[name=phrase]"), "no:sense");
 			},
 			{login, refused: answer => answer.status() === 422},
 		);

@@ -9,7 +9,7 @@ const host = new URL(given.url).host;
 async function goToDisks(page) {
 	for (let tries = 0; tries < 100; tries++) {
 		await go(page, "/admin");
-		if (/Disks\s+3 of 3 online/.test(await words(page))) return;
+		if (/Storage daemons\s+3 of 3 online/.test(await words(page))) return;
 	}
 	assert.fail(`not all disks answer: ${await words(page)}`);
 }

@@ -1,0 +1,62 @@
+// The tiles and the table of processes on /admin, and the tile of the last backup.
+import {tile} from "./chart.js";
+import {ago, badge, el, table} from "./core.js";
+
+/** @typedef {Api.RegistryProcess["kind"]} Kind */
+
+/** @type {Record<Kind, string>} */
+const LINKS = {database: "#processes", gateway: "#processes", keeper: "#processes", storage: "#disks", scanner: "/admin/scanners"};
+
+/** @param {Api.RegistryProcess["state"]} state */
+const stateBadge = state => (state === "running" ? badge(texts.states.running, "good", "done") : badge(texts.states[state], "warning", "warning"));
+
+/** @param {Kind} kind @param {Api.RegistryProcess[] | undefined} processes all of them; undefined if they are unknown */
+function processTile(kind, processes) {
+	const all = processes?.filter(one => one.kind === kind) ?? [],
+		silent = all.filter(one => one.state === "silent");
+	const show = (/** @type {string} */ value, /** @type {HTMLElement} */ mark) => tile(texts.groups[kind], value, LINKS[kind], el("div", null, mark));
+	if (!processes || all.some(one => one.state === "unknown")) return show(texts.states.unknown, badge(texts.notChecked, "warning", "warning"));
+	if (all.length === 0) return show(texts.none, kind === "scanner" ? badge(texts.notScanned) : stateBadge("silent"));
+	return show(
+		kind === "database" ? `PostgreSQL ${all[0].version}` : texts.share(all.length - silent.length, all.length),
+		silent.length > 0 ? badge(texts.silent(silent.length), "warning", "warning") : stateBadge("running"),
+	);
+}
+
+/** @param {Api.Status} status */
+function backupTile({backup, problems}) {
+	const overdue = problems.some(problem => problem.code === "backup_old"),
+		mark = backup ? badge(texts.backups[backup.kind], overdue ? "warning" : "good", overdue ? "clock" : "done") : badge(backup === null ? texts.noBackup : texts.notChecked, "warning", "warning");
+	return tile(texts.backup, backup ? ago(backup.made_at) : backup === null ? texts.none : texts.states.unknown, null, el("div", null, mark));
+}
+
+/** @param {Api.Status} status */
+export function processTiles(status) {
+	const kinds = /** @type {Kind[]} */ (Object.keys(LINKS));
+	return el("div", {class: "tiles"}, kinds.map(kind => processTile(kind, status.processes)), backupTile(status));
+}
+
+/** @param {Api.RegistryProcess} process */
+function processRow({kind, name, host, state, version, started_at, seen_at}) {
+	return el(
+		"tr",
+		null,
+		el("td", {class: "wide"}, el("span", {class: "name"}, texts.kinds[kind]), " ", el("bdi", null, name)),
+		el("td", {class: "wraps", "data-label": texts.host}, host && el("bdi", null, host)),
+		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "quiet"}, " ", texts.seen, ago(seen_at, "short"))),
+		el("td", {"data-label": texts.version}, version),
+		el("td", {class: "time", "data-label": texts.started}, started_at && ago(started_at, "short")),
+	);
+}
+
+/** Storage daemons have a table of their own. @param {Api.Status} status */
+export function processSection({processes}) {
+	const rows = processes?.filter(one => one.kind !== "storage").map(processRow);
+	return el(
+		"section",
+		{id: "processes"},
+		el("h2", null, texts.title),
+		rows && table([texts.process, texts.host, texts.state, texts.version, texts.started], rows),
+		el("p", {class: "quiet"}, rows ? texts.limits : texts.needsPrimary),
+	);
+}

@@ -1,0 +1,33 @@
+// The English texts of site/capacity.js.
+import {plural} from "./core.js";
+
+const texts = {
+	title: "Storage",
+	stored: "On the disks, without replicas",
+	unknown: "Unknown",
+	full: "Disks full",
+	now: "Now",
+	notExpected: "Not expected",
+	farAway: "In over 10 years",
+	daysLeft: (/** @type {number} */ n) => `${plural(n, "day", "days")} left`,
+	evicted: (/** @type {string} */ limit) => `Above ${limit}, layers are evicted to the bucket.`,
+	tooFewDays: (/** @type {number} */ n) => `A forecast needs ${n} days of history.`,
+	noGrowth: (/** @type {number} */ n) => `No growth in the last ${n} days.`,
+	growth: (/** @type {string} */ bytes, /** @type {number} */ n) => `At ${bytes} per day, the average of the last ${n} days.`,
+	capacity: "Used capacity",
+	used: (/** @type {string} */ used, /** @type {string} */ all, /** @type {number} */ percent) =>
+		`${used} of ${all} used. The fullest disk is ${percent}% full.`,
+	replicas: "Available replicas",
+	shared: "Replicas share a disk",
+	all: (/** @type {number} */ n) => `Every layer has ${plural(n, "replica", "replicas")}.`,
+	allOnDisks: (/** @type {number} */ n) => `Every layer on the disks has ${plural(n, "replica", "replicas")}.`,
+	allButLost: (/** @type {number} */ n) => `All layers except the lost ones have ${plural(n, "replica", "replicas")}.`,
+	allShort: (/** @type {string} */ left, /** @type {number} */ all) => `All layers have ${left} of ${all} replicas.`,
+	someShort: (/** @type {number} */ percent, /** @type {string} */ left, /** @type {number} */ all) =>
+		`About ${percent}% of the layers have ${left} of ${all} replicas.`,
+	moves: (/** @type {string} */ parts) => `Rebalancing: ${parts} partition replicas left to move.`,
+	largest: "Largest organizations and users",
+	quota: "Quota",
+	organizations: "All organizations",
+	users: "All users",
+};

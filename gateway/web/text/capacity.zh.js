@@ -1,0 +1,31 @@
+// The Chinese texts of site/capacity.js.
+const texts = {
+	title: "存储",
+	stored: "磁盘上的数据（不含副本）",
+	unknown: "未知",
+	full: "磁盘写满时间",
+	now: "已写满",
+	notExpected: "预计不会写满",
+	farAway: "10 年以后",
+	daysLeft: (/** @type {number} */ n) => `还剩 ${n} 天`,
+	evicted: (/** @type {string} */ limit) => `超过 ${limit} 后，层会被淘汰到存储桶。`,
+	tooFewDays: (/** @type {number} */ n) => `预测需要 ${n} 天的历史数据。`,
+	noGrowth: (/** @type {number} */ n) => `最近 ${n} 天没有增长。`,
+	growth: (/** @type {string} */ bytes, /** @type {number} */ n) => `按最近 ${n} 天平均每天 ${bytes} 估算。`,
+	capacity: "已用容量",
+	used: (/** @type {string} */ used, /** @type {string} */ all, /** @type {number} */ percent) =>
+		`已用 ${used}，共 ${all}。最满的磁盘已用 ${percent}%。`,
+	replicas: "可用副本",
+	shared: "多个副本在同一磁盘上",
+	all: (/** @type {number} */ n) => `每个层都有 ${n} 个副本。`,
+	allOnDisks: (/** @type {number} */ n) => `磁盘上的每个层都有 ${n} 个副本。`,
+	allButLost: (/** @type {number} */ n) => `未丢失的层都有 ${n} 个副本。`,
+	allShort: (/** @type {string} */ left, /** @type {number} */ all) => `所有层都只有 ${left} 个副本（应有 ${all} 个）。`,
+	someShort: (/** @type {number} */ percent, /** @type {string} */ left, /** @type {number} */ all) =>
+		`约 ${percent}% 的层只有 ${left} 个副本（应有 ${all} 个）。`,
+	moves: (/** @type {string} */ parts) => `正在迁移：还有 ${parts} 个分区副本要移动。`,
+	largest: "占用最多的组织和用户",
+	quota: "配额",
+	organizations: "所有组织",
+	users: "所有用户",
+};

@@ -1,0 +1,23 @@
+// The English texts of site/processes.js.
+const texts = {
+	title: "Processes",
+	groups: {database: "Database", gateway: "Gateways", keeper: "Keepers", storage: "Storage daemons", scanner: "Scanners"},
+	kinds: {database: "Database", gateway: "Gateway", keeper: "Keeper", storage: "Storage daemon", scanner: "Scanner"},
+	states: {running: "Running", silent: "Not reporting", unknown: "Unknown"},
+	share: (/** @type {number} */ n, /** @type {number} */ all) => `${n} of ${all} online`,
+	silent: (/** @type {number} */ n) => `${n} not reporting`,
+	none: "None",
+	notChecked: "Not checked",
+	notScanned: "Images are not scanned",
+	backup: "Last backup",
+	backups: {files: "In files", bucket: "In the bucket", wal: "WAL archive"},
+	noBackup: "No backup is recorded",
+	process: "Process",
+	host: "Host",
+	state: "Status",
+	version: "Version",
+	started: "Started",
+	seen: "Last seen ",
+	limits: "A stopped gateway or keeper leaves this list after an hour. This page does not check the free space on the database's disk, or whether clients can reach each gateway.",
+	needsPrimary: "The processes are unknown while the primary database is unreachable.",
+};

@@ -1,0 +1,23 @@
+// The Chinese texts of site/processes.js.
+const texts = {
+	title: "进程",
+	groups: {database: "数据库", gateway: "网关", keeper: "Keeper", storage: "存储服务", scanner: "扫描器"},
+	kinds: {database: "数据库", gateway: "网关", keeper: "Keeper", storage: "存储服务", scanner: "扫描器"},
+	states: {running: "运行中", silent: "未上报", unknown: "未知"},
+	share: (/** @type {number} */ n, /** @type {number} */ all) => `${n} / ${all} 在线`,
+	silent: (/** @type {number} */ n) => `${n} 个未上报`,
+	none: "无",
+	notChecked: "未检查",
+	notScanned: "镜像不会被扫描",
+	backup: "上次备份",
+	backups: {files: "保存为文件", bucket: "保存在存储桶中", wal: "WAL 归档"},
+	noBackup: "没有备份记录",
+	process: "进程",
+	host: "主机",
+	state: "状态",
+	version: "版本",
+	started: "启动时间",
+	seen: "最后上报：",
+	limits: "已停止的网关或 Keeper 会在一小时后从列表中移除。此页面不检查数据库磁盘的剩余空间，也不检查客户端能否访问每个网关。",
+	needsPrimary: "主数据库无法访问期间，进程的状态未知。",
+};
