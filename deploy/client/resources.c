@@ -372,3 +372,18 @@ void mention_cleanup_pause(const json_t *response)
 	       or_else(string_at(response, "cleanup_pause.until"),
 		       "a silent second site reports or is removed"));
 }
+
+void mention_partial_matches(const json_t *list)
+{
+	size_t images = 0;
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		images += (size_t)json_integer_value(member(json_array_get(list, i), "images"));
+	if (images > 0)
+		notice("%s %s other tags, such as %s. An image is deleted only if all of "
+		       "its tags match; add a pattern for the other tags.",
+		       counted(images, "image"),
+		       images == 1 ? "matches, but is kept because it has"
+				   : "match, but are kept because they have",
+		       text_at(json_array_get(list, 0), "other_tag"));
+}

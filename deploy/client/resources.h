@@ -67,3 +67,5 @@ json_t *find_undeleted_versions(const char *package, size_t first);
 
 /* Tells the user, once, if this response says that cleanup is paused. */
 void mention_cleanup_pause(const json_t *response);
+/* Explains a list of the API's `partial_matches` objects, unless it is empty. */
+void mention_partial_matches(const json_t *list);

@@ -483,13 +483,24 @@ static int await_remove(struct bulk *b, const struct retention_image *image,
 	return 0;
 }
 
+static void count_partial_match(struct bulk_page *page, const struct retention_image *image)
+{
+	if (page == NULL || !image->released || image->other_tag == NULL)
+		return;
+	if (page->partial_matches++ == 0)
+		page->other_tag = image->other_tag;
+}
+
 static int await_image(struct bulk *b, const struct retention_image *image)
 {
 	const char *reason;
 	struct cascade cascade = {0};
 	int rc;
 
-	if (!matches(b, image) || !is_requested(b, image->id))
+	if (image == NULL || !is_requested(b, image->id))
+		return 0;
+	count_partial_match(b->page, image);
+	if (!matches(b, image))
 		return 0;
 	rc = await_is_kept(b, image);
 	if (rc != 0)

@@ -62,6 +62,9 @@ struct bulk_page {
 	struct bulk_effect *effect; /* in the arena */
 	size_t count;
 	int64_t looked_at;
+	/* The images that are not selected only because of a tag that matches no pattern. */
+	int64_t partial_matches;
+	const char *other_tag; /* one such tag, or NULL */
 };
 
 /* Processes the page at *cursor and advances the cursor. ERR_NOT_FOUND: no such package. */

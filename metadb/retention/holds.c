@@ -35,7 +35,10 @@ int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id
 	return await_db_page(
 		db, a,
 		DB_READ("SELECT digest_text(algorithm, digest) AS digest, cluster, until, "
-			"since FROM retention_hold h WHERE package_id = $1 AND until > now() "
+			"since, c.renewed_at, hold_cluster_overdue(c) IS TRUE AS overdue "
+			"FROM retention_hold h LEFT JOIN hold_cluster c "
+			"ON c.account_id = h.creator_id AND c.name = h.cluster "
+			"WHERE package_id = $1 AND until > now() "
 			"ORDER BY h.algorithm, h.digest, h.cluster OFFSET $2 LIMIT $3",
 			package_id, skip, most),
 		DB_READ("SELECT count(*) FROM retention_hold "

@@ -249,6 +249,27 @@ static enum retention_why guard(const struct retention_case *c, const struct cla
 	return image->attached && !c->bulk ? RETENTION_PART : RETENTION_DELETE;
 }
 
+/* Records what the rules alone say about an image's tags. */
+static void summarize_claims(const struct retention_case *c, const struct claim *claim,
+			     size_t count)
+{
+	struct retention_image *image = claim->image;
+	const char *unmatched = NULL;
+
+	image->expired = true;
+	image->matched = image->released = false;
+	for (size_t i = 0; i < count; i++) {
+		enum retention_why why = evaluate_claim(c, &claim[i]);
+
+		image->expired &= why == RETENTION_DELETE;
+		image->released |= why == RETENTION_DELETE;
+		image->matched |= why != RETENTION_NO_RULE;
+		if (why == RETENTION_NO_RULE && unmatched == NULL)
+			unmatched = claim[i].tag;
+	}
+	image->other_tag = image->matched ? unmatched : NULL;
+}
+
 /* Records the first reason for keeping an image. Safeguards take precedence over rules. */
 static void evaluate_image(const struct retention_case *c, const struct claim *claim,
 			   size_t count)
@@ -258,9 +279,7 @@ static void evaluate_image(const struct retention_case *c, const struct claim *c
 	image->why = RETENTION_DELETE;
 	image->rule = claim->rule;
 	image->tag = NULL;
-	image->expired = true;
-	for (size_t i = 0; i < count; i++)
-		image->expired &= evaluate_claim(c, &claim[i]) == RETENTION_DELETE;
+	summarize_claims(c, claim, count);
 	for (size_t pass = 0; pass < 2; pass++) {
 		for (size_t i = 0; i < count && image->why == RETENTION_DELETE; i++) {
 			image->why =

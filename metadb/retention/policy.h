@@ -26,6 +26,7 @@ enum retention_why {
 	RETENTION_PULLED,
 	RETENTION_PAUSED, /* its last pull may be unknown */
 };
+#define RETENTION_REASONS (RETENTION_PAUSED + 1)
 extern const char *const retention_reason_names[];
 
 /* Must it stay even if a cascade would delete it? */
@@ -72,6 +73,9 @@ struct retention_image {
 	bool expired;			   /* rules would delete it if nothing else kept it */
 	const struct retention_rule *rule; /* the matching rule, or NULL */
 	const char *tag;		   /* the tag that keeps it, or NULL */
+	bool matched;			   /* a rule matches it, or at least one of its tags */
+	bool released;			   /* and none of that rule's keep conditions applies */
+	const char *other_tag;		   /* of a matched image: a tag that no rule matches */
 	struct retention_image *unit;	   /* it is counted as this image: itself or a holder */
 	enum retention_group group;	   /* its own; it is counted in that of its unit */
 

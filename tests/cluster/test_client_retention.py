@@ -51,6 +51,23 @@ def test_retention_uses_the_minimum_age_that_applies(packhouse, owner):
     assert f"The settings of {owner.org} also apply (1 rule," in packhouse("retention", "show", package)
 
 
+def test_images_that_are_kept_for_their_other_tags_are_explained(packhouse, owner):
+    package = f"{owner.org}/app"
+    for tag in ("pr-1", "pr-2", "pr-3", "stable"):
+        push(owner, package, tag)
+    for number in (1, 2):
+        packhouse("tag", "set", package, f"sha-{number}", f"pr-{number}")
+    explanation = "2 images match, but are kept because they have other tags, such as sha-2."
+    prune = ("version", "prune", package, "--tag", "pr-*", "--dry-run")
+    assert explanation in packhouse.attempt(*prune).stderr
+    for more in (("--tag", "sha-*"), ("--older-than", "1d")):
+        assert "other tags" not in packhouse.attempt(*prune, *more).stderr
+    added = packhouse.attempt("retention", "add", package, "prs", "--tag", "pr-*", "--keep", "1", "--yes")
+    assert explanation in added.stderr
+    preview = packhouse("api", f"orgs/{owner.org}/retention/preview", "--method", "POST", "--data", "{}")
+    assert json.loads(preview)["packages"][0]["kept_matches"] == {"minimum_age": 1}
+
+
 def test_retention_set_names_the_patterns_that_it_removes(packhouse, owner):
     change = ("retention", "set", owner.org)
     packhouse(*change, "--immutable", "v*", "--immutable", "r*", "--protect", "latest", "--yes")

@@ -272,6 +272,8 @@ def test_running_images_are_held_under_the_names_that_pods_use(world, hold, upst
     wait_for_problem(world.cluster, "holds_not_renewed", f"-prod of {world.owner.login}")
     cluster, _ = json.loads(hold("clusters", "--json").stdout)
     assert (cluster["name"], cluster["days"], cluster["overdue"]) == ("-prod", 14, True)
+    [held] = world.owner.get(f"orgs/{world.org}/packages/container/library%2Fopen/holds")
+    assert (held["renewed_at"], held["overdue"]) == (cluster["renewed_at"], True)
     assert "there is no cluster -prod" in hold("retire", "--", "-prod", user=cache.owner).stderr
     assert hold("retire", "--", "-prod").returncode == 0
     ok(world.cluster.admin("DELETE", "holds/other"), 204)

@@ -81,22 +81,26 @@ void retention_show(void)
 }
 
 struct preview {
-	json_t *images;
+	json_t *images, *partial_matches;
 	int64_t longest_age; /* the longest minimum age of a package, in seconds */
 };
 
 /* Combines all pages of a preview. */
 static struct preview preview(const char *path, json_t *trial)
 {
-	struct preview all = {pack("[]"), 0};
+	struct preview all = {pack("[]"), pack("[]"), 0};
 	const json_t *page;
-	size_t pages = 0;
+	json_t *package;
+	size_t pages = 0, i;
 	int64_t age;
 
 	do {
 		page = request("POST", format("%s/preview", path), trial);
 		mention_cleanup_pause(page);
 		json_array_extend(all.images, member(page, "images"));
+		json_array_foreach(member(page, "packages"), i, package)
+			json_array_append(all.partial_matches,
+					  member(package, "partial_matches"));
 		age = json_integer_value(member(page, "minimum_age_seconds"));
 		if (age > all.longest_age && age <= MINIMUM_AGE_MAX / 1000)
 			all.longest_age = age;
@@ -236,14 +240,17 @@ static json_t *document_from_file(void)
 
 void retention_preview(void)
 {
-	json_t *trial = document_from_file(), *images;
+	json_t *trial = document_from_file();
+	struct preview found;
 
 	json_object_update(trial, pack("{ss* sb}", "at", option_time("--in", 1), "kept",
 				       option("--kept") != NULL));
-	images = preview(retention_path(), trial).images;
-	show_images(images);
+	found = preview(retention_path(), trial);
+	show_images(found.images);
+	mention_partial_matches(found.partial_matches);
 	warn_about_shadowed_rules(trial);
-	if (json_array_size(images) == 0 && option("--in") == NULL && option("--json") == NULL)
+	if (json_array_size(found.images) == 0 && option("--in") == NULL &&
+	    option("--json") == NULL)
 		notice("No image is due for deletion now. To preview a later time, add --in.");
 }
 
@@ -329,6 +336,7 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 	later = preview(path, trial).images;
 	if (option("--json") == NULL && json_array_size(later) > 0)
 		print_schedule(now.images, later);
+	mention_partial_matches(now.partial_matches);
 	warn_about_shadowed_rules(changes);
 	summary = format(
 		"The retention settings of %s will delete %s now. The total will be %zu once "

@@ -269,6 +269,7 @@ static void report_page(const json_t *page)
 static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 			    json_t *outcome)
 {
+	json_t *partial_matches = pack("[]");
 	const json_t *page;
 	size_t pages = 0;
 
@@ -279,9 +280,12 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 		add_outcome(outcome, page);
 		if (member(extra, "dry_run") == NULL)
 			report_page(page);
+		else
+			json_array_append(partial_matches, member(page, "partial_matches"));
 		json_object_set(extra, "cursor", member(page, "cursor"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
+	mention_partial_matches(partial_matches);
 }
 
 /* Names the confirmed versions that the registry did not delete. */

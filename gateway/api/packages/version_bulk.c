@@ -181,6 +181,11 @@ static int await_reply(struct request *rq, const struct bulk_request *q,
 	size_t work = 0;
 	int rc = q->unpulled != 0 ? await_cleanup_pause_into(rq->worker->metadb, json) : 0;
 
+	if (page->partial_matches > 0)
+		json_object_set_new(json, "partial_matches",
+				    json_pack("{s:I, s:s}", "images",
+					      (json_int_t)page->partial_matches, "other_tag",
+					      page->other_tag));
 	for (size_t i = 0; rc == 0 && i < page->count; i++) {
 		const struct bulk_effect *e = &page->effect[i];
 		json_t *tags = api_version_words(e->tags), *to = list[e->outcome];

@@ -129,6 +129,38 @@ static json_t *image_json(struct request *rq, const char *package,
 			 i->rule != NULL ? i->rule->name : NULL, "tag", i->tag);
 }
 
+/* The images that a rule matches but that are kept. */
+struct kept_matches {
+	int64_t count[RETENTION_REASONS];
+	int64_t partial;
+	const char *other_tag;
+};
+
+/* A tag without a rule takes precedence, because most other reasons end by themselves. */
+static void count_kept_match(struct kept_matches *kept, const struct retention_image *image)
+{
+	if (image->other_tag != NULL && kept->partial++ == 0)
+		kept->other_tag = image->other_tag;
+	if (image->other_tag == NULL && image->matched && image->why != RETENTION_DELETE)
+		kept->count[image->why]++;
+}
+
+static json_t *with_kept_matches(json_t *package, const struct kept_matches *kept)
+{
+	json_t *reasons = json_object();
+
+	for (int why = 0; why < RETENTION_REASONS; why++)
+		if (kept->count[why] > 0)
+			json_object_set_new(reasons, retention_reason_names[why],
+					    json_integer(kept->count[why]));
+	json_object_set_new(package, "kept_matches", reasons);
+	if (kept->partial > 0)
+		json_object_set_new(package, "partial_matches",
+				    json_pack("{s:I, s:s}", "images", (json_int_t)kept->partial,
+					      "other_tag", kept->other_tag));
+	return package;
+}
+
 /* Evaluates one package and lists its images, starting at the cursor. Returns 0 or an error. */
 static int await_preview_package(struct request *rq, struct preview *p, int64_t package_id,
 				 const char *name)
@@ -137,6 +169,7 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 	const struct retention_image **to_delete;
 	struct retention_evaluation course;
 	struct retention_freed freed;
+	struct kept_matches kept = {0};
 	size_t n = 0, i;
 	int64_t last = 0;
 	int rc = await_retention_evaluate(rq->worker->metadb, a, package_id, &p->draft, p->at,
@@ -154,6 +187,7 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 		if (p->below != 0 && image->id >= p->below)
 			continue;
 		last = image->id;
+		count_kept_match(&kept, image);
 		if (image->why == RETENTION_DELETE)
 			to_delete[n++] = image;
 		if (image->why != RETENTION_DELETE && !p->kept)
@@ -167,12 +201,14 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 	if (rc == 0)
 		rc = await_retention_freed(rq->worker->metadb, package_id, to_delete, n,
 					   &freed);
-	if (rc == 0 && c->count > 0)
-		json_array_append_new(
-			p->found, json_pack("{s:s, s:I, s:I, s:I, s:I}", "name", name, "images",
+	if (rc == 0 && c->count > 0) {
+		json_t *package = json_pack("{s:s, s:I, s:I, s:I, s:I}", "name", name, "images",
 					    (json_int_t)c->count, "deleted", (json_int_t)n,
 					    "deleted_versions", (json_int_t)freed.versions,
-					    "freed_size", (json_int_t)freed.bytes));
+					    "freed_size", (json_int_t)freed.bytes);
+
+		json_array_append_new(p->found, with_kept_matches(package, &kept));
+	}
 	arena_free(a);
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
