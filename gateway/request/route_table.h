@@ -174,6 +174,7 @@
 #define ROUTES_REMOTES(P, READ, WRITE) \
 	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list) \
 	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create) \
+	ROUTE(POST,   P "/remotes/test",                  WRITE,           api_remote_test_draft) \
 	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get) \
 	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch) \
 	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,           api_remote_delete) \
@@ -301,6 +302,7 @@ ROUTE(GET,    "/settings/profile",                  PAGE,            web_profile
 ROUTE(GET,    "/settings/security",                 PAGE,            web_security_get)
 ROUTE(GET,    "/settings/deleted",                  PAGE,            web_own_deleted_get)
 ROUTE(GET,    "/settings/storage",                  PAGE,            web_own_storage_get)
+ROUTE(GET,    "/settings/retention",                PAGE,            web_own_storage_get)
 ROUTE(GET,    "/settings/inventory",                PAGE,            web_inventory_get)
 ROUTE(GET,    "/settings/policy",                   PAGE,            web_own_policy_get)
 ROUTE(GET,    "/settings/hooks",                    PAGE,            web_own_hooks_get)
@@ -312,6 +314,7 @@ ROUTE(GET,    "/organizations/{org}/settings/roles", PAGE,           web_package
 ROUTE(GET,    "/organizations/{org}/settings/robots", PAGE,          web_robots_get)
 ROUTE(GET,    "/organizations/{org}/settings/deleted", PAGE,         web_deleted_get)
 ROUTE(GET,    "/organizations/{org}/settings/storage", PAGE,         web_storage_get)
+ROUTE(GET,    "/organizations/{org}/settings/retention", PAGE,       web_storage_get)
 ROUTE(GET,    "/organizations/{org}/settings/policy", PAGE,          web_policy_get)
 ROUTE(GET,    "/organizations/{org}/settings/hooks", PAGE,           web_hooks_get)
 ROUTE(GET,    "/organizations/{org}/settings/remotes", PAGE,         web_remotes_get)
@@ -471,6 +474,8 @@ ROUTES_REMOTES("/api/v3/orgs/{org}", ORG_PACKAGES, ORG_REMOTES)
 ROUTES_REMOTES("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN)
 ROUTES_REMOTES("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS)
 ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list)
+ROUTE(POST,   "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_create)
+ROUTE(POST,   "/api/v3/admin/remotes/test",         SITE_ADMIN,      api_remote_test_draft)
 ROUTE(GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get)
 ROUTE(PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put)
 ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/listing", SITE_ADMIN, api_import_list)

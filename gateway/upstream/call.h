@@ -161,6 +161,7 @@ typedef int credential_fn(struct call *c, const char **value, int64_t *lifetime)
 int await_cached_credential(struct call *c, const char *key, credential_fn *await_fetch,
 			    const char **value) MUST_CHECK;
 void token_cache_forget(const struct call *c, const char *value);
+void token_cache_forget_remote(int64_t remote_id);
 void token_cache_clear(void);
 
 /* session.c */

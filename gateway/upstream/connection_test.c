@@ -70,6 +70,13 @@ static int await_test_tag(struct worker *w, struct arena *a, const struct remote
 	return rc == ERR_UPSTREAM ? 0 : rc;
 }
 
+int64_t upstream_draft_id(void)
+{
+	static int64_t last;
+
+	return --last;
+}
+
 int await_upstream_test(struct worker *w, struct arena *a, const struct remote *remote,
 			const char *name, const char *tag, struct upstream_test *out)
 {

@@ -79,7 +79,10 @@ void call_release_session(struct call *c)
 {
 	if (c->probe)
 		c->session->next_probe_ms = clock_now_ms() + PROBE_SECONDS * INT64_C(1000);
-	c->session->users--;
+	if (--c->session->users == 0 && c->remote->id < 0) {
+		token_cache_forget_remote(c->remote->id);
+		session_free(c->session);
+	}
 	c->session = NULL;
 }
 
@@ -231,6 +234,8 @@ void await_report_outcome(struct call *c)
 	char quoted[2 * MESSAGE_MAX];
 	int rc;
 
+	if (c->remote->id < 0)
+		return;
 	/* Only its end or a test lifts a rate limit, because other requests may still succeed.
 	 */
 	if (paused && !c->test &&

@@ -163,6 +163,17 @@ void token_cache_forget(const struct call *c, const char *value)
 	}
 }
 
+void token_cache_forget_remote(int64_t remote_id)
+{
+	struct entry *e, *next;
+
+	for (e = TAILQ_FIRST(&entries); e != NULL; e = next) {
+		next = TAILQ_NEXT(e, link);
+		if (e->remote_id == remote_id && e->value != NULL)
+			entry_free(e);
+	}
+}
+
 void token_cache_clear(void)
 {
 	while (!TAILQ_EMPTY(&entries))

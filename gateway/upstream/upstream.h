@@ -160,6 +160,12 @@ int await_upstream_test(struct worker *w, struct arena *a, const struct remote *
 			const char *name, const char *tag,
 			struct upstream_test *out) MUST_CHECK;
 
+/*
+ * A new, negative ID for testing a remote that is not stored. Such a draft records no status,
+ * and its tokens are forgotten after each call, so that drafts cannot displace those of others.
+ */
+int64_t upstream_draft_id(void);
+
 /* A remote's `url` or `token_url`, and the defaults that follow from it. */
 struct upstream_url {
 	const char *url;	  /* lowercase host, no default port, no trailing slash */

@@ -64,13 +64,23 @@ int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who
 
 	if (rc < 0)
 		return rc;
-	rc = await_db_row(db, a,
-			  DB_WRITE("SELECT refusal, remote_id FROM remote_set(" ACTOR_SQL
-				   ", $5, $6, $7, $8, $9::jsonb, $10, $11)",
-				   who, change->account_id, db_id(change->id), change->version,
-				   db_int2((int)change->mode), change->fields, password,
-				   change->take_over),
-			  read_set_result, &result);
+	if (change->id == 0 && change->mode == REMOTE_CACHE)
+		rc = await_db_row(
+			db, a,
+			DB_WRITE("SELECT refusal, remote_id FROM cache_create(" ACTOR_SQL
+				 ", $5, $6, $7, $8::jsonb, $9)",
+				 who, db_id(change->account_id), change->organization,
+				 change->visibility, change->fields, password),
+			read_set_result, &result);
+	else
+		rc = await_db_row(
+			db, a,
+			DB_WRITE("SELECT refusal, remote_id FROM remote_set(" ACTOR_SQL
+				 ", $5, $6, $7, $8, $9::jsonb, $10, $11)",
+				 who, change->account_id, db_id(change->id), change->version,
+				 db_int2((int)change->mode), change->fields, password,
+				 change->take_over),
+			read_set_result, &result);
 	if (rc < 0)
 		return rc;
 	if (result.refusal == 0)

@@ -15,6 +15,8 @@ enum remote_refusal {
 	REMOTE_TOO_MANY,
 	REMOTE_ACCOUNT_HAS_RULES,
 	REMOTE_ACCOUNT_HAS_PACKAGES,
+	REMOTE_LOGIN_TAKEN,
+	REMOTE_VISIBILITY_FORBIDDEN,
 };
 
 struct remote_change {
@@ -24,6 +26,10 @@ struct remote_change {
 	const char *fields;   /* a JSON object of validated REST fields, without the password */
 	const char *password; /* in plain text; NULL: unchanged; "": none */
 	bool take_over;	      /* the actor becomes the creator */
+	/* Only for a new cache; NULL if not given. */
+	const char
+		*organization;	/* the login of an organization to create, if account_id is 0 */
+	const char *visibility; /* the organization's new default visibility */
 };
 
 struct remote_page {

@@ -164,6 +164,43 @@ def test_cache_needs_an_empty_organization_and_rules_are_limited(cluster, org):
         refused(other.post(mode), 409, "is a cache")
 
 
+def test_cache_is_created_with_its_organization_or_not_at_all(cluster, org):
+    login = f"cache-{org.owner.login}"
+    body = {"mode": "cache", "url": "https://registry.example.org", "active": False, "login": login,
+            "visibility": "internal"}
+    rejected(cluster.admin("POST", "admin/remotes", {**body, "team": "absent"}), "team", "slug of a team")
+    rejected(cluster.admin("POST", "admin/remotes", {**body, "mode": "pull"}), "mode", "must be cache")
+    ok(cluster.admin("GET", f"users/{login}"), 404)
+    created = ok(cluster.admin("POST", "admin/remotes", body), 201)
+    assert created.headers["Location"].endswith(f"/api/v3/orgs/{login}/remotes/{created.json()['id']}")
+    assert ok(cluster.admin("GET", f"orgs/{login}")).json()["default_package_visibility"] == "internal"
+    assert ok(cluster.admin("POST", "admin/remotes", body), 422).json()["errors"][0]["code"] == "already_exists"
+
+    ok(org.owner.ask("PATCH", f"orgs/{org.name}", {"package_visibilities": ["private", "internal"]}))
+    rejected(org.post(visibility="public"), "visibility", "package_visibilities")
+    rejected(org.post("pull", visibility="internal"), "visibility", "only to a new cache")
+    rejected(org.post(login=login), "login", "only to /admin/remotes")
+    assert org.owner.get(org.remotes) == []
+    org.add(visibility="internal")
+    assert org.owner.get(f"orgs/{org.name}")["default_package_visibility"] == "internal"
+
+
+def test_unsaved_remote_is_tested_within_the_address_rules(cluster, org, upstream):
+    def test(url=upstream.url, **fields):
+        return org.owner.ask("POST", f"{org.remotes}/test", {"mode": "pull", "url": url, **fields})
+
+    for password, state in ((upstream.password, "ok"), ("wrong", "unauthorized"), (upstream.password, "ok")):
+        subset(ok(test(username=upstream.username, password=password)).json(), {"ok": state == "ok", "state": state})
+    with contextlib.closing(Front(upstream.behind, host="127.0.0.2")) as outside:  # not in gateway.remote_networks
+        assert ok(test(outside.url)).json()["state"] == "refused"
+        refused(test(outside.url, allow_private_network=True), 403, "site administrator")
+        assert outside.count() == 0
+        body = {"mode": "cache", "login": "untested", "url": outside.url, "allow_private_network": True}
+        assert ok(cluster.admin("POST", "admin/remotes/test", body)).json()["ok"]
+    ok(cluster.admin("GET", "users/untested"), 404)
+    assert org.owner.get(org.remotes) == []
+
+
 def test_password_is_encrypted_and_bound_to_its_destination(cluster, org):
     path = org.add("push", **LOGIN)
     stored = "SELECT password FROM remote WHERE id = %s", int(path.rpartition("/")[2])

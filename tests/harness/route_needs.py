@@ -67,6 +67,7 @@ PACKAGE = {
 }
 REMOTES = {
     "/remotes": {"GET": 200, "POST": 422},
+    "/remotes/test": {"POST": 422},
     "/remotes/{remote_id}": {"GET": 404, "PATCH": 404, "DELETE": 404},
     "/remotes/{remote_id}/test": {"POST": 404},
     "/remotes/{remote_id}/runs": {"POST": 404},
@@ -139,6 +140,7 @@ ROUTES = {
     "/settings/security": {"GET": ("page", 200)},
     "/settings/deleted": {"GET": ("page", 200)},
     "/settings/storage": {"GET": ("page", 200)},
+    "/settings/retention": {"GET": ("page", 200)},
     "/settings/repositories": {"GET": ("page", 200)},
     "/settings/repositories/{repo}": {"GET": ("page", 200)},
     "/settings/hooks": {"GET": ("page", 200)},
@@ -151,7 +153,7 @@ ROUTES = {
         "people", "teams", "teams/{team_slug}", "repositories", "repositories/{repo}", "inventory")},
     **{f"/organizations/{{org}}/settings/{path}": {"GET": ("page", 200)}
        for path in ("profile", "packages", "roles", "robots", "deleted", "storage", "hooks", "remotes", "delegations",
-                    "sso", "audit-log", "policy", "groups")},
+                    "sso", "audit-log", "policy", "groups", "retention")},
     **{f"/{owner}/packages/container/{path}": {"GET": ("page", 200)} for owner in ("orgs/{org}", "users/{username}")
        for path in ("package/{name}/versions", "package/{name}/settings", "package/{name}/storage",
                     "package/{name}/hooks", "package/{name}/policy", "package/{name}/{id}", "package/{name}",
@@ -281,7 +283,8 @@ ROUTES = {
        for path, methods in (("", "POST"), ("/{job_id}/lease", "POST DELETE"), ("/{job_id}/manifests/{digest}", "GET"),
                              ("/{job_id}/blobs/{digest}", "GET"), ("/{job_id}/parts/{part}", "PUT"),
                              ("/{job_id}/finish", "POST"))},
-    "/api/v3/admin/remotes": {"GET": ("site", 200)},
+    "/api/v3/admin/remotes": {"GET": ("site", 200), "POST": ("site", 422)},
+    "/api/v3/admin/remotes/test": {"POST": ("site", 422)},
     "/api/v3/admin/remotes/{remote_id}/import": {"GET": ("site", 404), "PUT": ("site", 404)},
     "/api/v3/admin/remotes/{remote_id}/import/listing": {"POST": ("site", 404)},
     "/api/v3/admin/remotes/{remote_id}/import/comparison": {"POST": ("site", 404)},

@@ -73,7 +73,7 @@ ROOMS = {
     "gateway/api/retention": ["gateway/api/packages"],
     "gateway/api/hooks": ["gateway/api"],
     "gateway/api/delegations": ["gateway/api"],
-    "gateway/api/remotes": ["gateway/api", "gateway/transfer", "gateway/upstream"],
+    "gateway/api/remotes": ["gateway/api/accounts", "gateway/transfer", "gateway/upstream"],
     "gateway/api/trust": ["gateway/api/packages"],
     "gateway/api/scanner": ["gateway/api/trust", "gateway/remote/cache"],
     "gateway/api/site": ["gateway/api/tokens", "gateway/transfer"],

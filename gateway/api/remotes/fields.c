@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "gateway/api/accounts/account.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -56,6 +57,11 @@ static void set_text(struct form *f, const char *field, const char *text)
 	json_object_set_new(f->body, field, text != NULL ? json_string(text) : json_null());
 }
 
+static bool creates_organization(const struct form *f)
+{
+	return f->change->account_id == 0;
+}
+
 static int read_mode(struct form *f)
 {
 	static const char *const cache_fields[] = {
@@ -73,7 +79,10 @@ static int read_mode(struct form *f)
 	f->change->mode = cache			      ? REMOTE_CACHE
 			  : strcmp(mode, "pull") == 0 ? REMOTE_PULL
 						      : REMOTE_PUSH;
-	if (cache && request_param_maybe(f->rq, "org") == NULL)
+	if (!cache && creates_organization(f))
+		return REJECT(f, "mode",
+			      "must be cache, because a rule needs an existing account");
+	if (cache && !creates_organization(f) && request_param_maybe(f->rq, "org") == NULL)
 		return REJECT(f, "mode",
 			      "must be pull or push for a user account, because only an "
 			      "organization can be a cache");
@@ -83,6 +92,28 @@ static int read_mode(struct form *f)
 			return REJECT(f, *field, "applies only to %s",
 				      cache ? "pull and push rules" : "a cache");
 	return 0;
+}
+
+/* Moves the fields that describe a new cache's organization from the body to the change. */
+static int read_organization(struct form *f)
+{
+	const char *visibility = text_of(f, "visibility");
+	int status = 0;
+
+	if (visibility != NULL && (f->current != NULL || f->change->mode != REMOTE_CACHE))
+		return REJECT(f, "visibility",
+			      "applies only to a new cache; for an existing one, set the "
+			      "organization's default_package_visibility");
+	if (creates_organization(f))
+		f->change->organization =
+			api_account_login(f->rq, f->body, REMOTE_RESOURCE, &status);
+	else if (given(f, "login"))
+		return REJECT(f, "login", "applies only to /admin/remotes");
+	if (visibility != NULL)
+		f->change->visibility = arena_strdup(f->rq->arena, visibility);
+	json_object_del(f->body, "login");
+	json_object_del(f->body, "visibility");
+	return status;
 }
 
 /* Normalizes `url` or `token_url`. */
@@ -102,7 +133,10 @@ static int read_url(struct form *f, const char *field, struct upstream_url *url)
 		return REJECT(
 			f, field,
 			"must start with https://. For HTTP, a site administrator must add "
-			"the address to gateway.remote_networks or set allow_private_network");
+			"the address to gateway.remote_networks or set allow_private_network%s",
+			f->change->mode == REMOTE_PUSH
+				? ". For a push rule, that administrator must be an owner"
+				: "");
 	return 0;
 }
 
@@ -386,10 +420,10 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 		if (json_is_string(json_object_get(f.body, optional[i])) &&
 		    *text_of(&f, optional[i]) == '\0')
 			set_text(&f, optional[i], NULL);
-	if ((status = read_mode(&f)) != 0 || (status = read_urls(&f)) != 0 ||
-	    (status = read_api_prefix(&f)) != 0 || (status = read_ca_certificate(&f)) != 0 ||
-	    (status = read_login(&f)) != 0 || (status = read_default_path(&f)) != 0 ||
-	    (status = read_prefetch(&f)) != 0 ||
+	if ((status = read_mode(&f)) != 0 || (status = read_organization(&f)) != 0 ||
+	    (status = read_urls(&f)) != 0 || (status = read_api_prefix(&f)) != 0 ||
+	    (status = read_ca_certificate(&f)) != 0 || (status = read_login(&f)) != 0 ||
+	    (status = read_default_path(&f)) != 0 || (status = read_prefetch(&f)) != 0 ||
 	    (status = read_globs(&f, "packages", false)) != 0 ||
 	    (status = read_globs(&f, "tags", true)) != 0 ||
 	    (status = check_permissions(&f)) != 0)

@@ -4,6 +4,7 @@
 #include "gateway/api/owner.h"
 #include "gateway/api/page.h"
 #include "gateway/api/remotes/fields.h"
+#include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -11,7 +12,10 @@
 #include "gateway/request/worker.h"
 #include "gateway/upstream/upstream.h"
 #include "metadb/remotes/jobs.h"
+#include "metadb/secrets/secrets.h"
+#include "proto/base/log.h"
 #include "proto/json/json_arena.h"
+#include "proto/json/strict_json.h"
 
 static int reply_lookup_failure(struct request *rq, int rc)
 {
@@ -79,6 +83,11 @@ static int reply_refusal(struct request *rq, enum remote_refusal refusal)
 		return api_json_wrong(
 			rq, REMOTE_RESOURCE, "team",
 			"must be the slug of a team in this organization, or null");
+	case REMOTE_LOGIN_TAKEN:
+		return api_json_invalid(rq, REMOTE_RESOURCE, "login", "already_exists");
+	case REMOTE_VISIBILITY_FORBIDDEN:
+		return api_json_wrong(rq, REMOTE_RESOURCE, "visibility",
+				      "must be one of the organization's package_visibilities");
 	case REMOTE_TOO_MANY:
 		return api_json_refuse(
 			rq, REMOTE_RESOURCE, "url", "custom",
@@ -129,6 +138,12 @@ int api_remote_create(struct request *rq)
 	if (status != 0)
 		return status;
 	uri_split(rq->head->target, &path, &query);
+	if (change.organization != NULL) {
+		const char *own =
+			arena_printf(rq->arena, "/api/v3/orgs/%s/remotes", change.organization);
+
+		path = (struct slice){own, strlen(own)};
+	}
 	reply_header(rq, "Location", "%s%.*s/%lld", request_base_url(rq), (int)path.len,
 		     path.data, (long long)change.id);
 	return await_reply_remote(rq, 201, change.id);
@@ -213,13 +228,80 @@ static int read_package_name(struct request *rq, const struct remote *remote, co
 	return 0;
 }
 
+static int await_reply_test(struct request *rq, const struct remote *remote, const char *name,
+			    const char *tag)
+{
+	struct upstream_test result;
+	int rc = await_upstream_test(rq->worker, rq->arena, remote, name, tag, &result);
+
+	if (rc < 0)
+		return reply_failure(rq, rc, "testing a remote");
+	return api_json_reply(rq, 200,
+			      json_pack("{s:b, s:s, s:s?, s:s?}", "ok", result.ok, "state",
+					remote_state_name(result.state), "message",
+					result.message, "digest", result.digest));
+}
+
+/* The part of a validated change that a test of the login needs, without the password. */
+static struct remote draft_of(struct arena *a, const struct remote_change *change)
+{
+	const json_t *fields = arena_own_json(a, json_loads(change->fields, 0, NULL));
+	const char *username = strict_json_text(fields, "username");
+	const char *prefix = strict_json_text(fields, "api_prefix");
+	const char *auth = strict_json_text(fields, "auth");
+
+	return (struct remote){
+		.id = upstream_draft_id(),
+		.account_id = change->account_id,
+		.mode = change->mode,
+		.enabled = true,
+		.active = true,
+		.url = strict_json_text(fields, "url"),
+		.api_prefix = prefix != NULL ? prefix : "",
+		.username = username != NULL ? username : "",
+		.auth = auth != NULL && strcmp(auth, "aws") == 0 ? REMOTE_AUTH_AWS
+								 : REMOTE_AUTH_BASIC,
+		.token_url = strict_json_text(fields, "token_url"),
+		.ca_certificate = strict_json_text(fields, "ca_certificate"),
+		.allow_private_network =
+			json_is_true(json_object_get(fields, "allow_private_network")),
+	};
+}
+
+/* The fields pass the same checks as those of a new remote, so a test reaches no other address.
+ */
+int api_remote_test_draft(struct request *rq)
+{
+	static struct api_slots tests = {
+		.what = "connection tests", .total = 8, .per_caller = 2, .wait_ms = 10000};
+	struct remote_change change = {0};
+	struct retention_owner owner;
+	struct remote draft;
+	int rc, status = await_api_owner(rq, &owner);
+
+	change.account_id = owner.account_id;
+	if (status != 0 || (status = await_api_remote_fields(rq, NULL, &change)) != 0 ||
+	    (status = await_api_slot(rq, &tests)) != 0)
+		return status;
+	draft = draft_of(rq->arena, &change);
+	/* The client decrypts the password, so the caller's text must not pass for a stored
+	 * one. */
+	draft.password = change.password != NULL ? change.password : "";
+	rc = await_secret_encrypt(rq->worker->metadb, rq->arena, SECRET_REMOTE_PASSWORD,
+				  &draft.password);
+	if (rc < 0)
+		return reply_failure(rq, rc, "testing a remote");
+	log_at(LOG_INFO, "testing an unsaved remote", "user_id=%lld host=%s",
+	       (long long)rq->caller->account_id, upstream_host(rq->arena, &draft));
+	return await_reply_test(rq, &draft, NULL, NULL);
+}
+
 int api_remote_test(struct request *rq)
 {
 	const char *name = json_string_value(json_object_get(rq->said, "package"));
 	const char *tag = json_string_value(json_object_get(rq->said, "tag"));
-	struct upstream_test result;
 	struct remote remote;
-	int rc, status = await_find_remote(rq, &remote);
+	int status = await_find_remote(rq, &remote);
 
 	if (status == 0 && name != NULL)
 		status = read_package_name(rq, &remote, "package", &name);
@@ -229,14 +311,7 @@ int api_remote_test(struct request *rq)
 		return api_json_wrong(rq, REMOTE_RESOURCE, "package", "is required with a tag");
 	if (tag != NULL && !tag_valid(tag, strlen(tag)))
 		return api_json_wrong(rq, REMOTE_RESOURCE, "tag", "must be a tag such as v1.2");
-	rc = await_upstream_test(rq->worker, rq->arena, &remote, name,
-				 tag != NULL ? tag : "latest", &result);
-	if (rc < 0)
-		return reply_failure(rq, rc, "testing a remote");
-	return api_json_reply(rq, 200,
-			      json_pack("{s:b, s:s, s:s?, s:s?}", "ok", result.ok, "state",
-					remote_state_name(result.state), "message",
-					result.message, "digest", result.digest));
+	return await_reply_test(rq, &remote, name, tag != NULL ? tag : "latest");
 }
 
 int api_remote_run(struct request *rq)

@@ -261,6 +261,37 @@ BEGIN
 	remote_id := r.id;
 END $$;
 
+-- Creates a cache as remote_set() does. In the same transaction, it creates the organization p_login with the actor as
+-- its owner if p_account is NULL, and sets the default visibility unless p_visibility is NULL. A refusal undoes all.
+CREATE OR REPLACE FUNCTION cache_create(p_who actor, p_account bigint, p_login text, p_visibility text, p_changes jsonb,
+	p_password text, OUT refusal integer, OUT remote_id bigint)
+LANGUAGE plpgsql AS $$
+DECLARE
+	organization bigint := p_account;
+BEGIN
+	IF organization IS NULL THEN
+		SELECT o.id INTO organization FROM account a, organization_create(p_who, p_login, NULL, a.login) o
+		WHERE a.id = p_who.account_id;
+	END IF;
+	IF organization IS NULL THEN
+		refusal := :REMOTE_LOGIN_TAKEN;
+		RETURN;
+	END IF;
+	SELECT * INTO refusal, remote_id
+	FROM remote_set(p_who, organization, NULL, 0, :REMOTE_CACHE::smallint, p_changes, p_password, true);
+	IF refusal = 0 AND p_visibility IS NOT NULL THEN
+		refusal := CASE organization_edit(p_who, organization, jsonb_build_object('default_visibility',
+			CASE p_visibility WHEN 'public' THEN :VISIBILITY_PUBLIC
+				WHEN 'internal' THEN :VISIBILITY_INTERNAL ELSE :VISIBILITY_PRIVATE END))
+			WHEN 0 THEN 0 WHEN 3 THEN :REMOTE_VISIBILITY_FORBIDDEN ELSE :REMOTE_NOT_OWNER END;
+	END IF;
+	IF refusal <> 0 THEN
+		RAISE EXCEPTION 'the cache was refused' USING ERRCODE = 'PH422';
+	END IF;
+EXCEPTION WHEN SQLSTATE 'PH422' THEN
+	remote_id := NULL;
+END $$;
+
 -- Deletes a remote. Returns 0 if it is gone, and 1 for a cache that has packages unless p_purge is set. With p_purge it
 -- stops the cache and permanently deletes up to 200 of its packages; 2 means that it must be called again. It returns 3
 -- for a cache that a mirror uses, because the organization's members could then push images under the mirrored names.
