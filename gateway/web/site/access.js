@@ -31,15 +31,15 @@ function grantRow({name: who, note, role, path: where}) {
 /**
  * A list of grants, and a form that adds one.
  * @param {Grant[]} grants @param {number} total @param {HTMLInputElement[]} found the field for a new one
- * @param {(text: string) => string} pathOf @param {boolean} withRole
+ * @param {(text: string) => string | Promise<string>} pathOf @param {boolean} withRole
  */
 function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	const role = choice(s.role, ROLES, "read", () => undefined),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		submit = el("button", {type: "submit"}, s.add);
-	const add = () => save(() => grant(pathOf(input.value.trim()), withRole ? role.value : null));
+	const add = () => save(async () => grant(await pathOf(input.value.trim()), withRole ? role.value : null));
 	const unknown = (/** @type {string} */ text) =>
-		input.id !== "grantee" ? t.noSuchRepository(text) : text.includes("/") ? t.noSuchTeam(text) : t.noSuchUser(text);
+		input.id !== "grantee" ? t.noSuchRepository(text) : unknownGrantee(text);
 	return [
 		grants.length > 0 && el("ul", {class: "grants"}, grants.map(grantRow)),
 		total > grants.length && el("p", {class: "quiet"}, t.andMore(total - grants.length)),
@@ -66,6 +66,28 @@ function personFinder(id, teams) {
 	});
 }
 
+/** @param {string} text */
+function unknownGrantee(text) {
+	if (text.includes("/")) return t.noSuchTeam(text);
+	return text.startsWith("@") || about.owner.type !== "Organization" ? t.noSuchUser(text.replace(/^@/, "")) : s.noSuchGrantee(text);
+}
+
+/** Resolves ORG/TEAM, @USER, or a plain name that belongs to only one of the two. @param {string} text */
+async function granteePath(text) {
+	const [, organization, at, who] = /** @type {string[]} */ (/^(?:@?([^/]*)\/|(@))?(.*)$/.exec(text.toLowerCase()));
+	if ((organization ?? owner) !== owner) throw fieldError("grantee", s.foreignTeam(owner));
+	const encoded = encodeURIComponent(who);
+	if (at || about.owner.type !== "Organization") return `access/${organization ? "teams" : "users"}/${encoded}`;
+	// A package's admin who is not a member of the organization cannot list its teams.
+	const teams = await api(`orgs/${owner}/teams?per_page=100&q=${encoded}`).catch(error => (error.status === 403 ? null : nullIfNotFound(error)));
+	/** @type {Api.Team | undefined} */
+	const team = teams?.data.find((/** @type {Api.Team} */ one) => [one.slug, one.name.toLowerCase()].includes(who));
+	if (!team) return `access/${organization ? "teams" : "users"}/${encoded}`;
+	if (!organization && (await api(`users/${encoded}`).catch(nullIfNotFound))?.data.type === "User")
+		throw fieldError("grantee", s.ambiguousGrantee(`${owner}/${team.slug}`, who));
+	return `access/teams/${team.slug}`;
+}
+
 function ownList() {
 	const {people, teams, people_count: number, teams_count: more} = about.access,
 		inOrganization = about.owner.type === "Organization";
@@ -90,10 +112,7 @@ function ownList() {
 			grants,
 			number + more,
 			personFinder("grantee", inOrganization),
-			text =>
-				text.includes("/")
-					? `access/teams/${encodeURIComponent(text.replace(/^.*\//, ""))}`
-					: `access/users/${encodeURIComponent(text)}`,
+			granteePath,
 			true,
 		),
 		el("p", {class: "quiet"}, s.rolesWhy),

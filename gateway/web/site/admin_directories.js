@@ -1,5 +1,5 @@
 // /admin/directories: adds, edits, tests and syncs LDAP directories.
-import {ago, badge, card, choice, confirmDialog, el, field, fill, icon, notice, showDialog, showInfo, t} from "./core.js";
+import {ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, notice, showDialog, showInfo, t} from "./core.js";
 import {admin, adminPage, menuItem} from "./admin.js";
 
 const PATH = "admin/directories";
@@ -8,7 +8,7 @@ const REQUIRED = ["url", "base_dn"];
 /** Sends only the edited fields. An emptied field returns to its default. @param {Api.Directory | null} old */
 async function edit(old) {
 	/** @type {Record<string, any>} */
-	const values = {enabled: true, sync_interval: 600, ...old};
+	const values = {enabled: true, ...old, sync_interval: formatDuration(old?.sync_interval ?? 600)};
 	/** @type {Record<string, any>} */
 	const inputs = {};
 	/** @param {keyof typeof texts.labels} name @param {any} input */
@@ -31,13 +31,13 @@ async function edit(old) {
 		text("login_attribute"),
 		text("group_base_dn"),
 		text("group_filter"),
-		text("sync_interval", {type: "number", required: true, min: "10", max: "86400"}),
+		text("sync_interval", {required: true}),
 		el("div", {class: "choices"}, checkbox("link_by_username"), checkbox("enabled")),
 	];
 	/** @param {any} input */
 	const read = input => {
 		if (input.type === "checkbox") return input.checked;
-		return input.type === "number" ? Number(input.value) : (input.type === "password" ? input.value : input.value.trim()) || null;
+		return (input.type === "password" ? input.value : input.value.trim()) || null;
 	};
 	const initial = Object.fromEntries(Object.entries(inputs).map(([name, input]) => [name, old ? read(input) : null]));
 	const save = () => {

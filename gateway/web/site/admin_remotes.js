@@ -86,20 +86,9 @@ function mirrorRow({host, organization, organization_deleted, server_name}, edit
 	);
 }
 
-/** Creates the organization of a cache, and continues in its settings. @param {string} mine the owner */
-async function newCache(mine) {
-	const login = el("input", {id: "org-login", name: "login", ...NAME, required: true, maxlength: "39", placeholder: "dockerhub"});
-	const {data} = await showDialog(
-		texts.newCache,
-		[el("p", null, texts.newCacheWhy), field(texts.organization, login, texts.loginWhy(location.host))],
-		texts.createOrganization,
-		() => admin("admin/organizations", {method: "POST", body: {login: login.value.trim(), admin: mine}}),
-		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule}},
-	);
-	location.assign(`/organizations/${data.login}/settings/remotes#cache`);
-}
+const newCache = async () => (await import("./remote_form.js")).createCache();
 
-adminPage(async ({user, read_only}) => {
+adminPage(async ({read_only}) => {
 	const [remotes, found] = await Promise.all([allRemotes(), admin("admin/mirrors?per_page=100")]);
 	/** @type {Api.Mirror[]} */
 	const mirrors = found.data;
@@ -116,7 +105,7 @@ adminPage(async ({user, read_only}) => {
 		el(
 			"section",
 			{class: "part"},
-			el("div", {class: "tools"}, el("h2", null, texts.remotes), mayChange && openedBy("#new", button(texts.newCache, () => newCache(user?.login ?? "")))),
+			el("div", {class: "tools"}, el("h2", null, texts.remotes), mayChange && openedBy("#new", button(texts.newCache, newCache))),
 			remotes.length > 0 ? remoteTable(remotes, addressOf, true) : el("p", {class: "quiet"}, texts.noRemotes),
 		),
 	];

@@ -1,6 +1,6 @@
 // /admin/sign-in: the site's sign-in policy. Saving sends only the edited fields.
 import {admin, adminPage} from "./admin.js";
-import {card, el, field, onSubmit, showToast, t} from "./core.js";
+import {card, el, field, onSubmit, showToast, splitList, t} from "./core.js";
 
 const PATH = "admin/sign-in-policy";
 
@@ -26,7 +26,7 @@ adminPage(async ({read_only}) => {
 	const values = () => ({
 		password_sign_in: passwords.checked,
 		owner_invitations: invitations.checked,
-		emergency_accounts: emergency.value.split(/[\s,]+/).filter(Boolean),
+		emergency_accounts: splitList(emergency.value),
 		max_sign_in_age: age.value.trim() || null,
 		max_token_lifetime: lifetime.value.trim() || null,
 	});

@@ -1,6 +1,7 @@
 // The dialogs that delete, bulk-delete and purge versions. Before a deletion, a dry run shows which versions will be
 // deleted, deferred or kept, and why.
-import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, showDialog, showInfo, showToast, t, whileBusy} from "./core.js";
+import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, splitList, t, whileBusy} from "./core.js";
+import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
 
 const SHOWN = 50;
 const IDS_MAX = 1000; // in one request
@@ -8,7 +9,7 @@ const IMAGE_KINDS = /** @type {const} */ (["image", "index", "artifact"]);
 const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 
 /** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: unknown[]}} Brief */
-/** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause}} Effects */
+/** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches}} Effects */
 
 /** @param {Brief} one */
 function line(one) {
@@ -220,16 +221,17 @@ export function purge(path, version, name) {
 
 /** @param {FormData} form */
 function conditionsOf(form) {
-	const days = (/** @type {string} */ name) =>
-		Number(form.get(name)) > 0 &&
-		new Date(Date.now() - Number(form.get(name)) * 86400000).toISOString().replace(/\.\d+/, "");
-	const tags = String(form.get("tags") ?? "")
-		.split(/[\s,]+/)
-		.filter(Boolean);
+	const before = (/** @type {string} */ name) => {
+		const text = String(form.get(name)),
+			seconds = parseDuration(text, 86400);
+		if (!(seconds <= 3650 * 86400)) throw new ApiError(texts.invalidDuration(text), 0);
+		return seconds > 0 && new Date(Date.now() - seconds * 1000).toISOString().replace(/\.\d+/, "");
+	};
+	const tags = splitList(String(form.get("tags") ?? ""));
 	return Object.fromEntries(
 		Object.entries({
-			older_than: days("older"),
-			last_pulled_before: days("unused"),
+			older_than: before("older"),
+			last_pulled_before: before("unused"),
 			tags: form.get("which") === "tags" && tags,
 			untagged: form.get("which") === "untagged",
 			keep: Number(form.get("keep")),
@@ -262,6 +264,7 @@ async function bulkDelete(path, rules, goesOn) {
 			})),
 		);
 		effects.pause = data.cleanup_pause;
+		effects.partial = addPartialMatches(effects.partial, data.partial_matches);
 		cursor = data.cursor;
 		if (cursor === null || !goesOn(effects)) break;
 	}
@@ -305,8 +308,8 @@ function ruleFields() {
 		el(
 			"div",
 			{class: "fields"},
-			field("older", t.olderThan, {type: "number", min: "0", max: "3650", value: "30"}),
-			field("unused", t.notPulledFor, {type: "number", min: "0", max: "3650"}),
+			field("older", t.olderThan, {value: "30d"}),
+			field("unused", t.notPulledFor, {placeholder: texts.durationExample}),
 			field("keep", t.keepNewest, {type: "number", min: "0", max: "1000000"}),
 		),
 	];
@@ -364,8 +367,9 @@ export function cleanUp(path) {
 					)}'`;
 					fill(
 						seen,
+						partialMatchNotice(effects.partial, effects.deleted.length === 0),
 						effects.deleted.length + effects.deferred.length + effects.refused.length === 0
-							? el("p", null, t.nothingFits)
+							? !effects.partial && el("p", null, t.nothingFits)
 							: effectsOf(effects, restorable),
 						el("details", null, el("summary", null, t.asCommand), command(script)),
 					);

@@ -13,6 +13,32 @@ export function field(label, input, ...more) {
 	return el("div", {class: "field"}, el("label", {for: input.id}, label), input, rest);
 }
 
+/** The names or patterns in a field. Forms write them with commas, and also accept spaces. @param {string} text */
+export function splitList(text) {
+	return text.split(/[\s,，]+/).filter(Boolean);
+}
+
+/** @type {Record<string, number>} */
+const UNIT_SECONDS = {w: 604800, d: 86400, h: 3600, m: 60, s: 1};
+const DURATION_TERM = /(\d+\.?\d*|\.\d+)\s*(?:(m|milli)(?=s))?(w(?:eeks?)?|d(?:ays?)?|h(?:(?:ou)?rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)\s*/g;
+
+/**
+ * The seconds of a duration such as "30d" or "1 day 12 hours": 0 for an empty text, and NaN for an invalid one.
+ * @param {string} text @param {number} [unit] the seconds that a number without a unit counts in; by default only 0 needs none
+ */
+export function parseDuration(text, unit = NaN) {
+	const terms = text.trim().toLowerCase().replace(/^\+/, "");
+	if (/^\d*$/.test(terms)) return Number(terms) && Number(terms) * unit;
+	if (terms.replace(DURATION_TERM, "") !== "") return NaN;
+	return [...terms.matchAll(DURATION_TERM)].reduce((sum, [, n, milli, name]) => sum + Number(n) * (milli ? 0.001 : UNIT_SECONDS[name[0]]), 0);
+}
+
+/** A duration as forms write it, such as 90s, 5m or 30d. @param {number} seconds */
+export function formatDuration(seconds) {
+	const unit = ["d", "h", "m"].find(one => seconds > 0 && seconds % UNIT_SECONDS[one] === 0) ?? "s";
+	return `${seconds / UNIT_SECONDS[unit]}${unit}`;
+}
+
 /** An error to throw from a form's action, shown at a field. @param {string} name @param {string} text */
 export function fieldError(name, text) {
 	return Object.assign(new ApiError(text, 0), {errors: [{field: name, code: "local", message: text}]});
@@ -38,6 +64,8 @@ function markInvalid(control, text) {
 function clearErrors(form) {
 	for (const message of form.querySelectorAll(".at-field")) message.remove();
 	for (const control of form.querySelectorAll("[aria-invalid]")) {
+		// The message of a one-line form follows the form.
+		document.getElementById(control.getAttribute("aria-errormessage") ?? "")?.remove();
 		control.removeAttribute("aria-invalid");
 		control.removeAttribute("aria-errormessage");
 	}

@@ -28,6 +28,7 @@ const ADDRESSES = {
 	sso: `/organizations/${org}/settings/sso`,
 	groups: `/organizations/${org}/settings/groups`,
 	storage: `/organizations/${org}/settings/storage`,
+	retention: `/organizations/${org}/settings/retention`,
 	policy: `/organizations/${org}/settings/policy`,
 	hooks: `/organizations/${org}/settings/hooks`,
 	remotes: `/organizations/${org}/settings/remotes`,
@@ -45,6 +46,7 @@ const OWNERS = {
 	sso: "manage",
 	groups: "manage",
 	storage: "manage",
+	retention: "manage",
 	hooks: "manage",
 	remotes: "manage",
 	delegations: "manage",
@@ -75,7 +77,7 @@ const TABS = {packages: "box", repositories: "book", people: "people", teams: "l
 const SETTINGS = [
 	[t.menuGroups.account, ["general", "audit"]],
 	[t.menuGroups.access, ["roles", "robots", "sso", "groups", "delegations"]],
-	[t.packages, ["rules", "policy", "storage", "deleted"]],
+	[t.packages, ["rules", "policy", "storage", "retention", "deleted"]],
 	[t.menuGroups.integrations, ["remotes", "hooks"]],
 ];
 

@@ -1,6 +1,6 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators
 // and the invitations.
-import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, savedChoice, showDialog, showInfo, t, table, withAvatar} from "./core.js";
+import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, savedChoice, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
 import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -101,7 +101,7 @@ async function invite({again}) {
 		[teams, found] = teamField("teams"),
 		roles = roleChoice();
 	const create = async () => {
-		const slugs = teams.value.split(/[\s,]+/).filter(Boolean);
+		const slugs = splitList(teams.value);
 		const ids = slugs.map(async slug => (await api(`orgs/${org}/teams/${encodeURIComponent(slug)}`)).data.id);
 		const owner = roles.querySelector(":checked").value === "admin";
 		const body = {email: email.value.trim(), role: owner ? "admin" : "direct_member", team_ids: await Promise.all(ids)};
@@ -136,19 +136,24 @@ function invitationTable(invitations, {manages, again}) {
 }
 
 /** @param {Scene} scene */
-function add({again}) {
+function add(scene) {
 	const [login, found] = personField("login");
+	const inviteInstead = () => {
+		login.closest("dialog")?.close();
+		invite(scene);
+	};
+	const alternative = el("p", null, el("button", {type: "button", class: "wraps", click: inviteInstead}, texts.inviteInstead));
 	return showDialog(
 		texts.addTitle(org),
-		[field(texts.login, login, found), roleChoice(), el("p", {class: "quiet"}, texts.addWhy)],
+		[field(texts.login, login, found), roleChoice(), el("p", {class: "quiet"}, texts.addWhy), alternative],
 		texts.add,
 		() =>
 			api(`orgs/${org}/memberships/${encodeURIComponent(login.value.trim())}`, {
 				method: "PUT",
 				body: {role: login.form?.querySelector("[name=role]:checked")?.getAttribute("value")},
 			}),
-		{errors: {"login.404": t.noSuchUser}},
-	).then(again);
+		{errors: {"login.404": name => `${t.noSuchUser(name)} ${texts.inviteHint}`}},
+	).then(scene.again);
 }
 
 /** @param {boolean} manages */

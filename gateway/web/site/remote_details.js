@@ -12,6 +12,7 @@ import {
 	el,
 	field,
 	fill,
+	formatDuration,
 	notice,
 	onSubmit,
 	session,
@@ -19,6 +20,7 @@ import {
 	showDialog,
 	showToast,
 	size,
+	splitList,
 	t,
 	table,
 	whileBusy,
@@ -55,7 +57,7 @@ function facts(remote) {
 		[texts.login, el("bdi", null, remote.username ?? texts.anonymous)],
 		[t.packages, patterns(remote.packages)],
 		[t.tags, patterns(remote.tags)],
-		[texts.interval, remote.interval !== undefined && (remote.interval > 0 ? texts.every(remote.interval) : texts.onRequest)],
+		[texts.interval, remote.interval !== undefined && (remote.interval > 0 ? texts.every(formatDuration(remote.interval)) : texts.onRequest)],
 		[texts.deletedTags, mode !== "cache" && (remote.prune ? texts.pruned : texts.notPruned)],
 		[texts.conflictingTags, mode !== "cache" && (remote.replace ? texts.replaced : texts.notReplaced)],
 		[texts.sizeLimit, mode === "cache" && (remote.max_size ? size(remote.max_size) : texts.noLimit)],
@@ -138,7 +140,7 @@ function runDialog(path, {mode}, refresh) {
 	const names = el("input", {id: "run-packages", name: "packages", spellcheck: "false"}),
 		again = el("input", {type: "checkbox"});
 	const run = () => {
-		const packages = names.value.split(/[\s,]+/).filter(Boolean);
+		const packages = splitList(names.value);
 		return api(`${path}/runs`, {method: "POST", body: {packages: packages.length > 0 ? packages : undefined, again: again.checked}});
 	};
 	const content = [
@@ -150,6 +152,11 @@ function runDialog(path, {mode}, refresh) {
 		showToast(mode === "cache" ? texts.expired : texts.queued);
 		return refresh();
 	});
+}
+
+/** Tells a site admin why push rules are not editable. */
+export function ownerOnlyNotice() {
+	return notice("", texts.ownerOnly);
 }
 
 /** Explains why a remote sends no requests, and offers to activate it. @param {string} path @param {Api.Remote} remote @param {boolean} mayChange */
@@ -194,10 +201,10 @@ async function cacheUsage({owner: {login}, url, team, share_private, has_passwor
 
 /**
  * Loads a remote. The page polls its status while packages are waiting or failing, less often while nothing changes.
- * @param {string} path @param {string} listAddress
+ * @param {string} path @param {string} listAddress @param {Promise<boolean>} isOwner whether the viewer owns the account
  * @returns {Promise<(mayChange: boolean) => any[]>} draws the page's action, followed by its content
  */
-export async function remoteDetails(path, listAddress) {
+export async function remoteDetails(path, listAddress, isOwner) {
 	const summary = el("div"),
 		packages = el("div");
 	/** @type {Api.Remote} */
@@ -223,13 +230,22 @@ export async function remoteDetails(path, listAddress) {
 	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
 	const run = async () => runDialog(path, remote, refresh);
 	const edit = async () => void (await import("./remote_form.js")).editRemote(path, remote.mode, remote).then(() => location.reload());
+	const deactivate = () => api(path, {method: "PATCH", body: {active: false}}).then(() => location.reload());
+	const mayEdit = remote.mode !== "push" || (await isOwner);
 	return mayChange => [
 		el("a", {href: listAddress}, texts.all),
-		stoppedNotice(path, remote, mayChange),
+		stoppedNotice(path, remote, mayChange && mayEdit),
+		mayChange && !mayEdit && ownerOnlyNotice(),
 		card(
 			[modeName(remote.mode), " · ", el("bdi", null, remote.url)],
 			summary,
-			mayChange && el("div", {class: "tags"}, remote.active && button(texts.run, run), button(texts.edit, edit)),
+			mayChange &&
+				el(
+					"div",
+					{class: "tags"},
+					remote.active && button(texts.run, run),
+					mayEdit ? button(texts.edit, edit) : remote.active && button(texts.deactivate, deactivate),
+				),
 		),
 		...usage,
 		packages,

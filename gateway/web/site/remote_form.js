@@ -1,6 +1,8 @@
 // The dialog that creates or edits a remote. It is loaded on demand.
-import {api, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
+import {api, ApiError, choice, el, field, fieldError, fill, formatDuration, notice, session, showDialog, showErrors, splitList, t, whileBusy} from "./core.js";
+import {stateName} from "./remote.js";
 
+const NEW_ORGANIZATION = "admin/remotes"; // creates a cache with its organization
 const GB = 1e9;
 const ECR = "Amazon ECR";
 /** @type {Record<string, string>} The URL of ECR depends on the account. */
@@ -41,9 +43,11 @@ function controls(values) {
 		labeled,
 		text,
 		/** @param {string} name */
-		patterns: (name, required = true) => text(name, {value: values[name].join(", "), required}, list => list.split(/[\s,]+/).filter(Boolean)),
-		/** @param {string} name @param {Record<string, any>} attributes @param {number} [unit] */
-		number: (name, attributes, unit = 1) =>
+		patterns: (name, required = true) => text(name, {value: values[name].join(", "), required}, splitList),
+		/** The API parses the text, and reads a number without a unit in `unit`. @param {string} name @param {number} [unit] */
+		duration: (name, unit = 1) => text(name, {value: values[name] === null ? "" : formatDuration(values[name] * unit), required: unit === 1}),
+		/** @param {string} name @param {Record<string, any>} attributes @param {number} unit */
+		number: (name, attributes, unit) =>
 			text(name, {type: "number", value: values[name] && inUnits(values[name], unit), ...attributes}, value =>
 				value === "" ? null : Math.round(Number(value) * unit),
 			),
@@ -72,6 +76,52 @@ function presetField(inputs) {
 	return field(texts.preset, Object.assign(select, {id: "remote-preset"}));
 }
 
+/** Who can pull through a new cache. */
+function audienceField() {
+	const option = (/** @type {string} */ value) =>
+		el("label", null, el("input", {type: "radio", name: "visibility", value, checked: value === "internal"}), texts.audiences[value]);
+	return el("fieldset", null, el("legend", null, texts.audience), Object.keys(texts.audiences).map(option));
+}
+
+/**
+ * The connection test of a new remote. `check` runs it before the remote is saved, and fails unless it passes or the
+ * user has already seen it fail with the same fields.
+ * @param {() => Record<string, any>} read the fields @param {(body: Record<string, any>) => Promise<any>} send @param {string} refusedWhy
+ */
+function connectionTest(read, send, refusedWhy) {
+	const result = el("div", {"aria-live": "polite"});
+	let tested = "";
+	const clear = () => {
+		tested = "";
+		fill(result);
+		fill(button.form.querySelector(":scope > .wrong"));
+	};
+	const run = async () => {
+		const body = read();
+		clear();
+		const {ok, state, message} = (await send(body)).data;
+		tested = JSON.stringify(body);
+		const failure = [el("strong", null, state === "ok" ? texts.testFailed : stateName(state)), " ", el("bdi", null, message)];
+		fill(result, ok ? notice("good", texts.testPassed) : notice("danger", el("p", null, failure), state === "refused" && el("p", null, refusedWhy)));
+		result.scrollIntoView({block: "nearest"});
+		return ok;
+	};
+	const click = () => {
+		const {form} = button;
+		if (!form.reportValidity()) return;
+		showErrors(form, new ApiError("", 0)); // clears the errors of an earlier attempt
+		whileBusy(button, run).catch(error => fill(result, el("p", {class: "wrong"}, showErrors(form, error, texts.errors))));
+	};
+	const button = el("button", {type: "button", click}, texts.test);
+	return {
+		content: el("div", {class: "tidy"}, el("div", null, button), result),
+		clear,
+		async check() {
+			if (tested !== JSON.stringify(read()) && !(await run())) throw new ApiError(texts.notCreated, 0);
+		},
+	};
+}
+
 /**
  * Sends only the edited fields, so that another user's changes to the other fields are kept.
  * @param {string} path of the remote, or of the list for a new one
@@ -79,19 +129,29 @@ function presetField(inputs) {
  */
 export async function editRemote(path, mode, old) {
 	const {user} = await session;
+	const call = user?.site_admin ? (await import("./admin.js")).admin : api;
 	const values = {...DEFAULTS, ...old},
-		cache = mode === "cache";
-	const {inputs, labeled, text, patterns, number, checkbox, edited} = controls(values);
+		cache = mode === "cache",
+		withOrganization = path === NEW_ORGANIZATION;
+	const {inputs, labeled, text, patterns, duration, number, checkbox, edited} = controls(values);
 	const nameLogin = () =>
 		["username", "password"].forEach((name, at) => (inputs[name].previousSibling.textContent = texts.login[inputs.auth.value][at]));
-	const seconds = {required: true, min: "0", max: "31536000"};
+	const audience = cache && old === null && audienceField();
 	const basic = [
 		text("url", {required: true, maxlength: "2048"}),
-		text("username"),
-		text("password", {type: "password", autocomplete: "new-password", placeholder: old?.has_password && texts.unchanged}, secret => secret),
+		el(
+			"div",
+			{class: "pair"},
+			text("username"),
+			text("password", {type: "password", autocomplete: "new-password", placeholder: old?.has_password && texts.unchanged}, secret => secret),
+		),
+		audience,
+	];
+	const selection = [
 		patterns("packages"),
 		cache ? number("max_size", {min: "0.000000001", max: "9000000", step: "any"}, GB) : patterns("tags"),
 		cache && patterns("prefetch", false),
+		el("div", {class: "choices"}, checkbox("active")),
 	];
 	const advanced = el(
 		"details",
@@ -100,9 +160,8 @@ export async function editRemote(path, mode, old) {
 		el(
 			"div",
 			{class: "content"},
-			cache
-				? [number("max_age", seconds), number("keep_days", {min: "1", max: "3650"}), text("team"), text("default_path")]
-				: number("interval", seconds),
+			audience && selection,
+			cache ? [duration("max_age"), duration("keep_days", 86400), !withOrganization && text("team"), text("default_path")] : duration("interval"),
 			labeled("auth", choice(texts.labels.auth, Object.entries(texts.auths), values.auth, nameLogin)),
 			text("api_prefix"),
 			text("token_url"),
@@ -113,31 +172,52 @@ export async function editRemote(path, mode, old) {
 				old?.has_ca_certificate && checkbox("remove_ca"),
 				checkbox("prune", texts.prune[mode]),
 				checkbox(cache ? "share_private" : "replace"),
-				(user?.elevation?.expires_at || old?.allow_private_network) && checkbox("allow_private_network"),
+				(user?.site_admin || old?.allow_private_network) && checkbox("allow_private_network"),
 			),
 		),
 	);
 	// A control must be visible to receive the focus with its error.
 	advanced.addEventListener("invalid", () => (advanced.open = true), true);
-	const active = el("div", {class: "choices"}, checkbox("active"));
 	nameLogin();
-	const save = async () => {
+	const privateWhy = user?.site_admin ? texts.privateForAdmin : texts.privateForOwner(mode === "push");
+	const read = () => {
 		const {remove_ca, ...body} = edited();
 		if (body.username === null && body.password) throw fieldError("username", texts.errors.username);
 		// The API resets these fields when the URL's origin changes, unless they are sent.
 		for (const name of /** @type {const} */ (["api_prefix", "token_url"]))
 			if (body.url && !(name in body) && old?.[name]) body[name] = old[name];
 		if (remove_ca) body.ca_certificate ??= null;
-		return api(path, {method: old ? "PATCH" : "POST", body: old ? body : {mode, ...body}}).catch(error => {
-			if (error.errors.some((/** @type {{field: string}} */ one) => advanced.contains(inputs[one.field] ?? null))) advanced.open = true;
-			throw error;
-		});
+		if (audience) body.visibility = audience.querySelector(":checked").value;
+		return old ? body : {mode, ...body};
 	};
-	return showDialog(
-		old ? texts.edit[mode] : texts.add[mode],
-		[el("p", {class: "quiet"}, texts.about[mode]), old === null && presetField(inputs), basic, active, advanced],
-		t.save,
-		save,
-		{guard: true, errors: texts.errors},
+	/** @param {string} address @param {Record<string, any>} body */
+	const send = (address, body) =>
+		call(address, {method: old ? "PATCH" : "POST", body}).catch(error => {
+			const {field: name = "", message = ""} = error.errors[0] ?? {};
+			if (advanced.contains(inputs[name] ?? null)) advanced.open = true;
+			throw name && message.includes("allow_private_network") ? fieldError(name, privateWhy) : error;
+		});
+	const test = old === null && connectionTest(read, body => send(`${path}/test`, body), privateWhy);
+	const save = async () => {
+		if (test) await test.check();
+		return send(path, read());
+	};
+	const content = el(
+		"div",
+		{class: "content", input: () => test && test.clear()},
+		el("p", {class: "quiet"}, texts.about[mode], " ", !user?.site_admin && old === null && texts.publicOnly),
+		old === null &&
+			el("div", {class: "pair"}, withOrganization && text("login", {required: true, maxlength: "39", placeholder: "dockerhub"}), presetField(inputs)),
+		basic,
+		!audience && selection,
+		advanced,
+		test && test.content,
 	);
+	return showDialog(old ? texts.edit[mode] : texts.add[mode], content, old ? t.save : texts.create, save, {guard: true, errors: texts.errors});
+}
+
+/** Creates a cache together with its organization, and opens its page. */
+export async function createCache() {
+	const {data} = await editRemote(NEW_ORGANIZATION, "cache", null);
+	location.assign(`/organizations/${data.owner.login}/settings/remotes?remote=${data.id}`);
 }

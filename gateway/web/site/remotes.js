@@ -3,7 +3,7 @@
 import {accountHeader, api, command, el, icon, page, redirectTo, session, showInfo, showToast, signInAddress, t, whileBusy} from "./core.js";
 import {org, organizationPage} from "./organization.js";
 import {remoteTable} from "./remote.js";
-import {remoteDetails} from "./remote_details.js";
+import {ownerOnlyNotice, remoteDetails} from "./remote_details.js";
 
 const asked = new URLSearchParams(location.search);
 const OWN = location.pathname === "/settings/remotes";
@@ -15,15 +15,23 @@ const listAddress = user ? "/admin/remotes" : location.pathname;
 /** @param {Api.Remote} remote */
 const addressOf = ({id}) => `?${new URLSearchParams({...(user && {user}), remote: String(id)})}`;
 
-/** Explains how to get the empty organization that a cache needs. Only site admins can create organizations. */
+/** A cache needs an empty organization, which only site admins can create. */
 async function offerOrganization() {
 	const {user} = await session;
-	showInfo(texts.needsOrganization, [
-		el("p", null, texts.needsOrganizationWhy),
-		user?.site_admin
-			? el("p", null, el("a", {href: "/admin/remotes#new"}, texts.createOrganization))
-			: [el("p", null, texts.askAdmin), command(`packhouse remote add dockerhub --cache https://docker.io --owner ${user?.login}`)],
-	]);
+	if (user?.site_admin) (await import("./remote_form.js")).createCache();
+	else
+		showInfo(texts.needsOrganization, [
+			el("p", null, texts.needsOrganizationWhy),
+			el("p", null, texts.askAdmin),
+			command(`packhouse remote add dockerhub --cache https://docker.io --owner ${user?.login}`),
+		]);
+}
+
+/** False for a site admin who manages the account without owning it. The session lists at most 100 organizations. */
+async function isOwner() {
+	const {user: me, organizations, owned_organizations} = await session;
+	if (OWN) return [undefined, me?.login].includes(user?.toLowerCase());
+	return !me?.site_admin || owned_organizations.includes(org) || organizations.length >= 100;
 }
 
 /** @param {Api.Remote["mode"]} mode @param {Api.Remote[]} remotes */
@@ -34,26 +42,23 @@ async function add(mode, remotes) {
 	editRemote(path, mode, null).then(({data}) => location.assign(addressOf(data)));
 }
 
-/** @param {Api.Remote[]} remotes */
-function addButtons(remotes) {
+/** @param {Api.Remote[]} remotes @param {boolean} owner */
+function addButtons(remotes, owner) {
 	const buttons = /** @type {const} */ (["cache", "pull", "push"]).map(mode => {
 		const click = () => whileBusy(button, () => add(mode, remotes)).catch(error => showToast(error.message));
-		const button = el("button", {type: "button", click}, texts.add[mode]);
+		const button = el("button", {type: "button", click, disabled: mode === "push" && !owner}, texts.add[mode]);
 		return button;
 	});
-	if (location.hash === "#cache") {
-		history.replaceState(null, "", location.pathname);
-		buttons[0].click();
-	}
 	return el("div", {class: "tags"}, remotes[0]?.mode === "cache" ? buttons[0] : buttons);
 }
 
 /** @returns {Promise<(mayChange: boolean) => any[]>} draws the page's action, followed by its content */
 async function load() {
-	if (chosen !== null) return remoteDetails(`${path}/${encodeURIComponent(chosen)}`, listAddress);
-	const {data} = await api(`${path}?per_page=100`);
+	if (chosen !== null) return remoteDetails(`${path}/${encodeURIComponent(chosen)}`, listAddress, isOwner());
+	const [{data}, owner] = await Promise.all([api(`${path}?per_page=100`), isOwner()]);
 	return mayChange => [
-		mayChange && addButtons(data),
+		mayChange && addButtons(data, owner),
+		mayChange && !owner && data[0]?.mode !== "cache" && ownerOnlyNotice(),
 		data.length > 0
 			? remoteTable(data, addressOf, false)
 			: el("div", {class: "empty"}, icon("download"), el("h2", null, texts.none), el("p", null, texts.noneWhy)),

@@ -1,4 +1,4 @@
-// Storage usage and retention rules of an organization, a user (/settings/storage) or a package (PKG/NAME/storage).
+// Storage usage and retention rules. An account has a page for each, and a package has one for both (PKG/NAME/storage).
 // Edited rules are a draft, which can be previewed, until they are saved.
 import {
 	accountHeader,
@@ -11,6 +11,7 @@ import {
 	el,
 	field,
 	fill,
+	formatDuration,
 	guardUnsaved,
 	icon,
 	loadInto,
@@ -19,6 +20,7 @@ import {
 	nullIfNotFound,
 	onSubmit,
 	page,
+	parseDuration,
 	quotaBar,
 	redirectTo,
 	session,
@@ -27,6 +29,7 @@ import {
 	showToast,
 	signInAddress,
 	size,
+	splitList,
 	t,
 	table,
 	whileBusy,
@@ -34,17 +37,18 @@ import {
 } from "./core.js";
 import {packageHeader, packageHere, tagChips} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
+import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
 
 /** @typedef {{name: string, tags?: string[], untagged?: boolean, kinds?: string[], keep: Record<string, any>}} Rule */
 /** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[]}} Rules */
 
 const OF_PACKAGE = location.pathname.includes("/packages/container/"),
-	OWN = location.pathname === "/settings/storage";
+	OWN = location.pathname.startsWith("/settings/"),
+	PLACE = location.pathname.endsWith("/retention") ? "retention" : "storage";
 const here = OF_PACKAGE ? packageHere(true) : null;
 const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
 const header = here && packageHeader(here, "storage");
 const SHOWN = 100; // images of a preview
-const DURATION = /^\+?(0+|([\d.]+\s*(w(eeks?)?|d(ays?)?|h((ou)?rs?)?|m(in(ute)?s?)?|(m|milli)?s(ec(ond)?s?)?)\s*)*)$/i;
 const PATTERN_LISTS = /** @type {const} */ (["protect", "fixed_tags"]);
 
 /** @param {string} id @param {string} label @param {Record<string, any>} attributes @param {string} [hint] */
@@ -52,18 +56,15 @@ function textField(id, label, attributes, hint) {
 	return field(label, el("input", {id, name: id, spellcheck: "false", autocomplete: "off", ...attributes}), hint);
 }
 
-/** @param {string} text @returns {string[]} */
-const list = text => text.split(/[\s,]+/).filter(Boolean);
-
 /** The error text for a list of tag patterns, or false. @param {string[]} patterns */
 function patternError(patterns) {
 	const invalid = patterns.filter(one => !/^[\w.*?-]{1,128}$/.test(one) || one.replace(/[^*?]/g, "").length > 8);
 	return invalid.length > 0 ? texts.invalidPatterns(invalid) : patterns.length > 20 && texts.tooManyPatterns;
 }
 
-/** The error text for a duration, or false. @param {string} text */
-function durationError(text) {
-	return (!DURATION.test(text) || secondsOf(text) > 3650 * 86400) && texts.errors.minimum_age;
+/** The error text for a duration, or false. @param {string} [text] */
+function durationError(text = "") {
+	return !(parseDuration(text) <= 3650 * 86400) && texts.errors.minimum_age;
 }
 
 /**
@@ -157,12 +158,34 @@ function describeKeep(keep) {
 		keep.pulled_within && texts.pulledWithin(keep.pulled_within),
 	]
 		.filter(Boolean)
-		.join(texts.or);
+		.join(texts.and);
 }
 
 /** @param {Rule} one */
 function describeMatch(one) {
-	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(" ");
+	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(", ");
+}
+
+/** The error texts of the rule dialog, by field. @param {Rule} rule */
+function ruleErrors({tags = [], untagged, keep}) {
+	return {
+		tags: tags.length > 0 || untagged ? patternError(tags) : texts.noSelection,
+		newest: Object.keys(keep).length === 0 && texts.noCondition,
+		pushed: durationError(keep.pushed_within),
+		pulled: durationError(keep.pulled_within),
+	};
+}
+
+/** Says what a valid rule deletes and what it leaves. @param {Rule} rule */
+function ruleSentences({tags, untagged, kinds, keep}) {
+	const selection = [tags && texts.taggedImages(tags), tags && untagged && texts.and, untagged && texts.untaggedImages, kinds && texts.ofKinds(kinds)];
+	const exceptions = describeKeep({...keep, newest: keep.newest || undefined});
+	return [
+		el("p", null, el("strong", null, texts.deletes(selection.filter(Boolean).join(""), exceptions))),
+		!OF_PACKAGE && keep.newest > 0 && el("p", null, texts.perPackage),
+		tags && !tags.includes("*") && el("p", null, texts.allTagsMustMatch),
+		tags && keep.order === "version" && el("p", null, texts.onlyVersions),
+	];
 }
 
 /** The dialog that creates a rule or edits `old`. @param {Rule | null} old @returns {Promise<Rule>} */
@@ -179,7 +202,7 @@ function editRule(old) {
 		"div",
 		{class: "tidy"},
 		textField("name", t.name, {value: old?.name ?? "", required: true, maxlength: "100"}),
-		textField("tags", texts.tags, {value: (old?.tags ?? []).join(" "), placeholder: texts.example("pr-* tmp-?")}),
+		textField("tags", texts.tags, {value: (old?.tags ?? []).join(", "), placeholder: texts.example("pr-*, sha-*")}, texts.tagsWhy),
 		el("label", null, untagged, texts.alsoUntagged),
 		el("h3", null, texts.keep),
 		el(
@@ -194,15 +217,10 @@ function editRule(old) {
 		el("label", null, group, texts.groupSuffixes),
 	);
 	const text = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (fields.querySelector(`#${id}`)).value.trim();
-	const read = async () => {
+	/** @returns {Rule} */
+	const read = () => {
 		const newest = text("newest"),
-			tags = list(text("tags"));
-		rejectInvalid({
-			tags: patternError(tags),
-			newest: newest + text("pushed") + text("pulled") === "" && texts.noCondition,
-			pushed: durationError(text("pushed")),
-			pulled: durationError(text("pulled")),
-		});
+			tags = splitList(text("tags"));
 		return {
 			...(old?.kinds && {kinds: old.kinds}),
 			name: text("name"),
@@ -218,20 +236,22 @@ function editRule(old) {
 			},
 		};
 	};
-	const content = [fields, el("p", {class: "quiet"}, texts.how, " ", texts.applyWhy)];
-	return showDialog(old === null ? texts.add : texts.change, content, texts.apply, read, {guard: true});
+	const summary = el("div", {id: "rule-summary"});
+	const describe = () => {
+		const rule = read();
+		fill(summary, Object.values(ruleErrors(rule)).find(Boolean) || ruleSentences(rule));
+	};
+	const apply = async () => {
+		rejectInvalid(ruleErrors(read()));
+		return read();
+	};
+	fields.addEventListener("input", describe);
+	describe();
+	const content = [fields, notice("", summary), el("p", {class: "quiet"}, texts.applyWhy)];
+	return showDialog(old === null ? texts.add : texts.change, content, texts.apply, apply, {guard: true});
 }
 
 // Previews
-
-/** @type {Record<string, number>} */
-const UNIT_SECONDS = {s: 1, m: 60, h: 3600, d: 86400, w: 604800};
-
-/** Converts a duration that the API has accepted, such as "14 days" or "168h0m0s". @param {string} text */
-function secondsOf(text) {
-	const terms = [...text.toLowerCase().matchAll(/([\d.]+)\s*([smhdw])/g)];
-	return terms.reduce((sum, [, number, unit]) => sum + Number(number) * UNIT_SECONDS[unit], 0);
-}
 
 /**
  * Evaluates the rules at a time in the future, or now if `seconds` is 0. Stops reading pages after one minute.
@@ -242,12 +262,18 @@ async function previewRules(draft, seconds) {
 	// The extra minutes allow for a browser whose clock is behind the server's.
 	const at = seconds > 0 && {at: new Date(Date.now() + (seconds + 300) * 1000).toISOString().replace(/\.\d+/, "")};
 	const found = {gone: 0, bytes: 0, age: 0, cursor: null, pause: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
+	/** @type {Api.PartialMatches | undefined} */
+	let partial;
+	/** @type {Record<string, number>} */
+	const kept = {};
 	do {
 		const body = {...draft, ...at, kept: OF_PACKAGE, cursor: found.cursor};
 		const {data} = await api(`${path}/retention/preview`, {method: "POST", body});
 		for (const one of data.packages) {
 			found.gone += one.deleted;
 			found.bytes += one.freed_size;
+			partial = addPartialMatches(partial, one.partial_matches);
+			for (const [reason, images] of Object.entries(one.kept_matches ?? {})) kept[reason] = (kept[reason] ?? 0) + images;
 		}
 		for (const one of data.images) {
 			const rows = one.deleted ? found.going : found.staying;
@@ -257,7 +283,13 @@ async function previewRules(draft, seconds) {
 		found.cursor = data.cursor;
 		found.pause = data.cleanup_pause;
 	} while (found.cursor !== null && Date.now() < end);
-	return found;
+	return {...found, partial, kept};
+}
+
+/** Why the rules keep images whose tags all match. @param {Record<string, number>} kept images by reason */
+function keptMatches(kept) {
+	const reasons = Object.entries(kept).sort(([, a], [, b]) => b - a);
+	return reasons.length > 0 && el("p", null, texts.keptMatches(reasons.map(([reason, images]) => texts.keptBecause[reason].replace("#", count(images)))));
 }
 
 /** @param {Api.CleanupPause} pause */
@@ -295,7 +327,7 @@ async function previewEffects(draft, days = 0) {
 		fixed_tags: patternError(draft.fixed_tags),
 	});
 	const now = await previewRules(draft, 0),
-		age = secondsOf(draft.minimum_age),
+		age = parseDuration(draft.minimum_age),
 		seconds = days > 0 ? days * 86400 : Math.max(age, now.age);
 	const later = seconds > 0 ? await previewRules(draft, seconds) : now;
 	const line = (/** @type {string} */ when, /** @type {typeof now} */ {gone, bytes}) =>
@@ -306,9 +338,11 @@ async function previewEffects(draft, days = 0) {
 		notice(
 			deletes ? "warning" : "",
 			line(texts.nextRun, now),
-			seconds > 0 && line(days > 0 ? texts.inDays(days) : texts.afterAge(now.age > age ? `${count(Math.ceil(now.age / 3600))}h` : draft.minimum_age), later),
+			seconds > 0 && line(days > 0 ? texts.inDays(days) : texts.afterAge(now.age > age ? formatDuration(now.age) : draft.minimum_age), later),
+			keptMatches(later.kept),
 			(now.cursor ?? later.cursor) !== null && el("p", null, texts.andMore),
 		),
+		partialMatchNotice(later.partial, !deletes),
 		later.gone > 0 && imageTable(later.going),
 		later.gone > SHOWN && el("p", {class: "quiet"}, texts.notShown(count(later.gone - SHOWN))),
 		later.staying.length > 0 && el("details", null, el("summary", null, texts.keptImages), imageTable(later.staying)),
@@ -323,7 +357,7 @@ const differ = (a, b) => JSON.stringify(a) !== JSON.stringify(b);
 function conflictNotice(stored, keys) {
 	const describeRule = (/** @type {Rule} */ one) => `${one.name} (${describeMatch(one)}: ${describeKeep(one.keep)})`;
 	const item = (/** @type {keyof Rules} */ key) => {
-		const value = key === "rules" ? stored.rules.map(describeRule).join("; ") : [stored[key]].flat().join(" ");
+		const value = key === "rules" ? stored.rules.map(describeRule).join("; ") : [stored[key]].flat().join(", ");
 		return el("p", null, el("strong", null, texts[key], ": "), el("bdi", null, value || texts.empty));
 	};
 	return notice("warning", el("p", null, texts.theirs), keys.map(item));
@@ -333,8 +367,13 @@ function conflictNotice(stored, keys) {
 function patternsOnlyIn(a, b, labels) {
 	return PATTERN_LISTS.flatMap(key => {
 		const patterns = a[key].filter(one => !b[key].includes(one));
-		return patterns.length > 0 ? [el("p", null, labels[key], " ", el("strong", null, patterns.join(" ")))] : [];
+		return patterns.length > 0 ? [el("p", null, labels[key], " ", el("strong", null, patterns.join(", ")))] : [];
 	});
+}
+
+/** @param {string} label @param {(holds: typeof import("./holds.js")) => Promise<void>} show */
+function holdsButton(label, show) {
+	return el("button", {type: "button", click: () => import("./holds.js").then(show).catch(error => showToast(error.message))}, label);
 }
 
 /** @param {Rules} now as they are stored @param {boolean} mayChange */
@@ -391,10 +430,10 @@ function editor(now, mayChange) {
 	const setting = (key, example) => {
 		const input = (/** @type {any} */ {target}) => {
 			if (key === "minimum_age") draft[key] = target.value.trim();
-			else draft[key] = list(target.value);
+			else draft[key] = splitList(target.value);
 			changed();
 		};
-		const attributes = {value: [draft[key]].flat().join(" "), placeholder: texts.example(example), input};
+		const attributes = {value: [draft[key]].flat().join(", "), placeholder: texts.example(example), input};
 		return textField(key, texts[key], {...attributes, required: key === "minimum_age"}, texts.hints[key]);
 	};
 	const days = choice(texts.when, Object.entries(texts.whenChoices), "0", () => fill(seen));
@@ -420,7 +459,7 @@ function editor(now, mayChange) {
 			ours = edits();
 		for (const key of theirs.filter(one => !ours.includes(one))) {
 			draft[key] = structuredClone(stored[key]);
-			if (key !== "rules") form.elements[key].value = [stored[key]].flat().join(" ");
+			if (key !== "rules") form.elements[key].value = [stored[key]].flat().join(", ");
 		}
 		now = stored;
 		changed();
@@ -467,11 +506,11 @@ function editor(now, mayChange) {
 				null,
 				el("button", {type: "button", click: () => edit(draft.rules.length)}, texts.add),
 				" ",
-				OF_PACKAGE &&
-					el("button", {type: "button", click: () => import("./holds.js").then(({showHolds}) => showHolds(path)).catch(error => showToast(error.message))}, texts.holds),
+				OF_PACKAGE && holdsButton(texts.holds, ({showHolds}) => showHolds(path)),
+				OWN && holdsButton(texts.clusters, ({showClusters}) => showClusters()),
 			),
 			setting("minimum_age", "24h"),
-			setting("protect", "latest stable"),
+			setting("protect", "latest, stable"),
 			setting("fixed_tags", "v*.*.*"),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
 			conflict,
@@ -500,21 +539,21 @@ async function load() {
  * @param {string} owner @param {string[]} owned the organizations that the viewer owns
  */
 function inheritedRules(owner, owned) {
-	const href = owner === mine ? "/settings/storage" : `/organizations/${owner}/settings/storage`;
+	const href = owner === mine ? "/settings/retention" : `/organizations/${owner}/settings/retention`;
 	return el("p", null, texts.inherited(owner), " ", [mine, ...owned].includes(owner) && el("a", {href}, texts.ownerRules));
 }
 
 /** @param {any} used @param {boolean} mayChange @param {HTMLElement} [inherited] */
 function draw(used, mayChange, inherited) {
-	return [
-		card(texts.storage, usageSummary(used), quota(used)),
-		!OF_PACKAGE && largestPackages(used.packages),
-		el("section", {class: "part tidy"}, el("h2", null, texts.rules), el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), editor(used.retention, mayChange)),
-	];
+	const usage = card(texts.storage, usageSummary(used), quota(used));
+	if (!OF_PACKAGE && PLACE === "storage")
+		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages)];
+	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), editor(used.retention, mayChange)];
+	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }
 
 if (OWN || here !== null)
-	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages.storage, async ({user, read_only, owned_organizations}) => {
+	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages[PLACE], async ({user, read_only, owned_organizations}) => {
 		if (user === null) return redirectTo(signInAddress());
 		mine = user.login;
 		const content = el("div");
@@ -530,6 +569,6 @@ if (OWN || here !== null)
 			return [await header, content];
 		}
 		await loadInto(content, async () => draw(await load(), read_only === null));
-		return [accountHeader("storage"), content];
+		return [accountHeader(PLACE), content];
 	});
-else organizationPage("storage", load, (found, {manages}) => [null, ...draw(found, manages)]);
+else organizationPage(PLACE, load, (found, {manages}) => [null, ...draw(found, manages)]);

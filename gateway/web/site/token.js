@@ -1,6 +1,6 @@
 // Token management, shared by users and robots: the token table, the creation form, and the one-time display of a new
 // token.
-import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, t, table, whileBusy} from "./core.js";
+import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, splitList, t, table, whileBusy} from "./core.js";
 
 /**
  * The holder of tokens: their `path` in the API, the username for docker, and the scopes other than package scopes.
@@ -95,13 +95,10 @@ function radioGroup(legend, name, choices, now) {
 
 /** acme/web or acme: what the token is limited to. @param {string} text */
 function limitsOf(text) {
-	return text
-		.split(/[\s,]+/)
-		.filter(Boolean)
-		.map(place => {
-			const [, namespace, name] = /** @type {RegExpExecArray} */ (/^([^/]+)\/?(.*)$/.exec(place));
-			return {namespace, package: name === "" ? null : name};
-		});
+	return splitList(text).map(place => {
+		const [, namespace, name] = /** @type {RegExpExecArray} */ (/^([^/]+)\/?(.*)$/.exec(place));
+		return {namespace, package: name === "" ? null : name};
+	});
 }
 
 /** @param {FormData} form */

@@ -21,7 +21,7 @@ const texts = {
 		login_attribute: "Login attribute",
 		group_base_dn: "Group base DN",
 		group_filter: "Group filter",
-		sync_interval: "Sync interval in seconds",
+		sync_interval: "Sync interval, such as 10m",
 		link_by_username: "Link existing accounts that have the same username",
 		enabled: "Enabled",
 	},

@@ -21,7 +21,7 @@ const texts = {
 		login_attribute: "登录属性",
 		group_base_dn: "组基准 DN",
 		group_filter: "组过滤器",
-		sync_interval: "同步间隔（秒）",
+		sync_interval: "同步间隔，例如 10m",
 		link_by_username: "关联用户名相同的现有账户",
 		enabled: "已启用",
 	},

@@ -28,7 +28,4 @@ const texts = {
 	remotes: "Caches and rules",
 	noRemotes: "No account has a cache or a replication rule.",
 	newCache: "New cache",
-	newCacheWhy: "A cache needs its own organization, which you will own. You choose the registry in the next step.",
-	loginWhy: (/** @type {string} */ host) => `Cached images are named ${host}/ORGANIZATION/IMAGE.`,
-	createOrganization: "Create organization",
 };

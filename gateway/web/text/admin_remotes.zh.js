@@ -28,7 +28,4 @@ const texts = {
 	remotes: "缓存和规则",
 	noRemotes: "还没有账户配置缓存或复制规则。",
 	newCache: "新建缓存",
-	newCacheWhy: "缓存需要单独的组织，您将成为其所有者。下一步再选择镜像仓库。",
-	loginWhy: (/** @type {string} */ host) => `缓存的镜像名称为 ${host}/组织/镜像。`,
-	createOrganization: "创建组织",
 };

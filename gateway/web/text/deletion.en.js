@@ -8,7 +8,9 @@ const texts = {
 	removeWhy: "Deleting a version removes all of its tags. To keep the version and its other tags, remove a tag instead.",
 	removeOnly: (/** @type {string} */ tags) => `Remove only ${tags}`,
 	removeMatching: (/** @type {number} */ n) => `Remove only the ${n} matching tags`,
-	example: "e.g. pr-* edge-*",
+	example: "e.g. pr-*, edge-*",
+	durationExample: "e.g. 90d",
+	invalidDuration: (/** @type {string} */ text) => `“${text}” is not a duration from 0s to 3650d, such as 12h or 30d.`,
 	tagsAdded: (/** @type {string} */ tags) =>
 		`Nothing was deleted, because tags were added while this dialog was open: ${tags}. Review the list and confirm again.`,
 	tagMoved: (/** @type {string} */ tag) => `Not removed: ${tag} now points to another version. Reload the page.`,

@@ -11,6 +11,7 @@ const texts = {
 		rules: "Package settings",
 		roles: "Package roles",
 		robots: "Robots",
+		retention: t.accountPages.retention,
 		storage: "Storage",
 		policy: "Pull policy",
 		hooks: "Webhooks",

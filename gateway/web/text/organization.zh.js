@@ -11,6 +11,7 @@ const texts = {
 		rules: "软件包设置",
 		roles: "软件包角色",
 		robots: "机器人",
+		retention: t.accountPages.retention,
 		storage: "存储",
 		policy: "拉取策略",
 		hooks: "Webhook",

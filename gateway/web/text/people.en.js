@@ -22,6 +22,8 @@ const texts = {
 	leaveWhy:
 		"You immediately lose your team memberships and your roles on the organization's repositories and packages. An owner can add you again.",
 	nobody: (/** @type {string} */ part) => `No members match “${part}”`,
+	inviteInstead: "Invite a person without an account",
+	inviteHint: "An invitation link lets a new person create an account and join.",
 	invite: "Invite",
 	inviteTitle: (/** @type {string} */ org) => `Invite a person to ${org}`,
 	email: "Email address",

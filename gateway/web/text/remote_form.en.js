@@ -1,6 +1,8 @@
 // The English texts of site/remote_form.js.
 import {words} from "./core.js";
 
+const DURATION = "Enter a duration from 0s to 365d, such as 5m or 12h.";
+
 const texts = {
 	add: {cache: "Add cache", pull: "Add pull rule", push: "Add push rule"},
 	edit: {cache: "Edit cache", pull: "Edit pull rule", push: "Edit push rule"},
@@ -9,6 +11,17 @@ const texts = {
 		pull: "The rule copies matching images from the other registry to this account.",
 		push: "The rule copies matching images of this account, including private ones, to the other registry.",
 	},
+	publicOnly: "A registry with a private address or plain HTTP needs a site admin's approval.",
+	privateForAdmin: "For a private address or plain HTTP, turn on “Allow private addresses and HTTP” under Advanced settings, or add the address to the server setting gateway.remote_networks.",
+	privateForOwner: (/** @type {boolean} */ push) =>
+		`For a private address or plain HTTP, ask a site admin to add the address to the server setting gateway.remote_networks. Alternatively, a site admin${push ? " who is also an owner of this account" : ""} can fill in this form and turn on “Allow private addresses and HTTP” under Advanced settings.`,
+	audience: "Who can pull",
+	audiences: words({internal: "Any signed-in user", public: "Anyone, without signing in", private: "Only the organization's owners and those who are given access"}),
+	test: "Test connection",
+	testPassed: "The connection works.",
+	testFailed: "The test failed.",
+	create: "Create",
+	notCreated: "Nothing was created. Correct the settings, or select Create again to use them anyway.",
 	preset: "Registry",
 	otherRegistry: "Other registry",
 	advanced: "Advanced settings",
@@ -22,16 +35,17 @@ const texts = {
 		push: "Delete tags and signatures in the other registry when they are deleted here",
 	},
 	labels: words({
+		login: "Name",
 		url: "URL",
 		packages: "Packages",
 		tags: "Tags",
 		max_size: "Size limit (GB)",
 		prefetch: "Platforms to prefetch",
-		max_age: "Check tags again after (seconds)",
-		keep_days: "Keep unused images for (days)",
+		max_age: "Check tags again after",
+		keep_days: "Keep unused images for",
 		team: "Team",
 		default_path: "Default path",
-		interval: "Full comparison every (seconds)",
+		interval: "Full comparison every",
 		auth: "Authentication",
 		api_prefix: "API prefix",
 		token_url: "Token service URL",
@@ -43,6 +57,7 @@ const texts = {
 		active: "Active",
 	}),
 	hints: words({
+		login: `A new organization that you own. Images are named ${location.host}/NAME/IMAGE.`,
 		url: "The URL can include a path. For example, https://ghcr.io/acme maps the local package “app” to ghcr.io/acme/app.",
 		username: "Leave empty for anonymous access.",
 		password: "It is stored encrypted and never shown again.",
@@ -50,11 +65,11 @@ const texts = {
 		tags: "Patterns separated by commas, such as v*, latest.",
 		max_size: "The least recently used images are evicted first. Leave empty for no limit.",
 		prefetch: "Such as linux/amd64, linux/arm64. When a client requests a tag, the cache fetches the complete images for these platforms, including layers that the client does not request.",
-		max_age: "0 checks the other registry on every pull.",
-		keep_days: "Leave empty for no limit.",
+		max_age: "Such as 5m or 1h. 0 checks the other registry on every pull.",
+		keep_days: "Such as 30d or 8w. Leave empty for no limit.",
 		team: "The slug of a team that can pull every new package.",
 		default_path: "The prefix for names without a slash. For Docker Hub, the default is library.",
-		interval: "0 compares only on request.",
+		interval: "Such as 30m or 1d. 0 compares only on request.",
 		api_prefix: "The path before /v2/, such as /repository/docker. Most registries have none.",
 		token_url: "Needed only if another host issues the tokens, such as https://gitlab.com. That host receives the password.",
 		ca_certificate: "In PEM format, for a registry with a private CA.",
@@ -63,6 +78,12 @@ const texts = {
 		allow_private_network: "Only site admins can turn this on.",
 	}),
 	errors: {
+		login: t.loginRule,
+		"login.already_exists": t.nameTaken,
+		visibility: "The organization's package settings do not allow this visibility.",
+		max_age: DURATION,
+		interval: DURATION,
+		keep_days: "Enter whole days from 1d to 3650d, such as 30d.",
 		username: "Enter a username without a colon. It is required with a password.",
 		password: "Enter the password for this username. You must enter it again whenever you change a URL, the authentication method or the CA certificates.",
 		packages: "Enter up to 100 lowercase names or patterns, such as app, tools/*.",

@@ -20,14 +20,15 @@ async function directLink(page) {
 	await go(page, `/organizations/${given.failing}/settings/remotes?remote=${given.failingId}`);
 	await page.click("form:has-text('Confirm access') button");
 	await page.waitForSelector(".config >> text=Login rejected");
+	await page.click("text=All remotes");
+	await page.waitForSelector(".note >> text=Only an owner");
+	assert.ok(await page.isDisabled("button:text-is('Add push rule')"));
 }
 
 async function create(page) {
 	await go(page, "/settings/remotes");
 	await page.click("text=Add cache");
-	await page.click("text=Create an organization for the cache");
-	await page.fill("#org-login", "hub");
-	await submitDialog(page);
+	await page.fill("#remote-login", "hub");
 	await page.selectOption("#remote-preset", "Docker Hub");
 	assert.equal(await page.inputValue("#remote-url"), "https://docker.io");
 	await page.selectOption("#remote-preset", "Amazon ECR");
@@ -39,19 +40,27 @@ async function create(page) {
 	await page.click("dialog:has-text('Discard unsaved changes?') >> text=Cancel");
 	await page.click("dialog [type=submit]");
 	assert.match(await words(page, "#remote-password-error"), /Enter the password/);
+	await page.fill("#remote-password", "wrong");
+	await page.click("dialog [type=submit]");
+	await page.waitForSelector("dialog:has(.note.danger:has-text('Login rejected')) >> text=Nothing was created");
+	assert.equal((await fetch(`${given.url}/api/v3/users/hub`, {headers: {Authorization: `Bearer ${given.token}`}})).status, 404);
 	await page.fill("#remote-password", secret);
+	await page.click("text=Test connection");
+	await page.waitForSelector("text=The connection works");
+	await page.click("dialog summary");
 	await page.fill("#remote-max_size", "1.500123");
 	await page.fill("#remote-prefetch", "linux/s390x, linux/arm/v7");
-	await page.click("dialog summary");
-	await page.fill("#remote-team", "absent");
+	assert.equal(await page.inputValue("#remote-max_age"), "5m");
+	await page.fill("#remote-max_age", "600");
+	await page.fill("#remote-keep_days", "soon");
 	await page.click("dialog summary");
 	await page.click("dialog [type=submit]");
-	await page.waitForSelector("#remote-team-error >> text=no team with the slug “absent”");
+	await page.waitForSelector("#remote-keep_days-error >> text=whole days");
 	assert.deepEqual(await layoutFaults(page), []);
-	await page.fill("#remote-team", "");
+	await page.fill("#remote-keep_days", "2w");
 	await submitDialog(page);
 	details = page.url();
-	assert.match(await words(page), /Size limit\s+1.5\sGB\s+Used size\s+0[^]*linux\/s390x\s*linux\/arm\/v7[^]*owners can pull through this cache/);
+	assert.match(await words(page), /Size limit\s+1.5\sGB\s+Used size\s+0[^]*linux\/s390x\s*linux\/arm\/v7[^]*Any signed-in user can pull through this cache/);
 }
 
 async function testAndEdit(page) {
@@ -65,6 +74,7 @@ async function testAndEdit(page) {
 	assert.equal(await page.inputValue("#remote-password"), "");
 	assert.ok(!(await page.content()).includes(secret));
 	assert.equal(await page.inputValue("#remote-max_size"), "1.5");
+	assert.deepEqual([await page.inputValue("#remote-max_age"), await page.inputValue("#remote-keep_days")], ["10m", "14d"]);
 	await page.fill("#remote-max_size", "");
 	const patch = page.waitForRequest(request => request.method() === "PATCH");
 	await submitDialog(page);

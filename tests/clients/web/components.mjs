@@ -48,9 +48,13 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `${PACKAGE}/web/settings`);
-				await page.fill("#grantee", "no-such-user");
-				await page.press("#grantee", "Enter");
-				assert.equal(await errorAtFocus(page), "用户“no-such-user”不存在。");
+				for (const name of ["no-such-user", "no-such-team"]) {
+					await page.fill("#grantee", name);
+					await page.press("#grantee", "Enter");
+					await page.waitForSelector(`#access .wrong >> text=${name}`);
+					assert.equal(await errorAtFocus(page), `用户或团队“${name}”不存在。`);
+					assert.equal(await page.locator("#access .at-field").count(), 1);
+				}
 				await page.fill("#explained", login);
 				await page.press("#explained", "Enter");
 				await page.waitForSelector(`#why >> text=管理：${org} 的所有者`);

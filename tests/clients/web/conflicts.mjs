@@ -34,7 +34,7 @@ await tests({
 				await page.fill("#protect", "latest stable");
 				await page.click(SAVE);
 				assert.match(await error(page, "main"), /^Not saved/);
-				assert.match(await words(page, "form .note"), /Protected tags: latest pr-0$/);
+				assert.match(await words(page, "form .note"), /Protected tags: latest, pr-0$/);
 				assert.equal(await page.inputValue("#protect"), "latest stable");
 				assert.equal(await page.inputValue("#minimum_age"), "2d");
 				assert.deepEqual((await retention()).protect, ["latest", "pr-0"]);

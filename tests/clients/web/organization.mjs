@@ -1,7 +1,7 @@
 // The pages of an organization, as seen by owners, members and non-members.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
 
 const {login, house, stranger} = given;
 const PEOPLE = `/orgs/${house}/people`,
@@ -38,6 +38,9 @@ await tests({
 		await open(
 			async page => {
 				await go(page, PEOPLE);
+				await page.click("text=Add member");
+				await page.click("text=Invite a person without an account");
+				await page.click("dialog:has-text('Create link') >> text=Cancel");
 				await page.click("text=Add member");
 				await page.fill("#login", stranger.slice(0, -1));
 				await page.waitForSelector(`datalist option[value="${stranger}"]`, {state: "attached"});
@@ -155,7 +158,8 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `${SETTINGS}/storage`);
-				assert.match(await words(page), /No rules/);
+				await page.click(".side >> text=Retention");
+				await page.waitForSelector("text=No rules");
 				await page.click("text=Add rule");
 				await page.fill("#name", "old ones");
 				await page.fill("#tags", "v*");
@@ -163,11 +167,14 @@ await tests({
 				await page.fill("#pushed", "14d");
 				await page.selectOption("[aria-label='Order images by']", "version");
 				await page.check("#group");
+				assert.match(await words(page, "#rule-summary"), /deletes images whose tags all match v\*, except images pushed within 14d\./);
+				assert.deepEqual(await layoutFaults(page), []);
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("td >> text=pushed within 14d");
 				await page.selectOption("[aria-label='Preview as of']", "30");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=0 images would be deleted"); // each is the last of its package
+				assert.match(await words(page), /Matching images that are kept: \d as the last tagged version/);
 				await page.fill("#protect", "a b*c d%");
 				await page.click("main button:text-is('Save')");
 				await page.waitForSelector("main .wrong >> text=letters, digits");
@@ -196,7 +203,7 @@ await tests({
 				assert.match(await words(page), /can delete images of this package.*has no rules of its own/s);
 				assert.equal(
 					await page.getAttribute("text=View the owner's rules", "href"),
-					`/organizations/${given.org}/settings/storage`,
+					`/organizations/${given.org}/settings/retention`,
 				);
 				await page.click("text=Add rule");
 				await page.fill("#name", "few");
@@ -232,13 +239,31 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
-				await page.click("main >> text=Images held by clusters");
+				await page.click("main >> text=Held images");
 				// Versions that other programs have restored also have a hold.
-				await page.waitForSelector("dialog >> text=/No cluster has reported|restored/");
+				await page.waitForSelector("dialog >> text=No cluster has reported");
+				assert.doesNotMatch(await words(page, "dialog"), /\brestored\b/);
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("dialog", {state: "detached"});
 			},
 			{login},
+		);
+	},
+
+	async "a team is granted access by its name"() {
+		await open(
+			async page => {
+				await go(page, `/orgs/${given.house}/packages/container/kept/settings`);
+				await page.click("#access .grants li:has-text('Harmless') button");
+				await page.waitForSelector("#access .grants li:has-text('Harmless')", {state: "detached"});
+				await page.fill("#grantee", `${given.org}/${given.team}`);
+				await page.press("#grantee", "Enter");
+				assert.match(await words(page, "#grantee-error"), /Only teams of/);
+				await page.fill("#grantee", given.team);
+				await page.press("#grantee", "Enter");
+				await page.waitForSelector("#access .grants li:has-text('Harmless')");
+			},
+			{login, refused: answer => answer.status() === 404},
 		);
 	},
 

@@ -11,6 +11,9 @@ await tests({
 			async page => {
 				await go(page, "/settings/remotes");
 				await page.click("text=Add pull rule");
+				await page.fill("#remote-url", upstream.replace("127.0.0.1", "127.0.0.2")); // not in gateway.remote_networks
+				await page.click("text=Test connection");
+				assert.match(await words(page, "dialog .note"), /Address not allowed[^]*ask a site admin[^]*Allow private addresses and HTTP/);
 				await page.fill("#remote-url", upstream);
 				await page.fill("#remote-packages", "App");
 				await page.click("dialog [type=submit]");
@@ -23,7 +26,7 @@ await tests({
 				await page.waitForSelector("text=The run is queued");
 				await page.locator("main", {hasText: /appConflicts: v1Done1 tag update.*status 403.*Failing/}).waitFor(); // the page polls
 				assert.deepEqual(await layoutFaults(page), []);
-				assert.match(await words(page, ".config"), /Every 3,?600 seconds\s+Deleted tags\s+Kept at the target\s+Conflicting tags\s+Kept and reported/);
+				assert.match(await words(page, ".config"), /Every 1h\s+Deleted tags\s+Kept at the target\s+Conflicting tags\s+Kept and reported/);
 				await page.click("text=Next page");
 				await page.waitForSelector("tbody >> text=broken39");
 				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Status]", "done")]);

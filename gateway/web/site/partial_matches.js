@@ -1,0 +1,12 @@
+// Explains the images that retention rules and bulk deletion keep because only some of their tags match.
+import {el, notice} from "./core.js";
+
+/** Combines the counts of two pages. @param {Api.PartialMatches} [sum] @param {Api.PartialMatches} [more] */
+export function addPartialMatches(sum, more) {
+	return sum && more ? {...sum, images: sum.images + more.images} : (sum ?? more);
+}
+
+/** @param {Api.PartialMatches | undefined} found @param {boolean} warn whether nothing is deleted */
+export function partialMatchNotice(found, warn) {
+	return found && notice(warn ? "warning" : "", el("p", null, el("strong", null, texts.kept(found.images, found.other_tag))), el("p", null, texts.advice));
+}
