@@ -317,8 +317,8 @@ function ruleFields() {
 
 /** The form of POST …/versions/delete; the same as a command for a nightly job. @param {string} path */
 export function cleanUp(path) {
-	const seen = el("div", {"aria-live": "polite"}),
-		fields = el("div", null, ruleFields());
+	const seen = el("div", {class: "tidy", "aria-live": "polite"}),
+		fields = el("div", {class: "tidy"}, ruleFields());
 	let stopped = false,
 		/** @type {any} */ previewed = null; // the conditions and the versions that are shown
 	const look = el(

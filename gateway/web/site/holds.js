@@ -3,6 +3,9 @@ import {ago, api, badge, count, el, showInfo, showToast, table} from "./core.js"
 
 const RESTORED = "restored"; // the name under which the registry holds a restored version
 
+/** It takes the initial focus, so that Enter does not press the first row's button. @param {string} text */
+const introduction = text => el("p", {class: "quiet", tabindex: "-1", autofocus: true}, text);
+
 /** @param {string} label @param {string} path of the object to delete */
 function endButton(label, path) {
 	const click = () =>
@@ -39,7 +42,7 @@ export async function showHolds(path) {
 		),
 	);
 	return showInfo(texts.title, [
-		rows.length > 0 && el("p", {class: "quiet"}, texts.holdsWhy),
+		rows.length > 0 && introduction(texts.holdsWhy),
 		rows.length > 0 && table([[texts.holder], [texts.images, "number"], [texts.until], ["", "act"]], rows),
 		last > 1 && el("p", {class: "quiet"}, texts.firstPage),
 		last === 1 && [...clusters.keys()].every(name => name === RESTORED) && el("p", {class: "quiet"}, texts.noHolds),
@@ -60,7 +63,7 @@ export async function showClusters() {
 		),
 	);
 	return showInfo(texts.clustersTitle, [
-		el("p", {class: "quiet"}, rows.length > 0 ? texts.clustersWhy : texts.noClusters),
+		introduction(rows.length > 0 ? texts.clustersWhy : texts.noClusters),
 		rows.length > 0 && table([[texts.cluster], [texts.account], [texts.images, "number"], ["", "act"]], rows),
 		last > 1 && el("p", {class: "quiet"}, texts.firstPage),
 	]);

@@ -162,7 +162,7 @@ await tests({
 	async "the pages are accessible on a phone, in Chinese"() {
 		await open(
 			async page => {
-				for (const address of ["/admin/remotes", `${SETTINGS}/remotes`, details]) {
+				for (const address of ["/admin/remotes", `${SETTINGS}/remotes`, "/admin/remotes#new", details]) {
 					await go(page, address);
 					assert.deepEqual(await layoutFaults(page), []);
 				}

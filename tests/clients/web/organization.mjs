@@ -239,12 +239,27 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
+				const call = async (method, path, body) => {
+					const response = await fetch(`${given.url}/api/v3/${path}`, {method, body: JSON.stringify(body), headers: {Authorization: `Bearer ${given.token}`}});
+					assert.ok(response.ok);
+					return response.status === 200 && response.json();
+				};
+				const many = `orgs/${given.org}/packages/container/many`,
+					[version] = (await call("GET", `${many}/versions?per_page=100`)).slice(-1);
+				await call("DELETE", `${many}/versions/${version.id}`);
+				await call("POST", `${many}/versions/${version.id}/restore`);
+				const images = [{name: `${new URL(given.url).host}/${given.org}/many`, digest: version.name}];
+				await call("PUT", "holds/edge", {images, summary: {held: 1, unprotected: 0}});
 				await page.click("main >> text=Held images");
-				// Versions that other programs have restored also have a hold.
-				await page.waitForSelector("dialog >> text=No cluster has reported");
-				assert.doesNotMatch(await words(page, "dialog"), /\brestored\b/);
-				await page.click("dialog button[type=submit]");
-				await page.waitForSelector("dialog", {state: "detached"});
+				assert.match(await words(page, "dialog tr:has-text('edge')"), /Renewed/);
+				assert.match(await words(page, "dialog"), /Restored; protected for 7 days/);
+				assert.deepEqual(await layoutFaults(page), []);
+				await Promise.all([page.waitForEvent("load"), page.click("dialog tr:has-text('edge') button")]);
+				await go(page, "/settings/retention");
+				await page.click("text=Clusters that hold images");
+				assert.match(await words(page, "dialog tbody"), /edge\s+Renewed/);
+				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Retire')")]);
+				assert.deepEqual(await call("GET", "holds"), []);
 			},
 			{login},
 		);
