@@ -342,6 +342,8 @@ BEGIN
 		WHERE s.error IS DISTINCT FROM excluded.error;
 		IF FOUND THEN
 			PERFORM trust_mark(m.package_id, m.id);
+		ELSE
+			UPDATE version_scan SET repeated_at = now() WHERE manifest_id = m.id AND state = 'failed';
 		END IF;
 		INSERT INTO scan_job (type, manifest_id, account_id, priority, failures, due_at)
 		SELECT 'read', m.id, p_job.account_id, 3, least(p_job.failures + 1, 100),

@@ -214,7 +214,8 @@ BEGIN
 	IF FOUND THEN
 		PERFORM trust_mark(written_package, p_job.manifest_id);
 	ELSE
-		UPDATE version_scan SET error = NULL WHERE manifest_id = p_job.manifest_id AND error IS NOT NULL;
+		-- scanned_at stays, because vulnerability_event_notice() reports the findings that are newer.
+		UPDATE version_scan SET error = NULL, repeated_at = now() WHERE manifest_id = p_job.manifest_id;
 	END IF;
 END $$;
 

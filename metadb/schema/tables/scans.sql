@@ -92,11 +92,12 @@ CREATE TABLE version_scan (
 	digest bytea NOT NULL,
 	state text COLLATE "C" NOT NULL,	-- done, failed
 	error text,			-- with the state done: why the last rescan failed
-	scanned_at timestamptz NOT NULL DEFAULT now(),
+	scanned_at timestamptz NOT NULL DEFAULT now(),	-- of the first scan with this result
 	components integer[] NOT NULL DEFAULT '{}',
 	paths text[] NOT NULL DEFAULT '{}',	-- of each component in this image
 	unreadable_files integer,	-- NULL: the scanner did not count them
-	unreadable_paths text[] NOT NULL DEFAULT '{}'	-- of the first ones
+	unreadable_paths text[] NOT NULL DEFAULT '{}',	-- of the first ones
+	repeated_at timestamptz		-- of the last scan that had the same result as the one before it
 );
 CREATE INDEX version_scan_digest ON version_scan (digest);
 CREATE INDEX version_scan_components ON version_scan USING gin (components) WITH (gin_pending_list_limit = 512);
