@@ -55,7 +55,8 @@ packhouse_program(packhouse-gateway
 	api/changes.c api/kept.c api/object.c api/owner.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
 	api/accounts/account.c api/accounts/account_json.c api/accounts/account_list.c api/accounts/avatar.c
 	api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
-	api/contents/config.c api/contents/contents.c api/contents/files.c api/contents/tag_history.c
+	api/contents/config.c api/contents/contents.c api/contents/file_changes.c api/contents/files.c
+	api/contents/tag_history.c
 	api/tokens/group_mapping.c api/delegations/delegation.c api/hooks/hook.c
 	api/packages/access.c api/packages/access_list.c api/packages/deleted_package.c api/packages/download.c
 	api/packages/explain.c api/packages/explain_text.c api/packages/package.c api/packages/package_alias.c
@@ -109,6 +110,6 @@ packhouse_program(packhouse-gateway
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
 	transfer/bucket_faults.c transfer/object_check.c
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c
-	text/markdown.c web/asset.c web/page.c ${web_c}
+	text/file_diff.c text/markdown.c web/asset.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
 		packhouse_directory PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

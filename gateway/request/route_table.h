@@ -123,6 +123,9 @@
 	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get) \
 	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get) \
 	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities) \
+	ROUTE(GET,    P "/versions/{package_version_id}/upgrades", PACKAGE_READ, api_trust_upgrades) \
+	ROUTE(GET,    P "/versions/{package_version_id}/comparison", PACKAGE_READ, api_trust_comparison) \
+	ROUTE(GET,    P "/versions/{package_version_id}/file-changes", PACKAGE_READ, api_version_file_changes) \
 	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components) \
 	ROUTE(GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom) \
 	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request) \

@@ -132,14 +132,15 @@ static void release(void *arg)
 	free(r);
 }
 
-struct layer_reader *layer_open(struct request *rq, const struct blob_info *blob,
-				layer_progress_fn *progress, void *arg)
+struct layer_reader *layer_open(struct request *rq, struct arena *a,
+				const struct blob_info *blob, layer_progress_fn *progress,
+				void *arg)
 {
-	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob);
+	struct blob_source source = blob_source_of(rq->worker, a, blob);
 	struct layer_reader *r = xmalloc(sizeof(*r));
 
 	memset(r, 0, offsetof(struct layer_reader, block));
-	r->arena = rq->arena;
+	r->arena = a;
 	r->store = blob_read_start(&source, 0, blob->size);
 	r->progress = progress;
 	r->arg = arg;
@@ -150,7 +151,7 @@ struct layer_reader *layer_open(struct request *rq, const struct blob_info *blob
 		abort(); /* out of memory */
 	archive_read_support_format_tar(r->tar);
 	archive_read_support_format_empty(r->tar);
-	arena_defer(rq->arena, release, r);
+	arena_defer(a, release, r);
 	return r;
 }
 

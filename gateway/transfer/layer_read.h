@@ -30,9 +30,10 @@ struct layer_entry {
 /* Receives the number of blob bytes read so far, once per few MiB of work. It may wait. */
 typedef int layer_progress_fn(void *arg, uint64_t bytes);
 
-/* `blob` must include its chunks. `progress` may be NULL. The reader lives in the arena. */
-struct layer_reader *layer_open(struct request *rq, const struct blob_info *blob,
-				layer_progress_fn *progress, void *arg);
+/* `blob` must include its chunks. `progress` may be NULL. The reader lives in `a`. */
+struct layer_reader *layer_open(struct request *rq, struct arena *a,
+				const struct blob_info *blob, layer_progress_fn *progress,
+				void *arg);
 
 /* Returns 1, or 0 after the last entry once the checksums of the stream have been verified. */
 int await_layer_next(struct layer_reader *r, struct layer_entry *out) MUST_CHECK;

@@ -33,6 +33,13 @@ int await_report_findings(struct metadb *db, struct arena *a, struct report_vers
 			  const struct finding_filter *f, const struct list_part *part,
 			  struct report_page *out)
 {
+	if (f->by_upgrade)
+		return await_page(db, a,
+				  DB_READ("SELECT * FROM "
+					  "report_upgrades_page($1, $2, $3, $4, $5, $6, $7)",
+					  v.package_id, v.id, db_int2(f->severity), f->fixable,
+					  f->part, part->offset, part->limit),
+				  out);
 	return await_page(
 		db, a,
 		DB_READ("SELECT * FROM report_findings_page($1, $2, $3, $4, $5, $6, $7)",
@@ -58,6 +65,18 @@ int await_report_sbom(struct metadb *db, struct arena *a, struct report_version 
 			  DB_READ("SELECT * FROM report_sbom($1, $2, $3)", v.package_id, v.id,
 				  REPORT_SBOM_MAX_MIB << 20),
 			  out);
+}
+
+int await_version_comparison(struct metadb *db, struct arena *a, struct report_version head,
+			     int64_t base_id, bool visible, int64_t stale_ms, const char **out)
+{
+	int rc = await_db_text(db, a,
+			       DB_READ("SELECT version_comparison($1, $2, $3, $4, "
+				       "$5 * interval '1 millisecond')::text",
+				       head.package_id, base_id, head.id, visible, stale_ms),
+			       out);
+
+	return rc == 0 && **out == '\0' ? ERR_NOT_FOUND : rc;
 }
 
 int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id,

@@ -24,6 +24,7 @@ struct finding_filter {
 	int severity; /* the lowest, from 0 (unknown) to 4 (critical) */
 	bool fixable;
 	const char *part; /* a substring, or NULL */
+	bool by_upgrade;  /* list vulnerable components, each with its findings */
 };
 
 int await_report_findings(struct metadb *db, struct arena *a, struct report_version v,
@@ -37,6 +38,11 @@ int await_report_components(struct metadb *db, struct arena *a, struct report_ve
 #define REPORT_SBOM_MAX_MIB 32
 int await_report_sbom(struct metadb *db, struct arena *a, struct report_version v,
 		      struct report_page *out) MUST_CHECK;
+
+/* Compares `head` with the version `base_id`. Without `visible`, it omits the scan results. */
+int await_version_comparison(struct metadb *db, struct arena *a, struct report_version head,
+			     int64_t base_id, bool visible, int64_t stale_ms,
+			     const char **out) MUST_CHECK;
 
 /* A JSON object with the summary of each live version, keyed by its ID. */
 int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id,

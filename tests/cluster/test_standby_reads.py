@@ -27,7 +27,8 @@ SCOPES = ["write:packages", "delete:packages", "admin:org", "user", "repo", "rea
 READING_POSTS = {"NOTHING", "MARKDOWN", "GRAPHQL", "SETTINGS_TRIAL", "ORG_TRIAL", "SITE_TRIAL", "OWN_TRIAL"}
 WRITING_GETS = {"OIDC_CALLBACK", "UPLOAD_STATUS", "SCANNER"}
 QUERIES = {"inventory": "?component=zlib", "packages": "?package_type=container", "search": "?q=app",
-           "components": "?q=zlib"}
+           "components": "?q=zlib",
+           "comparison": "?base={package_version_id}", "file-changes": "?base={package_version_id}"}
 ARCHIVE = layer_of({"file": b"content"})
 
 
@@ -141,7 +142,7 @@ class Routes:
     def call(self, method, pattern, auth=None):
         """Returns the status, with the body if it is part of a pull."""
         self.values["name"] = self.name if pattern.startswith("/v2") else "app"
-        query = QUERIES.get(pattern.rsplit("/", 1)[1], "")
+        query = QUERIES.get(pattern.rsplit("/", 1)[1], "").format_map(self.values)
         # A streamed response is not validated against the OpenAPI description, which would triple the cost.
         response = self.registry.call(method, pattern.format_map(self.values) + query, stream=True, auth=auth,
                                       allow_redirects=False, json=None if method in ("GET", "HEAD") else {})

@@ -1,7 +1,12 @@
 """The reports about one version, and the event for new vulnerabilities. The test plays the scanner."""
 
+import json
+import tarfile
+from unittest.mock import ANY
+
 import pytest
 
+from harness.layers import gzip_of, push_version, tar_of
 from harness.people import Person, enroll, invalid, links, refused, walk
 from harness.registry import digest_of, manifest_of, ok
 from harness.reports import Organization
@@ -96,14 +101,102 @@ def test_report_findings_and_components_of_an_image(org):
     assert rescanning["scan"]["pending"] and rescanning["vulnerabilities"] == COUNTS
 
 
-def test_failed_rescan_reports_its_error_beside_the_previous_result(org):
+def test_failed_rescan_reports_its_error_beside_the_previous_result(cluster, org):
     image = org.push("app", "1", [LOG4J, ZLIB])
     version = org.version("app", image)
+    cluster.query("UPDATE version_scan SET scanned_at = now() - interval '1 hour' WHERE manifest_id = %s",
+                  int(version.rpartition("/")[2]))
     before = org.owner.get(f"{version}/trust")
     for error in ("the disk is full", "the scan timed out", None):
         ok(org.owner.ask("POST", f"{version}/scan"), 202)
         org.scanner.read(digest_of(image), [LOG4J, ZLIB], error=error)
-        assert org.owner.get(f"{version}/trust") == {**before, "scan": {**before["scan"], "error": error}}
+        after = org.owner.get(f"{version}/trust")
+        assert (after["scan"]["scanned_at"] > before["scan"]["scanned_at"]) == (error is None)
+        assert after == {**before, "scan": {**before["scan"], "error": error, "scanned_at": ANY}}
+
+
+def test_upgrades_group_findings_and_name_the_highest_fix(org):
+    def image(architecture):
+        return org.push("app", None, architecture=architecture, components=[
+            ZLIB, component("log4j-core", "2.14.1", [LOG4SHELL, finding("CVE-2021-44832", "medium")],
+                            purl=f"pkg:maven/log4j-core?arch={architecture}"),
+            *(component(name, "1", [finding(f"CVE-2000-{name}{at}", "low", fix) for at, fix in enumerate(fixes)])
+              for name, fixes in {"a": ["2.9.0", "2.17.0", "2.17.0-rc1"], "b": ["1:1.0-1", "9.0-1", "1:1.0~b-2"],
+                                  "c": [f"1.{n}" for n in range(30)]}.items())])
+
+    version = org.version("app", org.push_index("app", "1", [image("amd64"), image("arm64")]))
+    upgrades = list(walk(org.owner, f"{version}/upgrades?per_page=2"))
+    assert [(one["name"], one["upgrade_to"], len(one["findings"])) for one in upgrades] == [
+        ("log4j-core", "2.15.0", 2), ("c", "1.29", 25), ("a", "2.17.0", 3), ("b", "1:1.0-1", 3), ("zlib1g", None, 1)]
+    assert upgrades[0]["counts"] == {**COUNTS, "high": 0} and upgrades[1]["counts"]["low"] == 30
+    assert upgrades[0]["findings"][0]["platforms"] == ["linux/amd64", "linux/arm64"]
+    assert [one["name"] for one in org.owner.get(f"{version}/upgrades?severity=high&fixable=true")] == ["log4j-core"]
+
+
+def test_comparison_is_favorable_only_without_gaps(org):
+    def compare(base, head):
+        found = org.owner.get(f"{org.version('app', head)}/comparison?base={org.version('app', base).split('/')[-1]}")
+        changes = {key: [one["id"] for one in part["items"]] for key, part in (found["vulnerabilities"] or {}).items()}
+        return found["verdict"], [(one["side"], one["code"]) for one in found["gaps"]], changes, found
+
+    patched = component("log4j-core", "2.17.1", type="java-archive")
+    old, new = org.push("app", "1", [LOG4J, ZLIB]), org.push("app", "2", [patched, ZLIB, BASH])
+    *result, found = compare(old, new)
+    assert result == ["better", [], {"fixed": ["CVE-2021-44228", "CVE-2021-44832"], "introduced": [],
+                                     "remaining": ["CVE-2023-45853"]}]
+    assert [(one["change"], one["name"], one["before"], one["after"]) for one in found["components"]["items"]] == [
+        ("added", "bash", [], ["5.2"]), ("changed", "log4j-core", ["2.14.1"], ["2.17.1"])]
+    assert [compare(*pair)[0] for pair in ((new, old), (old, old))] == ["worse", "same"]
+    assert compare(old, org.push("app", None, []))[:2] == ("incomplete", [("head", "no_components")])
+
+    # A platform that was dropped fixes nothing, and one that gains a vulnerability is not hidden by the others.
+    clean, vulnerable = (org.push("app", None, [one], "arm64") for one in (BASH, LOG4J))
+    verdict, gaps, changes, _ = compare(org.push_index("app", None, [new, vulnerable]), new)
+    assert (verdict, gaps, changes["fixed"]) == ("incomplete", [("base", "platforms")], [])
+    verdict, gaps, changes, found = compare(org.push_index("app", None, [old, clean]),
+                                            org.push_index("app", None, [old, vulnerable]))
+    assert (verdict, gaps, len(found["images"])) == ("worse", [], 2)
+    assert found["vulnerabilities"]["introduced"]["items"][0]["platforms"] == ["linux/arm64"]
+
+    partial = org.push("app")
+    assert compare(old, partial)[:3] == ("unknown", [("head", "waiting")], {})
+    org.scanner.read(digest_of(partial), [BASH], unreadable_files=1, unreadable_paths=["/app.jar"])
+    assert compare(old, partial)[:2] == ("incomplete", [("head", "partial")])
+    foreign = org.version("other", org.push("other", "1", [BASH])).split("/")[-1]
+    for resource in ("comparison", "file-changes"):
+        org.owner.get(f"{org.version('app', new)}/{resource}?base={foreign}", 404)
+        org.owner.get(f"{org.version('app', new)}/{resource}", 422)
+
+
+def test_file_changes_apply_whiteouts_and_compare_contents(cluster):
+    org = Organization(cluster)
+
+    def compare(*sides):
+        ids = []
+        for tag, layers in zip("ab", sides):
+            push_version(org.owner.registry(), f"{org.login}/app", tag, [(one, {}) for one in layers])
+            ids.append(org.owner.get(f"{org.package('app')}/tags/{tag}")["version_id"])
+        response = org.owner.ask("GET", f"{org.package('app')}/versions/{ids[1]}/file-changes?base={ids[0]}")
+        *lines, last = map(json.loads, ok(response, 200).text.splitlines())
+        return {one["path"]: one["type"] for one in lines if "path" in one}, last
+
+    def link(kind, target):
+        return {"type": kind, "linkname": target}
+
+    lower = gzip_of(tar_of(*((name, b"old") for name in (
+        "./edited", "rebuilt", "gone/a", "gone-not", "opaque/old", "again", "replaced/inner", "setuid", "linked")),
+        ("symlink", link(tarfile.SYMTYPE, "a"))))
+    upper = tar_of(("edited", b"new"), ("x/../rebuilt", b"old"), (".wh.gone", b""), ("opaque/new", b""),
+                   ("opaque/.wh..wh..opq", b""), ("again", b"old"), (".wh.again", b""), ("replaced", b""),
+                   ("setuid", {"mode": 0o4755}), ("linked", link(tarfile.LNKTYPE, "./rebuilt")),
+                   ("symlink", link(tarfile.SYMTYPE, "b")), ("opaque", {"type": tarfile.DIRTYPE}))
+    assert compare([lower], [lower, upper]) == (
+        {"/edited": "changed", "/setuid": "changed", "/symlink": "changed", "/gone/a": "removed",
+         "/opaque/old": "removed", "/replaced/inner": "removed", "/opaque/new": "added", "/replaced": "added"},
+        {"type": "end", "added": 2, "removed": 3, "changed": 3})
+    assert compare([lower, upper], [upper, lower, upper])[0] == {}
+    changes, last = compare([lower], [lower, upper, b"text"])
+    assert (changes, last["type"], last["code"], last["layer"]) == ({}, "error", "not_tar", digest_of(b"text"))
 
 
 def test_list_marks_a_scan_without_components(org):
@@ -118,6 +211,7 @@ def test_an_exception_marks_its_finding(org):
         "mode": "audit", "vulnerabilities": {"severity": "high"},
         "exceptions": [{"vulnerability": "GHSA-jfh8-c2jp-5v3q", "reason": "JNDI is removed"}]}), 200)
     assert [one["excepted"] for one in org.owner.get(f"{version}/vulnerabilities")] == [True, False, False]
+    assert [one["excepted"] for one in org.owner.get(f"{version}/upgrades")[0]["findings"]] == [True, False]
 
 
 def test_findings_of_an_old_database_are_stale_until_they_are_matched_again(cluster, org):
@@ -186,7 +280,7 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
     version, stranger = org.version("app", image), Person(cluster)
     org.hold("app", image, "production")
     assert org.owner.get(f"{version}/trust")["running"] == ["production"]
-    for report in ("trust", "vulnerabilities", "components", "sbom"):
+    for report in ("trust", "vulnerabilities", "upgrades", "components", "sbom"):
         stranger.get(f"{version}/{report}", 404)
         org.owner.get(f"{version.replace('/app/', '/other/')}/{report}", 404)
     ok(org.owner.ask("PUT", org.package("app") + "/visibility", {"visibility": "public"}), 200)
@@ -207,7 +301,7 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
 
     member = Person(cluster)
     enroll(cluster, org.login, member.login)
-    reports = [f"{version}/{report}" for report in ("trust", "vulnerabilities", "components", "sbom")]
+    reports = [f"{version}/{report}" for report in ("trust", "vulnerabilities", "upgrades", "components", "sbom")]
     lists = [f"{package}?include=tags,trust", f"{package}/tags?include=trust", f"{package}/versions?include=trust",
              f"{version}/contents?include=version,trust"]
     cluster.restart("gateway-1", flags=["--gateway.public_reports=off"])
@@ -216,6 +310,8 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
                          (lambda path: cluster.anonymous().call("GET", f"/api/v3/{path}"), False)):
         for path in (*reports, f"{package}/inventory?component=bash"):
             ok(ask(path), 200 if visible else 403)
+        compared = ok(ask(f"{version}/comparison?base={version.rpartition('/')[2]}"), 200).json()
+        assert (compared["verdict"] != "unknown", compared["components"] is not None) == (visible, visible)
         for path in lists:
             assert ('"signed_by"' in ok(ask(path), 200).text) == visible, path
     cluster.restart("gateway-1", flags=["--gateway.public_reports=on"])

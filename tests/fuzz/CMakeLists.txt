@@ -39,6 +39,7 @@ packhouse_fuzz_target(verify_images fuzz_verify_images.c ../../metadb/keeper/cli
 packhouse_fuzz_target(yaml fuzz_yaml.c LINK packhouse_client_document)
 packhouse_fuzz_target(client fuzz_client.c LINK packhouse_client_syntax)
 packhouse_fuzz_target(layer fuzz_layer.c ../../gateway/transfer/layer_read.c ../../gateway/text/decompress.c
+	../../gateway/text/file_diff.c
 	LINK packhouse_gateway_text PkgConfig::ARCHIVE PkgConfig::ZSTD)
 packhouse_fuzz_target(markdown fuzz_markdown.c ../../gateway/text/markdown.c
 	LINK packhouse_base PkgConfig::CMARK)

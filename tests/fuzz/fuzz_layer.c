@@ -1,15 +1,18 @@
 /*
  * The layer reader and its decompressors. Storage is a mock that returns the input in pieces,
- * each in its own allocation. A layer either yields bounded entries or has a fault.
+ * each in its own allocation. A layer either yields bounded entries or has a fault. The entries
+ * are then spread over the layers of two images, whose files are compared.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/text/file_diff.h"
 #include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/layer_read.h"
 #include "proto/compute/compute.h"
 
+#define DIFF_MAX    64
 #define CONTENT_MAX (1 << 20) /* of each input, because sparse files can be huge */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -77,8 +80,11 @@ static int progress(void *arg, uint64_t bytes)
 }
 
 /* Reads every other entry, so that the rest are skipped. */
-static int read_entries(struct layer_reader *r)
+static int read_entries(struct layer_reader *r, struct arena *a)
 {
+	struct diff_entry entries[DIFF_MAX];
+	struct file_change changes[DIFF_MAX];
+	size_t kept = 0;
 	struct layer_entry entry;
 	int64_t count = 0, total = 0;
 	char content[4096];
@@ -89,12 +95,22 @@ static int read_entries(struct layer_reader *r)
 		assert(strlen(entry.path) <= 4096);
 		assert(entry.link == NULL || strlen(entry.link) <= 4096);
 		count++;
+		if (kept < DIFF_MAX) {
+			entries[kept] = (struct diff_entry){
+				.path = entry.path,
+				.type = entry.type,
+				.link = entry.link,
+				.index = (int)kept,
+				.position = {entry.mode & 3, entry.mode >> 2 & 3}};
+			diff_entry_prepare(a, &entries[kept++]);
+		}
 		while (count % 2 == 1 && total < CONTENT_MAX &&
 		       (rc = await_layer_data(r, content, sizeof(content))) > 0)
 			total += rc;
 		if (rc < 0)
 			break;
 	}
+	assert(file_diff(a, entries, kept, changes) <= kept);
 	return rc;
 }
 
@@ -107,8 +123,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	unread = (struct slice){(const char *)data, size};
 	piece_max = (size_t)16 << (size % 9);
-	r = layer_open(&rq, &blob, progress, &blob);
-	rc = read_entries(r);
+	r = layer_open(&rq, rq.arena, &blob, progress, &blob);
+	rc = read_entries(r, rq.arena);
 	assert(rc == 0 || rc == ERR_CORRUPT || rc == -ECANCELED);
 	assert((rc == ERR_CORRUPT) == (layer_fault(r) != NULL));
 	assert(rc != 0 || unread.len == 0);

@@ -45,7 +45,9 @@ PACKAGE = {
     "/policy/upgrade-grace": {"GET": ("settings", 200), "DELETE": ("settings", 204)},
     "/inventory": {"GET": ("read", 422)},
     **{f"/versions/{{package_version_id}}/{report}": {"GET": ("read", 404)}
-       for report in ("trust", "vulnerabilities", "components", "sbom")},
+       for report in ("trust", "vulnerabilities", "upgrades", "components", "sbom")},
+    "/versions/{package_version_id}/comparison": {"GET": ("read", 422)},
+    "/versions/{package_version_id}/file-changes": {"GET": ("read", 422)},
     "/versions/{package_version_id}/scan": {"POST": ("write", 404)},
     "/tags": {"GET": ("read", 200)},
     "/tags/{tag}": {"GET": ("read", 404), "PUT": ("write", 422), "DELETE": ("delete", 404)},

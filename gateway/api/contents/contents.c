@@ -6,6 +6,8 @@
  * types. Only the first CHILDREN_MAX manifests of an index are listed, because the size of each
  * must be computed. versions?parent= lists all of them.
  */
+#include "gateway/api/contents/contents.h"
+
 #include <string.h>
 
 #include "gateway/api/contents/config.h"
@@ -20,7 +22,6 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/platform.h"
 #include "gateway/transfer/config_read.h"
-#include "metadb/packages/versions.h"
 #include "metadb/registry/lookups.h"
 #include "proto/compute/compute.h"
 #include "proto/json/strict_json.h"
@@ -30,15 +31,13 @@
 #define CONFIG_VALUES 65536
 #define JSON_VALUES   200000 /* more than the largest accepted manifest can contain */
 
-/*
- * Loads the active version named in the path, and its manifest. Returns 0, or the status of an
- * error response.
- */
-static int await_load_manifest(struct request *rq, struct version *v, struct slice *bytes)
+/* Loads a live version and its manifest. Returns 0, or the status of an error response. */
+static int await_load_manifest(struct request *rq, int64_t id, struct version *v,
+			       struct slice *bytes)
 {
 	struct metadb *db = rq->worker->metadb;
 	struct manifest_info m = {.package_id = rq->package_id};
-	int rc = await_version_find(db, rq->arena, rq->package_id, api_version_id(rq), v);
+	int rc = await_version_find(db, rq->arena, rq->package_id, id, v);
 
 	if (rc == 0) {
 		m.id = v->id;
@@ -51,11 +50,26 @@ static int await_load_manifest(struct request *rq, struct version *v, struct sli
 	return rc < 0 ? reply_failure(rq, rc, "reading a manifest") : 0;
 }
 
+int await_contents_manifest(struct request *rq, int64_t id, struct version *v,
+			    json_t **manifest)
+{
+	struct slice bytes;
+	const char *why;
+	int rc, status = await_load_manifest(rq, id, v, &bytes);
+
+	if (status != 0)
+		return status;
+	rc = await_json_object(rq, bytes, JSON_VALUES, manifest, &why);
+	if (rc == ERR_SYNTAX || rc == ERR_LIMIT)
+		rc = ERR_CORRUPT;
+	return rc < 0 ? reply_failure(rq, rc, "reading a manifest") : 0;
+}
+
 int api_version_manifest(struct request *rq)
 {
 	struct version v;
 	struct slice bytes;
-	int status = await_load_manifest(rq, &v, &bytes);
+	int status = await_load_manifest(rq, api_version_id(rq), &v, &bytes);
 
 	return status != 0 ? status : await_api_json_reply_text(rq, 200, bytes);
 }
@@ -263,20 +277,13 @@ int api_version_contents(struct request *rq)
 	static const char *const parts[] = {"version", "attached", "downloads", "trust"};
 	json_t *manifest, *config, *answer, *layers, *annotations, *config_digest;
 	struct version v;
-	struct slice bytes;
-	const char *why;
 	unsigned wanted = 0;
-	int rc, status = api_query_words(rq, "PackageVersion", "include", parts, 4, &wanted);
+	int status = api_query_words(rq, "PackageVersion", "include", parts, 4, &wanted);
 
 	if (status == 0)
-		status = await_load_manifest(rq, &v, &bytes);
-	if (status != 0)
-		return status;
-	rc = await_json_object(rq, bytes, JSON_VALUES, &manifest, &why);
-	if (rc < 0)
-		return reply_failure(rq, rc == ERR_SYNTAX || rc == ERR_LIMIT ? ERR_CORRUPT : rc,
-				     "reading a manifest");
-	status = await_load_config(rq, manifest, &config);
+		status = await_contents_manifest(rq, api_version_id(rq), &v, &manifest);
+	if (status == 0)
+		status = await_load_config(rq, manifest, &config);
 	if (status != 0)
 		return status;
 	layers = layers_json(manifest);

@@ -124,7 +124,7 @@ int api_layer_files(struct request *rq)
 	l = arena_alloc(rq->arena, sizeof(*l));
 	l->rq = rq;
 	l->len = 0;
-	r = layer_open(rq, &blob, await_report_progress, l);
+	r = layer_open(rq, rq->arena, &blob, await_report_progress, l);
 	while ((rc = await_layer_next(r, &e)) > 0 && (rc = await_add_entry(l, &e)) == 0)
 		continue;
 	fault = layer_fault(r);
@@ -189,7 +189,7 @@ int api_layer_file(struct request *rq)
 		status = await_api_slot(rq, &readers);
 	if (status != 0)
 		return status;
-	r = layer_open(rq, &blob, NULL, NULL);
+	r = layer_open(rq, rq->arena, &blob, NULL, NULL);
 	do
 		rc = await_layer_next(r, &e);
 	while (rc > 0 && e.index != index);

@@ -133,7 +133,7 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 }
 
 /* Returns 1 if the caller may see the package's reports, 0 if not, or an error code. */
-static int await_reports_visible(struct request *rq)
+int await_api_reports_visible(struct request *rq)
 {
 	enum membership membership;
 	int rc;
@@ -152,7 +152,7 @@ static int await_reports_visible(struct request *rq)
 
 int await_api_reports_require(struct request *rq)
 {
-	int rc = await_reports_visible(rq);
+	int rc = await_api_reports_visible(rq);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller's membership");
@@ -174,7 +174,7 @@ int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
 	const char *text;
 	int rc;
 
-	rc = count > 0 ? await_reports_visible(rq) : 0;
+	rc = count > 0 ? await_api_reports_visible(rq) : 0;
 	if (rc <= 0)
 		return rc < 0 ? reply_failure(rq, rc, "looking up the caller's membership") : 0;
 	json_array_foreach(list, i, element)
@@ -210,6 +210,14 @@ int await_api_list_trust(struct request *rq, json_t *list, const char *id_key)
 	if (status != 0)
 		json_decref(list);
 	return status;
+}
+
+int api_version_base(struct request *rq, int64_t *out)
+{
+	*out = 0;
+	if (request_query(rq, "base") == NULL)
+		return api_json_invalid(rq, "Comparison", "base", "missing_field");
+	return api_query_number(rq, "Comparison", "base", INT64_MAX, out);
 }
 
 int64_t api_version_id(struct request *rq)

@@ -36,10 +36,14 @@ bool api_list_includes_trust(struct request *rq);
  * organization.
  */
 int await_api_reports_require(struct request *rq) MUST_CHECK;
+/* The same check without a response. Returns 1, 0 or an error. */
+int await_api_reports_visible(struct request *rq) MUST_CHECK;
 /* Parses a JSON array that PostgreSQL has made. */
 json_t *api_version_words(const char *text);
 /* {package_version_id}; 0, which no version has, if it is no number. */
 int64_t api_version_id(struct request *rq);
+/* Reads the ID of the version to compare with. Returns 0, or the status 422. */
+int api_version_base(struct request *rq, int64_t *out) MUST_CHECK;
 
 #define API_LAST_TAGGED                                                     \
 	"You cannot delete the last tagged version of a package. You must " \

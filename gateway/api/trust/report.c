@@ -1,4 +1,4 @@
-/* GET …/versions/ID/trust, and the version's vulnerabilities, components and SBOM. */
+/* GET …/versions/ID/trust, and the version's findings, components, SBOM and comparisons. */
 #include <string.h>
 
 #include "gateway/api/packages/version.h"
@@ -90,9 +90,9 @@ static int read_severity(struct request *rq, int *out)
 	return api_json_invalid(rq, "Finding", "severity", "invalid");
 }
 
-int api_trust_vulnerabilities(struct request *rq)
+static int await_reply_findings(struct request *rq, bool by_upgrade)
 {
-	struct finding_filter filter = {0};
+	struct finding_filter filter = {.by_upgrade = by_upgrade};
 	struct report_page found;
 	struct api_page page;
 	int rc, status = await_api_reports_require(rq);
@@ -112,6 +112,34 @@ int api_trust_vulnerabilities(struct request *rq)
 				   &filter, &(struct list_part){page.offset, page.size},
 				   &found);
 	return rc < 0 ? reply_lookup_failure(rq, rc) : await_reply_page(rq, &found, &page);
+}
+
+int api_trust_vulnerabilities(struct request *rq)
+{
+	return await_reply_findings(rq, false);
+}
+
+int api_trust_upgrades(struct request *rq)
+{
+	return await_reply_findings(rq, true);
+}
+
+int api_trust_comparison(struct request *rq)
+{
+	const char *json;
+	int64_t base;
+	int rc, status = api_version_base(rq, &base);
+
+	if (status == 0)
+		status = await_api_slot(rq, &lists);
+	if (status != 0)
+		return status;
+	rc = await_api_reports_visible(rq);
+	if (rc >= 0)
+		rc = await_version_comparison(rq->worker->metadb, rq->arena,
+					      requested_version(rq), base, rc > 0,
+					      rq->worker->set->gateway_scan_stale, &json);
+	return rc < 0 ? reply_lookup_failure(rq, rc) : await_reply_text(rq, json);
 }
 
 int api_trust_components(struct request *rq)

@@ -72,6 +72,13 @@ CREATE OR REPLACE FUNCTION counts_json(p_counts integer[]) RETURNS jsonb LANGUAG
 		'low', p_counts[4], 'unknown', p_counts[5], 'fixable', p_counts[6])
 $$;
 
+-- The argument of counts_json() for findings of these severities.
+CREATE OR REPLACE FUNCTION severity_counts(p_severities smallint[], p_fixable bigint) RETURNS integer[]
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT ARRAY(SELECT coalesce(cardinality(array_positions(p_severities, level::smallint)), 0)
+		FROM generate_series(:SEVERITY_CRITICAL, :SEVERITY_UNKNOWN, -1) level) || p_fixable::integer
+$$;
+
 -- Up to p_limit components whose findings come from a database older than p_stale. Normally there are none.
 CREATE OR REPLACE FUNCTION stale_components(p_stale interval, p_limit integer) RETURNS integer[]
 LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
@@ -153,7 +160,8 @@ BEGIN
 	END IF;
 	SELECT jsonb_build_object('state', v.state, 'error', coalesce(min(s.error) FILTER (WHERE s.state = v.state),
 			CASE v.state WHEN 'failed' THEN 'the index is too large; see the reports of its images' END),
-		'scanned_at', rfc3339(max(s.scanned_at) FILTER (WHERE v.state IN ('done', 'failed'))),
+		'scanned_at', rfc3339(max(greatest(s.scanned_at, s.repeated_at))
+			FILTER (WHERE v.state IN ('done', 'failed'))),
 		'database_built_at', rfc3339(built_at), 'stale', coalesce(built_at < now() - p_stale, false),
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
 		'components', cardinality(ids)) || coverage_report(p_manifest_id, v.images)
@@ -175,9 +183,41 @@ BEGIN
 		'policy', verdict);
 END $$;
 
--- The next three functions return the scan's state (NULL: no such version) and, if it is done, the response.
+-- The findings of these images. p_part: a substring of the ID, an alias or the component's name.
+CREATE OR REPLACE FUNCTION report_findings(p_images bigint[], p_severity smallint, p_fixable boolean, p_part text)
+RETURNS TABLE (id integer, path text, images bigint[], vulnerability_id integer, severity smallint, fixed_in text,
+	name text, exploited boolean)
+LANGUAGE sql STABLE ROWS 400 AS $$
+	SELECT e.*, f.vulnerability_id, f.severity, f.fixed_in, v.name, v.exploited
+	FROM report_components(p_images) e
+	CROSS JOIN LATERAL (SELECT * FROM finding l WHERE l.component_id = e.id OFFSET 0) f
+	CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v
+	WHERE f.severity >= p_severity AND (f.fixed_in IS NOT NULL OR NOT p_fixable)
+	AND (p_part IS NULL OR strpos(lower(concat_ws(E'\n', v.name, array_to_string(v.aliases, E'\n'),
+		(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0)
+$$;
 
--- A page of findings, the most severe first. p_part: a substring of the ID, an alias or the component's name.
+CREATE OR REPLACE FUNCTION finding_json(f finding, p_path text, p_images bigint[], p_excepted boolean) RETURNS jsonb
+LANGUAGE sql STABLE AS $$
+	SELECT jsonb_build_object('id', v.name, 'aliases', v.aliases, 'severity', severity_name(f.severity),
+		'fixed_in', f.fixed_in, 'exploited', v.exploited, 'url', v.url, 'summary', v.summary,
+		'component', (SELECT component_json(c, p_path) FROM component c WHERE c.id = f.component_id),
+		'platforms', report_platforms(p_images), 'excepted', p_excepted)
+	FROM vulnerability v WHERE v.id = f.vulnerability_id
+$$;
+
+-- Orders the versions of one component, in the "C" collation: by epoch, then by numbers and words. A tilde and a label
+-- such as "rc" sort before the end of the version.
+CREATE OR REPLACE FUNCTION component_version_key(p_version text) RETURNS text[] LANGUAGE sql IMMUTABLE STRICT AS $$
+	SELECT ARRAY(SELECT CASE WHEN t[1] ~ '^[0-9]' THEN '3' || lpad(t[1], 20, '0')
+			WHEN t[1] ~ '^(~|alpha|beta|rc|pre|preview|dev|snapshot)$' THEN '0' || t[1] ELSE '2' || t[1] END
+		FROM regexp_matches(regexp_replace(lower(p_version), '^(?![0-9]+:)(go|v)?', '0:'),
+			'[0-9]+|[a-z]+|~', 'g') t) || '1'::text
+$$;
+
+-- The next four functions return the scan's state (NULL: no such version) and, if it is done, the response.
+
+-- A page of findings, the most severe first.
 CREATE OR REPLACE FUNCTION report_findings_page(p_package_id bigint, p_manifest_id bigint, p_severity smallint,
 	p_fixable boolean, p_part text, p_offset bigint, p_limit bigint, OUT state text, OUT body text,
 	OUT total bigint)
@@ -189,26 +229,68 @@ BEGIN
 	IF state IS DISTINCT FROM 'done' THEN
 		RETURN;
 	END IF;
-	WITH found AS MATERIALIZED (
-		SELECT e.*, f.vulnerability_id, f.severity, f.fixed_in, v.name, v.exploited
-		FROM report_components(all_images) e
-		CROSS JOIN LATERAL (SELECT * FROM finding l WHERE l.component_id = e.id OFFSET 0) f
-		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v
-		WHERE f.severity >= p_severity AND (f.fixed_in IS NOT NULL OR NOT p_fixable)
-		AND (p_part IS NULL OR strpos(lower(concat_ws(E'\n', v.name, array_to_string(v.aliases, E'\n'),
-			(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0)),
-	page AS MATERIALIZED (SELECT * FROM found l ORDER BY l.severity DESC, l.exploited DESC, l.name DESC, l.id
-		OFFSET p_offset LIMIT p_limit)
+	WITH found AS MATERIALIZED (SELECT * FROM report_findings(all_images, p_severity, p_fixable, p_part)),
+	page AS MATERIALIZED (
+		SELECT l.*, (l.id, l.vulnerability_id, l.severity, l.fixed_in, NULL, NULL)::finding AS finding
+		FROM found l
+		ORDER BY l.severity DESC, l.exploited DESC, l.name COLLATE "C" DESC, l.id OFFSET p_offset LIMIT p_limit)
 	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
-		SELECT jsonb_build_object('id', f.name, 'aliases', v.aliases, 'severity', severity_name(f.severity),
-			'fixed_in', f.fixed_in, 'exploited', f.exploited, 'url', v.url, 'summary', v.summary,
-			'component', (SELECT component_json(c, f.path) FROM component c WHERE c.id = f.id),
-			'platforms', report_platforms(f.images),
-			'excepted', (f.id, f.vulnerability_id) IN (SELECT * FROM images_findings_excepted(
-				p_package_id, all_images, ARRAY(SELECT (l.id, l.vulnerability_id, l.severity,
-					NULL, NULL, NULL)::finding FROM page l))))
-		FROM page f
-		CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = f.vulnerability_id LIMIT 1) v))
+		SELECT finding_json(f.finding, f.path, f.images, (f.id, f.vulnerability_id) IN (SELECT *
+			FROM images_findings_excepted(p_package_id, all_images, ARRAY(SELECT l.finding FROM page l))))
+		FROM page f))
+	INTO total, body;
+END $$;
+
+-- A page of vulnerable components, each with the version that has all its fixes. Builds of a component for several
+-- platforms are one entry, in which each vulnerability counts once.
+CREATE OR REPLACE FUNCTION report_upgrades_page(p_package_id bigint, p_manifest_id bigint, p_severity smallint,
+	p_fixable boolean, p_part text, p_offset bigint, p_limit bigint, OUT state text, OUT body text,
+	OUT total bigint)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	all_images bigint[];
+BEGIN
+	SELECT * INTO state, all_images FROM report_subject(p_package_id, p_manifest_id);
+	IF state IS DISTINCT FROM 'done' THEN
+		RETURN;
+	END IF;
+	WITH found AS MATERIALIZED (
+		SELECT c.name AS component, c.version, c.type, f.vulnerability_id, max(f.severity) AS severity,
+			max(f.fixed_in) AS fixed_in, bool_or(f.exploited) AS exploited, min(f.path) AS path,
+			array_agg(DISTINCT f.id) AS ids, array_agg(i.id) AS images, row_number() OVER (
+				PARTITION BY c.name, c.version, c.type
+				ORDER BY max(f.severity) DESC, bool_or(f.exploited) DESC, min(f.name) DESC) AS rank
+		FROM report_findings(all_images, p_severity, p_fixable, p_part) f
+		CROSS JOIN LATERAL (SELECT l.name, l.version, l.type FROM component l WHERE l.id = f.id LIMIT 1) c
+		CROSS JOIN LATERAL unnest(f.images) i(id) GROUP BY 1, 2, 3, 4),
+	upgrades AS MATERIALIZED (
+		SELECT f.component, f.version, f.type, max(f.severity) AS worst, bool_or(f.exploited) AS exploited,
+			severity_counts(array_agg(f.severity), count(f.fixed_in)) AS counts,
+			array_agg(DISTINCT f.fixed_in) AS fixes
+		FROM found f GROUP BY 1, 2, 3),
+	page AS MATERIALIZED (
+		SELECT * FROM upgrades u
+		ORDER BY u.counts[6] = 0, u.worst DESC, u.exploited DESC, u.counts DESC, 1, 2, 3
+		OFFSET p_offset LIMIT p_limit),
+	listed AS MATERIALIZED (
+		SELECT f.* FROM found f JOIN page USING (component, version, type) WHERE f.rank <= 25),
+	excepted AS MATERIALIZED (
+		SELECT e.vulnerability_id, array_agg(e.component_id) AS ids
+		FROM images_findings_excepted(p_package_id, all_images, ARRAY(
+			SELECT (unnest(l.ids), l.vulnerability_id, l.severity, NULL, NULL, NULL)::finding
+			FROM listed l)) e GROUP BY 1)
+	SELECT (SELECT count(*) FROM upgrades), to_jsonb(ARRAY(
+		SELECT jsonb_build_object('name', u.component, 'version', u.version, 'type', u.type,
+			'counts', counts_json(u.counts), 'exploited', u.exploited,
+			'upgrade_to', (SELECT v FROM unnest(u.fixes) v
+				ORDER BY component_version_key(v) COLLATE "C" DESC NULLS LAST LIMIT 1),
+			'findings', ARRAY(SELECT finding_json(
+					(f.ids[1], f.vulnerability_id, f.severity, f.fixed_in, NULL, NULL)::finding,
+					f.path, f.images, coalesce(f.ids <@ e.ids, false))
+				FROM listed f LEFT JOIN excepted e USING (vulnerability_id)
+				WHERE (f.component, f.version, f.type) = (u.component, u.version, u.type)
+				ORDER BY f.rank))
+		FROM page u))
 	INTO total, body;
 END $$;
 

@@ -1,0 +1,14 @@
+/* What the handlers of this directory share. */
+#pragma once
+
+#include <jansson.h>
+
+#include "gateway/request/request.h"
+#include "metadb/packages/versions.h"
+
+/*
+ * Loads a live version of the request's package, and parses its manifest into the arena.
+ * Returns 0, or the status of an error response.
+ */
+int await_contents_manifest(struct request *rq, int64_t id, struct version *v,
+			    json_t **manifest) MUST_CHECK;
