@@ -18,7 +18,7 @@ add_executable(packhouse-client
 	commands/directories.c
 	commands/role.c kubernetes/command.c
 	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/sign_in.c commands/sites.c
-	commands/holds.c commands/pods.c
+	compare/command.c commands/holds.c commands/pods.c
 	commands/groups.c commands/status.c)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
 

@@ -65,6 +65,7 @@ void image_vulnerabilities(void);
 void image_components(void);
 void image_sbom(void);
 void image_scan(void);
+void compare_versions(void);
 void command_find(void);
 void policy_show(void);
 void policy_set(void);

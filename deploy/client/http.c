@@ -13,6 +13,7 @@
 
 #define CONNECT_TIMEOUT_S 10L
 #define REQUEST_TIMEOUT_S 60L
+#define STREAM_TIMEOUT_S  3600L
 #define RESPONSE_MAX	  (256L << 20)
 #define PAGES_MAX	  100000
 #define PAGE_SIZE	  100
@@ -197,6 +198,15 @@ static struct response send_once(const char *method, const char *path, const cha
 	r.accepted_scopes = response_header("X-Accepted-OAuth-Scopes");
 	r.location = response_header("Location");
 	return r;
+}
+
+void http_wait_while_receiving(void)
+{
+	if (connection == NULL)
+		open_connection(credentials());
+	curl_easy_setopt(connection, CURLOPT_TIMEOUT, STREAM_TIMEOUT_S);
+	curl_easy_setopt(connection, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	curl_easy_setopt(connection, CURLOPT_LOW_SPEED_TIME, REQUEST_TIMEOUT_S);
 }
 
 void http_retry_when_busy(void)

@@ -20,6 +20,8 @@ struct response http_send(const char *method, const char *path, const char *body
 			  const json_t *headers);
 /* From now on, http_send() waits and tries again when a response has Retry-After. */
 void http_retry_when_busy(void);
+/* From now on, a request may take up to an hour, as long as the response keeps arriving. */
+void http_wait_while_receiving(void);
 /* Fails unless the status is 2xx. */
 void http_check(const struct response *r);
 /* http_check(), then the body as JSON; NULL if it is empty. */

@@ -364,6 +364,15 @@ const struct command command_table[] = {
 	 image_sbom, "$ image sbom acme/web:1.4"},
 	{"image scan OWNER/NAME[:VERSION]", "queues a new scan of an image", image_scan,
 	 "$ image scan acme/web:1.4"},
+	{"compare OWNER/NAME:VERSION VERSION [--platform PLATFORM] [--no-files] "
+	 "[--limit COUNT]",
+	 "shows the vulnerabilities, components and files that differ between two versions",
+	 compare_versions,
+	 "--platform compare only this platform, such as linux/arm64\n"
+	 "--no-files skip the files, for which the registry must read every layer\n"
+	 "--limit print at most COUNT rows of each table (default: 50)\n"
+	 "$ compare acme/web:1.4 acme/web:1.5\n"
+	 "$ compare acme/web:1.4 1.5 --no-files --jq .verdict"},
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	 "[--running] [--tagged] [--pulled-within DURATION]",

@@ -10,6 +10,7 @@ import pytest
 from harness.client import push
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.cluster import ROOT
+from harness.layers import push_version, tar_of
 from harness.people import enroll
 from harness.policy import without_keeper
 from harness.run import Failed, run
@@ -71,6 +72,22 @@ def test_missing_package_scope_does_not_suggest_the_site_administrator(cluster, 
     reader = {"PACKHOUSE_TOKEN": cluster.new_token(owner.login, ["read:packages"])}
     assert "site administrator, run" not in on_server(cluster, "image", "scan", f"{owner.org}/app:1", **reader)
     assert "site administrator, run" in on_server(cluster, "scanner", "list", **reader)
+
+
+def test_compare_says_what_it_could_not_compare(packhouse, owner, scanner):
+    package, digests = f"{owner.org}/app", {}
+    for tag in ("1", "2"):
+        push_version(owner.registry(), package, tag, [(tar_of(("etc/version", tag.encode())), {})])
+        digests[tag] = packhouse.json("version", "view", package, tag)["name"]
+    scanner.read(digests["1"], [LOG4J])
+    output = packhouse("compare", package, "1", "2")
+    assert "2 may have new vulnerabilities" in output and "Not compared: 2 has not been scanned yet" in output
+    scanner.read(digests["2"], [component("bash", "5.2")])
+    assert re.search(r"(?s)introduces none.*fixed: 2\n.*CVE-2021-44228 +critical.*added +bash.*changed +/etc/version",
+                     packhouse("compare", f"{package}:1", f"{package}:2"))
+    result = packhouse.json("compare", f"{package}:2", "1", "--no-files", "--platform", "linux/amd64")
+    assert result["verdict"] == "worse" and "error" in result["files"]
+    assert "in common: linux/amd64" in packhouse.error("compare", package, "1", "2", "--platform", "linux/arm")
 
 
 def test_image_reports_and_find(packhouse, owner, scanner):
