@@ -67,7 +67,7 @@ static const char *language_of(struct request *rq)
 /*
  * `data`: a path below /api/v3, escaped for URL and HTML; "" for none. A page with a query
  * string preloads no data, because only its script knows which request it will send. The query
- * of a version page only names a tag.
+ * of a version page does not affect its first request.
  */
 static const char *preload(struct request *rq, const char *script, const char *data)
 {
@@ -364,8 +364,6 @@ int web_version_get(struct request *rq)
 
 	if (!is_number(id))
 		return reply_not_found(rq);
-	if (request_query(rq, "files") != NULL)
-		return reply_page(rq, "files", "");
 	return reply_page(rq, "version",
 			  package_path(rq, name,
 				       arena_printf(rq->arena,

@@ -34,6 +34,7 @@ def test_files_charts_and_artifacts(cluster, web_program):
         version = ok(registry.call("GET", f"/api/v3{packages}/{name}/tags/{tag}")).json()["version_id"]
         addresses[name] = f"{packages}/{name}/{version}"
 
+    push("image", "v0", [(gzip_of(LOWER), {})])
     push("image", "v1", [(gzip_of(LOWER), {}), (zstd_of(UPPER), {})])
     push("broken", "v1", [(None, FOREIGN), (gzip_of(UPPER)[:-9], {}), (b"text", {}), (tar_of(("intact", b"")), {}),
                           (gzip_of(tar_of(("cut", random.Random(1).randbytes(400_000))))[:300_000], {})])

@@ -108,8 +108,8 @@ def test_version_pages_in_a_browser(package, web_program):
     base = b"b" * 3000
     old = package.image(["1.0.0", "prod", "pr-1"], [base, b"o" * 1000], Env=["KEPT=1", "MODE=a=b", "OLD=1"],
                         Cmd=["serve"], Labels={"team": "web"})
-    new = package.image(["1.1.0", "prod", "latest", "pr-2"], [base, b"n" * 2000], Env=["KEPT=1", "MODE=c", "NEW=<b>"],
-                        Cmd=["serve", "--fast"], Labels={"team": "core"})
+    new = package.image(["1", "1.1", "1.1.0", "prod", "latest", "pr-2"], [base, b"n" * 2000],
+                        Env=["KEPT=1", "MODE=c", "NEW=<b>"], Cmd=["serve", "--fast"], Labels={"team": "core"})
     package.refer(new, BUNDLE)
     package.refer(new, "application/spdx+json")
     amd64, arm64, s390x = (package.image([], [name.encode()], name) for name in ("amd64", "arm64", "s390x"))

@@ -120,12 +120,6 @@ export function artifactView(here, version, tag, loaded) {
 	});
 }
 
-/** The link to the file browser of an image. @param {Here} here @param {Api.VersionContents} contents */
-export function filesLink(here, contents) {
-	if (contents.kind !== "image" || contents.layers.length === 0) return null;
-	return el("a", {class: "button", href: `${here.below(contents.id)}?files=all`}, icon("folder"), a.browse);
-}
-
 /** The size of foreign layers, which the size of a version does not include. @param {Api.VersionContents} contents */
 export function foreignSize(contents) {
 	const bytes = contents.layers.reduce((sum, layer) => sum + (layer.foreign ? layer.size : 0), 0);

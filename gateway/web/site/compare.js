@@ -1,39 +1,26 @@
-// PKG/NAME/versions?base=A&head=B: compares two tags or digests by size, layers, configuration, environment and labels.
-// Multi-platform images are compared one platform at a time, which `platform` selects.
-import {api, badge, el, field, notice, size, t, table} from "./core.js";
+// PKG/NAME/versions?base=A&head=B: compares two tags or digests. Vulnerabilities and components are compared on all
+// platforms that both have. Files, layers and the configuration are compared on the one that `platform` selects.
+import {api, choice, el, field, loadInto, notice, size, t} from "./core.js";
+import {boundedTable, changeCell, fileChanges, scanChanges, section, sizeChange} from "./changes.js";
+import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
 
 /** @typedef {Required<Api.VersionContents>} Contents */
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
-/** @typedef {{id: number | null, digest: string, bytes: number | null}} Image */
-/** @typedef {{contents: Contents, images: Map<string, Image>}} Side */
-/** @typedef {"added" | "removed" | "changed" | "same"} Change */
+/** @typedef {{name: string, contents: Contents, images: ReturnType<typeof imagesOf>}} Side */
+/** @typedef {import("./changes.js").Change} Change */
 
-const SHOWN = 500; // rows per section
 const asked = new URLSearchParams(location.search);
 
 /** @param {Here} here @param {number} id @returns {Promise<Contents>} */
 const loadContents = async (here, id) => (await api(`${here.path}/versions/${id}/contents?include=version`)).data;
-
-/** @param {Api.VersionPlatform | null} platform */
-const platformName = platform =>
-	[platform?.os, platform?.architecture, platform?.variant, platform?.["os.version"]].filter(Boolean).join("/");
 
 /** Loads a version and lists its images by platform. @param {Here} here @param {string} reference @returns {Promise<Side | null>} */
 async function loadSide(here, reference) {
 	if (!/^(\w[\w.-]{0,127}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(reference)) return null;
 	const [version] = (await api(`${here.path}/versions?${reference.includes(":") ? "digest" : "tag"}=${reference}`)).data;
 	if (version === undefined) return null;
-	const contents = await loadContents(here, version.id),
-		images = new Map();
-	if (contents.manifest_count === 0)
-		images.set(platformName(version.platform), {id: version.id, digest: version.name, bytes: version.compressed_size});
-	for (const {kind, platform, version_id, digest, compressed_size} of contents.manifests) {
-		if (kind === "attestation") continue;
-		const name = platformName(platform);
-		// An index can list several images for one platform, or images without a platform.
-		images.set(name === "" || images.has(name) ? `${name} #${images.size + 1}`.trim() : name, {id: version_id, digest, bytes: compressed_size});
-	}
-	return {contents, images};
+	const contents = await loadContents(here, version.id);
+	return {name: reference.includes(":") ? reference.slice(7, 19) : reference, contents, images: imagesOf(contents)};
 }
 
 /** @param {unknown} before @param {unknown} after @returns {Change} */
@@ -43,33 +30,6 @@ function changeOf(before, after) {
 	return before === after ? "same" : "changed";
 }
 
-/** @param {string} title @param {any} content */
-const section = (title, content) => el("section", {class: "part tidy"}, el("h2", null, title), content);
-
-/** @param {Change} change */
-function changeCell(change) {
-	const tone = /** @type {const} */ ({added: "good", removed: "danger", changed: "warning", same: ""})[change];
-	return el("td", null, badge(texts.changes[change], tone));
-}
-
-/** "12 MB → 14 MB (+2 MB)" @param {number | null | undefined} before @param {number | null | undefined} after */
-function sizeChange(before, after) {
-	if (typeof before !== "number" || typeof after !== "number" || before === after) {
-		const known = after ?? before;
-		return typeof known === "number" ? size(known) : "";
-	}
-	return `${size(before)} → ${size(after)} (${after > before ? "+" : "−"}${size(Math.abs(after - before))})`;
-}
-
-/** @param {Parameters<typeof table>[0]} headings @param {HTMLElement[]} rows */
-function boundedTable(headings, rows) {
-	if (rows.length === 0) return el("p", {class: "quiet"}, texts.noDifferences);
-	return [
-		table(headings, rows.slice(0, SHOWN), {class: "rows diff"}),
-		rows.length > SHOWN && el("p", {class: "quiet"}, t.andMore(rows.length - SHOWN)),
-	];
-}
-
 /** The entries that differ. @param {string} title @param {Contents[]} both @param {(one: Contents) => [string, unknown][]} entriesOf */
 function entryDifferences(title, both, entriesOf) {
 	const text = (/** @type {unknown} */ value) => (typeof value === "string" ? value : JSON.stringify(value));
@@ -77,19 +37,17 @@ function entryDifferences(title, both, entriesOf) {
 	const keys = [...new Set([...before.keys(), ...after.keys()])].sort();
 	const cell = (/** @type {string} */ label, /** @type {string | undefined} */ value) =>
 		el("td", {"data-label": value !== undefined && label}, el("code", null, value));
-	const rows = keys
-		.filter(key => before.get(key) !== after.get(key))
-		.map(key =>
-			el(
-				"tr",
-				null,
-				changeCell(changeOf(before.get(key), after.get(key))),
-				el("td", null, el("code", null, key)),
-				cell(texts.base, before.get(key)),
-				cell(texts.head, after.get(key)),
-			),
+	const row = (/** @type {string} */ key) =>
+		el(
+			"tr",
+			null,
+			changeCell(changeOf(before.get(key), after.get(key))),
+			el("td", null, el("code", null, key)),
+			cell(texts.base, before.get(key)),
+			cell(texts.head, after.get(key)),
 		);
-	return keys.length > 0 && section(title, boundedTable([texts.change, t.name, texts.base, texts.head], rows));
+	const changed = keys.filter(key => before.get(key) !== after.get(key));
+	return keys.length > 0 && section(title, boundedTable([texts.change, t.name, texts.base, texts.head], changed, row));
 }
 
 /** @param {Contents} contents @returns {[string, unknown][]} */
@@ -109,7 +67,7 @@ function environmentEntries({config}) {
 function layerDifferences(both) {
 	const [before, after] = both.map(({layers, history}) => {
 		const steps = new Map(history.map(step => [step.layer, step.created_by]));
-		return layers.map((layer, at) => ({...layer, step: steps.get(at)?.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")}));
+		return layers.map((layer, at) => ({...layer, step: stepText(steps.get(at))}));
 	});
 	const [had, has] = [before, after].map(layers => new Set(layers.map(one => one.digest)));
 	/** @param {typeof before[0]} layer @param {Change} change */
@@ -134,27 +92,25 @@ function layerDifferences(both) {
 		el("p", null, el("strong", null, texts.size(sizeChange(old, now)))),
 		el("p", null, texts.download(size([...added.values()].reduce((sum, bytes) => sum + bytes, 0)))),
 		order(before) !== order(after) && notice("warning", texts.reordered),
-		boundedTable([texts.change, t.digest, texts.step, [t.size, "number"]], rows.flat().filter(Boolean)),
+		boundedTable([texts.change, t.digest, texts.step, [t.size, "number"]], rows.flat().filter(Boolean), made => made),
 	]);
 }
 
-/** @param {Side[]} sides @param {string[]} names @param {string | undefined} chosen */
-function platformDifferences(sides, names, chosen) {
-	const rows = names.map(name => {
+/** @param {Side[]} sides @param {string[]} names */
+function platformDifferences(sides, names) {
+	const row = (/** @type {string} */ name) => {
 		const [before, after] = sides.map(side => side.images.get(name));
-		const href = `?${new URLSearchParams({...Object.fromEntries(asked), platform: name})}`;
-		const label = before && after ? el("a", {href, "aria-current": name === chosen && "true"}, name) : name;
 		return el(
 			"tr",
 			null,
 			changeCell(changeOf(before?.digest, after?.digest)),
-			el("td", {class: "wide"}, label),
+			el("td", {class: "wide"}, name),
 			el("td", {class: "number"}, sizeChange(before?.bytes, after?.bytes)),
 		);
-	});
+	};
 	const cut = sides.some(({contents}) => contents.manifest_count > contents.manifests.length);
 	return section(t.platforms, [
-		boundedTable([texts.change, t.name, [t.size, "number"]], rows),
+		boundedTable([texts.change, t.name, [t.size, "number"]], names, row),
 		cut && el("p", {class: "quiet"}, texts.firstPlatforms),
 	]);
 }
@@ -164,28 +120,35 @@ async function differences(here, sides) {
 	const tops = sides.map(side => side.contents);
 	if (tops[0].name === tops[1].name) return [notice("good", texts.identical)];
 	const annotations = (/** @type {Contents} */ one) => Object.entries(one.annotations);
+	const bytesOf = (/** @type {Contents[]} */ both) =>
+		[...new Map(both.flatMap(one => one.layers).map(layer => [layer.digest, layer.size])).values()].reduce((sum, bytes) => sum + bytes, 0);
+	const scans = el("div");
+	loadInto(scans, () => scanChanges(`${here.path}/versions/${tops[1].id}`, tops[0].id, {base: sides[0].name, head: sides[1].name}));
 	const images = (/** @type {Contents[]} */ both) => [
+		fileChanges(`${here.path}/versions/${both[1].id}`, both[0].id, bytesOf(both)),
 		layerDifferences(both),
 		entryDifferences(texts.configuration, both, one => [["Platform", platformName(one.version.platform)], ...configEntries(one)]),
 		entryDifferences(texts.environment, both, environmentEntries),
 		entryDifferences(texts.labels, both, one => Object.entries(one.labels)),
 		entryDifferences(texts.annotations, both, annotations),
 	];
-	if (tops.every(one => one.manifest_count === 0)) return images(tops);
+	if (tops.every(one => one.manifest_count === 0)) return [scans, ...images(tops)];
 	const names = [...new Set(sides.flatMap(side => [...side.images.keys()]))];
 	const pair = (/** @type {string} */ name) => sides.map(side => side.images.get(name));
-	const common = names.filter(name => pair(name).every(image => image?.id));
+	const common = names.filter(name => pair(name).every(image => image?.id && image.kind !== "index"));
 	const chosen =
 		common.find(name => name === asked.get("platform")) ??
 		common.find(name => pair(name)[0]?.digest !== pair(name)[1]?.digest) ??
 		common[0];
 	const overview = [
-		platformDifferences(sides, names, chosen),
+		scans,
+		platformDifferences(sides, names),
 		tops.every(one => one.manifest_count > 0) && entryDifferences(texts.indexAnnotations, tops, annotations),
 	];
-	if (chosen === undefined) return [...overview, notice("", texts.noCommonPlatform)];
+	if (chosen === undefined) return [...overview, el("div", {id: "files"}, notice("", texts.noCommonPlatform))];
 	const both = await Promise.all(pair(chosen).map(image => loadContents(here, Number(image?.id))));
-	return [...overview, el("p", {class: "part"}, el("strong", null, texts.platform(chosen))), ...images(both)];
+	const selector = choice(texts.platform, common.map(name => [name, name]), chosen, platform => location.assign(withParameters({platform})));
+	return [...overview, el("label", {class: "part platform"}, texts.differencesFor, selector), ...images(both)];
 }
 
 /** @param {Here} here */

@@ -1,27 +1,8 @@
-// PKG/NAME/ID?files=LAYER: the files of one layer (counted from 1), or of the whole image if LAYER is "all".
-// The fragment is the current directory. The page keeps only the listing, and requests the content of a file on demand.
-import {
-	ApiError,
-	api,
-	badge,
-	choice,
-	count,
-	el,
-	fill,
-	icon,
-	loadInto,
-	notFoundPage,
-	notice,
-	nullIfNotFound,
-	page,
-	progressBar,
-	showInfo,
-	size,
-	t,
-	table,
-} from "./core.js";
+// The Files tab of a version: the files of the layer `files` (counted from 1), or else of the whole image. The fragment
+// is the current directory. The page keeps only the listing, and requests the content of a file on demand.
+import {ApiError, badge, choice, count, el, fill, icon, loadInto, notice, progressBar, showInfo, size, t, table} from "./core.js";
 import {blobUrl, readLayer, readText} from "./layer.js";
-import {packageHeader, packageHere, tagsOf} from "./listing.js";
+import {stepText, withParameters} from "./platforms.js";
 import {OPAQUE, WHITEOUT, addEntry, findItem, pathOf, walk} from "./tree.js";
 
 /** @typedef {import("./tree.js").Item} Item */
@@ -30,9 +11,7 @@ const ROWS = 200;
 const ITEMS_MAX = 500000;
 const LETTERS_MAX = 64000000; // of all paths and link targets
 
-const here = packageHere(true),
-	top = packageHeader(here, "versions"),
-	id = location.pathname.replace(/.*\//, "");
+let packagePath = "";
 /** @type {Item} */
 const root = {name: "", parent: null, layer: 0, children: new Map()};
 /** @type {import("./layer.js").Layer[]} */
@@ -54,7 +33,7 @@ function modeText(mode) {
 /** @param {Item} item */
 function showFile(item) {
 	const {layer, index, size: bytes} = /** @type {NonNullable<Item["content"]>} */ (item.content);
-	const url = blobUrl(here.path, layers[layer].digest, index),
+	const url = blobUrl(packagePath, layers[layer].digest, index),
 		body = el("div", null, progressBar(f.reading, null)),
 		abort = new AbortController();
 	const save = el("a", {class: "button", href: url, download: ""}, icon("download"), f.download(size(bytes)));
@@ -106,7 +85,7 @@ function row(item, text) {
 		el("td", {class: "minor"}, item.entry && el("code", null, modeText(item.entry.mode))),
 		el("td", {class: "minor"}, item.entry && `${item.entry.uid}:${item.entry.gid}`),
 		el("td", {class: "number"}, (item.children || item.content) && size(bytes)),
-		el("td", {class: "number"}, el("a", {href: `?files=${item.layer + 1}`}, f.layer(item.layer + 1))),
+		el("td", {class: "number"}, el("a", {href: withParameters({files: String(item.layer + 1)})}, f.layer(item.layer + 1))),
 	);
 }
 
@@ -189,7 +168,7 @@ async function load(numbers, merge) {
 			abort.signal.throwIfAborted();
 		};
 		try {
-			await readLayer(here.path, layers[at], visit, abort.signal);
+			await readLayer(packagePath, layers[at], visit, abort.signal);
 		} catch (error) {
 			if (abort.signal.aborted) break;
 			if (!(error instanceof ApiError)) throw error;
@@ -210,37 +189,29 @@ async function load(numbers, merge) {
 	});
 }
 
-page(here.full, async () => {
-	const found = await api(`${here.path}/versions/${id}/contents?include=version`).catch(nullIfNotFound);
-	if (found === null) return notFoundPage();
-	/** @type {Required<Api.VersionContents>} */
-	const {version, history, layers: all} = found.data;
-	const label = tagsOf(version).find(tag => tag === "latest") ?? tagsOf(version)[0] ?? version.name.slice(7, 19),
-		chosen = Number(new URLSearchParams(location.search).get("files")) - 1,
+/** @param {string} path of the package @param {Api.VersionContents} contents of an image */
+export function filesTab(path, {history, layers: all}) {
+	const chosen = Number(new URLSearchParams(location.search).get("files")) - 1,
 		merge = !(chosen in all);
-	const steps = new Map(
-		history.map(step => [step.layer, step.created_by?.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")]),
-	);
+	const steps = new Map(history.map(step => [step.layer, stepText(step.created_by)]));
 	/** @type {[string, string][]} */
 	const choices = all.map((layer, at) => [
 		String(at + 1),
 		[f.layer(at + 1), size(layer.size), (layer.title ?? steps.get(at))?.slice(0, 60)].filter(Boolean).join(" · "),
 	]);
-	const details = el("a", {class: "button", href: here.below(id)}, f.details);
+	packagePath = path;
 	layers = all;
 	load(merge ? [...all.keys()] : [chosen], merge);
 	return [
-		await top,
-		el("div", {class: "title"}, el("h2", null, f.title(label)), details),
 		el(
 			"div",
 			{class: "filters file-filters"},
 			choice(t.layers, [["all", f.allLayers], ...choices], merge ? "all" : String(chosen + 1), value =>
-				location.assign(`?files=${value}${location.hash}`),
+				location.assign(withParameters({files: value}) + location.hash),
 			),
 			filter,
 		),
 		warnings,
 		listing,
 	];
-});
+}

@@ -1,96 +1,96 @@
-// The tables of a version's vulnerabilities and components, with filters and paging. All values come from images or
-// from a scanner, and are untrusted.
-import {api, badge, choice, el, fill, loadInto, t, table} from "./core.js";
-import {severityBadge, severityNames} from "./trust_marks.js";
+// A version's findings, grouped by the upgrade that fixes them or as one list, and its components. All values come from
+// images or from a scanner, and are untrusted.
+import {api, badge, choice, count, el, fill, icon, loadInto, t, table} from "./core.js";
+import {severityBadge, severityBar, severityNames} from "./trust_marks.js";
+
+/** @typedef {((id: string) => any) | null} ExceptionButton */
+/** @typedef {"upgrades" | "vulnerabilities" | "components"} View the last segment of the list's route */
 
 const ROWS = 20;
 
 /**
- * A list that pages in place, by the response's Link header. `show` loads its first page with these filters.
- * @param {string} path @param {(rows: any[], filtered: boolean) => any} draw
+ * Shows a list that pages in place, by the response's Link header.
+ * @param {HTMLElement} place @param {string} path @param {string[]} queries of the pages up to the wanted one
+ * @param {(rows: any[]) => any} draw
  */
-function pagedList(path, draw) {
-	const place = el("div");
-	/** @param {string[]} queries of the pages up to the wanted one @param {boolean} filtered */
-	const load = (queries, filtered) => {
-		// Each request has its own element, so that a late response cannot replace a newer one.
-		const content = el("div", {class: "tidy", tabindex: "-1"}, [...(place.firstChild?.childNodes ?? [])]);
-		fill(place, content);
-		loadInto(content, async () => {
-			const {data, links} = await api(`${path}?${queries.at(-1)}`);
-			const next = /\?([^>]*)>; rel="next"/.exec(links)?.[1];
-			const turn = (/** @type {string} */ label, /** @type {string[]} */ to) =>
-				el("button", {type: "button", click: () => load(to, filtered).focus()}, label);
-			const buttons = [queries.length > 1 && turn(t.previous, queries.slice(0, -1)), next && turn(t.next, [...queries, next])];
-			return [draw(data, filtered), buttons.some(Boolean) && el("div", {class: "pages"}, buttons)];
-		});
-		return content;
-	};
-	const show = (/** @type {Record<string, string>} */ filters) => {
-		const used = Object.entries(filters).filter(([, value]) => value !== "");
-		load([String(new URLSearchParams([...used, ["per_page", String(ROWS)]]))], used.length > 0);
-	};
-	show({});
-	return {place, show};
-}
-
-/** @param {string} label @param {() => void} apply */
-function searchForm(label, apply) {
-	const input = el("input", {type: "search", maxlength: "128", placeholder: label, "aria-label": label});
-	const submit = (/** @type {Event} */ event) => {
-		event.preventDefault();
-		apply();
-	};
-	return {form: el("form", {submit}, input), input};
+function showPage(place, path, queries, draw) {
+	// Each request has its own element, so that a late response cannot replace a newer one.
+	const content = el("div", {class: "tidy", tabindex: "-1"}, [...(place.firstChild?.childNodes ?? [])]);
+	fill(place, content);
+	loadInto(content, async () => {
+		const {data, links} = await api(`${path}?${queries.at(-1)}`);
+		const next = /\?([^>]*)>; rel="next"/.exec(links)?.[1];
+		const turn = (/** @type {string} */ label, /** @type {string[]} */ to) =>
+			el("button", {type: "button", click: () => showPage(place, path, to, draw).focus()}, label);
+		const buttons = [queries.length > 1 && turn(t.previous, queries.slice(0, -1)), next && turn(t.next, [...queries, next])];
+		return [draw(data), buttons.some(Boolean) && el("div", {class: "pages"}, buttons)];
+	});
+	return content;
 }
 
 /** @param {string | null} text */
 const detail = text => text && el("span", {class: "detail"}, el("bdi", null, text));
 
-/** @param {Api.Finding} one @param {((id: string) => any) | null} exceptionButton */
-function vulnerabilityRow(one, exceptionButton) {
-	const {id, url, component} = one;
-	const attributes = {class: "name", title: one.aliases.join(", ") || null};
+/**
+ * The cell that names a vulnerability, with a link to its advisory.
+ * @param {Pick<Api.Finding, "id" | "url" | "summary" | "exploited"> & Partial<Api.Finding>} one
+ */
+export function vulnerabilityCell({id, url, summary, aliases, exploited, excepted}) {
+	const attributes = {class: "name", title: aliases?.join(", ") || null};
 	return el(
-		"tr",
-		null,
-		el(
-			"td",
-			{class: "wide"},
-			/^https?:\/\//i.test(url ?? "")
-				? el("a", {...attributes, href: url, rel: "noopener noreferrer nofollow"}, el("bdi", null, id))
-				: el("bdi", attributes, id),
-			one.exploited && [" ", badge(texts.exploited, "danger")],
-			one.excepted && [" ", badge(texts.excepted)],
-			one.summary && el("span", {class: "about", title: one.summary}, el("bdi", null, one.summary)),
-			exceptionButton && !one.excepted && el("div", null, exceptionButton(id)),
-		),
-		el("td", null, severityBadge(one.severity)),
-		el(
-			"td",
-			{class: "wraps"},
-			el("bdi", {title: component.path}, component.name),
-			detail(component.version),
-			one.platforms.length > 0 && detail(one.platforms.join(", ")),
-		),
-		el("td", {class: "wraps", "data-label": texts.fixedIn}, one.fixed_in ? el("bdi", null, one.fixed_in) : texts.noFix),
+		"td",
+		{class: "wide"},
+		/^https?:\/\//i.test(url ?? "")
+			? el("a", {...attributes, href: url, rel: "noopener noreferrer nofollow"}, el("bdi", null, id))
+			: el("bdi", attributes, id),
+		exploited && [" ", badge(texts.exploited, "danger", "warning")],
+		excepted && [" ", badge(texts.excepted)],
+		summary && el("span", {class: "about", title: summary}, el("bdi", null, summary)),
 	);
 }
 
-/** @param {string} path @param {((id: string) => any) | null} exceptionButton */
-function vulnerabilities(path, exceptionButton) {
-	const {place, show} = pagedList(`${path}/vulnerabilities`, (rows, filtered) =>
-		rows.length > 0
-			? table([texts.vulnerability, texts.severity, texts.component, texts.fixedIn], rows.map(one => vulnerabilityRow(one, exceptionButton)))
-			: filtered && el("p", {class: "quiet"}, texts.noMatch),
-	);
-	const apply = () => show({q: input.value.trim(), severity: severity.value, fixable: fixable.checked ? "true" : ""});
-	/** @type {[string, string][]} */
-	const levels = ["critical", "high", "medium", "low"].map(one => [one, texts.atLeast(severityNames[one], one === "critical")]);
-	const severity = choice(texts.severity, [["", texts.anySeverity], ...levels], "", apply),
-		fixable = el("input", {type: "checkbox", change: apply});
-	const {form, input} = searchForm(texts.findVulnerability, apply);
-	return [el("div", {class: "filters"}, form, severity, el("label", null, fixable, texts.onlyFixable)), place];
+/** @param {string} id of a vulnerability */
+export function affectedLink(id) {
+	return el("a", {href: `/security?${new URLSearchParams({q: id})}`}, texts.affected);
+}
+
+/**
+ * @param {Api.Finding[]} rows @param {boolean} withComponent @param {boolean} withPlatforms
+ * @param {ExceptionButton} exceptionButton
+ */
+function findingTable(rows, withComponent, withPlatforms, exceptionButton) {
+	const row = (/** @type {Api.Finding} */ one) =>
+		el(
+			"tr",
+			null,
+			vulnerabilityCell(one),
+			el("td", null, severityBadge(one.severity)),
+			withComponent && el("td", {class: "wraps"}, el("bdi", {title: one.component.path}, one.component.name), detail(one.component.version)),
+			withPlatforms && el("td", {class: "wraps quiet"}, one.platforms.map(name => name.replace(/^linux\//, "")).join(" ")),
+			el("td", {class: "wraps", "data-label": one.fixed_in && texts.fixedIn}, one.fixed_in ? el("bdi", null, one.fixed_in) : texts.noFix),
+			el("td", {class: "links"}, affectedLink(one.id), exceptionButton && !one.excepted && exceptionButton(one.id)),
+		);
+	const headings = [texts.vulnerability, texts.severity, withComponent && texts.component, withPlatforms && t.platforms, texts.fixedIn, ""];
+	return table(headings, rows.map(row));
+}
+
+/** @param {Record<string, number>} counts */
+const totalOf = counts => Object.keys(severityNames).reduce((sum, severity) => sum + counts[severity], 0);
+
+/** "log4j-core 2.14.1 → 2.17.1, fixes 3", with the severities. @param {Api.ComponentUpgrade} upgrade */
+export function upgradeLine({name, version, upgrade_to, counts, exploited}) {
+	const numbers = /** @type {Record<string, number>} */ (counts);
+	return [
+		el(
+			"span",
+			{class: "what"},
+			el("bdi", {class: "name"}, name),
+			el("span", {class: "quiet"}, el("bdi", null, version), upgrade_to && [" → ", el("bdi", {class: "chip"}, upgrade_to)]),
+			exploited && badge(texts.exploited, "danger", "warning"),
+		),
+		el("span", {class: "quiet"}, upgrade_to ? texts.fixes(count(numbers.fixable), count(totalOf(numbers))) : texts.noFixYet),
+		severityBar(numbers),
+	];
 }
 
 /** @param {Api.ImageComponent} one */
@@ -104,34 +104,59 @@ function componentRow({name, version, type, purl, path}) {
 	);
 }
 
-/** @param {string} path */
-function components(path) {
-	const {place, show} = pagedList(`${path}/components`, rows =>
-		rows.length > 0 ? table([texts.component, texts.version, t.type], rows.map(componentRow)) : el("p", {class: "quiet"}, texts.noMatch),
-	);
-	const {form, input} = searchForm(texts.findComponent, () => show({q: input.value.trim()}));
-	return [el("div", {class: "filters"}, form), place];
-}
-
 /**
- * Both tables, of which one is visible. The components are requested when they are first shown.
- * @param {string} path of the version @param {((id: string) => any) | null} exceptionButton
+ * The three lists, of which one is visible, and their filters.
+ * @param {string} path of the version @param {boolean} withPlatforms @param {ExceptionButton} exceptionButton
  */
-export function findings(path, exceptionButton) {
-	const views = [
-		{label: texts.vulnerabilities, draw: () => vulnerabilities(path, exceptionButton)},
-		{label: texts.components, draw: () => components(path)},
-	].map(({label, draw}, at) => ({
-		draw,
-		button: el("button", {type: "button", click: () => select(at)}, label),
-		panel: el("div", {class: "tidy"}),
-	}));
-	const select = (/** @type {number} */ chosen) =>
-		views.forEach(({draw, button, panel}, at) => {
-			button.setAttribute("aria-pressed", String(at === chosen));
-			panel.hidden = at !== chosen;
-			if (at === chosen && !panel.firstChild) fill(panel, draw());
-		});
-	select(0);
-	return [el("div", {class: "switch"}, views.map(view => view.button)), views.map(view => view.panel)];
+export function findings(path, withPlatforms, exceptionButton) {
+	/** @type {View} */
+	let view = "upgrades";
+	const place = el("div", {class: "findings"});
+
+	/** @param {Api.ComponentUpgrade} upgrade @param {number} at */
+	const group = (upgrade, at) => {
+		const more = totalOf(/** @type {Record<string, number>} */ (upgrade.counts)) - upgrade.findings.length;
+		const showAll = () => {
+			input.value = upgrade.name.slice(0, 128);
+			show("vulnerabilities").focus();
+		};
+		return el(
+			"details",
+			{class: "upgrade", open: at === 0 || input.value.trim() !== ""},
+			el("summary", null, icon("down"), upgradeLine(upgrade)),
+			findingTable(upgrade.findings, false, withPlatforms, exceptionButton),
+			more > 0 && el("div", {class: "more"}, el("button", {type: "button", class: "link", click: showAll}, t.andMore(more))),
+		);
+	};
+	/** @type {Record<View, (rows: any[]) => any>} */
+	const draw = {
+		upgrades: rows => el("div", {class: "upgrades"}, rows.map(group)),
+		vulnerabilities: rows => findingTable(rows, true, withPlatforms, exceptionButton),
+		components: rows => table([texts.component, texts.version, t.type], rows.map(componentRow)),
+	};
+	const show = (/** @type {View} */ chosen) => {
+		view = chosen;
+		for (const button of buttons) button.setAttribute("aria-pressed", String(button.value === view));
+		severity.hidden = fixable.parentElement.hidden = view === "components";
+		const filters = [["q", input.value.trim()], ...(view === "components" ? [] : [["severity", severity.value], ["fixable", fixable.checked ? "true" : ""]])];
+		const used = filters.filter(([, value]) => value !== "");
+		return showPage(place, `${path}/${view}`, [String(new URLSearchParams([...used, ["per_page", String(ROWS)]]))], rows =>
+			rows.length > 0 ? draw[chosen](rows) : used.length > 0 && el("p", {class: "quiet"}, texts.noMatch),
+		);
+	};
+	const apply = () => show(view);
+	const submit = (/** @type {Event} */ event) => {
+		event.preventDefault();
+		apply();
+	};
+
+	const buttons = /** @type {View[]} */ (Object.keys(draw)).map(value => el("button", {type: "button", value, click: () => show(value)}, texts.views[value]));
+	/** @type {[string, string][]} */
+	const levels = ["critical", "high", "medium", "low"].map(one => [one, texts.atLeast(severityNames[one], one === "critical")]);
+	const input = el("input", {type: "search", maxlength: "128", placeholder: texts.find, "aria-label": texts.find}),
+		severity = choice(texts.severity, [["", texts.anySeverity], ...levels], "", apply),
+		fixable = el("input", {type: "checkbox", change: apply});
+	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input), severity, el("label", null, fixable, texts.onlyFixable));
+	apply();
+	return [tools, place];
 }

@@ -38,13 +38,12 @@ export async function readText(url, bytes = 0, signal = undefined) {
 }
 
 /**
- * Calls `visit` for each entry and each progress line of a layer. Throws an ApiError if the listing is incomplete.
- * @param {string} path @param {Layer} layer @param {(line: Line) => void} visit @param {AbortSignal} [signal]
+ * Calls `visit` for each line of a stream of JSON objects, and returns the line that ends it. Throws an ApiError if the
+ * stream is incomplete.
+ * @param {string} url @param {(line: any) => void} visit @param {AbortSignal} [signal] @returns {Promise<any>}
  */
-export async function readLayer(path, layer, visit, signal) {
-	const response = await request(`${blobUrl(path, layer.digest)}/files`, signal).catch(error => {
-		throw layer.foreign && error.status === 404 ? new ApiError(faults.foreign, 422) : error;
-	});
+export async function readLines(url, visit, signal) {
+	const response = await request(url, signal);
 	const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
 	let rest = "",
 		turn = performance.now();
@@ -58,8 +57,8 @@ export async function readLayer(path, layer, visit, signal) {
 				/** @type {Line} */
 				const line = JSON.parse(text);
 				if (line.type === "error") throw new ApiError(faults[line.code] ?? line.message, 422);
-				if (line.type !== "end") visit(line);
-				else return void (await reader.read().catch(() => null)); // lets the response finish
+				if (line.type === "end") return await reader.read().then(() => line, () => line); // lets the response finish
+				visit(line);
 				// Buffered data arrives without a pause, so let the page render. Hidden tabs delay timers.
 				if (performance.now() - turn > TURN_MS && !document.hidden) {
 					await new Promise(resolve => setTimeout(resolve));
@@ -70,4 +69,14 @@ export async function readLayer(path, layer, visit, signal) {
 	} finally {
 		reader.cancel().catch(() => null);
 	}
+}
+
+/**
+ * Calls `visit` for each entry and each progress line of a layer.
+ * @param {string} path @param {Layer} layer @param {(line: Line) => void} visit @param {AbortSignal} [signal]
+ */
+export function readLayer(path, layer, visit, signal) {
+	return readLines(`${blobUrl(path, layer.digest)}/files`, visit, signal).catch(error => {
+		throw layer.foreign && error.status === 404 ? new ApiError(faults.foreign, 422) : error;
+	});
 }

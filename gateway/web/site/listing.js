@@ -101,12 +101,17 @@ export function platformsOf(version) {
 	);
 }
 
-/** Its tags, those that look like versions first. @param {Version} version @returns {string[]} */
+/** Lower for a more specific tag: 2.1.0, 2.1, 2, another name, a name that usually moves, latest. @param {string} tag */
+function tagRank(tag) {
+	const [, numbers, suffix] = /^v?(\d+(?:\.\d+)*)($|[-_.])/i.exec(tag) ?? [];
+	if (numbers !== undefined) return -2 * numbers.split(".").length + Number(suffix !== "");
+	if (/^sha\d+-[\da-f]{64}/.test(tag)) return 3;
+	return tag === "latest" ? 2 : Number(/^(main|master|stable|edge|nightly|dev|develop|staging|prod|production)$/.test(tag));
+}
+
+/** Its tags. The first is the most specific one, which names the version. @param {Version} version @returns {string[]} */
 export function tagsOf(version) {
-	const rank = (/** @type {string} */ tag) => (/^v?\d/.test(tag) ? 0 : 1);
-	return version.metadata.container.tags.toSorted(
-		(/** @type {string} */ a, /** @type {string} */ b) => rank(a) - rank(b),
-	);
+	return version.metadata.container.tags.toSorted((/** @type {string} */ a, /** @type {string} */ b) => tagRank(a) - tagRank(b));
 }
 
 /** Groups tags by version, omitting signatures and attestations. @param {Api.PackageTag[]} tags @returns {Version[]} */

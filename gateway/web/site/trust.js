@@ -1,8 +1,10 @@
-// The Trust section of a version's page: policy verdict, origin, signers, attestations and scan results. version.js
-// loads it only if a scanner or a policy concerns the version.
-import {ago, api, badge, count, el, fill, icon, notice, showToast, whileBusy} from "./core.js";
-import {findings} from "./findings.js";
-import {severityNames, toneOf, trustHeading} from "./trust_marks.js";
+// What a version's page shows of its trust report: the policy's verdict, origin, signers, attestations and scan results.
+// version.js loads it only if a scanner or a policy concerns the version.
+import {ago, api, badge, card, el, fill, icon, loadInto, notice, showToast, whileBusy} from "./core.js";
+import {findings, upgradeLine} from "./findings.js";
+import {withParameters} from "./platforms.js";
+import {violationText} from "./reason.js";
+import {severityBar, severityNames, toneOf, trustHeading} from "./trust_marks.js";
 
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
 
@@ -11,13 +13,13 @@ const POLLS = 60; // the interval grows, so that these last for about ten minute
 
 /** @param {Api.TrustReport["policy"]} policy @param {Here} here @param {import("./core.js").Child} action */
 function verdict({state, violations}, here, action) {
-	if (state === "none") return null;
+	if (state === "none" || state === "passed") return null;
 	const items = violations.map(one =>
 		el(
 			"li",
 			null,
 			texts.policyOf(one.policy === "owner" ? here.owner : here.full),
-			el("bdi", null, one.message),
+			el("bdi", null, violationText(one.message)),
 			new Date(one.from).getTime() > Date.now() && [" (", texts.takesEffect, ago(one.from), ")"],
 		),
 	);
@@ -73,29 +75,41 @@ function coverageNotice({partial, distributions, unmatched_packages, unreadable_
 	return partial && notice("warning", texts.partial, el("ul", {class: "violations"}, gaps.map(gap => (gap ? el("li", null, gap) : null))));
 }
 
-/** @param {Api.TrustReport} trust */
-function scanSummary({scan, vulnerabilities}) {
-	if (scan.state === "unsupported") return null;
-	if (scan.state === "failed") return notice("warning", texts.failed, " ", el("bdi", null, scan.error));
+/** @param {Api.TrustReport} trust @param {import("./core.js").Child} actions */
+function scanSummary({scan, vulnerabilities}, actions) {
+	const line = (/** @type {any[]} */ ...content) => el("div", {class: "tools"}, el("div", null, content), actions);
+	if (scan.state === "unsupported") return notice("", texts.unsupported);
+	if (scan.state === "failed") return [notice("warning", texts.failed, " ", el("bdi", null, scan.error)), line()];
 	if (scan.state !== "done" || !vulnerabilities) return [notice("", scan.state === "off" ? texts.noScanner : texts.waiting), coverageNotice(scan)];
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
-	const marks = Object.entries(severityNames)
-		.filter(([severity]) => counts[severity] > 0)
-		.map(([severity, name]) => badge(`${name} ${count(counts[severity])}`, toneOf(severity)));
+	const found = Object.keys(severityNames).some(severity => counts[severity] > 0);
 	const none = scan.components === 0 ? texts.noComponents : scan.stale ? texts.noneInOldData : scan.partial ? texts.noneInPart : texts.noneFound;
 	return [
 		scan.error !== null && notice("warning", texts.rescanFailed, " ", el("bdi", null, scan.error)),
 		scan.stale && notice("warning", texts.stale),
 		coverageNotice(scan),
-		el("p", {class: "tags"}, marks, marks.length > 0 ? texts.fixable(counts.fixable) : none),
-		el(
-			"p",
-			{class: "quiet"},
-			scan.scanned_at && [texts.scanned, ago(scan.scanned_at)],
-			scan.distributions.length > 0 && [" · ", texts.distribution, el("bdi", null, scan.distributions.join(", "))],
-			scan.database_built_at && [" · ", texts.databaseBuilt, ago(scan.database_built_at)],
+		line(
+			el("p", {class: "totals"}, found ? [severityBar(counts), texts.fixable(counts.fixable)] : none),
+			el(
+				"p",
+				{class: "quiet"},
+				scan.scanned_at && [texts.scanned, ago(scan.scanned_at)],
+				scan.distributions.length > 0 && [" · ", texts.distribution, el("bdi", null, scan.distributions.join(", "))],
+				scan.database_built_at && [" · ", texts.databaseBuilt, ago(scan.database_built_at)],
+			),
 		),
 	];
+}
+
+/** The upgrades that fix the most severe findings. @param {string} path of the version */
+function firstUpgrades(path) {
+	const place = el("div", {class: "upgrades"});
+	loadInto(place, async () => {
+		/** @type {Api.ComponentUpgrade[]} */
+		const upgrades = (await api(`${path}/upgrades?per_page=3`)).data;
+		return upgrades.map(one => el("div", {class: "upgrade"}, el("div", null, upgradeLine(one))));
+	});
+	return place;
 }
 
 /** @param {Api.TrustReport} trust */
@@ -104,13 +118,18 @@ function inProgress({scan, policy, attachments, verifying}) {
 }
 
 /**
- * Returns the section's content, which updates itself while a scan or a verdict is pending.
- * @param {Here} here @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state
+ * Returns a tab's part of a report, which updates itself while a scan or a verdict is pending.
+ * @param {Here} here @param {Required<Api.PackageVersion>} version the version, or its image for the selected platform
+ * @param {import("./core.js").Session} state
+ * @param {{tab: string, image: {id: number, name: string | null} | null, changed: (trust: Api.TrustReport) => void}} page
+ *   `image` has the SBOM; its name is null if it is the version itself
+ * @returns {Promise<{verdict: HTMLElement, content: HTMLElement[]}>}
  */
-export async function trustReport(here, version, state) {
+export async function trustReport(here, version, state, {tab, image, changed}) {
 	const path = `${here.path}/versions/${version.id}`,
 		role = state.read_only === null ? version.viewer.role : "none";
-	const summary = el("div", {class: "tidy"}),
+	const verdictPlace = el("div"),
+		summary = el("div", {class: "tidy"}),
 		tables = el("div", {class: "tidy"});
 	let shown = "",
 		listed = "",
@@ -146,31 +165,35 @@ export async function trustReport(here, version, state) {
 		const {scan, policy} = trust;
 		const excepts = role === "admin" && policy.state !== "none";
 		const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
-		fill(
-			summary,
-			verdict(policy, here, excepts && exceptionButton({digest: version.name})),
-			definitions([
-				[texts.origin, trust.origin && originText(trust.origin)],
-				[texts.running, trust.running?.join(", ")],
-				[texts.signedBy, trust.signed_by.join(", ") || texts.noSigner],
-				[texts.attachments, trust.attachments.length > 0 && trust.attachments.map(one => attachment(one, here))],
-			]),
-			scan.state !== "unsupported" &&
-				el(
-					"div",
-					{class: "tools"},
-					el("h3", null, texts.scan),
-					scan.state === "done" &&
-						version.kind !== "index" &&
-						el("a", {class: "button", href: `/api/v3/${path}/sbom`, download: `${version.name.slice(7, 19)}.cdx.json`}, icon("download"), texts.sbom),
-					rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
-				),
-			scanSummary(trust),
-		);
+		const sbom = scan.state === "done" && image && `/api/v3/${here.path}/versions/${image.id}/sbom`;
+		const actions = [
+			sbom && el("a", {class: "button", href: sbom, download: `${here.name.replace(/.*\//, "")}-${image.id}.cdx.json`}, icon("download"), texts.sbom(image.name)),
+			rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
+		];
+		const facts = definitions([
+			[texts.origin, trust.origin && originText(trust.origin)],
+			[texts.running, tab === "overview" && trust.running?.join(", ")],
+			[texts.signedBy, trust.signed_by.join(", ") || texts.noSigner],
+			[texts.attachments, tab === "attachments" && trust.attachments.length > 0 && trust.attachments.map(one => attachment(one, here))],
+		]);
+		const scanned = scan.state !== "unsupported",
+			all = scanned && el("a", {href: withParameters({tab: "vulnerabilities"})}, texts.fullReport);
+		changed(trust);
+		fill(verdictPlace, verdict(policy, here, excepts && exceptionButton({digest: version.name})));
+		if (tab === "vulnerabilities") fill(summary, scanSummary(trust, actions));
+		else if (tab === "overview") fill(summary, card(trustHeading, [scanned && scanSummary(trust, null), trust.vulnerabilities?.fixable ? tables : null, facts], all));
+		else fill(summary, facts);
 		// The tables keep their filters and page unless their rows can have changed.
 		const rows = JSON.stringify([scan.state, scan.scanned_at, trust.vulnerabilities, excepts]);
-		if (rows !== listed)
-			fill(tables, scan.state === "done" && findings(path, excepts ? vulnerability => exceptionButton({vulnerability}) : null));
+		if (rows !== listed && tab === "overview" && trust.vulnerabilities?.fixable) fill(tables, firstUpgrades(path));
+		if (rows !== listed && tab === "vulnerabilities")
+			fill(
+				tables,
+				scan.state === "done" && [
+					findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null),
+					version.kind === "index" && el("p", {class: "quiet"}, texts.countedPerPlatform),
+				],
+			);
 		listed = rows;
 	};
 
@@ -185,5 +208,5 @@ export async function trustReport(here, version, state) {
 			timer = setTimeout(() => refresh(least, polls + 1).catch(error => showToast(error.message)), POLL_MS + polls * 250);
 	};
 	await refresh();
-	return [el("h2", null, trustHeading), summary, tables];
+	return {verdict: verdictPlace, content: tab === "vulnerabilities" ? [summary, tables] : [summary]};
 }

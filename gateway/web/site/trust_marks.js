@@ -58,8 +58,8 @@ export function scanMark({scan, stale, partial, empty, vulnerabilities}, href) {
 }
 
 /** @param {{trust?: Api.TrustSummary, signed?: boolean}} version @param {string} [href] the version's report */
-export function trustCell({trust, signed}, href) {
-	const marks = trust && [
+export function trustMarks({trust, signed}, href) {
+	return trust && [
 		scanMark(trust, href),
 		trust.partial && trust.scan === "done" && badge(texts.partial, "warning", "warning"),
 		trust.stale && badge(texts.stale, "warning", "clock"),
@@ -68,5 +68,10 @@ export function trustCell({trust, signed}, href) {
 			: signed && badge(texts.unverified),
 		!["none", "passed"].includes(trust.policy) && policyBadge(trust.policy),
 	];
+}
+
+/** The same marks as a cell. @param {Parameters<typeof trustMarks>[0]} version @param {string} [href] */
+export function trustCell(version, href) {
+	const marks = trustMarks(version, href);
 	return el("td", null, marks?.some(Boolean) && el("span", {class: "tags"}, marks));
 }

@@ -1,12 +1,14 @@
-// PKG/NAME/ID: the details of a version: tags, pull commands, platforms or layers, configuration and attached
-// artifacts.
+// PKG/NAME/ID: a version, with the tabs that `tab` selects. For an index, `platform` selects one of its images.
 import {
 	ago,
 	api,
 	ApiError,
 	card,
+	choice,
 	command,
+	count,
 	el,
+	fill,
 	icon,
 	loadInto,
 	notFoundPage,
@@ -17,22 +19,38 @@ import {
 	showToast,
 	size,
 	t,
+	tabs,
 	whileBusy,
 } from "./core.js";
-import {artifactView, filesLink, foreignSize} from "./artifact.js";
+import {artifactView, foreignSize} from "./artifact.js";
 import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, hasTrust, versionMarks} from "./marks.js";
+import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
 import {pulls} from "./pulls.js";
+import {policyBadge, trustMarks} from "./trust_marks.js";
+
+/** @typedef {Required<Api.VersionContents> & {version: Required<Api.PackageVersion>}} Contents */
+/**
+ * `image` is the version itself, or one image of an index. `platform` is that image's name, and `selected` says whether
+ * the user chose it. Otherwise the page is about all platforms, and shows the image only where it needs one.
+ * @typedef {{contents: Contents, image: Contents | null, platform: string | null, selected: boolean, tag: string | undefined,
+ *   state: import("./core.js").Session}} View
+ */
 
 const here = packageHere(true),
 	header = packageHeader(here, "versions");
 const {full, path, below} = here;
 const reference = `${location.host}/${full}`;
 const id = location.pathname.replace(/.*\//, "");
+const asked = new URLSearchParams(location.search);
+const TABS = ["overview", "vulnerabilities", "layers", "files", "attachments"];
+const tab = TABS.find(one => one === asked.get("tab")) ?? (asked.has("files") ? "files" : "overview");
+const needsImage = tab === "layers" || tab === "files";
+const STEPS_MAX = 500;
 
 /** @param {string} title @param {any} content */
 function section(title, content) {
-	return content && el("section", null, el("h2", null, title), content);
+	return content && el("section", {class: "part tidy"}, el("h2", null, title), content);
 }
 
 function addTag() {
@@ -92,33 +110,23 @@ function tags(version, changes) {
 	);
 }
 
-/** @param {Api.VersionContents} contents */
-function platforms(contents) {
-	const images = contents.manifests.filter(one => one.kind !== "attestation");
-	const nameOf = (/** @type {Api.VersionContents["manifests"][0]} */ {platform, kind}) =>
-		platform
-			? [platform.os, platform.architecture, platform.variant].filter(Boolean).join("/")
-			: kind && t.kinds[kind];
-	const rows = images.map(one =>
-		el(
+/** @param {Contents} contents @param {string | null} selected */
+function platforms(contents, selected) {
+	const rows = [...imagesOf(contents)].map(([name, one]) => {
+		const label = name.startsWith("#") && one.kind ? `${t.kinds[one.kind]} ${name}` : name,
+			page = one.id === null ? null : below(one.id);
+		const href = one.kind === "image" ? withParameters({platform: name}) : page;
+		return el(
 			"tr",
 			{"data-row": true},
-			el(
-				"td",
-				{class: "wide"},
-				one.kind === null
-					? t.notHere
-					: one.version_id === null
-						? nameOf(one)
-						: el("a", {class: "name", href: below(one.version_id)}, nameOf(one)),
-			),
-			el("td", {class: "minor"}, el("code", {class: "digest", title: one.digest}, one.digest.slice(7, 19))),
-			el("td", {class: "number"}, one.compressed_size !== null && size(one.compressed_size)),
-		),
-	);
+			el("td", {class: "wide"}, page ? el("a", {class: "name", href, "aria-current": name === selected && "true"}, label) : [label, one.kind === null && ` · ${t.notHere}`]),
+			el("td", {class: "minor"}, el(page ? "a" : "span", {href: page, title: one.digest}, el("code", null, one.digest.slice(7, 19)))),
+			el("td", {class: "number"}, one.bytes !== null && size(one.bytes)),
+		);
+	});
 	return (
-		images.length > 0 && [
-			el("table", {class: "rows"}, el("tbody", null, rows)),
+		contents.manifest_count > 0 && [
+			rows.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows)),
 			contents.manifest_count > contents.manifests.length &&
 				el("p", {class: "quiet"}, t.andMore(contents.manifest_count - contents.manifests.length)),
 		]
@@ -126,38 +134,32 @@ function platforms(contents) {
 }
 
 /**
- * The build steps with the layers that they created, or only the layers if there is no history.
- * @param {Api.VersionContents} contents
+ * The build steps with the layers that they created, followed by the layers that the history does not explain.
+ * @param {Contents} contents
  */
-function layers({layers: made, history}) {
-	const most = Math.max(1, ...made.map(one => one.size));
-	const steps =
-		history.length > 0
-			? history.map(step => ({
-					text: step.created_by ?? step.comment ?? "",
-					layer: step.layer === null ? null : made[step.layer],
-				}))
-			: made.map(layer => ({text: layer.digest.slice(0, 19), layer}));
-	return (
-		steps.length > 0 &&
+function layersTab({layers, history}) {
+	const most = Math.max(1, ...layers.map(one => one.size)),
+		explained = new Set(history.map(step => step.layer));
+	const steps = [
+		...history.map(step => ({text: stepText(step.created_by ?? step.comment), at: step.layer})),
+		...layers.map((layer, at) => ({text: layer.title ?? layer.digest.slice(0, 19), at})).filter(({at}) => !explained.has(at)),
+	];
+	const item = (/** @type {(typeof steps)[0]} */ {text, at}) =>
 		el(
-			"ol",
-			{class: "steps"},
-			steps
-				.slice(0, 200)
-				.map(step =>
-					el(
-						"li",
-						null,
-						el("code", null, step.text.replace(/^\/bin\/sh -c (#\(nop\) +)?/, "")),
-						step.layer && [
-							el("meter", {max: most, value: step.layer.size, "aria-label": t.size}),
-							el("span", {class: "number"}, size(step.layer.size)),
-						],
-					),
-				),
-		)
-	);
+			"li",
+			{class: at === null && "quiet"},
+			el("code", null, text),
+			at !== null && [
+				el("meter", {max: most, value: layers[at].size, "aria-label": t.size}),
+				el("span", {class: "number"}, size(layers[at].size)),
+				el("a", {href: withParameters({tab: "files", files: String(at + 1)}), title: layers[at].digest}, texts.layerFiles(at + 1)),
+			],
+		);
+	return [
+		el("p", {class: "quiet"}, texts.layerTotal(layers.length, size(layers.reduce((sum, one) => sum + one.size, 0)))),
+		steps.length > 0 && el("ol", {class: "steps"}, steps.slice(0, STEPS_MAX).map(item)),
+		steps.length > STEPS_MAX && el("p", {class: "quiet"}, t.andMore(steps.length - STEPS_MAX)),
+	];
 }
 
 /** @param {unknown} value @returns {string[]} */
@@ -181,8 +183,8 @@ function configEntries({config}) {
 	});
 }
 
-/** @param {Api.PackageVersion[]} versions */
-function attachmentTable(versions) {
+/** @param {Api.PackageVersion[]} versions @param {HTMLElement[]} [more] rows */
+function attachmentTable(versions, more = []) {
 	const rows = versions.map(one =>
 		el(
 			"tr",
@@ -198,7 +200,7 @@ function attachmentTable(versions) {
 			el("td", {class: "time minor"}, one.pushed_by?.login),
 		),
 	);
-	return rows.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows));
+	return rows.length + more.length > 0 && el("table", {class: "rows"}, el("tbody", null, rows, more));
 }
 
 /** The signatures, and the commands that verify them. @param {string} digest @param {Api.PackageVersion[]} all */
@@ -221,30 +223,45 @@ function signatures(digest, all) {
 	);
 }
 
-/** Links to the image that this version is attached to, and to the first indexes that list it. @param {Api.PackageVersion} version */
-async function relatives(version) {
-	const subject = version.subject ?? (version.kind === "image" ? null : tagsOf(version).map(digestInTag).find(Boolean));
-	const link = async (/** @type {string} */ digest) => {
-		const [found] = (await api(`${path}/versions?digest=${digest}`)).data;
-		const label = (found && tagsOf(found)[0]) ?? digest.slice(0, 19);
-		return [" ", found ? el("a", {href: below(found.id)}, label) : label];
-	};
-	const {parents} = version;
-	const [image, ...indexes] = await Promise.all([subject ? link(subject) : null, ...parents.slice(0, 5).map(link)]);
+/** The attestations that BuildKit lists in an index. @param {Contents} contents */
+const attestationsOf = ({manifests}) => manifests.filter(one => one.kind === "attestation" && one.version_id !== null);
+
+/** @param {View} view @param {any} report */
+function attachmentsTab({contents, image, selected}, report) {
+	const subjects = selected && image ? [contents, image] : [contents],
+		attached = subjects.flatMap(one => one.attached);
+	const names = new Map([...imagesOf(contents)].map(([name, one]) => [one.digest, name]));
+	const listed = attestationsOf(contents).map(one =>
+		el(
+			"tr",
+			{"data-row": true},
+			el("td", {class: "wide", colspan: "3"}, el("a", {class: "name", href: below(Number(one.version_id))}, t.kinds.attestation), " ", names.get(one.annotations["vnd.docker.reference.digest"])),
+		),
+	);
 	return [
-		image && notice("", texts.attachedTo(kindName(version)), ...image),
-		parents.length > 0 && notice("", texts.partOf, ...indexes.flat(), parents.length > 5 && ` ${t.andMore(parents.length - 5)}`),
+		report,
+		subjects.map(one => section(one === contents ? texts.signatures : texts.platformSignatures, signatures(one.name, one.attached.filter(item => item.kind === "signature")))),
+		section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"), listed)),
+		attached.length + listed.length === 0 && el("div", {class: "empty"}, icon("link"), el("h2", null, texts.noAttachments), el("p", null, texts.noAttachmentsWhy)),
 	];
 }
 
-/** @param {Api.PackageVersion} version */
-const isRefused = version => version.trust?.policy === "refused";
-
-/** @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state */
-function trustSection(version, state) {
-	const place = el("section", {id: "trust", class: "tidy"});
-	loadInto(place, async () => (await import("./trust.js")).trustReport(here, version, state));
-	return place;
+/** The image that this version is attached to, and the first indexes that list it. @param {Api.PackageVersion} version */
+async function relativesOf(version) {
+	const subject = version.subject ?? (version.kind === "image" ? null : tagsOf(version).map(digestInTag).find(Boolean));
+	const find = async (/** @type {string} */ digest) => {
+		const [found] = (await api(`${path}/versions?digest=${digest}`)).data;
+		const tag = found && tagsOf(found)[0],
+			label = tag ?? digest.slice(0, 19);
+		return {tag, link: [" ", found ? el("a", {href: below(found.id)}, label) : label]};
+	};
+	const {parents} = version;
+	const [image, indexes] = await Promise.all([subject ? find(subject) : null, Promise.all(parents.slice(0, 5).map(find))]);
+	const notices = [
+		image && notice("", texts.attachedTo(kindName(version)), ...image.link),
+		parents.length > 0 && notice("", texts.partOf, ...indexes.flatMap(one => one.link), parents.length > 5 && ` ${t.andMore(parents.length - 5)}`),
+	];
+	return {notices, parentTag: indexes.find(one => one.tag)?.tag};
 }
 
 /** @param {Api.PackageVersion} version */
@@ -256,72 +273,173 @@ function deleteButton(version) {
 	return button;
 }
 
-/** @param {Required<Api.VersionContents>} contents */
-function facts(contents) {
+/** @param {View} view */
+function facts({contents, image, selected}) {
 	const {version, downloads} = contents;
 	const rows = [
 		[t.digest, el("code", null, version.name)],
+		[texts.platformDigest, selected && image ? el("a", {href: below(image.id)}, el("code", null, image.name)) : null],
 		[t.pushed, [ago(version.created_at), version.pushed_by && ` · ${version.pushed_by.login}`]],
 		[version.platforms.length > 0 ? t.platforms : t.type, platformsOf(version)],
-		[t.size, [sizeOf(version), foreignSize(contents)]],
+		[t.size, [sizeOf(selected && image ? image.version : version), foreignSize(image ?? contents)]],
 		[t.pullsInMonth, pulls(downloads)],
 		[t.lastPull, version.last_downloaded_at && ago(version.last_downloaded_at)],
-		["", el("a", {href: `/api/v3/${path}/versions/${id}/manifest`}, t.manifest)],
 	].filter(([, content]) => content !== null);
-	const items = rows.map(([title, content]) =>
-		el("div", null, title !== "" && el("dt", null, title), el("dd", null, content)),
+	const items = rows.map(([title, content]) => el("div", null, el("dt", null, title), el("dd", null, content)));
+	return el("aside", null, card(t.details, [el("dl", null, items), el("a", {href: `/api/v3/${path}/versions/${id}/manifest`}, t.manifest)]));
+}
+
+/** @param {View} view @param {any} report @param {any} notices */
+function overviewTab(view, report, notices) {
+	const {contents, image, platform, selected, tag, state} = view,
+		{version} = contents;
+	const titled = (/** @type {string} */ title) => (platform ? `${title} · ${platform}` : title);
+	const {os, architecture, variant} = (selected && image?.version.platform) || {};
+	const option = os ? `--platform ${[os, architecture, variant].filter(Boolean).join("/")} ` : "";
+	const usage = artifactView(here, version, tag, contents) ?? el(
+		"div",
+		null,
+		tag !== undefined && command(`docker pull ${option}${reference}:${tag}`),
+		command(`docker pull ${reference}@${selected && image ? image.name : version.name}`),
 	);
-	return el("aside", null, card(t.details, el("dl", null, items)));
+	return el(
+		"div",
+		{class: "columns"},
+		el(
+			"div",
+			null,
+			notices,
+			tags(version, state.read_only === null),
+			usage,
+			report,
+			section(t.platforms, platforms(contents, selected ? platform : null)),
+			image && section(titled(texts.configuration), definitions(configEntries(image))),
+			image && section(titled(texts.labels), definitions(Object.entries(image.labels))),
+			section(texts.annotations, definitions(Object.entries({...contents.annotations, ...(selected && image?.annotations)}))),
+		),
+		facts(view),
+	);
+}
+
+/** The stored images of an index, by platform. @param {Contents} contents */
+const choicesOf = contents => [...imagesOf(contents)].filter(([, one]) => contents.manifest_count > 0 && one.kind === "image" && one.id !== null);
+
+/** @param {Contents} contents @param {import("./core.js").Session} state @returns {Promise<View>} */
+async function viewOf(contents, state) {
+	const {version} = contents,
+		names = tagsOf(version).filter(name => version.kind === "image" || digestInTag(name) === null);
+	const tag = names.find(name => name === asked.get("tag")) ?? names[0];
+	if (contents.manifest_count === 0) return {contents, image: contents, platform: null, selected: false, tag, state};
+	const choices = choicesOf(contents),
+		named = (/** @type {string | null} */ wanted) =>
+			choices.find(([name]) => name === wanted) ?? choices.find(([name]) => name.startsWith(`${wanted}/`));
+	const chosen = named(asked.get("platform")),
+		[platform = null, entry] = chosen ?? named("linux/amd64") ?? choices[0] ?? [];
+	const image = entry && (await api(`${path}/versions/${entry.id}/contents?include=version,attached,trust`)).data;
+	return {contents, image: image ?? null, platform, selected: image !== undefined && (chosen !== undefined || needsImage), tag, state};
+}
+
+/** @param {View} view @param {string} title @param {HTMLElement} marks */
+function titleBar({contents, platform, selected, tag, state}, title, marks) {
+	const {version} = contents;
+	/** @type {[string, string][]} */
+	const choices = choicesOf(contents).map(([name]) => [name, name]);
+	const select = (/** @type {string} */ name) => location.assign(withParameters({tab: asked.has("files") ? tab : asked.get("tab"), platform: name || null, files: null}));
+	return el(
+		"div",
+		{class: "title version-title"},
+		el("h2", null, title),
+		marks,
+		choices.length > 0 && choice(texts.platform, needsImage ? choices : [["", texts.allPlatforms], ...choices], selected ? (platform ?? "") : "", select),
+		el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
+		state.read_only === null && version.viewer.role === "admin" && deleteButton(version),
+	);
+}
+
+/** @param {View} view */
+function tabBar({contents, image}) {
+	const {version} = contents,
+		attached = contents.attached.length + attestationsOf(contents).length;
+	/** @type {Record<string, unknown>} */
+	const offered = {
+		overview: true,
+		vulnerabilities: hasTrust(version) && version.trust.scan !== "unsupported",
+		layers: image?.kind === "image",
+		files: image?.kind === "image" || image?.layers.some(layer => /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "")),
+		attachments: true,
+	};
+	const label = (/** @type {string} */ key) => (key === "attachments" && attached > 0 ? `${texts.tabs[key]} (${count(attached)})` : texts.tabs[key]);
+	return tabs(
+		texts.tabs.label,
+		tab,
+		TABS.filter(key => offered[key] || key === tab).map(key => [key, withParameters({tab: key === "overview" ? null : key, files: null}), label(key)]),
+	);
+}
+
+/** Draws the verdict of the header. @param {HTMLElement} place @param {Api.PackageVersion} version */
+function drawMarks(place, version) {
+	const href = withParameters({tab: "vulnerabilities", files: null});
+	fill(
+		place,
+		hasTrust(version) && [trustMarks(version, href), version.trust?.policy === "passed" && policyBadge("passed")],
+		versionMarks({...version, immutable_tags: []}),
+	);
+}
+
+/**
+ * Loads the tab's part of the trust report. The header and the policy's verdict are those of the whole version, because a
+ * pull of its tag is refused for any platform.
+ * @param {View} view @param {HTMLElement} marks @param {HTMLElement} verdict
+ */
+function loadReport({contents: {version}, image, platform, selected, state}, marks, verdict) {
+	const place = el("section", {id: "trust", class: "tidy"}),
+		narrowed = selected && image && tab !== "attachments" ? image.version : null;
+	const changed = (/** @type {Api.TrustReport} */ {scan, vulnerabilities, signed_by, policy}) => {
+		const {state: scanState, stale, partial, components} = scan;
+		drawMarks(marks, {...version, trust: {scan: scanState, stale, partial, empty: components === 0, vulnerabilities, signed_by, policy: policy.state}});
+	};
+	loadInto(place, async () => {
+		const {trustReport} = await import("./trust.js"),
+			sbom = image && {id: image.id, name: selected ? null : platform};
+		const [whole, part] = await Promise.all([
+			trustReport(here, version, state, {tab: narrowed ? "" : tab, image: sbom, changed}),
+			narrowed && trustReport(here, narrowed, state, {tab, image: sbom, changed: () => null}),
+		]);
+		if (tab !== "attachments") fill(verdict, whole.verdict);
+		return (part ?? whole).content;
+	});
+	return place;
 }
 
 page(full, async state => {
 	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads,trust`).catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
-	const contents = found.data,
-		version = contents.version,
-		names = tagsOf(version).filter(name => version.kind === "image" || digestInTag(name) === null);
-	const tag = [new URLSearchParams(location.search).get("tag"), "latest", names[0]].find(name => name && names.includes(name)) ?? undefined;
-	const label = tag ?? version.name.slice(7, 19),
-		changes = state.read_only === null;
-	/** @type {Api.PackageVersion[]} */
-	const attached = contents.attached;
-	const artifact = artifactView(here, version, tag, contents);
-	document.title = `${full}:${label} · Packhouse`;
+	const {version} = found.data;
+	const [view, {notices, parentTag}] = await Promise.all([viewOf(found.data, state), relativesOf(version)]);
+	const {image, tag} = view,
+		borrowed = tag === undefined && version.kind === "image" ? parentTag : undefined;
+	const title = [tag ?? borrowed ?? version.name.slice(7, 19), view.selected ? view.platform : borrowed && platformName(version.platform)].filter(Boolean).join(" · ");
+	const marks = el("span", {class: "tags"}),
+		verdict = el("div", {id: "verdict"});
+	const report = !needsImage && (hasTrust(version) || tab === "vulnerabilities") && loadReport(view, marks, verdict);
+	const wanted = asked.get("platform") ?? "";
+	const noImage = () => notice("", texts.noImage);
+	/** @type {Record<string, () => any>} */
+	const content = {
+		overview: () => overviewTab(view, report, notices),
+		vulnerabilities: () => report,
+		layers: () => (image ? layersTab(image) : noImage()),
+		files: async () => (image ? (await import("./files.js")).filesTab(path, image) : noImage()),
+		attachments: () => attachmentsTab(view, report),
+	};
+	drawMarks(marks, version);
+	document.title = `${full}:${title} · Packhouse`;
 	return [
 		await header,
-		el(
-			"div",
-			{class: "title version-title"},
-			el("h2", null, label),
-			el("span", {class: "tags"}, versionMarks({...version, immutable_tags: []})),
-			filesLink(here, contents),
-			el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
-			changes && version.viewer.role === "admin" && deleteButton(version),
-		),
-		el(
-			"div",
-			{class: "columns"},
-			el(
-				"div",
-				null,
-				// The message of a refused pull links to this page.
-				isRefused(version) && trustSection(version, state),
-				await relatives(version),
-				tags(version, changes),
-				artifact ?? [
-					tag !== undefined && command(`docker pull ${reference}:${tag}`),
-					command(`docker pull ${reference}@${version.name}`),
-				],
-				section(t.platforms, platforms(contents)),
-				section(texts.signatures, signatures(version.name, attached.filter(one => one.kind === "signature"))),
-				section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"))),
-				!isRefused(version) && hasTrust(version) && trustSection(version, state),
-				artifact === null && section(t.layers, layers(contents)),
-				section(texts.configuration, definitions(configEntries(contents))),
-				section(texts.labels, definitions(Object.entries(contents.labels))),
-				section(texts.annotations, definitions(Object.entries(contents.annotations))),
-			),
-			facts(contents),
-		),
+		titleBar(view, title, marks),
+		tabBar(view),
+		wanted !== "" && !`${view.platform ?? platformName(version.platform)}/`.startsWith(`${wanted}/`) && notice("warning", texts.noPlatform(wanted)),
+		verdict,
+		await content[tab](),
 	];
 });

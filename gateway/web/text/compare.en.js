@@ -1,6 +1,4 @@
 // The English texts of site/compare.js.
-import {words} from "./core.js";
-
 const texts = {
 	title: "Compare versions",
 	compare: "Compare",
@@ -11,8 +9,6 @@ const texts = {
 	notFound: "This package has no such tag or digest.",
 	identical: "Both references point to the same version.",
 	change: "Change",
-	changes: words({added: "Added", removed: "Removed", changed: "Changed", same: "Unchanged"}),
-	noDifferences: "No differences.",
 	layers: "Layers",
 	step: "Build step",
 	size: (/** @type {string} */ change) => `Total size of the layers: ${change}`,
@@ -23,7 +19,8 @@ const texts = {
 	labels: "Labels",
 	annotations: "Annotations",
 	indexAnnotations: "Index annotations",
-	platform: (/** @type {string} */ name) => `Differences for ${name}`,
 	firstPlatforms: "Only the first 100 manifests of each index are compared.",
-	noCommonPlatform: "These versions have no platform in common that can be compared.",
+	noCommonPlatform: "These versions have no platform in common whose files and layers can be compared.",
+	platform: "Platform",
+	differencesFor: "Files, layers and configuration for",
 };

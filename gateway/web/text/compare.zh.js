@@ -1,6 +1,4 @@
 // The Chinese texts of site/compare.js.
-import {words} from "./core.js";
-
 const texts = {
 	title: "比较版本",
 	compare: "比较",
@@ -11,8 +9,6 @@ const texts = {
 	notFound: "此软件包中没有该标签或摘要。",
 	identical: "两个引用指向同一个版本。",
 	change: "变更",
-	changes: words({added: "新增", removed: "移除", changed: "已更改", same: "未更改"}),
-	noDifferences: "没有差异。",
 	layers: "层",
 	step: "构建步骤",
 	size: (/** @type {string} */ change) => `各层总大小：${change}`,
@@ -23,7 +19,8 @@ const texts = {
 	labels: "标记",
 	annotations: "注解",
 	indexAnnotations: "索引注解",
-	platform: (/** @type {string} */ name) => `${name} 的差异`,
 	firstPlatforms: "只比较每个索引的前 100 个清单。",
 	noCommonPlatform: "这两个版本没有可比较的共同平台。",
+	platform: "平台",
+	differencesFor: "比较以下平台的文件、层和配置：",
 };

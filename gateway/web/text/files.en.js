@@ -1,7 +1,5 @@
 // The English texts of site/files.js.
 const f = {
-	title: (/** @type {string} */ version) => `Files in ${version}`,
-	details: "Version details",
 	allLayers: "All layers, merged",
 	layer: (/** @type {number} */ number) => `Layer ${number}`,
 	filter: "Filter by name",

@@ -1,7 +1,5 @@
 // The Chinese texts of site/files.js.
 const f = {
-	title: (/** @type {string} */ version) => `${version} 中的文件`,
-	details: "版本详情",
 	allLayers: "所有层（合并）",
 	layer: (/** @type {number} */ number) => `第 ${number} 层`,
 	filter: "按名称筛选",

@@ -1,7 +1,7 @@
 // The English texts of site/findings.js.
+import {words} from "./core.js";
+
 const texts = {
-	vulnerabilities: "Vulnerabilities",
-	components: "Components",
 	vulnerability: "Vulnerability",
 	severity: "Severity",
 	component: "Component",
@@ -13,7 +13,11 @@ const texts = {
 	anySeverity: "Any severity",
 	atLeast: (/** @type {string} */ name, /** @type {boolean} */ worst) => (worst ? name : `${name} or worse`),
 	onlyFixable: "Only with a fix",
-	findVulnerability: "Filter by ID or component",
-	findComponent: "Filter by name",
 	noMatch: "No matching entries",
+	views: words({upgrades: "By upgrade", vulnerabilities: "All findings", components: "Components"}),
+	find: "Filter by ID or component",
+	affected: "Affected images",
+	noFixYet: "No fix yet",
+	/** @param {string} fixed @param {string} all */
+	fixes: (fixed, all) => (fixed === all ? `Upgrade fixes ${fixed}` : `Upgrade fixes ${fixed} of ${all}`),
 };

@@ -2,3 +2,6 @@
 
 /** @type {[RegExp, string][]} */
 const phrases = [];
+
+/** @type {[RegExp, string][]} */
+const violations = [];

@@ -27,3 +27,26 @@ const phrases = [
 	[/, and /g, "，且"],
 	[/, /g, "，"],
 ];
+
+/** @type {[RegExp, string][]} */
+const violations = [
+	[/^(\S+) \((critical|high|medium|low|unknown)\) in (.*?)(, fixed in .*|, and \d+ more)?$/, "$3 存在漏洞 $1（$2）$4"],
+	[/（critical）/, "（严重）"],
+	[/（high）/, "（高危）"],
+	[/（medium）/, "（中危）"],
+	[/（low）/, "（低危）"],
+	[/（unknown）/, "（未知）"],
+	[/, and (\d+) more$/, "，另有 $1 个漏洞"],
+	[/, fixed in ([^，]+)/, "，已在 $1 中修复"],
+	[/^not pushed by an accepted workflow$/, "不是由受认可的工作流推送的"],
+	[/(?<=^not signed by .*) or /g, " 或 "],
+	[/^not signed by (.*)/, "未经 $1 签名"],
+	[/^not checked yet, try again shortly$/, "尚未检查，请稍后重试"],
+	[/: the index is too large$/, ": 索引过大"],
+	[/^could not be scanned$/, "无法扫描"],
+	[/^could not be scanned: /, "无法扫描："],
+	[/: the vulnerability database does not cover (.*)/, ": 漏洞库未涵盖 $1"],
+	[/: no \/etc\/os-release names the distribution$/, ": 没有 /etc/os-release 指明发行版"],
+	[/^(\d+) system packages? could not be checked: /, "$1 个系统软件包无法检查："],
+	[/^checked with a vulnerability database of (\S+), which is older than (.*)/, "检查所用的漏洞库生成于 $1，已超过 $2"],
+];

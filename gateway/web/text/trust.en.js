@@ -3,7 +3,6 @@ import {words} from "./core.js";
 
 const texts = {
 	verdicts: words({
-		passed: "This version meets the pull policy.",
 		waiting: "The pull policy check of this version is pending.",
 		grace: "This version violates the pull policy. Pulls are allowed until its grace period or exception ends.",
 		audit: "This version violates the pull policy. Pulls are allowed because the policy is in audit mode.",
@@ -34,8 +33,6 @@ const texts = {
 		unsupported: "Cannot be verified",
 		failed: "Verification failed",
 	}),
-	scan: "Vulnerability scan",
-	sbom: "Download SBOM",
 	scanAgain: "Scan again",
 	queued: "Scan queued",
 	waiting: "This version has not been scanned yet. Its vulnerabilities are unknown.",
@@ -56,4 +53,8 @@ const texts = {
 	fixable: (/** @type {number} */ n) => `${n.toLocaleString("en")} with a fix`,
 	scanned: "Scanned ",
 	databaseBuilt: "Vulnerability database built ",
+	sbom: (/** @type {string | null} */ platform) => `Download SBOM${platform ? ` (${platform})` : ""}`,
+	fullReport: "Full report",
+	unsupported: "This version is not an image, so it is not scanned.",
+	countedPerPlatform: "The totals count a vulnerability once for each platform that has its own build of the component.",
 };

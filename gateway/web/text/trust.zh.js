@@ -3,7 +3,6 @@ import {words} from "./core.js";
 
 const texts = {
 	verdicts: words({
-		passed: "此版本符合拉取策略。",
 		waiting: "此版本正在等待拉取策略检查。",
 		grace: "此版本违反拉取策略。宽限期或例外结束前仍可拉取。",
 		audit: "此版本违反拉取策略。策略处于审计模式，因此仍可拉取。",
@@ -34,8 +33,6 @@ const texts = {
 		unsupported: "无法验证",
 		failed: "验证失败",
 	}),
-	scan: "漏洞扫描",
-	sbom: "下载 SBOM",
 	scanAgain: "重新扫描",
 	queued: "扫描已排队",
 	waiting: "此版本尚未扫描，漏洞情况未知。",
@@ -56,4 +53,8 @@ const texts = {
 	fixable: (/** @type {number} */ n) => `${n.toLocaleString("zh")} 个可修复`,
 	scanned: "扫描时间：",
 	databaseBuilt: "漏洞库生成时间：",
+	sbom: (/** @type {string | null} */ platform) => `下载 SBOM${platform ? `（${platform}）` : ""}`,
+	fullReport: "完整报告",
+	unsupported: "此版本不是镜像，因此不会被扫描。",
+	countedPerPlatform: "如果各平台的组件是分别构建的，同一漏洞在总数中按平台分别计数。",
 };

@@ -1,4 +1,6 @@
 // The Chinese texts of site/version.js.
+import {words} from "./core.js";
+
 const texts = {
 	compare: "比较",
 	immutable: "不可变标签",
@@ -11,4 +13,15 @@ const texts = {
 	labels: "标记",
 	annotations: "注解",
 	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,
+	tabs: words({label: "版本", overview: "概览", vulnerabilities: "漏洞", layers: "层", files: "文件", attachments: "附件"}),
+	platform: "平台",
+	allPlatforms: "所有平台",
+	platformDigest: "此平台的摘要",
+	platformSignatures: "此平台的签名",
+	noPlatform: (/** @type {string} */ name) => `此版本没有存储 ${name} 的镜像。`,
+	noImage: "此索引列出的镜像均未存储在这里。",
+	layerFiles: (/** @type {number} */ number) => `第 ${number} 层的文件`,
+	layerTotal: (/** @type {number} */ n, /** @type {string} */ bytes) => `共 ${n} 层，下载大小 ${bytes}`,
+	noAttachments: "此版本没有附件",
+	noAttachmentsWhy: "使用 cosign 或 oras 等工具附加的签名、SBOM 和证明会显示在这里。",
 };

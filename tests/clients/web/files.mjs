@@ -37,7 +37,7 @@ async function assertAccessible(page) {
 
 async function layersAreMerged(page) {
 	await go(page, image);
-	await page.click("a:has-text('Browse files')");
+	await page.click(".tabs a:text-is('Files')");
 	await page.waitForSelector(".files table");
 	assert.equal(await names(page), "bin, etc, many, opt, replaced, sbin → bin");
 	await enter(page, "opt");
@@ -54,6 +54,11 @@ async function layersAreMerged(page) {
 	assert.equal(await words(page, "dialog pre"), given.markup);
 	assert.deepEqual(await download(page, "dialog a[download]"), ["motd", given.markup]);
 	await assertAccessible(page);
+}
+
+async function comparisonsListChangedFiles(page) {
+	await go(page, `${packages}/image/versions?base=v0&head=v1`);
+	assert.match(await words(page, "#files"), /3 added, 4 removed, 2 changed[^]*Changed\s+\/etc\/again\s+3\sB[^]*Removed\s+\/etc\/removed/);
 }
 
 async function largeDirectoriesArePagedAndFiltered(page) {
@@ -120,6 +125,7 @@ async function artifactsListTheirFiles(page) {
 const refused = response => response.status() === 404 && response.url().includes("/broken/blobs/");
 const SCENARIOS = [
 	layersAreMerged,
+	comparisonsListChangedFiles,
 	largeDirectoriesArePagedAndFiltered,
 	singleLayerShowsItsWhiteouts,
 	unreadableLayersAreExplained,

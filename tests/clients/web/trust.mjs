@@ -9,6 +9,8 @@ const OVERVIEW = `${PACKAGE}/package/app`;
 const POLICY = `/organizations/${org}/settings/policy`;
 const INVENTORY = `/orgs/${org}/inventory`;
 const versionPage = name => `${PACKAGE}/app/${ids[name]}`;
+const reportPage = name => `${versionPage(name)}?tab=vulnerabilities`;
+const COMPARISON = `${PACKAGE}/app/versions?base=old&head=1.0`;
 const signedIn = (run, options = {}) => open(run, {login, ...options});
 
 /** Calls the API as the owner. */
@@ -39,7 +41,7 @@ const withoutScanner = {
 		signedIn(async (page, requests) => {
 			for (const address of [OVERVIEW, `${PACKAGE}/app/versions`, versionPage("vulnerable")]) {
 				await go(page, address);
-				assert.doesNotMatch(await words(page), /Trust|scan/i);
+				assert.doesNotMatch(await words(page), /Trust|scan|Vulnerab/i);
 			}
 			assert.deepEqual(requests.map(one => one.url()).filter(url => /\/trust/.test(url)), []);
 			await go(page, `${INVENTORY}?q=log4j-core`);
@@ -130,6 +132,11 @@ const asOwner = {
 			}
 			assert.match(await words(page, "#trust"), /last scan failed.*disk is full/);
 			assert.match(await words(page, "#trust"), /1 system package, because[^]*1 unreadable file: <img[^]*Distribution: <img/);
+			await go(page, COMPARISON);
+			assert.match(await words(page, ".verdict"), /1.0 introduces 24 known[^]*refuses pulls[^]*old was only partly scanned/);
+			await go(page, `${PACKAGE}/app/versions?base=1.0&head=old`);
+			assert.match(await words(page), /comparison is incomplete[^]*outdated[^]*No longer reported\s+24/);
+			assert.doesNotMatch(await words(page), /fixed|introduces none/);
 			await go(page, `${INVENTORY}?q=CVE-2030-1`);
 			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
@@ -139,24 +146,29 @@ const asOwner = {
 	"a report lists the origin, signers, findings and components": () =>
 		signedIn(async page => {
 			await go(page, versionPage("vulnerable"));
-			const report = await words(page, "#trust");
-			assert.match(report, new RegExp(`refuses pulls[^]*Pushed by release.yml of ${org}/source, commit 1a2b3c4\\s+Signed by\\s+release`));
-			assert.equal(await page.locator(".columns > div > *").first().getAttribute("id"), "trust");
-			assert.match(report, /Exempt this version from all rules/);
-			assert.match(report, /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
-			assert.deepEqual(await page.locator("#trust tbody a").evaluateAll(links => links.map(one => one.href)), ["https://example.org/CVE-2021-44228"]);
+			assert.match(await words(page, ".version-title"), /1 critical, 1 high, 22 low\s+Signed\s+Refused/);
+			assert.match(await words(page, "#verdict"), /refuses pulls[^]*Exempt this version from all rules/);
+			assert.match(await words(page, "#trust"), /log4j-core\s+2.14.1 → 2.15.0[^]*Upgrade fixes 1/);
+			assert.match(await words(page, "#trust"), new RegExp(`Pushed by release.yml of ${org}/source, commit 1a2b3c4\\s+Signed by\\s+release`));
+			await go(page, `${versionPage("vulnerable")}?tab=attachments`);
+			assert.match(await words(page, "#trust"), /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
+			await go(page, reportPage("vulnerable"));
+			const links = await page.locator("#trust tbody a").evaluateAll(all => all.slice(0, 3).map(one => one.getAttribute("href")));
+			assert.deepEqual(links, ["https://example.org/CVE-2021-44228", "/security?q=CVE-2021-44228", "/security?q=CVE-2024-1000"]);
 			const rowsAfter = async action => {
 				await action;
 				await settled(page);
-				return page.locator("#trust tbody tr:visible").count();
+				return page.locator("#trust tbody tr").count();
 			};
 			assert.equal(await rowsAfter(press(page, "Next page")), 4);
 			assert.equal(await rowsAfter(press(page, "Previous page")), 20);
+			assert.equal(await rowsAfter(press(page, "Components")), 20);
+			assert.equal(await rowsAfter(press(page, "All findings")), 20);
 			assert.equal(await rowsAfter(page.selectOption("[aria-label=Severity]", "high")), 2);
 			assert.equal(await rowsAfter(page.check("text=Only with a fix")), 1);
-			assert.equal(await rowsAfter(press(page, "Components")), 20);
-			await page.fill("[aria-label='Filter by name']", "log4j");
-			assert.equal(await rowsAfter(page.keyboard.press("Enter")), 1);
+			await press(page, "Components");
+			await page.fill("#trust [type=search]", "lib1");
+			assert.equal(await rowsAfter(page.keyboard.press("Enter")), 10);
 			const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Download SBOM")]);
 			assert.ok(JSON.parse(await readFile(await download.path(), "utf8")).components.some(one => one.name === "log4j-core"));
 			await press(page, "Scan again");
@@ -176,7 +188,7 @@ const asOwner = {
 			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
 			assert.match(await words(page, "tbody"), /Critical\s+Fixed in 2\.15\.0/);
 			await page.click("tbody a");
-			await page.waitForSelector("#trust tbody");
+			await page.waitForSelector("#trust .upgrade");
 
 			let empty = 0; // a large registry returns pages without matches
 			await page.route(/api\/v3\/.*inventory/, route =>
@@ -191,11 +203,13 @@ const asOwner = {
 		}),
 
 	async "the pages are accessible and keep image contents as text"() {
-		const addresses = [OVERVIEW, versionPage("vulnerable"), `${INVENTORY}?q=CVE-2024-1000`, POLICY, `${POLICY}?view=violations`, "/admin/scanners"];
+		const addresses = [OVERVIEW, versionPage("vulnerable"), reportPage("vulnerable"), COMPARISON, `${INVENTORY}?q=CVE-2024-1000`, POLICY, `${POLICY}?view=violations`, "/admin/scanners"];
 		for (const options of [{}, {viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"}])
 			await signedIn(async page => {
 				for (const address of addresses) {
 					await go(page, address);
+					if (options.locale && address === reportPage("vulnerable"))
+						assert.match(await words(page, "#verdict"), /log4j-core 2.14.1 存在漏洞 CVE-2021-44228（严重），已在 2.15.0 中修复/);
 					assert.equal(await page.locator("main img, main [href^='javascript']").count(), 0);
 					assert.deepEqual([...(await layoutFaults(page)), ...(await clippedPlaceholders(page))], []);
 				}
@@ -206,13 +220,13 @@ const asOwner = {
 		signedIn(async page => {
 			await go(page, POLICY);
 			const report = await page.context().newPage();
-			await go(report, versionPage("vulnerable"));
+			await go(report, reportPage("vulnerable"));
 			await report.click("tbody >> text=Add an exception >> nth=0");
 			await report.fill("#exception-reason", "JNDI is removed");
 			await report.fill("#exception-until", "2099-01-01T00:00");
 			await closeDialog(report);
 			await report.waitForSelector("#trust tbody >> text=Excepted");
-			await report.waitForSelector("#trust .note:not(.danger)"); // the page polls
+			await report.waitForSelector("#verdict .danger", {state: "detached"}); // the page polls
 			await report.close();
 
 			await page.uncheck("text=Allow versions that a cluster");
@@ -264,9 +278,9 @@ const asOwner = {
 const asMember = {
 	"a member reads reports and the policy, but cannot change them": () =>
 		signedIn(async page => {
-			await go(page, versionPage("stale"));
+			await go(page, reportPage("stale"));
 			assert.match(await words(page, "#trust"), /Download SBOM/);
-			assert.doesNotMatch(await words(page, "#trust"), /Scan again|Add an exception|Exempt/);
+			assert.doesNotMatch(await words(page), /Scan again|Add an exception|Exempt/);
 			await go(page, POLICY);
 			assert.match(await words(page), /CVE-2021-44228/);
 			assert.doesNotMatch(await words(page), /null|undefined/);

@@ -46,13 +46,20 @@ await tests({
 			assert.equal(await page.getAttribute("a:text-is('Compare')", "href"), "?base=multi-2&head=spare");
 
 			await follow(page, "tbody a:text-is('multi-2')");
-			assert.match(await words(page, section("Signatures")), /cosign tag.*cosign verify --key cosign.pub \S+@sha256:/s);
 			assert.match(await words(page, section("Annotations")), /channel\s+beta/);
-			await follow(page, "text=linux/arm64");
-			assert.match(await words(page, ".note"), /part of multi-2/);
+			await follow(page, ".tabs a:text-is('Attachments (1)')");
+			assert.match(await words(page, section("Signatures")), /cosign tag.*cosign verify --key cosign.pub \S+@sha256:/s);
+			await follow(page, ".tabs a:text-is('Layers')");
+			assert.match(await words(page), /multi-2 · linux.amd64.*1 layer,/s);
+			await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Platform]", "linux/arm64")]);
+			assert.match(await words(page, "main:has(.steps)"), /multi-2 · linux.arm64.*2 layers,/s);
+			await follow(page, "[aria-label=Version] a:text-is('Overview')");
+			await follow(page, "aside a:has(code)");
+			assert.match(await words(page), /multi-2 · linux.arm64.*part of multi-2/s);
 			await go(page, VERSIONS);
 			await follow(page, "tbody a:text-is('1.1.0')");
 			assert.match(await words(page, section("Labels")), /team\s+core/);
+			await follow(page, ".tabs a:has-text('Attachments')");
 			await follow(page, "tbody a:text-is('SBOM')");
 			assert.match(await words(page, ".note"), /This SBOM is attached to 1.1.0/);
 
@@ -60,7 +67,9 @@ await tests({
 			assert.match(await words(page, section("Platforms")), /Unchanged\s+linux.amd64.*Changed\s+linux.arm64.*Removed\s+linux.s390x/s);
 			assert.match(await words(page, section("Index annotations")), /Added\s+channel\s+beta/);
 			assert.match(await words(page, section("Layers")), /Unchanged.*Added/s);
-			await follow(page, "a:text-is('linux/amd64')");
+			assert.match(await words(page, ".verdict"), /could not be compared.*no scanner.*multi-1 has platforms.*linux.s390x/s);
+			assert.match(await words(page, "#files"), /files could not be compared.*not a tar archive/);
+			await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Platform]", "linux/amd64")]);
 			assert.doesNotMatch(await words(page, section("Layers")), /Added|Removed/);
 			await page.fill("#head", "missing");
 			await follow(page, "button:text-is('Compare')");
