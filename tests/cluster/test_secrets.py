@@ -143,7 +143,7 @@ def test_rotation_waits_until_every_process_has_the_key(cluster, secrets, upstre
     packhouse(cluster, "secrets", "rotate")
     skip_wait(cluster)
     wait_for("the processes do not reread the file", lambda: cluster.query(
-        "SELECT count(*) FROM secret_process WHERE cardinality(key_ids) = 2") == [(3,)])
+        "SELECT count(*) FROM secret_processes() WHERE cardinality(key_ids) = 2") == [(3,)])
     wait_for_keeper(cluster)
     assert active_key(cluster) == before
     assert "remote/1 does not have key" in packhouse(cluster, "secrets")

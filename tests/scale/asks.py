@@ -4,6 +4,7 @@ API = "/api/v3/"
 PACKAGE = API + "orgs/big/packages/container/"
 LIST, VERSIONS, TAGS, FOUND = 18000, 10000, 3000, 250
 SIEVED = 45000  # a numbered page of what is filtered, or deleted, looks at 10,000 versions
+ALL_PACKAGES = 100000  # these requests count the packages of the largest accounts
 OWNER = API + "orgs/big/packages?package_type=container&per_page=100"
 
 PEOPLE = ("ada", "bob", "eve")
@@ -18,6 +19,9 @@ ASKS = [
         "", "&q=prox", "&q=fast+proxy", "&q=i9", "&q=none", "&owner=big&visibility=private",
         "&since=2020-01-01T00:00:00Z", "&since=2999-01-01T00:00:00Z", "&repository=big/r41")],
     *[(LIST, "admin", API + "admin/packages?per_page=100" + rest) for rest in ("", "&q=i77", "&visibility=private")],
+    *[(ALL_PACKAGES, "admin", API + rest) for rest in (
+        "admin/accounts?sort=size", "admin/accounts?sort=packages", "manage/v1/storage?include=nodes,days,accounts")],
+    (LIST, "admin", API + "manage/v1/status"),
     *[(LIST, who, API + "repos/big/r41/packages?per_page=100") for who in ("ada", "bob")],
     (LIST, "ada", API + "orgs/big/deleted-packages?per_page=100"),
     *[(2000, who, "/v2/_catalog?n=100" + rest) for who in PEOPLE for rest in ("", "&last=big/i5")],

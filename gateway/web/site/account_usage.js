@@ -23,7 +23,7 @@ export function quotaOf({quota_size: limit, quota_warn_size: warn, quota_used}) 
 	const used = quota_used ?? 0;
 	if (limit === null) return null;
 	const mark = used >= limit ? badge(t.overQuota, "danger", "warning") : used >= (warn ?? limit * 0.9) && badge(t.nearQuota, "warning", "warning");
-	return [size(limit), limit > 0 && el("span", {class: "quiet"}, ` (${count(Math.floor((100 * used) / limit))}%) `), mark];
+	return [size(limit), limit > 0 && el("span", {class: "quiet"}, ` (${count(Math.floor((100 * used) / limit))}%)`), mark && [" ", mark]];
 }
 
 export function usageHeadings() {

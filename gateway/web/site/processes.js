@@ -42,8 +42,8 @@ function processRow({kind, name, host, state, version, started_at, seen_at}) {
 		"tr",
 		null,
 		el("td", {class: "wide"}, el("span", {class: "name"}, texts.kinds[kind]), " ", el("bdi", null, name)),
-		el("td", {class: "wraps", "data-label": texts.host}, host && el("bdi", null, host)),
-		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "quiet"}, " ", texts.seen, ago(seen_at, "short"))),
+		el("td", {class: "wraps", "data-label": texts.host}, host !== name && host && el("bdi", null, host)),
+		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "about"}, texts.seen, ago(seen_at, "short"))),
 		el("td", {"data-label": texts.version}, version),
 		el("td", {class: "time", "data-label": texts.started}, started_at && ago(started_at, "short")),
 	);

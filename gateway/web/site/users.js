@@ -153,7 +153,7 @@ function row(user, self) {
 			user.site_admin && badge(u.siteAdmin, "good", "shield"),
 			user.site_admin_mapped && [" ", badge(t.byGroup, "", undefined, t.byGroupWhy)],
 			user.suspended_at !== null &&
-				el("span", {class: "soon"}, u.suspended, ago(user.suspended_at, "short")),
+				el("div", {class: "soon"}, u.suspended, ago(user.suspended_at, "short")),
 		),
 		usageCells(user),
 		el("td", {class: "time"}, ago(user.created_at, "short")),

@@ -166,7 +166,7 @@ await tests({
 				])
 					assert.ok(log.includes(sentence), `${sentence}\n${log}`);
 				await page.click("summary:has-text('changed the visibility of acme/shop to public')");
-				assert.match(await words(page, "tbody details[open]"), /package\.visibility_set[^]*"before": "private"/);
+				assert.match(await words(page, "tbody details[open]"), /Visibility\s+private → public[^]*package\.visibility_set/);
 			},
 			{permissions: ["clipboard-write", "clipboard-read"]},
 		);
