@@ -54,6 +54,7 @@ packhouse_program(packhouse-gateway
 	conn_limit.c bad_copy_reports.c route_table.c
 	api/changes.c api/kept.c api/object.c api/owner.c api/page.c api/query.c api/slots.c api/urls.c api/viewer.c
 	api/accounts/account.c api/accounts/account_json.c api/accounts/account_list.c api/accounts/avatar.c
+	api/dashboard/dashboard.c
 	api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
 	api/contents/config.c api/contents/contents.c api/contents/file_changes.c api/contents/files.c
 	api/contents/tag_history.c

@@ -25,6 +25,7 @@ static const struct {
 	{"--active", "on\noff"},
 	{"--mode", "audit\nenforce"},
 	{"--severity", "low\nmedium\nhigh\ncritical"},
+	{"--sort", "size\npulls\nseverity\nupdated"},
 	{"--auth", "basic\naws"},
 };
 

@@ -66,14 +66,15 @@ const struct command command_table[] = {
 	{"whoami", "shows which registry and which user the commands use", command_whoami,
 	 "$ whoami"},
 
-	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--deleted]",
+	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort FIGURE] [--deleted]",
 	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
 	 "can be restored",
 	 package_list,
 	 "--search words, a digest or an image reference\n"
 	 "--visibility only private, internal or public packages\n"
+	 "--sort list the top 100 by size, pulls, severity or updated\n"
 	 "--deleted list the packages that can be restored\n"
-	 "$ package list acme\n"
+	 "$ package list acme --sort size\n"
 	 "$ package list --search web --jq '.[].name'"},
 	{"package show OWNER/NAME", "shows the details of a package", package_view,
 	 "$ package show acme/web"},

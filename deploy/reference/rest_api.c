@@ -33,7 +33,7 @@ static const struct area {
 	{"scanners", "Scanners and their jobs", {"scanners.json"}},
 	{"usage",
 	 "Quotas, storage usage and downloads",
-	 {"quotas.json", "usage.json", "downloads.json"}},
+	 {"quotas.json", "usage.json", "downloads.json", "dashboard.json"}},
 	{"webhooks", "Webhooks", {"hooks.json"}},
 	{"remotes",
 	 "Caches, replication rules and mirrors",

@@ -427,6 +427,7 @@ ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_del
 ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list)
 ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list)
 ROUTE(GET,    "/api/v3/user/packages",              CALLER,          api_own_package_list)
+ROUTE(GET,    "/api/v3/dashboard",                  CALLER,          api_dashboard_get)
 ROUTE(GET,    "/api/v3/packages",                   PACKAGE_SEARCH,  api_package_search)
 ROUTE(GET,    "/api/v3/search",                     PACKAGE_SEARCH,  api_search)
 ROUTE(GET,    "/api/v3/admin/packages",             SITE_ADMIN,      api_admin_package_list)

@@ -12,6 +12,10 @@
 	"(SELECT * FROM package WHERE package.id = l.id LIMIT 1) p" DETAIL_JOINS \
 	"ORDER BY l.ord) d ON true"
 
+/* For a statement that has no parameter to spare. */
+#define SCAN_MAX "1000"
+_Static_assert(PACKAGE_SCAN_MAX == 1000, "SCAN_MAX must have the same value");
+
 /* $1 the namespace, $2 to $4 the viewer, $5 the token. */
 #define READER_PARAMS(who, namespace_id) \
 	namespace_id, (who)->whole, (who)->person, (who)->token, (who)->token
@@ -67,15 +71,42 @@ int await_package_query(struct metadb *db, struct arena *a, const struct package
 {
 	return await_places(
 		db, a,
-		DB_READ("SELECT d.*, x.next_id, x.next_word FROM page_search(ROW($3, "
+		DB_READ("SELECT d.*, x.next_id, x.next_word FROM page_sorted(ROW($3, "
 			"nullif($5, 0), $2, nullif($1, 0), $6, nullif($7, 0), nullif($8, 0), "
 			"to_timestamp(nullif($9, 0)), CASE WHEN $10::text IS NOT NULL THEN "
 			"ARRAY(SELECT w FROM words_of($10) w ORDER BY length(w) DESC, w LIMIT "
-			"8) END)::package_query, $10, $11, $12, $13, $14)" PACKAGES_OF_X,
+			"8) END)::package_query, $10, $11, $12, $13, " SCAN_MAX
+			", $14, $15)" PACKAGES_OF_X,
 			READER_PARAMS(who, q->namespace_id), (int32_t)q->visibilities,
 			q->repository_id, q->creator_id, q->since, q->text, at->word, at->id,
-			most, (int64_t)PACKAGE_SCAN_MAX),
+			most, q->sort, q->public_reports),
 		out, at);
+}
+
+int await_package_summaries(struct metadb *db, struct arena *a,
+			    const struct package_reader *who, const struct package_query *q,
+			    const struct package_page *page, json_t **rows)
+{
+	int64_t *ids = arena_alloc(a, (page->count + 1) * sizeof(*ids));
+
+	for (size_t i = 0; i < page->count; i++)
+		ids[i] = page->package[i].package.id;
+	return await_db_objects(
+		db, a,
+		DB_READ("SELECT * FROM package_figures(ROW($1, $2, $3, $4, 7, NULL, NULL, "
+			"NULL, NULL)::package_query, $5, $6)",
+			who->person, db_id(who->token), who->whole, db_id(q->namespace_id),
+			q->public_reports, db_int8s(ids, page->count)),
+		rows);
+}
+
+int await_dashboard(struct metadb *db, struct arena *a, const struct package_reader *who,
+		    int64_t namespace_id, bool manages, json_t **row)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT * FROM dashboard($1, $2, $3, $4)", who->person,
+				       db_id(who->token), db_id(namespace_id), manages),
+			       row);
 }
 
 /* Binds READER_PARAMS(). */

@@ -6,6 +6,8 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include "metadb/packages/package_detail.h"
 
 /* For whom the list is made. */
@@ -43,13 +45,16 @@ struct package_query {
 	int64_t since;	       /* changed then or later, Unix seconds */
 	/* each of its words is the beginning of a word in the name or description */
 	const char *text;
+	const char *sort;    /* size, pulls, updated or severity; see page_sorted() */
+	bool summary;	     /* the caller wants await_package_summaries() too */
+	bool public_reports; /* the setting gateway.public_reports */
 };
 
 /* A position in a list: after this package. id 0: at the start; as an answer, there is no next
  * page. */
 struct package_cursor {
 	int64_t id;
-	const char *word; /* "" but with a text */
+	const char *word; /* "" but with a text or a sort */
 };
 
 /*
@@ -61,6 +66,17 @@ struct package_cursor {
 int await_package_query(struct metadb *db, struct arena *a, const struct package_reader *who,
 			const struct package_query *q, int64_t most, struct package_page *out,
 			struct package_cursor *at) MUST_CHECK;
+/* Returns one row for each package of a page, with the members of the REST field `summary`. */
+int await_package_summaries(struct metadb *db, struct arena *a,
+			    const struct package_reader *who, const struct package_query *q,
+			    const struct package_page *page, json_t **rows) MUST_CHECK;
+
+/*
+ * Returns the row for GET /dashboard, which ignores who->whole. namespace_id 0 covers all
+ * owners. Without `manages`, it omits quotas, remotes and tokens.
+ */
+int await_dashboard(struct metadb *db, struct arena *a, const struct package_reader *who,
+		    int64_t namespace_id, bool manages, json_t **row) MUST_CHECK;
 
 /*
  * A numbered page, by name, of the packages on which a team or one above it has a role, and

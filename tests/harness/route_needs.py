@@ -308,6 +308,7 @@ ROUTES = {
     "/api/v3/orgs/{org}/storage": {"GET": ("owner", 200)},
     "/api/v3/users/{username}/storage": {"GET": ("site", 200)},
     "/api/v3/user/storage": {"GET": ("read:packages", 200)},
+    "/api/v3/dashboard": {"GET": ("reports", 200)},
     "/api/v3/packages": {"GET": ("search", 200)},
     "/api/v3/search": {"GET": ("search", 422)},
     "/api/v3/admin/packages": {"GET": ("site", 200)},

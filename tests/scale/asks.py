@@ -8,6 +8,11 @@ ALL_PACKAGES = 100000  # these requests count the packages of the largest accoun
 OWNER = API + "orgs/big/packages?package_type=container&per_page=100"
 
 PEOPLE = ("ada", "bob", "eve")
+# These read every package that the caller can read.
+PER_PACKAGE = 10
+SUMMARIES = [(who, API + path) for who in PEOPLE for path in (
+    "dashboard", "dashboard?owner=big", "dashboard?owner=org-7",
+    *(f"packages?include=summary&sort={rest}" for rest in ("size", "pulls", "severity", "updated", "size&q=i9")))]
 ASKS = [
     *[(LIST, who, OWNER + rest) for who in PEOPLE for rest in (
         "", "&page=100", "&after=", "&visibility=private", "&visibility=public&page=50", "&after=&visibility=internal",

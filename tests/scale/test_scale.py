@@ -13,7 +13,7 @@ import requests
 from harness.cluster import Stopped
 from harness.registry import ok
 
-from .asks import ASKS, BULK, DRY_RUN, PACKAGE, SURVEY
+from .asks import ASKS, BULK, DRY_RUN, LIST, PACKAGE, PER_PACKAGE, SUMMARIES, SURVEY
 from .world import populate
 
 PACKAGES = int(os.environ.get("PACKHOUSE_TEST_PACKAGES", "100000"))
@@ -107,6 +107,12 @@ def test_a_page_costs_a_page(world, meter):
     for most, who, path in ASKS:
         for _ in range(2):  # the second time with statements that are known
             meter.cost(f"{who} {path}", lambda: world.ask(who, path), most)
+    meter.assert_cheap()
+
+
+def test_dashboards_and_sorted_lists_cost_a_few_pages_per_package(world, meter):
+    for who, path in SUMMARIES:
+        meter.cost(f"{who} {path}", lambda: world.ask(who, path), LIST + PER_PACKAGE * PACKAGES)
     meter.assert_cheap()
 
 

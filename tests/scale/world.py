@@ -88,6 +88,11 @@ ROWS = {
         OR (v.name = 'referrers' AND NOT v.refers) OR v.name LIKE 't%%'""",
     "download_version": """INSERT INTO download_version (manifest_id, package_id, downloads, last_at, popular)
         SELECT at + %(before)s, id, j, now() - interval '1 day', false FROM scale_version WHERE j %% 2 = 0""",
+    # Each day, a tenth of the packages is pulled and a hundredth gets a push.
+    "download_package_day": """INSERT INTO download_package_day SELECT id, current_date - d, i %% 97 + d
+        FROM generate_series(29, 0, -1) d, scale WHERE (i + d) %% 10 = 0""",
+    "usage_day": """INSERT INTO usage_day SELECT 1, id, current_date - d, 1000, 1
+        FROM generate_series(29, 0, -1) d, scale WHERE (i + d) %% 100 = 0 ON CONFLICT DO NOTHING""",
     "deleted": "UPDATE package SET deleted_at = now(), deleted_by = %(ada)s WHERE id IN "
                "(SELECT id FROM scale WHERE i %% 500 = 7)",
     "package_grant": """INSERT INTO package_grant (package_id, account_id, role, namespace_id, name)

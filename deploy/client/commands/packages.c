@@ -12,8 +12,10 @@ static const char *package_name(const json_t *package)
 
 static void list_deleted_packages(const char *owner)
 {
-	if (option("--search") != NULL || option("--visibility") != NULL)
-		usage_error("--deleted cannot be combined with --search or --visibility");
+	if (option("--search") != NULL || option("--visibility") != NULL ||
+	    option("--sort") != NULL)
+		usage_error(
+			"--deleted cannot be combined with --search, --visibility or --sort");
 	show_list(get_all(format("%s/deleted-packages",
 				 owner != NULL ? owner_path(owner) : "user")),
 		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("DELETED", "deleted_at"),
@@ -27,7 +29,12 @@ static json_t *packages_matching(const char *owner, const char *words)
 
 	path = with_query(with_query(path, "owner", owner), "visibility",
 			  option("--visibility"));
-	return get_all(with_query(path, "q", words));
+	path = with_query(path, "q", words);
+	if (option("--sort") == NULL)
+		return get_all(path);
+	/* Only one page, because the registry reads all packages for each. */
+	path = with_query(with_query(path, "include", "summary"), "per_page", "100");
+	return get(with_query(path, "sort", option("--sort")));
 }
 
 static const char *trimmed(const char *text)
@@ -73,6 +80,7 @@ static json_t *search_packages(const char *owner, const char *text)
 void package_list(void)
 {
 	const char *owner = operand(0), *text = option("--search");
+	json_t *found;
 
 	if (option("--deleted") != NULL) {
 		list_deleted_packages(owner);
@@ -80,8 +88,18 @@ void package_list(void)
 	}
 	if (owner != NULL)
 		owner_path(owner); /* an unknown owner is an error, not an empty list */
-	show_list(text != NULL ? search_packages(owner, trimmed(text))
-			       : packages_matching(owner, NULL),
+	found = text != NULL ? search_packages(owner, trimmed(text))
+			     : packages_matching(owner, NULL);
+	if (option("--sort") != NULL) {
+		show_list(found, COLUMNS({"PACKAGE", "", package_name},
+					 COLUMN("CRITICAL", "summary.vulnerabilities.critical"),
+					 COLUMN("HIGH", "summary.vulnerabilities.high"),
+					 {"SIZE", "summary.size", as_size},
+					 COLUMN("PULLS-30D", "summary.recent_pulls"),
+					 COLUMN("UPDATED", "updated_at")));
+		return;
+	}
+	show_list(found,
 		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("VISIBILITY", "visibility"),
 			  COLUMN("VERSIONS", "version_count"),
 			  COLUMN("REPOSITORY", "repository.full_name"),

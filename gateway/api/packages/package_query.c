@@ -7,10 +7,13 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/object.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
 #include "gateway/api/packages/package_query.h"
 #include "gateway/api/page.h"
+#include "gateway/api/query.h"
+#include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -21,6 +24,10 @@
 #include "proto/model/name.h"
 
 #define ACCOUNTS_MAX 12
+
+/* Each page of a sorted list reads all of the caller's packages. */
+static struct api_slots sorted_lists = {
+	.what = "sorted package lists", .total = 4, .per_caller = 2, .wait_ms = 10000};
 
 static int invalid(struct request *rq, const char *field)
 {
@@ -58,6 +65,30 @@ static int read_since(struct request *rq, struct package_query *q)
 	if (text == NULL || api_json_time_parse(text, &q->since) == 0)
 		return 0;
 	return invalid(rq, "since");
+}
+
+static int read_sort(struct request *rq, struct package_query *q)
+{
+	static const char *const sorts[] = {"size", "pulls", "severity", "updated"};
+
+	q->sort = request_query(rq, "sort");
+	if (q->sort == NULL)
+		return 0;
+	for (size_t i = 0; i < sizeof(sorts) / sizeof(sorts[0]); i++)
+		if (strcmp(q->sort, sorts[i]) == 0)
+			return 0;
+	return invalid(rq, "sort");
+}
+
+static int read_include(struct request *rq, struct package_query *q)
+{
+	static const char *const parts[] = {"summary"};
+	unsigned wanted = 0;
+	int status = api_query_words(rq, "Package", "include", parts, 1, &wanted);
+
+	q->summary = wanted != 0;
+	q->public_reports = rq->worker->set->gateway_public_reports;
+	return status;
 }
 
 /* An account by login: 0, or the status of an error answer; *none: there is no such account. */
@@ -117,13 +148,23 @@ static int await_page(struct request *rq, const struct package_query *q, bool wh
 	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, whole};
 	struct package_cursor at = {after->cursor.id, after->cursor.word};
 	struct package_page found;
+	json_t *summaries = NULL;
 	int rc = await_package_query(rq->worker->metadb, rq->arena, &who, q, after->size,
 				     &found, &at);
 
+	if (rc == 0 && q->summary)
+		rc = await_package_summaries(rq->worker->metadb, rq->arena, &who, q, &found,
+					     &summaries);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing packages");
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(list, api_package_json(rq, &found.package[i]));
+	for (size_t i = 0; i < found.count; i++) {
+		json_t *package = api_package_json(rq, &found.package[i]);
+
+		if (q->summary)
+			json_object_set_new(package, "summary",
+					    api_object(rq, json_array_get(summaries, i)));
+		json_array_append_new(list, package);
+	}
 	*next = (struct cursor){at.id, at.word};
 	return 0;
 }
@@ -135,6 +176,8 @@ static int await_answer(struct request *rq, const struct package_query *q, bool 
 	struct cursor next;
 	int status = api_after_read(rq, &after);
 
+	if (status == 0 && q->sort != NULL)
+		status = await_api_slot(rq, &sorted_lists);
 	if (status == 0)
 		status = await_page(rq, q, whole, &after, list, &next);
 	if (status == 0)
@@ -182,6 +225,10 @@ static int await_everywhere(struct request *rq, bool whole)
 	int status = api_package_filter_type(rq, false, &none);
 
 	if (status == 0)
+		status = read_sort(rq, &q);
+	if (status == 0)
+		status = read_include(rq, &q);
+	if (status == 0)
 		status = await_account(rq, "owner", &q.namespace_id, &none);
 	if (status != 0)
 		return status;
@@ -208,6 +255,8 @@ int api_search(struct request *rq)
 
 	if (status == 0 && request_query(rq, "q") == NULL)
 		status = api_json_invalid(rq, "Package", "q", "missing_field");
+	if (status == 0)
+		status = read_include(rq, &q);
 	if (status == 0)
 		status = await_conditions(rq, &q, &none);
 	if (status == 0)

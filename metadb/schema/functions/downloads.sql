@@ -132,6 +132,10 @@ BEGIN
 		ORDER BY d.day LIMIT most FOR UPDATE SKIP LOCKED);
 	DELETE FROM download_tag_day WHERE ctid = ANY (old);
 	highest := greatest(highest, cardinality(old));
+	old := ARRAY(SELECT d.ctid FROM usage_day d WHERE d.day < beginning
+		ORDER BY d.day LIMIT most FOR UPDATE SKIP LOCKED);
+	DELETE FROM usage_day WHERE ctid = ANY (old);
+	highest := greatest(highest, cardinality(old));
 	old := ARRAY(SELECT s.ctid FROM download_source s WHERE s.at < now() - interval '7 days'
 		ORDER BY s.at LIMIT most FOR UPDATE SKIP LOCKED);
 	DELETE FROM download_source WHERE ctid = ANY (old);

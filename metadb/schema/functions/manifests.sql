@@ -388,8 +388,9 @@ BEGIN
 		IF is_new THEN
 			INSERT INTO manifest_blob (manifest_id, package_id, algorithm, digest)
 			SELECT its_id, its_package, unnest(blob_algs), unnest(blob_digs);
-			IF blob_digs IS NOT NULL THEN
-				INSERT INTO usage_due (package_id, manifest_id) VALUES (its_package, its_id);
+			IF blob_digs IS NOT NULL OR cardinality(tags) > 0 THEN
+				INSERT INTO usage_due (package_id, manifest_id, pushed) VALUES (its_package, its_id,
+					(tags[1] NOT LIKE 'sha%' OR tag_counts(tags[1])) IS TRUE);
 			END IF;
 			EXIT;
 		END IF;

@@ -77,6 +77,7 @@ SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 DECLARE
 	change usage_change;
 	before usage_sum[] := ARRAY(SELECT p FROM usage_parts(changes) p);
+	differences usage_sum[];
 BEGIN
 	INSERT INTO usage_share AS s (algorithm, digest, namespace_id, packages, live, package_ids)
 	SELECT c.algorithm, c.digest, h.home, sum(h.n), sum(CASE WHEN h.version > 0 THEN h.n ELSE 0 END),
@@ -93,9 +94,9 @@ BEGIN
 		AND s.namespace_id = change.old_home AND s.packages = 0;
 	END LOOP;
 
-	INSERT INTO usage_sum AS s (kind, id, live, live_alone, gone, gone_alone, home)
-	SELECT p.kind, p.id, sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n), sum(p.gone_alone * p.n),
-		CASE p.kind WHEN :USAGE_PACKAGE THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END
+	differences := ARRAY(SELECT ROW(p.kind, p.id, sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n),
+		sum(p.gone_alone * p.n), CASE p.kind WHEN :USAGE_PACKAGE
+			THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END)::usage_sum
 	FROM (SELECT b.*, -1 AS n, false AS moved FROM unnest(before) b
 		UNION ALL SELECT a.*, 1, false FROM usage_parts(changes) a
 		UNION ALL SELECT (usage_part(:USAGE_PACKAGE::smallint, c.package_id, h.version > 0, c.size, 0)).*, h.n,
@@ -106,7 +107,11 @@ BEGIN
 	GROUP BY p.kind, p.id
 	HAVING bool_or(p.moved)
 	OR (sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n), sum(p.gone_alone * p.n)) <> (0, 0, 0, 0)
-	ORDER BY p.kind, p.id
+	ORDER BY p.kind, p.id);
+	INSERT INTO usage_day AS d (kind, id, day, growth)
+	SELECT c.kind, c.id, now() AT TIME ZONE 'UTC', c.live FROM unnest(differences) c WHERE c.live <> 0
+	ON CONFLICT (kind, id, day) DO UPDATE SET growth = d.growth + excluded.growth;
+	INSERT INTO usage_sum AS s SELECT * FROM unnest(differences)
 	ON CONFLICT (kind, id) DO UPDATE SET live = s.live + excluded.live,
 		live_alone = s.live_alone + excluded.live_alone, gone = s.gone + excluded.gone,
 		gone_alone = s.gone_alone + excluded.gone_alone, home = excluded.home;
@@ -204,7 +209,11 @@ BEGIN
 		EXIT WHEN cardinality(links) >= most;
 	END LOOP;
 	IF cardinality(taken) > 0 THEN
-		DELETE FROM usage_due WHERE ctid = ANY (taken);
+		WITH done AS (DELETE FROM usage_due WHERE ctid = ANY (taken) RETURNING package_id, pushed)
+		INSERT INTO usage_day AS s (kind, id, day, pushes)
+		SELECT :USAGE_PACKAGE, l.package_id, now() AT TIME ZONE 'UTC', count(*) FROM done l
+		WHERE l.pushed GROUP BY l.package_id
+		ON CONFLICT (kind, id, day) DO UPDATE SET pushes = s.pushes + excluded.pushes;
 		PERFORM usage_look(links);
 	END IF;
 	RETURN greatest(cardinality(taken), cardinality(links));

@@ -8,7 +8,8 @@ CREATE TABLE usage_due (
 	package_id bigint NOT NULL,
 	manifest_id bigint,	-- a version's blobs; NULL: all blobs of the package
 	algorithm smallint,	-- for all blobs: the position after which to continue
-	digest bytea
+	digest bytea,
+	pushed boolean NOT NULL DEFAULT false	-- it is a new version with a tag, which counts as a push
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
 -- A change in how a package's blob is counted. The stored rows are those of collected links, whose state is recorded
@@ -46,6 +47,17 @@ CREATE TABLE usage_sum (
 	PRIMARY KEY (kind, id)
 );
 CREATE INDEX usage_sum_largest ON usage_sum (home, live) WHERE home IS NOT NULL;
+
+-- The history of usage_sum, with a row for each day on which something changed. It expires with the daily downloads.
+CREATE TABLE usage_day (
+	kind smallint NOT NULL,
+	id bigint NOT NULL,
+	day date NOT NULL,			-- in UTC
+	growth bigint NOT NULL DEFAULT 0,	-- of usage_sum.live
+	pushes bigint NOT NULL DEFAULT 0,	-- counted only for packages
+	PRIMARY KEY (kind, id, day)
+) WITH (autovacuum_vacuum_scale_factor = 0.02);
+CREATE INDEX usage_day_old ON usage_day (day);
 
 -- The progress of counting the packages that predate these tables.
 CREATE TABLE usage_place (
