@@ -131,14 +131,17 @@ static int reply_not_found(struct request *rq)
 		       : reply_error_by_kind(rq, NOT_FOUND, NULL);
 }
 
+#define PACKAGE_LIST "packages?after=&amp;per_page=30&amp;include=summary"
+
+/* Only the script knows whether this page is a dashboard or a list, so nothing is preloaded. */
 int web_home_get(struct request *rq)
 {
-	return reply_page(rq, "packages", "packages?after=&amp;per_page=30");
+	return reply_page(rq, "packages", "");
 }
 
 int web_packages_get(struct request *rq)
 {
-	return reply_page(rq, "packages", "packages?after=&amp;per_page=30");
+	return reply_page(rq, "packages", PACKAGE_LIST);
 }
 
 int web_sign_in_get(struct request *rq)
@@ -302,24 +305,25 @@ int web_own_remotes_get(struct request *rq)
 	return reply_page(rq, "remotes", "user/remotes?per_page=100");
 }
 
-static int reply_owner_packages(struct request *rq, const char *login)
+int web_owner_get(struct request *rq)
 {
+	const char *login = request_param(rq, "login");
+
 	login = login_fold(rq->arena, login, strlen(login));
 	if (!login_valid(login, strlen(login)) || login_reserved(login))
 		return reply_not_found(rq);
-	return reply_page(
-		rq, "packages",
-		arena_printf(rq->arena, "packages?after=&amp;per_page=30&amp;owner=%s", login));
-}
-
-int web_owner_get(struct request *rq)
-{
-	return reply_owner_packages(rq, request_param(rq, "login"));
+	return web_home_get(rq);
 }
 
 int web_org_packages_get(struct request *rq)
 {
-	return reply_owner_packages(rq, request_param(rq, "org"));
+	const char *org = request_param(rq, "org");
+
+	org = login_fold(rq->arena, org, strlen(org));
+	if (!login_valid(org, strlen(org)))
+		return reply_not_found(rq);
+	return reply_page(rq, "packages",
+			  arena_printf(rq->arena, PACKAGE_LIST "&amp;owner=%s", org));
 }
 
 /*

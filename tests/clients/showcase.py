@@ -5,7 +5,6 @@ use a cluster of your own. The remotes point at the registry itself and are neve
 """
 
 import base64
-import itertools
 import json
 
 from harness.layers import gzip_of, push_version, tar_of
@@ -97,6 +96,13 @@ RUNNING = {"production": ["acme/shop:1.2.0", "acme/billing:2.2.0", "acme/web:7.3
            "staging": ["acme/shop:1.3.0", "acme/search:4.7.0"]}
 
 
+def releases():
+    """Yields the age in hours, the index in PACKAGES, and the name of each release."""
+    for number, package in enumerate(PACKAGES):
+        for older, release in enumerate(reversed(package[4].split())):
+            yield 2 + number * number * 3 // 4 + 5 * number + older * 151, number, release
+
+
 class Showcase:
     def __init__(self, cluster):
         self.cluster, self.digests, self.components, self.holders = cluster, {}, {}, {}
@@ -113,12 +119,12 @@ class Showcase:
         enroll(cluster, "acme", MEMBER)
         self.ask("PUT", "orgs/acme/signers/release", new_signer())
         scanner = Scanner(cluster, "scanner-1")
-        for number, package in enumerate(PACKAGES):
-            self.push_package(number, *package)
         self.push_chart()
+        for hours, number, release in sorted(releases(), reverse=True):
+            self.push_release(hours, number, release)
         self.scan(scanner)
         self.configure()
-        self.add_history()
+        self.finish_history()
 
     def ask(self, method, path, body=None):
         response = ok(self.registry.call(method, f"/api/v3/{path}", json=body))
@@ -161,38 +167,47 @@ class Showcase:
             self.holders[key] = name, layer
         return layer
 
-    def push_package(self, number, name, stack, description, _pulls, releases):
+    def push_release(self, hours, number, release):
+        name, stack, description, pulls, all_releases = PACKAGES[number]
+        version, newest, images = release.rstrip("!"), all_releases.endswith(release), []
         annotations = {"org.opencontainers.image.licenses": "Apache-2.0",
                        **({"org.opencontainers.image.description": description} if description else {})}
-        for release in releases.split():
-            images = []
-            for architecture in ("amd64", "arm64") if name in MULTI_PLATFORM else ("amd64",):
-                manifest, components = self.push_image(name, stack, release, architecture,
-                                                       60_000 + number * 137_000 % 500_000)
-                data, media = json.dumps({**manifest, "annotations": annotations}).encode(), MANIFEST
-                self.components[digest_of(data)] = components
-                if name in MULTI_PLATFORM:
-                    ok(self.registry.put_manifest(name, digest_of(data), data), 201)
-                    images.append({**descriptor(data, media),
-                                   "platform": {"os": "linux", "architecture": architecture}})
-            if images:
-                index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": images, "annotations": annotations}
-                data, media = json.dumps(index).encode(), INDEX
-            version = release.rstrip("!")
-            ok(self.registry.put_manifest(name, version, data, media), 201)
-            self.digests[f"{name}:{version}"] = digest_of(data)
-            if name in SIGNED:
-                attach(self.registry, name, digest_of(data), [(json.dumps([name, version]).encode(), BUNDLE, {})])
-        if " " in releases:
-            for tag in (version.rsplit(".", 1)[0], "latest"):
-                ok(self.registry.put_manifest(name, tag, data, media), 201)
+        for architecture in ("amd64", "arm64") if name in MULTI_PLATFORM else ("amd64",):
+            manifest, components = self.push_image(name, stack, release, architecture,
+                                                   560_000 - number * 137_000 % 500_000)
+            data, media = json.dumps({**manifest, "annotations": annotations}).encode(), MANIFEST
+            self.components[digest_of(data)] = components
+            if name in MULTI_PLATFORM:
+                ok(self.registry.put_manifest(name, digest_of(data), data), 201)
+                images.append({**descriptor(data, media), "platform": {"os": "linux", "architecture": architecture}})
+        if images:
+            index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": images, "annotations": annotations}
+            data, media = json.dumps(index).encode(), INDEX
+        for tag in (version, version.rsplit(".", 1)[0], "latest") if newest and " " in all_releases else (version,):
+            ok(self.registry.put_manifest(name, tag, data, media), 201)
+        if name in SIGNED:
+            attach(self.registry, name, digest_of(data), [(json.dumps([name, version]).encode(), BUNDLE, {})])
+        self.digests[f"{name}:{version}"] = digest_of(data)
+        self.backdate(hours, digest_of(data), pulls if newest else pulls / 12)
+
+    def backdate(self, hours, digest, pulls):
+        """Moves the last push into the past. Pushes must be moved in order, starting with the oldest."""
+        query = self.cluster.query
+        query(BACKDATE, hours, digest[7:], pulls)
+        wait_for("the storage is not counted",
+                 lambda: query("SELECT usage_fold(1000)") and not query("SELECT FROM usage_due"))
+        if hours >= 24:
+            query(BACKDATE_USAGE, hours // 24)
 
     def push_chart(self):
         chart = gzip_of(tar_of(("shop/README.md", b"Installs the shop."), ("shop/values.yaml", b"replicas: 3\n")))
-        push_version(self.registry, "acme/charts/shop", "1.3.0",
+        name = "acme/charts/shop"
+        push_version(self.registry, name, "1.3.0",
                      [(chart, {"mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"})],
                      config=b'{"name":"shop","version":"1.3.0","appVersion":"1.3.0"}',
                      config_type="application/vnd.cncf.helm.config.v1+json")
+        self.backdate(900, ok(self.registry.call("HEAD", f"/v2/{name}/manifests/1.3.0", headers={
+            "Accept": MANIFEST})).headers["Docker-Content-Digest"], 9)
 
     def scan(self, scanner):
         """Runs jobs until all images are read and all signatures are verified."""
@@ -225,43 +240,44 @@ class Showcase:
                 self.ask("PUT", f"{self.path(image.split(':')[0])}/holds/{cluster}", {"digests": [self.digests[image]]})
         self.ask("PUT", "orgs/acme/policy", {"mode": "enforce", "vulnerabilities": {"severity": "critical"}})
         self.ask("PUT", "orgs/labs/policy", {"mode": "audit", "vulnerabilities": {"severity": "high"}})
-        for login, size in (("acme", 50_000_000), ("labs", 4_000_000)):
+        for login, size in (("acme", 50_000_000), ("labs", 3_000_000)):
             ok(self.cluster.admin("PUT", f"orgs/{login}/quota", {"size": size, "warn_size": size * 8 // 10}), 200)
         self.cluster.new_token(OWNER, ["write:packages"])
         self.cluster.query(
-            "UPDATE token SET note = 'release pipeline', expires_at = now() + interval '75 hours' "
-            "WHERE id = (SELECT max(id) FROM token)")
+            "UPDATE token SET note = 'release pipeline', expires_at = now() + interval '75 hours', "
+            "created_at = now() - interval '87 days' WHERE id = (SELECT max(id) FROM token)")
         self.cluster.query(
             "INSERT INTO remote (account_id, mode, creator_id, url, interval_seconds, state, message, reported_at) "
             "SELECT a.id, r.mode, (SELECT id FROM account WHERE login = %s), %s || r.path, 0, r.state, r.message, "
             "now() FROM (VALUES ('hub', 1, '/library', 0, NULL), ('labs', 2, '/models', 2, 'the password was "
             "rejected')) r(login, mode, path, state, message) JOIN account a USING (login)", OWNER, self.cluster.url())
 
-    def add_history(self):
-        """Spreads the releases over the last weeks, and adds pulls, most of them on weekdays and of new releases."""
-        query, hours = self.cluster.query, itertools.count(2, 7)
-        for name, _, _, pulls, releases in PACKAGES:
-            newest, versions = next(hours), releases.replace("!", "").split()[::-1]
-            for older, version in enumerate(versions):
-                query(BACKDATE, newest + older * 151, self.digests[f"{name}:{version}"][7:], pulls / (1 + 9 * older))
+    def finish_history(self):
+        query = self.cluster.query
         query("UPDATE package p SET (created_at, published_at) = (SELECT min(created_at), min(created_at) "
               "FROM manifest WHERE package_id = p.id)")
         wait_for("the pulls are not counted", lambda: query("SELECT downloads_fold(10000)") == [(0,)])
-        wait_for("the storage is not counted",
-                 lambda: query("SELECT usage_fold(1000)") and not query("SELECT FROM usage_due"))
         wait_for("a policy is pending",
                  lambda: not any("pending" in self.ask("GET", f"orgs/{org}/policy") for org in ("acme", "labs")))
 
 
-# Moves a version, its platforms and its tags back by some hours, and gives it pulls per day.
+# Moves a version, its platforms and its tags back by some hours, and gives it pulls per day, most of them on weekdays.
+# For the days before its push, they go to the release that was the newest then.
 BACKDATE = """
 WITH v AS (SELECT m.*, now() - make_interval(hours => %s) AS at FROM manifest m WHERE digest = decode(%s, 'hex')),
 moved AS (UPDATE manifest m SET created_at = v.at FROM v WHERE m.id = v.id OR m.subject_digest = v.digest
     OR m.digest IN (SELECT digest FROM manifest_child WHERE manifest_id = v.id)),
 tags AS (UPDATE tag SET created_at = v.at, updated_at = v.at FROM v WHERE manifest_id = v.id)
 INSERT INTO download (package_id, manifest_id, day, downloads, checks, last_at)
-SELECT v.package_id, v.id, d.at AT TIME ZONE 'UTC', ceil(%s * (0.7 + (v.id + 37 * n) %% 13 / 20.0)
-    * CASE WHEN extract(isodow FROM d.at) > 5 THEN 0.35 ELSE 1 END), 0, d.at
+SELECT v.package_id, coalesce((SELECT max(t.manifest_id) FROM tag t WHERE t.package_id = v.package_id
+        AND t.updated_at < d.at AND d.at < v.at), v.id), d.at AT TIME ZONE 'UTC',
+    ceil(%s * (1.2 - n / 80.0 + 37 * n %% 13 / 60.0) * CASE WHEN extract(isodow FROM d.at) > 5 THEN 0.4 ELSE 1 END),
+    0, d.at
 FROM v, generate_series(0, 29) n, LATERAL (SELECT now() - make_interval(days => n, mins => 4) AS at) d
-WHERE d.at > v.at OR NOT EXISTS (SELECT FROM manifest m WHERE m.package_id = v.package_id AND m.id < v.id)
+WHERE d.at > v.at OR EXISTS (SELECT FROM tag t WHERE t.package_id = v.package_id AND t.updated_at < d.at)
+"""
+BACKDATE_USAGE = """
+WITH today AS (DELETE FROM usage_day WHERE day = (now() AT TIME ZONE 'UTC')::date RETURNING *)
+INSERT INTO usage_day AS d SELECT kind, id, day - %s, growth, pushes FROM today
+ON CONFLICT (kind, id, day) DO UPDATE SET growth = d.growth + excluded.growth, pushes = d.pushes + excluded.pushes
 """

@@ -20,10 +20,9 @@ def data(cluster):
 
 
 @pytest.mark.usefixtures("data")
-def test_picture_for_the_readme(web_program):
-    """Writes build/package.png. tests/clients/README.md explains how it gets into README.md."""
-    picture = ROOT / "build/package.png"
+def test_dashboards_and_sorted_lists(web_program):
+    """Also writes build/dashboard.png. tests/clients/README.md explains how it gets into README.md."""
+    picture = ROOT / "build/dashboard.png"
     picture.unlink(missing_ok=True)
-    web_program("picture", None, owner=showcase.OWNER, page="/orgs/acme/packages/container/package/shop",
-                picture=str(picture))
+    web_program("dashboard", None, owner=showcase.OWNER, member=showcase.MEMBER, picture=str(picture))
     assert 10_000 < picture.stat().st_size < 200_000

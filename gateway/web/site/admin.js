@@ -70,9 +70,10 @@ export function address(changes) {
 /**
  * Loads a page of a list with cursors.
  * @param {string} path @param {string[]} filters in the address and the request
+ * @param {Record<string, string>} [more] only in the request
  */
-export function pageOf(path, filters) {
-	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: "30"});
+export function pageOf(path, filters, more) {
+	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: "30", ...more});
 	for (const name of filters) if (asked.get(name)) query.set(name, asked.get(name) ?? "");
 	return list(`${path}?${query}`, 30);
 }

@@ -145,13 +145,13 @@ function accountMenu({user, organizations}) {
 }
 
 /**
- * For acme/w, suggests the packages of acme that have a word beginning with w.
+ * Suggests the packages that have a word beginning with the text. For acme/w, it searches only the packages of acme.
  * @param {string} words @param {(path: string) => Promise<any>} read @returns {Promise<[string, string][]>}
  */
 async function suggestPackages(words, read) {
-	const [, owner, name] = /^([a-z\d-]+)\/(.*)$/.exec(decodeURIComponent(words).toLowerCase()) ?? [];
-	if (!owner) return [];
-	const query = new URLSearchParams({owner, per_page: "10", ...(name && {q: name})});
+	const [, owner, name] = /^(?:([a-z\d-]+)\/)?([a-z\d][\w./-]*)?$/.exec(decodeURIComponent(words).toLowerCase()) ?? [];
+	if (!owner && !name) return [];
+	const query = new URLSearchParams({per_page: "10", ...(owner && {owner}), ...(name && {q: name})});
 	return (await read(`packages?${query}`)).map((/** @type {Api.Package} */ one) => [
 		`${one.owner.login}/${one.name}`,
 		one.description ?? "",

@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {ago, api, badge, chip, count, el, kindIcon, masthead, size, t, table, tabs} from "./core.js";
+import {api, badge, chip, el, kindIcon, masthead, size, t, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -153,41 +153,4 @@ export function sizeOf(version) {
 	const least = size(Math.min(...sizes));
 	const most = size(Math.max(...sizes));
 	return el("span", {title: t.sizeCompressed}, least === most ? most : `${least} – ${most}`);
-}
-
-/** @param {Api.Package} one @param {boolean} named with its owner */
-function packageRow(one, named) {
-	const path = one.html_url ? new URL(one.html_url).pathname : null; // empty if the viewer cannot open the package
-	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
-	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
-	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
-	return el(
-		"tr",
-		{"data-row": true},
-		el(
-			"td",
-			{class: "wide"},
-			el("div", {class: "entry"}, kindIcon(one.kind), el("div", null, link, about)),
-		),
-		el("td", {class: "newest"}, one.newest_tag && Object.assign(chip(one.newest_tag), {title: one.newest_tag})),
-		el("td", null, visibilityMark(one.visibility)),
-		el("td", {class: "number minor"}, count(one.version_count)),
-		el("td", {class: "number minor"}, count(one.download_count)),
-		el("td", {class: "time"}, ago(one.updated_at, "short")),
-	);
-}
-
-/** A list of packages. @param {Api.Package[]} rows @param {boolean} named with their owners */
-export function packageTable(rows, named) {
-	return table(
-		[
-			t.name,
-			t.newestTag,
-			t.visibility,
-			[t.versions, "number"],
-			[t.pulls, "number"],
-			[t.changed, "time"],
-		],
-		rows.map(one => packageRow(one, named)),
-	);
 }

@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs} from "./core.js";
+import {api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs} from "./core.js";
 import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
@@ -16,7 +16,8 @@ export const org = decodeURIComponent(segments[segments.length > 2 ? 2 : 1]).toL
 
 /** @type {Record<Place, string>} */
 const ADDRESSES = {
-	packages: `/${org}`,
+	overview: `/${org}`,
+	packages: `/orgs/${org}/packages`,
 	repositories: `/orgs/${org}/repositories`,
 	people: `/orgs/${org}/people`,
 	teams: `/orgs/${org}/teams`,
@@ -53,8 +54,26 @@ const OWNERS = {
 	audit: "read_audit_log",
 };
 
-/** Loads the viewer's role and allowed actions in the organization. */
-const viewer = async () => (await api(`orgs/${org}?include=viewer`).catch(nullIfNotFound))?.data.viewer;
+/** @type {Promise<any> | undefined} */
+let profile;
+
+/** Loads the organization once, with the viewer's role and allowed actions. Resolves to null if it does not exist. */
+export function loadOrganization() {
+	return (profile ??= api(`orgs/${org}?include=viewer`).then(({data}) => data, nullIfNotFound));
+}
+
+const viewer = async () => (await loadOrganization())?.viewer;
+
+/** What follows the login in a heading: the mark of a cache, the display name and the description. @param {any} about */
+export function identity({name, description, remote}) {
+	return el(
+		"div",
+		{class: "identity"},
+		remote && badge(texts.cacheOf(new URL(remote.url).host), "good", "download", remote.url),
+		name && name !== org && el("bdi", null, el("strong", null, name)),
+		description && el("bdi", {title: description}, description),
+	);
+}
 
 /**
  * Is the viewer a member or an owner? The session has that information, except for site admins and for users in
@@ -71,7 +90,7 @@ export async function membershipOf({user, organizations, owned_organizations, si
 }
 
 /** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
-const TABS = {packages: "box", repositories: "book", people: "people", teams: "layers", inventory: "list"};
+const TABS = {overview: "info", packages: "box", repositories: "book", people: "people", teams: "layers", inventory: "list"};
 
 /** The pages under Settings, in groups. @type {[string, Place[]][]} */
 const SETTINGS = [
@@ -84,8 +103,12 @@ const SETTINGS = [
 /** The name and tabs that begin every page of the organization. @param {boolean} owner @param {Place} here */
 export function organizationHeader(owner, here) {
 	const main = /** @type {Place[]} */ (Object.keys(TABS));
+	const pending = el("div", {class: "identity", "aria-busy": "true"});
+	loadOrganization()
+		.catch(() => null)
+		.then(about => (about ? pending.replaceWith(identity(about)) : pending.remove()));
 	return masthead(
-		[avatar(org, true), el("h1", null, org)],
+		[avatar(org, true), el("h1", null, org), pending],
 		tabs(texts.placesOf, here in TABS ? here : "settings", [
 			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], texts.places[place], TABS[place]])),
 			["settings", ADDRESSES[owner ? "general" : "deleted"], t.settings, "settings"],

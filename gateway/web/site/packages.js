@@ -1,4 +1,5 @@
-// / and /OWNER: package lists, most recently updated first. The filters and the page cursor are kept in the URL.
+// /packages, /orgs/ORG/packages and /OWNER: package lists. The filters, the order and the page cursor are kept in the URL.
+// Without a query, / is the dashboard of a user who is signed in, and /ORG is that of an organization for its members.
 import {
 	api,
 	autocompleteField,
@@ -19,14 +20,16 @@ import {
 	t,
 } from "./core.js";
 import {checklist} from "./checklist.js";
-import {packageTable} from "./listing.js";
-import {membershipOf, org, organizationHeader, personField} from "./organization.js";
+import {dashboard, loadDashboard, ownerLinks} from "./dashboard.js";
+import {identity, loadOrganization, membershipOf, org, organizationHeader, personField} from "./organization.js";
+import {packageTable, sortNames} from "./package_table.js";
 import {newLoginOf} from "./renamed.js";
 import {storageWarning} from "./warning.js";
 
 const ROWS = 30;
 const owner = ["/", "/packages"].includes(location.pathname) ? null : org;
 const asked = new URLSearchParams(location.search);
+const overview = asked.size === 0 && !location.pathname.endsWith("/packages");
 const FILTERS = ["q", "visibility", "repository", "creator"];
 
 /**
@@ -42,9 +45,9 @@ function address(changes) {
 
 /** The request's path. Without a filter, it must match the one that the gateway preloads. */
 function request() {
-	const parts = [`after=${encodeURIComponent(asked.get("after") ?? "")}`, `per_page=${ROWS}`];
+	const parts = [`after=${encodeURIComponent(asked.get("after") ?? "")}`, `per_page=${ROWS}`, "include=summary"];
 	if (owner !== null) parts.push(`owner=${owner}`);
-	for (const name of FILTERS)
+	for (const name of [...FILTERS, "sort"])
 		if (asked.get(name)) parts.push(`${name}=${encodeURIComponent(asked.get(name) ?? "")}`);
 	return `packages?${parts.join("&")}`;
 }
@@ -92,6 +95,12 @@ function filters(mine) {
 		asked.get("visibility") ?? "",
 		() => null,
 	);
+	const sort = choice(
+		texts.sort,
+		[["", texts.newestFirst], ...Object.entries(sortNames).map(([key, column]) => /** @type {[string, string]} */ ([key, texts.sortBy(column)]))],
+		asked.get("sort") ?? "",
+		() => null,
+	);
 	const name = el("input", {
 		type: "search",
 		name: "q",
@@ -114,12 +123,14 @@ function filters(mine) {
 						visibility: visibility.value,
 						repository: of === "" || of.includes("/") ? of : `${owner ?? mine}/${of}`,
 						creator: by,
+						sort: sort.value,
 					}),
 				);
 			},
 		},
 		name,
 		mine !== null && [visibility, repository, creator, people],
+		sort,
 	);
 	return form;
 }
@@ -135,15 +146,22 @@ function firstPush(login, place) {
 	return card(t.firstPush, [el("p", null, t.firstPushWhy, token), el("div", null, commands)]);
 }
 
-/** Loads an organization, or returns undefined for another name. @param {string} login @param {string[]} own the viewer's organizations */
-async function organizationOf(login, own) {
-	const read = async (/** @type {string} */ path) => (await api(path).catch(() => null))?.data;
-	if (own.includes(login) || (await read(`users/${encodeURIComponent(login)}`))?.type === "Organization")
-		return read(`orgs/${login}?include=viewer`);
+/** @type {Promise<any> | undefined} */
+let ownerOrganization;
+
+/** Loads the owner once. Resolves to null unless it is an organization. @param {import("./core.js").Session} state */
+function organizationOf({user, organizations}) {
+	const load = async () => {
+		if (user === null || owner === null || owner === user.login) return null;
+		if (!organizations.includes(owner) && (await api(`users/${encodeURIComponent(owner)}`)).data.type !== "Organization") return null;
+		return loadOrganization();
+	};
+	return (ownerOrganization ??= load().catch(() => null));
 }
 
 /** @param {import("./core.js").Session} state */
-async function emptyState({user, organizations}) {
+async function emptyState(state) {
+	const {user, organizations} = state;
 	if (FILTERS.some(name => asked.get(name)))
 		return el(
 			"div",
@@ -161,35 +179,16 @@ async function emptyState({user, organizations}) {
 			el("p", null, t.nothingPublicWhy),
 			el("a", {class: "button main", href: signInAddress()}, t.signIn),
 		);
-	const about = owner !== null && owner !== user.login && (await organizationOf(owner, organizations));
+	const about = await organizationOf(state);
 	if (about?.remote) return (await import("./clients.js")).cacheClients(about.login, about.remote.url, about.default_package_visibility);
 	if (owner === null || owner === user.login || (organizations.includes(owner) && about?.viewer.actions.create_package.allowed))
 		return firstPush(user.login, owner ?? user.login);
 	return el("div", {class: "empty"}, icon("box"), el("h2", null, t.noPackages), el("p", null, t.noPackagesWhy));
 }
 
-/**
- * Is this a user who has no packages and no organizations yet?
- * @param {import("./core.js").Session} state @param {Api.Package[]} packages
- */
-function isNewcomer({user, organizations}, packages) {
-	return (
-		user !== null &&
-		owner === null &&
-		asked.size === 0 &&
-		organizations.length === 0 &&
-		!packages.some(one => one.owner.login === user.login)
-	);
-}
-
-/** @param {import("./core.js").Session} state */
-function ownerLinks({user, organizations}) {
-	if (user === null || owner !== null) return null;
-	return el(
-		"nav",
-		{class: "places", "aria-label": t.owners},
-		[user.login, ...organizations].map(login => el("a", {href: `/${login}`}, avatar(login, login !== user.login), login)),
-	);
+/** Is this a user who has no packages and no organizations yet? @param {import("./core.js").Session} state */
+async function isNewcomer({user, organizations}) {
+	return organizations.length === 0 && (await api(`packages?owner=${user?.login}&per_page=1`)).data.length === 0;
 }
 
 /**
@@ -204,49 +203,76 @@ function ssoNotices({sign_on_needed}) {
 		);
 }
 
-/** The owner's quota as a bar, with a warning if pushes are blocked. @param {string} path @param {string} settings */
-async function quota(path, settings) {
-	const found = (await api(`${path}/quota`).catch(() => null))?.data;
-	if ((found?.size ?? null) === null) return null;
-	const used = found.used_size ?? 0;
+/** The owner's quota, for those who manage the owner. @param {import("./core.js").Session} state @returns {Promise<Api.Quota | null>} */
+async function loadQuota({user, owned_organizations}) {
+	if (owner === null || (owner !== user?.login && !owned_organizations.includes(owner))) return null;
+	return (await api(`${owner === user?.login ? "user" : `orgs/${owner}`}/quota`).catch(() => null))?.data ?? null;
+}
+
+/** The quota as a bar, with a warning if pushes are blocked. @param {Api.Quota | null} quota @param {boolean} own */
+function quotaUsage(quota, own) {
+	if (quota === null || quota.size === null) return null;
+	const used = quota.used_size ?? 0,
+		settings = own ? "/settings/storage" : `/organizations/${owner}/settings/storage`;
 	return [
-		used >= found.size && notice("danger", texts.overQuota, " ", el("a", {href: settings}, texts.manageStorage)),
-		el("div", {class: "usage"}, el("a", {href: settings}, t.quota), quotaBar(used, found.size, {warn: found.warn_size})),
+		used >= quota.size && notice("danger", texts.overQuota, " ", el("a", {href: settings}, texts.manageStorage)),
+		el("div", {class: "usage"}, el("a", {href: settings}, t.quota), quotaBar(used, quota.size, {warn: quota.warn_size})),
 	];
 }
 
-/** The heading, and for those who manage the owner, its quota. @param {import("./core.js").Session} state */
-async function heading(state) {
-	const {user} = state;
-	if (owner === null) return el("div", {class: "title"}, el("h1", null, user ? t.packages : t.publicPackages));
-	const own = owner === user?.login;
-	const role = own ? null : await membershipOf(state);
-	if (!role?.member)
-		return [el("div", {class: "title"}, avatar(owner), el("h1", null, owner)), own && (await quota("user", "/settings/storage"))];
-	return [
-		organizationHeader(role.owner, "packages"),
-		state.owned_organizations.includes(owner) && (await quota(`orgs/${owner}`, `/organizations/${owner}/settings/storage`)),
-	];
+/** The heading of a list for a viewer who is not a member. @param {import("./core.js").Session} state */
+async function plainHeading(state) {
+	if (owner === null) return el("div", {class: "title"}, el("h1", null, state.user ? t.packages : t.publicPackages), ownerLinks(state));
+	const about = await organizationOf(state);
+	return el("div", {class: "title"}, avatar(owner, about !== null), el("h1", null, owner), about && identity(about));
 }
 
-page(owner ?? "", async state => {
-	const [{data, next}, top, steps, warning] = await Promise.all([
-		list(request(), ROWS),
-		heading(state),
-		owner === null && asked.size === 0 && checklist(state),
-		owner === null && storageWarning(state),
-	]);
+/** @param {import("./core.js").Session} state @param {HTMLElement | false} header that of an organization */
+async function listPage(state, header) {
+	const [{data, next}, top, quota] = await Promise.all([list(request(), ROWS), header || plainHeading(state), loadQuota(state)]);
 	const renamed = owner !== null && data.length === 0 && (await newLoginOf(owner, state));
-	if (renamed) return redirectTo(`/${renamed}${location.search}`);
+	if (renamed) return redirectTo(`${location.pathname.startsWith("/orgs/") ? `/orgs/${renamed}/packages` : `/${renamed}`}${location.search}`);
 	return [
 		top,
-		warning,
-		ownerLinks(state),
-		steps,
+		quotaUsage(quota, owner === state.user?.login),
 		ssoNotices(state),
-		!steps && data.length > 0 && isNewcomer(state, data) && firstPush(state.user?.login ?? "", state.user?.login ?? ""),
 		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
-		data.length > 0 ? packageTable(data, owner === null) : await emptyState(state),
+		data.length > 0 ? packageTable(data, owner === null, sort => address({sort})) : await emptyState(state),
 		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];
+}
+
+/** @param {import("./core.js").Session} state @param {string} login @param {HTMLElement | false} header that of an organization */
+async function dashboardPage(state, login, header) {
+	const home = owner === null;
+	const [loaded, quota, steps, warning, newcomer] = await Promise.all([
+		loadDashboard(owner),
+		loadQuota(state),
+		home && checklist(state),
+		home && storageWarning(state),
+		home && isNewcomer(state),
+	]);
+	const [attention, ...sections] = dashboard(loaded, login, quota),
+		empty = loaded.activity.package_count === 0;
+	return [
+		header || el("div", {class: "title"}, el("h1", null, texts.dashboard), ownerLinks(state)),
+		warning,
+		ssoNotices(state),
+		attention,
+		steps,
+		newcomer && !steps && !empty && firstPush(login, login),
+		sections,
+		empty && (await emptyState(state)),
+	];
+}
+
+page(owner ?? (overview ? "" : t.packages), async state => {
+	const {user} = state;
+	const role = owner !== null && owner !== user?.login ? await membershipOf(state) : null;
+	const summarized = overview && user !== null && (owner === null || (role?.member && !state.sign_on_needed.includes(owner)));
+	const header = role?.member === true && organizationHeader(role.owner, summarized ? "overview" : "packages");
+	// Without its query, this URL would be a dashboard.
+	if (asked.size > 0 && (header || (user && owner === null)))
+		history.replaceState(null, "", `${header ? `/orgs/${owner}` : ""}/packages${location.search}`);
+	return summarized ? dashboardPage(state, user.login, header) : listPage(state, header);
 });

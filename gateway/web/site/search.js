@@ -1,7 +1,7 @@
 // /search?q=…: searches packages, users and organizations. A query with a slash, such as acme/w, searches the packages
 // of one owner. An image reference opens its version, and a digest finds the packages that have it.
 import {api, avatar, el, icon, list, page, pager, redirectTo, t} from "./core.js";
-import {packageTable} from "./listing.js";
+import {packageTable} from "./package_table.js";
 import {newLoginOf} from "./renamed.js";
 
 const ROWS = 30;
@@ -31,7 +31,7 @@ const isSearchable = text => /[A-Za-z\d\P{ASCII}]/u.test(text) && [...text].leng
 async function runSearch() {
 	if (name && !isSearchable(name)) return {data: [], next: null, accounts: []};
 	const after = asked.get("after") ?? "";
-	const query = new URLSearchParams({after, per_page: String(ROWS), ...(name && {q: name})});
+	const query = new URLSearchParams({after, per_page: String(ROWS), include: "summary", ...(name && {q: name})});
 	if (owner) {
 		query.set("owner", owner.toLowerCase());
 		return {...(await list(`packages?${query}`, ROWS)), accounts: []};
@@ -53,14 +53,14 @@ async function searchWithFallback() {
 	const found = await runSearch();
 	if (found.data.length + found.accounts.length > 0 || found.next !== null || !bareName || !(owner || bareVersion)) return found;
 	if (!isSearchable(bareName)) return found;
-	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: String(ROWS), q: bareName});
+	const query = new URLSearchParams({after: asked.get("after") ?? "", per_page: String(ROWS), include: "summary", q: bareName});
 	return {...(await list(`packages?${query}`, ROWS)), accounts: []};
 }
 
 /** The newest packages of the account that the query names. @returns {Promise<Api.Package[]>} */
 async function ownerPackages() {
 	if (asked.get("after") || !/^(?=.{1,39}$)[a-z\d]+(-[a-z\d]+)*$/i.test(words)) return [];
-	return (await list(`packages?after=&per_page=${ROWS}&owner=${words.toLowerCase()}`, ROWS)).data;
+	return (await list(`packages?after=&per_page=${ROWS}&include=summary&owner=${words.toLowerCase()}`, ROWS)).data;
 }
 
 /** @param {Api.Account} one */

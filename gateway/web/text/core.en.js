@@ -112,7 +112,6 @@ const t = {
 		private: "Only people with access can pull",
 	}),
 	changed: "Updated",
-	newestTag: "Newest tag",
 	noPackageFits: "No matching packages",
 	byGroup: "By group",
 	byGroupWhy: "This role comes from a group of the identity provider. If you remove or lower it here, it returns when the provider next reports the user in that group.",

@@ -109,7 +109,6 @@ const t = {
 		private: "只有获得授权的人可以拉取",
 	}),
 	changed: "更新时间",
-	newestTag: "最新标签",
 	noPackageFits: "没有符合条件的软件包",
 	byGroup: "来自用户组",
 	byGroupWhy: "此角色来自身份提供商的用户组。如果在此移除或降低它，身份提供商下次报告该用户仍在该用户组时，角色将恢复。",

@@ -2,6 +2,7 @@
 const texts = {
 	noLimit: "No limit",
 	places: {
+		overview: "Overview",
 		packages: "Packages",
 		repositories: "Repositories",
 		inventory: "Inventory",
@@ -22,6 +23,7 @@ const texts = {
 		sso: "Single sign-on",
 		audit: "Audit log",
 	},
+	cacheOf: (/** @type {string} */ host) => `Cache of ${host}`,
 	placesOf: "Organization navigation",
 	delete: "Delete organization",
 	deleteTitle: (/** @type {string} */ login) => `Delete the organization ${login}?`,

@@ -2,6 +2,7 @@
 const texts = {
 	noLimit: "不限制",
 	places: {
+		overview: "概览",
 		packages: "软件包",
 		repositories: "代码仓库",
 		inventory: "组件清单",
@@ -22,6 +23,7 @@ const texts = {
 		sso: "单点登录",
 		audit: "审计日志",
 	},
+	cacheOf: (/** @type {string} */ host) => `${host} 的缓存`,
 	placesOf: "组织的页面",
 	delete: "删除组织",
 	deleteTitle: (/** @type {string} */ login) => `删除组织 ${login}？`,

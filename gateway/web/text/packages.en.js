@@ -2,6 +2,10 @@
 const texts = {
 	hidden: (/** @type {string} */ org) =>
 		`${org} requires single sign-on. Its private and internal packages are hidden until you sign in.`,
+	dashboard: "Dashboard",
+	sort: "Order",
+	newestFirst: "Newest first",
+	sortBy: (/** @type {string} */ column) => `Sort: ${column}`,
 	findPackage: "Filter by name",
 	overQuota: "The storage quota is used up, so pushes are rejected. Delete versions, or ask a site admin to raise the quota.",
 	manageStorage: "Manage storage",

@@ -11,6 +11,7 @@ const PAGES = {
 	"/": login,
 	[`/${given.full}`]: login,
 	[`/${org}`]: login,
+	[`/orgs/${org}/packages`]: login,
 	[`${PACKAGE}/package/web`]: login,
 	[`${PACKAGE}/web/versions`]: login,
 	[`${PACKAGE}/web/versions?view=deleted`]: login,
@@ -163,7 +164,7 @@ await tests({
 						if (!address.endsWith("/package/hostile"))
 							assert.ok(bytes <= 100000 && elements <= 2000, address);
 						const asked = requests.map(one => one.url());
-						assert.ok(asked.length <= (address.includes("/repositories/") ? 9 : 7), address);
+						assert.ok(asked.length <= 10, address);
 						assert.deepEqual(asked, [...new Set(asked)]); // or a script did not take what was preloaded
 						const unused = await page.evaluate(() =>
 							[...document.querySelectorAll("link[rel=preload]")]

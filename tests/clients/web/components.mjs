@@ -96,7 +96,7 @@ await tests({
 	async "lists have a name filter and a Previous link"() {
 		await open(
 			async page => {
-				await go(page, `/${org}`);
+				await go(page, `/orgs/${org}/packages`);
 				await page.fill(".filters [name=q]", "crowd");
 				await page.press(".filters [name=q]", "Enter");
 				await page.waitForURL(/q=crowd/);
@@ -121,7 +121,7 @@ await tests({
 	async "an owner over quota is warned"() {
 		await open(
 			async page => {
-				await go(page, `/${given.full}`);
+				await go(page, `/orgs/${given.full}/packages`);
 				assert.match(await words(page, ".note.danger"), /pushes are rejected/);
 				assert.match(await words(page, ".quota"), /of 1\sB\s+Over quota/);
 			},

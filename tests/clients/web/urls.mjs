@@ -66,7 +66,7 @@ await tests({
 	async "back, forward, reload and a new window keep the filter, order and page"() {
 		await open(
 			async (page, _requests, context) => {
-				await go(page, `/${org}`);
+				await go(page, `/orgs/${org}/packages`);
 				await page.selectOption(".filters select", "public");
 				await page.waitForURL(/visibility=public/);
 				await settled(page);

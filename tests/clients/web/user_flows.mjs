@@ -51,8 +51,8 @@ await tests({
 	async "repository and creator filters work and are kept in the URL"() {
 		await open(
 			async page => {
-				await go(page, `/${org}`);
-				assert.match(await words(page, "tr:has-text('plain')"), /^plain\s+v1\s+Private\s+1\s/);
+				await go(page, `/${org}?sort=updated`);
+				assert.match(await words(page, "tr:has-text('plain')"), /^plain\s+Private\s+v1\s+\d+\sB\s/);
 				await page.fill("[name=repository]", "hostile");
 				await page.press("[name=repository]", "Enter");
 				await page.waitForURL(url => url.searchParams.get("repository") === `${org}/hostile`);
@@ -66,7 +66,7 @@ await tests({
 				assert.equal(await page.inputValue("[name=repository]"), `${org}/hostile`);
 				assert.equal(await page.inputValue("[name=creator]"), given.stranger);
 				await page.click("text=Clear filters");
-				await page.waitForURL(`${given.url}/${org}`);
+				await page.waitForURL(`${given.url}/orgs/${org}/packages`);
 				await settled(page);
 				assert.ok((await rows(page)) > 5);
 			},

@@ -1,0 +1,179 @@
+// The dashboard of the home page and of an organization: what needs attention, activity, and recent pushes.
+import {ago, api, avatar, card, count, el, icon, kindIcon, quotaBar, size, t, table} from "./core.js";
+import {chartTile, tile} from "./chart.js";
+import {tagChips} from "./listing.js";
+import {severityBar} from "./trust_marks.js";
+
+/**
+ * A row of "Needs attention".
+ * @typedef {{tone: "danger" | "warning", symbol: Parameters<typeof icon>[0], title: string, href: string,
+ *   detail: import("./core.js").Child | import("./core.js").Child[]}} Problem
+ */
+/** The security overview, or null if it could not be loaded. @typedef {Api.SecuritySummary | null} Security */
+
+/** @param {string | null} org null for everything that the user can read */
+export async function loadDashboard(org) {
+	const query = org === null ? "" : `?owner=${org}`;
+	const [activity, security] = await Promise.all([api(`dashboard${query}`), api(`security${query}`).catch(() => null)]);
+	return {
+		org,
+		/** @type {Api.Dashboard} */
+		activity: activity.data,
+		/** @type {Security} */
+		security: security?.data ?? null,
+	};
+}
+
+/** @param {Security} security @param {string} base the address of the security page @returns {(Problem | false)[]} */
+function securityProblems(security, base) {
+	if (security === null) return [{tone: "warning", symbol: "info", title: texts.unknown, href: base, detail: texts.unknownWhy}];
+	const {critical_in_use, refused} = security.images;
+	const worst = security.top_packages.filter(one => one.critical_in_use > 0).map(one => one.package);
+	return [
+		critical_in_use > 0 && {
+			tone: "danger",
+			symbol: "warning",
+			title: texts.critical(critical_in_use),
+			href: `${base}?view=images&severity=critical&in_use=true`,
+			detail: texts.criticalWhy(worst.slice(0, 2), worst.length > 2),
+		},
+		refused > 0 && {tone: "danger", symbol: "lock", title: texts.refused(refused), href: `${base}?view=violations&state=refused`, detail: texts.refusedWhy},
+		security.stale && {tone: "warning", symbol: "clock", title: texts.stale, href: base, detail: texts.staleWhy},
+	];
+}
+
+/** @param {Api.Dashboard} activity @param {string} login the viewer @returns {Problem[]} */
+function accountProblems({quotas, remotes, tokens}, login) {
+	const settings = (/** @type {string} */ owner) => (owner === login ? "/settings" : `/organizations/${owner}/settings`);
+	/** @param {Api.DashboardQuota} quota @returns {Problem} */
+	const ofQuota = ({owner, package: name, size: limit, used_size: used}) => {
+		const full = used >= limit,
+			subject = name === null ? owner : `${owner}/${name}`;
+		return {
+			tone: full ? "danger" : "warning",
+			symbol: "box",
+			title: full ? texts.quotaFull(subject) : texts.quotaNear(subject),
+			href: name === null
+				? `${settings(owner)}/storage`
+				: `/${owner === login ? "users" : "orgs"}/${owner}/packages/container/${/^package(\/|$)/.test(name) ? "package/" : ""}${encodeURIComponent(name)}/storage`,
+			detail: texts.quotaWhy(t.usedOf(size(used), size(limit)), full),
+		};
+	};
+	/** @param {Api.DashboardRemote} remote @returns {Problem} */
+	const ofRemote = ({id, owner, mode, url, problem}) => ({
+		tone: "warning",
+		symbol: "download",
+		title: texts.remote(texts.modes[mode], owner),
+		href: `${settings(owner)}/remotes?remote=${id}`,
+		detail: [el("bdi", null, url), " · ", texts.remoteProblems[problem]],
+	});
+	/** @param {Api.DashboardToken} token @returns {Problem} */
+	const ofToken = ({owner, robot, note, expires_at}) => ({
+		tone: "warning",
+		symbol: "key",
+		title: robot === null ? texts.ownToken : texts.robotToken(robot),
+		href: robot === null ? "/settings/tokens" : `${settings(owner)}/robots?robot=${robot.split("+")[1]}`,
+		detail: [note !== "" && [el("bdi", null, note), " · "], texts.expires, ago(expires_at)].flat(),
+	});
+	return [...quotas.map(ofQuota), ...remotes.map(ofRemote), ...tokens.map(ofToken)];
+}
+
+/** Why the absence of findings may prove little. @param {Security} security @param {string} base */
+function coverageCaveat(security, base) {
+	if (!security?.scanner) return texts.noScanner;
+	const unscanned = security.images.total - security.images.scanned;
+	if (unscanned > 0) return el("a", {href: `${base}?view=images&state=unscanned`}, texts.unscanned(unscanned));
+	return security.pending && texts.pending;
+}
+
+/** @param {Problem[]} problems @param {import("./core.js").Child} caveat */
+function attentionCard(problems, caveat) {
+	const row = (/** @type {Problem} */ {tone, symbol, title, href, detail}) =>
+		el("li", {class: tone}, icon(symbol), el("div", null, el("a", {href}, title), el("p", null, detail)));
+	const clear = el("li", {class: "good"}, icon("done"), el("div", null, el("strong", null, texts.allClear), caveat && el("p", null, caveat)));
+	const urgentFirst = problems.toSorted((a, b) => Number(b.tone === "danger") - Number(a.tone === "danger"));
+	return card(texts.attention, el("ul", {class: "attention"}, problems.length > 0 ? urgentFirst.map(row) : clear));
+}
+
+/** @param {Api.DashboardDay[]} days @param {string} list the address of the package list */
+function charts(days, list) {
+	const points = (/** @type {"pulls" | "pushes" | "size"} */ key) => days.map(one => ({day: one.day, value: one[key]}));
+	return el(
+		"div",
+		{class: "tiles"},
+		chartTile(texts.pulls, points("pulls"), {href: `${list}?sort=pulls`}),
+		chartTile(texts.pushes, points("pushes"), {href: `${list}?sort=updated`}),
+		chartTile(texts.storage, points("size"), {href: `${list}?sort=size`, format: size, area: true}),
+	);
+}
+
+/** @param {Api.DashboardPush[]} pushes @param {boolean} named with their owners @param {string} list */
+function recentPushes(pushes, named, list) {
+	const row = (/** @type {Api.DashboardPush} */ push) => {
+		const [owner, ...path] = push.package.split("/"),
+			name = path.join("/");
+		const link = el(
+			"a",
+			{class: "name", href: `/${push.package}`},
+			named && el("span", {class: "owner"}, `${owner}/`),
+			el("bdi", null, name),
+		);
+		return el(
+			"tr",
+			{"data-row": true},
+			el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(push.kind), link)),
+			el("td", {class: "newest"}, tagChips(push.tags, new URL(push.html_url).pathname)),
+			el("td", {class: "minor"}, push.pusher),
+			el("td", {class: "time"}, ago(push.pushed_at, "short")),
+		);
+	};
+	return el(
+		"section",
+		null,
+		el("div", {class: "title"}, el("h2", null, texts.recent), el("a", {href: `${list}?sort=updated`}, texts.allPackages)),
+		pushes.length > 0 ? table([texts.package, texts.tags, texts.pusher, [texts.pushed, "time"]], pushes.map(row)) : el("p", {class: "quiet"}, t.noTags),
+	);
+}
+
+/** Links to the user's own packages and organizations. @param {import("./core.js").Session} state */
+export function ownerLinks({user, organizations}) {
+	const link = (/** @type {string} */ login) => el("a", {href: `/${login}`}, avatar(login, login !== user?.login), login);
+	return user && el("nav", {class: "places", "aria-label": t.owners}, [user.login, ...organizations].map(link));
+}
+
+/**
+ * Returns "Needs attention", followed by the other sections.
+ * @param {Awaited<ReturnType<typeof loadDashboard>>} loaded @param {string} login the viewer
+ * @param {Api.Quota | null} quota the organization's, if the viewer may see it
+ */
+export function dashboard({org, activity, security}, login, quota) {
+	const base = org === null ? "" : `/orgs/${org}`,
+		list = `${base}/packages`,
+		findings = `${base}/security`;
+	const problems = [...securityProblems(security, findings), ...accountProblems(activity, login)].filter(one => one !== false);
+	const attention = attentionCard(problems, coverageCaveat(security, findings));
+	if (activity.package_count === 0) return [problems.length > 0 && attention];
+	const figures = [
+		tile(t.packages, count(activity.package_count), list),
+		security !== null && security.images.scanned > 0 &&
+			tile(
+				texts.vulnerabilities,
+				count(Object.values(security.vulnerabilities).reduce((sum, number) => sum + number, 0)),
+				`${findings}?view=vulnerabilities`,
+				el("div", null, severityBar(security.vulnerabilities, `${list}?sort=severity`)),
+			),
+		quota !== null &&
+			quota.size !== null &&
+			tile(
+				t.quota,
+				`${count(Math.round((100 * (quota.used_size ?? 0)) / Math.max(quota.size, 1)))}%`,
+				`/organizations/${org}/settings/storage`,
+				quotaBar(quota.used_size ?? 0, quota.size, {warn: quota.warn_size}),
+			),
+	];
+	return [
+		attention,
+		charts(activity.days, list),
+		el("div", {class: "columns activity"}, recentPushes(activity.recent_pushes, org === null, list), el("div", {class: "tiles"}, figures)),
+	];
+}

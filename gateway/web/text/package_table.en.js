@@ -1,0 +1,9 @@
+// The English texts of site/package_table.js.
+const texts = {
+	tag: "Tag",
+	vulnerabilities: "Vulnerabilities",
+	vulnerabilitiesWhy: "In all scanned versions, not only in this tag",
+	size: "Size",
+	sizeWhy: "All versions, including the layers that are shared with other packages",
+	pulls: "Pulls in 30 days",
+};

@@ -1,0 +1,75 @@
+// The dashboards and the sorted package lists, with the data of showcase.py.
+import assert from "node:assert/strict";
+import {given, go, layoutFaults, open, reloadUntil, settled, tests, words} from "./client.mjs";
+
+const {owner, member} = given;
+const names = page => page.locator("tbody td:first-child .name").allInnerTexts();
+const number = text => Number(text.replace(/\D/g, ""));
+
+async function follow(page, selector, url) {
+	await page.click(selector);
+	await page.waitForURL(url);
+	await settled(page);
+}
+
+await tests({
+	async "the home page lists what needs attention"() {
+		await open(
+			async page => {
+				await reloadUntil(page, "/", /images in use have critical[^]*versions are refused[^]*labs has used up/);
+				assert.match(await words(page, ".attention"), /A pull rule of labs is failing[^]*release pipeline · Expires in 3 days/);
+				assert.deepEqual(await layoutFaults(page), []);
+				await follow(page, "text=labs has used up", /labs\/settings\/storage$/);
+			},
+			{login: owner},
+		);
+	},
+
+	async "an organization's figures agree with the lists behind them"() {
+		await open(
+			async page => {
+				await go(page, "/acme");
+				assert.match(await words(page, ".masthead"), /Acme Corporation\s+Services and base images/);
+				assert.doesNotMatch(await words(page), /labs/);
+				assert.equal((await names(page))[0], "shop");
+				const pulls = number(await words(page, ".headline:has-text('Pulls') strong"));
+				await follow(page, ".headline:has-text('Pulls')", /orgs\/acme\/packages\?sort=pulls$/);
+				const cells = (await page.locator("td[data-label=Pulls]").allInnerTexts()).map(number);
+				assert.deepEqual(cells, cells.toSorted((a, b) => b - a));
+				assert.equal(cells.reduce((sum, one) => sum + one), pulls);
+				await follow(page, "th >> text=Size", /sort=size$/);
+				assert.match(await words(page, "tbody tr"), /^shop[^]*1\.3\.0\s*latest/);
+				await follow(page, "th >> text=Vulnerabilities", /sort=severity$/);
+				assert.match(await words(page, "tbody tr"), /2 critical/i);
+				assert.deepEqual(await layoutFaults(page), []);
+				await go(page, "/hub");
+				assert.match(await words(page, ".masthead"), /Cache of /);
+			},
+			{login: owner},
+		);
+	},
+
+	async "a member sees only readable packages, also in suggestions"() {
+		await open(
+			async page => {
+				await go(page, "/");
+				assert.doesNotMatch(await words(page), /billing|shop|labs|quota|token/);
+				assert.equal(await words(page, ".headline:has-text('Packages') strong"), "7");
+				assert.deepEqual(await layoutFaults(page), []);
+				await page.fill(".search input", "gate");
+				await page.waitForSelector("#search-found option[value='acme/gateway']", {state: "attached"});
+			},
+			{login: member, viewport: {width: 360, height: 800}, colorScheme: "dark"},
+		);
+	},
+
+	async "the screenshot for README.md is taken"() {
+		await open(
+			async page => {
+				await go(page, "/acme");
+				await page.screenshot({path: given.picture});
+			},
+			{login: owner, viewport: {width: 1120, height: 988}},
+		);
+	},
+});
