@@ -67,6 +67,7 @@ void image_sbom(void);
 void image_scan(void);
 void compare_versions(void);
 void command_find(void);
+void command_security(void);
 void policy_show(void);
 void policy_set(void);
 void policy_grace(void);

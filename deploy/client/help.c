@@ -30,6 +30,7 @@ static const struct topic GROUPS[] = {
 	{NULL, "Security", false},
 	{"image", "vulnerabilities and SBOM", false},
 	{"find", "images with a CVE", false},
+	{"security", "summary of findings", false},
 	{"policy", "which images may be pulled", false},
 	{"signer", "trusted signatures", false},
 	{"scanner", "vulnerability scanners", false},

@@ -386,15 +386,21 @@ const struct command command_table[] = {
 	 "--vulnerability NAME is the ID of a vulnerability\n" IN_USE_OPTIONS
 	 "$ find CVE-2021-44228 --running\n"
 	 "$ find log4j-core --below 2.17.0 --owner acme"},
+	{"security [--owner LOGIN]",
+	 "summarizes the findings, scans and signatures of all packages that you can read",
+	 command_security,
+	 "--owner only the packages of this user or organization\n"
+	 "$ security --owner acme"},
 
 	{"policy show TARGET", "prints the pull policy as JSON", policy_show,
 	 "$ policy show acme"},
-	{"policy set TARGET [--file FILE] [--mode MODE]",
+	{"policy set TARGET [--file FILE] [--mode MODE] [--dry-run]",
 	 "replaces the pull policy with the JSON in FILE (or `-`); MODE is audit or enforce",
 	 policy_set,
 	 "--file a policy as `policy show` prints it\n"
 	 "--mode audit only reports violations; enforce refuses pulls\n"
-	 "$ policy set acme --file policy.json --mode audit"},
+	 "$ policy set acme --file policy.json --mode audit\n"
+	 "$ policy set acme --mode enforce --dry-run"},
 	{"policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
 	 "lists the images that violate a pull policy, even if it is in audit mode",
 	 policy_violations, IN_USE_OPTIONS "$ policy violations acme --running"},

@@ -270,11 +270,6 @@ int web_admin_remotes_get(struct request *rq)
 	return reply_page(rq, "admin_remotes", "");
 }
 
-int web_admin_inventory_get(struct request *rq)
-{
-	return reply_page(rq, "admin_inventory", "");
-}
-
 int web_admin_sites_get(struct request *rq)
 {
 	return reply_page(rq, "admin_sites", "");
@@ -290,9 +285,9 @@ int web_admin_scanners_get(struct request *rq)
 	return reply_page(rq, "admin_scanners", "");
 }
 
-int web_inventory_get(struct request *rq)
+int web_security_section_get(struct request *rq)
 {
-	return reply_page(rq, "inventory", "");
+	return reply_page(rq, "security", "");
 }
 
 int web_own_policy_get(struct request *rq)

@@ -13,7 +13,7 @@ from harness.cluster import ROOT
 from harness.layers import push_version, tar_of
 from harness.people import enroll
 from harness.policy import without_keeper
-from harness.run import Failed, run
+from harness.run import Failed, run, wait_for
 from harness.scanner import Scanner, component, finding
 from harness.signing import Authority, Key, attach, simple_signing
 
@@ -117,7 +117,15 @@ def test_image_reports_and_find(packhouse, owner, scanner):
     assert "complete name" in packhouse.attempt("find", "cve-bin-tool", "--owner", owner.org).stderr
     for words in ("CVE-2021", "CVE_2021_44228", "log4j-core --below 2,17"):
         assert "such as" in packhouse.error("find", *words.split(), "--owner", owner.org)
-    assert "add --owner" in packhouse.attempt("find", "bash").stderr
+    assert package in packhouse("find", "CVE-2021-44228")
+    wait_for("the summary lacks the image", lambda: packhouse.json("security")["images"]["scanned"] == 1)
+    assert re.search(rf"1 critical[^$]*CVE-2021-44228 +critical +log4j-core +2.15.0[^$]*{package}",
+                     packhouse("security", "--owner", owner.org))
+    assert "similar name: log4j-core" in packhouse.attempt("find", "log4j").stderr
+    policy = '{"mode": "enforce", "vulnerabilities": {"severity": "high"}}'
+    assert re.search("refuse .*CVE-2021-44228",
+                     packhouse("policy", "set", package, "--file", "-", "--dry-run", stdin=policy))
+    assert packhouse.json("policy", "show", package) == {"mode": "off"}
     assert "only to a component" in packhouse.error("find", "CVE-2021-44228", "--below", "2")
     assert "--pulled-within" in packhouse.error("find", "bash", "--pulled-within", "soon")
 

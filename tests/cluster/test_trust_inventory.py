@@ -222,6 +222,11 @@ def image_names(person, query):
     return [image["package"].split("/", 1)[1] + ":" + ",".join(image["tags"]) for image in page["images"]]
 
 
+def preview(org, policy):
+    page = ok(org.owner.ask("POST", f"{org.path}/policy/preview", {"policy": policy}), 200).json()
+    return {",".join(image["tags"]): image["action"] for image in page["images"]}
+
+
 def test_the_summary_agrees_with_its_lists_and_follows_changes(cluster, org):
     owner, mine = org.owner, f"owner={org.login}"
     shell = component("summary-log", "2.14", [finding("CVE-2031-1", fixed_in="2.17"), finding("CVE-2031-2", "high")])
@@ -254,12 +259,16 @@ def test_the_summary_agrees_with_its_lists_and_follows_changes(cluster, org):
     assert owner.get(f"security/vulnerabilities?{mine}&in_use=true")["total_count"] == 2
 
     policy = {"mode": "enforce", "vulnerabilities": {"severity": "critical"}}
+    new = org.push("web", "new")
+    assert preview(org, policy) == {"multi": "spare", "old": "refuse", "broken": "refuse", "new": "wait"}
+    assert preview(org, {**policy, "spare_running": False})["multi"] == "refuse"
+    org.scanner.read(digest_of(new), [])
     ok(owner.ask("PUT", f"{org.path}/policy", policy), 200)
     summary(owner, mine, refused=2, violating=3)
     assert image_names(owner, f"{mine}&state=refused") == ["web:old", "web:broken"]
     ok(owner.ask("DELETE", org.version("web", old)), 204)
     ok(owner.ask("DELETE", f"{org.package('app')}/holds/production"), 204)
-    assert summary(owner, mine, total=3, in_use=0, refused=2)["vulnerabilities"]["low"] == 0
+    assert summary(owner, mine, total=4, in_use=0, refused=2)["vulnerabilities"]["low"] == 0
     for query, field in (("owner=no-such-owner", "owner"), ("severity=hihg", "severity"), ("state=bad", "state")):
         invalid(owner.ask("GET", f"security/images?{query}"), field, "invalid")
 

@@ -135,7 +135,7 @@ ROUTES = {
     **{f"/admin{section}": {"GET": ("page", 200)} for section in (
         "", "/users", "/organizations", "/issuers", "/directories",
         "/groups", "/packages", "/hooks", "/remotes", "/delegations",
-        "/audit-log", "/inventory", "/scanners", "/sites")},
+        "/audit-log", "/inventory", "/security", "/scanners", "/sites")},
     "/settings/tokens": {"GET": ("page", 200)},
     "/settings/tokens/new": {"GET": ("page", 200)},
     "/settings/profile": {"GET": ("page", 200)},
@@ -148,6 +148,8 @@ ROUTES = {
     "/settings/hooks": {"GET": ("page", 200)},
     "/settings/remotes": {"GET": ("page", 200)},
     "/settings/delegations": {"GET": ("page", 200)},
+    "/security": {"GET": ("page", 200)},
+    "/orgs/{org}/security": {"GET": ("page", 200)},
     "/settings/inventory": {"GET": ("page", 200)},
     "/settings/policy": {"GET": ("page", 200)},
     "/{login}": {"GET": ("page", 200)},

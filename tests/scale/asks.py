@@ -23,6 +23,7 @@ ASKS = [
     *[(LIST, who, API + "packages?per_page=100" + rest) for who in PEOPLE for rest in (
         "", "&q=prox", "&q=fast+proxy", "&q=i9", "&q=none", "&owner=big&visibility=private",
         "&since=2020-01-01T00:00:00Z", "&since=2999-01-01T00:00:00Z", "&repository=big/r41")],
+    *[(LIST, who, API + "security" + rest) for who in PEOPLE for rest in ("", "?owner=big", "/images")],
     *[(LIST, "admin", API + "admin/packages?per_page=100" + rest) for rest in ("", "&q=i77", "&visibility=private")],
     *[(ALL_PACKAGES, "admin", API + rest) for rest in (
         "admin/accounts?sort=size", "admin/accounts?sort=packages", "manage/v1/storage?include=nodes,days,accounts")],

@@ -1,7 +1,8 @@
 """100,000 scanned images, each with 400 of 200,000 components, written directly into the database.
 
 The test asserts the size of the tables and the results. It prints the times, for which the goals are 500 ms for a page
-of the inventory, and 15 minutes to evaluate a new CVE in every image. PACKHOUSE_TEST_IMAGES sets the number of images.
+of the inventory, 1 s for a security summary, and 15 minutes to evaluate a new CVE in every image.
+PACKHOUSE_TEST_IMAGES sets the number of images.
 
 Component 1 (libc6) is in every image. Components 2 to 501 are versions of openssl, and every image has one of them. The
 last (log4j-core) is in ten images. A tenth of the components have five findings each.
@@ -114,6 +115,16 @@ def test_inventory_pages(org):
     assert search(org, "inventory?component=openssl&below=2.40&per_page=100", 1) > 0
     assert search(org, "inventory?component=openssl&running=true") == 0
     assert search(org, "inventory?component=libc6&tagged=true&pulled_within=30d") == 0
+
+
+def test_security_summaries(org):
+    wait_until("the summaries are still pending", lambda: not org.owner.get("security")["pending"])
+    assert org.owner.get("security")["images"]["total"] == IMAGES + 1
+    print()
+    for path in ("", f"?owner={org.login}", "/images?severity=high", "/vulnerabilities", "/components?q=lib"):
+        begin = time.monotonic()
+        assert org.owner.get(f"security{path}")
+        print(f"{(time.monotonic() - begin) * 1000:6.0f} ms: security{path}")
 
 
 def test_a_new_cve_in_every_image(org):

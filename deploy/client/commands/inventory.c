@@ -1,4 +1,4 @@
-/* `packhouse find` and `packhouse policy violations`: searches across versions. */
+/* `packhouse find`, `security` and `policy violations`: results across versions. */
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
@@ -99,14 +99,37 @@ static bool is_vulnerability_id(const char *text)
 	return strncasecmp(text, "GHSA-", 5) == 0;
 }
 
+/* A site administrator's token covers the whole registry. */
+static const char *readable_path(const char *resource)
+{
+	return format("%s%s", is_site_admin() ? "admin/" : "", resource);
+}
+
 static const char *inventory_path(void)
 {
-	if (option("--owner") != NULL)
-		return format("%s/inventory", target_path(option("--owner")));
-	if (is_site_admin())
-		return "admin/inventory";
-	notice("Searching only your own packages. For an organization, add --owner.");
-	return "user/inventory";
+	return option("--owner") != NULL
+		       ? format("%s/inventory", target_path(option("--owner")))
+		       : readable_path("inventory");
+}
+
+static void warn_if_stale(const json_t *result)
+{
+	if (json_is_true(member(result, "stale")))
+		notice("packhouse: warning: the vulnerability database is outdated, so recent "
+		       "vulnerabilities may be missing");
+}
+
+static void suggest_components(void)
+{
+	const char *owner = option("--owner"), *path = readable_path("security/components");
+	const json_t *names;
+
+	if (owner != NULL)
+		path = with_query(path, "owner",
+				  format("%.*s", (int)strcspn(owner, "/"), owner));
+	names = try_get(with_query(path, "q", operand(0)));
+	if (json_array_size(names) > 0)
+		notice("Components with a similar name: %s", as_enumeration(names));
 }
 
 void command_find(void)
@@ -134,15 +157,19 @@ void command_find(void)
 			  COLUMN("TAGS", "tags"), {"COMPONENTS", "components", as_components},
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
-	if (!by_id && json_array_size(member(result, "matches")) == 0)
+	if (json_array_size(member(result, "matches")) > 0) {
+		notice("Found %s.",
+		       counted(json_array_size(member(result, "matches")), "image"));
+	} else if (by_id) {
+		notice("No image matches in %s.",
+		       or_else(option("--owner"), "the packages that this token can read"));
+	} else {
 		notice("No image matches. NAME must be the complete name of a component or of "
-		       "its source package, without a version or wildcard%s. To list an "
-		       "image's components, run "
-		       "`packhouse image components IMAGE --search TEXT`.",
+		       "its source package, without a version or wildcard%s.",
 		       option("--type") != NULL ? ", and --type must be its exact type" : "");
-	if (json_is_true(member(result, "stale")))
-		notice("packhouse: warning: the vulnerability database is outdated, so recent "
-		       "vulnerabilities may be missing");
+		suggest_components();
+	}
+	warn_if_stale(result);
 	unscanned = json_integer_value(member(result, "unscanned"));
 	if (unscanned > 0)
 		notice("packhouse: warning: the search may miss matches in %s%s without a "
@@ -152,6 +179,55 @@ void command_find(void)
 	else if (!json_is_integer(member(result, "unscanned")))
 		notice("The search omits images without a completed scan. Only owners can see "
 		       "how many there are.");
+}
+
+static const char *as_severity_counts(const json_t *counts)
+{
+	return format("%s critical, %s high, %s medium, %s low, %s unknown",
+		      text_at(counts, "critical"), text_at(counts, "high"),
+		      text_at(counts, "medium"), text_at(counts, "low"),
+		      text_at(counts, "unknown"));
+}
+
+void command_security(void)
+{
+	const json_t *summary;
+
+	label_field("owner", "--owner");
+	summary = get(with_query(readable_path("security"), "owner", option("--owner")));
+	show_fields(summary, COLUMNS({"Vulnerabilities", "vulnerabilities", as_severity_counts},
+				     COLUMN("Images", "images.total"),
+				     COLUMN("Fully scanned", "images.scanned"),
+				     COLUMN("Signed", "images.signed"),
+				     COLUMN("In use", "images.in_use"),
+				     COLUMN("Critical and in use", "images.critical_in_use"),
+				     COLUMN("Refused", "images.refused")));
+	if (option("--json") == NULL && json_array_size(member(summary, "top_packages")) > 0) {
+		print_line("%s", "");
+		print_table(member(summary, "top_vulnerabilities"),
+			    COLUMNS(COLUMN("VULNERABILITY", "id"),
+				    COLUMN("SEVERITY", "severity"),
+				    COLUMN("COMPONENT", "component"),
+				    COLUMN("FIXED-IN", "fixed_in"), COLUMN("IMAGES", "images"),
+				    COLUMN("IN-USE", "in_use")));
+		print_line("%s", "");
+		print_table(member(summary, "top_packages"),
+			    COLUMNS(COLUMN("PACKAGE", "package"),
+				    COLUMN("CRITICAL", "vulnerabilities.critical"),
+				    COLUMN("HIGH", "vulnerabilities.high"),
+				    COLUMN("IMAGES", "images"), COLUMN("IN-USE", "in_use"),
+				    COLUMN("REFUSED", "refused")));
+	}
+	if (json_is_false(member(summary, "scanner")))
+		notice("packhouse: warning: no scanner is registered, so new images are "
+		       "not checked");
+	if (string_at(summary, "truncated_at") != NULL)
+		notice("There are too many findings to count, so the numbers for %s "
+		       "and lower severities are lower bounds.",
+		       text_at(summary, "truncated_at"));
+	if (json_is_true(member(summary, "pending")))
+		notice("The registry is still processing recent changes.");
+	warn_if_stale(summary);
 }
 
 void policy_violations(void)

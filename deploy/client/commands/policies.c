@@ -70,6 +70,29 @@ static void warn_if_ineffective(const json_t *policy)
 			       i, operand(0));
 }
 
+/* Lists the images that the policy would affect. */
+static void preview_policy(const char *path, json_t *policy)
+{
+	json_t *images = pack("[]"), *page = NULL;
+	size_t pages = 0;
+
+	do {
+		page = request(
+			"POST", format("%s/preview", path),
+			pack("{sO sO*}", "policy", policy, "cursor", member(page, "cursor")));
+		if (string_at(page, "incomplete") != NULL)
+			fail("%s", string_at(page, "incomplete"));
+		json_array_extend(images, member(page, "images"));
+		count_page(&pages);
+	} while (string_at(page, "cursor") != NULL);
+	show_list(images, COLUMNS(COLUMN("ACTION", "action"), COLUMN("PACKAGE", "package"),
+				  {"DIGEST", "name", as_short_digest}, COLUMN("TAGS", "tags"),
+				  {"LAST-PULL", "last_pulled_at", as_time_or_never},
+				  COLUMN("RUNNING", "running"), COLUMN("REASON", "reason")));
+	notice("%s would violate the policy. Nothing was saved.",
+	       counted(json_array_size(images), "image"));
+}
+
 void policy_set(void)
 {
 	const char *file = option("--file"), *path;
@@ -92,6 +115,10 @@ void policy_set(void)
 		if (!equal(option("--mode"), "audit") && !equal(option("--mode"), "enforce"))
 			usage_error("--mode must be audit or enforce");
 		json_object_set(policy, "mode", pack("s", option("--mode")));
+	}
+	if (is_dry_run()) {
+		preview_policy(path, policy);
+		return;
 	}
 	policy = request("PUT", path, policy);
 	show_result(policy, "saved the pull policy of %s in mode %s", operand(0),

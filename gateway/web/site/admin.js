@@ -11,7 +11,7 @@ const MENU = [
 	[t.menuGroups.operations, [["/admin", a.health], ["/admin/scanners", a.scanners], ["/admin/sites", a.sites], ["/admin/audit-log", a.auditLog]]],
 	[t.menuGroups.access, [["/admin/users", a.users], ["/admin/organizations", a.organizations], ["/admin/delegations", t.accountPages.delegations]]],
 	[t.menuGroups.signIn, [["/admin/sign-in", a.signIn], ["/admin/issuers", a.issuers], ["/admin/directories", a.directories], ["/admin/groups", a.groups]]],
-	[t.packages, [["/admin/packages", a.allPackages], ["/admin/inventory", t.accountPages.inventory]]],
+	[t.packages, [["/admin/packages", a.allPackages], ["/admin/security", t.security]]],
 	[t.menuGroups.integrations, [["/admin/remotes", t.accountPages.remotes], ["/admin/hooks", t.accountPages.hooks]]],
 ];
 

@@ -97,7 +97,7 @@ export function accountHeader(now) {
 		masthead(el("h1", null, t.settings)),
 		sideMenu(t.settings, `/settings/${now}`, [
 			[t.menuGroups.account, entries("profile", "security", "tokens")],
-			[t.packages, entries("repositories", "inventory", "policy", "storage", "retention", "deleted")],
+			[t.packages, entries("repositories", "policy", "storage", "retention", "deleted")],
 			[t.menuGroups.integrations, entries("hooks", "remotes", "delegations")],
 		]),
 	];

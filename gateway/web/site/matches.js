@@ -1,13 +1,23 @@
-// Lists of images across packages: the inventory search, and the violations of a pull policy.
-import {ago, api, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
+// Lists of images across packages: the results of an inventory search, and the violations of a pull policy.
+import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
+import {exportButton} from "./csv.js";
 import {policyBadge, severityBadge} from "./trust_marks.js";
 
-const ROWS = 30;
+const ROWS = 100;
 const REQUESTS = 20; // for one click, because a response can have a cursor but no matches
 const UNSCANNED_MAX = 1000; // the API stops counting there
-const VULNERABILITY = /^[A-Z][A-Z\d]+(-[A-Z\d]+)*-\d+([-:]\d+)*$/; // CVE-2021-44228, GO-2024-2687, ELSA-2024-1234
+// CVE-2021-44228, GO-2024-2687, ELSA-2024-1234, GHSA-jfh8-c2jp-5v3q
+const VULNERABILITY = /^([A-Z][A-Z\d]+(-[A-Z\d]+)*-\d+([-:]\d+)*|GHSA(-\w{4}){3})$/;
 
-/** @param {Api.InventoryMatch | Api.PolicyViolationMatch} match @param {import("./core.js").Child} details */
+/** @typedef {Api.InventoryMatch | Api.PolicyViolationMatch | Api.SecurityImage} Match */
+
+/** The first columns of an export. @type {import("./csv.js").Columns} */
+export const imageColumns = Object.fromEntries(["package", "tags", "digest", "platforms", "running", "last_pulled_at", "html_url"].map(name => [name, match => match[name]]));
+
+/** @param {Match} match */
+const isRunning = ({running}) => running !== null && running.length > 0;
+
+/** @param {Match} match @param {import("./core.js").Child} details */
 function matchRow({package: full, html_url, digest, tags, platforms, running, last_pulled_at}, details) {
 	return el(
 		"tr",
@@ -21,49 +31,58 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),
 		),
 		el("td", {class: "wraps"}, details),
-		el("td", {class: "wraps", "data-label": texts.running}, running?.join(", ") || null),
+		el("td", {class: "wraps", "data-label": texts.running}, running?.length ? el("span", {class: "tags"}, running.map(cluster => badge(cluster, "good"))) : null),
 		el("td", {class: "time", "data-label": t.lastPull}, last_pulled_at ? ago(last_pulled_at, "short") : t.never),
 	);
 }
 
+/** @param {string} heading @param {Match[]} matches @param {(match: any) => any} details the cell under `heading` */
+export function imageTable(heading, matches, details) {
+	return table([texts.image, heading, texts.running, [t.lastPull, "time"]], matches.map(match => matchRow(match, details(match))));
+}
+
 /**
- * A table that follows the API's cursors. It shows `empty` only after the last page.
+ * A table that follows the API's cursors, with running images first. It shows `empty` only after the last page.
  * @param {(cursor: Record<string, string>) => Promise<import("./core.js").Answer>} request
- * @param {{heading: string, details: (match: any) => any, empty: string, above?: (page: any) => any}} view
+ * @param {{heading: string, details: (match: any) => any, empty: () => any, above: (page: any, matches: any[]) => any}} view
  */
 function matchTable(request, {heading, details, empty, above}) {
 	const top = el("div"),
-		rows = table([texts.image, heading, texts.running, [t.lastPull, "time"]], [], {hidden: true}),
 		end = el("div");
-	const body = rows.tBodies[0];
+	/** @type {Match[]} */
+	const matches = [];
 	/** @type {string | null} */
 	let cursor = null;
 	let stale = false;
 	const more = async () => {
-		const wanted = body.rows.length + ROWS;
+		const wanted = matches.length + ROWS;
 		fill(end, el("p", {class: "quiet"}, texts.searching));
-		for (let sent = 0; sent < REQUESTS && body.rows.length < wanted; sent++) {
-			const {data} = await request(cursor === null ? {} : {cursor});
+		for (let sent = 0; sent < REQUESTS && matches.length < wanted; sent++) {
+			const {data} = await request({per_page: String(ROWS), ...(cursor !== null && {cursor})});
 			stale ||= data.stale;
-			fill(top, above?.(data), stale && notice("warning", texts.stale));
-			body.append(...data.matches.map((/** @type {any} */ match) => matchRow(match, details(match))));
-			rows.hidden = body.rows.length === 0;
+			matches.push(...data.matches);
+			matches.sort((one, other) => Number(isRunning(other)) - Number(isRunning(one)));
+			fill(top, above(data, matches), stale && notice("warning", texts.stale), matches.length > 0 && imageTable(heading, matches, details));
 			cursor = data.cursor;
-			if (cursor === null) return rows.hidden && el("div", {class: "empty"}, icon("find"), el("h2", null, empty));
+			if (cursor === null) return matches.length === 0 && el("div", {class: "empty"}, icon("find"), await empty());
 		}
 		return el("div", {class: "pages"}, el("button", {type: "button", click: () => loadInto(end, more)}, texts.more));
 	};
 	loadInto(end, more);
-	return el("div", null, top, rows, end);
+	return el("div", null, top, end);
+}
+
+/** @param {Api.PolicyViolationMatch | Api.SecurityImage} match */
+export function violationDetails({policy}) {
+	return [
+		policyBadge(policy.state),
+		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
+	];
 }
 
 /** @param {string} path @param {Api.Policy} policy */
 export function violationList(path, {mode, pending}) {
-	const details = (/** @type {Api.PolicyViolationMatch} */ {policy}) => [
-		policyBadge(policy.state),
-		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
-	];
-	const empty = pending ? texts.noViolationsYet : mode === "off" ? texts.noPolicy : texts.noViolations;
+	const empty = () => el("h2", null, pending ? texts.noViolationsYet : mode === "off" ? texts.noPolicy : texts.noViolations);
 	/** @type {NonNullable<Api.PolicyViolationPage["former_names"]>} */
 	const names = [];
 	const request = async (/** @type {Record<string, string>} */ cursor) => {
@@ -77,24 +96,16 @@ export function violationList(path, {mode, pending}) {
 	const above = () => names.map(one => notice("warning", texts.formerName(one.name, one.package), !one.complete && [" ", texts.formerNameIncomplete]));
 	return [
 		pending && notice("", texts.pending),
-		matchTable(request, {heading: texts.violation, details, empty, above}),
+		matchTable(request, {heading: texts.violation, details: violationDetails, empty, above}),
 	];
 }
 
-/** The API's parameters for the search in the URL. @param {URLSearchParams} asked */
-function searchQuery(asked) {
-	const words = (asked.get("q") ?? "").trim().replace(/^(cve|ghsa)-/i, prefix => prefix.toUpperCase());
-	const isVulnerability = VULNERABILITY.test(words) || /^GHSA(-\w{4}){3}$/.test(words);
-	const filters = [...(isVulnerability ? [] : ["below", "type"]), "pulled_within", "running", "tagged"];
-	const used = filters.map(name => [name, (asked.get(name) ?? "").trim()]).filter(([, value]) => value !== "");
-	return words === "" ? null : {[isVulnerability ? "vulnerability" : "component"]: words, ...Object.fromEntries(used)};
-}
+const asked = new URLSearchParams(location.search);
+const subject = (asked.get("q") ?? "").trim().replace(/^(cve|ghsa)-/i, prefix => prefix.toUpperCase());
+const byId = VULNERABILITY.test(subject) || asked.get("id") === subject;
 
-/** `unscanned` is a running total. @param {Api.Inventory} page */
-function unscannedNotice({unscanned}) {
-	if (unscanned === null) return notice("", texts.unscannedUnknown);
-	return unscanned > 0 && notice("warning", texts.unscanned(unscanned, unscanned >= UNSCANNED_MAX));
-}
+/** The query of the search for a vulnerability. `id` marks an ID that looks like a component's name. @param {string} id */
+export const searchFor = id => ({q: id, id: !VULNERABILITY.test(id) && id});
 
 /** @param {Api.InventoryMatch} match */
 function componentList({components, component_count}) {
@@ -113,38 +124,66 @@ function componentList({components, component_count}) {
 	return [items, component_count > items.length && el("span", {class: "detail"}, t.andMore(component_count - items.length))];
 }
 
-/** The search form and its results. The search is kept in the URL. @param {string} path @param {typeof api} [call] */
-export function inventory(path, call = api) {
-	const asked = new URLSearchParams(location.search),
-		query = searchQuery(asked);
+/** The controls that narrow the search in the URL. */
+export function searchFilters() {
 	const input = (/** @type {string} */ name, /** @type {string} */ label) =>
-		el("input", {type: "search", name, value: asked.get(name), required: name === "q", spellcheck: "false", placeholder: label, "aria-label": label});
+		el("input", {type: "search", name, value: asked.get(name), spellcheck: "false", placeholder: label, "aria-label": label});
 	const box = (/** @type {string} */ name, /** @type {string} */ label) =>
 		el("label", null, el("input", {type: "checkbox", name, value: "true", checked: asked.get(name) === "true"}), label);
 	const within = asked.get("pulled_within") ?? "";
-	const periods = Object.entries(within in texts.periods ? texts.periods : {...texts.periods, [within]: within});
-	return [
-		el(
-			"form",
-			{role: "search", "aria-label": t.accountPages.inventory},
-			el("div", {class: "filters"}, input("q", texts.find), el("button", {type: "submit", class: "main"}, texts.search)),
-			el(
-				"div",
-				{class: "filters"},
-				input("below", texts.below),
-				input("type", texts.type),
-				el("select", {name: "pulled_within", "aria-label": t.lastPull}, periods.map(([value, text]) => el("option", {value, selected: value === within}, text))),
-				box("running", texts.onlyRunning),
-				box("tagged", texts.onlyTagged),
-			),
-		),
-		query === null
-			? el("div", {class: "empty"}, icon("list"), el("p", null, texts.why))
-			: matchTable(cursor => call(`${path}?${new URLSearchParams({...query, ...cursor})}`), {
-					heading: texts.components,
-					details: componentList,
-					empty: "vulnerability" in query ? texts.noVulnerability(query.vulnerability) : texts.noComponent(query.component),
-					above: unscannedNotice,
-				}),
+	const periods = Object.entries(Object.hasOwn(texts.periods, within) ? texts.periods : {...texts.periods, [within]: within});
+	return el(
+		"div",
+		{class: "filters"},
+		asked.has("id") && el("input", {type: "hidden", name: "id", value: asked.get("id")}),
+		!byId && [input("below", texts.below), input("type", texts.type)],
+		el("select", {name: "pulled_within", "aria-label": t.lastPull}, periods.map(([value, text]) => el("option", {value, selected: value === within}, text))),
+		box("running", texts.onlyRunning),
+		box("in_use", texts.onlyInUse),
+		box("tagged", texts.onlyTagged),
+	);
+}
+
+/** One row for each component of each match. @param {(query: Record<string, string>) => Promise<any>} request */
+function searchExport(request) {
+	/** @type {import("./csv.js").Columns} */
+	const columns = {
+		...imageColumns,
+		component: row => row.component.name,
+		version: row => row.component.version,
+		path: row => row.component.path,
+		vulnerability: row => row.component.vulnerability?.id,
+		severity: row => row.component.vulnerability?.severity,
+		fixed_in: row => row.component.vulnerability?.fixed_in,
+	};
+	return exportButton("affected-images", columns, async cursor => {
+		/** @type {Api.Inventory} */
+		const page = (await request({per_page: String(ROWS), cursor: cursor ?? ""})).data;
+		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))), next: page.cursor};
+	});
+}
+
+/**
+ * The results of the search in the URL.
+ * @param {(query: Record<string, any>) => Promise<import("./core.js").Answer>} call @param {string} scope names the packages
+ * @param {() => Promise<HTMLElement[]>} similar links to components with a similar name
+ */
+export function searchResults(call, scope, similar) {
+	const filters = [...(byId ? [] : ["below", "type"]), "pulled_within", "running", "in_use", "tagged"];
+	const query = {[byId ? "vulnerability" : "component"]: subject, ...Object.fromEntries(filters.map(name => [name, asked.get(name)?.trim()]))};
+	const request = (/** @type {Record<string, string>} */ page) => call({...query, ...page});
+	// `unscanned` is a running total.
+	const above = (/** @type {Api.Inventory} */ {unscanned, cursor}, /** @type {Api.InventoryMatch[]} */ matches) => [
+		matches.length > 0 && el("div", {class: "tools"}, el("h2", null, texts.found(matches.length, matches.filter(isRunning).length, cursor !== null)), searchExport(request)),
+		!!unscanned && notice("warning", texts.unscanned(unscanned, unscanned >= UNSCANNED_MAX)),
 	];
+	const empty = async () => {
+		const names = byId ? [] : await similar();
+		return [
+			el("h2", null, byId ? texts.noVulnerability(subject) : texts.noComponent(subject)),
+			el("p", null, texts.searched(scope, filters.some(name => asked.get(name)))),
+			names.length > 0 && el("p", null, texts.similar, " ", el("span", {class: "tags"}, names)),
+		];
+	};
+	return matchTable(request, {heading: texts.components, details: componentList, empty, above});
 }

@@ -21,7 +21,7 @@ const ADDRESSES = {
 	repositories: `/orgs/${org}/repositories`,
 	people: `/orgs/${org}/people`,
 	teams: `/orgs/${org}/teams`,
-	inventory: `/orgs/${org}/inventory`,
+	security: `/orgs/${org}/security`,
 	general: `/organizations/${org}/settings/profile`,
 	rules: `/organizations/${org}/settings/packages`,
 	roles: `/organizations/${org}/settings/roles`,
@@ -90,7 +90,7 @@ export async function membershipOf({user, organizations, owned_organizations, si
 }
 
 /** @type {Partial<Record<Place, Parameters<typeof icon>[0]>>} The pages with a tab, and their icons. The rest are under Settings. */
-const TABS = {overview: "info", packages: "box", repositories: "book", people: "people", teams: "layers", inventory: "list"};
+const TABS = {overview: "info", packages: "box", repositories: "book", people: "people", teams: "layers", security: "shield"};
 
 /** The pages under Settings, in groups. @type {[string, Place[]][]} */
 const SETTINGS = [

@@ -4,6 +4,7 @@ import {accountHeader, ago, api, confirmDialog, el, icon, notFoundPage, notice, 
 import {packageHeader, packageHere} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
 import {policyForm} from "./policy_form.js";
+import {organizationSecurityTabs} from "./security_tabs.js";
 
 const OWN = location.pathname === "/settings/policy";
 const here = location.pathname.includes("/packages/container/") ? packageHere(true) : null;
@@ -32,14 +33,18 @@ async function load() {
 	return mayChange => [graceNotice(grace.until, mayChange), violationList(`${path}/policy/violations`, data)];
 }
 
+/** @param {import("./core.js").Child} [more] */
+const purpose = more => el("p", {class: "quiet"}, texts.purpose, " ", texts.guardRail, more);
+
 /** @param {any} content @param {import("./core.js").Child} [more] */
 function frame(content, more) {
 	/** @type {[string, string, string][]} */
 	const links = VIEWS.map(one => [one, one === "rules" ? location.pathname : `?view=${one}`, texts.views[one]]);
-	return [el("p", {class: "quiet"}, texts.purpose, " ", texts.guardRail, more), tabs(texts.viewsLabel, view, links), content];
+	return [purpose(more), tabs(texts.viewsLabel, view, links), content];
 }
 
-if (!OWN && here === null) organizationPage("policy", load, (draw, {manages}) => [null, frame(draw(manages, `${path}/signers`))]);
+if (!OWN && here === null)
+	organizationPage("security", load, (draw, {manages}) => [null, organizationSecurityTabs(view, org), view === "rules" && purpose(), draw(manages, `${path}/signers`)]);
 else
 	page(here ? `${here.full} · ${t.packageTabs.policy}` : t.accountPages.policy, async ({user, read_only, organizations}) => {
 		if (user === null) return redirectTo(signInAddress());

@@ -208,7 +208,13 @@ export function policyForm(path, stored, options) {
 				edited = Object.fromEntries(edits());
 			const conflict = Object.keys(edited).some(key => !same(current[key], base[key]));
 			if (conflict || exists !== (current.mode !== "off")) throw new ApiError(texts.conflict, 409);
-			draw((await api(path, {method: "PUT", body: {...(exists ? current : initial), ...edited}})).data);
+			const body = {...(exists ? current : initial), ...edited};
+			if (body.mode === "enforce" && !same(body, current)) {
+				if (!(await (await import("./policy_preview.js")).confirmEnforcement(path, body))) return;
+				// The dialog may have been open for a long time.
+				if (!same(policyBody((await api(path)).data), current)) throw new ApiError(texts.conflict, 409);
+			}
+			draw((await api(path, {method: "PUT", body})).data);
 			place.querySelector("[type=submit]").focus();
 			showToast(t.saved);
 		};

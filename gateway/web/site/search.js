@@ -81,6 +81,7 @@ page(words === "" ? search.title : words, async state => {
 		{class: "title"},
 		el("h1", null, words === "" ? search.title : el("bdi", null, words)),
 	);
+	if (state.user !== null && /^(CVE-\d{4}-\d+|GHSA(-\w{4}){3})$/i.test(words)) return redirectTo(`/security?q=${words}`);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
 	const [{data: found, next, accounts}, owned] = await Promise.all([searchWithFallback(), ownerPackages()]);
 	/** @type {Api.Package[]} */

@@ -5,7 +5,7 @@ const texts = {
 		overview: "Overview",
 		packages: "Packages",
 		repositories: "Repositories",
-		inventory: "Inventory",
+		security: "Security",
 		general: "General",
 		people: "People",
 		teams: "Teams",

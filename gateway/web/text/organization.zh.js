@@ -5,7 +5,7 @@ const texts = {
 		overview: "概览",
 		packages: "软件包",
 		repositories: "代码仓库",
-		inventory: "组件清单",
+		security: "安全",
 		general: "常规",
 		people: "成员",
 		teams: "团队",

@@ -7,7 +7,7 @@ const texts = {
 	enforcement: "Enforcement",
 	mode: "Mode",
 	modes: {audit: "Audit: allow pulls, with a warning", enforce: "Enforce: refuse pulls"},
-	modeWhy: "Start in audit mode, and review the violations before you enforce the policy.",
+	modeWhy: "Before an enforced policy is saved, you see the images that it will refuse.",
 	packagesWhy: "Patterns such as prod/*, separated by commas. Leave empty for all packages.",
 	exempt: "Exempt accounts",
 	exemptWhy: "Users and robots, separated by commas, such as the account that another registry uses to copy images. This policy never refuses their pulls.",

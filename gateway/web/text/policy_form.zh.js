@@ -7,7 +7,7 @@ const texts = {
 	enforcement: "执行方式",
 	mode: "模式",
 	modes: {audit: "审计：允许拉取并给出警告", enforce: "强制：拒绝拉取"},
-	modeWhy: "请先使用审计模式，检查违规版本后再强制执行。",
+	modeWhy: "保存强制执行的策略之前，会先显示它将拒绝的镜像。",
 	packagesWhy: "模式，例如 prod/*，用逗号分隔。留空表示所有软件包。",
 	exempt: "豁免的账户",
 	exemptWhy: "用户和机器人，用逗号分隔，例如其他镜像仓库用于复制镜像的账户。此策略不会拒绝他们的拉取。",

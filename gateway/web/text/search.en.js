@@ -2,7 +2,7 @@
 
 const search = {
 	title: "Search",
-	how: "Search for packages by the start of any word in their name or description, or for people and organizations by part of their name. To search one owner's packages, use a slash, as in acme/w. You can also paste an image reference or a digest.",
+	how: "Search for packages by the start of any word in their name or description, or for people and organizations by part of their name. To search one owner's packages, use a slash, as in acme/w. You can also paste an image reference, a digest or a CVE ID.",
 	allOf: (/** @type {string} */ owner) => `All packages of ${owner}`,
 	nothing: (/** @type {string} */ words) => `No results for “${words}”`,
 	shortDigest: "The digest is too short",

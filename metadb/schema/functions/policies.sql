@@ -234,8 +234,39 @@ BEGIN
 	RETURN CASE WHEN pending THEN d || '{"pending": true}' ELSE d END;
 END $$;
 
--- One page of the versions that would violate a policy that is not stored, judged by the scans and signatures that
--- exist now. It evaluates p_most versions after p_cursor, which is PACKAGE_ID.VERSION_ID.
+-- What a policy that is not stored would do with a version, as an element of the preview; NULL if it passes. A
+-- violation that the stored policy has too keeps its start, which decides whether a hold spares the version.
+CREATE OR REPLACE FUNCTION policy_preview_version(p_package package, p_manifest manifest, p_policy policy)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	scope text := CASE WHEN p_policy.package_id IS NULL THEN 'owner' ELSE 'package' END;
+	stored jsonb := (SELECT t.violations FROM version_trust t WHERE t.manifest_id = p_manifest.id);
+BEGIN
+	IF manifest_class(p_manifest) = 'attachment'
+	   OR digest_excepted_until(p_manifest.id, p_policy.document, p_package.name) > now() THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT jsonb_build_object('package', p_package.name,
+			'name', digest_text(p_manifest.algorithm, p_manifest.digest),
+			'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = p_manifest.id
+				ORDER BY t.name LIMIT 20),
+			'action', CASE WHEN v.effect = 'audit' THEN 'warn' WHEN v.effect = 'spared' THEN 'spare'
+				WHEN v.rule = 'waiting' THEN 'wait' ELSE 'refuse' END,
+			'reason', coalesce(v.message, 'not checked yet'), 'running', version_clusters(p_manifest.id),
+			'last_pulled_at', rfc3339((versions_used(version_tree(p_manifest.id))).pulled),
+			'already_refused', policy_state(p_manifest.id) = 'refused')
+		FROM (SELECT r.rule, r.message, e.effect
+			FROM rule_violations(p_package, p_manifest.id, policy_with_grace(p_policy)) r
+			CROSS JOIN LATERAL violation_effect(p_package, p_policy, p_manifest.id, r.rule, least(now(),
+				(SELECT min(s."from") FROM jsonb_to_recordset(stored)
+					AS s(policy text, rule text, "from" timestamptz)
+					WHERE s.policy = scope AND s.rule = r.rule))) e
+			WHERE coalesce(r.begins <= now(), true) AND e.effect <> 'grace'
+			ORDER BY e.effect = 'spared', r.rule = 'waiting' LIMIT 1) v);
+END $$;
+
+-- One page of the images that would violate a policy that is not stored, judged by the scans and signatures that exist
+-- now. It reads p_most versions after p_cursor, which is PACKAGE_ID.VERSION_ID. An index stands for its parts.
 CREATE OR REPLACE FUNCTION policy_preview(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
 	p_cursor text, p_most integer)
 RETURNS jsonb LANGUAGE plpgsql AS $$
@@ -243,6 +274,7 @@ DECLARE
 	after bigint[] := string_to_array(coalesce(p_cursor, '0.0'), '.');
 	images jsonb := '[]';
 	trial record;
+	y policy;
 	p package;
 	m manifest;
 BEGIN
@@ -253,6 +285,13 @@ BEGIN
 		RETURN jsonb_build_object('images', images, 'cursor', NULL, 'incomplete',
 			'no preview, because of ' || trial.field || ': ' || trial.message);
 	END IF;
+	SELECT * INTO y FROM policy l WHERE l.package_id = p_package_id
+		OR l.account_id = CASE WHEN p_package_id IS NULL THEN p_account_id END;
+	y.account_id := CASE WHEN p_package_id IS NULL THEN p_account_id END;
+	y.package_id := p_package_id;
+	y.document := trial.resolved;
+	y.created_at := coalesce(y.created_at, now());
+	y.enforced_since := CASE WHEN p_document ->> 'mode' = 'enforce' THEN coalesce(y.enforced_since, now()) END;
 	FOR p IN SELECT * FROM package l WHERE l.namespace_id = p_account_id AND l.deleted_at IS NULL
 		AND l.id >= after[1] AND l.id = coalesce(p_package_id, l.id) AND policy_covers(p_document, l.name)
 		ORDER BY l.id
@@ -260,17 +299,8 @@ BEGIN
 		FOR m IN SELECT * FROM manifest l WHERE l.package_id = p.id AND l.deleted_at IS NULL
 			AND l.id > CASE WHEN p.id = after[1] THEN after[2] ELSE 0 END ORDER BY l.id LIMIT p_most
 		LOOP
-			IF manifest_class(m) <> 'attachment'
-			   AND coalesce(digest_excepted_until(m.id, trial.resolved, p.name) <= now(), true) THEN
-				images := images || (SELECT coalesce(jsonb_agg(jsonb_build_object('package', p.name,
-					'name', digest_text(m.algorithm, m.digest),
-					'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = m.id
-						ORDER BY t.name LIMIT 20),
-					'action', CASE p_document ->> 'mode' WHEN 'enforce' THEN 'refuse'
-						ELSE 'warn' END,
-					'reason', coalesce(v.message, v.rule))), '[]')
-					FROM (SELECT * FROM rule_violations(p, m.id, trial.resolved) r
-						WHERE coalesce(r.begins <= now(), true) LIMIT 1) v);
+			IF inventory_listed(ARRAY[m.id]) <> '{}' THEN
+				images := images || coalesce(policy_preview_version(p, m, y), '[]');
 			END IF;
 			p_most := p_most - 1;
 			IF p_most = 0 THEN

@@ -172,7 +172,8 @@ BEGIN
 						FROM package p WHERE p.id = w.package_id))
 				|| jsonb_build_object('trust', trust_summary(w.package_id, w.manifest_id, p_stale),
 					'policy', policy_report(w.manifest_id))
-			FROM (SELECT * FROM wanted l ORDER BY l.severities >> :SEVERITY_CRITICAL DESC, l.running DESC,
+			FROM (SELECT * FROM wanted l ORDER BY l.severities >> :SEVERITY_CRITICAL DESC,
+				l.severities >> :SEVERITY_HIGH > 0 DESC, l.running DESC,
 				l.pulled DESC, l.severities DESC, l.manifest_id DESC OFFSET p_offset LIMIT p_limit) w
 			WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = w.manifest_id))));
 END $$;

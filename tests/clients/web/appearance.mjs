@@ -28,7 +28,7 @@ const PAGES = {
 	[`/orgs/${house}/teams/${given.team}`]: login,
 	[`/orgs/${house}/repositories`]: login,
 	[`/orgs/${house}/repositories/shop`]: login,
-	[`/orgs/${house}/inventory`]: login,
+	[`/orgs/${house}/security`]: login,
 	"/settings/profile": login,
 	"/settings/security": login,
 	"/settings/repositories": login,

@@ -1,4 +1,4 @@
-// Trust reports, the inventory, pull policies, signers and scanners. test_web_trust.py runs one stage at a time.
+// Trust reports, the Security section, pull policies, signers and scanners. test_web_trust.py runs one stage at a time.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {clippedPlaceholders, given, go, layoutFaults, open, reloadUntil, settled, submitDialog, tests, words} from "./client.mjs";
@@ -7,7 +7,7 @@ const {login, org, ids} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
 const OVERVIEW = `${PACKAGE}/package/app`;
 const POLICY = `/organizations/${org}/settings/policy`;
-const INVENTORY = `/orgs/${org}/inventory`;
+const SECURITY = `/orgs/${org}/security`;
 const versionPage = name => `${PACKAGE}/app/${ids[name]}`;
 const reportPage = name => `${versionPage(name)}?tab=vulnerabilities`;
 const COMPARISON = `${PACKAGE}/app/versions?base=old&head=1.0`;
@@ -33,6 +33,8 @@ async function closeDialog(page) {
 
 async function savePolicy(page) {
 	await page.click("main [type=submit]");
+	await page.waitForSelector("dialog, main:not(:has([aria-busy]))");
+	if (await page.isVisible("dialog")) await closeDialog(page);
 	await page.waitForSelector("main [aria-busy]", {state: "detached"});
 }
 
@@ -44,7 +46,7 @@ const withoutScanner = {
 				assert.doesNotMatch(await words(page), /Trust|scan|Vulnerab/i);
 			}
 			assert.deepEqual(requests.map(one => one.url()).filter(url => /\/trust/.test(url)), []);
-			await go(page, `${INVENTORY}?q=log4j-core`);
+			await go(page, `${SECURITY}?q=log4j-core`);
 			assert.match(await words(page), /4 images have no complete scan[^]*No scanned image matches/);
 		}),
 
@@ -102,6 +104,13 @@ const asOwner = {
 			await savePolicy(page);
 			assert.match(await words(page, "#signers-error"), /signer/);
 			await page.fill("#signers", "release");
+			await page.click("main [type=submit]");
+			await page.waitForSelector("dialog");
+			assert.match(await words(page, "dialog"), /images will be refused[^]*1 running image violates/);
+			assert.deepEqual(await layoutFaults(page), []);
+			await press(page, "Cancel");
+			await page.waitForSelector("main [aria-busy]", {state: "detached"});
+			assert.equal((await storedPolicy()).mode, "off");
 			await savePolicy(page);
 			const {mode, packages, signers, workflows, vulnerabilities} = await storedPolicy();
 			assert.deepEqual([mode, packages, signers], ["enforce", ["app", "prod/*"], ["release"]]);
@@ -137,7 +146,7 @@ const asOwner = {
 			await go(page, `${PACKAGE}/app/versions?base=1.0&head=old`);
 			assert.match(await words(page), /comparison is incomplete[^]*outdated[^]*No longer reported\s+24/);
 			assert.doesNotMatch(await words(page), /fixed|introduces none/);
-			await go(page, `${INVENTORY}?q=CVE-2030-1`);
+			await go(page, `${SECURITY}?q=CVE-2030-1`);
 			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
 			assert.match(await words(page, "tbody"), /Refused\s+CVE-2021-44228 \(critical\)/);
@@ -177,14 +186,18 @@ const asOwner = {
 
 	"the inventory finds components and vulnerabilities, and follows cursors": () =>
 		signedIn(async page => {
-			await go(page, INVENTORY);
+			await go(page, SECURITY);
 			await page.fill("main [name=q]", "log4j-core");
 			await page.fill("[name=below]", "2.17.0");
 			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
 			await settled(page);
 			assert.match(await words(page), /3 images have no complete scan[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
-			await go(page, `${INVENTORY}?q=log4j-core&running=true`);
-			assert.match(await words(page), /No scanned image matches/);
+			await go(page, `/orgs/${org}/inventory?q=log4j`);
+			assert.match(await words(page), new RegExp(`No scanned image matches[^]*Searched ${org}[^]*Similar names:\\s+log4j-core`));
+			await go(page, "/settings/inventory?q=CVE-2021-44228");
+			assert.match(await words(page), /1 image, 0 running/);
+			await page.goto("/search?q=cve-2021-44228");
+			await page.waitForURL("**/security?q=cve-2021-44228");
 			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
 			assert.match(await words(page, "tbody"), /Critical\s+Fixed in 2\.15\.0/);
 			await page.click("tbody a");
@@ -196,14 +209,30 @@ const asOwner = {
 					? route.fulfill({json: {matches: [], unscanned: 0, cursor: "more"}})
 					: route.continue({url: route.request().url().replace("&cursor=more", "")}),
 			);
-			await go(page, `${INVENTORY}?q=busybox`);
+			await go(page, `${SECURITY}?q=busybox`);
 			assert.doesNotMatch(await words(page), /No scanned image matches/);
 			await press(page, "Search for more");
 			assert.match(await words(page, "tbody:has(tr)"), /busybox[^]*production/);
 		}),
 
+	"the overview leads to the affected images, and exports are safe for a spreadsheet": () =>
+		signedIn(async page => {
+			await reloadUntil(page, "/security", /CVE-2021-44228/);
+			await page.click("tbody a:text-is('CVE-2021-44228')");
+			await page.waitForSelector("h2:text-is('1 image, 0 running')");
+			await go(page, "/security?view=vulnerabilities");
+			await page.route(/security\/vulnerabilities/, async route => {
+				const json = await (await route.fetch()).json();
+				Object.assign(json.vulnerabilities[0], {component: '=SUM("a")', fixed_in: " +1", summary: "a;@b\n-c"});
+				await route.fulfill({json});
+			});
+			const [download] = await Promise.all([page.waitForEvent("download"), page.click("button:has-text('Export CSV')")]);
+			const text = await readFile(await download.path(), "utf8");
+			assert.match(text, /^\ufeff"id","severity",.*\r\n"CVE-2021-44228","critical","\w+","'=SUM\(""a""\)","' \+1",.*"a;'@b\n'-c"/);
+		}),
+
 	async "the pages are accessible and keep image contents as text"() {
-		const addresses = [OVERVIEW, versionPage("vulnerable"), reportPage("vulnerable"), COMPARISON, `${INVENTORY}?q=CVE-2024-1000`, POLICY, `${POLICY}?view=violations`, "/admin/scanners"];
+		const addresses = [OVERVIEW, "/security", `${SECURITY}?view=images`, versionPage("vulnerable"), reportPage("vulnerable"), COMPARISON, `${SECURITY}?q=CVE-2024-1000`, POLICY, `${POLICY}?view=violations`, "/admin/scanners"];
 		for (const options of [{}, {viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"}])
 			await signedIn(async page => {
 				for (const address of addresses) {
@@ -285,8 +314,8 @@ const asMember = {
 			assert.match(await words(page), /CVE-2021-44228/);
 			assert.doesNotMatch(await words(page), /null|undefined/);
 			assert.equal(await page.locator("main :is(button, input, select):enabled").count(), 0);
-			await go(page, `${INVENTORY}?q=openssl`);
-			assert.match(await words(page), /Images without a scan result are not searched/);
+			await go(page, `${SECURITY}?view=violations`);
+			assert.match(await words(page, "tbody"), /Refused/);
 		}),
 };
 

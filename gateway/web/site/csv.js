@@ -1,0 +1,40 @@
+// Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text.
+import {el, icon, showToast, whileBusy} from "./core.js";
+
+const MOST_ROWS = 10000;
+const MOST_PAGES = 500;
+
+/** @typedef {Record<string, (item: any) => unknown>} Columns the value of each column, by its heading */
+/** @typedef {(cursor: any) => Promise<{items: any[], next: any}>} PageReader the first and the last cursor are null */
+
+/**
+ * A spreadsheet runs a cell that begins with = + - or @ as a formula, even in quotes, so such a cell gets an apostrophe.
+ * In many locales it splits lines at semicolons or tabs, so the text after those is guarded too.
+ * @param {unknown} value
+ */
+function cell(value) {
+	const text = Array.isArray(value) ? value.join(" ") : String(value ?? "");
+	return `"${text.replace(/(^|[;\t\r\n])(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`;
+}
+
+/** A button that reads all pages and saves them. @param {string} name @param {Columns} columns @param {PageReader} read */
+export function exportButton(name, columns, read) {
+	const save = async () => {
+		const items = [];
+		let cursor = null;
+		for (let pages = 0; pages < MOST_PAGES && items.length < MOST_ROWS; pages++) {
+			const page = await read(cursor);
+			items.push(...page.items);
+			cursor = page.next;
+			if (cursor === null) break;
+		}
+		const rows = [Object.keys(columns), ...items.map(item => Object.values(columns).map(value => value(item)))];
+		// The byte order mark tells Excel that the file is UTF-8.
+		const href = URL.createObjectURL(new Blob(["\ufeff", ...rows.map(row => `${row.map(cell).join(",")}\r\n`)], {type: "text/csv"}));
+		el("a", {href, download: `${name}${cursor === null ? "" : "-incomplete"}.csv`}).click();
+		setTimeout(() => URL.revokeObjectURL(href), 60000);
+		if (cursor !== null) showToast(texts.incomplete(items.length));
+	};
+	const button = el("button", {type: "button", click: () => whileBusy(button, save).catch(error => showToast(error.message))}, icon("download"), texts.export);
+	return button;
+}

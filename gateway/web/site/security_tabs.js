@@ -1,0 +1,19 @@
+// The tabs of the Security section. An organization's pull policy and signers are two of them.
+import {tabs} from "./core.js";
+
+/**
+ * @param {string} now the key of the current tab
+ * @param {string} base the address of the overview, which may have a query
+ * @param {Record<string, string>} more the keys and addresses of the tabs after the lists
+ */
+export function securityTabs(now, base, more) {
+	const lists = ["vulnerabilities", "images", "violations"].map(view => [view, `${base}${base.includes("?") ? "&" : "?"}view=${view}`]);
+	const all = [["overview", base], ...lists, ...Object.entries(more)];
+	return tabs(texts.label, now, all.map(([key, href]) => [key, href, texts.views[key]]));
+}
+
+/** @param {string} now @param {string} org */
+export function organizationSecurityTabs(now, org) {
+	const policy = `/organizations/${org}/settings/policy`;
+	return securityTabs(now, `/orgs/${org}/security`, {rules: policy, signers: `${policy}?view=signers`});
+}

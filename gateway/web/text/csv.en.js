@@ -1,0 +1,7 @@
+// The English texts of site/csv.js.
+import {count} from "./core.js";
+
+const texts = {
+	export: "Export CSV",
+	incomplete: (/** @type {number} */ n) => `The file has only the first ${count(n)} rows. Use filters to export the others.`,
+};

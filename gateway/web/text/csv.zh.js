@@ -1,0 +1,7 @@
+// The Chinese texts of site/csv.js.
+import {count} from "./core.js";
+
+const texts = {
+	export: "导出 CSV",
+	incomplete: (/** @type {number} */ n) => `文件只包含前 ${count(n)} 行。请使用筛选条件导出其余内容。`,
+};

@@ -1,0 +1,7 @@
+// The English texts of site/security_tabs.js.
+import {words} from "./core.js";
+
+const texts = {
+	label: "Security views",
+	views: words({overview: "Overview", vulnerabilities: "Vulnerabilities", images: "Images", violations: "Violations", policies: "Policies and signers", rules: "Pull policy", signers: "Signers"}),
+};
