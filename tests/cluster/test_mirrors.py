@@ -247,9 +247,9 @@ def test_running_images_are_held_under_the_names_that_pods_use(world, hold, upst
                 for found in user.get(f"users/{owner}/packages/container/{package.replace('/', '%2F')}/holds")]
 
     done = hold("renew", "--pods", "-", "--days", "14", "--", "-prod", stdin=pods)
-    assert done.stdout == "images held: 3, unprotected: 1, from other registries: 152\n", done.stderr
+    assert done.stdout == "images held: 3, unprotected: 2, from other registries: 152\n", done.stderr
     assert f"the package {world.org}/pause does not contain this digest" in done.stderr
-    assert done.stderr.count("local cannot be held") == 1
+    assert done.stderr.count("/local is not protected: its node reports no digest") == 1
     assert f"images are not held: quay.io, {upstream.address}\n" in done.stderr
     for name, started in (world.name, True), (mirrored, False), (official, True):
         assert holds(world.owner, name) == [(digests[name], started)]
@@ -263,7 +263,7 @@ def test_running_images_are_held_under_the_names_that_pods_use(world, hold, upst
     limited = ok(world.cluster.admin("POST", f"admin/users/{world.owner.login}/authorizations", {
         "note": "limited", "scopes": ["read:packages"], "limits": [{"namespace": world.owner.login}]}), 201).json()
     done = hold("renew", "other", "--pods", "-", stdin=pods, user=types.SimpleNamespace(token=limited["token"]))
-    assert "images held: 1, unprotected: 3," in done.stdout, done.stderr
+    assert "images held: 1, unprotected: 4," in done.stdout, done.stderr
 
     world.cluster.query("UPDATE hold_cluster SET renewed_at = now() - interval '4 days' WHERE name = '-prod'")
     for bad in "", pods[:-9], '{"items": []}', '{"kind": "Status"}', '{"metadata": {"continue": "x"},' + pods[1:]:

@@ -8,6 +8,8 @@
 #include "deploy/client/url.h"
 
 #define BATCH_SIZE 100
+/* No image has this digest. The registry still reports whether the name is one of its own. */
+#define NO_DIGEST "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 
 /* The members of a pod's spec and status that list containers. */
 static const char *const container_lists[][2] = {
@@ -46,7 +48,7 @@ static void add_image(struct arena *a, json_t *images, const char *name, const c
 /*
  * `image_id` is empty until the container has started. A node reports only one of an image's
  * names there, so its digest also applies to the name in the pod's spec. An image that runs
- * without a digest, as after an import on the node, gets a null entry to be reported once.
+ * without a digest, as after an import on the node, is reported with NO_DIGEST.
  */
 static void add_container(json_t *images, const char *image, const char *image_id)
 {
@@ -54,13 +56,12 @@ static void add_container(json_t *images, const char *image, const char *image_i
 	const char *pinned, *resolved;
 	const char *name = url_image_name(a, image, &pinned);
 	const char *resolved_name = url_image_name(a, image_id, &resolved);
+	const char *digest = or_else(pinned, resolved);
+	bool started = *image_id != '\0';
 
-	if (*image_id != '\0' && pinned == NULL && resolved == NULL &&
-	    json_object_get(images, image) == NULL) {
-		notice("%s cannot be held: its node reports no digest", image);
-		json_object_set_new(images, image, json_null());
-	}
-	add_image(a, images, name, or_else(pinned, resolved), *image_id != '\0');
+	if (started && (digest == NULL || !is_digest(digest)))
+		digest = NO_DIGEST;
+	add_image(a, images, name, digest, started);
 	add_image(a, images, resolved_name, resolved, true);
 	arena_free(a);
 }
@@ -140,8 +141,6 @@ void hold_renew(void)
 	label_field("days", "--days");
 	pods_read(option("--pods"), add_pod, images);
 	json_object_foreach(images, key, image) {
-		if (json_is_null(image))
-			continue;
 		if (json_array_size(batch) == BATCH_SIZE)
 			flush(batch, results);
 		json_array_append(batch, image);
@@ -150,12 +149,20 @@ void hold_renew(void)
 		flush(batch, results);
 	name_other_registries(results);
 	json_array_foreach(results, i, image) {
+		bool has_digest = !equal(string_at(image, "digest"), NO_DIGEST);
+
+		if (!has_digest)
+			json_object_set(image, "digest", json_null());
 		held += equal(string_at(image, "state"), "held");
 		if (!equal(string_at(image, "state"), "unprotected"))
 			continue;
 		unprotected++;
-		notice("%s@%s is not protected: %s", text_at(image, "name"),
-		       text_at(image, "digest"), text_at(image, "reason"));
+		if (!has_digest)
+			json_object_set(image, "reason",
+					pack("s", "its node reports no digest"));
+		notice("%s%s%s is not protected: %s", text_at(image, "name"),
+		       has_digest ? "@" : "", text_at(image, "digest"),
+		       text_at(image, "reason"));
 	}
 	report(batch, pack("{si si}", "held", held, "unprotected", unprotected));
 	show_result(results, "images held: %d, unprotected: %d, from other registries: %d",
