@@ -364,6 +364,7 @@ def test_files_as_people_save_them(client, tmp_path):
             (org + "package_roles: [{role: read}]", "needs either team or robot"),
             (org + "package_roles: [{robot: ci, role: read}]", "as ORG+ci"),
             ("organizations: {site-admin: {owners: [site-admin]}}", "already used in users"),
+            (org + "robots: {r: {tokens: {a: {scopes: [read:package], file: t}}}}", "must be one of: read:packages"),
             (org + "robots: {r: {tokens: {a: &t {scopes: [read:packages], file: t}, b: *t}}}", "already the file of"),
             (org + "robots: {r: {tokens: {a: {scopes: [read:packages], file: map/..data/a.yaml}}}}", "only a token"),
             (org + "teams: {a: {parent_team_slug: b}, b: {parent_team_slug: a}}", "cycle")):

@@ -165,6 +165,10 @@ static void adapt(const struct kind *kind, json_t *schema)
 				     "Where a new token is written, relative to this file."));
 		set_required(schema, "file");
 		set_required(schema, "scopes");
+		/* The API describes the tokens of robots and of users with one schema. */
+		json_object_set(member(properties, "scopes"), "items",
+				pack("{s[sss]}", "enum", "read:packages", "write:packages",
+				     "delete:packages"));
 	}
 	if (kind_is(kind, "replication"))
 		json_object_set(member(properties, "mode"), "enum",
