@@ -9,7 +9,7 @@ packhouse_library(packhouse_client_document invocation.c
 	LINK packhouse_client_syntax PkgConfig::YAML)
 
 add_executable(packhouse-client
-	complete.c credentials.c filter.c help.c http.c lookup.c main.c output.c resources.c table.c
+	complete.c credentials.c filter.c help.c http.c lookup.c main.c output.c progress.c resources.c table.c
 	apply/checks.c apply/command.c apply/compare.c apply/execute.c apply/prune.c apply/records.c apply/registry.c
 	apply/report.c
 	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c

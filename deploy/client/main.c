@@ -5,6 +5,7 @@
 #include "deploy/client/filter.h"
 #include "deploy/client/help.h"
 #include "deploy/client/output.h"
+#include "deploy/client/progress.h"
 #include "deploy/client/resources.h"
 
 static void check_arguments(const struct syntax *s)
@@ -119,6 +120,8 @@ int main(int argc, char **argv)
 	invocation.arena = arena_new();
 	if (equal(words[0], "complete"))
 		print_completions(words + 1);
+	else if (equal(words[0], "progress") && argc == 3)
+		show_progress(words[1]);
 	else if (!run_command(words))
 		run_builtin(words);
 	flush_output();

@@ -61,11 +61,13 @@ check_destination() {
 write_metadata() {
 	run_query "SELECT json_build_object('time', now(), 'last_event', coalesce(max(id), 0), 'dir', '$dir',
 		'schema', current_schema(), 'cluster', (SELECT uuid FROM cluster), 'format', 2, 'keep', ${keep:-NULL},
-		'protection', '$protection') FROM audit" >"$1/about.json" &&
+		'protection', '$protection', 'size', pg_database_size(current_database()))
+		FROM audit" >"$1/about.json" &&
 		find "$dir/data" -maxdepth 1 -name 'storage-*' -type l -printf '%f %l\n' >"$1/links"
 }
 
-# dump_into DIRECTORY: saves everything except layers. It dumps only Packhouse's schema of an external database.
+# dump_into DIRECTORY [PREVIOUS]: saves everything except layers. It dumps only Packhouse's schema of an external
+# database. The PREVIOUS backup provides the estimate for the progress bar.
 dump_into() {
 	local schema only=() file=$1/database.dump
 	write_metadata "$1" || die "could not dump the database to $1"
@@ -73,8 +75,10 @@ dump_into() {
 	[ "$schema" = public ] || only=(--schema="$schema")
 	[ "$protection" != redacted ] || only+=(--exclude-table-data=signing_key)
 	[ "$protection" != encrypted ] || file+=.age
+	start_progress database measure_copy "$file" "${2:+$2/${file##*/}}"
 	run_pg_program pg_dump --format=custom --exclude-table-data=rights_change "${only[@]}" "$database_url" |
-		encrypt_stream >"$file" || die "could not dump the database to $1"
+		encrypt_stream >"$file"
+	end_progress || die "could not dump the database to $1"
 	sync_host_roles # the dump does not contain roles
 	save_configuration "$1"
 }
@@ -172,7 +176,7 @@ backup_to_directory() {
 	done
 	scratch+=("$new.part")
 	mkdir "$new.part" || die "cannot write to $1"
-	dump_into "$new.part"
+	dump_into "$new.part" "$(list_backups "$1" -not -name '*.part' | tail -n 1)"
 	[ -z "${flag[disks]-}" ] || copy_disks "$1/disks"
 	[ $layers != all ] || ! has_cold_blobs || layers=some # evicted during the copy
 	write_checksums "$new.part"

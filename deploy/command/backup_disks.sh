@@ -105,7 +105,9 @@ copy_disk() {
 	has_free_space "$from" "$to" || return 1
 	begin=$(($(date +%s) - 2))
 	say "copying the disk of $name"
-	copy_while_running "$from" "$to" && can_stop_daemon "$name" || return 1
+	start_progress "$name" measure_copy "$to" "$from"
+	copy_while_running "$from" "$to"
+	end_progress && can_stop_daemon "$name" || return 1
 	lock_registry 600
 	read_registry
 	if ! process_runs "$name"; then

@@ -219,7 +219,10 @@ replace_database() {
 	stop_group gateway-
 	stop_group metadb
 	say "restoring the database"
-	if ! run_sql_script print_restore_sql; then
+	start_progress database measure_database "$(run_query 'SELECT pg_database_size(current_database())')" \
+		"$(backup_field size | tr -cd 0-9)"
+	run_sql_script print_restore_sql
+	if ! end_progress; then
 		[ "$1" = yes ] || die "the backup was not restored: run this command again, or try another backup"
 		say "starting the registry again" # detects a closed terminal or pipe before the restart
 		unlock_registry

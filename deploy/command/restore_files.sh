@@ -112,13 +112,14 @@ restore_secrets_keys() {
 
 # restore_directory FROM TO: copies it as the service account, and renames it into place when it is complete
 restore_directory() {
-	local part
+	local part checkpoints=(--checkpoint=100000 '--checkpoint-action=echo=%{,copied}T')
 	part=$(mktemp -d "$2.restoring-XXXXXX") || die "cannot write to ${2%/*}"
 	scratch+=("$part")
 	[ "$(id -u)" != 0 ] || chown "$owner_file" "$part"
-	tar -C "$1" -cS --checkpoint=100000 --checkpoint-action='echo=%{,copied}T' . |
-		(cd "$dir" && exec "${as_owner[@]}" tar -C "$part" -xp) && mv -T "$part" "$2" ||
-		die "cannot copy $1 to $2"
+	start_progress "${1##*/}" measure_copy "$part" "$1"
+	[ -z "$progress_pid" ] || checkpoints=()
+	tar -C "$1" -cS "${checkpoints[@]}" . | (cd "$dir" && exec "${as_owner[@]}" tar -C "$part" -xp)
+	end_progress && mv -T "$part" "$2" || die "cannot copy $1 to $2"
 }
 
 # find_data_directory NAME: sets `folder` to the daemon's directory on its disk, whose link was lost

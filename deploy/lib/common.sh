@@ -34,6 +34,7 @@ printable() {
 
 # Says what is being done. Goes to stderr, so that stdout stays free for what is asked for.
 say() {
+	[ -z "${progress_pid-}" ] || printf '\e[K' >&2 # erases a progress bar
 	if [[ $* = *[![:ascii:]]* || $* = *[[:cntrl:]]* ]]; then
 		printf '%s\n' "$*" | printable >&2
 	else

@@ -33,8 +33,9 @@ def environment(cluster):
     return {**os.environ, "PACKHOUSE_UP": f"--no-build --no-install --build-dir {cluster.build_dir}"}
 
 
-def packhouse(cluster, *words):
-    return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words, timeout=1200, env=environment(cluster))
+def packhouse(cluster, *words, **options):
+    return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words, timeout=1200, env=environment(cluster),
+               **options)
 
 
 def reseal(backup):
@@ -85,7 +86,7 @@ def test_restore_recovers_deleted_images(cluster, folder):
     noise = threading.Thread(target=push_until, args=(done, user.registry(2), f"{user.login}/noise"))
     noise.start()
     try:
-        said = packhouse(cluster, "backup", folder, "--disks", "--keep", 3)
+        said = packhouse(cluster, "backup", folder, "--disks", "--keep", 3, terminal=True)
     finally:
         done.set()
         noise.join()
@@ -104,7 +105,9 @@ def test_restore_recovers_deleted_images(cluster, folder):
     with pytest.raises(Failed, match="The database of .* will be replaced. Confirm with --yes") as failed:
         packhouse(cluster, "restore", folder)
     assert "1\tuser.delete" in failed.value.output
-    assert "run `packhouse adopt`" in packhouse(cluster, "restore", folder, "--yes")
+    restored = packhouse(cluster, "restore", folder, "--yes", terminal=True)
+    assert "run `packhouse adopt`" in restored
+    assert "\x1b[K" in said and "\x1b[K" in restored, "a progress bar was erased"
     assert all_images(cluster, user, images) == images
     assert key_file.read_text(encoding="ascii").split() == keys
     assert "problem:" not in packhouse(cluster, "secrets")

@@ -64,9 +64,10 @@ def command(cluster, front, tmp_path):
         program.chmod(stat.S_IRWXU)
     environment = {**os.environ, "PACKHOUSE_IMPORT_LOGIN": front.LOGIN, "PATH": f"{tmp_path}/bin:{os.environ['PATH']}"}
 
-    def call(source, *options):
+    def call(source, *options, terminal=False):
         try:
-            return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", source, *options, env=environment)
+            return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "import", source, *options, env=environment,
+                       terminal=terminal)
         finally:
             said = told.read_text(encoding="utf-8")
             for secret in (front.LOGIN.split(":")[1], "a-bearer", "hub-bearer", cluster.env["PACKHOUSE_ADMIN_TOKEN"]):
@@ -106,7 +107,8 @@ def test_all_images_are_imported_once(cluster, docker_registry, front, move):
     assert (plan["package"], plan["from"], plan["new"]) == ("moved-all/kinds", "all/kinds", 5) and plan["size"] > 4000
     assert house.registry.call("GET", "/v2/moved-all/kinds/tags/list").status_code == 404
 
-    output = move(f"{front.url}/all", "--to", house.login)
+    output = move(f"{front.url}/all", "--to", house.login, terminal=True)
+    assert "\x1b[K" in output, "a progress bar was erased"
     assert "Copied 5 tags. 0 were already imported, 0 failed." in output
     assert "Untagged images cannot be listed" in output
     name = f"{house.login}/kinds"

@@ -1,6 +1,7 @@
 """Running programs in tests, and waiting: always with a deadline, and with words in the failure's text."""
 
 import re
+import shlex
 import subprocess
 import sys
 import time
@@ -19,8 +20,10 @@ def strip_asan_notice(output):
     return re.sub(r"==\d+==WARNING: ASan doesn't fully support makecontext.*\n", "", output)
 
 
-def run(*command, timeout=600, **options):
+def run(*command, timeout=600, terminal=False, **options):
     """Its stdout and stderr together; raises Failed."""
+    if terminal:
+        command = ("env", "TERM=xterm", "SHELL=/bin/sh", "script", "-qec", shlex.join(map(str, command)), "/dev/null")
     done = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=timeout, check=False, stdin=subprocess.DEVNULL, **options)
     if done.returncode != 0:

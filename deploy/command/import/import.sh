@@ -101,6 +101,7 @@ copy_tags() {
 		[ -e "$part" ] || continue
 		mv "$part" "$work/group"
 		[ -n "${flag[dry-run]-}" ] || say "$package: $count of $all tags left"
+		echo "$((number * 1000 + (all - count) * 1000 / all)) $total" >>"$work/position"
 		count=$((count - 50))
 		copy_group
 	done
@@ -133,7 +134,17 @@ import_repository() {
 	fi
 }
 
+# start_import_progress: the sizes of the images are unknown before they are copied, so each repository counts as 1000
+# units of work, which its tags share
+start_import_progress() {
+	total=$(($(wc -l <"$work/repositories") * 1000))
+	echo "0 $total" >"$work/position"
+	[ ! -t 2 ] || start_progress import measure_import \
+		"$(query_registry 'SELECT coalesce(max(gen), 0) FROM blob')" "$work/position"
+}
+
 end_import() {
+	end_progress
 	delete_rule
 	revoke_import_tokens
 	rm -rf "${scratch[@]}"
@@ -142,7 +153,7 @@ end_import() {
 import() {
 	local work cache=$dir/import led=$dir/import/led origin host path kind api api_name
 	local name rest visibility project source about number=0 refusal='' as_token='' adopted_layers=0 copied_layers=0
-	local untagged=0
+	local untagged=0 total
 	local -A imported=() project_patterns=()
 	if [ -n "${flag[in-place]+given}" ]; then
 		[ -n "${flag[in-place]}" ] ||
@@ -164,11 +175,13 @@ import() {
 	delete_import_rules
 	list_sources "$@"
 	for_each_project import_project_access
+	start_import_progress
 	while IFS='|' read -r -u 7 name rest visibility project source about; do
-		[ ! -t 2 ] || printf '\r\e[Krepository %d ' $((++number)) >&2
 		import_repository
+		echo "$((++number * 1000)) $total" >>"$work/position"
 	done 7< <(jq -r '[.name, .rest, .visibility, .project, .repository.name, tojson] | map(. // "") | join("|")' \
 		"$work/repositories")
+	end_progress
 	for_each_project import_project_quota # after the images, which may exceed it
 	if [ -n "${flag[dry-run]-}" ]; then show_plan; else show_report; fi
 }

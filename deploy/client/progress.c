@@ -1,0 +1,95 @@
+/* Draws a progress bar with the bytes, the average speed and the remaining time. */
+#include "deploy/client/progress.h"
+
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "deploy/client/output.h"
+
+#define BAR	  "===================="
+#define BAR_WIDTH ((int)sizeof(BAR) - 1)
+
+struct measurement {
+	double seconds, bytes, done, total;
+};
+
+/* A value that is missing or implausible counts as 0. */
+static double next_number(char **text)
+{
+	double number = strtod(*text, text);
+
+	return number > 0 && number < 1e18 ? number : 0;
+}
+
+static struct measurement parse_measurement(char *line)
+{
+	struct measurement m;
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	m.seconds = (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+	m.bytes = next_number(&line);
+	m.done = next_number(&line);
+	m.total = next_number(&line);
+	return m;
+}
+
+static const char *format_bytes(double bytes)
+{
+	return as_size(pack("f", bytes));
+}
+
+static const char *format_remaining(double seconds)
+{
+	if (seconds < 100)
+		return format("%.0f s", seconds + 0.5);
+	return seconds < 6000 ? format("%.0f min", seconds / 60)
+			      : format("%.1f h", seconds / 3600);
+}
+
+/* The first measurement is the baseline, because a backup starts from its previous copy. */
+static const char *describe(const struct measurement *first, const struct measurement *m)
+{
+	double elapsed = m->seconds - first->seconds;
+	const char *text = format_bytes(m->bytes);
+
+	if (m->bytes > first->bytes && elapsed > 0)
+		text = format("%s, %s/s", text,
+			      format_bytes((m->bytes - first->bytes) / elapsed));
+	if (m->total == 0)
+		return text;
+	/* The total may be an estimate, so the work is not complete until the input ends. */
+	if (m->done >= m->total)
+		return format("[%s] 99%% %s", BAR, text);
+	if (m->done > first->done)
+		text = format("%s, %s left", text,
+			      format_remaining(elapsed * (m->total - m->done) /
+					       (m->done - first->done)));
+	return format("[%-*.*s] %2d%% %s", BAR_WIDTH, (int)(BAR_WIDTH * m->done / m->total),
+		      BAR, (int)(100 * m->done / m->total), text);
+}
+
+void show_progress(const char *label)
+{
+	struct measurement first = {0};
+	char line[256];
+
+	label = escaped(label);
+	while (fgets(line, sizeof(line), stdin) != NULL) {
+		struct measurement m = parse_measurement(line);
+		struct arena *lasting = invocation.arena;
+		struct winsize window = {0};
+
+		if (first.seconds == 0)
+			first = m;
+		invocation.arena = arena_new(); /* an import can run for days */
+		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window);
+		/* The cursor returns to the margin, so that a message can replace the bar. */
+		printf("%.*s\033[K\r", window.ws_col > 0 ? window.ws_col - 1 : 79,
+		       format("%s %s", label, describe(&first, &m)));
+		flush_output();
+		arena_free(invocation.arena);
+		invocation.arena = lasting;
+	}
+}

@@ -1,0 +1,8 @@
+/* The progress bar of the server commands (deploy/command/progress.sh). */
+#pragma once
+
+/*
+ * Redraws one line for each measurement on standard input, until its end. A measurement is
+ * "BYTES DONE TOTAL": the bytes so far, and the work in any unit. A TOTAL of 0 is unknown.
+ */
+void show_progress(const char *label);
