@@ -10,6 +10,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
+#include "gateway/dry_run.h"
 #include "gateway/net/client_net.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
@@ -117,6 +118,7 @@ static const char *find_route(struct request *rq)
 				    URI_QUERY_MAX);
 	if (rc < 0)
 		return malformed;
+	rq->dry_run = rq->api_kind == API_REST && dry_run_strip_marker(&parts);
 	route_find(route_table, rq->arena, rq->head->method, &parts, &rq->match);
 	if (rq->match.allowed == 0 && rq->api_kind == API_WEB &&
 	    (rq->head->method & (METHOD_GET | METHOD_HEAD)) != 0)
@@ -194,11 +196,14 @@ static void await_serve(struct request *rq)
 		set_task_caller(rq);
 		rc = await_request_params(rq);
 	}
-	if (rc == 0)
+	if (rc == 0 && rq->dry_run)
+		rc = await_dry_run(rq);
+	else if (rc == 0)
 		rc = rq->remote_id != 0 ? await_cache_serve(rq) : rq->match.route->handler(rq);
 	if (rq->cached_auth != NULL)
 		await_auth_cached_recheck(rq);
-	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL)
+	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL &&
+	    !rq->dry_run)
 		await_moved_reply(rq);
 	if (rq->answer.status == 0 && !rq->answer.none && rc < 0)
 		reply_failure(rq, rc, "serving the request");

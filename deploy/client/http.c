@@ -347,6 +347,21 @@ json_t *request(const char *method, const char *path, const json_t *body)
 	return http_result(&r);
 }
 
+void rehearse(const char *method, const char *path, const json_t *body)
+{
+	struct response r;
+
+	if (!is_dry_run())
+		return;
+	r = http_send(method, format("dry-run/%s", path), body != NULL ? as_json(body) : NULL,
+		      NULL);
+	if (r.status == 404 && http_send("GET", "dry-run/user", NULL, NULL).status == 404)
+		notice("packhouse: warning: the registry is older than this client, "
+		       "so the dry run cannot check whether it would accept the change");
+	else
+		http_check(&r);
+}
+
 json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
 			     const char *what)
 {

@@ -29,6 +29,11 @@ json_t *http_result(const struct response *r);
 
 /* Sends `body`, which may be NULL, and returns http_result(). */
 json_t *request(const char *method, const char *path, const json_t *body);
+/*
+ * In a dry run, has the registry check this request without making the change, and fails if it
+ * would be rejected. Does nothing in a real run.
+ */
+void rehearse(const char *method, const char *path, const json_t *body);
 /* A request with a precondition. After a 409, the error names `what` as changed. */
 json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
 			     const char *what);

@@ -176,29 +176,11 @@ const char *target_path(const char *target)
 	return !is_site_admin() && is_caller(target) ? "user" : owner_path(target);
 }
 
-void predict_permission(const char *path, const char *action)
-{
-	const char *reason;
-
-	if (!is_dry_run())
-		return;
-	reason = string_at(get(with_query(path, "include", "viewer")),
-			   format("viewer.actions.%s.reason", action));
-	if (reason != NULL)
-		fail("%s", reason);
-}
-
 void reject_immutable(const json_t *tag)
 {
 	if (string_at(tag, "fixed_by") != NULL)
 		fail("the tag %s is immutable under the rule %s and cannot be moved or deleted",
 		     text_at(tag, "name"), text_at(tag, "fixed_by"));
-}
-
-void predict_immutable(const json_t *tag)
-{
-	if (is_dry_run())
-		reject_immutable(tag);
 }
 
 const char *bare_digest(const char *text)

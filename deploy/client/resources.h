@@ -44,16 +44,8 @@ const char *package_path(const char *package);
 /* The path below which OWNER or OWNER/NAME has its settings; `user` for the caller. */
 const char *target_path(const char *target);
 
-/*
- * In a dry run, these fail if the registry would reject the change. A real run leaves the
- * decision to the registry. `action` is a key in the `viewer.actions` of the resource at
- * `path`.
- */
-void predict_permission(const char *path, const char *action);
-/* Fails if the tag is immutable, also in a real run. `tag` may be NULL. */
+/* Fails if the tag is immutable. */
 void reject_immutable(const json_t *tag);
-/* The same, but only in a dry run. */
-void predict_immutable(const json_t *tag);
 
 /* Adds "sha256:" to 12 or more hexadecimal digits. Returns NULL for other text. */
 const char *bare_digest(const char *text);

@@ -469,7 +469,7 @@ const struct command command_table[] = {
 	 "required; the --bind-password FILE can be `-`",
 	 directory_add,
 	 "--kind openldap or active_directory\n" DIRECTORY_OPTIONS
-	 "$ directory add ldaps://ldap.example.org --kind openldap --base-dn dc=example,dc=org"},
+	 "$ directory add ldaps://example.org --kind openldap --base-dn dc=example,dc=org"},
 	{"directory set ID [--url URL] [--base-dn DN] [--bind-dn DN] [--bind-password "
 	 "FILE] [--ca FILE] [--user-filter FILTER] [--login-attribute NAME] [--group-base-dn"
 	 " DN] [--group-filter FILTER] [--link-by-username STATE] [--sync-interval DURATION]"

@@ -50,6 +50,7 @@ struct request {
 	enum api_kind api_kind;
 	struct uri_query query;
 	struct route_match match;
+	bool dry_run;		     /* gateway/dry_run.h */
 	const char *base_url;	     /* the result of request_base_url(), once it was called */
 	struct repository_name repo; /* with a {name} or a {package_name} in the pattern */
 

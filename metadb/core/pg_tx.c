@@ -149,6 +149,15 @@ static int await_replication(const struct pg_tx *repeated)
 	return await_pg_routed(&tx->db->router, PG_WRITE, true, await_attempt, tx);
 }
 
+/* BEGIN turns the pipeline's implicit transaction, with its statements, into an explicit one.
+ */
+static void add_rollback(struct pg_tx *tx)
+{
+	assert(!tx->open && tx->count + 2 <= PG_STATEMENTS_MAX);
+	pg_tx_add(tx, "BEGIN");
+	pg_tx_add(tx, "ROLLBACK");
+}
+
 int await_pg_tx(struct pg_tx *tx)
 {
 	bool outage;
@@ -157,6 +166,8 @@ int await_pg_tx(struct pg_tx *tx)
 	if (tx->error != 0)
 		return tx->error;
 	assert(tx->count > 0 && !tx->ran);
+	if (tx->effect == PG_WRITE && task_caller()->dry_run)
+		add_rollback(tx);
 	tx->ran = true;
 	if (tx->open && tx->job != NULL) { /* it must continue on its connection */
 		rc = await_attempt(tx, NULL, &outage);

@@ -11,6 +11,8 @@
  * first error sticks: later calls do nothing and return it. With await_pg_begin() a transaction
  * is held open over several await_pg_tx(), for tasks that must look in between; it ends with
  * await_pg_commit(), or is rolled back when the arena is freed. Everything lives in the arena.
+ *
+ * In a task with task_caller()->dry_run, a write returns its results and is then rolled back.
  */
 #pragma once
 

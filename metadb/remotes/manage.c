@@ -4,6 +4,7 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
+#include "proto/async/task.h"
 
 static void read_page(void *out, struct pg_rows *r, int row)
 {
@@ -96,6 +97,8 @@ int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, 
 	do
 		rc = await_db_count(db, DB_WRITE("SELECT remote_delete(" ACTOR_SQL ", $5, $6)",
 						 who, id, purge));
-	while (rc == UNFINISHED);
+	while (rc == UNFINISHED && !task_caller()->dry_run);
+	if (rc == UNFINISHED) /* a dry run would repeat its first batch forever */
+		return 0;
 	return rc == HAS_PACKAGES ? ERR_CONFLICT : rc == MIRRORED ? ERR_PRECONDITION : rc;
 }

@@ -1,5 +1,6 @@
 """The command-line client, run by an account that cannot read the registry's directory: accounts, access and errors."""
 
+import functools
 import json
 import os
 import re
@@ -210,43 +211,77 @@ def test_inheriting_access_asks_before_it_deletes_roles(cluster, packhouse, owne
     assert packhouse.json("access", "list", package)["inherits"]
 
 
-def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner):
+def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner, server):
     def assert_rejected(message, *words, **variables):
-        assert message in packhouse.error(*words, "--dry-run", **variables)
-        packhouse.error(*words, "--yes", **variables)
+        error = packhouse.error(*words, "--dry-run", **variables)
+        assert message in error and message in packhouse.error(*words, "--yes", **variables), error
 
     org, package, other = owner.org, f"{owner.org}/app", cluster.new_user().login
+    admin = {"PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
     for tag in ("v1", "other"):
         push(owner, package, tag)
     packhouse("team", "add", f"{org}/core")
     packhouse("robot", "add", f"{org}/ci")
     packhouse("repo", "add", package)
+    packhouse("access", "grant", package, "read", "--team", "core")
+    packhouse("role", "grant", org, "read", "--team", "core")
+    hook = packhouse.json("webhook", "add", org, server.url, "--event", "quota")["id"]
     accepted = (["tag", "delete", package, "other"], ["tag", "set", package, "new", "v1"],
                 ["package", "delete", package], ["package", "visibility", package, "public"],
                 ["package", "transfer", package, owner.login], ["org", "remove", org],
-                ["team", "remove", f"{org}/core"], ["robot", "remove", f"{org}/ci"])
+                ["team", "remove", f"{org}/core"], ["robot", "remove", f"{org}/ci"], ["repo", "delete", package],
+                ["access", "revoke", package, "--team", "core"], ["role", "revoke", org, "--team", "core"],
+                ["webhook", "delete", org, hook], ["retention", "set", package, "--protect", "v*"])
     reader = cluster.new_token(owner.login, ["read:packages", "read:org"])
+    audit = functools.partial(cluster.query, "SELECT max(a.id) FROM audit a JOIN account u ON u.id = a.actor_id "
+                              "WHERE u.login = %s", owner.login)
+    before = packhouse("export", org, "--packages"), tags_of(packhouse, package), audit()
     for words in accepted:
-        assert packhouse(*words, "--dry-run").startswith("Dry run:")
+        done = packhouse.attempt(*words, "--dry-run")
+        assert done.stdout.startswith("Dry run:") and done.stderr == "", done
+    for words in accepted[:8]:
         assert_rejected("scope", *words, PACKHOUSE_TOKEN=reader)
-    for message, *words in (("scope to delete a tag.", "tag", "delete", package, "other", "--yes"),
-                            ("Deleting a tag needs", "tag", "delete", package, "other", "--dry-run"),
-                            ("scope to read the settings of a package.", "retention", "show", package),
+    assert "Dry run:" in packhouse("user", "delete", other, "--dry-run", **admin)
+    assert "has no dry run" in packhouse.error("api", f"dry-run/orgs/{org}/teams", "-f", "name=new")
+    assert before == (packhouse("export", org, "--packages"), tags_of(packhouse, package),
+                      audit())
+    for message, *words in (("scope to read the settings of a package.", "retention", "show", package),
                             ("does not have the scope admin:org (403)", "retention", "preview", org)):
         assert message in packhouse.error(*words, PACKHOUSE_TOKEN=reader)
     assert_rejected("delete:packages", "retention", "add", package, "old", "--untagged", "--keep", "1",
                     PACKHOUSE_TOKEN=cluster.new_token(owner.login, ["write:packages"]))
-    assert_rejected(f"only {other} can", "package", "transfer", package, other)
-    assert_rejected("site administrator", "user", "remove", other)
-    assert packhouse("repo", "remove", package, "--dry-run").startswith("Dry run:")
+    assert_rejected("(403)", "package", "transfer", package, other)
+    assert_rejected("(403)", "user", "remove", other)
+    assert_rejected("the only owner", "user", "delete", owner.login, **admin)
+    push(owner, f"{owner.login}/app", "1")
+    assert_rejected("already", "package", "transfer", package, owner.login)
+    packhouse("api", "manage/v1/read-only", "-F", "enabled=true", **admin)
+    try:
+        assert_rejected("read-only", "webhook", "delete", org, hook)
+    finally:
+        packhouse("api", "manage/v1/read-only", "-F", "enabled=false", **admin)
 
     packhouse("retention", "set", package, "--immutable", "v*", "--yes")
     for words in (["tag", "delete", package, "v1"], ["tag", "set", package, "v1", "other"],
                   ["package", "delete", package]):
-        assert_rejected("the tag v1 is immutable under the rule v*", *words)
+        assert_rejected("immutable", *words)
     packhouse("package", "link", package, "app")
     packhouse("access", "inherit", package, "on", "--yes")
     assert_rejected("inherits access", "access", "revoke", package, "--team", "core")
+
+
+def test_dry_run_warns_if_the_registry_cannot_check_it(packhouse, server):
+    for path in "users/ada/packages/container/app/visibility", "user":
+        server.responses[f"/api/v3/dry-run/{path}"] = (404, {}, {})
+    done = packhouse.attempt("package", "visibility", "ada/app", "public", "--dry-run", PACKHOUSE_URL=server.url,
+                             PACKHOUSE_TOKEN="token")
+    assert done.returncode == 0 and "the dry run cannot check" in done.stderr
+
+
+def test_progress_shows_bytes_and_remaining_time(packhouse):
+    lines = packhouse("progress", "disk", stdin="0 0 0\n1500000 1 4\nnan -1 1e999\n9 5 4\n").split("\x1b[K")
+    assert re.fullmatch(r"\sdisk \[===== {15}\] 25% 1.5 MB, .*B/s, \d+ \w+ left", lines[1])
+    assert lines[2].strip() == "disk 0 B" and " 99% " in lines[3]
 
 
 def test_join_reports_a_demotion(cluster, packhouse, owner):

@@ -182,7 +182,7 @@ def test_image_references_and_bare_digests_are_accepted(cluster, packhouse, owne
     for reference in (f"{package}:1", f"{host}/{package}:1", f"{package}@{digest}", f"{package}:ignored@{digest}"):
         assert packhouse.json("version", "view", reference)["name"] == digest
     for incomplete in (package, f"{host}/{package}", f"{package}:"):
-        assert "VERSION is missing" in packhouse.error("version", "view", incomplete)
+        assert re.search("version latest of|digest is empty", packhouse.error("version", "view", incomplete))
     for too_short in (digest[:12], "abcdef1"):
         assert "at least 7 hexadecimal digits" in packhouse.error("version", "view", package, too_short)
     assert "is not in the registry" in packhouse.error("package", "delete", f"other.invalid/{package}", "--yes")

@@ -108,7 +108,7 @@ def test_image_reports_and_find(packhouse, owner, scanner):
     assert "--severity" in packhouse.error("image", "vulnerabilities", image, "--severity", "bad")
     assert [one["name"] for one in packhouse.json("image", "components", image, "--search", "bas")] == ["bash"]
     assert json.loads(packhouse("image", "sbom", image))["bomFormat"] == "CycloneDX"
-    assert "VERSION" in packhouse.error("image", "sbom", package)
+    assert "the version latest of" in packhouse.error("image", "sbom", package)
 
     for words, count in (("cve-2021-44228 --tagged", 1), ("ELSA-2021-1 --vulnerability", 1), ("bash --running", 0),
                          ("log4j-core --below 2.17.0 --type java-archive", 1), ("log4j-core --below 2.9", 0)):
@@ -206,7 +206,8 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     enroll(cluster, owner.org, member.login)
     for words in (("policy", "delete", owner.org), ("signer", "remove", owner.org, "ci")):
         assert "owner" in packhouse.error(*words, "--dry-run", PACKHOUSE_TOKEN=member.token)
-    assert "policy" in packhouse.error("signer", "remove", owner.org, "release", "--yes")
+    for option in ("--dry-run", "--yes"):
+        assert "policy" in packhouse.error("signer", "remove", owner.org, "release", option)
     assert "--yes" in packhouse.error("policy", "delete", owner.org)
     packhouse("policy", "delete", owner.org, "--dry-run")
     packhouse("policy", "delete", owner.org, "--yes")

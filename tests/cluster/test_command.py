@@ -84,7 +84,7 @@ def test_logs_are_merged_chronologically(packhouse, names):
     (["usr"], "there is no command usr"),
     (["stauts"], "Did you mean `packhouse status`?"),
     (["user", "make", "x"], "there is no command user make"),
-    (["user"], "user must be followed by one of: add demote list"),
+    (["user"], "user must be followed by one of: add delete demote list"),
     (["user", "add"], "USERNAME is missing; usage: packhouse user add USERNAME"),
     (["user", "add", "a", "b"], "unexpected argument b; usage:"),
     (["user", "add", "a", "--mail", "x"], "unknown option --mail; usage:"),

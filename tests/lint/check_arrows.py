@@ -117,6 +117,7 @@ FOREIGN = [
     (r"curl/.*", r"proto/outgoing/outgoing_private\.h|deploy/client/(http|url|commands/pods)\.c"
                  r"|deploy/scanner/registry\.c"),
     (r"jansson\.h", r"(gateway|metadb|proto/(json|oidc)|storage/bucket|deploy/(client|scanner|reference))/.*|tests/.*"),
+    (r"jq\.h", r"deploy/client/filter\.c"),
     (r"yaml\.h", r"deploy/client/apply/yaml\.c"),
     (r"ldap\.h|lber\.h|openldap\.h", r"metadb/directory/(session|syntax)\.c"),
     (r"expat\.h", r"storage/bucket/xml\.c"),

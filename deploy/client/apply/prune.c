@@ -179,7 +179,7 @@ static const char *reason_to_keep(struct object *o)
 	    object_at(kind_named("users"), NULL, o->name)->at == NULL)
 		return "only a declared user's suspension is lifted";
 	if (kind_is(o->kind, "cache") && json_is_true(member(o->live, "has_packages")))
-		return "it has packages; see `packhouse remote remove --purge`";
+		return "it has packages; see `packhouse remote delete --purge`";
 	if (kind_is(o->kind, "teams") && has_remaining_child(o))
 		return "it has a child team that stays";
 	if (kind_is(o->kind, "sso") && o->parent->at == NULL &&

@@ -167,7 +167,6 @@ static void change_roles(const char *role)
 		usage_error("give --user, --team or --actions");
 	path = package_path(operand(0));
 	package = get(path);
-	predict_permission(path, "settings");
 	for (size_t i = 0; i < invocation.args.option_count; i++) {
 		struct holder *h = &holders[count];
 
@@ -184,6 +183,8 @@ static void change_roles(const char *role)
 		fail("there is no role to revoke; `packhouse access check %s USERNAME` shows "
 		     "where a user's access comes from",
 		     operand(0));
+	for (const struct holder *h = holders; h < holders + count; h++)
+		rehearse("DELETE", format("%s/access/%s", path, h->path), NULL);
 	if (role == NULL)
 		confirm(NULL, "The access of %s to %s will be revoked.", names, operand(0));
 	for (const struct holder *h = holders; h < holders + count; h++) {
@@ -248,10 +249,10 @@ void access_inherit(void)
 		set_hint("While the package inherits access, only the admins of its "
 			 "repository and the owners of the namespace are package admins. "
 			 "Ask one of them to run this command.");
-	predict_permission(path, "settings");
 	if (inherit && string_at(package, "repository.full_name") == NULL)
 		fail("%s is not linked to a repository; run `packhouse package link` first",
 		     operand(0));
+	rehearse("PUT", format("%s/access/inherit", path), pack("{sb}", "inherit", inherit));
 	if (inherit == inherited) {
 		if (is_dry_run())
 			confirm(NULL, "Inherited access is already %s.", operand(1));

@@ -100,6 +100,7 @@ void delegation_revoke(void)
 	json_t *ids = given_ids();
 	const json_t *named = find_delegations(ids);
 
+	rehearse("POST", format("%s/revoke", delegations_path()), pack("{sO}", "ids", ids));
 	if (option("--json") == NULL)
 		show_delegations(named);
 	confirm(named, "%s will be permanently revoked.",

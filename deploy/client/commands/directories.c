@@ -213,6 +213,7 @@ void directory_remove(void)
 	const char *path = directory_path();
 	const json_t *directory = get(path);
 
+	rehearse("DELETE", path, NULL);
 	confirm(directory,
 		"The users of %s will be signed out and lose their mapped roles. Their "
 		"accounts and tokens remain, and are no longer suspended when they leave.",

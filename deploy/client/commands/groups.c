@@ -90,12 +90,14 @@ void group_unmap(void)
 	if (found == NULL)
 		fail("the group %s is not mapped to %s; see `packhouse group list`", operand(0),
 		     or_else(operand(1), "the site administrator role"));
+	path = format("%s/%s", path, text_at(found, "id"));
+	rehearse("DELETE", path, NULL);
 	confirm(found,
 		"The users in the group %s (%s known) will lose the role %s that it grants.",
 		operand(0), text_at(found, "users_count"),
 		as_member_role(member(found, "role")));
-	show_result(request("DELETE", format("%s/%s", path, text_at(found, "id")), NULL),
-		    "deleted the mapping of the group %s", operand(0));
+	show_result(request("DELETE", path, NULL), "deleted the mapping of the group %s",
+		    operand(0));
 }
 
 void group_show(void)

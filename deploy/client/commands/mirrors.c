@@ -74,13 +74,15 @@ void mirror_set(void)
 
 void mirror_remove(void)
 {
+	const char *path;
 	const json_t *mirror = find_mirror(operand(0));
 
 	if (mirror == NULL)
 		fail("there is no mirror of %s; `packhouse mirror list` shows the hosts",
 		     operand(0));
+	path = format(MIRRORS "/%s", encoded(operand(0)));
+	rehearse("DELETE", path, NULL);
 	confirm(mirror, "Images of %s will no longer be served from %s.", operand(0),
 		mirror_source(mirror));
-	show_result(request("DELETE", format(MIRRORS "/%s", encoded(operand(0))), NULL),
-		    "deleted the mirror of %s", operand(0));
+	show_result(request("DELETE", path, NULL), "deleted the mirror of %s", operand(0));
 }

@@ -119,7 +119,7 @@ void org_remove(void)
 {
 	const char *path = org_path(operand(0));
 
-	predict_permission(path, "manage");
+	rehearse("DELETE", path, NULL);
 	confirm(get(path),
 		"The organization %s and all of its packages will be permanently deleted.",
 		operand(0));
@@ -177,7 +177,7 @@ void team_remove(void)
 {
 	const char *path = named_team();
 
-	predict_permission(path, "manage");
+	rehearse("DELETE", path, NULL);
 	confirm(get(path),
 		"The team %s will be deleted, and its members will lose the access that it "
 		"grants.",

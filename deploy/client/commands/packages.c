@@ -132,7 +132,7 @@ void package_visibility(void)
 	if (!is_public && !equal(visibility, "private") && !equal(visibility, "internal"))
 		usage_error("%s: expected private, internal or public", visibility);
 	path = package_path(operand(0));
-	predict_permission(path, format("make_%s", visibility));
+	rehearse("PUT", format("%s/visibility", path), pack("{ss}", "visibility", visibility));
 	if (is_public || is_dry_run())
 		confirm(get(path), "The package %s will be %s.", operand(0),
 			is_public ? "public: anyone will be able to pull it" : visibility);
@@ -173,25 +173,15 @@ void package_transfer(void)
 {
 	const char *path = package_path(operand(0));
 	const json_t *package = get(path);
-	const char *destination = owner_path(operand(1));
+	const json_t *body = pack("{ss}", "new_owner", operand(1));
 
-	predict_permission(path, "settings");
-	if (strncmp(destination, "orgs/", strlen("orgs/")) == 0)
-		predict_permission(destination, "create_package");
-	else if (is_dry_run() && !is_caller(operand(1)))
-		fail("only %s can transfer a package to the user %s", operand(1), operand(1));
+	owner_path(operand(1)); /* fails if there is no such account */
+	rehearse("POST", format("%s/transfer", path), body);
 	confirm(package,
 		"The package %s will be transferred to %s, and you may lose access to it.",
 		operand(0), operand(1));
-	package = request("POST", format("%s/transfer", path),
-			  pack("{ss}", "new_owner", operand(1)));
+	package = request("POST", format("%s/transfer", path), body);
 	show_result(package, "transferred %s to %s", operand(0), package_name(package));
-}
-
-static bool is_immutable(const json_t *tag, const void *unused)
-{
-	(void)unused;
-	return string_at(tag, "fixed_by") != NULL;
 }
 
 void package_delete(void)
@@ -199,9 +189,7 @@ void package_delete(void)
 	const char *path = package_path(operand(0));
 	const json_t *package = get(path);
 
-	predict_permission(path, "delete");
-	if (is_dry_run())
-		predict_immutable(find_first(format("%s/tags", path), is_immutable, NULL));
+	rehearse("DELETE", path, NULL);
 	confirm(package, "The package %s and its %s will be deleted.", package_name(package),
 		counted((size_t)json_integer_value(member(package, "version_count")),
 			"version"));

@@ -126,17 +126,6 @@ void policy_set(void)
 	warn_if_ineffective(policy);
 }
 
-/* Members can read an organization's policy and signers, but only owners can change them. */
-static void predict_change(void)
-{
-	const char *path = target_path(operand(0));
-
-	if (strchr(operand(0), '/') != NULL)
-		predict_permission(path, "settings");
-	else if (has_prefix(path, "orgs/"))
-		predict_permission(path, "manage");
-}
-
 void policy_delete(void)
 {
 	const char *path = policy_path();
@@ -144,7 +133,7 @@ void policy_delete(void)
 
 	if (equal(string_at(policy, "mode"), "off"))
 		fail("%s has no pull policy", operand(0));
-	predict_change();
+	rehearse("DELETE", path, NULL);
 	confirm(policy, "The pull policy of %s will be deleted with its %s.", operand(0),
 		counted(json_array_size(member(policy, "exceptions")), "exception"));
 	show_result(request("DELETE", path, NULL), "deleted the pull policy of %s", operand(0));
@@ -168,7 +157,7 @@ void policy_end_grace(void)
 
 	if (string_at(grace, "until") == NULL)
 		fail("%s has no pull policy with a grace period", operand(0));
-	predict_change();
+	rehearse("DELETE", path, NULL);
 	confirm(grace,
 		"The pull policy of %s will refuse the images that it would serve until %s. "
 		"`packhouse policy violations %s` lists them.",
@@ -258,7 +247,7 @@ void signer_remove(void)
 {
 	const char *path = existing_signer_path();
 
-	predict_change();
+	rehearse("DELETE", path, NULL);
 	confirm(get(path), "Signatures of the signer %s will no longer be trusted.",
 		operand(1));
 	show_result(request("DELETE", path, NULL), "deleted the signer %s of %s", operand(1),

@@ -38,7 +38,8 @@ static void show_quota(const json_t *quota)
 				   {"Warning at", "warn_size", as_size_limit},
 				   {"Version limit", "versions", as_count_limit}));
 	if (exceeds(quota, "size"))
-		notice("packhouse: warning: %s is over its size limit, so pushes that add data are rejected",
+		notice("packhouse: warning: %s is over its size limit, so pushes that "
+		       "add data are rejected",
 		       operand(0));
 	else if (exceeds(quota, "warn_size"))
 		notice("packhouse: warning: %s is over its warning size", operand(0));

@@ -13,7 +13,7 @@
 #define POLL_MIN_MS 100
 #define POLL_MAX_MS 5000
 
-/* The options of `remote add` and `remote update` that map to one field each. */
+/* The options of `remote add` and `remote set` that map to one field each. */
 static const struct {
 	const char *option, *field;
 	enum {
@@ -266,7 +266,7 @@ static bool create_organization(const char *name)
 	if (option("--team") != NULL && !equal(option("--team"), "none"))
 		fail("--team: the new organization %s has no teams. Create the cache "
 		     "without --team, then run `packhouse team add %s/%s` and "
-		     "`packhouse remote update %s ID --team %s`",
+		     "`packhouse remote set %s ID --team %s`",
 		     name, name, option("--team"), name, option("--team"));
 	owner = text_at(owner != NULL ? find_user(owner) : caller(), "login");
 	request("POST", "admin/organizations", pack("{ss ss}", "login", name, "admin", owner));
@@ -505,9 +505,10 @@ void remote_remove(void)
 		     mirror);
 	if (!purge && json_is_true(member(remote, "has_packages")))
 		fail("the cache has packages; add --purge to delete them permanently");
+	path = with_query(path, "purge", purge ? "true" : NULL);
+	rehearse("DELETE", path, NULL);
 	confirm(remote, "The %s%s %s of %s for %s will be deleted%s.", text_at(remote, "mode"),
 		is_cache(remote) ? "" : " rule", operand(1), operand(0), text_at(remote, "url"),
 		purge ? ", and all of its packages will be permanently deleted" : "");
-	show_result(request("DELETE", with_query(path, "purge", purge ? "true" : NULL), NULL),
-		    "deleted the remote %s", operand(1));
+	show_result(request("DELETE", path, NULL), "deleted the remote %s", operand(1));
 }

@@ -212,10 +212,7 @@ void repo_remove(void)
 		set_hint("Only the repository's admins can delete it. Set PACKHOUSE_TOKEN, or "
 			 "run `packhouse login URL`.");
 	repository = get(path);
-	if (is_dry_run() &&
-	    !(json_is_true(member(repository, "permissions.admin")) && has_scope("repo")))
-		fail("deleting %s requires the admin role on it and the scope repo",
-		     operand(0));
+	rehearse("DELETE", path, NULL);
 	confirm(repository,
 		"The repository %s will be deleted, and its packages will be unlinked.",
 		operand(0));

@@ -329,9 +329,7 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 			     as_duration(pack("I", (json_int_t)now.longest_age)),
 			     strchr(operand(0), '/') != NULL ? "the namespace" : "a package");
 	}
-	if (is_dry_run() && json_array_size(member(changes, "rules")) > 0 && !is_site_admin() &&
-	    !has_scope("delete:packages"))
-		fail("saving retention rules requires the scope delete:packages");
+	rehearse("PUT", path, changes);
 	json_object_set(trial, "at", pack("s", time_from_now(ms + 60000)));
 	later = preview(path, trial).images;
 	if (option("--json") == NULL && json_array_size(later) > 0)

@@ -62,6 +62,7 @@ static bool is_selected(const json_t *role, const void *selected)
 
 void role_revoke(void)
 {
+	const char *path;
 	const json_t *selected = selected_role(),
 		     *role = find_first(roles_path(), is_selected, selected);
 	const char *grantee = describe_grantee(selected),
@@ -71,8 +72,10 @@ void role_revoke(void)
 		fail("the %s has no role on %s; `packhouse role list %s` shows the "
 		     "patterns",
 		     grantee, packages, operand(0));
+	path = format("%s/%s", roles_path(), text_at(role, "id"));
+	rehearse("DELETE", path, NULL);
 	confirm(role, "The %s will lose the %s role on %s.", grantee, text_at(role, "role"),
 		packages);
-	request("DELETE", format("%s/%s", roles_path(), text_at(role, "id")), NULL);
+	request("DELETE", path, NULL);
 	show_result(NULL, "revoked the role of %s on %s", grantee, packages);
 }

@@ -49,20 +49,22 @@ void scanner_add(void)
 
 void scanner_remove(void)
 {
+	const char *path;
 	json_t *scanners = member(get(SCANNERS), "scanners"), *scanner;
 	size_t i;
 
 	json_array_foreach(scanners, i, scanner) {
 		if (!equal(string_at(scanner, "name"), operand(0)))
 			continue;
+		path = format(SCANNERS "/%s", text_at(scanner, "id"));
+		rehearse("DELETE", path, NULL);
 		confirm(scanner, "The token of the scanner %s will stop working.%s", operand(0),
 			json_array_size(scanners) > 1
 				? ""
 				: " It is the last scanner, so policies that require a scan "
 				  "or a signature will refuse new images.");
-		show_result(
-			request("DELETE", format(SCANNERS "/%s", text_at(scanner, "id")), NULL),
-			"deleted the scanner %s", operand(0));
+		show_result(request("DELETE", path, NULL), "deleted the scanner %s",
+			    operand(0));
 		return;
 	}
 	fail("there is no scanner %s; `packhouse scanner list` shows the names", operand(0));

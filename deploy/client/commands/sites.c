@@ -25,20 +25,22 @@ void site_list(void)
 
 void site_remove(void)
 {
+	const char *path;
 	json_t *sites = member(get(SITES), "sites"), *site;
 	size_t i;
 
 	json_array_foreach(sites, i, site) {
 		if (!equal(string_at(site, "name"), operand(0)))
 			continue;
+		path = format(SITES "/%s", encoded(operand(0)));
+		rehearse("DELETE", path, NULL);
 		confirm(site,
 			"Cleanup will no longer wait for the pull counts of the site %s.%s",
 			operand(0),
 			json_is_true(member(site, "silent"))
 				? ""
 				: " It will register again unless its gateways are stopped.");
-		show_result(request("DELETE", format(SITES "/%s", encoded(operand(0))), NULL),
-			    "removed the site %s", operand(0));
+		show_result(request("DELETE", path, NULL), "removed the site %s", operand(0));
 		return;
 	}
 	fail("there is no site %s; `packhouse site list` shows the names", operand(0));

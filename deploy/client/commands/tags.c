@@ -66,10 +66,7 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version,
 	json_t *body = pack("{ss ss*}", "digest", to, "base_digest",
 			    if_unchanged ? or_else(from, "") : NULL);
 
-	if (is_dry_run())
-		predict_permission(package_path(operand(0)), "push");
-	if (moves)
-		predict_immutable(tag);
+	rehearse("PUT", path, body);
 	if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
@@ -171,14 +168,8 @@ void tag_delete(void)
 		show_result(tags, "there is nothing to delete in %s", operand(0));
 		return;
 	}
-	/* This dry run ignores download counts, as tags do. */
-	if (is_dry_run()) {
-		set_hint(
-			"Deleting a tag needs the same role and scopes as deleting a package.");
-		request("POST", format("%s/versions/delete", package),
-			pack("{sb s[O*]}", "dry_run", true, "ids",
-			     member(json_array_get(tags, 0), "version_id")));
-	}
+	json_array_foreach(tags, i, tag)
+		rehearse("DELETE", tag_path_in(package, text_at(tag, "name")), NULL);
 	set_hint("Nothing was deleted.");
 	json_array_foreach(tags, i, tag)
 		reject_immutable(tag);

@@ -149,7 +149,7 @@ void robot_remove(void)
 	const char *path = robot_path(robot_name());
 	const json_t *robot = get(path);
 
-	predict_permission(org_path(robot_name().owner), "manage");
+	rehearse("DELETE", path, NULL);
 	confirm(robot, "The robot %s will be deleted, and its tokens will be revoked.",
 		text_at(robot, "login"));
 	show_result(request("DELETE", path, NULL), "deleted the robot %s",

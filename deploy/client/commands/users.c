@@ -101,9 +101,7 @@ void user_demote(void)
 
 void user_remove(void)
 {
-	if (is_dry_run() && !is_site_admin())
-		fail("deleting a user requires a site administrator's token with the scope "
-		     "site_admin");
+	rehearse("DELETE", format("admin/users/%s", user_segment(operand(0))), NULL);
 	confirm(find_user(operand(0)),
 		"The user %s and all of the user's packages will be permanently deleted.",
 		operand(0));

@@ -55,6 +55,7 @@ void webhook_remove(void)
 	const char *path = hook_path();
 	const json_t *hook = get(path);
 
+	rehearse("DELETE", path, NULL);
 	confirm(hook, "The webhook %s to %s will be deleted.", operand(1),
 		text_at(hook, "config.url"));
 	show_result(request("DELETE", path, NULL), "deleted the webhook %s", operand(1));

@@ -311,6 +311,7 @@ void kubernetes_remove(void)
 	if (try_get(format("%s/sign-in", issuer_path(cluster))) != NULL)
 		fail("users sign in through the issuer %s; edit it at %s",
 		     text_at(cluster, "issuer"), issuer_path(cluster));
+	rehearse("DELETE", issuer_path(cluster), NULL);
 	confirm(cluster,
 		"The issuer %s with the audience %s will be deleted. Nodes that still "
 		"send its tokens can no longer pull any image, even a public one.",

@@ -151,6 +151,8 @@ int api_tag_put(struct request *rq)
 		return await_reject_immutable_tag(rq, &name, 1, put.digest);
 	if (rc < 0)
 		return reply_failure(rq, rc, "setting a tag");
+	if (rq->dry_run) /* there may be no tag to read */
+		return reply(rq, 204);
 	return await_tag_reply(rq, rc == TAG_CREATED ? 201 : 200);
 }
 
