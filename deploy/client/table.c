@@ -5,8 +5,6 @@
 
 #include "deploy/client/handlers.h"
 
-#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
-
 /* Options that several commands share. */
 #define REMOTE_OPTIONS                                                                     \
 	"--login a file with USERNAME:PASSWORD, or `-` to be asked for them\n"             \

@@ -117,6 +117,7 @@ void policy_set(void)
 		json_object_set(policy, "mode", pack("s", option("--mode")));
 	}
 	if (is_dry_run()) {
+		rehearse("PUT", path, policy);
 		preview_policy(path, policy);
 		return;
 	}

@@ -358,7 +358,7 @@ void remote_test(void)
 		return;
 	}
 	if (option("--json") != NULL)
-		print_line("%s", as_json(result));
+		print_json(result);
 	fail("the test failed: %s",
 	     or_else(string_at(result, "message"), text_at(result, "state")));
 }

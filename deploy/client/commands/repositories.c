@@ -135,7 +135,7 @@ static void add_with_sync(struct full_name name, json_t *settings, json_t *teams
 	all = export_repositories(name.owner);
 	json_array_foreach(all, i, repository)
 		if (equal(string_at(repository, "name"), name.name))
-			print_line("%s", as_json(repository));
+			print_json(repository);
 }
 
 /* Validates a role for `holder`, and adds the request that grants it to `grants`. */
