@@ -1,5 +1,6 @@
 """The chart with a MinIO server on this machine. The tests follow one another on one release."""
 
+import json
 import os
 import secrets
 
@@ -53,8 +54,12 @@ def upload_dump(release):
 
 def check_recovery_from_the_bucket(operator, release):
     upload_dump(release)
-    (operator.directory / "values.yaml").write_text(call("helm", "get", "values", "packhouse", "-n", release.namespace,
-                                                         "-o=yaml"))
+    name = ("packhouse", "-n", release.namespace)
+    # Without a revision, Helm would return the values of a failed upgrade.
+    [revision] = [one["revision"] for one in json.loads(call("helm", "history", *name, "-o=json"))
+                  if one["status"] == "deployed"]
+    values = call("helm", "get", "values", *name, f"--revision={revision}", "-o=yaml")
+    (operator.directory / "values.yaml").write_text(values)
     operator.lose_and_recover_namespace()
     release.pull_images(*TAGS)
     wait_for("pushes did not resume", lambda: release.ask("push", secrets.token_hex()) == "push 201", PATIENCE)
