@@ -174,7 +174,6 @@ await tests({
 				await page.selectOption("[aria-label='Preview as of']", "30");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=0 images would be deleted"); // each is the last of its package
-				assert.match(await words(page), /Matching images that are kept: \d as the last tagged version/);
 				await page.fill("#protect", "a b*c d%");
 				await page.click("main button:text-is('Save')");
 				await page.waitForSelector("main .wrong >> text=letters, digits");
@@ -217,6 +216,7 @@ await tests({
 				await page.selectOption("[aria-label='Preview as of']", "7");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=/3\\d images would be deleted/"); // other programs may have deleted and restored some
+				assert.match(await words(page), /Matching images that are kept:.* 3 among the newest/);
 				await page.click("text=Images that would be kept");
 				assert.match(await words(page), /v39\s+Kept by “few”: among the newest/);
 				assert.match(await words(page), /v20\s+Would be deleted by “few”/);
@@ -255,6 +255,7 @@ await tests({
 				assert.match(await words(page, "dialog"), /Restored; protected for 7 days/);
 				assert.deepEqual(await layoutFaults(page), []);
 				await Promise.all([page.waitForEvent("load"), page.click("dialog tr:has-text('edge') button")]);
+				await call("DELETE", `${many}/holds/restored`); // other programs clean up this package
 				await go(page, "/settings/retention");
 				await page.click("text=Clusters that hold images");
 				assert.match(await words(page, "dialog tbody"), /edge\s+Renewed/);
