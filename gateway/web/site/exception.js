@@ -1,6 +1,6 @@
 // The dialog for an exception of a pull policy. The policy form and a version's page load it on demand.
-import {api, el, field, fieldError, showDialog, showInfo, showToast, t} from "./core.js";
-import {policyBody, splitList} from "./policy_document.js";
+import {api, el, field, fieldError, showDialog, showInfo, showToast, splitList, t} from "./core.js";
+import {policyBody} from "./policy_document.js";
 
 /** @typedef {Api.PolicyException} Exception */
 

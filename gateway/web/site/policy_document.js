@@ -4,8 +4,3 @@
 export function policyBody(policy) {
 	return Object.fromEntries(Object.entries(policy).filter(([key]) => key !== "pending"));
 }
-
-/** @param {string} text names or patterns, separated by commas or spaces */
-export function splitList(text) {
-	return text.split(/[\s,，]+/).filter(Boolean);
-}

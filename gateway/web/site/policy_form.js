@@ -19,10 +19,11 @@ import {
 	settingRow,
 	showDialog,
 	showToast,
+	splitList,
 	t,
 	table,
 } from "./core.js";
-import {policyBody, splitList} from "./policy_document.js";
+import {policyBody} from "./policy_document.js";
 
 /** @typedef {{mayChange: boolean, ofOwner: boolean, signersPath: string}} Options */
 /** @typedef {Api.PolicyWorkflow} Workflow */
