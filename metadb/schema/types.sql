@@ -68,3 +68,8 @@ CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, config text, l
 
 -- Refers to one copy of a document in vex_document.
 CREATE TYPE vex_copy AS (manifest_id bigint, hash bytea, retracts boolean, pushed_at timestamptz);
+
+-- A row of security_summaries(). counts: the vulnerabilities by severity, critical ones first.
+CREATE TYPE package_summary AS (package_id bigint, counts integer[], images integer, scanned integer, signed integer,
+	refused integer, violating integer, running integer, in_use integer, critical_in_use integer, truncated boolean,
+	changed boolean);

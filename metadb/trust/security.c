@@ -22,12 +22,13 @@ int await_security_vulnerabilities(struct metadb *db, struct arena *a,
 				   const struct security_scope *s,
 				   const struct security_filter *f, const char **out)
 {
-	return await_db_text(
-		db, a,
-		DB_READ("SELECT body::text FROM security_vulnerabilities(" SCOPE_SQL
-			", $6, $7, $8, $9)",
-			SCOPE(s), f->severities, f->in_use, f->part.offset, f->part.limit),
-		out);
+	return await_db_text(db, a,
+			     DB_READ("SELECT body::text FROM summaries_vulnerabilities("
+				     "security_summary_list(" SCOPE_SQL ")"
+				     ", $6, $7, $8, $9)",
+				     SCOPE(s), f->severities, f->in_use, f->part.offset,
+				     f->part.limit),
+			     out);
 }
 
 int await_security_images(struct metadb *db, struct arena *a, const struct security_scope *s,

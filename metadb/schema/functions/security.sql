@@ -69,7 +69,7 @@ END $$;
 --
 -- To bound the work, it reads the 2,000 worst packages, and at most 200,000 of their vulnerabilities in equal shares.
 -- `truncated_at` is the highest severity of which it may have missed something.
-CREATE OR REPLACE FUNCTION security_vulnerabilities(p_reader package_query, p_public boolean, p_severities integer,
+CREATE OR REPLACE FUNCTION summaries_vulnerabilities(p_summaries package_summary[], p_severities integer,
 	p_in_use boolean, p_offset bigint, p_limit bigint, OUT body jsonb, OUT counts integer[])
 LANGUAGE plpgsql STABLE SET work_mem = '32MB' AS $$
 DECLARE
@@ -77,7 +77,7 @@ DECLARE
 BEGIN
 	WITH affected AS MATERIALIZED (
 		SELECT x.*, row_number() OVER (ORDER BY x.counts DESC, x.package_id) AS place
-		FROM security_summaries(p_reader, p_public) x
+		FROM unnest(p_summaries) x
 		WHERE (x.counts > '{0,0,0,0,0}' OR x.truncated) AND (x.in_use > 0 OR NOT p_in_use)),
 	shares AS MATERIALIZED (
 		SELECT a.*, CASE WHEN a.place > most_packages THEN 0
@@ -117,13 +117,19 @@ BEGIN
 	INTO body, counts;
 END $$;
 
+CREATE OR REPLACE FUNCTION security_summary_list(p_reader package_query, p_public boolean) RETURNS package_summary[]
+LANGUAGE sql STABLE SET work_mem = '32MB' AS $$
+	SELECT ARRAY(SELECT ROW(x.*)::package_summary FROM security_summaries(p_reader, p_public) x)
+$$;
+
 -- GET /security. The gateway replaces `organization` with the URL of the package's page.
 CREATE OR REPLACE FUNCTION security_overview(p_reader package_query, p_public boolean, p_stale interval) RETURNS jsonb
 LANGUAGE plpgsql STABLE SET work_mem = '32MB' AS $$
 DECLARE
-	worst record := security_vulnerabilities(p_reader, p_public, 0, false, 0, 10);
+	summaries package_summary[] := security_summary_list(p_reader, p_public);
+	worst record := summaries_vulnerabilities(summaries, 0, false, 0, 10);
 BEGIN
-	RETURN (WITH x AS MATERIALIZED (SELECT * FROM security_summaries(p_reader, p_public))
+	RETURN (WITH x AS MATERIALIZED (SELECT * FROM unnest(summaries))
 		SELECT jsonb_build_object('scanner', EXISTS (SELECT FROM scanner),
 			'stale', coalesce((SELECT max(s.database_built_at) FROM scanner s) < now() - p_stale, false),
 			'pending', coalesce(bool_or(x.changed), false) OR security_queued(p_reader, p_public),
