@@ -128,7 +128,7 @@ const asOwner = {
 			await reloadUntil(page, OVERVIEW, /Signed\s+Refused/);
 			for (const address of [OVERVIEW, `${PACKAGE}/app/versions`]) {
 				await go(page, address);
-				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high\s+Signed\s+Refused/);
+				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high, 22 low\s+Signed\s+Refused/);
 				assert.match(await tagRow(page, "built"), /Scan failed/);
 				assert.match(await tagRow(page, "new"), /Not scanned/);
 				assert.match(await tagRow(page, "old"), /Partly scanned\s+Outdated data/);
