@@ -93,6 +93,7 @@ function dataFacts(entry) {
 		changed = ["role", "visibility", "name"].find(key => key in data),
 		/** @type {Record<string, any>} */
 		previous = typeof before === "string" && changed ? {[changed]: before} : (before ?? {}),
+		/** @type {Record<string, any>} */
 		fields = {owner, package: owner && entry.package, ...data, ...entry.names, ...(slug ? {team: slug} : {}), .../** @type {object} */ (entry.workflow?.claims)};
 	return Object.entries(fields).map(([key, value]) => {
 		const old = previous[key],
