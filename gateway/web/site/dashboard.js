@@ -111,10 +111,11 @@ function charts(days, list) {
 function recentPushes(pushes, named, list) {
 	const row = (/** @type {Api.DashboardPush} */ push) => {
 		const [owner, ...path] = push.package.split("/"),
-			name = path.join("/");
+			name = path.join("/"),
+			version = new URL(push.html_url).pathname;
 		const link = el(
 			"a",
-			{class: "name", href: `/${push.package}`},
+			{class: "name", href: `${version.split("/", 5).join("/")}/package/${encodeURIComponent(name)}`},
 			named && el("span", {class: "owner"}, `${owner}/`),
 			el("bdi", null, name),
 		);
@@ -122,7 +123,7 @@ function recentPushes(pushes, named, list) {
 			"tr",
 			{"data-row": true},
 			el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(push.kind), link)),
-			el("td", {class: "newest"}, tagChips(push.tags, new URL(push.html_url).pathname)),
+			el("td", {class: "newest"}, tagChips(push.tags, version)),
 			el("td", {class: "minor"}, push.pusher),
 			el("td", {class: "time"}, ago(push.pushed_at, "short")),
 		);

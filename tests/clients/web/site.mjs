@@ -61,7 +61,7 @@ await tests({
 		);
 		await open(async page => {
 			await go(page, `/search?q=${org}/`);
-			assert.match(await words(page, "tbody"), new RegExp(`^${org}/web\\s+\\S+\\s+Public[^/]*$`));
+			assert.match(await words(page, "tbody"), new RegExp(`^${org}/web\\s+Public[^/]*$`));
 		});
 	},
 
