@@ -1,6 +1,7 @@
 // Lists of images across packages: the results of an inventory search, and the violations of a pull policy.
 import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
 import {exportButton} from "./csv.js";
+import {violationText} from "./reason.js";
 import {policyBadge, severityBadge} from "./trust_marks.js";
 
 const ROWS = 100;
@@ -76,7 +77,7 @@ function matchTable(request, {heading, details, empty, above}) {
 export function violationDetails({policy}) {
 	return [
 		policyBadge(policy.state),
-		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, one.message), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
+		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, violationText(one.message)), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
 	];
 }
 
