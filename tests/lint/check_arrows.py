@@ -85,6 +85,7 @@ ROOMS = {
     "deploy/client": ["proto/json", "proto/settings"],
     "deploy/client/apply": ["deploy/client"],
     "deploy/client/commands": ["deploy/client"],
+    "deploy/client/compare": ["deploy/client"],
     "deploy/client/kubernetes": ["deploy/client"],
     "deploy/scanner": ["deploy/client", "proto/model"],
     "deploy/scanner/scan": ["deploy/scanner"],
