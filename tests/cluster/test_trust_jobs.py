@@ -329,21 +329,25 @@ def test_newer_database_changes_findings_and_verdicts(registry, scanner, owner):
     scanner.built_at = newer_database()
 
 
-def test_same_data_writes_no_rows(registry, scanner, owner):
+def test_same_data_writes_only_the_time_of_a_rescan(registry, scanner, owner):
     def row_versions():
         settle(registry)
-        return [registry.query(f"SELECT ctid, xmin FROM {table} ORDER BY 1")
-                for table in ("finding", "version_scan", "manifest", "component", "vulnerability")]
+        return {table: registry.query(f"SELECT ctid, xmin FROM {table} ORDER BY 1")
+                for table in ("finding", "version_scan", "manifest", "component", "vulnerability")}
+
+    def scans():
+        return registry.query("SELECT to_jsonb(s) - 'repeated_at' FROM version_scan s ORDER BY manifest_id")
 
     image, reported = Image(owner), [component("steady", findings=[finding("CVE-4-1", summary="s", aliases=["A-1"])])]
     scanner.read(image.digest, reported)
     wait_for("it is not classified", lambda: not registry.query("SELECT FROM manifest WHERE variety IS NULL"), 60)
-    before = row_versions()
+    before, results = row_versions(), scans()
     assert scanner.update_database() == 1
+    assert row_versions() == before
     image.rescan()
     scanner.built_at = newer_database()
     scanner.read(image.digest, reported)
-    assert row_versions() == before
+    assert {**row_versions(), "version_scan": before["version_scan"]} == before and scans() == results
 
 
 def test_failed_match_is_halved_and_keeps_old_findings(registry, scanner, owner):
