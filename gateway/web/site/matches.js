@@ -26,7 +26,7 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 		el(
 			"td",
 			{class: "wraps"},
-			el("a", {class: "name", href: new URL(html_url).pathname}, full),
+			el("a", {class: "name", href: new URL(html_url).pathname + (byId ? "?tab=vulnerabilities" : "")}, full),
 			" ",
 			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)), tags.length > 3 && `+${tags.length - 3}`),
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),

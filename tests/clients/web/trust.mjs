@@ -186,7 +186,7 @@ const asOwner = {
 
 	"the inventory finds components and vulnerabilities, and follows cursors": () =>
 		signedIn(async page => {
-			await go(page, SECURITY);
+			await go(page, `${SECURITY}?q=openssl`);
 			await page.fill("main [name=q]", "log4j-core");
 			await page.fill("[name=below]", "2.17.0");
 			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
@@ -197,7 +197,7 @@ const asOwner = {
 			await go(page, "/settings/inventory?q=CVE-2021-44228");
 			assert.match(await words(page), /1 image, 0 running/);
 			await page.goto("/search?q=cve-2021-44228");
-			await page.waitForURL("**/security?q=cve-2021-44228");
+			await page.waitForURL(/\/security\?q=cve-2021-44228$/);
 			await go(page, "/admin/inventory?q=cve-2021-44228&below=1");
 			assert.match(await words(page, "tbody"), /Critical\s+Fixed in 2\.15\.0/);
 			await page.click("tbody a");
