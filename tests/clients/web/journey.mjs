@@ -12,7 +12,7 @@ async function follow(page, selector) {
 }
 
 const SUBMIT = "dialog[open]:last-of-type [type=submit]";
-const tab = (page, name) => follow(page, `.tabs a:text-is('${name}')`);
+const tab = (page, name) => follow(page, `:is(.tabs, .side, .sections) a:text-is('${name}')`);
 
 async function menu(page, name) {
 	await page.click("header .menu summary");
@@ -62,7 +62,7 @@ await tests({
 	async "the site admin sets a password, and creates a user and an organization"() {
 		await open(async page => {
 			await setPassword(page, `/setup#${given.setup}`);
-			await menu(page, "Administration");
+			await tab(page, "Administration");
 			await tab(page, "Users");
 			await page.click("text=New user");
 			await page.fill("#user-login", "ada");

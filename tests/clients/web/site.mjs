@@ -19,8 +19,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/");
-				await page.click(".menu summary");
-				await page.click(".menu >> text=Help");
+				await page.click(".sections >> text=Help");
 				await settled(page);
 				assert.match(await words(page, "#log-in"), new RegExp(`docker login ${host} -u ${login}\n`));
 				assert.match(await words(page, "#limits"), /Maximum layer size\s+275\sGB/);
@@ -85,10 +84,10 @@ await tests({
 				await goToDisks(page);
 				for (const [section, address] of [
 					["Identity providers", "issuers"],
-					["Packages", "packages"],
+					["All packages", "packages"],
 					["Audit log", "audit-log"],
 				]) {
-					await page.click(`.tabs >> text=${section}`);
+					await page.click(`.side >> text=${section}`);
 					await page.waitForURL(`${given.url}/admin/${address}`);
 					await settled(page);
 				}

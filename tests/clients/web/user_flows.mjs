@@ -232,7 +232,7 @@ await tests({
 				await settled(page);
 				assert.match(await words(page, "aside"), /Pulls in the last 30 days\s+47\s/);
 				assert.equal(await page.locator("aside rect").count(), 30);
-				assert.match(await page.locator("aside table").textContent(), /\d-\d\d7\d{4}-\d\d-\d\d40$/);
+				assert.match(await page.locator("aside table").textContent(), / \d\d?7[A-Z][a-z]{2} \d\d?40$/);
 				await page.click("text=Add tag");
 				await page.fill("#tag", "stable");
 				await page.press("#tag", "Enter");
