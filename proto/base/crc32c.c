@@ -1,7 +1,8 @@
 /*
- * There are two implementations. One uses the CPU's crc32 instruction, 8 bytes at a time, in
- * three streams that are joined at the end: each instruction takes three cycles, so one stream
- * alone would leave the unit idle. The other uses tables of 8 × 256 entries ("slicing by 8").
+ * There are two implementations. One uses the crc32 instruction of x86-64 or arm64, 8 bytes at
+ * a time, in three streams that are joined at the end: each instruction takes up to three
+ * cycles, so one stream alone would leave the unit idle. The other uses tables of 8 × 256
+ * entries ("slicing by 8").
  *
  * Joining: a CRC is a polynomial modulo P, so the CRC of A followed by n zero bytes is A's CRC
  * times x^(8n) mod P. For the fixed n of a stream that is a linear map of 32 bits, stored as
@@ -15,6 +16,8 @@
  *
  * On a CPU with AVX-512 and VPCLMULQDQ, carry-less multiplication first folds a long input into
  * FOLD bytes that have the same CRC. That is two to three times as fast.
+ *
+ * ISA-L 2.30 is not used, because it is 10 to 18% slower on uncached blocks of 64 KiB (EPYC).
  */
 #include "proto/base/crc32c.h"
 
@@ -22,8 +25,25 @@
 #include <stdbool.h>
 #include <string.h>
 
-#ifdef __x86_64__
+#if defined(__x86_64__)
 #	include <immintrin.h>
+#	define WITH_CRC    __attribute__((target("sse4.2")))
+#	define CPU_HAS_CRC __builtin_cpu_supports("sse4.2")
+#	define CRC_WORD    __builtin_ia32_crc32di
+#	define CRC_BYTE    __builtin_ia32_crc32qi
+#elif defined(__AARCH64EL__)
+#	include <sys/auxv.h>
+#	define CPU_HAS_CRC (getauxval(AT_HWCAP) & HWCAP_CRC32)
+/* Before version 16, clang's <arm_acle.h> ignores the target attribute. */
+#	ifdef __clang__
+#		define WITH_CRC __attribute__((target("crc")))
+#		define CRC_WORD __builtin_arm_crc32cd
+#		define CRC_BYTE __builtin_arm_crc32cb
+#	else
+#		define WITH_CRC __attribute__((target("+crc")))
+#		define CRC_WORD __builtin_aarch64_crc32cx
+#		define CRC_BYTE __builtin_aarch64_crc32cb
+#	endif
 #endif
 
 #define POLYNOMIAL 0x82f63b78u /* reflected */
@@ -39,9 +59,12 @@ _Static_assert(LANE % LINE == 0, "a lane consists of whole cache lines");
 static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
 static uint32_t slice[8][256];
 static uint32_t lane_shift[4][256];
+#ifdef WITH_CRC
+static bool have_crc;
+#endif
 #ifdef __x86_64__
 static uint64_t fold_factors[2];
-static bool have_sse42, have_vpclmul;
+static bool have_vpclmul;
 #endif
 
 static uint32_t shift_slowly(uint32_t crc, size_t zeros)
@@ -70,8 +93,7 @@ static void make_tables(void)
 	}
 #ifdef __x86_64__
 	__builtin_cpu_init();
-	have_sse42 = __builtin_cpu_supports("sse4.2");
-	have_vpclmul = have_sse42 && __builtin_cpu_supports("avx512f") &&
+	have_vpclmul = CPU_HAS_CRC && __builtin_cpu_supports("avx512f") &&
 		       __builtin_cpu_supports("vpclmulqdq");
 	/*
 	 * These move the low and the high half of 16 bytes forward by FOLD bytes. They are
@@ -80,14 +102,9 @@ static void make_tables(void)
 	fold_factors[0] = shift_slowly(1u << 24, FOLD + 3);
 	fold_factors[1] = shift_slowly(1u << 24, FOLD - 5);
 #endif
-}
-
-static uint64_t load64(const unsigned char *p)
-{
-	uint64_t word;
-
-	memcpy(&word, p, sizeof(word));
-	return word;
+#ifdef WITH_CRC
+	have_crc = CPU_HAS_CRC;
+#endif
 }
 
 static uint32_t add_table(uint32_t crc, const unsigned char *p, size_t len)
@@ -104,7 +121,15 @@ static uint32_t add_table(uint32_t crc, const unsigned char *p, size_t len)
 	return crc;
 }
 
-#ifdef __x86_64__
+#ifdef WITH_CRC
+static uint64_t load64(const unsigned char *p)
+{
+	uint64_t word;
+
+	memcpy(&word, p, sizeof(word));
+	return word;
+}
+
 static uint32_t shift_lane(uint32_t crc)
 {
 	return lane_shift[0][crc & 0xff] ^ lane_shift[1][crc >> 8 & 0xff] ^
@@ -122,8 +147,7 @@ static inline void fetch_next(const unsigned char *p)
 		__builtin_prefetch((const void *)((uintptr_t)p + lane * LANE));
 }
 
-__attribute__((target("sse4.2"))) static uint32_t add_sse42(uint32_t crc,
-							    const unsigned char *p, size_t len)
+WITH_CRC static uint32_t add_hardware(uint32_t crc, const unsigned char *p, size_t len)
 {
 	uint64_t a = crc;
 
@@ -134,21 +158,23 @@ __attribute__((target("sse4.2"))) static uint32_t add_sse42(uint32_t crc,
 			fetch_next(line);
 #	pragma GCC unroll 8
 			for (size_t i = 0; i < LINE; i += 8) {
-				a = __builtin_ia32_crc32di(a, load64(line + i));
-				b = __builtin_ia32_crc32di(b, load64(line + LANE + i));
-				c = __builtin_ia32_crc32di(c, load64(line + 2 * LANE + i));
+				a = CRC_WORD(a, load64(line + i));
+				b = CRC_WORD(b, load64(line + LANE + i));
+				c = CRC_WORD(c, load64(line + 2 * LANE + i));
 			}
 		}
 		a = shift_lane(shift_lane((uint32_t)a) ^ (uint32_t)b) ^ (uint32_t)c;
 	}
 	for (; len >= 8; p += 8, len -= 8)
-		a = __builtin_ia32_crc32di(a, load64(p));
+		a = CRC_WORD(a, load64(p));
 	crc = (uint32_t)a;
 	for (; len > 0; p++, len--)
-		crc = __builtin_ia32_crc32qi(crc, *p);
+		crc = CRC_BYTE(crc, *p);
 	return crc;
 }
+#endif
 
+#ifdef __x86_64__
 /* `len` is at least FOLD. */
 __attribute__((target("avx512f,vpclmulqdq"))) static uint32_t add_vpclmul(
 	uint32_t crc, const unsigned char *p, size_t len)
@@ -172,7 +198,7 @@ __attribute__((target("avx512f,vpclmulqdq"))) static uint32_t add_vpclmul(
 	for (size_t i = 0; i < VECTORS; i++)
 		_mm512_storeu_si512(folded + i * VECTOR, sum[i]);
 	_mm256_zeroupper(); /* or later SSE instructions may be slow */
-	return add_sse42(add_sse42(0, folded, FOLD), p, len);
+	return add_hardware(add_hardware(0, folded, FOLD), p, len);
 }
 #endif
 
@@ -185,9 +211,9 @@ uint32_t crc32c_add_table(uint32_t crc, const void *data, size_t len)
 uint32_t crc32c_add_hardware(uint32_t crc, const void *data, size_t len)
 {
 	pthread_once(&tables_once, make_tables);
-#ifdef __x86_64__
-	if (have_sse42)
-		return ~add_sse42(~crc, data, len);
+#ifdef WITH_CRC
+	if (have_crc)
+		return ~add_hardware(~crc, data, len);
 #endif
 	return ~add_table(~crc, data, len);
 }

@@ -12,6 +12,6 @@
 uint32_t crc32c_add(uint32_t crc, const void *data, size_t len);
 
 /* Both implementations, so that a test can compare them. The first falls back to the second on
- * a CPU without SSE4.2. Neither uses AVX-512, which crc32c_add() prefers. */
+ * a CPU without a crc32 instruction. Neither uses AVX-512, which crc32c_add() prefers. */
 uint32_t crc32c_add_hardware(uint32_t crc, const void *data, size_t len);
 uint32_t crc32c_add_table(uint32_t crc, const void *data, size_t len);
