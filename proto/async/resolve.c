@@ -70,8 +70,11 @@ static void *resolve_main(void *arg)
 static void on_ended(void *arg, int ready)
 {
 	struct resolve *r = arg;
+	eventfd_t count;
 
 	(void)ready;
+	/* Unlike polling, reading takes the eventfd's lock, which makes the results visible. */
+	(void)eventfd_read(r->ended, &count);
 	watch_fini(&r->watch);
 	r->done(r->arg, r->found);
 	resolve_unref(r);

@@ -14,7 +14,7 @@
  * Rules: a function that may suspend is called await_…; each wait has a deadline and a name;
  * the function that starts an operation ends it, on every path, before it returns; during a
  * wait any global state may have changed; no VLA, no alloca and no recursion that depends on
- * input, because a stack has 256 KiB (mapped lazily, with a guard page).
+ * input, because a stack has 256 KiB (mapped lazily, with a guard).
  */
 #pragma once
 

@@ -1,13 +1,17 @@
 /*
- * A stack is one mapping: guard page, then the stack. A number of free ones is kept for reuse,
+ * A stack is one mapping: a guard, then the stack. A number of free ones is kept for reuse,
  * in a list through their top words, which every task touches anyway.
  */
 #include "proto/async/task_stack.h"
 
 #include <sys/mman.h>
-#include <unistd.h>
 
 #define KEEP_MAX 64
+/*
+ * A multiple of every page size. On arm64, gcc probes a large stack frame only every 64 KiB, so
+ * an overflow could skip a smaller guard.
+ */
+#define GUARD_SIZE ((size_t)64 * 1024)
 
 struct free_stack {
 	struct free_stack *next;
@@ -15,11 +19,6 @@ struct free_stack {
 
 static struct free_stack *kept;
 static size_t kept_count;
-
-static size_t guard_size(void)
-{
-	return (size_t)sysconf(_SC_PAGESIZE);
-}
 
 static struct free_stack *link_of(void *stack)
 {
@@ -34,7 +33,7 @@ static void *stack_of(struct free_stack *link)
 
 static void unmap(void *stack)
 {
-	munmap((char *)stack - guard_size(), TASK_STACK_SIZE + guard_size());
+	munmap((char *)stack - GUARD_SIZE, TASK_STACK_SIZE + GUARD_SIZE);
 }
 
 void *task_stack_get(void)
@@ -48,15 +47,15 @@ void *task_stack_get(void)
 		kept_count--;
 		return stack;
 	}
-	base = mmap(NULL, TASK_STACK_SIZE + guard_size(), PROT_READ | PROT_WRITE,
+	base = mmap(NULL, TASK_STACK_SIZE + GUARD_SIZE, PROT_READ | PROT_WRITE,
 		    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
 	if (base == MAP_FAILED)
 		return NULL;
-	if (mprotect(base, guard_size(), PROT_NONE) < 0) {
-		munmap(base, TASK_STACK_SIZE + guard_size());
+	if (mprotect(base, GUARD_SIZE, PROT_NONE) < 0) {
+		munmap(base, TASK_STACK_SIZE + GUARD_SIZE);
 		return NULL;
 	}
-	return base + guard_size();
+	return base + GUARD_SIZE;
 }
 
 void task_stack_put(void *stack)

@@ -1,5 +1,5 @@
 /*
- * Stacks of tasks: 256 KiB of lazily mapped memory above a guard page, kept for reuse.
+ * Stacks of tasks: 256 KiB of lazily mapped memory above a guard, kept for reuse.
  * One thread. Only task.c uses this.
  */
 #pragma once

@@ -8,10 +8,13 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "proto/async/task.h"
+#include "proto/async/task_stack.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 
@@ -360,6 +363,22 @@ static void work_is_not_abandoned_by_cancel(void **state)
 	thread_pool_free(c.threads);
 }
 
+/* A large frame on arm64 may first touch the stack 64 KiB below the previous frame. */
+static void stack_guard_covers_64_kib(void **state)
+{
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	char *stack = task_stack_get();
+	(void)state;
+
+	assert_non_null(stack);
+	for (char *at = stack - 65536; at < stack; at += page) {
+		assert_int_equal(msync(at, page, MS_ASYNC), 0); /* it is mapped */
+		assert_int_equal(access(at, F_OK), -1);
+		assert_int_equal(errno, EFAULT);
+	}
+	task_stack_put(stack);
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -389,6 +408,7 @@ int main(void)
 		cmocka_unit_test(a_done_waiter_gives_its_result_even_when_cancelled),
 		cmocka_unit_test(turns_alternate),
 		cmocka_unit_test(many_tasks_and_the_limit),
+		cmocka_unit_test(stack_guard_covers_64_kib),
 		cmocka_unit_test(dump_names_the_wait),
 		cmocka_unit_test(work_is_not_abandoned_by_cancel),
 	};
