@@ -225,18 +225,21 @@ static int open_direct(struct disk_file *f, int flags)
 	return openat(disk_of(f->disk)->segments, name, flags | O_DIRECT | O_CLOEXEC);
 }
 
-/* Bypass the page cache if the write is large and aligned and the file system supports it;
- * otherwise -EINVAL. */
+/*
+ * Bypass the page cache if the write is large and aligned and the file system supports it;
+ * otherwise -EINVAL. It must cover whole pages of the kernel, which may be larger than
+ * DISK_PAGE: writing back a page that it shared with a cached write could overwrite it.
+ */
 static int write_past_cache(struct disk_file *f, const struct iovec *parts, size_t count,
 			    uint64_t offset)
 {
 	struct posix_file *p = file_of(f);
-	size_t bytes = 0;
+	size_t bytes = 0, page = (size_t)sysconf(_SC_PAGESIZE);
 	int rc;
 
 	for (size_t i = 0; i < count; i++)
 		bytes += parts[i].iov_len;
-	if (bytes < DIRECT_MIN || bytes % DISK_PAGE != 0 || offset % DISK_PAGE != 0 ||
+	if (bytes < DIRECT_MIN || bytes % page != 0 || offset % page != 0 ||
 	    p->direct == NOT_POSSIBLE)
 		return -EINVAL;
 	if (p->direct == NOT_OPEN)

@@ -150,6 +150,45 @@ static void writes_of_all_sizes_arrive(void **state)
 	d->ops->free(d);
 }
 
+static long page_size; /* 0: the real one */
+static unsigned direct_writes;
+
+long real_sysconf(int name) __asm__("__real_sysconf");
+long mock_sysconf(int name) __asm__("__wrap_sysconf");
+ssize_t real_pwrite(int fd, const void *data, size_t len, off_t at) __asm__("__real_pwrite");
+ssize_t mock_pwrite(int fd, const void *data, size_t len, off_t at) __asm__("__wrap_pwrite");
+
+long mock_sysconf(int name)
+{
+	return name == _SC_PAGESIZE && page_size != 0 ? page_size : real_sysconf(name);
+}
+
+/* Cached writes use pwritev(). */
+ssize_t mock_pwrite(int fd, const void *data, size_t len, off_t at)
+{
+	direct_writes++;
+	return real_pwrite(fd, data, len, at);
+}
+
+static void direct_writes_share_no_large_page_with_cached_ones(void **state)
+{
+	struct disk_file *f;
+	struct disk *d;
+	(void)state;
+
+	assert_int_equal(disk_posix_open(dir, &d), 0);
+	assert_int_equal(d->ops->create(d, 1, SEGMENT, &f), 0);
+	direct_writes = 0;
+	for (page_size = 16384; page_size <= 65536; page_size *= 4) {
+		check_write(f, DIRECT_MIN, DISK_PAGE);
+		check_write(f, DIRECT_MIN + DISK_PAGE, 0);
+	}
+	page_size = 0;
+	assert_int_equal(direct_writes, 0);
+	d->ops->close(f);
+	d->ops->free(d);
+}
+
 static void writes_arrive_where_nothing_goes_past_the_cache(void **state)
 {
 	char elsewhere[sizeof(dir)];
@@ -600,6 +639,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		on_folder(writes_of_all_sizes_arrive),
+		on_folder(direct_writes_share_no_large_page_with_cached_ones),
 		on_folder(writes_arrive_where_nothing_goes_past_the_cache),
 		on_folder(a_shared_copy_is_read_without_the_store),
 		on_folder(chunks_survive_a_clean_stop),
