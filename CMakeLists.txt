@@ -15,8 +15,17 @@ set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
+set(stack_probes -fstack-clash-protection)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+	# Compute as on x86-64, where the parsers are fuzzed: char is signed, and every floating-point operation rounds.
+	add_compile_options(-fsigned-char -ffp-contract=off)
+	if(CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_LESS 18)
+		set(stack_probes "") # these versions ignore the flag with a warning
+	endif()
+endif()
+
 add_compile_definitions(_GNU_SOURCE PACKHOUSE_VERSION="${PROJECT_VERSION}")
-add_compile_options(-fno-omit-frame-pointer -fstack-clash-protection -fstack-protector-strong
+add_compile_options(-fno-omit-frame-pointer ${stack_probes} -fstack-protector-strong
 	-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla
 	-Wundef -Wwrite-strings -Wpointer-arith
 	# A text cut by snprintf is what its bounded buffer is for.
