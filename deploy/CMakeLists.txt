@@ -16,12 +16,12 @@ install(FILES system/sysusers.conf DESTINATION lib/sysusers.d RENAME packhouse.c
 install(FILES system/logrotate DESTINATION etc/logrotate.d RENAME packhouse)
 install(FILES system/defaults DESTINATION etc/default RENAME packhouse)
 
-install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")")
+install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")\nset(run_client \"${PROJECT_BINARY_DIR}/run-client\")")
 install(CODE [[
 	set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
 	file(CREATE_LINK ../lib/packhouse/deploy/packhouse "${root}/bin/packhouse" SYMBOLIC)
 	file(MAKE_DIRECTORY "${root}/share/man/man1")
-	execute_process(COMMAND env "PACKHOUSE_CLIENT=${root}/bin/packhouse-client" "${source}/packhouse" man
+	execute_process(COMMAND env "PACKHOUSE_CLIENT=${run_client}" "${source}/packhouse" man
 		OUTPUT_FILE "${root}/share/man/man1/packhouse.1" COMMAND_ERROR_IS_FATAL ANY)
 
 	set(units "${root}/lib/systemd/system")

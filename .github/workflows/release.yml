@@ -97,8 +97,8 @@ jobs:
           version=${GITHUB_REF_NAME#v}
           export REGISTRY_AUTH_FILE=$RUNNER_TEMP/auth.json HELM_REGISTRY_CONFIG=$RUNNER_TEMP/auth.json
           skopeo login --username "$REGISTRY_USER" --password-stdin "${REGISTRY%%/*}" <<<"$REGISTRY_PASSWORD"
-          skopeo copy --preserve-digests --retry-times 3 \
-            "oci-archive:packhouse-$version-image-amd64.tar" "docker://$REGISTRY/packhouse:$version"
+          skopeo copy --all --preserve-digests --retry-times 3 \
+            "oci-archive:packhouse-$version-image.tar" "docker://$REGISTRY/packhouse:$version"
 
           # The pushed chart installs the pushed image by default.
           tar -xzf "packhouse-$version-chart.tgz" -C "$RUNNER_TEMP"

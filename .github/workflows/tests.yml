@@ -1,4 +1,5 @@
-# Runs the suites of `tests/run all`, one job each. The release workflow also calls it with other suites.
+# Runs the suites of `tests/run all`, one job each, on amd64 and natively on arm64. The release workflow also calls it
+# with other suites, which run on amd64.
 name: Tests
 
 on:
@@ -20,12 +21,19 @@ concurrency:
 
 jobs:
   suite:
-    name: ${{ matrix.suite }}
+    name: ${{ matrix.suite }} (${{ matrix.architecture }})
     strategy:
       fail-fast: false
       matrix:
         suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "install"]') }}
-    runs-on: ubuntu-24.04
+        architecture: ${{ fromJSON(inputs.suites && '["amd64"]' || '["amd64", "arm64"]') }}
+        # These do not depend on the architecture, or need tools that are pinned for amd64.
+        exclude:
+          - { architecture: arm64, suite: lint }
+          - { architecture: arm64, suite: chart }
+          - { architecture: arm64, suite: clients }
+          - { architecture: arm64, suite: trust }
+    runs-on: ${{ matrix.architecture == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     timeout-minutes: 60
     container:
       image: debian:12
@@ -68,7 +76,7 @@ jobs:
         if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v7
         with:
-          name: reports-${{ matrix.suite }}
+          name: reports-${{ matrix.suite }}-${{ matrix.architecture }}
           path: build/reports
           if-no-files-found: ignore
           overwrite: true # when a job is run again

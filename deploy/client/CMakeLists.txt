@@ -35,6 +35,13 @@ if(NOT PACKHOUSE_CLIENT_ONLY)
 	endif()
 endif()
 
+# The installation runs the client to print the manual page. A cross-compiled client needs the emulator for that.
+set(words ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:packhouse-client>)
+list(JOIN words "' '" words)
+file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/run-client CONTENT "#!/bin/sh\nexec '${words}' \"$@\"\n"
+	FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+install(CODE "set(run_client \"${PROJECT_BINARY_DIR}/run-client\")" ALL_COMPONENTS)
+
 # On a server, `packhouse` is the script that also manages the host, and runs this program. The component "client" installs
 # the program itself under that name, so it is not part of a server's installation.
 if(NOT PACKHOUSE_CLIENT_ONLY)
@@ -48,6 +55,6 @@ install(CODE [[
 	set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
 	file(RENAME "${root}/bin/packhouse-client" "${root}/bin/packhouse")
 	file(MAKE_DIRECTORY "${root}/share/man/man1")
-	execute_process(COMMAND "${root}/bin/packhouse" man OUTPUT_FILE "${root}/share/man/man1/packhouse.1"
+	execute_process(COMMAND "${run_client}" man OUTPUT_FILE "${root}/share/man/man1/packhouse.1"
 		COMMAND_ERROR_IS_FATAL ANY)
 ]] COMPONENT client ${excluded})

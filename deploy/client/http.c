@@ -2,6 +2,7 @@
 #include "deploy/client/http.h"
 
 #include <curl/curl.h>
+#include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -72,6 +73,23 @@ static void trust_only(const char *path)
 		     path);
 }
 
+/* On a system without CAs, trusts those that the client's archive has next to its libcurl. */
+static void trust_bundled_cas(void)
+{
+	const char *system_cas = NULL, *slash, *path;
+	Dl_info library;
+
+	curl_easy_getinfo(connection, CURLINFO_CAINFO, &system_cas);
+	if (system_cas == NULL || access(system_cas, F_OK) == 0 ||
+	    dladdr(curl_version(), &library) == 0 ||
+	    (slash = strrchr(library.dli_fname, '/')) == NULL)
+		return;
+	path = format("%.*s/ca-certificates.crt", (int)(slash - library.dli_fname),
+		      library.dli_fname);
+	if (access(path, F_OK) == 0)
+		trust_only(path);
+}
+
 static void open_connection(const struct credentials *c)
 {
 	bool is_local = c->dir != NULL || url_is_loopback(invocation.arena, c->origin);
@@ -99,6 +117,8 @@ static void open_connection(const struct credentials *c)
 		curl_easy_setopt(connection, CURLOPT_NOPROXY, "*");
 	if (c->ca != NULL)
 		trust_only(c->ca);
+	else
+		trust_bundled_cas();
 	if (c->certificate != NULL)
 		pin_certificate(c->certificate);
 }

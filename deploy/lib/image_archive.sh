@@ -26,7 +26,7 @@ JSON
 
 # write_archive DIRECTORY LAYER…: writes DIRECTORY.tar from the layers' directories in $work
 write_archive() {
-	local layout=$1 layer ids='' layers='' history='' type=application/vnd.oci.image config manifest
+	local layout=$1 layer ids='' layers='' history='' type=application/vnd.oci.image config
 	shift
 	mkdir -p "$layout/blobs/sha256" || exit 1
 	say "packing the image"
@@ -42,15 +42,35 @@ write_archive() {
 	config="{\"mediaType\": \"$type.config.v1+json\", $(add_blob "$work/config")}"
 	printf '{"schemaVersion": 2, "mediaType": "%s", "config": %s, "layers": [%s]}\n' \
 		"$type.manifest.v1+json" "$config" "$layers" >"$work/manifest"
-	manifest=$(add_blob "$work/manifest")
+	finish_archive "$type.manifest.v1+json" "$work/manifest" \
+		"\"platform\": {\"architecture\": \"$architecture\", \"os\": \"linux\"},"
+}
+
+# merge_archives DIRECTORY ARCHIVE…: writes DIRECTORY.tar, a multi-platform image of these images
+merge_archives() {
+	local layout=$1 archive type=application/vnd.oci.image.index.v1+json
+	shift
+	mkdir "$layout" || exit 1
+	for archive; do
+		tar -xf "$archive" -C "$layout" && cat "$layout/index.json" || exit 1
+	done | jq -cs --arg type "$type" \
+		'{schemaVersion: 2, mediaType: $type, manifests: map(.manifests[0] | del(.annotations))}' \
+		>"$work/index" || die "could not merge the images"
+	finish_archive "$type" "$work/index"
+}
+
+# finish_archive MEDIA_TYPE FILE [FIELDS]: writes the archive, whose image is the manifest or index in FILE
+finish_archive() {
+	local blob
+	blob=$(add_blob "$2")
 	# containerd reads the first annotation; podman and skopeo read the second.
 	cat >"$layout/index.json" <<JSON
-{"schemaVersion": 2, "manifests": [{"mediaType": "$type.manifest.v1+json", $manifest,
-"platform": {"architecture": "$architecture", "os": "linux"},
+{"schemaVersion": 2, "manifests": [{"mediaType": "$1", $blob,
+${3-}
 "annotations": {"io.containerd.image.name": "$name", "org.opencontainers.image.ref.name": "$name"}}]}
 JSON
 	echo '{"imageLayoutVersion": "1.0.0"}' >"$layout/oci-layout"
 	"${plain_tar[@]}" --file "$layout.tar" -C "$layout" blobs index.json oci-layout ||
 		die "could not pack the image"
-	say "digest: $(sed -E 's/.*(sha256:[0-9a-f]+).*/\1/' <<<"$manifest")"
+	say "digest: $(sed -E 's/.*(sha256:[0-9a-f]+).*/\1/' <<<"$blob")"
 }

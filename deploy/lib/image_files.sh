@@ -2,13 +2,13 @@
 # Assembles the image's two layers: Debian packages and the programs. A new version of the programs does not change the
 # first layer, so nodes do not pull it again.
 #
-# Reads: root, work, build_dir, program_paths.
+# Reads: root, work, build_dir, program_paths, and what select_architecture sets.
 
 image_user=65532
 
 # list_library_packages: prints the packages of all libraries that the programs load
 list_library_packages() {
-	ldd "${program_paths[@]/#/$build_dir/}" | sed -nE 's/.*=> .*\/([^/ ]+) .*/\1/p' | packages_of_libraries
+	list_libraries "$sysroot/usr/lib/$triplet" "${program_paths[@]/#/$build_dir/}" | packages_of_libraries
 }
 
 # fetch_packages DIRECTORY: downloads the newest version of each package unless it is cached, and prints the paths
@@ -29,7 +29,7 @@ fetch_packages() {
 update_package_lists() {
 	local as_root=()
 	[ "$(id -u)" = 0 ] || as_root=(sudo)
-	"${as_root[@]}" apt-get update -qq >&2
+	if [ -n "$sysroot" ]; then update_target_lists; else "${as_root[@]}" apt-get update -qq >&2; fi
 }
 
 # unpack_package FILE DIRECTORY: omits documentation, and adds the dpkg record that vulnerability scanners read
@@ -48,7 +48,7 @@ unpack_package() {
 configure_root() {
 	local applet
 	cat usr/share/ca-certificates/mozilla/*.crt >etc/ssl/certs/ca-certificates.crt || return 1
-	for applet in $(usr/bin/busybox --list); do
+	for applet in $("${emulator[@]}" usr/bin/busybox --list); do
 		[ -e "usr/bin/$applet" ] || ln -s busybox "usr/bin/$applet"
 	done
 	printf '%s\n' 'root:x:0:0:root:/:/bin/sh' "packhouse:x:$image_user:$image_user::/:/bin/sh" >etc/passwd
@@ -62,8 +62,8 @@ make_packages_layer() {
 	mkdir -p "$1"/{etc/ssl/certs,usr/{bin,sbin,lib,lib64},var/lib/dpkg/status.d,tmp,proc,sys,dev} || exit 1
 	ln -s usr/bin usr/sbin usr/lib usr/lib64 "$1"
 	say "downloading Debian packages"
-	fetch_packages "$root/build/debs" >"$work/files" ||
-		{ update_package_lists && fetch_packages "$root/build/debs" >"$work/files"; } ||
+	in_target fetch_packages "$root/build/debs" >"$work/files" ||
+		{ update_package_lists && in_target fetch_packages "$root/build/debs" >"$work/files"; } ||
 		die "apt-get could not download the packages"
 	while read -r file; do
 		unpack_package "$file" "$1" || die "could not unpack $file"
@@ -77,8 +77,7 @@ make_programs_layer() {
 	local path
 	mkdir -p "$1/usr/bin" || exit 1
 	for path in "${program_paths[@]}"; do
-		strip -o "$1/usr/bin/${path##*/}" "$build_dir/$path" || die "could not strip $path"
-		chmod 755 "$1/usr/bin/${path##*/}"
+		strip_program "$build_dir/$path" "$1/usr/bin/${path##*/}"
 	done
 	[ ! -e "$1/usr/bin/packhouse-client" ] || ln -s packhouse-client "$1/usr/bin/packhouse"
 }

@@ -2,20 +2,7 @@
 # Generates the release's SBOM in CycloneDX format: the image's Debian packages with their versions and licenses, and
 # which of them the programs link against.
 #
-# Reads: root, work, version, build_dir, program_paths.
-
-# image_blob IMAGE DIGEST
-image_blob() {
-	tar -xOf "$1" "blobs/${2/://}"
-}
-
-# unpack_records IMAGE DIRECTORY: extracts the dpkg records and copyright files from the image's first layer
-unpack_records() {
-	local manifest layer
-	manifest=$(tar -xOf "$1" index.json | jq -r '.manifests[0].digest') &&
-		layer=$(image_blob "$1" "$manifest" | jq -r '.layers[0].digest') && mkdir -p "$2" &&
-		image_blob "$1" "$layer" | tar -xzf - -C "$2" ./var/lib/dpkg/status.d ./usr/share/doc
-}
+# Reads: root, version, build_dir, program_paths, triplet.
 
 # list_licenses FILE: prints the licenses of a machine-readable copyright file
 list_licenses() {
@@ -38,12 +25,14 @@ list_records() {
 list_tools() {
 	local names
 	mapfile -t names < <(list_packages build | tr '|' '\n')
-	mapfile -t -O ${#names[@]} names < <(dpkg-query -S "$(readlink -f "$(command -v gcc)")" | cut -d : -f 1)
-	dpkg-query -W -f='${Package} ${Version}\n' "${names[@]}" binutils 2>/dev/null | LC_ALL=C sort -u
+	names+=("$(dpkg-query -S "$(readlink -f "$(command -v "$triplet-gcc")")" | cut -d : -f 1)")
+	# shellcheck disable=SC2016 # dpkg's fields
+	local query=(dpkg-query -W '-f=${Package} ${Version}\n' "${names[@]}" binutils patchelf)
+	{ in_target "${query[@]}"; "${query[@]}"; } 2>/dev/null | LC_ALL=C sort -suk 1,1
 }
 
 list_linked() {
-	readelf -d "${program_paths[@]/#/$build_dir/}" | sed -nE 's/.*\(NEEDED\).*\[(.*)\]/\1/p' | packages_of_libraries
+	list_needed "${program_paths[@]/#/$build_dir/}" | in_target packages_of_libraries
 }
 
 # The jq program that turns the output of list_records into the SBOM.
@@ -70,12 +59,11 @@ def needed: [.Depends, ."Pre-Depends" | values | split(", *"; "")[] | sub("[ :|(
 		map({ref: reference, dependsOn: (needed | refer)}))
 }'
 
-# print_sbom IMAGE
+# print_sbom IMAGE DIRECTORY: the directory has the image's first layer
 print_sbom() {
 	local sum
-	unpack_records "$1" "$work/records" || return 1
 	sum=$(sha256sum "$1" | cut -c 1-32)
-	list_records "$work/records" | jq -s --arg version "$version" --arg linked "$(list_linked)" \
+	list_records "$2" | jq -s --arg version "$version" --arg linked "$(list_linked)" \
 		--arg debian "debian-$(sed -nE 's/^VERSION_ID="?([0-9.]+).*/\1/p' /etc/os-release)" \
 		--arg serial "$(sed -E 's/(.{8})(.{4})(.{4})(.{4})/\1-\2-\3-\4-/' <<<"$sum")" \
 		--arg time "$(source_time +%Y-%m-%dT%H:%M:%SZ)" --arg tools "$(list_tools)" "$sbom_of_records"

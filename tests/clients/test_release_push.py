@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from harness.cluster import ROOT
+from harness.image import make_index
 from harness.run import Failed, run
 
 SHARES_CLUSTER = True
@@ -17,14 +18,16 @@ VERSION = "9.8.7"
 
 
 @pytest.fixture(name="files")
-def release_files(tmp_path, image, skopeo):
+def release_files(tmp_path, skopeo):
     if not HELM.exists():
         pytest.skip("Helm is not installed")
     files = tmp_path / "files"
     run(HELM / "helm", "package", ROOT / "deploy/chart", f"--version={VERSION}", f"--app-version={VERSION}",
         f"--destination={files}")
     (files / f"packhouse-{VERSION}.tgz").rename(files / f"packhouse-{VERSION}-chart.tgz")
-    skopeo("copy", image, f"oci-archive:{files}/packhouse-{VERSION}-image-amd64.tar:localhost/packhouse:{VERSION}")
+    index = make_index(tmp_path / "index", ("amd64", "arm64"), size=1000)
+    skopeo("copy", "--all", f"oci:{index}:latest",
+           f"oci-archive:{files}/packhouse-{VERSION}-image.tar:localhost/packhouse:{VERSION}")
     (files / "SHA256SUMS").write_text(run("sha256sum", *sorted(os.listdir(files)), cwd=files))
     return files
 
@@ -56,4 +59,4 @@ def test_the_pushed_chart_installs_the_pushed_image(https_site, files, tmp_path)
     images = set(re.findall(r"image: \"?(\S*/packhouse:[^\s\"]+)", rendered))
     assert images == {f"{registry}/packhouse:{VERSION}"}
     assert run("skopeo", "inspect", "--raw", f"docker://{images.pop()}", env=environment) == run(
-        "skopeo", "inspect", "--raw", f"oci-archive:{files}/packhouse-{VERSION}-image-amd64.tar")
+        "skopeo", "inspect", "--raw", f"oci-archive:{files}/packhouse-{VERSION}-image.tar")
