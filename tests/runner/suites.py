@@ -8,6 +8,7 @@ import itertools
 import json
 import os
 import pathlib
+import platform
 import re
 import shutil
 import signal
@@ -25,21 +26,26 @@ TARGETS = {  # of each preset; dev builds everything
     "dev": [],
     "fuzz": ["tests/fuzz/all"],
 }
+# The unit suite runs the chunk store's random tests in full. Sanitizers and emulators make them eight times slower.
+FEWER_STEPS = {"PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 # With the default quarantine of 256 MB, a process takes a page fault for nearly every allocation in a short test.
 ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0:quarantine_size_mb=32",
-        "UBSAN_OPTIONS": "print_stacktrace=1",
-        # The unit suite runs these in full; each operation takes eight times as long with sanitizers.
-        "PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
+        "UBSAN_OPTIONS": "print_stacktrace=1", **FEWER_STEPS}
+EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
+    "unit_generated_files": "it runs arm64 programs from a shell script, which fails with \"Exec format error\" "
+                            "without a binfmt handler",
+}
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "install"]
 RELEASE = ["sanitized", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket"]
 GROUPS = {"all": ALL, "release": RELEASE}
-BY_NAME = ["db", "bench", "kubernetes"]
+BY_NAME = ["db", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond build, run and test
     **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
-                     *SOAKS], ["clients"]),
-    **dict.fromkeys(["chart", "reproducible", "kubernetes"], ["chart", "release"]),
+                     "arm64", *SOAKS], ["clients"]),
+    **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
+    "reproducible": ["chart", "release", "cross-amd64" if platform.machine() == "aarch64" else "cross-arm64"],
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"],
 }
@@ -139,6 +145,18 @@ def bucket_jobs():
     return [Job("bucket", "get_stores", [RUNNER / "get_tools", "bucket"], 1000, then=lambda: [clients])]
 
 
+def arm64_jobs():
+    """Cross-compiles, and then runs the unit tests and a cluster of both architectures; see arm64/README.md."""
+    def tests():
+        units = ctest_jobs("arm64", "arm64", "unit", {"QEMU_CPU": "neoverse-n1", **FEWER_STEPS})
+        for job in units:
+            if reason := EMULATOR_FAILURES.get(job.name):
+                job.command = ["printf", r"SKIPPED %s\n1 skipped\n", reason]
+        return [*units, Job("arm64", "cluster", [RUNNER / "pytest", f"--build-dir={ROOT}/build/dev", "arm64"], 300)]
+
+    return [Job("arm64", "build", [ROOT / "tests/arm64/build", *TARGETS["release"]], 1000, then=tests)]
+
+
 def plan(suite, suites):
     """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
     def labels(preset, *names, **options):
@@ -178,6 +196,8 @@ def plan(suite, suites):
             return labels("asan", "cluster", "extended", "net", "trust", environment=ASAN)
         case "postgres":
             return "dev", postgres_jobs
+        case "arm64":
+            return "dev", arm64_jobs
         case "gitea":
             return "dev", gitea_jobs
         case "bucket":
