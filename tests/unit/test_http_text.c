@@ -339,13 +339,16 @@ static void printed_heads(void **state)
 	struct reply_head head = {201, 5, fields, 2, NULL};
 	struct http_print p = {&head, 1, true};
 	char buf[512], expected[512];
-	int n = http_print_head(&p, buf, sizeof(buf));
+	int n;
 
 	(void)state;
-	snprintf(
-		expected, sizeof(expected),
-		"HTTP/1.1 201 Created\r\nDate: %s\r\nContent-Length: 5\r\nA: b\r\nC: d\r\n\r\n",
-		http_date());
+	do { /* again if a new second has begun */
+		snprintf(expected, sizeof(expected),
+			 "HTTP/1.1 201 Created\r\nDate: %s\r\nContent-Length: 5\r\n"
+			 "A: b\r\nC: d\r\n\r\n",
+			 http_date());
+		n = http_print_head(&p, buf, sizeof(buf));
+	} while (strstr(expected, http_date()) == NULL);
 	assert_int_equal(n, strlen(expected));
 	assert_memory_equal(buf, expected, (size_t)n);
 	assert_int_equal(http_print_head(&p, buf, (size_t)n - 1), ERR_LIMIT);
