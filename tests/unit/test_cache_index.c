@@ -1,4 +1,5 @@
 /* The chunk cache's index: one fetch per chunk, eviction order, expiry and dying workers. */
+#include <errno.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -6,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -151,6 +153,11 @@ static void test_claims_end_when_nothing_is_evicted(void **state)
 static void test_a_killed_worker_leaves_the_index_usable(void **state)
 {
 	(void)state;
+	if (syscall(SYS_get_robust_list, 0, NULL, NULL) < 0 && errno == ENOSYS) {
+		print_message("SKIPPED %s: robust futexes fail with ENOSYS, as in qemu-user\n",
+			      __func__);
+		skip();
+	}
 	for (unsigned round = 0; round < 20; round++) {
 		pid_t child;
 
