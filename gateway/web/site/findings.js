@@ -51,7 +51,7 @@ export function vulnerabilityCell({id, url, summary, aliases, exploited, excepte
 
 /** @param {string} id of a vulnerability */
 export function affectedLink(id) {
-	return el("a", {href: `/security?${new URLSearchParams({q: id})}`}, texts.affected);
+	return el("a", {href: `/security?${new URLSearchParams({q: id, id})}`}, texts.affected);
 }
 
 /**

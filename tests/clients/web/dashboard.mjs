@@ -49,6 +49,46 @@ await tests({
 		);
 	},
 
+	async "the common questions take at most three clicks from the home page"() {
+		await open(
+			async page => {
+				const answer = async (...clicks) => {
+					await go(page, "/");
+					for (const click of clicks) await Promise.all([page.waitForEvent("load"), click()]).then(() => settled(page));
+					return words(page);
+				};
+				const on = selector => () => page.click(selector);
+				const enter = (field, text) => () => page.fill(field, text).then(() => page.press(field, "Enter"));
+				assert.match(await answer(enter("#search", "CVE-2021-44228")), /images, [1-9] running[^]*billing[^]*production/);
+				assert.match(await answer(on("a.chip:text-is('2.2.0')"), on(".tabs a:has-text('Vulnerabilities')")), /log4j-core[^]*2\.17/);
+				assert.match(await answer(on("text=versions are refused")), /reports[^]*CVE-2020-14343/);
+				assert.match(await answer(on(".headline:has-text('Storage')")), /acme\/shop/);
+				assert.match(await answer(on(".sections >> text=Administration")), /Last backup[^]*labs/);
+				assert.match(await answer(on("a.chip:text-is('1.3.0')"), on("a:text-is('Compare')"), enter("#base", "1.2.0")), /CVE-2021-44228/);
+			},
+			{login: owner},
+		);
+	},
+
+	async "a package's page warns that a pull or a push would fail, and keeps the actions for a selection in view"() {
+		await open(
+			async page => {
+				await go(page, "/orgs/acme/packages/container/package/reports");
+				assert.match(await words(page, ".box:has-text('Use this image')"), /A pull policy refuses 0\.4\.0/);
+				await go(page, "/orgs/labs/packages/container/package/trainer");
+				assert.match(await words(page, ".note"), /labs has reached its storage quota/);
+				await go(page, "/orgs/acme/packages/container/package/charts%2Fshop");
+				assert.doesNotMatch(await words(page), /has no README|Platforms/);
+				await go(page, "/orgs/acme/packages/container/shop/versions?view=all");
+				await page.check("tbody input");
+				assert.match(await words(page, ".selection"), /1 selected/);
+				assert.ok((await page.locator(".selection").boundingBox()).y < page.viewportSize().height);
+				assert.deepEqual(await layoutFaults(page), []);
+			},
+			{login: owner},
+		);
+	},
+
 	async "a member sees only readable packages, also in suggestions"() {
 		await open(
 			async page => {
