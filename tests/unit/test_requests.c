@@ -15,6 +15,7 @@
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
 #include "gateway/dispatch.h"
+#include "gateway/dry_run.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
 #include "gateway/request/cors.h"
@@ -84,6 +85,17 @@ int await_request_params(struct request *rq)
 {
 	return request_query(rq, "unknown") != NULL ? reply_error(rq, REQUEST_INVALID, NULL)
 						    : 0;
+}
+
+bool dry_run_strip_marker(struct uri_path *path)
+{
+	(void)path;
+	return false;
+}
+
+int await_dry_run(struct request *rq)
+{
+	return reply(rq, 501);
 }
 
 void await_moved_reply(struct request *rq)

@@ -163,7 +163,7 @@ const asOwner = {
 			assert.match(await words(page, "#trust"), /Provenance\s+Verified[^]*Source: https:\/\/example.org\/source/);
 			await go(page, reportPage("vulnerable"));
 			const links = await page.locator("#trust tbody a").evaluateAll(all => all.slice(0, 3).map(one => one.getAttribute("href")));
-			assert.deepEqual(links, ["https://example.org/CVE-2021-44228", "/security?q=CVE-2021-44228", "/security?q=CVE-2024-1000"]);
+			assert.deepEqual(links, ["https://example.org/CVE-2021-44228", ...["CVE-2021-44228", "CVE-2024-1000"].map(id => `/security?q=${id}&id=${id}`)]);
 			const rowsAfter = async action => {
 				await action;
 				await settled(page);
