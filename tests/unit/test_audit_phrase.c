@@ -60,6 +60,9 @@ static void terms(void **state)
 	assert_string_equal(p.term[1], "-word:a: b");
 	assert_string_equal(p.term[2], "-action:team.");
 	assert_string_equal(p.term[3], "-actor:ada");
+	parse("sha256:1a2b -sha512:3c");
+	assert_string_equal(p.term[0], "word:sha256:1a2b");
+	assert_string_equal(p.term[1], "-word:sha512:3c");
 	parse("actor:a:b");
 	assert_string_equal(p.actor, "a:b");
 	parse("tag:v1 token_last_eight:3dK9x2Ab");

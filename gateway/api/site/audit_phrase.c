@@ -189,6 +189,12 @@ static const char *read_value(struct arena *a, const char **at)
 	return len == 0 ? NULL : arena_memdup(a, from, len);
 }
 
+/* A digest, or its beginning, is a plain word although it contains a colon. */
+static bool is_digest(const char *term)
+{
+	return strncmp(term, "sha256:", 7) == 0 || strncmp(term, "sha512:", 7) == 0;
+}
+
 int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *out,
 		       const char **why)
 {
@@ -202,7 +208,8 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 	     at += strspn(at, " \t")) {
 		bool excluded = *at == '-';
 		size_t len = strcspn(at += excluded, ": \t\"");
-		const char *key = len > 0 && at[len] == ':' ? arena_memdup(a, at, len) : NULL;
+		bool qualified = len > 0 && at[len] == ':' && !is_digest(at);
+		const char *key = qualified ? arena_memdup(a, at, len) : NULL;
 		const char *value;
 
 		at += key != NULL ? len + 1 : 0;
