@@ -41,9 +41,30 @@ void filter_compile(const char *expression)
 		fail("--jq: the expression is not valid: %s", or_else(first_error, expression));
 }
 
+/* The error that ended the program, or NULL. Consumes the last value of jq_next(). */
+static const char *runtime_error(jv last)
+{
+	jv code, message;
+	bool failed;
+
+	if (jv_invalid_has_msg(jv_copy(last)))
+		return text_of(jv_invalid_get_msg(last)).data;
+	jv_free(last);
+	if (!jq_halted(program))
+		return NULL;
+	code = jq_get_exit_code(program);
+	failed = jv_get_kind(code) == JV_KIND_NUMBER && jv_number_value(code) != 0;
+	jv_free(code);
+	if (!failed)
+		return NULL;
+	message = jq_get_error_message(program);
+	return jv_is_valid(message) ? text_of(message).data : "halt_error";
+}
+
 void filter_print(const char *json)
 {
 	jv value = jv_parse(json);
+	const char *error;
 
 	if (!jv_is_valid(value))
 		fail("--jq: the response is not JSON");
@@ -53,7 +74,8 @@ void filter_print(const char *json)
 
 		print_text(text.len > 0 ? text : (struct slice){"\n", 1});
 	}
-	if (jv_invalid_has_msg(jv_copy(value)))
-		fail("--jq: %s", text_of(jv_invalid_get_msg(value)).data);
-	jv_free(value);
+	if ((error = runtime_error(value)) == NULL)
+		return;
+	set_hint("The command ran before the filter, so any changes that it made remain.");
+	fail("--jq: %s", error);
 }

@@ -2,6 +2,7 @@
 #include "deploy/client/progress.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -70,6 +71,17 @@ static const char *describe(const struct measurement *first, const struct measur
 		      BAR, (int)(100 * m->done / m->total), text);
 }
 
+/* Omits the figures that do not fit, so that none is shown in part. */
+static const char *fit(const char *text, size_t width)
+{
+	const char *comma;
+
+	if (strlen(text) <= width)
+		return text;
+	comma = memrchr(text, ',', width + 1);
+	return format("%.*s", (int)(comma != NULL ? (size_t)(comma - text) : width), text);
+}
+
 void show_progress(const char *label)
 {
 	struct measurement first = {0};
@@ -86,8 +98,8 @@ void show_progress(const char *label)
 		invocation.arena = arena_new(); /* an import can run for days */
 		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window);
 		/* The cursor returns to the margin, so that a message can replace the bar. */
-		printf("%.*s\033[K\r", window.ws_col > 0 ? window.ws_col - 1 : 79,
-		       format("%s %s", label, describe(&first, &m)));
+		printf("%s\033[K\r", fit(format("%s %s", label, describe(&first, &m)),
+					 window.ws_col > 0 ? window.ws_col - 1U : 79));
 		flush_output();
 		arena_free(invocation.arena);
 		invocation.arena = lasting;

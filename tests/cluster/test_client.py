@@ -241,6 +241,8 @@ def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner, server):
         assert done.stdout.startswith("Dry run:") and done.stderr == "", done
     for words in accepted[:8]:
         assert_rejected("scope", *words, PACKHOUSE_TOKEN=reader)
+    assert "already points" in packhouse("tag", "set", package, "v1", "v1", "--dry-run")
+    assert "already belongs" in packhouse("package", "transfer", package, org, "--dry-run")
     assert "Dry run:" in packhouse("user", "delete", other, "--dry-run", **admin)
     assert "has no dry run" in packhouse.error("api", f"dry-run/orgs/{org}/teams", "-f", "name=new")
     assert before == (packhouse("export", org, "--packages"), tags_of(packhouse, package),
@@ -282,6 +284,7 @@ def test_progress_shows_bytes_and_remaining_time(packhouse):
     lines = packhouse("progress", "disk", stdin="0 0 0\n1500000 1 4\nnan -1 1e999\n9 5 4\n").split("\x1b[K")
     assert re.fullmatch(r"\sdisk \[===== {15}\] 25% 1.5 MB, .*B/s, \d+ \w+ left", lines[1])
     assert lines[2].strip() == "disk 0 B" and " 99% " in lines[3]
+    assert packhouse("progress", "d" * 40, stdin="0 0 0\n1500000 1 4\n").split("\x1b[K")[1].endswith(" 25% 1.5 MB")
 
 
 def test_join_reports_a_demotion(cluster, packhouse, owner):
@@ -324,6 +327,10 @@ def test_references_aliases_and_jq(cluster, packhouse, owner):
     packhouse("version", "restore", f"{package}@{old}")
     assert packhouse("api", "user", "--jq", '.login, "", "\\u001b"') == f"{owner.login}\n\n\\u001b\n"
     assert "--jq: Cannot index" in packhouse.error("tag", "list", package, "--jq", ".name")
+    message = packhouse.error("tag", "set", f"{package}:made", "latest", "--jq", '"refused" | halt_error')
+    assert "--jq: refused" in message and "remain" in message and "made" in tags_of(packhouse, package)
+    assert packhouse("api", "user", "--jq", "1, halt") == "1\n"
+    assert "must not begin with" in packhouse.error("tag", "set", f"{package}:-new", "latest")
     assert run(ROOT / "deploy/packhouse", "--jq", ".replicas", "nodes", "--dir", cluster.dir) == "3\n"
     assert re.search(r"(?s)\n  DURATION .*\n  --keep COUNT +keep .*\n  \$ packhouse retention add ",
                      packhouse("retention", "create", "--help"))

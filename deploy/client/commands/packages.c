@@ -177,9 +177,14 @@ void package_transfer(void)
 
 	owner_path(operand(1)); /* fails if there is no such account */
 	rehearse("POST", format("%s/transfer", path), body);
-	confirm(package,
-		"The package %s will be transferred to %s, and you may lose access to it.",
-		operand(0), operand(1));
+	if (strcasecmp(text_at(package, "owner.login"), operand(1)) == 0)
+		confirm(package, "The package %s already belongs to %s.", operand(0),
+			operand(1));
+	else
+		confirm(package,
+			"The package %s will be transferred to %s, and you may lose access "
+			"to it.",
+			operand(0), operand(1));
 	package = request("POST", format("%s/transfer", path), body);
 	show_result(package, "transferred %s to %s", operand(0), package_name(package));
 }

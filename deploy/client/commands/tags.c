@@ -67,7 +67,10 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version,
 			    if_unchanged ? or_else(from, "") : NULL);
 
 	rehearse("PUT", path, body);
-	if (moves || is_dry_run())
+	if (is_dry_run() && from != NULL && !moves)
+		confirm(version, "The tag %s:%s already points to %s.", operand(0), operand(1),
+			to);
+	else if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
 	show_result(request_if_unchanged("PUT", path, body, tag_description(operand(1))),

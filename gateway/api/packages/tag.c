@@ -131,7 +131,10 @@ int api_tag_put(struct request *rq)
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0 && !tag_valid(name, strlen(name)))
-		status = api_json_invalid(rq, "Tag", "tag", "invalid");
+		status = api_json_wrong(rq, "Tag", "tag",
+					"must be 1 to 128 letters, digits, periods, hyphens "
+					"and underscores, and must not begin with a period or "
+					"a hyphen");
 	if (status == 0)
 		status = read_target(rq, body, &room, &put);
 	if (status == 0)
