@@ -48,11 +48,19 @@ class Certificate:
 
 
 class Side:
+    folder: pathlib.Path
+
     def takes_part(self, work):
         return True
 
     def after_prepare(self, pushed):
         """Called when `pushed` operations have prepared a workload, before it is measured."""
+
+    def evict(self):
+        """Removes the side's layers from the page cache. Dirty pages stay, so sync first."""
+        for path in [*self.folder.glob("data/storage-*/segments/*"), *self.folder.glob("data/docker/**/data")]:
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 class Packhouse(Side):
@@ -60,19 +68,20 @@ class Packhouse(Side):
         self.name, self.folder, self.build = name, pathlib.Path(folder), build
         self.storage, self.replicas, self.options = storage, replicas, list(options)
         self.url, self.access, self._admin_token, self._token = None, [], None, None
-        self.certificate = certificate
+        self.certificate, self.root = certificate, ROOT
         if certificate is not None:
             self.options += ["--set", f"gateway.tls_certificate={certificate.file}",
                              "--set", f"gateway.tls_key={certificate.key}"]
         self.promise = (f"201 = chunks durable (fdatasync) on {min(2, replicas)} of {replicas} "
                         f"{'copies' if replicas > 1 else 'copy'}, then the PostgreSQL commit durable")
 
+    def up(self, *options):
+        subprocess.run([str(self.root / "deploy/up"), "--detach", "--dir", str(self.folder), "--build-dir",
+                        str(self.build), "--no-build", "--no-install", *options], check=True, stdout=subprocess.DEVNULL)
+
     def start(self):
-        port = free_port()
-        subprocess.run([str(ROOT / "deploy/up"), "--detach", "--dir", str(self.folder), "--port", str(port),
-                        "--storage", str(self.storage), "--replicas", str(self.replicas),
-                        "--build-dir", str(self.build), "--no-build", "--no-install", *self.options],
-                       check=True, stdout=subprocess.DEVNULL)
+        self.up("--port", str(free_port()), "--storage", str(self.storage), "--replicas", str(self.replicas),
+                *self.options)
         environment = dict(line.split("=", 1) for line in (self.folder / "packhouse.env").read_text().splitlines()
                            if "=" in line and not line.startswith("#"))
         self.url = environment["PACKHOUSE_URL"].strip("'").replace("localhost", "127.0.0.1")
@@ -109,8 +118,16 @@ class Packhouse(Side):
             with open(log, encoding="utf-8", errors="replace") as lines:
                 if pause := next((line for line in lines if "cannot use gateway.cache_dir" in line), None):
                     print(f"warning: the figures of {self.name} include uncached pulls: {pause}", end="")
-        subprocess.run([str(ROOT / "deploy/down"), "--dir", str(self.folder), *([] if keep else ["--purge"])],
+        subprocess.run([str(self.root / "deploy/down"), "--dir", str(self.folder), *([] if keep else ["--purge"])],
                        check=False, stdout=subprocess.DEVNULL)
+
+
+class Previous(Packhouse):
+    """Runs the release build of another checkout, with that checkout's scripts."""
+
+    def __init__(self, name, folder, root, *arguments):
+        super().__init__(name, folder, root / "build/release", *arguments)
+        self.root = root
 
 
 class WithPolicy(Packhouse):

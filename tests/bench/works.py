@@ -16,6 +16,8 @@ class Work:
     wanted_bucket: tuple = None  # speed against distribution on the same MinIO, in mode primary
     wanted_cold: tuple = None  # the same, for blobs that are only in the bucket
     cold: bool = False  # each round pulls new data; otherwise the data has been pulled before the first round
+    evicted: bool = False  # the data is removed from the page cache before each round
+    earlier_pulls: int = 0  # of a cold round's data, before the measured one
 
 
 def all_works(seconds, big, huge):
@@ -47,6 +49,10 @@ def all_works(seconds, big, huge):
         Work("get-1g-cold", f"GET {huge} MiB blob for the first time, 1 connection",
              ["pull-blob", "--check", "bytes", "--count", "1"],
              ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s", cold=True),
+        *(Work(name, f"GET {huge} MiB blob that was not in the page cache, for the {nth} time, 1 connection",
+               ["pull-blob", "--check", "bytes", "--count", "1"], ["push-blob", "--size", f"{huge}MiB", "--count", "1"],
+               unit="MB/s", cold=True, evicted=True, earlier_pulls=earlier)
+          for earlier, (name, nth) in enumerate([("first-pull", "first"), ("second-pull", "second")])),
         Work("get-1g", f"GET {huge} MiB blob, 1 connection",
              ["pull-blob", "--check", "bytes", "--count", "3"],
              ["push-blob", "--size", f"{huge}MiB", "--count", "1"], unit="MB/s", wanted_cold=(0.9,)),

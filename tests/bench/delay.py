@@ -1,0 +1,83 @@
+"""A side whose gateway reaches the storage daemons through proxies that lengthen each round trip."""
+
+import contextlib
+import fcntl
+import os
+import queue
+import re
+import socket
+import socketserver
+import threading
+import time
+
+from sides import Packhouse
+
+DAEMONS, PROXIES = "127.0.0.1", "127.0.0.2"
+MIB = 1 << 20
+
+
+class DelayingProxy(socketserver.ThreadingTCPServer):
+    """Delays the requests by the whole round trip, so that the kernel can forward the responses without a copy."""
+
+    daemon_threads, allow_reuse_address = True, True
+
+    def __init__(self, port, seconds):
+        super().__init__((PROXIES, port), None)
+        self.seconds = seconds
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        with contextlib.suppress(OSError), socket.create_connection((DAEMONS, self.server_address[1])) as daemon:
+            delayed = queue.Queue(64)
+            for end in request, daemon:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            threading.Thread(target=self.receive, args=(request, delayed), daemon=True).start()
+            threading.Thread(target=send_when_due, args=(delayed, daemon), daemon=True).start()
+            forward(daemon, request)
+
+    def receive(self, source, delayed):
+        with contextlib.suppress(OSError):
+            while data := source.recv(MIB):
+                delayed.put((time.monotonic() + self.seconds, data))
+        delayed.put(None)
+
+
+def send_when_due(delayed, target):
+    with contextlib.suppress(OSError):
+        for due, data in iter(delayed.get, None):
+            time.sleep(max(due - time.monotonic(), 0))
+            target.sendall(data)
+        target.shutdown(socket.SHUT_WR)
+
+
+def forward(source, target):
+    output, intake = os.pipe()
+    try:
+        fcntl.fcntl(intake, fcntl.F_SETPIPE_SZ, MIB)
+        while left := os.splice(source.fileno(), intake, MIB):
+            while left:
+                left -= os.splice(output, target.fileno(), left)
+    finally:
+        os.close(output)
+        os.close(intake)
+
+
+class Delayed(Packhouse):
+    """The daemons advertise another loopback address, on which the proxies listen at the same ports."""
+
+    def __init__(self, milliseconds, *arguments):
+        super().__init__(*arguments)
+        self.seconds, self.proxies = milliseconds / 1000, []
+
+    def start(self):
+        super().start()
+        ports = (self.folder / "packhouse.ports").read_text(encoding="ascii")
+        for port in re.findall(r"(?m)^storage-\d+(?:\.bulk|\.read|\.write)?=(\d+)$", ports):
+            self.proxies.append(DelayingProxy(int(port), self.seconds))
+        self.up("--set", f"storage.advertise={PROXIES}")
+
+    def stop(self, keep):
+        super().stop(keep)
+        for proxy in self.proxies:
+            proxy.shutdown()
+            proxy.server_close()
