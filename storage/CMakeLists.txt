@@ -23,6 +23,6 @@ packhouse_library(packhouse_bucket
 packhouse_program(packhouse-storage
 	daemon/announce.c daemon/check_settings.c daemon/epoch.c daemon/fence.c daemon/keyring.c daemon/local_reads.c
 	daemon/list_chunks.c daemon/main.c daemon/monitoring.c daemon/op_admin.c daemon/op_get.c daemon/op_put.c daemon/peers.c
-	daemon/pull.c daemon/read_port.c daemon/reservation.c daemon/server.c daemon/threads/checkpointer.c
+	daemon/pull.c daemon/read_port.c daemon/reads/recent_reads.c daemon/reservation.c daemon/server.c daemon/threads/checkpointer.c
 	daemon/threads/committer.c daemon/threads/maintenance_thread.c daemon/client_latency.c daemon/write_port.c
 	LINK packhouse_chunkstore packhouse_wire)

@@ -6,6 +6,9 @@
  * Freed memory stays for the next bufs, in the free list and in malloc's heap. It goes back to
  * the system when much of it was not needed for some seconds.
  *
+ * Aligned bufs have their own memory (buf_slots.h), which malloc cannot reuse. They therefore
+ * get only the part of the budget that has not been needed recently.
+ *
  * Claims for memory wait in one fair queue: the first one blocks all later ones, also smaller
  * ones, so that a large claim does not starve.
  */
@@ -29,13 +32,16 @@ struct buf_pool {
 	size_t used;
 	size_t live;
 	TAILQ_HEAD(, buf_claim) claims;
+	size_t claimed; /* their sum */
 	struct deferred grant;
 	void *kept[KEEP_BLOCKS];
 	size_t kept_count;
+	struct buf_slots slots;
 	size_t held; /* most that was used since memory was given back last */
 	size_t most; /* likewise since the last look */
 	struct timer look;
-	bool looks; /* the timer runs */
+	bool looks;  /* the timer runs */
+	bool shrunk; /* for an aligned buf, since the last look */
 };
 
 static void *block_get(struct buf_pool *p)
@@ -57,17 +63,28 @@ static bool fits(const struct buf_pool *p, size_t bytes)
 	return p->used + bytes <= p->budget || p->used == 0;
 }
 
+static size_t slots_limit(const struct buf_pool *p)
+{
+	return p->held < p->budget ? p->budget - p->held : 0;
+}
+
+static void shrink_to(struct buf_pool *p, size_t bytes)
+{
+	p->held = bytes;
+	while (p->kept_count > 0 && p->kept_count * BUF_BLOCK > p->held)
+		free(p->kept[--p->kept_count]);
+	buf_slots_trim(&p->slots, p->held);
+	malloc_trim(0);
+}
+
 /* Give back what was not needed for a while, once that is at least half of what is held. */
 static void on_look(void *arg)
 {
 	struct buf_pool *p = arg;
 
-	if (p->most <= p->held / 2) {
-		p->held = p->most;
-		while (p->kept_count > 0 && p->kept_count * BUF_BLOCK > p->held)
-			free(p->kept[--p->kept_count]);
-		malloc_trim(0);
-	}
+	if (p->most <= p->held / 2)
+		shrink_to(p, p->most);
+	p->shrunk = false;
 	p->most = p->used;
 	p->looks = p->held > 0;
 	if (p->looks)
@@ -84,6 +101,7 @@ static void take(struct buf_pool *p, size_t bytes)
 		p->most = p->used;
 	if (p->used > p->held)
 		p->held = p->used;
+	buf_slots_trim(&p->slots, slots_limit(p));
 	if (!p->looks)
 		timer_start(&p->look, LOOK_MS);
 	p->looks = true;
@@ -97,6 +115,7 @@ static void on_grant(void *arg)
 	while ((c = TAILQ_FIRST(&p->claims)) != NULL && fits(p, c->bytes)) {
 		TAILQ_REMOVE(&p->claims, c, link);
 		c->queued = false;
+		p->claimed -= c->bytes;
 		take(p, c->bytes);
 		c->fn(c->arg);
 	}
@@ -116,6 +135,8 @@ static void destroy(struct buf *b)
 
 	if (b->release != NULL)
 		b->release(b->hint);
+	else if (b->in_slot)
+		buf_slots_put(&p->slots, b->data);
 	else if (b->capacity == BUF_BLOCK)
 		block_put(p, b->data);
 	else
@@ -155,6 +176,7 @@ void buf_pool_free(struct buf_pool *p)
 	timer_fini(&p->look);
 	while (p->kept_count > 0)
 		free(p->kept[--p->kept_count]);
+	buf_slots_fini(&p->slots);
 	free(p);
 }
 
@@ -190,6 +212,31 @@ struct buf *buf_get_reserved(struct buf_pool *p, size_t capacity)
 	assert(capacity > 0 && capacity <= BUF_BLOCK);
 	take(p, capacity);
 	return buf_of_capacity(p, capacity);
+}
+
+struct buf *buf_get_aligned(struct buf_pool *p, size_t capacity)
+{
+	struct buf *b;
+	void *slot;
+
+	assert(capacity > 0 && capacity <= BUF_SLOT);
+	if (!buf_reserve(p, capacity))
+		return NULL;
+	slot = buf_slots_get(&p->slots, slots_limit(p));
+	/* A past burst, such as a push, may have left much unused memory with malloc. */
+	if (slot == NULL && !p->shrunk && p->used <= p->held / 2) {
+		p->shrunk = true;
+		p->most = p->used;
+		shrink_to(p, p->used);
+		slot = buf_slots_get(&p->slots, slots_limit(p));
+	}
+	if (slot == NULL) {
+		give_back(p, capacity);
+		return NULL;
+	}
+	b = buf_new(p, slot, capacity);
+	b->in_slot = true;
+	return b;
 }
 
 int await_buf(struct buf_pool *p, size_t capacity, int64_t timeout_ms, struct buf **out)
@@ -236,8 +283,9 @@ void buf_unref(struct buf *b)
 
 bool buf_reserve(struct buf_pool *p, size_t bytes)
 {
-	/* Never overtake queued claims. */
-	if (!TAILQ_EMPTY(&p->claims) || !fits(p, bytes))
+	/* Never take memory that a queued claim needs. */
+	if (TAILQ_EMPTY(&p->claims) ? !fits(p, bytes)
+				    : p->used + p->claimed + bytes > p->budget)
 		return false;
 	take(p, bytes);
 	return true;
@@ -253,6 +301,7 @@ void buf_claim_queue(struct buf_pool *p, struct buf_claim *c, size_t bytes, void
 {
 	*c = (struct buf_claim){.fn = fn, .arg = arg, .bytes = bytes, .queued = true};
 	TAILQ_INSERT_TAIL(&p->claims, c, link);
+	p->claimed += bytes;
 	deferred_queue(&p->grant);
 }
 
@@ -262,6 +311,7 @@ void buf_claim_cancel(struct buf_pool *p, struct buf_claim *c)
 		return;
 	c->queued = false;
 	TAILQ_REMOVE(&p->claims, c, link);
+	p->claimed -= c->bytes;
 	/* It may have blocked smaller ones. */
 	deferred_queue(&p->grant);
 }

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/async/buf/buf_slots.h"
 #include "proto/async/loop.h"
 #include "proto/async/mailbox.h"
 #include "proto/async/task.h"
@@ -29,6 +30,7 @@ struct buf {
 	/* the rest is private to buf.c */
 	atomic_uint refs;
 	size_t charge;
+	bool in_slot;
 	struct buf_pool *pool;
 	void (*release)(void *hint);
 	void *hint;
@@ -49,6 +51,12 @@ int await_buf(struct buf_pool *p, size_t capacity, int64_t timeout_ms,
 /* The same for a caller that has reserved the bytes, and gives them back when it has the block.
  */
 struct buf *buf_get_reserved(struct buf_pool *p, size_t capacity);
+
+/*
+ * A buf of `capacity` ≤ BUF_SLOT bytes that suits direct I/O, with len 0. Returns NULL
+ * if memory is scarce, so the caller needs a way to do without it.
+ */
+struct buf *buf_get_aligned(struct buf_pool *p, size_t capacity);
 
 /*
  * Wrap bytes that another library owns, without a copy; release(hint) runs, on any thread, when

@@ -31,3 +31,8 @@ bool page_cache_fetch(int fd, uint64_t offset, size_t len)
 		n = sendfile(dev_null, fd, &at, len);
 	return n > 0;
 }
+
+bool page_cache_bypass(int fd, bool on)
+{
+	return fcntl(fd, F_SETFL, on ? O_DIRECT : 0) == 0;
+}

@@ -26,3 +26,8 @@ typedef bool file_range_fn(void *arg, uint64_t at, size_t wanted, struct file_ra
  * event loop.
  */
 bool page_cache_fetch(int fd, uint64_t offset, size_t len);
+/*
+ * Turns direct I/O (O_DIRECT) on or off for a descriptor that nobody else uses. Returns false
+ * if the file system lacks it. Transfers that are not aligned well enough fail with EINVAL.
+ */
+bool page_cache_bypass(int fd, bool on);

@@ -31,6 +31,8 @@
 #define TIMEOUT_MS peer_timeout_ms(20000)
 /* Payload bytes per slice. */
 #define SLICE_BYTES ((size_t)128 * 1024)
+/* Payloads of this size get aligned memory, so that the receiver can use direct I/O. */
+#define ALIGNED_BYTES ((size_t)1 << 20)
 
 enum state { CONNECTING, HANDSHAKING, UP, ENDED };
 
@@ -56,6 +58,7 @@ struct wire_stream {
 	size_t have, head_len, payload_len;
 	unsigned char lead[STREAM_LEAD + STREAM_HEAD_MAX];
 	unsigned char *payload;
+	struct buf *aligned; /* owns `payload`; if NULL, that is from malloc */
 	unsigned char tag[STREAM_TAG];
 };
 
@@ -127,15 +130,17 @@ static int encrypt_slice(struct wire_stream *s, struct wire_stream_out *o)
 
 	if (lead > 0) {
 		s->slice = buf_get_reserved(s->pool, lead + len + STREAM_TAG);
-		memcpy(s->slice->data, o->lead, lead);
+		memcpy(s->slice->data, o->lead, STREAM_LEAD);
 		stream_tls_begin(s->tls, STREAM_SEND, o->lead, STREAM_LEAD);
 		stream_tls_apply(s->tls, STREAM_SEND, s->slice->data + STREAM_LEAD,
-				 lead - STREAM_LEAD);
+				 o->lead + STREAM_LEAD, lead - STREAM_LEAD);
 	}
 	bytes = s->slice->data + lead;
-	if (len > 0 && pread(o->fd, bytes, len, (off_t)(o->offset + from)) != (ssize_t)len)
+	if (len > 0 && o->data == NULL &&
+	    pread(o->fd, bytes, len, (off_t)(o->offset + from)) != (ssize_t)len)
 		return ERR_CORRUPT;
-	stream_tls_apply(s->tls, STREAM_SEND, bytes, len);
+	stream_tls_apply(s->tls, STREAM_SEND, bytes, o->data != NULL ? o->data + from : bytes,
+			 len);
 	o->sent += lead + len;
 	s->slice->len = lead + len;
 	s->slice_sent = 0;
@@ -194,6 +199,15 @@ static int read_lengths(struct wire_stream *s)
 	return 0;
 }
 
+static void allocate_payload(struct wire_stream *s)
+{
+	if (s->payload_len == ALIGNED_BYTES)
+		s->aligned = buf_get_aligned(s->pool, s->payload_len);
+	if (s->aligned != NULL)
+		s->aligned->len = s->payload_len;
+	s->payload = s->aligned != NULL ? s->aligned->data : xmalloc(s->payload_len);
+}
+
 static void deliver(struct wire_stream *s)
 {
 	struct zmsg msg = {.key = s->side.key,
@@ -201,8 +215,11 @@ static void deliver(struct wire_stream *s)
 			   .head_len = s->head_len,
 			   .parts = s->payload != NULL};
 
-	if (s->payload != NULL)
+	if (s->aligned != NULL)
+		msg.part[0] = s->aligned;
+	else if (s->payload != NULL)
 		msg.part[0] = buf_wrap(s->pool, s->payload, s->payload_len, free, s->payload);
+	s->aligned = NULL;
 	s->payload = NULL;
 	s->have = 0;
 	s->handler->on_message(s->arg, &msg);
@@ -221,7 +238,7 @@ static int note_received(struct wire_stream *s, size_t n)
 		rc = read_lengths(s);
 	head_end = STREAM_LEAD + s->head_len;
 	if (rc == 0 && s->have == head_end && s->payload_len > 0)
-		s->payload = xmalloc(s->payload_len);
+		allocate_payload(s);
 	end = head_end + s->payload_len + (s->tls != NULL ? STREAM_TAG : 0);
 	if (rc < 0 || s->have < end)
 		return rc;
@@ -236,7 +253,7 @@ static ssize_t read_and_decrypt(struct wire_stream *s, void *to, size_t len)
 	ssize_t n = read_bytes(s, to, s->tls != NULL ? MIN(len, SLICE_BYTES) : len);
 
 	if (n > 0 && s->tls != NULL)
-		stream_tls_apply(s->tls, STREAM_RECEIVE, to, (size_t)n);
+		stream_tls_apply(s->tls, STREAM_RECEIVE, to, to, (size_t)n);
 	return n;
 }
 
@@ -312,7 +329,9 @@ static void destroy(struct wire_stream *s)
 	s->state = ENDED;
 	while ((o = TAILQ_FIRST(&s->out)) != NULL)
 		finish_message(s, o);
-	free(s->payload);
+	if (s->aligned == NULL)
+		free(s->payload);
+	buf_unref(s->aligned);
 	free(s);
 }
 
@@ -410,6 +429,7 @@ void wire_stream_send(struct wire_stream *s, const void *head, size_t head_len,
 	uint32_t lengths[2] = {htole32((uint32_t)head_len), htole32((uint32_t)o->len)};
 
 	assert(head_len > 0 && head_len <= STREAM_HEAD_MAX && o->len <= UINT32_MAX);
+	assert(o->data == NULL || s->tls != NULL);
 	o->lead_len = sizeof(lengths) + head_len;
 	o->lead = xmalloc(o->lead_len);
 	o->sent = 0;

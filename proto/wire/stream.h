@@ -51,6 +51,8 @@ struct wire_stream_out {
 	int fd;
 	uint64_t offset;
 	size_t len;
+	/* If set, the payload is here instead of in the file. Encrypted streams only. */
+	const unsigned char *data;
 	/*
 	 * Called when the message is sent or dropped, possibly before wire_stream_send()
 	 * returns.

@@ -161,11 +161,12 @@ void stream_tls_begin(struct stream_tls *t, enum stream_direction d, const void 
 	require(EVP_CipherUpdate(t->cipher[d], NULL, &n, start, (int)len));
 }
 
-void stream_tls_apply(struct stream_tls *t, enum stream_direction d, void *bytes, size_t len)
+void stream_tls_apply(struct stream_tls *t, enum stream_direction d, void *to, const void *from,
+		      size_t len)
 {
 	int n;
 
-	require(EVP_CipherUpdate(t->cipher[d], bytes, &n, bytes, (int)len));
+	require(EVP_CipherUpdate(t->cipher[d], to, &n, from, (int)len));
 }
 
 void stream_tls_tag(struct stream_tls *t, unsigned char tag[STREAM_TAG])

@@ -55,8 +55,9 @@ int stream_tls_handshake(struct stream_tls *t, bool *blocked) MUST_CHECK;
 /* Starts the next message. Its first `len` bytes are authenticated, but not encrypted. */
 void stream_tls_begin(struct stream_tls *t, enum stream_direction d, const void *start,
 		      size_t len);
-/* Encrypts or decrypts the next bytes of the message in place. */
-void stream_tls_apply(struct stream_tls *t, enum stream_direction d, void *bytes, size_t len);
+/* Encrypts or decrypts the next bytes of the message. `to` may equal `from`. */
+void stream_tls_apply(struct stream_tls *t, enum stream_direction d, void *to, const void *from,
+		      size_t len);
 /* Ends an outgoing message, and returns the tag that must follow it. */
 void stream_tls_tag(struct stream_tls *t, unsigned char tag[STREAM_TAG]);
 /* Ends an incoming message. Its decrypted bytes must not be used unless this returns true. */

@@ -29,6 +29,8 @@
 #define LARGE ((uint64_t)256 * 1024)
 /* Only longer reads fill the chunk cache. Workers keep blobs up to this size in memory. */
 #define UNCACHED_MAX ((uint64_t)128 * 1024)
+/* From this length on, a read looks further ahead, and the cache may use direct I/O. */
+#define LONG_READ ((uint64_t)32 * 1024 * 1024)
 
 enum piece_state { PIECE_PLANNED, PIECE_ASKED, PIECE_READY };
 
@@ -62,7 +64,7 @@ struct store_reader {
 	struct buf_claim claim;
 	bool claiming;
 	bool use_files;
-	bool fills_cache;
+	bool fills_cache, long_read;
 	bool here;		    /* the last piece was read from a disk of this machine */
 	bool buf_next;		    /* the next piece must not come out of a file */
 	struct local_replica *file; /* out of which the current bytes are sent; or NULL */
@@ -205,18 +207,20 @@ static void expect(const struct store_reader *r, const struct wire_pair *chunk, 
 			return;
 	}
 	if (r->fills_cache)
-		chunk_cache_prefetch(r->client->cache, chunk, length);
+		chunk_cache_prefetch(r->client->cache, chunk, length, r->long_read);
 }
 
 /* A daemon of this machine, or else the chunk cache, loads what comes next, up to the end of
- * the next chunk. */
+ * the next chunk. A long read adds another chunk, which keeps up to three daemons busy. */
 static void look_ahead(struct store_reader *r)
 {
 	const struct wire_pair *chunk = next_chunk(r);
 	uint32_t offset = r->offset;
 	uint64_t left = r->left, least = r->fills_cache ? 1 : LARGE;
+	size_t last =
+		r->chunk + (r->long_read && chunk_cache_has_room(r->client->cache) ? 2 : 1);
 
-	for (size_t i = r->chunk; i <= r->chunk + 1 && left >= least; i++, chunk++) {
+	for (size_t i = r->chunk; i <= last && left >= least; i++, chunk++) {
 		uint64_t len = chunk->len - offset < left ? chunk->len - offset : left;
 
 		if (i >= r->expected) {
@@ -270,6 +274,7 @@ struct store_reader *store_reader_start(struct store_client *c, const struct wir
 	r->buf_next = true;
 	r->here = c->reads_here;
 	r->fills_cache = c->cache != NULL && length > UNCACHED_MAX;
+	r->long_read = r->fills_cache && length >= LONG_READ;
 	assert(length == 0 || r->chunk < count);
 	return r;
 }

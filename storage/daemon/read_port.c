@@ -6,6 +6,10 @@
  * Responses are sent as they become ready, so one that waits for the disk delays no others. A
  * piece lives until its last byte is sent.
  *
+ * Filling new pages of the page cache costs more CPU time than encrypting them, and a gateway
+ * usually caches what it reads. With cluster keys, the first read of a full-size piece
+ * therefore uses direct I/O. Only a repeated read loads it into the page cache.
+ *
  * A client's secret is a MAC of its public key, so no secrets need to be stored. It is sent
  * only over CURVE, and changes when the daemon restarts.
  */
@@ -13,6 +17,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <openssl/hmac.h>
@@ -27,6 +32,7 @@
 #include "proto/wire/frame.h"
 #include "proto/wire/stream.h"
 #include "storage/daemon/keyring.h"
+#include "storage/daemon/reads/recent_reads.h"
 #include "storage/daemon/server.h"
 
 #define READERS_MAX  4096
@@ -52,6 +58,7 @@ struct read_port {
 	uint16_t port;
 	unsigned count;
 	TAILQ_HEAD(, reader) readers;
+	struct recent_reads recent;
 };
 
 struct piece {
@@ -61,6 +68,7 @@ struct piece {
 	struct work work;
 	int rc;
 	struct chunkstore_piece chunk;
+	struct buf *direct; /* memory for a direct read, or NULL */
 	struct wire_stream_out out;
 };
 
@@ -90,6 +98,7 @@ static void free_piece(struct piece *p)
 
 	if (p->out.fd >= 0)
 		close(p->out.fd);
+	buf_unref(p->direct);
 	free(p);
 	s->jobs--;
 	if (r->pieces-- == PIECES_MAX && r->stream != NULL)
@@ -109,6 +118,8 @@ static void record_metrics(const struct piece *p)
 	if (p->rc < 0)
 		metric_inc(M_STORAGE_GET_FAILED);
 	metric_add(M_STORAGE_BYTES_OUT, p->out.len);
+	if (p->out.data != NULL)
+		metric_add(M_STORAGE_BYTES_DIRECT, p->out.len);
 	metric_observe_us(M_STORAGE_GET_TIME, us);
 	if (p->req.rq[0] != '\0')
 		client_latency_add(&p->reader->port->server->client_latency, us,
@@ -139,6 +150,21 @@ static void send_response(struct piece *p, const char *text)
 	arena_free(a);
 }
 
+/* Returns false if the page cache must be used instead. */
+static bool read_direct(struct wire_stream_out *o, unsigned char *to)
+{
+	size_t skip = o->offset % BUF_ALIGNMENT;
+
+	if (page_cache_bypass(o->fd, true) &&
+	    pread(o->fd, to, roundup(skip + o->len, BUF_ALIGNMENT),
+		  (off_t)(o->offset - skip)) >= (ssize_t)(skip + o->len)) {
+		o->data = to + skip;
+		return true;
+	}
+	(void)page_cache_bypass(o->fd, false);
+	return false;
+}
+
 static int read_piece(struct piece *p)
 {
 	const struct wire_get *get = &p->req.get;
@@ -155,6 +181,8 @@ static int read_piece(struct piece *p)
 	left = p->chunk.chunk_len - get->offset;
 	o->len = get->length < left ? get->length : left;
 	o->offset += get->offset;
+	if (p->direct != NULL && read_direct(o, p->direct->data))
+		return 0;
 	return page_cache_fetch(o->fd, o->offset, o->len) ? 0 : ERR_CORRUPT;
 }
 
@@ -223,6 +251,9 @@ static void on_message(void *arg, struct zmsg *msg)
 			p,
 			"the daemon is overloaded, is stopping, or has not joined a cluster");
 	} else {
+		if (s->keyring != NULL && p->req.get.length == WIRE_PIECE_MAX &&
+		    recent_reads_add(&r->port->recent, &p->req.get))
+			p->direct = buf_get_aligned(s->pool, BUF_SLOT);
 		p->work = (struct work){.run = run_read, .done = on_read};
 		thread_pool_submit(s->threads, &p->work);
 	}

@@ -41,6 +41,18 @@ def test_concurrent_pulls_fetch_each_chunk_once(blobs):
     assert blobs.metric('chunks_total{result="fill"}') - fills == 4
 
 
+def test_a_stalled_client_does_not_keep_fetched_chunks_in_memory(blobs):
+    """Runs while the cache has space, so that no new file is evicted."""
+    digest = blobs.push(32 * MIB)
+    before, fills, files = blobs.sent_by_daemons(), blobs.metric('chunks_total{result="fill"}'), {*blobs.files()}
+    response = blobs.user.registry().blob(blobs.name, digest, stream=True)
+    wait_for("fetched chunks are not written", lambda: 2 <= len({*blobs.directory.glob("*.chunk")} - files)
+             == blobs.metric('chunks_total{result="fill"}') - fills)
+    same = ok(response, 200).content == blobs.contents[digest]
+    assert same
+    assert blobs.sent_by_daemons() - before == 32 * MIB
+
+
 def test_ranges_use_the_cache_but_short_ones_do_not_fill_it(blobs):
     digest = blobs.push(9 * MIB)
     ranges = [(70_000, 300_000), (MIB - 70_000, MIB + 70_000), (4 * MIB - 1, 4 * MIB), (9 * MIB - 1, 9 * MIB - 1)]
@@ -66,6 +78,43 @@ def test_a_large_pull_keeps_the_hot_set_and_the_size_limit(blobs):
     wait_for("the cache exceeds its size", lambda: sum(map(len, blobs.files().values())) <= SIZE)
     assert any(data == blobs.contents[hot][:4 * MIB] for data in blobs.files().values())
     assert blobs.fetched_by_pull(hot) == 0
+
+
+def require_direct_io(directory):
+    try:
+        os.close(os.open(directory / "packhouse.ports", os.O_RDONLY | os.O_DIRECT))
+    except OSError:
+        pytest.skip("the cluster's file system has no direct I/O")
+
+
+def test_only_the_first_read_of_a_piece_bypasses_the_daemons_page_cache(blobs):
+    require_direct_io(blobs.cluster.dir)
+    registry, length = blobs.user.registry(), 7 * MIB // 4  # ends with a full piece, and is too short to be cached
+
+    def read_directly(digest):
+        metric = "packhouse_storage_direct_read_bytes_total"
+        before = blobs.cluster.metrics("storage-1")[metric]
+        response = registry.blob(blobs.name, digest, headers={"Range": f"bytes=0-{length - 1}"})
+        same = ok(response, 206).content == blobs.contents[digest][:length]
+        assert same
+        return blobs.cluster.metrics("storage-1")[metric] - before
+
+    # A worker uses the bulk port until it has connected to the read port.
+    wait_for("no first read is direct", lambda: read_directly(blobs.push(4 * MIB)) == MIB)
+    assert read_directly([*blobs.contents][-1]) == 0
+
+
+def test_a_long_pull_fills_the_cache_with_direct_writes(blobs):
+    require_direct_io(blobs.cluster.dir)
+    direct, damaged = blobs.metric("direct_writes_total"), blobs.metric("damaged_total")
+
+    def pull_a_new_blob():
+        assert blobs.fetched_by_pull(blobs.push(32 * MIB + 5)) == 32 * MIB + 5
+        return blobs.metric("direct_writes_total") > direct
+
+    wait_for("no chunk is written directly", pull_a_new_blob)  # none is while the client is slow
+    warm(blobs, [*blobs.contents][-1])
+    assert blobs.metric("damaged_total") == damaged
 
 
 def test_permissions_and_deletion_apply_to_cached_blobs(blobs):

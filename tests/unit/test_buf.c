@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -187,6 +188,76 @@ static void freed_memory_is_given_back_after_a_while(void **state)
 	buf_unref(b);
 }
 
+static void never_granted(void *arg)
+{
+	(void)arg;
+	fail();
+}
+
+static void a_queued_claim_blocks_only_the_memory_that_it_needs(void **state)
+{
+	struct buf_claim claim;
+
+	(void)state;
+	buf_claim_queue(pool, &claim, BUF_BLOCK, never_granted, NULL);
+	assert_false(buf_reserve(pool, BUF_BLOCK + 1));
+	assert_true(buf_reserve(pool, BUF_BLOCK));
+	buf_claim_cancel(pool, &claim);
+	buf_unreserve(pool, BUF_BLOCK);
+}
+
+static bool is_resident(unsigned char *bytes)
+{
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	unsigned char there = 0;
+
+	assert_int_equal(mincore(bytes - (uintptr_t)bytes % page, page, &there), 0);
+	return (there & 1) != 0;
+}
+
+static void aligned_bufs_use_only_spare_memory(void **state)
+{
+	const size_t budget = (size_t)16 << 20;
+	struct buf_pool *p = buf_pool_new(loop, budget);
+	struct buf *b[16];
+	unsigned char *first, *last;
+	size_t count = 0;
+
+	(void)state;
+	while ((b[count] = buf_get_aligned(p, BUF_SLOT)) != NULL) {
+		assert_int_equal((uintptr_t)b[count]->data % BUF_ALIGNMENT, 0);
+		memset(b[count]->data, (int)count + 1, BUF_SLOT);
+		count++;
+	}
+	assert_in_range(buf_used(p), budget / 4, budget / 2);
+	first = b[0]->data;
+	last = b[count - 1]->data;
+	buf_unref(b[0]);
+	b[0] = buf_get_aligned(p, 1);
+	assert_ptr_equal(b[0]->data, first);
+
+	/* Others need the whole budget: the free slots are released, and a busy one is not. */
+	while (count > 2)
+		buf_unref(b[--count]);
+	assert_true(buf_reserve(p, budget - buf_used(p)));
+	assert_false(is_resident(last));
+	assert_int_equal(b[1]->data[BUF_SLOT - 1], 2);
+	buf_unref(b[0]);
+	buf_unref(b[1]);
+	buf_unreserve(p, buf_used(p));
+
+	/* The pool ends the burst early for an aligned buf, but only once in a while. */
+	b[0] = buf_get_aligned(p, 1);
+	assert_non_null(b[0]);
+	buf_unref(b[0]);
+	assert_true(buf_reserve(p, budget));
+	buf_unreserve(p, budget);
+	assert_null(buf_get_aligned(p, 1));
+	assert_false(is_resident(first));
+	assert_int_equal(buf_used(p), 0);
+	buf_pool_free(p);
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -208,6 +279,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(budget_is_kept),
+		cmocka_unit_test(aligned_bufs_use_only_spare_memory),
+		cmocka_unit_test(a_queued_claim_blocks_only_the_memory_that_it_needs),
 		cmocka_unit_test(waiting_is_fair),
 		cmocka_unit_test(a_claim_that_gives_up_lets_others_pass),
 		cmocka_unit_test(other_threads_may_drop_the_last_reference),

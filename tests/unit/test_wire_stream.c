@@ -143,7 +143,7 @@ static struct stream_side client_side(unsigned char key, unsigned char secret)
 	return side;
 }
 
-static void exchange(void)
+static void exchange(bool from_memory)
 {
 	static unsigned char bytes[PAYLOAD_MAX];
 	const size_t sizes[] = {0, 1, 16384, 131072, 131073, PAYLOAD_MAX};
@@ -158,12 +158,16 @@ static void exchange(void)
 	assert_int_equal(fwrite(bytes, 1, sizeof(bytes), file), sizeof(bytes));
 	assert_int_equal(fflush(file), 0);
 	sent = 0;
+	client.messages = 0;
 	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
 		struct wire_stream_out *o = &out[count++];
 		char head[20];
 
 		*o = (struct wire_stream_out){
 			.fd = fileno(file), .offset = 3, .len = sizes[i], .done = count_sent};
+		if (from_memory)
+			*o = (struct wire_stream_out){
+				.fd = -1, .data = bytes, .len = sizes[i], .done = count_sent};
 		snprintf(head, sizeof(head), "answer %u", count);
 		wire_stream_send(server.stream, head, strlen(head), o);
 		TURN_UNTIL(client.messages == count);
@@ -186,7 +190,7 @@ static void messages_arrive_complete(void **state)
 	TURN_UNTIL(server.messages == 1);
 	assert_string_equal(server.head, "question");
 	assert_false(server.key.set);
-	exchange();
+	exchange(false);
 	close_both();
 }
 
@@ -201,7 +205,8 @@ static void shared_secret_enables_tls(void **state)
 	wire_stream_send(client.stream, "question", 8, &question);
 	TURN_UNTIL(server.messages == 1);
 	assert_true(peer_key_same(&server.key, &side.key));
-	exchange();
+	exchange(false);
+	exchange(true);
 	close_both();
 }
 
