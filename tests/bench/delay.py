@@ -62,6 +62,11 @@ def forward(source, target):
         os.close(intake)
 
 
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex((DAEMONS, port)) == 0
+
+
 class Delayed(Packhouse):
     """The daemons advertise another loopback address, on which the proxies listen at the same ports."""
 
@@ -70,11 +75,21 @@ class Delayed(Packhouse):
         self.seconds, self.proxies = milliseconds / 1000, []
 
     def start(self):
+        self.options += ["--set", f"storage.advertise={PROXIES}"]
+        threading.Thread(target=self.start_proxies, daemon=True).start()
         super().start()
-        ports = (self.folder / "packhouse.ports").read_text(encoding="ascii")
-        for port in re.findall(r"(?m)^storage-\d+(?:\.bulk|\.read|\.write)?=(\d+)$", ports):
-            self.proxies.append(DelayingProxy(int(port), self.seconds))
-        self.up("--set", f"storage.advertise={PROXIES}")
+
+    def start_proxies(self):
+        """deploy/up requires a daemon's ports to be free before it starts it, and to be reachable afterward."""
+        deadline, started = time.monotonic() + 600, set()
+        while len(started) < 4 * self.storage and time.monotonic() < deadline:
+            time.sleep(0.1)
+            with contextlib.suppress(OSError):
+                ports = (self.folder / "packhouse.ports").read_text(encoding="ascii")
+                for port in re.findall(r"(?m)^storage-\d+(?:\.bulk|\.read|\.write)?=(\d+)$", ports):
+                    if port not in started and is_listening(int(port)):
+                        self.proxies.append(DelayingProxy(int(port), self.seconds))
+                        started.add(port)
 
     def stop(self, keep):
         super().stop(keep)

@@ -75,13 +75,12 @@ class Packhouse(Side):
         self.promise = (f"201 = chunks durable (fdatasync) on {min(2, replicas)} of {replicas} "
                         f"{'copies' if replicas > 1 else 'copy'}, then the PostgreSQL commit durable")
 
-    def up(self, *options):
-        subprocess.run([str(self.root / "deploy/up"), "--detach", "--dir", str(self.folder), "--build-dir",
-                        str(self.build), "--no-build", "--no-install", *options], check=True, stdout=subprocess.DEVNULL)
-
     def start(self):
-        self.up("--port", str(free_port()), "--storage", str(self.storage), "--replicas", str(self.replicas),
-                *self.options)
+        port = free_port()
+        subprocess.run([str(self.root / "deploy/up"), "--detach", "--dir", str(self.folder), "--port", str(port),
+                        "--storage", str(self.storage), "--replicas", str(self.replicas),
+                        "--build-dir", str(self.build), "--no-build", "--no-install", *self.options],
+                       check=True, stdout=subprocess.DEVNULL)
         environment = dict(line.split("=", 1) for line in (self.folder / "packhouse.env").read_text().splitlines()
                            if "=" in line and not line.startswith("#"))
         self.url = environment["PACKHOUSE_URL"].strip("'").replace("localhost", "127.0.0.1")
