@@ -16,11 +16,14 @@ def cluster(start_cluster, points):  # pylint: disable=unused-argument # the clu
 def test_a_hanging_write_does_not_delay_the_pull(cluster, points):
     blobs = CachedBlobs(cluster)
     digest = blobs.push(48 * MIB)  # more than the memory that unwritten chunks may use
-    with points.pause("gateway.cache.write"):
+    points.set("gateway.cache.write", "pause")  # every writing thread
+    try:
         assert blobs.fetched_by_pull(digest) == 48 * MIB
         points.wait("gateway.cache.write")
         assert not blobs.files()
         assert blobs.metric('chunks_total{result="bypass"}') > 0
+    finally:
+        points.release("gateway.cache.write")
     wait_for("the chunks are not written", blobs.files)
 
 
