@@ -1,6 +1,7 @@
 """One Node.js process with one Chromium, which runs the programs in web/ for all tests of a session."""
 
 import json
+import os
 import shutil
 import subprocess
 
@@ -21,7 +22,8 @@ class Chromium:
         """Runs web/PROGRAM.mjs and prints its output. After a failure, the next program gets a new browser."""
         self.process = self.process or subprocess.Popen(
             ["/usr/bin/node", "main.mjs", shutil.which("chromium-headless-shell")], cwd=self.directory, text=True,
-            env={"PATH": "/usr/bin:/bin", "HOME": self.directory, "TMPDIR": self.directory},
+            env={"PATH": "/usr/bin:/bin", "HOME": self.directory, "TMPDIR": self.directory,
+                 "PACKHOUSE_BROWSER_TIMEOUT": os.environ.get("PACKHOUSE_BROWSER_TIMEOUT", "300")},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         try:
             print(json.dumps([program, fixtures]), file=self.process.stdin, flush=True)

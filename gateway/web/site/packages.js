@@ -270,6 +270,9 @@ page(owner ?? (overview ? "" : t.packages), async state => {
 	const {user} = state;
 	const role = owner !== null && owner !== user?.login ? await membershipOf(state) : null;
 	const summarized = overview && user !== null && (owner === null || (role?.member && !state.sign_on_needed.includes(owner)));
+	// A site admin gets an organization's dashboard under its former name too.
+	const renamed = summarized && owner !== null && (await newLoginOf(owner, state));
+	if (renamed) return redirectTo(`/${renamed}`);
 	const header = role?.member === true && organizationHeader(role.owner, summarized ? "overview" : "packages");
 	// Without its query, this URL would be a dashboard.
 	if (asked.size > 0 && (header || (user && owner === null)))

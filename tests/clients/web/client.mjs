@@ -50,7 +50,7 @@ async function newWindow(options) {
 		viewport: {width: 1280, height: 860},
 		...options,
 	});
-	context.setDefaultTimeout(1000 * Number(process.env.PACKHOUSE_BROWSER_TIMEOUT ?? 300));
+	context.setDefaultTimeout(1000 * Number(process.env.PACKHOUSE_BROWSER_TIMEOUT));
 	// Pages remove a message after a few seconds, which a busy machine may miss. This keeps it.
 	await context.addInitScript(() => {
 		const {setTimeout} = window;
