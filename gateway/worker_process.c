@@ -447,7 +447,7 @@ static void open_clients(struct worker_process *p)
 	load_database_options(&options, w->name);
 	w->metadb = metadb_open(w->loop, &options);
 	p->problems = problem_reporter_new(w->metadb, w->name, w->set->gateway_name);
-	p->secrets = secret_watch_new(w->metadb, false);
+	p->secrets = secret_watch_new(w->metadb, false, w->set->gateway_name);
 	w->keys = key_watch_new(w->metadb);
 	w->bearer_cache = bearer_cache_new();
 	w->outgoing = outgoing_new(w->loop);

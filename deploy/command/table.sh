@@ -45,20 +45,20 @@ backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-ins
 	verifies a backup, including its layers; exits with 1 on failure, 2 if it is intact but omits layers
 	--identity the age private key of an encrypted backup
 	--set a setting of the bucket that has the backup
-	$ backup verify /mnt/backup
+	$ backup verify /srv/backup
 backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
 	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
 	--bucket store the backup in the registry's bucket
 	--disks also copy the layers
 	--keep delete backups that are older (default 7)
 	--recipient encrypt the backup with this age public key
-	$ backup /mnt/backup --disks
+	$ backup /srv/backup --disks
 restore FROM [--identity FILE] [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or s3://NAME
 	--identity the age private key of an encrypted backup
 	--port the port of the restored registry
 	--set a setting of the bucket that has the backup
-	$ restore /mnt/backup
+	$ restore /srv/backup
 invite [--keeper] [--site NAME] [--again] [--hours N] [--out FILE]
 	prints an invitation to join; --keeper: with a keeper; --site: as a second site; --again: for a known host
 	--keeper the new host also runs a keeper
@@ -73,7 +73,7 @@ join INVITATION [--disk DIR]… [--gateways N] [--name NAME] [--address ADDRESS]
 	--gateways how many gateways to run
 	--name this host's name
 	--address the address at which other hosts reach this one
-	$ join invitation --disk /mnt/disk1
+	$ join invitation --disk /srv/disk1
 leave [HOST]
 	drains this host's disks and removes the host from the registry; to remove a dead or compromised host, pass HOST
 	$ leave

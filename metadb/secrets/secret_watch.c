@@ -16,7 +16,6 @@
 #include "metadb/secrets/secrets.h"
 #include "proto/base/log.h"
 #include "proto/problems/problems.h"
-#include "proto/settings/settings.h"
 
 #define REPORT_MS 5000
 
@@ -24,6 +23,7 @@ struct secret_watch {
 	struct poller *poller;
 	int64_t instance;
 	bool keeper;
+	char *label;
 	char host[HOST_NAME_MAX + 1];
 	time_t started_at;
 	char key_id[SECRET_ID_DIGITS + 1];
@@ -52,7 +52,7 @@ static void bind_report(void *arg, struct arena *a, struct pg_stmt *stmt)
 	pg_bind_text(stmt, PACKHOUSE_VERSION);
 	pg_bind_text(stmt, ids);
 	pg_bind_bool(stmt, w->keeper);
-	pg_bind_text(stmt, w->keeper ? settings()->keeper_bind : settings()->gateway_name);
+	pg_bind_text(stmt, w->label);
 	pg_bind_text(stmt, w->host);
 	pg_bind_int8(stmt, w->started_at);
 }
@@ -92,7 +92,7 @@ static const struct poller_kind kind = {
 	.pause = pause_ms,
 };
 
-struct secret_watch *secret_watch_new(struct metadb *db, bool keeper)
+struct secret_watch *secret_watch_new(struct metadb *db, bool keeper, const char *label)
 {
 	struct secret_watch *w = xcalloc(1, sizeof(*w));
 
@@ -100,6 +100,7 @@ struct secret_watch *secret_watch_new(struct metadb *db, bool keeper)
 		fatal("cannot generate a random number");
 	w->instance |= 1; /* 0 is reserved */
 	w->keeper = keeper;
+	w->label = xstrdup(label);
 	(void)gethostname(w->host, HOST_NAME_MAX);
 	w->started_at = time(NULL);
 	w->poller = poller_new(db->loop, &db->router, &kind, w);
@@ -111,6 +112,7 @@ void secret_watch_free(struct secret_watch *w)
 	if (w == NULL)
 		return;
 	poller_free(w->poller);
+	free(w->label);
 	free(w);
 }
 

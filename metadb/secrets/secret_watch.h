@@ -8,7 +8,8 @@
 
 struct secret_watch;
 
-struct secret_watch *secret_watch_new(struct metadb *db, bool keeper);
+/* `label` names the gateway or keeper in the list of processes. */
+struct secret_watch *secret_watch_new(struct metadb *db, bool keeper, const char *label);
 void secret_watch_free(struct secret_watch *w); /* before metadb_close() */
 
 /* Reports now. Returns 0 or a code of metadb.h. */

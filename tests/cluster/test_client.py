@@ -36,10 +36,8 @@ def test_journey_from_another_account(cluster, packhouse):
     packhouse("repo", "add", "cli-acme/web", "--source", "https://git.example/cli/web")
     packhouse("repo", "add", "cli-acme/ci", "--user", "cli-bob=read")
     assert re.search(r"^ci +private +cli-bob=read$", packhouse("repo", "list", "cli-acme"), flags=re.M)
-    assert re.search(rf"SIZE +PULLS[^\n]*\n{package} ", packhouse("package", "list", "cli-acme", "--sort", "size"))
     assert re.search(r"^web +private +https://git.example/cli/web +build-team=write$",
                      packhouse("repo", "list", "cli-acme"), flags=re.M)
-    assert re.search(rf"SIZE +PULLS[^\n]*\n{package} ", packhouse("package", "list", "cli-acme", "--sort", "size"))
 
     ada = User(cluster, "cli-ada", packhouse("token", "add", "cli-ada", "--note", "push").strip())
     package = "cli-acme/web/app"

@@ -9,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/problems/problems.h"
+#include "proto/settings/settings.h"
 
 #define ROUND_MS 2000
 #define SCAN_MS	 60000
@@ -34,7 +35,7 @@ static void init_job(struct job *job, struct secrets_job *s)
 	if (why != NULL)
 		log_warn("this keeper has no key to encrypt secrets with", "err=\"%s\"", why);
 	arena_free(a);
-	s->watch = secret_watch_new(job->keeper->db, true);
+	s->watch = secret_watch_new(job->keeper->db, true, settings()->keeper_bind);
 	job->cleanup = free_watch;
 }
 
