@@ -62,6 +62,7 @@ static int await_add_included(struct request *rq, const struct retention_owner *
 	if ((wanted & MORE_QUOTA) != 0) {
 		rc = await_quota_get(rq->worker->metadb, of->account_id, of->package_id, &q);
 		json_object_set_new(json, "quota_size", bytes_json(q.bytes, rc == 0));
+		json_object_set_new(json, "quota_used", bytes_json(q.used, rc == 0));
 		json_object_set_new(json, "quota_versions", bytes_json(q.versions, rc == 0));
 	}
 	if (rc == 0 && (wanted & MORE_RETENTION) != 0) {

@@ -151,6 +151,16 @@ async function differences(here, sides) {
 	return [...overview, el("label", {class: "part platform"}, texts.differencesFor, selector), ...images(both)];
 }
 
+/**
+ * The longest tag of the version that was tagged before `head`, because `1.2.1` says more than `1.2`.
+ * @param {Api.PackageTag[]} tags the most recently updated first @param {Side} head
+ */
+function previousTag(tags, head) {
+	const at = tags.findLastIndex(tag => tag.digest === head.contents.name),
+		before = at < 0 ? undefined : tags[at + 1];
+	return tags.filter(tag => tag.digest === before?.digest).map(tag => tag.name).sort((a, b) => b.length - a.length).find(name => name !== "latest") ?? before?.name;
+}
+
 /** @param {Here} here */
 export async function comparison(here) {
 	const references = ["base", "head"].map(key => asked.get(key)?.trim() ?? "");
@@ -158,6 +168,13 @@ export async function comparison(here) {
 		Promise.all(references.map(reference => loadSide(here, reference))),
 		api(`${here.path}/tags?sort=updated&per_page=100`),
 	]);
+	const ordinary = tags.data.filter((/** @type {Api.PackageTag} */ tag) => !/^sha\d+-/.test(tag.name));
+	const previous = references[0] === "" && sides[1] !== null && previousTag(ordinary, sides[1]);
+	if (previous) {
+		references[0] = previous;
+		sides[0] = await loadSide(here, previous);
+		history.replaceState(null, "", withParameters({base: previous}));
+	}
 	const input = (/** @type {"base" | "head"} */ id, /** @type {number} */ at) => {
 		const side = sides[at];
 		return field(
@@ -168,7 +185,6 @@ export async function comparison(here) {
 				: el("p", {class: references[at] === "" ? "hint" : "hint wrong"}, references[at] === "" ? texts.how : texts.notFound),
 		);
 	};
-	const ordinary = tags.data.filter((/** @type {Api.PackageTag} */ tag) => !/^sha\d+-/.test(tag.name));
 	return [
 		el("div", {class: "title"}, el("h2", null, texts.title)),
 		el(

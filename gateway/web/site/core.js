@@ -160,7 +160,9 @@ export function translateError(message, translations) {
 
 /** Converts an error response to an ApiError with the API's message. @param {Response} answer @param {any} body */
 export function errorFromResponse(answer, body) {
-	const details = (body?.errors ?? []).map((/** @type {{message?: string}} */ one) => one.message).filter(Boolean);
+	// The message of a field often omits its subject: "must be a number".
+	const sentence = (/** @type {FieldError} */ {field: name, message = ""}) => (name && /^(must|is|has|may|cannot) /.test(message) ? `${name} ${message}` : message);
+	const details = (body?.errors ?? []).map(sentence).filter(Boolean);
 	const wait = Number(answer.headers.get("Retry-After"));
 	const general = body?.message ?? `${answer.status} ${answer.statusText}`;
 	const text = details.length > 0 ? details.join("; ") : translateError(general, t.apiErrors);

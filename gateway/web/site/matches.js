@@ -13,10 +13,19 @@ const VULNERABILITY = /^([A-Z][A-Z\d]+(-[A-Z\d]+)*-\d+([-:]\d+)*|GHSA(-\w{4}){3}
 /** @typedef {Api.InventoryMatch | Api.PolicyViolationMatch | Api.SecurityImage} Match */
 
 /** The first columns of an export. @type {import("./csv.js").Columns} */
-export const imageColumns = Object.fromEntries(["package", "tags", "digest", "platforms", "running", "last_pulled_at", "html_url"].map(name => [name, match => match[name]]));
+export const imageColumns = {
+	...Object.fromEntries(["package", "tags", "digest", "platforms", "running", "last_pulled_at", "html_url"].map(name => [name, match => match[name]])),
+	running: match => match.running ?? "(hidden)",
+};
 
 /** @param {Match} match */
 const isRunning = ({running}) => running !== null && running.length > 0;
+
+/** @param {Match["running"]} running null if the viewer may not see the clusters, which is not the same as none */
+function clusterList(running) {
+	if (running === null) return el("span", {class: "quiet", title: texts.hiddenWhy}, texts.hidden);
+	return running.length > 0 && el("span", {class: "tags"}, running.map(cluster => badge(cluster, "good")));
+}
 
 /** @param {Match} match @param {import("./core.js").Child} details */
 function matchRow({package: full, html_url, digest, tags, platforms, running, last_pulled_at}, details) {
@@ -32,7 +41,7 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),
 		),
 		el("td", {class: "wraps"}, details),
-		el("td", {class: "wraps", "data-label": texts.running}, running?.length ? el("span", {class: "tags"}, running.map(cluster => badge(cluster, "good"))) : null),
+		el("td", {class: "wraps", "data-label": texts.running}, clusterList(running)),
 		el("td", {class: "time", "data-label": t.lastPull}, last_pulled_at ? ago(last_pulled_at, "short") : t.never),
 	);
 }
@@ -173,11 +182,16 @@ export function searchResults(call, scope, similar) {
 	const filters = [...(byId ? [] : ["below", "type"]), "pulled_within", "running", "in_use", "tagged"];
 	const query = {[byId ? "vulnerability" : "component"]: subject, ...Object.fromEntries(filters.map(name => [name, asked.get(name)?.trim()]))};
 	const request = (/** @type {Record<string, string>} */ page) => call({...query, ...page});
+	const onlyRunning = asked.get("running") === "true" && !location.pathname.startsWith("/admin/");
 	// `unscanned` is a running total.
-	const above = (/** @type {Api.Inventory} */ {unscanned, cursor}, /** @type {Api.InventoryMatch[]} */ matches) => [
-		matches.length > 0 && el("div", {class: "tools"}, el("h2", null, texts.found(matches.length, matches.filter(isRunning).length, cursor !== null)), searchExport(request)),
-		!!unscanned && notice("warning", texts.unscanned(unscanned, unscanned >= UNSCANNED_MAX)),
-	];
+	const above = (/** @type {Api.Inventory} */ {unscanned, cursor}, /** @type {Api.InventoryMatch[]} */ matches) => {
+		const hidden = matches.some(match => match.running === null);
+		return [
+			matches.length > 0 && el("div", {class: "tools"}, el("h2", null, texts.found(matches.length, matches.filter(isRunning).length, cursor !== null, hidden)), searchExport(request)),
+			(hidden || onlyRunning) && el("p", {class: "hint"}, texts.hiddenWhy),
+			!!unscanned && notice("warning", texts.unscanned(unscanned, unscanned >= UNSCANNED_MAX)),
+		];
+	};
 	const empty = async () => {
 		const names = byId ? [] : await similar();
 		return [

@@ -40,6 +40,7 @@ export function packageTable(rows, named, addressOf) {
 			"th",
 			{scope: "col", class: style, title, "aria-sort": addressOf && sort === sorted && "descending"},
 			addressOf ? el("a", {href: addressOf(sort === sorted ? "" : sort)}, sortNames[sort]) : sortNames[sort],
+			sort === "severity" && el("span", {class: "detail"}, texts.allVersions),
 		);
 	return table(
 		[t.name, texts.tag, scanned && heading("severity", "", texts.vulnerabilitiesWhy), heading("size", "number", texts.sizeWhy), heading("pulls", "number"), heading("updated", "time")],

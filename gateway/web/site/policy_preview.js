@@ -1,5 +1,6 @@
 // The confirmation before a pull policy is enforced. It shows the images that the policy would refuse.
 import {ago, api, chip, el, fill, notice, showDialog, t, table} from "./core.js";
+import {violationText} from "./reason.js";
 
 const SHOWN = 8;
 const DAY = 86400000;
@@ -14,7 +15,7 @@ function row({package: name, name: digest, tags, reason, running, last_pulled_at
 	return el(
 		"tr",
 		null,
-		el("td", {class: "wide"}, el("bdi", {class: "name"}, name), " ", el("span", {class: "tags"}, tags.length > 0 ? tags.slice(0, 3).map(tag => chip(tag)) : el("code", null, digest.slice(7, 19))), el("span", {class: "detail"}, el("bdi", null, reason))),
+		el("td", {class: "wide"}, el("bdi", {class: "name"}, name), " ", el("span", {class: "tags"}, tags.length > 0 ? tags.slice(0, 3).map(tag => chip(tag)) : el("code", null, digest.slice(7, 19))), el("span", {class: "detail"}, el("bdi", null, violationText(reason)))),
 		el("td", {class: "time", "data-label": t.lastPull}, last_pulled_at ? ago(last_pulled_at, "short") : t.never, running.length > 0 && el("span", {class: "detail"}, texts.runningIn(running.join(", ")))),
 	);
 }

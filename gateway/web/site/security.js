@@ -19,7 +19,7 @@ const asked = new URLSearchParams(location.search);
 const section = location.pathname.split("/")[1];
 const owner = section === "orgs" ? org : (asked.get("owner") ?? "");
 const subject = (asked.get("q") ?? "").trim();
-const view = subject !== "" ? "search" : (["vulnerabilities", "images", "violations", "policies"].find(one => one === asked.get("view")) ?? "overview");
+const view = subject !== "" ? "search" : (["vulnerabilities", "images", "violations", ...(section === "security" ? ["policies"] : [])].find(one => one === asked.get("view")) ?? "overview");
 let call = api;
 
 /** @param {Record<string, any>} members those without a value are omitted */
@@ -180,6 +180,8 @@ async function numberedList(kind, state, columns, draw) {
 		const summary = (await call(apiPath("security"))).data;
 		return [caveats(summary), emptyState(texts.nothing[view], view !== "violations" && texts.checked(summary.images.scanned, summary.images.total), "find")];
 	}
+	const end = Math.ceil(data.total_count / ROWS);
+	if (Number(asked.get("page")) > end) return redirectTo(address({...Object.fromEntries(asked), page: end}));
 	const read = async (/** @type {number | null} */ cursor) => {
 		const number = cursor ?? 1,
 			found = (await call(apiPath(`security/${kind}`, {...query, per_page: 100, page: number}))).data;

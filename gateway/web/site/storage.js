@@ -80,15 +80,16 @@ function rejectInvalid(messages) {
 
 /** @param {any} used */
 function usageSummary(used) {
-	const {versions} = used;
+	const {versions} = used,
+		counted = used.quota_used ?? used.size;
 	const details = [
 		used.unique_size !== null && texts.unique(size(used.unique_size)),
 		used.deleted_size > 0 && texts.deleted(size(used.deleted_size)),
 	].filter(Boolean);
 	return [
-		quotaBar(used.size, used.quota_size),
+		quotaBar(counted, used.quota_size),
 		versions && quotaBar(versions.used, versions.limit, {format: texts.versions, label: texts.quota}),
-		(used.size >= (used.quota_size ?? Infinity) || (versions && versions.used >= versions.limit)) &&
+		(counted >= (used.quota_size ?? Infinity) || (versions && versions.used >= versions.limit)) &&
 			notice("danger", texts.pushesBlocked),
 		details.length > 0 && el("p", null, details.join(" · ")),
 		!used.complete && el("p", {class: "soon"}, texts.incomplete),

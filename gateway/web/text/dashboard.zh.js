@@ -27,7 +27,7 @@ const texts = {
 		failing: "部分软件包未能复制",
 		conflicts: "部分标签存在冲突",
 	},
-	ownToken: "你的一个令牌即将过期",
+	ownToken: "您的一个令牌即将过期",
 	robotToken: (/** @type {string} */ robot) => `${robot} 的一个令牌即将过期`,
 	expires: "过期时间：",
 	pulls: "30 天拉取次数",

@@ -7,6 +7,8 @@ const texts = {
 	violation: "Violation",
 	fixedIn: "Fixed in ",
 	running: "Running in",
+	hidden: "Hidden",
+	hiddenWhy: "You can see which images are running only in packages on which you have a role.",
 	searching: "Searching…",
 	more: "Search for more",
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
@@ -23,8 +25,8 @@ const texts = {
 	onlyRunning: "Running",
 	onlyTagged: "Tagged",
 	onlyInUse: "In use",
-	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore) =>
-		`${orMore ? "At least " : ""}${count(n)} ${n === 1 ? "image" : "images"}, ${count(running)} running`,
+	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore, /** @type {boolean} */ hidden) =>
+		`${orMore ? "At least " : ""}${count(n)} ${n === 1 ? "image" : "images"}${hidden && running === 0 ? "" : `, ${hidden ? "at least " : ""}${count(running)} running`}`,
 	searched: (/** @type {string} */ scope, /** @type {boolean} */ filtered) => `Searched ${scope}${filtered ? ", with the filters above" : ""}.`,
 	similar: "Similar names:",
 	noComponent: (/** @type {string} */ name) => `No scanned image matches the exact component name “${name}”`,

@@ -7,6 +7,8 @@ const texts = {
 	violation: "违规原因",
 	fixedIn: "修复版本：",
 	running: "运行于",
+	hidden: "不可见",
+	hiddenWhy: "只有在您拥有角色的软件包中，您才能看到哪些镜像正在运行。",
 	searching: "正在搜索…",
 	more: "继续搜索",
 	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
@@ -23,7 +25,8 @@ const texts = {
 	onlyRunning: "运行中",
 	onlyTagged: "有标签",
 	onlyInUse: "使用中",
-	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像，${count(running)} 个运行中`,
+	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore, /** @type {boolean} */ hidden) =>
+		`${orMore ? "至少 " : ""}${count(n)} 个镜像${hidden && running === 0 ? "" : `，${hidden ? "至少 " : ""}${count(running)} 个运行中`}`,
 	searched: (/** @type {string} */ scope, /** @type {boolean} */ filtered) => `搜索范围：${scope}${filtered ? "（已应用上方的筛选条件）" : ""}。`,
 	similar: "相似的名称：",
 	noComponent: (/** @type {string} */ name) => `没有已扫描的镜像符合完整组件名称“${name}”`,

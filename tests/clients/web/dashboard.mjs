@@ -19,7 +19,13 @@ await tests({
 				await reloadUntil(page, "/", /images in use have critical[^]*versions are refused[^]*labs has used up/);
 				assert.match(await words(page, ".attention"), /A pull rule of labs is failing[^]*release pipeline · Expires in 3 days/);
 				assert.deepEqual(await layoutFaults(page), []);
+				const [used] = /[\d.]+\s\w+ of [\d.]+\s\w+/.exec(await words(page, ".attention"));
 				await follow(page, "text=labs has used up", /labs\/settings\/storage$/);
+				assert.ok((await words(page)).includes(used), used);
+				await follow(page, "header a:has-text('Packhouse')", /\/$/);
+				await follow(page, "tbody a:text-is('1.3.0')", /tag=1\.3\.0$/);
+				await follow(page, "a:text-is('Compare')", /base=1\.2\.1&head=1\.3\.0$/);
+				await page.waitForSelector(".verdict");
 			},
 			{login: owner},
 		);
@@ -41,6 +47,7 @@ await tests({
 				assert.match(await words(page, "tbody tr"), /^shop[^]*1\.3\.0\s*latest/);
 				await follow(page, "th >> text=Vulnerabilities", /sort=severity$/);
 				assert.match(await words(page, "tbody tr"), /2 critical/i);
+				assert.match(await words(page, "thead"), /Vulnerabilities\s+in all versions/);
 				assert.deepEqual(await layoutFaults(page), []);
 				await go(page, "/hub");
 				assert.match(await words(page, ".masthead"), /Cache of /);
@@ -100,6 +107,23 @@ await tests({
 				await page.waitForSelector("#search-found option[value='acme/gateway']", {state: "attached"});
 			},
 			{login: member, viewport: {width: 360, height: 800}, colorScheme: "dark"},
+		);
+	},
+
+	async "hidden clusters are not reported as none, and a wrong address explains itself"() {
+		await open(
+			async page => {
+				await go(page, "/security?q=libc6");
+				assert.match(await words(page), /\d+ images\s+Export CSV\s+You can see which images are running only[^]*Hidden/);
+				await go(page, "/security?q=libc6&running=true");
+				assert.match(await words(page), /running only in packages[^]*No scanned image matches/);
+				await page.goto("/security?view=images&page=9", {waitUntil: "commit"});
+				await page.waitForURL(/page=1$/);
+				await page.waitForSelector("tbody tr");
+				await go(page, "/security?owner=nobody");
+				assert.match(await words(page), /owner must be the login/);
+			},
+			{login: member, refused: response => response.status() === 422},
 		);
 	},
 
