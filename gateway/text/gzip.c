@@ -45,14 +45,12 @@ bool gzip_accepted(const char *header)
 	return any;
 }
 
-int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *out)
+struct slice gzip_compress_all(struct arena *a, const void *data, size_t len)
 {
 	z_stream z = {0};
 	unsigned char *to;
 	size_t bound;
 
-	if (len < GZIP_MIN_BYTES || len > GZIP_MAX_BYTES)
-		return ERR_LIMIT;
 	if (deflateInit2(&z, LEVEL, Z_DEFLATED, GZIP_FORMAT, MEMORY, Z_DEFAULT_STRATEGY) !=
 	    Z_OK)
 		fatal("cannot initialize zlib");
@@ -64,7 +62,14 @@ int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *o
 	z.avail_out = (unsigned)bound;
 	if (deflate(&z, Z_FINISH) != Z_STREAM_END)
 		fatal("zlib could not compress %zu bytes into %zu", len, bound);
-	*out = (struct slice){(const char *)to, z.total_out};
 	deflateEnd(&z);
+	return (struct slice){(const char *)to, z.total_out};
+}
+
+int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *out)
+{
+	if (len < GZIP_MIN_BYTES || len > GZIP_MAX_BYTES)
+		return ERR_LIMIT;
+	*out = gzip_compress_all(a, data, len);
 	return 0;
 }

@@ -20,3 +20,5 @@
 bool gzip_accepted(const char *header);
 /* Compresses into the arena. Returns ERR_LIMIT if `len` is outside the limits above. */
 int gzip_compress(struct arena *a, const void *data, size_t len, struct slice *out) MUST_CHECK;
+/* The same without limits, for a document of the program's own that is compressed once. */
+struct slice gzip_compress_all(struct arena *a, const void *data, size_t len);

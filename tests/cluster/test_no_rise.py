@@ -326,6 +326,8 @@ def test_ids_of_another_organization(world):
             path = own(world, pattern.replace("/api/v3/user/packages", "/api/v3/orgs/{org}/packages"))
             for kind in kinds:
                 path = path.replace(f"{{{kind}}}", str(value[kind]))
+            if path.endswith(("/comparison", "/file-changes")):
+                path += f"?base={foreign.version}"
             body = {"role": "read"} if method == "PUT" and "/access/" in path else None
             answer = world.ann.ask(method, path.removeprefix("/api/v3/"), body)
             assert answer.status_code == 404, f"{method} {path}: {answer.status_code} {answer.text[:300]}"

@@ -38,9 +38,9 @@ static int make_document(struct arena *a)
 	document.len = strlen(document.text);
 	digest_of(DIGEST_SHA256, document.text, document.len, &digest);
 	digest_text(&digest, document.digest);
-	if (gzip_compress(a, document.text, document.len, &document.packed) == 0)
-		document.packed.data = memcpy(xmalloc(document.packed.len),
-					      document.packed.data, document.packed.len);
+	document.packed = gzip_compress_all(a, document.text, document.len);
+	document.packed.data =
+		memcpy(xmalloc(document.packed.len), document.packed.data, document.packed.len);
 	return 0;
 }
 
@@ -56,7 +56,7 @@ int api_openapi_get(struct request *rq)
 	if (etag_listed(request_header(rq, "If-None-Match"), document.digest))
 		return reply(rq, 304);
 	body = (struct slice){document.text, document.len};
-	if (document.packed.len > 0 && gzip_accepted(request_header(rq, "Accept-Encoding"))) {
+	if (gzip_accepted(request_header(rq, "Accept-Encoding"))) {
 		reply_header(rq, "Content-Encoding", "gzip");
 		body = document.packed;
 	}
