@@ -2,6 +2,7 @@
 #include "deploy/client/filter.h"
 
 #include <jq.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "deploy/client/output.h"
@@ -28,10 +29,16 @@ static void record_error(void *unused, jv message)
 	first_error = or_else(first_error, format("%.*s", (int)strcspn(text, "\n"), text));
 }
 
+static void free_program(void)
+{
+	jq_teardown(&program);
+}
+
 void filter_compile(const char *expression)
 {
 	if ((program = jq_init()) == NULL)
 		fail("out of memory");
+	atexit(free_program);
 	jq_set_error_cb(program, record_error, NULL);
 	/* libjq needs these attributes to resolve `import` and `include`. */
 	jq_set_attr(program, jv_string("JQ_LIBRARY_PATH"), jv_array());

@@ -293,17 +293,17 @@ static int await_search(struct request *rq, scope_reader *await_scope, bool viol
 	struct inventory_query q;
 	json_t *search = json_object();
 	int64_t size = API_PAGE_SIZE;
-	int rc, status = violations ? 0 : read_subject(rq, search);
+	int rc, status = await_scope(rq, search, &q);
 
 	arena_defer(rq->arena, release_json, search);
+	if (status == 0 && !violations)
+		status = read_subject(rq, search);
 	if (status == 0)
 		status = read_filters(rq, search);
 	if (status == 0)
 		status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
 	if (status == 0)
 		status = read_cursor(rq, counts, &job.next);
-	if (status == 0)
-		status = await_scope(rq, search, &q);
 	if (status == 0)
 		status = await_api_slot(rq, &searches);
 	if (status != 0)
