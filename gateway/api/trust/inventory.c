@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "gateway/api/owner.h"
+#include "gateway/api/packages/package_filter.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
@@ -293,17 +294,17 @@ static int await_search(struct request *rq, scope_reader *await_scope, bool viol
 	struct inventory_query q;
 	json_t *search = json_object();
 	int64_t size = API_PAGE_SIZE;
-	int rc, status = await_scope(rq, search, &q);
+	int rc, status = violations ? 0 : read_subject(rq, search);
 
 	arena_defer(rq->arena, release_json, search);
-	if (status == 0 && !violations)
-		status = read_subject(rq, search);
 	if (status == 0)
 		status = read_filters(rq, search);
 	if (status == 0)
 		status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
 	if (status == 0)
 		status = read_cursor(rq, counts, &job.next);
+	if (status == 0)
+		status = await_scope(rq, search, &q);
 	if (status == 0)
 		status = await_api_slot(rq, &searches);
 	if (status != 0)
@@ -334,7 +335,9 @@ int api_inventory_get(struct request *rq)
 
 int api_inventory_search(struct request *rq)
 {
-	return await_search(rq, await_readable_scope, false);
+	int status = api_is_admin_route(rq) ? 0 : api_package_filter_scope(rq);
+
+	return status != 0 ? status : await_search(rq, await_readable_scope, false);
 }
 
 int api_policy_violations(struct request *rq)
