@@ -299,7 +299,7 @@ def test_pending_roles_previews_and_tokens(cluster, client, user, tmp_path):
 
     wider = text.replace("read:packages", "write:packages")
     assert "replaces the current one" in client("apply", "-", "--dry-run", "--name", "three", text=wider, status=2)
-    assert "(422)" in client.error(text.replace("read:packages", "typo"), "--name", "three")
+    assert "missing/token" in client.error(wider.replace("file: token", "file: missing/token"), "--name", "three")
     assert cluster.query("SELECT FROM token WHERE note LIKE 'Temporary%%' AND revoked_at IS NULL") == []
 
 

@@ -347,6 +347,8 @@ def fill(world, pattern, name="none", session=None):
                           signer="none", job_id="none", part=1,
                           owner="nobody-here" if settings else world.namespaces["organization"],
                           repo="none" if settings else "record")
+    if pattern.endswith("/security/components"):
+        return path + "?q=lib"
     return path + (f"?digest={digest_of(world.loose)}" if pattern == UPLOAD else "")
 
 

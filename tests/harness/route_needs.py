@@ -275,7 +275,7 @@ ROUTES = {
         ("orgs/{org}", "member's packages"), ("users/{username}", "site"), ("user", "read:packages"),
         ("admin", "site"))},
     "/api/v3/inventory": {"GET": ("reports", 422)},
-    **{f"/api/v3/{prefix}security{part}": {"GET": (need, 422 if part == "/components" else 200)}
+    **{f"/api/v3/{prefix}security{part}": {"GET": (need, 200)}
        for prefix, need in (("", "reports"), ("admin/", "site"))
        for part in ("", "/images", "/vulnerabilities", "/components")},
     "/api/v3/admin/scanners": {"GET": ("site", 200), "POST": ("site", 422)},
