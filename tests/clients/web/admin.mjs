@@ -74,7 +74,8 @@ await tests({
 
 				await go(page, "/admin/organizations");
 				await Promise.all([page.waitForEvent("load"), page.click("th >> text=Packages")]);
-				assert.match(await words(page, "tbody tr"), new RegExp(`^${org}[^]*\\s\\d+\\sB\\s+1\\s`));
+				// An organization of an earlier test may have one package too.
+				for (const one of ["tbody tr", `tbody tr:has-text('${org}')`]) assert.match(await words(page, one), /\s\d+\sB\s+1\s/);
 
 				await go(page, "/admin/packages");
 				assert.equal(await page.locator(`tbody span.name:has-text('${org}/web')`).count(), 1);
