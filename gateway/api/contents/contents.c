@@ -305,3 +305,9 @@ int api_version_contents(struct request *rq)
 	json_decref(answer);
 	return status;
 }
+
+void contents_start_lines(struct request *rq)
+{
+	reply_header(rq, "X-Accel-Buffering", "no"); /* nginx would delay the progress lines */
+	reply_start(rq, 200, "application/x-ndjson", REPLY_UNTIL_END);
+}

@@ -12,3 +12,5 @@
  */
 int await_contents_manifest(struct request *rq, int64_t id, struct version *v,
 			    json_t **manifest) MUST_CHECK;
+/* Starts a response of JSON lines, which proxies must pass on as they are sent. */
+void contents_start_lines(struct request *rq);

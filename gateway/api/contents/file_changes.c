@@ -274,8 +274,7 @@ int api_version_file_changes(struct request *rq)
 		status = await_api_slot(rq, &comparisons);
 	if (status != 0)
 		return status;
-	reply_header(rq, "X-Accel-Buffering", "no"); /* nginx would delay the progress lines */
-	reply_start(rq, 200, "application/x-ndjson", REPLY_UNTIL_END);
+	contents_start_lines(rq);
 	if (request_is(rq, METHOD_HEAD))
 		return 200;
 	c->arena = compute_arena(rq->arena, PATH_BYTES_MAX);

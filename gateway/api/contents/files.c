@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/contents/contents.h"
 #include "gateway/api/slots.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
@@ -117,8 +118,7 @@ int api_layer_files(struct request *rq)
 		status = await_api_slot(rq, &readers);
 	if (status != 0)
 		return status;
-	reply_header(rq, "X-Accel-Buffering", "no"); /* nginx would delay the progress lines */
-	reply_start(rq, 200, "application/x-ndjson", REPLY_UNTIL_END);
+	contents_start_lines(rq);
 	if (request_is(rq, METHOD_HEAD))
 		return 200;
 	l = arena_alloc(rq->arena, sizeof(*l));

@@ -9,9 +9,9 @@ export const trustHeading = texts.trust;
 export const severityNames = texts.severities;
 
 /** @type {Record<string, Tone>} */
-const TONES = {critical: "danger", high: "warning", refused: "danger", grace: "warning", audit: "warning", spared: "warning", passed: "good"};
+const TONES = {refused: "danger", grace: "warning", audit: "warning", spared: "warning", passed: "good"};
 
-/** @param {string} key a severity or the state of a policy */
+/** @param {string} key the state of a policy */
 export const toneOf = key => TONES[key] ?? "";
 
 /** @param {string} severity */
