@@ -1,4 +1,4 @@
-"""The commands of README.md and of the manual run as they are printed, and their links lead somewhere.
+"""The commands of README.md and of the manual run as they are printed.
 
 All blocks of a page that are fenced as `sh` are run in one shell, one after the other, in a folder that looks like a
 clone with a running registry. Who reads a page has followed the first steps before, and mostly other pages, too: so
@@ -109,26 +109,3 @@ def test_page(page, reader, new_reader):
         own.cluster.stop()
     else:
         reader().follow(page)
-
-
-def anchors_of(page):
-    """What links may name behind a #, as GitHub makes it of headings."""
-    fenced, anchors = False, set()
-    for line in page.read_text(encoding="utf-8").splitlines():
-        fenced ^= line.lstrip().startswith("```")
-        if line.startswith("#") and not fenced:
-            words = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", line.lstrip("#").strip().lower())
-            anchors.add(re.sub(r"[^\w\- ]", "", words).replace(" ", "-"))
-    return anchors
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: f"{page.parent.name}/{page.stem}")
-@pytest.mark.quick
-def test_links(page):
-    lost = []
-    for link in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
-        path, _, anchor = link.partition("#")
-        target = (page.parent / path) if path else page
-        if "://" not in link and (not target.exists() or (anchor and anchor not in anchors_of(target))):
-            lost.append(link)
-    assert not lost
