@@ -1,4 +1,4 @@
-"""Bulk deletion on a Package of package_model.py, as deploy/docs/bulk-deletion.md describes it."""
+"""Bulk deletion on a Package of package_model.py, as deploy/docs/deleting.md describes it."""
 
 import fnmatch
 

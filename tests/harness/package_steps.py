@@ -253,7 +253,7 @@ class Steps:
                 versions += [one for image in told[part] for one in (image, *image.get("parts", ()))]
             page = {**body, "cursor": told["cursor"]}
         if body["dry_run"] and body.get("dependents") == "cascade" and "limit" in body:
-            return  # deploy/docs/bulk-deletion.md lists this exception
+            return  # deploy/docs/deleting.md lists this exception
         gone = {*deleted, *(one["name"] for one in got["deleted"])}  # an earlier page may have deleted a refused part
         self.same("of a bulk deletion",
                   {**self.words({"deleted": deleted, "deferred": deferred}),
