@@ -1,4 +1,4 @@
-"""The procedure of export.md, as it is printed, with docker-registry as the target."""
+"""The export procedure of import-images.md, as it is printed, with docker-registry as the target."""
 
 import os
 import subprocess
@@ -36,7 +36,7 @@ def test_export_copies_everything_or_fails(start_cluster, upstream, tmp_path):
     (tmp_path / ".config/containers/registries.conf").write_text(
         "".join(f'[[registry]]\nlocation = "{host}"\ninsecure = true\n' for host in (source, upstream.address)))
 
-    def export(before="", script="".join(blocks_of(ROOT / "deploy/docs/export.md"))):
+    def export(before="", script="".join(blocks_of(ROOT / "deploy/docs/import-images.md"))):
         return subprocess.run(
             ["bash", "-c", before + script], cwd=tmp_path, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600, check=False, env={
