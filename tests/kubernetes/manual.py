@@ -17,7 +17,7 @@ from release import CHART, ROOT, Release, attempt, call
 SMALL = {"gateway": {"replicas": 1, "workers": 1}, "keeper": {"replicas": 1}, "storage": {"replicas": 1, "size": "1Gi"},
          "database": {"embedded": {"size": "1Gi"}}}
 PAGES = "".join(page.read_text(encoding="utf-8") for page in [
-    *sorted(ROOT.glob("deploy/docs/kubernetes*.md")), ROOT / "deploy/docs/holds.md"])
+    *sorted(ROOT.glob("deploy/docs/kubernetes*.md")), ROOT / "deploy/docs/retention.md"])
 PRELUDE = """set -euo pipefail
 helm() { if [ "$1" = upgrade ]; then set -- "$@" -f cluster.json --timeout=15m; fi; command helm "$@"; }
 """
