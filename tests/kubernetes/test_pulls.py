@@ -85,7 +85,7 @@ def pull(packages):
 
 def allow_audience(release):
     """Runs the manual's commands, and checks them with a node's identity, which the test's kubelet may not have."""
-    page = (ROOT / "deploy/docs/kubernetes-pulls.md").read_text(encoding="utf-8")
+    page = (ROOT / "deploy/docs/ci-authentication.md").read_text(encoding="utf-8")
     commands = re.search(r"^kubectl apply .*?^(?=```)", page, re.M | re.S)[0]
     pod = release.get("pods", "-l", "app.kubernetes.io/component=gateway")["items"][0]
     request = ["kubectl", "-n", release.namespace, "create", "token", pod["spec"]["serviceAccountName"],
