@@ -91,7 +91,7 @@ def test_postgresql_major_upgrade(start_cluster, folder):
     layers = [random_bytes(300_000)]
     image = registry.push_image(f"{user.login}/kept", "v1", layers)
 
-    upgrade, adopt = blocks_of(DOCS / "upgrading-postgresql.md")
+    upgrade, adopt = blocks_of(DOCS / "postgresql.md")
     run_in_place(folder / "clone", upgrade, places)
     assert cluster.query("SHOW server_version_num")[0][0].startswith("18")
     await_doubts(cluster)
@@ -115,7 +115,7 @@ def test_a_refused_upgrade_changes_nothing(folder):
         script.write_text(f"#!/bin/sh\n{line}\n", encoding="ascii")
         script.chmod(0o755)
     shutil.chown(data, "packhouse")
-    upgrade, _ = blocks_of(DOCS / "upgrading-postgresql.md")
+    upgrade, _ = blocks_of(DOCS / "postgresql.md")
     run_in_place(folder / "clone", "set +e; trap - ERR\n" + upgrade, {"/usr/lib/postgresql": folder / "versions"})
     assert (data / "postgres/PG_VERSION").exists() and not (data / "postgres.old").exists()
 
