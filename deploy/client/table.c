@@ -344,7 +344,8 @@ const struct command command_table[] = {
 	 "shows an image's scan, signatures and policy verdict; --wait waits for them, and "
 	 "fails if the scan fails or pulls are refused",
 	 image_report,
-	 "--wait wait for the scan and the verdict\n"
+	 "--wait wait for the scan, if there is a scanner, and the verdict; vulnerabilities "
+	 "cause a failure only through an enforced policy\n"
 	 "--timeout how long to wait (default 20m)\n"
 	 "$ image report acme/web:1.4 --wait"},
 	{"image vulnerabilities OWNER/NAME[:VERSION] [--severity WORD] [--fixable] "
@@ -378,7 +379,8 @@ const struct command command_table[] = {
 	 "lists the images that contain the component or vulnerability NAME (exact match); "
 	 "vulnerability IDs other than CVE and GHSA need --vulnerability",
 	 command_find,
-	 "--owner search only this account or package\n"
+	 "--owner search only this account or package (default: the packages that you can "
+	 "read, or all for a site administrator)\n"
 	 "--below only versions of the component that are lower\n"
 	 "--type only components of this type, such as deb\n"
 	 "--vulnerability NAME is the ID of a vulnerability\n" IN_USE_OPTIONS
@@ -395,7 +397,7 @@ const struct command command_table[] = {
 	{"policy set TARGET [--file FILE] [--mode MODE] [--dry-run]",
 	 "replaces the pull policy with the JSON in FILE (or `-`); MODE is audit or enforce",
 	 policy_set,
-	 "--file a policy as `policy show` prints it\n"
+	 "--file a policy as `policy show` prints it; without it, only the mode changes\n"
 	 "--mode audit only reports violations; enforce refuses pulls\n"
 	 "$ policy set acme --file policy.json --mode audit\n"
 	 "$ policy set acme --mode enforce --dry-run"},
