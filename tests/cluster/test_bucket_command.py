@@ -258,9 +258,9 @@ def test_check_reports_each_kind_of_finding(cluster, store):
         assert [line[:8] for line in output.splitlines()] == ["FINDING "] * 4 + ["4 findin"]
         assert not store.seen(("put", "delete"))
         assert bucket(cluster, "check", "--json", "--bucket.read_only=true", status=1)["unknown"] == 0
-    store.delete(f"blobs/zz/{ESCAPE}")
-    for key, data in intact.items():
-        store.write(key, data)
+        store.delete(f"blobs/zz/{ESCAPE}")
+        for key, data in intact.items():
+            store.write(key, data)
 
 
 @pytest.mark.usefixtures("attached")
@@ -273,7 +273,8 @@ def test_check_merges_several_pages_of_rows(cluster, store):
     store.requests.clear()
     try:
         assert [one["key"] for one in bucket(cluster, "check", "--json", status=1)["examples"]] == keys[:1]
-        assert len(store.seen("head")) == 1
+        # The keeper may be verifying objects of earlier tests.
+        assert {one.key for one in store.seen("head")} & set(keys) == {keys[0]}
     finally:
         cluster.query("DELETE FROM object WHERE id < 0")
         for key in keys:
