@@ -31,7 +31,7 @@
 #define TIMEOUT_MS peer_timeout_ms(20000)
 /* Payload bytes per slice. */
 #define SLICE_BYTES ((size_t)128 * 1024)
-/* Payloads of this size get aligned memory, so that the receiver can use direct I/O. */
+/* Payloads of this size go into reused huge pages, because fresh memory is costly. */
 #define ALIGNED_BYTES ((size_t)1 << 20)
 
 enum state { CONNECTING, HANDSHAKING, UP, ENDED };

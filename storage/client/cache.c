@@ -7,17 +7,11 @@
  *
  * Readers in the fetching worker get the pieces from memory until the file is written, so a
  * slow disk does not delay them. A fetch continues if its reader disconnects.
- *
- * Copying a chunk into new pages of the page cache costs more CPU time than fetching it. A
- * chunk of a long read is therefore held in memory until its reader has sent it, and is then
- * written with direct I/O. It goes through the page cache after all if a second reader wants
- * it, if the reader or the disk is slow, or if memory is scarce.
  */
 #include "storage/client/cache.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "proto/async/failpoint.h"
 #include "proto/async/thread_pool.h"
@@ -26,17 +20,14 @@
 #include "storage/client/client_private.h"
 #include "storage/client/get.h"
 
-#define POLL_MS	       2
-#define WAIT_MS	       peer_timeout_ms(5000) /* for another worker's fetch */
-#define FETCH_MS       peer_timeout_ms(15000)
-#define SLOW_MS	       peer_timeout_ms(2000) /* for a file operation, including its queue */
-#define PAUSE_MS       30000		     /* after a slow or failed one */
-#define FAILING_MS     300000		     /* how long M_CACHE_FAILING reports it */
-#define SWEEP_MAX_MS   600000
-#define HOLD_MS	       1000 /* for the reader of a fetched chunk */
-#define HOLD_POLL_MS   10
-#define OPEN_THREADS   2
-#define DIRECT_THREADS 2
+#define POLL_MS	     2
+#define WAIT_MS	     peer_timeout_ms(5000) /* for another worker's fetch */
+#define FETCH_MS     peer_timeout_ms(15000)
+#define SLOW_MS	     peer_timeout_ms(2000) /* for a file operation, including its queue */
+#define PAUSE_MS     30000		   /* after a slow or failed one */
+#define FAILING_MS   300000		   /* how long M_CACHE_FAILING reports it */
+#define SWEEP_MAX_MS 600000
+#define OPEN_THREADS 2
 
 struct fetch {
 	struct job *job;
@@ -51,11 +42,9 @@ struct job {
 	struct cache_entry entry;
 	struct fetch piece[LOCAL_PIECES];
 	unsigned pieces, missing;
-	int64_t since_ms; /* when it was held or submitted */
-	int fd;		  /* or an error */
-	bool announced;	  /* by chunk_cache_prefetch() */
-	bool direct;	  /* it is to be written with direct I/O */
-	bool unloaded;	  /* it was, and readers must open the file again to load it */
+	int64_t submitted_ms;
+	int fd;		/* or an error */
+	bool announced; /* by chunk_cache_prefetch() */
 	TAILQ_ENTRY(job) link;
 };
 
@@ -65,12 +54,11 @@ struct chunk_cache {
 	struct local files; /* first */
 	const struct cache_dir *dir;
 	/* Separate threads, so that slow writes do not delay hits. */
-	struct thread_pool *openers, *writer, *direct_writers;
-	struct jobs polling, fetching, held, on_threads;
-	unsigned jobs, direct_writes;
-	size_t fill_bytes;   /* memory of the chunks that are being fetched or written */
-	size_t writer_bytes; /* the part of it that waits for `writer` */
-	struct timer poll, poll_held;
+	struct thread_pool *openers, *writer;
+	struct jobs polling, fetching, on_threads;
+	unsigned jobs;
+	size_t fill_bytes; /* memory of the chunks that are being fetched or written */
+	struct timer poll;
 	int64_t no_fills_until_ms, no_hits_until_ms, failing_until_ms;
 	struct work sweep;
 	bool sweeping;
@@ -144,10 +132,6 @@ static void finish(struct job *j, struct jobs *list)
 		metric_inc(fd < 0 ? M_CACHE_BYPASSES : M_CACHE_HITS);
 	if (fd < 0)
 		cache_index_discard(k->dir->index, j->entry.id);
-	if (j->unloaded) {
-		close(fd);
-		fd = ERR_NOT_FOUND;
-	}
 	memcpy(response.crc, j->entry.crc, sizeof(response.crc));
 	free(j);
 	local_respond(&k->files, &response, fd);
@@ -169,20 +153,13 @@ static void run_write(struct work *work)
 	for (unsigned i = 0; i < j->pieces; i++)
 		parts[i] = (struct iovec){j->piece[i].buf->data, j->piece[i].buf->len};
 	failpoint(FP_CACHE_WRITE);
-	j->fd = cache_dir_write(j->cache->dir, &j->entry, parts, (int)j->pieces, j->direct);
-	if (j->direct && j->fd >= 0)
-		j->unloaded = !cache_index_shared(j->cache->dir->index, j->entry.id) ||
-			      !page_cache_fetch(j->fd, 0, j->entry.chunk.len);
+	j->fd = cache_dir_write(j->cache->dir, &j->entry, parts, (int)j->pieces);
 }
 
 static void on_file_done(struct work *work)
 {
 	struct job *j = (struct job *)work;
 
-	if (j->direct)
-		j->cache->direct_writes--;
-	else if (j->pieces > 0)
-		j->cache->writer_bytes -= j->entry.chunk.len;
 	if (j->fd < 0 && j->pieces == 0)
 		metric_inc(M_CACHE_DAMAGED);
 	else if (j->fd < 0)
@@ -195,68 +172,9 @@ static void on_file_done(struct work *work)
 static void submit(struct job *j, struct thread_pool *threads, void (*run)(struct work *))
 {
 	j->work = (struct work){.run = run, .done = on_file_done};
-	j->since_ms = clock_now_ms();
+	j->submitted_ms = clock_now_ms();
 	TAILQ_INSERT_TAIL(&j->cache->on_threads, j, link);
 	thread_pool_submit(threads, &j->work);
-}
-
-/* Fetches use at most half of the worker's memory. */
-static size_t fill_limit(const struct chunk_cache *k)
-{
-	return buf_budget(k->files.client->pool) / 2;
-}
-
-/* True if `bytes` of fetches leave a quarter of the limit, and of the pool, to others. */
-static bool leaves_room(const struct chunk_cache *k, size_t bytes)
-{
-	const struct buf_pool *pool = k->files.client->pool;
-
-	return bytes <= fill_limit(k) / 4 * 3 && buf_used(pool) <= buf_budget(pool) / 4 * 3;
-}
-
-bool chunk_cache_has_room(const struct chunk_cache *k)
-{
-	return leaves_room(k, k->fill_bytes + WIRE_CHUNK_MAX);
-}
-
-static bool can_write_directly(const struct job *j)
-{
-	for (unsigned i = 0; i < j->pieces; i++)
-		if ((uintptr_t)j->piece[i].buf->data % BUF_ALIGNMENT != 0)
-			return false;
-	return j->cache->direct_writes < DIRECT_THREADS;
-}
-
-static void start_write(struct job *j, bool direct)
-{
-	struct chunk_cache *k = j->cache;
-
-	j->direct = direct;
-	if (direct)
-		k->direct_writes++;
-	else
-		k->writer_bytes += j->entry.chunk.len;
-	TAILQ_REMOVE(&k->held, j, link);
-	submit(j, direct ? k->direct_writers : k->writer, run_write);
-}
-
-/* Starts writing each fetched chunk that need not wait for its reader any longer. */
-static void write_held(void *arg)
-{
-	struct chunk_cache *k = arg;
-	struct job *j, *next;
-
-	for (j = TAILQ_FIRST(&k->held); j != NULL; j = next) {
-		bool alone = j->direct && !cache_index_shared(k->dir->index, j->entry.id);
-		bool consumed = alone && local_pieces_consumed(&k->files, &j->entry.chunk);
-
-		next = TAILQ_NEXT(j, link);
-		if (alone && !consumed && clock_now_ms() - j->since_ms < HOLD_MS &&
-		    leaves_room(k, k->fill_bytes - k->writer_bytes))
-			timer_start(&k->poll_held, HOLD_POLL_MS);
-		else
-			start_write(j, consumed && can_write_directly(j));
-	}
 }
 
 static void on_piece(void *arg, int rc, struct buf *buf)
@@ -276,9 +194,7 @@ static void on_piece(void *arg, int rc, struct buf *buf)
 	if (--j->missing > 0)
 		return;
 	TAILQ_REMOVE(&k->fetching, j, link);
-	TAILQ_INSERT_TAIL(&k->held, j, link);
-	j->since_ms = clock_now_ms();
-	write_held(k);
+	submit(j, k->writer, run_write);
 }
 
 /* The chunk's memory is reserved. */
@@ -323,10 +239,25 @@ static void on_poll(void *arg)
 		timer_start(&k->poll, POLL_MS);
 }
 
+/* Fetches use at most half of the worker's memory. */
+static size_t fill_limit(const struct chunk_cache *k)
+{
+	return buf_budget(k->files.client->pool) / 2;
+}
+
 /* Fails while requests wait for memory. */
 static bool reserve_fill(const struct chunk_cache *k, uint32_t len)
 {
 	return k->fill_bytes + len <= fill_limit(k) && buf_reserve(k->files.client->pool, len);
+}
+
+/* An early fetch leaves a quarter of the limit, and of the pool, to others. */
+bool chunk_cache_has_room(const struct chunk_cache *k)
+{
+	const struct buf_pool *pool = k->files.client->pool;
+
+	return k->fill_bytes + WIRE_CHUNK_MAX <= fill_limit(k) / 4 * 3 &&
+	       buf_used(pool) <= buf_budget(pool) / 4 * 3;
 }
 
 static bool locate(struct local *files, struct local_request *q)
@@ -374,11 +305,9 @@ static void on_damaged(struct local *files, const struct wire_pair *chunk)
 		cache_index_discard(k->dir->index, entry.id);
 }
 
-void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, uint32_t length,
-			  bool long_read)
+void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, uint32_t length)
 {
 	unsigned jobs = k->jobs;
-	size_t fill_bytes = k->fill_bytes;
 
 	if (!local_replica_prefetch(&k->files, chunk, 0, length)) {
 		metric_inc(M_CACHE_BYPASSES);
@@ -386,10 +315,7 @@ void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, 
 	}
 	if (k->jobs == jobs) /* a new job counts its own result */
 		metric_inc(M_CACHE_HITS);
-	if (k->fill_bytes > fill_bytes) /* it has started a fetch */
-		TAILQ_LAST(&k->fetching, jobs)->direct = long_read && length == WIRE_CHUNK_MAX;
 	cache_index_count_use(k->dir->index, chunk, clock_now_ms());
-	write_held(k);
 }
 
 int await_chunk_cache_load(struct store_client *c, const struct wire_pair *chunk,
@@ -401,7 +327,7 @@ int await_chunk_cache_load(struct store_client *c, const struct wire_pair *chunk
 	if (c->cache == NULL)
 		return 0;
 	c->cache->claimed = &j;
-	chunk_cache_prefetch(c->cache, chunk, length, false);
+	chunk_cache_prefetch(c->cache, chunk, length);
 	c->cache->claimed = NULL;
 	if (j == NULL)
 		return 0;
@@ -491,9 +417,9 @@ void chunk_cache_tick(struct chunk_cache *k, int64_t now_ms)
 	(void)local_expire(&k->files, now_ms); /* every job responds, or is overdue below */
 	metric_set(M_CACHE_FAILING, now_ms < k->failing_until_ms);
 	TAILQ_FOREACH(j, &k->on_threads, link) {
-		if (now_ms - j->since_ms <= SLOW_MS)
+		if (now_ms - j->submitted_ms <= SLOW_MS)
 			break;
-		slow |= !j->direct; /* later chunks do not wait for a direct write */
+		slow = true;
 		slow_open |= j->pieces == 0;
 	}
 	if (slow)
@@ -520,13 +446,10 @@ void store_client_use_cache(struct store_client *c, const struct cache_dir *d)
 	k->dir = d;
 	k->openers = thread_pool_new(c->loop, "cache-open", OPEN_THREADS);
 	k->writer = thread_pool_new(c->loop, "cache-write", 1);
-	k->direct_writers = thread_pool_new(c->loop, "cache-direct", DIRECT_THREADS);
 	TAILQ_INIT(&k->polling);
-	TAILQ_INIT(&k->held);
 	TAILQ_INIT(&k->fetching);
 	TAILQ_INIT(&k->on_threads);
 	timer_init(&k->poll, c->loop, on_poll, k);
-	timer_init(&k->poll_held, c->loop, write_held, k);
 }
 
 void chunk_cache_free(struct chunk_cache *k)
@@ -537,13 +460,9 @@ void chunk_cache_free(struct chunk_cache *k)
 		finish(TAILQ_FIRST(&k->fetching), &k->fetching);
 	while (!TAILQ_EMPTY(&k->polling))
 		finish(TAILQ_FIRST(&k->polling), &k->polling);
-	while (!TAILQ_EMPTY(&k->held))
-		finish(TAILQ_FIRST(&k->held), &k->held);
-	thread_pool_free(k->direct_writers);
 	thread_pool_free(k->openers);
 	thread_pool_free(k->writer);
 	local_close(&k->files);
 	timer_fini(&k->poll);
-	timer_fini(&k->poll_held);
 	free(k);
 }

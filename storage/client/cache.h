@@ -52,9 +52,8 @@ struct local *chunk_cache_files(struct chunk_cache *k);
 /*
  * Announces that a reader will read `length` bytes of a chunk. If the chunk is not cached and
  * that is at least half of it, the cache fetches it. Call it once for each reader and chunk.
- * The chunks of a `long_read` may be written without passing through the page cache.
  */
-void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk, uint32_t length,
-			  bool long_read);
+void chunk_cache_prefetch(struct chunk_cache *k, const struct wire_pair *chunk,
+			  uint32_t length);
 /* True if there is memory for fetching a chunk earlier than necessary. */
 bool chunk_cache_has_room(const struct chunk_cache *k);

@@ -26,7 +26,6 @@ struct local_replica {
 	int64_t requested_ms;
 	bool open;	     /* the source has returned its location */
 	bool absent;	     /* its data was not cached, or took too long to load */
-	bool consumed;	     /* its end was read from `piece` */
 	struct local *local; /* the list that contains it, or NULL */
 	int fd;
 	struct mapping mapping; /* created when data is first sent from the file */
@@ -138,7 +137,6 @@ static void on_turn(void *arg)
 	int rc;
 
 	if (b != NULL) {
-		c->consumed |= r->offset + r->length == c->pair.len;
 		finish_read(r,
 			    buf_wrap(l->client->pool, b->data + r->offset % WIRE_PIECE_MAX,
 				     r->length, release_piece, buf_ref(b)),
@@ -222,13 +220,6 @@ void local_add_piece(struct local *l, const struct wire_pair *chunk, unsigned i,
 	TAILQ_FOREACH(r, &c->reads, link)
 		if (r->offset / WIRE_PIECE_MAX == i)
 			deferred_queue(&r->turn);
-}
-
-bool local_pieces_consumed(const struct local *l, const struct wire_pair *chunk)
-{
-	const struct local_replica *c = peek_replica(l, chunk);
-
-	return c != NULL && c->consumed && TAILQ_EMPTY(&c->reads);
 }
 
 /* Finds a replica and marks it as the most recently used. */

@@ -69,8 +69,6 @@ void local_respond(struct local *l, const struct local_response *a, int fd);
 /* Provides verified piece `i` of a requested chunk, which serves reads until the response. */
 void local_add_piece(struct local *l, const struct wire_pair *chunk, unsigned i,
 		     struct buf *piece);
-/* True if the end of the chunk has been read from such a piece, and no read is waiting. */
-bool local_pieces_consumed(const struct local *l, const struct wire_pair *chunk);
 
 /*
  * Starts a read, or returns false if that is not possible. `done` is never called from within

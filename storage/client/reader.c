@@ -29,7 +29,7 @@
 #define LARGE ((uint64_t)256 * 1024)
 /* Only longer reads fill the chunk cache. Workers keep blobs up to this size in memory. */
 #define UNCACHED_MAX ((uint64_t)128 * 1024)
-/* From this length on, a read looks further ahead, and the cache may use direct I/O. */
+/* From this length on, a read looks further ahead. */
 #define LONG_READ ((uint64_t)32 * 1024 * 1024)
 
 enum piece_state { PIECE_PLANNED, PIECE_ASKED, PIECE_READY };
@@ -207,7 +207,7 @@ static void expect(const struct store_reader *r, const struct wire_pair *chunk, 
 			return;
 	}
 	if (r->fills_cache)
-		chunk_cache_prefetch(r->client->cache, chunk, length, r->long_read);
+		chunk_cache_prefetch(r->client->cache, chunk, length);
 }
 
 /* A daemon of this machine, or else the chunk cache, loads what comes next, up to the end of

@@ -104,19 +104,6 @@ def test_only_the_first_read_of_a_piece_bypasses_the_daemons_page_cache(blobs):
     assert read_directly([*blobs.contents][-1]) == 0
 
 
-def test_a_long_pull_fills_the_cache_with_direct_writes(blobs):
-    require_direct_io(blobs.cluster.dir)
-    direct, damaged = blobs.metric("direct_writes_total"), blobs.metric("damaged_total")
-
-    def pull_a_new_blob():
-        assert blobs.fetched_by_pull(blobs.push(32 * MIB + 5)) == 32 * MIB + 5
-        return blobs.metric("direct_writes_total") > direct
-
-    wait_for("no chunk is written directly", pull_a_new_blob)  # none is while the client is slow
-    warm(blobs, [*blobs.contents][-1])
-    assert blobs.metric("damaged_total") == damaged
-
-
 def test_permissions_and_deletion_apply_to_cached_blobs(blobs):
     digest = blobs.push(MIB)
     warm(blobs, digest)

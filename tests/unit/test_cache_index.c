@@ -178,27 +178,11 @@ static void test_a_killed_worker_leaves_the_index_usable(void **state)
 	}
 }
 
-static void test_a_second_reader_or_a_waiter_shares_an_entry(void **state)
-{
-	struct cache_entry e[2] = {entry_of(0), entry_of(1)};
-
-	(void)state;
-	for (unsigned i = 0; i < 2; i++) {
-		assert_int_equal(cache_index_find(x, &e[i], true, 0), CACHE_CLAIMED);
-		cache_index_count_use(x, &e[i].chunk, 0);
-		assert_false(cache_index_shared(x, e[i].id));
-	}
-	cache_index_count_use(x, &e[0].chunk, 0);
-	assert_int_equal(state_of(1, 0), CACHE_FILLING);
-	assert_true(cache_index_shared(x, e[0].id) && cache_index_shared(x, e[1].id));
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(test_only_the_first_caller_fetches),
-		TEST(test_a_second_reader_or_a_waiter_shares_an_entry),
 		TEST(test_an_abandoned_fetch_is_taken_over),
 		TEST(test_a_scan_keeps_the_hot_chunks),
 		TEST(test_new_hot_chunks_replace_old_ones),

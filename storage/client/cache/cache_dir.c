@@ -15,7 +15,6 @@
 
 #include "proto/async/page_cache.h"
 #include "proto/base/crc32c.h"
-#include "proto/base/metrics.h"
 
 #define ID_DIGITS 16
 #define SUFFIX	  ".chunk"
@@ -66,22 +65,8 @@ static void compute_checksums(uint32_t *crc, const struct iovec *parts, int coun
 					    MIN(WIRE_BLOCK, p->iov_len - at));
 }
 
-static ssize_t write_parts(int fd, const struct iovec *parts, int count, bool direct)
-{
-	ssize_t written;
-
-	if (!direct || !page_cache_bypass(fd, true))
-		return writev(fd, parts, count);
-	written = writev(fd, parts, count);
-	(void)page_cache_bypass(fd, false);
-	if (written < 0)
-		return writev(fd, parts, count);
-	metric_inc(M_CACHE_DIRECT);
-	return written;
-}
-
 int cache_dir_write(const struct cache_dir *d, struct cache_entry *entry,
-		    const struct iovec *parts, int count, bool direct)
+		    const struct iovec *parts, int count)
 {
 	char path[PATH_MAX];
 	ssize_t written;
@@ -95,7 +80,7 @@ int cache_dir_write(const struct cache_dir *d, struct cache_entry *entry,
 	if (fd < 0)
 		return -errno;
 	compute_checksums(entry->crc, parts, count);
-	written = write_parts(fd, parts, count, direct);
+	written = writev(fd, parts, count);
 	if (written != entry->chunk.len) {
 		rc = written < 0 ? -errno : -ENOSPC;
 		close(fd);

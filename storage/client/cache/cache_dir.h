@@ -23,10 +23,10 @@ struct cache_dir {
 /*
  * Evicts other entries as needed, writes the file of a claimed entry, and commits the entry
  * with its checksums. Each part but the last is a multiple of WIRE_BLOCK. Returns a descriptor
- * of the file, or -errno. With `direct`, it bypasses the page cache if that is possible.
+ * of the file, or -errno.
  */
 int cache_dir_write(const struct cache_dir *d, struct cache_entry *entry,
-		    const struct iovec *parts, int count, bool direct) MUST_CHECK;
+		    const struct iovec *parts, int count) MUST_CHECK;
 /* Opens an entry's file and loads it into the page cache. Returns the descriptor or an error.
  */
 int cache_dir_open(const struct cache_dir *d, const struct cache_entry *entry) MUST_CHECK;

@@ -28,7 +28,7 @@ struct slot {
 	struct cache_entry entry;
 	enum slot_state state;
 	unsigned segment;
-	bool used, shared;
+	bool used;
 	int64_t claimed_ms, used_ms;
 	TAILQ_ENTRY(slot) link;	    /* in its segment, or in the free list */
 	LIST_ENTRY(slot) in_bucket; /* while it is filling or ready */
@@ -221,7 +221,6 @@ enum cache_state cache_index_find(struct cache_index *x, struct cache_entry *ent
 		*entry = s->entry;
 		state = CACHE_READY;
 	} else if (s != NULL && now_ms - s->claimed_ms <= x->limits.wait_ms) {
-		s->shared = true;
 		state = CACHE_FILLING;
 	} else if (claim && (s == NULL || now_ms - s->claimed_ms > x->limits.takeover_ms)) {
 		if (s != NULL)
@@ -241,7 +240,6 @@ void cache_index_count_use(struct cache_index *x, const struct wire_pair *chunk,
 	s = slot_of_chunk(x, chunk);
 	if (s != NULL) {
 		move(x, s, s->used ? PROTECTED : PROBATION);
-		s->shared |= s->used;
 		s->used = true;
 		s->used_ms = now_ms;
 	}
@@ -249,19 +247,6 @@ void cache_index_count_use(struct cache_index *x, const struct wire_pair *chunk,
 	while (x->bytes[PROTECTED] > x->limits.size / 4 * 3)
 		move(x, TAILQ_LAST(&x->segment[PROTECTED], slots), PROBATION);
 	unlock(x);
-}
-
-bool cache_index_shared(struct cache_index *x, uint64_t id)
-{
-	const struct slot *s;
-	bool shared;
-
-	if (!lock(x))
-		return false;
-	s = slot_of_id(x, id);
-	shared = s != NULL && s->shared;
-	unlock(x);
-	return shared;
 }
 
 bool cache_index_commit(struct cache_index *x, const struct cache_entry *entry)

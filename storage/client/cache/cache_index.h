@@ -49,8 +49,6 @@ enum cache_state cache_index_find(struct cache_index *x, struct cache_entry *ent
 /* Call it once for each reader of a chunk. */
 void cache_index_count_use(struct cache_index *x, const struct wire_pair *chunk,
 			   int64_t now_ms);
-/* True if a second reader has used the entry, or has had to wait for it. */
-bool cache_index_shared(struct cache_index *x, uint64_t id);
 /* Makes a claimed entry ready. Returns false if it was evicted or discarded in the meantime. */
 bool cache_index_commit(struct cache_index *x, const struct cache_entry *entry);
 /* Hides an entry from lookups, and makes it the next one to be evicted. */
