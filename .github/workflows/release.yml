@@ -1,4 +1,4 @@
-# Builds the release of a tag such as v0.2.0, and publishes it if all tests pass. See deploy/docs/releases.md.
+# Builds the release of a tag such as v0.2.0, and publishes it if all tests pass. See deploy/docs/building.md.
 name: Release
 
 on:

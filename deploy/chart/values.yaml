@@ -50,7 +50,7 @@ bucket: # stores layers in an S3-compatible bucket; see bucket.md in the manual
   caSecret: "" # a Secret whose ca.crt signed the endpoint's certificate
   redirect: never # which layers clients download directly from the bucket: `never`, `cold` (those not on the disks) or `all`
 
-site: # installs a second site, which runs only gateways; see second-site.md in the manual
+site: # installs a second site, which runs only gateways; see high-availability.md in the manual
   name: "" # such as frankfurt; remove it after a promotion
   primaryUrl: "" # the URL of the first site, which rejected changes refer to
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A host of a second site (docs/second-site.md) is a joined host with the setting site.name. It runs gateways, but no
+# A host of a second site is a joined host with the setting site.name. It runs gateways, but no
 # keeper and no storage daemon. Unless database.standby_url is set, its built-in PostgreSQL is a streaming standby of
 # the first host's.
 #

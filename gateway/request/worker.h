@@ -64,7 +64,7 @@ struct worker {
 	uint64_t id_next;
 };
 
-/* Such a gateway only serves pulls, from a standby and the bucket (docs/second-site.md). */
+/* Such a gateway only serves pulls, from a standby and the bucket. */
 static inline bool at_second_site(const struct worker *w)
 {
 	return *w->set->site_name != '\0';

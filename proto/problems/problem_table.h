@@ -7,7 +7,7 @@
 /* clang-format off */
 /* Database and processes */
 PROBLEM(DATABASE_UNAVAILABLE, "database_unavailable", "critical", "The database cannot be queried, so no other problem is known", "Check that PostgreSQL is running and reachable, has free disk space, and has not reached its connection limit")
-PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected until an operator confirms this database", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`. If a second site was promoted, see \"The way back\" in the manual (second-site.md) instead")
+PROBLEM(DATABASE_NOT_ADOPTED, "database_not_adopted", "critical", "Pushes and deletions are rejected until an operator confirms this database", "If this is the most recent copy of the database, and no other registry uses its bucket, run `packhouse adopt`. If a second site was promoted, see \"The way back\" in the manual (high-availability.md) instead")
 PROBLEM(TRANSACTION_STUCK, "transaction_stuck", "warning", "A long-running write transaction blocks repair and rebalancing", "End the transaction in its session, or with `pg_terminate_backend()`")
 PROBLEM(KEEPER_DOWN, "keeper_down", "critical", "No keeper is running, so repair and garbage collection have stopped, and the state of the storage is unknown", "The keeper's log shows why it stopped. Run `packhouse up`, or check its container")
 PROBLEM(UPGRADE_UNFINISHED, "upgrade_unfinished", "info", "Processes of an older release are running, and do not report their problems", "Finish the upgrade on all hosts")
@@ -60,7 +60,7 @@ PROBLEM(BACKUP_OLD, "backup_old", "info", "No backup or WAL archive of the datab
 PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, password hashes and any keys that they contain", "Pass an age public key to `packhouse backup --recipient`, or set the chart value `backup.recipients`")
 
 /* Secrets */
-PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (secrets.md)")
+PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (keys.md)")
 PROBLEM(SECRETS_KEY_INVALID, "secrets_key_invalid", "warning", "The file with the encryption keys has an invalid line", "Correct `cluster.secrets_key_file`")
 PROBLEM(SECRETS_UNREADABLE, "secrets_unreadable", "warning", "Some stored secrets cannot be decrypted", "Restore their key, or enter them again; `packhouse secrets` lists them")
 PROBLEM(SECRETS_KEY_PENDING, "secrets_key_pending", "info", "A new encryption key is not active yet", "Every gateway and keeper must have had the key for a minute; `packhouse secrets` lists those that lack it")
@@ -78,7 +78,7 @@ PROBLEM(REFRESH_TOKEN_MISSING, "refresh_token_missing", "info", "Some sign-ins h
 PROBLEM(FORGE_SYNC_FAILING, "forge_sync_failing", "warning", "Forge sync fails, so users who lose access on the forge keep it here", "Check that the forge is up and that its token is valid; `packhouse sync --forges --dry-run` shows the details")
 PROBLEM(FORGE_REMOVALS_HELD, "forge_removals_held", "warning", "Forge sync is waiting for the confirmation of a mass removal", "`packhouse sync --forges --dry-run` lists the removals, and shows how to confirm them")
 PROBLEM(FORGE_LIST_MISSING, "forge_list_missing", "info", "Forge sync is not running, because its list of forges does not exist", "Create the file that `keeper.forges` names, or unset that setting")
-PROBLEM(FORGE_SYNC_INCOMPLETE, "forge_sync_incomplete", "info", "Forge sync has skipped or truncated some objects", "`packhouse sync --status` lists them; see \"Skipped and truncated objects\" in the manual (forge-sync-changes.md)")
+PROBLEM(FORGE_SYNC_INCOMPLETE, "forge_sync_incomplete", "info", "Forge sync has skipped or truncated some objects", "`packhouse sync --status` lists them; see \"Skipped and truncated objects\" in the manual (forge-sync.md)")
 
 /* LDAP directories */
 PROBLEM(DIRECTORY_SYNC_FAILING, "directory_sync_failing", "warning", "The sync of an LDAP directory fails, so users who lose access there keep it here", "Check that the directory is up and that its settings are valid; `packhouse directory test ID` shows the details")
@@ -99,7 +99,7 @@ PROBLEM(HOLDS_INCOMPLETE, "holds_incomplete", "info", "A cluster runs images on 
 /* Scanners */
 PROBLEM(SCANNER_MISSING, "scanner_missing", "warning", "Pull policies need a scanner, but none is registered", "Add a scanner (see scanner.md in the manual), or remove the rules `signers` and `vulnerabilities`")
 PROBLEM(SCANNER_STARTING, "scanner_starting", "info", "A new scanner is not ready yet", "Check its log. In a closed network, import a database with `packhouse scanner database FILE`")
-PROBLEM(SCANNER_SILENT, "scanner_silent", "warning", "A scanner sends no requests", "Check its log. If it no longer exists, run `packhouse scanner remove NAME`")
+PROBLEM(SCANNER_SILENT, "scanner_silent", "warning", "A scanner sends no requests", "Check its log. If it no longer exists, run `packhouse scanner delete NAME`")
 PROBLEM(SCANNER_DATABASE_STALE, "scanner_database_stale", "warning", "A scanner has no current vulnerability database", "Its log shows failed downloads. In a closed network, run `packhouse scanner database FILE`")
 PROBLEM(SCAN_BACKLOG, "scan_backlog", "warning", "A pushed image has waited more than 30 minutes for its scan", "`packhouse scanner list` shows the queue. If the scanners are busy, add more")
 /* clang-format on */

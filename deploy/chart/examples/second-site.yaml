@@ -1,4 +1,4 @@
-# A second site: gateways that read from a standby and a bucket. See second-site.md in the manual.
+# A second site: gateways that read from a standby and a bucket. See high-availability.md in the manual.
 site: # after a promotion, remove this section
   name: frankfurt
   primaryUrl: https://registry.example.org

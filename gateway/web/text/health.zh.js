@@ -3,7 +3,7 @@
 /** The summary and the remedy of each code in proto/problems/problem_table.h. @type {Record<string, string[]>} */
 const problemTexts = {
 	database_unavailable: ["无法查询数据库，因此无法得知其他问题", "请检查 PostgreSQL 是否在运行、能否连接、磁盘是否有空间，以及连接数是否已达上限"],
-	database_not_adopted: ["在运维人员确认此数据库之前，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`。如果第二站点已被提升，请改为参阅手册中的“The way back”（second-site.md）"],
+	database_not_adopted: ["在运维人员确认此数据库之前，推送和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`。如果第二站点已被提升，请改为参阅手册中的“The way back”（high-availability.md）"],
 	transaction_stuck: ["长时间运行的写事务阻塞了修复和再平衡", "请在其会话中结束该事务，或使用 `pg_terminate_backend()`"],
 	keeper_down: ["没有 keeper 在运行，修复和垃圾回收已停止，存储状态未知", "keeper 的日志记录了停止原因。请运行 `packhouse up`，或检查其容器"],
 	upgrade_unfinished: ["仍有旧版本的进程在运行，它们不会报告问题", "请在所有主机上完成升级"],
@@ -48,7 +48,7 @@ const problemTexts = {
 	bucket_backlog: ["有层在一个多小时前推送，但仍未进入存储桶", "首次复制期间属正常现象。如果存储桶没有报错，请提高 `bucket.tasks` 或 `bucket.rate`"],
 	backup_old: ["最近两天没有记录到数据库的备份或 WAL 归档", "请安排每晚备份（参见手册中的 backup.md）。其他工具的备份以及 Compose 的完整备份不会被记录"],
 	backup_unencrypted: ["存储桶中的备份未加密，能读取存储桶的人可获得其中的元数据、密码哈希以及所含的密钥", "请将 age 公钥传给 `packhouse backup --recipient`，或设置 chart 的 `backup.recipients` 值"],
-	secrets_key_missing: ["有进程缺少解密机密所需的密钥", "请从其他主机或备份复制 `cluster.secrets_key_file`，参见手册 secrets.md"],
+	secrets_key_missing: ["有进程缺少解密机密所需的密钥", "请从其他主机或备份复制 `cluster.secrets_key_file`，参见手册 keys.md"],
 	secrets_key_invalid: ["加密密钥文件中有无效的行", "请更正 `cluster.secrets_key_file`"],
 	secrets_unreadable: ["部分已存储的机密无法解密", "请恢复其密钥或重新输入；`packhouse secrets` 会列出这些机密"],
 	secrets_key_pending: ["新的加密密钥尚未启用", "所有网关和 keeper 都须持有该密钥满一分钟；`packhouse secrets` 会列出缺少它的进程"],
@@ -60,7 +60,7 @@ const problemTexts = {
 	refresh_token_missing: ["部分登录没有刷新令牌，不会续期", "请添加作用域 `offline_access` 或设置 `renewal_consent`（见手册 offboarding.md）。用户下次登录时会获得刷新令牌，恢复数据库后也是如此"],
 	forge_removals_held: ["代码托管平台同步正在等待确认批量移除", "`packhouse sync --forges --dry-run` 会列出待移除项及确认方法"],
 	forge_list_missing: ["代码托管平台列表不存在，同步未运行", "请创建 `keeper.forges` 指定的文件，或取消该设置"],
-	forge_sync_incomplete: ["代码托管平台同步跳过或截断了部分对象", "`packhouse sync --status` 会列出这些对象，参见手册 forge-sync-changes.md"],
+	forge_sync_incomplete: ["代码托管平台同步跳过或截断了部分对象", "`packhouse sync --status` 会列出这些对象，参见手册 forge-sync.md"],
 	directory_sync_failing: ["LDAP 目录同步失败，在目录中失去访问权限的用户在这里仍保有权限", "请检查目录是否在运行、其设置是否有效；`packhouse directory test ID` 会显示详情"],
 	directory_removals_held: ["LDAP 目录同步正在等待确认批量移除", "`packhouse directory sync ID` 会列出这些移除项，并说明如何确认"],
 	directory_sync_incomplete: ["LDAP 目录同步无法停用部分用户", "请指定另一位站点管理员，或允许绑定账户读取详情中的属性"],
@@ -71,7 +71,7 @@ const problemTexts = {
 	replication_conflicts: ["有复制规则存在冲突的标签", "`packhouse remote packages OWNER ID` 会列出这些标签。请在目标端删除或排除它们，或允许规则替换它们"],
 	scanner_missing: ["拉取策略需要扫描器，但尚未注册扫描器", "请添加扫描器（参见手册 scanner.md），或移除 `signers` 和 `vulnerabilities` 规则"],
 	scanner_starting: ["新扫描器尚未就绪", "请检查其日志。在隔离网络中，请用 `packhouse scanner database FILE` 导入数据库"],
-	scanner_silent: ["有扫描器不再发送请求", "请检查其日志。如果它已不存在，请运行 `packhouse scanner remove NAME`"],
+	scanner_silent: ["有扫描器不再发送请求", "请检查其日志。如果它已不存在，请运行 `packhouse scanner delete NAME`"],
 	scanner_database_stale: ["有扫描器没有最新的漏洞数据库", "其日志记录了失败的下载。在隔离网络中，请运行 `packhouse scanner database FILE`"],
 	scan_backlog: ["有已推送的镜像等待扫描超过 30 分钟", "`packhouse scanner list` 会显示队列。如果扫描器繁忙，请增加扫描器"],
 };

@@ -81,7 +81,7 @@ int await_adopt_command(struct invocation *in)
 			"bucket's writer, stop the other registry permanently and repeat the "
 			"command, or specify --take-over, which makes the other registry "
 			"reject pushes. If the other registry is a promoted second site, see "
-			"\"The way back\" in the manual (second-site.md) instead",
+			"\"The way back\" in the manual (high-availability.md) instead",
 			settings()->bucket_url);
 	if (rc == -EBUSY)
 		return command_fail(

@@ -1,6 +1,6 @@
 /*
  * The desired members, teams and repositories of organizations, from the file that `sync` reads
- * (its format: deploy/docs/import-users.md) or from an API (metadb/keeper/sync/source.h).
+ * (its format: deploy/docs/forge-sync.md) or from an API (metadb/keeper/sync/source.h).
  *
  * A part that is left out is not changed: texts are then NULL, lists NULL with a count of 0.
  * Logins are folded. Pure; everything lives in the arena. What is called `forge_…` counts only
