@@ -42,13 +42,17 @@ COMMAND(keeper_sync_command, NEEDS_DATABASE,
 COMMAND(keeper_sync_command, NEEDS_DATABASE,
 	"sync --url URL [--token-file FILE] [--org LOGIN] [--dry-run] [--prune] [--create-users]",
 	"Import the members, teams and repositories of organizations from a file\n"
-	"or from a GitHub-compatible API.")
+	"or from a GitHub-compatible API. --create-users creates accounts for users\n"
+	"who have none; without it, they are skipped. --prune also removes the\n"
+	"members, teams, repositories and roles that the source does not list.")
 COMMAND(keeper_sync_command, NEEDS_DATABASE,
 	"sync --forges [--org LOGIN] [--dry-run] [--prune] [--removals N]",
 	"Sync organizations with the GitHub, Gitea or GitLab servers listed in\n"
 	"keeper.forges. Sync does not apply mass removals without confirmation.\n"
 	"--removals allows it to remove a total of up to N members, teams, team\n"
-	"memberships, repositories and roles from each organization.")
+	"memberships, repositories and roles from each organization.\n"
+	"--prune also removes the members, teams, repositories and roles that were\n"
+	"added only in Packhouse. It applies only to this run.")
 COMMAND(keeper_sync_command, NEEDS_DATABASE, "sync --status [--org LOGIN]",
 	"Print the problems and warnings of the last forge sync.")
 COMMAND(keeper_sync_command, NEEDS_DATABASE, "sync --export [--org LOGIN]",
