@@ -20,7 +20,7 @@ PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot us
 PROBLEM(DATABASE_FALLBACK, "database_fallback", "critical", "The primary database is unreachable. Pulls are served from a standby, changes fail, and no other problem is known", "Restore the primary, or promote the standby. To keep serving private packages when the lag exceeds `database.standby_max_lag`, raise that limit")
 PROBLEM(STANDBY_UNUSABLE, "standby_unusable", "warning", "A gateway cannot use its standby, so pulls would fail without the primary database", "Check that the standby is running and in recovery, and that `database.standby_url` is correct")
 PROBLEM(STANDBY_LAGGING, "standby_lagging", "warning", "A standby is far behind the primary database", "The standby's log shows why replication has stopped. Check that replay is not paused, and that the primary still has the WAL that it needs")
-PROBLEM(SITE_SILENT, "site_silent", "warning", "A second site does not report its pulls, so retention by last pull and cache eviction are paused", "Check that its gateways are running and can reach the primary database. If the site no longer exists, run `packhouse site remove NAME`")
+PROBLEM(SITE_SILENT, "site_silent", "warning", "A second site does not report its pulls, so retention by last pull and cache eviction are paused", "Check that its gateways are running and can reach the primary database. If the site no longer exists, run `packhouse site delete NAME`")
 PROBLEM(CLEANUP_PAUSED, "cleanup_paused", "info", "Pull counts may be incomplete, so retention by last pull and cache eviction are paused", "The pause ends by itself, at the latest at the time in the details. Watch the free disk space until then")
 
 /* Disks */

@@ -14,7 +14,7 @@ const problemTexts = {
 	database_fallback: ["主数据库无法访问。拉取由备库提供，更改会失败，且无法得知其他问题", "请恢复主库或提升备库。延迟超过 `database.standby_max_lag` 后，如需继续提供私有软件包，请提高该上限"],
 	standby_unusable: ["网关无法使用其备库，主数据库不可用时拉取会失败", "请检查备库是否在运行并处于恢复模式，以及 `database.standby_url` 是否正确"],
 	standby_lagging: ["备库远远落后于主数据库", "备库日志记录了复制停止的原因。请检查回放是否被暂停，以及主库是否仍保留所需的 WAL"],
-	site_silent: ["第二站点未报告拉取，按最近拉取的保留清理和缓存淘汰已暂停", "请检查其网关是否在运行、能否连接主数据库。如果该站点已不存在，请运行 `packhouse site remove NAME`"],
+	site_silent: ["第二站点未报告拉取，按最近拉取的保留清理和缓存淘汰已暂停", "请检查其网关是否在运行、能否连接主数据库。如果该站点已不存在，请运行 `packhouse site delete NAME`"],
 	holds_not_renewed: ["集群已停止续期其保留。保留到期后，保留规则和缓存淘汰可能删除其正在运行的镜像", "该集群的 `packhouse hold renew` 任务日志会显示错误。如果该集群已不存在，请运行 `packhouse hold retire CLUSTER`"],
 	holds_incomplete: ["集群正在运行一些无法保留的镜像", "该集群的 `packhouse hold renew` 任务日志会列出这些镜像。其账号需要在每个软件包上拥有角色，公开缓存也不例外"],
 	cleanup_paused: ["拉取计数可能不完整，按最近拉取的保留清理和缓存淘汰已暂停", "暂停最迟会在详情所示时间自动结束。在此之前请留意磁盘空间"],
