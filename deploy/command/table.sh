@@ -50,7 +50,7 @@ backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
 	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
 	--bucket store the backup in the registry's bucket
 	--disks also copy the layers
-	--keep delete backups that are older (default 7)
+	--keep delete backups that are older (default: the directory's last value, or 7)
 	--recipient encrypt the backup with this age public key
 	$ backup /srv/backup --disks
 restore FROM [--identity FILE] [--port N] [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]

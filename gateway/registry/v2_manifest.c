@@ -346,8 +346,9 @@ static int await_body(struct request *rq, const struct reference *ref,
 	int rc = await_body_all(rq, max, &body->bytes);
 
 	if (rc == ERR_LIMIT)
-		return reply_error(rq, SIZE_INVALID, "a manifest must not exceed %zu bytes",
-				   max);
+		return reply_error(
+			rq, SIZE_INVALID,
+			"a manifest must not exceed %zu bytes (gateway.manifest_max)", max);
 	if (rc == 0)
 		rc = await_manifest_parse(
 			rq->arena, request_header(rq, "Content-Type"),
