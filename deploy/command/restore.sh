@@ -74,8 +74,8 @@ has_registry_data() {
 	cluster=$(run_query 'SELECT uuid FROM cluster')
 	[ -z "$cluster" ] || [ "$cluster" = "$(backup_field cluster)" ] ||
 		die "the backup belongs to a different registry than the one in $dir: choose another directory with" \
-			"--dir, or remove that registry with \`$down --purge\`, which also deletes all layers on its" \
-			"disks"
+			"--dir. If the disks are the backup's, and only the database is not, run \`$down\`, move" \
+			"$dir/data/postgres elsewhere, and restore again"
 }
 
 # print_lost_changes: summarizes the audit events since the backup

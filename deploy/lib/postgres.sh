@@ -65,6 +65,14 @@ pg_url_of_programs() {
 	echo "postgresql://packhouse@/packhouse?host=$encoded&port=${ports[postgres]}"
 }
 
+# check_database_exists: a new database would belong to another cluster than the disks, and block a restore
+check_database_exists() {
+	[ -d "$dir/data/postgres" ] || is_joined || has_external_database ||
+		! compgen -G "$dir/data/storage-*/identity" >/dev/null ||
+		die "the database's directory $dir/data/postgres is missing, and nothing was changed: mount it," \
+			"or run \`packhouse restore BACKUP\` (see disaster-recovery.md in the manual)"
+}
+
 pg_create() {
 	local new=$dir/data/postgres.new complaints
 	say "creating the database"

@@ -209,6 +209,8 @@ def lose_system_disk(cluster):
     """All but the folders of the storage daemons."""
     cluster.stop()
     shutil.rmtree(cluster.dir / "data/postgres")
+    with pytest.raises(Failed, match="data/postgres is missing, and nothing was changed"):
+        cluster.up()
     for path in cluster.dir.iterdir():
         if path.is_file():
             path.unlink()
