@@ -111,6 +111,7 @@ def test_checksums_use_the_processors_instructions(cluster):
                                                        ("storage-2", "amd64", "storage-1")])
 def test_daemon_opens_the_disk_of_the_other_architecture(cluster, user, pushed, start, name, architecture, other):
     start(name, architecture)
+    wait_for(f"a gateway has not connected to {name}", lambda: all(map(cluster.is_ready, ("gateway-1", "gateway-2"))))
     stop(cluster, other)
     recovery = re.findall("store recovered.*", cluster.log(name))[-1]
     assert re.search(r"chunks=[1-9]\d* bad=0 .* damaged=0 missing=0 .* rebuilt=0", recovery)
