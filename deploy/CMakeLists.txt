@@ -32,7 +32,7 @@ install(CODE [[
 		string(REPLACE "/usr/" "${CMAKE_INSTALL_PREFIX}/" text "${text}")
 		file(WRITE "${units}/${name}" "${text}")
 	endforeach()
-	file(COPY "${source}/system/sandbox.conf" DESTINATION "${units}/packhouse-.service.d")
+	file(COPY "${source}/system/sandbox.conf" DESTINATION "${units}/packhouse-.service.d" NO_SOURCE_PERMISSIONS)
 	file(READ "${source}/system/scanner.conf" text)
 	file(WRITE "${units}/packhouse-scanner@.service.d/scanner.conf" "${text}")
 	file(WRITE "${units}/packhouse-scanner.service.d/scanner.conf"

@@ -54,6 +54,7 @@ configure_root() {
 	printf '%s\n' 'root:x:0:0:root:/:/bin/sh' "packhouse:x:$image_user:$image_user::/:/bin/sh" >etc/passwd
 	printf '%s\n' 'root:x:0:' "packhouse:x:$image_user:" >etc/group
 	find usr/share/doc -type f ! -name copyright -delete
+	cp -R /usr/share/common-licenses usr/share/ || return 1 # the copyright files refer to them
 	find . -type d -empty ! -path ./tmp ! -path ./proc ! -path ./sys ! -path ./dev -delete
 }
 

@@ -17,6 +17,7 @@ add_client_libraries() {
 		from=$1/usr/share/doc/$package/copyright
 		[ ! -e "$from" ] || cp "$from" "$2/share/doc/packhouse-client/copyright.$package" || return 1
 	done
+	cp -R "$1/usr/share/common-licenses" "$2/share/"
 }
 
 # package_client CLIENT_DEB IMAGE_ROOT FILE

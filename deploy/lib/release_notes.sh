@@ -78,8 +78,8 @@ print_upgrade() {
 		From the previous release, these commands perform a rolling upgrade, so pushes and pulls continue to
 		work. For an older release, see \`deploy/docs/upgrading.md\`.
 
-		- **Debian package:** \`apt install ./packhouse_${version}_*.deb\`
-		- **Command-line client only:** \`apt install ./packhouse-client_${version}_*.deb\`
+		- **Debian package:** \`apt install ./packhouse_${version}_\$(dpkg --print-architecture).deb\`
+		- **Client only:** \`apt install ./packhouse-client_${version}_\$(dpkg --print-architecture).deb\`
 		- **Clone:** \`git fetch --tags && git checkout v$version && deploy/up --detach\`
 		- **Kubernetes:** push the image to the registry that your nodes pull from, then run
 		  \`helm upgrade packhouse packhouse-$version-chart.tgz\` with your existing values
