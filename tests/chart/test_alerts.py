@@ -160,3 +160,4 @@ def test_the_manual_has_a_section_for_each_alert():
         elif name in CODES:
             row = rf"`{name}` .* \| {rule.get('for', 'none')} \| {rule['labels']['severity']} \|"
             assert re.search(row, MANUAL), name
+            assert f'<a name="{name.lower()}">' in MANUAL  # the rules of release 0.3.0 link to it
