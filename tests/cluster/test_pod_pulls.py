@@ -172,6 +172,19 @@ def test_clusters_with_one_url_are_distinct(cluster, kubernetes):
     assert cluster.query("SELECT audience FROM account_identity JOIN issuer i ON i.id = issuer_id") == [("staging",)]
 
 
+def test_robot_rules_exclude_the_audience_of_the_api_server(cluster, kubernetes):
+    def rejected(method, path, **body):
+        return "Kubernetes API" in ok(cluster.admin(method, path, body), 422).text
+
+    url, rules = "https://127.0.0.1:1", [robot_rule(ROBOT, "shop")]
+    for audience in url, "https://kubernetes.default.svc.cluster.local":
+        assert rejected("POST", "admin/issuers", issuer=url, audience=audience, rules=rules)
+        made = ok(cluster.admin("POST", "admin/issuers", {"issuer": url, "audience": audience}), 201).json()
+        assert rejected("PATCH", f"admin/issuers/{made['id']}", rules=rules)
+    assert rejected("PATCH", kubernetes.path, audience=kubernetes.url)
+    ok(cluster.admin("PATCH", kubernetes.path, {"audience": kubernetes.url, "rules": []}), 200)
+
+
 def test_client_registers_the_cluster_of_kubectl(cluster, kubernetes, packhouse):
     def serve(source):
         kubectl = packhouse.home / "kubectl"

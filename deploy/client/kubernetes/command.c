@@ -13,7 +13,6 @@
 #define ISSUERS		"admin/issuers"
 #define NAMESPACE	"/kubernetes.io/namespace"
 #define SERVICE_ACCOUNT "/kubernetes.io/serviceaccount/name"
-#define API_AUDIENCES	"https://kubernetes.default.svc*"
 
 /* Reads a document from the API server of kubectl's current context. */
 static json_t *kubectl_get(const char *path)
@@ -233,10 +232,6 @@ static void register_cluster(const char *url, json_t *keys, json_t *rule)
 		fail("the cluster %s with the issuer %s is not registered; to register it, "
 		     "give --robot and --namespace",
 		     operand(0), url);
-	if (equal(operand(0), url) || fnmatch(API_AUDIENCES, operand(0), 0) == 0)
-		fail("tokens with the audience %s also give access to the Kubernetes API; "
-		     "choose another audience, such as production.registry.example.org",
-		     operand(0));
 	confirm_shared_audience(url);
 	show_result(request("POST", ISSUERS,
 			    pack("{s:s, s:s, s:O*, s:[O]}", "issuer", url, "audience",

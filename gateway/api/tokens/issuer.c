@@ -19,7 +19,8 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
-#define RESOURCE "Issuer"
+#define RESOURCE     "Issuer"
+#define API_AUDIENCE "https://kubernetes.default.svc"
 
 /* 422 with a sentence that says what is wrong. */
 static int refuse_field(struct request *rq, const char *field, const char *why)
@@ -134,16 +135,47 @@ static int await_read_rules(struct request *rq, const json_t *rules, json_t *fie
 	return 0;
 }
 
-/* Converts the body to the columns that it sets. 0, or the status of an error answer. */
-static int await_read_issuer(struct request *rq, const json_t *body, bool required,
+/* Pods must not send the registry a token that their cluster's API server also accepts. */
+static int check_pod_audience(struct request *rq, const json_t *body, const json_t *current)
+{
+	const char *url = strict_json_text(current != NULL ? current : body, "issuer");
+	const char *audience = strict_json_text(body, "audience");
+	json_t *rules = json_object_get(body, "rules"), *rule;
+	size_t i;
+
+	if (audience == NULL)
+		audience = strict_json_text(current, "audience");
+	if (rules == NULL)
+		rules = json_object_get(current, "rules");
+	if (strcmp(audience, url) != 0 &&
+	    strncmp(audience, API_AUDIENCE, strlen(API_AUDIENCE)) != 0)
+		return 0;
+	json_array_foreach(rules, i, rule)
+		if (json_object_get(rule, "robot") != NULL)
+			return refuse_field(
+				rq, "audience",
+				"is that of the Kubernetes API, to which the pods' tokens "
+				"would also give access; choose another, such as "
+				"production.registry.example.org");
+	return 0;
+}
+
+/*
+ * Converts the body to the columns that it sets. `current` is NULL for a new issuer. Returns 0,
+ * or the status of an error response.
+ */
+static int await_read_issuer(struct request *rq, const json_t *body, const json_t *current,
 			     json_t **fields)
 {
 	int status = 0;
-	const char *audience = api_json_text(rq, body, RESOURCE, "audience", required, &status);
+	const char *audience =
+		api_json_text(rq, body, RESOURCE, "audience", current == NULL, &status);
 
 	*fields = api_fields(rq, body);
 	if (status == 0 && audience != NULL && strlen(audience) > ISSUER_URL_MAX)
 		status = refuse_field(rq, "audience", "must not exceed 1024 bytes");
+	if (status == 0)
+		status = check_pod_audience(rq, body, current);
 	if (status == 0)
 		status = read_algorithms(rq, json_object_get(body, "algorithms"), *fields);
 	if (status == 0)
@@ -190,7 +222,7 @@ int api_issuer_create(struct request *rq)
 		return status;
 	if (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX)
 		return refuse_field(rq, "issuer", "must be an https URL");
-	status = await_read_issuer(rq, body, true, &fields);
+	status = await_read_issuer(rq, body, NULL, &fields);
 	if (status != 0)
 		return status;
 	json_object_set_new(fields, "url", json_string(url));
@@ -228,7 +260,7 @@ int api_issuer_patch(struct request *rq)
 	status = api_params_unchanged(rq, "issuer", row_text(current, "issuer"),
 				      "create another issuer, and delete this one");
 	if (status == 0)
-		status = await_read_issuer(rq, body, false, &fields);
+		status = await_read_issuer(rq, body, current, &fields);
 	if (status != 0)
 		return status;
 	rc = await_issuer_change(rq->worker->metadb, &who, id, row_int(current, "_version"),
