@@ -626,13 +626,13 @@ const struct command command_table[] = {
 	{"team delete ORG/TEAM [--dry-run]", "deletes a team", team_remove,
 	 "$ team delete acme/frontend"},
 
-	{"group list [TARGET] [--site-admin]",
-	 "lists the groups of identity providers that are mapped to TARGET, which is ORG or "
-	 "ORG/TEAM, or to the site administrator role",
+	{"group list [ORG|ORG/TEAM] [--site-admin]",
+	 "lists the groups of identity providers that are mapped to an organization, a team or "
+	 "the site administrator role",
 	 group_list,
 	 "--site-admin list the groups of site administrators\n"
 	 "$ group list acme"},
-	{"group map GROUP [TARGET] [--role ROLE] [--site-admin] [--issuer URL]",
+	{"group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--issuer URL]",
 	 "grants the users in a group a role in ORG (member or owner) or ORG/TEAM (member or "
 	 "maintainer), or makes them site administrators",
 	 group_map,
@@ -640,7 +640,7 @@ const struct command command_table[] = {
 	 "--site-admin make the group's users site administrators\n"
 	 "--issuer the identity provider, if there are several\n"
 	 "$ group map web-developers acme/frontend"},
-	{"group unmap GROUP [TARGET] [--site-admin] [--issuer URL] [--dry-run]",
+	{"group unmap GROUP [ORG|ORG/TEAM] [--site-admin] [--issuer URL] [--dry-run]",
 	 "deletes a mapping, and the roles that users had only through it", group_unmap,
 	 "--site-admin the mapping to the site administrator role\n"
 	 "--issuer the identity provider, if there are several\n"

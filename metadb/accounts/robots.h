@@ -1,8 +1,8 @@
 /*
  * Robots: accounts for programs, with the login ORGANIZATION+NAME. They belong to an
  * organization, whose owners make their tokens. They get roles on packages as people do, but
- * never sign in, own nothing and are in no team. A robot's name has no meaning. Result codes
- * common to all functions: metadb/core/metadb.h. Rows live in the arena.
+ * never sign in and own nothing. A robot's name has no meaning. Result codes common to all
+ * functions: metadb/core/metadb.h. Rows live in the arena.
  */
 #pragma once
 
