@@ -38,9 +38,6 @@ raise_deletion_delay() {
 	(($(seconds_of "$window") < ($1 + 1) * 86400)) || return 0
 	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that the disks" \
 		"keep the layers that the backups refer to; this uses more disk space"
-	[ -z "${option[hosts]}" ] ||
-		say "keepers on other hosts still delete layers after $window: run \`$up --set" \
-			"keeper.trash_window=$(($1 + 1))d\` on those hosts too"
 	restart_registry --set "keeper.trash_window=$(($1 + 1))d" || exit
 }
 

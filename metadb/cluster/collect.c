@@ -116,6 +116,13 @@ static void take_purge(struct purge *p, struct pg_rows *r, int row)
 	p->pairs++;
 }
 
+int await_deletion_delay_report(struct metadb *db, const char *address, int64_t delay_ms)
+{
+	return await_db_exec(db, DB_WRITE("SELECT true FROM deletion_delay_report($1, "
+					  "$2 * interval '1 millisecond')",
+					  address, delay_ms));
+}
+
 int await_purge_list(struct metadb *db, struct arena *a, int64_t window_ms, int64_t most,
 		     struct purge *out)
 {

@@ -95,3 +95,7 @@ int await_server_follow(struct metadb *db, const struct server_position *seen, b
 			struct server_status *out) MUST_CHECK;
 /* An operator adopts this server as the authoritative one. 1: done; 0: it was already. */
 int await_cluster_adopt(struct metadb *db) MUST_CHECK;
+
+/* Records this keeper's deletion delay. All keepers apply the longest one. */
+int await_deletion_delay_report(struct metadb *db, const char *address,
+				int64_t delay_ms) MUST_CHECK;

@@ -72,6 +72,7 @@ struct keeper {
 		highest_position; /* the highest one that anybody has reported */
 	int64_t highest_epoch;	  /* that a daemon has reported */
 	int64_t hears_since_ms;	  /* since when announcements of daemons are taken */
+	int64_t delay_report_due_ms;
 	struct cluster_figures figures;
 	struct node_debts debts; /* what daemons are told that they lack; in its arena */
 	struct arena *debts_arena;

@@ -217,6 +217,29 @@ def test_deletion_waits_for_the_delay_and_spares_a_new_push(cluster, store, blob
     assert new != old and store.read(new) == data
 
 
+def test_longest_delay_of_all_keepers_applies(cluster, store, blobs):
+    def remaining(table):
+        return cluster.query(f"SELECT count(*) FROM {table} WHERE dead_at < now() - interval '1 hour'")[0][0]
+
+    with second_keeper(cluster, cluster.env["PACKHOUSE_DATABASE_URL"], "--keeper.trash_window=3h"):
+        wait_for("the delay is not reported", lambda: cluster.query("SELECT WHERE deletion_delay('0') = '3 hours'"))
+    contents = [os.urandom(1000), os.urandom(1000)]
+    needed, expired = map(blobs.stored, contents)
+    for data in contents:
+        blobs.delete(data)
+    cluster.query("""
+        WITH aged AS (UPDATE object SET dead_at = now() - CASE key WHEN %s THEN 2 ELSE 4 END * interval '1 hour'
+            WHERE key IN (%s, %s) RETURNING id, dead_at)
+        UPDATE instance SET dead_at = aged.dead_at FROM aged WHERE gen = aged.id""", needed, needed, expired)
+    blobs.wait_until_deleted(expired)
+    wait_for("the expired chunks remain", lambda: remaining("instance") < 2)
+    assert remaining("instance") == remaining("object") == 1 and store.read(needed) == contents[0]
+    # The delay of the stopped keeper ends.
+    cluster.query("UPDATE keeper_delay SET reported_at = reported_at - delay WHERE delay = '3 hours'")
+    blobs.wait_until_deleted(needed)
+    wait_for("the chunks remain", lambda: remaining("instance") == 0)
+
+
 def test_write_that_follows_the_deletion_is_deleted_again(cluster, store, blobs):
     data = os.urandom(1000)
     key = blobs.stored(data)

@@ -318,10 +318,9 @@ def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
 
 
 def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path):
-    """The database is recreated without the hosts' roles. The backup also warns about other keepers: each deletes
-    layers according to its own settings, even those that the backup needs."""
-    assert "packhouse up --set keeper.trash_window=8d`" in first(cluster, "backup", tmp_path).replace(
-        "deploy/up", "packhouse up")
+    """The database is recreated without the hosts' roles. The backup raises the deletion delay for all keepers."""
+    first(cluster, "backup", tmp_path)
+    assert cluster.query("SELECT deletion_delay('1 day') = '8 days'") == [(True,)]
     cluster.stop()
     with pytest.raises(Failed, match="cannot check for other hosts"):
         up(cluster, "--hosts", "")

@@ -21,6 +21,8 @@
 	10000 /* a few heartbeats; a keeper that is taken for dead by mistake costs only \
 		 double work */
 
+#define DELAY_REPORT_MS 600000
+
 static int await_schema(struct keeper *k)
 {
 	int version = 0;
@@ -54,6 +56,20 @@ static int await_beat(struct keeper *k)
 	}
 	if (k->adopted)
 		k->position = k->confirmed_position;
+	return rc == -ECANCELED ? rc : 0;
+}
+
+/* After a failure, the round continues and the next one tries again. */
+static int await_report_delay(struct keeper *k)
+{
+	int rc;
+
+	if (clock_now_ms() < k->delay_report_due_ms)
+		return 0;
+	rc = await_deletion_delay_report(k->db, settings()->keeper_bind,
+					 settings()->keeper_trash_window);
+	if (rc == 0)
+		k->delay_report_due_ms = clock_now_ms() + DELAY_REPORT_MS;
 	return rc == -ECANCELED ? rc : 0;
 }
 
@@ -293,6 +309,8 @@ static int await_round(struct keeper *k)
 		rc = await_adoption(k);
 	if (rc == 0)
 		rc = await_beat(k);
+	if (rc == 0)
+		rc = await_report_delay(k);
 	if (rc == 0)
 		rc = await_epoch(k);
 	if (rc == 0)

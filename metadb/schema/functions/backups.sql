@@ -24,3 +24,17 @@ CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detai
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
 $$;
+
+-- Keepers in containers all bind to one wildcard address. They share a row, as they share their settings.
+CREATE OR REPLACE FUNCTION deletion_delay_report(p_address text, p_delay interval) RETURNS void LANGUAGE sql AS $$
+	INSERT INTO keeper_delay (address, delay, reported_at) VALUES (p_address, p_delay, now())
+	ON CONFLICT (address) DO UPDATE SET delay = p_delay, reported_at = now()
+$$;
+
+-- Returns the longest delay of any keeper, because a backup raises it only on its own host. The delay of a stopped
+-- keeper applies until the backups that it covered have expired. The hour spans the interval between reports.
+CREATE OR REPLACE FUNCTION deletion_delay(p_own interval) RETURNS interval LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN greatest(p_own, (SELECT max(delay) FROM keeper_delay
+		WHERE reported_at > now() - greatest(delay, interval '1 hour')));
+END $$;

@@ -182,7 +182,7 @@ RETURNS TABLE (gen bigint, part smallint, digest bytea) LANGUAGE sql STABLE AS $
 		SELECT s.gen, sum(s.chunks) OVER (ORDER BY s.dead_at, s.gen) - s.chunks AS before FROM (
 			SELECT i.gen, i.dead_at,
 				(SELECT count(*) FROM chunk c WHERE c.gen = i.gen) AS chunks
-			FROM instance i WHERE i.dead_at <= now() - trash
+			FROM instance i WHERE i.dead_at <= now() - (SELECT deletion_delay(trash))
 			ORDER BY i.dead_at, i.gen LIMIT 200) s) t
 	LEFT JOIN chunk c ON c.gen = t.gen
 	WHERE t.before < most AND adopted()

@@ -76,6 +76,7 @@ BEGIN
 	   OR (bucket_writer_state()).rival <> :RIVAL_NONE THEN
 		RETURN;
 	END IF;
+	p_delay := deletion_delay(p_delay);
 	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, due_at = '-infinity'
 	WHERE o.id = ANY (ARRAY(SELECT d.id FROM object d
 		WHERE d.dead_at <= now() - p_delay AND NOT d.adopted AND (d.due_at IS NULL OR d.due_at <= now())

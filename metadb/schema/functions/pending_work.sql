@@ -18,6 +18,7 @@ BEGIN
 	WHEN :WORK_REPAIRS THEN	-- partitions_claim()
 		RETURN EXISTS (SELECT FROM partition_owes);
 	WHEN :WORK_GARBAGE THEN	-- collecting.sql, accounts_collect(), versions_describe() and versions_count()
+		p_deletion_delay := deletion_delay(p_deletion_delay);
 		RETURN (SELECT true FROM upload WHERE expires_at <= now() ORDER BY expires_at LIMIT 1)
 		OR (SELECT true FROM account WHERE closing ORDER BY id LIMIT 1)
 		OR (SELECT true FROM repository WHERE releasing ORDER BY id LIMIT 1)
