@@ -116,13 +116,6 @@ static void take_purge(struct purge *p, struct pg_rows *r, int row)
 	p->pairs++;
 }
 
-int await_deletion_delay_report(struct metadb *db, const char *address, int64_t delay_ms)
-{
-	return await_db_exec(db, DB_WRITE("SELECT true FROM deletion_delay_report($1, "
-					  "$2 * interval '1 millisecond')",
-					  address, delay_ms));
-}
-
 int await_purge_list(struct metadb *db, struct arena *a, int64_t window_ms, int64_t most,
 		     struct purge *out)
 {
@@ -147,6 +140,13 @@ int await_purge_list(struct metadb *db, struct arena *a, int64_t window_ms, int6
 	for (int i = 0; i < count; i++)
 		take_purge(out, r, i);
 	return pg_tx_error(tx);
+}
+
+int await_deletion_delay_report(struct metadb *db, const char *address, int64_t delay_ms)
+{
+	return await_db_exec(db, DB_WRITE("SELECT true FROM deletion_delay_report($1, "
+					  "$2 * interval '1 millisecond')",
+					  address, delay_ms));
 }
 
 int await_purge_finish(struct metadb *db, const struct purge *p, const uint16_t *down,

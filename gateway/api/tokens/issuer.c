@@ -15,6 +15,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "metadb/credentials/issuers.h"
+#include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
@@ -147,8 +148,7 @@ static int check_pod_audience(struct request *rq, const json_t *body, const json
 		audience = strict_json_text(current, "audience");
 	if (rules == NULL)
 		rules = json_object_get(current, "rules");
-	if (strcmp(audience, url) != 0 &&
-	    strncmp(audience, API_AUDIENCE, strlen(API_AUDIENCE)) != 0)
+	if (strcmp(audience, url) != 0 && !has_prefix(audience, API_AUDIENCE))
 		return 0;
 	json_array_foreach(rules, i, rule)
 		if (json_object_get(rule, "robot") != NULL)
