@@ -9,6 +9,7 @@ import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
 /** @typedef {{name: string, contents: Contents, images: ReturnType<typeof imagesOf>}} Side */
 /** @typedef {import("./changes.js").Change} Change */
 
+const TAG_PAGES = 10; // that are searched for the previous version
 const asked = new URLSearchParams(location.search);
 
 /** @param {Here} here @param {number} id @returns {Promise<Contents>} */
@@ -161,15 +162,28 @@ function previousTag(tags, head) {
 	return tags.filter(tag => tag.digest === before?.digest).map(tag => tag.name).sort((a, b) => b.length - a.length).find(name => name !== "latest") ?? before?.name;
 }
 
+/** A page of tags without those of signatures, the most recently updated first. @param {Here} here @param {number} page */
+async function loadTags(here, page) {
+	const {data, last} = await api(`${here.path}/tags?sort=updated&per_page=100${page > 1 ? `&page=${page}` : ""}`);
+	return {ordinary: /** @type {Api.PackageTag[]} */ (data).filter(tag => !/^sha\d+-/.test(tag.name)), last};
+}
+
+/** @param {Here} here @param {Awaited<ReturnType<typeof loadTags>>} first @param {Side} head */
+async function findPreviousTag(here, {ordinary, last}, head) {
+	const tags = [...ordinary],
+		isTagged = head.contents.version.metadata.container.tags.length > 0;
+	for (let page = 2; isTagged && page <= Math.min(last, TAG_PAGES) && !previousTag(tags, head); page++) tags.push(...(await loadTags(here, page)).ordinary);
+	return previousTag(tags, head);
+}
+
 /** @param {Here} here */
 export async function comparison(here) {
 	const references = ["base", "head"].map(key => asked.get(key)?.trim() ?? "");
 	const [sides, tags] = await Promise.all([
 		Promise.all(references.map(reference => loadSide(here, reference))),
-		api(`${here.path}/tags?sort=updated&per_page=100`),
+		loadTags(here, 1),
 	]);
-	const ordinary = tags.data.filter((/** @type {Api.PackageTag} */ tag) => !/^sha\d+-/.test(tag.name));
-	const previous = references[0] === "" && sides[1] !== null && previousTag(ordinary, sides[1]);
+	const previous = references[0] === "" && sides[1] !== null && (await findPreviousTag(here, tags, sides[1]));
 	if (previous) {
 		references[0] = previous;
 		sides[0] = await loadSide(here, previous);
@@ -194,7 +208,7 @@ export async function comparison(here) {
 			input("head", 1),
 			el("button", {type: "submit", class: "main"}, texts.compare),
 			el("a", {class: "button", href: `?${new URLSearchParams({base: references[1], head: references[0]})}`}, texts.swap),
-			el("datalist", {id: "known-tags"}, ordinary.map((/** @type {Api.PackageTag} */ tag) => el("option", {value: tag.name}))),
+			el("datalist", {id: "known-tags"}, tags.ordinary.map((/** @type {Api.PackageTag} */ tag) => el("option", {value: tag.name}))),
 		),
 		...(sides.includes(null) ? [] : await differences(here, /** @type {Side[]} */ (sides))),
 	];

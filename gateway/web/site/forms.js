@@ -178,6 +178,11 @@ export function showDialog(title, content, action, work, options = {}) {
 		);
 		document.body.append(dialog);
 		dialog.showModal();
+		// The browser focuses the first control. In a long dialog, that scrolls the title and the summary out of view.
+		if (dialog.scrollTop > 0) {
+			Object.assign(form.firstChild, {tabIndex: -1}).focus();
+			dialog.scrollTop = 0;
+		}
 	});
 }
 

@@ -182,6 +182,15 @@ export function searchResults(call, scope, similar) {
 	const filters = [...(byId ? [] : ["below", "type"]), "pulled_within", "running", "in_use", "tagged"];
 	const query = {[byId ? "vulnerability" : "component"]: subject, ...Object.fromEntries(filters.map(name => [name, asked.get(name)?.trim()]))};
 	const request = (/** @type {Record<string, string>} */ page) => call({...query, ...page});
+	const shown = new Set();
+	const isNew = (/** @type {Match} */ {package: name, digest}) => !shown.has(name + digest) && shown.add(name + digest);
+	// The running images can be on any page, so a result with several pages begins with a search for them.
+	const runningFirst = async (/** @type {Record<string, string>} */ page) => {
+		const answer = await request(page);
+		const running = !page.cursor && answer.data.cursor !== null && query.running !== "true" && (await request({...page, running: "true"}));
+		answer.data.matches = [...(running ? running.data.matches : []), ...answer.data.matches].filter(isNew);
+		return answer;
+	};
 	const onlyRunning = asked.get("running") === "true" && !location.pathname.startsWith("/admin/");
 	// `unscanned` is a running total.
 	const above = (/** @type {Api.Inventory} */ {unscanned, cursor}, /** @type {Api.InventoryMatch[]} */ matches) => {
@@ -200,5 +209,5 @@ export function searchResults(call, scope, similar) {
 			names.length > 0 && el("p", null, texts.similar, " ", el("span", {class: "tags"}, names)),
 		];
 	};
-	return matchTable(request, {heading: texts.components, details: componentList, empty, above});
+	return matchTable(runningFirst, {heading: texts.components, details: componentList, empty, above});
 }

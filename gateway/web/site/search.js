@@ -81,7 +81,7 @@ page(words === "" ? search.title : words, async state => {
 		{class: "title"},
 		el("h1", null, words === "" ? search.title : el("bdi", null, words)),
 	);
-	if (state.user !== null && /^(CVE-\d{4}-\d+|GHSA(-\w{4}){3})$/i.test(words)) return redirectTo(`/security?q=${words}`);
+	if (/^(CVE-\d{4}-\d+|GHSA(-\w{4}){3})$/i.test(words)) return redirectTo(`/security?q=${words}`);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
 	const [{data: found, next, accounts}, owned] = await Promise.all([searchWithFallback(), ownerPackages()]);
 	/** @type {Api.Package[]} */
@@ -104,6 +104,7 @@ page(words === "" ? search.title : words, async state => {
 			icon("find"),
 			el("h1", null, short ? search.shortDigest : search.nothing(words)),
 			el("p", null, short ? search.shortDigestWhy : hint),
+			!short && state.user !== null && el("a", {class: "button", href: `/security?${new URLSearchParams({q: words})}`}, search.inImages),
 		);
 	}
 	return [

@@ -221,7 +221,7 @@ async function search() {
 	const scope = owner || (section === "admin" ? texts.wholeRegistry : texts.readable);
 	const similar = async () => {
 		/** @type {string[]} */
-		const names = (await call(apiPath("security/components", {q: [...subject].slice(0, 128).join("")}))).data;
+		const names = (await call(apiPath("security/components", {q: [...subject.split(" ")[0]].slice(0, 128).join("")}))).data;
 		return names.filter(name => name !== subject.toLowerCase()).map(name => el("a", {class: "chip", href: address({q: name})}, name));
 	};
 	return {controls: searchFilters(), content: searchResults(query => call(apiPath("inventory", query)), scope, similar)};

@@ -143,6 +143,11 @@ function largestPackages(packages) {
 	);
 }
 
+/** The API lists at most 30 packages. @param {number} listed */
+function linkToAll(listed) {
+	return listed >= 30 && el("p", {class: "more"}, texts.largestOnly(listed), el("a", {href: `/${OWN ? mine : org}?sort=size`}, texts.allBySize));
+}
+
 // Rules
 
 /** "newest 3 by version of each minor version, or pulled within 30d" @param {Record<string, any>} keep */
@@ -548,7 +553,7 @@ function inheritedRules(owner, owned) {
 function draw(used, mayChange, inherited) {
 	const usage = card(texts.storage, usageSummary(used), quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
-		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages)];
+		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
 	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), editor(used.retention, mayChange)];
 	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }

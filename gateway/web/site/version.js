@@ -349,6 +349,7 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 		"div",
 		{class: "title version-title"},
 		el("h2", null, title),
+		selected && choices.length > 1 && hasTrust(version) && el("span", {class: "quiet"}, texts.ofAllPlatforms),
 		marks,
 		choices.length > 0 && choice(texts.platform, needsImage ? choices : [["", texts.allPlatforms], ...choices], selected ? (platform ?? "") : "", select),
 		el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),

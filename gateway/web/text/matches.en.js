@@ -26,7 +26,7 @@ const texts = {
 	onlyTagged: "Tagged",
 	onlyInUse: "In use",
 	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore, /** @type {boolean} */ hidden) =>
-		`${orMore ? "At least " : ""}${count(n)} ${n === 1 ? "image" : "images"}${hidden && running === 0 ? "" : `, ${hidden ? "at least " : ""}${count(running)} running`}`,
+		`${orMore ? "At least " : ""}${count(n)} ${n === 1 ? "image" : "images"}${(hidden || orMore) && running === 0 ? "" : `, ${hidden || orMore ? "at least " : ""}${count(running)} running`}`,
 	searched: (/** @type {string} */ scope, /** @type {boolean} */ filtered) => `Searched ${scope}${filtered ? ", with the filters above" : ""}.`,
 	similar: "Similar names:",
 	noComponent: (/** @type {string} */ name) => `No scanned image matches the exact component name “${name}”`,

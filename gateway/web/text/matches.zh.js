@@ -26,7 +26,7 @@ const texts = {
 	onlyTagged: "有标签",
 	onlyInUse: "使用中",
 	found: (/** @type {number} */ n, /** @type {number} */ running, /** @type {boolean} */ orMore, /** @type {boolean} */ hidden) =>
-		`${orMore ? "至少 " : ""}${count(n)} 个镜像${hidden && running === 0 ? "" : `，${hidden ? "至少 " : ""}${count(running)} 个运行中`}`,
+		`${orMore ? "至少 " : ""}${count(n)} 个镜像${(hidden || orMore) && running === 0 ? "" : `，${hidden || orMore ? "至少 " : ""}${count(running)} 个运行中`}`,
 	searched: (/** @type {string} */ scope, /** @type {boolean} */ filtered) => `搜索范围：${scope}${filtered ? "（已应用上方的筛选条件）" : ""}。`,
 	similar: "相似的名称：",
 	noComponent: (/** @type {string} */ name) => `没有已扫描的镜像符合完整组件名称“${name}”`,

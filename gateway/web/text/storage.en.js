@@ -9,6 +9,8 @@ const texts = {
 	pushesBlocked: "Pushes are rejected until you delete images or the quota is raised.",
 	unique: (/** @type {string} */ bytes) => `${bytes} not shared with other packages`,
 	deleted: (/** @type {string} */ bytes) => `${bytes} more in deleted versions`,
+	largestOnly: (/** @type {number} */ n) => `These are the ${n} largest packages. `,
+	allBySize: "All packages by size",
 	deletedHead: "Deleted",
 	incomplete: "Usage of older packages is still being calculated.",
 	quota: "Quota",

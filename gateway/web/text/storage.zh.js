@@ -7,6 +7,8 @@ const texts = {
 	pushesBlocked: "在删除镜像或提高配额之前，推送会被拒绝。",
 	unique: (/** @type {string} */ bytes) => `其中 ${bytes} 为独有`,
 	deleted: (/** @type {string} */ bytes) => `已删除的版本另占 ${bytes}`,
+	largestOnly: (/** @type {number} */ n) => `以上是最大的 ${n} 个软件包。`,
+	allBySize: "按大小查看全部软件包",
 	deletedHead: "已删除",
 	incomplete: "较早的软件包仍在统计中。",
 	quota: "配额",

@@ -15,6 +15,7 @@ const texts = {
 	tagMoved: (/** @type {string} */ tag) => `Not removed: ${tag} now points to another version. Reload the page.`,
 	tabs: words({label: "Version", overview: "Overview", vulnerabilities: "Vulnerabilities", layers: "Layers", files: "Files", attachments: "Attachments"}),
 	platform: "Platform",
+	ofAllPlatforms: "On all platforms:",
 	allPlatforms: "All platforms",
 	platformDigest: "Digest of this platform",
 	platformSignatures: "Signatures of this platform",

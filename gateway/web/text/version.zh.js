@@ -15,6 +15,7 @@ const texts = {
 	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,
 	tabs: words({label: "版本", overview: "概览", vulnerabilities: "漏洞", layers: "层", files: "文件", attachments: "附件"}),
 	platform: "平台",
+	ofAllPlatforms: "所有平台合计：",
 	allPlatforms: "所有平台",
 	platformDigest: "此平台的摘要",
 	platformSignatures: "此平台的签名",

@@ -127,6 +127,66 @@ await tests({
 		);
 	},
 
+	async "running images come first, although the first page of the result has none"() {
+		await open(
+			async page => {
+				await page.route(/v3\/inventory\?(?!.*(running|cursor))/, async route => {
+					const json = await (await route.fetch()).json();
+					await route.fulfill({json: {...json, matches: Array.from({length: 100}, (_, n) => ({...json.matches[0], digest: `sha256:${n}`, running: []})), cursor: "next"}});
+				});
+				await go(page, "/security?q=CVE-2021-44228");
+				assert.match(await words(page), /At least 102 images, at least 2 running/);
+				assert.match(await words(page, "tbody tr"), /production/);
+			},
+			{login: owner},
+		);
+	},
+
+	async "a dialog that is taller than the window opens at its top"() {
+		await open(
+			async page => {
+				await go(page, "/organizations/acme/settings/policy");
+				await page.selectOption("select:has(option[value=high])", "high");
+				await page.click("button:text-is('Save policy')");
+				await page.waitForSelector("dialog tbody tr");
+				assert.ok(await page.$eval("dialog", dialog => dialog.scrollHeight > dialog.clientHeight && dialog.scrollTop === 0));
+			},
+			{login: owner, viewport: {width: 1280, height: 400}},
+		);
+	},
+
+	async "Compare finds the previous version on a later page of tags, and labels the counts of all platforms"() {
+		await open(
+			async page => {
+				await page.route(/tags\?sort=updated/, async route => {
+					const url = route.request().url();
+					if (url.endsWith("&page=2")) return route.fulfill({response: await route.fetch({url: url.replace(/&page=2$/, "")})});
+					return route.fulfill({json: [], headers: {Link: `<${url}&page=2>; rel="last"`}});
+				});
+				await go(page, "/orgs/acme/packages/container/shop/versions?base=&head=1.1.0");
+				assert.equal(await page.inputValue("#base"), "1.0.0");
+				await go(page, `${await page.getAttribute(".compare .hint a", "href")}?platform=linux/arm64`);
+				assert.match(await words(page, ".version-title"), /linux\/arm64\s+On all platforms:/);
+			},
+			{login: owner},
+		);
+	},
+
+	async "the search leads to components, and asks a visitor to sign in for a CVE"() {
+		await open(
+			async page => {
+				await go(page, "/search?q=log4j-core 2.14.1");
+				await follow(page, "text=Search the components of images", /security\?q=/);
+				assert.match(await words(page), /Similar names:\s*log4j-core/);
+			},
+			{login: owner},
+		);
+		await open(async page => {
+			await page.goto("/search?q=CVE-2023-2976", {waitUntil: "commit"});
+			await page.waitForURL(/login\?return_to=%2Fsecurity/);
+		});
+	},
+
 	async "the screenshot for README.md is taken"() {
 		await open(
 			async page => {
