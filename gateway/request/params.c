@@ -130,7 +130,10 @@ const char *api_params_fit(struct request *rq, const char *field)
 	fault = params_fault(rq->arena, schema, value);
 	if (fault == NULL)
 		fault = arena_printf(rq->arena, "must be %s", words);
-	return more != NULL ? arena_printf(rq->arena, "%s. %s", fault, more) : fault;
+	/* The list of valid values says enough, and the description may name other words. */
+	if (more == NULL || json_object_get(schema, "enum") != NULL)
+		return fault;
+	return arena_printf(rq->arena, "%s. %s", fault, more);
 }
 
 static int refuse_unknown(struct request *rq, const json_t *operation, const char *name)
