@@ -180,8 +180,9 @@ backup_to_directory() {
 	sync_tree "$new.part" && mv -T "$new.part" "$new" && sync "$1" || die "cannot write to $1"
 	expire_backups "$1" "$keep"
 	[ $layers = none ] || [ ! -d "$1/disks" ] ||
-		also="; the layers use $(du -sh "$1/disks" | cut -f 1) in $1/disks${recipients:+, unencrypted}"
-	show_done "saved $(du -sh "$new" | cut -f 1) in $new$also"
+		also="; the layers use $(format_usage "$1/disks") in $1/disks${recipients:+, unencrypted}"
+	answer=$(json_object "path=$new")
+	show_done "saved $(format_usage "$new") in $new$also"
 }
 
 # record_backup IN_BUCKET TIME: for the list of problems. The database of an older release cannot record it.

@@ -51,7 +51,7 @@ expire_bucket_backups() {
 
 # backup_to_bucket: waits after the dump, so that the bucket has every layer that the dump refers to
 backup_to_bucket() {
-	local folder files name
+	local folder files name address
 	name=$(date -u +%Y-%m-%dT%H%M%SZ).tar
 	make_scratch
 	files=$folder/files
@@ -68,8 +68,9 @@ backup_to_bucket() {
 	write_checksums "$files"
 	tar -C "$files" -cf "$folder/$name" . || die "cannot write to $folder"
 	metadb bucket put "$folder/$name" "$name" >/dev/null || die "could not store the backup in the bucket"
-	show_done "saved $(du -sh "$folder/$name" | cut -f 1) in" \
-		"$(read_setting bucket.url | sed 's|/*$||')/backups/$name"
+	address=$(read_setting bucket.url | sed 's|/*$||')/backups/$name
+	answer=$(json_object "path=$address")
+	show_done "saved $(format_usage "$folder/$name") in $address"
 	[ "$protection" = encrypted ] || say "This backup is not encrypted: anyone who can read the bucket gets the" \
 		"registry's keys, stored secrets and password hashes. To encrypt it, add --recipient."
 	if [ "$layers" = bucket ]; then

@@ -59,8 +59,8 @@ has_free_space() {
 	needed=$(($(du -skx "$1/" 2>/dev/null | cut -f 1) - $(du -skx "$2/" | cut -f 1)))
 	free=$(df --output=avail -k "$2" | tail -n 1)
 	((needed <= free * 9 / 10)) || {
-		say "$2 needs another $(numfmt --to=iec --from-unit=1024 "$needed"), but only" \
-			"$(numfmt --to=iec --from-unit=1024 "$free") is free"
+		say "$2 needs another $(format_size $((needed * 1024))), but only" \
+			"$(format_size $((free * 1024))) is free"
 		return 1
 	}
 }

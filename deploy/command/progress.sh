@@ -34,6 +34,20 @@ disk_usage() {
 	echo $((${kibibytes:-0} * 1024))
 }
 
+# format_size BYTES: in decimal units, as the client prints sizes
+format_size() {
+	awk -v size="$1" 'BEGIN {
+		for (unit = 1; size >= 999.5; unit++) size /= 1000
+		split("B kB MB GB TB PB EB", units)
+		printf "%.3g %s\n", size, units[unit]
+	}'
+}
+
+# format_usage PATH
+format_usage() {
+	format_size "$(disk_usage "$1")"
+}
+
 # measure_copy TO FROM: for a file or directory that will be about as large as FROM
 measure_copy() {
 	local bytes
@@ -51,9 +65,10 @@ query_registry() (
 	settle_account && settle_postgres && use_database "$(read_setting database.url)" && run_query "$1"
 ) 2>/dev/null
 
-# measure_import GENERATION FILE: the size of the blobs that are newer, and DONE TOTAL from the last line of FILE
+# measure_import GENERATION FILE: the size of newer blobs and uploads, and DONE TOTAL from the last line of FILE
 measure_import() {
 	local bytes
-	bytes=$(query_registry "SELECT sum(size) FROM blob WHERE gen > $1")
+	bytes=$(query_registry "SELECT sum(size)
+		FROM (SELECT gen, size FROM blob UNION ALL SELECT gen, size FROM upload) s WHERE gen > $1")
 	echo "${bytes:-0} $(tail -n 1 "$2")"
 }

@@ -124,10 +124,10 @@ align_columns() {
 		}'
 }
 
-# show_done TEXT…: prints the text, or with --json the response
+# show_done TEXT…: prints the text, or with --json the object in `answer`, or else one with the text
 show_done() {
 	if [ -n "${flag[json]-}" ]; then
-		echo "${answer:-null}"
+		echo "${answer:-$(json_object "message=$*")}"
 	else
 		echo "$*"
 	fi | printable

@@ -141,7 +141,7 @@ restore_disk() {
 	! read_disk_link "$name" >/dev/null && "${as_owner[@]}" test ! -e "$dir/data/$name" || return 0
 	if [ -z "${disk[$name]-}" ]; then
 		[ -d "$copy" ] || return 0
-		say "copying the layers of $name ($(du -sh "$copy" | cut -f 1))"
+		say "copying the layers of $name ($(format_usage "$copy"))"
 		restore_directory "$copy" "$dir/data/$name"
 		return
 	fi
@@ -150,7 +150,7 @@ restore_disk() {
 		[ ! -e "$folder/LOCK" ] || flock -n "$folder/LOCK" true || die "a running storage daemon uses $folder"
 		[ "$(id -u)" != 0 ] || chown -Rh "$owner_file" "$folder"
 	elif [ -d "$copy" ]; then
-		say "copying the layers of $name ($(du -sh "$copy" | cut -f 1))"
+		say "copying the layers of $name ($(format_usage "$copy"))"
 		folder=$(mktemp -u "${disk[$name]}/$name.XXXXXX")
 		restore_directory "$copy" "$folder"
 	else

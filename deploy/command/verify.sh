@@ -130,7 +130,7 @@ count_images() {
 		for name in $(list_disk_copies); do
 			copy=$(disk_copy "$name")
 			[ -d "$copy/segments" ] || continue
-			say "verifying the layers of $name ($(du -sh "$copy" | cut -f 1))"
+			say "verifying the layers of $name ($(format_usage "$copy"))"
 			run_verifier packhouse-storage list-chunks "$copy" || exit 1
 		done >"$chunk_list"
 	fi

@@ -349,11 +349,16 @@ def test_rejected_layer_is_reported_with_the_reason(cluster, docker_registry, fr
     large = random_bytes(200_000)
     docker_registry.registry.push_image("full/app", "1", [large])
     ok(cluster.admin("PUT", "orgs/moved-full/quota", {"size": 1000}), 200)
+    wait_for("the dry run does not warn", lambda: "1 kB is left, and the import adds up to 200 kB" in move(
+        f"{front.url}/full", "--to", house.login, "--dry-run"))
     wait_for("the quota is known", lambda: house.registry.call(
         "POST", f"/v2/moved-full/app/blobs/uploads/?digest={digest_of(large)}", data=large).status_code != 201)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/full", "--to", house.login)
     assert re.search(r"could not be copied to this registry: .*quota.* \(\d+\)", failed.value.output)
+    ok(cluster.admin("PUT", "orgs/moved-full/quota", {"size": 0}), 200)
+    with pytest.raises(Failed, match="(?s)Cannot be imported:.*quota for storage is exhausted"):
+        move(f"{front.url}/full", "--to", house.login, "--dry-run")
 
 
 def test_suspended_owner_does_not_block_the_import(cluster, docker_registry, front, move):
@@ -465,7 +470,7 @@ def test_a_harbor_project_under_another_name_gets_roles_on_its_own_packages_only
                    [harbor_robot(1, "robot$fleet+ci", "fleet", "pull")], ["sub/app"], quota=1 << 30)
     said = move(f"{front.url}/fleet", "--to", house.login)
     for expected in ("Copied 1 tag.", "the group cn=crew has access in Harbor", "no role on future packages",
-                     "robot$fleet+ci has access in Harbor", "cannot read the system robots", "1.0 GiB was not set",
+                     "robot$fleet+ci has access in Harbor", "cannot read the system robots", "1.07 GB was not set",
                      "its guests can create packages"):
         assert expected in said
     access = house.package("sub%2Fapp", "/access")

@@ -92,7 +92,7 @@ check_new_package() {
 # copy_tags: copies $work/wanted, fifty tags at a time. The highest version is last, because a package displays the
 # metadata of its newest tag.
 copy_tags() {
-	local part count all sum
+	local part count all sum quota_left=''
 	all=$(wc -l <"$work/wanted")
 	count=$all
 	: >"$work/blobs"
@@ -106,9 +106,14 @@ copy_tags() {
 		copy_group
 	done
 	[ -n "${flag[dry-run]-}" ] || return 0
-	sum=$(sort -u "$work/blobs" | tee -a "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
+	tee -a "$work/all" <"$work/blobs" >>"$work/planned.$owner"
+	sum=$(sum_sizes "$work/blobs")
 	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$package" "$name" "$tags" "$wanted" "$moved" "$sum" "$visibility" \
 		>>"$work/plan"
+	sum=$(sum_sizes "$work/planned.$owner")
+	((${quota_left:-0} == 0 || sum <= quota_left)) ||
+		say "warning: $package may exceed a quota: $(format_size "$quota_left") is left, and the import" \
+			"adds up to $(format_size "$sum") to $owner"
 }
 
 # import_repository: imports the source repository $name

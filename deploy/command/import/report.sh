@@ -7,13 +7,15 @@ record_result() {
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
-# count_layers: adds those in `reports`. The warning is for a ROOT that holds the blobs of a third registry.
+# count_layers: adds those in `reports`, and sets `quota_left` in a dry run. The warning is for a ROOT that holds the
+# blobs of a third registry.
 count_layers() {
 	local adopted copied list
 	if [ -n "${flag[dry-run]-}" ]; then
 		for list in blobs ${flag[in-place]+adoptable}; do
 			jq -r ".$list // {}"' | to_entries[] | "\(.key) \(.value)"' <<<"$reports" >>"$work/$list"
 		done
+		quota_left=$(jq -s 'map(.quota_left // empty) | min // empty' <<<"$reports")
 		return
 	fi
 	read -r adopted copied < <(jq -sr '"\(map(.adopted_blobs // 0) | add) \(map(.copied_blobs // 0) | add)"' \
@@ -24,9 +26,9 @@ count_layers() {
 	adopted_layers=$((adopted_layers + adopted)) copied_layers=$((copied_layers + copied))
 }
 
-# format_size BYTES
-format_size() {
-	if (($1 < 1024)); then echo "$1 B"; else numfmt --to=iec-i --suffix B --format %.1f "$1" | sed 's/[A-Z]/ &/'; fi
+# sum_sizes FILE: of lines with DIGEST SIZE, each digest once
+sum_sizes() {
+	sort -u -k 1,1 "$1" | awk '{ sum += $2 } END { printf "%.0f", sum }'
 }
 
 # list_notes WHAT HEADING
@@ -91,7 +93,7 @@ show_plan() {
 					printf '%s\t%s\n' "$(format_size "$size")" "$visibility"
 				done <"$work/plan"
 			} | align_columns
-			total=$(sort -u -k 1,1 "$work/all" | awk '{ sum += $2 } END { printf "%.0f", sum }')
+			total=$(sum_sizes "$work/all")
 			printf '\n%s would be copied; shared layers are counted once.\n' "$(format_size "$total")"
 			if [ -n "${flag[in-place]-}" ]; then
 				read -r count total < <(sort -u "$work/adoptable" |

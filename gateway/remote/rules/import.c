@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "gateway/text/json_print.h"
+#include "metadb/registry/quotas.h"
 #include "proto/json/strict_json.h"
 
 #define PLANNED_BLOBS_MAX 100000
@@ -37,6 +38,8 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 		rc = await_rule_check_admin(r);
 	if (rc == 0)
 		rc = await_copy_manifest(&c, &d, false);
+	if (rc == 0 && r->quota_full && json_array_size(c.copied) > 0)
+		rc = rule_fail(r, ERR_DENIED, "the quota for storage is exhausted (403)");
 	if (rc == 0)
 		referrers = await_copy_referrers(&c);
 	if (rc == 0 && tag != NULL && r->planned_blobs == NULL)
@@ -55,6 +58,21 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	return 0;
 }
 
+/* A dry run stores nothing, so it has to look at the quota itself. */
+static int await_plan_quota(struct import_step *step)
+{
+	struct rule *r = step->rule;
+	struct quota quota;
+	int rc = await_quota(r->db, r->run->job.account_id, r->package_id, true, &quota);
+
+	if (rc < 0 || quota_remaining(&quota) == INT64_MAX)
+		return rc;
+	r->quota_full = quota_remaining(&quota) <= 0;
+	json_object_set_new(step->report, "quota_left",
+			    json_integer(r->quota_full ? 0 : quota_remaining(&quota)));
+	return 0;
+}
+
 static int await_import_batch(struct import_step *step)
 {
 	struct rule *r = step->rule;
@@ -67,6 +85,8 @@ static int await_import_batch(struct import_step *step)
 	r->adoptable = arena_own_json(r->run->arena, json_object());
 	if (json_is_true(json_object_get(step->request, "dry_run")))
 		r->planned_blobs = blobs;
+	if (r->planned_blobs != NULL && strict_json_text(step->request, "package") != NULL)
+		rc = await_plan_quota(step);
 	for (size_t i = 0; i < json_array_size(images) && rc == 0; i++) {
 		struct arena *a = arena_new();
 
