@@ -14,21 +14,22 @@
  * depends on an earlier write.
  */
 static int (*const HANDLERS[])(struct request *rq) = {
-	api_access_actions_set, api_access_inherit,
-	api_access_person_set,	api_access_team_set,
-	api_admin_user_delete,	api_delegation_revoke,
-	api_directory_delete,	api_group_mapping_delete,
-	api_hook_remove,	api_issuer_delete,
-	api_mirror_delete,	api_org_delete,
-	api_package_delete,	api_package_role_delete,
-	api_package_transfer,	api_package_visibility,
-	api_policy_delete,	api_policy_grace_delete,
-	api_policy_put,		api_remote_delete,
-	api_repo_delete,	api_retention_put,
-	api_robot_delete,	api_scanner_delete,
-	api_signer_delete,	api_site_delete,
-	api_tag_delete,		api_tag_put,
-	api_team_delete,
+	api_access_actions_set,	 api_access_inherit,
+	api_access_person_set,	 api_access_team_set,
+	api_admin_user_delete,	 api_delegation_revoke,
+	api_directory_delete,	 api_group_mapping_delete,
+	api_hook_remove,	 api_issuer_delete,
+	api_mirror_delete,	 api_org_delete,
+	api_package_delete,	 api_package_role_delete,
+	api_package_transfer,	 api_package_visibility,
+	api_policy_delete,	 api_policy_grace_delete,
+	api_policy_put,		 api_remote_delete,
+	api_repo_delete,	 api_retention_put,
+	api_robot_delete,	 api_scanner_delete,
+	api_signer_delete,	 api_site_delete,
+	api_tag_delete,		 api_tag_put,
+	api_team_delete,	 api_version_delete,
+	api_version_delete_many,
 };
 
 bool dry_run_strip_marker(struct uri_path *path)

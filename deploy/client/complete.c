@@ -64,6 +64,18 @@ static void print_names(const char *path, const char *prefix, const char *typed)
 	}
 }
 
+static void print_owners(void)
+{
+	json_t *organizations, *one;
+	size_t i;
+
+	alarm(TIMEOUT_S);
+	print_line("%s", text_at(get("user"), "login"));
+	organizations = get("user/orgs?per_page=100");
+	json_array_foreach(organizations, i, one)
+		print_line("%s", text_at(one, "login"));
+}
+
 static void print_tags(const char *package, const char *prefix, const char *typed)
 {
 	const char *start = typed + strlen(prefix);
@@ -106,7 +118,9 @@ static void print_operands(const struct command *c, const struct syntax *s, cons
 	if (index >= s->operand_count || print_values(metavar = s->operands[index].metavar))
 		return;
 	alarm(TIMEOUT_S);
-	if (has_version && index > 0 && strchr(typed, '/') == NULL)
+	if (equal(metavar, "OWNER") || equal(metavar, "ORG"))
+		print_owners();
+	else if (has_version && index > 0 && strchr(typed, '/') == NULL)
 		print_tags(package, "", typed);
 	else if (has_version || equal(metavar, "TARGET") ||
 		 (equal(metavar, "OWNER/NAME") && !equal(s->words[0], "repo")))
@@ -138,6 +152,9 @@ void print_completions(char *const *words)
 	if ((c = find_command(all_commands(), typed, &s)) == NULL)
 		return;
 	previous = words[count - 2][0] == '-' ? syntax_option(s, words[count - 2]) : NULL;
+	if (previous != NULL &&
+	    (equal(previous->name, "--owner") || equal(previous->name, "--org")))
+		print_owners();
 	if (previous != NULL && previous->metavar != NULL)
 		return; /* the shell offers file names */
 	for (i = 0; i < s->option_count; i++)

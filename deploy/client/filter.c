@@ -29,6 +29,20 @@ static void record_error(void *unused, jv message)
 	first_error = or_else(first_error, format("%.*s", (int)strcspn(text, "\n"), text));
 }
 
+/* The response is the only input. */
+static jv next_input(jq_state *state, void *unused)
+{
+	(void)state;
+	(void)unused;
+	return jv_invalid();
+}
+
+static void print_debug(void *unused, jv value)
+{
+	(void)unused;
+	notice("%s", text_of(JV_ARRAY(jv_string("DEBUG:"), value)).data);
+}
+
 static void free_program(void)
 {
 	jq_teardown(&program);
@@ -40,6 +54,9 @@ void filter_compile(const char *expression)
 		fail("out of memory");
 	atexit(free_program);
 	jq_set_error_cb(program, record_error, NULL);
+	/* libjq leaves these two callbacks uninitialized. */
+	jq_set_input_cb(program, next_input, NULL);
+	jq_set_debug_cb(program, print_debug, NULL);
 	/* libjq needs these attributes to resolve `import` and `include`. */
 	jq_set_attr(program, jv_string("JQ_LIBRARY_PATH"), jv_array());
 	jq_set_attr(program, jv_string("JQ_ORIGIN"), jv_string("."));
@@ -83,6 +100,8 @@ void filter_print(const char *json)
 	}
 	if ((error = runtime_error(value)) == NULL)
 		return;
-	set_hint("The command ran before the filter, so any changes that it made remain.");
+	if (invocation.may_have_changed)
+		set_hint("The command ran before the filter, so any changes that it made "
+			 "remain.");
 	fail("--jq: %s", error);
 }

@@ -184,6 +184,7 @@ static struct response send_once(const char *method, const char *path, const cha
 	CURLcode code;
 
 	reject_dot_segments(path);
+	invocation.may_have_changed |= !equal(method, "GET") && !is_dry_run();
 	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
@@ -311,6 +312,8 @@ static const char *field_error(const json_t *error)
 	/* This skips the path of a list element, as in "protect[1] must be". */
 	const char *requirement = strstr(message, "must be ");
 
+	if (label == NULL && option(format("--%s", field)) != NULL)
+		label = format("--%s", field);
 	if (label != NULL && requirement != NULL)
 		return format("%s %s", label, requirement);
 	return format("%s: %s", or_else(label, field), message);

@@ -16,6 +16,7 @@ struct invocation {
 	struct arena *arena;
 	const char *synopsis;
 	struct arguments args;
+	bool may_have_changed; /* it has sent a request other than GET, and is no dry run */
 };
 
 extern struct invocation invocation;

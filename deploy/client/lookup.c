@@ -19,7 +19,8 @@ static const struct {
 } ALIASES[] = {
 	{"list", "ls"},	      {"show", "view"},	    {"add", "create"}, {"set", "update"},
 	{"set", "edit"},      {"delete", "remove"}, {"delete", "rm"},  {"revoke", "delete"},
-	{"revoke", "remove"}, {"clusters", "list"},
+	{"revoke", "remove"}, {"revoke", "rm"},	    {"grant", "add"},  {"clusters", "list"},
+	{"clusters", "ls"},
 };
 
 bool on_server(void)
@@ -135,6 +136,9 @@ void reject_command(const char *first, const char *second)
 	for (char *comma = names; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (*names == '\0') {
+		if (equal(first, "completion"))
+			set_hint("The packages install the completion for bash and zsh. In a "
+				 "clone, it is in deploy/command.");
 		if ((similar = closest_word(next_words(NULL), first)) != NULL)
 			set_hint(format("Did you mean `packhouse %s`?", similar));
 		fail("there is no command %s (`packhouse help` lists the commands)%s", first,

@@ -3,12 +3,15 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "deploy/client/filter.h"
 #include "proto/base/utf8.h"
 
 #define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
+#define COLUMN_GAP	    2
+#define WRAPPED_WIDTH_MIN   20 /* a time or a short digest stays on one line */
 
 const char *as_member_role(const json_t *role)
 {
@@ -144,6 +147,73 @@ static const char *cell_text(const json_t *row, const struct column *column)
 	return (column->text != NULL ? column->text : as_text)(member(row, column->path));
 }
 
+/* On a terminal, narrows the widest columns until the table fits. */
+static void fit_columns(size_t *widths, size_t count)
+{
+	struct winsize window = {0};
+	size_t total = 0;
+
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col == 0)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		if (widths[i] > window.ws_col)
+			widths[i] = window.ws_col;
+		total += widths[i] + (i > 0 ? COLUMN_GAP : 0);
+	}
+	for (; total > window.ws_col; total--) {
+		size_t *widest = widths;
+
+		for (size_t i = 1; i < count; i++)
+			if (widths[i] > *widest)
+				widest = &widths[i];
+		if (*widest <= WRAPPED_WIDTH_MIN)
+			return;
+		--*widest;
+	}
+}
+
+/* Removes and returns at most `width` characters, up to a space or a comma if possible. */
+static const char *take_line(const char **text, size_t width)
+{
+	const char *start = *text, *end = start, *separator = NULL;
+
+	for (; *end != '\0' && width > 0; width--) {
+		if (*end == ' ' || *end == ',')
+			separator = end;
+		do
+			end++;
+		while ((*end & 0xc0) == 0x80);
+	}
+	*text = end;
+	if (*end == '\0')
+		return start;
+	if (*end != ' ' && separator != NULL)
+		end = separator + (*separator == ',');
+	*text = end + (*end == ' ');
+	return arena_memdup(invocation.arena, start, (size_t)(end - start));
+}
+
+/* A cell that is wider than its column continues on the next lines, so nothing is hidden. */
+static void print_row(const char **cells, const size_t *widths, size_t count)
+{
+	for (bool more = true; more; putchar('\n')) {
+		/* Printed only before text, so that no line ends with spaces. */
+		size_t padding = 0;
+
+		more = false;
+		for (size_t i = 0; i < count; i++) {
+			const char *text = take_line(&cells[i], widths[i]);
+
+			if (*text != '\0') {
+				printf("%*s%s", (int)padding, "", text);
+				padding = 0;
+			}
+			padding += widths[i] + COLUMN_GAP - utf8_count(text);
+			more |= *cells[i] != '\0';
+		}
+	}
+}
+
 void print_table(const json_t *rows, const struct column *columns)
 {
 	size_t count = 0, lines = json_array_size(rows) + 1, *widths;
@@ -164,21 +234,9 @@ void print_table(const json_t *rows, const struct column *columns)
 				widths[i] = utf8_count(text);
 		}
 	}
-	for (size_t line = 0; line < lines; line++) {
-		/* Printed only before text, so that no line ends with spaces. */
-		size_t padding = 0;
-
-		for (size_t i = 0; i < count; i++) {
-			const char *text = cells[line * count + i];
-
-			if (*text != '\0') {
-				printf("%*s%s", (int)padding, "", text);
-				padding = 0;
-			}
-			padding += widths[i] + 2 - utf8_count(text);
-		}
-		putchar('\n');
-	}
+	fit_columns(widths, count);
+	for (size_t line = 0; line < lines; line++)
+		print_row(&cells[line * count], widths, count);
 }
 
 void flush_output(void)

@@ -58,7 +58,8 @@ static const char *describe(const struct measurement *first, const struct measur
 	if (m->bytes > first->bytes && elapsed > 0)
 		text = format("%s, %s/s", text,
 			      format_bytes((m->bytes - first->bytes) / elapsed));
-	if (m->total == 0)
+	/* An import measures its work in coarse steps, so a bar at 0% would look stalled. */
+	if (m->total == 0 || m->done == 0)
 		return text;
 	/* The total may be an estimate, so the work is not complete until the input ends. */
 	if (m->done >= m->total)

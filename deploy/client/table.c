@@ -64,13 +64,14 @@ const struct command command_table[] = {
 	{"whoami", "shows which registry and which user the commands use", command_whoami,
 	 "$ whoami"},
 
-	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort FIGURE] [--deleted]",
+	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort FIGURE] [--deleted] "
+	 "[--limit COUNT]",
 	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
 	 "can be restored",
 	 package_list,
 	 "--search words, a digest or an image reference\n"
 	 "--visibility only private, internal or public packages\n"
-	 "--sort list the top 100 by size, pulls, severity or updated\n"
+	 "--sort by size, pulls, severity or updated; without --limit, only the top 100\n"
 	 "--deleted list the packages that can be restored\n"
 	 "$ package list acme --sort size\n"
 	 "$ package list --search web --jq '.[].name'"},
@@ -246,7 +247,7 @@ const struct command command_table[] = {
 	 "$ quota show acme"},
 	{"quota set TARGET [--size SIZE] [--warn-size SIZE] [--versions COUNT]",
 	 "changes the given limits and keeps the others; SIZE is a size such as 50G, and "
-	 "`none` removes a limit",
+	 "`none` removes a limit; only site administrators set the quota of an account",
 	 quota_set,
 	 "--size reject pushes above this size\n"
 	 "--warn-size warn above this size\n"

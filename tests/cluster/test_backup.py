@@ -112,6 +112,10 @@ def test_restore_recovers_deleted_images(cluster, folder):
     assert key_file.read_text(encoding="ascii").split() == keys
     assert "problem:" not in packhouse(cluster, "secrets")
     assert cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0  # nothing is deleted before the adoption
+    for words in (["delete", f"{user.login}/kept:v0"], ["prune", f"{user.login}/kept", "--tag", "v0"]):
+        with pytest.raises(Failed, match=r"adopt.*\(503\)"):
+            run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "version", *words, "--dry-run",
+                env={**os.environ, "PACKHOUSE_TOKEN": user.token})
     packhouse(cluster, "adopt")
     assert cluster.admin("GET", f"users/{later.login}").status_code == 404
     user.registry().push_image(f"{user.login}/kept", "again", [random_bytes(1000)])
@@ -192,7 +196,8 @@ def test_truncated_file_is_copied_again(cluster, folder):
     disk, = (folder / "disks").iterdir()
     segment = max(disk.rglob("*"), key=lambda path: path.stat().st_size if path.is_file() else 0)
     os.truncate(segment, segment.stat().st_size // 2)
-    packhouse(cluster, "backup", os.path.relpath(folder), "--disks", "--keep", 3)
+    output = packhouse(cluster, "backup", os.path.relpath(folder), "--disks", "--keep", 3, "--json")
+    assert json.loads(output.splitlines()[-1]) == {"path": str(max(folder.glob("20*")))}
     original = cluster.dir / "data" / disk.name / segment.relative_to(disk)
     assert not original.exists() or segment.stat().st_size == original.stat().st_size
 

@@ -283,6 +283,26 @@ def test_progress_shows_bytes_and_remaining_time(packhouse):
     assert re.fullmatch(r"\sdisk \[===== {15}\] 25% 1.5 MB, .*B/s, \d+ \w+ left", lines[1])
     assert lines[2].strip() == "disk 0 B" and " 99% " in lines[3]
     assert packhouse("progress", "d" * 40, stdin="0 0 0\n1500000 1 4\n").split("\x1b[K")[1].endswith(" 25% 1.5 MB")
+    assert packhouse("progress", "import", stdin="159 0 1000\n").startswith("import 159 B\x1b")
+
+
+def test_tables_wrap_on_a_narrow_terminal(packhouse, owner):
+    package, tags = f"{owner.org}/app", ["a" * 50, "b" * 50]
+    for tag in tags:
+        push(owner, package, tag)
+    words = ("tag", "delete", package, *tags)
+    _, screen = packhouse.on_terminal(*words, prompt="Type yes", reply="no", columns=51)
+    assert re.match(r"TAG {29}DIGEST\r\na{30}  sha256:\w{12}\r\na{20}\r\nb{30}  sha256:", screen), screen
+    assert tags[0] in packhouse(*words, "--dry-run")
+
+
+def test_sorted_list_says_that_it_is_cut(packhouse, server):
+    first = "/api/v3/packages?include=summary&sort=size&per_page=100"
+    server.responses[first] = (200, [{"id": 1}], {"Link": f'<{server.url}/api/v3/next>; rel="next"'})
+    server.responses["/api/v3/next"] = (200, [{"id": 2}], {})
+    login = {"PACKHOUSE_URL": server.url, "PACKHOUSE_TOKEN": "token"}
+    assert "only the top 100" in packhouse.attempt("package", "list", "--sort", "size", **login).stderr
+    assert len(packhouse.json("package", "list", "--sort", "size", "--limit", "200", **login)) == 2
 
 
 def test_join_reports_a_demotion(cluster, packhouse, owner):
@@ -313,6 +333,7 @@ def test_references_aliases_and_jq(cluster, packhouse, owner):
         return sorted(word for word in packhouse("complete", *words).split() if word[0] != "-")
 
     assert complete("tag", "list", owner.org[:-1]) == complete("quota", "view", f"{owner.org}/web/a") == [package]
+    assert complete("package", "list", "") == complete("security", "--owner", "") == [owner.login, owner.org]
     assert complete("image", "report", f"{package}:s") == [f"{package}:spare", f"{package}:stable"]
     assert complete("tag", "set", f"{package}:new", "l") == complete("tag", "history", package, "l") == ["latest"]
     script = f'''. {ROOT}/deploy/command/complete.bash; packhouse() {{ printf "%s\\n" "$3"able --json; }}
@@ -324,7 +345,14 @@ def test_references_aliases_and_jq(cluster, packhouse, owner):
     assert tags_of(packhouse, package) == {"latest": new}
     packhouse("version", "restore", f"{package}@{old}")
     assert packhouse("api", "user", "--jq", '.login, "", "\\u001b"') == f"{owner.login}\n\n\\u001b\n"
-    assert "--jq: Cannot index" in packhouse.error("tag", "list", package, "--jq", ".name")
+    assert re.fullmatch(".*--jq: Cannot index.*\n", packhouse.error("tag", "list", package, "--jq", ".name"))
+    assert packhouse.attempt("whoami", "--jq", "1 | debug").stderr == '["DEBUG:",1]\n'
+    assert packhouse("whoami", "--jq", "[inputs]") == "[]\n"
+    for builtin in ("input", "input_line_number", "input_filename", "stderr"):
+        assert packhouse.attempt("whoami", "--jq", builtin).returncode in (0, 1)
+    assert "no command" not in packhouse.error("token", "rm", "999999999")
+    assert packhouse.error("package", "list", "--sort", "sise") == (
+        "packhouse: --sort must be size, pulls, severity or updated (422)\n")
     message = packhouse.error("tag", "set", f"{package}:made", "latest", "--jq", '"refused" | halt_error')
     assert "--jq: refused" in message and "remain" in message and "made" in tags_of(packhouse, package)
     assert packhouse("api", "user", "--jq", "1, halt") == "1\n"

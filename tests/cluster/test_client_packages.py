@@ -7,7 +7,7 @@ import pytest
 
 from harness.client import push, tags_of
 from harness.client import interrupted_command, logged_in_owner, new_shell  # noqa: F401
-from harness.registry import descriptor, manifest_of, ok
+from harness.registry import INDEX, MANIFEST, descriptor, manifest_of, ok
 
 SHARES_CLUSTER = True
 
@@ -45,6 +45,7 @@ def test_several_tags_are_deleted_and_the_command_can_be_repeated(packhouse, own
     assert f"3 tags of {package} will be deleted" in packhouse(*delete, "--dry-run")
     assert f"the tags x, y of {package} were not found; nothing was deleted" in packhouse.error(*delete, "x", "y")
     assert re.search("the tag v1 is immutable.*\nNothing was deleted", packhouse.error(*delete, "v1"))
+    assert packhouse.error(*delete, "v1", "--dry-run") == packhouse.error(*delete, "v1")
     assert "not a pattern" in packhouse.error(*delete, "pr-*")
     assert set(tags_of(packhouse, package)) == {"a", "b", "c", "v1"}
 
@@ -121,6 +122,16 @@ def test_versions_are_pruned_and_previewed(packhouse, owner):
     assert len(tags_of(packhouse, package)) == 4
     assert "deleted 1 version of" in packhouse(*prune, "--yes")
     assert set(tags_of(packhouse, package)) == {"pr-1", "pr-3", "stable"}
+
+
+def test_a_deferred_deletion_is_counted(packhouse, owner):
+    package, registry = f"{owner.org}/app", owner.registry()
+    image = registry.push_image(package, "part", [b"layer"])
+    for tag, children in (("index", [descriptor(image, MANIFEST)]), ("other", [])):
+        index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": children}).encode()
+        ok(registry.put_manifest(package, tag, index, INDEX), 201)
+    output = packhouse("version", "delete", package, "part", "--yes")
+    assert "with its index" in output and "deleted 1 version of" in output
 
 
 def test_packages_are_renamed_transferred_and_unlinked(packhouse, owner):

@@ -26,15 +26,21 @@ static void list_deleted_packages(const char *owner)
 static json_t *packages_matching(const char *owner, const char *words)
 {
 	const char *path = is_site_admin() ? "admin/packages" : "packages";
+	struct response r;
 
 	path = with_query(with_query(path, "owner", owner), "visibility",
 			  option("--visibility"));
 	path = with_query(path, "q", words);
 	if (option("--sort") == NULL)
 		return get_all(path);
-	/* Only one page, because the registry reads all packages for each. */
-	path = with_query(with_query(path, "include", "summary"), "per_page", "100");
-	return get(with_query(path, "sort", option("--sort")));
+	path = with_query(with_query(path, "include", "summary"), "sort", option("--sort"));
+	if (option("--limit") != NULL)
+		return get_all(path);
+	/* Only one page by default, because the registry reads all packages for each. */
+	r = http_send("GET", with_query(path, "per_page", "100"), NULL, NULL);
+	if (r.next_page != NULL)
+		notice("The list has only the top 100 packages; use --limit for more.");
+	return http_result(&r);
 }
 
 static const char *trimmed(const char *text)

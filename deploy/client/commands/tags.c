@@ -171,12 +171,12 @@ void tag_delete(void)
 		show_result(tags, "there is nothing to delete in %s", operand(0));
 		return;
 	}
-	json_array_foreach(tags, i, tag)
-		rehearse("DELETE", tag_path_in(package, text_at(tag, "name")), NULL);
 	set_hint("Nothing was deleted.");
 	json_array_foreach(tags, i, tag)
 		reject_immutable(tag);
 	set_hint(NULL);
+	json_array_foreach(tags, i, tag)
+		rehearse("DELETE", tag_path_in(package, text_at(tag, "name")), NULL);
 	confirm_deletion(tags);
 	json_array_foreach(tags, i, tag) {
 		const char *name = text_at(tag, "name"), *path = tag_path_in(package, name);

@@ -134,14 +134,25 @@ static void add_outcome(json_t *outcome, const json_t *response)
 		json_array_extend(list, member(response, key));
 }
 
+/* By ID. A deferred version counts as deleted: it has lost its tags and is hidden. */
+static json_t *deleted_versions(const json_t *outcome)
+{
+	json_t *gone = pack("{}"), *version, *part;
+	size_t i, p;
+
+	json_array_foreach(member(outcome, "deleted"), i, version) {
+		json_object_set(gone, text_at(version, "id"), version);
+		json_array_foreach(member(version, "parts"), p, part)
+			json_object_set(gone, text_at(part, "id"), part);
+	}
+	json_array_foreach(member(outcome, "deferred"), i, version)
+		json_object_set(gone, text_at(version, "id"), version);
+	return gone;
+}
+
 static const char *deleted_count(const json_t *outcome)
 {
-	json_t *deleted = member(outcome, "deleted"), *version;
-	size_t count = 0, i;
-
-	json_array_foreach(deleted, i, version)
-		count += 1 + json_array_size(member(version, "parts"));
-	return counted(count, "version");
+	return counted(json_object_size(deleted_versions(outcome)), "version");
 }
 
 static void add_row(json_t *rows, json_t *version, const char *action)
@@ -161,8 +172,12 @@ static void print_outcome(const json_t *outcome)
 	}
 	json_array_foreach(member(outcome, "deferred"), i, version)
 		add_row(rows, version, "delete with its index");
-	json_array_foreach(member(outcome, "refused"), i, version)
-		add_row(rows, version, format("keep (%s)", text_at(version, "reason")));
+	json_array_foreach(member(outcome, "refused"), i, version) {
+		const char *reason = text_at(version, "reason");
+
+		add_row(rows, version,
+			format("keep (%s)", equal(reason, "fixed_tag") ? "immutable" : reason));
+	}
 	if (option("--json") == NULL && json_array_size(rows) > 0)
 		print_table(rows, COLUMNS(COLUMN("ID", "version.id"),
 					  {"DIGEST", "version.name", as_short_digest},
@@ -235,6 +250,8 @@ void version_delete(void)
 		     "`packhouse package delete`",
 		     operand(0));
 	plan = deletion_plan(package, deletions);
+	/* A plan is also available while the registry accepts no deletions. */
+	rehearse("DELETE", deletion_path(package, json_array_get(versions, 0)), NULL);
 	print_outcome(plan);
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
 	if (option("--yes") == NULL && !json_equal(plan, deletion_plan(package, deletions))) {
@@ -253,7 +270,6 @@ void version_delete(void)
 	show_result(plan, "deleted %s of %s", deleted_count(plan), operand(0));
 }
 
-/* A deferred version counts as deleted: it has lost its tags and is hidden. */
 static void report_page(const json_t *page)
 {
 	json_t *version;
@@ -291,16 +307,9 @@ static void delete_matching(const char *path, json_t *conditions, json_t *extra,
 /* Names the confirmed versions that the registry did not delete. */
 static void report_skipped(const json_t *selected, const json_t *done)
 {
-	json_t *gone = pack("{}"), *version, *part;
-	size_t i, p;
+	json_t *gone = deleted_versions(done), *version;
+	size_t i;
 
-	json_array_foreach(member(done, "deleted"), i, version) {
-		json_object_set(gone, text_at(version, "id"), version);
-		json_array_foreach(member(version, "parts"), p, part)
-			json_object_set(gone, text_at(part, "id"), part);
-	}
-	json_array_foreach(member(done, "deferred"), i, version)
-		json_object_set(gone, text_at(version, "id"), version);
 	json_array_foreach(selected, i, version)
 		if (json_object_get(gone, text_at(version, "id")) == NULL)
 			notice("packhouse: skipped %s@%s, which has changed since "
@@ -332,6 +341,8 @@ void version_prune(void)
 		show_result(plan, "there is nothing to delete in %s", operand(0));
 		return;
 	}
+	rehearse("POST", path,
+		 pack("{s[O]}", "ids", member(json_array_get(selected, 0), "id")));
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
 
 	/* The IDs ensure that only the confirmed versions are deleted. */
