@@ -35,7 +35,7 @@ function group(title, versions, why) {
 			why !== "" && el("p", {class: "quiet"}, why),
 			el(
 				"ul",
-				null,
+				{tabindex: versions.length > 3 && "0"}, // it may scroll
 				versions.slice(0, SHOWN).map(line),
 				versions.length > SHOWN && el("li", {class: "quiet"}, t.andMore(versions.length - SHOWN)),
 			),

@@ -105,7 +105,10 @@ export function onSubmit(form, wrong, work, texts) {
 		fill(wrong);
 		clearErrors(form);
 		const button = /** @type {HTMLButtonElement} */ (event.submitter ?? form.querySelector("[type=submit]"));
-		whileBusy(button, work).catch(error => fill(wrong, showErrors(form, error, texts) || null));
+		whileBusy(button, work).catch(error => {
+			fill(wrong, showErrors(form, error, texts) || null);
+			if (wrong.hasChildNodes()) wrong.scrollIntoView({block: "nearest"}); // a long dialog can be submitted from its top
+		});
 	});
 	return form;
 }

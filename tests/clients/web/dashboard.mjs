@@ -142,7 +142,7 @@ await tests({
 		);
 	},
 
-	async "a dialog that is taller than the window opens at its top"() {
+	async "a dialog that is taller than the window opens at its top, with its buttons in view"() {
 		await open(
 			async page => {
 				await go(page, "/organizations/acme/settings/policy");
@@ -150,6 +150,7 @@ await tests({
 				await page.click("button:text-is('Save policy')");
 				await page.waitForSelector("dialog tbody tr");
 				assert.ok(await page.$eval("dialog", dialog => dialog.scrollHeight > dialog.clientHeight && dialog.scrollTop === 0));
+				assert.ok((await page.locator("dialog [type=submit]").boundingBox()).y < 360);
 			},
 			{login: owner, viewport: {width: 1280, height: 400}},
 		);
