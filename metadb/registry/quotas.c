@@ -212,6 +212,19 @@ int await_quota_set(struct metadb *db, const struct actor *who, int64_t account_
 					  q->warn, q->versions));
 }
 
+int await_quota_versions_left(struct metadb *db, int64_t package_id, const struct quota *q,
+			      int64_t *out)
+{
+	*out = INT64_MAX;
+	if (q->versions < 0)
+		return 0;
+	return await_db_int64(
+		db,
+		DB_READ("SELECT $2 - coalesce(versions_at_most($1, false, $2 + 2000), 0)",
+			package_id, q->versions),
+		out);
+}
+
 int await_quota_fold(struct metadb *db)
 {
 	return await_db_exec(db, DB_WRITE("SELECT quota_fold()"));

@@ -9,6 +9,7 @@ import re
 import stat
 import subprocess
 import threading
+import time
 
 import pytest
 
@@ -349,16 +350,31 @@ def test_rejected_layer_is_reported_with_the_reason(cluster, docker_registry, fr
     large = random_bytes(200_000)
     docker_registry.registry.push_image("full/app", "1", [large])
     ok(cluster.admin("PUT", "orgs/moved-full/quota", {"size": 1000}), 200)
-    wait_for("the dry run does not warn", lambda: "1 kB is left, and the import adds up to 200 kB" in move(
-        f"{front.url}/full", "--to", house.login, "--dry-run"))
     wait_for("the quota is known", lambda: house.registry.call(
         "POST", f"/v2/moved-full/app/blobs/uploads/?digest={digest_of(large)}", data=large).status_code != 201)
     with pytest.raises(Failed) as failed:
         move(f"{front.url}/full", "--to", house.login)
     assert re.search(r"could not be copied to this registry: .*quota.* \(\d+\)", failed.value.output)
-    ok(cluster.admin("PUT", "orgs/moved-full/quota", {"size": 0}), 200)
-    with pytest.raises(Failed, match="(?s)Cannot be imported:.*quota for storage is exhausted"):
-        move(f"{front.url}/full", "--to", house.login, "--dry-run")
+
+
+def test_dry_run_checks_quotas(cluster, docker_registry, front, move):
+    house = House(cluster, "moved-plan")
+    for tag in ("1", "2"):
+        docker_registry.registry.push_image("plan/app", tag, [random_bytes(100_000)])
+
+    def plan(**quota):
+        ok(cluster.admin("PUT", "orgs/moved-plan/quota", quota), 200)
+        time.sleep(1)  # a gateway caches a quota for this long
+        return move(f"{front.url}/plan", "--to", house.login, "--dry-run")
+
+    output = plan(size=1000, versions=1)
+    assert "1 kB is left, and the import adds up to 200 kB" in output and "room for 1 of the 2 images" in output
+    with pytest.raises(Failed, match="(?s)Cannot be imported:.*quota for storage or versions is exhausted"):
+        plan(size=0)
+    assert "warning" not in plan(size=1_000_000)
+    house.registry.push_image("moved-plan/app", "own", [b"layer"])
+    with pytest.raises(Failed, match="quota for storage or versions is exhausted"):
+        plan(versions=1)
 
 
 def test_suspended_owner_does_not_block_the_import(cluster, docker_registry, front, move):

@@ -158,7 +158,7 @@ def test_backup_copies_only_directories_of_the_service_account(folder):
 
 def test_disk_copy_does_not_start_without_free_space(folder):
     (folder / "disks").mkdir()
-    with pytest.raises(Failed, match="needs another .*, but only 5.0K is free"):
+    with pytest.raises(Failed, match="needs another .*, but only 5.12 kB is free"):
         call(folder, ONE_DISK + """
             head -c 100000 /dev/urandom >"$dir/data/storage-1/segment"; df() { echo 5; }
             copy_disks "$dir/disks" """)

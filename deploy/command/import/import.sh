@@ -92,7 +92,7 @@ check_new_package() {
 # copy_tags: copies $work/wanted, fifty tags at a time. The highest version is last, because a package displays the
 # metadata of its newest tag.
 copy_tags() {
-	local part count all sum quota_left=''
+	local part count all sum quota_left=0 versions_left=0
 	all=$(wc -l <"$work/wanted")
 	count=$all
 	: >"$work/blobs"
@@ -111,9 +111,12 @@ copy_tags() {
 	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$package" "$name" "$tags" "$wanted" "$moved" "$sum" "$visibility" \
 		>>"$work/plan"
 	sum=$(sum_sizes "$work/planned.$owner")
-	((${quota_left:-0} == 0 || sum <= quota_left)) ||
+	((quota_left == 0 || sum <= quota_left)) ||
 		say "warning: $package may exceed a quota: $(format_size "$quota_left") is left, and the import" \
 			"adds up to $(format_size "$sum") to $owner"
+	count=$(cut -d ' ' -f 2 "$work/wanted" | sort -u | wc -l)
+	((versions_left == 0 || count <= versions_left)) ||
+		say "warning: $package may exceed a quota: it has room for $versions_left of the $count images"
 }
 
 # import_repository: imports the source repository $name

@@ -7,15 +7,16 @@ record_result() {
 	printf '%s|%s|%s\n' "$1" "$2" "${reason//$'\n'/ }" >>"$work/report"
 }
 
-# count_layers: adds those in `reports`, and sets `quota_left` in a dry run. The warning is for a ROOT that holds the
-# blobs of a third registry.
+# count_layers: adds those in `reports`, and sets `quota_left` and `versions_left` in a dry run. The warning is for a
+# ROOT that holds the blobs of a third registry.
 count_layers() {
 	local adopted copied list
 	if [ -n "${flag[dry-run]-}" ]; then
 		for list in blobs ${flag[in-place]+adoptable}; do
 			jq -r ".$list // {}"' | to_entries[] | "\(.key) \(.value)"' <<<"$reports" >>"$work/$list"
 		done
-		quota_left=$(jq -s 'map(.quota_left // empty) | min // empty' <<<"$reports")
+		read -r quota_left versions_left < <(jq -sr '.[0] | "\(.quota_left // 0) \(.versions_left // 0)"' \
+			<<<"$reports")
 		return
 	fi
 	read -r adopted copied < <(jq -sr '"\(map(.adopted_blobs // 0) | add) \(map(.copied_blobs // 0) | add)"' \

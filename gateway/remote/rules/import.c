@@ -39,7 +39,8 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	if (rc == 0)
 		rc = await_copy_manifest(&c, &d, false);
 	if (rc == 0 && r->quota_full && json_array_size(c.copied) > 0)
-		rc = rule_fail(r, ERR_DENIED, "the quota for storage is exhausted (403)");
+		rc = rule_fail(r, ERR_DENIED,
+			       "the quota for storage or versions is exhausted (403)");
 	if (rc == 0)
 		referrers = await_copy_referrers(&c);
 	if (rc == 0 && tag != NULL && r->planned_blobs == NULL)
@@ -58,18 +59,27 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	return 0;
 }
 
+static void plan_limit(struct import_step *step, const char *field, int64_t left)
+{
+	step->rule->quota_full |= left <= 0;
+	if (left != INT64_MAX)
+		json_object_set_new(step->report, field, json_integer(left > 0 ? left : 0));
+}
+
 /* A dry run stores nothing, so it has to look at the quota itself. */
 static int await_plan_quota(struct import_step *step)
 {
 	struct rule *r = step->rule;
 	struct quota quota;
+	int64_t versions;
 	int rc = await_quota(r->db, r->run->job.account_id, r->package_id, true, &quota);
 
-	if (rc < 0 || quota_remaining(&quota) == INT64_MAX)
+	if (rc == 0)
+		rc = await_quota_versions_left(r->db, r->package_id, &quota, &versions);
+	if (rc < 0)
 		return rc;
-	r->quota_full = quota_remaining(&quota) <= 0;
-	json_object_set_new(step->report, "quota_left",
-			    json_integer(r->quota_full ? 0 : quota_remaining(&quota)));
+	plan_limit(step, "quota_left", quota_remaining(&quota));
+	plan_limit(step, "versions_left", versions);
 	return 0;
 }
 
