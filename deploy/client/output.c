@@ -11,7 +11,7 @@
 
 #define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
 #define COLUMN_GAP	    2
-#define WRAPPED_WIDTH_MIN   20 /* a time or a short digest stays on one line */
+#define DATE_WIDTH	    10
 
 const char *as_member_role(const json_t *role)
 {
@@ -147,28 +147,43 @@ static const char *cell_text(const json_t *row, const struct column *column)
 	return (column->text != NULL ? column->text : as_text)(member(row, column->path));
 }
 
-/* On a terminal, narrows the widest columns until the table fits. */
-static void fit_columns(size_t *widths, size_t count)
+static size_t table_width(const size_t *widths, size_t count)
 {
-	struct winsize window = {0};
 	size_t total = 0;
 
-	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col == 0)
+	for (size_t i = 0; i < count; i++)
+		total += widths[i] > 0 ? widths[i] + (total > 0 ? COLUMN_GAP : 0) : 0;
+	return total;
+}
+
+/* If the table is too wide for the terminal, omits its empty columns and narrows the widest. */
+static void fit_columns(const char **cells, size_t lines, size_t *widths, size_t count)
+{
+	struct winsize window = {0};
+
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col == 0 ||
+	    table_width(widths, count) <= window.ws_col)
 		return;
 	for (size_t i = 0; i < count; i++) {
-		if (widths[i] > window.ws_col)
-			widths[i] = window.ws_col;
-		total += widths[i] + (i > 0 ? COLUMN_GAP : 0);
+		bool is_empty = lines > 1;
+
+		for (size_t line = 1; line < lines; line++)
+			is_empty &= *cells[line * count + i] == '\0';
+		if (is_empty)
+			cells[i] = "";
+		if (is_empty || widths[i] > window.ws_col)
+			widths[i] = is_empty ? 0 : window.ws_col;
 	}
-	for (; total > window.ws_col; total--) {
+	while (table_width(widths, count) > window.ws_col) {
 		size_t *widest = widths;
 
 		for (size_t i = 1; i < count; i++)
 			if (widths[i] > *widest)
 				widest = &widths[i];
-		if (*widest <= WRAPPED_WIDTH_MIN)
+		if (*widest <= DATE_WIDTH)
 			return;
-		--*widest;
+		/* A time or a short digest that must wrap is split in the middle. */
+		*widest = *widest > 2 * DATE_WIDTH ? *widest - 1 : DATE_WIDTH;
 	}
 }
 
@@ -208,7 +223,8 @@ static void print_row(const char **cells, const size_t *widths, size_t count)
 				printf("%*s%s", (int)padding, "", text);
 				padding = 0;
 			}
-			padding += widths[i] + COLUMN_GAP - utf8_count(text);
+			if (widths[i] > 0)
+				padding += widths[i] + COLUMN_GAP - utf8_count(text);
 			more |= *cells[i] != '\0';
 		}
 	}
@@ -234,7 +250,7 @@ void print_table(const json_t *rows, const struct column *columns)
 				widths[i] = utf8_count(text);
 		}
 	}
-	fit_columns(widths, count);
+	fit_columns(cells, lines, widths, count);
 	for (size_t line = 0; line < lines; line++)
 		print_row(&cells[line * count], widths, count);
 }

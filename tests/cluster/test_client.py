@@ -294,6 +294,8 @@ def test_tables_wrap_on_a_narrow_terminal(packhouse, owner):
     _, screen = packhouse.on_terminal(*words, prompt="Type yes", reply="no", columns=51)
     assert re.match(r"TAG {29}DIGEST\r\na{30}  sha256:\w{12}\r\na{20}\r\nb{30}  sha256:", screen), screen
     assert tags[0] in packhouse(*words, "--dry-run")
+    _, screen = packhouse.on_terminal("tag", "list", package, prompt="TAG", reply="", columns=72)
+    assert max(map(len, screen.splitlines())) <= 72 and "IMMUTABLE" not in screen, screen
 
 
 def test_sorted_list_says_that_it_is_cut(packhouse, server):

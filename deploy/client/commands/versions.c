@@ -173,10 +173,13 @@ static void print_outcome(const json_t *outcome)
 	json_array_foreach(member(outcome, "deferred"), i, version)
 		add_row(rows, version, "delete with its index");
 	json_array_foreach(member(outcome, "refused"), i, version) {
-		const char *reason = text_at(version, "reason");
+		char *reason = format("%s", text_at(version, "reason")),
+		     *gap = strchr(reason, '_');
 
+		if (gap != NULL)
+			*gap = ' ';
 		add_row(rows, version,
-			format("keep (%s)", equal(reason, "fixed_tag") ? "immutable" : reason));
+			format("keep (%s)", equal(reason, "fixed tag") ? "immutable" : reason));
 	}
 	if (option("--json") == NULL && json_array_size(rows) > 0)
 		print_table(rows, COLUMNS(COLUMN("ID", "version.id"),
