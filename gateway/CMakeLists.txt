@@ -46,7 +46,7 @@ packhouse_library(packhouse_openapi
 # Scripts and styles of the web pages, likewise.
 set(web_c ${CMAKE_CURRENT_BINARY_DIR}/web_assets.c)
 file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/site/*
-	${CMAKE_CURRENT_SOURCE_DIR}/web/text/*)
+	${CMAKE_CURRENT_SOURCE_DIR}/web/style/* ${CMAKE_CURRENT_SOURCE_DIR}/web/text/*)
 add_custom_command(OUTPUT ${web_c}
 	COMMAND ${CMAKE_COMMAND} -DOUT=${web_c} -DDIR=${CMAKE_CURRENT_SOURCE_DIR}/web
 		-P ${CMAKE_CURRENT_SOURCE_DIR}/web/embed.cmake

@@ -65,8 +65,18 @@ function(add name sources text)
 	set("sources_${name}" "${sources}" PARENT_SCOPE)
 endfunction()
 
-file(READ "${DIR}/site/style.css" style)
-add(style.css site/style.css "${style}")
+# The parts of style.css. A later part overrides an earlier one.
+set(parts base controls frame components chart dashboard severity tables package security findings organization
+	empty forms help settings search admin displays)
+list(TRANSFORM parts REPLACE ".+" "style/\\0.css")
+set(style "")
+foreach(file ${parts})
+	file(READ "${DIR}/${file}" part)
+	string(APPEND style "${part}")
+endforeach()
+string(REGEX REPLACE "/[*][^*]*[*]/|\t" "" style "${style}")
+add(style.css "${parts}" "${style}")
+
 file(GLOB languages RELATIVE "${DIR}/text" "${DIR}/text/core.*.js")
 file(GLOB scripts RELATIVE "${DIR}/site" "${DIR}/site/*.js")
 list(TRANSFORM languages REPLACE "^core\\.(.*)\\.js$" "\\1")

@@ -1,4 +1,4 @@
-// Visual components that pages share: cards, chips, badges, avatars, bars and notices. style.css has their classes.
+// Visual components that pages share: cards, chips, badges, avatars, bars and notices.
 // embed.cmake appends this file to core.js, whose scope it shares.
 
 /** @typedef {"" | "good" | "warning" | "danger"} Tone */
