@@ -103,6 +103,16 @@ export function accountHeader(now) {
 	];
 }
 
+/** A link into the manual. @param {string} section such as "backup.md#encryption" @param {Child} [text] */
+export function manualLink(section, text = t.manual) {
+	return el("a", {class: "to-manual", href: `/docs/${section}`}, text);
+}
+
+/** Turns each page of the manual that a message names into a link. @param {string} text */
+export function withManualLinks(text) {
+	return text.split(/([a-z-]+\.md\b(?:#[\w-]+)?)/).map((part, i) => (i % 2 ? manualLink(part, part) : part));
+}
+
 /** The header's links to the main sections. @param {Session} state */
 function sections({user}) {
 	const now = `/${location.pathname.split("/")[1]}`;

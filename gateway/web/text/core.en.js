@@ -15,6 +15,7 @@ const t = {
 	menu: "Menu",
 	ownPackages: "Your packages",
 	help: "Help",
+	manual: "Manual",
 	administration: "Administration",
 	language: "Language",
 	colours: "Theme",

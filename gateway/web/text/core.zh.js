@@ -12,6 +12,7 @@ const t = {
 	menu: "菜单",
 	ownPackages: "我的软件包",
 	help: "帮助",
+	manual: "手册",
 	administration: "站点管理",
 	language: "语言",
 	colours: "颜色",
