@@ -1,13 +1,10 @@
 // "Use this image": the pull command and snippets for a Dockerfile, Compose and Kubernetes.
-import {card, choice, command, copyButton, el, fill, t} from "./core.js";
+import {card, command, el, t} from "./core.js";
+import {
+	clientChoice, clientSetup, codeBlock, commandLine, loginSteps, pullCommand, registry, tokenLink,
+} from "./commands.js";
 
-const CLIENT = "packhouse-client";
 const SECRET = "packhouse-pull";
-
-/** @param {string} text */
-function codeBlock(text) {
-	return el("div", {class: "snippet"}, el("pre", {tabindex: "0"}, text), copyButton(text, snippets.copy));
-}
 
 /** @param {string} name @param {string} image @param {boolean} restricted */
 function deployment(name, image, restricted) {
@@ -35,40 +32,44 @@ spec:
  * @param {import("./core.js").Child} [warning] why the commands would fail
  */
 export function useImageCard(full, tag, digest, restricted, login = "USERNAME", warning = null) {
-	const repository = `${location.host}/${full}`,
+	const repository = `${registry}/${full}`,
 		image = `${repository}:${tag}`;
 	// A DNS label, quoted if YAML would read it as a number, a date or a boolean.
 	const label = full.replace(/.*\//, "").replace(/[._]+/g, "-").slice(0, 63).replace(/-+$/, "");
 	const name = /^(\d|(y|n|yes|no|on|off|true|false|null)$)/.test(label) ? `"${label}"` : label;
-	const secret = `kubectl create secret docker-registry ${SECRET} --docker-server=${location.host} --docker-username=${login} --docker-password="$TOKEN"`;
-	const ctrOptions = `${location.protocol === "http:" ? "--plain-http " : ""}${restricted ? `--user ${login} ` : ""}`;
-	/** @type {Record<string, [string, () => any]>} */
+	const secret = `kubectl create secret docker-registry ${SECRET} --docker-server=${registry} --docker-username=${login} --docker-password="$TOKEN"`;
+	const use = (/** @type {HTMLElement} */ snippet) => el("div", {class: "pull"}, snippet);
+	/** @param {string} client @param {HTMLElement} [snippet] */
+	const steps = (client, snippet = command(pullCommand(client, image))) => [
+		clientSetup(client),
+		restricted && loginSteps(client, login, "read"),
+		use(snippet),
+	];
+	/** @type {Record<string, () => any>} */
 	const views = {
-		docker: ["docker", () => command(`docker pull ${image}`)],
-		podman: ["podman", () => command(`podman pull ${image}`)],
-		containerd: ["containerd", () => command(`ctr image pull ${ctrOptions}${image}`)],
-		reference: [t.referenceOnly, () => command(image)],
-		digest: [t.byDigest, () => command(`docker pull ${repository}@${digest}`)],
-		dockerfile: ["Dockerfile", () => command(`FROM ${image}@${digest}`)],
-		compose: ["Compose", () => codeBlock(`services:\n  ${name}:\n    image: ${image}`)],
-		kubernetes: ["Kubernetes", () => codeBlock(deployment(name, image, restricted))],
+		docker: () => steps("docker"),
+		podman: () => steps("podman"),
+		skopeo: () => steps("skopeo"),
+		containerd: () => [
+			clientSetup("ctr"),
+			restricted && el("p", null, snippets.ctrPassword, " ", tokenLink("read")),
+			use(command(commandLine("ctr image pull", restricted ? `--user ${login} ${image}` : image))),
+		],
+		reference: () => use(command(image)),
+		digest: () => steps("docker", command(pullCommand("docker", `${repository}@${digest}`))),
+		dockerfile: () => steps("docker", command(`FROM ${image}@${digest}`)),
+		compose: () => steps("docker", codeBlock(`services:\n  ${name}:\n    image: ${image}`)),
+		kubernetes: () => [
+			restricted && [el("p", null, snippets.secret, " ", tokenLink("read")), command(secret)],
+			use(codeBlock(deployment(name, image, restricted))),
+		],
 	};
-	const output = el("div", {class: "output"}),
-		hint = el("div", {class: "quiet hint"});
-	const draw = (/** @type {string} */ client) => {
-		const token = el("a", {href: "/settings/tokens/new?scopes=read:packages"}, t.makeToken);
-		const signIn = `${client === "podman" ? client : "docker"} login ${location.host}`;
-		fill(output, views[client][1]());
-		if (client === "kubernetes") fill(hint, el("p", null, snippets.secret, " ", token), command(secret));
-		else if (client === "containerd") fill(hint, snippets.ctrPassword, " ", token);
-		else fill(hint, t.firstLogIn, el("code", null, signIn), " ", token);
-	};
-	const stored = localStorage.getItem(CLIENT) ?? "";
-	const first = Object.hasOwn(views, stored) ? stored : "docker";
-	const select = choice(t.client, Object.entries(views).map(([key, [text]]) => [key, text]), first, client => {
-		localStorage.setItem(CLIENT, client);
-		draw(client);
+	const [select, output] = clientChoice(client => views[client](), Object.keys(views), {
+		reference: t.referenceOnly,
+		digest: t.byDigest,
+		dockerfile: "Dockerfile",
+		compose: "Compose",
+		kubernetes: "Kubernetes",
 	});
-	draw(first);
-	return card(snippets.title, [warning, el("div", {class: "pull"}, select, output), restricted && hint]);
+	return card(snippets.title, [warning, output], select);
 }

@@ -2,7 +2,6 @@
 
 const snippets = {
 	title: "Use this image",
-	copy: "Copy snippet",
 	ctrPassword: "When ctr asks for a password, enter a read:packages token.",
 	secret: "Create the pull secret first, with a read:packages token in $TOKEN.",
 };

@@ -41,14 +41,14 @@ await tests({
 				await go(page, home);
 				assert.match(await words(page, "aside"), /Source\s+git.test\/acme\/app\s+Description\s+Current\s+License\s+MIT/);
 				assert.equal(await words(page, ".pull code"), `docker pull ${image}:latest`);
-				await page.selectOption(".pull select", "dockerfile");
+				await page.selectOption("[aria-label=Client]", "dockerfile");
 				assert.equal(await words(page, ".pull code"), `FROM ${image}:latest@${digest}`);
-				await page.selectOption(".pull select", "containerd");
+				await page.selectOption("[aria-label=Client]", "containerd");
 				assert.ok((await words(page, ".pull code")).endsWith(` --user ${owner} ${image}:latest`));
-				await page.selectOption(".pull select", "compose");
+				await page.selectOption("[aria-label=Client]", "compose");
 				assert.equal(await words(page, ".pull pre"), `services:\n  app:\n    image: ${image}:latest`);
-				await page.selectOption(".pull select", "kubernetes");
-				assert.match(await words(page), /imagePullSecrets:\s+- name: packhouse-pull[^]*docker-registry packhouse-pull/);
+				await page.selectOption("[aria-label=Client]", "kubernetes");
+				assert.match(await words(page), /docker-registry packhouse-pull[^]*imagePullSecrets:\s+- name: packhouse-pull/);
 				assert.match(await page.getAttribute("a.chip:text-is('latest')", "href"), /\/app\/\d+\?tag=latest$/);
 			},
 			{login: owner},

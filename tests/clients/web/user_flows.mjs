@@ -37,7 +37,7 @@ await tests({
 				await page.click(".pull .copy");
 				const copied = () => page.evaluate(() => navigator.clipboard.readText());
 				assert.equal(await copied(), `docker pull ${new URL(given.url).host}/${org}/web:1.2.0`);
-				await page.selectOption(".pull select", "digest");
+				await page.selectOption("[aria-label=Client]", "digest");
 				await page.click(".pull .copy");
 				assert.match(await copied(), /\/web@sha256:[0-9a-f]{64}$/);
 				await page.reload();

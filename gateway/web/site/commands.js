@@ -1,0 +1,123 @@
+// The commands of registry clients, with the options and the configuration that this registry's address requires.
+import {choice, command, copyButton, el, fill, t} from "./core.js";
+
+/** @typedef {import("./core.js").Child} Child */
+
+const PLAIN = location.protocol === "http:";
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname);
+const CHOSEN = "packhouse-client";
+
+/** The host in image names. Clients take a name without a dot or a port for a user of Docker Hub. */
+export const registry = /[.:]|^localhost$/.test(location.host) ? location.host : `${location.host}:${PLAIN ? 80 : 443}`;
+
+/** @type {Record<string, string>} */
+const HTTP_OPTIONS = {
+	podman: "--tls-verify=false",
+	skopeo: "--tls-verify=false",
+	helm: "--plain-http",
+	oras: "--plain-http",
+	ctr: "--plain-http",
+	cosign: "--allow-http-registry",
+	notation: "--insecure-registry",
+};
+
+/**
+ * A command line that contacts the registry.
+ * @param {string} start the program and its subcommand @param {string} operands @param {string} [option] for plain HTTP
+ */
+export function commandLine(start, operands, option = HTTP_OPTIONS[start.split(" ")[0]]) {
+	return [start, PLAIN && option, operands].filter(Boolean).join(" ");
+}
+
+/** Text for a file, with a button that copies it. @param {string} text */
+export function codeBlock(text) {
+	return el("div", {class: "snippet"}, el("pre", {tabindex: "0"}, text), copyButton(text, texts.copy));
+}
+
+/**
+ * What a client needs before it can connect, or null. A page cannot tell who signed the certificate, so the reader
+ * decides whether the steps for a private CA apply.
+ * @param {string} client
+ */
+export function clientSetup(client) {
+	/** @param {string} title @param {Child[]} steps */
+	const details = (title, ...steps) => el("details", {class: "setup", open: PLAIN}, el("summary", null, title), steps);
+	if (PLAIN && (client !== "docker" || LOOPBACK)) return null;
+	if (PLAIN) {
+		const setting = codeBlock(`{"insecure-registries": ["${registry}"]}`);
+		return details(texts.http, el("p", null, texts.httpHow), setting, command("sudo systemctl reload docker"));
+	}
+	const install = (/** @type {string} */ base) => `install -D -m 644 ca.crt ${base}/certs.d/${registry}/ca.crt`;
+	const trust = {
+		docker: `sudo ${install("/etc/docker")}`,
+		podman: install("~/.config/containers"),
+		skopeo: install("~/.config/containers"),
+	}[client];
+	return details(
+		texts.privateCa,
+		el("p", null, texts.privateCaHow),
+		command(trust ?? 'export SSL_CERT_FILE="$PWD/ca.crt"'),
+		el("p", null, texts.loginCa),
+	);
+}
+
+/** The command prompts for a token, unless --password-stdin is appended. @param {string} client @param {string} login */
+export function loginCommand(client, login) {
+	return commandLine(client === "helm" ? "helm registry login" : `${client} login`, `${registry} -u ${login}`);
+}
+
+/** A link to the form for a token. It opens a new tab, so the commands stay visible. @param {"read" | "write"} access */
+export function tokenLink(access) {
+	return el("a", {href: `/settings/tokens/new?scopes=${access}:packages`, target: "_blank"}, t.makeToken);
+}
+
+/** Both ways to log in. @param {string} client @param {string} login @param {"read" | "write"} access */
+export function loginSteps(client, login, access) {
+	const withBrowser = el("code", null, `packhouse login ${PLAIN ? location.origin : registry}`);
+	return [
+		el("p", null, texts.logIn, tokenLink(access)),
+		command(loginCommand(client, login)),
+		el("p", {class: "quiet"}, texts.withBrowser, withBrowser),
+	];
+}
+
+/** @param {string} client docker, podman or skopeo @param {string} image with its host, and a tag or digest */
+export function pullCommand(client, image) {
+	if (client !== "skopeo") return commandLine(`${client} pull`, image);
+	const name = image.replace(/.*\//, "").replace(/[:@].*/, "");
+	return commandLine("skopeo copy", `docker://${image} oci-archive:${name}.tar`, "--src-tls-verify=false");
+}
+
+/**
+ * Commands that create and push the empty image NAME:1, or the chart NAME-chart. They need no other registry.
+ * @param {string} client @param {string} owner @param {string} name
+ */
+export function pushCommands(client, owner, name) {
+	const image = `${registry}/${owner}/${name}:1`;
+	if (client === "helm")
+		return [
+			`helm create ${name}-chart && helm package ${name}-chart`,
+			commandLine("helm push", `${name}-chart-0.1.0.tgz oci://${registry}/${owner}`),
+		];
+	if (client === "skopeo")
+		return [
+			"tar -czf empty.tgz -T /dev/null",
+			commandLine("skopeo copy", `tarball:empty.tgz docker://${image}`, "--dest-tls-verify=false"),
+		];
+	return [`tar -cf - -T /dev/null | ${client} import - ${image}`, commandLine(`${client} push`, image)];
+}
+
+/**
+ * Returns a menu of clients, and an element with `draw`'s result for the selected one. Pages share the selection.
+ * @param {(client: string) => Child} draw @param {string[]} [clients] @param {Record<string, string>} [labels]
+ * @returns {HTMLElement[]}
+ */
+export function clientChoice(draw, clients = ["docker", "podman", "skopeo", "helm"], labels = {}) {
+	const first = clients.find(client => client === localStorage.getItem(CHOSEN)) ?? clients[0];
+	const output = el("div", {class: "steps"}, draw(first));
+	const select = choice(t.client, clients.map(client => [client, labels[client] ?? client]), first, client => {
+		localStorage.setItem(CHOSEN, client);
+		fill(output, draw(client));
+	});
+	return [select, output];
+}
