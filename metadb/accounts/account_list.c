@@ -31,11 +31,11 @@
 	"LIMIT $3"
 #define PAGE(columns) "WITH l AS MATERIALIZED (" ANYBODY ") " OF_LIST(columns)
 /* The page, and the id at which the search ended, if there may be more. */
-#define HITS(among, columns)                                                        \
-	"WITH l AS MATERIALIZED (SELECT s.account_id, s.role "                      \
-	"FROM (" among ") s CROSS JOIN LATERAL (SELECT login, name FROM account "   \
-	"WHERE account.id = s.account_id LIMIT 1) n WHERE ($5 = 0 OR s.role = $5) " \
-	"AND strpos(lower(n.login || ' ' || n.name), lower($4)) > 0 "               \
+#define HITS(among, columns)                                                           \
+	"WITH l AS MATERIALIZED (SELECT s.account_id, s.role "                         \
+	"FROM (" among ") s CROSS JOIN LATERAL (SELECT login, name FROM account "      \
+	"WHERE account.id = s.account_id LIMIT 1) n WHERE ($5 = 0 OR s.role = $5) "    \
+	"AND strpos(fold_text(n.login || ' ' || n.name), (SELECT fold_text($4))) > 0 " \
 	"ORDER BY s.account_id LIMIT $6) " OF_LIST(columns)
 #define END(among) "SELECT (SELECT s.account_id FROM (" among ") s OFFSET $3 - 1)"
 
@@ -90,7 +90,8 @@ int await_account_search(struct metadb *db, struct arena *a, const struct accoun
 	"FROM account a LEFT JOIN usage_sum u ON u.kind = 2 AND u.id = a.id "         \
 	"LEFT JOIN quota q ON q.kind = 2 AND q.id = a.id "                            \
 	"WHERE a.kind <> 3 AND a.deleted_at IS NULL AND $1::smallint IN (0, a.kind) " \
-	"AND ($2::text IS NULL OR strpos(lower(a.login || ' ' || a.name), lower($2)) > 0)"
+	"AND ($2::text IS NULL OR strpos(fold_text(a.login || ' ' || a.name), "       \
+	"(SELECT fold_text($2))) > 0)"
 #define PACKAGE_COUNT                                                  \
 	"(SELECT count(*) FROM package p WHERE p.namespace_id = a.id " \
 	"AND p.deleted_at IS NULL AND p.published_at IS NOT NULL)"

@@ -89,7 +89,7 @@ int await_repository_counts(struct metadb *db, struct arena *a, int64_t owner, j
 	"WITH l AS MATERIALIZED (SELECT * FROM " LISTED                                  \
 	"), hit AS MATERIALIZED (SELECT l.* FROM l CROSS JOIN LATERAL (SELECT name "     \
 	"FROM repository WHERE repository.id = l.id LIMIT 1) n "                         \
-	"WHERE strpos(lower(n.name), lower($11)) > 0 ORDER BY l.ord LIMIT $12) "         \
+	"WHERE strpos(lower(n.name), fold_text($11)) > 0 ORDER BY l.ord LIMIT $12) "     \
 	"SELECT " REPOSITORY_COLUMNS ", l.role AS _role, l.ord AS _place, e._examined "  \
 	"FROM (SELECT count(*) AS _examined FROM l) e LEFT JOIN (hit l "                 \
 	"JOIN repository r ON r.id = l.id JOIN account o ON o.id = r.owner_id) ON true " \

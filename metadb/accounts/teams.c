@@ -62,7 +62,7 @@ int await_team_get(struct metadb *db, struct arena *a, const struct team_actor *
 	"AND ($2::bigint = 0 OR t.parent_id = $2) AND (t.privacy = 2 OR $3 " \
 	"OR EXISTS (SELECT FROM team_member m WHERE m.team_id = t.id "       \
 	"AND m.account_id = $4)) AND ($5 IS NULL "                           \
-	"OR strpos(lower(t.slug || ' ' || t.name), lower($5)) > 0)"
+	"OR strpos(fold_text(t.slug || ' ' || t.name), (SELECT fold_text($5))) > 0)"
 
 int await_repository_team_list(struct metadb *db, struct arena *a, const struct team_actor *who,
 			       int64_t repository, int64_t offset, int64_t limit,

@@ -134,6 +134,20 @@ static int run_outside(struct session *s, const char *what, const char *sql)
 						     : run_short(s, what, sql);
 }
 
+/* `c` is a query that returns statements, as with psql's \gexec. */
+static int run_batches(struct session *s, const struct schema_change *c)
+{
+	char *sql = xasprintf("SET LOCAL statement_timeout = 0; %s", c->sql);
+	PGresult *batches = session_rows(s, c->name, sql, NULL);
+	int rc = batches != NULL ? 0 : session_error(s);
+
+	for (int i = 0; rc == 0 && i < PQntuples(batches); i++)
+		rc = run_short(s, c->name, PQgetvalue(batches, i, 0));
+	PQclear(batches);
+	free(sql);
+	return rc;
+}
+
 static int run_change(struct session *s, const struct schema_change *c)
 {
 	struct texts t = {.count = 0};
@@ -141,6 +155,8 @@ static int run_change(struct session *s, const struct schema_change *c)
 
 	if (schema_change_kind(c) == CHANGE_OUTSIDE)
 		rc = each_statement(s, c->name, c->sql, run_outside);
+	else if (strstr(c->sql, "\n-- in batches\n") != NULL)
+		rc = run_batches(s, c);
 	else
 		add(&t, c->sql);
 	if (rc < 0)

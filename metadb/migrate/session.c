@@ -216,7 +216,9 @@ int session_transaction(struct session *s, const char *what, const char *const *
 
 PGresult *session_rows(struct session *s, const char *what, const char *sql, const char *param)
 {
-	PGresult *res = PQexecParams(s->pg, sql, param != NULL, NULL, &param, NULL, NULL, 0);
+	PGresult *res = param == NULL
+				? PQexec(s->pg, sql)
+				: PQexecParams(s->pg, sql, 1, NULL, &param, NULL, NULL, 0);
 
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		return res;

@@ -83,7 +83,8 @@ static int await_slice(struct metadb *db, const struct db_query *q, json_t **sta
 #define QUERY_SQL                                                                      \
 	"ROW($3, nullif($4, 0), $2, nullif($1, 0), $6, nullif($7, 0), nullif($8, 0), " \
 	"to_timestamp(nullif($9, 0)), CASE WHEN $10::text IS NOT NULL THEN "           \
-	"ARRAY(SELECT w FROM words_of($10) w ORDER BY length(w) DESC, w LIMIT 8) "     \
+	"ARRAY(SELECT w FROM words_of($10) w ORDER BY length(w) DESC, "                \
+	"w COLLATE \"C\" LIMIT 8) "                                                    \
 	"END)::package_query, $10, $11, $12, $13"
 #define QUERY_PARAMS(who, q, state, at, most)                                                  \
 	q->namespace_id, who->whole, who->person, who->token, state, (int32_t)q->visibilities, \

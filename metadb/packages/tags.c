@@ -95,7 +95,7 @@ int await_tag_query(struct metadb *db, struct arena *a, const struct tag_query *
 			"FROM tags_from($1, $2, $3, $4, $5, $6) "
 			"WITH ORDINALITY AS t(name, moment, ord)), "
 			"hit AS MATERIALIZED (SELECT name, ord FROM s WHERE $7 IS NULL "
-			"OR strpos(lower(s.name), lower($7)) > 0 ORDER BY ord LIMIT $8) "
+			"OR strpos(lower(s.name), fold_text($7)) > 0 ORDER BY ord LIMIT $8) "
 			"SELECT " TAG_COLUMNS ", e.last_name, e.last_moment FROM "
 			"(SELECT ARRAY(SELECT hit.name FROM hit ORDER BY hit.ord) AS names) n "
 			"LEFT JOIN LATERAL (SELECT s.name AS last_name, "

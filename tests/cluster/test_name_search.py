@@ -94,3 +94,16 @@ def test_query_length_is_counted_in_characters(house):
     for path in (f"search?q={'软' * 256}", f"packages?q={'软' * 256}", f"users?q={'软' * 128}"):
         ok(house.owner.ask("GET", path), 200)
     invalid(house.owner.ask("GET", f"search?q={'软' * 257}"), "q", "invalid")
+
+
+def test_names_and_audit_events_are_found_in_any_script(cluster):
+    house = House(cluster)
+    name = "Équipe СЕРВИС 支付和退款组"
+    ok(house.owner.ask("POST", f"orgs/{house.login}/teams", {"name": name}), 201)
+    ok(house.owner.ask("PATCH", f"orgs/{house.login}", {"name": name}), 200)
+    ok(cluster.admin("PUT", f"users/{house.people[0]}/suspended", {"reason": name}), 204)
+    for text, count in (("equipe", 1), ("E\u0301QUI", 1), ("серв", 1), ("退款", 1), ("款退", 0)):
+        assert house.found(f"orgs/{house.login}/teams?q={text}", "name") == [name] * count
+        assert house.found(f"organizations?q={text}") == [house.login] * count
+        events = ok(cluster.admin("GET", f"admin/audit-log?phrase=suspend {house.people[0]} {text}"), 200).json()
+        assert len(events) == count, text

@@ -317,6 +317,21 @@ class Released(unittest.TestCase):
             self.assertEqual(sql("grace", f"BEGIN; {end}; {states}; ROLLBACK"),
                              ["passed", "spared", "refused", "refused"])
 
+    def test_existing_descriptions_are_searchable_in_every_script_and_locale(self):
+        description = ("订单服务：处理支付和退款，基于Java构建。Überwachung, Straße, «СЕРВИС» ΟΔΟΣ İZMİR Łódź データベース 결제서비스 🐳whale "
+                       + " ".join(f"w{number}" for number in range(70)))
+        found = ["支付", "款", "订单服务 退款", "基于java", "ＪＡＶＡ", "überw", "U\u0308BERWACHUNG", "uberwachung", "STRASSE",
+                 "сервис", "οδός", "izmir", "lodz", "ﾍﾞｰｽ", "서비스", "whale", "w69"]
+        content = gzip.decompress(RELEASED[-1].read_bytes()).decode()
+        for locale in ("LOCALE 'C'", "LOCALE_PROVIDER icu ICU_LOCALE 'tr' LOCALE 'C.UTF-8'"):
+            create("words", content, template=f"template0 ENCODING 'UTF8' {locale}")
+            sql("words", f"UPDATE package SET description = '{description}'")
+            migrate("words")
+            self.assertEqual(found, sql("words", f"""
+                SELECT q FROM unnest(ARRAY{[*found, "付支", "务处", "wachung", "ヘース"]}) q
+                WHERE (SELECT bool_and(EXISTS (SELECT FROM package_word WHERE starts_with(word, w)))
+                       FROM words_of(q) w)"""), locale)
+
     def test_data_only_dump_restores_completely(self):
         """A restore runs with an empty search_path, and triggers fire."""
         released("source", RELEASED[0])

@@ -167,7 +167,7 @@ export function showDialog(title, content, action, work, options = {}) {
 				"aria-labelledby": id,
 				// Browsers let a page refuse the cancel event only once, but the key every time.
 				keydown: (/** @type {KeyboardEvent} */ event) => {
-					if (event.key !== "Escape" || !dirty) return;
+					if (event.key !== "Escape" || event.isComposing || !dirty) return;
 					event.preventDefault();
 					cancel();
 				},

@@ -143,10 +143,19 @@ BEGIN
 	RETURN jsonb_strip_nulls(names);
 END $$;
 
--- Lowercases a text and starts each of its words with a space, so that strpos() finds prefixes of words.
-CREATE OR REPLACE FUNCTION audit_words(p_text text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT ' ' || translate(lower(p_text), '"/:._-+@', '        ')
-$$;
+-- Folds a text and starts each of its words with a space, so that strpos() finds prefixes of words. In a script
+-- without spaces, each character is a word.
+CREATE OR REPLACE FUNCTION audit_words(p_text text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	words text COLLATE "C" := ' ' || translate(fold_text(p_text), '"/:._-+@,(', '          ');
+	single text;
+BEGIN
+	IF octet_length(words) = length(words) THEN
+		RETURN words;
+	END IF;
+	single := '([' || unspaced_letters() || word_separators() || '])';
+	RETURN regexp_replace(regexp_replace(words, ' ?' || single, ' \1', 'g'), single || '([^ ])', '\1 \2', 'g');
+END $$;
 
 -- The words of an event: its action, names and string values, as far as the log of p_namespace shows them.
 CREATE OR REPLACE FUNCTION audit_event_words(a audit, p_namespace bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$

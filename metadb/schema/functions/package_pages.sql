@@ -9,22 +9,6 @@
 -- columns. Those bounds must not mention a again, or the scan does not start at them. The ORDER BY still lists every
 -- column of the index, so that no other index qualifies.
 
-CREATE OR REPLACE FUNCTION words_of(its_text text) RETURNS SETOF text LANGUAGE sql IMMUTABLE AS $$
-	SELECT DISTINCT left(w, 40) FROM (SELECT w FROM regexp_split_to_table(lower(its_text), '[^[:alnum:]]+') w
-		WHERE w <> '' LIMIT 64) s
-$$;
-
-CREATE OR REPLACE FUNCTION package_words() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
-BEGIN
-	DELETE FROM package_word WHERE package_id = NEW.id;
-	IF NEW.deleted_at IS NULL AND NEW.published_at IS NOT NULL THEN
-		INSERT INTO package_word (package_id, word, namespace_id, visibility)
-		SELECT NEW.id, w, NEW.namespace_id, NEW.visibility
-		FROM words_of(NEW.name || ' ' || coalesce(NEW.description, '')) w;
-	END IF;
-	RETURN NULL;
-END $$;
-
 -- Can this account read the package with this token? Applies the rules of readable_packages() to one package.
 CREATE OR REPLACE FUNCTION package_readable(whose bigint, token bigint, p package)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$

@@ -80,7 +80,7 @@ CREATE TABLE package_readme (
 	text text NOT NULL
 );
 
--- The words in the names and descriptions of published packages, in lower case and truncated to 40 characters.
+-- The indexed_words() of the names and descriptions of published packages.
 CREATE TABLE package_word (
 	package_id bigint NOT NULL,
 	word text COLLATE "C" NOT NULL,
