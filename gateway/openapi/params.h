@@ -95,7 +95,7 @@ json_t *params_take(const json_t *schema, const json_t *value);
 struct params_violation {
 	const char *field; /* such as "limits[1].package"; for a list element, the list */
 	const char *path;  /* the same, but with the element's index */
-	const json_t *schema;
+	const json_t *schema, *value;
 	bool too_long; /* false for a string with an x-format, which is just invalid */
 };
 

@@ -353,7 +353,7 @@ bool params_find_violation(struct arena *a, const json_t *schema, const char *na
 
 	if (schema == NULL || json_object_get(schema, PARAMS_PARSED) != NULL)
 		return false;
-	*out = (struct params_violation){name, name, schema, false};
+	*out = (struct params_violation){name, name, schema, value, false};
 	if (violates(schema, value, &out->too_long))
 		return true;
 	json_array_foreach(value, i, one) {

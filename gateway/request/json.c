@@ -228,6 +228,8 @@ int api_json_invalid(struct request *rq, const char *resource, const char *field
 	bool taken = strcmp(code, "already_exists") == 0;
 	const char *words = taken ? NULL : api_params_fit(rq, field);
 
+	if (taken || strcmp(code, "missing_field") == 0)
+		reply_constant(rq, taken ? "[value_taken] " : "[value_required] ");
 	return reply_api_errors(rq, 422, one_error(rq, resource, field, code, words),
 				"Validation Failed");
 }
@@ -235,6 +237,7 @@ int api_json_invalid(struct request *rq, const char *resource, const char *field
 int api_json_refuse(struct request *rq, const char *resource, const char *field,
 		    const char *code, const char *words)
 {
+	words = reply_constant(rq, words);
 	return reply_api_errors(rq, 422, one_error(rq, resource, field, code, words),
 				"Validation Failed: %s: %s", field, words);
 }
@@ -246,7 +249,7 @@ int api_json_wrong(struct request *rq, const char *resource, const char *field, 
 	va_list args;
 
 	va_start(args, fmt);
-	words = arena_vprintf(rq->arena, fmt, args);
+	words = reply_vmessage(rq, fmt, args);
 	va_end(args);
 	return api_json_refuse(rq, resource, field, "invalid", words);
 }
@@ -280,7 +283,9 @@ const char *api_json_short_text(struct request *rq, const json_t *body, const ch
 	/* The description counts characters, so it cannot explain an excess of bytes. */
 	words = utf8_count(text) > max
 			? api_params_fit(rq, field)
-			: arena_printf(rq->arena, "is too long (at most %zu bytes)", max);
+			: reply_message(
+				  rq, "[too_many_bytes limit] is too long (at most %zu bytes)",
+				  max);
 	*status = reply_api_errors(rq, 422, one_error(rq, resource, field, "too_long", words),
 				   "Validation Failed");
 	return text;
@@ -289,6 +294,12 @@ const char *api_json_short_text(struct request *rq, const json_t *body, const ch
 const char *api_json_change(const json_t *body, const char *field)
 {
 	return json_is_null(json_object_get(body, field)) ? "" : strict_json_text(body, field);
+}
+
+json_t *api_json_message_code(struct request *rq, const char *message)
+{
+	return json_loads(arena_printf(rq->arena, "{%s}", reply_message_members(rq, message)),
+			  0, NULL);
 }
 
 json_t *api_json_maybe(const char *text)

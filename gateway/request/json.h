@@ -68,5 +68,8 @@ int api_json_wrong(struct request *rq, const char *resource, const char *field, 
 int api_json_refuse(struct request *rq, const char *resource, const char *field,
 		    const char *code, const char *words);
 
+/* reply_message_members() as a new object, for a message in a successful response. */
+json_t *api_json_message_code(struct request *rq, const char *message);
+
 /* null for "". */
 json_t *api_json_maybe(const char *text);

@@ -11,6 +11,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/secret_words.h"
 #include "proto/base/log.h"
+#include "proto/base/utf8.h"
 #include "proto/json/json_arena.h"
 
 #define PREFIX	 "/api/v3"
@@ -116,6 +117,29 @@ int api_params_unchanged(struct request *rq, const char *field, const char *curr
 	return api_json_wrong(rq, RESOURCE, field, "cannot be changed here: %s", hint);
 }
 
+/* Sets the response's code to the limit that `value` violates, if there is one. */
+static void set_message_code(struct request *rq, const json_t *schema, const json_t *value)
+{
+	bool text = json_is_string(value), list = json_is_array(value);
+	const json_t *low = json_object_get(schema, "minimum");
+	const json_t *high = json_object_get(schema, text ? "maxLength" : "maxItems");
+	size_t size = text ? utf8_count(json_string_value(value)) : json_array_size(value);
+
+	if (json_is_null(value) || ((text || list) && size == 0))
+		reply_constant(rq, "[value_required] ");
+	else if (high != NULL && (json_int_t)size > json_integer_value(high))
+		reply_message(rq,
+			      text ? "[too_many_characters limit] %lld"
+				   : "[too_many_items limit] %lld",
+			      json_integer_value(high));
+	else if (low != NULL && (high = json_object_get(schema, "maximum")) != NULL)
+		reply_message(rq, "[value_out_of_range minimum maximum unit] %lld%lld%s",
+			      json_integer_value(low), json_integer_value(high),
+			      json_string_value(json_object_get(schema, "x-unit")) ?: "");
+	else
+		reply_constant(rq, "[value_invalid] ");
+}
+
 const char *api_params_fit(struct request *rq, const char *field)
 {
 	const json_t *schema = field_of(operation_of(rq), field);
@@ -124,10 +148,11 @@ const char *api_params_fit(struct request *rq, const char *field)
 	const json_t *value = json_object_get(rq->said, field);
 	const char *query = request_query(rq, field), *fault;
 
-	if (*words == '\0')
-		return more;
 	if (value == NULL && query != NULL)
 		value = arena_own_json(rq->arena, json_string(query));
+	set_message_code(rq, schema, value);
+	if (*words == '\0')
+		return more;
 	fault = params_fault(rq->arena, schema, value);
 	if (fault == NULL)
 		fault = arena_printf(rq->arena, "must be %s", words);
@@ -178,6 +203,7 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 	json_t *one;
 	size_t i;
 
+	set_message_code(rq, schema, said);
 	if (json_is_null(said) && json_is_array(by_default) && json_array_size(by_default) == 0)
 		return api_json_refuse(rq, resource, name, "missing_field",
 				       "must not be null. Use [] for an empty list");
@@ -363,6 +389,7 @@ static int check_values(struct request *rq, const json_t *operation)
 					   : "invalid";
 		if (v.path == name)
 			return api_json_invalid(rq, resource_of(rq), name, code);
+		set_message_code(rq, v.schema, v.value);
 		words = arena_printf(rq->arena, "must be %s",
 				     params_words(rq->arena, v.schema));
 		if (v.path != v.field)

@@ -18,6 +18,7 @@
  */
 #pragma once
 
+#include <stdarg.h>
 #include <stdint.h>
 
 #include "gateway/request/request.h"
@@ -100,13 +101,27 @@ int reply_too_large(struct request *rq, const char *fmt, ...) PRINTF_LIKE(2, 3);
 int reply_error_by_kind(struct request *rq, enum error_code code, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
 
+/*
+ * Formats the message of the error response that follows. Every error function with a format
+ * calls it. The format may begin with a code and the names of its arguments (`_` skips one),
+ * which a REST response sends as message_code and message_params:
+ *
+ *   reply_api_error(rq, 409, "[user_active login] The user %s is active", login);
+ */
+const char *reply_message(struct request *rq, const char *fmt, ...) PRINTF_LIKE(2, 3);
+const char *reply_vmessage(struct request *rq, const char *fmt, va_list args) PRINTF_LIKE(2, 0);
+/* The same for a message without parameters, such as one from a table. */
+const char *reply_constant(struct request *rq, const char *text);
+/* Those two JSON members, or "" unless `message` is the last result that had a code. */
+const char *reply_message_members(struct request *rq, const char *message);
+
 /* Where the help page says what to do about that status: documentation_url. */
 const char *reply_documentation(struct request *rq, int status);
 /* The REST body {message, documentation_url, status}. */
 int reply_api_error(struct request *rq, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* 404 for a package that does not exist, or that the caller may not see. */
 int reply_package_not_found(struct request *rq);
-/* With "errors": a JSON array as text. */
+/* With "errors": a JSON array of one object, as text. */
 int reply_api_errors(struct request *rq, int status, const char *errors_json, const char *fmt,
 		     ...) PRINTF_LIKE(4, 5);
 

@@ -37,6 +37,17 @@ static const struct {
 	{429, "TOOMANYREQUESTS"}, {503, "UNAVAILABLE"},	 {STATUS_GONE, "CLIENT_GONE"},
 };
 
+/* Many handlers send these messages, and need not repeat their codes. */
+static const char *const common[] = {
+	"[not_found] Not Found",
+	"[package_not_found] Package not found.",
+	"[version_not_found] Package version not found.",
+	"[tag_not_found] Tag not found.",
+	"[authentication_required] Requires authentication",
+	"[bad_credentials] Bad credentials",
+	"[unavailable] the registry is temporarily unavailable; try again",
+};
+
 const char *reply_error_code(const struct request *rq)
 {
 	int status = rq->answer.none ? STATUS_GONE : rq->answer.status;
@@ -97,6 +108,65 @@ const char *reply_json_string(struct arena *a, const char *text)
 	return out;
 }
 
+const char *reply_constant(struct request *rq, const char *text)
+{
+	const char *end = text != NULL && *text == '[' ? strstr(text, "] ") : NULL;
+
+	if (end == NULL)
+		return text;
+	text = arena_printf(rq->arena, "%.*s", (int)strcspn(text + 1, " ]"), text + 1);
+	rq->answer.message_code = reply_json_string(rq->arena, text);
+	rq->answer.message_params = "";
+	return rq->answer.message = end + 2;
+}
+
+/* Formats the part of `fmt` before `end`, without consuming the arguments. */
+PRINTF_LIKE(2, 0)
+static const char *format_until(struct arena *a, const char *fmt, const char *end, va_list args)
+{
+	va_list copy;
+
+	va_copy(copy, args);
+	fmt = arena_printf(a, "%.*s", (int)(end - fmt), fmt);
+	fmt = arena_vprintf(a, fmt, copy);
+	va_end(copy);
+	return fmt;
+}
+
+/* A parameter's value is the text that its conversion adds to the message. */
+const char *reply_vmessage(struct request *rq, const char *fmt, va_list args)
+{
+	struct arena *a = rq->arena;
+	const char *name = fmt, *at, *end, *value, **params = &rq->answer.message_params;
+
+	fmt = reply_constant(rq, fmt);
+	for (end = fmt; name < fmt && (at = strchr(end, '%')) != NULL;) {
+		end = at + 2 + strspn(at + 1, "0123456789.*-hlz");
+		if (end[-1] == '%')
+			continue;
+		name += strcspn(name, " ") + 1;
+		if (name >= fmt || *name == '_')
+			continue;
+		value = format_until(a, fmt, end, args) +
+			strlen(format_until(a, fmt, at, args));
+		*params = arena_printf(a, "%s%s\"%.*s\":%s", *params,
+				       **params != '\0' ? "," : "", (int)strcspn(name, " ]"),
+				       name, reply_json_string(a, value));
+	}
+	value = arena_vprintf(a, fmt, args);
+	if (rq->answer.message == fmt)
+		rq->answer.message = value;
+	return value;
+}
+
+const char *reply_message_members(struct request *rq, const char *message)
+{
+	if (message == NULL || message != rq->answer.message)
+		return "";
+	return arena_printf(rq->arena, "\"message_code\":%s,\"message_params\":{%s}",
+			    rq->answer.message_code, rq->answer.message_params);
+}
+
 /* Add Retry-After, unless the handler has set it. */
 static void say_when(struct request *rq, int status)
 {
@@ -146,25 +216,44 @@ const char *reply_documentation(struct request *rq, int status)
 static int api_error(struct request *rq, int status, const char *message,
 		     const char *errors_json)
 {
+	const char *code = "";
+
+	for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
+		if (strcmp(strchr(common[i], ' ') + 1, message) == 0)
+			reply_constant(rq, common[i]);
+	if (rq->answer.message != NULL)
+		code = arena_printf(rq->arena, ",%s",
+				    reply_message_members(rq, rq->answer.message));
+	if (errors_json != NULL && *code != '\0')
+		errors_json = arena_printf(rq->arena, "%.*s%s}]", (int)strlen(errors_json) - 2,
+					   errors_json, code);
 	rq->answer.why = message;
 	return send_json(rq, status,
 			 arena_printf(rq->arena,
 				      "{\"message\":%s%s%s,\"documentation_url\":\"%s\","
-				      "\"status\":\"%d\"}\n",
+				      "\"status\":\"%d\"%s}\n",
 				      reply_json_string(rq->arena, message),
 				      errors_json != NULL ? ",\"errors\":" : "",
 				      errors_json != NULL ? errors_json : "",
-				      reply_documentation(rq, status), status));
+				      reply_documentation(rq, status), status, code));
 }
 
 /* The text of a printf-like call's arguments, in the arena; NULL stays NULL. */
-#define FORMAT(rq, fmt, text)                                                          \
-	do {                                                                           \
-		va_list args;                                                          \
-		va_start(args, fmt);                                                   \
-		(text) = (fmt) != NULL ? arena_vprintf((rq)->arena, fmt, args) : NULL; \
-		va_end(args);                                                          \
+#define FORMAT(rq, fmt, text)                                                  \
+	do {                                                                   \
+		va_list args;                                                  \
+		va_start(args, fmt);                                           \
+		(text) = (fmt) != NULL ? reply_vmessage(rq, fmt, args) : NULL; \
+		va_end(args);                                                  \
 	} while (0)
+
+const char *reply_message(struct request *rq, const char *fmt, ...)
+{
+	const char *text;
+
+	FORMAT(rq, fmt, text);
+	return text;
+}
 
 int reply_error(struct request *rq, enum error_code code, const char *fmt, ...)
 {
@@ -325,6 +414,7 @@ static bool alarming(int rc)
 }
 
 static const char not_adopted[] =
+	"[database_not_adopted] "
 	"the registry's database was restored or replaced, or another registry has taken over "
 	"its bucket: pulls still work, but uploads and deletions are disabled until an "
 	"operator runs `packhouse-metadb adopt`";
@@ -341,20 +431,24 @@ static const char *excuse(const struct request *rq, int rc)
 
 	metadb_standby(rq->worker->metadb, &standby);
 	if (rc == ERR_UNAVAILABLE && standby.fallback && !task_caller()->may_use_standby)
-		return "the registry's primary database is unreachable: existing tokens can "
+		return "[primary_unreachable] "
+		       "the registry's primary database is unreachable: existing tokens can "
 		       "still pull, but you cannot sign in, create access tokens or make other "
 		       "changes until it returns";
 	if (rc == ERR_NOT_ADOPTED)
 		return not_adopted;
 	if (rc == ERR_STANDBY_LAG)
-		return "only public packages can be pulled now, because the registry's copy of "
+		return "[standby_too_old] "
+		       "only public packages can be pulled now, because the registry's copy of "
 		       "its database is too old to check permissions "
 		       "(database.standby_max_lag)";
 	if (rc == -EALREADY)
-		return "the quota cannot be checked until the keeper has counted the account's "
+		return "[quota_pending] "
+		       "the quota cannot be checked until the keeper has counted the account's "
 		       "last large restore or transfer; try again later";
 	if (rc == -ENOKEY)
-		return "this gateway lacks the key that encrypts the registry's secrets; an "
+		return "[secrets_key_missing] "
+		       "this gateway lacks the key that encrypts the registry's secrets; an "
 		       "operator must restore cluster.secrets_key_file or, if the key is lost, "
 		       "create a new key and enter the secret again";
 	return rc == ERR_FULL && rq->api_kind == API_REGISTRY ? no_room : NULL;
@@ -382,12 +476,13 @@ int reply_failure(struct request *rq, int rc, const char *doing)
 	}
 	rq->answer.streamed = false;
 	rq->answer.count = 0;
+	rq->answer.message = NULL;
 	status = client_fault(rq, rc);
 	if (status >= 0)
 		return status;
 	log_line(alarming(rc) ? LOG_ERROR : LOG_WARN, "request failed",
 		 "while=\"%s\" why=\"%s\"", doing, err_text(rc));
-	status = error_by_kind(rq, 503, UNAVAILABLE, excuse(rq, rc));
+	status = error_by_kind(rq, 503, UNAVAILABLE, reply_constant(rq, excuse(rq, rc)));
 	rq->answer.why = why;
 	return status;
 }

@@ -142,6 +142,8 @@ struct request {
 		const char *code; /* of an error answer; NULL: by the status */
 		const char *why;  /* likewise the reason, for the access log; or NULL */
 		const char *line; /* struct reply_head's `why` */
+		/* The last message with a code, and the JSON of its code and parameters. */
+		const char *message, *message_code, *message_params;
 	} answer;
 	/* An error that the client caused while its body was read; 0: none. */
 	int fault;

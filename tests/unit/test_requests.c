@@ -210,7 +210,9 @@ static int get_wrong(struct request *rq)
 
 static int get_api_error(struct request *rq)
 {
-	return reply_api_errors(rq, 422, "[{\"code\":\"x\"}]", "not \"%s\"", "so");
+	return reply_api_errors(rq, 422, "[{\"code\":\"x\"}]",
+				"[not_so _ word count] %s \"%.*s\" 5%% %zu%s", "not", 2, "sofa",
+				(size_t)7, ".");
 }
 
 static int delete_it(struct request *rq)
@@ -580,6 +582,9 @@ static void giving_up(void **state)
 	assert_false(fake.closed);
 }
 
+#define NOT_SO \
+	"\"message_code\":\"not_so\",\"message_params\":{\"word\":\"so\",\"count\":\"7\"}"
+
 static void error_bodies(void **state)
 {
 	(void)state;
@@ -593,8 +598,11 @@ static void error_bodies(void **state)
 		   "registry\",\"detail\":1},{\"code\":\"BLOB_UNKNOWN\"");
 	assert_got("\"detail\":{\"b\":2}}]}");
 	client_asks("GET", "/api/v3/error");
-	assert_got("{\"message\":\"not \\\"so\\\"\",\"errors\":[{\"code\":\"x\"}],"
-		   "\"documentation_url\":\"http://h:1/help#status-422\",\"status\":\"422\"}");
+	assert_got(
+		"{\"message\":\"not \\\"so\\\" 5% 7.\",\"errors\":[{\"code\":\"x\"," NOT_SO
+		"}],"
+		"\"documentation_url\":\"http://h:1/help#status-422\",\"status\":\"422\"," NOT_SO
+		"}");
 	client_asks("GET", "/v2/wrong");
 	assert_got(" 500 Internal Server Error");
 }
