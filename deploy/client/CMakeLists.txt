@@ -17,7 +17,7 @@ add_executable(packhouse-client
 	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
 	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
 	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c
-	commands/directories.c operations/reports.c operations/run.c
+	columns.c fields.c commands/issuers.c commands/directories.c operations/reports.c operations/run.c
 	import/command.c import/compare.c import/copy.c import/fetch.c import/harbor.c import/harbor_members.c
 	import/harbor_robots.c import/harbor_rules.c import/owners.c import/records.c import/report.c import/session.c
 	import/settings.c import/sources.c import/steps.c
@@ -26,6 +26,18 @@ add_executable(packhouse-client
 	compare/command.c export/command.c commands/holds.c commands/pods.c
 	commands/groups.c dispatch.c cluster/nodes.c cluster/status.c)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
+
+# Embeds the script that `packhouse completion SHELL` prints. embed_file() works only with ELF.
+function(embed_completion shell file)
+	set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+	file(READ ${file} bytes HEX)
+	string(REGEX REPLACE ".." "0x\\0," bytes ${bytes})
+	file(CONFIGURE OUTPUT ${shell}_completion.c CONTENT "const char ${shell}_completion[] = {${bytes}0};\n")
+	target_sources(packhouse-client PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${shell}_completion.c)
+endfunction()
+embed_completion(bash ../host/command/complete.bash)
+embed_completion(zsh ../host/command/_packhouse)
+
 if(APPLE) # Homebrew is not in the compiler's search path
 	find_path(JQ_INCLUDE_DIR jq.h REQUIRED)
 	target_include_directories(packhouse-client PRIVATE ${JQ_INCLUDE_DIR})

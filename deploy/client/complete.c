@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "deploy/client/handlers.h"
 #include "deploy/client/lookup.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -21,6 +22,7 @@ static const struct {
 	{"VISIBILITY", "private\ninternal\npublic"},
 	{"--visibility", "private\ninternal\npublic"},
 	{"ROLE", "read\nwrite\nadmin"},
+	{"SHELL", "bash\nzsh"},
 	{"STATE", "on\noff"},
 	{"--active", "on\noff"},
 	{"--mode", "audit\nenforce"},
@@ -52,7 +54,7 @@ static void print_names(const char *path, const char *prefix, const char *typed)
 			const char *name = format(
 				"%s%s",
 				or_else(prefix, format("%s/", text_at(one, "owner.login"))),
-				text_at(one, "name"));
+				or_else(string_at(one, "slug"), text_at(one, "name")));
 
 			/* A shell inserts the name into the command line without quotes. */
 			if (strncmp(name, typed, strlen(typed)) == 0 &&
@@ -69,11 +71,22 @@ static void print_owners(void)
 	json_t *organizations, *one;
 	size_t i;
 
-	alarm(TIMEOUT_S);
 	print_line("%s", text_at(get("user"), "login"));
 	organizations = get("user/orgs?per_page=100");
 	json_array_foreach(organizations, i, one)
 		print_line("%s", text_at(one, "login"));
+}
+
+/* Completes ORG/NAME from an organization's `collection`: teams or robots. */
+static void print_members_of(const char *collection, const char *typed)
+{
+	const char *org = format("%.*s", (int)strcspn(typed, "/"), typed);
+
+	if (equal(org, typed))
+		print_owners();
+	else
+		print_names(format("%s/%s", org_path(org), collection), format("%s/", org),
+			    typed);
 }
 
 static void print_tags(const char *package, const char *prefix, const char *typed)
@@ -117,9 +130,10 @@ static void print_operands(const struct command *c, const struct syntax *s, cons
 		index = s->operand_count - 1;
 	if (index >= s->operand_count || print_values(metavar = s->operands[index].metavar))
 		return;
-	alarm(TIMEOUT_S);
 	if (equal(metavar, "OWNER") || equal(metavar, "ORG"))
 		print_owners();
+	else if (strstr(metavar, "ORG/") != NULL)
+		print_members_of(equal(s->words[0], "robot") ? "robots" : "teams", typed);
 	else if (has_version && index > 0 && strchr(typed, '/') == NULL)
 		print_tags(package, "", typed);
 	else if (has_version || equal(metavar, "TARGET") ||
@@ -136,6 +150,7 @@ void print_completions(char *const *words)
 	char **typed;
 	json_t *word;
 
+	alarm(TIMEOUT_S);
 	while (words[count] != NULL)
 		count++;
 	if (count > 1 && words[count - 2][0] == '-' && print_values(words[count - 2]))
@@ -155,10 +170,24 @@ void print_completions(char *const *words)
 	if (previous != NULL &&
 	    (equal(previous->name, "--owner") || equal(previous->name, "--org")))
 		print_owners();
+	if (previous != NULL && equal(previous->name, "--team") && operand(0) != NULL)
+		print_names(format("%s/teams",
+				   org_path(format("%.*s", (int)strcspn(operand(0), "/"),
+						   operand(0)))),
+			    "", words[count - 1]);
 	if (previous != NULL && previous->metavar != NULL)
 		return; /* the shell offers file names */
 	for (i = 0; i < s->option_count; i++)
 		puts(s->options[i].name);
 	if (c->run != NULL && words[count - 1][0] != '-')
 		print_operands(c, s, words[count - 1]);
+}
+
+void command_completion(void)
+{
+	extern const char bash_completion[], zsh_completion[]; /* see CMakeLists.txt */
+
+	if (!has_word("bash zsh", operand(0)))
+		usage_error("%s: expected bash or zsh", operand(0));
+	fputs(equal(operand(0), "bash") ? bash_completion : zsh_completion, stdout);
 }

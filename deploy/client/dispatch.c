@@ -35,19 +35,21 @@ static const char *quoted(const char *word)
 	return plain ? word : format("'%s'", text);
 }
 
-/* Moves the command's name to the front, omits --dir, and replaces --jq with --json. */
+/* Moves the command's name to the front, and replaces the client's own options. */
 static const char *join_words(const char *name, char *const *argv)
 {
-	const char *text =
-		format("%s%s", quoted(name), option("--jq") != NULL ? " --json" : "");
+	const char *text = format(
+		"%s%s", quoted(name),
+		or_else(option("--jq"), option("--json-fields")) != NULL ? " --json" : "");
 	bool options = true;
 
 	for (bool named = false; *argv != NULL; named |= *argv++ == name) {
 		const char *key = format("%.*s", (int)strcspn(*argv, "="), *argv);
 
 		options &= !named || !equal(*argv, "--");
-		if (options && has_word("--jq --dir", key) && option(key) != NULL)
-			argv += equal(key, *argv) && argv[1] != NULL;
+		if (options && has_word("-q --jq --json-fields --dir --debug", key) &&
+		    option(equal(key, "-q") ? "--jq" : key) != NULL)
+			argv += equal(key, *argv) && !equal(key, "--debug") && argv[1] != NULL;
 		else if (*argv != name && (named || !has_word("-- help", *argv)))
 			text = format("%s %s", text, quoted(*argv));
 	}
@@ -146,8 +148,7 @@ void dispatch_server_command(char *const *argv)
 	}
 	if (place == RUNS_IN_CLIENT || equal(name, "status"))
 		return;
-	if (option("--jq") != NULL)
-		filter_compile(option("--jq"));
+	filter_compile();
 	if (place != RUNS_ON_HOST)
 		run_in_container(typed);
 	if (place != RUNS_ANYWHERE && !(equal(name, "bucket") && operand(1) == NULL))

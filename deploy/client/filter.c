@@ -48,8 +48,33 @@ static void free_program(void)
 	jq_teardown(&program);
 }
 
-void filter_compile(const char *expression)
+/* A field that only some elements have is null in the others. */
+static const char *field_selection(const char *list)
 {
+	return format("(%s | gsub(\" \"; \"\") / \",\") as $wanted | "
+		      "([if type == \"array\" then .[] else . end | objects | keys[]] "
+		      "| unique) as $known | "
+		      "def selected: . as $all | $wanted | map({(.): $all[.]}) | add; "
+		      "if $known == [] then . elif $wanted - $known != [] then "
+		      "error(\"there is no field \\(($wanted - $known)[0]); "
+		      "the fields are \\($known | join(\", \"))\") "
+		      "elif type == \"array\" then map(selected) else selected end",
+		      as_json(pack("s", list)));
+}
+
+void filter_compile(void)
+{
+	const char *expression = option("--jq"), *fields = option("--json-fields");
+	struct arguments *args = &invocation.args;
+
+	if (fields != NULL)
+		expression =
+			format("%s | %s", field_selection(fields), or_else(expression, "."));
+	if (expression == NULL)
+		return;
+	/* syntax_parse() leaves room for two more options. */
+	args->options[args->option_count++] = (struct given_option){"--json", "yes"};
+	args->options[args->option_count++] = (struct given_option){"--jq", expression};
 	if (program != NULL)
 		return;
 	if ((program = jq_init()) == NULL)
@@ -105,5 +130,5 @@ void filter_print(const char *json)
 	if (invocation.may_have_changed)
 		set_hint("The command ran before the filter, so any changes that it made "
 			 "remain.");
-	fail("--jq: %s", error);
+	fail("%s: %s", option("--json-fields") != NULL ? "--json-fields" : "--jq", error);
 }

@@ -3,7 +3,7 @@
 
 #include "deploy/client/invocation.h"
 
-/* Fails if the expression is not valid, so that a command with a typo changes nothing. */
-void filter_compile(const char *expression);
+/* Compiles --jq and --json-fields, if given. Either implies both --jq and --json. */
+void filter_compile(void);
 /* Prints each result for this JSON text on a line, and strings without their quotes. */
 void filter_print(const char *json);

@@ -46,6 +46,7 @@ static const struct topic GROUPS[] = {
 	{"token", "personal access tokens", false},
 	{"repo", "source repositories", false},
 	{"sign-in", "passwords and time limits", false},
+	{"issuer", "OpenID Connect providers", false},
 	{"directory", "LDAP directories", false},
 	{"group", "identity provider groups", false},
 	{"kubernetes", "pulls without a Secret", false},
@@ -62,6 +63,7 @@ static const struct topic GROUPS[] = {
 	{"export", "print the configuration", false},
 	{"site", "second sites", false},
 	{"api", "send a REST request", false},
+	{"completion", "for bash and zsh", false},
 	{NULL, "Server", false},
 	{"up", "start or reconfigure", false},
 	{"down", "stop the registry", false},
@@ -88,7 +90,9 @@ static const struct topic OPTIONS[] = {
 	 "/var/lib/packhouse)",
 	 true},
 	{"--json", "print the result as JSON", false},
-	{"--jq EXPR", "filter that JSON with a jq expression", false},
+	{"--json-fields LIST", "print only these comma-separated fields", false},
+	{"-q, --jq EXPR", "filter that JSON with a jq expression", false},
+	{"--debug", "log each API request to standard error", false},
 	{"--yes", "do not ask for confirmation", false},
 	{NULL, NULL, false},
 };
@@ -114,6 +118,7 @@ static const struct topic VARIABLES[] = {
 	{"PACKHOUSE_URL", "the registry to use instead of the stored login", false},
 	{"PACKHOUSE_TOKEN", "the token to use instead of the stored one", false},
 	{"PACKHOUSE_CA", "a PEM file with the private CA of PACKHOUSE_URL", false},
+	{"NO_COLOR", "turns off colors in tables", false},
 	{NULL, NULL, false},
 };
 

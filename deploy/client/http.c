@@ -170,6 +170,21 @@ static void reject_dot_segments(const char *path)
 		fail("\".\" and \"..\" are not valid names");
 }
 
+/* Omits headers and bodies, which can contain secrets. */
+static void log_request(const char *method, CURLcode code)
+{
+	const char *url = "";
+	double seconds = 0;
+	long status = 0;
+
+	curl_easy_getinfo(connection, CURLINFO_EFFECTIVE_URL, &url);
+	curl_easy_getinfo(connection, CURLINFO_RESPONSE_CODE, &status);
+	curl_easy_getinfo(connection, CURLINFO_TOTAL_TIME, &seconds);
+	notice("debug: %s %s: %s, %.0f ms, request ID %s", method, url,
+	       code == CURLE_OK ? format("%ld", status) : curl_easy_strerror(code),
+	       seconds * 1000, response_header("X-Request-Id"));
+}
+
 static struct response send_once(const char *method, const char *path, const char *body,
 				 const json_t *headers)
 {
@@ -204,6 +219,8 @@ static struct response send_once(const char *method, const char *path, const cha
 	curl_easy_setopt(connection, CURLOPT_HEADERDATA, head_stream);
 	curl_easy_setopt(connection, CURLOPT_WRITEDATA, body_stream);
 	code = curl_easy_perform(connection);
+	if (option("--debug") != NULL)
+		log_request(method, code);
 	curl_slist_free_all(list);
 	fclose(head_stream);
 	fclose(body_stream);

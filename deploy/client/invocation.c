@@ -48,8 +48,9 @@ char *format(const char *fmt, ...)
 
 const struct syntax *read_synopsis(const char *synopsis)
 {
-	char *text =
-		format("%s [--json] [--jq EXPR] [--yes] [--dir DIR] [-h|--help]", synopsis);
+	char *text = format("%s [--json] [--json-fields LIST] [-q|--jq EXPR] [--debug] [--yes] "
+			    "[--dir DIR] [-h|--help]",
+			    synopsis);
 	char *colon = strchr(text, ':');
 
 	if (colon != NULL && colon[-1] == '[')

@@ -138,9 +138,6 @@ void reject_command(const char *first, const char *second)
 	for (char *comma = names; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (*names == '\0') {
-		if (equal(first, "completion"))
-			set_hint("The packages install the completion for bash and zsh. In a "
-				 "clone, it is in deploy/host/command.");
 		if ((similar = closest_word(next_words(NULL), first)) != NULL)
 			set_hint(format("Did you mean `packhouse %s`?", similar));
 		fail("there is no command %s (`packhouse help` lists the commands)", first);

@@ -17,14 +17,12 @@ static void check_arguments(const struct syntax *s)
 
 	if (error != NULL && invocation.args.suggestion != NULL)
 		set_hint(format("Did you mean %s?", invocation.args.suggestion));
+	else if (error != NULL && option("--json") != NULL &&
+		 invocation.args.operand_count > s->operand_count)
+		set_hint("To select fields, use --json-fields LIST.");
 	if (error != NULL)
 		usage_error("%s", error);
-	if (option("--jq") == NULL)
-		return;
-	filter_compile(option("--jq"));
-	/* --jq implies --json. syntax_parse() leaves room for one more option. */
-	invocation.args.options[invocation.args.option_count++] =
-		(struct given_option){"--json", "yes"};
+	filter_compile();
 }
 
 /* Removes the tag or digest from *reference and returns it, or NULL if it has neither. */

@@ -1,17 +1,14 @@
-/* Tables, results and confirmation prompts. */
+/* Values, results and confirmation prompts. */
 #include "deploy/client/output.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "deploy/client/filter.h"
 #include "proto/base/utf8.h"
 
 #define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
-#define COLUMN_GAP	    2
-#define DATE_WIDTH	    10
 
 const char *as_member_role(const json_t *role)
 {
@@ -160,117 +157,9 @@ void print_line(const char *fmt, ...)
 	va_end(args);
 }
 
-static const char *cell_text(const json_t *row, const struct column *column)
+const char *cell_text(const json_t *row, const struct column *column)
 {
 	return (column->text != NULL ? column->text : as_text)(member(row, column->path));
-}
-
-static size_t table_width(const size_t *widths, size_t count)
-{
-	size_t total = 0;
-
-	for (size_t i = 0; i < count; i++)
-		total += widths[i] > 0 ? widths[i] + (total > 0 ? COLUMN_GAP : 0) : 0;
-	return total;
-}
-
-/* If the table is too wide for the terminal, omits its empty columns and narrows the widest. */
-static void fit_columns(const char **cells, size_t lines, size_t *widths, size_t count)
-{
-	struct winsize window = {0};
-
-	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col == 0 ||
-	    table_width(widths, count) <= window.ws_col)
-		return;
-	for (size_t i = 0; i < count; i++) {
-		bool is_empty = lines > 1;
-
-		for (size_t line = 1; line < lines; line++)
-			is_empty &= *cells[line * count + i] == '\0';
-		if (is_empty)
-			cells[i] = "";
-		if (is_empty || widths[i] > window.ws_col)
-			widths[i] = is_empty ? 0 : window.ws_col;
-	}
-	while (table_width(widths, count) > window.ws_col) {
-		size_t *widest = widths;
-
-		for (size_t i = 1; i < count; i++)
-			if (widths[i] > *widest)
-				widest = &widths[i];
-		if (*widest <= DATE_WIDTH)
-			return;
-		/* A time or a short digest that must wrap is split in the middle. */
-		*widest = *widest > 2 * DATE_WIDTH ? *widest - 1 : DATE_WIDTH;
-	}
-}
-
-/* Removes and returns at most `width` characters, up to a space or a comma if possible. */
-static const char *take_line(const char **text, size_t width)
-{
-	const char *start = *text, *end = start, *separator = NULL;
-
-	for (; *end != '\0' && width > 0; width--) {
-		if (*end == ' ' || *end == ',')
-			separator = end;
-		do
-			end++;
-		while ((*end & 0xc0) == 0x80);
-	}
-	*text = end;
-	if (*end == '\0')
-		return start;
-	if (*end != ' ' && separator != NULL)
-		end = separator + (*separator == ',');
-	*text = end + (*end == ' ');
-	return arena_memdup(invocation.arena, start, (size_t)(end - start));
-}
-
-/* A cell that is wider than its column continues on the next lines, so nothing is hidden. */
-static void print_row(const char **cells, const size_t *widths, size_t count)
-{
-	for (bool more = true; more; putchar('\n')) {
-		/* Printed only before text, so that no line ends with spaces. */
-		size_t padding = 0;
-
-		more = false;
-		for (size_t i = 0; i < count; i++) {
-			const char *text = take_line(&cells[i], widths[i]);
-
-			if (*text != '\0') {
-				printf("%*s%s", (int)padding, "", text);
-				padding = 0;
-			}
-			if (widths[i] > 0)
-				padding += widths[i] + COLUMN_GAP - utf8_count(text);
-			more |= *cells[i] != '\0';
-		}
-	}
-}
-
-void print_table(const json_t *rows, const struct column *columns)
-{
-	size_t count = 0, lines = json_array_size(rows) + 1, *widths;
-	const char **cells;
-
-	while (columns[count].heading != NULL)
-		count++;
-	widths = arena_alloc(invocation.arena, count * sizeof(*widths));
-	cells = arena_alloc(invocation.arena, lines * count * sizeof(*cells));
-	for (size_t line = 0; line < lines; line++) {
-		for (size_t i = 0; i < count; i++) {
-			const char *text = line == 0 ? columns[i].heading
-						     : cell_text(json_array_get(rows, line - 1),
-								 &columns[i]);
-
-			cells[line * count + i] = text = escaped(text);
-			if (utf8_count(text) > widths[i])
-				widths[i] = utf8_count(text);
-		}
-	}
-	fit_columns(cells, lines, widths, count);
-	for (size_t line = 0; line < lines; line++)
-		print_row(&cells[line * count], widths, count);
 }
 
 void flush_output(void)
@@ -304,7 +193,7 @@ void print_document(const json_t *document)
 		print_json(document);
 		return;
 	}
-	text = json_dumps(document, JSON_INDENT(2));
+	text = json_dumps(document, JSON_INDENT(2) | JSON_REAL_PRECISION(15));
 	if (text == NULL)
 		fail("the registry's response is not a JSON document");
 	print_text((struct slice){text, strlen(text)});

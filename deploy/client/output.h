@@ -37,6 +37,7 @@ const char *as_account_state(const json_t *user);
 const char *as_json(const json_t *value);
 /* as_text() of a member. */
 const char *text_at(const json_t *json, const char *path);
+const char *cell_text(const json_t *row, const struct column *column);
 /* "1 image", "2 images" */
 const char *counted(size_t count, const char *noun);
 

@@ -44,6 +44,10 @@
 	"--scope what the token allows, such as read:packages (default: write:packages)\n" \
 	"--note what the token is for\n"                                                   \
 	"--days the token expires after N days\n"
+#define ISSUER_OPTIONS                                                                 \
+	"--audience the audience that the provider's tokens must have\n"               \
+	"--rules a JSON file with the list of rules for CI jobs and pods, or `none`\n" \
+	"--keys a JSON Web Key Set, or `none` to fetch the keys from the provider\n"
 #define LIMIT_OPTIONS                                                      \
 	"--max-sign-in-age how long access lasts after a single sign-on\n" \
 	"--max-token-lifetime the longest lifetime of a personal token\n"
@@ -70,7 +74,7 @@ const struct command command_table[] = {
 	 "$ whoami"},
 
 	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort FIGURE] [--deleted] "
-	 "[--limit COUNT]",
+	 "[-L|--limit COUNT]",
 	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
 	 "can be restored",
 	 package_list,
@@ -112,7 +116,7 @@ const struct command command_table[] = {
 	 "restores the most recently deleted package of that name", package_restore,
 	 "$ package restore acme/web"},
 
-	{"version list OWNER/NAME [--untagged] [--deleted] [--limit COUNT]",
+	{"version list OWNER/NAME [--untagged] [--deleted] [-L|--limit COUNT]",
 	 "lists the versions of a package, newest first; --deleted lists those that can be "
 	 "restored",
 	 version_list,
@@ -142,8 +146,8 @@ const struct command command_table[] = {
 	{"version restore OWNER/NAME:VERSION", "restores a deleted version and its tags",
 	 version_restore, "$ version restore acme/web:1.0"},
 
-	{"tag list OWNER/NAME [--search TEXT] [--limit COUNT]", "lists the tags of a package",
-	 tag_list,
+	{"tag list OWNER/NAME [--search TEXT] [-L|--limit COUNT]",
+	 "lists the tags of a package", tag_list,
 	 "--search only tags that contain TEXT\n"
 	 "$ tag list acme/web --jq '.[].name'"},
 	{"tag history OWNER/NAME:TAG",
@@ -276,9 +280,17 @@ const struct command command_table[] = {
 	 "--event an event to deliver (default: package)\n"
 	 "--secret-file the secret that signs each delivery, or `-` to be asked for it\n"
 	 "$ webhook add acme https://ci.example.org/hook --secret-file -"},
+	{"webhook set TARGET ID [--url URL] [--event EVENT]… [--secret-file FILE] "
+	 "[--active STATE]",
+	 "changes the given settings of a webhook", webhook_set,
+	 "--url the address that receives the deliveries\n"
+	 "--event an event to deliver; these replace the current events\n"
+	 "--secret-file a file with the new secret, `-` to be asked for it, or `none`\n"
+	 "--active on or off\n"
+	 "$ webhook set acme 3 --active off"},
 	{"webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping,
 	 "$ webhook ping acme 3"},
-	{"webhook deliveries TARGET ID [--limit COUNT]",
+	{"webhook deliveries TARGET ID [-L|--limit COUNT]",
 	 "lists a webhook's deliveries, newest first", webhook_deliveries,
 	 "$ webhook deliveries acme 3 --limit 5"},
 	{"webhook delete TARGET ID [--dry-run]", "deletes a webhook", webhook_remove,
@@ -331,7 +343,7 @@ const struct command command_table[] = {
 	 "--wait wait for the result, and fail if a package fails\n"
 	 "--timeout how long to wait\n"
 	 "$ remote run acme 2 --wait"},
-	{"remote packages OWNER ID [--state STATE] [--limit COUNT]",
+	{"remote packages OWNER ID [--state STATE] [-L|--limit COUNT]",
 	 "lists the progress of a remote's packages; STATE is waiting, running, done or "
 	 "failing",
 	 remote_packages,
@@ -364,14 +376,14 @@ const struct command command_table[] = {
 	 "--timeout how long to wait (default 20m)\n"
 	 "$ image report acme/web:1.4 --wait"},
 	{"image vulnerabilities OWNER/NAME[:VERSION] [--severity WORD] [--fixable] "
-	 "[--limit COUNT]",
+	 "[-L|--limit COUNT]",
 	 "lists an image's vulnerabilities, most severe first; --severity sets the lowest "
 	 "severity to list",
 	 image_vulnerabilities,
 	 "--severity the lowest severity to list: low, medium, high or critical\n"
 	 "--fixable only vulnerabilities that an upgrade fixes\n"
 	 "$ image vulnerabilities acme/web:1.4 --severity high --fixable"},
-	{"image components OWNER/NAME[:VERSION] [--search TEXT] [--limit COUNT]",
+	{"image components OWNER/NAME[:VERSION] [--search TEXT] [-L|--limit COUNT]",
 	 "lists the software packages that are installed in an image", image_components,
 	 "--search only components whose name contains TEXT\n"
 	 "$ image components acme/web:1.4 --search ssl"},
@@ -380,7 +392,7 @@ const struct command command_table[] = {
 	{"image scan OWNER/NAME[:VERSION]", "queues a new scan of an image", image_scan,
 	 "$ image scan acme/web:1.4"},
 	{"compare OWNER/NAME:VERSION VERSION [--platform PLATFORM] [--no-files] "
-	 "[--limit COUNT]",
+	 "[-L|--limit COUNT]",
 	 "shows the vulnerabilities, components and files that differ between two versions",
 	 compare_versions,
 	 "--platform compare only this platform, such as linux/arm64\n"
@@ -472,6 +484,19 @@ const struct command command_table[] = {
 	 "--issuer select one of several clusters with this audience\n"
 	 "$ kubernetes delete production"},
 
+	{"issuer list", "lists the OpenID Connect providers", issuer_list, "$ issuer list"},
+	{"issuer show ID", "shows a provider with its rules", issuer_show, "$ issuer show 1"},
+	{"issuer add URL --audience TEXT [--rules FILE] [--keys FILE]",
+	 "registers an OpenID Connect provider", issuer_add,
+	 ISSUER_OPTIONS "$ issuer add https://id.example.org --audience packhouse"},
+	{"issuer set ID [--audience TEXT] [--rules FILE] [--keys FILE] [--enabled STATE]",
+	 "changes the given settings of a provider", issuer_set,
+	 ISSUER_OPTIONS "--enabled on or off\n"
+			"$ issuer set 1 --rules rules.json"},
+	{"issuer delete ID [--dry-run]",
+	 "deletes a provider, and revokes the tokens and sessions obtained through it",
+	 issuer_remove, "$ issuer delete 1"},
+
 	{"directory list", "lists the LDAP directories and the state of their sync",
 	 directory_list, "$ directory list"},
 	{"directory show ID", "shows a directory's settings and the result of its last sync",
@@ -534,6 +559,8 @@ const struct command command_table[] = {
 
 	{"robot list ORG", "lists the robots (service accounts) of an organization", robot_list,
 	 "$ robot list acme"},
+	{"robot show ORG/NAME", "shows a robot and its tokens, without secrets", robot_show,
+	 "$ robot show acme/deploy"},
 	{"robot add ORG/NAME [--description TEXT] [--create-packages]",
 	 "creates a robot with the username ORG+NAME; --create-packages allows it to push new "
 	 "packages",
@@ -576,7 +603,7 @@ const struct command command_table[] = {
 	 "lists the registry's problems, with a remedy for each; exits with 1 if one "
 	 "needs action",
 	 command_status, "$ status"},
-	{"audit list [ORG] [--search PHRASE] [--limit COUNT]",
+	{"audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
 	 "lists ORG's audit log, newest first; without ORG, lists your own (site "
 	 "administrators get the registry's log)",
 	 audit_list,
@@ -611,6 +638,8 @@ const struct command command_table[] = {
 	 "lists all users, or those whose username or name contains TEXT", user_list,
 	 "--state active, suspended, blocked, sign_in_due or not_verified\n"
 	 "$ user list ada"},
+	{"user show USERNAME", "shows a user's profile and state", user_show,
+	 "$ user show ada"},
 	{"user add USERNAME [--email ADDRESS] [--name NAME] [--admin]",
 	 "creates a user, and prints a one-time link for setting the password", user_add,
 	 "--email the user's email address\n"
@@ -646,6 +675,22 @@ const struct command command_table[] = {
 	 "creates an organization with the given user as its owner", org_add,
 	 "--owner the first owner\n"
 	 "$ org add acme --owner ada"},
+	{"org show ORG", "shows an organization's profile, and its settings to members",
+	 org_show, "$ org show acme"},
+	{"org set ORG [--name NAME] [--description TEXT] [--email ADDRESS] [--base-role ROLE] "
+	 "[--members-create STATE] [--allow-visibility WORD]… [--visibility WORD] "
+	 "[--inherit STATE] [--require-sso STATE]",
+	 "changes the given settings; STATE is on or off", org_set,
+	 "--name the display name\n"
+	 "--description the text on the organization's page\n"
+	 "--email the contact address\n"
+	 "--base-role the role of members on all repositories: none, read, write or admin\n"
+	 "--members-create whether members can create packages\n"
+	 "--allow-visibility a visibility that packages can have\n"
+	 "--visibility the visibility of new packages\n"
+	 "--inherit whether new packages inherit access from their repository\n"
+	 "--require-sso whether members must use single sign-on\n"
+	 "$ org set acme --description 'Our images' --members-create off"},
 	{"org members ORG", "lists the members of an organization and their roles", org_members,
 	 "$ org members acme"},
 	{"org join ORG USERNAME [--owner]",
@@ -682,6 +727,8 @@ const struct command command_table[] = {
 	 team_add,
 	 "--secret hide the team from other members of the organization\n"
 	 "$ team add acme/frontend"},
+	{"team show ORG/TEAM", "shows a team's name, visibility and size", team_show,
+	 "$ team show acme/frontend"},
 	{"team members ORG/TEAM", "lists the members of a team and their roles", team_members,
 	 "$ team members acme/frontend"},
 	{"team join ORG/TEAM USERNAME [--maintainer]",
@@ -807,6 +854,8 @@ const struct command command_table[] = {
 	 "--schema print the JSON Schema of the file format\n"
 	 "$ export acme"},
 
+	{"completion SHELL", "prints the completion script for bash or zsh", command_completion,
+	 "$ completion bash"},
 	{"api PATH [-X|--method METHOD] [-f|--raw-field KEY=TEXT]… [-F|--field KEY=VALUE]… "
 	 "[--data JSON] [--input FILE] [-H|--header HEADER]… [-i|--include] [--paginate]",
 	 "sends a REST API request and prints the response; the options are a subset of "

@@ -131,7 +131,7 @@ struct arguments syntax_parse(struct arena *a, const struct syntax *s, char *con
 
 	while (argv[count] != NULL)
 		count++;
-	args.options = arena_alloc(a, (count + 1) * sizeof(*args.options));
+	args.options = arena_alloc(a, (count + 2) * sizeof(*args.options));
 	args.operands = arena_alloc(a, (count + 1) * sizeof(*args.operands));
 	args.settings = arena_alloc(a, (count + 2) * sizeof(*args.settings));
 	args.setting_count = 1;

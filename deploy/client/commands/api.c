@@ -1,6 +1,7 @@
 /* `packhouse api`: sends any request to the REST API, with the options of `gh api`. */
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "deploy/client/filter.h"
 #include "deploy/client/handlers.h"
@@ -116,6 +117,17 @@ static void print_head(struct slice head)
 		print_line("%.*s", (int)strcspn(line, "\r"), line);
 }
 
+static void print_body(struct slice body)
+{
+	const json_t *document =
+		isatty(STDOUT_FILENO) ? owned(json_loadb(body.data, body.len, 0, NULL)) : NULL;
+
+	if (document != NULL)
+		print_document(document);
+	else
+		print_text(body);
+}
+
 void command_api(void)
 {
 	const char *path = relative_path(operand(0)), *body = option("--data"), *method;
@@ -145,7 +157,7 @@ void command_api(void)
 			print_head(r.head);
 		http_check(&r);
 		if (option("--jq") == NULL)
-			print_text(r.body);
+			print_body(r.body);
 		else if (r.body.len > 0)
 			filter_print(r.body.data);
 		count_page(&pages);

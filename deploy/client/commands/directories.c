@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
@@ -64,53 +65,27 @@ void directory_show(void)
 	print_lines("warning", member(directory, "sync.warnings"));
 }
 
-static json_t *read_settings(void)
-{
-	static const char *const options[][2] = {
-		{"--url", "url"},
-		{"--kind", "kind"},
-		{"--base-dn", "base_dn"},
-		{"--bind-dn", "bind_dn"},
-		{"--bind-password", "bind_password"},
-		{"--ca", "ca_certificate"},
-		{"--user-filter", "user_filter"},
-		{"--login-attribute", "login_attribute"},
-		{"--group-base-dn", "group_base_dn"},
-		{"--group-filter", "group_filter"},
-		{"--sync-interval", "sync_interval"},
-		{"--renewal-limit", "renewal_limit"},
-		{"--link-by-username", "link_by_username"},
-		{"--enabled", "enabled"},
-	};
-	json_t *body = pack("{}");
-
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-		const char *name = options[i][0], *field = options[i][1], *text = option(name);
-		json_t *value;
-
-		label_field(field, name);
-		if (text == NULL)
-			continue;
-		if (equal(field, "enabled") || equal(field, "link_by_username")) {
-			if (!equal(text, "on") && !equal(text, "off"))
-				usage_error("%s must be on or off", name);
-			value = json_boolean(equal(text, "on"));
-		} else if (equal(text, "none")) {
-			value = json_null();
-		} else if (equal(field, "bind_password")) {
-			value = pack("s", read_secret(text, "Password of the bind DN: "));
-		} else {
-			value = pack("s",
-				     equal(field, "ca_certificate") ? read_input(text) : text);
-		}
-		json_object_set(body, field, value);
-	}
-	return body;
-}
+static const struct option_field SETTINGS[] = {
+	{"--url", "url", FIELD_TEXT_OR_NONE},
+	{"--kind", "kind", FIELD_TEXT_OR_NONE},
+	{"--base-dn", "base_dn", FIELD_TEXT_OR_NONE},
+	{"--bind-dn", "bind_dn", FIELD_TEXT_OR_NONE},
+	{"--bind-password", "bind_password", FIELD_SECRET_OR_NONE},
+	{"--ca", "ca_certificate", FIELD_FILE_OR_NONE},
+	{"--user-filter", "user_filter", FIELD_TEXT_OR_NONE},
+	{"--login-attribute", "login_attribute", FIELD_TEXT_OR_NONE},
+	{"--group-base-dn", "group_base_dn", FIELD_TEXT_OR_NONE},
+	{"--group-filter", "group_filter", FIELD_TEXT_OR_NONE},
+	{"--sync-interval", "sync_interval", FIELD_TEXT_OR_NONE},
+	{"--renewal-limit", "renewal_limit", FIELD_TEXT_OR_NONE},
+	{"--link-by-username", "link_by_username", FIELD_SWITCH},
+	{"--enabled", "enabled", FIELD_SWITCH},
+	{0},
+};
 
 void directory_add(void)
 {
-	json_t *body = read_settings(), *directory;
+	json_t *body = fields_from_options(SETTINGS), *directory;
 
 	json_object_set(body, "url", pack("s", operand(0)));
 	label_field("url", "URL");
@@ -122,7 +97,7 @@ void directory_add(void)
 
 void directory_update(void)
 {
-	json_t *body = read_settings();
+	json_t *body = fields_from_options(SETTINGS);
 
 	if (json_object_size(body) == 0)
 		usage_error("give at least one setting to change");

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "deploy/client/credentials.h"
+#include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -22,6 +23,44 @@ void org_add(void)
 	show_result(request("POST", "admin/organizations",
 			    pack("{ss ss}", "login", operand(0), "admin", owner)),
 		    "created the organization %s with the owner %s", operand(0), owner);
+}
+
+static void show_organization(const json_t *org)
+{
+	show_fields(
+		org,
+		COLUMNS(COLUMN("Organization", "login"), COLUMN("Name", "name"),
+			COLUMN("Description", "description"), COLUMN("Email", "email"),
+			COLUMN("Created", "created_at"),
+			COLUMN("Base role", "default_repository_permission"),
+			COLUMN("Members create packages", "members_can_create_packages"),
+			COLUMN("Allowed visibilities", "package_visibilities"),
+			COLUMN("Default visibility", "default_package_visibility"),
+			COLUMN("Packages inherit access", "packages_inherit_access_default"),
+			COLUMN("Single sign-on required", "sso_required")));
+}
+
+void org_show(void)
+{
+	show_organization(get(org_path(operand(0))));
+}
+
+void org_set(void)
+{
+	static const struct option_field settings[] = {
+		{"--name", "name", FIELD_TEXT_OR_EMPTY},
+		{"--description", "description", FIELD_TEXT_OR_EMPTY},
+		{"--email", "email", FIELD_TEXT_OR_EMPTY},
+		{"--base-role", "default_repository_permission", FIELD_TEXT},
+		{"--members-create", "members_can_create_packages", FIELD_SWITCH},
+		{"--allow-visibility", "package_visibilities", FIELD_LIST_OR_NONE},
+		{"--visibility", "default_package_visibility", FIELD_TEXT},
+		{"--inherit", "packages_inherit_access_default", FIELD_SWITCH},
+		{"--require-sso", "sso_required", FIELD_SWITCH},
+		{0},
+	};
+
+	show_organization(request("PATCH", org_path(operand(0)), changed_fields(settings)));
 }
 
 static const char *role_with_source(const json_t *person)
@@ -158,6 +197,17 @@ void team_add(void)
 					  option("--secret") != NULL ? "secret" : "closed"));
 
 	show_result(team, "created the team %s/%s", name.owner, text_at(team, "slug"));
+}
+
+void team_show(void)
+{
+	show_fields(get(named_team()),
+		    COLUMNS(COLUMN("Team", "slug"), COLUMN("Name", "name"),
+			    COLUMN("Description", "description"),
+			    {"Visible to", "privacy", team_audience},
+			    COLUMN("Parent", "parent.slug"), COLUMN("Members", "members_count"),
+			    COLUMN("Repositories", "repos_count"),
+			    COLUMN("Created", "created_at")));
 }
 
 void team_members(void)

@@ -5,94 +5,37 @@
 
 #include "deploy/client/commands/mirrors.h"
 #include "deploy/client/credentials.h"
+#include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
-#include "proto/settings/rows.h"
 
 #define POLL_MIN_MS 100
 #define POLL_MAX_MS 5000
 
 /* The options of `remote add` and `remote set` that map to one field each. */
-static const struct {
-	const char *option, *field;
-	enum {
-		TEXT,
-		TEXT_OR_NONE,
-		LIST,
-		LIST_OR_NONE,
-		SIZE_OR_NONE,
-		FILE_OR_NONE,
-		SWITCH
-	} kind;
-} SETTINGS[] = {
-	{"--url", "url", TEXT},
-	{"--api-prefix", "api_prefix", TEXT_OR_NONE},
-	{"--auth", "auth", TEXT},
-	{"--token-url", "token_url", TEXT_OR_NONE},
-	{"--ca", "ca_certificate", FILE_OR_NONE},
-	{"--packages", "packages", LIST},
-	{"--tags", "tags", LIST},
-	{"--max-age", "max_age", TEXT},
-	{"--keep-days", "keep_days", TEXT_OR_NONE},
-	{"--max-size", "max_size", SIZE_OR_NONE},
-	{"--default-path", "default_path", TEXT_OR_NONE},
-	{"--prefetch", "prefetch", LIST_OR_NONE},
-	{"--team", "team", TEXT_OR_NONE},
-	{"--interval", "interval", TEXT},
-	{"--active", "active", SWITCH},
-	{"--prune", "prune", SWITCH},
-	{"--replace", "replace", SWITCH},
-	{"--share-private", "share_private", SWITCH},
-	{"--allow-private-network", "allow_private_network", SWITCH},
+static const struct option_field SETTINGS[] = {
+	{"--url", "url", FIELD_TEXT},
+	{"--api-prefix", "api_prefix", FIELD_TEXT_OR_NONE},
+	{"--auth", "auth", FIELD_TEXT},
+	{"--token-url", "token_url", FIELD_TEXT_OR_NONE},
+	{"--ca", "ca_certificate", FIELD_FILE_OR_NONE},
+	{"--packages", "packages", FIELD_LIST},
+	{"--tags", "tags", FIELD_LIST},
+	{"--max-age", "max_age", FIELD_TEXT},
+	{"--keep-days", "keep_days", FIELD_TEXT_OR_NONE},
+	{"--max-size", "max_size", FIELD_SIZE_OR_NONE},
+	{"--default-path", "default_path", FIELD_TEXT_OR_NONE},
+	{"--prefetch", "prefetch", FIELD_LIST_OR_NONE},
+	{"--team", "team", FIELD_TEXT_OR_NONE},
+	{"--interval", "interval", FIELD_TEXT},
+	{"--active", "active", FIELD_SWITCH},
+	{"--prune", "prune", FIELD_SWITCH},
+	{"--replace", "replace", FIELD_SWITCH},
+	{"--share-private", "share_private", FIELD_SWITCH},
+	{"--allow-private-network", "allow_private_network", FIELD_SWITCH},
+	{0},
 };
-
-/* Splits each value at commas and spaces, as the web UI does. */
-static json_t *split_values(const json_t *values)
-{
-	json_t *list = pack("[]"), *value;
-	size_t i;
-
-	json_array_foreach(values, i, value)
-		for (const char *text = json_string_value(value); *text != '\0';) {
-			size_t len = strcspn(text, ", ");
-
-			if (len > 0)
-				json_array_append(list, pack("s%", text, len));
-			text += len > 0 ? len : 1;
-		}
-	return list;
-}
-
-/* Returns NULL if the option was not given. */
-static json_t *setting_value(size_t i)
-{
-	const char *name = SETTINGS[i].option, *text = option(name);
-	int64_t size;
-
-	if (SETTINGS[i].kind == LIST_OR_NONE && equal(text, "none"))
-		return pack("[]");
-	if (SETTINGS[i].kind == LIST || SETTINGS[i].kind == LIST_OR_NONE) {
-		json_t *list = option_list(name);
-
-		return list == NULL || SETTINGS[i].kind == LIST ? list : split_values(list);
-	}
-	if (text == NULL)
-		return NULL;
-	if (SETTINGS[i].kind == SWITCH) {
-		/* `add` has switches, whose value is "yes". */
-		if (!equal(text, "yes") && !equal(text, "on") && !equal(text, "off"))
-			usage_error("%s %s: expected on or off", name, text);
-		return json_boolean(!equal(text, "off"));
-	}
-	if (SETTINGS[i].kind != TEXT && equal(text, "none"))
-		return json_null();
-	if (SETTINGS[i].kind != SIZE_OR_NONE)
-		return pack("s", SETTINGS[i].kind == FILE_OR_NONE ? read_input(text) : text);
-	if (setting_number_parse(SETTING_KIND_SIZE, text, &size) < 0)
-		usage_error("%s %s: expected a size such as 50G (50 GiB), or none", name, text);
-	return pack("I", (json_int_t)size);
-}
 
 /* The error does not repeat FILE, which may be a password that was given by mistake. */
 static void add_login(json_t *fields, const char *file)
@@ -116,15 +59,8 @@ static void add_login(json_t *fields, const char *file)
 
 json_t *remote_settings(void)
 {
-	json_t *fields = pack("{}");
+	json_t *fields = fields_from_options(SETTINGS);
 
-	for (size_t i = 0; i < sizeof(SETTINGS) / sizeof(SETTINGS[0]); i++) {
-		json_t *value = setting_value(i);
-
-		label_field(SETTINGS[i].field, SETTINGS[i].option);
-		if (value != NULL)
-			json_object_set(fields, SETTINGS[i].field, value);
-	}
 	label_field("username", "--login");
 	label_field("password", "--login");
 	if (option("--login") != NULL)

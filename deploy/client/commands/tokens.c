@@ -122,6 +122,25 @@ void robot_list(void)
 			  COLUMN("DESCRIPTION", "description")));
 }
 
+void robot_show(void)
+{
+	const char *path = robot_path(robot_name());
+	json_t *robot = get(path);
+
+	json_object_set(robot, "tokens", get_all(format("%s/tokens", path)));
+	show_fields(robot,
+		    COLUMNS(COLUMN("Username", "login"), COLUMN("Description", "description"),
+			    COLUMN("Creates packages", "may_create_packages"),
+			    COLUMN("Created", "created_at")));
+	if (option("--json") != NULL)
+		return;
+	putchar('\n');
+	print_table(member(robot, "tokens"),
+		    COLUMNS(COLUMN("TOKEN", "id"), COLUMN("NOTE", "note"),
+			    COLUMN("SCOPES", "scopes"),
+			    {"EXPIRES", "expires_at", as_time_or_never}));
+}
+
 void robot_add(void)
 {
 	struct full_name name = robot_name();

@@ -34,6 +34,14 @@ void user_list(void)
 				 COLUMN("EMAIL", "email"), {"STATE", "", user_state}));
 }
 
+void user_show(void)
+{
+	show_fields(find_user(operand(0)),
+		    COLUMNS(COLUMN("Username", "login"), COLUMN("Type", "type"),
+			    COLUMN("Name", "name"), COLUMN("Email", "email"),
+			    {"State", "", user_state}, COLUMN("Created", "created_at")));
+}
+
 /* Sends a request to PREFIX/USERNAME/SUFFIX. */
 static json_t *user_request(const char *method, const char *prefix, const char *suffix,
 			    const json_t *body)

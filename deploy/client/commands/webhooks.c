@@ -1,4 +1,5 @@
 /* `packhouse webhook`. */
+#include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -34,6 +35,35 @@ void webhook_add(void)
 		       pack("{sO* s{ss ss ss*}}", "events", option_list("--event"), "config",
 			    "url", operand(1), "content_type", "json", "secret", secret));
 	show_result(hook, "created the webhook %s of %s", text_at(hook, "id"), operand(0));
+}
+
+void webhook_set(void)
+{
+	static const struct option_field settings[] = {
+		{"--url", "url", FIELD_TEXT},
+		{"--secret-file", "secret", FIELD_SECRET_OR_NONE},
+		{"--event", "events", FIELD_LIST},
+		{"--active", "active", FIELD_SWITCH},
+		{0},
+	};
+	json_t *config = changed_fields(settings);
+	json_t *rest = pack("{sO* sO*}", "events", member(config, "events"), "active",
+			    member(config, "active"));
+	const char *path = hook_path();
+
+	if (equal(string_at(config, "secret"), ""))
+		fail("the secret in %s is empty", option("--secret-file"));
+	if (json_is_null(member(config, "secret")))
+		json_object_set(config, "secret", pack("s", ""));
+	json_object_del(config, "events");
+	json_object_del(config, "active");
+	/* Only this route keeps the omitted members of the configuration. */
+	if (json_object_size(config) > 0) {
+		request("PATCH", format("%s/config", path), config);
+		record_change("changed the URL or the secret");
+	}
+	show_result(json_object_size(rest) > 0 ? request("PATCH", path, rest) : get(path),
+		    "updated the webhook %s of %s", operand(1), operand(0));
 }
 
 void webhook_ping(void)

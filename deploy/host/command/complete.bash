@@ -6,7 +6,7 @@ _packhouse() {
 	local line=${COMP_LINE:0:COMP_POINT} words typed kept='' candidate
 	read -ra words <<<"$line"
 	[[ $line != *[[:space:]] ]] || words+=('')
-	typed=${words[-1]} COMPREPLY=()
+	typed=${words[${#words[@]} - 1]} COMPREPLY=() # the bash of macOS has no negative subscripts
 	[[ $typed != *:* || ${COMP_WORDBREAKS-:} != *:* ]] || kept=${typed%:*}:
 	while IFS= read -r candidate; do
 		[[ $candidate != "$typed"* ]] || COMPREPLY+=("${candidate#"$kept"}")

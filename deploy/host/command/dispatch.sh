@@ -37,10 +37,11 @@ find_client() {
 # and `host_syntax` to the synopses of all host commands.
 is_host_command() {
 	local operands=() word previous=
-	host_syntax="[--dir DIR] [--json] [--jq EXPR] [--yes] $(list_commands | cut -d '|' -f 1 | tr '\n' ' ')"
+	host_syntax="[--dir DIR] [--json] [--json-fields LIST] [-q EXPR] [--jq EXPR] [--yes] "
+	host_syntax+="$(list_commands | cut -d '|' -f 1 | tr '\n' ' ')"
 	for word; do
 		[[ $previous != --dir && $word != --dir=* ]] || client_dir=${word#--dir=}
-		[[ $word = -* || $previous = --* && $host_syntax = *"$previous "[[:upper:]]* ]] || operands+=("$word")
+		[[ $word = -* || $previous = -?* && $host_syntax = *"$previous "[[:upper:]]* ]] || operands+=("$word")
 		previous=$word
 	done
 	case ${operands[0]-} in
@@ -101,6 +102,7 @@ run_filtered() {
 	local arguments=() taken
 	while [ $# -gt 0 ] && [ "$1" != -- ]; do
 		taken=1
+		[ "$1" != -q ] || set -- --jq "${@:2}"
 		if [ "${1%%=*}" = --jq ]; then take_option '[--jq EXPR]' "${@:1:2}"; else arguments+=("$1"); fi
 		shift $taken
 	done

@@ -1,0 +1,162 @@
+/* Aligns the columns of print_table(), and fits them to the terminal. */
+#include <locale.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+#include <wchar.h>
+
+#include "deploy/client/output.h"
+#include "proto/base/utf8.h"
+
+#define COLUMN_GAP 2
+#define DATE_WIDTH 10
+#define FIRST_WIDE 0x2e80 /* the East Asian scripts begin here */
+
+/* The terminal columns of the first character of an escaped text. */
+static size_t char_width(const char *text)
+{
+	size_t len = utf8_length(text);
+	wchar_t code = *text & (0x7f >> len);
+	int width;
+
+	if (len <= 1)
+		return 1;
+	for (size_t i = 1; i < len; i++)
+		code = code << 6 | (text[i] & 0x3f);
+	width = wcwidth(code); /* fails in the container images, which have no locales */
+	return width >= 0 ? (size_t)width : 1 + (size_t)(code >= FIRST_WIDE);
+}
+
+static size_t text_width(const char *text)
+{
+	size_t width = 0;
+
+	for (; *text != '\0'; text += utf8_length(text))
+		width += char_width(text);
+	return width;
+}
+
+/* The parameters of the escape sequence that colors a cell, or NULL. */
+static const char *cell_color(const char *text, bool is_heading)
+{
+	if (is_heading)
+		return "1";
+	if (has_word("critical failed blocked suspended expired", text))
+		return "31";
+	return has_word("high warning", text) ? "33" : NULL;
+}
+
+static size_t table_width(const size_t *widths, size_t count)
+{
+	size_t total = 0;
+
+	for (size_t i = 0; i < count; i++)
+		total += widths[i] > 0 ? widths[i] + (total > 0 ? COLUMN_GAP : 0) : 0;
+	return total;
+}
+
+/* If the table is too wide for the terminal, omits its empty columns and narrows the widest. */
+static void fit_columns(const char **cells, size_t lines, size_t *widths, size_t count)
+{
+	struct winsize window = {0};
+
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col < 2 ||
+	    table_width(widths, count) <= window.ws_col)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		bool is_empty = lines > 1;
+
+		for (size_t line = 1; line < lines; line++)
+			is_empty &= *cells[line * count + i] == '\0';
+		if (is_empty)
+			cells[i] = "";
+		if (is_empty || widths[i] > window.ws_col)
+			widths[i] = is_empty ? 0 : window.ws_col;
+	}
+	while (table_width(widths, count) > window.ws_col) {
+		size_t *widest = widths;
+
+		for (size_t i = 1; i < count; i++)
+			if (widths[i] > *widest)
+				widest = &widths[i];
+		if (*widest <= DATE_WIDTH)
+			return;
+		/* A time or a short digest that must wrap is split in the middle. */
+		*widest = *widest > 2 * DATE_WIDTH ? *widest - 1 : DATE_WIDTH;
+	}
+}
+
+/* Removes and returns at most `width` columns, up to a space or a comma if possible. */
+static const char *take_line(const char **text, size_t width)
+{
+	const char *start = *text, *end = start, *separator = NULL;
+
+	for (; *end != '\0' && char_width(end) <= width; end += utf8_length(end)) {
+		if (*end == ' ' || *end == ',')
+			separator = end;
+		width -= char_width(end);
+	}
+	*text = end;
+	if (*end == '\0')
+		return start;
+	if (*end != ' ' && separator != NULL)
+		end = separator + (*separator == ',');
+	*text = end + (*end == ' ');
+	return arena_memdup(invocation.arena, start, (size_t)(end - start));
+}
+
+/* A cell that is wider than its column continues on the next lines, so nothing is hidden. */
+static void print_row(const char **cells, const size_t *widths, size_t count, bool colors,
+		      bool is_heading)
+{
+	for (bool more = true; more; putchar('\n')) {
+		/* Printed only before text, so that no line ends with spaces. */
+		size_t padding = 0;
+
+		more = false;
+		for (size_t i = 0; i < count; i++) {
+			const char *text = take_line(&cells[i], widths[i]);
+			const char *color = colors ? cell_color(text, is_heading) : NULL;
+
+			if (*text != '\0') {
+				printf("%*s%s", (int)padding, "",
+				       color != NULL ? format("\033[%sm%s\033[m", color, text)
+						     : text);
+				padding = 0;
+			}
+			if (widths[i] > 0)
+				padding += widths[i] + COLUMN_GAP - text_width(text);
+			more |= *cells[i] != '\0';
+		}
+	}
+}
+
+void print_table(const json_t *rows, const struct column *columns)
+{
+	size_t count = 0, lines = json_array_size(rows) + 1, *widths;
+	bool colors = isatty(STDOUT_FILENO) && environment("NO_COLOR") == NULL &&
+		      !equal(or_else(environment("TERM"), "dumb"), "dumb");
+	const char **cells;
+
+	/* The output is UTF-8 in every locale. macOS has only the second name. */
+	if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
+		setlocale(LC_CTYPE, "UTF-8");
+	while (columns[count].heading != NULL)
+		count++;
+	widths = arena_alloc(invocation.arena, count * sizeof(*widths));
+	cells = arena_alloc(invocation.arena, lines * count * sizeof(*cells));
+	for (size_t line = 0; line < lines; line++) {
+		for (size_t i = 0; i < count; i++) {
+			const char *text = line == 0 ? columns[i].heading
+						     : cell_text(json_array_get(rows, line - 1),
+								 &columns[i]);
+
+			cells[line * count + i] = text = escaped(text);
+			if (text_width(text) > widths[i])
+				widths[i] = text_width(text);
+		}
+	}
+	fit_columns(cells, lines, widths, count);
+	for (size_t line = 0; line < lines; line++)
+		print_row(&cells[line * count], widths, count, colors, line == 0);
+	setlocale(LC_CTYPE, "C");
+}

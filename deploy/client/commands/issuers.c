@@ -1,0 +1,98 @@
+/* `packhouse issuer`: the OpenID Connect providers of users, CI jobs and pods. */
+#include "deploy/client/fields.h"
+#include "deploy/client/handlers.h"
+#include "deploy/client/http.h"
+#include "deploy/client/output.h"
+
+#define ISSUERS "admin/issuers"
+
+static const struct option_field SETTINGS[] = {
+	{"--audience", "audience", FIELD_TEXT},
+	{"--rules", "rules", FIELD_JSON_FILE_OR_NONE},
+	{"--keys", "jwks", FIELD_JSON_FILE_OR_NONE},
+	{"--enabled", "enabled", FIELD_SWITCH},
+	{0},
+};
+
+static const char *issuer_path(void)
+{
+	return depends_on(format(ISSUERS "/%s", encoded(operand(0))),
+			  format("the issuer with the ID %s", operand(0)));
+}
+
+static const char *as_count(const json_t *list)
+{
+	return format("%zu", json_array_size(list));
+}
+
+static const char *as_key_source(const json_t *keys)
+{
+	return json_is_object(keys) ? "stored" : "fetched from the issuer";
+}
+
+/* The API takes an empty list instead of null. */
+static json_t *with_rule_list(json_t *body)
+{
+	if (json_is_null(member(body, "rules")))
+		json_object_set(body, "rules", pack("[]"));
+	return body;
+}
+
+void issuer_list(void)
+{
+	show_list(get_all(ISSUERS),
+		  COLUMNS(COLUMN("ID", "id"), COLUMN("ISSUER", "issuer"),
+			  COLUMN("AUDIENCE", "audience"), COLUMN("ENABLED", "enabled"),
+			  {"RULES", "rules", as_count}));
+}
+
+void issuer_show(void)
+{
+	json_t *issuer = get(issuer_path());
+	struct response r = http_send("GET", format("%s/sign-in", issuer_path()), NULL, NULL);
+
+	json_object_set(issuer, "sign_in", r.status == 404 ? json_null() : http_result(&r));
+	show_fields(issuer,
+		    COLUMNS(COLUMN("Issuer", "issuer"), COLUMN("Audience", "audience"),
+			    COLUMN("Enabled", "enabled"), {"Keys", "jwks", as_key_source},
+			    {"Rules", "rules", as_json},
+			    COLUMN("Sign-in client", "sign_in.client_id"),
+			    COLUMN("Redirect URI", "sign_in.callback_url")));
+}
+
+void issuer_add(void)
+{
+	json_t *body = with_rule_list(fields_from_options(SETTINGS)), *issuer;
+
+	json_object_set(body, "issuer", pack("s", operand(0)));
+	label_field("issuer", "URL");
+	issuer = request("POST", ISSUERS, body);
+	show_result(issuer, "added the issuer %s", text_at(issuer, "id"));
+}
+
+static void confirm_revocation(const char *action)
+{
+	const json_t *issuer = get(issuer_path());
+
+	confirm(issuer,
+		"The issuer %s will be %s, which revokes the tokens and sessions "
+		"that were obtained through it.",
+		text_at(issuer, "issuer"), action);
+}
+
+void issuer_set(void)
+{
+	json_t *body = with_rule_list(changed_fields(SETTINGS));
+
+	if (json_is_false(member(body, "enabled")))
+		confirm_revocation("disabled");
+	show_result(request("PATCH", issuer_path(), body), "updated the issuer %s", operand(0));
+}
+
+void issuer_remove(void)
+{
+	rehearse("DELETE", issuer_path(), NULL);
+	confirm_revocation("deleted");
+	show_result(request("DELETE", issuer_path(), NULL), "deleted the issuer %s",
+		    operand(0));
+}

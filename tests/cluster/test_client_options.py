@@ -1,0 +1,85 @@
+"""The client's output options, its completion, and the commands that show and change single objects."""
+
+import json
+import re
+import unicodedata
+
+from harness.client import logged_in_owner, new_shell, push  # noqa: F401
+from harness.run import run
+
+SHARES_CLUSTER = True
+
+
+def test_output_can_be_filtered_limited_and_traced(packhouse, owner):
+    for name in ("a", "b"):
+        push(owner, f"{owner.org}/{name}", "1")
+    packages = ("package", "list", owner.org)
+    assert packhouse(*packages, "-L", "1", "-q", "length") == "1\n"
+    assert packhouse(*packages, "--json-fields", "name, visibility", "-q", "sort[0]") == (
+        '{"name":"a","visibility":"private"}\n')
+    assert json.loads(packhouse("api", "user", "--json-fields", "login")) == {"login": owner.login}
+    assert re.search("no field nam; the fields are .*name", packhouse.error(*packages, "--json-fields", "nam"))
+    assert "--json-fields" in packhouse.error(*packages, "--json", "name")
+    assert re.fullmatch(r"debug: GET http\S+/user: 200, \d+ ms, request ID \S+\n",
+                        packhouse.attempt("api", "user", "--debug").stderr)
+
+
+def test_tables_align_wide_and_combining_characters(packhouse, owner):
+    for number, name in enumerate(("支付和退款组", "Cafe\u0301", "Сервис")):
+        packhouse("api", f"orgs/{owner.org}/teams", "-f", f"name=t{number} {name}")
+
+    def column_of_last_cell(line):
+        return sum(0 if unicodedata.combining(one) else 1 + (unicodedata.east_asian_width(one) == "W")
+                   for one in line[:line.rindex("  ")])
+
+    lines = packhouse("team", "list", owner.org).splitlines()[1:]
+    assert "支付和退款组" in lines[0] and len(set(map(column_of_last_cell, lines))) == 1, lines
+
+
+def test_completion_script_loads_and_offers_teams(packhouse, owner):
+    run("bash", "-ec", packhouse("completion", "bash") + "complete -p packhouse")
+    assert packhouse("completion", "zsh").startswith("#compdef packhouse")
+    assert "expected bash or zsh" in packhouse.error("completion", "fish")
+    packhouse("team", "add", f"{owner.org}/Core Team")
+    assert f"{owner.org}/core-team" in packhouse("complete", "team", "show", f"{owner.org}/c").split()
+    assert packhouse("complete", "access", "grant", f"{owner.org}/app", "read", "--team", "") == "core-team\n"
+
+
+def test_accounts_are_shown_and_changed(packhouse, owner):
+    packhouse("org", "set", owner.org, "--description", "镜像", "--members-create", "off", "--base-role", "none")
+    assert re.search(r"Description: +镜像\n.*Base role: +none\nMembers create packages: +no\n",
+                     packhouse("org", "show", owner.org), flags=re.S)
+    assert "镜像" not in packhouse("org", "set", owner.org, "--description", "")
+    assert "--base-role must be" in packhouse.error("org", "set", owner.org, "--base-role", "reed")
+    assert "at least one setting" in packhouse.error("org", "set", owner.org)
+    assert re.match(f"Username: +{owner.login}\n", packhouse("user", "show", owner.login))
+    packhouse("team", "add", f"{owner.org}/core")
+    assert re.search(r"Members: +\d", packhouse("team", "show", f"{owner.org}/core"))
+    packhouse("robot", "add", f"{owner.org}/deploy")
+    token = packhouse("robot", "token", f"{owner.org}/deploy", "--note", "cluster").strip()
+    shown = packhouse("robot", "show", f"{owner.org}/deploy")
+    assert re.search(r"cluster +\S*write:packages", shown) and token not in shown
+
+
+def test_webhook_keeps_the_settings_that_are_not_given(packhouse, owner):
+    hook = packhouse.json("webhook", "add", owner.org, "https://a.invalid/", "--secret-file", "-", stdin="secret")
+    change = ("webhook", "set", owner.org, hook["id"])
+    changed = packhouse.json(*change, "--url", "https://b.invalid/", "--active", "off")
+    assert (changed["active"], changed["events"]) == (False, hook["events"])
+    assert changed["config"] == {**hook["config"], "url": "https://b.invalid/"} and changed["config"]["secret"]
+    assert not packhouse.json(*change, "--secret-file", "none")["config"].get("secret")
+
+
+def test_issuers_are_managed(cluster, packhouse, owner):
+    packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    packhouse("robot", "add", f"{owner.org}/pods")
+    rules = json.dumps([{"match": {"sub": "pod"}, "robot": f"{owner.org}+pods"}])
+    issuer = packhouse.json("issuer", "add", "https://id.invalid", "--audience", "cli", "--rules", "-",
+                            stdin=rules)["id"]
+    assert f"{owner.org}+pods" in packhouse("issuer", "show", issuer)
+    assert "revokes the tokens" in packhouse.error("issuer", "set", issuer, "--enabled", "off")
+    packhouse("issuer", "set", issuer, "--enabled", "off", "--rules", "none", "--yes")
+    packhouse("issuer", "delete", issuer, "--dry-run")
+    assert re.search(rf"^{issuer} +https://id.invalid +cli +no +0$", packhouse("issuer", "list"), flags=re.M)
+    packhouse("issuer", "delete", issuer, "--yes")
+    assert "was not found" in packhouse.error("issuer", "show", issuer)
