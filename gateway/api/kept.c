@@ -21,8 +21,8 @@ int api_kept_set(struct request *rq, json_t *changes, json_t *kept)
 	if (text == NULL || strlen(text) <= KEPT_MAX)
 		return 0;
 	return reply_api_error(rq, 413,
-			       "The descriptive fields of this resource must not exceed "
-			       "%d bytes in total",
+			       "[too_large] The descriptive fields of this resource must not "
+			       "exceed %d bytes in total",
 			       KEPT_MAX);
 }
 

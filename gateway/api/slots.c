@@ -34,7 +34,8 @@ int await_api_slot(struct request *rq, struct api_slots *slots)
 		if (clock_now_ms() > end || await_sleep(POLL_MS) < 0) {
 			request_excuse(rq);
 			reply_header(rq, "Retry-After", "5");
-			return reply_api_error(rq, 503, "Too many concurrent %s; try again",
+			return reply_api_error(rq, 503,
+					       "[busy] Too many concurrent %s; try again",
 					       slots->what);
 		}
 	}

@@ -50,8 +50,10 @@ static int await_member(struct request *rq, const struct account *org, enum memb
 	if (role == MEMBERSHIP_NONE)
 		return reply_api_error(rq, 404, "Not Found");
 	if (role < needed)
-		return reply_api_error(rq, 403, "You must be an owner of the organization %s",
-				       org->login);
+		return reply_api_error(
+			rq, 403,
+			"[owner_required owner] You must be an owner of the organization %s",
+			org->login);
 	if (!auth_has_scopes(rq, scopes))
 		return auth_refuse_scopes(rq, scopes);
 	note_org(rq, org, role);
@@ -126,10 +128,9 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 	if (excludes_repository_token(rq, access))
 		return reply_api_error(rq, 403, "Resource not accessible by integration");
 	if (need == NEED_SITE_ADMIN && !auth_site_admin(rq))
-		return reply_api_error(
-			rq, 403,
-			"Must be a site administrator and use a token with the site_admin "
-			"scope");
+		return reply_api_error(rq, 403,
+				       "[site_admin_required] Must be a site administrator "
+				       "and use a token with the site_admin scope");
 	if (need == NEED_ORG_ADMIN)
 		return await_organization(rq, MEMBERSHIP_OWNER, route_scopes(access));
 	if (need == NEED_ORG_MEMBER)

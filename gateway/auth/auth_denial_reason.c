@@ -3,6 +3,7 @@
  * as an actual denial (auth_refusal.c).
  */
 #include "gateway/auth/auth_private.h"
+#include "gateway/request/reply.h"
 
 const char *auth_denial_reason(struct request *rq, enum action action)
 {
@@ -39,8 +40,10 @@ const char *auth_owner_denial_reason(struct request *rq, const char *organizatio
 	if (auth_site_admin(rq))
 		return NULL;
 	if (role != MEMBERSHIP_OWNER)
-		return arena_printf(rq->arena, "You must be an owner of the organization %s",
-				    organization);
+		return reply_message(
+			rq,
+			"[owner_required owner] You must be an owner of the organization %s",
+			organization);
 	if (!auth_has_scopes(rq, scopes))
 		return auth_missing_scopes(rq, scopes);
 	return restriction == RESTRICTION_NONE ? NULL : auth_restriction_words(restriction);

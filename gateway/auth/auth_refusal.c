@@ -151,7 +151,8 @@ int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 	if (status != 0)
 		return status;
 	reply_challenge_basic(rq);
-	return reply_api_error(rq, 401, "Bad credentials: %s", auth_wrong_state(rq, state));
+	return reply_api_error(rq, 401, "[sign_in_expired] Bad credentials: %s",
+			       auth_wrong_state(rq, state));
 }
 
 /* After a 401, containerd sends a new token in addition to the header from its hosts.toml. */
@@ -191,8 +192,10 @@ const char *auth_missing_role(struct request *rq, enum action action, bool for_r
 	if (for_repository)
 		who = "a package admin can grant it to this token's repository in the "
 		      "package's settings (Manage Actions access)";
-	return arena_printf(rq->arena, "you need the %s role on the package %s: %s", role,
-			    rq->repo.full, who);
+	return reply_message(rq,
+			     "[package_role_required role package] you need the %s role on "
+			     "the package %s: %s",
+			     role, rq->repo.full, who);
 }
 
 /* For RESTRICTION_SIGN_IN and RESTRICTION_LIFETIME. */
@@ -207,11 +210,10 @@ static const char *time_limit_words(struct request *rq, enum token_restriction r
 			"%s limits the lifetime of personal tokens, and this one is too "
 			"old: create a new token at %s/settings/tokens",
 			organization, base);
-	return arena_printf(
-		rq->arena,
-		"%s requires a recent single sign-on: sign in at %s/orgs/%s/sso and try "
-		"again with the same token",
-		organization, base, organization);
+	return reply_message(rq,
+			     "[sso_expired organization] %s requires a recent single sign-on: "
+			     "sign in at %s/orgs/%s/sso and try again with the same token",
+			     organization, base, organization);
 }
 
 /*
@@ -321,6 +323,8 @@ int auth_refuse_restricted(struct request *rq, enum token_restriction restrictio
 	if (restriction == RESTRICTION_SSO || restriction == RESTRICTION_SIGN_IN)
 		reply_header(rq, "X-GitHub-SSO", "required; url=%s/orgs/%s/sso",
 			     request_base_url(rq), organization);
+	if (restriction == RESTRICTION_SSO)
+		reply_constant(rq, "[sso_required] ");
 	return reply_api_error(rq, 403, "%s",
 			       restriction > RESTRICTION_SSO
 				       ? time_limit_words(rq, restriction, organization)
@@ -389,10 +393,11 @@ int auth_refuse_package(struct request *rq, enum verdict verdict, const struct p
 
 const char *auth_cache_push_message(struct request *rq)
 {
-	return arena_printf(rq->arena,
-			    "%s is a pull-through cache and accepts no pushes or tag changes: "
-			    "push to its upstream registry or to another namespace",
-			    rq->repo.namespace);
+	return reply_message(rq,
+			     "[cache_read_only owner] %s is a pull-through cache and accepts "
+			     "no pushes or tag changes: push to its upstream registry or to "
+			     "another namespace",
+			     rq->repo.namespace);
 }
 
 int auth_refuse_cache_push(struct request *rq)

@@ -37,7 +37,9 @@ static int await_find(struct request *rq, struct repository *out)
 
 static int refuse_role(struct request *rq, enum repository_role needed)
 {
-	return reply_api_error(rq, 403, "You must have the %s role on the repository %s/%s",
+	return reply_api_error(rq, 403,
+			       "[repository_role_required role owner repository] You must "
+			       "have the %s role on the repository %s/%s",
 			       repository_role_name(needed), rq->repository->owner.login,
 			       rq->repository->name);
 }

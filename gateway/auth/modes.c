@@ -41,8 +41,10 @@ static const char *mode_words(struct request *rq, const struct registry_modes *m
 		what = "the registry is down for maintenance";
 		message = m->maintenance.message;
 	}
-	return arena_printf(rq->arena, "%s%s%s", what,
-			    message[0] != '\0' ? ": " : "; try again later", message);
+	return reply_message(rq,
+			     m->maintenance.on ? "[maintenance _ _ notice] %s%s%s"
+					       : "[read_only _ _ notice] %s%s%s",
+			     what, message[0] != '\0' ? ": " : "; try again later", message);
 }
 
 static int refuse_mode(struct request *rq, const struct registry_modes *m)
@@ -57,10 +59,10 @@ const char *auth_site_message(struct request *rq)
 {
 	const struct settings *s = rq->worker->set;
 
-	return arena_printf(
-		rq->arena,
-		"this is the read-only site %s: push, sign in and make changes at %s",
-		s->site_name, s->site_primary_url);
+	return reply_message(rq,
+			     "[read_only_site site url] this is the read-only site %s: push, "
+			     "sign in and make changes at %s",
+			     s->site_name, s->site_primary_url);
 }
 
 /* Clients retry after 503. Docker also retries a 403 that has no detail. */

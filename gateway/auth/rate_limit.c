@@ -155,7 +155,8 @@ int rate_limit(struct request *rq, int64_t account)
 	tell(rq, exhausted);
 	reply_header(rq, "Retry-After", "%lld", (long long)rate_seconds(s.retry_after_ms));
 	return reply_error_by_kind(
-		rq, TOOMANYREQUESTS, "too many requests: the limit for %s is %u per minute",
+		rq, TOOMANYREQUESTS,
+		"[rate_limited _ limit] too many requests: the limit for %s is %u per minute",
 		rq->subject != NULL ? "the workloads of one namespace" : whose, b.limit);
 }
 

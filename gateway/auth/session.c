@@ -166,7 +166,8 @@ int await_session_admit_form(struct request *rq)
 	int status = await_session_admit(rq);
 
 	if (status == 0 && !session_origin_allowed(rq))
-		return reply_api_error(rq, 403, "Cross-site request rejected");
+		return reply_api_error(rq, 403,
+				       "[cross_site_request] Cross-site request rejected");
 	return status;
 }
 

@@ -45,23 +45,25 @@ int oidc_accounts_check(struct arena *a, const json_t *creates, const char **fie
 	if (json_is_null(creates))
 		return 0;
 	*field = "creates";
-	*why = "must be null or an object with the fields match, login, name and email";
+	*why = "[creation_rule_invalid] must be null or an object with the fields match, "
+	       "login, name and email";
 	if (!keys_fine(creates))
 		return ERR_SYNTAX;
 	*field = "creates.match";
-	*why = "must map 1 to 16 claims to a string or a list of strings; "
+	*why = "[claims_invalid] must map 1 to 16 claims to a string or a list of strings; "
 	       "write numbers and booleans in quotes";
 	if (!oidc_match_valid(json_object_get(creates, "match")))
 		return ERR_SYNTAX;
-	*why = "login, name and email must be strings, in which {claim} stands for the "
-	       "value of a claim";
+	*why = "[creation_rule_invalid] login, name and email must be strings, in which "
+	       "{claim} stands for the value of a claim";
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		*field = arena_printf(a, "creates.%s", texts[i]);
 		if (!text_fine(creates, texts[i], i == 0))
 			return ERR_SYNTAX;
 	}
 	*field = "creates.login";
-	*why = "login must contain a {claim}, or every user would get the same username";
+	*why = "[creation_rule_invalid] login must contain a {claim}, or every user would "
+	       "get the same username";
 	login = strict_json_text(creates, "login");
 	return strchr(login, '{') != NULL ? 0 : ERR_SYNTAX;
 }

@@ -236,31 +236,33 @@ int oidc_rules_check(struct arena *a, const json_t *rules, const char **field, c
 	json_t *rule;
 
 	*field = "rules";
-	*why = arena_printf(a, "must be a list of at most %d rules", OIDC_RULES_MAX);
+	*why = arena_printf(a, "[issuer_rules_invalid] must be a list of at most %d rules",
+			    OIDC_RULES_MAX);
 	if (!json_is_array(rules) || json_array_size(rules) > OIDC_RULES_MAX)
 		return ERR_SYNTAX;
 	json_array_foreach(rules, i, rule) {
 		const char *packages = strict_json_text(rule, "packages"), *member = "";
 
 		if (!keys_fine(rule)) {
-			*why = "must be an object with the fields match, repository and "
-			       "packages, or with match and robot";
+			*why = "[issuer_rules_invalid] must be an object with the fields "
+			       "match, repository and packages, or with match and robot";
 		} else if (!oidc_match_valid(json_object_get(rule, "match"))) {
 			member = ".match";
-			*why = "must map 1 to 16 claims to a string or a list of strings; "
-			       "write numbers and booleans in quotes";
+			*why = "[claims_invalid] must map 1 to 16 claims to a string or a "
+			       "list of strings; write numbers and booleans in quotes";
 		} else if (json_object_get(rule, "robot") != NULL) {
 			if (short_text(json_object_get(rule, "robot")))
 				continue;
 			member = ".robot";
-			*why = "must be the username of a robot, ORG+NAME";
+			*why = "[robot_not_found] must be the username of a robot, ORG+NAME";
 		} else if (!template_fine(a, json_object_get(rule, "repository"))) {
 			member = ".repository";
-			*why = "must be OWNER/NAME, which may contain {claim}";
+			*why = "[repository_name_invalid] must be OWNER/NAME, which may "
+			       "contain {claim}";
 		} else if (packages == NULL ||
 			   (strcmp(packages, "read") != 0 && strcmp(packages, "write") != 0)) {
 			member = ".packages";
-			*why = "must be read or write";
+			*why = "[issuer_rules_invalid] must be read or write";
 		} else {
 			continue;
 		}

@@ -104,9 +104,10 @@ int await_api_json_scaled(struct request *rq, size_t scale, json_t **out)
 				       "Unsupported Media Type: send application/json");
 	rc = await_body_all(rq, scale * API_BODY_MAX, &body);
 	if (rc == ERR_LIMIT && api_params_too_large(rq) != NULL)
-		return reply_api_error(rq, 413, "%s", api_params_too_large(rq));
+		return reply_api_error(rq, 413, "[too_large] %s", api_params_too_large(rq));
 	if (rc == ERR_LIMIT)
-		return reply_api_error(rq, 413, "The request body must not exceed %zu bytes",
+		return reply_api_error(rq, 413,
+				       "[too_large] The request body must not exceed %zu bytes",
 				       scale * API_BODY_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the body");
@@ -234,12 +235,17 @@ int api_json_invalid(struct request *rq, const char *resource, const char *field
 				"Validation Failed");
 }
 
+static int reject_field(struct request *rq, const char *resource, const char *field,
+			const char *code, const char *words)
+{
+	return reply_api_errors(rq, 422, one_error(rq, resource, field, code, words),
+				"Validation Failed: %s: %s", field, words);
+}
+
 int api_json_refuse(struct request *rq, const char *resource, const char *field,
 		    const char *code, const char *words)
 {
-	words = reply_constant(rq, words);
-	return reply_api_errors(rq, 422, one_error(rq, resource, field, code, words),
-				"Validation Failed: %s: %s", field, words);
+	return reject_field(rq, resource, field, code, reply_constant(rq, words));
 }
 
 int api_json_wrong(struct request *rq, const char *resource, const char *field, const char *fmt,
@@ -251,7 +257,7 @@ int api_json_wrong(struct request *rq, const char *resource, const char *field, 
 	va_start(args, fmt);
 	words = reply_vmessage(rq, fmt, args);
 	va_end(args);
-	return api_json_refuse(rq, resource, field, "invalid", words);
+	return reject_field(rq, resource, field, "invalid", words);
 }
 
 const char *api_json_text(struct request *rq, const json_t *body, const char *resource,

@@ -108,17 +108,20 @@ int api_username_release(struct request *rq)
 		return reply_failure(rq, rc, "releasing a username");
 	refusal = row_text(row, "refusal");
 	if (strcmp(refusal, "public") == 0)
-		return reply_api_error(
-			rq, 409,
-			"The username %s has served public packages, and clients may still "
-			"pull from it. Give the new user another username",
-			login);
-	if (strcmp(refusal, "active") == 0)
-		return reply_api_error(
-			rq, 409, "The user %s is active. Suspend or rename the user first",
-			login);
-	if (*refusal != '\0')
-		return reply_api_error(rq, 404, "No user has the current or former username %s",
+		return reply_api_error(rq, 409,
+				       "[username_served_packages login] The username %s has "
+				       "served public packages, and clients may still pull "
+				       "from it. Give the new user another username",
 				       login);
+	if (strcmp(refusal, "active") == 0)
+		return reply_api_error(rq, 409,
+				       "[user_active login] The user %s is active. Suspend "
+				       "or rename the user first",
+				       login);
+	if (*refusal != '\0')
+		return reply_api_error(
+			rq, 404,
+			"[user_not_found login] No user has the current or former username %s",
+			login);
 	return api_json_reply(rq, 200, json_pack("{s:s}", "login", row_text(row, "login")));
 }

@@ -45,8 +45,9 @@ static int await_set(struct request *rq, const struct account *user, enum member
 	rc = direct ? await_direct_role_set(rq->worker->metadb, &who, org, 0, user->id, role)
 		    : await_membership_set(rq->worker->metadb, &who.actor, org, user->id, role);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 403, "Cannot remove or demote the last owner of the organization");
+		return reply_api_error(rq, 403,
+				       "[last_owner] Cannot remove or demote the last owner "
+				       "of the organization");
 	return rc < 0 ? api_org_refused(rq, rc, "changing a membership") : 0;
 }
 
@@ -129,10 +130,13 @@ int api_outsider_put(struct request *rq)
 	rc = await_outside_collaborator_convert(rq->worker->metadb, &who, rq->org->account.id,
 						user.id);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 403, "Cannot convert the last owner to an outside collaborator");
+		return reply_api_error(rq, 403,
+				       "[last_owner] Cannot convert the last owner to an "
+				       "outside collaborator");
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 403, "%s is not a member of the %s organization.",
+		return reply_api_error(rq, 403,
+				       "[not_member login organization] %s is not a member "
+				       "of the %s organization.",
 				       user.login, rq->org->account.login);
 	return rc < 0 ? api_org_refused(rq, rc,
 					"converting a member to an outside collaborator")
@@ -151,12 +155,12 @@ int api_outsider_delete(struct request *rq)
 	rc = await_outside_collaborator_remove(rq->worker->metadb, &who, rq->org->account.id,
 					       user.id);
 	if (rc == ERR_CONFLICT)
-		return reply_api_errors(
-			rq, 422,
-			"[{\"resource\":\"OrganizationMembership\",\"field\":"
-			"\"username\",\"code\":\"invalid\"}]",
-			"You cannot specify an organization member to remove as "
-			"an outside collaborator.");
+		return reply_api_errors(rq, 422,
+					"[{\"resource\":\"OrganizationMembership\",\"field\":"
+					"\"username\",\"code\":\"invalid\"}]",
+					"[collaborator_is_member] You cannot specify an "
+					"organization member to remove as an outside "
+					"collaborator.");
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return api_org_refused(rq, rc, "removing an outside collaborator");
 	return reply(rq, 204);

@@ -72,9 +72,11 @@ static int await_add_image(struct comparison *c, enum diff_side side, int64_t id
 	layers = json_object_get(manifest, "layers");
 	if (json_object_get(manifest, "manifests") != NULL)
 		return api_json_wrong(c->rq, "Comparison", field,
-				      "is an index; compare the files of one of its images");
+				      "[version_is_index] is an index; compare the files of "
+				      "one of its images");
 	if (json_array_size(layers) > LAYERS_MAX)
-		return api_json_wrong(c->rq, "Comparison", field, "has more than %d layers",
+		return api_json_wrong(c->rq, "Comparison", field,
+				      "[too_many_layers limit] has more than %d layers",
 				      LAYERS_MAX);
 	json_array_foreach(layers, i, one) {
 		const char *digest = json_string_value(json_object_get(one, "digest"));

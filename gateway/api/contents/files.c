@@ -32,10 +32,12 @@ static int await_load_blob(struct request *rq, struct blob_info *out)
 		rc = await_blob_find(rq->worker->metadb, rq->arena, rq->package_id, &d, true,
 				     out);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Blob not found in this package.");
+		return reply_api_error(rq, 404,
+				       "[blob_not_found] Blob not found in this package.");
 	if (rc == 0 && out->lost)
-		return reply_api_error(
-			rq, 503, "The registry lost all replicas of this blob; push it again.");
+		return reply_api_error(rq, 503,
+				       "[blob_lost] The registry lost all replicas of this "
+				       "blob; push it again.");
 	return rc < 0 ? reply_failure(rq, rc, "looking up the blob") : 0;
 }
 
@@ -184,7 +186,8 @@ int api_layer_file(struct request *rq)
 	int rc, status = await_load_blob(rq, &blob);
 
 	if (status == 0 && strcmp(text, "0") != 0 && !request_param_number(rq, "index", &index))
-		status = reply_api_error(rq, 404, "File not found in this layer.");
+		status = reply_api_error(rq, 404,
+					 "[file_not_found] File not found in this layer.");
 	if (status == 0)
 		status = await_api_slot(rq, &readers);
 	if (status != 0)
@@ -196,6 +199,7 @@ int api_layer_file(struct request *rq)
 	if (rc < 0)
 		return reply_read_error(rq, r, rc, false);
 	if (rc == 0 || strcmp(e.type, "file") != 0)
-		return reply_api_error(rq, 404, "File not found in this layer.");
+		return reply_api_error(rq, 404,
+				       "[file_not_found] File not found in this layer.");
 	return await_send_entry(rq, r, &e);
 }

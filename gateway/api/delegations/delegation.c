@@ -59,8 +59,9 @@ int api_delegation_list(struct request *rq)
 	};
 	rc = await_delegation_list(rq->worker->metadb, rq->arena, &q, &found);
 	if (rc == ERR_NOT_FOUND)
-		return api_json_wrong(rq, RESOURCE, "creator",
-				      "must be the username of an existing account");
+		return api_json_wrong(
+			rq, RESOURCE, "creator",
+			"[user_unavailable] must be the username of an existing account");
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing delegations");
 	api_page_link(rq, &page, found.total);
@@ -112,21 +113,22 @@ static int await_change_delegations(struct request *rq, bool revoke)
 	rc = await_delegations_change(rq->worker->metadb, &who, of.account_id, ids, count,
 				      revoke);
 	if (rc == ERR_FIXED_TAG)
-		return reply_api_error(
-			rq, 403,
-			"An alias cannot be revoked while immutable tags can be pulled through "
-			"it. First remove the fixed_tags pattern that makes them immutable. "
-			"Nothing was changed");
+		return reply_api_error(rq, 403,
+				       "[alias_immutable] An alias cannot be revoked while "
+				       "immutable tags can be pulled through it. First "
+				       "remove the fixed_tags pattern that makes them "
+				       "immutable. Nothing was changed");
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403,
-				       "Only an owner of the account can take over a push "
-				       "rule. Nothing was changed");
+				       "[push_rule_owner_required] Only an owner of the "
+				       "account can take over a push rule. Nothing was "
+				       "changed");
 	if (rc < 0)
 		return reply_failure(rq, rc, "changing delegations");
 	if (rc > 0)
 		return api_json_wrong(rq, RESOURCE, "ids",
-				      "%s is not in this list of delegations, or has expired; "
-				      "nothing was changed",
+				      "[delegation_not_found id] %s is not in this list of "
+				      "delegations, or has expired; nothing was changed",
 				      ids[rc - 1]);
 	return reply(rq, 204);
 }

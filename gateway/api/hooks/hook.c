@@ -120,7 +120,7 @@ static int reject_config(struct request *rq, const char *path, const char *name,
 			 const char *why)
 {
 	return api_json_wrong(rq, "Hook", arena_printf(rq->arena, "%s%s", path, name), "%s",
-			      why);
+			      reply_constant(rq, why));
 }
 
 static bool is_one(const json_t *value)
@@ -143,8 +143,8 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		s->secret = NULL; /* the mask from a response was sent back */
 	if (s->secret != NULL && !secret_valid(s->secret))
 		return reject_config(rq, path, "secret",
-				     "must be one line of at most 255 bytes, without control "
-				     "characters");
+				     "[hook_secret_invalid] must be one line of at most 255 "
+				     "bytes, without control characters");
 	if (url != NULL)
 		json_object_set(to, "url", url);
 	if (json_object_get(config, "url_name") != NULL)
@@ -158,8 +158,9 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 				    json_string(is_one(insecure) ? "1" : "0"));
 	if (!url_valid(json_string_value(json_object_get(to, "url"))))
 		return reject_config(rq, path, "url",
-				     "must be a URL such as https://example.org/path, "
-				     "without a user name or fragment");
+				     "[hook_url_invalid] must be a URL such as "
+				     "https://example.org/path, without a user name or "
+				     "fragment");
 	return 0;
 }
 
@@ -189,8 +190,8 @@ static int find_event(const json_t *events, const char *word)
 static int reject_events(struct request *rq, const char *field)
 {
 	return api_json_wrong(rq, "Hook", field,
-			      "must contain only package, registry_package, package_change, "
-			      "quota, vulnerability or *");
+			      "[hook_events_invalid] must contain only package, "
+			      "registry_package, package_change, quota, vulnerability or *");
 }
 
 /* Adds or removes the events that are listed in a field of the body. */
@@ -233,8 +234,8 @@ static int read_events(struct request *rq, const json_t *body, json_t *events)
 		status = edit_events(rq, body, "remove_events", false, events);
 	if (status == 0 && json_array_size(events) == 0)
 		return api_json_wrong(rq, "Hook", "remove_events",
-				      "must leave at least one event; to stop deliveries, set "
-				      "active to false");
+				      "[hook_events_invalid] must leave at least one event; "
+				      "to stop deliveries, set active to false");
 	return status;
 }
 
@@ -251,11 +252,11 @@ static int await_store_hook(struct request *rq, struct subject *s)
 	rc = await_hook_set(rq->worker->metadb, rq->arena, &who, &s->at, s->hook, s->secret,
 			    &s->id);
 	if (rc == ERR_CONFLICT)
-		return api_json_refuse(
-			rq, "Hook", "url", "custom",
-			"the webhook limit is reached: an account or package can have 20 "
-			"webhooks, and an account and its packages can have 200 in total. "
-			"Delete a webhook first");
+		return api_json_refuse(rq, "Hook", "url", "custom",
+				       "[hook_limit] the webhook limit is reached: an "
+				       "account or package can have 20 webhooks, and an "
+				       "account and its packages can have 200 in total. "
+				       "Delete a webhook first");
 	if (rc == 0)
 		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->id, s->base,
 				    &s->hook);
@@ -386,10 +387,10 @@ static int await_find_enabled_hook(struct request *rq, struct subject *s)
 
 	if (status != 0 || !row_bool(s->hook, "disabled"))
 		return status;
-	return reply_api_error(
-		rq, 403,
-		"The webhook is disabled because its creator lost access. Check its "
-		"URL, then set active to true to take it over");
+	return reply_api_error(rq, 403,
+			       "[hook_disabled] The webhook is disabled because its creator "
+			       "lost access. Check its URL, then set active to true to take "
+			       "it over");
 }
 
 int api_hook_ping(struct request *rq)
@@ -401,9 +402,9 @@ int api_hook_ping(struct request *rq)
 		return status;
 	if (!has_ping(&s))
 		return api_json_refuse(rq, "Hook", "format", "custom",
-				       "the Harbor format has no ping event, and receivers "
-				       "reject unknown events; to test the webhook, push an "
-				       "image or redeliver an event");
+				       "[hook_has_no_ping] the Harbor format has no ping "
+				       "event, and receivers reject unknown events; to test "
+				       "the webhook, push an image or redeliver an event");
 	rc = await_send_ping(rq, &s);
 	return rc < 0 ? reply_failure(rq, rc, "sending a ping to a webhook") : reply(rq, 204);
 }

@@ -84,10 +84,10 @@ static int await_restore(struct request *rq, const struct account *owner)
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409,
-			"Cannot restore the package because another package uses its name. "
-			"Delete or rename that package first.");
+		return reply_api_error(rq, 409,
+				       "[restore_name_taken] Cannot restore the package "
+				       "because another package uses its name. Delete or "
+				       "rename that package first.");
 	if (rc == ERR_DENIED)
 		return settings_refuse_quota(rq, "package", owner->login);
 	return rc < 0 ? reply_failure(rq, rc, "restoring the package") : reply(rq, 204);

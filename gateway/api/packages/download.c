@@ -38,12 +38,12 @@ int await_api_popular_stays(struct request *rq, const int64_t *version, size_t v
 
 const char *api_popular_words(struct request *rq, bool versions)
 {
-	return arena_printf(rq->arena,
-			    "Publicly visible %s with more than %d downloads cannot be "
-			    "deleted. An owner of %s can override this with the parameter "
-			    "popular=true.",
-			    versions ? "package versions" : "packages that have a version",
-			    DOWNLOADS_POPULAR, rq->repo.namespace);
+	return reply_message(rq,
+			     "[popular_package _ limit owner] Publicly visible %s with more "
+			     "than %d downloads cannot be deleted. An owner of %s can "
+			     "override this with the parameter popular=true.",
+			     versions ? "package versions" : "packages that have a version",
+			     DOWNLOADS_POPULAR, rq->repo.namespace);
 }
 
 int await_api_popular(struct request *rq, const int64_t *version, size_t versions)

@@ -49,11 +49,11 @@ static int await_person(struct request *rq, const char *login)
 	int rc;
 
 	if (!others && strcmp(login, rq->caller->login) != 0)
-		return reply_api_error(
-			rq, 403,
-			"Checking the access of another user or token requires the admin "
-			"role on the package and the write:packages scope. A package admin "
-			"can grant the role.");
+		return reply_api_error(rq, 403,
+				       "[package_admin_required] Checking the access of "
+				       "another user or token requires the admin role on the "
+				       "package and the write:packages scope. A package "
+				       "admin can grant the role.");
 	rc = await_explain_person(rq->worker->metadb, rq->arena, rq->package_id, login,
 				  api_package_viewer(rq), &e);
 	if (rc == ERR_NOT_FOUND)

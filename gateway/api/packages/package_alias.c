@@ -23,11 +23,11 @@ static int await_alias_end(struct request *rq, int64_t namespace_id, int64_t pac
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_FIXED_TAG)
-		return reply_api_error(
-			rq, 403,
-			"This alias cannot be removed because immutable tags can be pulled "
-			"through it. First remove the fixed_tags pattern that makes them "
-			"immutable.");
+		return reply_api_error(rq, 403,
+				       "[alias_immutable] This alias cannot be removed "
+				       "because immutable tags can be pulled through it. "
+				       "First remove the fixed_tags pattern that makes them "
+				       "immutable.");
 	return rc < 0 ? reply_failure(rq, rc, "removing a package alias") : reply(rq, 204);
 }
 

@@ -26,10 +26,10 @@ int api_package_delete(struct request *rq)
 
 const char *api_purge_words(struct request *rq, const char *owner)
 {
-	return arena_printf(rq->arena,
-			    "Only owners of %s can permanently delete packages and "
-			    "versions. Workflow tokens cannot do this.",
-			    owner);
+	return reply_message(rq,
+			     "[purge_owner_required owner] Only owners of %s can permanently "
+			     "delete packages and versions. Workflow tokens cannot do this.",
+			     owner);
 }
 
 int api_refuse_purge(struct request *rq, const char *owner)
@@ -91,11 +91,11 @@ int api_package_restore(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409,
-			"Cannot restore the package because another package uses the name "
-			"%s. Delete or rename that package first.",
-			rq->repo.full);
+		return reply_api_error(rq, 409,
+				       "[restore_name_taken] Cannot restore the package "
+				       "because another package uses the name %s. Delete or "
+				       "rename that package first.",
+				       rq->repo.full);
 	if (rc == ERR_DENIED)
 		return settings_refuse_quota(rq, "package", rq->repo.namespace);
 	return rc < 0 ? reply_failure(rq, rc, "restoring the package") : reply(rq, 204);

@@ -88,8 +88,9 @@ int api_package_readme_get(struct request *rq)
 
 static int reply_readme_changed(struct request *rq)
 {
-	return reply_api_error(rq, 409,
-			       "The README has changed: its sha differs from base_sha.");
+	return reply_api_error(
+		rq, 409,
+		"[edit_conflict] The README has changed: its sha differs from base_sha.");
 }
 
 /* Loads the text that `base_sha` identifies, if the body has that field. Returns 0, or the

@@ -69,20 +69,25 @@ static int refuse(struct request *rq, enum package_role_result why, const struct
 		  const struct package_role *role)
 {
 	if (why == PACKAGE_ROLE_DENIED)
-		return reply_api_error(rq, 403, "You must be an owner of the organization %s",
-				       org->login);
+		return reply_api_error(
+			rq, 403,
+			"[owner_required owner] You must be an owner of the organization %s",
+			org->login);
 	if (why == PACKAGE_ROLE_TOO_MANY)
 		return api_json_wrong(rq, RESOURCE, "role",
-				      "cannot be added: an organization can have at most %d "
-				      "package roles. Delete some, or combine them with wider "
-				      "patterns or parent teams",
+				      "[package_role_limit limit] cannot be added: an "
+				      "organization can have at most %d package roles. "
+				      "Delete some, or combine them with wider patterns or "
+				      "parent teams",
 				      PACKAGE_ROLES_MAX);
 	if (role->team != NULL)
-		return api_json_wrong(rq, RESOURCE, "team", "must be the slug of a team of %s",
+		return api_json_wrong(rq, RESOURCE, "team",
+				      "[team_not_found] must be the slug of a team of %s",
 				      org->login);
-	return api_json_wrong(rq, RESOURCE, "robot",
-			      "must be the username of an existing robot, such as %s+ci",
-			      org->login);
+	return api_json_wrong(
+		rq, RESOURCE, "robot",
+		"[robot_not_found] must be the username of an existing robot, such as %s+ci",
+		org->login);
 }
 
 int api_package_role_set(struct request *rq)

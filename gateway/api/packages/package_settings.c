@@ -48,8 +48,10 @@ static int read_repository(struct request *rq, const json_t *body, const char **
 	}
 	slash = strchr(full, '/');
 	if (slash == NULL || slash == full || slash[1] == '\0')
-		return api_json_wrong(rq, "Package", "repository",
-				      "must be OWNER/NAME, such as %s/app", rq->repo.namespace);
+		return api_json_wrong(
+			rq, "Package", "repository",
+			"[repository_name_invalid] must be OWNER/NAME, such as %s/app",
+			rq->repo.namespace);
 	*owner = arena_printf(rq->arena, "%.*s", (int)(slash - full), full);
 	*repo = slash + 1;
 	return 0;
@@ -86,10 +88,10 @@ int api_package_link_get(struct request *rq)
 static int await_link_end(struct request *rq, int rc, const struct settings_change *change)
 {
 	if (rc == SETTINGS_UNKNOWN)
-		return api_json_wrong(
-			rq, "Package", "repository",
-			"repository %s does not exist, or you do not have access to it",
-			change->subject);
+		return api_json_wrong(rq, "Package", "repository",
+				      "[repository_not_found repository] repository %s does "
+				      "not exist, or you do not have access to it",
+				      change->subject);
 	return await_settings_end(rq, rc, change);
 }
 
@@ -213,7 +215,8 @@ int api_package_transfer(struct request *rq)
 	rc = await_package_transfer(rq->worker->metadb, &who, rq->package_id, login);
 	if (rc == SETTINGS_UNKNOWN)
 		return api_json_wrong(rq, "Package", "new_owner",
-				      "must be the name of an existing user or organization");
+				      "[owner_not_found] must be the name of an existing "
+				      "user or organization");
 	status = await_settings_end(rq, rc, &change);
 	return status != 0 ? status : await_api_package_reply(rq);
 }

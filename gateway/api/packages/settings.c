@@ -26,43 +26,54 @@ const char *settings_words(struct request *rq, enum settings_refusal why,
 	switch (why) {
 	case SETTINGS_OUTSIDER:
 		if (strchr(c->subject, '+') != NULL)
-			return arena_printf(
-				rq->arena,
-				"Cannot grant access: only an owner of %s can give a "
-				"role to %s, a robot of another organization",
-				c->there, c->subject);
-		return arena_printf(rq->arena,
-				    "Cannot grant access: %s %s the "
-				    "organization %s, and the package is not public",
-				    c->subject,
-				    strchr(c->subject, '/') != NULL ? "does not belong to"
-								    : "is not a member of",
-				    c->there);
+			return reply_message(rq,
+					     "[foreign_robot organization login] Cannot grant "
+					     "access: only an owner of %s can give a role to "
+					     "%s, a robot of another organization",
+					     c->there, c->subject);
+		return reply_message(rq,
+				     "[grantee_not_member name _ organization] Cannot grant "
+				     "access: %s %s the organization %s, and the package is "
+				     "not public",
+				     c->subject,
+				     strchr(c->subject, '/') != NULL ? "does not belong to"
+								     : "is not a member of",
+				     c->there);
 	case SETTINGS_NO_TEAMS:
-		return "A team can have roles only on packages of its own organization";
+		return reply_constant(
+			rq, "[foreign_team] A team can have roles only on packages of its own "
+			    "organization");
 	case SETTINGS_ELSEWHERE:
-		return arena_printf(
-			rq->arena,
-			"The repository %s must belong to %s, the owner of the package",
-			c->subject, c->there);
+		return reply_message(rq,
+				     "[foreign_repository repository owner] The repository %s "
+				     "must belong to %s, the owner of the package",
+				     c->subject, c->there);
 	case SETTINGS_POLICY:
-		return arena_printf(
-			rq->arena,
-			"The organization %s does not allow %s packages: an owner can allow "
-			"them in the organization's package settings",
-			c->there, visibility_name(c->visibility));
+		return reply_message(rq,
+				     "[visibility_forbidden organization visibility] The "
+				     "organization %s does not allow %s packages: an owner "
+				     "can allow them in the organization's package settings",
+				     c->there, visibility_name(c->visibility));
 	case SETTINGS_NO_INTERNAL:
-		return "Only packages of organizations can be internal";
+		return reply_constant(
+			rq,
+			"[internal_needs_organization] Only packages of organizations can be "
+			"internal");
 	case SETTINGS_OWNERS_ONLY:
-		return arena_printf(rq->arena,
-				    "Only an owner of %s can change a public package to %s",
-				    c->there, visibility_name(c->visibility));
+		return reply_message(rq,
+				     "[visibility_owner_required owner visibility] Only an "
+				     "owner of %s can change a public package to %s",
+				     c->there, visibility_name(c->visibility));
 	case SETTINGS_ALIAS:
-		return "The name is reserved as an alias of a package that was renamed or "
-		       "transferred";
+		return reply_constant(
+			rq,
+			"[name_reserved] The name is reserved as an alias of a package that "
+			"was renamed or transferred");
 	default:
-		return "The package cannot inherit access because it is not linked to a "
-		       "repository";
+		return reply_constant(
+			rq,
+			"[package_not_linked] The package cannot inherit access because it is "
+			"not linked to a repository");
 	}
 }
 
@@ -71,43 +82,43 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 {
 	switch (why) {
 	case SETTINGS_INHERITS:
-		return reply_api_error(
-			rq, 409,
-			"The package inherits access from its repository. Turn off "
-			"inherited access first.");
+		return reply_api_error(rq, 409,
+				       "[access_inherited] The package inherits access from "
+				       "its repository. Turn off inherited access first.");
 	case SETTINGS_UNKNOWN:
 		return reply_api_error(rq, 404, "Not Found");
 	case SETTINGS_OWNERS_ONLY:
 		return reply_api_error(rq, 403, "%s", settings_words(rq, why, c));
 	case SETTINGS_NO_WRITER:
-		return reply_api_error(
-			rq, 403,
-			"You need the write role on the repository %s. A repository admin "
-			"can grant it.",
-			c->subject);
+		return reply_api_error(rq, 403,
+				       "[repository_write_required] You need the write role "
+				       "on the repository %s. A repository admin can grant "
+				       "it.",
+				       c->subject);
 	case SETTINGS_NO_CREATOR:
 		return reply_api_error(rq, 403,
-				       "You do not have permission to create packages in "
-				       "%s. If it is an organization, an owner can allow it.",
+				       "[package_creation_denied owner] You do not have "
+				       "permission to create packages in %s. If it is an "
+				       "organization, an owner can allow it.",
 				       c->there);
 	case SETTINGS_CACHE:
 		return reply_api_error(rq, 403,
-				       "A pull-through cache uses the names of its upstream "
-				       "registry, so packages cannot be renamed in it or "
-				       "transferred into or out of it.");
+				       "[cache_names_fixed] A pull-through cache uses the "
+				       "names of its upstream registry, so packages cannot "
+				       "be renamed in it or transferred into or out of it.");
 	case SETTINGS_GUARDED:
-		return reply_api_error(
-			rq, 403,
-			"Only an owner of the organization can remove a package from the "
-			"organization's pull policy, or give a package "
-			"a name that matches one of the policy's exceptions.");
+		return reply_api_error(rq, 403,
+				       "[rename_changes_policy] Only an owner of the "
+				       "organization can remove a package from the "
+				       "organization's pull policy, or give a package a name "
+				       "that matches one of the policy's exceptions.");
 	case SETTINGS_PATTERN:
-		return reply_api_error(
-			rq, 403,
-			"The new name changes which of the organization's package roles "
-			"apply, so you need permission to create a package with that name "
-			"(for a transfer, with any name) in the organization. "
-			"An owner can rename or transfer the package.");
+		return reply_api_error(rq, 403,
+				       "[rename_changes_roles] The new name changes which of "
+				       "the organization's package roles apply, so you need "
+				       "permission to create a package with that name (for a "
+				       "transfer, with any name) in the organization. An "
+				       "owner can rename or transfer the package.");
 	case SETTINGS_TAKEN:
 		return api_json_invalid(rq, "Package", "name", "already_exists");
 	default:
@@ -118,8 +129,9 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 int settings_refuse_quota(struct request *rq, const char *what, const char *owner)
 {
 	return reply_api_error(rq, 403,
-			       "The %s would exceed a quota on size or versions in %s. Delete "
-			       "versions, or ask for a larger quota.",
+			       "[quota_exceeded _ owner] The %s would exceed a quota on size "
+			       "or versions in %s. Delete versions, or ask for a larger "
+			       "quota.",
 			       what, owner);
 }
 

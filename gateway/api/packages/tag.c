@@ -89,15 +89,18 @@ static int await_reply_base_mismatch(struct request *rq, const char *base)
 	struct tag found;
 
 	if (*base != '\0')
-		return reply_api_error(
-			rq, 409, "The tag has changed: it no longer matches base_digest.");
+		return reply_api_error(rq, 409,
+				       "[edit_conflict] The tag has changed: it no longer "
+				       "matches base_digest.");
 	if (await_tag_find(rq->worker->metadb, rq->arena, rq->package_id,
 			   request_param(rq, "tag"), &found) < 0)
-		return reply_api_error(rq, 409,
-				       "The tag already exists, but base_digest is empty.");
-	return reply_api_error(
-		rq, 409, "The tag already exists and points to %s, but base_digest is empty.",
-		digest_str(rq->arena, &found.digest));
+		return reply_api_error(
+			rq, 409,
+			"[tag_exists] The tag already exists, but base_digest is empty.");
+	return reply_api_error(rq, 409,
+			       "[tag_exists] The tag already exists and points to %s, but "
+			       "base_digest is empty.",
+			       digest_str(rq->arena, &found.digest));
 }
 
 /* A tag that is sent back has both fields: 0 if they agree, or the status of an error. */
@@ -132,9 +135,9 @@ int api_tag_put(struct request *rq)
 
 	if (status == 0 && !tag_valid(name, strlen(name)))
 		status = api_json_wrong(rq, "Tag", "tag",
-					"must be 1 to 128 letters, digits, periods, hyphens "
-					"and underscores, and must not begin with a period or "
-					"a hyphen");
+					"[tag_invalid] must be 1 to 128 letters, digits, "
+					"periods, hyphens and underscores, and must not "
+					"begin with a period or a hyphen");
 	if (status == 0)
 		status = read_target(rq, body, &room, &put);
 	if (status == 0)

@@ -247,11 +247,10 @@ static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_reque
 	rc = await_tag_keys(db, rq->arena, rq->package_id, TAG_COUNT_EXACT + 1,
 			    w->sort != BY_VERSION, &job.key, &job.count);
 	if (rc == 0 && job.count > TAG_COUNT_EXACT)
-		return api_json_wrong(
-			rq, "Tag", "sort",
-			"must be \"name\" or \"updated\", because the package has more than %d "
-			"tags",
-			TAG_COUNT_EXACT);
+		return api_json_wrong(rq, "Tag", "sort",
+				      "[too_many_to_sort limit] must be \"name\" or "
+				      "\"updated\", because the package has more than %d tags",
+				      TAG_COUNT_EXACT);
 	if (rc == 0)
 		rc = await_compute(job.count * TAG_MAX, sort_keys, &job);
 	if (rc == 0) {

@@ -158,12 +158,12 @@ int await_api_reports_require(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller's membership");
 	if (rc == 0)
-		return reply_api_error(
-			rq, 403,
-			"This registry shows the reports of %s only to members of its "
-			"organization and to users with a role on it. Their tokens need the "
-			"scope read:packages.",
-			rq->repo.full);
+		return reply_api_error(rq, 403,
+				       "[package_member_required package] This registry "
+				       "shows the reports of %s only to members of its "
+				       "organization and to users with a role on it. Their "
+				       "tokens need the scope read:packages.",
+				       rq->repo.full);
 	return 0;
 }
 

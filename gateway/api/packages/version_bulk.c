@@ -36,7 +36,7 @@ static int read_patterns(struct request *rq, const json_t *body, struct bulk_req
 		return 0;
 	if (q->untagged)
 		return api_json_wrong(rq, "PackageVersion", "tags",
-				      "cannot be combined with untagged");
+				      "[tags_and_untagged] cannot be combined with untagged");
 	patterns = arena_alloc(rq->arena, n * sizeof(*patterns));
 	for (size_t i = 0; i < n; i++) {
 		patterns[i] = json_string_value(json_array_get(list, i));
@@ -131,8 +131,9 @@ static int check_conditions(struct request *rq, const struct bulk_request *q)
 	    q->kinds != 0 || q->keep > 0 || q->ids.count > 0)
 		return 0;
 	return api_json_refuse(rq, "PackageVersion", "older_than", "missing_field",
-			       "select the versions to delete with at least one of older_than, "
-			       "last_pulled_before, tags, untagged, kinds, keep and ids");
+			       "[selection_required] select the versions to delete with at "
+			       "least one of older_than, last_pulled_before, tags, untagged, "
+			       "kinds, keep and ids");
 }
 
 /* 0 if the field is absent; a time up to 1970 reads as 1, which no version precedes either. */

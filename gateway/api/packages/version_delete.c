@@ -140,7 +140,7 @@ int api_version_delete(struct request *rq)
 		return status;
 	rc = await_version_remove(rq->worker->metadb, rq->arena, &who, &v, &found);
 	if (rc == VERSION_LAST)
-		return reply_api_error(rq, 400, API_LAST_TAGGED);
+		return reply_api_error(rq, 400, "[last_tagged_version] " API_LAST_TAGGED);
 	if (rc == VERSION_MANY)
 		return reply_api_error(
 			rq, 400,

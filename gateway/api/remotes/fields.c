@@ -84,8 +84,8 @@ static int read_mode(struct form *f)
 			      "must be cache, because a rule needs an existing account");
 	if (cache && !creates_organization(f) && request_param_maybe(f->rq, "org") == NULL)
 		return REJECT(f, "mode",
-			      "must be pull or push for a user account, because only an "
-			      "organization can be a cache");
+			      "[cache_needs_organization] must be pull or push for a user "
+			      "account, because only an organization can be a cache");
 	for (const char *const *field = cache ? rule_fields : cache_fields; *field != NULL;
 	     field++)
 		if (given(f, *field))
@@ -124,19 +124,19 @@ static int read_url(struct form *f, const char *field, struct upstream_url *url)
 	if (why == NULL && strcmp(field, "url") == 0)
 		why = upstream_url_check_namespace(f->rq->arena, url);
 	if (why != NULL)
-		return REJECT(f, field, "%s", why);
+		return REJECT(f, field, "[remote_url_invalid] %s", why);
 	if (!given(f, field))
 		return 0;
 	set_text(f, field, url->url);
 	if (url->http && changed(f, field) && *settings()->gateway_remote_networks == '\0' &&
 	    !json_is_true(value_of(f, "allow_private_network")))
-		return REJECT(
-			f, field,
-			"must start with https://. For HTTP, a site administrator must add "
-			"the address to gateway.remote_networks or set allow_private_network%s",
-			f->change->mode == REMOTE_PUSH
-				? ". For a push rule, that administrator must be an owner"
-				: "");
+		return REJECT(f, field,
+			      "[remote_needs_https] must start with https://. For HTTP, a "
+			      "site administrator must add the address to "
+			      "gateway.remote_networks or set allow_private_network%s",
+			      f->change->mode == REMOTE_PUSH
+				      ? ". For a push rule, that administrator must be an owner"
+				      : "");
 	return 0;
 }
 
@@ -182,7 +182,7 @@ static int read_api_prefix(struct form *f)
 		return 0;
 	why = upstream_prefix_parse(f->rq->arena, prefix, &prefix);
 	if (why != NULL)
-		return REJECT(f, "api_prefix", "%s", why);
+		return REJECT(f, "api_prefix", "[api_prefix_invalid] %s", why);
 	set_text(f, "api_prefix", prefix);
 	return 0;
 }
@@ -192,7 +192,8 @@ static int read_ca_certificate(struct form *f)
 	const char *pem = text_of(f, "ca_certificate");
 	const char *why = pem != NULL ? outgoing_ca_problem(pem) : NULL;
 
-	return why != NULL ? REJECT(f, "ca_certificate", "%s", why) : 0;
+	return why != NULL ? REJECT(f, "ca_certificate", "[ca_certificate_invalid] %s", why)
+			   : 0;
 }
 
 /* Whether the change can send the login to another server. */
@@ -220,35 +221,38 @@ static int read_login(struct form *f)
 	if (given(f, "password") && password == NULL && !given(f, "username"))
 		set_text(f, "username", username = NULL);
 	if (username == NULL && password != NULL)
-		return REJECT(f, "username", "is required with a password");
+		return REJECT(f, "username",
+			      "[credentials_incomplete] is required with a password");
 	if (username != NULL &&
 	    (strlen(username) > USERNAME_MAX || strchr(username, ':') != NULL ||
 	     has_control_character(username)))
 		return REJECT(f, "username",
-			      "must have at most %d bytes, and no colon or control character",
+			      "[remote_username_invalid limit] must have at most %d bytes, "
+			      "and no colon or control character",
 			      USERNAME_MAX);
 	if (password != NULL && strlen(password) > PASSWORD_MAX)
-		return REJECT(f, "password", "must have at most %d bytes", PASSWORD_MAX);
+		return REJECT(f, "password",
+			      "[too_many_bytes limit] must have at most %d bytes",
+			      PASSWORD_MAX);
 	if (username != NULL && password == NULL && (!stored || given(f, "password")))
-		return REJECT(f, "password", "is required with a username");
+		return REJECT(f, "password",
+			      "[credentials_incomplete] is required with a username");
 	if (username != NULL && password == NULL && destination_changed(f))
-		return REJECT(
-			f, "password",
-			"must be sent again when url, api_prefix, token_url, auth or "
-			"ca_certificate changes. To remove the login, set it to null, or use "
-			"--login none");
+		return REJECT(f, "password",
+			      "[password_needed_again] must be sent again when url, "
+			      "api_prefix, token_url, auth or ca_certificate changes. To "
+			      "remove the login, set it to null, or use --login none");
 	if (auth != NULL && strcmp(auth, "aws") == 0) {
 		if (username == NULL)
-			return REJECT(
-				f, "auth",
-				"is aws, so username must be an access key ID and password "
-				"must be its secret");
+			return REJECT(f, "auth",
+				      "[aws_key_required] is aws, so username must be an "
+				      "access key ID and password must be its secret");
 		if (f->url.aws_region == NULL && text_of(f, "token_url") == NULL)
-			return REJECT(
-				f, "auth",
-				"is aws, which requires an ECR endpoint. Either set url to "
-				"https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, "
-				"or set token_url to an ECR API endpoint");
+			return REJECT(f, "auth",
+				      "[ecr_url_required] is aws, which requires an ECR "
+				      "endpoint. Either set url to "
+				      "https://ACCOUNT.dkr.ecr.REGION.amazonaws.com, or set "
+				      "token_url to an ECR API endpoint");
 	}
 	f->change->password = username == NULL && stored ? "" : password;
 	return 0;
@@ -265,13 +269,13 @@ static int read_globs(struct form *f, const char *field, bool tags)
 		const char *glob = json_string_value(one);
 
 		if (tags ? tag_glob_like(a, glob) == NULL : !package_glob_valid(glob))
-			return REJECT(
-				f, field,
-				"%s[%zu] must be %s, with at most %d of the wildcards * and ?",
-				field, i,
-				tags ? "a tag such as v1.*"
-				     : "a lowercase package name such as tools/*",
-				GLOB_WILDCARDS_MAX);
+			return REJECT(f, field,
+				      "[pattern_invalid _ _ _ limit] %s[%zu] must be %s, "
+				      "with at most %d of the wildcards * and ?",
+				      field, i,
+				      tags ? "a tag such as v1.*"
+					   : "a lowercase package name such as tools/*",
+				      GLOB_WILDCARDS_MAX);
 		/* The cache stores "alpine" as "library/alpine". */
 		if (prefix != NULL && strpbrk(glob, "/*?") == NULL)
 			json_array_set_new(list, i, json_sprintf("%s/%s", prefix, glob));
@@ -313,16 +317,16 @@ static int check_platform(struct form *f, size_t i, const char *text)
 
 	if (!platform_valid(text))
 		return REJECT(f, "prefetch",
-			      "prefetch[%zu] must be one lowercase platform such as "
-			      "linux/amd64 or linux/arm/v7",
+			      "[platform_invalid] prefetch[%zu] must be one lowercase "
+			      "platform such as linux/amd64 or linux/arm/v7",
 			      i);
 	os = arena_printf(arena, "%.*s", (int)strcspn(text, "/"), text);
 	text += strlen(os) + 1;
 	arch = arena_printf(arena, "%.*s", (int)strcspn(text, "/"), text);
 	if (strstr(SYSTEMS, arena_printf(arena, " %s ", os)) == NULL)
 		return REJECT(f, "prefetch",
-			      "prefetch[%zu] has the unknown operating system %s. Use a GOOS "
-			      "value such as linux or windows",
+			      "[platform_invalid] prefetch[%zu] has the unknown operating "
+			      "system %s. Use a GOOS value such as linux or windows",
 			      i, os);
 	if (strstr(ARCHITECTURES, arena_printf(arena, " %s ", arch)) != NULL)
 		return 0;
@@ -330,7 +334,8 @@ static int check_platform(struct form *f, size_t i, const char *text)
 		hint = "Did you mean amd64?";
 	else if (strcmp(arch, "aarch64") == 0)
 		hint = "Did you mean arm64?";
-	return REJECT(f, "prefetch", "prefetch[%zu] has the unknown architecture %s. %s", i,
+	return REJECT(f, "prefetch",
+		      "[platform_invalid] prefetch[%zu] has the unknown architecture %s. %s", i,
 		      arch, hint);
 }
 
@@ -361,7 +366,8 @@ static int read_default_path(struct form *f)
 
 	if (path != NULL && !repository_valid(path, strlen(path)))
 		return REJECT(f, "default_path",
-			      "must be a lowercase path such as library, or null");
+			      "[package_name_invalid] must be a lowercase path such as "
+			      "library, or null");
 	return 0;
 }
 
@@ -382,21 +388,22 @@ static int check_permissions(struct form *f)
 			       (changed(f, private) && json_is_true(value_of(f, private)));
 	if (json_is_true(value_of(f, private)) && !auth_site_admin(f->rq) &&
 	    (f->change->take_over || changed(f, "packages") || changed(f, "default_path")))
-		return reply_api_error(
-			f->rq, 403,
-			"Only a site administrator with the site_admin scope can set "
-			"allow_private_network. While it is set, only such an administrator "
-			"can change the remote's URLs, credentials, packages or default_path");
+		return reply_api_error(f->rq, 403,
+				       "[private_network_admin_required] Only a site "
+				       "administrator with the site_admin scope can set "
+				       "allow_private_network. While it is set, only such an "
+				       "administrator can change the remote's URLs, "
+				       "credentials, packages or default_path");
 	/* Otherwise an owner could serve any image under the mirrored host's names. */
 	if (json_array_size(json_object_get(f->current, "mirrors")) > 0 &&
 	    !auth_site_admin(f->rq) &&
 	    (changed(f, "url") || changed(f, "api_prefix") || changed(f, "default_path") ||
 	     text_of(f, "ca_certificate") != NULL))
-		return reply_api_error(
-			f->rq, 403,
-			"Only a site administrator with the site_admin scope can change the "
-			"url, api_prefix, default_path or ca_certificate of a cache that a "
-			"mirror uses");
+		return reply_api_error(f->rq, 403,
+				       "[mirror_admin_required] Only a site administrator "
+				       "with the site_admin scope can change the url, "
+				       "api_prefix, default_path or ca_certificate of a "
+				       "cache that a mirror uses");
 	/* A demoted admin's flag shows as false. It must not return with a new creator. */
 	if (f->change->take_over)
 		json_object_set_new(f->body, private,

@@ -12,9 +12,9 @@
 #include "proto/json/strict_json.h"
 
 #define RESOURCE "Mirror"
-#define NOT_A_HOST                                                                            \
-	"must be a host name or address with an optional port, such as %s, without a scheme " \
-	"or a path"
+#define NOT_A_HOST                                                                           \
+	"[host_invalid example] must be a host name or address with an optional port, such " \
+	"as %s, without a scheme or a path"
 
 static json_t *mirror_json(const struct mirror *m)
 {
@@ -81,10 +81,10 @@ static int read_mirror(struct request *rq, const json_t *body, struct mirror *m)
 		return api_json_wrong(rq, RESOURCE, "server_name", NOT_A_HOST,
 				      "hub.example.org");
 	if (request_is_own_host(rq, m->server_name))
-		return api_json_wrong(
-			rq, RESOURCE, "server_name",
-			"is this registry's own host name. A mirror's server name serves "
-			"only anonymous pulls, so give the mirror a separate name");
+		return api_json_wrong(rq, RESOURCE, "server_name",
+				      "[mirror_name_is_registry] is this registry's own host "
+				      "name. A mirror's server name serves only anonymous "
+				      "pulls, so give the mirror a separate name");
 	return 0;
 }
 
@@ -105,14 +105,17 @@ int api_mirror_set(struct request *rq)
 		return api_json_reply(rq, 200, mirror_json(&m));
 	case MIRROR_NO_ORGANIZATION:
 		return api_json_wrong(rq, RESOURCE, "organization",
-				      "must be the login of an existing organization, or null "
-				      "for this registry's own packages");
+				      "[organization_not_found] must be the login of an "
+				      "existing organization, or null for this registry's "
+				      "own packages");
 	case MIRROR_SERVER_NAME_TAKEN:
-		return api_json_refuse(rq, RESOURCE, "server_name", "already_exists",
-				       "is already the server name of another mirror");
+		return api_json_refuse(
+			rq, RESOURCE, "server_name", "already_exists",
+			"[value_taken] is already the server name of another mirror");
 	case MIRROR_TOO_MANY:
 		return reply_api_error(rq, 409,
-				       "The registry already has %d mirrors: delete one first",
+				       "[limit_reached limit] The registry already has %d "
+				       "mirrors: delete one first",
 				       MIRRORS_MAX);
 	default:
 		return reply_failure(rq, rc, "storing the mirror");

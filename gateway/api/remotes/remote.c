@@ -75,38 +75,41 @@ static int reply_refusal(struct request *rq, enum remote_refusal refusal)
 {
 	switch (refusal) {
 	case REMOTE_NOT_OWNER:
-		return reply_api_error(
-			rq, 403,
-			"Only an owner of the account can create or change a push rule, "
-			"because it exports private packages. A site administrator can "
-			"deactivate or delete it");
+		return reply_api_error(rq, 403,
+				       "[push_rule_owner_required] Only an owner of the "
+				       "account can create or change a push rule, because it "
+				       "exports private packages. A site administrator can "
+				       "deactivate or delete it");
 	case REMOTE_UNKNOWN_TEAM:
-		return api_json_wrong(
-			rq, REMOTE_RESOURCE, "team",
-			"must be the slug of a team in this organization, or null");
+		return api_json_wrong(rq, REMOTE_RESOURCE, "team",
+				      "[team_not_found] must be the slug of a team in this "
+				      "organization, or null");
 	case REMOTE_LOGIN_TAKEN:
 		return api_json_invalid(rq, REMOTE_RESOURCE, "login", "already_exists");
 	case REMOTE_VISIBILITY_FORBIDDEN:
 		return api_json_wrong(rq, REMOTE_RESOURCE, "visibility",
-				      "must be one of the organization's package_visibilities");
+				      "[visibility_not_listed] must be one of the "
+				      "organization's package_visibilities");
 	case REMOTE_TOO_MANY:
-		return api_json_refuse(
-			rq, REMOTE_RESOURCE, "url", "custom",
-			"an account can have at most 20 remotes; delete one first");
+		return api_json_refuse(rq, REMOTE_RESOURCE, "url", "custom",
+				       "[remote_limit] an account can have at most 20 "
+				       "remotes; delete one first");
 	case REMOTE_CHANGED_MEANWHILE:
-		return reply_api_error(rq, 409,
-				       "Another request changed the remote; try again");
+		return reply_api_error(
+			rq, 409,
+			"[edit_conflict] Another request changed the remote; try again");
 	case REMOTE_ACCOUNT_IS_CACHE:
-		return reply_api_error(
-			rq, 409,
-			"This organization is a cache and cannot have a second remote; "
-			"use another organization");
+		return reply_api_error(rq, 409,
+				       "[cache_needs_own_organization] This organization is "
+				       "a cache and cannot have a second remote; use another "
+				       "organization");
 	default:
-		return reply_api_error(
-			rq, 409,
-			"A cache needs a dedicated organization, but this one has %s; "
-			"create a new organization for it",
-			refusal == REMOTE_ACCOUNT_HAS_RULES ? "replication rules" : "packages");
+		return reply_api_error(rq, 409,
+				       "[cache_needs_own_organization] A cache needs a "
+				       "dedicated organization, but this one has %s; create "
+				       "a new organization for it",
+				       refusal == REMOTE_ACCOUNT_HAS_RULES ? "replication rules"
+									   : "packages");
 	}
 }
 
@@ -196,15 +199,14 @@ int api_remote_delete(struct request *rq)
 		return status;
 	rc = await_remote_delete(rq->worker->metadb, &who, remote.id, purge);
 	if (rc == ERR_PRECONDITION)
-		return reply_api_error(
-			rq, 409,
-			"A mirror uses the cache. A site administrator must first change "
-			"or remove the mirror");
+		return reply_api_error(rq, 409,
+				       "[cache_in_use] A mirror uses the cache. A site "
+				       "administrator must first change or remove the mirror");
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409,
-			"The cache has packages. Add ?purge=true to delete them "
-			"permanently, or set active to false to keep serving them");
+		return reply_api_error(rq, 409,
+				       "[cache_not_empty] The cache has packages. Add "
+				       "?purge=true to delete them permanently, or set "
+				       "active to false to keep serving them");
 	return rc < 0 ? reply_failure(rq, rc, "deleting a remote") : reply(rq, 204);
 }
 
@@ -214,18 +216,18 @@ static int read_package_name(struct request *rq, const struct remote *remote, co
 			     const char **name)
 {
 	if (!repository_valid(*name, strlen(*name)))
-		return api_json_wrong(
-			rq, REMOTE_RESOURCE, field,
-			"%.255s is not a package name such as tools/app: use lowercase, "
-			"and no tag or wildcard",
-			*name);
+		return api_json_wrong(rq, REMOTE_RESOURCE, field,
+				      "[package_name_invalid] %.255s is not a package name "
+				      "such as tools/app: use lowercase, and no tag or "
+				      "wildcard",
+				      *name);
 	if (remote->default_path != NULL && strchr(*name, '/') == NULL)
 		*name = arena_printf(rq->arena, "%s/%s", remote->default_path, *name);
 	if (!remote_globs_match(&remote->packages, *name))
-		return api_json_wrong(
-			rq, REMOTE_RESOURCE, field,
-			"%s matches none of the remote's patterns (the setting `packages`)",
-			*name);
+		return api_json_wrong(rq, REMOTE_RESOURCE, field,
+				      "[package_not_selected package] %s matches none of the "
+				      "remote's patterns (the setting `packages`)",
+				      *name);
 	return 0;
 }
 
@@ -309,9 +311,11 @@ int api_remote_test(struct request *rq)
 	if (status != 0)
 		return status;
 	if (tag != NULL && name == NULL)
-		return api_json_wrong(rq, REMOTE_RESOURCE, "package", "is required with a tag");
+		return api_json_wrong(rq, REMOTE_RESOURCE, "package",
+				      "[tag_needs_package] is required with a tag");
 	if (tag != NULL && !tag_valid(tag, strlen(tag)))
-		return api_json_wrong(rq, REMOTE_RESOURCE, "tag", "must be a tag such as v1.2");
+		return api_json_wrong(rq, REMOTE_RESOURCE, "tag",
+				      "[tag_invalid] must be a tag such as v1.2");
 	return await_reply_test(rq, &remote, name, tag != NULL ? tag : "latest");
 }
 
@@ -335,23 +339,24 @@ int api_remote_run(struct request *rq)
 	if (status != 0)
 		return status;
 	if (!remote.active)
-		return reply_api_error(
-			rq, 409,
-			"The remote is inactive; set active to true (--active on) first");
+		return reply_api_error(rq, 409,
+				       "[remote_inactive] The remote is inactive; set active "
+				       "to true (--active on) first");
 	if (!remote.enabled)
-		return reply_api_error(
-			rq, 409,
-			"The remote is disabled. Either its creator lost access, or the "
-			"account that owns the remote is suspended. To take the remote over, "
-			"check that you trust its URL, then set active to true (--active on)");
+		return reply_api_error(rq, 409,
+				       "[remote_disabled] The remote is disabled. Either its "
+				       "creator lost access, or the account that owns the "
+				       "remote is suspended. To take the remote over, check "
+				       "that you trust its URL, then set active to true "
+				       "(--active on)");
 	if (remote.mode == REMOTE_CACHE)
 		rc = await_remote_cache_expire(rq->worker->metadb, remote.id, names, count);
 	if (rc == 0)
 		rc = await_rule_run(rq->worker->metadb, remote.id, names, count, again);
 	if (rc == ERR_LIMIT)
-		return api_json_wrong(
-			rq, REMOTE_RESOURCE, "packages",
-			"would exceed the limit of 10,000 packages for a pull rule");
+		return api_json_wrong(rq, REMOTE_RESOURCE, "packages",
+				      "[pull_rule_limit] would exceed the limit of 10,000 "
+				      "packages for a pull rule");
 	return rc < 0 ? reply_failure(rq, rc, "running a remote")
 		      : api_json_reply(rq, 202, json_pack("{s:i}", "waiting", rc));
 }
@@ -365,8 +370,9 @@ int api_remote_export(struct request *rq)
 	if (status != 0)
 		return status;
 	if (name == NULL || !repository_valid(name, strlen(name)))
-		return api_json_wrong(rq, REMOTE_RESOURCE, "package",
-				      "must be a package name such as tools/app");
+		return api_json_wrong(
+			rq, REMOTE_RESOURCE, "package",
+			"[package_name_invalid] must be a package name such as tools/app");
 	rc = await_rule_export(
 		rq->worker->metadb, remote.id, rq->caller->account_id, name,
 		json_print(rq->arena,

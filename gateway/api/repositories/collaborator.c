@@ -107,7 +107,8 @@ int api_collaborator_permission(struct request *rq)
 		return status;
 	if (a.id != rq->caller->account_id && r->role < REPOSITORY_WRITE)
 		return reply_api_error(rq, 403,
-				       "You must have the write role on the repository %s/%s",
+				       "[repository_write_required] You must have the write "
+				       "role on the repository %s/%s",
 				       r->owner.login, r->name);
 	if (role == REPOSITORY_NONE && r->visibility != VISIBILITY_PRIVATE)
 		role = REPOSITORY_READ;
@@ -151,7 +152,8 @@ int api_collaborator_delete(struct request *rq)
 	if (r->role < REPOSITORY_ADMIN &&
 	    (a.id != rq->caller->account_id || r->role == REPOSITORY_NONE))
 		return reply_api_error(rq, 403,
-				       "You must have the admin role on the repository %s/%s",
+				       "[repository_admin_required] You must have the admin "
+				       "role on the repository %s/%s",
 				       r->owner.login, r->name);
 	return await_set(rq, &a, REPOSITORY_NONE);
 }

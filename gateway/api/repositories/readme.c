@@ -93,10 +93,11 @@ static const char *decode(struct request *rq, const char *content, int *status)
 		*status = api_json_wrong(rq, RESOURCE, "content", "is not valid Base64");
 	else if (out.len > REPOSITORY_README_MAX)
 		*status = api_json_refuse(rq, RESOURCE, "content", "too_long",
-					  "must not exceed 512 KiB when decoded");
+					  "[too_large] must not exceed 512 KiB when decoded");
 	else if (memchr(out.data, '\0', out.len) != NULL || !utf8_valid(out.data))
 		*status = api_json_wrong(rq, RESOURCE, "content",
-					 "must be UTF-8 without NUL characters when decoded");
+					 "[text_invalid] must be UTF-8 without NUL characters "
+					 "when decoded");
 	return *status == 0 ? out.data : NULL;
 }
 

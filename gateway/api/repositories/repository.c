@@ -121,24 +121,25 @@ int api_repository_refused(struct request *rq, int rc, const char *doing)
 		return api_json_invalid(rq, RESOURCE, "source_url", "already_exists");
 	case REPOSITORY_USER_INTERNAL:
 		return api_json_wrong(rq, RESOURCE, "visibility",
-				      "must be private or public, because only "
-				      "organizations can have internal repositories");
+				      "[internal_needs_organization] must be private or "
+				      "public, because only organizations can have internal "
+				      "repositories");
 	case REPOSITORY_OWNER_FOREIGN:
-		return reply_api_error(
-			rq, 403,
-			"You cannot create this repository in the organization. Either you "
-			"are not a member, or only owners may create such repositories "
-			"(members_can_create_repositories).");
+		return reply_api_error(rq, 403,
+				       "[repository_creation_denied] You cannot create this "
+				       "repository in the organization. Either you are not a "
+				       "member, or only owners may create such repositories "
+				       "(members_can_create_repositories).");
 	case REPOSITORY_ACCOUNT_MISSING:
 		return reply_api_error(rq, 404, "Not Found");
 	case REPOSITORY_OWNED:
 		return api_json_wrong(rq, RESOURCE, "username",
-				      "must not be the repository's owner, who already has "
-				      "full access");
+				      "[collaborator_is_owner] must not be the repository's "
+				      "owner, who already has full access");
 	case REPOSITORY_TEAM_FOREIGN:
 		return api_json_wrong(rq, RESOURCE, "team_slug",
-				      "must be a team of the organization that the repository "
-				      "belongs to");
+				      "[team_not_found] must be a team of the organization "
+				      "that the repository belongs to");
 	}
 	return reply_failure(rq, ERR_PROTOCOL, doing);
 }
@@ -220,9 +221,10 @@ static int await_check_source(struct request *rq, const struct account *owner,
 		return reply_failure(rq, rc, "looking up the membership");
 	if (role == MEMBERSHIP_OWNER)
 		return 0;
-	return reply_api_error(
-		rq, 403, "Only owners of the organization %s can set a repository's source_url",
-		owner->login);
+	return reply_api_error(rq, 403,
+			       "[owner_required owner] Only owners of the organization %s "
+			       "can set a repository's source_url",
+			       owner->login);
 }
 
 /* Answers with the current state of the repository. */
@@ -341,8 +343,9 @@ int api_repo_delete(struct request *rq)
 
 static int refuse_heir(struct request *rq)
 {
-	return api_json_wrong(rq, RESOURCE, "new_owner",
-			      "must be your own username or the name of an organization");
+	return api_json_wrong(
+		rq, RESOURCE, "new_owner",
+		"[new_owner_invalid] must be your own username or the name of an organization");
 }
 
 /* The new owner; the caller's token must be usable there, too. */

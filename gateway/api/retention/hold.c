@@ -61,7 +61,8 @@ static const char *cluster(struct request *rq, int *status)
 			"create holds. Public read access is not sufficient.",
 			rq->repo.namespace, rq->repo.name);
 	else if (strlen(name) > HOLD_CLUSTER_MAX)
-		*status = api_json_wrong(rq, "Hold", "cluster", "must have at most %d bytes",
+		*status = api_json_wrong(rq, "Hold", "cluster",
+					 "[too_many_bytes limit] must have at most %d bytes",
 					 HOLD_CLUSTER_MAX);
 	else
 		return name;

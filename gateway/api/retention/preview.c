@@ -62,7 +62,7 @@ static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 	if (status != 0)
 		return status;
 	if (retention_rules_read(rq->arena, body, &p->rules, &field, &words) < 0)
-		return api_json_wrong(rq, "Retention", field, "%s", words);
+		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
 	p->draft = (struct retention_draft){.rules = &p->rules,
 					    .of_package = p->of.package_id != 0};
 	return 0;

@@ -81,7 +81,8 @@ int api_package_quota_put(struct request *rq)
 		return reply_failure(rq, rc, "looking up the owner");
 	if (!u.owned && !auth_site_admin(rq))
 		return reply_api_error(rq, 403,
-				       "Only owners of %s can set quotas on its packages",
+				       "[owner_required owner] Only owners of %s can set "
+				       "quotas on its packages",
 				       rq->repo.namespace);
 	return await_set_quota(rq, &(struct subject){rq->namespace_id, rq->package_id});
 }

@@ -72,7 +72,7 @@ int api_retention_put(struct request *rq)
 	if (status != 0)
 		return status;
 	if (retention_rules_read(rq->arena, body, &rules, &field, &words) < 0)
-		return api_json_wrong(rq, "Retention", field, "%s", words);
+		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
 	status = await_api_retention_may_set(rq, &of, &rules);
 	if (status != 0)
 		return status;

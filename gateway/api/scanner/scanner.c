@@ -39,14 +39,16 @@ static int await_register(struct request *rq, const char *name, const char *toke
 						name, "token", token));
 	case SCANNER_NAME_TAKEN:
 		return api_json_refuse(rq, RESOURCE, "name", "already_exists",
-				       "is already the name of a scanner. Choose another name, "
-				       "or use the option replace to issue a new token");
+				       "[value_taken] is already the name of a scanner. "
+				       "Choose another name, or use the option replace to "
+				       "issue a new token");
 	case SCANNER_TOKEN_TAKEN:
 		return api_json_refuse(rq, RESOURCE, "token", "already_exists",
-				       "is already the token of another scanner");
+				       "[value_taken] is already the token of another scanner");
 	case SCANNER_TOO_MANY:
 		return reply_api_error(rq, 409,
-				       "The registry already has %d scanners: delete one first",
+				       "[limit_reached limit] The registry already has %d "
+				       "scanners: delete one first",
 				       SCANNERS_MAX);
 	default:
 		return reply_failure(rq, rc, "registering the scanner");
@@ -102,14 +104,14 @@ int api_scan_request(struct request *rq)
 		return reply_api_error(rq, 404, "Package version not found.");
 	if (images == ERR_CONFLICT)
 		return reply_api_error(rq, 409,
-				       "No scanner is registered. A site administrator can add "
-				       "one with `packhouse scanner add`");
+				       "[scanner_missing] No scanner is registered. A site "
+				       "administrator can add one with `packhouse scanner "
+				       "add`");
 	if (images < 0)
 		return reply_failure(rq, images, "queueing the scan");
 	if (images == 0)
-		return reply_api_error(
-			rq, 422,
-			"This version cannot be scanned, because it is neither an "
-			"image nor an index of images");
+		return reply_api_error(rq, 422,
+				       "[not_scannable] This version cannot be scanned, "
+				       "because it is neither an image nor an index of images");
 	return api_json_reply(rq, 202, json_pack("{s:i}", "images", images));
 }

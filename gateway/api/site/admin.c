@@ -65,9 +65,9 @@ int api_admin_org_create(struct request *rq)
 	if (rc == ERR_CONFLICT)
 		return api_json_invalid(rq, "Organization", "login", "already_exists");
 	if (rc == ERR_NOT_FOUND)
-		return api_json_wrong(
-			rq, "Organization", "admin",
-			"must be the username of an existing user who is not suspended");
+		return api_json_wrong(rq, "Organization", "admin",
+				      "[user_unavailable] must be the username of an "
+				      "existing user who is not suspended");
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating an organization");
 	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));

@@ -174,7 +174,7 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	int rc, status;
 
 	if (text != NULL && audit_phrase_parse(rq->arena, text, &p, &why) < 0)
-		return reply_api_error(rq, 422, "%s", why);
+		return reply_api_error(rq, 422, "%s", reply_constant(rq, why));
 	status = await_place(rq, &p, at, v);
 	if (status != 0)
 		return status;
@@ -361,8 +361,8 @@ static int await_stream(struct request *rq, struct view *v)
 
 	if (streams >= STREAMS_MAX) {
 		request_excuse(rq);
-		return reply_api_error(rq, 503,
-				       "Too many concurrent audit log requests; try again");
+		return reply_api_error(
+			rq, 503, "[busy] Too many concurrent audit log requests; try again");
 	}
 	reply_start(rq, 200, LINES, REPLY_UNTIL_END);
 	if (request_is(rq, METHOD_HEAD))

@@ -110,10 +110,10 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 		if (strcmp(key, known[i].key) != 0)
 			continue;
 		if (*known[i].to != NULL) {
-			*why = arena_printf(
-				a,
-				"the search phrase contains the qualifier %s: more than once",
-				key);
+			*why = arena_printf(a,
+					    "[qualifier_repeated] the search phrase contains "
+					    "the qualifier %s: more than once",
+					    key);
 			return ERR_SYNTAX;
 		}
 		*known[i].to = strcmp(key, "action") == 0 ? read_action(a, value) : value;
@@ -121,15 +121,16 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 	}
 	if (strcmp(key, "created") == 0) {
 		*why = arena_printf(a,
-				    "invalid time in the search phrase: %s; use a form such "
-				    "as created:>=2026-01-31 or "
+				    "[phrase_time_invalid] invalid time in the search "
+				    "phrase: %s; use a form such as created:>=2026-01-31 or "
 				    "created:2026-01-01..2026-01-31",
 				    value);
 		return ERR_SYNTAX;
 	}
-	*why = arena_printf(
-		a, "unknown qualifier in the search phrase: %s; the valid qualifiers are ",
-		key);
+	*why = arena_printf(a,
+			    "[qualifier_unknown] unknown qualifier in the search phrase: %s; "
+			    "the valid qualifiers are ",
+			    key);
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
 		*why = arena_printf(a, "%s%s, ", *why, known[i].key);
 	*why = arena_printf(a, "%screated", *why);
@@ -143,12 +144,14 @@ static int add_term(struct arena *a, bool excluded, const char *key, const char 
 	bool action = key != NULL && strcmp(key, "action") == 0;
 
 	if (key != NULL && !action && strcmp(key, "actor") != 0) {
-		*why = "only actor:, action: and plain words can be excluded with a minus sign";
+		*why = "[exclusion_invalid] only actor:, action: and plain words can be "
+		       "excluded with a minus sign";
 		return ERR_SYNTAX;
 	}
 	if (out->terms == AUDIT_TERMS_MAX) {
 		*why = arena_printf(a,
-				    "the search phrase must not exceed %d words and exclusions",
+				    "[too_many_terms] the search phrase must not exceed %d "
+				    "words and exclusions",
 				    AUDIT_TERMS_MAX);
 		return ERR_SYNTAX;
 	}
@@ -161,18 +164,20 @@ static int add_term(struct arena *a, bool excluded, const char *key, const char 
 /* The error does not repeat the value: it may be a whole token. */
 static int check_token(struct arena *a, struct audit_phrase *out, const char **why)
 {
-	*why = "token_last_eight: must be followed by the last eight characters of a token "
-	       "(letters and digits); never put a complete token in a URL";
+	*why = "[token_suffix_invalid] token_last_eight: must be followed by the last eight "
+	       "characters of a token (letters and digits); never put a complete token in a "
+	       "URL";
 	if (out->last_eight != NULL && !token_hint_shaped(out->last_eight))
 		return ERR_SYNTAX;
-	*why = "hashed_token: must be followed by the base64-encoded SHA-256 hash of a "
-	       "token; compute it with: printf %s TOKEN | openssl dgst -sha256 -binary | "
-	       "base64";
+	*why = "[token_hash_invalid] hashed_token: must be followed by the base64-encoded "
+	       "SHA-256 hash of a token; compute it with: printf %s TOKEN | openssl dgst "
+	       "-sha256 -binary | base64";
 	if (out->hashed != NULL && (base64_decode(a, BASE64_STANDARD, out->hashed,
 						  strlen(out->hashed), &out->hash) < 0 ||
 				    out->hash.len != HASH_BYTES))
 		return ERR_SYNTAX;
-	*why = "token_last_eight: and hashed_token: cannot be combined";
+	*why = "[token_qualifiers_conflict] token_last_eight: and hashed_token: cannot be "
+	       "combined";
 	return out->last_eight != NULL && out->hashed != NULL ? ERR_SYNTAX : 0;
 }
 
@@ -200,7 +205,7 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 {
 	memset(out, 0, sizeof(*out));
 	if (strlen(text) > AUDIT_PHRASE_MAX) {
-		*why = arena_printf(a, "the search phrase must not exceed %d bytes",
+		*why = arena_printf(a, "[too_large] the search phrase must not exceed %d bytes",
 				    AUDIT_PHRASE_MAX);
 		return ERR_SYNTAX;
 	}
@@ -215,12 +220,15 @@ int audit_phrase_parse(struct arena *a, const char *text, struct audit_phrase *o
 		at += key != NULL ? len + 1 : 0;
 		value = read_value(a, &at);
 		if (value == NULL && key == NULL) {
-			*why = "the search phrase has an empty term or an unclosed quote";
+			*why = "[phrase_incomplete] the search phrase has an empty term or "
+			       "an unclosed quote";
 			return ERR_SYNTAX;
 		}
 		if (value == NULL) {
-			*why = arena_printf(
-				a, "the search phrase has no value for the qualifier %s:", key);
+			*why = arena_printf(a,
+					    "[qualifier_empty] the search phrase has no "
+					    "value for the qualifier %s:",
+					    key);
 			return ERR_SYNTAX;
 		}
 		if ((excluded || key == NULL ? add_term(a, excluded, key, value, out, why)

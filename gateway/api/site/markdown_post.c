@@ -45,7 +45,8 @@ int api_markdown_post(struct request *rq)
 	if (rc == 0)
 		rc = job.rc;
 	if (rc == ERR_LIMIT)
-		return api_json_wrong(rq, "Markdown", "text", "is too complex to render");
+		return api_json_wrong(rq, "Markdown", "text",
+				      "[markdown_too_complex] is too complex to render");
 	if (rc < 0)
 		return reply_failure(rq, rc, "rendering Markdown");
 	return await_api_json_reply(rq, 200, json_pack("{s:s}", "unsanitized_html", job.html));

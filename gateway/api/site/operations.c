@@ -44,9 +44,10 @@ int api_operation_start(struct request *rq)
 	rc = await_operation_start(primary(rq), rq->arena, &who, kind, api_fields(rq, body),
 				   &json);
 	if (rc == 0 && *json == '\0')
-		return reply_api_error(
-			rq, 409, "Another %s is in progress; try again when it has finished",
-			kind);
+		return reply_api_error(rq, 409,
+				       "[operation_in_progress] Another %s is in progress; "
+				       "try again when it has finished",
+				       kind);
 	return await_reply(rq, rc, 202, json);
 }
 

@@ -18,10 +18,10 @@
 #include "proto/async/thread_pool.h"
 
 #define RESOURCE	"StorageNode"
-#define CANNOT_COMPLETE "This change could not be completed: %s"
-#define NO_MAP                                                                 \
-	"There is no cluster map yet. The keeper creates it once all storage " \
-	"daemons have registered."
+#define CANNOT_COMPLETE "[storage_change_blocked] This change could not be completed: %s"
+#define NO_MAP                                                                               \
+	"[cluster_map_missing] There is no cluster map yet. The keeper creates it once all " \
+	"storage daemons have registered."
 
 struct node_update {
 	struct request *rq;
@@ -91,12 +91,13 @@ static int reject_data_loss(struct node_update *t)
 {
 	if (!layout_leaves_dead(&t->layout, t->node) || t->layout.lost_hot <= t->lose)
 		return 0;
-	return reply_api_error(
-		t->rq, 409,
-		"Some layers are reported as lost, and this disk may hold their last "
-		"replicas. Bring the disk back online. To accept the loss instead, repeat the "
-		"request with the number of lost layers in its body: {\"lose\": %lld}",
-		(long long)t->layout.lost_hot);
+	return reply_api_error(t->rq, 409,
+			       "[disk_has_last_replicas count] Some layers are reported as "
+			       "lost, and this disk may hold their last replicas. Bring the "
+			       "disk back online. To accept the loss instead, repeat the "
+			       "request with the number of lost layers in its body: "
+			       "{\"lose\": %lld}",
+			       (long long)t->layout.lost_hot);
 }
 
 /* Returns 1 if the node was removed, otherwise 0 or an error. */

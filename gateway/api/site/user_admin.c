@@ -175,10 +175,9 @@ static int reply_changed(struct request *rq, int rc, const char *doing)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
-		return reply_api_error(
-			rq, 403,
-			"You cannot do this to your own account. Ask another site "
-			"administrator.");
+		return reply_api_error(rq, 403,
+				       "[own_account] You cannot do this to your own "
+				       "account. Ask another site administrator.");
 	return rc < 0 ? reply_failure(rq, rc, doing) : reply(rq, 204);
 }
 
@@ -193,11 +192,11 @@ int api_admin_user_delete(struct request *rq)
 		return status;
 	rc = await_user_delete(rq->worker->metadb, rq->arena, &who, user.id, &sole);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409,
-			"This user is the only owner of the organization %s. Add another "
-			"owner or delete the organization first.",
-			sole);
+		return reply_api_error(rq, 409,
+				       "[sole_owner organization] This user is the only "
+				       "owner of the organization %s. Add another owner or "
+				       "delete the organization first.",
+				       sole);
 	return reply_changed(rq, rc, "deleting a user");
 }
 

@@ -31,36 +31,40 @@ static int refuse(struct request *rq, int rc)
 	case INVITATION_INVALID:
 	case ERR_NOT_FOUND:
 		return reply_api_error(rq, 403,
-				       "The invitation is invalid, has expired, was revoked or "
-				       "was already used. Ask an owner for a new one");
+				       "[invitation_invalid] The invitation is invalid, has "
+				       "expired, was revoked or was already used. Ask an "
+				       "owner for a new one");
 	case INVITATION_OFF:
 		return reply_api_error(rq, 403,
-				       "Invitations are turned off. A site administrator can "
-				       "allow them in the sign-in policy (owner_invitations)");
+				       "[invitations_off] Invitations are turned off. A site "
+				       "administrator can allow them in the sign-in policy "
+				       "(owner_invitations)");
 	case INVITATION_NO_TEAM:
-		return api_json_wrong(rq, RESOURCE, "team_ids",
-				      "must be IDs of this organization's teams");
+		return api_json_wrong(
+			rq, RESOURCE, "team_ids",
+			"[team_not_found] must be IDs of this organization's teams");
 	case INVITATION_TOO_MANY:
 		return reply_api_error(rq, 409,
-				       "The organization has %d pending invitations, which is "
-				       "the limit. Revoke some first",
+				       "[invitation_limit limit] The organization has %d "
+				       "pending invitations, which is the limit. Revoke some "
+				       "first",
 				       INVITATIONS_MAX);
 	case INVITATION_REDUNDANT:
-		return reply_api_error(
-			rq, 409,
-			"You created this invitation, or already have its role and teams. It "
-			"remains valid for the person for whom it is intended");
+		return reply_api_error(rq, 409,
+				       "[invitation_not_needed] You created this invitation, "
+				       "or already have its role and teams. It remains valid "
+				       "for the person for whom it is intended");
 	case INVITATION_WRONG_METHOD:
-		return reply_api_error(
-			rq, 403,
-			"The site or the organization does not allow this sign-in method. Open "
-			"the invitation in a browser, and use an identity provider that it "
-			"offers");
+		return reply_api_error(rq, 403,
+				       "[sign_in_method_denied] The site or the organization "
+				       "does not allow this sign-in method. Open the "
+				       "invitation in a browser, and use an identity "
+				       "provider that it offers");
 	case INVITATION_NO_IDENTITY:
-		return reply_api_error(
-			rq, 403,
-			"The sign-in through the identity provider has expired or took place "
-			"in another browser. Open the invitation again");
+		return reply_api_error(rq, 403,
+				       "[identity_request_expired] The sign-in through the "
+				       "identity provider has expired or took place in "
+				       "another browser. Open the invitation again");
 	case INVITATION_LOGIN_TAKEN:
 		return api_json_invalid(rq, RESOURCE, "login", "already_exists");
 	case INVITATION_EMAIL_TAKEN:

@@ -102,7 +102,8 @@ static int await_both(struct request *rq, json_t **t, struct account *user)
 		return request_is(rq, METHOD_PUT)
 			       ? api_json_wrong(
 					 rq, RESOURCE, "username",
-					 "must be a user, or a robot of the organization")
+					 "[team_member_invalid] must be a user, or a robot "
+					 "of the organization")
 			       : reply_api_error(rq, 404, "Not Found");
 	return status;
 }
@@ -141,13 +142,13 @@ static int await_set(struct request *rq, const json_t *t, const struct account *
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 403,
-			"%s is not a member of %s, so only an owner can add them "
-			"to a team",
-			user->login, rq->org->account.login);
+		return reply_api_error(rq, 403,
+				       "[team_outsider login organization] %s is not a "
+				       "member of %s, so only an owner can add them to a team",
+				       user->login, rq->org->account.login);
 	if (rc == ERR_DENIED)
-		return reply_api_error(rq, 403, "You must be a maintainer of the team");
+		return reply_api_error(
+			rq, 403, "[maintainer_required] You must be a maintainer of the team");
 	return rc < 0 ? reply_failure(rq, rc, "changing a member of a team") : 0;
 }
 

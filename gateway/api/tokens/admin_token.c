@@ -38,11 +38,11 @@ static int read_last_eight(struct request *rq, const char **out)
 	*out = text;
 	if (text == NULL || token_hint_shaped(text))
 		return 0;
-	return api_json_wrong(
-		rq, RESOURCE, "token_last_eight",
-		"must be the last eight characters of a token (letters and digits). URLs "
-		"may be logged, so if you sent a complete token, revoke it with POST "
-		"/api/v3/credentials/revoke");
+	return api_json_wrong(rq, RESOURCE, "token_last_eight",
+			      "[token_suffix_invalid] must be the last eight characters of a "
+			      "token (letters and digits). URLs may be logged, so if you "
+			      "sent a complete token, revoke it with POST "
+			      "/api/v3/credentials/revoke");
 }
 
 static int read_search(struct request *rq, struct token_search *q)

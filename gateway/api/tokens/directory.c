@@ -58,18 +58,21 @@ static const char *invalid_because(struct arena *a, const char *field, const cha
 
 	if (strcmp(field, "url") == 0 &&
 	    !directory_url_parse(text, &(struct directory_address){0}))
-		return "must be ldaps://HOST[:PORT] or, for StartTLS, ldap://HOST[:PORT], "
-		       "without a path";
+		return "[ldap_url_invalid] must be ldaps://HOST[:PORT] or, for StartTLS, "
+		       "ldap://HOST[:PORT], without a path";
 	if (strstr(field, "base_dn") != NULL && directory_dn_normalize(a, text) == NULL)
-		return "must be a distinguished name, such as dc=example,dc=org";
+		return "[dn_invalid] must be a distinguished name, such as dc=example,dc=org";
 	if (strstr(field, "_filter") != NULL &&
 	    (!directory_filter_enclosed(text) || strstr(text, "%s") != NULL))
-		return "must be one LDAP filter in parentheses, such as (objectClass=person), "
-		       "without %s; login_attribute selects the username";
+		return "[ldap_filter_invalid] must be one LDAP filter in parentheses, such "
+		       "as (objectClass=person), without %s; login_attribute selects the "
+		       "username";
 	if (strcmp(field, "login_attribute") == 0 &&
 	    strspn(login_fold(a, text, strlen(text)), attribute_characters) != strlen(text))
-		return "must be the name of an attribute, such as uid";
-	return strcmp(field, "ca_certificate") == 0 ? outgoing_ca_problem(text) : NULL;
+		return "[ldap_attribute_invalid] must be the name of an attribute, such as "
+		       "uid";
+	text = strcmp(field, "ca_certificate") == 0 ? outgoing_ca_problem(text) : NULL;
+	return text != NULL ? arena_printf(a, "[ca_certificate_invalid] %s", text) : NULL;
 }
 
 static int await_store(struct request *rq, int64_t id)
@@ -78,15 +81,18 @@ static int await_store(struct request *rq, int64_t id)
 		const char *field, *code, *message;
 	} refusals[] = {
 		[DIRECTORY_TOO_MANY] = {"url", "custom",
-					"a registry can have at most 8 directories"},
+					"[directory_limit] a registry can have at most 8 "
+					"directories"},
 		[DIRECTORY_URL_TAKEN] = {"url", "already_exists",
-					 "another directory has this URL"},
+					 "[value_taken] another directory has this URL"},
 		[DIRECTORY_LOGIN_INCOMPLETE] =
 			{"bind_password", "custom",
-			 "bind_dn and bind_password must be set together"},
-		[DIRECTORY_PASSWORD_NEEDED] = {"bind_password", "custom",
-					       "bind_password must be given again "
-					       "when url or ca_certificate changes"},
+			 "[credentials_incomplete] bind_dn and bind_password must be set "
+			 "together"},
+		[DIRECTORY_PASSWORD_NEEDED] =
+			{"bind_password", "custom",
+			 "[password_needed_again] bind_password must be given "
+			 "again when url or ca_certificate changes"},
 	};
 	json_t *fields = arena_own_json(rq->arena, json_object()), *body, *value;
 	struct actor who = auth_actor(rq);
@@ -111,7 +117,8 @@ static int await_store(struct request *rq, int64_t id)
 			      ? invalid_because(rq->arena, name, json_string_value(value))
 			      : NULL;
 		if (why != NULL)
-			return api_json_wrong(rq, RESOURCE, name, "%s", why);
+			return api_json_wrong(rq, RESOURCE, name, "%s",
+					      reply_constant(rq, why));
 		json_object_set(fields, name, value);
 	}
 	rc = await_directory_store(rq->worker->metadb, rq->arena, &who, fields, &id);
@@ -177,7 +184,8 @@ int api_directory_sync(struct request *rq)
 		rq->worker->metadb, &who, id,
 		json_is_integer(removals) ? json_integer_value(removals) : -1);
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 409, "The directory is not enabled");
+		return reply_api_error(rq, 409,
+				       "[directory_disabled] The directory is not enabled");
 	return rc < 0 ? reply_failure(rq, rc, "requesting a sync")
 		      : await_reply_directory(rq, 202, id);
 }

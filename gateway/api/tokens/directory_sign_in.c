@@ -178,11 +178,10 @@ static int await_try_all(struct login *l, int64_t account_id, int *rc)
 	if (*rc == -EHOSTUNREACH || (*rc == ERR_NOT_FOUND && unreachable)) {
 		await_uncount(l);
 		reply_header(rq, "Retry-After", "10");
-		return reply_api_error(
-			rq, 503,
-			"Cannot check the password, because the LDAP directory is "
-			"unavailable. If you have a local account, the password "
-			"is incorrect");
+		return reply_api_error(rq, 503,
+				       "[directory_unavailable] Cannot check the password, "
+				       "because the LDAP directory is unavailable. If you "
+				       "have a local account, the password is incorrect");
 	}
 	return *rc == 0 || *rc == ERR_DENIED || *rc == ERR_NOT_FOUND
 		       ? 0
@@ -242,9 +241,10 @@ static int await_refuse_entry(const struct login *l, int result,
 				 "another account. If it is yours, a site administrator can "
 				 "link it to your identity: directory %lld, subject %s",
 				 (long long)l->issuer_id, subject);
-	const char *message = arena_printf(
-		l->rq->arena,
-		"The directory accepted your password, but the username %s belongs to %s",
+	const char *message = reply_message(
+		l->rq,
+		"[username_conflict login] The directory accepted your password, but the "
+		"username %s belongs to %s",
 		e->login, holder);
 
 	await_audit(l, result == IDENTITY_SUSPENDED && !reused ? "suspended" : "not_linked");
@@ -252,15 +252,17 @@ static int await_refuse_entry(const struct login *l, int result,
 		return reply_api_errors(l->rq, 403,
 					"[{\"resource\":\"Session\",\"field\":\"new_account\","
 					"\"code\":\"missing_field\"}]",
-					"%s. Otherwise you can create the account %s", message,
-					e->offer);
+					"[username_offered _ login] %s. Otherwise you can "
+					"create the account %s",
+					message, e->offer);
 	if (result == IDENTITY_SUSPENDED && !reused)
-		return reply_api_error(
-			l->rq, 403,
-			"Your account is suspended or blocked. If you are new, ask a "
-			"site administrator to release the username");
+		return reply_api_error(l->rq, 403,
+				       "[account_blocked] Your account is suspended or "
+				       "blocked. If you are new, ask a site administrator to "
+				       "release the username");
 	if (result == IDENTITY_ISSUER_ENDED)
-		return reply_api_error(l->rq, 403, "The directory is not enabled");
+		return reply_api_error(l->rq, 403,
+				       "[directory_disabled] The directory is not enabled");
 	return reply_api_error(l->rq, 403, "%s", message);
 }
 
@@ -313,10 +315,13 @@ int await_directory_sign_in(struct request *rq, struct password_attempt *attempt
 							 : "wrong_password");
 	attempt->audited = true;
 	if (l.refusal != NULL && l.refusal->message != NULL)
-		return reply_api_error(rq, 403, "%s", l.refusal->message);
+		return reply_api_error(rq, 403, "[directory_account_refused] %s",
+				       l.refusal->message);
 	return rc < 0 ? 0
-		      : reply_api_error(rq, 403, "Your directory account is %s",
-					row_text(l.user, "status"));
+		      : reply_api_error(
+				rq, 403,
+				"[directory_account_refused] Your directory account is %s",
+				row_text(l.user, "status"));
 }
 
 int await_directory_confirm(struct request *rq, struct password_attempt *attempt)

@@ -26,8 +26,9 @@ static const char *fold_slug(struct request *rq, const char *slug)
 
 static int refuse_actor(struct request *rq)
 {
-	return reply_api_error(rq, 403,
-			       "Only someone who can grant a role can map a group to it");
+	return reply_api_error(
+		rq, 403,
+		"[group_role_denied] Only someone who can grant a role can map a group to it");
 }
 
 int api_group_mapping_list(struct request *rq)
@@ -64,15 +65,17 @@ static int read_mapping(struct request *rq, const json_t *body, struct group_map
 		m->group = directory_dn_normalize(rq->arena, m->group);
 	if (m->group == NULL)
 		return api_json_wrong(rq, RESOURCE, "group",
-				      "must be the full DN of a directory's group, "
-				      "such as cn=developers,ou=groups,dc=example,dc=org");
+				      "[dn_invalid] must be the full DN of a directory's "
+				      "group, such as "
+				      "cn=developers,ou=groups,dc=example,dc=org");
 	if (strlen(m->group) > GROUP_NAME_MAX)
-		return api_json_wrong(rq, RESOURCE, "group", "must not exceed %d bytes",
+		return api_json_wrong(rq, RESOURCE, "group",
+				      "[too_many_bytes limit] must not exceed %d bytes",
 				      GROUP_NAME_MAX);
 	if (role != NULL && strcmp(role, m->team != NULL ? "admin" : "maintainer") == 0)
 		return api_json_wrong(rq, RESOURCE, "role",
-				      "must be member or maintainer with a team, and member or "
-				      "admin (owner) without one");
+				      "[group_role_invalid] must be member or maintainer "
+				      "with a team, and member or admin (owner) without one");
 	return 0;
 }
 
@@ -100,16 +103,18 @@ int api_group_mapping_set(struct request *rq)
 	case MAPPING_DENIED:
 		return refuse_actor(rq);
 	case MAPPING_NO_ISSUER:
-		return api_json_wrong(
-			rq, RESOURCE, "issuer",
-			"must be the exact URL of an identity provider or directory "
-			"through which users sign in");
+		return api_json_wrong(rq, RESOURCE, "issuer",
+				      "[issuer_not_found] must be the exact URL of an "
+				      "identity provider or directory through which users "
+				      "sign in");
 	case MAPPING_NO_TEAM:
-		return api_json_wrong(rq, RESOURCE, "team",
-				      "must be the slug of a team of this organization");
+		return api_json_wrong(
+			rq, RESOURCE, "team",
+			"[team_not_found] must be the slug of a team of this organization");
 	case MAPPING_TOO_MANY:
 		return api_json_wrong(rq, RESOURCE, "group",
-				      "cannot be mapped, because there are already %d mappings",
+				      "[limit_reached limit] cannot be mapped, because there "
+				      "are already %d mappings",
 				      GROUP_MAPPINGS_MAX);
 	default:
 		return api_failure(rq, rc, "mapping a group");

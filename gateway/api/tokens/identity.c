@@ -57,27 +57,27 @@ int api_identity_create(struct request *rq)
 	if (status != 0)
 		return status;
 	if (strlen(subject) > IDENTITY_SUBJECT_MAX)
-		return api_json_wrong(rq, RESOURCE, "subject", "must not exceed %d bytes",
+		return api_json_wrong(rq, RESOURCE, "subject",
+				      "[too_many_bytes limit] must not exceed %d bytes",
 				      IDENTITY_SUBJECT_MAX);
 	directory = issuer != NULL && is_directory_url(issuer);
 	if (issuer == NULL || directory)
 		subject = login_fold(rq->arena, subject, strlen(subject));
 	/* The sync would not find any other subject, and would suspend the account. */
 	if (directory && uuid_parse(subject, (unsigned char[UUID_BYTES]){0}) < 0)
-		return api_json_wrong(
-			rq, RESOURCE, "subject",
-			"must be the user's entryUUID or objectGUID, which `packhouse "
-			"directory test` shows");
+		return api_json_wrong(rq, RESOURCE, "subject",
+				      "[directory_subject_invalid] must be the user's "
+				      "entryUUID or objectGUID, which `packhouse directory "
+				      "test` shows");
 	rc = await_identity_add(rq->worker->metadb, rq->arena, &who, user.id, issuer, subject,
 				&made);
 	if (rc == IDENTITY_NO_ACCOUNT)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == IDENTITY_NO_ISSUER)
-		return api_json_wrong(
-			rq, RESOURCE, "issuer",
-			"must be the URL of an issuer listed in admin/issuers. Use null if "
-			"the subject is a GitHub, GitLab, Gitea or Forgejo username "
-			"(forge sync)");
+		return api_json_wrong(rq, RESOURCE, "issuer",
+				      "[issuer_not_found] must be the URL of an issuer "
+				      "listed in admin/issuers. Use null if the subject is a "
+				      "GitHub, GitLab, Gitea or Forgejo username (forge sync)");
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
 	if (rc < 0)

@@ -20,10 +20,10 @@
 
 static int reply_no_request(struct request *rq)
 {
-	return reply_api_error(
-		rq, 404,
-		"The request to link this identity has expired or was not started in this "
-		"browser; sign in through the identity provider again");
+	return reply_api_error(rq, 404,
+			       "[identity_request_expired] The request to link this identity "
+			       "has expired or was not started in this browser; sign in "
+			       "through the identity provider again");
 }
 
 int api_identity_request_get(struct request *rq)
@@ -68,9 +68,10 @@ int api_identity_request_confirm(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_no_request(rq);
 	if (rc == ERR_DENIED)
-		return reply_api_error(
-			rq, 403,
-			"This account cannot confirm the identity; sign in to the account "
-			"that has the identity's email address, or ask a site administrator");
+		return reply_api_error(rq, 403,
+				       "[identity_account_mismatch] This account cannot "
+				       "confirm the identity; sign in to the account that "
+				       "has the identity's email address, or ask a site "
+				       "administrator");
 	return rc < 0 ? reply_failure(rq, rc, "linking an identity") : reply(rq, 204);
 }

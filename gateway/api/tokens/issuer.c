@@ -51,9 +51,9 @@ static int read_algorithms(struct request *rq, const json_t *list, json_t *field
 			bits |= one;
 	}
 	json_object_set_new(fields, "algorithms", json_integer(bits));
-	return bits != 0
-		       ? 0
-		       : refuse_field(rq, "algorithms", "must contain at least one algorithm");
+	return bits != 0 ? 0
+			 : refuse_field(rq, "algorithms",
+					"[value_required] must contain at least one algorithm");
 }
 
 /* One of jwks and jwks_url, or neither: setting one removes the other. */
@@ -65,9 +65,9 @@ static int read_keys(struct request *rq, const json_t *body, json_t *fields)
 	struct jwks *set;
 
 	if (url != NULL && (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX))
-		return refuse_field(
-			rq, "jwks_url",
-			"must be an https URL, such as https://issuer.example/keys");
+		return refuse_field(rq, "jwks_url",
+				    "[https_required] must be an https URL, such as "
+				    "https://issuer.example/keys");
 	if (json_is_null(json_object_get(body, "jwks_url")))
 		json_object_set_new(fields, "jwks_url", json_string(""));
 	if (json_is_null(jwks) || url != NULL)
@@ -75,13 +75,14 @@ static int read_keys(struct request *rq, const json_t *body, json_t *fields)
 	if (jwks == NULL || json_is_null(jwks))
 		return 0;
 	if (url != NULL)
-		return refuse_field(rq, "jwks", "cannot be combined with jwks_url");
+		return refuse_field(rq, "jwks",
+				    "[jwks_conflict] cannot be combined with jwks_url");
 	secret = jwks_secret(rq->arena, jwks);
 	if (secret != NULL)
-		return refuse_field(rq, "jwks", secret);
+		return refuse_field(rq, "jwks", reply_message(rq, "[jwks_invalid] %s", secret));
 	text = to_store(rq, jwks, ISSUER_JWKS_MAX);
 	if (text == NULL || jwks_parse(rq->arena, text, strlen(text), &set, &why) < 0)
-		return refuse_field(rq, "jwks", why);
+		return refuse_field(rq, "jwks", reply_message(rq, "[jwks_invalid] %s", why));
 	jwks_free(set);
 	json_object_set_new(fields, "jwks", json_string(text));
 	json_object_set_new(fields, "jwks_url", json_string(""));
@@ -98,7 +99,8 @@ static int await_robot_rule(struct request *rq, const json_t *rule, size_t index
 
 	if (rc == ERR_NOT_FOUND || (rc == 0 && robot.kind != ACCOUNT_ROBOT))
 		return refuse_field(rq, arena_printf(rq->arena, "rules[%zu].robot", index),
-				    "must be the username of an existing robot, ORG+NAME");
+				    "[robot_not_found] must be the username of an existing "
+				    "robot, ORG+NAME");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a robot");
 	json_array_append_new(
@@ -120,7 +122,7 @@ static int await_read_rules(struct request *rq, const json_t *rules, json_t *fie
 	if (oidc_rules_check(rq->arena, rules, &field, &why) < 0)
 		return refuse_field(rq, field, why);
 	if (to_store(rq, rules, ISSUER_RULES_MAX) == NULL)
-		return refuse_field(rq, "rules", "must not exceed 64 KiB");
+		return refuse_field(rq, "rules", "[too_large] must not exceed 64 KiB");
 	json_array_foreach(rules, i, rule) {
 		int status = 0;
 
@@ -152,11 +154,11 @@ static int check_pod_audience(struct request *rq, const json_t *body, const json
 		return 0;
 	json_array_foreach(rules, i, rule)
 		if (json_object_get(rule, "robot") != NULL)
-			return refuse_field(
-				rq, "audience",
-				"is that of the Kubernetes API, to which the pods' tokens "
-				"would also give access; choose another, such as "
-				"production.registry.example.org");
+			return refuse_field(rq, "audience",
+					    "[audience_is_kubernetes] is that of the "
+					    "Kubernetes API, to which the pods' tokens would "
+					    "also give access; choose another, such as "
+					    "production.registry.example.org");
 	return 0;
 }
 
@@ -173,7 +175,7 @@ static int await_read_issuer(struct request *rq, const json_t *body, const json_
 
 	*fields = api_fields(rq, body);
 	if (status == 0 && audience != NULL && strlen(audience) > ISSUER_URL_MAX)
-		status = refuse_field(rq, "audience", "must not exceed 1024 bytes");
+		status = refuse_field(rq, "audience", "[too_large] must not exceed 1024 bytes");
 	if (status == 0)
 		status = check_pod_audience(rq, body, current);
 	if (status == 0)
@@ -221,7 +223,7 @@ int api_issuer_create(struct request *rq)
 	if (status != 0)
 		return status;
 	if (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX)
-		return refuse_field(rq, "issuer", "must be an https URL");
+		return refuse_field(rq, "issuer", "[https_required] must be an https URL");
 	status = await_read_issuer(rq, body, NULL, &fields);
 	if (status != 0)
 		return status;
@@ -266,10 +268,12 @@ int api_issuer_patch(struct request *rq)
 	rc = await_issuer_change(rq->worker->metadb, &who, id, row_int(current, "_version"),
 				 fields);
 	if (rc == ERR_CONFLICT)
-		return refuse_field(rq, "audience", "is used by another issuer with this URL");
+		return refuse_field(rq, "audience",
+				    "[value_taken] is used by another issuer with this URL");
 	if (rc == ERR_PRECONDITION)
-		return reply_api_error(rq, 409,
-				       "The issuer was changed by another request; try again");
+		return reply_api_error(
+			rq, 409,
+			"[edit_conflict] The issuer was changed by another request; try again");
 	return rc < 0 ? api_failure(rq, rc, "changing an issuer")
 		      : await_reply_issuer(rq, 200, id);
 }

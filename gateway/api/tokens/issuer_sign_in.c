@@ -52,12 +52,14 @@ static int check_urls(struct request *rq, const json_t *body, bool partial)
 	    (partial && (json_object_get(body, "authorization_url") == NULL) !=
 				(json_object_get(body, "token_url") == NULL)))
 		return refuse_field(rq, "token_url",
-				    "authorization_url and token_url must be set together");
+				    "[endpoints_incomplete] authorization_url and token_url "
+				    "must be set together");
 	if (authorization != NULL &&
 	    (!fetch_url_allowed(authorization) || strlen(authorization) > ISSUER_URL_MAX))
-		return refuse_field(rq, "authorization_url", "must be an https URL");
+		return refuse_field(rq, "authorization_url",
+				    "[https_required] must be an https URL");
 	if (token != NULL && (!fetch_url_allowed(token) || strlen(token) > ISSUER_URL_MAX))
-		return refuse_field(rq, "token_url", "must be an https URL");
+		return refuse_field(rq, "token_url", "[https_required] must be an https URL");
 	return 0;
 }
 
@@ -86,16 +88,18 @@ static int read_scopes(struct request *rq, const json_t *list, json_t *fields)
 
 		if (!scope_fine(text))
 			return refuse_field(rq, "scopes",
-					    "must contain only printable ASCII characters");
+					    "[oidc_scopes_invalid] must contain only "
+					    "printable ASCII characters");
 		openid |= strcmp(text, "openid") == 0;
 		scopes = arena_printf(rq->arena, "%s%s%s", scopes, *scopes == '\0' ? "" : " ",
 				      text);
 		if (strlen(scopes) > ISSUER_SIGN_IN_SCOPES_MAX)
 			return refuse_field(rq, "scopes",
-					    "must not exceed 1024 bytes in total");
+					    "[too_large] must not exceed 1024 bytes in total");
 	}
 	json_object_set_new(fields, "scopes", json_string(scopes));
-	return openid ? 0 : refuse_field(rq, "scopes", "must include openid");
+	return openid ? 0
+		      : refuse_field(rq, "scopes", "[oidc_scopes_invalid] must include openid");
 }
 
 static int read_creates(struct request *rq, const json_t *creates, json_t *fields)
@@ -112,7 +116,7 @@ static int read_creates(struct request *rq, const json_t *creates, json_t *field
 	json_object_set_new(fields, "creates", json_string(text));
 	return strlen(text) <= ISSUER_SIGN_IN_CREATES_MAX
 		       ? 0
-		       : refuse_field(rq, "creates", "must not exceed 16 KiB");
+		       : refuse_field(rq, "creates", "[too_large] must not exceed 16 KiB");
 }
 
 /* Converts the body to columns, and to the secret as await_issuer_sign_in_set() takes it. */
@@ -133,11 +137,11 @@ static int read_body(struct request *rq, const json_t *body, bool partial, json_
 	if (status != 0)
 		return status;
 	if (claim != NULL && strlen(claim) > CLAIM_NAME_MAX)
-		return api_json_wrong(
-			rq, RESOURCE, "subject_claim",
-			"must be a claim name such as sub, or a JSON pointer to a claim, of "
-			"at most %d bytes",
-			CLAIM_NAME_MAX);
+		return api_json_wrong(rq, RESOURCE, "subject_claim",
+				      "[claim_name_invalid limit] must be a claim name such "
+				      "as sub, or a JSON pointer to a claim, of at most %d "
+				      "bytes",
+				      CLAIM_NAME_MAX);
 	/* The secret stays if the body does not have it; null removes it. */
 	*secret = api_json_change(body, "client_secret");
 	status = check_urls(rq, body, partial);
@@ -165,8 +169,9 @@ static int await_store(struct request *rq, bool partial)
 				      partial);
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(rq, 409,
-				       "Users already sign in through another issuer with this "
-				       "URL; remove its sign-in settings first");
+				       "[issuer_url_in_use] Users already sign in through "
+				       "another issuer with this URL; remove its sign-in "
+				       "settings first");
 	if (rc < 0)
 		return api_failure(rq, rc, "configuring single sign-on for an issuer");
 	return await_reply_sign_in(rq, id);

@@ -53,10 +53,12 @@ static int slot_acquire(struct request *rq)
 	}
 	reply_header(rq, "Retry-After", "5");
 	if (over_share)
-		return reply_api_error(rq, 429,
-				       "Too many concurrent password checks from this address");
+		return reply_api_error(
+			rq, 429,
+			"[busy] Too many concurrent password checks from this address");
 	request_excuse(rq);
-	return reply_api_error(rq, 503, "Too many concurrent password checks; try again");
+	return reply_api_error(rq, 503,
+			       "[busy] Too many concurrent password checks; try again");
 }
 
 static void slot_release(struct request *rq)
@@ -128,7 +130,9 @@ int await_password_verify(struct request *rq, struct password_attempt *attempt)
 int password_refuse_throttled(struct request *rq, int seconds)
 {
 	reply_header(rq, "Retry-After", "%d", seconds);
-	return reply_api_error(rq, 429, "Too many failed password attempts; try again later");
+	return reply_api_error(
+		rq, 429,
+		"[too_many_attempts] Too many failed password attempts; try again later");
 }
 
 int await_password_new(struct request *rq, const json_t *body, const char *resource,
@@ -141,8 +145,10 @@ int await_password_new(struct request *rq, const json_t *body, const char *resou
 	if (status != 0)
 		return status;
 	if (strlen(job.password) < PASSWORD_MIN || strlen(job.password) > PASSWORD_MAX)
-		return api_json_wrong(rq, resource, "password", "must be %d to %d bytes long",
-				      PASSWORD_MIN, PASSWORD_MAX);
+		return api_json_wrong(
+			rq, resource, "password",
+			"[password_length minimum maximum] must be %d to %d bytes long",
+			PASSWORD_MIN, PASSWORD_MAX);
 	status = slot_acquire(rq);
 	if (status != 0)
 		return status;

@@ -49,7 +49,9 @@ static int await_own_repository(struct request *rq, struct repository *out)
 	if (auth_site_admin(rq))
 		return 0;
 	if (out->role < REPOSITORY_ADMIN)
-		return reply_api_error(rq, 403, "Must have admin rights to the repository");
+		return reply_api_error(
+			rq, 403,
+			"[repository_admin_required] Must have admin rights to the repository");
 	if ((scope_closure(rq->caller->scopes) & SCOPE_REPO) == 0)
 		return reply_api_error(rq, 403,
 				       "The token provided does not have the scope repo");
@@ -115,8 +117,8 @@ static int await_read_actor(struct request *rq, const json_t *body, struct accou
 		return reply_failure(rq, rc, "looking up the actor");
 	if (rc == ERR_NOT_FOUND || out->kind == ACCOUNT_ORGANIZATION || out->suspended)
 		return api_json_wrong(rq, RESOURCE, "actor",
-				      "must be the username of an existing user or robot "
-				      "that is not suspended");
+				      "[user_unavailable] must be the username of an "
+				      "existing user or robot that is not suspended");
 	if (out->id != rq->caller->account_id && !auth_site_admin(rq))
 		return reply_api_error(rq, 403,
 				       "Only site administrators can specify another actor");

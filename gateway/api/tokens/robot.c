@@ -64,8 +64,9 @@ static const char *read_name(struct request *rq, const json_t *body, int *status
 		return name;
 	*status = api_json_wrong(
 		rq, RESOURCE, "name",
-		"must be 1 to %d characters (letters, digits and single hyphens between them), "
-		"such as ci; the robot's username will be ORGANIZATION+NAME",
+		"[robot_name_invalid limit] must be 1 to %d characters (letters, digits and "
+		"single hyphens between them), such as ci; the robot's username will be "
+		"ORGANIZATION+NAME",
 		ROBOT_NAME_MAX);
 	return NULL;
 }

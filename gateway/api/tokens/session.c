@@ -37,10 +37,12 @@ static int await_refuse_sign_in(struct request *rq, const char *login)
 		await_password_failed(rq->worker->metadb, &who, login);
 	reply_challenge_basic(rq);
 	if (await_password_allowed(rq->worker->metadb, 0) != 0)
-		return reply_api_error(rq, 401, "Incorrect username or password");
+		return reply_api_error(rq, 401,
+				       "[sign_in_failed] Incorrect username or password");
 	return reply_api_error(rq, 401,
-			       "Incorrect username or password. Only emergency accounts can "
-			       "sign in with a local password; use your identity provider");
+			       "[emergency_accounts_only] Incorrect username or password. "
+			       "Only emergency accounts can sign in with a local password; "
+			       "use your identity provider");
 }
 
 /* Refuses the password of a user who is signed in. */
@@ -50,10 +52,11 @@ static int await_refuse_password(struct request *rq, const char *message)
 
 	await_password_failed(rq->worker->metadb, &who, rq->caller->login);
 	if (await_password_allowed(rq->worker->metadb, rq->caller->account_id) != 0)
-		return reply_api_error(rq, 403, "%s", message);
+		return reply_api_error(rq, 403, "%s", reply_constant(rq, message));
 	return reply_api_error(rq, 403,
-			       "The password was not accepted. Only emergency accounts can use "
-			       "a local password; use your identity provider");
+			       "[emergency_accounts_only] The password was not accepted. "
+			       "Only emergency accounts can use a local password; use your "
+			       "identity provider");
 }
 
 static int await_open(struct request *rq, const char *login, const struct password_row *row)
@@ -68,8 +71,9 @@ static int await_open(struct request *rq, const char *login, const struct passwo
 		return reply_failure(rq, rc, "looking up the last sign-in");
 	if (rc > 0)
 		return reply_api_error(rq, 403,
-				       "Your last sign-in through your identity provider has "
-				       "expired. Sign in there instead of with your password");
+				       "[sign_in_expired] Your last sign-in through your "
+				       "identity provider has expired. Sign in there instead "
+				       "of with your password");
 	wanted.account_id = row->account_id;
 	wanted.login = login;
 	session_text_make(text);
@@ -138,8 +142,9 @@ static int await_confirmed(struct request *rq, const char *password)
 
 	if (status == 0 && !attempt.correct)
 		status = await_directory_confirm(rq, &attempt);
-	return status != 0 || attempt.correct ? status
-					      : await_refuse_password(rq, "Incorrect password");
+	return status != 0 || attempt.correct
+		       ? status
+		       : await_refuse_password(rq, "[password_wrong] Incorrect password");
 }
 
 /* Explains why the session cannot be elevated without a password. */
@@ -152,18 +157,18 @@ static int await_refuse_elevation(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a session");
 	if (!e.auth_time_missing)
-		return reply_api_error(
-			rq, 403,
-			"Enter your password or sign in again. To sign in again through an "
-			"identity provider, open /login/oidc/ID?prompt=login on this "
-			"registry.");
-	return reply_api_error(
-		rq, 403,
-		"Your identity provider did not report when you authenticated (auth_time). "
-		"Sign in again at /login/oidc/ID?prompt=login on this registry, or enter your "
-		"password. If you have no password, the operator can run "
-		"`packhouse user password %s`",
-		rq->caller->login);
+		return reply_api_error(rq, 403,
+				       "[reauthentication_required] Enter your password or "
+				       "sign in again. To sign in again through an identity "
+				       "provider, open /login/oidc/ID?prompt=login on this "
+				       "registry.");
+	return reply_api_error(rq, 403,
+			       "[auth_time_missing login] Your identity provider did not "
+			       "report when you authenticated (auth_time). Sign in again at "
+			       "/login/oidc/ID?prompt=login on this registry, or enter your "
+			       "password. If you have no password, the operator can run "
+			       "`packhouse user password %s`",
+			       rq->caller->login);
 }
 
 int api_session_elevate(struct request *rq)
@@ -177,9 +182,9 @@ int api_session_elevate(struct request *rq)
 	if (status != 0)
 		return status;
 	if (rq->caller->kind != TOKEN_SESSION || !rq->caller->site_admin)
-		return reply_api_error(
-			rq, 403,
-			"This endpoint requires a site administrator's browser session");
+		return reply_api_error(rq, 403,
+				       "[site_admin_required] This endpoint requires a site "
+				       "administrator's browser session");
 	password = strict_json_text(body, "password");
 	if (password != NULL)
 		status = await_confirmed(rq, password);
@@ -269,8 +274,8 @@ int api_user_password_put(struct request *rq)
 	if (status != 0)
 		return status;
 	if (!old.correct)
-		return await_refuse_password(
-			rq, "The old password is incorrect, or the account has no password");
+		return await_refuse_password(rq, "[old_password_wrong] The old password is "
+						 "incorrect, or the account has no password");
 	status = await_password_new(rq, body, RESOURCE, secret);
 	if (status != 0)
 		return status;
@@ -278,16 +283,17 @@ int api_user_password_put(struct request *rq)
 	change.before = old.row.secret;
 	rc = await_password_store(rq->worker->metadb, &who, &change);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 403,
-			"The old password is incorrect, or the account has no password");
+		return reply_api_error(rq, 403,
+				       "[old_password_wrong] The old password is incorrect, "
+				       "or the account has no password");
 	return rc < 0 ? reply_failure(rq, rc, "setting a password") : reply(rq, 204);
 }
 
 static int refuse_setup_token(struct request *rq)
 {
 	return reply_api_error(rq, 403,
-			       "The setup_token is invalid, has expired or was already used");
+			       "[setup_link_invalid] The setup_token is invalid, has expired "
+			       "or was already used");
 }
 
 /* Reads the request body, and finds the account of its setup_token. */
@@ -361,20 +367,19 @@ int api_admin_password_setup(struct request *rq)
 	if (status != 0)
 		return status;
 	if (user.suspended)
-		return reply_api_error(
-			rq, 404,
-			"The account %s is suspended: resume it before you issue a "
-			"password link",
-			user.login);
+		return reply_api_error(rq, 404,
+				       "[account_suspended login] The account %s is "
+				       "suspended: resume it before you issue a password link",
+				       user.login);
 	rc = await_password_allowed(rq->worker->metadb, user.id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the sign-in policy");
 	if (rc == 0)
-		return reply_api_error(
-			rq, 409,
-			"Password sign-in is turned off. To give %s a password, make it an "
-			"emergency account in the sign-in policy first",
-			user.login);
+		return reply_api_error(rq, 409,
+				       "[passwords_off login] Password sign-in is turned "
+				       "off. To give %s a password, make it an emergency "
+				       "account in the sign-in policy first",
+				       user.login);
 	session_text_make(text);
 	token_hash(text, SESSION_TEXT_LEN, hash);
 	rc = await_password_setup_make(rq->worker->metadb, &who, user.id, hash,

@@ -36,15 +36,16 @@ int api_sign_in_policy_patch(struct request *rq)
 	rc = await_sign_in_policy_set(rq->worker->metadb, rq->arena, &who, changes, &unknown);
 	if (rc == SIGN_IN_POLICY_NO_USER)
 		return api_json_wrong(rq, RESOURCE, "emergency_accounts",
-				      "must be the usernames of existing users; there is no "
-				      "user \"%s\"",
+				      "[user_not_found login] must be the usernames of "
+				      "existing users; there is no user \"%s\"",
 				      unknown);
 	if (rc == SIGN_IN_POLICY_LOCKOUT)
-		return reply_api_error(
-			rq, 409,
-			"No site administrator could sign in after this change. Make a site "
-			"administrator who has a password an emergency account, or have one "
-			"sign in through an identity provider that reports auth_time first");
+		return reply_api_error(rq, 409,
+				       "[admin_lockout] No site administrator could sign in "
+				       "after this change. Make a site administrator who has "
+				       "a password an emergency account, or have one sign in "
+				       "through an identity provider that reports auth_time "
+				       "first");
 	return rc < 0 ? reply_failure(rq, rc, "changing the sign-in policy")
 		      : api_sign_in_policy_get(rq);
 }

@@ -97,8 +97,9 @@ int api_user_token_sso_put(struct request *rq)
 	rc = await_sso_authorize(rq->worker->metadb, &who, token, org.id);
 	if (rc == ERR_DENIED)
 		return reply_api_error(rq, 403,
-				       "Sign in with single sign-on for %s, then authorize the "
-				       "token in that session",
+				       "[sso_session_required organization] Sign in with "
+				       "single sign-on for %s, then authorize the token in "
+				       "that session",
 				       org.login);
 	return rc < 0 ? api_failure(rq, rc, "authorizing a token") : reply(rq, 204);
 }
@@ -164,7 +165,8 @@ static int await_reply_sso(struct request *rq, bool tokens)
 
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404,
-				       "The organization has no identity provider configured");
+				       "[sso_not_configured] The organization has no "
+				       "identity provider configured");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
 	if (tokens) {
@@ -195,13 +197,14 @@ static int await_name_issuer(struct request *rq, const char *url)
 
 	if (rc == ERR_SYNTAX)
 		return api_json_wrong(rq, "Organization", "issuer",
-				      "must be the URL of an issuer that has single sign-on "
-				      "enabled; a site administrator can configure one at "
-				      "admin/issuers");
+				      "[issuer_not_found] must be the URL of an issuer that "
+				      "has single sign-on enabled; a site administrator can "
+				      "configure one at admin/issuers");
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409, "%s requires single sign-on: set sso_required to false first",
-			rq->org->account.login);
+		return reply_api_error(rq, 409,
+				       "[sso_still_required organization] %s requires single "
+				       "sign-on: set sso_required to false first",
+				       rq->org->account.login);
 	return rc < 0 ? api_org_refused(rq, rc, "setting an organization's issuer") : 0;
 }
 

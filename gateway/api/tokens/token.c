@@ -31,7 +31,8 @@ static const char *scope_words(struct arena *a, unsigned scopes)
 
 int api_token_refuse_scopes(struct request *rq, unsigned allowed)
 {
-	return api_json_wrong(rq, RESOURCE, "scopes", "must be a list of scopes from: %s",
+	return api_json_wrong(rq, RESOURCE, "scopes",
+			      "[scopes_invalid] must be a list of scopes from: %s",
 			      scope_words(rq->arena, allowed));
 }
 
@@ -50,10 +51,10 @@ static int read_scopes(struct request *rq, const json_t *body, unsigned allowed,
 		*out |= bit;
 	}
 	if ((*out & SCOPES_READ_ONLY) != 0 && (*out & ~(unsigned)SCOPES_READ_ONLY) != 0)
-		return api_json_wrong(
-			rq, RESOURCE, "scopes",
-			"read:config and read:site_config cannot be combined with "
-			"other scopes; create a separate token");
+		return api_json_wrong(rq, RESOURCE, "scopes",
+				      "[scopes_conflict] read:config and read:site_config "
+				      "cannot be combined with other scopes; create a "
+				      "separate token");
 	return 0;
 }
 
@@ -67,8 +68,8 @@ static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 		return 0;
 	if (api_json_time_parse(text, out) < 0 || *out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
-				      "must be a time in the future, such as %s; omit it "
-				      "for the longest lifetime allowed",
+				      "[expiry_in_past] must be a time in the future, such "
+				      "as %s; omit it for the longest lifetime allowed",
 				      api_json_time(rq->arena, now + 90 * 86400));
 	return 0;
 }
@@ -95,9 +96,10 @@ static bool read_limit(struct request *rq, const json_t *json, struct token_limi
 static int refuse_limits(struct request *rq, const char *path)
 {
 	return api_json_wrong(rq, RESOURCE, path,
-			      "must be a list of objects such as {\"namespace\": \"acme\", "
-			      "\"package\": \"web\"}; the namespace must exist, and a null "
-			      "package selects all of its packages");
+			      "[token_limits_invalid] must be a list of objects such as "
+			      "{\"namespace\": \"acme\", \"package\": \"web\"}; the "
+			      "namespace must exist, and a null package selects all of its "
+			      "packages");
 }
 
 static int read_limits(struct request *rq, const json_t *body, struct token_new *out)
@@ -141,16 +143,16 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 {
 	switch (v) {
 	case TOKEN_BEYOND_SCOPES:
-		return reply_api_error(
-			rq, 403,
-			"A new token cannot have a scope that your own credential does not "
-			"have: request fewer scopes");
+		return reply_api_error(rq, 403,
+				       "[scope_not_held] A new token cannot have a scope "
+				       "that your own credential does not have: request "
+				       "fewer scopes");
 	case TOKEN_BEYOND_LIFETIME:
-		return reply_api_error(
-			rq, 403,
-			"A token cannot outlive the token that creates it, which "
-			"expires at %s: request an earlier expiry, or omit expires_at",
-			api_json_time(rq->arena, rq->caller->expires_at));
+		return reply_api_error(rq, 403,
+				       "[expiry_too_late time] A token cannot outlive the "
+				       "token that creates it, which expires at %s: request "
+				       "an earlier expiry, or omit expires_at",
+				       api_json_time(rq->arena, rq->caller->expires_at));
 	case TOKEN_BEYOND_LIMITS:
 		return reply_api_error(rq, 403,
 				       "A token cannot have access to more packages than "
@@ -161,8 +163,8 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 		return reply_api_errors(rq, 422,
 					"[{\"resource\":\"" RESOURCE "\",\"field\":"
 					"\"account\",\"code\":\"unprocessable\"}]",
-					"The limit of %d active tokens is reached. Revoke a "
-					"token first.",
+					"[token_limit limit] The limit of %d active tokens "
+					"is reached. Revoke a token first.",
 					TOKENS_MAX);
 	case TOKEN_MAKER_INVALID:
 		reply_challenge_basic(rq);
@@ -190,11 +192,11 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");
 	if (rc == TOKEN_BEYOND_MAXIMUM)
-		return api_json_wrong(
-			rq, RESOURCE, "expires_at",
-			"must not be later than %s, because the site limits the lifetime of "
-			"personal tokens. Omit it to get the longest lifetime",
-			api_json_time(rq->arena, (int64_t)time(NULL) + *id));
+		return api_json_wrong(rq, RESOURCE, "expires_at",
+				      "[expiry_too_late time] must not be later than %s, "
+				      "because the site limits the lifetime of personal "
+				      "tokens. Omit it to get the longest lifetime",
+				      api_json_time(rq->arena, (int64_t)time(NULL) + *id));
 	return rc == TOKEN_MADE ? 0 : refuse_verdict(rq, (enum token_verdict)rc);
 }
 

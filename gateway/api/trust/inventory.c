@@ -66,9 +66,9 @@ static int read_filters(struct request *rq, json_t *search)
 	if (status != 0 || within == NULL)
 		return status;
 	if (duration_parse(within, 0, &ms) < 0 || ms == 0 || ms > PULLED_WITHIN_MAX_MS)
-		return api_json_wrong(
-			rq, RESOURCE, "pulled_within",
-			"must be a duration of up to 3650 days, such as 30d or 12h");
+		return api_json_wrong(rq, RESOURCE, "pulled_within",
+				      "[duration_invalid] must be a duration of up to 3650 "
+				      "days, such as 30d or 12h");
 	json_object_set_new(search, "pulled_within", json_integer(ms));
 	return 0;
 }
@@ -104,14 +104,16 @@ static int read_subject(struct request *rq, json_t *search)
 						: "is required, unless vulnerability is given");
 	if (!component && (below != NULL || request_query(rq, "type") != NULL))
 		return api_json_wrong(rq, RESOURCE, below != NULL ? "below" : "type",
-				      "can be used only with component");
+				      "[component_required] can be used only with component");
 	if (!component && !vulnerability_id_valid(request_query(rq, "vulnerability")))
 		return api_json_wrong(rq, RESOURCE, "vulnerability",
-				      "must be one complete ID, such as CVE-2021-44228");
+				      "[vulnerability_invalid] must be one complete ID, such "
+				      "as CVE-2021-44228");
 	if (below != NULL && (strlen(below) > VERSION_MAX || strpbrk(below, ", *<=>") != NULL ||
 			      comparable_version(rq->arena, below) == NULL))
-		return api_json_wrong(rq, RESOURCE, "below",
-				      "must be a version number, such as 2.17.0");
+		return api_json_wrong(
+			rq, RESOURCE, "below",
+			"[version_number_invalid] must be a version number, such as 2.17.0");
 	read_text(rq, search, "component");
 	read_text(rq, search, "type");
 	read_text(rq, search, "vulnerability");
@@ -252,11 +254,12 @@ static int await_owner_scope(struct request *rq, json_t *search, struct inventor
 		if (auth_has_package_role(rq))
 			return 0;
 		if (json_object_get(search, "running") != NULL)
-			return reply_api_error(
-				rq, 403,
-				"You must have a role on the package %s and the scope "
-				"read:packages to search for its running images",
-				rq->repo.full);
+			return reply_api_error(rq, 403,
+					       "[package_member_required package] You must "
+					       "have a role on the package %s and the scope "
+					       "read:packages to search for its running "
+					       "images",
+					       rq->repo.full);
 		q->reader = (struct package_reader){0};
 		return await_api_reports_require(rq);
 	}

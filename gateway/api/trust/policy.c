@@ -39,6 +39,23 @@ static int await_end_change(struct request *rq, const struct retention_owner *of
 	return rc < 0 ? reply_failure(rq, rc, change->doing) : 0;
 }
 
+/* The messages of policy_replace() have no codes, because release 0.4.0 would print them. */
+static int reject_reference(struct request *rq, const struct policy_fault *fault)
+{
+	const char *text = fault->message;
+
+	if (strstr(text, "needs a scanner") != NULL)
+		reply_constant(rq, "[scanner_missing] ");
+	else if (strstr(text, "has no signer") != NULL)
+		reply_constant(rq, "[signer_not_found] ");
+	else if (strstr(fault->field, "repository") != NULL)
+		reply_constant(rq, "[workflow_repository_not_found] ");
+	else
+		reply_message(rq, "[policy_account_not_found login] %.*s",
+			      (int)strcspn(text, " "), text);
+	return api_json_wrong(rq, "Policy", fault->field, "%s", text);
+}
+
 /* Returns 0, or the status of an error response. */
 static int await_replace(struct request *rq, const struct retention_owner *of,
 			 const char *document)
@@ -50,7 +67,7 @@ static int await_replace(struct request *rq, const struct retention_owner *of,
 		await_policy_replace(rq->worker->metadb, rq->arena, &who, of, document, &fault);
 
 	if (rc == 0 && *fault.field != '\0')
-		return api_json_wrong(rq, "Policy", fault.field, "%s", fault.message);
+		return reject_reference(rq, &fault);
 	return await_end_change(rq, of, rc, &change);
 }
 
@@ -75,7 +92,8 @@ int api_policy_put(struct request *rq)
 	if (status != 0)
 		return status;
 	if (policy_document_read(rq->arena, body, of.package_id != 0, &document, &fault) < 0)
-		return api_json_wrong(rq, "Policy", fault.field, "%s", fault.message);
+		return api_json_wrong(rq, "Policy", fault.field, "%s",
+				      reply_constant(rq, fault.message));
 	status = await_replace(rq, &of, document);
 	return status != 0 ? status : await_reply_policy(rq, &of);
 }
@@ -110,7 +128,7 @@ int api_policy_preview(struct request *rq)
 	if (policy_document_read(rq->arena, policy, of.package_id != 0, &document, &fault) < 0)
 		return api_json_wrong(rq, "Policy",
 				      arena_printf(rq->arena, "policy.%s", fault.field), "%s",
-				      fault.message);
+				      reply_constant(rq, fault.message));
 	rc = await_policy_preview(rq->worker->metadb, rq->arena, &who, &of, document, cursor,
 				  &text);
 	return rc < 0 ? reply_failure(rq, rc, "previewing the pull policy")

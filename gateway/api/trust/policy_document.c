@@ -159,12 +159,13 @@ static const json_t *open_list(const struct object *o, const char *name, size_t 
 		return NULL;
 	if (!json_is_array(list) || json_array_size(list) > max)
 		reject(o, name,
-		       arena_printf(o->reader->arena, "must be a list of at most %zu entries",
+		       arena_printf(o->reader->arena,
+				    "[policy_too_large] must be a list of at most %zu entries",
 				    max));
 	else if (json_array_size(list) == 0 && !optional)
 		reject(o, name,
-		       "must not be empty; add an entry, or omit the field if it should "
-		       "not restrict anything");
+		       "[value_required] must not be empty; add an entry, or omit the field "
+		       "if it should not restrict anything");
 	return o->reader->fault->field == NULL ? list : NULL;
 }
 
@@ -284,18 +285,20 @@ static void read_packages(const struct object *o)
 	if (r->of_package && member(o, "packages") != NULL)
 		reject(o, "packages", "is allowed only in the policy of an owner; remove it");
 	read_strings(o, "packages", false, as_pattern,
-		     "must be a package name without its owner, in lower case, with at most 8 "
-		     "wildcards (* matches any text, and ? matches one character)");
+		     "[package_pattern_invalid] must be a package name without its owner, in "
+		     "lower case, with at most 8 wildcards (* matches any text, and ? "
+		     "matches one character)");
 	r->patterns += json_array_size(member(o, "packages"));
 	if (r->patterns > PATTERNS_MAX)
 		reject(o, "packages",
-		       "a policy can have at most 1000 package patterns; use wildcards");
+		       "[policy_too_large] a policy can have at most 1000 package patterns; "
+		       "use wildcards");
 }
 
 static void read_signers(const struct object *o, const char *name, bool optional)
 {
 	read_strings(o, name, optional, as_signer,
-		     "must be the name of one of the owner's signers");
+		     "[signer_not_found] must be the name of one of the owner's signers");
 }
 
 /* Only the claims that the registry records for a job can ever match. */
@@ -308,14 +311,17 @@ static void read_match(const struct object *o, const json_t *match)
 
 	if (!oidc_match_valid(match)) {
 		reject(o, "match",
-		       "must be an object with 1 to 16 claims. Each value must be a string "
-		       "or a list of up to 16 strings; write numbers and booleans in quotes");
+		       "[claims_invalid] must be an object with 1 to 16 claims. Each value "
+		       "must be a string or a list of up to 16 strings; write numbers and "
+		       "booleans in quotes");
 		return;
 	}
 	json_object_foreach((json_t *)match, name, value)
 		if (!is_listed(recorded, name))
 			reject(o, arena_printf(a, "match.%s", name),
-			       arena_printf(a, "is not a recorded claim; valid claims: %s",
+			       arena_printf(a,
+					    "[claim_not_recorded] is not a recorded claim; "
+					    "valid claims: %s",
 					    join(a, recorded)));
 	json_object_set(o->out, "match", (json_t *)match);
 }
@@ -324,7 +330,8 @@ static json_t *read_workflow(struct reader *r, const char *path, const json_t *i
 {
 	struct object o = open_object(r, path, in, WORDS("repository", "match"));
 
-	read_string(&o, "repository", as_repository, "must be \"linked\" or OWNER/NAME");
+	read_string(&o, "repository", as_repository,
+		    "[repository_name_invalid] must be \"linked\" or OWNER/NAME");
 	if (member(&o, "match") != NULL)
 		read_match(&o, member(&o, "match"));
 	return o.out;
@@ -339,16 +346,17 @@ static json_t *read_exception(struct reader *r, const char *path, const json_t *
 		reject(&o, "", "must have either vulnerability or digest, but not both");
 	else if (member(&o, "digest") != NULL)
 		read_string(&o, "digest", as_digest,
-			    "must be a digest such as sha256:9f86d08…");
+			    "[digest_invalid] must be a digest such as sha256:9f86d08…");
 	else
 		read_string(&o, "vulnerability", as_vulnerability,
-			    "must be one ID such as CVE-2021-44228, without wildcards");
+			    "[vulnerability_invalid] must be one ID such as CVE-2021-44228, "
+			    "without wildcards");
 	read_packages(&o);
 	if (member(&o, "until") != NULL)
 		read_string(&o, "until", as_time,
-			    "must be a time such as 2027-02-01T00:00:00Z");
+			    "[time_invalid] must be a time such as 2027-02-01T00:00:00Z");
 	read_string(&o, "reason", as_reason,
-		    "is required, and must be a text of at most 500 bytes");
+		    "[reason_invalid] is required, and must be a text of at most 500 bytes");
 	return o.out;
 }
 
@@ -374,7 +382,8 @@ static void read_duration(const struct object *o, const char *name, const char *
 		return;
 	if (text == NULL || strlen(text) > NAME_BYTES || duration_parse(text, 0, &ms) < 0 ||
 	    ms > DURATION_MAX_MS)
-		reject(o, name, "must be " DURATION_EXAMPLE ", at most 3650d");
+		reject(o, name,
+		       "[duration_invalid] must be " DURATION_EXAMPLE ", at most 3650d");
 	json_object_set_new(o->out, name, json_string(text));
 	json_object_set_new(o->out, arena_printf(o->reader->arena, "%s_seconds", name),
 			    json_integer(ms / 1000 + (ms % 1000 != 0)));
@@ -394,7 +403,8 @@ static json_t *read_vulnerabilities(struct reader *r, const json_t *in)
 	read_duration(&o, "max_database_age", NULL);
 	if (json_is_integer(json_object_get(o.out, "max_database_age_seconds")) &&
 	    json_integer_value(json_object_get(o.out, "max_database_age_seconds")) == 0)
-		reject(&o, "max_database_age", "must not be zero; omit it to accept any age");
+		reject(&o, "max_database_age",
+		       "[duration_zero] must not be zero; omit it to accept any age");
 	return o.out;
 }
 
@@ -416,14 +426,15 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	*fault = (struct policy_fault){0};
 	if (json_is_true(member(&o, "redacted")))
 		reject(&o, "redacted",
-		       "the policy that you sent is incomplete, because it was fetched "
-		       "without permission to see all of it; ask "
-		       "an owner to make the change, or send a complete policy");
+		       "[policy_redacted] the policy that you sent is incomplete, because it "
+		       "was fetched without permission to see all of it; ask an owner to "
+		       "make the change, or send a complete policy");
 	read_word(&o, "mode", WORDS("enforce", "audit", "off"), NULL);
 	if (off && has_rule(&o))
 		reject(&o, "mode",
-		       "cannot be \"off\" in a policy with rules, because that mode deletes "
-		       "the policy; use \"audit\" to keep the rules without refusing pulls");
+		       "[policy_has_rules] cannot be \"off\" in a policy with rules, because "
+		       "that mode deletes the policy; use \"audit\" to keep the rules "
+		       "without refusing pulls");
 	read_packages(&o);
 	read_objects(&o, "workflows", open_list(&o, "workflows", LIST_MAX, false),
 		     read_workflow);
@@ -433,12 +444,13 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 				    read_vulnerabilities(&r, member(&o, "vulnerabilities")));
 	read_objects(&o, "exceptions", open_list(&o, "exceptions", EXCEPTIONS_MAX, true),
 		     read_exception);
-	read_strings(&o, "exempt", true, as_login, "must be the login of a user or a robot");
+	read_strings(&o, "exempt", true, as_login,
+		     "[account_not_found] must be the login of a user or a robot");
 	read_flag(&o, "spare_running", true);
 	/* It can be empty, because a response omits deleted accounts. No hold counts then. */
 	if (member(&o, "hold_accounts") != NULL)
 		read_strings(&o, "hold_accounts", true, as_login,
-			     "must be the login of a user or a robot");
+			     "[account_not_found] must be the login of a user or a robot");
 	if (fault->field != NULL)
 		return ERR_SYNTAX;
 	*out = off ? NULL : json_print(a, o.out);

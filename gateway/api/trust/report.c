@@ -55,25 +55,29 @@ static int await_reply_page(struct request *rq, const struct report_page *found,
 	static const struct {
 		const char *state, *message;
 	} conflicts[] = {
-		{"waiting", "This version has not been scanned yet; try again later."},
-		{"failed", "The scan of this version failed; `packhouse image report` and the "
-			   "version's page show the reason."},
-		{"unsupported", "This version is not an image, so it cannot be scanned."},
-		{"off", "This version has not been scanned, because no scanner is registered."},
+		{"waiting", "[scan_pending] This version has not been scanned yet; try again "
+			    "later."},
+		{"failed", "[scan_failed] The scan of this version failed; `packhouse image "
+			   "report` and the version's page show the reason."},
+		{"unsupported", "[not_scannable] This version is not an image, so it cannot "
+				"be scanned."},
+		{"off", "[scanner_missing] This version has not been scanned, because no "
+			"scanner is registered."},
 	};
 
 	for (size_t i = 0; i < sizeof(conflicts) / sizeof(conflicts[0]); i++)
 		if (strcmp(found->state, conflicts[i].state) == 0)
-			return reply_api_error(rq, 409, "%s", conflicts[i].message);
+			return reply_api_error(rq, 409, "%s",
+					       reply_constant(rq, conflicts[i].message));
 	if (strcmp(found->state, "index") == 0)
-		return api_json_wrong(
-			rq, "Sbom", "package_version_id",
-			"is an index; request the SBOM of one of its images, by digest");
+		return api_json_wrong(rq, "Sbom", "package_version_id",
+				      "[version_is_index] is an index; request the SBOM of "
+				      "one of its images, by digest");
 	if (strcmp(found->state, "large") == 0)
-		return api_json_wrong(
-			rq, "Sbom", "package_version_id",
-			"has an SBOM of more than %d MiB; list its components instead",
-			REPORT_SBOM_MAX_MIB);
+		return api_json_wrong(rq, "Sbom", "package_version_id",
+				      "[sbom_too_large limit] has an SBOM of more than %d "
+				      "MiB; list its components instead",
+				      REPORT_SBOM_MAX_MIB);
 	if (page != NULL)
 		api_page_link(rq, page, found->total);
 	return await_reply_text(rq, found->json);

@@ -29,9 +29,9 @@
 #define KEY_BEGIN	  "-----BEGIN PUBLIC KEY-----"
 #define KEY_END		  "-----END PUBLIC KEY-----"
 #define SPACE		  " \t\r\n"
-#define PRIVATE_KEY_REFUSAL                                                                 \
-	"contains a private key, which was not stored. Send only public material, such as " \
-	"the file cosign.pub"
+#define PRIVATE_KEY_REFUSAL                                                                  \
+	"[private_key_sent] contains a private key, which was not stored. Send only public " \
+	"material, such as the file cosign.pub"
 
 static bool is_name(const char *name)
 {
@@ -54,9 +54,9 @@ static const char *check_key_type(const EVP_PKEY *key)
 	    (strcmp(curve, "prime256v1") == 0 || strcmp(curve, "secp384r1") == 0 ||
 	     strcmp(curve, "secp521r1") == 0))
 		return NULL;
-	return "must be an ECDSA key (P-256, P-384 or P-521) or an RSA key of 2048 to 4096 "
-	       "bits. "
-	       "Other types, including Ed25519, are not supported";
+	return "[key_type_unsupported] must be an ECDSA key (P-256, P-384 or P-521) or an "
+	       "RSA key of 2048 to 4096 bits. Other types, including Ed25519, are not "
+	       "supported";
 }
 
 /* Returns NULL, or what is wrong with the text. */
@@ -76,9 +76,9 @@ static const char *check_public_key(const char *text)
 		key = PEM_read_bio_PUBKEY(in, NULL, NULL, NULL);
 		BIO_free(in);
 	}
-	problem = key != NULL
-			  ? check_key_type(key)
-			  : "must be one public key in PEM format, beginning with " KEY_BEGIN;
+	problem = key != NULL ? check_key_type(key)
+			      : "[public_key_invalid] must be one public key in PEM format, "
+				"beginning with " KEY_BEGIN;
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return problem;
@@ -133,8 +133,8 @@ static const char *check_root_member(struct arena *a, const char *name, const js
 		return NULL;
 	if (!json_is_array(list) || (!logs && strcmp(name, "certificateAuthorities") != 0 &&
 				     strcmp(name, "timestampAuthorities") != 0))
-		return "can have only mediaType and the arrays certificateAuthorities, "
-		       "timestampAuthorities, tlogs and ctlogs";
+		return "[trusted_root_invalid] can have only mediaType and the arrays "
+		       "certificateAuthorities, timestampAuthorities, tlogs and ctlogs";
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		if (logs && !is_log(a, json_array_get(list, i)))
 			return arena_printf(
@@ -169,21 +169,22 @@ static const char *check_root(struct arena *a, json_t *root)
 	if (strstr(text, "PRIVATE KEY") != NULL)
 		return PRIVATE_KEY_REFUSAL;
 	if (strlen(text) > ROOT_BYTES_MAX)
-		return "must have at most 64 KiB";
+		return "[too_large] must have at most 64 KiB";
 	if (type == NULL || strncmp(type, ROOT_TYPE, strlen(ROOT_TYPE)) != 0)
-		return "must be a Sigstore trusted root, as "
-		       "`cosign trusted-root create` writes it";
+		return "[trusted_root_invalid] must be a Sigstore trusted root, as `cosign "
+		       "trusted-root create` writes it";
 	json_object_foreach(root, name, member)
 		if ((problem = check_root_member(a, name, member, &budget)) != NULL)
 			return problem;
 	if (json_array_size(json_object_get(root, "certificateAuthorities")) == 0)
-		return "must have a certificate authority; for the public instance, use "
-		       "`cosign trusted-root create --with-default-services`";
+		return "[trusted_root_invalid] must have a certificate authority; for the "
+		       "public instance, use `cosign trusted-root create "
+		       "--with-default-services`";
 	if (json_array_size(json_object_get(root, "tlogs")) == 0 &&
 	    json_array_size(json_object_get(root, "timestampAuthorities")) == 0)
-		return "must have a transparency log or a timestamp authority, which "
-		       "proves that a "
-		       "short-lived certificate was valid at the time of signing";
+		return "[trusted_root_invalid] must have a transparency log or a timestamp "
+		       "authority, which proves that a short-lived certificate was valid at "
+		       "the time of signing";
 	return NULL;
 }
 
@@ -200,13 +201,16 @@ static const char *check_field(struct arena *a, const char *field, json_t *value
 	while (text[len] > ' ' && text[len] <= '~')
 		len++;
 	if (len == 0 || len > IDENTITY_MAX || text[len] != '\0')
-		return "must have 1 to 500 printable ASCII characters and no spaces";
+		return "[signer_identity_invalid] must have 1 to 500 printable ASCII "
+		       "characters and no spaces";
 	if (text[0] == '^')
-		return "must not be a regular expression; only * is special";
+		return "[signer_identity_invalid] must not be a regular expression; only * "
+		       "is special";
 	if (strcmp(field, "issuer") == 0 &&
 	    (strchr(text, '*') != NULL ||
 	     (strncmp(text, "https://", 8) != 0 && strncmp(text, "http://", 7) != 0)))
-		return "must be the exact URL of the OpenID Connect issuer, without wildcards";
+		return "[signer_issuer_invalid] must be the exact URL of the OpenID Connect "
+		       "issuer, without wildcards";
 	return NULL;
 }
 
@@ -238,7 +242,8 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 			continue;
 		problem = check_field(rq->arena, fields[i].name, value);
 		if (problem != NULL)
-			return api_json_wrong(rq, "Signer", fields[i].name, "%s", problem);
+			return api_json_wrong(rq, "Signer", fields[i].name, "%s",
+					      reply_constant(rq, problem));
 		json_object_set(document, fields[i].name, value);
 	}
 	*out = dump(rq->arena, document);
@@ -298,11 +303,11 @@ int api_signer_put(struct request *rq)
 	int rc, status = await_api_owner(rq, &of);
 
 	if (status == 0 && !is_name(name))
-		status = api_json_wrong(
-			rq, "Signer", "name",
-			"must have 1 to %d lowercase letters, digits, dots, hyphens "
-			"and underscores, and begin with a letter or digit",
-			SIGNER_NAME_MAX);
+		status = api_json_wrong(rq, "Signer", "name",
+					"[signer_name_invalid limit] must have 1 to %d "
+					"lowercase letters, digits, dots, hyphens and "
+					"underscores, and begin with a letter or digit",
+					SIGNER_NAME_MAX);
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
@@ -315,9 +320,9 @@ int api_signer_put(struct request *rq)
 	rc = await_signer_put(rq->worker->metadb, rq->arena, &who, of.account_id, name,
 			      document, &stored);
 	if (rc == ERR_CONFLICT)
-		return api_json_refuse(
-			rq, "Signer", "name", "custom",
-			"An owner can have at most 20 signers. Delete one first");
+		return api_json_refuse(rq, "Signer", "name", "custom",
+				       "[signer_limit] An owner can have at most 20 signers. "
+				       "Delete one first");
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing a signer");
 	return api_json_reply_text(rq, stored.created ? 201 : 200, stored.document,
@@ -343,9 +348,8 @@ int api_signer_delete(struct request *rq)
 	/* The token may not be allowed to see the package's name. */
 	if (strchr(used_by, '/') != NULL && !auth_has_scopes(rq, SCOPE_READ_PACKAGES))
 		used_by = "a package";
-	return reply_api_error(
-		rq, 409,
-		"The pull policy of %s names the signer %s. Remove the signer from "
-		"that policy first.",
-		used_by, name);
+	return reply_api_error(rq, 409,
+			       "[signer_in_use _ name] The pull policy of %s names the "
+			       "signer %s. Remove the signer from that policy first.",
+			       used_by, name);
 }

@@ -137,6 +137,7 @@ const messages = {
 	phrase_incomplete: "搜索内容中有空的条件或未闭合的引号。",
 	phrase_time_invalid: "时间无效。请使用 created:>=2026-01-31 或 created:2026-01-01..2026-01-31 这样的格式。",
 	platform_invalid: "请输入小写的平台，例如 linux/amd64 或 linux/arm/v7。",
+	policy_account_not_found: "“{login}”既不是用户，也不是此所有者的机器人。请检查用户名，或将其移除。",
 	policy_has_rules: "关闭策略会删除其规则。如需保留规则而不拒绝拉取，请使用审计模式。",
 	policy_redacted: "您无权查看完整的策略，因此无法保存。请所有者进行修改。",
 	policy_too_large: "条目过多。请删除一些，或使用通配符。",
@@ -192,7 +193,7 @@ const messages = {
 	sign_in_failed: "用户名或密码错误。",
 	sign_in_method_denied: "站点或组织不允许此登录方式。请使用邀请页面列出的身份提供商。",
 	signer_identity_invalid: "请输入 1 到 500 个可打印的 ASCII 字符，不含空格。不支持正则表达式，只有 * 是通配符。",
-	signer_in_use: "{policy} 的拉取策略使用了签名者 {name}。请先从该策略中移除。",
+	signer_in_use: "有拉取策略使用了签名者 {name}。请先从该策略中移除。",
 	signer_issuer_invalid: "请输入 OpenID Connect 签发者的完整 URL，不含通配符。",
 	signer_limit: "每个所有者最多 20 个签名者。请先删除一个。",
 	signer_name_invalid: "请使用 1 到 {limit} 个小写字母、数字、句点、连字符或下划线，并以字母或数字开头。",
@@ -260,4 +261,5 @@ const messages = {
 	visibility_not_listed: "请选择该组织允许的可见性。",
 	visibility_owner_required: "只有 {owner} 的所有者可以将公开软件包改为{visibility}。",
 	vulnerability_invalid: "请输入一个完整的漏洞编号，例如 CVE-2021-44228。",
+	workflow_repository_not_found: "该代码仓库尚未注册，或者您无权访问。",
 };
