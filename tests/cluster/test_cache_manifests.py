@@ -79,6 +79,20 @@ def test_stored_image_is_an_ordinary_version(cluster, upstream):
     assert len(cluster.query("SELECT FROM manifest_blob WHERE manifest_id = %s", version["id"])) == 3
 
 
+def test_stored_size_of_an_index_grows_as_its_parts_arrive(cluster, upstream):
+    image = upstream.put_index("app", "v1").children[0]
+    cache = Cache(cluster, upstream)
+    for path in "manifests/v1", f"manifests/{image.digest}", f"blobs/{image.layer_digests[0]}":
+        ok(get(cache, f"app/{path}"), 200)
+
+        def measured(least=1000 * path.startswith("blobs")):
+            index = cache.owner.get(rest(cache, "/tags/v1"))
+            [(stored,)] = cluster.query("SELECT compressed_size FROM manifest WHERE id = %s", index["version_id"])
+            return stored == index["compressed_size"] >= least
+
+        wait_for("the stored size is outdated", measured)
+
+
 def jobs(cache):
     return cache.cluster.query("SELECT message FROM remote_job WHERE remote_id = %s", cache.id)
 

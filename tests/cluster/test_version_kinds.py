@@ -53,6 +53,7 @@ def push_examples(package):
         (attach("application/vnd.unknown.artifact.v1", "text/spdx"), "attestation", 3),
         (attach("application/sarif+json"), "artifact", 3),
         (package.image("sbom", LAYER, EMPTY, artifactType="application/spdx+json"), "artifact", 3),
+        (package.image("ollama", "application/vnd.ollama.image.model"), "artifact", 1),
         (under_tag("sig"), "image", 5),
         (under_tag("att", "application/vnd.docker.image.rootfs.diff.tar.gzip"), "image", 4),
         (under_tag("sig", LAYER, CHART), "artifact", 5),

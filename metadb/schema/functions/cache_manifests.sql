@@ -113,6 +113,7 @@ BEGIN
 	ON CONFLICT DO NOTHING;
 	IF FOUND THEN
 		INSERT INTO usage_due (package_id, manifest_id) VALUES (p_pushed.package_id, p_pushed.manifest_id);
+		INSERT INTO version_size_due (manifest_id) VALUES (p_pushed.manifest_id);
 	END IF;
 END $$;
 
@@ -136,6 +137,8 @@ BEGIN
 	), referenced AS (
 		INSERT INTO manifest_blob (manifest_id, package_id, algorithm, digest)
 		SELECT a.manifest_id, p_package, p_algorithm, p_digest FROM arrived a ON CONFLICT DO NOTHING
+	), resized AS (
+		INSERT INTO version_size_due (manifest_id) SELECT a.manifest_id FROM arrived a
 	)
 	INSERT INTO usage_due (package_id, manifest_id) SELECT p_package, a.manifest_id FROM arrived a;
 END $$;

@@ -164,6 +164,7 @@ BEGIN
 	SELECT index_id, in_package, c.alg, c.dig
 	FROM unnest(algs, digs) WITH ORDINALITY AS c(alg, dig, n) WHERE c.n <> ALL (absent)
 	ON CONFLICT (manifest_id, algorithm, digest) DO NOTHING;
+	INSERT INTO version_size_due (manifest_id) VALUES (index_id);
 	IF is_new THEN
 		PERFORM index_check_limits(index_id);
 	END IF;
@@ -183,6 +184,7 @@ BEGIN
 	DELETE FROM manifest_absent a WHERE a.manifest_id = ANY (ids) AND a.algorithm = alg AND a.digest = dig;
 	INSERT INTO manifest_child (manifest_id, package_id, algorithm, digest)
 	SELECT id, in_package, alg, dig FROM unnest(ids) AS id;
+	INSERT INTO version_size_due (manifest_id) SELECT unnest(ids);
 	said := index_says(ids[1], alg, dig);
 	IF says_attestation(said) THEN
 		PERFORM children_describe(in_package, ARRAY[alg], ARRAY[dig], ARRAY[NULL::text], NULL);
@@ -322,6 +324,7 @@ DECLARE
 	its_id bigint;
 	its_variety smallint;
 	held bigint;
+	total_size bigint;
 	odd_blobs bigint[];
 	odd_children bigint[];
 	missing record;
@@ -336,17 +339,18 @@ BEGIN
 	IF its_package = 0 THEN
 		its_package := (package_target(who, in_namespace, its_name, known, was_published)).id;
 	END IF;
-	PERFORM FROM (SELECT unnest(blob_algs), unnest(blob_digs), unnest(blob_sizes)) AS w(alg, dig, size)
+	SELECT count(*), sum(w.size) INTO held, total_size
+	FROM (SELECT unnest(blob_algs), unnest(blob_digs), unnest(blob_sizes)) AS w(alg, dig, size)
 	CROSS JOIN LATERAL (SELECT FROM package_blob l WHERE l.package_id = its_package
 		AND l.algorithm = w.alg AND l.digest = w.dig AND l.deleted_at IS NULL
 		LIMIT 1 FOR KEY SHARE) locked
 	WHERE w.size IS NULL OR w.size = (SELECT b.size FROM blob b WHERE b.algorithm = w.alg AND b.digest = w.dig);
-	GET DIAGNOSTICS held = ROW_COUNT;
 	IF held < cardinality(blob_digs) OR cardinality(child_digs) > 0 OR cardinality(image_digs) > 0
 	   OR its_package IS NULL OR its_kind NOT IN (:MANIFEST_IMAGE, :MANIFEST_INDEX) THEN
 		IF its_kind NOT IN (:MANIFEST_IMAGE, :MANIFEST_INDEX) THEN
 			RAISE EXCEPTION 'invalid manifest kind %', its_kind USING ERRCODE = 'check_violation';
 		END IF;
+		total_size := NULL;
 		missing := references_missing(its_package, blob_algs, blob_digs, child_algs, child_digs);
 		IF missing.any_missing THEN
 			PERFORM package_target(who, in_namespace, its_name, known, was_published);
@@ -378,16 +382,19 @@ BEGIN
 	LOOP
 		INSERT INTO manifest (package_id, algorithm, digest, kind, media_type, artifact_type,
 			size, config_algorithm, config_digest, subject_algorithm, subject_digest,
-			annotations, labels, source, variety, platform, os_details, pushed_by, bytes)
+			annotations, labels, source, variety, platform, os_details, pushed_by, bytes, compressed_size)
 		VALUES (its_package, alg, dig, its_kind, its_type, its_artifact_type,
 			length(its_bytes), config_alg, config_dig, subject_alg, subject_dig,
 			its_annotations, its_labels, its_source, its_variety, its_platform, its_details,
-			who.account_id, its_bytes)
+			who.account_id, its_bytes, total_size)
 		ON CONFLICT ON CONSTRAINT manifest_package_id_algorithm_digest_key DO NOTHING
 		RETURNING id, true, true INTO its_id, is_new, created;
 		IF is_new THEN
 			INSERT INTO manifest_blob (manifest_id, package_id, algorithm, digest)
 			SELECT its_id, its_package, unnest(blob_algs), unnest(blob_digs);
+			IF total_size IS NULL THEN
+				INSERT INTO version_size_due (manifest_id) VALUES (its_id);
+			END IF;
 			IF blob_digs IS NOT NULL OR cardinality(tags) > 0 THEN
 				INSERT INTO usage_due (package_id, manifest_id, pushed) VALUES (its_package, its_id,
 					(tags[1] NOT LIKE 'sha%' OR tag_counts(tags[1])) IS TRUE);

@@ -28,6 +28,7 @@ BEGIN
 		OR EXISTS (SELECT FROM blob_review)
 		OR (SELECT true FROM instance WHERE dead_at <= now() - p_deletion_delay ORDER BY dead_at LIMIT 1)
 		OR (SELECT true FROM manifest WHERE variety IS NULL ORDER BY id LIMIT 1)
+		OR EXISTS (SELECT FROM version_size_due)
 		OR (SELECT p.reclassify_upto > 0 OR (SELECT m.created_at FROM manifest m WHERE m.id > p.id
 			ORDER BY m.id LIMIT 1) <= now() - interval '10 minutes' FROM version_count_place p)
 		OR (SELECT true FROM version_count WHERE counted_at < now() - interval '1 hour'

@@ -1,5 +1,5 @@
 -- Classifies a version and determines its platform and size. The kind and the platform are set when it is pushed; the
--- size also depends on other versions.
+-- size also depends on other versions. Pull policies use none of these: see manifest_classes.sql.
 --
 -- version_variety() classifies a version by its content. Where the content is inconclusive, a tag such as
 -- sha256-HEX.sig decides, and the result remains when that tag is moved or deleted.
@@ -43,6 +43,7 @@ RETURNS smallint LANGUAGE sql IMMUTABLE AS $$
 		CASE WHEN coalesce(annotations ->> 'dev.sigstore.bundle.predicateType',
 			'https://sigstore.dev/cosign/sign/v1') = 'https://sigstore.dev/cosign/sign/v1'
 		THEN :VERSION_SIGNATURE ELSE :VERSION_ATTESTATION END
+	WHEN layer_type LIKE 'application/vnd.ollama.image.%' THEN :VERSION_ARTIFACT	-- with Docker's config type
 	WHEN artifact_type IN ('application/vnd.oci.image.config.v1+json',
 		'application/vnd.docker.container.image.v1+json') THEN :VERSION_IMAGE
 	ELSE :VERSION_ARTIFACT END::smallint
@@ -81,6 +82,15 @@ BEGIN
 		THEN 1 END;
 END $$;
 
+-- An image index lists a SOCI index with the platform of the image that it describes, but it has no platform itself.
+CREATE OR REPLACE FUNCTION is_soci_index(p_artifact_type text, p_bytes bytea)
+RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	RETURN CASE p_artifact_type WHEN 'application/vnd.amazon.soci.index.v2+json'
+		THEN manifest_content_class(p_bytes, false) = 'other'
+			AND first_layer_type(p_bytes) = 'application/octet-stream' END IS TRUE;
+END $$;
+
 -- Copies an index's descriptions to those of its children (sorted) that lack them. A NULL platform marks an
 -- attestation, unless the child has file system layers. Usually nothing is written.
 -- OS details may be added later than the platform.
@@ -94,7 +104,7 @@ BEGIN
 		FROM unnest(algs, digs, platforms, details) AS w(alg, dig, platform, details)
 		CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = in_package
 			AND l.algorithm = w.alg AND l.digest = w.dig AND l.variety IS DISTINCT FROM :VERSION_ATTESTATION
-			AND (w.platform IS NULL OR l.platform IS NULL
+			AND (w.platform IS NULL OR l.platform IS NULL AND NOT is_soci_index(l.artifact_type, l.bytes)
 				OR (w.details IS NOT NULL AND l.os_details IS NULL)) LIMIT 1 FOR NO KEY UPDATE) m
 	LOOP
 		UPDATE manifest l SET platform = coalesce(l.platform, t.platform),
@@ -123,15 +133,16 @@ CREATE OR REPLACE FUNCTION version_platform(p jsonb) RETURNS text LANGUAGE sql I
 	END
 $$;
 
--- Corrects the variety that earlier releases stored for caches in index form, attached SBOMs, and images that had only
--- a signature's tag. Checks the next p_most versions, newest first, and returns how many it has finished. It never
--- waits for a row lock: the next call resumes at a locked version.
+-- Corrects what earlier releases stored for caches in index form, attached SBOMs, ollama models, SOCI indexes, and
+-- images that had only a signature's tag, and queues versions without a size. Checks the next p_most versions, newest
+-- first, and returns how many it has finished. It stops at a locked version, where the next call resumes.
 CREATE OR REPLACE FUNCTION versions_reclassify(p_most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	upto bigint;
 	finished bigint := 0;
 	m manifest;
 	corrected smallint;
+	soci boolean;
 BEGIN
 	SELECT p.reclassify_upto INTO upto FROM version_count_place p WHERE p.reclassify_upto > 0
 	FOR UPDATE SKIP LOCKED;
@@ -140,28 +151,67 @@ BEGIN
 	END IF;
 	FOR m IN SELECT * FROM manifest l WHERE l.id <= upto ORDER BY l.id DESC LIMIT p_most LOOP
 		corrected := NULL;
+		soci := m.platform IS NOT NULL AND is_soci_index(m.artifact_type, m.bytes);
 		IF m.variety = :VERSION_INDEX AND EXISTS (SELECT FROM manifest_blob b WHERE b.manifest_id = m.id) THEN
 			m.artifact_type := index_artifact_type(m.artifact_type, m.subject_digest, m.bytes);
 			corrected := version_variety(m.kind, m.artifact_type, '', NULL);
-		ELSIF m.variety IN (:VERSION_IMAGE, :VERSION_ARTIFACT) AND m.subject_digest IS NOT NULL THEN
+		ELSIF m.variety IN (:VERSION_IMAGE, :VERSION_ARTIFACT) AND (m.subject_digest IS NOT NULL
+			OR position('vnd.ollama.image.' IN m.bytes) > 0) THEN
 			corrected := version_variety(m.kind, m.artifact_type, coalesce(first_layer_type(m.bytes), ''),
 				m.annotations, m.subject_digest);
 		ELSIF m.variety IN (:VERSION_ATTESTATION, :VERSION_SIGNATURE) THEN
 			corrected := variety_certain(m.artifact_type, m.bytes);
 		END IF;
-		IF corrected <> m.variety AND NOT says_attestation(parent_says(m)) THEN
+		IF soci OR corrected <> m.variety AND NOT says_attestation(parent_says(m)) THEN
 			PERFORM FROM manifest l WHERE l.id = m.id FOR NO KEY UPDATE SKIP LOCKED;
 			IF NOT FOUND THEN
 				UPDATE version_count_place SET reclassify_upto = m.id;
 				RETURN finished;
 			END IF;
-			UPDATE manifest l SET variety = corrected, artifact_type = m.artifact_type
+			UPDATE manifest l SET variety = coalesce(corrected, m.variety), artifact_type = m.artifact_type,
+				platform = CASE WHEN NOT soci THEN l.platform END
 			WHERE l.id = m.id AND l.variety = m.variety;
 		END IF;
+		INSERT INTO version_size_due (manifest_id) SELECT m.id WHERE m.compressed_size IS NULL;
 		finished := finished + 1;
 	END LOOP;
 	UPDATE version_count_place SET reclassify_upto = CASE WHEN finished = p_most THEN m.id - 1 ELSE 0 END;
 	RETURN finished;
+END $$;
+
+-- Stores the sizes that a push cannot know cheaply: those of indexes, and of versions whose parts arrive later. Takes
+-- up to p_most rows from the queue, and returns whether more work remains. A locked version is queued again.
+CREATE OR REPLACE FUNCTION versions_measure(p_most integer) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	deadline CONSTANT timestamptz := clock_timestamp() + interval '200 ms';
+	due record;
+	m record;
+	total bigint;
+BEGIN
+	FOR due IN SELECT q.manifest_id, array_agg(q.id) AS ids FROM (SELECT * FROM version_size_due l
+		ORDER BY l.id LIMIT p_most FOR UPDATE SKIP LOCKED) q GROUP BY 1 ORDER BY min(q.id)
+	LOOP
+		DELETE FROM version_size_due l WHERE l.id = ANY (due.ids);
+		SELECT l.package_id, l.algorithm, l.digest, l.compressed_size INTO m FROM manifest l
+		WHERE l.id = due.manifest_id FOR NO KEY UPDATE SKIP LOCKED;
+		IF NOT FOUND THEN
+			INSERT INTO version_size_due (manifest_id)
+			SELECT l.id FROM manifest l WHERE l.id = due.manifest_id;
+			CONTINUE;
+		END IF;
+		total := (version_sizes(due.manifest_id, 20000)).compressed;
+		IF total IS DISTINCT FROM m.compressed_size THEN
+			UPDATE manifest l SET compressed_size = total WHERE l.id = due.manifest_id;
+			INSERT INTO version_size_due (manifest_id) SELECT c.manifest_id FROM manifest_child c
+			WHERE c.package_id = m.package_id AND c.algorithm = m.algorithm AND c.digest = m.digest
+			LIMIT 1000;
+		END IF;
+		p_most := p_most - cardinality(due.ids);
+		IF p_most = 0 OR clock_timestamp() > deadline THEN
+			RETURN true;
+		END IF;
+	END LOOP;
+	RETURN false;
 END $$;
 
 -- Classifies versions that older releases stored without a variety. Only the platform from their index is available
@@ -194,7 +244,9 @@ BEGIN
 			WHERE id = m.id;
 			seen := seen + 1;
 		END LOOP;
-		IF seen < most THEN
+		IF versions_measure(most) THEN
+			seen := most;
+		ELSIF seen < most THEN
 			seen := seen + versions_reclassify(most - seen::integer);
 		END IF;
 	END IF;

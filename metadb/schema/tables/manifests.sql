@@ -35,6 +35,7 @@ CREATE TABLE manifest (
 	os_details jsonb,
 	pushed_again_at timestamptz,		-- the last push that found it already stored
 	refused_from timestamptz,		-- the earliest start of a policy violation; NULL: none
+	compressed_size bigint,			-- of version_blobs(); NULL: not measured yet, or too many blobs
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;
@@ -57,6 +58,12 @@ CREATE INDEX manifest_deleted_attachments
 	ON manifest (package_id, subject_digest, (deleted_tags[2]), (deleted_tags[1]))
 	WHERE deleted_at IS NOT NULL AND (subject_digest IS NOT NULL OR deleted_tags[1] LIKE 'sha%');
 CREATE INDEX manifest_undescribed ON manifest (id) WHERE variety IS NULL;
+
+-- The queue of versions_measure(). It allows duplicates, so that writers never wait for each other.
+CREATE TABLE version_size_due (
+	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	manifest_id bigint NOT NULL
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
 CREATE TABLE manifest_blob (
 	manifest_id bigint NOT NULL,
