@@ -36,7 +36,7 @@
 		     "FROM list_team_repositories($1, true, t.id, NULL, 0)) AS repos_count, " \
 		     "t.created_at, t.updated_at "
 
-#define TEAM_ANSWERS (TEAM_HAS_CHILDREN + 1)
+#define TEAM_ANSWERS (TEAM_SLUG_TAKEN + 1)
 
 int await_team_get(struct metadb *db, struct arena *a, const struct team_actor *who,
 		   int64_t organization, const char *slug, int64_t id, json_t **out)

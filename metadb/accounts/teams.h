@@ -68,6 +68,8 @@ enum team_answer {
 	TEAM_NAME_EMPTY = 11,	/* the name has no character that a URL can have */
 	TEAM_FOREIGN = 12,	/* the actor does not maintain the team */
 	TEAM_HAS_CHILDREN = 13, /* only an owner may delete those with it */
+	TEAM_SLUG_INVALID = 14,
+	TEAM_SLUG_TAKEN = 15,
 };
 
 /* For the documents, see team_add() and team_edit() in schema/functions/teams.sql. *id is that

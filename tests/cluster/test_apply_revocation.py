@@ -161,6 +161,14 @@ def test_records_follow_renames(cluster, client, name):
     assert get(cluster, f"orgs/{new}/robots") == get(cluster, f"orgs/{new}/package-roles") == []
 
 
+def test_key_of_a_team_is_its_slug_whatever_its_name(cluster, client):
+    for slug, name, more in (("ops", "Ops", ""), ("ops", "运维组", ""), ("sre", "On call", "renamed_from: ops")):
+        teams = f"api: {{name: 后端组, members: [cy]}}, {slug}: {{name: {name}, {more}}}"
+        client.apply(org("slugs", f"owners: [ada], teams: {{{teams}}}"), "--name", "slugs")
+        assert {one["slug"]: one["name"] for one in get(cluster, "orgs/slugs/teams")} == {"api": "后端组", slug: name}
+    assert client("apply", "-", "--name", "slugs", text=client("export", "slugs")).startswith("0 changes")
+
+
 def test_a_file_renames_objects(cluster, client, user):
     def declare(n):
         return f"""

@@ -67,6 +67,13 @@ def test_other_keys_are_told_once_and_left_alone(house, cluster, tmp_path):
     assert ".permissions: unknown key, ignored" in said
 
 
+def test_team_with_a_chinese_name_gets_the_slug_in_the_file(house, sync):
+    document = wanted(house, teams=[{"slug": "backend", "name": "后端组"}, {"slug": "前端组"}])
+    sync(document)
+    assert house.get(f"orgs/{house.login}/teams/backend")["name"] == "后端组"
+    assert len(house.get(f"orgs/{house.login}/teams")) == 2 and not sync(document)
+
+
 @pytest.mark.parametrize("encoding, ends", [("utf-8-sig", "\r\n"), ("utf-16", "\n"), ("utf-8", "\r")])
 def test_files_as_editors_save_them(house, cluster, tmp_path, encoding, ends):
     tmp_path.chmod(0o755)

@@ -45,6 +45,35 @@ def test_a_team_has_githubs_shape(co):
     refused(co.ann.ask("GET", f"{co.path}/my-team-name"), 404)
 
 
+def test_names_in_any_script_get_distinct_slugs(co):
+    names = ["后端组", "前端组", "运维A组", "测试A组", "Отдел 1", "Группа 1", "🚀", "组" + "x" * 99]
+    for name in names:
+        assert co.bob.get(f"{co.path}/{co.make(co.ann, name)['slug']}")["name"] == name
+        invalid(co.ann.ask("POST", co.path, {"name": name}), "name", "already_exists")
+    log = co.owner.get(f"orgs/{co.login}/audit-log?order=asc&phrase=action:team.create")
+    assert [entry["names"]["team"] for entry in log] == names
+    assert [co.make(co.ann, name)["slug"] for name in ("A", "Dev – Ops 🚀")] == ["a", "dev-ops"]
+
+
+def test_generated_slug_follows_the_name_and_chosen_slug_stays(co):
+    def change(team, **body):
+        return ok(co.ann.ask("PATCH", f"{co.path}/{team}", body), 200).json()["slug"]
+
+    co.make(co.ann, "后端组", slug="backend")
+    assert change("backend", name="Server") == "backend"
+    assert change("backend", slug="") == "server"
+    assert change(change("server", name="服务端"), name="API") == "api"
+    # Release 0.4.0 generated this slug.
+    co.make(co.ann, "运维A组", slug="a")
+    assert change("a", name="运维A组", description="Same name") == "a"
+    for method, path in (("POST", co.path), ("PATCH", f"{co.path}/api")):
+        invalid(co.ann.ask(method, path, {"name": "运维a组"}), "name", "already_exists")
+        invalid(co.ann.ask(method, path, {"name": "New", "slug": "a"}), "slug", "already_exists")
+        for slug in ("后端", "A", "a/b", "..", "-a", "a--b"):
+            invalid(co.ann.ask(method, path, {"name": "New", "slug": slug}), "slug", "invalid")
+    assert change("a", name="Ops") == "ops"
+
+
 def test_bodies_that_make_no_team(co):
     co.make(co.ann, "taken")
     for body, field, code in (({}, "name", "missing_field"), ({"name": ""}, "name", "invalid"),

@@ -93,7 +93,7 @@ H_TEST(names_become_slugs)
 	assert_int_equal(row_int(t, "_power"), TEAM_MAINTAINS);
 	assert_int_equal(row_int(t, "members_count"), 1);
 	assert_int_equal(await_make(&bob, named("my team name", 0)), TEAM_NAME_TAKEN);
-	assert_int_equal(await_make(&bob, named("漢", 0)), TEAM_NAME_EMPTY);
+	assert_int_equal(await_make(&bob, named("+-", 0)), TEAM_NAME_EMPTY);
 	assert_int_equal(await_make(&zoe, named("zoes", 0)), TEAM_ABSENT);
 	assert_int_equal(await_team_get(h_db, a, &zoe, org, "my-team-name", 0, &t),
 			 ERR_NOT_FOUND);

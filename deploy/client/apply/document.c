@@ -341,7 +341,7 @@ static void require_no_inheritance(const struct object *role)
 void finish_declarations(void)
 {
 	FOR_EACH_OBJECT(o) {
-		const char *name = or_else(string_at(o->fields, "name"), o->name), *field;
+		const char *field;
 
 		if (string_at(o->fields, "renamed_from") != NULL)
 			o->renamed_from = lowercase(string_at(o->fields, "renamed_from"));
@@ -370,10 +370,5 @@ void finish_declarations(void)
 			json_object_set(
 				o->fields, "file",
 				pack("s", relative_to(o->at, string_at(o->fields, "file"))));
-		if (kind_is(o->kind, "teams") &&
-		    !equal(o->name, or_else(slug_of(name), o->name)))
-			reject(place_of(o, "name"),
-			       "the key of a team must be its name in lowercase, with single "
-			       "hyphens between the words");
 	}
 }

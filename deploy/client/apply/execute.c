@@ -144,17 +144,21 @@ static json_t *body_of(const struct object *o, bool is_new, bool late)
 			body,
 			pack("{ss}", kind_is(o->kind, "teams") ? "name" : o->kind->name_at,
 			     o->name));
+	/* The key stays the slug, whatever the name is. */
+	if (kind_is(o->kind, "teams") && member(body, "name") != NULL)
+		set_member(body, "slug", pack("s", o->name));
 	return body;
 }
 
 static void rename_object(struct object *o)
 {
-	bool is_team = kind_is(o->kind, "teams");
+	json_t *body = pack("{ss}", o->kind->name_at, o->name);
 
+	if (kind_is(o->kind, "teams"))
+		set_member(body, "name",
+			   pack("s", or_else(string_at(o->fields, "name"), o->name)));
 	send_change(o, strstr(o->kind->rename, "/rename") != NULL ? "POST" : "PATCH",
-		    path_of(o, o->kind->rename),
-		    pack("{ss}", is_team ? "name" : o->kind->name_at,
-			 is_team ? or_else(string_at(o->fields, "name"), o->name) : o->name));
+		    path_of(o, o->kind->rename), body);
 	o->is_renamed = true;
 }
 

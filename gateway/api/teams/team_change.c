@@ -26,31 +26,47 @@ static int refuse_answer(struct request *rq, int answer)
 		const char *text;
 	} words[] = {
 		[TEAM_ABSENT] = {404, NULL, NULL, "Not Found"},
-		[TEAM_NAME_TAKEN] = {422, "name", "already_exists",
-				     "another team in the organization has the same slug"},
-		[TEAM_PARENT_ABSENT] = {422, "parent_team_id", "missing",
-					"must be the ID of a team in the organization"},
-		[TEAM_PARENT_FOREIGN] = {403, NULL, NULL,
-					 "You must be a maintainer of the parent team"},
+		[TEAM_NAME_TAKEN] =
+			{422, "name", "already_exists",
+			 "[team_name_taken] another team in the organization has the same slug or name"},
+		[TEAM_PARENT_ABSENT] =
+			{422, "parent_team_id", "missing",
+			 "[team_not_found] must be the ID of a team in the organization"},
+		[TEAM_PARENT_FOREIGN] =
+			{403, NULL, NULL,
+			 "[parent_maintainer_required] You must be a maintainer of the parent team"},
 		[TEAM_PARENT_SECRET] =
 			{422, "parent_team_id", "invalid",
-			 "is a secret team; only closed teams can have child teams"},
-		[TEAM_PARENT_BELOW] = {422, "parent_team_id", "invalid",
-				       "must not be the team itself or one of its descendants"},
-		[TEAM_TOO_DEEP] = {422, "parent_team_id", "invalid",
-				   "would nest teams more than 32 levels deep"},
+			 "[secret_team_nested] is a secret team; only closed teams can have child teams"},
+		[TEAM_PARENT_BELOW] =
+			{422, "parent_team_id", "invalid",
+			 "[team_cycle] must not be the team itself or one of its descendants"},
+		[TEAM_TOO_DEEP] =
+			{422, "parent_team_id", "invalid",
+			 "[teams_too_deep] would nest teams more than 32 levels deep"},
 		[TEAM_SECRET_NESTED] =
 			{422, "privacy", "invalid",
-			 "must be \"closed\" for a team with a parent or children"},
-		[TEAM_NO_MEMBER] = {422, "maintainers", "invalid",
-				    "must list only usernames of members of the organization"},
-		[TEAM_TOO_MANY] = {403, NULL, NULL, "The organization has too many teams"},
-		[TEAM_NAME_EMPTY] = {422, "name", "invalid",
-				     "must contain at least one ASCII letter or digit"},
-		[TEAM_FOREIGN] = {403, NULL, NULL, "You must be a maintainer of the team"},
-		[TEAM_HAS_CHILDREN] = {403, NULL, NULL,
-				       "Only an organization owner can delete a team that "
-				       "has child teams"},
+			 "[secret_team_nested] must be \"closed\" for a team with a parent or children"},
+		[TEAM_NO_MEMBER] =
+			{422, "maintainers", "invalid",
+			 "[team_maintainer_invalid] must list only usernames of members of the organization"},
+		[TEAM_TOO_MANY] = {403, NULL, NULL,
+				   "[team_limit] The organization has too many teams"},
+		[TEAM_NAME_EMPTY] =
+			{422, "name", "invalid",
+			 "[team_name_invalid] must contain at least one letter or digit, unless a slug is given"},
+		[TEAM_FOREIGN] = {403, NULL, NULL,
+				  "[maintainer_required] You must be a maintainer of the team"},
+		[TEAM_HAS_CHILDREN] =
+			{403, NULL, NULL,
+			 "[team_has_children] Only an organization owner can delete a team that "
+			 "has child teams"},
+		[TEAM_SLUG_INVALID] =
+			{422, "slug", "invalid",
+			 "[team_slug_invalid] must consist of a-z, 0-9 and _, with periods or single hyphens between them"},
+		[TEAM_SLUG_TAKEN] =
+			{422, "slug", "already_exists",
+			 "[team_slug_taken] another team in the organization has the same slug"},
 	};
 
 	if (answer < 0)
@@ -58,7 +74,8 @@ static int refuse_answer(struct request *rq, int answer)
 	if (words[answer].field != NULL)
 		return api_json_refuse(rq, RESOURCE, words[answer].field, words[answer].code,
 				       words[answer].text);
-	return reply_api_error(rq, words[answer].status, "%s", words[answer].text);
+	return reply_api_error(rq, words[answer].status, "%s",
+			       reply_constant(rq, words[answer].text));
 }
 
 /* The parent by its slug, as newer clients of GitHub send it. */
@@ -79,9 +96,10 @@ static int await_parent_slug(struct request *rq, const json_t *body, json_t *cha
 		return reply_failure(rq, rc, "looking up the parent team");
 	if (rc == ERR_NOT_FOUND ||
 	    (given != NULL && json_integer_value(given) != row_int(t, "id")))
-		return api_json_wrong(rq, RESOURCE, field,
-				      "must be a team in the organization, and must match "
-				      "parent_team_id if both are given");
+		return api_json_wrong(
+			rq, RESOURCE, field,
+			"[team_not_found] must be a team in the organization, and must match "
+			"parent_team_id if both are given");
 	json_object_set(changes, "parent_id", json_object_get(t, "id"));
 	return 0;
 }
@@ -111,7 +129,8 @@ static int await_changes(struct request *rq, const json_t *body, bool creating,
 	if (name != NULL && *name == '\0')
 		return api_json_invalid(rq, RESOURCE, "name", "invalid");
 	json_object_update_new(*changes,
-			       json_pack("{s:s*, s:O*}", "name", name, "parent_id", parent));
+			       json_pack("{s:s*, s:s*, s:O*}", "name", name, "slug",
+					 strict_json_text(body, "slug"), "parent_id", parent));
 	return await_parent_slug(rq, body, *changes);
 }
 
@@ -148,7 +167,7 @@ static int await_repository(struct request *rq, const char *full, json_t *ids)
 	if (rc == ERR_NOT_FOUND || (r.role < REPOSITORY_ADMIN && !rq->org->site))
 		return api_json_wrong(
 			rq, RESOURCE, "repo_names",
-			"must list only repositories in the organization on which "
+			"[repository_admin_required _] must list only repositories in the organization on which "
 			"you have the admin role, such as %s/NAME",
 			org->login);
 	json_array_append_new(ids, json_integer(r.id));

@@ -14,6 +14,8 @@ function address(changes) {
 function valuesOf({action, data, names, org, user, package: name}) {
 	/** @type {Record<string, any>} */
 	const values = {...data, action, owner: org ?? user, team: data.slug};
+	// The slug of a name beyond ASCII may be only a hash.
+	if (/\P{ASCII}/u.test(names?.team ?? "")) values.team = names?.team;
 	for (const key of ["account", "robot", "repository", "issuer", "from", "to"])
 		if (typeof values[key] === "number") values[key] = names?.[key];
 	for (const key of ["role", "visibility"]) values[key] = log.values[values[key]] ?? values[key];

@@ -222,9 +222,14 @@ export function searchField(part, label) {
 	);
 }
 
-/** A field that suggests teams by a part of their name. Its value is the slug. @param {string} id */
+/** A field that suggests teams by a part of their name. A full name becomes the slug. @param {string} id */
 export function teamField(id) {
-	return autocompleteField({id, maxlength: "100"}, async (words, read) => {
+	const change = (/** @type {any} */ {target}) => {
+		const options = [...target.list.options];
+		const named = options.find(one => one.text === target.value.trim());
+		if (named && !options.some(one => one.value === named.text)) target.value = named.value;
+	};
+	return autocompleteField({id, maxlength: "100", change}, async (words, read) => {
 		const teams = await read(`orgs/${org}/teams?per_page=8${words && `&q=${words}`}`);
 		return teams.map((/** @type {Api.Team} */ team) => [team.slug, team.name]);
 	});

@@ -1,6 +1,6 @@
 // /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
 import {stateBadge} from "./account_state.js";
-import {api, ApiError, autocompleteField, badge, dangerZone, el, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
+import {api, ApiError, autocompleteField, badge, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
 import {editedValues} from "./edits.js";
 import {numbered, org, organizationPage, pages, personField} from "./organization.js";
 
@@ -184,15 +184,17 @@ function addRepository({again}) {
 /** @param {Team} team */
 function change(team) {
 	const name = el("input", {id: "name", required: true, maxlength: "100", value: team.name}),
+		newSlug = el("input", {id: "slug", maxlength: "100", autocapitalize: "none", value: team.slug}),
 		about = el("input", {id: "about", maxlength: "1000", value: team.description ?? ""});
 	return showDialog(
 		texts.changeTitle,
 		[
-			el("div", {class: "field"}, el("label", {for: "name"}, texts.name), name),
-			el("div", {class: "field"}, el("label", {for: "about"}, texts.about), about),
+			field(texts.name, name),
+			field(texts.slug, newSlug, texts.slugWhy),
+			field(texts.about, about),
 		],
 		texts.save,
-		() => api(path, {method: "PATCH", body: editedValues({name, description: about})}),
+		() => api(path, {method: "PATCH", body: editedValues({name, slug: newSlug, description: about})}),
 	).then(({data}) => location.replace(`/orgs/${org}/teams/${data.slug}`));
 }
 

@@ -15,6 +15,7 @@ function row(team) {
 			el("a", {class: "name", href: `/orgs/${org}/teams/${team.slug}`}, el("bdi", null, team.name)),
 			team.description && el("span", {class: "about"}, el("bdi", null, team.description)),
 		),
+		el("td", null, el("code", null, team.slug)),
 		el(
 			"td",
 			{class: "quiet"},
@@ -29,6 +30,7 @@ function add() {
 	const [parent, found] = teamField("parent");
 	parent.name = "parent_team_slug";
 	const name = el("input", {id: "name", required: true, maxlength: "100", autocomplete: "off"}),
+		slug = el("input", {id: "slug", maxlength: "100", autocomplete: "off", autocapitalize: "none"}),
 		about = el("input", {id: "about", maxlength: "1000", autocomplete: "off"});
 	const seen = el(
 		"fieldset",
@@ -45,19 +47,26 @@ function add() {
 	);
 	return showDialog(
 		texts.add,
-		[field(texts.name, name), field(texts.about, about), seen, field(texts.parent, parent, found, texts.parentWhy)],
+		[
+			field(texts.name, name),
+			field(texts.slug, slug, texts.slugWhy),
+			field(texts.about, about),
+			seen,
+			field(texts.parent, parent, found, texts.parentWhy),
+		],
 		texts.create,
 		() =>
 			api(`orgs/${org}/teams`, {
 				method: "POST",
 				body: {
 					name: name.value.trim(),
+					slug: slug.value.trim(),
 					description: about.value.trim(),
 					privacy: seen.querySelector(":checked").value,
 					...(parent.value.trim() && {parent_team_slug: parent.value.trim()}),
 				},
 			}),
-		{errors: {"name.already_exists": t.nameTaken}},
+		{errors: {"name.already_exists": texts.taken}},
 	).then(({data}) => location.assign(`/orgs/${org}/teams/${data.slug}`));
 }
 
@@ -79,7 +88,7 @@ organizationPage(
 	({data, last}, {mayChange}) => [
 		mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),
 		(data.length > 0 || part !== "") && el("div", {class: "filters"}, searchField(part, texts.find)),
-		data.length > 0 ? table([[texts.team], [""]], data.map(row)) : emptyState(),
+		data.length > 0 ? table([[texts.team], [texts.slug], [""]], data.map(row)) : emptyState(),
 		pages(last),
 	],
 );

@@ -42,4 +42,6 @@ const texts = {
 	deleteIt: "Delete team",
 	outsider: (/** @type {string} */ login, /** @type {string} */ org) => `${login} is not a member of ${org}. Joining the team also makes them a member, with the access that all members have.`,
 	join: (/** @type {string} */ org) => `Also add this user to ${org}`,
+	slug: "Slug",
+	slugWhy: "Identifies the team in URLs and commands. A generated slug changes with the name.",
 };

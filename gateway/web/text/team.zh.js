@@ -42,4 +42,6 @@ const texts = {
 	deleteIt: "删除团队",
 	outsider: (/** @type {string} */ login, /** @type {string} */ org) => `${login} 不是 ${org} 的成员。加入团队后，该用户也会成为组织成员，并获得所有成员都有的权限。`,
 	join: (/** @type {string} */ org) => `同时将此用户加入 ${org}`,
+	slug: "标识符",
+	slugWhy: "用于在网址和命令中指代团队。自动生成的标识符会随名称改变。",
 };

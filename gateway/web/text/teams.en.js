@@ -16,4 +16,7 @@ const texts = {
 	noneWhy:
 		"Use teams to give a group of members access to repositories and packages. New team members get that access immediately.",
 	nothing: (/** @type {string} */ part) => `No teams match “${part}”`,
+	slug: "Slug",
+	slugWhy: "Optional. Identifies the team in URLs and commands, such as backend. By default, it is generated.",
+	taken: "Another team has this name, or the slug generated from it.",
 };

@@ -98,6 +98,8 @@ static int await_make(struct teams *t, size_t i, int64_t parent)
 				       w->secret == 1 ? PRIVACY_SECRET : PRIVACY_CLOSED,
 				       "parent_id", parent_json(parent)));
 
+	if (t->s->forge == NULL)
+		json_object_set_new(fields, "suggested_slug", json_string(w->slug));
 	if (!sync_report(t->s, SYNC_ADD, "team %s/%s", t->w->login, w->slug))
 		return 0;
 	return refused(
@@ -305,7 +307,7 @@ static int await_free_names(struct teams *t)
 		if (!needed ||
 		    (own == NULL ? t->s->keeps : strcasecmp(own->name, row->name) == 0))
 			continue;
-		c = json_pack("{s:o}", "name",
+		c = json_pack("{s:s, s:o}", "slug", "", "name",
 			      json_sprintf("%.70s-old-%lld", row->slug, (long long)row->id));
 		rc = await_team_update(t->s->db, &t->who, row->id, c);
 		json_decref(c);

@@ -129,7 +129,7 @@ DECLARE
 	field text;
 	wanted bigint;
 BEGIN
-	FOREACH field IN ARRAY '{account,robot,from,to,repository,issuer}'::text[] LOOP
+	FOREACH field IN ARRAY '{account,robot,from,to,repository,issuer,team}'::text[] LOOP
 		CONTINUE WHEN jsonb_typeof(p_detail -> field) IS DISTINCT FROM 'number';
 		wanted := p_detail ->> field;
 		names := names || jsonb_build_object(field, CASE field
@@ -137,6 +137,8 @@ BEGIN
 				JOIN account o ON o.id = r.owner_id WHERE r.id = wanted
 				AND (r.owner_id = coalesce(p_namespace, r.owner_id)
 				     OR r.visibility = :VISIBILITY_PUBLIC AND r.deleted_at IS NULL))
+			WHEN 'team' THEN (SELECT t.name FROM team t WHERE t.id = wanted
+				AND t.organization_id = coalesce(p_namespace, t.organization_id))
 			WHEN 'issuer' THEN (SELECT i.url FROM issuer i WHERE i.id = wanted AND p_namespace IS NULL)
 			ELSE (SELECT a.login FROM account a WHERE a.id = wanted AND a.deleted_at IS NULL) END);
 	END LOOP;

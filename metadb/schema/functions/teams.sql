@@ -35,6 +35,29 @@ CREATE OR REPLACE FUNCTION team_slug(name text) RETURNS text LANGUAGE sql IMMUTA
 		100))
 $$;
 
+-- The slug of a team for which none was chosen. team_slug() drops all scripts but Latin, so a name in another script
+-- gets a hash: "运维A组" → "team-a-" and eight hex digits. Returns '' for a name of only ASCII punctuation.
+CREATE OR REPLACE FUNCTION team_default_slug(p_name text) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN n.plain ~ '[\u0370-\u1fff\u2c00-\ud7ff\U00020000-\U0003ffff]'
+			OR (n.latin = '' AND n.plain ~ '[^\u0001-\u007f]')
+		THEN team_slug(concat_ws('-', 'team', left(n.latin, 80),
+			left(encode(sha256(convert_to(n.plain, 'UTF8')), 'hex'), 8)))
+		ELSE n.latin END
+	FROM (SELECT lower(normalize(p_name, NFKD) COLLATE "C"), team_slug(p_name)) AS n(plain, latin)
+$$;
+
+-- Checks the name and slug of a new or changed team. p_chosen: the slug was not generated. The caller has locked the
+-- organization.
+CREATE OR REPLACE FUNCTION team_name_check(p_organization bigint, p_team team, p_chosen boolean)
+RETURNS integer LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN p_team.slug = '' THEN :TEAM_NAME_EMPTY
+		WHEN p_chosen AND p_team.slug <> team_slug(p_team.slug) THEN :TEAM_SLUG_INVALID
+		WHEN bool_or(lower(o.name COLLATE "C") = lower(p_team.name COLLATE "C")) THEN :TEAM_NAME_TAKEN
+		WHEN bool_or(o.slug = p_team.slug) IS NOT TRUE THEN :TEAM_DONE
+		WHEN p_chosen THEN :TEAM_SLUG_TAKEN ELSE :TEAM_NAME_TAKEN END
+	FROM team o WHERE o.organization_id = p_organization AND o.id IS DISTINCT FROM p_team.id
+$$;
+
 -- Checks a team's new parent: 0 allowed, 3 the actor cannot see the parent, 4 the actor does not maintain it, 5 it is
 -- secret, 6 it is a descendant of the team, 7 the tree would be too deep.
 CREATE OR REPLACE FUNCTION team_parent_check(who actor, site boolean, organization bigint, which bigint,
@@ -69,10 +92,10 @@ $$;
 
 -- Creates a team. An actor who is a member becomes a maintainer. `fields` has the values by column name, and may have
 -- `maintainers` (logins) and `repositories` (IDs), on which the team gets `role`. The caller has checked that the actor
--- may grant it.
+-- may grant it. Without a `slug`, the team gets a generated one, or `suggested_slug` instead of one with a hash.
 -- status: 0 done, 1 the actor is not in the organization, 2 the name is taken, 3 to 7 as in team_parent_check(), 8 a
 -- secret team cannot have a parent or children, 9 one of the maintainers is not a member, 10 too many teams, 11 the
--- name gives an empty slug.
+-- name gives an empty slug, 14 the slug is invalid, 15 it is taken.
 CREATE OR REPLACE FUNCTION team_add(who actor, site boolean, organization bigint, fields jsonb, most integer,
 	OUT status smallint, OUT id bigint)
 LANGUAGE plpgsql AS $$
@@ -89,18 +112,20 @@ BEGIN
 	people := ARRAY(SELECT a.id FROM account a JOIN membership m
 		ON m.account_id = a.id AND m.organization_id = organization
 		WHERE a.login = ANY (maintainers) AND a.deleted_at IS NULL ORDER BY a.id);
+	n.slug := coalesce(nullif(n.slug, ''), CASE WHEN team_default_slug(n.name) <> team_slug(n.name)
+		THEN team_default_slug(fields ->> 'suggested_slug') END, team_default_slug(n.name));
 	status := CASE
-		WHEN team_slug(n.name) = '' THEN :TEAM_NAME_EMPTY
 		WHEN cardinality(people) <> cardinality(maintainers) THEN :TEAM_NO_MEMBER
 		WHEN n.parent_id IS NOT NULL AND n.privacy = :PRIVACY_SECRET THEN :TEAM_SECRET_NESTED
 		WHEN n.parent_id IS NOT NULL THEN team_parent_check(who, site, organization, 0, n.parent_id)
 		WHEN (SELECT count(*) FROM team t WHERE t.organization_id = organization) >= most THEN :TEAM_TOO_MANY
 		ELSE :TEAM_DONE END;
+	status := coalesce(nullif(status, :TEAM_DONE), team_name_check(organization, n, fields ->> 'slug' <> ''));
 	IF status <> :TEAM_DONE THEN
 		RETURN;
 	END IF;
 	INSERT INTO team (organization_id, slug, name, privacy, parent_id)
-	VALUES (organization, team_slug(n.name), n.name, coalesce(n.privacy, :PRIVACY_CLOSED), n.parent_id)
+	VALUES (organization, n.slug, n.name, coalesce(n.privacy, :PRIVACY_CLOSED), n.parent_id)
 	ON CONFLICT (organization_id, slug) DO NOTHING RETURNING team.id INTO id;
 	IF NOT FOUND THEN
 		status := :TEAM_NAME_TAKEN;
@@ -115,7 +140,7 @@ BEGIN
 	AND (m.account_id = ANY (people)
 		OR (m.account_id = who.account_id AND NOT is_mapped_owner(who.account_id, organization)));
 	PERFORM record(who, 'team.create', organization, NULL, jsonb_build_object('team', id,
-		'slug', team_slug(n.name), 'parent', n.parent_id, 'maintainers', people));
+		'slug', n.slug, 'parent', n.parent_id, 'maintainers', people));
 	FOR one IN SELECT jsonb_array_elements_text(fields -> 'repositories') LOOP
 		IF repository_team_set(who, one, id, (fields ->> 'role')::smallint) <> 0 THEN
 			RAISE EXCEPTION 'repository % was transferred to another owner', one USING ERRCODE = 'PH404';
@@ -124,7 +149,8 @@ BEGIN
 END $$;
 
 -- Updates a team. `changes` has the new values by column name; a parent_id of null moves it to the top level.
--- 0 done, 1 the actor cannot see the team, 2 to 11 as in team_add(), 12 the actor does not maintain it.
+-- A generated slug follows the name, and a chosen one stays; a slug of '' generates one.
+-- 0 done, 1 the actor cannot see the team, 12 the actor does not maintain it; the others are those of team_add().
 CREATE OR REPLACE FUNCTION team_edit(who actor, site boolean, which bigint, changes jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -137,7 +163,10 @@ BEGIN
 	SELECT * INTO t FROM team WHERE id = which;
 	power := team_power(who, site, which);
 	n := jsonb_populate_record(t, changes);
-	n.slug := coalesce(team_slug(changes ->> 'name'), t.slug);
+	IF n.slug = '' OR (NOT changes ? 'slug' AND n.name <> t.name
+		AND t.slug IN (team_slug(t.name), team_default_slug(t.name))) THEN
+		n.slug := team_default_slug(n.name);
+	END IF;
 	IF n.parent_id IS DISTINCT FROM t.parent_id AND n.parent_id IS NOT NULL THEN
 		refused := team_parent_check(who, site, t.organization_id, which, n.parent_id);
 	END IF;
@@ -145,12 +174,9 @@ BEGIN
 		WHEN power < :TEAM_MAINTAINS THEN :TEAM_FOREIGN WHEN refused <> :TEAM_DONE THEN refused
 		WHEN n.privacy = :PRIVACY_SECRET AND (n.parent_id IS NOT NULL
 			OR EXISTS (SELECT FROM team c WHERE c.parent_id = which)) THEN :TEAM_SECRET_NESTED
-		WHEN n.slug = '' THEN :TEAM_NAME_EMPTY ELSE :TEAM_DONE END;
+		ELSE team_name_check(t.organization_id, n, changes ->> 'slug' <> '') END;
 	IF refused <> :TEAM_DONE THEN
 		RETURN refused;
-	ELSIF EXISTS (SELECT FROM team o WHERE o.organization_id = t.organization_id
-		      AND o.slug = n.slug AND o.id <> which) THEN
-		RETURN 2;
 	END IF;
 	UPDATE team SET name = n.name, slug = n.slug, privacy = n.privacy, parent_id = n.parent_id WHERE id = which;
 	PERFORM team_store(which, changes);
