@@ -322,6 +322,10 @@ def test_summaries_reveal_nothing_about_unreadable_packages(cluster, org):
     assert "X-GitHub-SSO" in ok(org.owner.ask("GET", f"security?{mine}"), 403).headers
     cluster.query("UPDATE account SET sso_required = false WHERE login = %s", org.login)
 
+    assert stranger.get("security")["images"]["total"] > 0
+    assert stranger.get("security?affiliated=true")["images"]["total"] == 0
+    assert image_names(member, f"{mine}&affiliated=true") == ["granted:1", "public:1"]
+
     cluster.restart("gateway-1", flags=["--gateway.public_reports=off"])
     assert image_names(member, mine) == ["granted:1", "public:1"]
     assert tags(member, "inventory?vulnerability=CVE-2032-1") == ["granted:1", "public:1"]

@@ -25,6 +25,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/account_changes.h"
+#include "metadb/credentials/sign_in_policy.h"
 #include "metadb/remotes/manage.h"
 
 #define RESOURCE "Organization"
@@ -86,7 +87,7 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 		[MEMBERSHIP_MEMBER] = "member", [MEMBERSHIP_OWNER] = "admin"};
 	struct presented_credential p;
 	struct authorization found;
-	const char *mode, *create, *manage;
+	const char *mode, *create, *manage, *invite;
 	json_t *actions;
 	int rc = await_auth_credential(rq, &p);
 
@@ -95,14 +96,18 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 				     &found);
 	if (rc == 0)
 		rc = await_auth_changes_stopped(rq, &mode);
+	if (rc == 0)
+		rc = await_invitations_allowed(rq->worker->metadb);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the caller's permissions");
 	create = auth_create_denial_reason(rq, a->login, &found.permissions);
 	manage = auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
 					  SCOPE_ADMIN_ORG);
+	invite = manage != NULL || rc == 1 ? manage : "Invitations are turned off";
 	actions = json_object();
 	api_viewer_add(actions, "create_package", mode != NULL ? mode : create, NULL);
 	api_viewer_add(actions, "manage", mode != NULL ? mode : manage, NULL);
+	api_viewer_add(actions, "invite", mode != NULL ? mode : invite, NULL);
 	api_viewer_add(actions, "read_audit_log",
 		       auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
 						SCOPE_READ_AUDIT_LOG),

@@ -120,17 +120,24 @@ static const char *summary_name(const json_t *problem)
 	return strcmp(severity, "info") != 0 ? "other" : NULL;
 }
 
-/* Sets *out to a summary of the problems, which an administrator may see without elevation. */
-static int await_storage_problems(struct request *rq, json_t **out)
+/* Summarizes the problems without their details, which require an elevated session. */
+static int await_storage_problems(struct request *rq, json_t **out, json_t **named)
 {
 	json_t *list, *problem, *seen = json_object();
 	int rc = await_problem_list_quickly(rq->worker->metadb, &list);
 	size_t i;
 
 	*out = rc == 0 ? json_array() : NULL;
+	*named = rc == 0 ? json_array() : NULL;
 	json_array_foreach(json_object_get(list, "problems"), i, problem) {
 		const char *name = summary_name(problem);
+		const char *severity = row_text(problem, "severity");
 
+		if (rc == 0 && strcmp(severity, "info") != 0)
+			json_array_append_new(*named, json_pack("{s:s, s:s, s:s}", "code",
+								row_text(problem, "code"),
+								"severity", severity, "summary",
+								row_text(problem, "summary")));
 		if (rc == 0 && name != NULL && json_object_get(seen, name) == NULL) {
 			json_object_set_new(seen, name, json_true());
 			json_array_append_new(*out, json_string(name));
@@ -163,7 +170,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 {
 	const struct caller *c = rq->caller;
 	struct organizations orgs = {json_array(), json_array(), json_array()};
-	json_t *user = json_null(), *problems = NULL, *issuers, *directories;
+	json_t *user = json_null(), *problems = NULL, *named = NULL, *issuers, *directories;
 	struct registry_modes now;
 	int passwords = await_password_allowed(rq->worker->metadb, 0);
 	int rc = passwords < 0 ? passwords : await_list_organizations(rq, &orgs);
@@ -182,7 +189,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 		rc = await_add_elevation(rq, user);
 	}
 	if (rc == 0 && with_storage && c != NULL && c->site_admin && c->kind == TOKEN_SESSION)
-		rc = await_storage_problems(rq, &problems);
+		rc = await_storage_problems(rq, &problems, &named);
 	if (rc < 0) {
 		json_decref(orgs.all);
 		json_decref(orgs.owns);
@@ -192,14 +199,14 @@ static int await_reply_session(struct request *rq, bool with_storage)
 	}
 	return api_json_reply(
 		rq, 200,
-		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o, s:O}, s:o, s:o, s:o*}", "user",
-			  user, "organizations", orgs.all, "owned_organizations", orgs.owns,
-			  "sign_on_needed", orgs.hidden, "sign_in", "password", passwords,
-			  "issuers", api_objects(rq, issuers), "directories", directories,
-			  "read_only", read_only_message(rq, &now), "maintenance",
+		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o, s:O}, s:o, s:o, s:o*, s:o*}",
+			  "user", user, "organizations", orgs.all, "owned_organizations",
+			  orgs.owns, "sign_on_needed", orgs.hidden, "sign_in", "password",
+			  passwords, "issuers", api_objects(rq, issuers), "directories",
+			  directories, "read_only", read_only_message(rq, &now), "maintenance",
 			  now.maintenance.on ? json_string(now.maintenance.message)
 					     : json_null(),
-			  "storage_problems", problems));
+			  "storage_problems", problems, "problems", named));
 }
 
 int api_session_get(struct request *rq)

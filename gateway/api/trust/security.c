@@ -45,15 +45,17 @@ static int await_owner(struct request *rq, const char *login, struct security_sc
 int await_api_security_scope(struct request *rq, struct security_scope *out)
 {
 	const char *owner = request_query(rq, "owner");
-	int status;
+	bool affiliated = false;
+	int status = api_query_flag(rq, RESOURCE, "affiliated", &affiliated);
 
 	*out = (struct security_scope){
 		.reader = {rq->caller->account_id, rq->caller->token_id,
 			   api_is_admin_route(rq)},
-		.public_reports = rq->worker->set->gateway_public_reports,
+		.public_reports = rq->worker->set->gateway_public_reports && !affiliated,
 		.stale_ms = rq->worker->set->gateway_scan_stale,
 	};
-	status = out->reader.whole ? 0 : api_package_filter_scope(rq);
+	if (status == 0 && !out->reader.whole)
+		status = api_package_filter_scope(rq);
 	return status != 0 || owner == NULL ? status : await_owner(rq, owner, out);
 }
 
