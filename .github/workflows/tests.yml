@@ -88,3 +88,29 @@ jobs:
           if-no-files-found: ignore
           overwrite: true # when a job is run again
           retention-days: 14
+
+  # The server needs Linux, so this job runs only commands that send no request.
+  macos-client:
+    if: ${{ !inputs.suites }}
+    runs-on: macos-15
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - name: Build and install the client
+        run: |
+          brew install cmake pkgconf curl jansson libyaml jq
+          cmake -B build -DPACKHOUSE_CLIENT_ONLY=ON -DPACKHOUSE_WERROR=ON -DCMAKE_PREFIX_PATH="$(brew --prefix curl)"
+          cmake --build build && sudo cmake --install build
+
+      - name: Run it
+        run: |
+          packhouse version --jq .version | grep '^[0-9]'
+          packhouse export --schema | jq -e .properties
+          test "$(docker-credential-packhouse list)" = '{}'
+          packhouse completion zsh | zsh -n
+          eval "$(packhouse completion bash)"
+          COMP_LINE='packhouse quo' COMP_POINT=13 _packhouse
+          test "${COMPREPLY[0]}" = quota

@@ -36,6 +36,15 @@ def test_tables_align_wide_and_combining_characters(packhouse, owner):
     assert "支付和退款组" in lines[0] and len(set(map(column_of_last_cell, lines))) == 1, lines
 
 
+def test_terminal_gets_colors_and_indented_json(packhouse, owner):
+    assert f'\n  "login": "{owner.login}"' in packhouse.on_terminal("api", "user", prompt=owner.login, reply="")[1]
+    command = f"{packhouse.program} org members {owner.org}"
+    for variables, colored in (([], True), (["NO_COLOR=1"], False)):
+        output = run("env", "-i", f"HOME={packhouse.home}", "TERM=xterm", *variables,
+                     "script", "-qec", command, "/dev/null")
+        assert ("\x1b[1mUSERNAME\x1b[m" in output) == colored
+
+
 def test_completion_script_loads_and_offers_teams(packhouse, owner):
     run("bash", "-ec", packhouse("completion", "bash") + "complete -p packhouse")
     assert packhouse("completion", "zsh").startswith("#compdef packhouse")
@@ -64,7 +73,9 @@ def test_accounts_are_shown_and_changed(packhouse, owner):
 def test_webhook_keeps_the_settings_that_are_not_given(packhouse, owner):
     hook = packhouse.json("webhook", "add", owner.org, "https://a.invalid/", "--secret-file", "-", stdin="secret")
     change = ("webhook", "set", owner.org, hook["id"])
-    changed = packhouse.json(*change, "--url", "https://b.invalid/", "--active", "off")
+    assert "removes the webhook's secret" in packhouse.error(*change, "--url", "https://b.invalid/")
+    packhouse(*change, "--url", "https://b.invalid/", "--secret-file", "-", stdin="secret")
+    changed = packhouse.json(*change, "--active", "off")
     assert (changed["active"], changed["events"]) == (False, hook["events"])
     assert changed["config"] == {**hook["config"], "url": "https://b.invalid/"} and changed["config"]["secret"]
     assert not packhouse.json(*change, "--secret-file", "none")["config"].get("secret")

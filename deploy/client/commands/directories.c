@@ -97,10 +97,8 @@ void directory_add(void)
 
 void directory_update(void)
 {
-	json_t *body = fields_from_options(SETTINGS);
+	json_t *body = changed_fields(SETTINGS);
 
-	if (json_object_size(body) == 0)
-		usage_error("give at least one setting to change");
 	show_result(request("PATCH", directory_path(), body), "updated the directory %s",
 		    operand(0));
 }

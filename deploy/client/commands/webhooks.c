@@ -53,6 +53,10 @@ void webhook_set(void)
 
 	if (equal(string_at(config, "secret"), ""))
 		fail("the secret in %s is empty", option("--secret-file"));
+	if (option("--url") != NULL && option("--secret-file") == NULL &&
+	    string_at(get(path), "config.secret") != NULL)
+		fail("a new URL removes the webhook's secret; "
+		     "add --secret-file FILE, or --secret-file none");
 	if (json_is_null(member(config, "secret")))
 		json_object_set(config, "secret", pack("s", ""));
 	json_object_del(config, "events");
