@@ -6,8 +6,11 @@
 
 #include <jansson.h>
 
+struct request;
+
 /*
  * Adds {"allowed", "reason"} for an action. `why` is the reason for denial, or NULL if the
  * action is allowed. `with` names the parameters that override the denial, or is NULL.
  */
-void api_viewer_add(json_t *actions, const char *action, const char *why, const char *with);
+void api_viewer_add(struct request *rq, json_t *actions, const char *action, const char *why,
+		    const char *with);

@@ -105,10 +105,10 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 					  SCOPE_ADMIN_ORG);
 	invite = manage != NULL || rc == 1 ? manage : "Invitations are turned off";
 	actions = json_object();
-	api_viewer_add(actions, "create_package", mode != NULL ? mode : create, NULL);
-	api_viewer_add(actions, "manage", mode != NULL ? mode : manage, NULL);
-	api_viewer_add(actions, "invite", mode != NULL ? mode : invite, NULL);
-	api_viewer_add(actions, "read_audit_log",
+	api_viewer_add(rq, actions, "create_package", mode != NULL ? mode : create, NULL);
+	api_viewer_add(rq, actions, "manage", mode != NULL ? mode : manage, NULL);
+	api_viewer_add(rq, actions, "invite", mode != NULL ? mode : invite, NULL);
+	api_viewer_add(rq, actions, "read_audit_log",
 		       auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
 						SCOPE_READ_AUDIT_LOG),
 		       NULL);
@@ -236,11 +236,12 @@ int api_org_patch(struct request *rq)
 	rc = await_organization_set(rq->worker->metadb, &who, a->id, changes);
 	if (rc == ERR_SYNTAX)
 		return api_json_wrong(rq, RESOURCE, "max_sign_in_age",
-				      "applies only to an organization that requires single "
-				      "sign-on: set sso_required first");
+				      "[sso_not_required] applies only to an organization "
+				      "that requires single sign-on: set sso_required first");
 	if (rc == ERR_CONFLICT)
-		return api_json_wrong(rq, RESOURCE, "default_package_visibility",
-				      "must be one of package_visibilities");
+		return api_json_wrong(
+			rq, RESOURCE, "default_package_visibility",
+			"[visibility_not_listed] must be one of package_visibilities");
 	if (rc == 0)
 		rc = await_account_by_id(rq->worker->metadb, rq->arena, a->id, a);
 	if (rc < 0)
@@ -264,7 +265,9 @@ int api_org_refused(struct request *rq, int rc, const char *doing)
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc == ERR_DENIED)
-		return reply_api_error(rq, 403, "You must be an owner of the organization %s",
-				       rq->org->account.login);
+		return reply_api_error(
+			rq, 403,
+			"[owner_required owner] You must be an owner of the organization %s",
+			rq->org->account.login);
 	return reply_failure(rq, rc, doing);
 }

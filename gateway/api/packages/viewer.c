@@ -57,7 +57,7 @@ static void add_delete(struct request *rq, json_t *actions, const struct obstacl
 		with = why == NULL ? "force=true" : "popular=true&force=true";
 		why = why == NULL ? API_LAST_TAGGED : why;
 	}
-	api_viewer_add(actions, "delete", why, with);
+	api_viewer_add(rq, actions, "delete", why, with);
 }
 
 static void add_settings(struct request *rq, json_t *actions, const struct obstacles *o)
@@ -65,7 +65,7 @@ static void add_settings(struct request *rq, json_t *actions, const struct obsta
 	static const char *const names[] = {"make_private", "make_internal", "make_public"};
 	const char *settings = denial_reason(rq, o, ACTION_SETTINGS);
 
-	api_viewer_add(actions, "settings", settings, NULL);
+	api_viewer_add(rq, actions, "settings", settings, NULL);
 	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++) {
 		struct settings_change change = {.there = rq->repo.namespace,
 						 .visibility = (enum visibility)v};
@@ -74,7 +74,7 @@ static void add_settings(struct request *rq, json_t *actions, const struct obsta
 
 		if (why == NULL && refusal != 0)
 			why = settings_words(rq, refusal, &change);
-		api_viewer_add(actions, names[v], why, NULL);
+		api_viewer_add(rq, actions, names[v], why, NULL);
 	}
 }
 
@@ -132,10 +132,10 @@ int await_api_package_viewer(struct request *rq, json_t **out)
 		return reply_failure(rq, rc, "explaining the caller's access");
 	actions = json_object();
 	purge = denial_reason(rq, &o, ACTION_DELETE);
-	api_viewer_add(actions, "push", denial_reason(rq, &o, ACTION_PUSH), NULL);
+	api_viewer_add(rq, actions, "push", denial_reason(rq, &o, ACTION_PUSH), NULL);
 	add_delete(rq, actions, &o, false);
-	api_viewer_add(actions, "restore", denial_reason(rq, &o, ACTION_RESTORE), NULL);
-	api_viewer_add(actions, "purge",
+	api_viewer_add(rq, actions, "restore", denial_reason(rq, &o, ACTION_RESTORE), NULL);
+	api_viewer_add(rq, actions, "purge",
 		       purge == NULL && !o.limits.owner
 			       ? api_purge_words(rq, rq->repo.namespace)
 			       : purge,
@@ -155,7 +155,7 @@ int await_api_version_viewer(struct request *rq, int64_t version, json_t **out)
 	if (status != 0)
 		return status;
 	actions = json_object();
-	api_viewer_add(actions, "tag", denial_reason(rq, &o, ACTION_PUSH), NULL);
+	api_viewer_add(rq, actions, "tag", denial_reason(rq, &o, ACTION_PUSH), NULL);
 	add_delete(rq, actions, &o, true);
 	*out = json_pack("{s:s, s:o}", "role", caller_role_name(rq), "actions", actions);
 	return 0;

@@ -32,7 +32,7 @@ static int await_add_viewer(struct request *rq, const json_t *team, json_t *json
 	else if (why == NULL)
 		why = auth_scope_denial_reason(rq, SCOPE_ADMIN_ORG);
 	actions = json_object();
-	api_viewer_add(actions, "manage", why, NULL);
+	api_viewer_add(rq, actions, "manage", why, NULL);
 	json_object_set_new(json, "viewer", json_pack("{s:o}", "actions", actions));
 	return 0;
 }

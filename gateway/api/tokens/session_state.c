@@ -149,21 +149,23 @@ static int await_storage_problems(struct request *rq, json_t **out, json_t **nam
 }
 
 /* For an empty message, the web UI shows a translated text of its own. */
-static json_t *read_only_message(struct request *rq, const struct registry_modes *modes)
+static const char *read_only_message(struct request *rq, const struct registry_modes *modes)
 {
 	struct standby_state standby;
 
 	if (at_second_site(rq->worker))
-		return json_string(auth_site_message(rq));
+		return auth_site_message(rq);
 	if (!task_caller()->used_standby)
-		return modes->read_only.on ? json_string(modes->read_only.message)
-					   : json_null();
+		return modes->read_only.on ? modes->read_only.message : NULL;
 	metadb_standby(rq->worker->metadb, &standby);
 	if (standby.lag_ms > rq->worker->set->database_standby_max_lag)
-		return json_string("The primary database is unreachable. Only public packages "
-				   "are available, and you are signed out until it returns.");
-	return json_string("The primary database is unreachable. You can pull, but you cannot "
-			   "sign in or make changes.");
+		return reply_constant(rq,
+				      "[public_only] The primary database is unreachable. Only "
+				      "public packages are available, and you are signed out "
+				      "until it returns.");
+	return reply_constant(rq,
+			      "[primary_unreachable] The primary database is unreachable. You "
+			      "can pull, but you cannot sign in or make changes.");
 }
 
 static int await_reply_session(struct request *rq, bool with_storage)
@@ -172,6 +174,7 @@ static int await_reply_session(struct request *rq, bool with_storage)
 	struct organizations orgs = {json_array(), json_array(), json_array()};
 	json_t *user = json_null(), *problems = NULL, *named = NULL, *issuers, *directories;
 	struct registry_modes now;
+	const char *read_only;
 	int passwords = await_password_allowed(rq->worker->metadb, 0);
 	int rc = passwords < 0 ? passwords : await_list_organizations(rq, &orgs);
 
@@ -197,16 +200,19 @@ static int await_reply_session(struct request *rq, bool with_storage)
 		json_decref(user);
 		return reply_failure(rq, rc, "looking up a session");
 	}
+	read_only = read_only_message(rq, &now);
 	return api_json_reply(
 		rq, 200,
-		json_pack("{s:o, s:o, s:o, s:o, s:{s:b, s:o, s:O}, s:o, s:o, s:o*, s:o*}",
-			  "user", user, "organizations", orgs.all, "owned_organizations",
-			  orgs.owns, "sign_on_needed", orgs.hidden, "sign_in", "password",
-			  passwords, "issuers", api_objects(rq, issuers), "directories",
-			  directories, "read_only", read_only_message(rq, &now), "maintenance",
-			  now.maintenance.on ? json_string(now.maintenance.message)
-					     : json_null(),
-			  "storage_problems", problems, "problems", named));
+		json_pack(
+			"{s:o, s:o, s:o, s:o, s:{s:b, s:o, s:O}, s:s?, s:o*, s:o, s:o*, s:o*}",
+			"user", user, "organizations", orgs.all, "owned_organizations",
+			orgs.owns, "sign_on_needed", orgs.hidden, "sign_in", "password",
+			passwords, "issuers", api_objects(rq, issuers), "directories",
+			directories, "read_only", read_only, "read_only_reason",
+			read_only != NULL ? api_json_message_code(rq, read_only) : NULL,
+			"maintenance",
+			now.maintenance.on ? json_string(now.maintenance.message) : json_null(),
+			"storage_problems", problems, "problems", named));
 }
 
 int api_session_get(struct request *rq)

@@ -34,7 +34,8 @@ static int await_owner(struct request *rq, const char *login, struct security_sc
 		rc = await_account_by_login(rq->worker->metadb, rq->arena, login, &owner);
 	if (rc == ERR_NOT_FOUND)
 		return api_json_wrong(rq, RESOURCE, "owner",
-				      "must be the login of an existing user or organization");
+				      "[owner_not_found] must be the login of an existing "
+				      "user or organization");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an account");
 	scope->namespace_id = owner.id;
