@@ -192,9 +192,9 @@ def push_files(user, package, tag, files):
 class Image:
     """A pushed image of a harness.people.Person, in the package OWNER/NAME, and its reports."""
 
-    def __init__(self, person, files=None, layers=None, package=None, **options):
+    def __init__(self, person, files=None, layers=None, package=None, push=push_layers, **options):
         self.person, self.package = person, package or f"{person.login}/app-{uuid.uuid4().hex[:8]}"
-        self.digest = push_layers(person.user, self.package, "latest", layers or [layer_of(files)], **options)
+        self.digest = push(person.user, self.package, "latest", layers or [layer_of(files)], **options)
         owner, name = self.package.split("/")
         self.package_path = f"{'users' if owner == person.login else 'orgs'}/{owner}/packages/container/{name}"
         [version] = [one for one in person.get(f"{self.package_path}/versions") if one["name"] == self.digest]

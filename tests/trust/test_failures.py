@@ -1,6 +1,7 @@
 """A bad image, a failing tool or an unavailable registry affects one job, and the scanner continues."""
 
 import contextlib
+import hashlib
 import json
 import os
 
@@ -9,7 +10,7 @@ import pytest
 from harness.cluster import is_alive
 from harness.image import layer_of
 from harness.people import Person
-from harness.registry import digest_of, random_bytes
+from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner_faults import BLOCK, Relay, blocked_tool, replace_tool
 from harness.trust_tools import LOG4SHELL, Image, Worker, hours_ago, log4j, make_database, tool
@@ -65,6 +66,42 @@ def test_bad_images_fail_only_their_own_jobs(worker, person, relay):
     good.wait()
     assert good.finding_ids() == ["CVE-2021-44228"]
     assert not list((worker.dir / "scratch").iterdir())
+
+
+def test_media_types_name_an_unsupported_format_but_never_prevent_a_scan(worker, person):
+    worker.start()
+    nydus = "application/vnd.oci.image.layer.nydus.blob.v1"
+    for media, name in (nydus, "Nydus images"), ("application/vnd.ollama.image.model", "ollama models"):
+        error = Image(person, layers=[b"no archive" * 1000], types=[media]).wait("failed")["error"]
+        assert error.startswith(f"the scanner does not support {name}")
+    bootstrap = {"mediaType": nydus, "annotations": {"containerd.io/snapshot/nydus-bootstrap": "true"}}
+    disguised = push_single_layer(person, layer_of(log4j()), digest_of(layer_of(log4j())), **bootstrap)
+    assert disguised.wait()["partial"] and disguised.finding_ids() == ["CVE-2021-44228"]
+
+
+def sha512(data):
+    return f"sha512:{hashlib.sha512(data).hexdigest()}"
+
+
+def push_single_layer(person, data, diff_id, **fields):
+    """Pushes an image whose layer has a sha512 digest."""
+    def push(user, package, tag, _):
+        registry, config = user.registry(), json.dumps({"rootfs": {"diff_ids": [diff_id]}}).encode()
+        ok(registry.call("POST", f"/v2/{package}/blobs/uploads/?digest={sha512(data)}", data=data), 201)
+        registry.push_blob(package, config)
+        manifest = json.loads(manifest_of(config, [data]))
+        manifest["layers"][0] |= {"digest": sha512(data), **fields}
+        return ok(registry.put_manifest(package, tag, json.dumps(manifest).encode())).headers["Docker-Content-Digest"]
+
+    return Image(person, layers=[data], push=push)
+
+
+def test_sha512_diff_ids_are_verified(worker, person):
+    worker.start()
+    tar = layer_of(log4j())
+    image = push_single_layer(person, tar, sha512(tar))
+    assert not image.wait()["partial"] and image.finding_ids() == ["CVE-2021-44228"]
+    assert "sha512 in rootfs.diff_ids" in push_single_layer(person, tar, sha512(b"other")).wait("failed")["error"]
 
 
 def test_timeout_kills_the_tool_and_its_children(worker, person):

@@ -4,10 +4,12 @@
  * The pusher chooses the media types, and clients unpack layers in spite of them. syft
  * therefore gets a manifest of the scanner's own, which lists every layer as a tar archive. It
  * detects gzip and zstd by content, and fails on a layer that is not such an archive.
+ * The media types only choose the message for that failure.
  */
 #include "deploy/scanner/scan/layout.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,10 +28,8 @@
 
 static const char *blob_file(struct job *job, const struct digest *digest)
 {
-	char *name = arena_printf(job->arena, "image/blobs/%s", digest_str(job->arena, digest));
-
-	*strchr(name, ':') = '/';
-	return name;
+	return arena_printf(job->arena, "image/blobs/sha256/%s",
+			    strchr(digest_str(job->arena, digest), ':') + 1);
 }
 
 static json_int_t size_of(const json_t *descriptor)
@@ -72,7 +72,30 @@ static int check_compression(struct job *job, const char *name)
 	return 0;
 }
 
-/* `saved` has the digests that are already there, because an image may repeat a layer. */
+/* syft accepts only SHA-256 names. Renames the blob's file, and replaces `digest`. */
+static int rename_to_sha256(struct job *job, struct digest *digest)
+{
+	const char *path = arena_printf(job->arena, "%s/%s", job->dir, blob_file(job, digest));
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct hasher hasher;
+	char data[65536];
+	ssize_t len = -1;
+
+	hasher_init(&hasher, DIGEST_SHA256);
+	while (fd >= 0 && (len = read(fd, data, sizeof(data))) > 0 && job_continue(job) == 0)
+		hasher_add(&hasher, data, (size_t)len);
+	if (fd >= 0)
+		close(fd);
+	hasher_digest(&hasher, digest);
+	if (len != 0 || rename(path, arena_printf(job->arena, "%s/%s", job->dir,
+						  blob_file(job, digest))) < 0)
+		return job_end(job, JOB_POSTPONED,
+			       "the scanner cannot rename a layer in scanner.dir");
+	return 0;
+}
+
+/* `saved` maps the digests of the saved layers to their SHA-256. An image may repeat a layer.
+ */
 static int save_layer(struct job *job, const json_t *layer, json_t *saved)
 {
 	const char *text = text_member(layer, "digest"), *name;
@@ -82,11 +105,52 @@ static int save_layer(struct job *job, const json_t *layer, json_t *saved)
 		return job_fail(job, "the manifest contains an invalid digest");
 	if (json_object_get(saved, text) != NULL)
 		return 0;
-	json_object_set_new(saved, text, json_true());
 	name = blob_file(job, &digest);
-	if (job_save_blob(job, text, size_of(layer), name) < 0)
+	if (job_save_blob(job, text, size_of(layer), name) < 0 ||
+	    check_compression(job, name) < 0 ||
+	    (digest.algorithm != DIGEST_SHA256 && rename_to_sha256(job, &digest) < 0))
 		return -ECANCELED;
-	return check_compression(job, name);
+	name = digest_str(job->arena, &digest);
+	json_object_set_new(saved, text, json_string(name));
+	json_object_set_new(saved, name, json_string(name));
+	return 0;
+}
+
+static void detect_format(const json_t *layer, struct layout *out)
+{
+	static const struct {
+		const char *type, *message;
+	} formats[] = {
+		{".nydus.", "Nydus images; push the ordinary image under a tag of its own"},
+		{"vnd.ollama.", "ollama models"},
+		{"wasm", "WebAssembly modules"},
+		{"erofs", "EROFS layers"},
+		{"+encrypted", "encrypted layers"},
+	};
+
+	for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++)
+		if (strstr(text_member(layer, "mediaType"), formats[i].type) != NULL)
+			out->unsupported = formats[i].message;
+	out->nydus |= json_object_get(json_object_get(layer, "annotations"),
+				      "containerd.io/snapshot/nydus-bootstrap") != NULL;
+}
+
+/* syft reports SHA-256 diff IDs. That of an uncompressed layer is the layer's digest. */
+static int convert_diff_ids(struct job *job, json_t *diff_ids, const json_t *saved)
+{
+	json_t *id;
+	size_t i;
+
+	json_array_foreach(diff_ids, i, id) {
+		const char *text = json_string_value(id);
+
+		if (text != NULL && strncmp(text, "sha512:", 7) == 0 &&
+		    json_array_set(diff_ids, i, json_object_get(saved, text)) < 0)
+			return job_fail(
+				job, "the scanner does not support sha512 in rootfs.diff_ids "
+				     "for compressed layers; build the image with sha256");
+	}
+	return 0;
 }
 
 static json_t *descriptor_of(const char *type, const char *digest, json_int_t size)
@@ -143,6 +207,7 @@ int layout_save(struct job *job, struct layout *out)
 	json_t *layers = arena_own_json(job->arena, json_array()), *manifest, *layer;
 	size_t i;
 
+	*out = (struct layout){0};
 	if (job_get_manifest(job, text_member(job->document, "digest"), &manifest) < 0 ||
 	    check_sizes(job, manifest) < 0 ||
 	    read_config(job, json_object_get(manifest, "config"), &out->diff_ids) < 0)
@@ -150,11 +215,15 @@ int layout_save(struct job *job, struct layout *out)
 	json_array_foreach(json_object_get(manifest, "layers"), i, layer) {
 		if (save_layer(job, layer, saved) < 0)
 			return -ECANCELED;
-		json_array_append_new(layers,
-				      descriptor_of(LAYER_TYPE, text_member(layer, "digest"),
-						    size_of(layer)));
+		detect_format(layer, out);
+		json_array_append_new(
+			layers, descriptor_of(LAYER_TYPE,
+					      text_member(saved, text_member(layer, "digest")),
+					      size_of(layer)));
 	}
 	out->layers = json_array_size(layers);
+	if (convert_diff_ids(job, out->diff_ids, saved) < 0)
+		return -ECANCELED;
 	return save_manifest(job, layers);
 }
 
