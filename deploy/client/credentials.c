@@ -107,6 +107,9 @@ static struct credentials read_local(const char *dir)
 	c.origin = checked_origin(or_else(value_in(env, "PACKHOUSE_URL="), ""),
 				  format("PACKHOUSE_URL in %s", file));
 	c.public_url = or_else(value_in(conf, "gateway.public_url = "), c.origin);
+	c.public_url = or_else(url_origin(invocation.arena, c.public_url), c.public_url);
+	c.origin = checked_origin(or_else(value_in(env, "PACKHOUSE_LOCAL_URL="), c.origin),
+				  format("PACKHOUSE_LOCAL_URL in %s", file));
 	c.token = value_in(env, "PACKHOUSE_ADMIN_TOKEN=");
 	c.is_local_admin = true;
 	c.is_second_site = value_in(conf, "site.name = ") != NULL;

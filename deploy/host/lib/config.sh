@@ -90,6 +90,18 @@ url_for_users() {
 	echo "$scheme://$(host_for_users):${option[port]}"
 }
 
+# url_for_links: prints the origin of gateway.public_url, or else a URL that matches the certificate
+url_for_links() {
+	local host port=:${option[port]}
+	if [[ ${setting[gateway.public_url]-} =~ [[:alpha:]]+://[][:alnum:].:_[-]+ ]]; then
+		echo "${BASH_REMATCH[0],,}"
+	elif certificate_excludes_local_host && read -r host < <(list_certificate_hosts); then
+		echo "https://$host${port%:443}"
+	else
+		url_for_users
+	fi
+}
+
 # Settings that all processes of the cluster share; what differs from one to the next are flags (see deploy/up).
 write_config() {
 	write_targets
@@ -132,13 +144,18 @@ write_config() {
 	} | install_settings "$dir/packhouse.conf"
 }
 
+# PACKHOUSE_URL is the local address unless the certificate excludes it. In that case, the packhouse command connects to
+# PACKHOUSE_LOCAL_URL, because the public name may not resolve or route on this host.
 write_environment() {
-	local ca=''
+	local ca='' url local_url=''
+	url=$(url_for_users)
+	! certificate_excludes_local_host || local_url=$url url=$(url_for_links)
 	[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
 	install_file "$dir/packhouse.env" 0600 "$caller" <<-TEXT
 		# Addresses and credentials of this registry. Load them with: . $dir/packhouse.env
-		PACKHOUSE_URL='$(url_for_users)'
-		PACKHOUSE_REGISTRY='$(host_for_users):${option[port]}'
+		PACKHOUSE_URL='$url'
+		PACKHOUSE_REGISTRY='${url#*://}'
+		PACKHOUSE_LOCAL_URL='$local_url'
 		PACKHOUSE_CA='$ca'
 		PACKHOUSE_ADMIN_LOGIN='$admin_login'
 		PACKHOUSE_ADMIN_TOKEN='$admin_token'
@@ -172,7 +189,7 @@ print_password_link() {
 		Open this link in a browser to set the password of $admin_login, the first administrator.
 		The link works once and expires in three days:
 
-		  $(url_for_users)/setup#$code
+		  $(url_for_links)/setup#$code
 
 		After you sign in, create users under "Administration". "Help" shows the docker commands.
 	TEXT
@@ -205,7 +222,11 @@ say_how_to_use() {
 		print_join_summary
 		return
 	fi
-	printf '\nPackhouse is running at %s\n' "$(url_for_users)"
+	printf '\nPackhouse is running at %s\n' "$(url_for_links)"
+	if certificate_excludes_local_host && [ "$(url_for_links)" = "$(url_for_users)" ]; then
+		say "warning: found no single host name in the certificate, so clients may reject this URL;" \
+			"run $up --set gateway.public_url=https://HOST"
+	fi
 	if [ -e "$dir/.new" ]; then
 		print_password_link
 		say_how_to_trust

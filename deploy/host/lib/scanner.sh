@@ -92,7 +92,7 @@ print_scanner_config() {
 	elif [ -z "$certificate" ]; then
 		[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
 	elif [ "$(host_for_users)" != localhost ]; then # the certificate is for the public name
-		url=${setting[gateway.public_url]:-$url}
+		url=$(url_for_links)
 	elif as_scanner is_readable "$certificate"; then
 		ca=$certificate
 	else

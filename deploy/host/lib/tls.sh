@@ -27,6 +27,19 @@ tls_names() {
 	echo "$list"
 }
 
+# list_certificate_hosts: prints the host names and IPv4 addresses in the operator's certificate, one per line
+list_certificate_hosts() {
+	openssl crl2pkcs7 -nocrl -certfile "${setting[gateway.tls_certificate]}" 2>/dev/null |
+		openssl pkcs7 -print_certs -text -noout 2>/dev/null |
+		sed -n '/Subject Alternative Name/{n;s/,/\n/g;p}' |
+		sed -nE 's/^ *(DNS|IP Address):([[:alnum:]._-]+)$/\L\2/p'
+}
+
+# certificate_excludes_local_host: would clients reject the operator's certificate at url_for_users?
+certificate_excludes_local_host() {
+	[ -n "${setting[gateway.tls_certificate]-}" ] && ! grep -qxF "$(host_for_users)" <<<"$(list_certificate_hosts)"
+}
+
 # sign_certificate: stdin is a key, the current folder DIR/tls; prints a certificate for tls_names
 sign_certificate() {
 	local key
