@@ -35,8 +35,11 @@ static const char octets[] = BLOB_CONTENT_TYPE;
 
 void blob_describe(struct request *rq, const struct digest *d)
 {
-	const char *text = digest_str(rq->arena, d);
+	const char *text = digest_str(rq->arena, d), *agent = request_header(rq, "User-Agent");
 
+	/* ollama downloads from the Location of its first response, even if that is a 200. */
+	if (agent != NULL && strncmp(agent, "ollama/", 7) == 0)
+		reply_header(rq, "Location", "/v2/%s/blobs/%s", request_client_name(rq), text);
 	reply_header(rq, "Docker-Content-Digest", "%s", text);
 	reply_header(rq, "ETag", "\"%s\"", text);
 	reply_header(rq, "Accept-Ranges", "bytes");
