@@ -104,6 +104,24 @@ static const char *as_platforms(const json_t *platforms)
 	return as_text(names);
 }
 
+static void print_files(const char *package, const json_t *version)
+{
+	const json_t *layers = member(get(format("%s/versions/%s/contents", package,
+						 encoded(text_at(version, "id")))),
+				      "layers");
+
+	if (json_array_size(layers) > 0)
+		print_table(layers, COLUMNS(COLUMN("FILE", "title"), {"SIZE", "size", as_size},
+					    {"DIGEST", "digest", as_short_digest},
+					    COLUMN("MEDIA TYPE", "media_type")));
+}
+
+static const char *artifact_type(const json_t *version)
+{
+	return equal(string_at(version, "kind"), "image") ? ""
+							  : text_at(version, "artifact_type");
+}
+
 void version_view(void)
 {
 	json_t *found = find_version(operand(0), operand(1), false);
@@ -112,12 +130,15 @@ void version_view(void)
 	show_fields(found,
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
 			    COLUMN("Kind", "kind"), COLUMN("Media type", "media_type"),
+			    {"Artifact type", "", artifact_type},
 			    {"Platforms", "platforms", as_platforms},
 			    {"Size", "", version_size}, COLUMN("Description", "description"),
 			    COLUMN("Pushed", "created_at"),
 			    COLUMN("Pushed by", "pushed_by.login"),
 			    COLUMN("Pulls", "download_count"),
 			    {"Last pull", "last_downloaded_at", as_time_or_never}));
+	if (option("--json") == NULL && equal(string_at(found, "kind"), "artifact"))
+		print_files(package_path(operand(0)), found);
 }
 
 static json_t *empty_outcome(void)
