@@ -6,6 +6,7 @@ import tarfile
 
 from harness.layers import gzip_of, push_version, tar_of, zstd_of
 from harness.registry import INDEX, MANIFEST, descriptor, ok
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
@@ -22,6 +23,7 @@ UPPER = tar_of(
     ("replaced", b"now a file"))
 CHART = tar_of(("shop/charts/db/README.md", b"subchart"), ("shop/README.md", b"Sells things."),
                ("shop/values.yaml", b"replicas: 3\n"))
+CARD = b"---\nlicense: mit\n---\n# Tiny\n\nPredicts words.\n\n---\n\nSecond part.\n"
 FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "size": 2_100_000_000}
 
 
@@ -47,5 +49,21 @@ def test_files_charts_and_artifacts(cluster, web_program):
     data = ok(registry.call("GET", f"/v2/{user.login}/data/manifests/v1", headers={"Accept": MANIFEST})).content
     index = {"schemaVersion": 2, "mediaType": INDEX, "manifests": [descriptor(data, MANIFEST)]}
     ok(registry.put_manifest(f"{user.login}/data", "all", json.dumps(index).encode(), INDEX), 201)
+
+    def model_file(path, data, kind):
+        return data, {"mediaType": f"application/vnd.cncf.model.{kind}",
+                      "annotations": {"org.cncf.model.filepath": path}}
+
+    weights = [model_file(f"part-{number}.bin", None, "weight.v1.raw") for number in range(300)]
+    weights = [(None, descriptor(b"{}", "") | fields) for _, fields in weights]  # the config's blob
+    for name, card in ("raw", CARD), ("tar", tar_of(("README.md", CARD))):
+        push(name, "v1", [*weights, model_file("README.md", card, f"doc.v1.{name}")], config=b"{}",
+             config_type="application/vnd.cncf.model.config.v1+json")
+    push("llama", "v1", [(b"GGUF", {"mediaType": "application/vnd.ollama.image.model"})])
+    push("cache", "v1", [(gzip_of(UPPER), {})], config_type="application/vnd.buildkit.cacheconfig.v0")
+    push("volume", "v1", [(gzip_of(UPPER), {})], config=b"{}", config_type="application/vnd.example.volume")
+    policy = f"/api/v3{packages}/volume/policy"
+    ok(registry.call("PUT", policy, json={"mode": "enforce", "vulnerabilities": {"severity": "high"}}))
+    wait_for("the policy is still pending", lambda: "pending" not in ok(registry.call("GET", policy)).json())
 
     web_program("files", user, packages=packages, markup=MARKUP.decode(), **addresses)

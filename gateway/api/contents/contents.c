@@ -30,6 +30,7 @@
 #define CONFIG_MAX    ((size_t)1024 * 1024)
 #define CONFIG_VALUES 65536
 #define JSON_VALUES   200000 /* more than the largest accepted manifest can contain */
+#define SOCI_INDEX    "application/vnd.amazon.soci.index.v2+json"
 
 /* Loads a live version and its manifest. Returns 0, or the status of an error response. */
 static int await_load_manifest(struct request *rq, int64_t id, struct version *v,
@@ -95,6 +96,8 @@ static json_t *layers_json(const json_t *manifest)
 		       *annotations = json_object_get(one, "annotations");
 		json_t *title = json_object_get(annotations, "org.opencontainers.image.title");
 
+		if (title == NULL)
+			title = json_object_get(annotations, "org.cncf.model.filepath");
 		json_object_set(layer, "title", json_is_string(title) ? title : json_null());
 		json_object_set_new(layer, "foreign",
 				    json_boolean(type != NULL && media_layer_foreign(type)));
@@ -127,13 +130,17 @@ static json_t *child_json(struct request *rq, const json_t *d, const struct vers
 	json_t *json = descriptor_json(d);
 	bool sized = v != NULL && v->compressed >= 0;
 
-	if (declared.text == NULL && v != NULL)
+	/* The descriptor of a SOCI index has the platform of the image that it describes. */
+	if (v != NULL && (declared.text == NULL || (v->artifact_type != NULL &&
+						    strcmp(v->artifact_type, SOCI_INDEX) == 0)))
 		declared = (struct platform){v->platform, v->os};
 	json_object_set_new(json, "version_id",
 			    v != NULL && v->deleted_at == 0 ? json_integer(v->id)
 							    : json_null());
 	json_object_set_new(json, "kind",
 			    v != NULL ? json_string(version_kinds[v->variety]) : json_null());
+	json_object_set_new(json, "artifact_type",
+			    api_json_maybe(v != NULL ? v->artifact_type : NULL));
 	json_object_set_new(json, "platform", platform_json(rq->arena, &declared));
 	json_object_set_new(json, "compressed_size",
 			    sized ? json_integer(v->compressed) : json_null());

@@ -22,10 +22,11 @@ import {
 	tabs,
 	whileBusy,
 } from "./core.js";
-import {artifactView, foreignSize} from "./artifact.js";
+import {archiveSuffix, artifactView, foreignSize} from "./artifact.js";
+import {clientSetup, commandLine, registry} from "./commands.js";
 import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, hasTrust, versionMarks} from "./marks.js";
-import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
+import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms.js";
 import {pulls} from "./pulls.js";
 import {policyBadge, trustMarks} from "./trust_marks.js";
 
@@ -40,13 +41,16 @@ import {policyBadge, trustMarks} from "./trust_marks.js";
 const here = packageHere(true),
 	header = packageHeader(here, "versions");
 const {full, path, below} = here;
-const reference = `${location.host}/${full}`;
+const reference = `${registry}/${full}`;
 const id = location.pathname.replace(/.*\//, "");
 const asked = new URLSearchParams(location.search);
 const TABS = ["overview", "vulnerabilities", "layers", "files", "attachments"];
 const tab = TABS.find(one => one === asked.get("tab")) ?? (asked.has("files") ? "files" : "overview");
 const needsImage = tab === "layers" || tab === "files";
 const STEPS_MAX = 500;
+const ATTACHED_MAX = 30; // in the response
+const SOCI_IMAGE = "com.amazon.soci.image-manifest-digest";
+const KEYLESS = "--certificate-identity IDENTITY --certificate-oidc-issuer ISSUER";
 
 /** @param {string} title @param {any} content */
 function section(title, content) {
@@ -215,33 +219,41 @@ function signatures(digest, all) {
 			attachmentTable(all),
 			el("p", {class: "quiet below"}, texts.verify),
 			!all.every(isNotary) && [
-				command(`cosign verify --key cosign.pub ${image}`),
-				command(`cosign verify --certificate-identity IDENTITY --certificate-oidc-issuer ISSUER ${image}`),
+				command(commandLine("cosign verify", `--key cosign.pub ${image}`)),
+				command(commandLine("cosign verify", `${KEYLESS} ${image}`)),
 			],
-			all.some(isNotary) && command(`notation verify ${image}`),
+			all.some(isNotary) && command(commandLine("notation verify", image)),
 		)
 	);
 }
 
-/** The attestations that BuildKit lists in an index. @param {Contents} contents */
-const attestationsOf = ({manifests}) => manifests.filter(one => one.kind === "attestation" && one.version_id !== null);
+/** The attachments that an index lists. @param {Contents} contents */
+const listedAttachments = ({manifests}) => manifests.filter(one => isAttachment(one) && one.version_id !== null);
 
 /** @param {View} view @param {any} report */
 function attachmentsTab({contents, image, selected}, report) {
 	const subjects = selected && image ? [contents, image] : [contents],
 		attached = subjects.flatMap(one => one.attached);
 	const names = new Map([...imagesOf(contents)].map(([name, one]) => [one.digest, name]));
-	const listed = attestationsOf(contents).map(one =>
+	const label = (/** @type {string | null} */ kind) => (kind === "attestation" ? t.kinds.attestation : "SOCI");
+	const listed = listedAttachments(contents).map(one =>
 		el(
 			"tr",
 			{"data-row": true},
-			el("td", {class: "wide", colspan: "3"}, el("a", {class: "name", href: below(Number(one.version_id))}, t.kinds.attestation), " ", names.get(one.annotations["vnd.docker.reference.digest"])),
+			el(
+				"td",
+				{class: "wide", colspan: "3"},
+				el("a", {class: "name", href: below(Number(one.version_id))}, label(one.kind)),
+				" ",
+				names.get(one.annotations["vnd.docker.reference.digest"] ?? one.annotations[SOCI_IMAGE]),
+			),
 		),
 	);
 	return [
 		report,
 		subjects.map(one => section(one === contents ? texts.signatures : texts.platformSignatures, signatures(one.name, one.attached.filter(item => item.kind === "signature")))),
 		section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"), listed)),
+		subjects.some(one => one.attached.length >= ATTACHED_MAX) && notice("", texts.firstAttached(ATTACHED_MAX)),
 		attached.length + listed.length === 0 && el("div", {class: "empty"}, icon("link"), el("h2", null, texts.noAttachments), el("p", null, texts.noAttachmentsWhy)),
 	];
 }
@@ -299,6 +311,7 @@ function overviewTab(view, report, notices) {
 	const usage = artifactView(here, version, tag, contents) ?? el(
 		"div",
 		null,
+		clientSetup("docker"),
 		tag !== undefined && command(`docker pull ${option}${reference}:${tag}`),
 		command(`docker pull ${reference}@${selected && image ? image.name : version.name}`),
 	);
@@ -360,16 +373,18 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 /** @param {View} view */
 function tabBar({contents, image}) {
 	const {version} = contents,
-		attached = contents.attached.length + attestationsOf(contents).length;
+		attached = contents.attached.length + listedAttachments(contents).length,
+		more = contents.attached.length >= ATTACHED_MAX || contents.manifest_count > contents.manifests.length;
 	/** @type {Record<string, unknown>} */
 	const offered = {
 		overview: true,
 		vulnerabilities: hasTrust(version) && version.trust.scan !== "unsupported",
 		layers: image?.kind === "image",
-		files: image?.kind === "image" || image?.layers.some(layer => /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "")),
+		files: image?.kind === "image" || image?.layers.some(archiveSuffix),
 		attachments: true,
 	};
-	const label = (/** @type {string} */ key) => (key === "attachments" && attached > 0 ? `${texts.tabs[key]} (${count(attached)})` : texts.tabs[key]);
+	const label = (/** @type {string} */ key) =>
+		texts.tabs[key] + (key === "attachments" && attached > 0 ? ` (${count(attached)}${more ? "+" : ""})` : "");
 	return tabs(
 		texts.tabs.label,
 		tab,
@@ -379,10 +394,11 @@ function tabBar({contents, image}) {
 
 /** Draws the verdict of the header. @param {HTMLElement} place @param {Api.PackageVersion} version */
 function drawMarks(place, version) {
-	const href = withParameters({tab: "vulnerabilities", files: null});
+	const href = withParameters({tab: "vulnerabilities", files: null}),
+		passed = version.trust?.policy === "passed" && version.trust.scan === "done";
 	fill(
 		place,
-		hasTrust(version) && [trustMarks(version, href), version.trust?.policy === "passed" && policyBadge("passed")],
+		hasTrust(version) && [trustMarks(version, href), passed && policyBadge("passed")],
 		versionMarks({...version, immutable_tags: []}),
 	);
 }

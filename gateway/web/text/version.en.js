@@ -23,6 +23,7 @@ const texts = {
 	noImage: "This index lists no image that is stored here.",
 	layerFiles: (/** @type {number} */ number) => `Files of layer ${number}`,
 	layerTotal: (/** @type {number} */ n, /** @type {string} */ bytes) => `${n} ${n === 1 ? "layer" : "layers"}, ${bytes} to download`,
+	firstAttached: (/** @type {number} */ n) => `This page lists only the first ${n} attachments.`,
 	noAttachments: "Nothing is attached to this version",
 	noAttachmentsWhy: "Signatures, SBOMs and attestations appear here when a tool such as cosign or oras attaches them.",
 };

@@ -23,6 +23,7 @@ const texts = {
 	noImage: "此索引列出的镜像均未存储在这里。",
 	layerFiles: (/** @type {number} */ number) => `第 ${number} 层的文件`,
 	layerTotal: (/** @type {number} */ n, /** @type {string} */ bytes) => `共 ${n} 层，下载大小 ${bytes}`,
+	firstAttached: (/** @type {number} */ n) => `此页面仅列出前 ${n} 个附件。`,
 	noAttachments: "此版本没有附件",
 	noAttachmentsWhy: "使用 cosign 或 oras 等工具附加的签名、SBOM 和证明会显示在这里。",
 };

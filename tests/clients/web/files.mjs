@@ -102,7 +102,7 @@ async function chartsShowHelmCommandsAndDocuments(page) {
 	for (const address of [`${packages}/package/shop`, given.shop]) {
 		await go(page, address);
 		const text = await words(page);
-		assert.ok(text.includes(`helm install shop oci://${host}/${login}/shop --version 1.2.0+b5`), text);
+		assert.ok(text.includes(`helm install --plain-http shop oci://${host}/${login}/shop --version 1.2.0+b5`), text);
 		assert.match(text, /App version\s+4\.5\.6[^]*Sells things\.[^]*replicas: 3/);
 		assert.doesNotMatch(text, /docker pull|subchart|artifact/);
 	}
@@ -112,14 +112,45 @@ async function artifactsListTheirFiles(page) {
 	for (const address of [`${packages}/package/data`, given.data]) {
 		await go(page, address);
 		const text = await words(page);
-		assert.ok(text.includes(`oras pull ${host}/${login}/data:v1`), text);
+		assert.ok(text.includes(`oras pull --plain-http ${host}/${login}/data:v1`), text);
 		assert.match(text, /Artifact type\s+application\/vnd.example.dataset/);
 		assert.doesNotMatch(text, /docker pull/);
 	}
 	assert.deepEqual(await download(page, "a:has-text('data.csv')"), ["data.csv", "1,2"]);
 	await page.goto(`${packages}/package/data?version=all`, {waitUntil: "commit"});
-	await page.waitForSelector(`text=oras pull ${host}/${login}/data:all`);
+	await page.waitForSelector(`text=oras pull --plain-http ${host}/${login}/data:all`);
 	assert.doesNotMatch(await words(page), /docker pull/);
+}
+
+async function modelsShowTheirCardAndAllFiles(page) {
+	for (const address of [`${packages}/package/raw`, given.tar]) {
+		await go(page, address);
+		await page.waitForSelector(".prose :text('Predicts words.')");
+		const text = await words(page);
+		assert.match(text, /modctl pull [^]*Model card\s+Tiny[^]*Second part/);
+		assert.doesNotMatch(text, /license: mit|part-299/);
+	}
+	await page.click("text=Show all 301 files");
+	assert.deepEqual(await download(page, "a:has-text('part-299.bin')"), ["part-299.bin", "{}"]);
+	assert.equal((await download(page, "a:has-text('README.md')"))[0], "README.md.tar");
+}
+
+async function commandsDependOnTheType(page) {
+	for (const [name, start] of [
+		["llama", "ollama pull --insecure http://"],
+		["cache", "--cache-from type=registry,ref="],
+		["volume", "oras cp --from-plain-http "],
+	]) {
+		await go(page, given[name]);
+		await page.waitForSelector(`text=${start}${host}/${login}/${name}:v1`);
+	}
+}
+
+async function unscannedArtifactsHaveNotPassed(page) {
+	await go(page, given.volume);
+	const marks = await words(page, ".version-title");
+	assert.match(marks, /Not scanned/);
+	assert.doesNotMatch(marks, /Passed/);
 }
 
 const refused = response => response.status() === 404 && response.url().includes("/broken/blobs/");
@@ -132,6 +163,9 @@ const SCENARIOS = [
 	readingShowsProgressAndCanBeCanceled,
 	chartsShowHelmCommandsAndDocuments,
 	artifactsListTheirFiles,
+	modelsShowTheirCardAndAllFiles,
+	commandsDependOnTheType,
+	unscannedArtifactsHaveNotPassed,
 ];
 
 await tests({
@@ -148,7 +182,7 @@ await tests({
 				assert.deepEqual(await clippedPlaceholders(page), []);
 				await context.addCookies([{name: "packhouse-language", value: "zh", url: given.url}]);
 				await page.emulateMedia({colorScheme: "dark"});
-				for (const address of [`${broken}?files=all#/etc`, given.shop, given.data]) {
+				for (const address of [`${broken}?files=all#/etc`, given.shop, given.tar]) {
 					await go(page, address);
 					await assertAccessible(page);
 				}
