@@ -30,7 +30,7 @@ const char *const version_kinds[] = {"",	 "image",	"index",
 
 static void add_sizes(json_t *json, const struct version *v)
 {
-	bool known = v->compressed >= 0;
+	bool known = v->unique >= 0;
 
 	json_object_set_new(json, "unique_size", known ? json_integer(v->unique) : json_null());
 	json_object_set_new(json, "shared_size",
