@@ -317,10 +317,19 @@ json_t *find_version(const char *package, const char *reference, bool deleted)
 static bool add_unless_deleted(json_t *found, const char *package, const char *reference)
 {
 	json_t *version = lookup_version(package, reference, false);
+	json_t *deleted =
+		version == NULL ? json_array_get(matching_versions(package, reference, true), 0)
+				: NULL;
+	bool deferred = json_is_true(member(deleted, "deferred"));
 
 	if (version != NULL)
 		json_array_append(found, version);
-	else if (json_array_size(matching_versions(package, reference, true)) > 0)
+	else if (deferred && option("--revoke") != NULL)
+		json_array_append(found, lookup_version(package, reference, true));
+	else if (deferred)
+		notice("packhouse: skipping %s, whose deletion is deferred; to revoke a signature, add --revoke",
+		       reference);
+	else if (deleted != NULL)
 		notice("packhouse: skipping %s, which is already deleted", reference);
 	else
 		return false;

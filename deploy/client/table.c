@@ -126,11 +126,12 @@ const struct command command_table[] = {
 	{"version show OWNER/NAME[:VERSION]", "shows the details of a version", version_view,
 	 "$ version show acme/web:1.4\n"
 	 "$ version show acme/web --jq .name"},
-	{"version delete OWNER/NAME:VERSION… [--force] [--dry-run]",
+	{"version delete OWNER/NAME:VERSION… [--force] [--revoke] [--dry-run]",
 	 "deletes versions with all of their tags; --force also deletes the last tagged "
 	 "version",
 	 version_delete,
 	 "--force also delete the package's last tagged version\n"
+	 "--revoke delete a protected signature or attestation now, even if it is deferred\n"
 	 "$ version delete acme/web:1.0 acme/web:1.1"},
 	{"version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
 	 "[--unused-for DURATION] [--keep COUNT] [--dry-run]",
@@ -227,7 +228,8 @@ const struct command command_table[] = {
 	{"retention delete TARGET RULE [--dry-run]", "removes a retention rule",
 	 retention_remove, "$ retention delete acme previews"},
 	{"retention set TARGET [--file FILE] [--protect PATTERN]… [--no-protect] "
-	 "[--immutable PATTERN]… [--no-immutable] [--minimum-age DURATION] [--dry-run]",
+	 "[--immutable PATTERN]… [--no-immutable] [--minimum-age DURATION] "
+	 "[--protect-referrers STATE] [--dry-run]",
 	 "replaces the given retention settings; FILE is a retention document in JSON, or `-` "
 	 "for standard input",
 	 retention_set,
@@ -237,6 +239,7 @@ const struct command command_table[] = {
 	 "--immutable the tags that cannot be moved or deleted\n"
 	 "--no-immutable make no tags immutable\n"
 	 "--minimum-age rules never delete an image that is newer\n"
+	 "--protect-referrers on defers the deletion of tagged images' signatures; or off\n"
 	 "$ retention set acme --protect latest --immutable 'v*'"},
 	{"retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
 	 "lists images that the saved rules (or FILE) would delete now or after "

@@ -6,6 +6,9 @@
  * lists and loses its tags, but clients that pull the index still get it. It is deleted in the
  * same transaction as the last such index. Signatures and other referrers of a deleted version
  * stay, unless VERSION_CASCADE deletes them as well.
+ *
+ * Under the owner's protect_referrers, a tagged or held image needs its referrers too. Only
+ * VERSION_REVOKE deletes such a referrer before its subject; VERSION_CASCADE defers it.
  */
 #pragma once
 
@@ -18,6 +21,7 @@ enum version_mode {
 	VERSION_REFUSE = 1,  /* they keep it: nothing is deleted, ERR_CONFLICT */
 	VERSION_CASCADE = 2, /* they are deleted as well, with all their referrers and those of
 				the version */
+	VERSION_REVOKE = 3,  /* like VERSION_REFUSE, but a referrer is not protected */
 };
 
 struct version_removal {
@@ -35,8 +39,9 @@ struct version_effect {
 	enum {
 		EFFECT_DELETED = 1,
 		EFFECT_DEFERRED = 2,
-		EFFECT_NEEDS = 3, /* a live index that needs it */
-		EFFECT_ABOUT = 4, /* a referrer of a deleted version, which stays */
+		EFFECT_NEEDS = 3,    /* a live index that needs it */
+		EFFECT_ABOUT = 4,    /* a referrer of a deleted version, which stays */
+		EFFECT_PROTECTS = 5, /* the image that needs it as a referrer */
 	} what;
 	int64_t id;
 	struct digest digest;
@@ -72,7 +77,8 @@ int await_version_restore(struct metadb *db, const struct actor *who, int64_t pa
 /*
  * Deletes a deleted version for good: it cannot be restored, and the collector takes it at
  * once. ERR_NOT_FOUND; ERR_DENIED: the actor does not own the namespace; ERR_CONFLICT: an index
- * that is live or can be restored needs it, *needed_by.
+ * that is live or can be restored needs it, *needed_by; ERR_PRECONDITION: it is a deferred
+ * referrer.
  */
 int await_version_purge(struct metadb *db, const struct actor *who, int64_t package_id,
 			int64_t id, struct digest *needed_by) MUST_CHECK;

@@ -23,6 +23,7 @@ struct reader {
 	const char *path; /* of the object that is being read: "", "rules[2].keep" */
 	const char *field;
 	const char *words; /* NULL: no error */
+	const char *owner_field;
 };
 
 /* Cuts long text at a character boundary. */
@@ -272,6 +273,7 @@ int retention_rules_read(struct arena *a, const json_t *document, struct retenti
 			 const char **field, const char **words)
 {
 	const json_t *written = json_object_get(document, AS_WRITTEN);
+	const json_t *referrers = json_object_get(document, "protect_referrers");
 	struct reader r = {.arena = a, .path = ""};
 
 	*out = (struct retention_rules){.fixed = read_globs(&r, document, "fixed_tags")};
@@ -279,7 +281,12 @@ int retention_rules_read(struct arena *a, const json_t *document, struct retenti
 		document = written;
 	out->protect = read_globs(&r, document, "protect");
 	out->minimum_age = read_span(&r, document, "minimum_age", DEFAULT_AGE);
+	if (json_is_boolean(referrers))
+		r.owner_field = "protect_referrers";
+	else if (referrers != NULL && !json_is_null(referrers))
+		reject_value(&r, "protect_referrers", referrers, "must be true, false or null");
 	read_list(&r, json_object_get(document, "rules"), out);
+	out->owner_field = r.owner_field;
 	*field = r.field;
 	*words = r.words;
 	return r.words != NULL ? ERR_SYNTAX : 0;
@@ -305,6 +312,8 @@ json_t *retention_rules_to_store(const json_t *document)
 	size_t i;
 
 	json_object_del(written, "fixed_tags");
+	if (json_is_null(json_object_get(written, "protect_referrers")))
+		json_object_del(written, "protect_referrers");
 	stored = json_deep_copy(written);
 	round_up_to_hours(stored, "minimum_age");
 	json_array_foreach(json_object_get(stored, "rules"), i, rule) {

@@ -64,6 +64,8 @@ struct retention_rules {
 	int64_t minimum_age;		/* seconds; rules never delete younger images */
 	struct retention_rule *rule;
 	size_t count;
+	const char *owner_field; /* a field whose value only an owner's document may have, or
+				    NULL */
 };
 
 /* Texts are borrowed from the document, or in the arena. ERR_SYNTAX: *field is the path of the

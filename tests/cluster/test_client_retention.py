@@ -7,6 +7,7 @@ import pytest
 
 from harness.client import push, tags_of
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
+from harness.manifests import Package
 from harness.mock import body_of, send
 from harness.retention import make_older, run_rules
 
@@ -162,3 +163,23 @@ def test_a_silent_site_pauses_deletion_by_last_pull(cluster, packhouse, owner):
         cluster.query("DELETE FROM second_site")
     assert cluster.query("SELECT detail ->> 'site' FROM audit WHERE action = 'site.delete'") == [("a/b",)]
     run_rules(cluster, lambda: owner.registry().tags(package) == ["stable"])
+
+
+def test_version_delete_warns_about_holds_and_revokes_signatures(packhouse, cluster):
+    package = Package(cluster)
+    image, token = package.image("v1"), {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": package.owner.token}
+    signature = f"{package.name}@{package.refer(image)['digest']}"
+    plan = ("version", "delete", f"{package.name}:v1", "--dry-run")
+    assert "is held" not in packhouse.attempt(*plan, **token).stderr
+    package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [image["digest"]], "days": 1})
+    assert "a cluster is running it" in packhouse.attempt(*plan, **token).stderr
+
+    done = packhouse.attempt("version", "delete", signature, "--yes", **token)
+    assert "1 deferred, and still served" in done.stdout and "add --revoke" in done.stderr
+    assert "deferred" in packhouse("version", "list", package.name, "--deleted", **token)
+    packhouse("version", "delete", signature, "--revoke", "--yes", **token)
+    assert "deferred" not in packhouse("version", "list", package.name, "--deleted", **token)
+
+    assert re.search(r"Protect referrers: +yes", packhouse("retention", "show", package.owner.login, **token))
+    packhouse("retention", "set", package.owner.login, "--protect-referrers", "off", "--yes", **token)
+    assert re.search(r"Protect referrers: +no", packhouse("retention", "show", package.name, **token))

@@ -46,7 +46,7 @@ def test_restore_includes_all_signature_formats(package, delete):
     for _ in range(25):  # a rule needs more than one transaction for these
         package.refer(index)
     revoked = package.refer(index)
-    package.delete(revoked)
+    package.delete(revoked, "revoke")
     before = package.versions()
 
     delete(package, index)

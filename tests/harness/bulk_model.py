@@ -142,7 +142,7 @@ class BulkDeletion:
         def is_unused(part):
             if self.tags(part) or self.package.parents(part) - goes:
                 return False
-            return versions[part].state == State.DEFERRED or not (
+            return versions[part].state == State.DEFERRED and not self.package.is_protected(part, goes) or not (
                 versions[part].pushed_again > pushed or self.direct_holders(part) - goes or any(
                     versions[one].held for one in self.closure(part, lambda one: versions[one].manifest.children)))
 
@@ -158,7 +158,8 @@ class BulkDeletion:
         for digest, reason in selection.items():
             if not self.package.there(digest):
                 continue
-            if reason is None and dependents == "cascade" and self.package.cascade(digest) & held:
+            cascades = dependents == "cascade" and not self.package.is_protected(digest)
+            if reason is None and cascades and self.package.cascade(digest) & held:
                 reason = "held"
             refusal, goes, waits = self.package.plan(digest, dependents, self.conditions.get("force", False))
             if reason is None and refusal is not None:

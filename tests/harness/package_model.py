@@ -108,6 +108,26 @@ class Package:
                  and all(map(ASIDE.match, self.tags_of(leads)))}
         return self.referrers(digest) | aside
 
+    def subjects(self, digest):
+        return {one.digest for one in self.versions.values() if one.there and digest in self.about(one.digest)}
+
+    def is_held(self, digest):
+        return self.versions[digest].held or any(map(self.is_held, self.versions[digest].manifest.children))
+
+    def is_protected(self, digest, without=frozenset()):
+        """Is it attached to a tagged or held image, or to one of its parts?"""
+        holders, more = set(), self.subjects(digest) - without
+        while more:
+            holders |= more
+            more = {other for one in more for other in self.parents(one) | self.subjects(one)} - holders
+        return any(self.is_held(one) or not all(map(ASIDE.match, self.tags_of(one))) for one in holders - without)
+
+    def vacate(self, tag):
+        """A deferred signature that loses its tag is listed again."""
+        version = self.versions.get(self.tags.pop(tag, None))
+        if version is not None and version.manifest.subject is None:
+            version.state = State.LIVE
+
     def kinds(self, version):
         """As conditions mean them."""
         return {version.manifest.kind} | ({"child"} if self.parents(version.digest) else set())
@@ -139,6 +159,8 @@ class Package:
             version.repushed_after_purge = True
         version.state = State.LIVE
         version.lost = ()  # it has the tags of this push
+        for tag in tags:
+            self.vacate(tag)
         self.tags.update(dict.fromkeys(tags, manifest.digest))
         self.tagged_at.update(dict.fromkeys(tags, self.clock))
         return None
@@ -150,6 +172,7 @@ class Package:
         self.clock += 1
         if self.tags.get(tag) == digest:
             self.versions[digest].pushed_again = self.clock
+        self.vacate(tag)
         self.tags[tag], self.tagged_at[tag] = digest, self.clock
         return None
 
@@ -158,7 +181,7 @@ class Package:
     def delete_tag(self, tag, refusal):
         if tag not in self.tags:
             return refusal
-        del self.tags[tag]
+        self.vacate(tag)
         return None
 
     def delete_blob(self, digest):
@@ -179,11 +202,13 @@ class Package:
         return None
 
     def released(self, goes):
-        """With the deferred ones that no index needs any more."""
+        """With the deferred ones that no index or subject needs any more."""
         goes = set(goes)
         while True:
             more = {one.digest for one in self.of_state(State.DEFERRED)
-                    if one.digest not in goes and self.parents(one.digest) <= goes}
+                    if one.digest not in goes and self.parents(one.digest) <= goes
+                    and (self.parents(one.digest) | self.subjects(one.digest)) & goes
+                    and not self.is_protected(one.digest, goes)}
             if not more:
                 return goes
             goes |= more
@@ -199,13 +224,16 @@ class Package:
     def plan(self, digest, dependents, force):
         """(refusal, deleted, deferred) of a deletion by id."""
         version = self.versions.get(digest)
+        protected = self.there(digest) and dependents != "revoke" and self.is_protected(digest)
+        if protected and dependents == "cascade":
+            dependents = "defer"
         if version is None or not version.there or (version.state == State.DEFERRED and dependents == "defer"):
             return GONE, set(), set()
         goes, waits = {digest}, set()
         if dependents == "cascade":
             goes = self.cascade(digest)
-        elif self.parents(digest):
-            if dependents == "refuse":
+        elif protected or self.parents(digest):
+            if dependents != "defer":
                 return conflict("sha256:"), set(), set()
             goes, waits = set(), {digest}
         goes = self.released(goes)
@@ -219,9 +247,10 @@ class Package:
         for digest in goes | waits:
             version = self.versions[digest]
             version.deleted_at = self.deletions
-            if version.state == State.LIVE:
-                version.lost = tuple(self.tags_of(digest))
-            for tag in self.tags_of(digest):
+            attached = digest in waits and self.is_protected(digest)
+            lost = tuple(tag for tag in self.tags_of(digest) if not (attached and ASIDE.match(tag)))
+            version.lost = lost if version.state == State.LIVE else version.lost + lost
+            for tag in lost:
                 del self.tags[tag]
             version.state = State.DEFERRED if digest in waits else State.DELETED
 
@@ -283,6 +312,8 @@ class Package:
             return GONE
         if any(one.state != State.PURGED and digest in one.manifest.children for one in self.versions.values()):
             return conflict("sha256:")
+        if version.state == State.DEFERRED:
+            return conflict("dependents=revoke")
         version.state = State.PURGED
         return None
 

@@ -198,7 +198,7 @@ class Steps:
     def delete_version(self, caller):
         live = [one.digest for one in self.package.of_state(State.LIVE)] if self.package is not None else []
         digest = self.dice.choice(live) if live and self.dice.random() < 0.8 else self.any_digest()
-        dependents = self.dice.choice(("defer", "defer", "refuse", "cascade"))
+        dependents = self.dice.choice(("defer", "defer", "refuse", "cascade", "revoke"))
         force, dry = self.dice.random() < 0.3, self.dice.random() < 0.3
         query = {"force": str(force).lower(), "dry_run": str(dry).lower(), "dependents": dependents}
         self.say(caller, f"delete version {self.word(digest)} {query}")
@@ -230,7 +230,7 @@ class Steps:
         if not chosen:
             chosen["older_than"] = dice.choice(("2100-01-01T00:00:00Z", "2020-01-01T00:00:00Z"))
         if dice.random() < 0.5:
-            chosen["dependents"] = dice.choice(("defer", "refuse", "cascade"))
+            chosen["dependents"] = dice.choice(("defer", "refuse", "cascade", "revoke"))
         if dice.random() < 0.3:
             chosen["limit"] = dice.randrange(1, 6)
         return {**chosen, "force": dice.random() < 0.2, "dry_run": dice.random() < 0.4}

@@ -120,9 +120,19 @@ static bool is_late(const struct object *o, const char *field, const json_t *val
 	return has_word(o->kind->late, field) && !json_is_false(value) && !json_is_null(value);
 }
 
-static json_t *body_of(const struct object *o, bool is_new, bool late)
+static json_t *reset_body(const struct object *o)
 {
 	json_t *body = parse_json(or_else(o->kind->reset, "{}"), "the table of resources");
+
+	/* Only when it is set, because the previous release rejects the field. */
+	if (member(o->live, "protect_referrers") != NULL)
+		set_member(body, "protect_referrers", json_null());
+	return body;
+}
+
+static json_t *body_of(const struct object *o, bool is_new, bool late)
+{
+	json_t *body = reset_body(o);
 	const char *field;
 	json_t *value;
 
@@ -356,7 +366,7 @@ static void remove_step(struct object *o)
 		write_object(o);
 	else
 		send_change(o, kind->reset != NULL ? "PUT" : "DELETE", path_of(o, kind->item),
-			    kind->reset != NULL ? parse_json(kind->reset, kind->key) : NULL);
+			    kind->reset != NULL ? reset_body(o) : NULL);
 	/* The end of a membership has also ended the user's declared roles. */
 	if (o->action == ACTION_DELETE && o->is_needed)
 		FOR_EACH_OBJECT(role)

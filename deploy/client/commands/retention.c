@@ -60,14 +60,22 @@ void retention_show(void)
 	const char *path = retention_path();
 	json_t *document = get(path);
 	bool adds_namespace = option("--json") == NULL && strchr(operand(0), '/') != NULL;
+	const json_t *state = option("--json") != NULL
+				      ? NULL
+				      : try_get(format("%s/storage?include=retention",
+						       target_path(operand(0))));
+	bool is_unset = !adds_namespace && member(document, "protect_referrers") == NULL;
 
+	json_object_update(document, pack("{sO*}", "protect_referrers",
+					  member(state, "protect_referrers")));
 	if (adds_namespace)
 		json_object_set(
 			document, "minimum_age",
 			pack("s", effective_age(path, text_at(document, "minimum_age"))));
 	show_fields(document, COLUMNS(COLUMN("Minimum age", "minimum_age"),
 				      COLUMN("Protected tags", "protect"),
-				      COLUMN("Immutable tags", "fixed_tags")));
+				      COLUMN("Immutable tags", "fixed_tags"),
+				      COLUMN("Protect referrers", "protect_referrers")));
 	if (option("--json") == NULL)
 		print_table(member(document, "rules"),
 			    COLUMNS(COLUMN("RULE", "name"), COLUMN("TAGS", "tags"),
@@ -75,9 +83,10 @@ void retention_show(void)
 				    {"KEEP", "keep", as_conditions}));
 	if (adds_namespace)
 		mention_namespace(split_package(operand(0)).owner);
-	if (option("--json") == NULL)
-		mention_cleanup_pause(try_get(
-			format("%s/storage?include=retention", target_path(operand(0)))));
+	mention_cleanup_pause(state);
+	if (is_unset && json_is_false(member(state, "protect_referrers")))
+		notice("Cleanup scripts can delete the signatures of tagged images. To prevent this, run `packhouse retention set %s --protect-referrers on`.",
+		       operand(0));
 }
 
 struct preview {
@@ -234,7 +243,8 @@ static json_t *document_from_file(void)
 {
 	const char *file = option("--file");
 	json_t *document = file != NULL ? parse_json(read_input(file), file) : pack("{}");
-	json_t *fields = pack("[ssss]", "rules", "protect", "minimum_age", "fixed_tags");
+	json_t *fields = pack("[sssss]", "rules", "protect", "minimum_age", "fixed_tags",
+			      "protect_referrers");
 	json_t *value;
 	const char *key;
 
@@ -383,8 +393,13 @@ static void label_option(const char *field, const char *name)
 void retention_set(void)
 {
 	json_t *changes = document_from_file();
-	const char *path;
+	const char *path, *referrers = option("--protect-referrers");
 
+	if (referrers != NULL && !equal(referrers, "on") && !equal(referrers, "off"))
+		usage_error("--protect-referrers must be on or off");
+	if (referrers != NULL)
+		json_object_set(changes, "protect_referrers",
+				json_boolean(equal(referrers, "on")));
 	json_object_update(changes,
 			   pack("{sO* sO* ss*}", "protect",
 				pattern_option("--protect", "--no-protect"), "fixed_tags",
@@ -397,6 +412,7 @@ void retention_set(void)
 		usage_error("give at least one setting");
 	label_option("protect", "--protect");
 	label_option("fixed_tags", "--immutable");
+	label_option("protect_referrers", "--protect-referrers");
 	label_option("minimum_age", "--minimum-age");
 	path = retention_path();
 	store(path, get(path), changes, "");

@@ -72,6 +72,11 @@ static void add_platform_notes(const char *package, json_t *versions)
 	}
 }
 
+static const char *as_deletion_time(const json_t *version)
+{
+	return json_is_true(member(version, "deferred")) ? "deferred" : text_at(version, "deleted_at");
+}
+
 void version_list(void)
 {
 	bool deleted = option("--deleted") != NULL;
@@ -82,11 +87,12 @@ void version_list(void)
 	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
 	versions = get_all(path);
 	add_platform_notes(package, versions);
-	show_list(versions, COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
-				    COLUMN("KIND", "kind"), {"SIZE", "", version_size},
-				    COLUMN(deleted ? "DELETED" : "PUSHED",
-					   deleted ? "deleted_at" : "created_at"),
-				    COLUMN("TAGS", TAGS)));
+	show_list(versions,
+		  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
+			  COLUMN("KIND", "kind"), {"SIZE", "", version_size},
+			  {deleted ? "DELETED" : "PUSHED", deleted ? "" : "created_at",
+			   deleted ? as_deletion_time : as_text},
+			  COLUMN("TAGS", TAGS)));
 }
 
 static const char *as_platforms(const json_t *platforms)
@@ -192,7 +198,9 @@ static void print_outcome(const json_t *outcome)
 			add_row(rows, part, format("delete with %s", text_at(version, "id")));
 	}
 	json_array_foreach(member(outcome, "deferred"), i, version)
-		add_row(rows, version, "delete with its index");
+		add_row(rows, version,
+			json_is_true(member(version, "attached")) ? "delete with its image"
+						     : "delete with its index");
 	json_array_foreach(member(outcome, "refused"), i, version) {
 		char *reason = format("%s", text_at(version, "reason")),
 		     *gap = strchr(reason, '_');
@@ -218,8 +226,10 @@ static void report_version(const json_t *version, const json_t *tags)
 
 static const char *deletion_path(const char *package, const json_t *version)
 {
-	return with_query(format("%s/versions/%s", package, encoded(text_at(version, "id"))),
-			  "force", option("--force") != NULL ? "true" : NULL);
+	const char *path = format("%s/versions/%s", package, encoded(text_at(version, "id")));
+
+	path = with_query(path, "dependents", option("--revoke") != NULL ? "revoke" : NULL);
+	return with_query(path, "force", option("--force") != NULL ? "true" : NULL);
 }
 
 /* Signature tags do not count when the registry looks for the last tagged version. */
@@ -243,12 +253,43 @@ static json_t *deletion_plan(const char *package, json_t *deletions)
 	json_t *plan = empty_outcome(), *version;
 	const char *digest;
 
-	json_object_foreach(deletions, digest, version)
-		add_outcome(plan, request("DELETE",
-					  with_query(deletion_path(package, version), "dry_run",
-						     "true"),
-					  NULL));
+	json_object_foreach(deletions, digest, version) {
+		const json_t *effects = request(
+			"DELETE",
+			with_query(deletion_path(package, version), "dry_run", "true"), NULL);
+
+		if (member(effects, "attached_to") != NULL)
+			json_object_set(json_array_get(member(effects, "deferred"), 0),
+					"attached", json_true());
+		add_outcome(plan, effects);
+	}
 	return plan;
+}
+
+/* Deleting a single version ignores holds and protected tags, so a bulk dry run finds them. */
+static void warn_if_in_use(const char *package, const json_t *version)
+{
+	const json_t *page = request("POST", format("%s/versions/delete", package),
+				     pack("{s[O] s[ssss] sb sb}", "ids", member(version, "id"),
+					  "kinds", "image", "index", "artifact", "child",
+					  "force", true, "dry_run", true));
+	const char *reason = text_at(json_array_get(member(page, "refused"), 0), "reason");
+
+	if (equal(reason, "held") || equal(reason, "protected"))
+		notice("packhouse: warning: %s@%s %s", operand(0), text_at(version, "name"),
+		       equal(reason, "held")
+			       ? "is held: a cluster is running it, or it was restored recently"
+			       : "belongs to a protected tag");
+}
+
+/* The last line of a deletion, which must not suggest that a deferred version is unavailable.
+ */
+static void show_deleted(json_t *outcome)
+{
+	size_t deferred = json_array_size(member(outcome, "deferred"));
+
+	show_result(outcome, "deleted %s of %s%s", deleted_count(outcome), operand(0),
+		    deferred > 0 ? format(" (%zu deferred, and still served)", deferred) : "");
 }
 
 void version_delete(void)
@@ -277,6 +318,12 @@ void version_delete(void)
 	/* A plan is also available while the registry accepts no deletions. */
 	rehearse("DELETE", deletion_path(package, json_array_get(versions, 0)), NULL);
 	print_outcome(plan);
+	json_object_foreach(deletions, digest, version)
+		warn_if_in_use(package, version);
+	json_array_foreach(member(plan, "deferred"), i, version)
+		if (json_is_true(member(version, "attached")))
+			notice("packhouse: warning: %s@%s remains in effect until its image is deleted; to delete it now, add --revoke",
+			       operand(0), text_at(version, "name"));
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
 	if (option("--yes") == NULL && !json_equal(plan, deletion_plan(package, deletions))) {
 		set_hint("Run the command again to see the current state.");
@@ -291,7 +338,7 @@ void version_delete(void)
 			http_check(&r);
 		report_version(version, member(version, TAGS));
 	}
-	show_result(plan, "deleted %s of %s", deleted_count(plan), operand(0));
+	show_deleted(plan);
 }
 
 static void report_page(const json_t *page)
@@ -378,7 +425,7 @@ void version_prune(void)
 		delete_matching(path, conditions, pack("{sO}", "ids", ids), done);
 	}
 	report_skipped(selected, done);
-	show_result(done, "deleted %s of %s", deleted_count(done), operand(0));
+	show_deleted(done);
 }
 
 void version_restore(void)

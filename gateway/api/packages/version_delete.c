@@ -16,7 +16,7 @@
 
 int api_version_mode(struct request *rq, const char *text, enum version_mode *out)
 {
-	static const char *const words[] = {"defer", "refuse", "cascade"};
+	static const char *const words[] = {"defer", "refuse", "cascade", "revoke"};
 
 	*out = VERSION_DEFER;
 	if (text == NULL)
@@ -46,6 +46,14 @@ json_t *api_version_effects_json(struct request *rq, const struct version_effect
 	return list;
 }
 
+static const struct version_effect *protecting_image(const struct version_effects *found)
+{
+	for (size_t i = 0; i < found->count; i++)
+		if (found->effect[i].what == EFFECT_PROTECTS)
+			return &found->effect[i];
+	return NULL;
+}
+
 static int reply_effects(struct request *rq, const struct version_effects *found)
 {
 	json_t *json =
@@ -55,14 +63,24 @@ static int reply_effects(struct request *rq, const struct version_effects *found
 			  api_version_effects_json(rq, found, EFFECT_NEEDS), "about",
 			  api_version_effects_json(rq, found, EFFECT_ABOUT));
 
+	if (protecting_image(found) != NULL)
+		json_object_set_new(json, "attached_to",
+				    api_version_effects_json(rq, found, EFFECT_PROTECTS));
 	return api_json_reply(rq, 200, json);
 }
 
 /* 409, naming the newest index that needs the version, and how many more there are. */
 static int refuse_needed(struct request *rq, const struct version_effects *found)
 {
-	const struct version_effect *first = &found->effect[0];
+	const struct version_effect *first = &found->effect[0],
+				    *image = protecting_image(found);
 
+	if (image != NULL)
+		return reply_api_error(
+			rq, 409,
+			"This version is attached to the image %s (tags: %s), whose referrers are "
+			"protected. To delete it anyway, use dependents=revoke.",
+			digest_str(rq->arena, &image->digest), image->tags);
 	return reply_api_error(
 		rq, 409,
 		"This version is referenced by the index %s (tags: %s)%s. Delete the index "
@@ -153,6 +171,8 @@ int api_version_delete(struct request *rq)
 		return await_refuse_fixed(rq, v.id);
 	if (rc == 0 && v.dry_run)
 		return reply_effects(rq, &found);
+	if (rc == 0 && found.count > 0 && found.effect[0].what == EFFECT_DEFERRED)
+		reply_header(rq, "X-Packhouse-Deletion", "deferred");
 	return end_change(rq, rc, "deleting a version");
 }
 
@@ -182,5 +202,10 @@ int api_version_purge(struct request *rq)
 			"This version is referenced by the index %s, which is active or can "
 			"still be restored. Permanently delete the index first.",
 			digest_str(rq->arena, &needed_by));
+	if (rc == ERR_PRECONDITION)
+		return reply_api_error(
+			rq, 409,
+			"This version is still attached to an image, because its deletion was "
+			"deferred. First delete it with dependents=revoke.");
 	return end_change(rq, rc, "purging a version");
 }

@@ -1,6 +1,7 @@
-/* Merges submitted and stored retention documents. */
+/* Merges a submitted retention document with the stored one, and parses it. */
 #include "gateway/api/retention/document.h"
 
+#include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
@@ -16,5 +17,19 @@ int await_api_retention_fill_omitted(struct request *rq, const struct retention_
 	stored = json_loads(text, 0, NULL);
 	json_object_update_missing(document, stored);
 	json_decref(stored);
+	return 0;
+}
+
+int api_retention_read(struct request *rq, const struct retention_owner *of,
+		       const json_t *document, struct retention_rules *out)
+{
+	const char *field, *words;
+
+	if (retention_rules_read(rq->arena, document, out, &field, &words) < 0)
+		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
+	if (of->package_id != 0 && out->owner_field != NULL)
+		return api_json_wrong(
+			rq, "Retention", out->owner_field,
+			"[value_invalid] has a value that only an organization or user can set, not a package");
 	return 0;
 }

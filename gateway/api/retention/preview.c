@@ -50,7 +50,6 @@ struct preview {
 static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 {
 	static const char *const members[] = {"fixed_tags", "protect", "minimum_age", "rules"};
-	const char *field, *words;
 	bool any = false;
 	int status;
 
@@ -59,10 +58,10 @@ static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 	if (!any)
 		return 0;
 	status = await_api_retention_fill_omitted(rq, &p->of, body);
+	if (status == 0)
+		status = api_retention_read(rq, &p->of, body, &p->rules);
 	if (status != 0)
 		return status;
-	if (retention_rules_read(rq->arena, body, &p->rules, &field, &words) < 0)
-		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
 	p->draft = (struct retention_draft){.rules = &p->rules,
 					    .of_package = p->of.package_id != 0};
 	return 0;

@@ -59,7 +59,7 @@ int api_retention_put(struct request *rq)
 	struct actor who = auth_actor(rq);
 	struct retention_owner of;
 	struct retention_rules rules;
-	const char *field, *words, *base = NULL;
+	const char *base = NULL;
 	json_t *body;
 	int rc, status = await_api_owner(rq, &of);
 
@@ -69,11 +69,10 @@ int api_retention_put(struct request *rq)
 		status = json_object_get(body, "base") != NULL
 				 ? take_base(rq, body, &base)
 				 : await_api_retention_fill_omitted(rq, &of, body);
-	if (status != 0)
-		return status;
-	if (retention_rules_read(rq->arena, body, &rules, &field, &words) < 0)
-		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
-	status = await_api_retention_may_set(rq, &of, &rules);
+	if (status == 0)
+		status = api_retention_read(rq, &of, body, &rules);
+	if (status == 0)
+		status = await_api_retention_may_set(rq, &of, &rules);
 	if (status != 0)
 		return status;
 	rc = await_retention_set(rq->worker->metadb, &who, &of, &rules.fixed,

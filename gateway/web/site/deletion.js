@@ -8,7 +8,7 @@ const IDS_MAX = 1000; // in one request
 const IMAGE_KINDS = /** @type {const} */ (["image", "index", "artifact"]);
 const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 
-/** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: unknown[]}} Brief */
+/** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: unknown[], attached?: boolean}} Brief */
 /** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches}} Effects */
 
 /** @param {Brief} one */
@@ -57,7 +57,8 @@ function effectsOf({deleted, deferred, refused, pause}, restorable) {
 	return [
 		pause && notice("warning", texts.cleanupPaused(pause.until)),
 		group(t.goesNow, deleted, ""),
-		group(t.waits, deferred, t.waitsWhy),
+		group(t.waits, deferred.filter(one => !one.attached), t.waitsWhy),
+		group(texts.attached, deferred.filter(one => one.attached), texts.attachedWhy),
 		group(t.refused, refused, ""),
 		deleted.length + deferred.length > 0 && el("p", {class: "quiet"}, texts.canBeRestored(restorable)),
 	];
@@ -78,7 +79,7 @@ async function preview(path, versions) {
 		try {
 			const {data} = await api(`${path}/versions/${version.id}?dry_run=true`, {method: "DELETE"});
 			add(effects.deleted, data.deleted);
-			add(effects.deferred, data.deferred);
+			add(effects.deferred, data.attached_to ? [{...data.deferred[0], attached: true}] : data.deferred);
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error;
 			effects.refused.push({...brief, reason: error.message});
@@ -151,11 +152,14 @@ async function reread(path, versions, {deleted, deferred}) {
 	return {current, added};
 }
 
-/** Deletes the versions, and returns those that failed. @param {string} path @param {Api.PackageVersion[]} versions */
-async function deleteEach(path, versions) {
+/**
+ * Deletes the versions, and returns those that failed.
+ * @param {string} path @param {Api.PackageVersion[]} versions @param {number[]} revoked IDs of protected referrers
+ */
+async function deleteEach(path, versions, revoked) {
 	const failed = /** @type {Brief[]} */ ([]);
 	for (const {id, name, metadata} of versions)
-		await api(`${path}/versions/${id}`, {method: "DELETE"})
+		await api(`${path}/versions/${id}${revoked.includes(id) ? "?dependents=revoke" : ""}`, {method: "DELETE"})
 			// If the package is still accessible, 404 means that another user has deleted the version.
 			.catch(error => (error.status === 404 ? api(path) : Promise.reject(error)))
 			.catch(error => failed.push({id, name, tags: metadata.container.tags, reason: error.message}));
@@ -171,7 +175,10 @@ async function deleteEach(path, versions) {
  */
 export async function deletion(path, versions, matches, done, changed) {
 	const [effects, restorable] = await Promise.all([preview(path, versions), restoreWindow()]);
-	const content = [effectsOf(effects, restorable), tagRemoval(path, versions, matches)].flat();
+	const attached = effects.deferred.filter(one => one.attached).map(one => one.id),
+		revokes = el("input", {type: "checkbox", id: "revoke"}),
+		revocation = attached.length > 0 && el("label", null, revokes, texts.revokeNow);
+	const content = [effectsOf(effects, restorable), revocation, tagRemoval(path, versions, matches)].flat();
 	const refused = new Set(effects.refused.map(one => one.id));
 	let left = versions.filter(one => !refused.has(one.id)),
 		partial = false;
@@ -191,7 +198,7 @@ export async function deletion(path, versions, matches, done, changed) {
 				await deletion(path, current, matches, done, notice("warning", why));
 				return false;
 			}
-			const failed = await deleteEach(path, left);
+			const failed = await deleteEach(path, left, revokes.checked ? attached : []);
 			if (failed.length === 0) return true;
 			left = left.filter(one => failed.some(({id}) => id === one.id));
 			if (left.length < total) {
@@ -217,6 +224,13 @@ export function purge(path, version, name) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", t.purgeWhy);
 	const send = () => api(`${path}/versions/${version.id}/purge`, {method: "POST"});
 	confirmDialog(t.purgeTitle, content, t.purge, send, {name}).then(() => location.reload());
+}
+
+/** Completes the deferred deletion of a referrer. @param {string} path @param {Api.PackageVersion} version */
+export function revoke(path, version) {
+	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.revokeWhy);
+	const send = () => api(`${path}/versions/${version.id}?dependents=revoke`, {method: "DELETE"});
+	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true}).then(() => location.reload());
 }
 
 /** @param {FormData} form */

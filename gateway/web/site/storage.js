@@ -40,7 +40,8 @@ import {org, organizationPage} from "./organization.js";
 import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
 
 /** @typedef {{name: string, tags?: string[], untagged?: boolean, kinds?: string[], keep: Record<string, any>}} Rule */
-/** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[]}} Rules */
+/** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[],
+ *	protect_referrers?: boolean}} Rules */
 
 const OF_PACKAGE = location.pathname.includes("/packages/container/"),
 	OWN = location.pathname.startsWith("/settings/"),
@@ -382,8 +383,8 @@ function holdsButton(label, show) {
 	return el("button", {type: "button", click: () => import("./holds.js").then(show).catch(error => showToast(error.message))}, label);
 }
 
-/** @param {Rules} now as they are stored @param {boolean} mayChange */
-function editor(now, mayChange) {
+/** @param {Rules} now as they are stored @param {boolean} mayChange @param {boolean} protects referrers, in effect */
+function editor(now, mayChange, protects) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
@@ -393,11 +394,19 @@ function editor(now, mayChange) {
 		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
 	const differences = (/** @type {Rules} */ other) =>
-		/** @type {(keyof Rules)[]} */ (Object.keys(now)).filter(key => differ(now[key], other[key]));
+		/** @type {(keyof Rules)[]} */ (Object.keys({...now, ...other})).filter(key => differ(now[key], other[key]));
 	const edits = () => differences(draft);
 	guardUnsaved(() => edits().length > 0);
+	const toggle = () => {
+		draft.protect_referrers = referrers.checked;
+		changed();
+	};
+	const referrers = el("input", {type: "checkbox", id: "protect_referrers", change: toggle}),
+		advice = el("span");
 	const changed = () => {
 		fill(seen);
+		referrers.checked = draft.protect_referrers ?? protects;
+		fill(advice, !referrers.checked && badge(texts.recommended, "warning"));
 		save.disabled = edits().length === 0;
 		if (!save.disabled) showToast("");
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
@@ -464,7 +473,7 @@ function editor(now, mayChange) {
 			theirs = differences(stored),
 			ours = edits();
 		for (const key of theirs.filter(one => !ours.includes(one))) {
-			draft[key] = structuredClone(stored[key]);
+			Object.assign(draft, {[key]: structuredClone(stored[key])});
 			if (key !== "rules") form.elements[key].value = [stored[key]].flat().join(", ");
 		}
 		now = stored;
@@ -518,6 +527,8 @@ function editor(now, mayChange) {
 			setting("minimum_age", "24h"),
 			setting("protect", "latest, stable"),
 			setting("fixed_tags", "v*.*.*"),
+			!OF_PACKAGE && el("label", null, referrers, texts.protect_referrers, " ", advice),
+			!OF_PACKAGE && el("p", {class: "quiet"}, texts.hints.protect_referrers),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
 			conflict,
 			wrong,
@@ -554,7 +565,8 @@ function draw(used, mayChange, inherited) {
 	const usage = card(texts.storage, usageSummary(used), quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
 		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
-	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), editor(used.retention, mayChange)];
+	const form = editor(used.retention, mayChange, used.protect_referrers);
+	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form];
 	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }
 

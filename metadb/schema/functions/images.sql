@@ -18,12 +18,15 @@ END $$;
 
 -- The versions that p_version is attached to: by its subject, or by tags such as sha256-HEX.sig if it has no others.
 -- The id is NULL for a digest that is not in this package; signatures can be kept in a package of their own.
+-- A BuildKit attestation belongs to the index of its build instead, because identical rebuilds share its subject.
 CREATE OR REPLACE FUNCTION version_subjects(p_package bigint, p_version bigint, p_since timestamptz)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
 	RETURN QUERY SELECT m.id FROM (
 		SELECT l.subject_algorithm AS algorithm, l.subject_digest AS digest FROM manifest l
 			WHERE l.id = p_version AND l.subject_digest IS NOT NULL
+			AND (l.artifact_type IS DISTINCT FROM 'application/vnd.docker.attestation.manifest.v1+json'
+				OR NOT EXISTS (SELECT FROM version_parents(ARRAY[p_version], '-infinity', 1)))
 		UNION ALL SELECT CASE WHEN t.name LIKE 'sha256-%' THEN 1 ELSE 2 END,
 			decode(substring(t.name FROM '^sha[0-9]+-([0-9a-f]+)'), 'hex')
 			FROM tag t WHERE t.manifest_id = p_version AND t.aside AND NOT EXISTS (
@@ -116,6 +119,27 @@ BEGIN
 		EXIT WHEN cost > p_most;
 	END LOOP;
 	cost := greatest(cost, p_most + 1);
+END $$;
+
+-- The tagged or held image for which protect_referrers keeps this version, or NULL. The version is attached to that
+-- image or to one of its parts. p_without count as deleted. A subject with too many holders to check counts as tagged.
+CREATE OR REPLACE FUNCTION referrer_protected_by(p_version bigint, p_without bigint[])
+RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	most CONSTANT integer := 200;
+	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_version);
+	subjects bigint[] := ARRAY(SELECT s.id FROM version_subjects(in_package, p_version, 'infinity') AS s(id)
+		WHERE s.id IS NOT NULL AND s.id <> ALL (p_without));
+	walk record;
+BEGIN
+	IF subjects = '{}' OR NOT referrers_protected((SELECT namespace_id FROM package WHERE id = in_package)) THEN
+		RETURN NULL;
+	END IF;
+	walk := versions_related(in_package, subjects, false, true, 'infinity', most);
+	RETURN (SELECT q.id FROM unnest(walk.ids) AS q(id) WHERE q.id <> ALL (p_without) AND (walk.cost > most
+		OR EXISTS (SELECT FROM tag t WHERE t.manifest_id = q.id AND NOT t.aside OFFSET 0)
+		OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND h.until > now())
+			AND version_held(in_package, q.id)) LIMIT 1);
 END $$;
 
 -- One row with the last use of a version, other than a push. pulled: by a GET or a HEAD request; a request that the

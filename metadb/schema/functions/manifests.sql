@@ -66,7 +66,7 @@ DECLARE
 BEGIN
 	SELECT d.status, d.needs INTO status, needs FROM versions_delete(who, in_package,
 		(SELECT m.id FROM manifest m WHERE m.package_id = in_package AND m.algorithm = alg
-		AND m.digest = dig), :VERSION_REFUSE::smallint, true) d;
+		AND m.digest = dig), :VERSION_REVOKE::smallint, true) d;
 	IF status = 2 THEN
 		SELECT m.algorithm, m.digest INTO needed_by_algorithm, needed_by_digest
 		FROM manifest m WHERE m.id = needs[cardinality(needs)];

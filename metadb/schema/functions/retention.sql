@@ -100,6 +100,26 @@ BEGIN
 			AND t.name LIKE ANY (patterns) LIMIT 1) t);
 END $$;
 
+-- The effective protect_referrers of an account. It is off in a cache, whose referrers follow the upstream registry.
+CREATE OR REPLACE FUNCTION referrers_protected(p_account_id bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT a.cache_id IS NULL FROM account a WHERE a.id = p_account_id) AND coalesce(
+		(SELECT r.more ->> 'protect_referrers' FROM account_retention r
+			WHERE r.account_id = p_account_id)::boolean,
+		(SELECT d.protect_referrers FROM retention_default d), true);
+END $$;
+
+-- Recommends the setting to owners who verify signatures and have not chosen a value.
+CREATE OR REPLACE FUNCTION problems_of_retention() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT 'referrers_unprotected', format('%s has signers, and has not set protect_referrers',
+		a.login COLLATE "default")
+	FROM (SELECT DISTINCT l.account_id FROM signer l) s
+	CROSS JOIN LATERAL (SELECT * FROM account l WHERE l.id = s.account_id LIMIT 1) a
+	WHERE NOT (SELECT d.protect_referrers FROM retention_default d) AND a.deleted_at IS NULL AND a.cache_id IS NULL
+	AND NOT EXISTS (SELECT FROM account_retention r WHERE r.account_id = a.id AND r.more ? 'protect_referrers');
+END $$;
+
 -- A stored document as the user wrote it: see retention_rules_to_store() in metadb/retention/rules.h.
 CREATE OR REPLACE FUNCTION retention_as_written(p_more jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
 	SELECT coalesce(p_more -> 'as_written', p_more)

@@ -33,7 +33,8 @@ BEGIN
 			WHERE k.id NOT IN (SELECT unnest(gone))
 			AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = k.id AND NOT t.aside)
 			AND NOT version_needed(k.id, gone)
-			AND (SELECT l.deferred_at IS NOT NULL OR ((l.pushed_again_at > pushed) IS NOT TRUE
+			AND (SELECT l.deferred_at IS NOT NULL AND referrer_protected_by(k.id, gone) IS NULL
+				OR ((l.pushed_again_at > pushed) IS NOT TRUE
 				AND NOT version_serves(in_package, k.id, gone) AND NOT version_popular(k.id)
 				AND NOT (holds AND version_held(in_package, k.id))) FROM manifest l WHERE l.id = k.id)
 			LIMIT most);

@@ -43,6 +43,11 @@ CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text) RETURN
 BEGIN
 	INSERT INTO tag_loss (manifest_id, name, lost_at) VALUES (p_version, p_name, now())
 	ON CONFLICT (manifest_id, name) DO UPDATE SET lost_at = excluded.lost_at;
+	-- Without its tag, a deferred signature has no subject to be deleted with, so cleanup must see it again.
+	IF NOT tag_counts(p_name) THEN
+		UPDATE manifest m SET deferred_at = NULL
+		WHERE m.id = p_version AND NOT is_live(m.deferred_at) AND m.subject_digest IS NULL;
+	END IF;
 END $$;
 
 CREATE OR REPLACE FUNCTION tag_moved() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$

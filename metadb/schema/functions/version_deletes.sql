@@ -1,8 +1,9 @@
 -- Deletes and restores versions by ID. A version that a live index references is deleted with the last such index.
+-- A protected referrer (referrer_protected_by()) is likewise deleted with its subject, and keeps its signature tags.
 --
 --   deferred   deleted_at NULL, deferred_at set: untagged, and hidden from lists and from lookups by ID. All other code
 --              treats it as live, so clients that pull the index still get it
---   deleted    deleted_at set, in the transaction that deletes its last index
+--   deleted    deleted_at set, in the transaction that deletes its last index or its subject
 --
 -- Deletions and restores within a package are serialized by its advisory lock (first key 1885430636), so each sees the
 -- results of the others. Pushes do not take that lock. A deletion locks versions FOR UPDATE, children before their
@@ -161,21 +162,25 @@ BEGIN
 	RETURN QUERY SELECT versions_about(in_package, ids, 3000);
 END $$;
 
--- The deferred versions that no live index references once `gone` are deleted. `without` count as already deleted, and
--- release nothing themselves.
+-- The deferred versions that neither an index nor a subject needs once `gone` are deleted. `without` count as already
+-- deleted, and release nothing themselves.
 CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
 	all_gone bigint[] := gone || without;
+	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = gone[1]);
 BEGIN
-	RETURN QUERY SELECT d.id FROM (SELECT DISTINCT k.id FROM unnest(gone) AS q(id)
-	CROSS JOIN LATERAL (SELECT l.package_id, l.algorithm, l.digest FROM manifest_child l
-		WHERE l.manifest_id = q.id OFFSET 0) c
+	PERFORM FROM manifest m WHERE m.package_id BETWEEN in_package AND in_package AND m.deferred_at IS NOT NULL
+	ORDER BY m.package_id, m.id LIMIT 1;
+	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	RETURN QUERY SELECT d.id FROM (SELECT k.id
+	FROM (SELECT index_entries(gone, NULL) UNION SELECT versions_about(in_package, gone)) AS q(id)
 	-- Filtered outside the probe, or it might scan the index of all deferred versions.
-	CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l WHERE l.package_id = c.package_id
-		AND l.algorithm = c.algorithm AND l.digest = c.digest LIMIT 1) k
+	CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l WHERE l.id = q.id LIMIT 1) k
 	WHERE k.deleted_at IS NULL AND k.deferred_at IS NOT NULL AND k.id NOT IN (SELECT unnest(all_gone)) OFFSET 0) d
-	WHERE NOT version_needed(d.id, all_gone);
+	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL;
 END $$;
 
 -- Would deleting these remove the package's last tagged version?
@@ -188,18 +193,21 @@ BEGIN
 			AND t.manifest_id <> ALL (gone));
 END $$;
 
--- Plans the deletion of a version, treating `without` as already deleted. mode decides what happens if an index
--- references it: 0 defer, 1 reject, 2 cascade to those indexes and to the attachments of everything that is deleted.
+-- Plans the deletion of a version, treating `without` as already deleted. mode: see enum version_mode.
 --
--- status: 0 done, 1 no such version, 2 live indexes (`needs`) reference it, 3 no tagged version would be left and
--- `anyway` is not set, 4 more than `most` would be deleted. goes: deleted; waits: deferred.
+-- status: 0 done, 1 no such version, 2 live indexes (`needs`) reference it or it is a protected referrer, 3 no tagged
+-- version would be left and `anyway` is not set, 4 more than `most` would be deleted. goes: deleted; waits: deferred.
 CREATE OR REPLACE FUNCTION version_plan(in_package bigint, which bigint, mode smallint, anyway boolean,
 	without bigint[], OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	most CONSTANT integer := 1000;
+	protected boolean := mode <> :VERSION_REVOKE AND referrer_protected_by(which, without) IS NOT NULL;
 	more bigint[];
 BEGIN
+	IF protected AND mode = :VERSION_CASCADE THEN
+		mode := :VERSION_DEFER;
+	END IF;
 	goes := ARRAY[which];
 	waits := '{}';
 	needs := '{}';
@@ -223,11 +231,11 @@ BEGIN
 			RETURN;
 		END IF;
 	END LOOP;
-	IF mode < :VERSION_CASCADE THEN
+	IF mode <> :VERSION_CASCADE THEN
 		needs := ARRAY(SELECT n.id FROM versions_needing(goes) AS n(id)
 			WHERE n.id <> ALL (without) ORDER BY n.id DESC LIMIT most);
 	END IF;
-	IF cardinality(needs) > 0 THEN
+	IF protected OR cardinality(needs) > 0 THEN
 		IF mode = :VERSION_DEFER THEN
 			waits := goes;
 		ELSE
@@ -275,20 +283,21 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	m record;
 	namespace bigint := (SELECT p.namespace_id FROM package p WHERE p.id = in_package);
+	attached bigint[] := ARRAY(SELECT w FROM unnest(waits) w WHERE referrer_protected_by(w, goes) IS NOT NULL);
 BEGIN
 	UPDATE version_count c SET versions = c.versions - (SELECT count(*) FROM manifest l
 		WHERE l.id = ANY (goes || waits) AND l.id <= c.upto AND l.deleted_at IS NULL AND is_live(l.deferred_at))
 	WHERE c.package_id = in_package;
 	PERFORM FROM tag t WHERE t.manifest_id = ANY (goes || waits) ORDER BY t.package_id, t.name FOR UPDATE;
 	FOR m IN WITH lost AS (DELETE FROM tag t WHERE t.manifest_id = ANY (goes || waits)
-			RETURNING t.manifest_id, t.name)
+			AND NOT (t.aside AND t.manifest_id = ANY (attached)) RETURNING t.manifest_id, t.name)
 		SELECT l.id, l.algorithm, l.digest, l.deferred_at, l.id = ANY (waits) AS waiting,
 			ARRAY(SELECT t.name FROM lost t WHERE t.manifest_id = l.id ORDER BY t.name) AS names,
 			l.deleted_tags, l.deleted_by
 		FROM manifest l WHERE l.id = ANY (goes || waits) ORDER BY l.id
 	LOOP
 		IF m.deferred_at IS NOT NULL THEN
-			m.names := coalesce(m.deleted_tags, '{}');
+			m.names := m.deleted_tags || m.names;
 		ELSE
 			m.deleted_by := who.account_id;
 		END IF;
@@ -323,7 +332,8 @@ BEGIN
 			RETURN;
 		ELSIF goes || waits <@ locked THEN
 			PERFORM versions_take(who, in_package, goes, waits);
-			PERFORM vex_withdraw(in_package, which);
+			PERFORM vex_withdraw(in_package, which)
+			WHERE waits = '{}' OR referrer_protected_by(which, '{}') IS NULL;
 			RETURN;
 		END IF;
 		locked := goes || waits;
@@ -333,7 +343,8 @@ BEGIN
 END $$;
 
 -- The same for the REST API, with one row per version. The first row has the status. effect: 1 deleted, 2 deferred, 3
--- an index that references it and keeps it, 4 an attachment of a deleted version that stays. `dry` changes nothing.
+-- an index that references it and keeps it, 4 an attachment of a deleted version that stays, 5 the image that protects
+-- it as a referrer. `dry` changes nothing.
 CREATE OR REPLACE FUNCTION version_remove(who actor, in_package bigint, which bigint, mode smallint,
 	anyway boolean, dry boolean, without bigint[])
 RETURNS TABLE (status smallint, effect smallint, id bigint, algorithm smallint, digest bytea, tags text) LANGUAGE
@@ -362,7 +373,9 @@ BEGIN
 			FROM (SELECT t.name FROM tag t WHERE t.manifest_id = m.id ORDER BY t.name LIMIT 1000) t)
 			ELSE to_json(m.deleted_tags[1:1000]) END::text
 	FROM (SELECT 1 AS effect, unnest(p.goes) AS id UNION ALL SELECT 2, unnest(p.waits)
-		UNION ALL SELECT 3, unnest(p.needs) UNION ALL SELECT 4, unnest(stays)) e
+		UNION ALL SELECT 3, unnest(p.needs) UNION ALL SELECT 4, unnest(stays)
+		UNION ALL SELECT 5, referrer_protected_by(which, without)
+			WHERE mode <> :VERSION_REVOKE AND (p.status = 2 OR p.waits <> '{}')) e
 	CROSS JOIN LATERAL (SELECT * FROM manifest WHERE manifest.id = e.id LIMIT 1) m
 	ORDER BY e.effect, m.id DESC;
 END $$;
@@ -377,7 +390,7 @@ DECLARE
 BEGIN
 	PERFORM deletion_check();
 	PERFORM deletions_lock(in_package);
-	SELECT l.algorithm, l.digest, l.deleted_tags INTO m FROM manifest l
+	SELECT l.algorithm, l.digest, l.deleted_tags, l.deferred_at INTO m FROM manifest l
 	WHERE l.id = which AND l.package_id = in_package
 	AND (l.deleted_at > to_timestamp(0) OR l.deferred_at IS NOT NULL) FOR UPDATE;
 	IF NOT FOUND THEN
@@ -392,7 +405,9 @@ BEGIN
 		WHERE l.id = c.manifest_id LIMIT 1) i
 	WHERE c.package_id = in_package AND c.algorithm = m.algorithm AND c.digest = m.digest
 	AND (i.deleted_at IS NULL OR i.deleted_at > to_timestamp(0)) ORDER BY i.id LIMIT 1;
-	IF FOUND THEN
+	IF NOT FOUND AND m.deferred_at IS NOT NULL THEN
+		RAISE EXCEPTION 'version % is a deferred referrer', which USING ERRCODE = 'PH412';
+	ELSIF FOUND THEN
 		status := 3;
 		RETURN;
 	END IF;

@@ -428,7 +428,7 @@ DECLARE
 	patterns text[];
 BEGIN
 	signed := EXISTS (SELECT FROM unnest(related) AS q(id) WHERE (SELECT coalesce(m.variety,
-		variety_undecided(m.id)) FROM manifest m WHERE m.id = q.id AND m.deferred_at IS NULL) = 5);
+		variety_undecided(m.id)) FROM manifest m WHERE m.id = q.id) = 5);
 	related := related || ARRAY(SELECT k.id
 		FROM (SELECT * FROM manifest_child l WHERE l.manifest_id = p_version LIMIT 100) c
 		CROSS JOIN LATERAL (SELECT m.id FROM manifest m WHERE m.package_id = c.package_id

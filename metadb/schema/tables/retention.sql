@@ -18,6 +18,12 @@ CREATE TABLE package_retention (
 );
 CREATE INDEX package_retention_rules ON package_retention (package_id) WHERE more -> 'rules' <> '[]';
 
+-- Applies to owners whose document omits the setting. Only a registry that was created before 0.5.0 has a row.
+CREATE TABLE retention_default (
+	one boolean PRIMARY KEY DEFAULT true CHECK (one),
+	protect_referrers boolean NOT NULL
+);
+
 -- Images that clusters run. No rule deletes them before `until`, because a node does not pull an image that it has.
 CREATE TABLE retention_hold (
 	package_id bigint NOT NULL REFERENCES package,

@@ -1,0 +1,125 @@
+"""A cleanup script cannot delete the signatures of a tagged or held image, unless it revokes them."""
+
+import pytest
+
+from harness.manifests import COSIGN, Package
+from harness.people import invalid, refused
+from harness.registry import INDEX, ok
+
+SHARES_CLUSTER = True
+
+
+@pytest.fixture(name="package")
+def a_package(cluster):
+    return Package(cluster)
+
+
+def served(package, *references):
+    return {one for one in references
+            if package.registry.call("HEAD", f"/v2/{package.name}/manifests/{one}").status_code == 200}
+
+
+def referrers(package, subject):
+    listed = package.registry.call("GET", f"/v2/{package.name}/referrers/{subject['digest']}").json()
+    return [one["digest"] for one in listed["manifests"]]
+
+
+def deferred(package):
+    return {one["name"] for one in package.owner.get(f"{package.path}/versions?state=deleted") if one["deferred"]}
+
+
+def path_of(package, manifest):
+    return f"{package.path}/versions/{package.versions()[manifest['digest']][0]}"
+
+
+def bulk(package, **body):
+    return ok(package.owner.ask("POST", f"{package.path}/versions/delete", body), 200).json()
+
+
+@pytest.mark.parametrize("newest_first", [False, True])
+def test_release_keeps_all_signature_formats_until_it_is_deleted(package, newest_first):
+    platform = package.image()
+    index = package.put(INDEX, "v1", manifests=[platform])
+    package.sign(index)
+    package.sign(platform)
+    before = package.versions()
+    parts = {digest: number for digest, (number, tags) in before.items() if not tags & {"v1", "latest"}}
+    references = {*parts, *(tag for digest in parts for tag in before[digest][1])}
+    for number in sorted(parts.values(), reverse=newest_first):
+        response = ok(package.owner.ask("DELETE", f"{package.path}/versions/{number}"), 204)
+        assert response.headers["X-Packhouse-Deletion"] == "deferred"
+    assert deferred(package) == set(parts) and served(package, *references) == references
+    assert package.owner.get(path_of(package, index))["signed"]
+
+    number = package.delete(index)
+    assert not deferred(package) and not served(package, *references)
+    package.restore(number)
+    assert package.versions() == before
+
+
+def test_only_revoke_deletes_a_protected_signature(package):
+    image = package.image("v1")
+    signature = package.refer(image)
+    path, ask = path_of(package, signature), package.owner.ask
+    assert ask("DELETE", f"{path}?dry_run=true").json()["attached_to"][0]["tags"] == ["v1"]
+    refused(ask("DELETE", f"{path}?dependents=refuse"), 409, "dependents=revoke")
+    ok(ask("DELETE", f"{path}?dependents=cascade"), 204)
+    refused(ask("POST", f"{path}/purge"), 409, "dependents=revoke")
+    assert referrers(package, image) == [signature["digest"]]
+    assert "X-Packhouse-Deletion" not in ok(ask("DELETE", f"{path}?dependents=revoke"), 204).headers
+    package.restore(package.delete(image))
+    assert not referrers(package, image) and not deferred(package)
+
+
+def test_untagged_image_protects_its_signature_only_while_held(package):
+    running, unused = package.image(), package.image()
+    ok(package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [running["digest"]], "days": 1}), 200)
+    for image in (running, unused):
+        package.delete(package.refer(image))
+    assert referrers(package, running) and not referrers(package, unused)
+
+
+def test_bulk_deletion_defers_signatures_unless_it_revokes_them(package):
+    image = package.image("v1")
+    package.image(None, COSIGN, subject=image)
+    assert len(bulk(package, kinds=["signature"], dependents="revoke")["deleted"]) == 1
+    signature = package.image(None, COSIGN, subject=image)
+    assert len(bulk(package, kinds=["signature"])["deferred"]) == 1
+    package.put(INDEX, None, manifests=[signature])  # a superseded index of the referrers tag schema
+    assert len(bulk(package, untagged=True)["deleted"]) == 1
+    assert referrers(package, image) == [signature["digest"]]
+    bulk(package, tags=["v1"])
+    assert not served(package, signature["digest"])
+
+
+def test_deferred_signature_is_listed_again_when_its_tag_moves(package):
+    tag = package.image("v1")["digest"].replace(":", "-") + ".sig"
+    first = package.image(tag, COSIGN)
+    package.delete(first)
+    package.image(tag, COSIGN)
+    package.delete(first)
+    assert not served(package, first["digest"])
+
+
+def test_only_the_owner_has_the_setting(package):
+    image, ask = package.image("v1"), package.owner.ask
+    invalid(ask("PUT", f"{package.path}/retention", {"protect_referrers": False}), "protect_referrers", "invalid")
+    invalid(ask("PUT", "user/retention", {"protect_referrers": "no"}), "protect_referrers", "invalid")
+    for value, protects in ((False, False), (None, True)):
+        ok(ask("PUT", "user/retention", {"protect_referrers": value}), 200)
+        assert ask("PUT", "user/retention", {"minimum_age": "5m"}).json().get("protect_referrers") is value
+        assert package.owner.get(f"{package.path}/storage?include=retention")["protect_referrers"] is protects
+        package.delete(package.refer(image))
+        assert bool(referrers(package, image)) is protects
+
+
+def test_buildkit_attestation_is_deleted_with_its_index(package):
+    platform, attestations = package.image(), []
+    for _ in range(3):
+        attestations.append(package.image(None, "application/vnd.in-toto+json", subject=platform,
+                                          artifactType="application/vnd.docker.attestation.manifest.v1+json"))
+        index = package.put(INDEX, "v1", manifests=[platform, attestations[-1]])
+        if len(attestations) == 1:
+            package.delete(index)  # leaves the attestation for `untagged`
+    bulk(package, untagged=True)
+    assert referrers(package, platform) == [attestations[-1]["digest"]]
