@@ -10,10 +10,15 @@ inputs:
   expires-in:
     description: Lifetime of the login in seconds, from 60 to 86400
     default: "3600"
+outputs:
+  token:
+    description: The masked workflow token, for steps that call the REST API. Empty if the registry is read-only
+    value: ${{ steps.login.outputs.token }}
 runs:
   using: composite
   steps:
-    - run: sh "$GITHUB_ACTION_PATH/login.sh"
+    - id: login
+      run: sh "$GITHUB_ACTION_PATH/login.sh"
       shell: sh
       env:
         PACKHOUSE: ${{ inputs.registry }}

@@ -1,5 +1,6 @@
 #!/bin/sh
 # login.sh: exchanges a CI job's OIDC token for a registry token, and logs in with docker, podman or buildah.
+# If the registry is read-only, the OIDC token itself becomes the password, with which the job can only pull.
 # GitHub Actions runs it through action.yml. For GitLab CI, gitlab.yml contains a copy.
 #
 # PACKHOUSE            the registry's host name, such as registry.example.org
@@ -32,12 +33,13 @@ request_github_token() {
 			"$ACTIONS_ID_TOKEN_REQUEST_URL" | json_string value
 }
 
-# post URL FORM: falls back to wget, because the official docker image has no curl
+# post URL FORM: prints the response with its headers. Falls back to wget, because the docker image has no curl.
+# The retries end early, because the OIDC token may expire within five minutes.
 post() {
 	if command -v curl >/dev/null; then
-		printf %s "$2" | curl -sS --retry 5 --max-time 60 --data @- "$1"
+		printf %s "$2" | curl -sSi --retry 5 --retry-max-time 30 --max-time 60 --data @- "$1"
 	else
-		timeout 60 wget -q -O - --post-data "$2" "$1" # wget -T crashes BusyBox 1.35
+		timeout 60 wget -qS -O - --post-data "$2" "$1" 2>&1 # wget -T crashes BusyBox 1.35
 	fi
 }
 
@@ -72,8 +74,19 @@ signed=${PACKHOUSE_JWT-}
 [ -n "$signed" ] || signed=$(request_github_token)
 [ -n "$signed" ] || die "GitHub returned no OIDC token"
 mask_secret "$signed"
-response=$(exchange) || die "$url did not respond, or rejected the job's token"
+response=$(exchange) || true
+status=$(printf '%s\n' "$response" | sed -nE 's|^ *HTTP/[0-9.]+ ([0-9]+).*|\1|p' | sed -n '$p')
 token=$(printf %s "$response" | json_string access_token)
-[ -n "$token" ] || die "$url rejected the job's token: $(printf %s "$response" | json_string error_description)"
-mask_secret "$token"
+if [ -n "$token" ]; then
+	mask_secret "$token"
+	[ -z "${GITHUB_OUTPUT-}" ] || echo "token=$token" >>"$GITHUB_OUTPUT"
+elif [ "$status" = 503 ] || [ "$status" = 403 ]; then # an outage, read-only mode or a second site
+	echo "${GITHUB_ACTIONS:+::warning::}packhouse: $url cannot create a token now (status $status)," \
+		"so this job can only pull, and only until its OIDC token expires"
+	token=$signed
+elif [ -n "$status" ]; then
+	die "$url rejected the job's token: $(printf %s "$response" | json_string message) (status $status)"
+else
+	die "$url did not respond${response:+: $response}"
+fi
 log_in

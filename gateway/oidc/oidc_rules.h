@@ -14,7 +14,7 @@
  * `packages` is read or write.
  *
  * A rule {"match": …, "robot": "ORG+NAME"} instead lets the workload pull as that robot. Such
- * rules apply only at /token, and the others only in the exchange. Pure functions; any thread.
+ * rules apply only at /token, where they precede the others. Pure functions; any thread.
  */
 #pragma once
 

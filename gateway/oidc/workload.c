@@ -11,6 +11,7 @@
 #include "gateway/oidc/issuer_keys.h"
 #include "gateway/oidc/oidc_rules.h"
 #include "gateway/request/worker.h"
+#include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
 /* The claims come first, so that a misconfigured client causes no signature check. */
@@ -69,6 +70,39 @@ int await_workload_verify(struct request *rq, const char *text, struct workload 
 	return rc;
 }
 
+int await_workload_repository(struct request *rq, struct workload *w, struct repository *out,
+			      bool *write)
+{
+	json_t *rules = json_loads(w->issuer.rules, 0, NULL);
+	struct oidc_grant grant;
+	int rc;
+
+	w->why = NULL;
+	if (rules == NULL)
+		return ERR_CORRUPT;
+	arena_own_json(rq->arena, rules);
+	rc = oidc_rules_apply(rq->arena, rules, w->token.claims, &grant);
+	if (rc == ERR_NOT_FOUND) {
+		w->why = "the token's claims match none of the issuer's rules; a site "
+			 "administrator can view and change the rules at admin/issuers";
+		return ERR_DENIED;
+	}
+	if (rc < 0) {
+		w->why =
+			"the matching rule does not produce a valid repository name (OWNER/NAME)";
+		return ERR_NOT_FOUND;
+	}
+	*write = grant.write;
+	rc = await_repository_find(rq->worker->metadb, rq->arena, 0, grant.owner,
+				   grant.repository, out);
+	if (rc == ERR_NOT_FOUND)
+		w->why = arena_printf(rq->arena,
+				      "the matching rule selects the repository %s/%s, which "
+				      "does not exist",
+				      grant.owner, grant.repository);
+	return rc;
+}
+
 /* The text goes into log lines and into a quoted parameter of a header. */
 static const char *printable(struct arena *a, const char *text)
 {
@@ -83,7 +117,9 @@ static const char *printable(struct arena *a, const char *text)
 int await_workload_login(struct request *rq, const char *text, struct workload *out,
 			 struct credential *credential)
 {
+	struct repository repository;
 	json_t *rules, *rule;
+	bool write;
 	size_t i;
 	int rc = await_workload_verify(rq, text, out);
 
@@ -104,9 +140,16 @@ int await_workload_login(struct request *rq, const char *text, struct workload *
 						  .account_id = row_int(rule, "account_id")};
 		return 0;
 	}
-	out->why = arena_printf(rq->arena,
-				"no rule maps %s to a robot; a site administrator can add "
-				"its namespace with `packhouse kubernetes set`",
-				rq->subject);
-	return ERR_NOT_FOUND;
+	rc = await_workload_repository(rq, out, &repository, &write);
+	if (rc == 0)
+		*credential = (struct credential){.form = CREDENTIAL_ID,
+						  .token_id = -repository.id,
+						  .account_id = out->issuer.id};
+	if (rc == ERR_DENIED && json_object_get(out->token.claims, "kubernetes.io") != NULL)
+		out->why =
+			arena_printf(rq->arena,
+				     "no rule maps %s to a robot; a site administrator can add "
+				     "its namespace with `packhouse kubernetes set`",
+				     rq->subject);
+	return rc == ERR_DENIED ? ERR_NOT_FOUND : rc;
 }

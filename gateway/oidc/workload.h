@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/request/request.h"
+#include "metadb/accounts/repositories.h"
 #include "metadb/credentials/issuers.h"
 #include "metadb/registry/lookups.h"
 #include "proto/oidc/jwt.h"
@@ -21,8 +22,16 @@ int await_workload_verify(struct request *rq, const char *text,
 			  struct workload *out) MUST_CHECK;
 
 /*
+ * Applies the issuer's repository rules to a verified token. ERR_DENIED: no rule matches.
+ * ERR_NOT_FOUND: its repository does not exist. w->why is set only in these two cases.
+ */
+int await_workload_repository(struct request *rq, struct workload *w, struct repository *out,
+			      bool *write) MUST_CHECK;
+
+/*
  * await_workload_verify() for a password at /token. It then sets rq->subject, and *credential
- * to the token of the first robot rule that matches. ERR_NOT_FOUND: no rule matches.
+ * to the token of the first robot rule that matches, or else to a read-only token of the
+ * workload's repository (unstored_token() in SQL). ERR_NOT_FOUND: there is neither.
  */
 int await_workload_login(struct request *rq, const char *text, struct workload *out,
 			 struct credential *credential) MUST_CHECK;

@@ -7,7 +7,7 @@
  * Refresh tokens are never given: `offline_token` and `access_type` are ignored.
  *
  * The password can also be a workload's token from a registered issuer. The bearer token then
- * names the hidden token of a robot rule, and expires no later than the workload's token.
+ * has the credential of await_workload_login(), and expires no later than the workload's token.
  */
 #include <jansson.h>
 #include <stdlib.h>
@@ -195,7 +195,7 @@ static int await_issue(struct request *rq, const struct credential *cred,
 		c->expires_at =
 			who.expires_at > c->issued_at ? who.expires_at : c->issued_at + 1;
 	c->credential_id = who.token_id;
-	c->account_id = who.account_id;
+	c->account_id = cred->form == CREDENTIAL_ID ? cred->account_id : who.account_id;
 	k = key_watch_signer(rq->worker->keys, c->issued_at);
 	if (k == NULL)
 		return reply_failure(rq, ERR_UNAVAILABLE, "waiting for the first signing key");
@@ -221,6 +221,10 @@ static int await_issue_to_workload(struct request *rq, const char *password,
 	if (rc == ERR_UNAVAILABLE && !auth_client_reports_only_challenges(rq))
 		return reply_error(rq, UNAVAILABLE, "%s", w.why);
 	rq->login_error = w.why;
+	/* The catalog finds a caller's packages through a stored token. */
+	for (size_t i = 0; cred.token_id < 0 && i < c->grant_count; i++)
+		if (strcmp(c->grants[i].repository, BEARER_CATALOG) == 0)
+			c->grants[i] = c->grants[--c->grant_count];
 	if (rc == 0)
 		c->expires_at =
 			(int64_t)json_number_value(json_object_get(w.token.claims, "exp"));

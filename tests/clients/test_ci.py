@@ -1,5 +1,6 @@
 """The login scripts in deploy/ci for GitHub Actions and GitLab CI, run as a CI runner would run them."""
 
+import contextlib
 import re
 import shutil
 import subprocess
@@ -11,7 +12,8 @@ import yaml
 from harness.cluster import ROOT
 from harness.issuer import Issuer, Key
 from harness.mock import send
-from harness.registry import ok
+from harness.policy import Jobs, Project
+from harness.registry import Registry, ok
 
 SHARES_CLUSTER = True
 
@@ -94,13 +96,16 @@ def job_of_github(folder, forge, *programs, **variables):
                   **variables)
 
 
-def test_github_job_logs_in_and_pushes(production_site, forge, docker, docker_archive, tmp_path):
-    runner = job_of_github(tmp_path, forge, "docker", DOCKER_HOST=docker.socket)
+def test_github_job_logs_in_and_pushes(shared_cluster, production_site, forge, docker, docker_archive, tmp_path):
+    runner = job_of_github(tmp_path, forge, "docker", DOCKER_HOST=docker.socket, GITHUB_OUTPUT=str(tmp_path / "output"))
     status, log = run_action(runner, {"registry": f"https://{production_site.registry}"})
     assert status == 0, log
     # Tokens appear in the log only in GitHub's masking commands.
     assert len(re.findall(r"^::add-mask::(eyJ|ph_)[\w.-]+$", log, flags=re.M)) == 2
     assert not re.search(r"eyJ|ph_|" + forge.SECRET, re.sub("^::add-mask::.*$", "", log, flags=re.M)), log
+    output, token = (tmp_path / "output").read_text().strip().split("=")
+    assert output == "token" and f"::add-mask::{token}\n" in log
+    ok(Registry(shared_cluster.url(), "ci", token).call("GET", "/api/v3/repos/ci-of-acme/app"), 200)
     docker("load", "-i", docker_archive)
     name = f"{production_site.registry}/ci-of-acme/app:github"
     status, log = runner.run(f"docker tag example/image:latest {name}; docker push {name}; docker rmi {name}")
@@ -152,6 +157,24 @@ def test_gitlab_job_logs_in_with_busybox_and_no_curl(production_site, http_site,
     status, log = runner.run("\n".join(template["after_script"]))
     assert status == 0, log
     assert http_site.registry not in (runner.home / ".docker/config.json").read_text()
+
+
+def test_login_falls_back_to_pulls_if_the_registry_is_read_only(start_cluster, tmp_path_factory):
+    cluster = start_cluster(storage=1, gateways=1, workers=1)
+    with contextlib.closing(Jobs(cluster)) as jobs:
+        project = Project(cluster, jobs)
+        ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}))
+        image = f"docker://{cluster.url().partition('://')[2]}/{project.name}:built"
+        for programs in ["sh", "curl", "sed", "tr"], []:
+            runner = Runner(tmp_path_factory.mktemp("job"), "podman", "skopeo", *programs,
+                            PACKHOUSE_JWT=jobs.token(repository=project.repository, access="write"))
+            if not programs:
+                runner.add_busybox()
+            status, log = run_action(runner, {"registry": cluster.url()})
+            assert status == 0 and "can only pull" in log and "eyJ" not in log, log
+            status, log = runner.run(f"skopeo inspect --raw --tls-verify=false {image}")
+            assert status == 0, log
+    cluster.stop()
 
 
 def test_gitlab_template_contains_the_same_script():

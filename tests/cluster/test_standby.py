@@ -13,6 +13,7 @@ import pytest
 from harness.cluster import free_ports, is_alive
 from harness.issuer import admit_pods, pod_session
 from harness.load import Load, Puller, Pusher
+from harness.policy import Jobs, Project
 from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.run import Failed
 from harness.standbys import first_server, pause_replay, wait_for_replay
@@ -152,9 +153,10 @@ def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
     registry, name = user.registry(), f"{user.login}/{how}"
     registry.push_image(name, "v1", [b"layer"])
     pod_token = admit_pods(cluster, user, name)
+    project = Project(cluster, Jobs(cluster))
     load = Load(user, clients=8, largest=64 << 10, kind=Puller)
     wait_for_replay(cluster, standby)
-    with contextlib.ExitStack() as ends:
+    with contextlib.closing(project.jobs), contextlib.ExitStack() as ends:
         with load:
             load.await_more(pulled=8)
             ends.enter_context(outage(cluster, how))
@@ -167,6 +169,8 @@ def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
         registry = user.registry()
         assert registry.pull_image(name, "v1")[1] == [b"layer"]
         assert pod_session(cluster.url(), pod_token, name).pull_image(name, "v1")[1] == [b"layer"]
+        job_token = project.jobs.token(repository=project.repository, access="write")
+        pod_session(cluster.url(), job_token, project.name).pull_image(project.name, "built")
         assert registry.has_blob(name, digest_of(b"layer"))
         assert LAG in ok(registry.call("GET", f"/token?scope=repository:{name}:pull"), 200).headers
         if how != "frozen":

@@ -14,7 +14,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/oidc_job.h"
-#include "gateway/oidc/oidc_rules.h"
 #include "gateway/oidc/workload.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -23,7 +22,6 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/repositories.h"
 #include "proto/base/plain_text.h"
-#include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/settings/value.h"
 
@@ -190,35 +188,14 @@ static int await_verify(struct request *rq, const char *text, struct workload *w
 }
 
 /* The repository that the issuer's rules result in. */
-static int await_target(struct request *rq, const struct jwt *t, const struct issuer *issuer,
-			struct oidc_grant *grant, struct repository *out)
+static int await_target(struct request *rq, struct workload *w, struct repository *out,
+			bool *write)
 {
-	json_t *rules = json_loads(issuer->rules, 0, NULL);
-	int rc;
+	int rc = await_workload_repository(rq, w, out, write);
 
-	if (rules == NULL)
-		return reply_failure(rq, ERR_CORRUPT, "reading the rules of an issuer");
-	arena_own_json(rq->arena, rules);
-	rc = oidc_rules_apply(rq->arena, rules, t->claims, grant);
-	if (rc == ERR_NOT_FOUND)
-		return refuse_oauth(rq, "invalid_request",
-				    "the token's claims match none of the issuer's rules; a "
-				    "site administrator can view and change the rules at "
-				    "admin/issuers");
-	if (rc < 0)
-		return refuse_oauth(
-			rq, "invalid_target",
-			"the matching rule does not produce a valid repository name "
-			"(OWNER/NAME)");
-	rc = await_repository_find(rq->worker->metadb, rq->arena, 0, grant->owner,
-				   grant->repository, out);
-	if (rc == ERR_NOT_FOUND)
-		return refuse_oauth(
-			rq, "invalid_target",
-			arena_printf(rq->arena,
-				     "the matching rule selects the repository %s/%s, which "
-				     "does not exist",
-				     grant->owner, grant->repository));
+	if (w->why != NULL)
+		return refuse_oauth(rq, rc == ERR_DENIED ? "invalid_request" : "invalid_target",
+				    w->why);
 	return rc < 0 ? reply_failure(rq, rc, "looking up the repository") : 0;
 }
 
@@ -278,7 +255,7 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	struct token_new wanted = {.kind = TOKEN_WORKFLOW};
 	char text[TOKEN_TEXT_LEN + 1];
 	struct repository repository;
-	struct oidc_grant grant;
+	bool write = false;
 	struct workload w;
 	int64_t seconds, id;
 	int rc, status;
@@ -287,15 +264,15 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	if (status == 0)
 		status = await_verify(rq, x->subject_token, &w);
 	if (status == 0)
-		status = await_target(rq, &w.token, &w.issuer, &grant, &repository);
+		status = await_target(rq, &w, &repository, &write);
 	if (status == 0)
-		status = read_scope(rq, x->scope, &grant.write);
+		status = read_scope(rq, x->scope, &write);
 	if (status != 0)
 		return status;
 	wanted.account_id = repository.owner.id;
 	wanted.repository_id = repository.id;
 	wanted.issuer_id = w.issuer.id;
-	wanted.scopes = repository_token_scopes(grant.write);
+	wanted.scopes = repository_token_scopes(write);
 	wanted.expires_at = (int64_t)time(NULL) + seconds;
 	wanted.note = note_of(rq->arena, &w.token, &w.issuer);
 	wanted.claims = oidc_job(rq->arena, w.token.claims);
@@ -311,7 +288,7 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 				    rc == TOKEN_TOO_MANY
 					    ? "the repository has too many active tokens"
 					    : "the repository's owner is suspended");
-	return reply_exchanged(rq, text, seconds, grant.write, &repository);
+	return reply_exchanged(rq, text, seconds, write, &repository);
 }
 
 int api_oidc_token(struct request *rq)

@@ -269,6 +269,23 @@ BEGIN
 		THEN :RESTRICTION_SIGN_IN ELSE :RESTRICTION_SSO END;
 END $$;
 
+-- A CI job that logs in with its OIDC token has no row in `token`, because that login must write nothing. In place of
+-- a token and an account, its credential has the negated ID of its repository and the ID of its issuer. This returns
+-- the read-only workflow token that an exchange would have stored.
+CREATE OR REPLACE FUNCTION unstored_token(p_id bigint, p_issuer bigint) RETURNS SETOF token
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
+DECLARE
+	t token;
+BEGIN
+	SELECT p_id, r.owner_id, r.id, :TOKEN_WORKFLOW, :SCOPE_READ_PACKAGES, false, now()
+	INTO t.id, t.account_id, t.repository_id, t.kind, t.scopes, t.limited, t.last_used_at
+	FROM repository r WHERE r.id = -p_id AND is_live(r.deleted_at)
+	AND (SELECT i.enabled FROM issuer i WHERE i.id = p_issuer);
+	IF FOUND THEN
+		RETURN NEXT t;
+	END IF;
+END $$;
+
 CREATE OR REPLACE FUNCTION find_callers(hashes bytea[], token_ids bigint[], account_ids bigint[])
 RETURNS SETOF caller LANGUAGE plpgsql STABLE ROWS 10 AS $$
 #variable_conflict use_column
@@ -288,6 +305,8 @@ BEGIN
 		SELECT * FROM token WHERE token.hash = q.hash
 		UNION ALL
 		SELECT * FROM token WHERE token.id = q.token_id AND token.account_id = q.account_id
+		UNION ALL
+		SELECT * FROM unstored_token(q.token_id, q.account_id) WHERE q.token_id < 0
 		LIMIT 1) t ON true
 	LEFT JOIN LATERAL (SELECT * FROM account
 		WHERE account.id = t.account_id AND is_live(account.deleted_at) LIMIT 1) a ON true
@@ -337,6 +356,11 @@ BEGIN
 			l.repository_id, l.limited, l.elevated_until, l.creator_id,
 			(SELECT site_has_limits(s) FROM sign_in_policy s) AS site_limits INTO t
 		FROM token l WHERE l.id = its_token AND l.account_id = its_account;
+		IF its_token < 0 THEN
+			SELECT l.id, l.account_id, l.kind, l.scopes, l.revoked_at, l.expires_at, l.last_used_at,
+				l.repository_id, l.limited, l.elevated_until, l.creator_id, false AS site_limits INTO t
+			FROM unstored_token(its_token, its_account) l;
+		END IF;
 	ELSE
 		SELECT l.id, l.account_id, l.kind, l.scopes, l.revoked_at, l.expires_at, l.last_used_at,
 			l.repository_id, l.limited, l.elevated_until, l.creator_id,
@@ -672,6 +696,8 @@ BEGIN
 		RETURN EXISTS (SELECT FROM token_sso s WHERE s.token_id = token AND s.organization_id = organization)
 			AND NOT sso_lapsed((SELECT t.account_id FROM token t WHERE t.id = sso_proved.token),
 				organization);
+	ELSIF token < 0 THEN	-- unstored_token()
+		RETURN repository_owner_id(-token) = organization;
 	ELSIF kind IN (:TOKEN_ROBOT, :TOKEN_WORKFLOW, :TOKEN_CODESPACE) THEN
 		RETURN EXISTS (SELECT FROM token t WHERE t.id = sso_proved.token
 			AND token_home(t.account_id, t.repository_id) = organization);
