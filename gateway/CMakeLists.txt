@@ -69,7 +69,7 @@ packhouse_program(packhouse-gateway
 	api/dashboard/dashboard.c
 	api/accounts/membership.c api/accounts/org.c api/accounts/usage.c
 	api/contents/config.c api/contents/contents.c api/contents/file_changes.c api/contents/files.c
-	api/contents/tag_history.c
+	api/contents/tag_history.c api/copy/copy.c
 	api/tokens/group_mapping.c api/delegations/delegation.c api/hooks/hook.c
 	api/packages/access.c api/packages/access_list.c api/packages/deleted_package.c api/packages/download.c
 	api/packages/explain.c api/packages/explain_text.c api/packages/package.c api/packages/package_alias.c

@@ -33,7 +33,7 @@ packhouse_library(packhouse_metadb
 	accounts/delegations.c accounts/group_mappings.c hooks/hooks.c
 	migrate/changes.c migrate/migrate.c migrate/requirements.c migrate/plan.c migrate/session.c migrate/wait.c
 	migrate/old_processes.c migrate/relay.c
-	packages/downloads.c packages/explain.c packages/package_access.c packages/package_detail.c
+	packages/copies.c packages/downloads.c packages/explain.c packages/package_access.c packages/package_detail.c
 	packages/package_list.c packages/package_settings.c packages/tags.c packages/version_deletes.c
 	packages/package_roles.c packages/usage.c packages/versions.c
 	problems/list.c problems/operations.c problems/remedy.c problems/reporter.c problems/streak.c

@@ -1,4 +1,5 @@
-/* The handlers of the registry protocol, and the steps that they share with the cache. */
+/* The handlers of the registry protocol, and the steps that they share with caches and copies.
+ */
 #pragma once
 
 #include "gateway/registry/range.h"
@@ -12,6 +13,7 @@ struct request;
 struct store_bytes;
 struct blob_reader;
 struct manifest_body;
+struct manifest_new;
 
 /* Each of these returns the status of its response. */
 int v2_manifest_reference(struct request *rq, struct reference *out); /* 0: it is valid */
@@ -28,6 +30,13 @@ struct policy_steps {
  * code means that nothing was sent. `cache` is NULL except in a cache. */
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 			   const struct manifest_info *m, const struct policy_steps *cache);
+/* Only the policy checks of that function. 0: the caller may have the manifest. */
+int await_v2_manifest_admit(struct request *rq, const struct reference *ref,
+			    const struct manifest_info *m, const struct policy_steps *cache);
+/* Checks and stores a parsed manifest with the tags in `wanted`, and sets *id if the status is
+ * 201. ERR_PRECONDITION means that nothing was sent. */
+int await_v2_manifest_store(struct request *rq, const struct manifest_body *body,
+			    struct manifest_new *wanted, int64_t *id);
 int v2_tag_reply(struct request *rq, const struct page *page, const struct name_list *tags);
 int v2_referrers_query(struct request *rq, struct referrer_query *out); /* 0: it is valid */
 

@@ -107,18 +107,24 @@ static int await_inspect_first(struct request *rq, const struct manifest_info *m
 	return rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
 }
 
+int await_v2_manifest_admit(struct request *rq, const struct reference *ref,
+			    const struct manifest_info *m, const struct policy_steps *cache)
+{
+	int rc = await_inspect_first(rq, m, cache);
+
+	if (rc == 0)
+		rc = cache != NULL ? cache->await_check(rq, ref, m)
+				   : await_policy_check(rq, ref, m);
+	return rc != 0 ? rc : await_policy_check_name(rq, ref, m);
+}
+
 int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 			   const struct manifest_info *m, const struct policy_steps *cache)
 {
 	bool send = sends_body(rq, &m->digest);
 	struct slice bytes = {"", m->size};
-	int rc = send ? await_inspect_first(rq, m, cache) : 0;
+	int rc = send ? await_v2_manifest_admit(rq, ref, m, cache) : 0;
 
-	if (rc == 0 && send)
-		rc = cache != NULL ? cache->await_check(rq, ref, m)
-				   : await_policy_check(rq, ref, m);
-	if (rc == 0 && send)
-		rc = await_policy_check_name(rq, ref, m);
 	if (rc == 0 && send)
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)
@@ -296,7 +302,7 @@ static void warn(struct request *rq, const struct manifest *m, const struct mani
 }
 
 static int await_record(struct request *rq, const struct manifest_body *body,
-			struct manifest_new *wanted)
+			struct manifest_new *wanted, int64_t *id)
 {
 	const struct manifest *m = &body->parsed;
 	const bool sparse = wanted->sparse;
@@ -349,6 +355,7 @@ static int await_record(struct request *rq, const struct manifest_body *body,
 			       : reply_failure(rq,
 					       rc == ERR_STALE_RIGHTS ? ERR_UNAVAILABLE : rc,
 					       "recording the manifest");
+	*id = put.done.manifest_id;
 	warn(rq, m, &put.done);
 	await_quota_warn(rq);
 	reply_header(rq, "Location", "%s/v2/%s/manifests/%s", request_origin(rq), rq->repo.full,
@@ -358,6 +365,22 @@ static int await_record(struct request *rq, const struct manifest_body *body,
 		reply_header(rq, "OCI-Subject", "%s",
 			     digest_str(rq->arena, &m->subject.digest));
 	return reply(rq, 201);
+}
+
+int await_v2_manifest_store(struct request *rq, const struct manifest_body *body,
+			    struct manifest_new *wanted, int64_t *id)
+{
+	int status = await_quota_check_versions(rq, &body->digest);
+
+	if (status != 0)
+		return status;
+	if (body->parsed.key_fault != NULL)
+		return reply_error(rq, MANIFEST_INVALID, "%s", body->parsed.key_fault);
+	if (body->parse_error < 0)
+		return reply_error(
+			rq, body->parse_error == ERR_LIMIT ? SIZE_INVALID : MANIFEST_INVALID,
+			"%s", body->parsed.complaint);
+	return await_record(rq, body, wanted, id);
 }
 
 /* Reads, hashes and parses the body. 0, or the status of an error answer. */
@@ -393,6 +416,7 @@ int v2_manifest_put(struct request *rq)
 	struct manifest_body body = {0};
 	struct reference ref;
 	struct tags tags = {0};
+	int64_t id;
 	int rc = v2_manifest_reference(rq, &ref);
 
 	if (rc == 0)
@@ -401,19 +425,11 @@ int v2_manifest_put(struct request *rq)
 		rc = precondition_read(rq, &ref, &wanted.precondition);
 	if (rc == 0)
 		rc = await_body(rq, &ref, &body);
-	if (rc == 0)
-		rc = await_quota_check_versions(rq, &body.digest);
 	if (rc != 0)
 		return rc;
-	if (body.parsed.key_fault != NULL)
-		return reply_error(rq, MANIFEST_INVALID, "%s", body.parsed.key_fault);
-	if (body.parse_error < 0)
-		return reply_error(
-			rq, body.parse_error == ERR_LIMIT ? SIZE_INVALID : MANIFEST_INVALID,
-			"%s", body.parsed.complaint);
 	wanted.tags = tags.name;
 	wanted.tags_count = tags.count;
-	rc = await_record(rq, &body, &wanted);
+	rc = await_v2_manifest_store(rq, &body, &wanted, &id);
 	if (rc == ERR_PRECONDITION)
 		return await_precondition_refuse(rq, &ref);
 	for (size_t i = 0; rc == 201 && ref.is_digest && i < tags.count; i++)

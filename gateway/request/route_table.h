@@ -130,6 +130,7 @@
 	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components) \
 	ROUTE(GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom) \
 	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request) \
+	ROUTE(POST,   P "/versions/{package_version_id}/copy", PULL, api_version_copy) \
 	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list) \
 	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history) \
 	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get) \

@@ -196,10 +196,24 @@ static void put_sparse(struct pg_tx *tx, const struct actor *who, const struct m
 	pg_bind_digests(s, children->digest, children->count);
 }
 
+#define NEWEST_EVENT "(SELECT coalesce(max(id), 0) FROM audit WHERE package_id = $7)"
+
+static void put_copied(struct pg_tx *tx, const struct actor *who, const struct manifest_new *m,
+		       const struct digest_set *blobs, const struct digest_set *children,
+		       const struct digest_set *images)
+{
+	struct pg_stmt *s =
+		pg_tx_add(tx, "SELECT p, copy_finish(" ACTOR_SQL ", p, " NEWEST_EVENT
+			      ", $41::jsonb) FROM " UNGUARDED " AS p");
+
+	assert(m->precondition == NULL && m->target.snapshot == NULL);
+	bind_put(s, who, m, blobs, children, images);
+	pg_bind_text(s, m->copy);
+}
+
 /* What follows manifest_push() for a remote: schema/functions/cache_manifests.sql. */
-#define FINISH(remote, blobs)                                                            \
-	"remote_manifest_finish(" remote ", p, (SELECT coalesce(max(id), 0) FROM audit " \
-	"WHERE package_id = $7), " blobs ")"
+#define FINISH(remote, blobs) \
+	"remote_manifest_finish(" remote ", p, " NEWEST_EVENT ", " blobs ")"
 #define FINISH_COMPLETE(remote) "SELECT p, " FINISH(remote, "NULL, NULL, NULL") " FROM "
 #define CACHED(children, remote, blobs)                                   \
 	"SELECT p, index_children(p.manifest_id, p.package_id, " children \
@@ -301,11 +315,13 @@ int await_manifest_put(struct metadb *db, struct arena *a, const struct actor *w
 		put_cached(tx, who, m, &blobs, &children, &images);
 	else if (m->remote_id != 0)
 		put_replicated(tx, who, m, &blobs, &children, &images);
+	else if (m->copy != NULL)
+		put_copied(tx, who, m, &blobs, &children, &images);
 	else if (m->sparse && children.count > 0)
 		put_sparse(tx, who, m, &blobs, &children, &images);
 	else
 		put_whole(tx, who, m, &blobs, &children, &images);
-	if (children.count == 0 && m->remote_id == 0)
+	if (children.count == 0 && m->remote_id == 0 && m->copy == NULL)
 		pg_tx_allow_group(tx, PG_GROUP_MANIFESTS);
 	if (m->precondition == NULL) /* the first attempt could have made it false */
 		pg_tx_allow_repeat(tx);

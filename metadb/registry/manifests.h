@@ -77,6 +77,9 @@ struct manifest_new {
 	size_t descriptors_count;
 	const char *const *descriptors_os; /* for each descriptor, like `os`; NULL: none */
 	const struct manifest_precondition *precondition; /* or NULL */
+	/* For a copy from another package, the JSON for copy_finish() in SQL; otherwise NULL.
+	 */
+	const char *copy;
 };
 
 /* A blob or child whose size differs from what the manifest says. */

@@ -29,8 +29,10 @@ ACTIONS = {
     "grant": (ADMIN, {"write:packages"}),
     "visibility": (ADMIN, {"write:packages"}),
     "link": (ADMIN, {"write:packages"}),
+    "copy from": (READ, {"read:packages"}),
+    "copy to": (WRITE, {"write:packages"}),
 }
-REST = ("grant", "visibility", "link")
+REST = ("grant", "visibility", "link", "copy from")
 # read and triage → read, write and maintain → write, admin → admin
 THROUGH_REPOSITORY = {"read": READ, "triage": READ, "write": WRITE, "maintain": WRITE, "admin": ADMIN}
 
@@ -79,8 +81,9 @@ def holds(credential, scopes):
 
 def decide(action, credential, role, creates, visibility):
     """None: it is allowed. Otherwise how it is refused: 401, "hidden" or "known"."""
-    if not credential.valid:
+    if not credential.valid or (action == "copy from" and credential.header is None):
         return 401
+    action = "pull" if action == "copy from" else action
     needed, scopes = ACTIONS[action]
     signed_in = credential.header is not None
     if credential.outside:
@@ -108,18 +111,22 @@ REQUESTS = {
     "grant": ("PUT", "{api}/access/users/octocat", "application/json", b'{"role":"none"}'),
     "visibility": ("PUT", "{api}/visibility", "application/json", b'{"visibility":"none"}'),
     "link": ("PUT", "{api}/repository", "application/json", b'{}'),
+    "copy from": ("POST", "{api}/versions/1/copy", "application/json", b'{}'),
 }
 # what is answered when it is allowed: {action: (status, code)}
 DONE = {"pull": (200, None), "push": (201, None), "create": (404, "MANIFEST_BLOB_UNKNOWN"),
-        "delete": (404, "MANIFEST_UNKNOWN"), "grant": (422, None), "visibility": (422, None), "link": (422, None)}
+        "delete": (404, "MANIFEST_UNKNOWN"), "grant": (422, None), "visibility": (422, None), "link": (422, None),
+        "copy from": (422, None), "copy to": (201, None)}
 
 
 class Asker:
-    def __init__(self, url):
+    def __init__(self, url, source):
         self.connection = open_connection(url)
+        self.copy_path = "/api/v3/users/{}/packages/container/public-unlinked/versions/{}/copy".format(*source)
 
     def ask(self, action, credential, owner, name, organization):
-        method, path, media, body = REQUESTS[action]
+        method, path, media, body = REQUESTS[action] if action != "copy to" else (
+            "POST", self.copy_path, "application/json", json.dumps({"package": f"{owner}/{name}", "tag": "v1"}))
         api = f"/api/v3/{'orgs' if organization else 'users'}/{owner}/packages/container/{quote(name, safe='')}"
         path = path.format(full=f"{owner}/{name}", owner=owner, api=api)
         headers = {"Authorization": credential.header} if credential.header else {}
@@ -138,6 +145,8 @@ def wanted(action, refusal):
     """Statuses and codes that a refusal may have."""
     if refusal is None:
         return [DONE[action]]
+    if action == "copy to":
+        return [(401 if refusal == 401 else 403, None)]
     if refusal == 401:
         return [(401, None if action in REST else "UNAUTHORIZED")]
     if action not in REST:
@@ -148,9 +157,11 @@ def wanted(action, refusal):
 def run(cluster, cases):
     """cases: (what it is, action, credential, owner, name, organization?, refusal). All that differ, at once."""
     wrong = []
+    [source] = cluster.query("SELECT a.login, m.id FROM account a JOIN package p ON p.namespace_id = a.id JOIN manifest m "
+                             "ON m.package_id = p.id WHERE a.kind = 1 AND p.name = 'public-unlinked' LIMIT 1")
 
     def some(part):
-        asker = Asker(cluster.url(1 + part % 2))
+        asker = Asker(cluster.url(1 + part % 2), source)
         for what, action, credential, owner, name, organization, refusal in cases[part::4]:
             status, code, asked = asker.ask(action, credential, owner, name, organization)
             if (status, code) not in wanted(action, refusal):

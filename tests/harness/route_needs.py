@@ -50,6 +50,7 @@ PACKAGE = {
     "/versions/{package_version_id}/comparison": {"GET": ("read", 422)},
     "/versions/{package_version_id}/file-changes": {"GET": ("read", 422)},
     "/versions/{package_version_id}/scan": {"POST": ("write", 404)},
+    "/versions/{package_version_id}/copy": {"POST": ("read", 422)},  # the target: test_permissions.py
     "/tags": {"GET": ("read", 200)},
     "/tags/{tag}": {"GET": ("read", 404), "PUT": ("write", 422), "DELETE": ("delete", 404)},
     "/tags/{tag}/downloads": {"GET": ("read", 404)},

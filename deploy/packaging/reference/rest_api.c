@@ -23,7 +23,7 @@ static const struct area {
 	{"packages",
 	 "Packages and versions",
 	 {"packages.json", "versions.json", "contents.json"}},
-	{"tags", "Tags", {"tags.json"}},
+	{"tags", "Tags", {"tags.json", "copies.json"}},
 	{"access", "Package access", {"package_access.json"}},
 	{"retention", "Retention rules and holds", {"retention.json", "hold_clusters.json"}},
 	{"trust",

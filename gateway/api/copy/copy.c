@@ -1,0 +1,266 @@
+/*
+ * POST …/versions/ID/copy: copies a version with its children and attachments to another
+ * package, without moving any layer. README.md describes the steps and their invariants.
+ *
+ * The functions return 0, or the status of an error response.
+ */
+#include <string.h>
+
+#include "gateway/api/packages/version.h"
+#include "gateway/api/slots.h"
+#include "gateway/auth/auth.h"
+#include "gateway/registry/handlers.h"
+#include "gateway/registry/manifest_record.h"
+#include "gateway/registry/quota.h"
+#include "gateway/request/immutable_tag.h"
+#include "gateway/request/json.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "gateway/text/json_print.h"
+#include "metadb/packages/copies.h"
+#include "metadb/registry/mounts.h"
+#include "metadb/retention/stored.h"
+#include "proto/json/json_arena.h"
+
+#define WARNINGS_MAX 10
+
+struct copy {
+	struct request *rq; /* its package is the source */
+	struct repository_name target;
+	const char *tag; /* or NULL */
+	json_t *plan;	 /* metadb/packages/copies.h */
+	json_t *warnings;
+	size_t current, count; /* of the plan's manifests */
+	int64_t version_id;    /* of the manifest that was stored last */
+};
+
+static struct api_slots copies = {
+	.what = "copies", .total = 8, .per_caller = 4, .wait_ms = 30000};
+
+static const struct route source_route = {
+	.access = {.need = NEED_PACKAGE, .action = ACTION_PULL}};
+static const struct route target_route = {
+	.access = {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true}};
+
+static struct reference planned(const struct copy *c, const char *list, size_t i)
+{
+	const json_t *text = json_array_get(json_object_get(c->plan, list), i);
+	struct reference ref = {0};
+
+	ref.is_digest = digest_parse(json_string_value(text), json_string_length(text),
+				     &ref.digest) == 0;
+	assert(ref.is_digest);
+	return ref;
+}
+
+static int reply_step_failure(struct request *sub, int rc)
+{
+	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT || rc == ERR_PRECONDITION)
+		return reply_api_error(sub, 409,
+				       "a package changed during the copy, or a layer of the "
+				       "source is lost; try again");
+	return rc < 0 ? reply_failure(sub, rc, "copying a version") : rc;
+}
+
+static int await_plan(struct copy *c, struct request *sub)
+{
+	struct metadb *db = sub->worker->metadb;
+	struct reference version;
+	struct fixed_tag fixed;
+	int rc = await_copy_plan(db, c->rq->arena, c->rq->package_id, api_version_id(c->rq),
+				 sub->package_id, &c->plan);
+
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(sub, 404, "the source has no such version");
+	if (rc < 0)
+		return reply_step_failure(sub, rc);
+	if (row_bool(c->plan, "too_large"))
+		return reply_api_error(
+			sub, 422,
+			"with its attachments, the version has more than %d "
+			"manifests, %d MiB of manifests or %d layers, or is nested "
+			"too deeply; use a client such as `oras cp -r`",
+			COPY_MANIFESTS_MAX, COPY_MANIFEST_MIB_MAX, COPY_BLOBS_MAX);
+	if (*row_text(c->plan, "missing") != '\0')
+		return reply_api_error(sub, 409,
+				       "the source has not stored %s, which is part of the "
+				       "version; %s all platforms and attachments first",
+				       row_text(c->plan, "missing"),
+				       c->rq->remote_id != 0 ? "pull" : "push");
+	c->count = json_array_size(json_object_get(c->plan, "manifests"));
+	version = planned(c, "manifests", c->count - 1);
+	/* The last step decides. This check only avoids storing what cannot be tagged. */
+	if (c->tag != NULL &&
+	    await_immutable_tag_find(db, sub->arena, sub->package_id, &c->tag, 1,
+				     &version.digest, &fixed) == 0 &&
+	    fixed.name != NULL)
+		return await_reject_immutable_tag(sub, &c->tag, 1, &version.digest);
+	return 0;
+}
+
+static int await_check_policy(struct copy *c, struct request *sub)
+{
+	struct reference ref = planned(c, "manifests", c->current);
+	struct manifest_info m;
+	int rc = await_manifest_find(sub->worker->metadb, sub->arena, c->rq->package_id, &ref,
+				     &m);
+
+	sub->caller->scopes = SCOPE_READ_PACKAGES; /* no exemption for pushers applies */
+	if (rc == 0)
+		rc = await_v2_manifest_admit(sub, &ref, &m, NULL);
+	return reply_step_failure(sub, rc);
+}
+
+static int await_mount_blobs(struct copy *c, struct request *sub)
+{
+	struct package_target target = auth_target(sub);
+	struct actor who = auth_actor(sub);
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < json_array_size(json_object_get(c->plan, "blobs"));
+	     i++) {
+		struct reference blob = planned(c, "blobs", i);
+
+		rc = await_blob_mount(sub->worker->metadb, &who, &target, c->rq->package_id,
+				      &blob.digest);
+	}
+	if (rc == ERR_FIXED_TAG) /* the name is reserved */
+		return await_reject_immutable_tag(sub, NULL, 0, NULL);
+	return rc == ERR_DENIED ? await_quota_exceeded(sub, "version")
+				: reply_step_failure(sub, rc);
+}
+
+static int await_store_manifest(struct copy *c, struct request *sub)
+{
+	const bool last = c->current == c->count - 1;
+	struct manifest_new wanted = {.tags = &c->tag, .tags_count = last && c->tag != NULL};
+	struct reference ref = planned(c, "manifests", c->current);
+	struct metadb *db = sub->worker->metadb;
+	struct manifest_body body = {0};
+	struct manifest_info m = {0};
+	json_t *copy =
+		json_pack("{s:s*, s:O*}", "source",
+			  sub->namespace_id == c->rq->namespace_id ? c->rq->repo.full : NULL,
+			  "tags", last ? json_object_get(c->plan, "tags") : NULL);
+	int rc = await_manifest_find(db, sub->arena, c->rq->package_id, &ref, &m);
+
+	arena_own_json(sub->arena, copy);
+	wanted.copy = json_print(sub->arena, copy);
+	assert(wanted.copy != NULL);
+	if (rc == 0)
+		rc = await_manifest_bytes(db, sub->arena, &m, &body.bytes);
+	if (rc == 0)
+		rc = await_manifest_parse(sub->arena, m.media_type, ref.digest.algorithm,
+					  &body);
+	if (rc == 0)
+		rc = await_v2_manifest_store(sub, &body, &wanted, &c->version_id);
+	return rc == 201 ? 0 : reply_step_failure(sub, rc);
+}
+
+/* Keeps the Warning headers of policies in audit mode, of quotas and of faulty manifests. */
+static void collect_warnings(struct copy *c, const struct request *sub)
+{
+	for (unsigned i = 0;
+	     i < sub->answer.count && json_array_size(c->warnings) < WARNINGS_MAX; i++) {
+		const struct reply_field *field = &sub->answer.fields[i];
+		json_t *text;
+
+		if (strcmp(field->name, "Warning") != 0)
+			continue;
+		text = json_loads(strchr(field->value, '"'), JSON_DECODE_ANY, NULL);
+		if (!json_equal(text,
+				json_array_get(c->warnings, json_array_size(c->warnings) - 1)))
+			json_array_append(c->warnings, text);
+		json_decref(text);
+	}
+}
+
+/* Sends the error of a subrequest in the format of the REST API. */
+static int forward_error(struct request *rq, const struct request *sub)
+{
+	int status = sub->answer.status;
+
+	if (sub->answer.none)
+		return reply_failure(rq, -ECANCELED, "copying a version");
+	if (sub->match.route == &target_route &&
+	    sub->permissions.restriction >= RESTRICTION_SSO)
+		return auth_refuse_restricted(rq, sub->permissions.restriction,
+					      sub->repo.namespace);
+	rq->answer.excused = sub->answer.excused;
+	/* After a server error, `why` is meant for the log. */
+	return reply_api_error(
+		rq, status == 400 || status == 413 ? 422 : status, "Cannot copy %s %s: %s",
+		sub->match.route == &target_route ? "to" : "from", sub->repo.full,
+		status >= 500 ? sub->answer.line : sub->answer.why);
+}
+
+/* Runs a step as a registry request of the same caller, with its own memory. */
+static int await_subrequest(struct copy *c, const struct route *route,
+			    int (*await_step)(struct copy *c, struct request *sub))
+{
+	struct arena *a = arena_new();
+	struct request *sub = arena_alloc(a, sizeof(*sub));
+	int status;
+
+	*sub = *c->rq;
+	sub->arena = a;
+	sub->api_kind = API_REGISTRY;
+	sub->match = (struct route_match){.route = route};
+	sub->repo = route == &target_route ? c->target : c->rq->repo;
+	sub->permissions = (struct permissions){0};
+	memset(&sub->answer, 0, sizeof(sub->answer));
+	status = await_request_authorize(sub, &route->access);
+	if (status == 0)
+		status = await_step(c, sub);
+	if (status == 0)
+		collect_warnings(c, sub);
+	else
+		status = forward_error(c->rq, sub);
+	arena_free(a);
+	return status;
+}
+
+static int await_read_target(struct request *rq, struct copy *c)
+{
+	const char *name;
+	json_t *body;
+	int status = await_api_json(rq, &body);
+
+	if (status != 0)
+		return status;
+	name = api_json_text(rq, body, "Copy", "package", true, &status);
+	c->tag = json_string_value(json_object_get(body, "tag"));
+	if (status == 0 && repository_parse(rq->arena, name, strlen(name), &c->target) < 0)
+		return api_json_invalid(rq, "Copy", "package", "invalid");
+	if (status == 0 && c->tag != NULL && !tag_valid(c->tag, strlen(c->tag)))
+		return api_json_invalid(rq, "Copy", "tag", "invalid");
+	return status;
+}
+
+int api_version_copy(struct request *rq)
+{
+	struct copy c = {.rq = rq, .warnings = json_array()};
+	int status = await_read_target(rq, &c);
+
+	arena_own_json(rq->arena, c.warnings);
+	if (status == 0)
+		status = await_api_slot(rq, &copies);
+	if (status == 0)
+		status = await_subrequest(&c, &target_route, await_plan);
+	/* The version comes first, so that a refusal links to its page. */
+	for (c.current = c.count; status == 0 && c.current-- > 0;)
+		status = await_subrequest(&c, &source_route, await_check_policy);
+	if (status == 0)
+		status = await_subrequest(&c, &target_route, await_mount_blobs);
+	for (c.current = 0; status == 0 && c.current < c.count; c.current++)
+		status = await_subrequest(&c, &target_route, await_store_manifest);
+	if (status != 0)
+		return status;
+	return api_json_reply(
+		rq, 201,
+		json_pack("{s:s, s:s?, s:O, s:I, s:O, s:O}", "package", c.target.full, "tag",
+			  c.tag, "digest",
+			  json_array_get(json_object_get(c.plan, "manifests"), c.count - 1),
+			  "version_id", (json_int_t)c.version_id, "kept_tags",
+			  json_object_get(c.plan, "kept_tags"), "warnings", c.warnings));
+}

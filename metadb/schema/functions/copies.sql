@@ -1,0 +1,113 @@
+-- Copies a version to another package. gateway/api/copy stores the blobs and manifests as a push would; this file
+-- finds them, and completes each manifest_push().
+
+-- The tags sha256-HEX.sig, .att and .sbom that name these versions as their subject.
+CREATE OR REPLACE FUNCTION copy_attachment_tags(p_versions bigint[]) RETURNS SETOF tag LANGUAGE sql STABLE AS $$
+	SELECT t.* FROM unnest(p_versions) AS q(id) CROSS JOIN unnest(ARRAY['.sig', '.att', '.sbom']) AS s(suffix)
+	CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
+	CROSS JOIN LATERAL (SELECT * FROM tag l WHERE l.package_id = m.package_id
+		AND l.name = replace(digest_text(m.algorithm, m.digest), ':', '-') || s.suffix LIMIT 1) t
+$$;
+
+-- A version and, recursively, its children and attachments. Children precede their indexes. The version is the last
+-- element, and also occurs earlier if one of its attachments lists it. NULL if the graph is too large.
+CREATE OR REPLACE FUNCTION copy_versions(p_version bigint, p_most integer) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	most_entries CONSTANT integer := 20000;	-- as in index_check_limits()
+	ids bigint[] := '{}';
+	level bigint[] := ARRAY[p_version];
+	depth integer := 0;
+BEGIN
+	WHILE level <> '{}' LOOP
+		ids := level || ids;
+		depth := depth + 1;
+		IF cardinality(ids) > p_most OR depth > 32
+		   OR (SELECT count(*) FROM index_entries(ids, most_entries + 1)) > most_entries THEN
+			RETURN NULL;
+		END IF;
+		level := ARRAY(SELECT index_entries(level, most_entries)
+			UNION SELECT t.manifest_id FROM copy_attachment_tags(level) t
+			UNION (SELECT r.id FROM unnest(level) AS q(id)
+				CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
+				CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = m.package_id
+					AND l.subject_algorithm = m.algorithm AND l.subject_digest = m.digest
+					AND l.deleted_at IS NULL OFFSET 0) r LIMIT p_most + 1)
+			EXCEPT SELECT unnest(ids) ORDER BY 1);
+	END LOOP;
+	level := ids;
+	ids := array_remove(ids, p_version);
+	FOR i IN 1 .. 16 LOOP
+		level := ARRAY(SELECT DISTINCT index_entries(level, most_entries) ORDER BY 1);
+		ids := level || ids;
+	END LOOP;
+	RETURN ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n)) || p_version;
+END $$;
+
+-- What a copy stores in the package p_target (0: a new one), as metadb/packages/copies.h describes it.
+CREATE OR REPLACE FUNCTION copy_plan(p_source bigint, p_version bigint, p_target bigint, p_most_manifests integer,
+	p_most_bytes integer, p_most_blobs integer)
+RETURNS TABLE (too_large boolean, missing text, manifests jsonb, blobs jsonb, tags jsonb, kept_tags jsonb)
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
+DECLARE
+	ids bigint[];
+BEGIN
+	IF (SELECT m.package_id = p_source AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_version) IS NOT TRUE THEN
+		RETURN;
+	END IF;
+	ids := copy_versions(p_version, p_most_manifests);
+	SELECT jsonb_agg(digest_text(m.algorithm, m.digest) ORDER BY q.n), ids IS NULL OR sum(m.size) > p_most_bytes
+	INTO manifests, too_large FROM unnest(ids) WITH ORDINALITY AS q(id, n)
+	CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m;
+	IF too_large THEN
+		RETURN NEXT;
+		RETURN;
+	END IF;
+	ids := ARRAY(SELECT DISTINCT unnest(ids));
+	blobs := to_jsonb(ARRAY(SELECT DISTINCT digest_text(b.algorithm, b.digest) FROM unnest(ids) AS q(id)
+		CROSS JOIN LATERAL (SELECT * FROM manifest_blob l WHERE l.manifest_id = q.id OFFSET 0) b
+		LIMIT p_most_blobs + 1));
+	too_large := jsonb_array_length(blobs) > p_most_blobs;
+	missing := (SELECT digest_text(a.algorithm, a.digest) FROM unnest(ids) AS q(id) CROSS JOIN LATERAL (
+		SELECT l.algorithm, l.digest FROM manifest_absent l WHERE l.manifest_id = q.id UNION ALL
+		SELECT l.algorithm, l.digest FROM manifest_missing_blob l WHERE l.manifest_id = q.id LIMIT 1) a LIMIT 1);
+	-- cosign keeps all signatures of a digest in one manifest. Moving its tag must not drop any from the target.
+	SELECT jsonb_agg(to_jsonb(t) ORDER BY t.name) FILTER (WHERE t.moves),
+		coalesce(jsonb_agg(t.name ORDER BY t.name) FILTER (WHERE NOT t.moves), '[]')
+	INTO tags, kept_tags FROM (
+		SELECT g.name, m.algorithm, m.digest, coalesce(digest_text(o.algorithm, o.digest), '') AS base,
+			(o.id IS NULL OR o.digest = m.digest OR o.size <= 2 * m.size AND NOT EXISTS (
+				SELECT jsonb_path_query(manifest_json(o.bytes), '$.layers[*]')
+				EXCEPT SELECT jsonb_path_query(manifest_json(m.bytes), '$.layers[*]'))) AS moves
+		FROM copy_attachment_tags(ids) g
+		CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = g.manifest_id LIMIT 1) m
+		LEFT JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = (SELECT k.manifest_id FROM tag k
+			WHERE k.package_id = p_target AND k.name = g.name) LIMIT 1) o ON true OFFSET 0) t;
+	RETURN NEXT;
+END $$;
+
+-- Completes a manifest_push() by a copy: sets the tags of copy_plan() in p_copy.tags, and marks the audit events, so
+-- that push_origin() ignores them. The events name p_copy.source, if it is given. p_mark: the package's newest audit
+-- ID before the push. Raises PH412 if one of the tags or their versions has changed since the plan.
+CREATE OR REPLACE FUNCTION copy_finish(who actor, p_pushed manifest_pushed, p_mark bigint, p_copy jsonb)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	t record;
+BEGIN
+	IF p_pushed.status <> 0 THEN
+		RETURN;
+	END IF;
+	FOR t IN SELECT * FROM jsonb_to_recordset(nullif(p_copy -> 'tags', 'null'))
+		AS x(name text, algorithm smallint, digest bytea, base text)
+	LOOP
+		-- A concurrent copy, or an earlier attempt of this statement, may have set it.
+		CONTINUE WHEN t.digest = (SELECT m.digest FROM manifest m WHERE m.id = (SELECT g.manifest_id FROM tag g
+			WHERE g.package_id = p_pushed.package_id AND g.name = t.name));
+		IF (tag_replace(who, p_pushed.package_id, t.name, NULL, t.algorithm, t.digest, NULL,
+			:ROLE_NONE::smallint, t.base)).status <> 0 THEN
+			RAISE EXCEPTION 'the version of the tag % was deleted', t.name USING ERRCODE = 'PH412';
+		END IF;
+	END LOOP;
+	UPDATE audit SET detail = detail || '{"copied": true}' || (p_copy - 'tags')
+	WHERE package_id = p_pushed.package_id AND id > p_mark AND action = 'manifest.push'
+	AND xmin = pg_current_xact_id()::xid;
+END $$;
