@@ -125,10 +125,10 @@ int await_package_summaries(struct metadb *db, struct arena *a,
 		ids[i] = page->package[i].package.id;
 	return await_db_objects(
 		db, a,
-		DB_READ("SELECT * FROM package_figures(ROW($1, $2, $3, $4, 7, NULL, NULL, "
-			"NULL, NULL)::package_query, $5, $6)",
+		DB_READ("SELECT * FROM package_list_summaries(ROW($1, $2, $3, $4, 7, NULL, "
+			"NULL, NULL, NULL)::package_query, $5, $6, $7 * interval '1 ms')",
 			who->person, db_id(who->token), who->whole, db_id(q->namespace_id),
-			q->public_reports, db_int8s(ids, page->count)),
+			q->public_reports, db_int8s(ids, page->count), q->stale_ms),
 		rows);
 }
 

@@ -45,9 +45,10 @@ struct package_query {
 	int64_t since;	       /* changed then or later, Unix seconds */
 	/* each of its words is the beginning of a word in the name or description */
 	const char *text;
-	const char *sort;    /* size, pulls, updated or severity; see ranking_step() */
+	const char *sort;    /* see ranking_step() */
 	bool summary;	     /* the caller wants await_package_summaries() too */
 	bool public_reports; /* the setting gateway.public_reports */
+	int64_t stale_ms;    /* gateway.scan_stale */
 };
 
 /* A position in a list: after this package. id 0: at the start; as an answer, there is no next

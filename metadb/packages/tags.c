@@ -109,12 +109,6 @@ int await_tag_query(struct metadb *db, struct arena *a, const struct tag_query *
 		read_page, &(struct tag_page){a, out, at});
 }
 
-/* Is one of the package's 20 newest artifacts (variety 3) a Helm chart? */
-#define HAS_CHARTS_SQL                                                                         \
-	"EXISTS (SELECT FROM walk_versions($1, false, 1 << 3, 9223372036854775807, 20) w(id) " \
-	"WHERE (SELECT m.artifact_type FROM manifest m WHERE m.id = w.id) "                    \
-	"= 'application/vnd.cncf.helm.config.v1+json')"
-
 static void read_key(void *out, struct pg_rows *r, int row)
 {
 	*(struct tag_key *)out =
@@ -126,12 +120,13 @@ static void read_key(void *out, struct pg_rows *r, int row)
 int await_tag_keys(struct metadb *db, struct arena *a, int64_t package_id, int64_t most,
 		   bool downloads, struct tag_key **out, size_t *count)
 {
-	const struct db_query *names = DB_READ("SELECT n, 0::bigint, 0::bigint, " HAS_CHARTS_SQL
-					       " FROM list_tags($1, '', $2) n",
-					       package_id, most);
+	const struct db_query *names =
+		DB_READ("SELECT n, 0::bigint, 0::bigint, (SELECT package_has_charts($1))"
+			" FROM list_tags($1, '', $2) n",
+			package_id, most);
 	const struct db_query *pulled = DB_READ(
 		"SELECT t.name, d.downloads, "
-		"extract(epoch FROM d.last_at)::bigint, " HAS_CHARTS_SQL
+		"extract(epoch FROM d.last_at)::bigint, (SELECT package_has_charts($1))"
 		" FROM (SELECT name, manifest_id FROM tag WHERE package_id = $1 ORDER BY name "
 		"LIMIT $2) t LEFT JOIN LATERAL (SELECT * FROM download_version v WHERE "
 		"v.manifest_id = t.manifest_id LIMIT 1) d ON true",

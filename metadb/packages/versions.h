@@ -88,14 +88,6 @@ int await_version_list(struct metadb *db, struct arena *a, const struct version_
 		       const struct list_part *part, struct version_list *out,
 		       int64_t *total) MUST_CHECK;
 /*
- * The same by downloads, the most or the last ones first unless `reversed`. ERR_LIMIT: the
- * filter fits more than VERSION_COUNT_EXACT versions, which are too many to be sorted.
- */
-enum version_sort { VERSIONS_BY_AGE, VERSIONS_BY_DOWNLOADS, VERSIONS_BY_LAST_DOWNLOAD };
-int await_version_sorted(struct metadb *db, struct arena *a, const struct version_filter *f,
-			 enum version_sort sort, bool reversed, const struct list_part *part,
-			 struct version_list *out, int64_t *total) MUST_CHECK;
-/*
  * At most `most` versions with an id less than `before` (0: from the newest on). *next:
  * `before` of the next page, 0: there is none. At most VERSION_SCAN_MAX versions are examined:
  * with a filter a page may be short or empty although more follow.

@@ -354,7 +354,7 @@ def test_references_aliases_and_jq(cluster, packhouse, owner):
         assert packhouse.attempt("whoami", "--jq", builtin).returncode in (0, 1)
     assert "no command" not in packhouse.error("token", "rm", "999999999")
     assert packhouse.error("package", "list", "--sort", "sise") == (
-        "packhouse: --sort must be size, pulls, severity or updated (422)\n")
+        "packhouse: --sort must be size, pulls, severity, tag_severity, updated or name (422)\n")
     message = packhouse.error("tag", "set", f"{package}:made", "latest", "--jq", '"refused" | halt_error')
     assert "--jq: refused" in message and "remain" in message and "made" in tags_of(packhouse, package)
     assert packhouse("api", "user", "--jq", "1, halt") == "1\n"

@@ -11,7 +11,7 @@ from harness.reports import Organization
 from harness.run import wait_for
 from harness.signing import attach
 
-SORTS = ("size", "pulls", "severity", "updated")
+SORTS = ("size", "pulls", "severity", "tag_severity", "updated", "name")
 
 
 def settle(cluster):
@@ -63,7 +63,8 @@ def test_lists_are_sorted_filtered_and_summarized(org):
         assert sorted_names(org.owner, org, "size", nothing) == []
     [summary] = (one["summary"] for one in org.owner.get(f"packages?owner={org.login}&q=new&include=summary"))
     assert summary == {"size": org.owner.get(f"{org.package('new')}/storage")["size"], "recent_pulls": 40,
-                       "tags": ["v1"], "vulnerabilities": None}
+                       "tags": ["v1"], "vulnerabilities": None, "truncated": False, "trust": None,
+                       "version_id": org.owner.get(f"{org.package('new')}/tags/v1")["version_id"]}
     invalid(org.owner.ask("GET", "packages?sort=largest"), "sort", "invalid")
     foreign = base64.urlsafe_b64encode(b"1:7:word").decode().rstrip("=")
     assert len(org.owner.get(f"packages?owner={org.login}&sort=size&after={foreign}")) == 4

@@ -191,9 +191,7 @@ def test_tags_and_versions_in_the_order_of_pulls(cluster):
                          " AND package_id = %s RETURNING 1", person.get(what)["id"])
     assert both("sort=last_downloaded") == ["once", "often", "never"]
     assert walk(person, f"{what}/versions?sort=downloads&kind=index") == []
-    invalid(person.ask("GET", f"{what}/versions?sort=size"), "sort", "invalid")
-    invalid(person.ask("GET", f"{what}/versions?sort=downloads&after="), "after", "invalid")
-    invalid(person.ask("GET", f"{what}/versions?direction=asc"), "direction", "invalid")
+    invalid(person.ask("GET", f"{what}/versions?sort=largest"), "sort", "invalid")
 
 
 def test_what_is_popular_stays_unless_an_owner_insists(cluster, person):

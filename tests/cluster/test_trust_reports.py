@@ -45,7 +45,7 @@ def test_without_a_scanner_nothing_looks_clean(cluster):
                  "pending": False, "components": None, "partial": False, "distributions": [],
                  "unmatched_packages": None, "unreadable_files": None, "unreadable_paths": [], "missing_platforms": []},
         "vulnerabilities": None, "signed_by": [], "verifying": False, "origin": None, "running": [], "attachments": [],
-        "policy": {"state": "none", "violations": []}}
+        "distinct_vulnerabilities": None, "policy": {"state": "none", "violations": []}}
     for report in ("vulnerabilities", "components", "sbom"):
         refused(org.owner.ask("GET", f"{version}/{report}"), 409, "no scanner is registered")
     assert org.owner.get(f"{org.path}/inventory?component=bash") == {
@@ -262,8 +262,8 @@ def test_lists_include_the_summary_on_request(org):
     image = org.push("app", "old", [LOG4J, ZLIB])
     package = org.package("app")
     done = {"scan": "done", "stale": False, "partial": False, "empty": False, "vulnerabilities": COUNTS,
-            "signed_by": [], "policy": "none"}
-    waiting = {**done, "scan": "waiting", "vulnerabilities": None}
+            "distinct_vulnerabilities": COUNTS, "signed_by": [], "policy": "none"}
+    waiting = {**done, "scan": "waiting", "vulnerabilities": None, "distinct_vulnerabilities": None}
     for query, expected in (("versions?", [done, waiting]), ("versions?after=&", [done, waiting]),
                             ("versions?tag=old&", [done]), ("tags?", [waiting, done]), ("tags?q=old&", [done])):
         assert [one["trust"] for one in org.owner.get(f"{package}/{query}include=trust")] == expected, query

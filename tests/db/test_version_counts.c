@@ -6,7 +6,7 @@
 #include "metadb/core/pg_tx.h"
 #include "metadb/packages/package_detail.h"
 #include "metadb/packages/version_deletes.h"
-#include "metadb/packages/versions.h"
+#include "metadb/packages/version_sort.h"
 #include "tests/db/harness.h"
 
 #define LARGE 5000
@@ -199,28 +199,21 @@ H_TEST(what_has_become_small_is_forgotten)
 	assert_int_equal(await_versions(large), 99);
 }
 
-static int await_by_pulls(int64_t package, enum version_tagged tagged, int64_t *total)
+H_TEST(sorting_covers_all_slices)
 {
-	struct version_filter f = {.package_id = package, .tagged = tagged};
+	struct version_filter f = {.package_id = await_package("sorted", 3000)};
+	struct version_sort oldest = {.by = "created", .ascending = true};
 	struct arena *a = arena_new();
-	struct version_list found;
-	int rc = await_version_sorted(h_db, a, &f, VERSIONS_BY_DOWNLOADS, false,
-				      &(struct list_part){0, 30}, &found, total);
+	struct version_key *keys;
 
-	arena_free(a);
-	return rc;
-}
+	for (f.tagged = TAGGED_ANY; f.tagged <= TAGGED_NO; f.tagged++) {
+		int count = await_versions_sort(h_db, a, &f, &oldest, &keys);
 
-H_TEST(as_many_versions_as_promised_are_ordered_by_pulls)
-{
-	int64_t total, most = await_package("most", VERSION_COUNT_EXACT);
-	int64_t more = await_package("more", VERSION_COUNT_EXACT + 1);
-
-	for (enum version_tagged t = TAGGED_ANY; t <= TAGGED_NO; t++) {
-		assert_int_equal(await_by_pulls(most, t, &total), 0);
-		assert_int_equal(total, t == TAGGED_YES ? 0 : VERSION_COUNT_EXACT);
-		assert_int_equal(await_by_pulls(more, t, &total), ERR_LIMIT);
+		assert_int_equal(count, f.tagged == TAGGED_YES ? 0 : 3000);
+		for (int i = 1; i < count; i++)
+			assert_true(keys[i - 1].id < keys[i].id);
 	}
+	arena_free(a);
 }
 
 int main(void)
@@ -232,7 +225,7 @@ int main(void)
 		cmocka_unit_test(what_comes_back_is_counted),
 		cmocka_unit_test(who_deletes_is_not_waited_for),
 		cmocka_unit_test(what_has_become_small_is_forgotten),
-		cmocka_unit_test(as_many_versions_as_promised_are_ordered_by_pulls),
+		cmocka_unit_test(sorting_covers_all_slices),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

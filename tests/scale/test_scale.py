@@ -86,9 +86,9 @@ def test_only_the_listed_statements_grow(probes):
 def test_requests_have_the_same_result_at_both_sizes(probes):
     small, large = probes
     assert [request for request, status in large.statuses.items() if status >= 500] == []
-    # The API refuses to sort more than 10,000 versions by downloads.
+    # The API refuses to sort more than 100,000 versions.
     assert [request for request, status in large.statuses.items()
-            if status != small.statuses[request] and not re.search(r"/versions.*sort=\w*download", request)] == []
+            if status != small.statuses[request] and not re.search(r"/versions.*(sort=|=asc)", request)] == []
 
 
 def test_routes_and_jobs_are_covered(probes):

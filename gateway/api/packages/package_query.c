@@ -69,7 +69,8 @@ static int read_since(struct request *rq, struct package_query *q)
 
 static int read_sort(struct request *rq, struct package_query *q)
 {
-	static const char *const sorts[] = {"size", "pulls", "severity", "updated"};
+	static const char *const sorts[] = {"size",	    "pulls",   "severity",
+					    "tag_severity", "updated", "name"};
 
 	q->sort = request_query(rq, "sort");
 	if (q->sort == NULL)
@@ -88,6 +89,7 @@ static int read_include(struct request *rq, struct package_query *q)
 
 	q->summary = wanted != 0;
 	q->public_reports = rq->worker->set->gateway_public_reports;
+	q->stale_ms = rq->worker->set->gateway_scan_stale;
 	return status;
 }
 

@@ -1,7 +1,8 @@
 /*
- * GET …/versions: the versions of a package, newest first, filtered by what they are, or the
+ * GET …/versions: the versions of a package, sorted, and filtered by what they are, or the
  * one that a tag or a digest names.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "gateway/api/packages/package.h"
@@ -10,12 +11,14 @@
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
+#include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/packages/version_sort.h"
 #include "metadb/registry/referrers.h"
 #include "metadb/trust/signers.h"
 #include "proto/compute/compute.h"
@@ -25,6 +28,10 @@
 /* A page of what is about a version ends where the manifests reach this size together: their
  * annotations are read as well. */
 #define ABOUT_BYTES ((size_t)2 * 1024 * 1024)
+
+/* Each page of a sorted list reads all versions of the package. */
+static struct api_slots sorted_lists = {
+	.what = "sorted version lists", .total = 4, .per_caller = 2, .wait_ms = 10000};
 
 static int invalid(struct request *rq, const char *field)
 {
@@ -204,56 +211,96 @@ static int await_numbered(struct request *rq, const struct version_filter *f,
 						.total = total});
 }
 
-/* sort=created, the default, or by which downloads. */
-static int read_sort(struct request *rq, enum version_sort *out, bool *reversed)
+/*
+ * Leaves out versions that are deleted and stay as long as an index needs them: only admins see
+ * who deleted them, and what tags they had.
+ */
+static void leave_out_deleted(struct version_list *found)
 {
-	static const char *const sorts[] = {"created", "downloads", "last_downloaded"};
-	const char *sort = request_query(rq, "sort");
-	const char *direction = request_query(rq, "direction");
-	int i = 0;
+	size_t kept = 0;
 
-	while (sort != NULL && i < 3 && strcmp(sort, sorts[i]) != 0)
-		i++;
-	if (i == 3)
-		return invalid(rq, "sort");
-	*out = (enum version_sort)i;
-	*reversed = direction != NULL && strcmp(direction, "asc") == 0;
-	if (direction != NULL && !*reversed && strcmp(direction, "desc") != 0)
-		return invalid(rq, "direction");
-	if (*reversed && *out == VERSIONS_BY_AGE)
-		return api_json_wrong(
-			rq, "PackageVersion", "direction",
-			"must be desc for a list that is always sorted newest first");
-	if (*out != VERSIONS_BY_AGE && api_after_wanted(rq))
-		return api_json_wrong(rq, "PackageVersion", "after",
-				      "cannot be used with this sort order; use page instead");
-	return 0;
+	for (size_t i = 0; i < found->count; i++)
+		if (found->version[i].deleted_at == 0)
+			found->version[kept++] = found->version[i];
+	found->count = kept;
 }
 
-static int await_sorted(struct request *rq, const struct version_filter *f,
-			enum version_sort sort, bool reversed,
-			const struct package_detail *package)
+static int read_sort(struct request *rq, struct version_sort *out)
 {
-	struct version_list found;
-	struct api_page page;
-	int64_t total = 0;
-	int rc, status = api_page_read(rq, &page);
+	static const char *const sorts[] = {"created", "downloads", "last_downloaded",
+					    "version", "size",	    "severity"};
+	const char *sort = request_query(rq, "sort");
+	const char *direction = request_query(rq, "direction");
+
+	out->by = sort != NULL ? sort : sorts[0];
+	out->ascending = direction != NULL && strcmp(direction, "asc") == 0;
+	if (direction != NULL && !out->ascending && strcmp(direction, "desc") != 0)
+		return invalid(rq, "direction");
+	for (size_t i = 0; i < sizeof(sorts) / sizeof(sorts[0]); i++)
+		if (strcmp(out->by, sorts[i]) == 0)
+			return 0;
+	return invalid(rq, "sort");
+}
+
+/* The cursor's word is FIGURE:TAG, so it stays valid when its version is deleted. */
+static int read_sort_cursor(struct request *rq, struct api_page *page, struct version_key *out)
+{
+	struct api_after after;
+	char *end;
+	int status = api_after_read(rq, &after);
 
 	if (status != 0)
 		return status;
-	rc = await_version_sorted(rq->worker->metadb, rq->arena, f, sort, reversed,
-				  &(struct list_part){page.offset, page.size}, &found, &total);
+	*page = (struct api_page){.size = after.size};
+	out->id = after.cursor.id;
+	out->figure = strtoll(after.cursor.word, &end, 10);
+	out->tag = end + (*end == ':');
+	return out->id == 0 || *end == ':' ? 0 : invalid(rq, "after");
+}
+
+static int await_sorted(struct request *rq, const struct version_filter *f,
+			struct version_sort *sort, const struct package_detail *package)
+{
+	struct version_list found;
+	struct page_job job = {.rq = rq, .found = &found, .package = package};
+	struct version_key *keys;
+	struct api_page page;
+	int64_t ids[API_PAGE_MAX], count = 0;
+	int rc, status = api_after_wanted(rq) ? read_sort_cursor(rq, &page, &sort->after)
+					      : api_page_read(rq, &page);
+
+	if (status == 0 && strcmp(sort->by, "severity") == 0)
+		status = await_api_reports_require(rq);
+	if (status == 0)
+		status = await_api_slot(rq, &sorted_lists);
+	if (status != 0)
+		return status;
+	job.total = rc = await_versions_sort(rq->worker->metadb, rq->arena, f, sort, &keys);
 	if (rc == ERR_LIMIT)
-		return api_json_wrong(rq, "PackageVersion", "sort",
-				      "must be \"created\" for a list of more than %d versions",
-				      VERSION_COUNT_EXACT);
+		return api_json_wrong(
+			rq, "PackageVersion", "sort",
+			"must be \"created\" for a list of more than %d versions, "
+			"and direction must be \"desc\"",
+			VERSION_SORT_MAX);
+	for (; count < page.size && page.offset + count < job.total; count++)
+		ids[count] = keys[page.offset + count].id;
+	if (rc >= 0)
+		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, (size_t)count,
+					     VERSION_TEXTS_MAX, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "sorting versions");
-	return await_page_job((struct page_job){.rq = rq,
-						.found = &found,
-						.package = package,
-						.number = &page,
-						.total = total});
+	if (!f->deleted)
+		leave_out_deleted(&found);
+	if (!api_after_wanted(rq)) {
+		job.number = &page;
+	} else if (count < job.total) {
+		const struct version_key *last = &keys[count - 1];
+
+		job.next.id = last->id;
+		job.next.word =
+			arena_printf(rq->arena, "%lld:%s", (long long)last->figure, last->tag);
+	}
+	return await_page_job(job);
 }
 
 static int await_after(struct request *rq, const struct version_filter *f,
@@ -341,20 +388,6 @@ static int await_below(struct request *rq, const struct digest *d,
 	return 0;
 }
 
-/*
- * Leaves out versions that are deleted and stay as long as an index needs them: only admins see
- * who deleted them, and what tags they had.
- */
-static void leave_out_deleted(struct version_list *found)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < found->count; i++)
-		if (found->version[i].deleted_at == 0)
-			found->version[kept++] = found->version[i];
-	found->count = kept;
-}
-
 int await_api_attached(struct request *rq, const struct version *v,
 		       const struct package_detail *package, json_t **out)
 {
@@ -405,8 +438,7 @@ int api_version_list(struct request *rq)
 {
 	struct version_filter f = {.package_id = rq->package_id};
 	struct package_detail package;
-	enum version_sort sort = VERSIONS_BY_AGE;
-	bool reversed = false;
+	struct version_sort sort = {0};
 	const char *part = NULL;
 	int status = read_state(rq, &f.deleted);
 
@@ -416,7 +448,7 @@ int api_version_list(struct request *rq)
 	if (status == 0)
 		status = read_tagged(rq, f.deleted, &f.tagged);
 	if (status == 0)
-		status = read_sort(rq, &sort, &reversed);
+		status = read_sort(rq, &sort);
 	if (status == 0)
 		status = await_api_package(rq, &package);
 	if (status == 0)
@@ -430,8 +462,8 @@ int api_version_list(struct request *rq)
 		return await_related(rq, &package);
 	if (part != NULL)
 		return await_search(rq, part, &package);
-	if (sort != VERSIONS_BY_AGE)
-		return await_sorted(rq, &f, sort, reversed, &package);
+	if (sort.ascending || strcmp(sort.by, "created") != 0)
+		return await_sorted(rq, &f, &sort, &package);
 	return api_after_wanted(rq) ? await_after(rq, &f, &package)
 				    : await_numbered(rq, &f, &package);
 }

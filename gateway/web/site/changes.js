@@ -3,7 +3,7 @@ import {api, badge, el, fill, loadInto, notice, progressBar, size, t, table} fro
 import {tile} from "./chart.js";
 import {affectedLink, vulnerabilityCell} from "./findings.js";
 import {readLines} from "./layer.js";
-import {severityBadge, severityBar} from "./trust_marks.js";
+import {severityBadge, severityBar, severityNames, severityText} from "./trust_marks.js";
 
 /** @typedef {"added" | "removed" | "changed" | "same"} Change */
 /** @typedef {Required<Api.FileChangeLine>} FileLine */
@@ -11,6 +11,9 @@ import {severityBadge, severityBar} from "./trust_marks.js";
 const FIRST_ROWS = 15;
 const MORE_ROWS = 500;
 const AUTOMATIC_BYTES = 300e6; // larger images are read only on request
+
+/** The API cuts these lists at 20 entries. @param {string[]} list */
+const enumeration = list => (list.length < 20 ? list : [...list, "…"]).join(", ");
 
 /** @param {string} title @param {any} content @param {string} [id] */
 export function section(title, content, id) {
@@ -62,9 +65,14 @@ export function boundedTable(headings, items, row, total = items.length) {
 function verdictNotice({verdict, gaps, policy, vulnerabilities}, names) {
 	const tone = /** @type {const} */ ({better: "good", same: "", mixed: "warning", worse: "danger", incomplete: "warning", unknown: ""})[verdict];
 	const reasons = gaps.map(({side, code, platforms}) => el("li", null, el("bdi", null, names[side]), texts.gaps[code], platforms.join(", ")));
+	const [fixed, introduced] = [vulnerabilities?.fixed, vulnerabilities?.introduced].map(one => /** @type {Record<string, number>} */ (one?.counts ?? {}));
+	// A mixed result takes its color from the highest severity that has changed.
+	const worst = Object.keys(severityNames).find(severity => fixed[severity] + introduced[severity] > 0) ?? "";
+	const improves = verdict === "mixed" && gaps.length + introduced[worst] + introduced.unknown === 0;
+	const described = (/** @type {"fixed" | "introduced"} */ key) => texts.described(vulnerabilities?.[key].total ?? 0, severityText({fixed, introduced}[key]));
 	const made = notice(
-		policy === "refused" ? "danger" : tone,
-		el("strong", null, texts.verdict(verdict, names.head, vulnerabilities?.fixed.total ?? 0, vulnerabilities?.introduced.total ?? 0)),
+		policy === "refused" ? "danger" : improves ? "good" : tone,
+		el("strong", null, texts.verdict(verdict, names.head, described("fixed"), described("introduced"))),
 		policy === "refused" && el("p", null, texts.refused(names.head)),
 		reasons.length > 0 && [el("p", null, texts.notCompared), el("ul", {class: "violations"}, reasons)],
 	);
@@ -80,7 +88,8 @@ export async function scanChanges(path, base, names) {
 	/** @type {Api.VersionComparison} */
 	const comparison = (await api(`${path}/comparison?base=${base}`)).data;
 	const {vulnerabilities, components, gaps, images} = comparison;
-	if (!vulnerabilities || !components) return verdictNotice(comparison, names);
+	const verdict = verdictNotice(comparison, names);
+	if (!vulnerabilities || !components) return {verdict};
 	/** @type {Record<string, string>} */
 	const titles = {...texts.kinds, ...(gaps.length > 0 && {fixed: texts.notReported})};
 	const only = (/** @type {string[]} */ platforms) =>
@@ -91,7 +100,7 @@ export async function scanChanges(path, base, names) {
 			null,
 			el("td", null, severityBadge(one.severity)),
 			vulnerabilityCell(one),
-			el("td", {class: "wraps"}, el("bdi", null, one.components.join(", ")), only(one.platforms)),
+			el("td", {class: "wraps"}, el("bdi", null, enumeration(one.components)), only(one.platforms)),
 			el("td", {class: "links"}, affectedLink(one.id)),
 		);
 	const componentRow = (/** @type {(typeof components.items)[0]} */ one) =>
@@ -100,26 +109,20 @@ export async function scanChanges(path, base, names) {
 			null,
 			changeCell(one.change),
 			el("td", {class: "wraps"}, el("bdi", {class: "name"}, one.name), only(one.platforms)),
-			el("td", {class: "wraps"}, el("code", null, [one.before, one.after].filter(list => list.length > 0).map(list => list.join(", ")).join(" → "))),
+			el("td", {class: "wraps"}, el("code", null, [one.before, one.after].filter(list => list.length > 0).map(enumeration).join(" → "))),
 			el("td", {class: "quiet minor"}, el("bdi", null, one.type)),
 		);
 	const kinds = /** @type {const} */ (["introduced", "fixed", "remaining"]).map(key => ({key, ...vulnerabilities[key]}));
 	const findingTable = (/** @type {(typeof kinds)[0]} */ {items, total}) =>
 		boundedTable([texts.severity, texts.vulnerability, texts.component, ""], items, findingRow, total);
-	return [
-		verdictNotice(comparison, names),
-		el(
-			"div",
-			{class: "tiles"},
-			kinds.map(({key, total, counts}) =>
-				tile(titles[key], count(total), total > 0 ? `#${key}` : null, el("div", null, severityBar(/** @type {Record<string, number>} */ (counts)))),
-			),
-			tile(texts.components, count(components.total), "#components", el("a", {href: "#files"}, texts.toFiles)),
-		),
-		kinds.slice(0, 2).map(kind => kind.total > 0 && section(titles[kind.key], findingTable(kind), kind.key)),
-		section(texts.components, boundedTable([texts.change, texts.component, texts.version, [t.type, "minor"]], components.items, componentRow, components.total), "components"),
-		kinds[2].total > 0 && section(titles.remaining, findingTable(kinds[2]), "remaining"),
-	];
+	const tiles = kinds.map(({key, total, counts}) =>
+		tile(titles[key], count(total), total > 0 ? `#${key}` : null, el("div", null, severityBar(/** @type {Record<string, number>} */ (counts)))),
+	);
+	return {
+		verdict,
+		vulnerabilities: [el("div", {class: "tiles"}, tiles), kinds.map(kind => kind.total > 0 && section(titles[kind.key], findingTable(kind), kind.key))],
+		components: section(texts.components, boundedTable([texts.change, texts.component, texts.version, [t.type, "minor"]], components.items, componentRow, components.total), "components"),
+	};
 }
 
 /** What differs besides the size. @param {FileLine} line */
@@ -149,6 +152,7 @@ function fileTable(lines, {added, removed, changed}) {
 	const draw = () => {
 		const words = filter.value.trim().toLowerCase(),
 			found = lines.filter(line => line.path.toLowerCase().includes(words));
+		if (found.length === 0) return fill(place, el("p", {class: "quiet"}, texts.noListedFile));
 		fill(place, boundedTable([texts.change, texts.path, [t.size, "number"]], found, fileRow, words === "" ? total : found.length));
 	};
 	const filter = el("input", {type: "search", "aria-label": texts.filter, placeholder: texts.filter, input: draw});

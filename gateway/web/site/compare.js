@@ -1,6 +1,6 @@
 // PKG/NAME/versions?base=A&head=B: compares two tags or digests. Vulnerabilities and components are compared on all
 // platforms that both have. Files, layers and the configuration are compared on the one that `platform` selects.
-import {api, choice, el, field, loadInto, notice, size, t} from "./core.js";
+import {api, choice, el, field, notice, size, t, tabs} from "./core.js";
 import {boundedTable, changeCell, fileChanges, scanChanges, section, sizeChange} from "./changes.js";
 import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
 
@@ -116,24 +116,25 @@ function platformDifferences(sides, names) {
 	]);
 }
 
-/** @param {Here} here @param {Side[]} sides */
-async function differences(here, sides) {
-	const tops = sides.map(side => side.contents);
-	if (tops[0].name === tops[1].name) return [notice("good", texts.identical)];
-	const annotations = (/** @type {Contents} */ one) => Object.entries(one.annotations);
-	const bytesOf = (/** @type {Contents[]} */ both) =>
-		[...new Map(both.flatMap(one => one.layers).map(layer => [layer.digest, layer.size])).values()].reduce((sum, bytes) => sum + bytes, 0);
-	const scans = el("div");
-	loadInto(scans, () => scanChanges(`${here.path}/versions/${tops[1].id}`, tops[0].id, {base: sides[0].name, head: sides[1].name}));
-	const images = (/** @type {Contents[]} */ both) => [
-		fileChanges(`${here.path}/versions/${both[1].id}`, both[0].id, bytesOf(both)),
-		layerDifferences(both),
+/** The tabs that compare two images. @type {Record<string, (both: Contents[], here: Here) => any>} */
+const IMAGE_TABS = {
+	layers: layerDifferences,
+	files: (both, here) => {
+		const sizes = new Map(both.flatMap(one => one.layers).map(layer => [layer.digest, layer.size]));
+		return fileChanges(`${here.path}/versions/${both[1].id}`, both[0].id, [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0));
+	},
+	configuration: both => [
 		entryDifferences(texts.configuration, both, one => [["Platform", platformName(one.version.platform)], ...configEntries(one)]),
 		entryDifferences(texts.environment, both, environmentEntries),
 		entryDifferences(texts.labels, both, one => Object.entries(one.labels)),
-		entryDifferences(texts.annotations, both, annotations),
-	];
-	if (tops.every(one => one.manifest_count === 0)) return [scans, ...images(tops)];
+		entryDifferences(texts.annotations, both, one => Object.entries(one.annotations)),
+	],
+};
+
+/** One of IMAGE_TABS, for the selected platform. @param {Here} here @param {Side[]} sides @param {string} tab */
+async function imageTab(here, sides, tab) {
+	const tops = sides.map(side => side.contents);
+	if (tops.every(one => one.manifest_count === 0)) return IMAGE_TABS[tab](tops, here);
 	const names = [...new Set(sides.flatMap(side => [...side.images.keys()]))];
 	const pair = (/** @type {string} */ name) => sides.map(side => side.images.get(name));
 	const common = names.filter(name => pair(name).every(image => image?.id && image.kind !== "index"));
@@ -142,14 +143,27 @@ async function differences(here, sides) {
 		common.find(name => pair(name)[0]?.digest !== pair(name)[1]?.digest) ??
 		common[0];
 	const overview = [
-		scans,
-		platformDifferences(sides, names),
-		tops.every(one => one.manifest_count > 0) && entryDifferences(texts.indexAnnotations, tops, annotations),
+		tab === "layers" && platformDifferences(sides, names),
+		tab === "configuration" && tops.every(one => one.manifest_count > 0) &&
+			entryDifferences(texts.indexAnnotations, tops, one => Object.entries(one.annotations)),
 	];
-	if (chosen === undefined) return [...overview, el("div", {id: "files"}, notice("", texts.noCommonPlatform))];
+	if (chosen === undefined) return [...overview, notice("", texts.noCommonPlatform)];
 	const both = await Promise.all(pair(chosen).map(image => loadContents(here, Number(image?.id))));
 	const selector = choice(texts.platform, common.map(name => [name, name]), chosen, platform => location.assign(withParameters({platform})));
-	return [...overview, el("label", {class: "part platform"}, texts.differencesFor, selector), ...images(both)];
+	return [...overview, el("label", {class: "part platform"}, texts.platform, selector), IMAGE_TABS[tab](both, here)];
+}
+
+/** The verdict, and the tab that the URL selects. @param {Here} here @param {Side[]} sides */
+async function differences(here, sides) {
+	const [base, head] = sides;
+	if (base.contents.name === head.contents.name) return [notice("good", texts.identical)];
+	/** @type {Record<string, any>} */
+	const {verdict, ...scans} = await scanChanges(`${here.path}/versions/${head.contents.id}`, base.contents.id, {base: base.name, head: head.name})
+		.catch(error => ({verdict: notice("warning", texts.scansFailed, error.message)}));
+	const keys = Object.keys({...scans, ...IMAGE_TABS}),
+		tab = keys.find(key => key === asked.get("tab")) ?? keys[0];
+	const bar = tabs(texts.title, tab, keys.map(key => [key, withParameters({tab: key}), texts.tabs[key]]));
+	return [verdict, bar, el("div", {class: "tidy differences"}, scans[tab] ?? (await imageTab(here, sides, tab)))];
 }
 
 /**
@@ -206,8 +220,9 @@ export async function comparison(here) {
 			{class: "compare"},
 			input("base", 0),
 			input("head", 1),
+			asked.has("tab") && el("input", {type: "hidden", name: "tab", value: asked.get("tab")}),
 			el("button", {type: "submit", class: "main"}, texts.compare),
-			el("a", {class: "button", href: `?${new URLSearchParams({base: references[1], head: references[0]})}`}, texts.swap),
+			el("a", {class: "button", href: withParameters({base: references[1], head: references[0]})}, texts.swap),
 			el("datalist", {id: "known-tags"}, tags.ordinary.map((/** @type {Api.PackageTag} */ tag) => el("option", {value: tag.name}))),
 		),
 		...(sides.includes(null) ? [] : await differences(here, /** @type {Side[]} */ (sides))),

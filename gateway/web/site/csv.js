@@ -5,7 +5,13 @@ const MOST_ROWS = 10000;
 const MOST_PAGES = 500;
 
 /** @typedef {Record<string, (item: any) => unknown>} Columns the value of each column, by its heading */
-/** @typedef {(cursor: any) => Promise<{items: any[], next: any}>} PageReader the first and the last cursor are null */
+/**
+ * The first and the last cursor are null. `gap` explains what the API has omitted.
+ * @typedef {(cursor: any) => Promise<{items: any[], next: any, gap?: string | false}>} PageReader
+ */
+
+/** Columns that are named after members. @param {string[]} names @param {(item: any) => any} [part] @returns {Columns} */
+export const columnsOf = (names, part = item => item) => Object.fromEntries(names.map(name => [name, item => part(item)?.[name]]));
 
 /**
  * A spreadsheet runs a cell that begins with = + - or @ as a formula, even in quotes, so such a cell gets an apostrophe.
@@ -21,19 +27,22 @@ function cell(value) {
 export function exportButton(name, columns, read) {
 	const save = async () => {
 		const items = [];
-		let cursor = null;
+		let cursor = null,
+			gap = "";
 		for (let pages = 0; pages < MOST_PAGES && items.length < MOST_ROWS; pages++) {
 			const page = await read(cursor);
 			items.push(...page.items);
+			gap = page.gap || gap;
 			cursor = page.next;
 			if (cursor === null) break;
 		}
+		if (cursor !== null) gap = texts.incomplete(items.length);
 		const rows = [Object.keys(columns), ...items.map(item => Object.values(columns).map(value => value(item)))];
 		// The byte order mark tells Excel that the file is UTF-8.
 		const href = URL.createObjectURL(new Blob(["\ufeff", ...rows.map(row => `${row.map(cell).join(",")}\r\n`)], {type: "text/csv"}));
-		el("a", {href, download: `${name}${cursor === null ? "" : "-incomplete"}.csv`}).click();
+		el("a", {href, download: `${name}${gap && "-incomplete"}.csv`}).click();
 		setTimeout(() => URL.revokeObjectURL(href), 60000);
-		if (cursor !== null) showToast(texts.incomplete(items.length));
+		if (gap) showToast(gap);
 	};
 	const button = el("button", {type: "button", click: () => whileBusy(button, save).catch(error => showToast(error.message))}, icon("download"), texts.export);
 	return button;

@@ -1,12 +1,16 @@
 // A version's findings, grouped by the upgrade that fixes them or as one list, and its components. All values come from
 // images or from a scanner, and are untrusted.
 import {api, badge, choice, count, el, fill, icon, loadInto, t, table} from "./core.js";
+import {columnsOf, exportButton} from "./csv.js";
 import {severityBadge, severityBar, severityNames} from "./trust_marks.js";
 
 /** @typedef {((id: string) => any) | null} ExceptionButton */
 /** @typedef {"upgrades" | "vulnerabilities" | "components"} View the last segment of the list's route */
 
 const ROWS = 20;
+
+/** The query of the next page, or null. @param {string} links a Link header */
+const nextQuery = links => /\?([^>]*)>; rel="next"/.exec(links)?.[1] ?? null;
 
 /**
  * Shows a list that pages in place, by the response's Link header.
@@ -19,7 +23,7 @@ function showPage(place, path, queries, draw) {
 	fill(place, content);
 	loadInto(content, async () => {
 		const {data, links} = await api(`${path}?${queries.at(-1)}`);
-		const next = /\?([^>]*)>; rel="next"/.exec(links)?.[1];
+		const next = nextQuery(links);
 		const turn = (/** @type {string} */ label, /** @type {string[]} */ to) =>
 			el("button", {type: "button", click: () => showPage(place, path, to, draw).focus()}, label);
 		const buttons = [queries.length > 1 && turn(t.previous, queries.slice(0, -1)), next && turn(t.next, [...queries, next])];
@@ -105,13 +109,33 @@ function componentRow({name, version, type, purl, path}) {
 }
 
 /**
+ * Exports all pages of the findings or the components.
+ * @param {string} path of the version @param {View} view @param {string[][]} filters @param {string | false} gap
+ */
+function listExport(path, view, filters, gap) {
+	const list = view === "components" ? view : "vulnerabilities";
+	const columns = view === "components" ? columnsOf(["name", "version", "type", "purl", "path"]) : {
+		...columnsOf(["id", "severity", "exploited", "excepted"]),
+		component: (/** @type {Api.Finding} */ one) => one.component.name,
+		...columnsOf(["version", "type", "path"], one => one.component),
+		...columnsOf(["fixed_in", "platforms", "aliases", "summary", "url"]),
+	};
+	return exportButton(list, columns, async query => {
+		const {data, links} = await api(`${path}/${list}?${query ?? new URLSearchParams([...filters, ["per_page", "100"]])}`);
+		return {items: data, next: nextQuery(links), gap};
+	});
+}
+
+/**
  * The three lists, of which one is visible, and their filters.
  * @param {string} path of the version @param {boolean} withPlatforms @param {ExceptionButton} exceptionButton
+ * @param {boolean} partial whether the scan has skipped a part of the image
  */
-export function findings(path, withPlatforms, exceptionButton) {
+export function findings(path, withPlatforms, exceptionButton, partial) {
 	/** @type {View} */
 	let view = "upgrades";
-	const place = el("div", {class: "findings"});
+	const place = el("div", {class: "findings"}),
+		exporter = el("span");
 
 	/** @param {Api.ComponentUpgrade} upgrade @param {number} at */
 	const group = (upgrade, at) => {
@@ -140,6 +164,7 @@ export function findings(path, withPlatforms, exceptionButton) {
 		severity.hidden = fixable.parentElement.hidden = view === "components";
 		const filters = [["q", input.value.trim()], ...(view === "components" ? [] : [["severity", severity.value], ["fixable", fixable.checked ? "true" : ""]])];
 		const used = filters.filter(([, value]) => value !== "");
+		fill(exporter, listExport(path, view, used, partial && texts.partialExport));
 		return showPage(place, `${path}/${view}`, [String(new URLSearchParams([...used, ["per_page", String(ROWS)]]))], rows =>
 			rows.length > 0 ? draw[chosen](rows) : used.length > 0 && el("p", {class: "quiet"}, texts.noMatch),
 		);
@@ -156,7 +181,7 @@ export function findings(path, withPlatforms, exceptionButton) {
 	const input = el("input", {type: "search", maxlength: "128", placeholder: texts.find, "aria-label": texts.find}),
 		severity = choice(texts.severity, [["", texts.anySeverity], ...levels], "", apply),
 		fixable = el("input", {type: "checkbox", change: apply});
-	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input), severity, el("label", null, fixable, texts.onlyFixable));
+	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input), severity, el("label", null, fixable, texts.onlyFixable), exporter);
 	apply();
 	return [tools, place];
 }

@@ -1,12 +1,13 @@
 // Lists of images across packages: the results of an inventory search, and the violations of a pull policy.
 import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
-import {exportButton} from "./csv.js";
+import {columnsOf, exportButton} from "./csv.js";
 import {violationText} from "./reason.js";
 import {policyBadge, severityBadge} from "./trust_marks.js";
 
 const ROWS = 100;
 const REQUESTS = 20; // for one click, because a response can have a cursor but no matches
 const UNSCANNED_MAX = 1000; // the API stops counting there
+const TAGS_MAX = 100; // the API lists no more
 // CVE-2021-44228, GO-2024-2687, ELSA-2024-1234, GHSA-jfh8-c2jp-5v3q
 const VULNERABILITY = /^([A-Z][A-Z\d]+(-[A-Z\d]+)*-\d+([-:]\d+)*|GHSA(-\w{4}){3})$/;
 
@@ -14,7 +15,8 @@ const VULNERABILITY = /^([A-Z][A-Z\d]+(-[A-Z\d]+)*-\d+([-:]\d+)*|GHSA(-\w{4}){3}
 
 /** The first columns of an export. @type {import("./csv.js").Columns} */
 export const imageColumns = {
-	...Object.fromEntries(["package", "tags", "digest", "platforms", "running", "last_pulled_at", "html_url"].map(name => [name, match => match[name]])),
+	...columnsOf(["package", "tags", "digest", "platforms", "running", "last_pulled_at", "html_url"]),
+	tags: ({tags}) => (tags.length < TAGS_MAX ? tags : [...tags, "…"]),
 	running: match => match.running ?? "(hidden)",
 };
 
@@ -37,7 +39,7 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 			{class: "wraps"},
 			el("a", {class: "name", href: new URL(html_url).pathname + (byId ? "?tab=vulnerabilities" : "")}, full),
 			" ",
-			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)), tags.length > 3 && `+${tags.length - 3}`),
+			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)), tags.length > 3 && (tags.length < TAGS_MAX ? `+${tags.length - 3}` : "…")),
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),
 		),
 		el("td", {class: "wraps"}, details),
@@ -165,11 +167,15 @@ function searchExport(request) {
 		vulnerability: row => row.component.vulnerability?.id,
 		severity: row => row.component.vulnerability?.severity,
 		fixed_in: row => row.component.vulnerability?.fixed_in,
+		component_count: row => row.component_count,
 	};
 	return exportButton("affected-images", columns, async cursor => {
 		/** @type {Api.Inventory} */
 		const page = (await request({per_page: String(ROWS), cursor: cursor ?? ""})).data;
-		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))), next: page.cursor};
+		const gap = page.matches.some(match => match.component_count > match.components.length)
+			? texts.firstComponents
+			: !!page.unscanned && texts.unscanned(page.unscanned, page.unscanned >= UNSCANNED_MAX);
+		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))), next: page.cursor, gap};
 	});
 }
 

@@ -1,27 +1,36 @@
 // The table of packages in lists and search results.
 import {ago, chip, count, el, kindIcon, size, t, table} from "./core.js";
 import {visibilityMark} from "./listing.js";
-import {scanMark} from "./trust_marks.js";
+import {severityBar, trustCell} from "./trust_marks.js";
 
 /** The values of the API's `sort`, and their columns. @type {Record<string, string>} */
-export const sortNames = {severity: texts.vulnerabilities, size: texts.size, pulls: texts.pulls, updated: t.changed};
+export const sortNames = {
+	name: t.name,
+	tag_severity: texts.vulnerabilities,
+	severity: texts.allVersions,
+	size: texts.size,
+	pulls: texts.pulls,
+	updated: t.changed,
+};
 
 const sorted = new URLSearchParams(location.search).get("sort");
 
 /** @param {Api.Package} one with its summary @param {boolean} named with its owner @param {boolean} scanned */
 function packageRow(one, named, scanned) {
-	const {tags, vulnerabilities, recent_pulls, size: bytes} = /** @type {Api.PackageSummary} */ (one.summary);
+	const {tags, version_id, trust, vulnerabilities, truncated, recent_pulls, size: bytes} =
+		/** @type {Api.PackageSummary} */ (one.summary);
 	const path = one.html_url ? new URL(one.html_url).pathname : null; // empty if the viewer cannot open the package
 	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
 	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
 	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
-	const trust = /** @type {Api.TrustSummary} */ ({scan: "done", vulnerabilities});
+	const report = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1").concat(`/${version_id}?tab=vulnerabilities`);
 	return el(
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(one.kind), el("div", null, link, " ", visibilityMark(one.visibility), about))),
 		el("td", {class: "newest"}, tags.map(tag => Object.assign(chip(tag), {title: tag}))),
-		scanned && el("td", null, vulnerabilities && scanMark(trust, path)),
+		scanned && trustCell({trust: trust ?? undefined}, report),
+		sorted === "severity" && el("td", {"data-label": texts.allVersions}, vulnerabilities && severityBar(vulnerabilities, path, truncated ? "critical" : null)),
 		el("td", {class: sorted === "size" ? "number" : "number minor"}, size(bytes)),
 		el("td", {class: sorted === "pulls" ? "number" : "number minor", "data-label": t.pulls}, count(recent_pulls)),
 		el("td", {class: "time"}, ago(one.updated_at, "short")),
@@ -33,17 +42,24 @@ function packageRow(one, named, scanned) {
  * @param {(sort: string) => string} [addressOf] makes the headings links that set `sort` in the page's URL
  */
 export function packageTable(rows, named, addressOf) {
-	const scanned = rows.some(one => one.summary?.vulnerabilities);
+	const scanned = rows.some(one => one.summary?.trust);
 	/** @param {string} sort @param {string} style @param {string} [title] */
 	const heading = (sort, style, title) =>
 		el(
 			"th",
-			{scope: "col", class: style, title, "aria-sort": addressOf && sort === sorted && "descending"},
+			{scope: "col", class: style, title, "aria-sort": addressOf && sort === sorted && (sort === "name" ? "ascending" : "descending")},
 			addressOf ? el("a", {href: addressOf(sort === sorted ? "" : sort)}, sortNames[sort]) : sortNames[sort],
-			sort === "severity" && el("span", {class: "detail"}, texts.allVersions),
 		);
 	return table(
-		[t.name, texts.tag, scanned && heading("severity", "", texts.vulnerabilitiesWhy), heading("size", "number", texts.sizeWhy), heading("pulls", "number"), heading("updated", "time")],
+		[
+			heading("name", ""),
+			texts.tag,
+			scanned && heading("tag_severity", "", texts.vulnerabilitiesWhy),
+			sorted === "severity" && heading("severity", ""),
+			heading("size", "number", texts.sizeWhy),
+			heading("pulls", "number"),
+			heading("updated", "time"),
+		],
 		rows.map(one => packageRow(one, named, scanned)),
 	);
 }

@@ -2,11 +2,11 @@
 // /admin/security for the whole registry. The query selects a list (`view`) or a search (`q`).
 import {api, autocompleteField, badge, el, icon, masthead, notice, nullIfNotFound, page, progressBar, redirectTo, signInAddress, t, table, withAvatar} from "./core.js";
 import {tile} from "./chart.js";
-import {exportButton} from "./csv.js";
+import {columnsOf, exportButton} from "./csv.js";
 import {imageColumns, imageTable, searchFilters, searchFor, searchResults, violationDetails} from "./matches.js";
 import {org, organizationPage, pages} from "./organization.js";
 import {organizationSecurityTabs, securityTabs} from "./security_tabs.js";
-import {severityBadge, severityBar, severityNames, trustCell} from "./trust_marks.js";
+import {bounded, isTruncated, severityBadge, severityBar, severityNames, trustCell} from "./trust_marks.js";
 
 /** @typedef {import("./core.js").Session} Session */
 /** @typedef {{controls?: any, content: any}} View the filters beside the search field, and everything below it */
@@ -18,6 +18,7 @@ const ROWS = 50;
 const asked = new URLSearchParams(location.search);
 const section = location.pathname.split("/")[1];
 const owner = section === "orgs" ? org : (asked.get("owner") ?? "");
+const affiliated = section === "security" && asked.get("affiliated") === "true";
 const subject = (asked.get("q") ?? "").trim();
 const view = subject !== "" ? "search" : (["vulnerabilities", "images", "violations", ...(section === "security" ? ["policies"] : [])].find(one => one === asked.get("view")) ?? "overview");
 let call = api;
@@ -26,10 +27,10 @@ let call = api;
 const queryOf = members => String(new URLSearchParams(Object.entries(members).filter(([, value]) => value)));
 
 /** The API path of a resource in this page's scope. @param {string} path @param {Record<string, any>} [query] */
-const apiPath = (path, query) => `${section === "admin" ? "admin/" : ""}${path}?${queryOf({owner, ...query})}`;
+const apiPath = (path, query) => `${section === "admin" ? "admin/" : ""}${path}?${queryOf({owner, affiliated, ...query})}`;
 
 /** Another view of the same packages. @param {Record<string, any>} [query] */
-const address = query => `${location.pathname}?${queryOf({owner: section !== "orgs" && owner, ...query})}`.replace(/\?$/, "");
+const address = query => `${location.pathname}?${queryOf({owner: section !== "orgs" && owner, affiliated, ...query})}`.replace(/\?$/, "");
 
 /** @param {string} name @param {string} label @param {Record<string, string>} choices */
 function filter(name, label, choices) {
@@ -60,18 +61,13 @@ function searchForm(controls, state) {
 		autocompleteField({id: "subject", type: "search", name: "q", value: subject, maxlength: "512", placeholder: texts.find, "aria-label": texts.find}, suggest),
 		el("button", {type: "submit", class: "main"}, texts.search),
 		owners.length > 0 ? filter("owner", texts.owner, {"": texts.allOwners, ...Object.fromEntries(owners.map(login => [login, login]))}) : section === "admin" && owner && filter("owner", texts.owner, {"": texts.allOwners}),
+		state && el("label", null, el("input", {type: "checkbox", name: "affiliated", value: "true", checked: affiliated}), texts.affiliated),
 		controls,
 	);
 }
 
 /** @param {string} title @param {any} [why] @param {Parameters<typeof icon>[0]} [symbol] */
 const emptyState = (title, why, symbol = "shield") => el("div", {class: "empty"}, icon(symbol), el("h2", null, title), why && el("p", null, why));
-
-/** A number that is a lower bound if the API has truncated its severity. @param {number} n @param {string} severity @param {string | null} truncated */
-function bounded(n, severity, truncated) {
-	const order = Object.keys(severityNames);
-	return `${count(n)}${truncated !== null && order.indexOf(severity) >= order.indexOf(truncated) ? "+" : ""}`;
-}
 
 /** @param {Api.SecurityVulnerability[]} list @param {string | null} truncated */
 function vulnerabilityTable(list, truncated) {
@@ -99,12 +95,12 @@ const countCell = (label, n, text, href) => el("td", {class: "number", "data-lab
 
 /** @param {Api.SecuritySummary["top_packages"]} list */
 function packageTable(list) {
-	const rows = list.map(({package: name, html_url, vulnerabilities, images, in_use, refused}) =>
+	const rows = list.map(({package: name, html_url, vulnerabilities, truncated, images, in_use, refused}) =>
 		el(
 			"tr",
 			{"data-row": true},
 			el("td", {class: "wide"}, el("a", {class: "name", href: new URL(html_url).pathname}, name), el("span", {class: "detail"}, texts.packageImages(images, in_use, refused))),
-			el("td", {class: "number"}, severityBar(vulnerabilities)),
+			el("td", {class: "number"}, severityBar(vulnerabilities, null, truncated ? "critical" : null)),
 		),
 	);
 	return table([texts.package, [texts.vulnerabilities, "number"]], rows, {"aria-label": texts.worstPackages});
@@ -119,12 +115,12 @@ function severityList({vulnerabilities, truncated_at}) {
 		bar.style.width = `${(100 * counts[severity]) / most}%`;
 		return el("a", {href: address({view: "vulnerabilities", severity})}, severityBadge(severity), bar, el("strong", null, bounded(counts[severity], severity, truncated_at)));
 	};
-	return el("div", {class: "tile by-severity"}, Object.keys(severityNames).filter(severity => severity !== "unknown" || counts.unknown > 0).map(row));
+	return el("div", {class: "tile by-severity"}, Object.keys(severityNames).filter(severity => severity !== "unknown" || counts.unknown > 0 || truncated_at).map(row));
 }
 
 /** @param {Api.SecuritySummary["images"]} images */
-function tiles({total, scanned, signed, refused, violating, in_use, critical_in_use}) {
-	const alarm = (/** @type {number} */ n) => el("span", {class: n > 0 && "alarm"}, count(n));
+function tiles({total, scanned, signed, refused, violating, in_use, critical_in_use, truncated}) {
+	const alarm = (/** @type {number} */ n) => el("span", {class: n > 0 && "alarm"}, count(n), truncated && "+");
 	const note = (/** @type {string} */ text, /** @type {Record<string, any>} */ query) => el("a", {class: "quiet", href: address(query)}, text);
 	/** @param {string} label @param {number} n @param {string} rest @param {string} state */
 	const coverage = (label, n, rest, state) => {
@@ -147,7 +143,8 @@ function caveats({scanner, stale, pending}) {
 }
 
 /** @param {Api.SecuritySummary} summary */
-function noVulnerabilities({images}) {
+function noVulnerabilities({images, truncated_at}) {
+	if (truncated_at) return emptyState(texts.nothingInPart, texts.truncated, "warning");
 	if (images.scanned === 0) return emptyState(texts.nothingScanned, texts.nothingScannedWhy, "clock");
 	return emptyState(texts.noVulnerabilities, texts.checked(images.scanned, images.total));
 }
@@ -165,7 +162,14 @@ async function overview() {
 		el("section", null, heading(texts.bySeverity), severityList(summary), heading(texts.worstPackages), packageTable(top_packages.slice(0, 7))),
 	);
 	const some = images.total + images.violating > 0;
-	return {content: [caveats(summary), some && tiles(images), worst.length > 0 ? lists : noVulnerabilities(summary), some && el("p", {class: "hint"}, texts.inUseWhy)]};
+	const gap = images.truncated ? texts.imagesTruncated : worst.length > 0 && truncated_at && texts.truncated;
+	return {content: [caveats(summary), gap && notice("warning", gap), some && tiles(images), worst.length > 0 ? lists : noVulnerabilities(summary), some && el("p", {class: "hint"}, texts.inUseWhy)]};
+}
+
+/** Why a list may lack rows that match the filter. @param {{truncated?: boolean, truncated_at?: string | null}} page */
+function gapOf({truncated, truncated_at}) {
+	const severities = (asked.get("severity") || "unknown").split(",");
+	return truncated ? texts.imagesTruncated : severities.some(one => isTruncated(one, truncated_at)) && texts.truncated;
 }
 
 /**
@@ -176,8 +180,10 @@ async function overview() {
 async function numberedList(kind, state, columns, draw) {
 	const query = {severity: asked.get("severity"), in_use: asked.get("in_use"), state};
 	const {data, last} = await call(apiPath(`security/${kind}`, {...query, per_page: ROWS, page: Number(asked.get("page")) || 1}));
+	const gap = gapOf(data);
 	if (data.total_count === 0) {
 		const summary = (await call(apiPath("security"))).data;
+		if (gap) return [caveats(summary), emptyState(texts.nothingInPart, gap, "warning")];
 		return [caveats(summary), emptyState(texts.nothing[view], view !== "violations" && texts.checked(summary.images.scanned, summary.images.total), "find")];
 	}
 	const end = Math.ceil(data.total_count / ROWS);
@@ -185,18 +191,16 @@ async function numberedList(kind, state, columns, draw) {
 	const read = async (/** @type {number | null} */ cursor) => {
 		const number = cursor ?? 1,
 			found = (await call(apiPath(`security/${kind}`, {...query, per_page: 100, page: number}))).data;
-		return {items: found[kind], next: number * 100 < found.total_count ? number + 1 : null};
+		return {items: found[kind], next: number * 100 < found.total_count ? number + 1 : null, gap: gapOf(found)};
 	};
-	return [el("div", {class: "tools"}, el("h2", null, texts.total[kind](data.total_count)), exportButton(view, columns, read)), draw(data), pages(last)];
+	const heading = el("h2", null, gap && texts.atLeast, texts.total[kind](data.total_count));
+	return [el("div", {class: "tools"}, heading, exportButton(view, columns, read)), gap && notice("warning", gap), draw(data), pages(last)];
 }
-
-/** @param {string[]} names @param {(item: any) => any} [part] @returns {import("./csv.js").Columns} */
-const columnsOf = (names, part = item => item) => Object.fromEntries(names.map(name => [name, item => part(item)?.[name]]));
 
 /** @returns {Promise<View>} */
 async function vulnerabilities() {
 	const columns = columnsOf(["id", "severity", "exploited", "component", "fixed_in", "packages", "images", "in_use", "aliases", "summary", "url"]);
-	const draw = (/** @type {Api.SecurityVulnerabilities} */ {vulnerabilities: list, truncated_at}) => [truncated_at && notice("", texts.truncated), vulnerabilityTable(list, truncated_at)];
+	const draw = (/** @type {Api.SecurityVulnerabilities} */ {vulnerabilities: list, truncated_at}) => vulnerabilityTable(list, truncated_at);
 	return {controls: listFilters(), content: await numberedList("vulnerabilities", null, columns, draw)};
 }
 
@@ -205,7 +209,7 @@ async function images() {
 	const violations = view === "violations";
 	const columns = {
 		...imageColumns,
-		...columnsOf(Object.keys(severityNames), image => image.trust.vulnerabilities),
+		...columnsOf(Object.keys(severityNames), image => image.trust.distinct_vulnerabilities),
 		...columnsOf(["scan", "partial", "stale", "signed_by", "policy"], image => image.trust),
 		violations: (/** @type {Api.SecurityImage} */ image) => image.policy.violations.map(one => one.message).join("; "),
 	};

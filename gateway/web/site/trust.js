@@ -11,8 +11,31 @@ import {severityBar, severityNames, toneOf, trustHeading} from "./trust_marks.js
 const POLL_MS = 2000;
 const POLLS = 60; // the interval grows, so that these last for about ten minutes
 
-/** @param {Api.TrustReport["policy"]} policy @param {Here} here @param {import("./core.js").Child} action */
-function verdict({state, violations}, here, action) {
+const RELEASE = /^(v\d+|\d+\.\d+)(\.\d+)*/i;
+
+/**
+ * Links to a newer tag that passes the policy. For a release, that is the highest release with the same suffix, such as
+ * -alpine, so that neither a backport nor a prerelease is offered. Otherwise it is the latest push.
+ * @param {Here} here @param {Required<Api.PackageVersion>} version
+ */
+async function allowedTagLink(here, version) {
+	const suffixOf = (/** @type {string} */ tag) => (RELEASE.test(tag) ? tag.replace(RELEASE, "").replace(/\d+/g, "") : null);
+	const suffixes = version.metadata.container.tags.map(suffixOf).filter(suffix => suffix !== null);
+	const isRelease = suffixes.length > 0;
+	const filter = `kind=${version.kind === "artifact" ? "artifact" : "image,index"}&sort=${isRelease ? "version" : "created"}`;
+	/** @type {Required<Api.PackageVersion>[]} */
+	const versions = (await api(`${here.path}/versions?include=trust&tagged=true&${filter}&after=&per_page=50`)).data;
+	for (const {id, metadata, trust} of versions) {
+		if (isRelease ? id === version.id : id <= version.id) break;
+		const tags = metadata.container.tags.filter(tag => !isRelease || suffixes.some(suffix => suffix === suffixOf(tag)));
+		const [tag] = tags.sort((a, b) => b.split(".").length - a.split(".").length);
+		if (tag && trust.policy === "passed") return el("p", null, el("a", {class: "button", href: here.below(id)}, texts.useAllowed(tag)));
+	}
+	return null;
+}
+
+/** @param {Api.TrustReport["policy"]} policy @param {Here} here @param {import("./core.js").Child[]} actions */
+function verdict({state, violations}, here, actions) {
 	if (state === "none" || state === "passed") return null;
 	const items = violations.map(one =>
 		el(
@@ -26,7 +49,7 @@ function verdict({state, violations}, here, action) {
 	return notice(
 		toneOf(state),
 		el("strong", null, texts.verdicts[state]),
-		items.length > 0 && [el("ul", {class: "violations"}, items), action],
+		items.length > 0 && [el("ul", {class: "violations"}, items), ...actions],
 	);
 }
 
@@ -69,14 +92,14 @@ function attachment({version_id, predicate_type, format, state, signers, provena
 function coverageNotice({partial, distributions, unmatched_packages, unreadable_files, unreadable_paths, missing_platforms}) {
 	const gaps = [
 		unmatched_packages && texts.unmatched(unmatched_packages, distributions.length > 0),
-		unreadable_files && [texts.unreadable(unreadable_files), el("bdi", null, unreadable_paths.join(", "))],
+		unreadable_files && [texts.unreadable(unreadable_files), el("bdi", null, unreadable_paths.join(", ")), unreadable_files > unreadable_paths.length && ", …"],
 		missing_platforms.length > 0 && [texts.missingPlatforms, el("bdi", null, missing_platforms.join(", "))],
 	];
 	return partial && notice("warning", texts.partial, el("ul", {class: "violations"}, gaps.map(gap => (gap ? el("li", null, gap) : null))));
 }
 
 /** @param {Api.TrustReport} trust @param {import("./core.js").Child} actions */
-function scanSummary({scan, vulnerabilities}, actions) {
+function scanSummary({scan, distinct_vulnerabilities: vulnerabilities}, actions) {
 	const line = (/** @type {any[]} */ ...content) => el("div", {class: "tools"}, el("div", null, content), actions);
 	if (scan.state === "unsupported") return notice("", texts.unsupported);
 	if (scan.state === "failed") return [notice("warning", texts.failed, " ", el("bdi", null, scan.error)), line()];
@@ -129,10 +152,12 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 	const path = `${here.path}/versions/${version.id}`,
 		role = state.read_only === null ? version.viewer.role : "none";
 	const verdictPlace = el("div"),
+		allowed = el("div"),
 		summary = el("div", {class: "tidy"}),
 		tables = el("div", {class: "tidy"});
 	let shown = "",
 		listed = "",
+		searched = false,
 		timer = 0;
 
 	/** @param {string} label @param {() => Promise<any>} work @param {Record<string, any>} [attributes] */
@@ -179,20 +204,22 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 		const scanned = scan.state !== "unsupported",
 			all = scanned && el("a", {href: withParameters({tab: "vulnerabilities"})}, texts.fullReport);
 		changed(trust);
-		fill(verdictPlace, verdict(policy, here, excepts && exceptionButton({digest: version.name})));
+		fill(verdictPlace, verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name})]));
+		if (!searched && policy.violations.some(one => one.rule !== "waiting")) {
+			searched = true;
+			allowedTagLink(here, version).then(link => fill(allowed, link), () => null);
+		}
 		if (tab === "vulnerabilities") fill(summary, scanSummary(trust, actions));
 		else if (tab === "overview") fill(summary, card(trustHeading, [scanned && scanSummary(trust, null), trust.vulnerabilities?.fixable ? tables : null, facts], all));
 		else fill(summary, facts);
 		// The tables keep their filters and page unless their rows can have changed.
-		const rows = JSON.stringify([scan.state, scan.scanned_at, trust.vulnerabilities, excepts]);
+		const rows = JSON.stringify([scan.state, scan.scanned_at, scan.partial, trust.vulnerabilities, excepts]);
 		if (rows !== listed && tab === "overview" && trust.vulnerabilities?.fixable) fill(tables, firstUpgrades(path));
 		if (rows !== listed && tab === "vulnerabilities")
 			fill(
 				tables,
-				scan.state === "done" && [
-					findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null),
-					version.kind === "index" && el("p", {class: "quiet"}, texts.countedPerPlatform),
-				],
+				scan.state === "done" &&
+					findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan.partial),
 			);
 		listed = rows;
 	};

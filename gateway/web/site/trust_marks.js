@@ -1,5 +1,5 @@
 // The Trust column in lists of tags and versions, and the badges that it shares with the trust report.
-import {badge, el} from "./core.js";
+import {badge, count, el} from "./core.js";
 
 /** @typedef {import("./core.js").Tone} Tone */
 
@@ -19,23 +19,39 @@ export function severityBadge(severity) {
 	return el("span", {class: `severity ${severity}`}, severityNames[severity] ?? severity);
 }
 
+/** Whether the API's `truncated_at` concerns a severity. @param {string} severity @param {string | null} [truncated] */
+export function isTruncated(severity, truncated) {
+	const order = Object.keys(severityNames);
+	return !!truncated && order.indexOf(severity) >= order.indexOf(truncated);
+}
+
+/** A number, with + if it is a lower bound. @param {number} n @param {string} severity @param {string | null} [truncated] */
+export const bounded = (n, severity, truncated) => count(n) + (isTruncated(severity, truncated) ? "+" : "");
+
+/** For example "1 critical, 2 low". @param {Record<string, number>} counts @param {string | null} [truncated] */
+export function severityText(counts, truncated) {
+	return Object.entries(severityNames)
+		.filter(([severity]) => counts[severity] > 0 || isTruncated(severity, truncated))
+		.map(([severity, name]) => texts.counted(bounded(counts[severity], severity, truncated), name))
+		.join(texts.comma);
+}
+
 /**
- * The number of findings of each severity, as one bar with the worst first.
- * @param {Record<string, number>} counts @param {string | null} [href]
+ * The number of distinct vulnerabilities of each severity, as one bar with the worst first.
+ * @param {Record<string, number>} counts @param {string | null} [href] @param {string | null} [truncated]
  */
-export function severityBar(counts, href) {
+export function severityBar(counts, href, truncated) {
 	const levels = Object.keys(severityNames).filter(severity => severity !== "unknown" || counts.unknown > 0);
-	const found = levels.filter(severity => counts[severity] > 0),
-		label = found.map(severity => texts.counted(counts[severity], severityNames[severity])).join(texts.comma) || texts.noneFound;
+	const label = severityText(counts, truncated) || texts.noneFound;
 	return el(
 		href ? "a" : "span",
 		{class: "severities", href, title: label},
 		el("span", {class: "away"}, label),
 		levels.map(severity =>
 			el("span", {
-				class: `severity ${found.includes(severity) ? severity : "zero"}`,
+				class: `severity ${counts[severity] > 0 ? severity : "zero"}`,
 				"aria-hidden": "true",
-				"data-count": count(counts[severity] ?? 0),
+				"data-count": bounded(counts[severity], severity, truncated),
 				"data-letter": texts.severityLetters[severity],
 			}),
 		),
@@ -48,8 +64,8 @@ export function policyBadge(state) {
 }
 
 /** The findings, or why there are none. @param {Api.TrustSummary} trust @param {string | null} [href] the report */
-export function scanMark({scan, stale, partial, empty, vulnerabilities}, href) {
-	if (scan === "unsupported") return null;
+function scanMark({scan, stale, partial, empty, policy, distinct_vulnerabilities: vulnerabilities}, href) {
+	if (scan === "unsupported") return policy !== "none" && badge(texts.notScanned);
 	if (scan === "failed") return badge(texts.failed, "warning", "warning");
 	if (scan !== "done" || !vulnerabilities) return badge(texts.notScanned, "", "clock");
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
@@ -57,10 +73,10 @@ export function scanMark({scan, stale, partial, empty, vulnerabilities}, href) {
 	return stale || partial ? null : badge(empty ? texts.noComponents : texts.noneFound);
 }
 
-/** @param {{trust?: Api.TrustSummary, signed?: boolean}} version @param {string} [href] the version's report */
-export function trustMarks({trust, signed}, href) {
+/** @param {{trust?: Api.TrustSummary, signed?: boolean, kind?: string | null}} version @param {string} [href] its report */
+export function trustMarks({trust, signed, kind}, href) {
 	return trust && [
-		scanMark(trust, href),
+		!(trust.scan === "unsupported" && (kind === "signature" || kind === "attestation")) && scanMark(trust, href),
 		trust.partial && trust.scan === "done" && badge(texts.partial, "warning", "warning"),
 		trust.stale && badge(texts.stale, "warning", "clock"),
 		trust.signed_by.length > 0

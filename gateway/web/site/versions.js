@@ -36,7 +36,8 @@ const VIEWS = ["tags", "all", "deleted"];
 const view = VIEWS.includes(asked.get("view") ?? "") ? /** @type {string} */ (asked.get("view")) : "tags";
 const tag = asked.get("tag") ?? ""; // that one
 const sought = asked.get("q") ?? ""; // of its name
-const ORDERS = ["created", "downloads", "last_downloaded"];
+const ORDERS = ["created", "oldest", "version", "size", "severity", "downloads", "last_downloaded"];
+const DIGEST_PREFIX = /^(sha\d+:)?[\da-f]{7,63}$/;
 const order = ORDERS.find(one => one === asked.get("sort") && view !== "deleted") ?? "created";
 
 /** @param {Record<string, string>} parameters */
@@ -47,7 +48,7 @@ function address(parameters) {
 
 /**
  * Loads the versions that the view, the search or a link to a tag selects.
- * @returns {Promise<{data: Version[], next: string | null, role: string | null, counts: string, nextPage?: number}>}
+ * @returns {Promise<{data: Version[], next: string | null, role: string | null, counts: string}>}
  */
 async function versions() {
 	const after = `after=${encodeURIComponent(asked.get("after") ?? "")}&per_page=${ROWS}`;
@@ -56,14 +57,12 @@ async function versions() {
 		return list(`${path}/versions?include=counts,trust&digest=${sought}`, 0);
 	if (sought !== "") {
 		const found = await list(`${path}/versions?include=counts,trust&q=${encodeURIComponent(sought)}&${after}`, ROWS);
-		if (found.data.some(isListed) || found.next !== null || !/^(sha\d+:)?[\da-f]{7,}$/.test(sought)) return found;
+		if (found.data.some(isListed) || found.next !== null || !DIGEST_PREFIX.test(sought)) return found;
 		return {...found, data: await versionsByPrefix(path, sought)};
 	}
 	const filter = `${path}/versions?include=counts,trust&${{tags: "tagged=true&", all: "", deleted: "state=deleted&"}[view]}`;
-	if (order === "created") return list(`${filter}${after}`, ROWS);
-	const number = Number(asked.get("page") ?? 1);
-	const {last, ...found} = await api(`${filter}sort=${order}&page=${number}&per_page=${ROWS}`);
-	return {...found, next: null, nextPage: number < last ? number + 1 : 0};
+	const sort = order === "created" ? "" : order === "oldest" ? "direction=asc&" : `sort=${order}&`;
+	return list(`${filter}${sort}${after}`, ROWS);
 }
 
 /** The URL of another page with the same view and filter. @param {Record<string, string>} place */
@@ -71,11 +70,9 @@ function here(place) {
 	return address({view: view === "tags" ? "" : view, q: sought, sort: order === "created" ? "" : order, ...place});
 }
 
-/** @param {string | null} next @param {number} nextPage */
-function pages(next, nextPage) {
-	const begun = asked.get("after") || Number(asked.get("page") ?? 1) > 1;
-	const address = next !== null ? here({after: decodeURIComponent(next)}) : here({page: String(nextPage)});
-	return pager(begun ? here({}) : null, next !== null || nextPage > 0 ? address : null);
+/** @param {string | null} next */
+function pages(next) {
+	return pager(asked.get("after") ? here({}) : null, next === null ? null : here({after: decodeURIComponent(next)}));
 }
 
 /** Whether the search or the link to a tag selects this tag. @param {string} one */
@@ -90,6 +87,9 @@ function isListed(version) {
 	return view !== "tags" || named || version.kind === "image" || tags.some(one => digestInTag(one) === null);
 }
 
+/** Those that match the search are first. @param {Version} version */
+const shownTags = version => tagsOf(version).toSorted((a, b) => Number(matches(b)) - Number(matches(a)));
+
 /** Deleted versions have no page. @param {Version} version */
 const pageOf = version => (view === "deleted" ? null : below(version.id));
 
@@ -98,7 +98,7 @@ const pageOf = version => (view === "deleted" ? null : below(version.id));
  * @param {Version} version @param {Version[]} versions
  */
 function nameOf(version, versions) {
-	const tags = tagsOf(version).toSorted((a, b) => Number(matches(b)) - Number(matches(a))),
+	const tags = shownTags(version),
 		href = pageOf(version);
 	const quiet = (/** @type {string} */ text, style = "quiet") => el(href ? "a" : "span", {class: style, href}, text);
 	const subject = version.subject ?? (tags.length > 0 && tags.every(digestInTag) ? digestInTag(tags[0]) : null);
@@ -122,6 +122,8 @@ let purges = false; // may the viewer delete for good, as owners may?
 
 /** @param {Version} version */
 function lastCell(version) {
+	const [first] = shownTags(version);
+	if (view === "tags" && first) return copyButton(`${location.host}/${full}:${first}`, t.copyReference(first));
 	if (view !== "deleted") return copyButton(`${location.host}/${full}@${version.name}`, t.copyByDigest);
 	const button = el(
 		"button",
@@ -166,7 +168,7 @@ function row(version, versions, deletes) {
 			),
 		),
 		el("td", null, platformsOf(version)),
-		el("td", {class: "number"}, sizeOf(version)),
+		el("td", {class: "number"}, sizeOf(order === "size" ? {...version, platforms: []} : version)),
 		el("td", {class: "time"}, ago(version.deleted_at ?? version.updated_at, "short")),
 		versions.some(actorOf) && el("td", {class: "time minor"}, actorOf(version)),
 		el(
@@ -186,7 +188,8 @@ function row(version, versions, deletes) {
 /** Compares two versions, or the first two tagged ones of a longer list, from the older to the newer. @param {Version[]} versions */
 function compareAddress(versions) {
 	const top = versions.length <= 2 ? versions : versions.filter(one => tagsOf(one).some(text => !digestInTag(text)));
-	const [head = "", base = ""] = top.slice(0, 2).map(one => tagsOf(one)[0] ?? one.name);
+	const newestFirst = (/** @type {Version} */ a, /** @type {Version} */ b) => b.id - a.id;
+	const [head = "", base = ""] = (order === "version" ? top : top.toSorted(newestFirst)).slice(0, 2).map(one => tagsOf(one)[0] ?? one.name);
 	return `?${new URLSearchParams({base, head})}`;
 }
 
@@ -219,6 +222,16 @@ function versionTable(versions, deletes) {
 				/** @type {HTMLInputElement} */ (box).checked = all.checked;
 		},
 	});
+	let anchor = -1;
+	/** Shift-click extends a change to all rows since the previous click. @param {MouseEvent} event */
+	const selectRange = ({target, shiftKey}) => {
+		const boxes = /** @type {HTMLInputElement[]} */ ([...rows.querySelectorAll("tbody input")]),
+			at = boxes.findIndex(box => box === target);
+		if (at < 0) return;
+		if (shiftKey && anchor >= 0)
+			for (const box of boxes.slice(Math.min(at, anchor), Math.max(at, anchor) + 1)) box.checked = boxes[at].checked;
+		anchor = at;
+	};
 	const rows = table(
 		[
 			deletes && el("th", {class: "check"}, all),
@@ -226,7 +239,7 @@ function versionTable(versions, deletes) {
 			showsTrust(versions) && trustHeading,
 			t.digest,
 			platformsHeading(versions),
-			[t.size, "number"],
+			[order === "size" ? texts.totalSize : t.size, "number"],
 			[view === "deleted" ? t.deletedAt : t.pushed, "time"],
 			versions.some(actorOf) && [t.by, "time"],
 			[view === "deleted" ? t.until : t.lastPull, "time"],
@@ -235,6 +248,7 @@ function versionTable(versions, deletes) {
 		],
 		versions.map(version => row(version, versions, deletes)),
 		{
+			click: selectRange,
 			change: () => {
 				const number = chosen().length;
 				bar.hidden = number === 0;
@@ -264,7 +278,8 @@ function searchForm() {
 	);
 }
 
-function emptyState() {
+/** @param {boolean} paged whether other pages may have rows */
+function emptyState(paged) {
 	return el(
 		"div",
 		{class: "empty"},
@@ -272,8 +287,9 @@ function emptyState() {
 		el(
 			"h2",
 			null,
-			sought + tag !== "" ? t.noSuchTag(sought || tag) : view === "deleted" ? t.nothingDeleted : t.noTags,
+			paged ? texts.noneOnPage : sought + tag !== "" ? t.noSuchTag(sought || tag) : view === "deleted" ? t.nothingDeleted : t.noTags,
 		),
+		DIGEST_PREFIX.test(sought) && el("p", null, texts.prefixLimit),
 		sought + tag !== "" && el("a", {href: address({})}, t.dropFilter),
 	);
 }
@@ -330,7 +346,7 @@ page(`${full} · ${t.versions}`, async state => {
 				sought + tag === "" &&
 				choice(
 					t.order,
-					ORDERS.map(one => [one, t.orders[one]]),
+					ORDERS.filter(one => one !== "severity" || one === order || showsTrust(data)).map(one => [one, texts.orders[one]]),
 					order,
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
@@ -340,8 +356,8 @@ page(`${full} · ${t.versions}`, async state => {
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
 		),
-		data.length === 0 ? emptyState() : versionTable(data, admin && view !== "deleted"),
-		pages(found.next, found.nextPage ?? 0),
+		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) : versionTable(data, admin && view !== "deleted"),
+		pages(found.next),
 		tag !== "" && tagHistory(path, tag, data[0]?.name, mayMove),
 	];
 });

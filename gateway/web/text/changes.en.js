@@ -1,16 +1,14 @@
 // The English texts of site/changes.js.
 import {count, words} from "./core.js";
 
-const vulnerabilities = (/** @type {number} */ n) => `${count(n)} known ${n === 1 ? "vulnerability" : "vulnerabilities"}`;
-
 const texts = {
-	/** @param {string} verdict @param {string} name @param {number} fixed @param {number} introduced */
+	/** @param {string} verdict @param {string} name @param {string} fixed @param {string} introduced */
 	verdict: (verdict, name, fixed, introduced) =>
 		words({
-			better: `${name} fixes ${vulnerabilities(fixed)} and introduces none.`,
+			better: `${name} fixes ${fixed} and introduces none.`,
 			same: `${name} fixes no known vulnerability and introduces none.`,
-			mixed: `${name} fixes ${vulnerabilities(fixed)}, but introduces ${count(introduced)}.`,
-			worse: `${name} introduces ${vulnerabilities(introduced)}.`,
+			mixed: `${name} fixes ${fixed} and introduces ${introduced}.`,
+			worse: `${name} introduces ${introduced}.`,
 			incomplete: `The comparison is incomplete, so ${name} may have new vulnerabilities.`,
 			unknown: "Vulnerabilities and components could not be compared.",
 		})[verdict],
@@ -41,7 +39,6 @@ const texts = {
 	noDifferences: "No differences.",
 	showMore: (/** @type {string} */ n) => `Show more (${n})`,
 	files: "Files",
-	toFiles: "Go to the changed files",
 	path: "Path",
 	filter: "Filter by path",
 	types: words({file: "file", directory: "directory", symlink: "symbolic link", hardlink: "hard link", special: "special file"}),
@@ -54,4 +51,7 @@ const texts = {
 	reading: "Reading the layers of both versions…",
 	canceled: "The files were not compared.",
 	filesFailed: (/** @type {string} */ why) => `The files could not be compared. ${why}`,
+	described: (/** @type {number} */ n, /** @type {string} */ severities) =>
+		`${count(n)} known ${n === 1 ? "vulnerability" : "vulnerabilities"} (${severities})`,
+	noListedFile: "No listed file matches.",
 };

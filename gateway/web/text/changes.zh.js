@@ -2,13 +2,13 @@
 import {count, words} from "./core.js";
 
 const texts = {
-	/** @param {string} verdict @param {string} name @param {number} fixed @param {number} introduced */
+	/** @param {string} verdict @param {string} name @param {string} fixed @param {string} introduced */
 	verdict: (verdict, name, fixed, introduced) =>
 		words({
-			better: `${name} 修复了 ${count(fixed)} 个已知漏洞，且未引入新漏洞。`,
+			better: `${name} 修复了 ${fixed}，且未引入新漏洞。`,
 			same: `${name} 既未修复也未引入已知漏洞。`,
-			mixed: `${name} 修复了 ${count(fixed)} 个已知漏洞，但引入了 ${count(introduced)} 个。`,
-			worse: `${name} 引入了 ${count(introduced)} 个已知漏洞。`,
+			mixed: `${name} 修复了 ${fixed}，引入了 ${introduced}。`,
+			worse: `${name} 引入了 ${introduced}。`,
 			incomplete: `比较不完整，${name} 可能含有新漏洞。`,
 			unknown: "无法比较漏洞和组件。",
 		})[verdict],
@@ -39,7 +39,6 @@ const texts = {
 	noDifferences: "没有差异。",
 	showMore: (/** @type {string} */ n) => `显示更多（${n}）`,
 	files: "文件",
-	toFiles: "查看变更的文件",
 	path: "路径",
 	filter: "按路径筛选",
 	types: words({file: "文件", directory: "目录", symlink: "符号链接", hardlink: "硬链接", special: "特殊文件"}),
@@ -52,4 +51,6 @@ const texts = {
 	reading: "正在读取两个版本的层…",
 	canceled: "未比较文件。",
 	filesFailed: (/** @type {string} */ why) => `无法比较文件。${why}`,
+	described: (/** @type {number} */ n, /** @type {string} */ severities) => `${count(n)} 个已知漏洞（${severities}）`,
+	noListedFile: "列出的文件中没有匹配项。",
 };

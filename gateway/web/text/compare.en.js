@@ -1,4 +1,6 @@
 // The English texts of site/compare.js.
+import {words} from "./core.js";
+
 const texts = {
 	title: "Compare versions",
 	compare: "Compare",
@@ -22,5 +24,6 @@ const texts = {
 	firstPlatforms: "Only the first 100 manifests of each index are compared.",
 	noCommonPlatform: "These versions have no platform in common whose files and layers can be compared.",
 	platform: "Platform",
-	differencesFor: "Files, layers and configuration for",
+	tabs: words({vulnerabilities: "Vulnerabilities", components: "Components", layers: "Layers", files: "Files", configuration: "Configuration"}),
+	scansFailed: "Vulnerabilities and components were not compared. ",
 };

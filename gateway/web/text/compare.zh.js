@@ -1,4 +1,6 @@
 // The Chinese texts of site/compare.js.
+import {words} from "./core.js";
+
 const texts = {
 	title: "比较版本",
 	compare: "比较",
@@ -22,5 +24,6 @@ const texts = {
 	firstPlatforms: "只比较每个索引的前 100 个清单。",
 	noCommonPlatform: "这两个版本没有可比较的共同平台。",
 	platform: "平台",
-	differencesFor: "比较以下平台的文件、层和配置：",
+	tabs: words({vulnerabilities: "漏洞", components: "组件", layers: "层", files: "文件", configuration: "配置"}),
+	scansFailed: "未比较漏洞和组件。",
 };

@@ -20,4 +20,5 @@ const texts = {
 	noFixYet: "No fix yet",
 	/** @param {string} fixed @param {string} all */
 	fixes: (fixed, all) => (fixed === all ? `Upgrade fixes ${fixed}` : `Upgrade fixes ${fixed} of ${all}`),
+	partialExport: "The file is incomplete, because the image was only partly scanned.",
 };

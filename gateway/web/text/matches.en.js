@@ -34,4 +34,5 @@ const texts = {
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
 		`${count(n)}${orMore ? " or more" : ""} ${n === 1 ? "image has" : "images have"} no complete scan, so this result may be incomplete.`,
 	stale: "Some images were checked against outdated vulnerability data, so this result may be incomplete.",
+	firstComponents: "The file has only the first 20 matching components of each image. Export an image's report to get all of them.",
 };

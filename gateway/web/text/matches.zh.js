@@ -33,4 +33,5 @@ const texts = {
 	noVulnerability: (/** @type {string} */ id) => `已扫描的镜像中没有与漏洞 ${id} 匹配的`,
 	unscanned: (/** @type {number} */ n, /** @type {boolean} */ orMore) => `${orMore ? "至少 " : ""}${count(n)} 个镜像没有完整的扫描结果，因此搜索结果可能不完整。`,
 	stale: "部分镜像使用的漏洞数据已过期，此结果可能不完整。",
+	firstComponents: "文件只包含每个镜像的前 20 个匹配组件。如需全部内容，请导出该镜像的报告。",
 };

@@ -2,8 +2,8 @@
 const texts = {
 	tag: "Tag",
 	vulnerabilities: "Vulnerabilities",
-	vulnerabilitiesWhy: "In all scanned versions, not only in this tag",
-	allVersions: "in all versions",
+	vulnerabilitiesWhy: "In the version that has this tag",
+	allVersions: "Vulnerabilities in all versions",
 	size: "Size",
 	sizeWhy: "All versions, including the layers that are shared with other packages",
 	pulls: "Pulls in 30 days",

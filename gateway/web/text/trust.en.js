@@ -56,5 +56,5 @@ const texts = {
 	sbom: (/** @type {string | null} */ platform) => `Download SBOM${platform ? ` (${platform})` : ""}`,
 	fullReport: "Full report",
 	unsupported: "This version is not an image, so it is not scanned.",
-	countedPerPlatform: "The totals count a vulnerability once for each platform that has its own build of the component.",
+	useAllowed: (/** @type {string} */ tag) => `Use ${tag}, which the policy allows`,
 };

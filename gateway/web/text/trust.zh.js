@@ -56,5 +56,5 @@ const texts = {
 	sbom: (/** @type {string | null} */ platform) => `下载 SBOM${platform ? `（${platform}）` : ""}`,
 	fullReport: "完整报告",
 	unsupported: "此版本不是镜像，因此不会被扫描。",
-	countedPerPlatform: "如果各平台的组件是分别构建的，同一漏洞在总数中按平台分别计数。",
+	useAllowed: (/** @type {string} */ tag) => `改用策略允许的 ${tag}`,
 };

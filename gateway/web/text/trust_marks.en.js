@@ -1,11 +1,11 @@
 // The English texts of site/trust_marks.js.
-import {count, words} from "./core.js";
+import {words} from "./core.js";
 
 const texts = {
 	trust: "Security",
 	severities: words({critical: "Critical", high: "High", medium: "Medium", low: "Low", unknown: "Unknown"}),
 	severityLetters: words({critical: "C", high: "H", medium: "M", low: "L", unknown: "?"}),
-	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} ${severity.toLowerCase()}`,
+	counted: (/** @type {string} */ n, /** @type {string} */ severity) => `${n} ${severity.toLowerCase()}`,
 	comma: ", ",
 	noneFound: "No findings",
 	noComponents: "No components recognized",

@@ -1,11 +1,11 @@
 // The Chinese texts of site/trust_marks.js.
-import {count, words} from "./core.js";
+import {words} from "./core.js";
 
 const texts = {
 	trust: "安全",
 	severities: words({critical: "严重", high: "高危", medium: "中危", low: "低危", unknown: "未知"}),
 	severityLetters: words({critical: "严重", high: "高", medium: "中", low: "低", unknown: "?"}),
-	counted: (/** @type {number} */ n, /** @type {string} */ severity) => `${count(n)} 个${severity}`,
+	counted: (/** @type {string} */ n, /** @type {string} */ severity) => `${n} 个${severity}`,
 	comma: "、",
 	noneFound: "未发现漏洞",
 	noComponents: "未识别出组件",

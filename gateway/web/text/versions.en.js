@@ -1,8 +1,17 @@
 // The English texts of site/versions.js.
+import {words} from "./core.js";
+
 const texts = {
 	compare: "Compare",
 	compareSelected: "Compare selected",
 	selected: (/** @type {string} */ number) => `${number} selected`,
 	views: "Version filters",
 	attachedTo: (/** @type {string} */ name) => `attached to ${name}`,
+	orders: words({
+		created: "Recently pushed", oldest: "Oldest first", version: "Highest version", size: "Largest",
+		severity: "Most vulnerable", downloads: "Most pulled", last_downloaded: "Recently pulled",
+	}),
+	totalSize: "Total size",
+	noneOnPage: "No match on this page, but there are other pages",
+	prefixLimit: "A shortened digest finds only the newest 100 versions. Enter the complete digest to search all of them.",
 };

@@ -77,8 +77,8 @@ LANGUAGE sql STABLE AS $$
 	SELECT * FROM jsonb_to_recordset(p_state -> 'top') t(id bigint, figure bigint)
 $$;
 
--- Ranks one more slice in descending order of p_sort: size, pulls, updated or severity. p_public is the setting
--- gateway.public_reports. A position that is not in this order restarts the list.
+-- Ranks one more slice by p_sort: name, or in descending order size, pulls, updated, severity or tag_severity.
+-- p_public is the setting gateway.public_reports. A position that is not in this order restarts the list.
 CREATE OR REPLACE FUNCTION ranking_step(p_query package_query, p_text text, p_word text, p_id bigint, p_limit bigint,
 	p_sort text, p_public boolean, INOUT state jsonb)
 LANGUAGE plpgsql STABLE AS $$
@@ -93,19 +93,25 @@ BEGIN
 	s := reader_scope(p_query);
 	part := package_slice(s, p_query, state);
 	state := jsonb_build_object('next', part.next, 'top', ARRAY(
-		SELECT jsonb_build_object('id', c.id, 'figure', max(c.figure)) FROM (SELECT p.id, coalesce(CASE p_sort
+		SELECT jsonb_build_object('id', c.id, 'figure', max(c.figure), 'name', min(c.name))
+		FROM (SELECT p.id, coalesce(CASE p_sort
 			WHEN 'size' THEN (SELECT u.live FROM usage_sum u WHERE u.kind = :USAGE_PACKAGE AND u.id = p.id)
 			WHEN 'pulls' THEN (SELECT sum(d.pulls)::bigint FROM recent_pulls(p.id) d)
 			WHEN 'updated' THEN (SELECT v.id FROM newest_version(p.id) v)
-			WHEN 'severity' THEN (SELECT least(x.critical, 2047)::bigint << 48
-					| (least(x.high, 4095)::bigint << 36) | (least(x.medium, 4095)::bigint << 24)
-					| (least(x.low, 4095) << 12) | least(x.unknown, 4095)
+			WHEN 'name' THEN 0
+			ELSE (SELECT CASE p_sort
+				WHEN 'severity' THEN severity_rank(ARRAY[x.critical, x.high, x.medium, x.low, x.unknown])
+				ELSE (SELECT v.rank + 1 FROM default_tag(p.id) t, version_severity(t.manifest_id) v) END
 				FROM package_security x WHERE x.package_id = p.id AND CASE WHEN x.images > 0
 					THEN p_public OR (SELECT true FROM reports_open(s, p_query.token, p)) END)
-			END, 0) AS figure
-			FROM unnest(part.packages) p UNION ALL SELECT * FROM ranking_top(state) OFFSET 0) c
-		WHERE below IS NULL OR (c.figure, c.id) < (below, p_id)
-		GROUP BY c.id ORDER BY max(c.figure) DESC, c.id DESC LIMIT p_limit + 1));
+			END, 0) AS figure,
+			CASE p_sort WHEN 'name' THEN (SELECT a.login || ' ' || p.name FROM account a
+				WHERE a.id = p.namespace_id) END COLLATE "C" AS name
+			FROM unnest(part.packages) p UNION ALL
+			SELECT * FROM jsonb_to_recordset(state -> 'top') t(id bigint, figure bigint, name text) OFFSET 0) c
+		WHERE CASE p_sort WHEN 'name' THEN strpos(p_word, ' ') = 0 OR c.name > p_word
+			ELSE below IS NULL OR (c.figure, c.id) < (below, p_id) END
+		GROUP BY c.id ORDER BY max(c.figure) DESC, min(c.name), c.id DESC LIMIT p_limit + 1));
 END $$;
 
 -- The page for the last state of ranking_step(), or that of page_search() if there is none.
@@ -119,7 +125,8 @@ BEGIN
 	END IF;
 	ids := ARRAY(SELECT t.id FROM ranking_top(p_state) t);
 	next_id := CASE WHEN cardinality(ids) > p_limit THEN ids[p_limit] ELSE 0 END;
-	next_word := coalesce(p_state -> 'top' -> p_limit::integer - 1 ->> 'figure', '');
+	next_word := coalesce(p_state -> 'top' -> p_limit::integer - 1 ->> 'name',
+		p_state -> 'top' -> p_limit::integer - 1 ->> 'figure', '');
 	ids := ids[:p_limit];
 END $$;
 
@@ -134,7 +141,7 @@ BEGIN
 			length(t.name), t.name LIMIT 1), p_name], NULL);
 END $$;
 
--- The REST field `summary` of each of these packages, which the caller can read.
+-- The figures of each of these packages, which the caller can read.
 CREATE OR REPLACE FUNCTION package_figures(p_reader package_query, p_public boolean, p_ids bigint[])
 RETURNS TABLE (size bigint, recent_pulls bigint, tags jsonb, vulnerabilities jsonb) LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -149,4 +156,23 @@ BEGIN
 			AND (p_public OR (SELECT true FROM package p, reports_open(s, p_reader.token, p)
 				WHERE p.id = l.id)))
 	FROM unnest(p_ids) WITH ORDINALITY l(id, place) ORDER BY l.place;
+END $$;
+
+-- The REST field `summary`: these figures, and the report on the default tag.
+CREATE OR REPLACE FUNCTION package_list_summaries(p_reader package_query, p_public boolean, p_ids bigint[],
+	p_stale interval)
+RETURNS TABLE (size bigint, recent_pulls bigint, tags jsonb, vulnerabilities jsonb, truncated boolean,
+	version_id bigint, trust jsonb)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	s read_scope := reader_scope(p_reader);
+BEGIN
+	RETURN QUERY SELECT f.size, f.recent_pulls, f.tags, f.vulnerabilities, coalesce(x.truncated, false), t.id,
+		CASE WHEN x.package_id IS NOT NULL AND t.id IS NOT NULL THEN trust_summary(f.id, t.id, p_stale) END
+	FROM ROWS FROM (unnest(p_ids), package_figures(p_reader, p_public, p_ids)) WITH ORDINALITY f(id)
+	LEFT JOIN LATERAL (SELECT l.manifest_id FROM tag l WHERE l.package_id = f.id AND l.name = f.tags ->> 0
+		LIMIT 1) t(id) ON true
+	LEFT JOIN LATERAL (SELECT * FROM package_security l WHERE l.package_id = f.id AND (p_public
+		OR (SELECT true FROM package p, reports_open(s, p_reader.token, p) WHERE p.id = f.id)) LIMIT 1) x ON true
+	ORDER BY f.ordinality;
 END $$;

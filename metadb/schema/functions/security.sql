@@ -122,6 +122,13 @@ LANGUAGE sql STABLE SET work_mem = '32MB' AS $$
 	SELECT ARRAY(SELECT ROW(x.*)::package_summary FROM security_summaries(p_reader, p_public) x)
 $$;
 
+-- Whether image_security lacks the oldest images of one of these packages.
+CREATE OR REPLACE FUNCTION summaries_omit_images(p_summaries package_summary[]) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM unnest(p_summaries) x WHERE x.truncated
+		AND (SELECT s.images_truncated FROM package_security s WHERE s.package_id = x.package_id))
+$$;
+
 -- GET /security. The gateway replaces `organization` with the URL of the package's page.
 CREATE OR REPLACE FUNCTION security_overview(p_reader package_query, p_public boolean, p_stale interval) RETURNS jsonb
 LANGUAGE plpgsql STABLE SET work_mem = '32MB' AS $$
@@ -138,11 +145,11 @@ BEGIN
 			'images', jsonb_build_object('total', coalesce(sum(x.images), 0),
 				'scanned', coalesce(sum(x.scanned), 0), 'signed', coalesce(sum(x.signed), 0),
 				'refused', coalesce(sum(x.refused), 0), 'violating', coalesce(sum(x.violating), 0),
-				'in_use', coalesce(sum(x.in_use), 0),
+				'in_use', coalesce(sum(x.in_use), 0), 'truncated', summaries_omit_images(summaries),
 				'critical_in_use', coalesce(sum(x.critical_in_use), 0)),
 			'top_vulnerabilities', worst.body -> 'vulnerabilities',
 			'top_packages', ARRAY(SELECT jsonb_build_object('package', a.login || '/' || p.name,
-					'organization', a.kind = :ACCOUNT_ORGANIZATION,
+					'organization', a.kind = :ACCOUNT_ORGANIZATION, 'truncated', w.truncated,
 					'vulnerabilities', counts_json(w.counts) - 'fixable', 'images', w.images,
 					'in_use', w.in_use, 'critical_in_use', w.critical_in_use, 'refused', w.refused)
 				FROM (SELECT * FROM x l WHERE l.counts > '{0,0,0,0,0}'
@@ -158,11 +165,13 @@ END $$;
 CREATE OR REPLACE FUNCTION security_images(p_reader package_query, p_public boolean, p_severities integer,
 	p_states integer, p_in_use boolean, p_offset bigint, p_limit bigint, p_stale interval)
 RETURNS jsonb LANGUAGE plpgsql STABLE SET work_mem = '32MB' AS $$
+DECLARE
+	summaries package_summary[] := security_summary_list(p_reader, p_public);
 BEGIN
 	RETURN (WITH wanted AS MATERIALIZED (
 			SELECT i.package_id, i.manifest_id, i.severities, i.pulled,
 				i.running AND x.running > 0 AS running
-			FROM security_summaries(p_reader, p_public) x
+			FROM unnest(summaries) x
 			CROSS JOIN LATERAL (SELECT * FROM image_security l WHERE l.package_id = x.package_id OFFSET 0) i
 			WHERE (p_severities = 0 OR i.severities & p_severities <> 0)
 			AND (NOT p_in_use OR i.pulled OR i.running AND x.running > 0)
@@ -170,7 +179,8 @@ BEGIN
 				ELSE p_states & 1 <> 0 AND NOT i.scanned
 				OR p_states & 2 <> 0 AND NOT i.signed AND i.scanned IS NOT NULL
 				OR p_states & 4 <> 0 AND i.refused OR p_states & 8 <> 0 AND i.violating END)
-		SELECT jsonb_build_object('total_count', (SELECT count(*) FROM wanted), 'images', ARRAY(
+		SELECT jsonb_build_object('total_count', (SELECT count(*) FROM wanted),
+			'truncated', summaries_omit_images(summaries), 'images', ARRAY(
 			SELECT inventory_match(w.manifest_id,
 					coalesce(version_tree(w.manifest_id), ARRAY[w.manifest_id]),
 					ARRAY(SELECT version_images(w.manifest_id)), p_reader.whole

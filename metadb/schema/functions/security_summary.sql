@@ -198,6 +198,7 @@ BEGIN
 			FROM image_security i, LATERAL (SELECT i.severities >> :SEVERITY_CRITICAL = 1) AS c(critical)
 			WHERE i.package_id = p_package_id),
 		truncated = findings.truncated OR cardinality(versions) > most, changed = false, due_at = expiry,
+		images_truncated = cardinality(versions) > most,
 		not_before = clock_timestamp() + least(20 * (clock_timestamp() - now()), interval '1 minute')
 	WHERE s.package_id = p_package_id;
 END $$;

@@ -72,6 +72,19 @@ CREATE OR REPLACE FUNCTION counts_json(p_counts integer[]) RETURNS jsonb LANGUAG
 		'low', p_counts[4], 'unknown', p_counts[5], 'fixable', p_counts[6])
 $$;
 
+-- A number that sorts such counts by their critical entries, then by their high ones, and so on. NULL for NULL.
+CREATE OR REPLACE FUNCTION severity_rank(p_counts integer[]) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
+	SELECT CASE WHEN p_counts IS NOT NULL THEN least(p_counts[1], 2047)::bigint << 48
+		| (least(p_counts[2], 4095)::bigint << 36) | (least(p_counts[3], 4095)::bigint << 24)
+		| (least(p_counts[4], 4095) << 12) | least(p_counts[5], 4095) END
+$$;
+
+-- The severity_rank() of a version, if the keeper has evaluated its scan. The planner inlines it.
+CREATE OR REPLACE FUNCTION version_severity(p_manifest_id bigint) RETURNS TABLE (rank bigint) LANGUAGE sql STABLE AS $$
+	SELECT severity_rank(coalesce(t.distinct_counts, t.counts)) FROM version_trust t
+	WHERE t.manifest_id = p_manifest_id LIMIT 1
+$$;
+
 -- The argument of counts_json() for findings of these severities.
 CREATE OR REPLACE FUNCTION severity_counts(p_severities smallint[], p_fixable bigint) RETURNS integer[]
 LANGUAGE sql IMMUTABLE AS $$
@@ -114,7 +127,11 @@ BEGIN
 		t.counts := CASE t.scan_state WHEN 'done' THEN images_finding_counts(images) END;
 		t.partial := version_partial(p_manifest_id, images);
 	END IF;
+	IF t.distinct_counts IS NULL AND 0 < ANY (t.counts) THEN
+		t.distinct_counts := images_vulnerability_counts(ARRAY(SELECT version_images(p_manifest_id)));
+	END IF;
 	RETURN jsonb_build_object('scan', report_shown_state(t.scan_state), 'vulnerabilities', counts_json(t.counts),
+		'distinct_vulnerabilities', counts_json(coalesce(t.distinct_counts, t.counts)),
 		'stale', CASE t.scan_state WHEN 'done' THEN version_stale(p_manifest_id, p_stale) ELSE false END,
 		'partial', t.partial, 'empty', t.scan_state = 'done' AND 0 = ALL (t.counts) AND NOT EXISTS (
 			SELECT FROM version_scan s WHERE s.components <> '{}'
@@ -167,6 +184,8 @@ BEGIN
 		'components', cardinality(ids)) || coverage_report(p_manifest_id, v.images)
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
 	RETURN jsonb_build_object('scan', scan, 'vulnerabilities', counts_json(counts),
+		'distinct_vulnerabilities',
+		CASE v.state WHEN 'done' THEN counts_json(images_vulnerability_counts(v.images)) END,
 		'signed_by', signer_names(version_signers(p_manifest_id)),
 		'verifying', EXISTS (SELECT FROM scanner) AND version_verifying(p_manifest_id),
 		'origin', (SELECT jsonb_build_object('issuer', o.issuer, 'claims', o.claims, 'repository', (

@@ -56,6 +56,17 @@ BEGIN
 		FROM finding f WHERE f.component_id = ANY (ids));
 END $$;
 
+-- version_trust.distinct_counts of these images. Each vulnerability counts once, under its highest severity.
+CREATE OR REPLACE FUNCTION images_vulnerability_counts(p_images bigint[]) RETURNS integer[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	ids integer[] := report_component_ids(p_images);
+BEGIN
+	RETURN (SELECT severity_counts(array_agg(v.severity), count(*) FILTER (WHERE v.fixable))
+		FROM (SELECT max(f.severity) AS severity, bool_or(f.fixed_in IS NOT NULL) AS fixable
+			FROM finding f WHERE f.component_id = ANY (ids) GROUP BY f.vulnerability_id + 0) v);
+END $$;
+
 -- Whether the `packages` globs of a policy or an exception match a name. Without globs, every name matches.
 CREATE OR REPLACE FUNCTION policy_covers(p_object jsonb, p_name text) RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
@@ -341,7 +352,8 @@ BEGIN
 		CASE WHEN EXISTS (SELECT FROM version_attachment a WHERE a.package_id = p_manifest.package_id)
 			THEN version_signers(p_manifest.id) ELSE '{}' END,
 		CASE WHEN y.stamp <> 0 THEN version_violations(p_manifest.id) END, y.stamp,
-		version_partial(p_manifest.id, images)
+		version_partial(p_manifest.id, images),
+		CASE WHEN s.state = 'done' THEN images_vulnerability_counts(images) END
 	INTO verdict FROM images_scan_state(p_manifest.id, images) s,
 		policy_stamp_of(p_manifest.package_id) AS y(stamp);
 	begins := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(verdict.violations) v);
@@ -363,7 +375,7 @@ BEGIN
 		INSERT INTO version_trust SELECT verdict.* ON CONFLICT (manifest_id) DO UPDATE
 		SET attachment = excluded.attachment, scan_state = excluded.scan_state, counts = excluded.counts,
 			signer_ids = excluded.signer_ids, violations = excluded.violations, stamp = excluded.stamp,
-			partial = excluded.partial;
+			partial = excluded.partial, distinct_counts = excluded.distinct_counts;
 	END IF;
 	RETURN true;
 END $$;

@@ -53,7 +53,8 @@ CREATE TABLE version_trust (
 	signer_ids bigint[] NOT NULL DEFAULT '{}',	-- including those that it inherits from an index
 	violations jsonb,		-- [{"policy", "rule", "from", "entered", "message"}]; NULL: none
 	stamp bigint NOT NULL DEFAULT 0,	-- identifies the policies that were evaluated
-	partial boolean NOT NULL DEFAULT false	-- the result of version_partial()
+	partial boolean NOT NULL DEFAULT false,	-- the result of version_partial()
+	distinct_counts integer[]	-- as `counts`, but each vulnerability once; NULL in rows of release 0.4.0
 );
 CREATE INDEX version_trust_violations ON version_trust (package_id, manifest_id) WHERE violations IS NOT NULL;
 

@@ -24,7 +24,8 @@ CREATE TABLE package_security (
 	truncated boolean NOT NULL DEFAULT false,	-- the package is too large, so its oldest images are omitted
 	changed boolean NOT NULL DEFAULT true,		-- the summary is known to be outdated
 	due_at timestamptz,				-- when to summarize the package again
-	not_before timestamptz				-- limits the work for a package that changes constantly
+	not_before timestamptz,				-- limits the work for a package that changes constantly
+	images_truncated boolean NOT NULL DEFAULT false	-- images are also omitted from image_security
 ) WITH (autovacuum_vacuum_scale_factor = 0.02);
 CREATE INDEX package_security_due ON package_security (due_at) WHERE due_at IS NOT NULL;
 

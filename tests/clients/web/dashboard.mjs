@@ -45,7 +45,8 @@ await tests({
 				assert.equal(cells.reduce((sum, one) => sum + one), pulls);
 				await follow(page, "th >> text=Size", /sort=size$/);
 				assert.match(await words(page, "tbody tr"), /^shop[^]*1\.3\.0\s*latest/);
-				await follow(page, "th >> text=Vulnerabilities", /sort=severity$/);
+				await follow(page, "th >> text=Vulnerabilities", /sort=tag_severity$/);
+				await go(page, "/orgs/acme/packages?sort=severity");
 				assert.match(await words(page, "tbody tr"), /2 critical/i);
 				assert.match(await words(page, "thead"), /Vulnerabilities\s+in all versions/);
 				assert.deepEqual(await layoutFaults(page), []);

@@ -57,7 +57,7 @@ async function layersAreMerged(page) {
 }
 
 async function comparisonsListChangedFiles(page) {
-	await go(page, `${packages}/image/versions?base=v0&head=v1`);
+	await go(page, `${packages}/image/versions?base=v0&head=v1&tab=files`);
 	assert.match(await words(page, "#files"), /3 added, 4 removed, 2 changed[^]*Changed\s+\/etc\/again\s+3\sB[^]*Removed\s+\/etc\/removed/);
 }
 

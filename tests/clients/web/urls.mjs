@@ -83,7 +83,7 @@ await tests({
 				await page.waitForURL(/sort=downloads/);
 				await settled(page);
 				await page.click("a[rel=next]");
-				await page.waitForURL(/page=2/);
+				await page.waitForURL(/after=/);
 				await settled(page);
 				const second = await listed(page);
 				assert.notDeepEqual(second, first);

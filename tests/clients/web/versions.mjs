@@ -65,12 +65,14 @@ await tests({
 
 			await go(page, `${VERSIONS}?base=multi-1&head=multi-2`);
 			assert.match(await words(page, section("Platforms")), /Unchanged\s+linux.amd64.*Changed\s+linux.arm64.*Removed\s+linux.s390x/s);
-			assert.match(await words(page, section("Index annotations")), /Added\s+channel\s+beta/);
 			assert.match(await words(page, section("Layers")), /Unchanged.*Added/s);
 			assert.match(await words(page, ".verdict"), /could not be compared.*no scanner.*multi-1 has platforms.*linux.s390x/s);
-			assert.match(await words(page, "#files"), /files could not be compared.*not a tar archive/);
 			await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Platform]", "linux/amd64")]);
 			assert.doesNotMatch(await words(page, section("Layers")), /Added|Removed/);
+			await go(page, `${VERSIONS}?base=multi-1&head=multi-2&tab=files`);
+			assert.match(await words(page, "#files"), /files could not be compared.*not a tar archive/);
+			await follow(page, ".tabs a:text-is('Configuration')");
+			assert.match(await words(page, section("Index annotations")), /Added\s+channel\s+beta/);
 			await page.fill("#head", "missing");
 			await follow(page, "button:text-is('Compare')");
 			assert.match(await words(page), /no such tag or digest/);
@@ -99,6 +101,7 @@ await tests({
 				await go(page, `${VERSIONS}?tag=prod#history`);
 				await follow(page, "text=Compare with previous");
 				assert.match(await words(page, section("Layers")), /4\skB → 5\skB \(\+1\skB\).*downloads 2\skB.*Unchanged.*Removed.*Added/s);
+				await follow(page, ".tabs a:text-is('Configuration')");
 				assert.match(await words(page, section("Configuration")), /Changed\s+Cmd\s+\["serve"]\s+\["serve","--fast"]$/);
 				assert.match(await words(page, `${section("Environment")} tbody`), /^Changed\s+MODE\s+a=b\s+c\s+Added\s+NEW\s+<b>\s+Removed\s+OLD\s+1\s*$/);
 				assert.match(await words(page, section("Labels")), /team\s+web\s+core/);
