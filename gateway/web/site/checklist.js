@@ -1,33 +1,50 @@
 // The first-run checklist on a site admin's home page. It is shown until its steps are done or it is dismissed.
 import {api, badge, card, el, settingRow} from "./core.js";
 
+/** Resolves to undefined on failure, so that the step counts as not done. @param {string} path */
+const read = async path => (await api(path).catch(() => null))?.data;
+
+/** The owner's newest package: the address of its settings, and whether others have access. @param {string} owner */
+async function newestPackage(owner) {
+	const [found] = (await read(`packages?owner=${owner}&per_page=1`)) ?? [];
+	if (!found) return null;
+	const {access} = (await read(`${found.url.split("/api/v3/")[1]}?include=access`)) ?? {};
+	// The publisher has a role from the start.
+	const granted = access && (access.people_count > 1 || access.teams_count + access.roles_count > 0);
+	const page = new URL(found.html_url).pathname.replace(/\/package\/(?!package(%2F|$))([^/]+)$/, "/$2");
+	return {settings: `${page}/settings`, shared: granted || found.visibility !== "private"};
+}
+
 /** @param {import("./core.js").Session} state */
-export async function checklist({user}) {
+export async function checklist({user, owned_organizations: [org]}) {
 	const key = `packhouse-checklist-${user?.id}`;
 	if (!user?.site_admin || localStorage.getItem(key) === "hidden") return null;
-	/** @param {string} path @param {number} least */
-	const has = async (path, least) => (await api(`${path}?per_page=${least}`).catch(() => null))?.data.length >= least;
 	// Only an elevated session can list the identity providers.
-	const [users, organizations, issuers] = await Promise.all([
-		has("users", 2),
-		has("organizations", 1),
-		user.elevation?.expires_at && has("admin/issuers", 1),
+	const [accounts, organizations, pushed, issuers] = await Promise.all([
+		read("users?per_page=30"),
+		org ? [org] : read("organizations?per_page=1"),
+		newestPackage(org ?? user.login),
+		user.elevation?.expires_at && read("admin/issuers?per_page=1"),
 	]);
+	const colleague = accounts?.some((/** @type {Api.Account} */ one) => one.type === "User" && one.id !== user.id);
 	const hide = () => localStorage.setItem(key, "hidden");
-	if (users && organizations && issuers) return void hide();
-	/** @param {string[]} step @param {string} href @param {any} done */
+	// A site admin who owns no organization leaves pushing to others.
+	if (colleague && organizations?.length && issuers?.length && (pushed?.shared || !org)) return void hide();
+	/** @param {string[]} step @param {string | undefined} href @param {any} done */
 	const row = ([title, why, action], href, done) =>
-		settingRow(title, why, done ? badge(texts.done, "good", "done") : el("a", {class: "button", href}, action));
+		settingRow(title, why, done ? badge(texts.done, "good", "done") : href && el("a", {class: "button", href}, action));
 	const dismiss = () => {
 		hide();
-		made.remove();
+		location.reload();
 	};
 	const made = card(
 		texts.title,
 		[
-			row(texts.user, "/admin/users#new", users),
-			row(texts.organization, "/admin/organizations#new", organizations),
-			row(texts.ci, "/admin/issuers#ci", issuers),
+			row(texts.organization, "/admin/organizations#new", organizations?.length),
+			row(texts.push, `/${org ?? user.login}`, pushed),
+			row(texts.colleague, org ? `/orgs/${org}/people#invite` : "/admin/users#new", colleague),
+			row(texts.share, pushed?.settings, pushed?.shared),
+			row(texts.ci, "/admin/issuers#ci", issuers?.length),
 		],
 		el("button", {type: "button", click: dismiss}, texts.dismiss),
 	);

@@ -1,16 +1,13 @@
 // The configuration with which Docker, containerd and Podman pull through a cache. tests/clients/test_mirror.py runs
 // the clients with it.
-import {card, choice, command, copyButton, el, fill, notice, t} from "./core.js";
+import {card, choice, command, el, fill, notice, t} from "./core.js";
+import {clientSetup, codeBlock, loginSteps, registry, tokenLink} from "./commands.js";
 
 const CONTAINERD_CA = "/etc/containerd/certs.d/packhouse-ca.crt";
 
 /** @param {string} file @param {(string | false)[]} lines */
 function configuration(file, ...lines) {
-	const text = lines.filter(Boolean).join("\n");
-	return [
-		el("p", null, el("code", null, file)),
-		el("div", {class: "snippet"}, el("pre", {tabindex: "0"}, text), copyButton(text, t.copyCommand)),
-	];
+	return [el("p", null, el("code", null, file)), codeBlock(lines.filter(Boolean).join("\n"))];
 }
 
 /**
@@ -20,16 +17,14 @@ function configuration(file, ...lines) {
  */
 export function cacheClients(org, url, visibility, hosts, mirrors) {
 	const source = url.replace(/^https?:\/\//, ""),
-		prefix = `${location.host}/${org}`,
+		prefix = `${registry}/${org}`,
 		hub = source === "docker.io",
 		restricted = visibility !== "public";
 	const mirrored = hosts?.length ? hosts : null,
 		serverName = mirrors?.find(one => one.host === "docker.io" && one.organization === org)?.server_name;
 	/** @param {string} file */
 	const privateCa = file => location.protocol === "https:" && el("p", {class: "quiet"}, texts.privateCa, el("code", null, file));
-	const token = () => el("a", {href: "/settings/tokens/new?scopes=read:packages"}, t.makeToken);
-	const logIn = (/** @type {string} */ client) =>
-		restricted && el("p", {class: "quiet"}, t.firstLogIn, el("code", null, `${client} login ${location.host}`), " ", token());
+	const logIn = (/** @type {string} */ client) => [clientSetup(client), restricted && loginSteps(client, "USERNAME", "read")];
 	/** Offers no command if it would replace another organization's mirror. @param {string} host @param {string} text @param {string} options */
 	const needsAdmin = (host, text, options) => {
 		const other = mirrors?.find(one => one.host === host && one.organization !== org);
@@ -41,7 +36,7 @@ export function cacheClients(org, url, visibility, hosts, mirrors) {
 	};
 	/** @type {Record<string, () => any[]>} */
 	const views = {
-		name: () => [el("p", null, texts.byName(source)), command(`docker pull ${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`), logIn("docker"), privateCa(`/etc/docker/certs.d/${location.host}/ca.crt`)],
+		name: () => [el("p", null, texts.byName(source)), logIn("docker"), command(`docker pull ${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`)],
 		podman: () => [
 			el("p", null, texts.unchangedNames(source)),
 			configuration(
@@ -51,7 +46,6 @@ export function cacheClients(org, url, visibility, hosts, mirrors) {
 				`mirror = [{location = "${prefix}"${location.protocol === "http:" ? ", insecure = true" : ""}}]`,
 			),
 			logIn("podman"),
-			privateCa(`/etc/containers/certs.d/${location.host}/ca.crt`),
 		],
 	};
 	// A mirror stands for a whole host, and dockerd uses mirrors only for Docker Hub.
@@ -66,7 +60,7 @@ export function cacheClients(org, url, visibility, hosts, mirrors) {
 				restricted && `  header = {authorization = "Bearer TOKEN"}`,
 				location.protocol === "https:" && `  # ca = "${CONTAINERD_CA}"`,
 			),
-			restricted && el("p", {class: "quiet"}, texts.replaceToken, token()),
+			restricted && el("p", {class: "quiet"}, texts.replaceToken, tokenLink("read")),
 			location.protocol === "https:" && el("p", {class: "quiet"}, texts.containerdCa),
 		];
 	if (hub || mirrored?.includes("docker.io"))

@@ -11,12 +11,31 @@ import {severityBar} from "./trust_marks.js";
  */
 /** The security overview, or null if it could not be loaded. @typedef {Api.SecuritySummary | null} Security */
 
-/** @param {string | null} org null for everything that the user can read */
-export async function loadDashboard(org) {
+/** The registry's own problems, for a site admin. @returns {Promise<Problem[]>} */
+async function loadRegistryProblems() {
+	const common = /** @type {const} */ ({tone: "warning", symbol: "settings", href: "/admin", detail: texts.registryWhy});
+	/** @type {Pick<Api.RegistryProblem, "code" | "severity" | "summary">[] | undefined} */
+	const problems = (await api("session?include=storage_problems", {anonymous: true}).catch(() => null))?.data.problems;
+	if (!problems) return [{...common, title: texts.registryUnknown}];
+	if (problems.length === 0) return [];
+	const {problemSummary} = await import("./problem_text.js");
+	return problems.map(one => ({...common, title: problemSummary(one), ...(one.severity === "critical" && {tone: "danger"})}));
+}
+
+/**
+ * @param {string | null} org null for the home page, whose findings cover only the user's organizations and roles
+ * @param {import("./core.js").Session} state
+ */
+export async function loadDashboard(org, {user}) {
 	const query = org === null ? "" : `?owner=${org}`;
-	const [activity, security] = await Promise.all([api(`dashboard${query}`), api(`security${query}`).catch(() => null)]);
+	const [activity, security, registry] = await Promise.all([
+		api(`dashboard${query}`),
+		api(`security${query || "?affiliated=true"}`).catch(() => null),
+		org === null && user?.site_admin ? loadRegistryProblems() : [],
+	]);
 	return {
 		org,
+		registry,
 		/** @type {Api.Dashboard} */
 		activity: activity.data,
 		/** @type {Security} */
@@ -24,7 +43,10 @@ export async function loadDashboard(org) {
 	};
 }
 
-/** @param {Security} security @param {string} base the address of the security page @returns {(Problem | false)[]} */
+/**
+ * @param {Security} security @param {string} base the address of the security page, ending in ? or &
+ * @returns {(Problem | false)[]}
+ */
 function securityProblems(security, base) {
 	if (security === null) return [{tone: "warning", symbol: "info", title: texts.unknown, href: base, detail: texts.unknownWhy}];
 	const {critical_in_use, refused} = security.images;
@@ -34,10 +56,10 @@ function securityProblems(security, base) {
 			tone: "danger",
 			symbol: "warning",
 			title: texts.critical(critical_in_use),
-			href: `${base}?view=images&severity=critical&in_use=true`,
+			href: `${base}view=images&severity=critical&in_use=true`,
 			detail: texts.criticalWhy(worst.slice(0, 2), worst.length > 2),
 		},
-		refused > 0 && {tone: "danger", symbol: "lock", title: texts.refused(refused), href: `${base}?view=violations&state=refused`, detail: texts.refusedWhy},
+		refused > 0 && {tone: "danger", symbol: "lock", title: texts.refused(refused), href: `${base}view=violations&state=refused`, detail: texts.refusedWhy},
 		security.stale && {tone: "warning", symbol: "clock", title: texts.stale, href: base, detail: texts.staleWhy},
 	];
 }
@@ -82,17 +104,21 @@ function accountProblems({quotas, remotes, tokens}, login) {
 function coverageCaveat(security, base) {
 	if (!security?.scanner) return texts.noScanner;
 	const unscanned = security.images.total - security.images.scanned;
-	if (unscanned > 0) return el("a", {href: `${base}?view=images&state=unscanned`}, texts.unscanned(unscanned));
+	if (unscanned > 0) return el("a", {href: `${base}view=images&state=unscanned`}, texts.unscanned(unscanned));
+	if (security.images.truncated) return texts.truncated;
 	return security.pending && texts.pending;
 }
 
-/** @param {Problem[]} problems @param {import("./core.js").Child} caveat */
-function attentionCard(problems, caveat) {
+/** @param {Problem[]} problems @param {import("./core.js").Child} caveat @param {boolean} partial */
+function attentionCard(problems, caveat, partial) {
 	const row = (/** @type {Problem} */ {tone, symbol, title, href, detail}) =>
 		el("li", {class: tone}, icon(symbol), el("div", null, el("a", {href}, title), el("p", null, detail)));
 	const clear = el("li", {class: "good"}, icon("done"), el("div", null, el("strong", null, texts.allClear), caveat && el("p", null, caveat)));
 	const urgentFirst = problems.toSorted((a, b) => Number(b.tone === "danger") - Number(a.tone === "danger"));
-	return card(texts.attention, el("ul", {class: "attention"}, problems.length > 0 ? urgentFirst.map(row) : clear));
+	return card(texts.attention, [
+		el("ul", {class: "attention"}, problems.length > 0 ? urgentFirst.map(row) : clear),
+		partial && el("p", {class: "hint"}, texts.partial),
+	]);
 }
 
 /** @param {Api.DashboardDay[]} days @param {string} list the address of the package list */
@@ -147,21 +173,24 @@ export function ownerLinks({user, organizations}) {
  * @param {Awaited<ReturnType<typeof loadDashboard>>} loaded @param {string} login the viewer
  * @param {Api.Quota | null} quota the organization's, if the viewer may see it
  */
-export function dashboard({org, activity, security}, login, quota) {
+export function dashboard({org, registry, activity, security}, login, quota) {
 	const base = org === null ? "" : `/orgs/${org}`,
 		list = `${base}/packages`,
-		findings = `${base}/security`;
-	const problems = [...securityProblems(security, findings), ...accountProblems(activity, login)].filter(one => one !== false);
-	const attention = attentionCard(problems, coverageCaveat(security, findings));
+		findings = org === null ? "/security?affiliated=true&" : `${base}/security?`;
+	const problems = [...registry, ...securityProblems(security, findings), ...accountProblems(activity, login)]
+		.filter(one => one !== false);
+	const partial = [activity.quotas, activity.remotes, activity.tokens].some(rows => rows.length >= 10);
+	const attention = attentionCard(problems, coverageCaveat(security, findings), partial);
 	if (activity.package_count === 0) return [problems.length > 0 && attention];
 	const figures = [
 		tile(t.packages, count(activity.package_count), list),
 		security !== null && security.images.scanned > 0 &&
 			tile(
-				texts.vulnerabilities,
-				count(Object.values(security.vulnerabilities).reduce((sum, number) => sum + number, 0)),
-				`${findings}?view=vulnerabilities`,
-				el("div", null, severityBar(security.vulnerabilities, `${list}?sort=severity`)),
+				org === null ? texts.ownVulnerabilities : texts.vulnerabilities,
+				count(Object.values(security.vulnerabilities).reduce((sum, number) => sum + number, 0)) +
+					(security.truncated_at === null ? "" : "+"),
+				`${findings}view=vulnerabilities`,
+				el("div", null, severityBar(security.vulnerabilities, `${list}?sort=severity`, security.truncated_at)),
 			),
 		quota !== null &&
 			quota.size !== null &&

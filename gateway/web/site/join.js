@@ -107,6 +107,7 @@ page(texts.title, async state => {
 			{class: "card"},
 			el("h1", null, texts.join(offer.organization)),
 			el("p", null, texts.invited(offer.inviter, offer.role === "admin"), " ", offer.teams.length > 0 && texts.teams(offer.teams.join(", "))),
+			offer.role !== "admin" && el("p", {class: "quiet"}, texts.access),
 			await choices(offer, state),
 		),
 	);

@@ -108,7 +108,9 @@ async function setUp(secret) {
 	const save = async () => {
 		if (first.value !== again.value) throw fieldError("again", t.passwordsDiffer);
 		await api("password", {method: "PUT", anonymous: true, body: {setup_token: secret, password: first.value}});
-		return redirectTo(`/login?login=${login}#password-set`);
+		// The link is used up now, so a failed sign-in continues on the sign-in page.
+		const opening = api("session", {method: "POST", anonymous: true, body: {login, password: first.value}});
+		return redirectTo(await opening.then(() => "/", () => `/login?login=${login}#password-set`));
 	};
 	const content = [
 		field(t.login, input("login", {value: login, readonly: true, autocomplete: "username"})),

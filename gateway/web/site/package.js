@@ -103,7 +103,6 @@ function details(about) {
 				fact(overview.cachedFrom, about.remote && el("bdi", null, about.remote.url.replace(/^https?:\/\//, ""))),
 				fact(t.source, source && externalLink(source, source.replace(/^https?:\/\//, ""))),
 				fact(overview.repository, linked),
-				fact(overview.description, about.description && el("bdi", null, about.description)),
 				fact(t.licence, about.licenses && el("bdi", null, about.licenses)),
 				fact(overview.tagged, el("a", {href: below("versions")}, overview.taggedCount(about.tagged))),
 				fact(t.pullsInMonth, pulls(about.downloads)),

@@ -20,11 +20,11 @@ import {
 	t,
 } from "./core.js";
 import {checklist} from "./checklist.js";
+import {clientChoice, clientSetup, loginSteps, pushCommands} from "./commands.js";
 import {dashboard, loadDashboard, ownerLinks} from "./dashboard.js";
 import {identity, loadOrganization, membershipOf, org, organizationHeader, personField} from "./organization.js";
 import {packageTable, sortNames} from "./package_table.js";
 import {newLoginOf} from "./renamed.js";
-import {storageWarning} from "./warning.js";
 
 const ROWS = 30;
 const owner = ["/", "/packages"].includes(location.pathname) ? null : org;
@@ -135,15 +135,25 @@ function filters(mine) {
 	return form;
 }
 
-/** The three commands that push a first package. @param {string} login @param {string} place */
+/** The commands that push a first package. @param {string} login @param {string} place */
 function firstPush(login, place) {
-	const token = el("a", {href: "/settings/tokens/new?scopes=write:packages&description=docker"}, t.makeToken);
-	const commands = [
-		`docker login ${location.host} -u ${login}`,
-		`docker tag alpine ${location.host}/${place}/hello:1`,
-		`docker push ${location.host}/${place}/hello:1`,
-	].map(text => command(text));
-	return card(t.firstPush, [el("p", null, t.firstPushWhy, token), el("div", null, commands)]);
+	// In an organization, "hello" may be a colleague's private package.
+	const name = place === login ? "hello" : `hello-${login}`;
+	const [select, output] = clientChoice(client => [
+		clientSetup(client),
+		loginSteps(client, login, "write"),
+		el("p", null, texts.pushExample),
+		pushCommands(client, place, name).map(text => command(text)),
+		el("p", null, el("a", {href: location.pathname}, texts.showPushed)),
+	]);
+	return card(t.firstPush, output, select);
+}
+
+/** Explains why a member may see fewer packages than exist. @param {import("./core.js").Session} state */
+function accessNotice({organizations, owned_organizations}) {
+	const joined = organizations.find(one => (owner ?? one) === one && !owned_organizations.includes(one));
+	const owners = el("a", {href: `/orgs/${joined}/people?role=admin`}, texts.showOwners);
+	return joined && notice("", texts.needsRole(joined), " ", owners);
 }
 
 /** @type {Promise<any> | undefined} */
@@ -182,8 +192,9 @@ async function emptyState(state) {
 	const about = await organizationOf(state);
 	if (about?.remote) return (await import("./clients.js")).cacheClients(about.login, about.remote.url, about.default_package_visibility);
 	if (owner === null || owner === user.login || (organizations.includes(owner) && about?.viewer.actions.create_package.allowed))
-		return firstPush(user.login, owner ?? user.login);
-	return el("div", {class: "empty"}, icon("box"), el("h2", null, t.noPackages), el("p", null, t.noPackagesWhy));
+		return [accessNotice(state), firstPush(user.login, owner ?? user.login)];
+	const empty = el("div", {class: "empty"}, icon("box"), el("h2", null, t.noPackages), el("p", null, t.noPackagesWhy));
+	return [accessNotice(state), empty];
 }
 
 /** Is this a user who has no packages and no organizations yet? @param {import("./core.js").Session} state */
@@ -245,24 +256,22 @@ async function listPage(state, header) {
 /** @param {import("./core.js").Session} state @param {string} login @param {HTMLElement | false} header that of an organization */
 async function dashboardPage(state, login, header) {
 	const home = owner === null;
-	const [loaded, quota, steps, warning, newcomer] = await Promise.all([
-		loadDashboard(owner),
+	const [loaded, quota, steps, newcomer] = await Promise.all([
+		loadDashboard(owner, state),
 		loadQuota(state),
 		home && checklist(state),
-		home && storageWarning(state),
 		home && isNewcomer(state),
 	]);
 	const [attention, ...sections] = dashboard(loaded, login, quota),
 		empty = loaded.activity.package_count === 0;
 	return [
 		header || el("div", {class: "title"}, el("h1", null, texts.dashboard), ownerLinks(state)),
-		warning,
 		ssoNotices(state),
 		attention,
 		steps,
 		newcomer && !steps && !empty && firstPush(login, login),
 		sections,
-		empty && (await emptyState(state)),
+		empty && !steps && (await emptyState(state)),
 	];
 }
 

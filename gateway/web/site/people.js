@@ -1,7 +1,7 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators
 // and the invitations.
 import {stateBadge} from "./account_state.js";
-import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, savedChoice, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
+import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
 import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -97,8 +97,27 @@ function roleChoice() {
 	return el("fieldset", null, el("legend", null, texts.role), roles);
 }
 
+function accessNotice() {
+	const roles = el("a", {href: `/organizations/${org}/settings/roles`, target: "_blank"}, texts.packageRoles);
+	return notice("", texts.access, " ", roles);
+}
+
+/** Resolves to true if the site allows invitations. Otherwise it says so, and lets a site admin turn them on. */
+async function ensureInvitations() {
+	const {actions} = (await api(`orgs/${org}?include=viewer`).catch(() => null))?.data.viewer ?? {};
+	// The form reports any other obstacle.
+	if (!actions?.manage.allowed || actions.invite?.allowed !== false) return true;
+	if (!(await session).user?.site_admin) return showInfo(texts.off, el("p", null, texts.askAdmin));
+	return showDialog(texts.off, el("p", null, texts.turnOnWhy), texts.turnOn, async () => {
+		const {admin} = await import("./admin.js");
+		await admin("admin/sign-in-policy", {method: "PATCH", body: {owner_invitations: true}});
+		return true;
+	});
+}
+
 /** @param {Scene} scene */
 async function invite({again}) {
+	if (!(await ensureInvitations())) return;
 	const email = el("input", {id: "email", type: "email", maxlength: "254"}),
 		[teams, found] = teamField("teams"),
 		roles = roleChoice();
@@ -110,7 +129,7 @@ async function invite({again}) {
 		return api(`orgs/${org}/invitations`, {method: "POST", body});
 	};
 	const content = [field(texts.email, email, texts.emailWhy), field(texts.teams, teams, found, texts.teamsWhy), roles];
-	const {data} = await showDialog(texts.inviteTitle(org), content, texts.createLink, create, {errors: {"teams.404": texts.noSuchTeam}});
+	const {data} = await showDialog(texts.inviteTitle(org), [content, accessNotice()], texts.createLink, create, {errors: {"teams.404": texts.noSuchTeam}});
 	await again();
 	await showInfo(texts.inviteTitle(org), el("div", null, el("p", null, texts.linkWhy), command(`${location.origin}/join#${data.invitation_token}`)));
 }
@@ -147,7 +166,7 @@ function add(scene) {
 	const alternative = el("p", null, el("button", {type: "button", class: "wraps", click: inviteInstead}, texts.inviteInstead));
 	return showDialog(
 		texts.addTitle(org),
-		[field(texts.login, login, found), roleChoice(), el("p", {class: "quiet"}, texts.addWhy), alternative],
+		[field(texts.login, login, found), roleChoice(), el("p", {class: "quiet"}, texts.addWhy), accessNotice(), alternative],
 		texts.add,
 		() =>
 			api(`orgs/${org}/memberships/${encodeURIComponent(login.value.trim())}`, {
@@ -156,6 +175,15 @@ function add(scene) {
 			}),
 		{errors: {"login.404": name => `${t.noSuchUser(name)} ${texts.inviteHint}`}},
 	).then(scene.again);
+}
+
+/** The address #invite opens its dialog. @param {Scene} scene */
+function inviteButton(scene) {
+	if (location.hash === "#invite") {
+		history.replaceState(null, "", location.pathname);
+		invite(scene);
+	}
+	return el("button", {type: "button", click: () => invite(scene)}, texts.invite);
 }
 
 /** @param {boolean} manages */
@@ -176,7 +204,7 @@ function filters(manages) {
 
 organizationPage("people", members, ({data, last, next}, scene) => [
 	scene.manages && [
-		el("button", {type: "button", click: () => invite(scene)}, texts.invite),
+		inviteButton(scene),
 		" ",
 		el("button", {type: "button", class: "main", click: () => add(scene)}, texts.add),
 	],

@@ -41,4 +41,9 @@ const texts = {
 	tags: "Tags",
 	pusher: "Pushed by",
 	pushed: "Pushed",
+	registryWhy: "The Health page has the details and the remedy",
+	registryUnknown: "The state of the registry could not be loaded",
+	ownVulnerabilities: "Vulnerabilities in your packages",
+	truncated: "The oldest images of very large packages are not counted.",
+	partial: "There may be more: this list shows at most 10 quotas, 10 remotes and 10 tokens.",
 };

@@ -40,4 +40,9 @@ const texts = {
 	tags: "标签",
 	pusher: "推送者",
 	pushed: "推送时间",
+	registryWhy: "详情和解决方法见“运行状况”页面",
+	registryUnknown: "无法加载镜像仓库的状态",
+	ownVulnerabilities: "您的软件包中的漏洞",
+	truncated: "超大软件包中最早的镜像未计入。",
+	partial: "可能还有更多：配额、远程仓库和令牌各最多显示 10 项。",
 };

@@ -14,4 +14,5 @@ const texts = {
 	passwordRule: "Use at least 10 characters.",
 	invalid: "This invitation is not valid",
 	invalidWhy: "Open the full link, including the part after #. If it has expired, was revoked or was already used, ask an owner for a new one.",
+	access: "To pull a private package, you or your team also need a role on it.",
 };

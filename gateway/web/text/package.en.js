@@ -1,7 +1,6 @@
 // The English texts of site/package.js.
 
 const overview = {
-	description: "Description",
 	cachedFrom: "Cached from",
 	repository: "Repository",
 	tagged: "Tagged images",

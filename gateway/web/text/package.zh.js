@@ -1,7 +1,6 @@
 // The Chinese texts of site/package.js.
 
 const overview = {
-	description: "说明",
 	cachedFrom: "缓存来源",
 	repository: "仓库",
 	tagged: "带标签的镜像",

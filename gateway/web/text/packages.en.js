@@ -12,4 +12,9 @@ const texts = {
 	repository: "Repository",
 	repositoryLike: "A repository name, such as acme/web",
 	creator: "Creator",
+	pushExample: "Then create an example and push it:",
+	showPushed: "Reload to see the package",
+	showOwners: "Show the owners",
+	needsRole: (/** @type {string} */ org) =>
+		`${org} may have private packages that you cannot see. Ask an owner to give you or your team a role on them.`,
 };

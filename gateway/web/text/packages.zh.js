@@ -11,4 +11,8 @@ const texts = {
 	repository: "代码仓库",
 	repositoryLike: "代码仓库的名称，前面是所有者和斜杠",
 	creator: "创建者",
+	pushExample: "然后创建一个示例并推送：",
+	showPushed: "刷新以查看软件包",
+	showOwners: "查看所有者",
+	needsRole: (/** @type {string} */ org) => `${org} 可能有您看不到的私有软件包。请让所有者为您或您的团队授予相应的角色。`,
 };

@@ -44,4 +44,16 @@ const texts = {
 	outsiders: "Outside collaborators",
 	outside: "Outside collaborator",
 	noOutsiders: "No outside collaborators",
+	off: "Invitations are turned off",
+	turnOn: "Turn on invitations",
+	askAdmin:
+		"Ask a site admin to turn them on under Administration > Sign-in rules, " +
+		"or to create an account that you can add as a member.",
+	turnOnWhy:
+		"With invitations, the owners of every organization can let new people create an account. " +
+		"You can turn them off again under Administration > Sign-in rules.",
+	access:
+		"A member needs a role to pull a private package, unless it inherits access from a repository. " +
+		"Grant the role in the package's settings, or give a team a role on all packages:",
+	packageRoles: "Package roles",
 };

@@ -147,9 +147,9 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/");
-				assert.match(await words(page, "#checklist"), /Create a user[^]*Done[^]*Create an organization[^]*Done/);
-				assert.equal(await page.getAttribute("#checklist a", "href"), "/admin/issuers#ci");
-				await page.click("#checklist >> text=Dismiss");
+				assert.match(await words(page, "#checklist"), /Create an organization[^]*Done[^]*Invite a colleague[^]*Done/);
+				assert.equal(await page.getAttribute("#checklist a >> nth=-1", "href"), "/admin/issuers#ci");
+				await Promise.all([page.waitForEvent("load"), page.click("#checklist >> text=Dismiss")]);
 				await go(page, "/");
 				assert.equal(await page.locator("#checklist").count(), 0);
 			},

@@ -10,7 +10,8 @@ await tests({
 		await open(
 			async (page, requests) => {
 				await go(page, "/");
-				assert.match(await words(page, ".note.warning"), /At least one disk is unreachable/);
+				assert.match(await words(page, ".attention"), /storage daemon is unreachable/);
+				assert.doesNotMatch(await words(page), /Nothing needs attention/);
 				// The test fires the page's long timer itself.
 				await page.addInitScript(() => {
 					const {setTimeout} = window;

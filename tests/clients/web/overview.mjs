@@ -39,7 +39,8 @@ await tests({
 		await open(
 			async page => {
 				await go(page, home);
-				assert.match(await words(page, "aside"), /Source\s+git.test\/acme\/app\s+Description\s+Current\s+License\s+MIT/);
+				assert.match(await words(page, "aside"), /Source\s+git.test\/acme\/app\s+License\s+MIT/);
+				assert.equal(await words(page, ".lead"), "Current");
 				assert.equal(await words(page, ".pull code"), `docker pull ${image}:latest`);
 				await page.selectOption("[aria-label=Client]", "dockerfile");
 				assert.equal(await words(page, ".pull code"), `FROM ${image}:latest@${digest}`);

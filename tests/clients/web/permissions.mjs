@@ -1,6 +1,6 @@
 // Password setup, account settings and package visibility. A private package is indistinguishable from a missing one.
 import assert from "node:assert/strict";
-import {given, go, open, PASSWORD, settled, signIn, tests, words} from "./client.mjs";
+import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
 
 const {org, stranger} = given;
 const PUBLIC = `/orgs/${org}/packages/container/package/web`,
@@ -18,9 +18,7 @@ await tests({
 			assert.equal(await words(page, "#again ~ .wrong"), "The passwords do not match");
 			await page.fill("#again", PASSWORD);
 			await page.click("form.card button");
-			await page.waitForSelector("text=Your password has been set");
-			assert.equal(await page.inputValue("#login"), given.newcomer);
-			await signIn(page, given.newcomer);
+			await page.waitForSelector(".steps");
 			assert.match(await words(page), new RegExp(`docker login .* -u ${given.newcomer}`));
 		});
 	},
