@@ -27,7 +27,7 @@ CARD = b"---\nlicense: mit\n---\n# Tiny\n\nPredicts words.\n\n---\n\nSecond part
 FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "size": 2_100_000_000}
 
 
-def test_files_charts_and_artifacts(cluster, web_program):
+def test_files_charts_and_artifacts(cluster, web_program, request):
     user = cluster.new_user()
     registry, packages, addresses = user.registry(), f"/users/{user.login}/packages/container", {}
 
@@ -62,6 +62,8 @@ def test_files_charts_and_artifacts(cluster, web_program):
     push("llama", "v1", [(b"GGUF", {"mediaType": "application/vnd.ollama.image.model"})])
     push("cache", "v1", [(gzip_of(UPPER), {})], config_type="application/vnd.buildkit.cacheconfig.v0")
     push("volume", "v1", [(gzip_of(UPPER), {})], config=b"{}", config_type="application/vnd.example.volume")
+    scanner = ok(cluster.admin("POST", "admin/scanners", {"name": user.login}), 201).json()
+    request.addfinalizer(lambda: ok(cluster.admin("DELETE", f"admin/scanners/{scanner['id']}"), 204))
     policy = f"/api/v3{packages}/volume/policy"
     ok(registry.call("PUT", policy, json={"mode": "enforce", "vulnerabilities": {"severity": "high"}}))
     wait_for("the policy is still pending", lambda: "pending" not in ok(registry.call("GET", policy)).json())

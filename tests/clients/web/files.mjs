@@ -6,6 +6,7 @@ import {clippedPlaceholders, given, go, open, tests, words} from "./client.mjs";
 const {login, packages, image, broken} = given;
 const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 const host = new URL(given.url).host;
+const plain = given.url.startsWith("http:") ? "--plain-http " : "";
 const axe = await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
 
 async function names(page) {
@@ -102,7 +103,7 @@ async function chartsShowHelmCommandsAndDocuments(page) {
 	for (const address of [`${packages}/package/shop`, given.shop]) {
 		await go(page, address);
 		const text = await words(page);
-		assert.ok(text.includes(`helm install --plain-http shop oci://${host}/${login}/shop --version 1.2.0+b5`), text);
+		assert.ok(text.includes(`helm install ${plain}shop oci://${host}/${login}/shop --version 1.2.0+b5`), text);
 		assert.match(text, /App version\s+4\.5\.6[^]*Sells things\.[^]*replicas: 3/);
 		assert.doesNotMatch(text, /docker pull|subchart|artifact/);
 	}
@@ -112,13 +113,13 @@ async function artifactsListTheirFiles(page) {
 	for (const address of [`${packages}/package/data`, given.data]) {
 		await go(page, address);
 		const text = await words(page);
-		assert.ok(text.includes(`oras pull --plain-http ${host}/${login}/data:v1`), text);
+		assert.ok(text.includes(`oras pull ${plain}${host}/${login}/data:v1`), text);
 		assert.match(text, /Artifact type\s+application\/vnd.example.dataset/);
 		assert.doesNotMatch(text, /docker pull/);
 	}
 	assert.deepEqual(await download(page, "a:has-text('data.csv')"), ["data.csv", "1,2"]);
 	await page.goto(`${packages}/package/data?version=all`, {waitUntil: "commit"});
-	await page.waitForSelector(`text=oras pull --plain-http ${host}/${login}/data:all`);
+	await page.waitForSelector(`text=oras pull ${plain}${host}/${login}/data:all`);
 	assert.doesNotMatch(await words(page), /docker pull/);
 }
 
@@ -137,9 +138,9 @@ async function modelsShowTheirCardAndAllFiles(page) {
 
 async function commandsDependOnTheType(page) {
 	for (const [name, start] of [
-		["llama", "ollama pull --insecure http://"],
+		["llama", `ollama pull ${plain && "--insecure http://"}`],
 		["cache", "--cache-from type=registry,ref="],
-		["volume", "oras cp --from-plain-http "],
+		["volume", `oras cp ${plain && "--from-plain-http "}`],
 	]) {
 		await go(page, given[name]);
 		await page.waitForSelector(`text=${start}${host}/${login}/${name}:v1`);
