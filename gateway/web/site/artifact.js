@@ -115,11 +115,9 @@ function pullSteps(here, {name, layers, version}, tag) {
 		const url = location.protocol === "http:" ? `http://${source}` : source;
 		return [command(commandLine("ollama pull", url, "--insecure")), el("p", {class: "quiet"}, a.ollama)];
 	}
-	if (is("cncf.model")) {
-		const operands = `${source} --extract-from-remote --extract-dir ${target}`;
-		return steps("docker", commandLine("modctl pull", operands, "--plain-http"));
-	}
-	if (is("kitops")) return command(commandLine("kit unpack", `${source} -d ${target}`, "--plain-http"));
+	if (is("cncf.model"))
+		return steps("modctl", commandLine("modctl pull", `${source} --extract-from-remote --extract-dir ${target}`));
+	if (is("kitops")) return steps("kit", commandLine("kit unpack", `${source} -d ${target}`));
 	if (is("docker.ai")) return steps("docker", `docker model pull ${source}`);
 	// `oras pull` skips layers without a name.
 	if (layers.every(layer => layer.title)) return steps("oras", commandLine("oras pull", source));
@@ -127,7 +125,7 @@ function pullSteps(here, {name, layers, version}, tag) {
 }
 
 /** The file name extension of a layer that is a tar archive, or "". @param {Layer} layer */
-export function archiveSuffix({media_type}) {
+function archiveSuffix({media_type}) {
 	// oras gives plain files the media type of an uncompressed tar layer, so that type proves nothing.
 	const match = media_type !== TAR && /tar(?:[+.](gz|zst)(?:ip|d))?$/.exec(media_type ?? "");
 	return match ? `.tar${match[1] ? `.${match[1]}` : ""}` : "";

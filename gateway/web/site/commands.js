@@ -16,6 +16,8 @@ const HTTP_OPTIONS = {
 	skopeo: "--tls-verify=false",
 	helm: "--plain-http",
 	oras: "--plain-http",
+	modctl: "--plain-http",
+	kit: "--plain-http",
 	ctr: "--plain-http",
 	cosign: "--allow-http-registry",
 	notation: "--insecure-registry",
@@ -26,7 +28,8 @@ const HTTP_OPTIONS = {
  * @param {string} start the program and its subcommand @param {string} operands @param {string} [option] for plain HTTP
  */
 export function commandLine(start, operands, option = HTTP_OPTIONS[start.split(" ")[0]]) {
-	return [start, PLAIN && option, operands].filter(Boolean).join(" ");
+	const assumesHttp = start.startsWith("oras ") && location.hostname === "localhost";
+	return [start, PLAIN ? option : assumesHttp && `${option}=false`, operands].filter(Boolean).join(" ");
 }
 
 /** Text for a file, with a button that copies it. @param {string} text */

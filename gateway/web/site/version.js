@@ -22,7 +22,7 @@ import {
 	tabs,
 	whileBusy,
 } from "./core.js";
-import {archiveSuffix, artifactView, foreignSize} from "./artifact.js";
+import {artifactView, foreignSize} from "./artifact.js";
 import {clientSetup, commandLine, registry} from "./commands.js";
 import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, hasTrust, versionMarks} from "./marks.js";
@@ -380,7 +380,7 @@ function tabBar({contents, image}) {
 		overview: true,
 		vulnerabilities: hasTrust(version) && version.trust.scan !== "unsupported",
 		layers: image?.kind === "image",
-		files: image?.kind === "image" || image?.layers.some(archiveSuffix),
+		files: image?.kind === "image" || image?.layers.some(layer => /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "")),
 		attachments: true,
 	};
 	const label = (/** @type {string} */ key) =>

@@ -7,6 +7,7 @@ const {login, packages, image, broken} = given;
 const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 const host = new URL(given.url).host;
 const plain = given.url.startsWith("http:") ? "--plain-http " : "";
+const orasScheme = plain ? "plain-http" : "plain-http=false"; // oras assumes HTTP for localhost
 const axe = await readFile(new URL("node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
 
 async function names(page) {
@@ -113,13 +114,13 @@ async function artifactsListTheirFiles(page) {
 	for (const address of [`${packages}/package/data`, given.data]) {
 		await go(page, address);
 		const text = await words(page);
-		assert.ok(text.includes(`oras pull ${plain}${host}/${login}/data:v1`), text);
+		assert.ok(text.includes(`oras pull --${orasScheme} ${host}/${login}/data:v1`), text);
 		assert.match(text, /Artifact type\s+application\/vnd.example.dataset/);
 		assert.doesNotMatch(text, /docker pull/);
 	}
 	assert.deepEqual(await download(page, "a:has-text('data.csv')"), ["data.csv", "1,2"]);
 	await page.goto(`${packages}/package/data?version=all`, {waitUntil: "commit"});
-	await page.waitForSelector(`text=oras pull ${plain}${host}/${login}/data:all`);
+	await page.waitForSelector(`text=oras pull --${orasScheme} ${host}/${login}/data:all`);
 	assert.doesNotMatch(await words(page), /docker pull/);
 }
 
@@ -140,7 +141,7 @@ async function commandsDependOnTheType(page) {
 	for (const [name, start] of [
 		["llama", `ollama pull ${plain && "--insecure http://"}`],
 		["cache", "--cache-from type=registry,ref="],
-		["volume", `oras cp ${plain && "--from-plain-http "}`],
+		["volume", `oras cp --from-${orasScheme} `],
 	]) {
 		await go(page, given[name]);
 		await page.waitForSelector(`text=${start}${host}/${login}/${name}:v1`);
