@@ -122,7 +122,6 @@ const t = {
 	noPackages: "No packages",
 	noPackagesWhy: "This account has no packages that you have access to.",
 	firstPush: "Push an image",
-	firstPushWhy: "Use a token as the password for docker login. ",
 	makeToken: "Create a token",
 
 	// one package
@@ -130,7 +129,6 @@ const t = {
 	client: "Client",
 	referenceOnly: "Reference only",
 	byDigest: "By digest",
-	firstLogIn: "Log in first: ",
 	tag: "Tag",
 	tags: "Tags",
 	pushed: "Pushed",

@@ -119,14 +119,12 @@ const t = {
 	noPackages: "没有软件包",
 	noPackagesWhy: "这里没有软件包，或者您无权查看。",
 	firstPush: "推送镜像",
-	firstPushWhy: "docker login 的密码是一个令牌。",
 	makeToken: "创建令牌",
 
 	// one package
 	client: "客户端",
 	referenceOnly: "仅引用",
 	byDigest: "按摘要",
-	firstLogIn: "请先登录：",
 	tag: "标签",
 	details: "详细信息",
 	tags: "标签",
