@@ -24,6 +24,8 @@ static const struct {
 	{WORK_GARBAGE, "UPDATE package_blob SET review_at = now()",
 	 "UPDATE package_blob SET review_at = NULL"},
 	{WORK_GARBAGE, "INSERT INTO blob_review VALUES (1, '')", "DELETE FROM blob_review"},
+	{WORK_GARBAGE, "INSERT INTO version_size_due (manifest_id) VALUES (0)",
+	 "DELETE FROM version_size_due"},
 	{WORK_GARBAGE, "UPDATE instance SET dead_at = " LONG_AGO,
 	 "UPDATE instance SET dead_at = now()"},
 	{WORK_GARBAGE, "UPDATE manifest SET variety = NULL", "UPDATE manifest SET variety = 1"},

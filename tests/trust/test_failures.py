@@ -74,9 +74,11 @@ def test_media_types_name_an_unsupported_format_but_never_prevent_a_scan(worker,
     for media, name in (nydus, "Nydus images"), ("application/vnd.ollama.image.model", "ollama models"):
         error = Image(person, layers=[b"no archive" * 1000], types=[media]).wait("failed")["error"]
         assert error.startswith(f"the scanner does not support {name}")
-    bootstrap = {"mediaType": nydus, "annotations": {"containerd.io/snapshot/nydus-bootstrap": "true"}}
-    disguised = push_single_layer(person, layer_of(log4j()), digest_of(layer_of(log4j())), **bootstrap)
-    assert disguised.wait()["partial"] and disguised.finding_ids() == ["CVE-2021-44228"]
+    tar = layer_of(log4j())
+    disguised = push_single_layer(person, tar, digest_of(tar), mediaType=nydus)
+    assert disguised.wait() and disguised.finding_ids() == ["CVE-2021-44228"]
+    bootstrap = {"containerd.io/snapshot/nydus-bootstrap": "true"}
+    assert "Nydus" in push_single_layer(person, tar, digest_of(tar), annotations=bootstrap).wait("failed")["error"]
 
 
 def sha512(data):

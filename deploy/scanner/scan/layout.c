@@ -21,10 +21,12 @@
 #include "proto/model/media.h"
 #include "proto/settings/settings.h"
 
-#define CONFIG_MAX  ((uint64_t)64 << 20)
-#define OCI_LAYOUT  "{\"imageLayoutVersion\":\"1.0.0\"}"
-#define CONFIG_TYPE "application/vnd.oci.image.config.v1+json"
-#define LAYER_TYPE  "application/vnd.oci.image.layer.v1.tar+gzip"
+#define CONFIG_MAX	((uint64_t)64 << 20)
+#define OCI_LAYOUT	"{\"imageLayoutVersion\":\"1.0.0\"}"
+#define CONFIG_TYPE	"application/vnd.oci.image.config.v1+json"
+#define LAYER_TYPE	"application/vnd.oci.image.layer.v1.tar+gzip"
+
+#define NYDUS_BOOTSTRAP "containerd.io/snapshot/nydus-bootstrap"
 
 static const char *blob_file(struct job *job, const struct digest *digest)
 {
@@ -116,7 +118,7 @@ static int save_layer(struct job *job, const json_t *layer, json_t *saved)
 	return 0;
 }
 
-static void detect_format(const json_t *layer, struct layout *out)
+static int check_format(struct job *job, const json_t *layer, struct layout *out)
 {
 	static const struct {
 		const char *type, *message;
@@ -131,8 +133,11 @@ static void detect_format(const json_t *layer, struct layout *out)
 	for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++)
 		if (strstr(text_member(layer, "mediaType"), formats[i].type) != NULL)
 			out->unsupported = formats[i].message;
-	out->nydus |= json_object_get(json_object_get(layer, "annotations"),
-				      "containerd.io/snapshot/nydus-bootstrap") != NULL;
+	/* Even if the layers are archives, a Nydus runtime mounts other files than they list.
+	 */
+	if (json_object_get(json_object_get(layer, "annotations"), NYDUS_BOOTSTRAP) != NULL)
+		return job_fail(job, "the scanner does not support %s", formats[0].message);
+	return 0;
 }
 
 /* syft reports SHA-256 diff IDs. That of an uncompressed layer is the layer's digest. */
@@ -213,9 +218,8 @@ int layout_save(struct job *job, struct layout *out)
 	    read_config(job, json_object_get(manifest, "config"), &out->diff_ids) < 0)
 		return -ECANCELED;
 	json_array_foreach(json_object_get(manifest, "layers"), i, layer) {
-		if (save_layer(job, layer, saved) < 0)
+		if (check_format(job, layer, out) < 0 || save_layer(job, layer, saved) < 0)
 			return -ECANCELED;
-		detect_format(layer, out);
 		json_array_append_new(
 			layers, descriptor_of(LAYER_TYPE,
 					      text_member(saved, text_member(layer, "digest")),

@@ -7,7 +7,6 @@ struct layout {
 	size_t layers;
 	json_t *diff_ids;	 /* of the image's config; NULL if it has none */
 	const char *unsupported; /* explains a failure of syft, if the format is a known one */
-	bool nydus; /* a Nydus runtime mounts other files than the layers contain */
 };
 
 int layout_save(struct job *job, struct layout *out) MUST_CHECK;

@@ -111,8 +111,6 @@ int read_job(struct job *job, json_t **result)
 		return job_fail(job, "syft cannot read the image: %s", syft.message);
 	if ((error = records_from_syft(job->arena, syft.output, &image)) != NULL)
 		return job_fail(job, "cannot use the output of syft: %s", error);
-	if (layout.nydus && image.unreadable_files++ == 0)
-		json_array_append_new(image.unreadable_paths, json_string("/image/image.boot"));
 	*result = arena_own_json(
 		job->arena, json_pack("{s:i, s:O}", "unreadable_files", image.unreadable_files,
 				      "unreadable_paths", image.unreadable_paths));
