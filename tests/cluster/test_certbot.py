@@ -19,8 +19,9 @@ NAME = "registry.example.test"  # only pebble's DNS server resolves it
 
 
 def self_signed(directory, names):
-    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=test",
-        "-addext", f"subjectAltName={names}", "-keyout", directory / "tls.key", "-out", directory / "tls.crt")
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
+        "-subj", "/CN=test", "-addext", f"subjectAltName={names}",
+        "-keyout", directory / "tls.key", "-out", directory / "tls.crt")
 
 
 def is_listening(port):
