@@ -47,6 +47,7 @@ COPY --from=source /src/deploy/packaging/cmake deploy/packaging/cmake/
 COPY --from=source /src/deploy/client deploy/client/
 COPY --from=source /src/deploy/scanner deploy/scanner/
 COPY --from=source /src/deploy/packaging/reference deploy/packaging/reference/
+COPY --from=source /src/deploy/docs deploy/docs/
 COPY --from=source /src/proto proto/
 COPY --from=source /src/storage storage/
 COPY --from=source /src/metadb metadb/

@@ -50,15 +50,17 @@ file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/site/*
 add_custom_command(OUTPUT ${web_c}
 	COMMAND ${CMAKE_COMMAND} -DOUT=${web_c} -DDIR=${CMAKE_CURRENT_SOURCE_DIR}/web
 		-P ${CMAKE_CURRENT_SOURCE_DIR}/web/embed.cmake
-	DEPENDS ${web_files} web/embed.cmake ${PROJECT_SOURCE_DIR}/deploy/packaging/cmake/embed.cmake
+	DEPENDS ${web_files} web/embed.cmake web/asset_table.cmake ${PROJECT_SOURCE_DIR}/deploy/packaging/cmake/embed.cmake
 	VERBATIM)
+
+add_subdirectory(manual)
 
 # From a request to its answer.
 packhouse_library(packhouse_requests
 	dispatch.c
 	request/cors.c request/immutable_tag.c request/head.c request/reply.c request/reply_error.c request/request.c request/request_body.c
 	request/request_origin.c request/route_path.c
-	LINK packhouse_gateway_text)
+	LINK packhouse_gateway_text packhouse_manual_operations)
 
 packhouse_program(packhouse-gateway
 	main.c check_settings.c parent.c parent_certificate.c parent_probe.c parent_handover.c handover.c channel.c worker_process.c
@@ -126,4 +128,4 @@ packhouse_program(packhouse-gateway
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c
 	text/file_diff.c text/markdown.c web/asset.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
-		packhouse_directory PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)
+		packhouse_directory packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "gateway/manual/operations.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/core/standby.h"
@@ -207,10 +208,31 @@ static int registry_error(struct request *rq, int status, enum error_code code,
 				      detail_json != NULL ? detail_json : ""));
 }
 
+/* Returns NULL if the remedy does not depend on the operation, so that Help explains it. */
+static const char *manual_section(const struct request *rq, int status)
+{
+	const struct route *route = rq->match.route;
+
+	if (status >= 500) /* Help needs the database. */
+		return "troubleshooting.md";
+	if (route == NULL || status < 400 || status == 401 || status == 429)
+		return NULL;
+	for (const struct manual_operation *op = manual_operations; op->method != NULL; op++)
+		if (strcmp(op->pattern, route->pattern) == 0 &&
+		    strcmp(op->method, request_is(rq, METHOD_HEAD)
+					       ? "GET"
+					       : method_name(rq->head->method)) == 0)
+			return op->section;
+	return NULL;
+}
+
 const char *reply_documentation(struct request *rq, int status)
 {
-	return arena_printf(rq->arena, "%s/help#status-%d",
-			    rq->head->host.len > 0 ? request_base_url(rq) : "", status);
+	const char *base = rq->head->host.len > 0 ? request_base_url(rq) : "";
+	const char *section = manual_section(rq, status);
+
+	return section != NULL ? arena_printf(rq->arena, "%s/docs/%s", base, section)
+			       : arena_printf(rq->arena, "%s/help#status-%d", base, status);
 }
 
 static int api_error(struct request *rq, int status, const char *message,

@@ -280,6 +280,8 @@ ROUTE(GET,    "/login/link",                        PAGE,            web_identit
 ROUTE(GET,    "/search",                            PAGE,            web_search_get)
 ROUTE(GET,    "/security",                          PAGE,            web_security_section_get)
 ROUTE(GET,    "/help",                              PAGE,            web_help_get)
+ROUTE(GET,    "/docs/",                             ADMIN_PAGE,      web_manual_get)
+ROUTE(GET,    "/docs/{name}",                       ADMIN_PAGE,      web_manual_get)
 ROUTE(GET,    "/admin",                             ADMIN_PAGE,      web_health_get)
 ROUTE(GET,    "/admin/sign-in",                     ADMIN_PAGE,      web_admin_sign_in_get)
 ROUTE(GET,    "/admin/users",                       ADMIN_PAGE,      web_users_get)

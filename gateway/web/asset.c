@@ -15,21 +15,22 @@
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/etag.h"
 #include "gateway/text/gzip.h"
 
 #define FILE_MAX 1048576
 
-static const struct web_asset *find_asset(const char *name)
+const struct web_asset *web_asset_find(const struct web_asset *table, const char *name)
 {
-	for (size_t i = 0; i < web_asset_count; i++)
-		if (strcmp(web_assets[i].name, name) == 0)
-			return &web_assets[i];
+	for (; table->name != NULL; table++)
+		if (strcmp(table->name, name) == 0)
+			return table;
 	return NULL;
 }
 
 bool web_language_known(const char *text, size_t len)
 {
-	for (size_t i = 0; i < web_asset_count; i++)
+	for (size_t i = 0; web_assets[i].name != NULL; i++)
 		if (strncmp(web_assets[i].name, text, len) == 0 &&
 		    strcmp(web_assets[i].name + len, "/core.js") == 0)
 			return true;
@@ -85,18 +86,38 @@ static int reply_from_directory(struct request *rq, const char *type,
 	return reply_bytes(rq, 200, type, text.data, text.len);
 }
 
+static int reply_embedded(struct request *rq, const char *type, const struct web_asset *asset)
+{
+	if (!gzip_accepted(request_header(rq, "Accept-Encoding")))
+		return reply_bytes(rq, 200, type, asset->plain, asset->plain_len);
+	reply_header(rq, "Content-Encoding", "gzip");
+	return reply_bytes(rq, 200, type, asset->packed, asset->packed_len);
+}
+
+int web_reply_manual_asset(struct request *rq, const struct web_asset *asset)
+{
+	bool image = strstr(asset->name, ".png") != NULL;
+
+	reply_allow_caching(rq, CACHING_PRIVATE);
+	reply_header(rq, "ETag", "W/\"%s\"", manual_assets_hash);
+	reply_header(rq, "Vary", "Accept-Encoding");
+	if (etag_listed(request_header(rq, "If-None-Match"), manual_assets_hash))
+		return reply(rq, 304);
+	return reply_embedded(rq, image ? "image/png" : "application/json", asset);
+}
+
 int web_asset_get(struct request *rq)
 {
 	const char *language = request_param(rq, "language"), *file = request_param(rq, "file");
 	const struct web_asset *found =
-		find_asset(arena_printf(rq->arena, "%s/%s", language, file));
+		web_asset_find(web_assets, arena_printf(rq->arena, "%s/%s", language, file));
 	const char *ending = strrchr(file, '.');
 	const char *type = ending != NULL && strcmp(ending, ".css") == 0
 				   ? "text/css; charset=utf-8"
 				   : "text/javascript; charset=utf-8";
 
 	if (found == NULL && strchr(file, '/') == NULL)
-		found = find_asset(file);
+		found = web_asset_find(web_assets, file);
 	if (found == NULL || !web_language_known(language, strlen(language)))
 		return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 	if (*rq->worker->set->gateway_web_folder != '\0')
@@ -104,8 +125,5 @@ int web_asset_get(struct request *rq)
 	if (strcmp(request_param(rq, "hash"), web_assets_hash) == 0)
 		reply_allow_caching(rq, CACHING_IMMUTABLE);
 	reply_header(rq, "Vary", "Accept-Encoding");
-	if (!gzip_accepted(request_header(rq, "Accept-Encoding")))
-		return reply_bytes(rq, 200, type, found->plain, found->plain_len);
-	reply_header(rq, "Content-Encoding", "gzip");
-	return reply_bytes(rq, 200, type, found->packed, found->packed_len);
+	return reply_embedded(rq, type, found);
 }

@@ -4,7 +4,7 @@
 # which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments and indenting tabs are
 # removed, the latter also within template literals.
 cmake_minimum_required(VERSION 3.25)
-include(${CMAKE_CURRENT_LIST_DIR}/../../deploy/packaging/cmake/embed.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/asset_table.cmake)
 
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.
 set(behind_core frame forms components)
@@ -67,7 +67,7 @@ endfunction()
 
 # The parts of style.css. A later part overrides an earlier one.
 set(parts base controls frame components chart dashboard severity tables package security findings organization
-	empty forms help settings search admin displays)
+	empty forms help manual settings search admin displays)
 list(TRANSFORM parts REPLACE ".+" "style/\\0.css")
 set(style "")
 foreach(file ${parts})
@@ -94,25 +94,4 @@ foreach(language ${languages})
 	endforeach()
 endforeach()
 
-set(rows "")
-set(bodies "")
-set(hashes "")
-set(number 0)
-foreach(name ${names})
-	execute_process(COMMAND gzip -9 -n -k "${work}/${name}" COMMAND_ERROR_IS_FATAL ANY)
-	embed_file(bodies web_plain_${number} "${work}/${name}")
-	embed_file(bodies web_packed_${number} "${work}/${name}.gz")
-	file(SIZE "${work}/${name}" plain_size)
-	file(SIZE "${work}/${name}.gz" packed_size)
-	file(SHA256 "${work}/${name}" hash)
-	string(APPEND hashes "${name} ${hash}\n")
-	string(APPEND rows "\t{\"${name}\", \"${sources_${name}}\", web_plain_${number}, web_packed_${number}, "
-		"${plain_size}, ${packed_size}},\n")
-	math(EXPR number "${number} + 1")
-endforeach()
-string(SHA256 hash "${hashes}")
-string(SUBSTRING "${hash}" 0 16 hash)
-file(WRITE "${OUT}" "#include \"gateway/web/asset.h\"\n\n${bodies}\n"
-	"const struct web_asset web_assets[] = {\n${rows}};\n"
-	"const size_t web_asset_count = sizeof(web_assets) / sizeof(web_assets[0]);\n"
-	"const char web_assets_hash[] = \"${hash}\";\n")
+write_asset_table("${OUT}" web "${work}" ${names})

@@ -174,6 +174,22 @@ int web_help_get(struct request *rq)
 	return reply_page(rq, "help", "meta");
 }
 
+int web_manual_get(struct request *rq)
+{
+	const char *name = request_param_maybe(rq, "name");
+	const struct web_asset *asset;
+
+	if (name == NULL) {
+		reply_header(rq, "Location", "/docs/README.md");
+		return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);
+	}
+	if (strstr(name, ".md") != NULL &&
+	    web_asset_find(manual_assets, arena_printf(rq->arena, "%s.json", name)) != NULL)
+		return reply_page(rq, "manual", "");
+	asset = web_asset_find(manual_assets, name);
+	return asset != NULL ? web_reply_manual_asset(rq, asset) : reply_not_found(rq);
+}
+
 int web_search_get(struct request *rq)
 {
 	return reply_page(rq, "search", "");

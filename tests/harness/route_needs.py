@@ -134,6 +134,8 @@ ROUTES = {
     "/admin/sign-in": {"GET": ("page", 200)},
     "/login/link": {"GET": ("page", 200)},
     "/help": {"GET": ("page", 200)},
+    "/docs/": {"GET": ("page", 303)},
+    "/docs/{name}": {"GET": ("nothing", 404)},  # see test_served_manual.py
     "/search": {"GET": ("page", 200)},
     **{f"/admin{section}": {"GET": ("page", 200)} for section in (
         "", "/users", "/organizations", "/issuers", "/directories",

@@ -113,7 +113,7 @@ export function sideMenu(label, now, groups) {
 
 /** The band at the top of a group of pages. @param {Child} title with the h1 @param {Child} [navigation] from tabs() */
 export function masthead(title, navigation) {
-	return el("div", {class: "masthead"}, el("div", {class: "title"}, title), navigation);
+	return el("div", {class: "masthead"}, el("div", {class: "title"}, title, guideLink()), navigation);
 }
 
 /** An account's avatar beside its name. @param {string} login @param {...Child} content */

@@ -113,6 +113,67 @@ export function withManualLinks(text) {
 	return text.split(/([a-z-]+\.md\b(?:#[\w-]+)?)/).map((part, i) => (i % 2 ? manualLink(part, part) : part));
 }
 
+/** @type {Record<string, string>} the manual's section for each page, by the last one or two segments of its path */
+const GUIDES = {
+	admin: "problems.md",
+	"admin/packages": "packages.md",
+	"admin/settings": "configuration.md",
+	"audit-log": "audit-log.md",
+	delegations: "offboarding.md#delegations",
+	deleted: "deleting.md#restoring",
+	directories: "ldap.md",
+	groups: "single-sign-on.md#groups",
+	hooks: "webhooks.md",
+	inventory: "scanner.md#inventory",
+	issuers: "single-sign-on.md#setting-up-an-identity-provider",
+	jobs: "monitoring.md#background-jobs",
+	organizations: "access.md#organizations-and-teams",
+	people: "access.md#organizations-and-teams",
+	policy: "pull-policies.md",
+	profile: "access.md#users",
+	remotes: "replication.md#remotes",
+	repositories: "access.md#linked-repositories",
+	retention: "retention.md",
+	robots: "tokens.md#robots-service-accounts",
+	roles: "access.md#roles-on-all-packages",
+	scanners: "scanner.md",
+	security: "scanner.md#vulnerability-reports",
+	settings: "access.md",
+	"settings/packages": "access.md#permission-to-create-packages",
+	"settings/security": "access.md#passwords",
+	"settings/storage": "quotas.md",
+	"sign-in": "access.md#turning-off-password-sign-in",
+	sites: "high-availability.md#second-site",
+	sso: "single-sign-on.md#requiring-single-sign-on",
+	storage: "retention.md",
+	teams: "access.md#organizations-and-teams",
+	tokens: "tokens.md",
+	"tokens/new": "tokens.md#scopes",
+	users: "access.md#users",
+};
+
+/** The link to the manual's section about this page, if it has one. */
+function guideLink() {
+	const path = location.pathname.replace(/^(.organizations.*)profile$/, "$1organizations").split("/");
+	const key = [path.slice(-2).join("/"), path[path.length - 1]].find(one => Object.hasOwn(GUIDES, one));
+	// In these paths, the last segment is a name that a user chose.
+	const named = /^\/(?!admin$|security$)[^/]*$|\/(container\/package|teams|repositories)\/[^/]*$/;
+	return key && !named.test(location.pathname) && manualLink(GUIDES[key]);
+}
+
+/**
+ * Scrolls to the URL's fragment and highlights it. The element did not exist yet when the browser looked for it.
+ * @param {(id: string) => string} [fallback] chooses the element for an unknown fragment
+ */
+export function followHash(fallback = id => id) {
+	const id = new URLSearchParams(`id=${location.hash.slice(1)}`).get("id") ?? "";
+	const found = document.getElementById(id) ?? document.getElementById(fallback(id));
+	main.querySelector(".here")?.classList.remove("here");
+	if (found !== main) found?.classList.add("here");
+	found?.scrollIntoView();
+	window.onhashchange = () => followHash(fallback);
+}
+
 /** The header's links to the main sections. @param {Session} state */
 function sections({user}) {
 	const now = `/${location.pathname.split("/")[1]}`;
@@ -124,6 +185,7 @@ function sections({user}) {
 		user && link("/security", t.security),
 		user?.site_admin && link("/admin", t.administration),
 		link("/help", t.help),
+		link("/docs", t.manual),
 	);
 }
 
@@ -201,14 +263,31 @@ function header(state) {
 	);
 }
 
+/** Returns the place for the header. @param {string} title */
+function drawFrame(title) {
+	const top = el("div", {class: "top"});
+	document.title = title === "" ? "Packhouse" : `${title} · Packhouse`;
+	fill(document.body, el("a", {class: "skip", href: "#main"}, t.skip), top, main, live);
+	return top;
+}
+
+/**
+ * Like page(), but does not wait for the session, which needs the database.
+ * @param {string} title @param {() => Promise<Child>} draw
+ */
+export function staticPage(title, draw) {
+	const top = drawFrame(title);
+	fill(top, header(/** @type {Session} */ ({})));
+	session.then(state => fill(top, header(state))).catch(() => null);
+	return loadInto(main, draw);
+}
+
 /**
  * Draws the page frame, and then the result of `draw` inside it.
  * @param {string} title @param {(state: Session) => Promise<Child | Child[]>} draw
  */
 export async function page(title, draw) {
-	const top = el("div", {class: "top"});
-	document.title = title === "" ? "Packhouse" : `${title} · Packhouse`;
-	fill(document.body, el("a", {class: "skip", href: "#main"}, t.skip), top, main, live);
+	const top = drawFrame(title);
 	let lost = false;
 	await loadInto(main, async () => {
 		if (lost) return location.reload();
@@ -270,7 +349,7 @@ document.addEventListener("keydown", event => {
 		"?": showKeys,
 		j: () => moveRow(1),
 		k: () => moveRow(-1),
-		c: () => /** @type {HTMLElement | null} */ (here.querySelector("button.copy"))?.click(),
+		c: () => /** @type {HTMLElement | null} */ (here.querySelector(".pull .copy") ?? here.querySelector("button.copy"))?.click(),
 	}[event.key];
 	if (act) {
 		event.preventDefault();

@@ -3,14 +3,9 @@
 const help = {
 	title: "Help",
 	onThisPage: "On this page",
-	saysHello: "Prints a greeting",
 
 	logIn: "Log in",
-	logInHow:
-		"Use a token as the password for `docker login`. Your account password does not work there. [Create a token](/settings/tokens/new?scopes=write:packages&description=docker), then log in:",
 	logInScript: "In a script, with the token in the variable `TOKEN`:",
-	plainHttp:
-		"This registry is served over plain HTTP. To use it from another machine, add the following to `/etc/docker/daemon.json` on that machine and restart Docker:",
 
 	push: "Push",
 	pushHow:
@@ -18,37 +13,18 @@ const help = {
 	pushWho:
 		"A new package is private unless its organization has set a different default. Initially, only you and the organization's owners can pull it.",
 
-	pull: "Pull by tag or digest",
-	pullByTag: "A tag can be moved to a newer image:",
-	pullByDigest:
-		"A digest always identifies the same image. It is shown on the version page. After a push or pull, Docker can print the full reference:",
-	pullDigestFor: "Use that reference with `docker pull`, or after `FROM` in a Dockerfile.",
+	pull: "Pull",
 
-	labels: "Describe an image",
-	labelsHow: "The package page shows metadata from the labels of the image tagged `latest`. Without that tag, it uses the tag with the highest release number (such as `1.2.3`), or else the newest tag. Set the labels in your Dockerfile:",
-	labelList: /** @type {[string, string][]} */ ([
-		["org.opencontainers.image.description", "A plain-text description of up to 512 characters"],
-		["org.opencontainers.image.licenses", "The license, such as `Apache-2.0`, in up to 256 characters"],
-		["org.opencontainers.image.source", "The URL of the source code, used to [link a repository](#link)"],
-	]),
-	labelLimits:
-		"The version page shows up to 128 labels, with up to 1,024 characters each and 16 KiB in total. Longer labels are truncated. A label never causes a push to fail.",
-
-	platforms: "Multi-platform images",
-	platformsHow:
-		"A multi-platform image is an index, which has annotations instead of labels. If the index has no annotations, the registry uses the label values that all its images have in common.",
-
-	link: "Link a source repository",
-	linkHow:
-		"Push an image with the label `org.opencontainers.image.source` set to the URL of a repository. The repository must be registered with this registry, and you need write access to it. You can also link a repository in the package settings.",
-	linkWhat:
-		"A linked package shows its source repository and that repository's README. The repository's workflows can push to the package, and the package can inherit access from the repository.",
-
-	workflows: "CI workflows",
-	workflowsHow:
-		"[Create a token](/settings/tokens/new?scopes=write:packages&description=workflow) that can push only to this package, and store it as the secret `REGISTRY_TOKEN`. For GitHub Actions:",
-	workflowsWithoutSecret:
-		"To avoid a stored secret, a job with `permissions: {id-token: write}` can exchange its OIDC token for a short-lived registry token. A site admin must first add the identity provider, with the audience used below:",
+	topics: [
+		["start", "First steps", "[Quick start](/docs/quick-start.md), [moving from ghcr.io](/docs/moving-from-ghcr.md)"],
+		["labels", "Describe an image", "[Labels and annotations](/docs/packages.md#labels-and-annotations)"],
+		["link", "Share a package", "[Roles](/docs/access.md), [linked repositories](/docs/access.md#linked-repositories)"],
+		["workflows", "Push from CI", "[GitHub Actions, GitLab CI and others](/docs/ci-authentication.md)"],
+		["kubernetes", "Kubernetes", "[Private images](/docs/ci-authentication.md#kubernetes-pulls-without-secrets)"],
+		["rules", "Refused pushes and pulls", "[Quotas](/docs/quotas.md), [pull policies](/docs/pull-policies.md)"],
+		["client", "Command line", "[The packhouse command](/docs/command-line.md)"],
+		["api", "REST API", "[Reference](/docs/api/README.md), [OpenAPI description](/api/v3/openapi.json)"],
+	],
 
 	limits: "Limits",
 	layer: "Maximum layer size",
@@ -60,7 +36,7 @@ const help = {
 	perMinute: (/** @type {string} */ rate) => `${rate} per minute`,
 
 	errors: "Errors",
-	errorsHow: "Common client errors and their solutions:",
+	errorsHow: "Common client errors and their solutions follow. [Troubleshooting](/docs/troubleshooting.md) lists more.",
 	errorList: /** @type {[string, string][]} */ ([
 		["authentication required", "[Log in](#log-in) with a token. Your account password does not work here."],
 		[
@@ -103,11 +79,11 @@ const help = {
 		],
 		[
 			"server gave HTTP response to HTTPS client",
-			"This registry is served over plain HTTP. See [Log in](#log-in).",
+			"This registry is served over plain HTTP. Select your client at the top of this page: [its commands](#log-in) include the required option or setting.",
 		],
 		[
 			"certificate signed by unknown authority",
-			"Your machine does not trust the certificate authority (CA) that signed the registry's certificate. Ask the operator for the CA certificate.",
+			"Your machine does not trust the certificate authority (CA) that signed the registry's certificate. [Install the CA certificate](#log-in).",
 		],
 	]),
 	api: "REST API status codes",

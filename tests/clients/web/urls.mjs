@@ -57,7 +57,7 @@ await tests({
 				}
 				const {documentation_url} = await ask(page, "orgs/nobody-has-this-name");
 				await go(page, documentation_url);
-				assert.match(await words(page, ".here"), /404/);
+				assert.match(await words(page, ".here"), /^Get an organization/);
 			},
 			{login, refused: answer => answer.status() === 404},
 		);
