@@ -36,7 +36,7 @@ packhouse_library(packhouse_metadb
 	packages/copies.c packages/downloads.c packages/explain.c packages/package_access.c packages/package_detail.c
 	packages/package_list.c packages/package_settings.c packages/tags.c packages/version_deletes.c
 	packages/package_roles.c packages/usage.c packages/versions.c
-	problems/list.c problems/operations.c problems/remedy.c problems/reporter.c problems/streak.c
+	problems/detail.c problems/list.c problems/operations.c problems/remedy.c problems/reporter.c problems/streak.c
 	remotes/cache_refs.c remotes/eviction.c remotes/fills.c remotes/gauges.c remotes/jobs.c remotes/manage.c
 	remotes/imports.c remotes/mirrors.c remotes/remotes.c remotes/rule_state.c
 	registry/auth_cache.c registry/blobs.c registry/deletes.c registry/lookup_authorize.c registry/lookup_blob.c

@@ -5,6 +5,7 @@
 
 #include "metadb/core/query.h"
 #include "metadb/core/standby.h"
+#include "metadb/problems/detail.h"
 #include "metadb/problems/remedy.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
@@ -29,8 +30,15 @@ static void append(json_t *list, const struct problem_kind *kind, json_t *found)
 	json_t *entry =
 		json_pack("{s:s, s:s, s:s, s:s}", "code", kind->code, "severity",
 			  kind->severity, "summary", kind->summary, "remedy", kind->remedy);
+	json_t *codes = json_array(), *detail;
+	size_t i;
 
+	json_array_foreach(json_object_get(found, "details"), i, detail)
+		json_array_append_new(
+			codes,
+			problem_detail_parse(kind->code, json_string_value(detail) ?: ""));
 	json_object_update(entry, found);
+	json_object_set_new(entry, "detail_codes", codes);
 	remedy_adapt(entry, in_gateway());
 	json_array_append_new(list, entry);
 }

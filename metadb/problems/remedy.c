@@ -1,6 +1,5 @@
 /*
- * A remedy's commands are repeated for each object that the details name. The names are taken
- * from the text, because that is all that a process of any release reports. A name that a shell
+ * A remedy's commands are repeated for each object that the details name. A name that a shell
  * would interpret is not inserted.
  */
 #include "metadb/problems/remedy.h"
@@ -12,31 +11,28 @@
 
 #define PROGRAM	  "packhouse "
 #define HOST_ONLY "On a host, "
-#define WORD	  "%127[A-Za-z0-9._-]"
 
 static const struct {
-	const char *metavar, *detail;
-} sources[] = {
-	{"NAME", WORD " is unreachable%n"},
-	{"NAME", "the disk of " WORD " has %n"},
-	{"NAME", "the site " WORD " has %n"},
-	{"NAME", "the scanner " WORD " has %n"},
-	{"CLUSTER", "the cluster " WORD " of %n"},
-	{"ID", "the remote " WORD " of %n"},
-	{"ID", "the directory " WORD " (%n"},
-	{"OWNER", "the remote %*s of " WORD " (%n"},
-	{"USERNAME", "%*s affected users: %*s including " WORD "%n"},
-};
+	const char *metavar, *param;
+} sources[] = {{"USERNAME", "usernames"},
+	       {"NAME", "name"},
+	       {"CLUSTER", "cluster"},
+	       {"ID", "id"},
+	       {"OWNER", "owner"}};
 
-static const char *insert_names(struct arena *a, const char *command, const char *detail)
+static const char *insert_names(struct arena *a, const char *command, const json_t *params)
 {
 	for (size_t i = 0; i < sizeof(sources) / sizeof(*sources); i++) {
 		const char *at = strstr(command, sources[i].metavar);
+		const char *value =
+			json_string_value(json_object_get(params, sources[i].param));
 		char name[128];
 		int end = 0;
 
-		if (at != NULL && sscanf(detail, sources[i].detail, name, &end) == 1 &&
-		    end > 0 && *name != '-')
+		/* Only the first source is a list, of which the command gets the first name. */
+		if (at != NULL && value != NULL &&
+		    sscanf(value, "%127[A-Za-z0-9._-]%n", name, &end) == 1 &&
+		    (i == 0 || value[end] == '\0') && *name != '-')
 			command = arena_printf(a, "%.*s%s%s", (int)(at - command), command,
 					       name, at + strlen(sources[i].metavar));
 	}
@@ -52,9 +48,9 @@ static const char *expand(struct arena *a, const char *command, const json_t *de
 
 	command = command_in_form(a, as_is ? "host" : deployment_form(), command);
 	for (size_t i = 0; command != NULL && (i == 0 || i < json_array_size(details)); i++) {
-		const char *detail = json_string_value(json_array_get(details, i));
-		const char *one = arena_printf(
-			a, "`%s`", insert_names(a, command, detail != NULL ? detail : ""));
+		const json_t *params =
+			json_object_get(json_array_get(details, i), "message_params");
+		const char *one = arena_printf(a, "`%s`", insert_names(a, command, params));
 
 		if (strstr(all, one) == NULL)
 			all = arena_printf(a, "%s%s%s", all, i > 0 ? ", " : "", one);
@@ -77,7 +73,7 @@ void remedy_adapt(json_t *problem, bool has_client)
 		command = strsep(&rest, "`");
 		if (strstr(text, HOST_ONLY) == NULL || !deployment_in_container())
 			expanded = expand(a, command + strlen(PROGRAM),
-					  json_object_get(problem, "details"), has_client);
+					  json_object_get(problem, "detail_codes"), has_client);
 		json_object_set_new(commands, command, json_string(expanded));
 		if (*expanded == '\0' && (at = strrchr(text, '.')) != NULL)
 			*at = *rest = '\0'; /* omits this sentence, which is the last */
