@@ -4,7 +4,7 @@ import re
 
 CATALOG = "proto/problems/problem_table.h"
 STATUS = "deploy/host/command/status.sh"
-TRANSLATIONS = "gateway/web/text/health.zh.js"
+TRANSLATIONS = "gateway/web/text/problem_text.zh.js"
 COMMAND = re.compile("`packhouse[^`]*`")
 # The suites in which a problem is caused, and not simulated.
 SUITES = ("tests/db/", "tests/cluster/", "tests/bucket/", "tests/faults/", "tests/trust/", "tests/kubernetes/")

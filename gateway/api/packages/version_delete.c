@@ -83,8 +83,9 @@ static int refuse_needed(struct request *rq, const struct version_effects *found
 			digest_str(rq->arena, &image->digest), image->tags);
 	return reply_api_error(
 		rq, 409,
-		"This version is referenced by the index %s (tags: %s)%s. Delete the index "
-		"first, defer this deletion until the index is deleted (dependents=defer), "
+		"[version_referenced digest] This version is referenced by "
+		"the index %s (tags: %s)%s. Delete the index first, defer "
+		"this deletion until the index is deleted (dependents=defer), "
 		"or delete both (dependents=cascade).",
 		digest_str(rq->arena, &first->digest), first->tags,
 		found->count == 1 ? ""
@@ -160,11 +161,11 @@ int api_version_delete(struct request *rq)
 	if (rc == VERSION_LAST)
 		return reply_api_error(rq, 400, "[last_tagged_version] " API_LAST_TAGGED);
 	if (rc == VERSION_MANY)
-		return reply_api_error(
-			rq, 400,
-			"This request would delete more than %d versions. Delete the "
-			"versions that depend on this one in smaller batches first.",
-			VERSION_EFFECTS_MAX);
+		return reply_api_error(rq, 400,
+				       "[too_many_deletions limit] This request would delete "
+				       "more than %d versions. Delete the versions that "
+				       "depend on this one in smaller batches first.",
+				       VERSION_EFFECTS_MAX);
 	if (rc == ERR_CONFLICT && found.count > 0)
 		return refuse_needed(rq, &found);
 	if (rc == ERR_FIXED_TAG)
@@ -197,11 +198,11 @@ int api_version_purge(struct request *rq)
 	if (rc == ERR_DENIED)
 		return api_refuse_purge(rq, rq->repo.namespace);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(
-			rq, 409,
-			"This version is referenced by the index %s, which is active or can "
-			"still be restored. Permanently delete the index first.",
-			digest_str(rq->arena, &needed_by));
+		return reply_api_error(rq, 409,
+				       "[purge_referenced digest] This version is referenced "
+				       "by the index %s, which is active or can still be "
+				       "restored. Permanently delete the index first.",
+				       digest_str(rq->arena, &needed_by));
 	if (rc == ERR_PRECONDITION)
 		return reply_api_error(
 			rq, 409,

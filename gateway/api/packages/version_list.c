@@ -47,11 +47,10 @@ static int read_state(struct request *rq, bool *deleted)
 	if (state != NULL && !*deleted && strcmp(state, "active") != 0)
 		return invalid(rq, "state");
 	if (*deleted && rq->permissions.role != ROLE_ADMIN)
-		return reply_api_error(
-			rq, 403,
-			"You must be an admin of the package %s to see its deleted "
-			"versions",
-			rq->repo.full);
+		return reply_api_error(rq, 403,
+				       "[package_admin_required] You must be an admin of the "
+				       "package %s to see its deleted versions",
+				       rq->repo.full);
 	return 0;
 }
 

@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, choice, el, icon, list, pager, showToast, size, table, translateError, whileBusy} from "./core.js";
+import {ago, api, choice, el, icon, list, pager, showToast, size, table, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -190,7 +190,7 @@ export async function auditLog(path) {
 		({data, next} = await list(`${path}?${query}`, 50));
 	} catch (error) {
 		if (/** @type {import("./core.js").ApiError} */ (error).status !== 422) throw error;
-		wrong = translateError(/** @type {Error} */ (error).message, log.errors);
+		wrong = /** @type {Error} */ (error).message;
 	}
 	const all = el(
 		"button",

@@ -80,20 +80,22 @@ function replicaTile({replicas, copies_short, lost_blobs, bucket, moves}, codes)
 /** @param {Api.AccountUsage[]} accounts largest first */
 function accountBars(accounts) {
 	const row = (/** @type {Api.AccountUsage} */ account) => {
-		const {login, type, size: bytes} = account,
+		const {login, type, size: bytes, quota_size: limit, quota_warn_size: warn} = account,
+			used = account.quota_used ?? 0,
+			tone = used >= (limit ?? 0) ? "danger" : used >= (warn ?? (limit ?? 0) * 0.9) ? "warning" : "",
 			href = type === "User" ? `/admin/users?q=${login}` : `/organizations/${login}/settings/storage`;
 		return el(
 			"tr",
 			null,
 			el("td", {class: "wraps"}, el("a", {class: "name", href}, login)),
-			el("td", {class: "wide"}, progressBar(login, bytes, accounts[0].size)),
 			el("td", {class: "number"}, size(bytes)),
 			el("td", {"data-label": texts.quota}, quotaOf(account)),
+			el("td", {class: "wide"}, limit !== null && progressBar(`${texts.quota}: ${login}`, used, limit || 1, tone)),
 		);
 	};
 	const rows = accounts.filter(account => account.size > 0).map(row),
 		links = [el("a", {href: "/admin/organizations?sort=size"}, texts.organizations), el("a", {href: "/admin/users?sort=size"}, texts.users)];
-	return rows.length > 0 && card(texts.largest, table([t.name, "", [texts.title, "number"], texts.quota], rows, {class: "rows bars"}), links);
+	return rows.length > 0 && card(texts.largest, table([t.name, [texts.title, "number"], texts.quota, ""], rows, {class: "rows bars"}), links);
 }
 
 /** @param {Storage} storage @param {Api.Status} status */

@@ -6,9 +6,11 @@ export {t};
 /** @typedef {any} Child an element, a text or a list of them; null, undefined and false are skipped */
 /** @typedef {{expires_at: string | null, needs_password: boolean, auth_time_missing?: true}} Elevation */
 /** @typedef {{login: string, id: number, site_admin: boolean, elevation: Elevation | null}} Person */
-/** @typedef {{field?: string, code: string, message?: string}} FieldError */
+/** @typedef {{message_code?: string, message_params?: Record<string, string>}} Coded */
+/** @typedef {Coded & {field?: string, code: string, message?: string, text?: string}} FieldError */
 /** @typedef {{status: number, data: any, links: string, next: string | null, last: number, role: string | null, counts: string}} Answer */
 /** @typedef {{user: Person | null, organizations: string[], owned_organizations: string[], sign_on_needed: string[], read_only: string | null, maintenance: string | null,
+ *   read_only_reason?: Coded,
  *   sign_in: {password: boolean, directories: {issuer: string | null}[], issuers: {name: string, issuer: string, url: string}[]}}} Session */
 
 // Elements. Strings always become text nodes; nothing here parses HTML.
@@ -149,30 +151,43 @@ export class ApiError extends Error {
 		this.signOn = signOn; // where an organization wants one to sign in first
 		/** @type {FieldError[]} */
 		this.errors = [];
+		this.code = ""; // the message_code
+		this.section = ""; // of the manual
 	}
 }
 
-/** Rewrites an API message with the first pattern that matches. @param {string} message @param {[RegExp, string][]} translations */
-export function translateError(message, translations) {
-	const match = translations.find(([pattern]) => pattern.test(message));
-	return match ? message.replace(...match) : message;
+/**
+ * Replaces each {NAME} with its parameter.
+ * @param {string} text @param {Record<string, string>} [params] @param {Record<string, string>} [values] by NAME.VALUE
+ */
+export function withParams(text, params = {}, values = {}) {
+	return text.replace(/\{(\w+)\}/g, (_, name) => values[`${name}.${params[name]}`] ?? params[name] ?? "");
 }
 
-/** Converts an error response to an ApiError with the API's message. @param {Response} answer @param {any} body */
-export function errorFromResponse(answer, body) {
-	// The message of a field often omits its subject: "must be a number".
-	const sentence = (/** @type {FieldError} */ {field: name, message = ""}) => (name && /^(must|is|has|may|cannot) /.test(message) ? `${name} ${message}` : message);
-	const details = (body?.errors ?? []).map(sentence).filter(Boolean);
+/** This language's text for a message of the API, if it has one. @param {Coded | null} [message] */
+export async function translate(message) {
+	const {message_code: code, message_params: params} = message ?? {};
+	if (code && code in t.messages) return withParams(t.messages[code], params);
+	if (!code || language === "en") return undefined;
+	const all = await import("./errors.js").catch(() => null);
+	return all?.messages[code] && withParams(all.messages[code], params, all.values);
+}
+
+/** Converts an error response to an ApiError in the page's language. @param {Response} answer @param {any} body */
+export async function errorFromResponse(answer, body) {
+	/** @type {FieldError[]} */
+	const errors = body?.errors ?? [];
+	for (const one of errors) one.text = await translate(one);
+	const details = errors.filter(one => one.message).map(one => `${one.field}: ${one.message}`).join("; ");
 	const wait = Number(answer.headers.get("Retry-After"));
-	const general = body?.message ?? `${answer.status} ${answer.statusText}`;
-	const text = details.length > 0 ? details.join("; ") : translateError(general, t.apiErrors);
+	const text = (await translate(body)) || details || body?.message || `${answer.status} ${answer.statusText}`;
 	const error = new ApiError(
-		answer.status === 429 && wait > 0 ? `${text}. ${t.retryIn(Math.ceil(wait / 60))}` : text,
+		answer.status === 429 && wait > 0 ? text.replace(/[^。]$/, "$&. ") + t.retryIn(Math.ceil(wait / 60)) : text,
 		answer.status,
 		/^required; url=(.*)$/.exec(answer.headers.get("X-GitHub-SSO") ?? "")?.[1],
 	);
-	error.errors = body?.errors ?? [];
-	return error;
+	const section = body?.documentation_url?.split("/docs/")[1];
+	return Object.assign(error, {errors, code: body?.message_code, section});
 }
 
 /**
@@ -202,7 +217,7 @@ export async function api(path, options = {}) {
 		await signInAgain();
 		return api(path, options);
 	}
-	if (!answer.ok) throw errorFromResponse(answer, data);
+	if (!answer.ok) throw await errorFromResponse(answer, data);
 	const links = answer.headers.get("Link") ?? "";
 	return {
 		status: answer.status,
@@ -435,8 +450,8 @@ export async function notFoundPage() {
 		"div",
 		{class: "empty"},
 		icon("lock"),
-		el("h1", null, t.nothingHere),
-		el("p", null, t.nothingHereWhy),
+		el("h1", null, user ? t.nothingHere : t.signInFirst),
+		el("p", null, user ? t.nothingHereWhy : t.signInFirstWhy),
 		user
 			? el("a", {class: "button", href: "/"}, t.toPackages)
 			: el("a", {class: "button main", href: signInAddress()}, t.signIn),
@@ -447,3 +462,6 @@ export async function notFoundPage() {
 export function providersOf({issuers, directories}) {
 	return [...issuers, ...directories.map(({issuer}) => ({name: issuer ?? "", issuer: issuer ?? ""}))];
 }
+
+/** @param {string} message @param {string[]} texts */
+const translateError = (message, texts) => texts[0] ?? message;

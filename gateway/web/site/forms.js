@@ -60,6 +60,11 @@ function markInvalid(control, text) {
 	else (control.closest("label, .line") ?? control).after(message);
 }
 
+/** Opens in a new tab, so that the form keeps its input. @param {string} section */
+function helpLink(section) {
+	return Object.assign(manualLink(section, icon("book")), {target: "_blank", title: t.manual, ariaLabel: t.manual});
+}
+
 /** @param {Element} form */
 function clearErrors(form) {
 	for (const message of form.querySelectorAll(".at-field")) message.remove();
@@ -79,20 +84,20 @@ export function showErrors(form, error, texts = {}) {
 	clearErrors(form);
 	const byStatus = Object.keys(texts).find(key => key.endsWith(`.${error.status}`));
 	const errors = byStatus ? [{field: byStatus.split(".")[0], code: String(error.status)}] : (error.errors ?? []);
+	const help = () => (error.section ? helpLink(error.section) : null);
 	const rest = errors.length > 0 ? [] : [error.message];
-	for (const {field: name = "", code, message} of /** @type {FieldError[]} */ (errors)) {
+	for (const {field: name = "", code, message, text: translated} of /** @type {FieldError[]} */ (errors)) {
 		const control = name === "" ? null : controlOf(form, name);
 		const own = texts[`${name}.${code}`] ?? texts[name];
-		// Without a text of the form, the API's English explanation is the most specific one available.
-		const detail = message && `${/^(must|is|has|may|cannot) /.test(message) ? `${control ? "It" : name} ` : ""}${message}`;
-		let text = [t.fieldErrors[code] ?? t.fieldErrors.invalid, code !== "missing_field" && detail].filter(Boolean).join(" ");
-		if (code === "local") text = message ?? "";
-		else if (own) text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
-		if (control) markInvalid(control, text);
-		else rest.push(own || code === "local" ? text : (detail ?? `${name}: ${text}`));
+		const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
+		const detail = message && code !== "missing_field" ? `${general.slice(0, -1)}: ${message}` : general;
+		let text = code === "local" ? (message ?? "") : (translated ?? detail);
+		if (own && code !== "local") text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
+		if (control) markInvalid(control, [text, help()]);
+		else rest.push(own || code === "local" ? text : `${name}: ${translated ?? message ?? text}`);
 	}
 	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
-	return rest.join(" ");
+	return rest.join("") && [rest.join(" "), help()];
 }
 
 /**

@@ -2,21 +2,16 @@
 import {a, admin, adminPage, changeMenu} from "./admin.js";
 import {bucketSection} from "./bucket.js";
 import {storageSection} from "./capacity.js";
-import {ago, api, badge, count, el, fill, icon, notice, progressBar, showDialog, size, t, table} from "./core.js";
+import {ago, api, badge, count, el, fill, icon, manualLink, notice, progressBar, showDialog, size, t, table, withManualLinks} from "./core.js";
+import {problemDetails, problemRemedy, problemSummary} from "./problem_text.js";
 import {processSection, processTiles} from "./processes.js";
 
 /** @typedef {import("./capacity.js").Storage} Storage */
 
-/** Puts the server's commands into a translated remedy. @param {string} text @param {Record<string, string>} commands */
-function withCommands(text, commands) {
-	const sentences = text.split(h.fullStop).filter(one => one.split("`").every(part => commands[part] !== ""));
-	return sentences.join(h.fullStop).replace(/`(packhouse [^`]*)`/g, (same, command) => commands[command] ?? same);
-}
-
 /** @param {Api.RegistryProblem} problem */
-function problemItem({code, severity, count: total, details, commands = {}, ...english}) {
-	const [summary, translated] = problemTexts[code] ?? [english.summary],
-		remedy = translated ? withCommands(translated, commands) : english.remedy;
+function problemItem(problem) {
+	const {code, severity, count: total, details} = problem,
+		remedy = problemRemedy(problem).split("`").map((text, at) => (at % 2 ? el("code", null, text) : withManualLinks(text)));
 	return el(
 		"li",
 		{"data-code": code},
@@ -24,16 +19,16 @@ function problemItem({code, severity, count: total, details, commands = {}, ...e
 		el(
 			"div",
 			null,
-			el("strong", null, summary),
+			el("strong", null, problemSummary(problem)),
 			" ",
 			el("code", {class: "quiet"}, code),
 			el(
 				"ul",
 				null,
-				details.map(detail => el("li", null, el("bdi", {lang: "en"}, detail))),
+				problemDetails(problem).map(detail => el("li", null, detail)),
 				total > details.length && el("li", null, h.more(count(total - details.length))),
 			),
-			el("p", {class: "quiet"}, remedy.split("`").map((text, at) => (at % 2 ? el("code", null, text) : text)), h.fullStop),
+			el("p", {class: "quiet"}, remedy, h.fullStop, " ", manualLink(`problems.md#${code}`)),
 		),
 	);
 }

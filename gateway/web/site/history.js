@@ -18,7 +18,7 @@ async function rollBack(path, tag, current, digest) {
 	await confirmDialog(texts.rollBackTitle(tag), content, texts.rollBack, () =>
 		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest, base_digest: current ?? ""}}).catch(error => {
 			if (error.status === 409) throw new ApiError(texts.tagChanged(tag), 409);
-			throw error.message === "Package version not found." ? new ApiError(texts.versionDeleted, 404) : error;
+			throw error.code === "version_not_found" ? new ApiError(texts.versionDeleted, 404) : error;
 		}),
 	);
 	location.reload();

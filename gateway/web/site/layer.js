@@ -17,7 +17,7 @@ async function request(url, signal) {
 	const response = await fetch(url, {signal}).catch(() => null);
 	if (response === null) throw new ApiError(t.offline, 0);
 	if (response.ok) return response;
-	throw errorFromResponse(response, await response.json().catch(() => null));
+	throw await errorFromResponse(response, await response.json().catch(() => null));
 }
 
 /**

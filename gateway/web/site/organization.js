@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs} from "./core.js";
+import {api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
 import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
@@ -160,12 +160,12 @@ export function organizationPage(here, load, draw, nameOf) {
 				if (nameOf) fill(name, nameOf(data));
 				return rest;
 			});
-		const why = here in OWNERS && !owner && !state.sign_on_needed.includes(org) && (await viewer());
+		const why = here in OWNERS && !owner && !state.sign_on_needed.includes(org) && (await viewer())?.actions[OWNERS[here]];
 		if (!why) await again();
 		else
 			fill(
 				content,
-				el("div", {class: "empty"}, icon("lock"), el("h2", null, why.actions[OWNERS[here]].reason)),
+				el("div", {class: "empty"}, icon("lock"), el("h2", null, (await translate(why)) ?? why.reason)),
 			);
 		if (nameOf) document.title = `${name.textContent} · ${document.title}`;
 		const place = texts.places[here];

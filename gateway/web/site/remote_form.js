@@ -193,9 +193,9 @@ export async function editRemote(path, mode, old) {
 	/** @param {string} address @param {Record<string, any>} body */
 	const send = (address, body) =>
 		call(address, {method: old ? "PATCH" : "POST", body}).catch(error => {
-			const {field: name = "", message = ""} = error.errors[0] ?? {};
+			const {field: name = ""} = error.errors[0] ?? {};
 			if (advanced.contains(inputs[name] ?? null)) advanced.open = true;
-			throw name && message.includes("allow_private_network") ? fieldError(name, privateWhy) : error;
+			throw error.code === "remote_needs_https" ? fieldError(name, privateWhy) : error;
 		});
 	const test = old === null && connectionTest(read, body => send(`${path}/test`, body), privateWhy);
 	const save = async () => {

@@ -26,6 +26,7 @@ import {
 	t,
 	whileBusy,
 	words,
+	translate,
 } from "./core.js";
 import {packageHeader, packageHere, visibilityMark} from "./listing.js";
 import {reasonText} from "./reason.js";
@@ -59,7 +60,7 @@ async function draw() {
 async function save(work) {
 	const focused = document.activeElement?.id;
 	await work?.();
-	about = (await api(SHOWN)).data;
+	about = await withReasons((await api(SHOWN)).data);
 	if (about.access === null) return location.reload(); // the caller has lost the admin role
 	await draw();
 	document.getElementById(focused || "")?.focus();
@@ -264,6 +265,12 @@ async function gone() {
 	);
 }
 
+/** Translates the reasons for the actions that the user may not take. @param {typeof about} data */
+async function withReasons(data) {
+	for (const action of Object.values(data.viewer.actions)) action.reason = (await translate(action)) ?? action.reason;
+	return data;
+}
+
 function deletion() {
 	const {allowed, reason, allowed_with: parameters} = about.viewer.actions.delete;
 	const facts = [
@@ -290,7 +297,7 @@ page(`${t.settings} · ${full}`, async state => {
 	if (state.user === null) return redirectTo(signInAddress());
 	const found = await api(SHOWN).catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
-	about = found.data;
+	about = await withReasons(found.data);
 	owners = [state.user.login, ...state.organizations];
 	const {allowed, reason} = about.viewer.actions.settings;
 	if (about.access === null)

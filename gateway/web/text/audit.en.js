@@ -35,8 +35,6 @@ const log = {
 	other: "performed {action}",
 	nothing: "No matching entries",
 	values: words({site_admin: "site admin"}),
-	/** @type {[RegExp, string][]} translations of the API's errors for a search phrase */
-	errors: [],
 	// Each sentence follows the actor's name. site/audit.js explains the keys and fills in the braces.
 	sentences: words({
 		"manifest.push": "pushed {version} to {package}",

@@ -38,20 +38,6 @@ const log = {
 	other: "执行了 {action}",
 	nothing: "没有符合条件的记录。",
 	values: words({read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理", member: "成员", maintainer: "维护者", owner: "所有者", site_admin: "站点管理员", private: "私有", internal: "内部", public: "公开"}),
-	/** @type {[RegExp, string][]} translations of the API's errors for a search phrase */
-	errors: [
-		[/^unknown qualifier in the search phrase: (.*); the valid qualifiers are (.*)/s, "未知的限定词：$1。可用的限定词：$2"],
-		[/^only actor:, action: and plain words .*/, "只有 actor:、action: 和词语可以用减号排除。"],
-		[/^the search phrase has an empty term .*/, "搜索内容中有空的条件或未闭合的引号。"],
-		[/^the search phrase must not exceed (\d+) words .*/, "词语和排除条件不能超过 $1 个。"],
-		[/^the search phrase has no value for the qualifier (.*):$/s, "限定词 $1 缺少值。"],
-		[/^the search phrase contains the qualifier (.*): more than once$/s, "限定词 $1 只能出现一次。"],
-		[/^the search phrase must not exceed (\d+) bytes$/, "搜索内容不能超过 $1 字节。"],
-		[/^invalid time in the search phrase: (.*); use a form such as (\S+) or (\S+)$/s, "时间无效：$1。请使用 $2 或 $3 这样的格式。"],
-		[/^token_last_eight: must .*/, "token_last_eight: 之后必须是令牌的最后八个字符。"],
-		[/^hashed_token: must .*compute it with: (.*)/, "hashed_token: 之后必须是令牌的 SHA-256 哈希值（Base64 编码）。计算方法：$1"],
-		[/^token_last_eight: and hashed_token: .*/, "token_last_eight: 和 hashed_token: 不能同时使用。"],
-	],
 	// Each sentence follows the actor's name. site/audit.js explains the keys and fills in the braces.
 	sentences: words({
 		"manifest.push": "向 {package} 推送了 {version}",

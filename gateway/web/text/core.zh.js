@@ -50,6 +50,8 @@ const t = {
 	copyCommand: "复制",
 	nothingHere: "这里什么都没有",
 	nothingHereWhy: "此地址没有内容，或者您无权查看。",
+	signInFirst: "请登录后继续",
+	signInFirstWhy: "此页面不公开，或者不存在。",
 	toPackages: "查看软件包",
 	sessionEnded: "登录已失效",
 	sessionEndedWhy: "请重新登录以继续。您输入的内容会保留。",
@@ -57,19 +59,14 @@ const t = {
 
 	// forms and components
 	fieldErrors: words({missing_field: "此项为必填项。", already_exists: "此值已被使用。", invalid: "此值无效。"}),
-	/** @type {[RegExp, string][]} */
-	apiErrors: [
-		[/^Not Found$/, "该内容不存在，或者您无权访问。"],
-		[/^Requires authentication$/, "请登录后继续。"],
-		[/^this is the read-only site (\S+): .* at (\S+)$/, "这是只读站点 $1。请在 $2 推送、登录或进行更改。"],
-		[/^The primary database is unreachable\. Only public.*/, "主数据库无法访问。恢复之前只能访问公开软件包，且您会显示为未登录。"],
-		[/^the (registry's )?primary database is unreachable.*/i, "主数据库无法访问。可以拉取，但不能登录或修改。"],
-		[/^only public packages can be pulled now.*/, "数据库副本过旧，无法检查权限，目前只能访问公开软件包。"],
-		[/^Package not found\.$/, "该软件包已被删除，或者您已无权访问。"],
-		[/^you need the write role on the package (\S+):.*/, "您需要 $1 的写入角色。软件包的管理员可以授予该角色。"],
-		[/^you need the admin role on the package (\S+):.*/, "您需要 $1 的管理角色。软件包的管理员可以授予该角色。"],
-		[/^the registry is temporarily unavailable; try again$/, "服务暂时不可用，请稍后重试。"],
-	],
+	apiErrors: [],
+	// By message_code, without loading errors.js
+	messages: words({
+		authentication_required: "请登录后继续。",
+		not_found: "该内容不存在，或者您无权访问。",
+		package_not_found: "该软件包已被删除，或者您已无权访问。",
+		unavailable: "服务暂时不可用，请稍后重试。",
+	}),
 	noSuchUser: (/** @type {string} */ login) => `用户“${login}”不存在。`,
 	noSuchTeam: (/** @type {string} */ name) => `团队“${name}”不存在。`,
 	noSuchRepository: (/** @type {string} */ name) => `代码仓库“${name}”尚未注册，或者您无权访问。`,

@@ -1,9 +1,6 @@
 // The English texts of site/health.js.
 import {plural} from "./core.js";
 
-/** The API's summaries and remedies are in English already. @type {Record<string, string[]>} */
-const problemTexts = {};
-
 const h = {
 	noProblems: "No problems found",
 	onlyAdvice: "No urgent problems, but see the recommendations below",

@@ -86,7 +86,7 @@ await tests({
 					await go(page, address);
 					missing.push(await words(page));
 				}
-				assert.match(missing[0], /Page not found[^]*Sign in/);
+				assert.match(missing[0], /Sign in to continue/);
 				assert.deepEqual(new Set(missing).size, 1);
 			},
 			{refused: unauthorized},
