@@ -1,0 +1,65 @@
+// Errors and problems on Chinese pages.
+import assert from "node:assert/strict";
+import {given, go, layoutFaults, open, tests, words} from "./client.mjs";
+
+const {org, login, stranger} = given;
+const chinese = {locale: "zh-CN", refused: answer => answer.status() < 500};
+
+/** The text that a page would show for a failed request. */
+const errorOf = (page, method, path, body) =>
+	page.evaluate(
+		async ([address, options]) => {
+			const {api} = await import(new URL("core.js", document.querySelector("script[type=module]").src));
+			return api(address, options).catch(error => error.message);
+		},
+		[path, {method, body}],
+	);
+
+await tests({
+	async "errors are translated by code, with a table that is loaded on demand"() {
+		await open(
+			async (page, requests) => {
+				await go(page, `/organizations/${org}/settings/policy?view=signers`);
+				assert.match(await errorOf(page, "GET", "orgs/no-such-organization"), /不存在/);
+				assert.ok(!requests.some(one => one.url().endsWith("/errors.js")));
+				await page.click("button:has-text('添加签名者')");
+				await page.fill("#name", "release");
+				await page.fill("#public_key", "no key");
+				await page.click("dialog [type=submit]");
+				assert.match(await words(page, "#public_key-error"), /^请输入一个 PEM 格式的公钥/);
+				assert.match(await page.getAttribute("#public_key-error a", "href"), /^\/docs\/api\/.+#/);
+				assert.deepEqual(await layoutFaults(page), []);
+				for (const [text, ...request] of [
+					["最后一位所有者", "DELETE", `orgs/${org}/memberships/${login}`],
+					[`${stranger} 不属于组织 ${org}`, "PUT",
+						`orgs/${org}/packages/container/secret/access/users/${stranger}`, {role: "read"}],
+					["“nobody-at-all”既不是用户", "PUT", `orgs/${org}/policy`, {mode: "audit", exempt: ["nobody-at-all"]}],
+					["最多可以输入 \\d+ 个字符", "POST", `orgs/${org}/teams`, {name: "长".repeat(999)}],
+					["必填", "POST", `orgs/${org}/teams`, {}],
+					["未知的限定词", "GET", `orgs/${org}/audit-log?phrase=color:red`],
+				])
+					assert.match(await errorOf(page, ...request), new RegExp(text));
+				await page.route("**/later", route => route.fulfill({status: 409, json: {message: "New", message_code: "new"}}));
+				assert.equal(await errorOf(page, "GET", "later"), "New");
+			},
+			{...chinese, login},
+		);
+	},
+
+	async "Health translates the details of problems, and draws quotas"() {
+		await open(
+			async page => {
+				await go(page, "/admin");
+				assert.equal(await words(page, "[data-code=backup_old] li"), "还没有备份");
+				assert.equal(await page.locator("a[href='/docs/problems.md#backup_old']").count(), 1);
+				const rows = await page.$$eval(".bars tbody tr", all =>
+					all.map(row => [/\((.*)%\)/.exec(row.textContent)?.[1], row.querySelector("progress")?.position]));
+				for (const [percent, bar] of rows.filter(([share]) => share))
+					assert.ok(Math.abs(Math.min(100, percent.replaceAll(",", "")) - 100 * bar) <= 1);
+				assert.ok(rows.some(([percent, bar]) => !percent && bar === undefined));
+				assert.deepEqual(await layoutFaults(page), []);
+			},
+			{...chinese, login: given.admin},
+		);
+	},
+});
