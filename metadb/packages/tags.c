@@ -8,9 +8,10 @@
 /* The rules are read once for all rows; $1 is the package. */
 #define TAG_COLUMNS                                                                 \
 	"name, version, algorithm, digest, created_at, updated_at, setter, login, " \
-	"(SELECT r.rule FROM unnest(ARRAY(SELECT t.rule FROM tag_rules($1) t), "    \
-	"ARRAY(SELECT t.pattern FROM tag_rules($1) t)) AS r(rule, pattern) "        \
-	"WHERE name LIKE r.pattern AND tag_counts(name) LIMIT 1)"
+	"(SELECT r.rule FROM unnest(ARRAY(SELECT t FROM immutable_rules($1) t)) "   \
+	"AS r(rule text, pattern text, excluded text[], of_package boolean) "       \
+	"WHERE name LIKE r.pattern AND name NOT LIKE ALL (r.excluded) "             \
+	"AND tag_counts(name) LIMIT 1)"
 
 static void read_tag(void *tag, struct pg_rows *r, int row)
 {

@@ -26,10 +26,11 @@
 	"description, license, tags, parents, v.platform, v.compressed, v.alone, " \
 	"version_downloads(f.id), "                                                \
 	"w.os_details::text, " PLATFORMS ", pusher.id, pusher.login, deleter.id, " \
-	"deleter.login, w.signed, w.has_sbom, w.immutable_tags, w.missing"
+	"deleter.login, w.signed, w.has_sbom, w.immutable_tags, w.missing, w.deferred"
 /* The rest of the row, and who was there. */
 #define VERSION_REST                                                                         \
 	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by, k.signed, "     \
+	"m.deferred_at IS NOT NULL AS deferred, "                                            \
 	"k.has_sbom, k.immutable_tags, version_missing_size(m.id, m.package_id) AS missing " \
 	"FROM manifest m, version_marks(m.package_id, m.id) k "                              \
 	"WHERE m.id = f.id LIMIT 1) w ON true " PERSON("pusher", "w.pushed_by")              \
@@ -73,6 +74,7 @@ static void take(struct pg_rows *r, int row, struct arena *a, struct version *ou
 		.has_sbom = pg_bool(r, row, 27),
 		.immutable_tags = array_or_empty(r, row, 28),
 		.missing = pg_null(r, row, 29) ? -1 : pg_int(r, row, 29),
+		.deferred = pg_bool(r, row, 30),
 	};
 	pg_digest(r, row, 1, &out->digest);
 	if (out->has_subject)
@@ -85,7 +87,7 @@ struct list_result {
 	int64_t *number;
 };
 
-/* Rows of a page that has a number in column 30, which also a page without rows has. */
+/* Rows of a page that has a number in column 31, which also a page without rows has. */
 static void read_list(void *result, struct pg_rows *r, int row)
 {
 	struct list_result *to = result;
@@ -95,7 +97,7 @@ static void read_list(void *result, struct pg_rows *r, int row)
 	out->version = arena_alloc(to->arena, (out->count + 1) * sizeof(*out->version));
 	for (size_t i = 0; i < out->count; i++)
 		take(r, (int)i, to->arena, &out->version[i]);
-	*to->number = pg_int(r, row, 30);
+	*to->number = pg_int(r, row, 31);
 }
 
 /* $1 to $5: the filter, and how many words of a version. */

@@ -53,6 +53,7 @@ struct version {
 	const char *tags;
 	const char *parents;
 	const char *immutable_tags;
+	bool deferred;
 	bool is_signed,
 		has_sbom; /* see version_marks() in schema/functions/version_facts.sql */
 	struct downloads downloads;

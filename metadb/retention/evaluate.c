@@ -40,8 +40,8 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
 	struct pg_stmt *s = pg_tx_add(tx, "SELECT own, its_owner, stamp, moment, "
-					  "cleanup_paused_until() IS NOT NULL "
-					  "FROM retention_documents($1)");
+					  "cleanup_paused_until() IS NOT NULL, name "
+					  "FROM retention_inputs($1)");
 	struct pg_rows *r;
 	int rc;
 
@@ -68,6 +68,7 @@ int await_retention_rules(struct metadb *db, struct arena *a, int64_t package_id
 			rc = read_document(a, pg_text(r, 0, i), to);
 		if (rc < 0)
 			return rc;
+		retention_rules_narrow(a, to, pg_text(r, 0, 5));
 		out->verdict.rules_count++;
 	}
 	return pg_tx_error(tx);

@@ -104,12 +104,17 @@ static void inherit(const struct retention_case *c, struct retention_image *imag
 	}
 }
 
-static bool any_matches(const struct retention_globs *globs, const struct tag_index *tag)
+static bool list_matches(const struct retention_globs *globs, const struct tag_index *tag)
 {
-	for (size_t i = 0; i < globs->count; i++)
-		if (tag_glob_matches(globs->glob[i], tag))
-			return true;
-	return false;
+	bool matches = false;
+
+	for (size_t i = 0; i < globs->count; i++) {
+		if (*globs->glob[i] != '!')
+			matches = matches || tag_glob_matches(globs->glob[i], tag);
+		else if (tag_glob_matches(globs->glob[i] + 1, tag))
+			return false;
+	}
+	return matches;
 }
 
 /* Finds the claim's rule, and whether its tag is fixed or protected. */
@@ -120,15 +125,15 @@ static void match_claim(const struct retention_case *c, struct claim *claim)
 	tag_index_init(&tag, claim->tag != NULL ? claim->tag : "");
 	for (size_t i = 0; i < c->rules_count; i++) {
 		/* The tags of a part are those of signatures, which are never immutable. */
-		claim->fixed |= !claim->image->part && any_matches(&c->rules[i].fixed, &tag);
-		claim->protected |= any_matches(&c->rules[i].protect, &tag);
+		claim->fixed |= !claim->image->part && list_matches(&c->rules[i].fixed, &tag);
+		claim->protected |= list_matches(&c->rules[i].protect, &tag);
 		if (claim->image->attached && !c->bulk)
 			continue;
 		for (size_t k = 0; claim->rule == NULL && k < c->rules[i].count; k++) {
 			const struct retention_rule *r = &c->rules[i].rule[k];
 
 			if ((r->kinds == 0 || (r->kinds & claim->image->kinds) != 0) &&
-			    (claim->tag == NULL ? r->untagged : any_matches(&r->tags, &tag)) &&
+			    (claim->tag == NULL ? r->untagged : list_matches(&r->tags, &tag)) &&
 			    retention_series(r, claim->image->kinds, claim->tag,
 					     &claim->series))
 				claim->rule = r;

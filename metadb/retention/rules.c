@@ -4,6 +4,7 @@
  */
 #include "metadb/retention/rules.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -100,32 +101,78 @@ static int word_number(const json_t *value, const char *const *words)
 	return -1;
 }
 
+enum glob_syntax { GLOB_TAG, GLOB_PACKAGE, GLOB_QUALIFIED_TAG };
+
+/* Validates one entry, and returns its tag pattern for LIKE. */
+static const char *read_glob(struct reader *r, const char *name, size_t index,
+			     const json_t *value, enum glob_syntax syntax)
+{
+	const char *text = json_is_string(value) ? json_string_value(value) : "";
+	const char *tag = text + (*text == '!'), *colon = strchr(tag, ':'), *package = NULL,
+		   *like;
+
+	if (syntax == GLOB_PACKAGE) {
+		package = tag;
+		tag = "*";
+	} else if (syntax == GLOB_QUALIFIED_TAG && colon != NULL) {
+		package = arena_printf(r->arena, "%.*s", (int)(colon - tag), tag);
+		tag = colon + 1;
+	}
+	if (package != NULL)
+		r->owner_field = path_of(r, name);
+	if (package != NULL && !package_glob_valid(package))
+		reject_value(
+			r, name, value,
+			arena_printf(
+				r->arena,
+				"%s[%zu] must have a lowercase package name without its owner, with at most 8 wildcards, such as web/*",
+				name, index));
+	like = tag_glob_like(r->arena, tag);
+	if (like == NULL)
+		reject_value(
+			r, name, value,
+			arena_printf(r->arena,
+				     "%s[%zu] must be a string of letters, digits, '_', "
+				     "'.', '-' and at most 8 wildcards (* matches any text, "
+				     "and ? matches one character)",
+				     name, index));
+	return like;
+}
+
 static struct retention_globs read_globs(struct reader *r, const json_t *object,
-					 const char *name)
+					 const char *name, enum glob_syntax syntax)
 {
 	const json_t *list = json_object_get(object, name);
-	size_t n = json_array_size(list);
+	size_t n = json_array_size(list), exclusions = 0;
 	const char **glob = arena_alloc(r->arena, (n + 1) * sizeof(*glob));
 	const char **pattern = arena_alloc(r->arena, (n + 1) * sizeof(*pattern));
 
-	if ((list != NULL && !json_is_array(list)) || n > RETENTION_GLOBS_MAX) {
-		reject_value(r, name, list, "must be a list of at most 20 tag patterns");
+	if (list != NULL && (!json_is_array(list) || n > RETENTION_GLOBS_MAX ||
+			     (n == 0 && syntax == GLOB_PACKAGE))) {
+		reject_value(r, name, list,
+			     syntax == GLOB_PACKAGE
+				     ? "must be a list of 1 to 20 package patterns"
+				     : "must be a list of at most 20 tag patterns");
 		n = 0;
 	}
 	for (size_t i = 0; i < n; i++) {
 		glob[i] = json_string_value(json_array_get(list, i));
-		pattern[i] = glob[i] == NULL ? NULL : tag_glob_like(r->arena, glob[i]);
-		if (pattern[i] == NULL)
-			reject_value(
-				r, name, json_array_get(list, i),
-				arena_printf(
-					r->arena,
-					"%s[%zu] must be a string of letters, digits, '_', "
-					"'.', '-' and at most 8 wildcards (* matches any text, "
-					"and ? matches one character)",
-					name, i));
+		pattern[i] = read_glob(r, name, i, json_array_get(list, i), syntax);
+		exclusions += glob[i] != NULL && *glob[i] == '!';
 	}
+	if (n > 0 && exclusions == n)
+		record_error(r, name,
+			     "has only exclusions; add the pattern * to match everything else");
 	return (struct retention_globs){glob, pattern, n};
+}
+
+const char *retention_tags_read(struct arena *a, const json_t *object,
+				struct retention_globs *out)
+{
+	struct reader r = {.arena = a, .path = ""};
+
+	*out = read_globs(&r, object, "tags", GLOB_TAG);
+	return r.words;
 }
 
 /* In seconds, rounded up; -1 if the value is not a valid duration. */
@@ -234,8 +281,8 @@ static void read_keep(struct reader *r, const json_t *keep, struct retention_rul
 
 static void read_rule(struct reader *r, const json_t *rule, struct retention_rule *out)
 {
-	static const char *const members[] = {"name",  "tags", "untagged",
-					      "kinds", "keep", NULL};
+	static const char *const members[] = {"name", "tags",	  "untagged", "kinds",
+					      "keep", "packages", NULL};
 	const json_t *untagged = json_object_get(rule, "untagged");
 
 	if (!json_is_object(rule))
@@ -248,7 +295,8 @@ static void read_rule(struct reader *r, const json_t *rule, struct retention_rul
 	if (untagged != NULL && !json_is_boolean(untagged))
 		reject_value(r, "untagged", untagged, "must be true or false");
 	out->untagged = json_is_true(untagged);
-	out->tags = read_globs(r, rule, "tags");
+	out->tags = read_globs(r, rule, "tags", GLOB_TAG);
+	out->packages = read_globs(r, rule, "packages", GLOB_PACKAGE);
 	out->kinds = read_kinds(r, json_object_get(rule, "kinds"));
 	if (out->tags.count == 0 && !out->untagged)
 		record_error(r, "", "must select images: set tags or untagged");
@@ -266,6 +314,13 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 	for (size_t i = 0; i < out->count; i++) {
 		r->path = arena_printf(r->arena, "rules[%zu]", i);
 		read_rule(r, json_array_get(list, i), &out->rule[i]);
+		/* retention_drops_packages() identifies a rule by its name. */
+		for (size_t k = 0; r->words == NULL && k < i; k++)
+			if (out->rule[k].packages.count + out->rule[i].packages.count > 0 &&
+			    strcmp(out->rule[k].name, out->rule[i].name) == 0)
+				record_error(
+					r, "name",
+					"must be unique if a rule with this name has packages");
 	}
 }
 
@@ -276,10 +331,11 @@ int retention_rules_read(struct arena *a, const json_t *document, struct retenti
 	const json_t *referrers = json_object_get(document, "protect_referrers");
 	struct reader r = {.arena = a, .path = ""};
 
-	*out = (struct retention_rules){.fixed = read_globs(&r, document, "fixed_tags")};
+	*out = (struct retention_rules){
+		.fixed = read_globs(&r, document, "fixed_tags", GLOB_QUALIFIED_TAG)};
 	if (written != NULL)
 		document = written;
-	out->protect = read_globs(&r, document, "protect");
+	out->protect = read_globs(&r, document, "protect", GLOB_QUALIFIED_TAG);
 	out->minimum_age = read_span(&r, document, "minimum_age", DEFAULT_AGE);
 	if (json_is_boolean(referrers))
 		r.owner_field = "protect_referrers";
@@ -290,6 +346,52 @@ int retention_rules_read(struct arena *a, const json_t *document, struct retenti
 	*field = r.field;
 	*words = r.words;
 	return r.words != NULL ? ERR_SYNTAX : 0;
+}
+
+static bool package_matches(const struct retention_globs *globs, const char *package)
+{
+	bool matches = globs->count == 0;
+
+	for (size_t i = 0; i < globs->count; i++) {
+		if (*globs->glob[i] != '!')
+			matches = matches || fnmatch(globs->glob[i], package, 0) == 0;
+		else if (fnmatch(globs->glob[i] + 1, package, 0) == 0)
+			return false;
+	}
+	return matches;
+}
+
+static void narrow_globs(struct arena *a, struct retention_globs *globs, const char *package)
+{
+	const char **kept = arena_alloc(a, (globs->count + 1) * sizeof(*kept));
+	size_t n = 0;
+
+	for (size_t i = 0; i < globs->count; i++) {
+		const char *entry = globs->glob[i], *colon = strchr(entry, ':');
+		const char *start = entry + (*entry == '!');
+
+		if (colon == NULL)
+			kept[n++] = entry;
+		else if (fnmatch(arena_printf(a, "%.*s", (int)(colon - start), start), package,
+				 0) == 0)
+			kept[n++] =
+				arena_printf(a, "%s%s", *entry == '!' ? "!" : "", colon + 1);
+	}
+	*globs = (struct retention_globs){.glob = kept, .count = n};
+}
+
+void retention_rules_narrow(struct arena *a, struct retention_rules *rules, const char *package)
+{
+	struct retention_rule *kept = arena_alloc(a, (rules->count + 1) * sizeof(*kept));
+	size_t n = 0;
+
+	for (size_t i = 0; i < rules->count; i++)
+		if (package_matches(&rules->rule[i].packages, package))
+			kept[n++] = rules->rule[i];
+	rules->rule = kept;
+	rules->count = n;
+	narrow_globs(a, &rules->fixed, package);
+	narrow_globs(a, &rules->protect, package);
 }
 
 /* The previous release reads only a positive number followed by h, d or w. */

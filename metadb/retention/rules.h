@@ -39,15 +39,20 @@ enum retention_per {
 	PER_PREFIX, /* of the tag, before its last hyphen */
 };
 
+/*
+ * A list matches what one of its patterns matches, except what an exclusion (!PATTERN) in the
+ * same list matches. In an owner's `fixed` and `protect`, a pattern can be PACKAGE:TAG.
+ */
 struct retention_globs {
 	const char *const *glob;
-	const char *const *pattern; /* the same for LIKE of SQL */
+	const char *const *pattern; /* their tag patterns, for LIKE of SQL */
 	size_t count;
 };
 
 struct retention_rule {
 	const char *name;
 	struct retention_globs tags;
+	struct retention_globs packages; /* none: all */
 	bool untagged;
 	unsigned kinds;	 /* 0: any */
 	int64_t newest;	 /* the number to keep; 0: no such condition */
@@ -72,6 +77,18 @@ struct retention_rules {
  * invalid field, such as rules[2].keep.newest, and *words the reason: "must be …". */
 int retention_rules_read(struct arena *a, const json_t *document, struct retention_rules *out,
 			 const char **field, const char **words) MUST_CHECK;
+
+/*
+ * Leaves the rules and patterns that apply to the package with this name, without their package
+ * patterns, as the evaluator requires. It replaces the arrays instead of modifying them.
+ */
+void retention_rules_narrow(struct arena *a, struct retention_rules *rules,
+			    const char *package);
+
+/* Parses the member `tags` of an object like that of a rule. Returns the reason if it is
+ * invalid. */
+const char *retention_tags_read(struct arena *a, const json_t *object,
+				struct retention_globs *out);
 
 /*
  * The stored form of a valid document, without fixed_tags, as a new reference. Durations that

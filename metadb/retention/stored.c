@@ -17,11 +17,17 @@ int await_retention_set(struct metadb *db, const struct actor *who,
 			const struct retention_owner *of, const struct retention_globs *fixed,
 			const char *rest, const char *base)
 {
-	return await_db_exec(db, DB_WRITE("SELECT retention_replace(" ACTOR_SQL
-					  ", $5, $6, $7, $8, $9, $10)",
-					  who, of->account_id, db_id(of->package_id),
-					  db_texts(fixed->glob, fixed->count),
-					  db_texts(fixed->pattern, fixed->count), rest, base));
+	int rc = await_db_exec(
+		db, DB_WRITE("SELECT retention_replace(" ACTOR_SQL ", $5, $6, $7, $8, $9, $10)",
+			     who, of->account_id, db_id(of->package_id),
+			     db_texts(fixed->glob, fixed->count),
+			     db_texts(fixed->pattern, fixed->count), rest, base));
+
+	if (rc == ERR_PRECONDITION &&
+	    await_db_bool(db, DB_READ("SELECT retention_drops_packages($1, $2, $3)",
+				      of->account_id, db_id(of->package_id), rest)) > 0)
+		return ERR_CONFLICT;
+	return rc;
 }
 
 int await_retention_other_rules(struct metadb *db, const struct retention_owner *of)

@@ -22,7 +22,8 @@ int await_retention(struct metadb *db, struct arena *a, const struct retention_o
 /*
  * Stores a document. `fixed` is its fixed_tags, and `rest` its other members as an object.
  * ERR_NOT_FOUND: the owner no longer exists. ERR_CONFLICT: the actor is no longer an admin of
- * the package. ERR_PRECONDITION: `base` is not NULL and differs from the stored document.
+ * the package, or an account's rule omits its stored `packages`. ERR_PRECONDITION: `base` is
+ * not NULL and differs from the stored document.
  */
 int await_retention_set(struct metadb *db, const struct actor *who,
 			const struct retention_owner *of, const struct retention_globs *fixed,

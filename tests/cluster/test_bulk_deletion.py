@@ -303,7 +303,7 @@ def test_a_preview_names_tagged_referrers(package):
     scan = package.artifact("application/x-report", package.image("v1"), "scan-1")
     package.age(2)
     assert package.reasons({"newest": 0}, tags=["scan-*"])[digest_of(scan)] == "part"
-    assert package.bulk(tags=["scan-*"]) == digests(scan)
+    assert package.bulk(tags=["scan-*"], dependents="revoke") == digests(scan)
 
 
 def delete_tag(package, _image):

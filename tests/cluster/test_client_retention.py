@@ -183,3 +183,21 @@ def test_version_delete_warns_about_holds_and_revokes_signatures(packhouse, clus
     assert re.search(r"Protect referrers: +yes", packhouse("retention", "show", package.owner.login, **token))
     packhouse("retention", "set", package.owner.login, "--protect-referrers", "off", "--yes", **token)
     assert re.search(r"Protect referrers: +no", packhouse("retention", "show", package.name, **token))
+
+
+def test_exclusions_and_package_patterns_survive_export_and_apply(packhouse, owner):
+    file = packhouse.home / "registry.yaml"
+    packhouse("retention", "set", owner.org, "--immutable", "prod/*:*", "--immutable", "!latest", "--yes")
+    packhouse("retention", "add", owner.org, "ci", "--tag", "*", "--tag", "!main", "--package", "ci/*", "--keep", "5",
+              "--yes")
+    assert "never apply" not in packhouse.attempt("retention", "add", owner.org, "main", "--tag", "main", "--keep", "1",
+                                                  "--dry-run").stderr
+    states = []
+    for _ in range(2):
+        states.append((packhouse("export", owner.org), packhouse.json("retention", "show", owner.org)))
+        packhouse("retention", "set", owner.org, "--protect-referrers", "off", "--no-immutable", "--yes")
+    for exported, document in states:
+        file.write_text(exported)
+        packhouse("apply", file)
+        assert packhouse.json("retention", "show", owner.org) == document
+        assert document["rules"][0]["packages"] == ["ci/*"]

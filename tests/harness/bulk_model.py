@@ -7,6 +7,10 @@ from .package_model import ASIDE, LAST_TAGGED, State
 PART_KINDS = {"child", "signature", "attestation"}
 
 
+def list_matches(patterns, name):
+    return {one.startswith("!") for one in patterns if fnmatch.fnmatchcase(name, one.lstrip("!"))} == {False}
+
+
 class BulkDeletion:
     """Selects from the package as it is now; run() then changes it. Versions are digests."""
 
@@ -82,8 +86,7 @@ class BulkDeletion:
             return False
         if conditions.get("untagged") and tags:
             return False
-        if "tags" in conditions and not (tags and all(any(fnmatch.fnmatchcase(tag, glob) for glob in conditions["tags"])
-                                                      for tag in tags)):
+        if "tags" in conditions and not (tags and all(list_matches(conditions["tags"], tag) for tag in tags)):
             return False
         if conditions.get("older_than", "9").startswith("2020"):  # nothing here is so old
             return False

@@ -219,7 +219,8 @@ class Steps:
     def conditions(self):
         dice, chosen = self.dice, {}
         if dice.random() < 0.3:
-            chosen["tags"] = dice.choice((["pr-*"], ["v?", "edge"], ["*"], ["latest", "sha256-*"]))
+            chosen["tags"] = dice.choice((["pr-*"], ["v?", "edge"], ["*"], ["latest", "sha256-*"],
+                                          ["*", "!latest"], ["!v1", "v?", "pr-*"]))
         elif dice.random() < 0.3:
             chosen["untagged"] = True
         if dice.random() < 0.4:

@@ -80,7 +80,8 @@ void retention_show(void)
 		print_table(member(document, "rules"),
 			    COLUMNS(COLUMN("RULE", "name"), COLUMN("TAGS", "tags"),
 				    COLUMN("UNTAGGED", "untagged"), COLUMN("KINDS", "kinds"),
-				    {"KEEP", "keep", as_conditions}));
+				    {"KEEP", "keep", as_conditions},
+				    COLUMN("PACKAGES", "packages")));
 	if (adds_namespace)
 		mention_namespace(split_package(operand(0)).owner);
 	mention_cleanup_pause(state);
@@ -184,6 +185,10 @@ static bool rule_covers(const json_t *earlier, const json_t *rule, const json_t 
 	json_t *element;
 	size_t i;
 
+	if (strchr(text_at(earlier, "tags"), '!') != NULL ||
+	    (member(earlier, "packages") != NULL &&
+	     !json_equal(member(earlier, "packages"), member(rule, "packages"))))
+		return false;
 	/* A rule that orders by version leaves tags without a version number to later rules. */
 	if (equal(string_at(earlier, "keep.order"), "version") ||
 	    (kinds != NULL && member(rule, "kinds") == NULL))
@@ -302,11 +307,13 @@ static const char *changed_patterns(const json_t *stored, const json_t *changes,
 static const char *describe_rule(const json_t *rule)
 {
 	const char *tags = text_at(rule, "tags"), *kinds = text_at(rule, "kinds");
+	const char *packages = text_at(rule, "packages");
 
-	return format("%s (tags: %s%s%s%s; keep: %s)", text_at(rule, "name"),
+	return format("%s (tags: %s%s%s%s%s%s; keep: %s)", text_at(rule, "name"),
 		      *tags != '\0' ? tags : "none",
 		      json_is_true(member(rule, "untagged")) ? "; untagged images" : "",
 		      *kinds != '\0' ? "; kinds: " : "", kinds,
+		      *packages != '\0' ? "; packages: " : "", packages,
 		      as_conditions(member(rule, "keep")));
 }
 
@@ -431,6 +438,7 @@ static void label_rule(size_t index)
 {
 	label_field(format("rules[%zu].name", index), "RULE");
 	label_option(format("rules[%zu].tags", index), "--tag");
+	label_option(format("rules[%zu].packages", index), "--package");
 	label_option(format("rules[%zu].keep.newest", index), "--keep");
 	label_option(format("rules[%zu].keep.pushed_within", index), "--pushed-within");
 	label_option(format("rules[%zu].keep.pulled_within", index), "--pulled-within");
@@ -462,8 +470,8 @@ void retention_add(void)
 	if (option("--keep") == NULL && option("--pushed-within") == NULL &&
 	    option("--pulled-within") == NULL)
 		usage_error("give --keep, --pushed-within or --pulled-within");
-	change_rule(pack("{ss sO* sO* s{sO* ss* ss*}}", "name", operand(1), "tags",
-			 option_list("--tag"), "untagged",
+	change_rule(pack("{ss sO* sO* sO* s{sO* ss* ss*}}", "name", operand(1), "packages",
+			 option_list("--package"), "tags", option_list("--tag"), "untagged",
 			 option("--untagged") != NULL ? json_true() : NULL, "keep", "newest",
 			 option_count("--keep", 0), "pushed_within", option("--pushed-within"),
 			 "pulled_within", option("--pulled-within")));

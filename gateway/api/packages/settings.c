@@ -111,7 +111,9 @@ static int refuse_change(struct request *rq, enum settings_refusal why,
 				       "[rename_changes_policy] Only an owner of the "
 				       "organization can remove a package from the "
 				       "organization's pull policy, or give a package a name "
-				       "that matches one of the policy's exceptions.");
+				       "that matches one of the policy's exceptions. The same "
+				       "applies to renaming it into or out of a package "
+				       "pattern of the retention settings.");
 	case SETTINGS_PATTERN:
 		return reply_api_error(rq, 403,
 				       "[rename_changes_roles] The new name changes which of "

@@ -16,7 +16,6 @@
 #include "metadb/retention/sites.h"
 #include "proto/async/task.h"
 #include "proto/json/strict_json.h"
-#include "proto/model/tag_glob.h"
 
 #define CURSOR_PARTS (4 + 2 * RETENTION_GROUPS)
 #define TURN_EFFECTS 500 /* formatted before other tasks run */
@@ -28,23 +27,14 @@ static int invalid(struct request *rq, const char *field)
 
 static int read_patterns(struct request *rq, const json_t *body, struct bulk_request *q)
 {
-	const json_t *list = json_object_get(body, "tags");
-	size_t n = json_array_size(list);
-	const char **patterns;
+	const char *error = retention_tags_read(rq->arena, body, &q->tags);
 
-	if (list == NULL)
-		return 0;
-	if (q->untagged)
+	if (q->untagged && q->tags.count > 0)
 		return api_json_wrong(rq, "PackageVersion", "tags",
 				      "[tags_and_untagged] cannot be combined with untagged");
-	patterns = arena_alloc(rq->arena, n * sizeof(*patterns));
-	for (size_t i = 0; i < n; i++) {
-		patterns[i] = json_string_value(json_array_get(list, i));
-		if (tag_glob_like(rq->arena, patterns[i]) == NULL)
-			return invalid(rq, "tags");
-	}
-	q->tags = (struct retention_globs){.glob = patterns, .count = n};
-	return 0;
+	return error != NULL ? api_json_wrong(rq, "PackageVersion", "tags",
+					      "[value_invalid] %s", error)
+			     : 0;
 }
 
 static void read_ids_and_kinds(struct request *rq, const json_t *body, struct bulk_request *q)

@@ -84,6 +84,10 @@ int api_retention_put(struct request *rq)
 	else if (of.package_id != 0)
 		status = await_settings_end(
 			rq, rc, &(struct settings_change){.doing = "setting retention rules"});
+	else if (rc == ERR_CONFLICT)
+		status = api_json_wrong(
+			rq, "Retention", "rules",
+			"[value_invalid] a rule omits the package patterns that it has now; to apply it to all packages, give it the package pattern *");
 	else if (rc == ERR_NOT_FOUND)
 		status = reply_api_error(rq, 404, "Not Found");
 	else if (rc < 0)

@@ -8,18 +8,26 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
+/* Does `set` have all exclusions of `subset`, or else all its other patterns? */
 static bool contains_all(const struct retention_globs *set,
-			 const struct retention_globs *subset)
+			 const struct retention_globs *subset, bool exclusions)
 {
 	for (size_t i = 0; i < subset->count; i++) {
 		size_t k = 0;
 
 		while (k < set->count && strcmp(set->glob[k], subset->glob[i]) != 0)
 			k++;
-		if (k == set->count)
+		if (k == set->count && (*subset->glob[i] == '!') == exclusions)
 			return false;
 	}
 	return true;
+}
+
+static bool matches_less(const struct retention_globs *wanted,
+			 const struct retention_globs *stored)
+{
+	return stored->count > 0 &&
+	       (!contains_all(wanted, stored, false) || !contains_all(stored, wanted, true));
 }
 
 /*
@@ -35,8 +43,8 @@ static bool protects_less(struct request *rq, const struct retention_rules *want
 	return retention_rules_read(rq->arena, document, &stored, &field, &words) < 0 ||
 	       (rq->package_id != 0 && stored.count > 0) ||
 	       wanted->minimum_age < stored.minimum_age ||
-	       !contains_all(&wanted->protect, &stored.protect) ||
-	       !contains_all(&wanted->fixed, &stored.fixed);
+	       matches_less(&wanted->protect, &stored.protect) ||
+	       matches_less(&wanted->fixed, &stored.fixed);
 }
 
 int await_api_retention_may_set(struct request *rq, const struct retention_owner *of,

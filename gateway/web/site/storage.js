@@ -39,7 +39,8 @@ import {packageHeader, packageHere, tagChips} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
 import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
 
-/** @typedef {{name: string, tags?: string[], untagged?: boolean, kinds?: string[], keep: Record<string, any>}} Rule */
+/** @typedef {{name: string, packages?: string[], tags?: string[], untagged?: boolean, kinds?: string[],
+ *	keep: Record<string, any>}} Rule */
 /** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[],
  *	protect_referrers?: boolean}} Rules */
 
@@ -51,16 +52,23 @@ const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
 const header = here && packageHeader(here, "storage");
 const SHOWN = 100; // images of a preview
 const PATTERN_LISTS = /** @type {const} */ (["protect", "fixed_tags"]);
+const TAG_PATTERN = /^!?[\w.*?-]{1,128}$/,
+	PACKAGE_PATTERN = /^!?[a-z\d_./*?-]{1,255}$/,
+	SAFEGUARD_PATTERN = OF_PACKAGE ? TAG_PATTERN : /^!?([a-z\d_./*?-]{1,255}:)?[\w.*?-]{1,128}$/;
 
 /** @param {string} id @param {string} label @param {Record<string, any>} attributes @param {string} [hint] */
 function textField(id, label, attributes, hint) {
 	return field(label, el("input", {id, name: id, spellcheck: "false", autocomplete: "off", ...attributes}), hint);
 }
 
-/** The error text for a list of tag patterns, or false. @param {string[]} patterns */
-function patternError(patterns) {
-	const invalid = patterns.filter(one => !/^[\w.*?-]{1,128}$/.test(one) || one.replace(/[^*?]/g, "").length > 8);
-	return invalid.length > 0 ? texts.invalidPatterns(invalid) : patterns.length > 20 && texts.tooManyPatterns;
+const isExclusion = (/** @type {string} */ pattern) => pattern.startsWith("!");
+
+/** The error text for a list of patterns, or false. @param {string[]} patterns */
+function patternError(patterns, syntax = TAG_PATTERN) {
+	const invalid = patterns.filter(one => !syntax.test(one) || /[*?]{9}/.test(one.replace(/[^*?:]/g, "")));
+	if (invalid.length > 0) return (syntax === PACKAGE_PATTERN ? texts.invalidPackages : texts.invalidPatterns)(invalid);
+	if (patterns.length > 0 && patterns.every(isExclusion)) return texts.onlyExclusions;
+	return patterns.length > 20 && texts.tooManyPatterns;
 }
 
 /** The error text for a duration, or false. @param {string} [text] */
@@ -170,12 +178,14 @@ function describeKeep(keep) {
 
 /** @param {Rule} one */
 function describeMatch(one) {
-	return [...(one.tags ?? []), ...(one.untagged ? [texts.untagged] : []), ...(one.kinds ?? []).map(kind => `(${kind})`)].join(", ");
+	const images = [one.tags ?? [], one.untagged ? texts.untagged : [], (one.kinds ?? []).map(kind => `(${kind})`)];
+	return images.flat().join(", ") + (one.packages ? texts.inPackages(one.packages) : "");
 }
 
 /** The error texts of the rule dialog, by field. @param {Rule} rule */
-function ruleErrors({tags = [], untagged, keep}) {
+function ruleErrors({packages = [], tags = [], untagged, keep}) {
 	return {
+		packages: patternError(packages, PACKAGE_PATTERN),
 		tags: tags.length > 0 || untagged ? patternError(tags) : texts.noSelection,
 		newest: Object.keys(keep).length === 0 && texts.noCondition,
 		pushed: durationError(keep.pushed_within),
@@ -184,11 +194,15 @@ function ruleErrors({tags = [], untagged, keep}) {
 }
 
 /** Says what a valid rule deletes and what it leaves. @param {Rule} rule */
-function ruleSentences({tags, untagged, kinds, keep}) {
+function ruleSentences({packages, tags: patterns, untagged, kinds, keep}) {
+	const tags = patterns?.filter(one => !isExclusion(one)),
+		excluded = (patterns ?? []).filter(isExclusion).map(one => one.slice(1));
 	const selection = [tags && texts.taggedImages(tags), tags && untagged && texts.and, untagged && texts.untaggedImages, kinds && texts.ofKinds(kinds)];
+	if (packages) selection.push(texts.inPackages(packages));
 	const exceptions = describeKeep({...keep, newest: keep.newest || undefined});
 	return [
 		el("p", null, el("strong", null, texts.deletes(selection.filter(Boolean).join(""), exceptions))),
+		excluded.length > 0 && el("p", null, texts.excludedTags(excluded)),
 		!OF_PACKAGE && keep.newest > 0 && el("p", null, texts.perPackage),
 		tags && !tags.includes("*") && el("p", null, texts.allTagsMustMatch),
 		tags && keep.order === "version" && el("p", null, texts.onlyVersions),
@@ -204,11 +218,13 @@ function editRule(old) {
 	const group = el("input", {type: "checkbox", id: "group", checked: keep.group_suffixes === true});
 	order.id = "order";
 	per.id = "per";
+	const scope = {value: (old?.packages ?? []).join(", "), placeholder: texts.example("ci/*, !ci/base")};
 	const span = {placeholder: texts.example("30d"), maxlength: "40"};
 	const fields = el(
 		"div",
 		{class: "tidy"},
 		textField("name", t.name, {value: old?.name ?? "", required: true, maxlength: "100"}),
+		!OF_PACKAGE && textField("packages", texts.packages, scope, texts.packagesWhy),
 		textField("tags", texts.tags, {value: (old?.tags ?? []).join(", "), placeholder: texts.example("pr-*, sha-*")}, texts.tagsWhy),
 		el("label", null, untagged, texts.alsoUntagged),
 		el("h3", null, texts.keep),
@@ -227,10 +243,12 @@ function editRule(old) {
 	/** @returns {Rule} */
 	const read = () => {
 		const newest = text("newest"),
-			tags = splitList(text("tags"));
+			tags = splitList(text("tags")),
+			packages = OF_PACKAGE ? [] : splitList(text("packages") || (old?.packages ? "*" : ""));
 		return {
 			...(old?.kinds && {kinds: old.kinds}),
 			name: text("name"),
+			...(packages.length > 0 && {packages}),
 			...(tags.length > 0 && {tags}),
 			...(untagged.checked && {untagged: true}),
 			keep: {
@@ -330,8 +348,8 @@ function imageTable(images) {
 async function previewEffects(draft, days = 0) {
 	rejectInvalid({
 		minimum_age: durationError(draft.minimum_age),
-		protect: patternError(draft.protect),
-		fixed_tags: patternError(draft.fixed_tags),
+		protect: patternError(draft.protect, SAFEGUARD_PATTERN),
+		fixed_tags: patternError(draft.fixed_tags, SAFEGUARD_PATTERN),
 	});
 	const now = await previewRules(draft, 0),
 		age = parseDuration(draft.minimum_age),
@@ -501,12 +519,14 @@ function editor(now, mayChange, protects) {
 		const {deletes, content} = await previewEffects(previewed);
 		const removed = patternsOnlyIn(now, previewed, texts.removedFrom),
 			changes = [...removed, ...patternsOnlyIn(previewed, now, texts.addedTo)];
+		const excludes = PATTERN_LISTS.some(key => previewed[key].some(one => isExclusion(one) && !now[key].includes(one))),
+			weakens = excludes || removed.length > 0;
 		const summary = [
-			changes.length > 0 && notice(removed.length > 0 ? "warning" : "", changes),
+			changes.length > 0 && notice(weakens ? "warning" : "", changes),
 			content,
 			el("p", {class: "quiet"}, texts.saveWhy),
 		];
-		if (!deletes && previewed.rules.length + removed.length === 0) await store();
+		if (!deletes && !weakens && previewed.rules.length === 0) await store();
 		else showDialog(texts.saveTitle, summary, texts.saveRules, store, {danger: deletes});
 	};
 	const form = el(
@@ -527,6 +547,7 @@ function editor(now, mayChange, protects) {
 			setting("minimum_age", "24h"),
 			setting("protect", "latest, stable"),
 			setting("fixed_tags", "v*.*.*"),
+			el("p", {class: "quiet"}, texts.exclusionsWhy, !OF_PACKAGE && texts.qualifiedWhy),
 			!OF_PACKAGE && el("label", null, referrers, texts.protect_referrers, " ", advice),
 			!OF_PACKAGE && el("p", {class: "quiet"}, texts.hints.protect_referrers),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),

@@ -130,7 +130,11 @@ function lastCell(version) {
 		{type: "button", click: () => whileBusy(button, () => restore(version)).catch(error => showToast(error.message))},
 		t.restore,
 	);
-	if (version.deferred) return el("span", {class: "quiet", title: t.deferredWhy}, t.deferred);
+	if (version.deferred) {
+		const click = async () => (await deleting()).revoke(path, version);
+		const actions = [" ", button, " ", el("button", {type: "button", class: "danger", click}, t.revokeNow)];
+		return [el("span", {class: "quiet", title: t.deferredWhy}, t.deferred), version.parents.length === 0 && actions];
+	}
 	const purge = async () => (await deleting()).purge(path, version, name);
 	return [button, purges && [" ", el("button", {type: "button", class: "danger", click: purge}, t.purge)]];
 }

@@ -195,7 +195,8 @@ const t = {
 	noHistory: "The audit log has no entries for this tag.",
 	changes: words({set: "Set to", removed: "Deleted; last pointed to"}),
 	deferred: "Still referenced",
-	deferredWhy: "A multi-platform image still references this version. It will be deleted with the last image that references it.",
+	revokeNow: "Revoke now",
+	deferredWhy: "An image still uses this version, so it remains in effect. It will be deleted with the last image that references it.",
 	choose: (/** @type {string} */ name) => `Select ${name}`,
 	chooseAll: "Select all on this page",
 

@@ -178,7 +178,8 @@ const t = {
 	noHistory: "审计日志中没有相关记录。",
 	changes: words({set: "指向", removed: "已删除，此前指向"}),
 	deferred: "仍被需要",
-	deferredWhy: "有多平台镜像需要它。它会随最后一个这样的镜像一起删除。",
+	revokeNow: "立即撤销",
+	deferredWhy: "有镜像需要它，因此它仍然有效。它会随最后一个这样的镜像一起删除。",
 	choose: (/** @type {string} */ name) => `选择 ${name}`,
 	chooseAll: "选择本页全部",
 

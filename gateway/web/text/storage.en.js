@@ -54,7 +54,17 @@ const texts = {
 	pushedWithin: (/** @type {string} */ span) => `images pushed within ${span}`,
 	pulledWithin: (/** @type {string} */ span) => `images pulled or pushed within ${span}`,
 	and: " and ",
-	tagsWhy: "Separate patterns with commas. * matches any text, and ? matches one character.",
+	tagsWhy: "Separate patterns with commas. * matches any text, ? matches one character, and a leading ! excludes.",
+	packages: "Package patterns",
+	packagesWhy: "Package names without the owner. Leave this empty for all packages.",
+	inPackages: (/** @type {string[]} */ patterns) => ` (packages: ${patterns.join(", ")})`,
+	excludedTags: (/** @type {string[]} */ tags) =>
+		`An image tagged ${tags.join(" or ")} is kept, unless another rule matches that tag.`,
+	exclusionsWhy: "In both lists, a leading ! excludes: “*, !latest” matches every tag except latest.",
+	qualifiedWhy: " To limit a pattern to some packages, write it like prod/*:v*.",
+	onlyExclusions: "This list has only exclusions. Add * to match everything else.",
+	invalidPackages: (/** @type {string[]} */ patterns) =>
+		`Invalid: ${patterns.join(", ")}. Enter lowercase package names with up to 8 wildcards (* or ?).`,
 	noSelection: "Enter a tag pattern, or match untagged images.",
 	taggedImages: (/** @type {string[]} */ tags) =>
 		tags.includes("*") ? "all tagged images" : `images whose tags all match ${new Intl.ListFormat("en", {type: "disjunction"}).format(tags)}`,

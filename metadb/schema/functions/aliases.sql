@@ -7,7 +7,7 @@
 -- A name with an immutable tag must never serve another image under that tag:
 --   - Its alias cannot be removed.
 --   - Rules that made a tag immutable when the package left a namespace (package_alias.fixed_tags) follow it; see
---     tag_rules().
+--     immutable_rules().
 --   - While such a rule exists the name stays reserved, even if the alias no longer resolves.
 
 -- Does the alias resolve, provided that its package is not deleted?
@@ -74,9 +74,7 @@ CREATE OR REPLACE FUNCTION aliases_transfer(p_who actor, p package, p_target big
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	a package_alias;
-	rules text[] := ARRAY(SELECT f.rule FROM account_retention r
-		CROSS JOIN LATERAL unnest(r.fixed_tags, r.fixed_patterns) f(rule, pattern)
-		WHERE r.account_id = p.namespace_id AND tag_matching(p.id, ARRAY[f.pattern]) IS NOT NULL);
+	rules text[];
 BEGIN
 	IF namespace_owned(p.namespace_id, p_who.account_id) THEN
 		PERFORM alias_create(p_who, p);
@@ -85,6 +83,10 @@ BEGIN
 		IF a.namespace_id <> p_target AND NOT namespace_owned(a.namespace_id, p_who.account_id) THEN
 			PERFORM alias_revoke(p_who, a);
 		ELSIF a.namespace_id = p.namespace_id OR alias_active(a) THEN
+			rules := ARRAY(SELECT f.rule FROM account_retention r
+				CROSS JOIN LATERAL immutable_entries(r.fixed_tags, r.fixed_patterns, a.name) f
+				WHERE r.account_id = p.namespace_id
+				AND tag_matching(p.id, f.pattern, f.excluded) IS NOT NULL);
 			UPDATE package_alias l SET creator_id = p_who.account_id, needs_owner = true,
 				fixed_tags = CASE l.namespace_id WHEN p.namespace_id THEN rules
 					WHEN p_target THEN '{}' ELSE l.fixed_tags END

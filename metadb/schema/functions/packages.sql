@@ -222,7 +222,8 @@ DECLARE
 BEGIN
 	IF p.name = new_name THEN
 		RETURN 0;
-	ELSIF package_escapes_policy(p, p.namespace_id, new_name)
+	ELSIF (package_escapes_policy(p, p.namespace_id, new_name)
+	       OR retention_names_differ(p.namespace_id, p.name, new_name))
 	      AND NOT namespace_owned(p.namespace_id, who.account_id) THEN
 		RETURN :SETTINGS_GUARDED;
 	ELSIF EXISTS (SELECT FROM package_role r WHERE r.organization_id = p.namespace_id

@@ -8,30 +8,55 @@
 -- Anyone who may change a rule may also remove it: the account's owners or the package's admins. Deleting an account
 -- does not check for immutable tags.
 
--- The globs and LIKE patterns that make tags of a live package immutable.
-CREATE OR REPLACE FUNCTION tag_rules(in_package bigint)
-RETURNS TABLE (rule text, pattern text, of_package boolean) LANGUAGE plpgsql STABLE ROWS 5 AS $$
-#variable_conflict use_column
-DECLARE
-	home bigint := (SELECT p.namespace_id FROM package p WHERE p.id = in_package AND p.deleted_at IS NULL);
+-- The entries of one list that make tags immutable in a package of this name. Each has the list's exclusions, as LIKE
+-- patterns. An entry is [!][PACKAGE:]TAG, and p_patterns has the LIKE form of each TAG.
+CREATE OR REPLACE FUNCTION immutable_entries(p_globs text[], p_patterns text[], p_name text)
+RETURNS TABLE (rule text, pattern text, excluded text[]) LANGUAGE plpgsql IMMUTABLE ROWS 2 AS $$
 BEGIN
-	RETURN QUERY SELECT f.rule, f.pattern, false FROM account_retention r
-	CROSS JOIN LATERAL unnest(r.fixed_tags, r.fixed_patterns) f(rule, pattern) WHERE r.account_id = home;
-	RETURN QUERY SELECT f.rule, f.pattern, true FROM package_retention r
-	CROSS JOIN LATERAL unnest(r.fixed_tags, r.fixed_patterns) f(rule, pattern)
-	WHERE r.package_id = in_package AND home IS NOT NULL;
-	-- rules that followed the package from a former namespace
-	RETURN QUERY SELECT f.rule, f.pattern, false FROM package_alias a
+	RETURN QUERY WITH e AS (SELECT f.*, starts_with(f.glob, '!') AS excludes
+		FROM unnest(p_globs, p_patterns) f(glob, tag)
+		WHERE strpos(f.glob, ':') = 0 OR p_name LIKE glob_like(ltrim(split_part(f.glob, ':', 1), '!')))
+	SELECT e.glob, e.tag, ARRAY(SELECT x.tag FROM e x WHERE x.excludes) FROM e WHERE NOT e.excludes;
+END $$;
+
+-- The entries that make tags of a live package immutable.
+CREATE OR REPLACE FUNCTION immutable_rules(in_package bigint)
+RETURNS TABLE (rule text, pattern text, excluded text[], of_package boolean) LANGUAGE plpgsql STABLE ROWS 5 AS $$
+DECLARE
+	p record;
+BEGIN
+	SELECT l.namespace_id, l.name INTO p FROM package l WHERE l.id = in_package AND is_live(l.deleted_at);
+	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	RETURN QUERY SELECT f.*, false FROM account_retention r
+	CROSS JOIN LATERAL immutable_entries(r.fixed_tags, r.fixed_patterns, p.name) f
+	WHERE r.account_id = p.namespace_id;
+	RETURN QUERY SELECT f.*, true FROM package_retention r
+	CROSS JOIN LATERAL immutable_entries(r.fixed_tags, r.fixed_patterns, p.name) f WHERE r.package_id = in_package;
+	-- An alias serves the same tags, so the entries for its name apply too: in a former namespace, only those that
+	-- followed the package.
+	RETURN QUERY SELECT DISTINCT f.*, false FROM package_alias a
 	CROSS JOIN LATERAL (SELECT * FROM account_retention l WHERE l.account_id = a.namespace_id LIMIT 1) r
-	CROSS JOIN LATERAL unnest(r.fixed_tags, r.fixed_patterns) f(rule, pattern)
-	WHERE a.package_id = in_package AND a.namespace_id <> home AND NOT a.disabled AND f.rule = ANY (a.fixed_tags);
+	CROSS JOIN LATERAL immutable_entries(r.fixed_tags, r.fixed_patterns, a.name) f
+	WHERE a.package_id = in_package AND NOT a.disabled
+	AND (a.namespace_id = p.namespace_id OR f.rule = ANY (a.fixed_tags));
+END $$;
+
+-- The immutable tags of these versions: at most p_most for each version and entry.
+CREATE OR REPLACE FUNCTION versions_immutable_tags(p_package bigint, p_versions bigint[], p_most integer)
+RETURNS SETOF text LANGUAGE plpgsql STABLE ROWS 5 AS $$
+BEGIN
+	RETURN QUERY SELECT DISTINCT t.name FROM immutable_rules(p_package) r CROSS JOIN unnest(p_versions) AS q(id)
+	CROSS JOIN LATERAL (SELECT l.name FROM tag l WHERE l.manifest_id = q.id AND NOT l.aside
+		AND l.name LIKE r.pattern AND l.name NOT LIKE ALL (r.excluded) LIMIT p_most) t;
 END $$;
 
 -- The glob that makes this tag immutable, or NULL.
 CREATE OR REPLACE FUNCTION tag_rule(in_package bigint, its_name text) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT r.rule FROM tag_rules(in_package) r WHERE its_name LIKE r.pattern AND tag_counts(its_name)
-		LIMIT 1);
+	RETURN (SELECT r.rule FROM immutable_rules(in_package) r
+		WHERE its_name LIKE r.pattern AND its_name NOT LIKE ALL (r.excluded) AND tag_counts(its_name) LIMIT 1);
 END $$;
 
 CREATE OR REPLACE FUNCTION tag_stays() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
@@ -42,16 +67,15 @@ BEGIN
 	RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
--- An ordinary tag of a package that matches one of the LIKE patterns, or NULL. It reads only the tags that start with
--- the text before a pattern's first wildcard or escape.
-CREATE OR REPLACE FUNCTION tag_matching(p_package bigint, p_patterns text[]) RETURNS text LANGUAGE plpgsql STABLE
-SET enable_sort = off SET enable_bitmapscan = off AS $$
+-- An ordinary tag of a package that matches the LIKE pattern and no exclusion, or NULL. It reads only the tags that
+-- start with the text before the pattern's first wildcard or escape.
+CREATE OR REPLACE FUNCTION tag_matching(p_package bigint, p_pattern text, p_excluded text[])
+RETURNS text LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
+DECLARE
+	prefix text := substring(p_pattern FROM '^[A-Za-z0-9.-]*');
 BEGIN
-	RETURN (SELECT t.name FROM unnest(p_patterns) AS p(pattern)
-		CROSS JOIN LATERAL substring(p.pattern FROM '^[A-Za-z0-9.-]*') AS s(prefix)
-		CROSS JOIN LATERAL (SELECT l.name FROM tag l WHERE l.package_id = p_package
-			AND l.name >= s.prefix AND l.name < s.prefix || '~' AND NOT l.aside AND l.name LIKE p.pattern
-			ORDER BY l.name LIMIT 1) t LIMIT 1);
+	RETURN (SELECT l.name FROM tag l WHERE l.package_id = p_package AND l.name >= prefix AND l.name < prefix || '~'
+		AND NOT l.aside AND l.name LIKE p_pattern AND l.name NOT LIKE ALL (p_excluded) ORDER BY l.name LIMIT 1);
 END $$;
 
 -- Finds an immutable tag and its rule for an error message, or NULL. With `names`, it finds one of those that points to
@@ -60,7 +84,6 @@ CREATE OR REPLACE FUNCTION fixed_tag(in_package bigint, names text[], alg smalli
 	OUT name text, OUT rule text, OUT of_package boolean)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	patterns text[] := ARRAY(SELECT r.pattern FROM tag_rules(in_package) r);
 	version bigint := (SELECT m.id FROM manifest m WHERE m.package_id = in_package AND m.algorithm = alg
 		AND m.digest = dig);
 BEGIN
@@ -68,36 +91,31 @@ BEGIN
 		name := (SELECT t.name FROM unnest(names) AS n(name)
 			CROSS JOIN LATERAL (SELECT * FROM tag l WHERE l.package_id = in_package
 				AND l.name = n.name LIMIT 1) t
-			WHERE NOT t.aside AND t.name LIKE ANY (patterns)
+			WHERE tag_rule(in_package, t.name) IS NOT NULL
 			AND t.manifest_id IS DISTINCT FROM version LIMIT 1);
 	ELSIF version IS NOT NULL THEN
-		name := (SELECT t.name FROM tag t WHERE t.manifest_id = version AND NOT t.aside
-			AND t.name LIKE ANY (patterns) ORDER BY t.name LIMIT 1);
+		name := (SELECT min(t COLLATE "C") FROM versions_immutable_tags(in_package, ARRAY[version], 1000) t);
 	ELSE
-		name := tag_matching(in_package, patterns);
+		name := (SELECT min(tag_matching(in_package, r.pattern, r.excluded))
+			FROM immutable_rules(in_package) r);
 	END IF;
-	SELECT r.rule, r.of_package INTO fixed_tag.rule, fixed_tag.of_package FROM tag_rules(in_package) r
-	WHERE fixed_tag.name LIKE r.pattern LIMIT 1;
+	SELECT r.rule, r.of_package INTO fixed_tag.rule, fixed_tag.of_package FROM immutable_rules(in_package) r
+	WHERE fixed_tag.name LIKE r.pattern AND fixed_tag.name NOT LIKE ALL (r.excluded) LIMIT 1;
 END $$;
 
 -- Rejects an operation that would remove all tags of a package if one is immutable. `own` includes the package's rules.
 CREATE OR REPLACE FUNCTION tags_stay(in_package bigint, own boolean) RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-	patterns text[] := ARRAY(SELECT r.pattern FROM tag_rules(in_package) r WHERE own OR NOT r.of_package);
 BEGIN
-	IF tag_matching(in_package, patterns) IS NOT NULL THEN
+	IF EXISTS (SELECT FROM immutable_rules(in_package) r
+		WHERE (own OR NOT r.of_package) AND tag_matching(in_package, r.pattern, r.excluded) IS NOT NULL) THEN
 		RAISE EXCEPTION 'package % has an immutable tag', in_package USING ERRCODE = 'PH423';
 	END IF;
 END $$;
 
 -- Does one of these versions have an immutable tag?
 CREATE OR REPLACE FUNCTION versions_fixed(in_package bigint, ids bigint[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	patterns text[] := ARRAY(SELECT r.pattern FROM tag_rules(in_package) r);
 BEGIN
-	RETURN cardinality(patterns) > 0 AND EXISTS (SELECT FROM unnest(ids) AS q(id)
-		CROSS JOIN LATERAL (SELECT FROM tag t WHERE t.manifest_id = q.id AND NOT t.aside
-			AND t.name LIKE ANY (patterns) LIMIT 1) t);
+	RETURN EXISTS (SELECT FROM versions_immutable_tags(in_package, ids, 1));
 END $$;
 
 -- The effective protect_referrers of an account. It is off in a cache, whose referrers follow the upstream registry.
@@ -169,7 +187,28 @@ RETURNS jsonb LANGUAGE sql STABLE AS $$
 			WHERE account_id = p_account_id AND p_package_id IS NULL) r), '{}')
 $$;
 
--- Stores that document. Raises PH412 unless the previous one equals p_base, or p_base is NULL.
+-- Does a package pattern in the account's document match only one of the two names?
+CREATE OR REPLACE FUNCTION retention_names_differ(p_account_id bigint, p_name text, p_other text)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	d jsonb := retention_document(p_account_id, NULL);
+BEGIN
+	RETURN EXISTS (SELECT FROM (SELECT jsonb_path_query(d, '$.rules[*].packages[*]') #>> '{}'
+			UNION SELECT substring(e FROM '^(.*):')
+			FROM jsonb_array_elements_text((d -> 'fixed_tags') || (d -> 'protect')) e) g(glob),
+		glob_like(ltrim(g.glob, '!')) pattern WHERE (p_name LIKE pattern) <> (p_other LIKE pattern));
+END $$;
+
+-- Does a rule in p_rest omit the `packages` that it has now? An editor that does not know the field would extend the
+-- rule to all packages.
+CREATE OR REPLACE FUNCTION retention_drops_packages(p_account_id bigint, p_package_id bigint, p_rest text)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM jsonb_array_elements(retention_document($1, $2) -> 'rules') o
+		JOIN jsonb_array_elements($3::jsonb -> 'rules') n ON n -> 'name' = o -> 'name'
+		WHERE o -> 'packages' <> '["*"]' AND NOT n ? 'packages')
+$$;
+
+-- Stores a document. Raises PH412 if the previous one differs from a given p_base, or a rule would lose its packages.
 CREATE OR REPLACE FUNCTION retention_replace(p_who actor, p_account_id bigint, p_package_id bigint, p_globs text[],
 	p_patterns text[], p_rest text, p_base text)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -182,7 +221,8 @@ BEGIN
 		INSERT INTO account_retention AS r (account_id, fixed_tags, fixed_patterns)
 		VALUES (p_account_id, '{}', '{}') ON CONFLICT (account_id) DO UPDATE SET more = r.more;
 	END IF;
-	IF p_base::jsonb <> retention_document(p_account_id, p_package_id) THEN
+	IF p_base::jsonb <> retention_document(p_account_id, p_package_id)
+	   OR retention_drops_packages(p_account_id, p_package_id, p_rest) THEN
 		RAISE EXCEPTION 'the retention settings have changed' USING ERRCODE = 'PH412';
 	ELSIF p_package_id IS NOT NULL THEN
 		PERFORM package_retention_set(p_who, p_package_id, p_globs, p_patterns, p_rest);

@@ -425,7 +425,6 @@ CREATE OR REPLACE FUNCTION version_marks(p_package bigint, p_version bigint, OUT
 LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
 DECLARE
 	related bigint[] := ARRAY(SELECT version_attachments(p_version, 30));
-	patterns text[];
 BEGIN
 	signed := EXISTS (SELECT FROM unnest(related) AS q(id) WHERE (SELECT coalesce(m.variety,
 		variety_undecided(m.id)) FROM manifest m WHERE m.id = q.id) = 5);
@@ -437,9 +436,6 @@ BEGIN
 		CROSS JOIN LATERAL (SELECT m.variety, m.bytes FROM manifest m WHERE m.id = q.id LIMIT 1) a
 		WHERE a.variety = :VERSION_ATTESTATION LIMIT 10) s
 		WHERE encode(substring(s.bytes FOR 16384), 'escape') ~* '\m(spdx3?|cyclonedx|syft|sbom)\M');
-	patterns := ARRAY(SELECT r.pattern FROM tag_rules(p_package) r);
-	IF cardinality(patterns) > 0 THEN
-		immutable_tags := (SELECT json_agg(n.name) FROM (SELECT t.name FROM tag t
-			WHERE t.manifest_id = p_version AND NOT t.aside AND t.name LIKE ANY (patterns) LIMIT 1000) n);
-	END IF;
+	immutable_tags := (SELECT json_agg(n.name)
+		FROM (SELECT versions_immutable_tags(p_package, ARRAY[p_version], 1000) ORDER BY 1 LIMIT 1000) n(name));
 END $$;

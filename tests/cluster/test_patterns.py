@@ -1,0 +1,143 @@
+"""Exclusions and package patterns in retention rules, protected tags and immutable tags."""
+
+import random
+
+import pytest
+
+from harness.bulk_model import list_matches
+from harness.people import Person, enroll, invalid, refused
+from harness.registry import MANIFEST, ok
+from harness.retention import make_older, run_rules
+
+SHARES_CLUSTER = True
+
+
+class Organization:
+    def __init__(self, cluster):
+        self.owner = Person(cluster)
+        self.login = f"org-{self.owner.login}"
+        cluster.new_organization(self.login, self.owner.login)
+
+    def path(self, package=None):
+        return f"orgs/{self.login}" + (f"/packages/container/{package.replace('/', '%2F')}" if package else "")
+
+    def push(self, package, *images):
+        """Each image is its tags, separated by spaces."""
+        registry, name = self.owner.registry(), f"{self.login}/{package}"
+        for first, *others in map(str.split, images):
+            manifest = registry.push_image(name, first, [first.encode()])
+            for tag in others:
+                ok(registry.put_manifest(name, tag, manifest, MANIFEST), 201)
+
+    def put(self, package=None, **document):
+        return self.owner.ask("PUT", f"{self.path(package)}/retention", document)
+
+    def tags(self, package):
+        return {tag["name"]: tag["fixed_by"] for tag in self.owner.get(f"{self.path(package)}/tags")}
+
+
+@pytest.fixture(name="org")
+def an_organization(cluster):
+    return Organization(cluster)
+
+
+def rule(*tags, **more):
+    return {"name": "rule", "tags": tags, "keep": {"newest": 0}, **more}
+
+
+def test_excluded_tag_is_mutable(org):
+    ok(org.put(fixed_tags=["*", "!latest", "!cache:*"]), 200)
+    org.push("app", "v1 latest", "v2 latest")
+    org.push("cache", "v1", "v2 v1")
+    ok(org.put("app", fixed_tags=["v*", "!v1"]), 200)
+    assert org.tags("app") == {"latest": None, "v1": "*", "v2": "*"}
+    assert org.owner.get(f"{org.path('app')}/versions")[0]["immutable_tags"] == ["v2"]
+    for path in (f"{org.path('app')}/tags/v1", org.path("app")):
+        refused(org.owner.ask("DELETE", path), 403, "the tag v1 is immutable")
+    ok(org.owner.ask("DELETE", org.path("cache")), 204)
+
+
+def test_keeper_spares_excluded_tags_and_packages(cluster, org):
+    for package in ("app", "ci/base", "ci/web"):
+        org.push(package, "pr-1", "pr-2 stable", "v1")
+    make_older(cluster, org.login, 2)
+    ok(org.put(protect=["ci/*:v*"], rules=[rule("*", "!stable", packages=["ci/*", "!ci/base"])]), 200)
+    run_rules(cluster, lambda: "pr-1" not in org.tags("ci/web"))
+    assert set(org.tags("ci/web")) == {"pr-2", "stable", "v1"}
+    assert len(org.tags("app")) == len(org.tags("ci/base")) == 4
+
+
+def test_random_documents_agree_with_the_model(org):
+    dice, packages, images = random.Random(1), ("a_b", "a/b", "web"), ("v1", "v2 latest", "v_ pr-1", "pr-2")
+    tags, names = ("*", "v?", "v_", "latest", "pr-*", "*1"), ("*", "a_b", "a*", "a?b", "web")
+    qualified = tags * 3 + tuple(f"{name}:{tag}" for name in names for tag in tags)
+    for package in packages:
+        org.push(package, *images)
+
+    def draw(choices):
+        return [dice.choice(choices), *(dice.choice(("", "!")) + one for one in dice.sample(choices, 2))]
+
+    def listed(patterns, package, tag):
+        full = [one if ":" in one else "!" * one.startswith("!") + "*:" + one.lstrip("!") for one in patterns]
+        return list_matches(full, f"{package}:{tag}")
+
+    for _ in range(40):
+        package, one = dice.choice(packages), rule(*draw(tags), packages=draw(names))
+        field, reason = dice.choice((("fixed_tags", "fixed_tag"), ("protect", "protected")))
+        lists = {None: draw(qualified), package: draw(tags[2:])}
+        for target, patterns in lists.items():
+            ok(org.put(target, **{"fixed_tags": [], "protect": [], field: patterns}), 200)
+        guarded = {tag for tag in " ".join(images).split() if any(listed(p, package, tag) for p in lists.values())}
+        assert {tag for tag, by in org.tags(package).items() if by} == (guarded if field == "fixed_tags" else set())
+        trial = {"rules": [one], "kept": True, "at": "2100-01-01T00:00:00Z"}
+        preview = ok(org.owner.ask("POST", f"{org.path()}/retention/preview", trial), 200).json()
+        found = [image for image in preview["images"] if image["package"] == package]
+        assert len(found) == len(images) * list_matches(one["packages"], package)
+        for image in found:
+            matches = all(list_matches(one["tags"], tag) for tag in image["tags"])
+            expected = reason if guarded & set(image["tags"]) else "rule" if matches else "no_rule"
+            assert image["reason"].replace("last_tagged", "rule") == expected, (lists, one, image)
+
+
+def test_ambiguous_and_malformed_patterns_are_rejected(org):
+    org.push("app", "v1")
+    for patterns in (["!latest"], ["*", "!"], ["*", "!!a"], [":a"], ["a:"], ["A:b"], ["a:b:c"], ["a:!b"]):
+        invalid(org.put(protect=patterns), "protect", "invalid")
+    for patterns in ([], ["!app"], ["App"], [1], "app"):
+        invalid(org.put(rules=[rule("*", packages=patterns)]), "rules[0].packages", "invalid")
+    invalid(org.put(rules=[rule("!v1", untagged=True)]), "rules[0].tags", "invalid")
+    invalid(org.put(rules=[rule("a", packages=["app"]), rule("b")]), "rules[1].name", "invalid")
+    invalid(org.put("app", fixed_tags=["app:*"]), "fixed_tags", "invalid")
+    invalid(org.put("app", rules=[rule("*", packages=["app"])]), "rules[0].packages", "invalid")
+    invalid(org.owner.ask("POST", f"{org.path('app')}/versions/delete", {"tags": ["!v1"]}), "tags", "invalid")
+
+    ok(org.put(rules=[rule("*", packages=["ci/*"])]), 200)
+    invalid(org.put(rules=[rule("*")]), "rules", "invalid")
+    ok(org.put(rules=[rule("*", packages=["*"])]), 200)
+    ok(org.put(rules=[rule("*")]), 200)
+
+
+def test_immutable_tags_survive_a_rename_and_a_transfer(cluster, org):
+    admin = Person(cluster)
+    enroll(cluster, org.login, admin.login)
+    admin.registry().push_image(f"{org.login}/prod-a", "v1", [b"1"])
+    org.push("prod-a", "latest")
+    for document in ({"protect": ["prod-*:*"]}, {"protect": [], "rules": [rule("pr-*", packages=["*", "!prod-*"])]},
+                     {"rules": [], "fixed_tags": ["prod-*:*", "!latest"]}):
+        ok(org.put(**document), 200)
+        refused(admin.ask("POST", f"{org.path('prod-a')}/rename", {"name": "dev"}), 403, "Only an owner")
+    ok(admin.ask("POST", f"{org.path('prod-a')}/rename", {"name": "prod-b"}), 200)
+    ok(org.owner.ask("POST", f"{org.path('prod-b')}/rename", {"name": "dev"}), 200)
+    assert org.tags("dev") == {"v1": "prod-*:*", "latest": None}
+    ok(org.owner.ask("POST", f"{org.path('dev')}/transfer", {"new_owner": org.owner.login}), 200, 202)
+    refused(org.owner.ask("DELETE", "user/packages/container/dev/tags/v1"), 403, "immutable")
+    ok(org.owner.ask("DELETE", "user/packages/container/dev/tags/latest"), 204)
+
+
+def test_new_exclusion_requires_the_scope_to_delete(cluster, org):
+    org.push("app", "v1")
+    writer, path = Person(cluster, ["write:packages"]), f"{org.path('app')}/retention"
+    enroll(cluster, org.login, writer.login, "admin")
+    ok(org.put(rules=[rule("*")]), 200)
+    for patterns, status in ((["*", "!a"], 200), (["*"], 200), (["*", "!a"], 403)):
+        ok(writer.ask("PUT", path, {"protect": patterns}), status)
