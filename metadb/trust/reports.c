@@ -68,12 +68,14 @@ int await_report_sbom(struct metadb *db, struct arena *a, struct report_version 
 }
 
 int await_version_comparison(struct metadb *db, struct arena *a, struct report_version head,
-			     int64_t base_id, bool visible, int64_t stale_ms, const char **out)
+			     struct report_version base, const char *hidden, int64_t stale_ms,
+			     const char **out)
 {
 	int rc = await_db_text(db, a,
-			       DB_READ("SELECT version_comparison($1, $2, $3, $4, "
-				       "$5 * interval '1 millisecond')::text",
-				       head.package_id, base_id, head.id, visible, stale_ms),
+			       DB_READ("SELECT versions_compare($1, $2, $3, $4, $5, "
+				       "$6 * interval '1 millisecond')::text",
+				       base.package_id, base.id, head.package_id, head.id,
+				       hidden, stale_ms),
 			       out);
 
 	return rc == 0 && **out == '\0' ? ERR_NOT_FOUND : rc;

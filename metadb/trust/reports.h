@@ -39,9 +39,10 @@ int await_report_components(struct metadb *db, struct arena *a, struct report_ve
 int await_report_sbom(struct metadb *db, struct arena *a, struct report_version v,
 		      struct report_page *out) MUST_CHECK;
 
-/* Compares `head` with the version `base_id`. Without `visible`, it omits the scan results. */
+/* It omits the scan results if `hidden` names a side, "base" or "head", instead of being NULL.
+ */
 int await_version_comparison(struct metadb *db, struct arena *a, struct report_version head,
-			     int64_t base_id, bool visible, int64_t stale_ms,
+			     struct report_version base, const char *hidden, int64_t stale_ms,
 			     const char **out) MUST_CHECK;
 
 /* A JSON object with the summary of each live version, keyed by its ID. */

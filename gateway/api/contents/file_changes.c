@@ -36,6 +36,7 @@ static const struct layer_fault not_stored = {"not_stored",
 
 struct layer {
 	const char *digest;
+	int64_t package_id;
 	int position[DIFF_SIDES];
 };
 
@@ -58,7 +59,8 @@ static void free_entries(void *arg)
 	free(((struct comparison *)arg)->entries);
 }
 
-/* Adds the layers of one image. Returns 0, or the status of an error response. */
+/* Adds the layers of an image of rq->package_id. Returns 0, or the status of an error response.
+ */
 static int await_add_image(struct comparison *c, enum diff_side side, int64_t id)
 {
 	const char *field = side == DIFF_BASE ? "base" : "package_version_id";
@@ -85,6 +87,7 @@ static int await_add_image(struct comparison *c, enum diff_side side, int64_t id
 		while (k < c->layer_count && strcmp(c->layers[k].digest, digest) != 0)
 			k++;
 		if (k == c->layer_count) {
+			c->layers[k].package_id = c->rq->package_id;
 			c->layers[c->layer_count++].digest = digest;
 			c->total += (uint64_t)json_integer_value(json_object_get(one, "size"));
 		}
@@ -160,7 +163,7 @@ static int await_read_layer(struct comparison *c, const struct layer *layer, str
 	int rc = digest_parse(layer->digest, strlen(layer->digest), &d);
 
 	if (rc == 0)
-		rc = await_blob_find(c->rq->worker->metadb, a, c->rq->package_id, &d, true,
+		rc = await_blob_find(c->rq->worker->metadb, a, layer->package_id, &d, true,
 				     blob);
 	if (rc == ERR_NOT_FOUND || rc == ERR_SYNTAX || blob->lost) {
 		c->fault = &not_stored;
@@ -264,12 +267,15 @@ static int await_compare(struct comparison *c)
 int api_version_file_changes(struct request *rq)
 {
 	struct comparison *c = arena_alloc(rq->arena, sizeof(*c));
-	int64_t base;
-	int rc, status = api_version_base(rq, &base);
+	const int64_t head_package = rq->package_id;
+	struct version_base base;
+	int rc, status = await_api_version_base(rq, &base);
 
 	c->rq = rq;
+	rq->package_id = base.package_id;
 	if (status == 0)
-		status = await_add_image(c, DIFF_BASE, base);
+		status = await_add_image(c, DIFF_BASE, base.id);
+	rq->package_id = head_package;
 	if (status == 0)
 		status = await_add_image(c, DIFF_HEAD, api_version_id(rq));
 	if (status == 0)

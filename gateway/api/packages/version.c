@@ -213,12 +213,38 @@ int await_api_list_trust(struct request *rq, json_t *list, const char *id_key)
 	return status;
 }
 
-int api_version_base(struct request *rq, int64_t *out)
+static int await_base_package(struct request *rq, const char *name, struct version_base *out)
 {
-	*out = 0;
+	struct request other = *rq;
+	struct authorization found;
+	int rc;
+
+	if (repository_parse(rq->arena, name, strlen(name), &other.repo) < 0)
+		return api_json_invalid(rq, "Comparison", "base_package", "invalid");
+	rc = await_authorize(rq->worker->metadb, &rq->presented->credential,
+			     other.repo.namespace, other.repo.name, NULL, &found);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the caller's permissions");
+	other.permissions = found.permissions;
+	other.namespace_id = found.namespace_id;
+	if (!found.permissions.published || !auth_may(&other, ACTION_PULL))
+		return reply_api_error(rq, 404, "Package not found.");
+	rc = await_api_reports_visible(&other);
+	out->package_id = found.package_id;
+	out->reports_hidden = rc <= 0;
+	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's membership") : 0;
+}
+
+int await_api_version_base(struct request *rq, struct version_base *out)
+{
+	const char *package = request_query(rq, "base_package");
+	int status;
+
+	*out = (struct version_base){.package_id = rq->package_id};
 	if (request_query(rq, "base") == NULL)
 		return api_json_invalid(rq, "Comparison", "base", "missing_field");
-	return api_query_number(rq, "Comparison", "base", INT64_MAX, out);
+	status = api_query_number(rq, "Comparison", "base", INT64_MAX, &out->id);
+	return status != 0 || package == NULL ? status : await_base_package(rq, package, out);
 }
 
 int64_t api_version_id(struct request *rq)

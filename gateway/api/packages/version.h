@@ -42,8 +42,13 @@ int await_api_reports_visible(struct request *rq) MUST_CHECK;
 json_t *api_version_words(const char *text);
 /* {package_version_id}; 0, which no version has, if it is no number. */
 int64_t api_version_id(struct request *rq);
-/* Reads the ID of the version to compare with. Returns 0, or the status 422. */
-int api_version_base(struct request *rq, int64_t *out) MUST_CHECK;
+/* The version to compare with, from the parameters `base` and `base_package`. */
+struct version_base {
+	int64_t package_id, id;
+	bool reports_hidden; /* by its package, if that is not the request's */
+};
+/* Returns 0, or the status of an error response. */
+int await_api_version_base(struct request *rq, struct version_base *out) MUST_CHECK;
 
 #define API_LAST_TAGGED                                                     \
 	"You cannot delete the last tagged version of a package. You must " \

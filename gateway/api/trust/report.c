@@ -131,8 +131,8 @@ int api_trust_upgrades(struct request *rq)
 int api_trust_comparison(struct request *rq)
 {
 	const char *json;
-	int64_t base;
-	int rc, status = api_version_base(rq, &base);
+	struct version_base base;
+	int rc, status = await_api_version_base(rq, &base);
 
 	if (status == 0)
 		status = await_api_slot(rq, &lists);
@@ -141,7 +141,11 @@ int api_trust_comparison(struct request *rq)
 	rc = await_api_reports_visible(rq);
 	if (rc >= 0)
 		rc = await_version_comparison(rq->worker->metadb, rq->arena,
-					      requested_version(rq), base, rc > 0,
+					      requested_version(rq),
+					      (struct report_version){base.package_id, base.id},
+					      rc == 0		    ? "head"
+					      : base.reports_hidden ? "base"
+								    : NULL,
 					      rq->worker->set->gateway_scan_stale, &json);
 	return rc < 0 ? reply_lookup_failure(rq, rc) : await_reply_text(rq, json);
 }

@@ -1,4 +1,4 @@
--- Compares the scan results of two versions of a package, as the JSON of the REST API.
+-- Compares the scan results of two versions, as the JSON of the REST API.
 --
 -- Only platforms that both versions have are compared, because dropping a platform fixes nothing. Whatever could hide
 -- a finding is reported as a gap, and a comparison with a gap never has a favorable verdict.
@@ -93,14 +93,14 @@ BEGIN
 		WHERE g.applies));
 END $$;
 
--- GET …/comparison, or NULL unless the package has both versions. p_visible: the caller may read reports.
-CREATE OR REPLACE FUNCTION version_comparison(p_package_id bigint, p_base_id bigint, p_head_id bigint,
-	p_visible boolean, p_stale interval)
+-- GET …/comparison, or NULL unless both versions exist. p_hidden: a side whose reports the caller may not read.
+CREATE OR REPLACE FUNCTION versions_compare(p_base_package bigint, p_base_id bigint, p_head_package bigint,
+	p_head_id bigint, p_hidden text, p_stale interval)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	most CONSTANT integer := 1000;
-	base_state text := (report_subject(p_package_id, p_base_id)).state;
-	head_state text := (report_subject(p_package_id, p_head_id)).state;
+	base_state text := (report_subject(p_base_package, p_base_id)).state;
+	head_state text := (report_subject(p_head_package, p_head_id)).state;
 	pairs record;
 	gaps jsonb;
 	findings jsonb;
@@ -122,13 +122,13 @@ BEGIN
 			'platforms', g.names[:100])
 		FROM (VALUES ('base', pairs.only_base), ('head', pairs.only_head)) g(side, names)
 		WHERE g.names IS NOT NULL));
-	IF NOT p_visible THEN
-		gaps := gaps || '{"side": "head", "code": "hidden", "platforms": []}';
+	IF p_hidden IS NOT NULL THEN
+		gaps := gaps || jsonb_build_object('side', p_hidden, 'code', 'hidden', 'platforms', '[]'::jsonb);
 	ELSE
 		gaps := comparison_gaps('base', p_base_id, base_state, pairs.base, p_stale)
 			|| comparison_gaps('head', p_head_id, head_state, pairs.head, p_stale) || gaps;
 	END IF;
-	IF p_visible AND base_state = 'done' AND head_state = 'done' AND pairs.platforms <> '{}' THEN
+	IF p_hidden IS NULL AND base_state = 'done' AND head_state = 'done' AND pairs.platforms <> '{}' THEN
 		findings := vulnerability_changes(pairs.platforms, pairs.base, pairs.head, most);
 		components := component_changes(pairs.platforms, pairs.base, pairs.head, most);
 		fixes := findings #> '{fixed,total}' <> '0';
@@ -142,7 +142,7 @@ BEGIN
 			THEN CASE WHEN fixes AND gaps = '[]' THEN 'mixed' ELSE 'worse' END
 			WHEN gaps <> '[]' THEN 'incomplete' WHEN fixes THEN 'better' ELSE 'same' END,
 		'gaps', gaps, 'vulnerabilities', findings, 'components', components,
-		'policy', CASE WHEN p_visible THEN policy_state(p_head_id) END,
+		'policy', CASE WHEN p_hidden IS DISTINCT FROM 'head' THEN policy_state(p_head_id) END,
 		'images', ARRAY(SELECT jsonb_build_object('platform', p.platform, 'base_id', p.base, 'head_id', p.head)
 			FROM unnest(pairs.platforms, pairs.base, pairs.head) p(platform, base, head) LIMIT 100));
 END $$;

@@ -104,3 +104,8 @@ CREATE OR REPLACE FUNCTION dashboard(p_account bigint, p_token bigint, p_namespa
 LANGUAGE sql STABLE AS $$
 	SELECT r.* FROM read_scope_of($1, $2, $3, :ROLE_READ) s, dashboard_result(s, $4, dashboard_state(s, $3)) r
 $$;
+
+-- Called by gateways of release 0.4.0.
+CREATE OR REPLACE FUNCTION version_comparison(p_package_id bigint, p_base_id bigint, p_head_id bigint,
+	p_visible boolean, p_stale interval)
+RETURNS jsonb LANGUAGE sql STABLE AS $$ SELECT versions_compare($1, $2, $1, $3, CASE WHEN NOT $4 THEN 'head' END, $5) $$;
