@@ -270,7 +270,8 @@ static int refuse_registry(struct request *rq, enum verdict verdict,
 	if (hides_denial(rq))
 		return reply_error(rq, BLOB_UNKNOWN, NULL);
 	if (verdict == VERDICT_DENIED && c->access->action == ACTION_PULL &&
-	    rq->subject != NULL && auth_client_reports_only_challenges(rq)) {
+	    rq->subject != NULL && c->found.caller.repository_id == 0 &&
+	    auth_client_reports_only_challenges(rq)) {
 		rq->login_error = arena_printf(
 			rq->arena,
 			"%s does not exist or the robot %s may not read it; an owner of the "
