@@ -61,10 +61,12 @@ int await_quota_exceeded(struct request *rq, const char *what)
 	int rc = await_quota(rq->worker->metadb, rq->namespace_id, rq->package_id, true, &q);
 
 	if (rc < 0 || q.bytes < 0)
-		return reply_error(rq, DENIED, "this %s exceeds the quota of %s", what,
-				   rq->repo.namespace);
+		return reply_error(rq, DENIED,
+				   "[quota_exceeded _ owner] this %s exceeds the quota of %s",
+				   what, rq->repo.namespace);
 	return reply_error(
 		rq, DENIED,
+		"[quota_exceeded owner] "
 		"quota exceeded: %s %s %s, and this %s does not fit. Delete versions, or "
 		"ask for a larger quota",
 		quota_subject(rq, &q), usage_phrase(rq, &q, q.used), format_bytes(rq, q.bytes),
@@ -86,6 +88,7 @@ int await_quota_check_versions(struct request *rq, const struct digest *d)
 	if (rc == 0)
 		return 0;
 	return reply_error(rq, DENIED,
+			   "[quota_exceeded owner] "
 			   "quota exceeded: %s is limited to %lld versions. Delete "
 			   "versions, or ask for a larger quota",
 			   rq->repo.full, (long long)q.versions);

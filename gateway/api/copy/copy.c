@@ -56,9 +56,10 @@ static struct reference planned(const struct copy *c, const char *list, size_t i
 static int reply_step_failure(struct request *sub, int rc)
 {
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT || rc == ERR_PRECONDITION)
-		return reply_api_error(sub, 409,
-				       "a package changed during the copy, or a layer of the "
-				       "source is lost; try again");
+		return reply_api_error(
+			sub, 409,
+			"[copy_interrupted] a package changed during the copy, or a layer of the "
+			"source is lost; try again");
 	return rc < 0 ? reply_failure(sub, rc, "copying a version") : rc;
 }
 
@@ -71,22 +72,23 @@ static int await_plan(struct copy *c, struct request *sub)
 				 sub->package_id, &c->plan);
 
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(sub, 404, "the source has no such version");
+		return reply_api_error(sub, 404,
+				       "[version_not_found] the source has no such version");
 	if (rc < 0)
 		return reply_step_failure(sub, rc);
 	if (row_bool(c->plan, "too_large"))
 		return reply_api_error(
-			sub, 422,
-			"with its attachments, the version has more than %d "
+			sub, 409,
+			"[copy_too_large] with its attachments, the version has more than %d "
 			"manifests, %d MiB of manifests or %d layers, or is nested "
 			"too deeply; use a client such as `oras cp -r`",
 			COPY_MANIFESTS_MAX, COPY_MANIFEST_MIB_MAX, COPY_BLOBS_MAX);
 	if (*row_text(c->plan, "missing") != '\0')
-		return reply_api_error(sub, 409,
-				       "the source has not stored %s, which is part of the "
-				       "version; %s all platforms and attachments first",
-				       row_text(c->plan, "missing"),
-				       c->rq->remote_id != 0 ? "pull" : "push");
+		return reply_api_error(
+			sub, 409,
+			"[copy_incomplete digest] the source has not stored %s, which is part of the "
+			"version; %s all platforms and attachments first",
+			row_text(c->plan, "missing"), c->rq->remote_id != 0 ? "pull" : "push");
 	c->count = json_array_size(json_object_get(c->plan, "manifests"));
 	version = planned(c, "manifests", c->count - 1);
 	/* The last step decides. This check only avoids storing what cannot be tagged. */
@@ -178,20 +180,30 @@ static void collect_warnings(struct copy *c, const struct request *sub)
 /* Sends the error of a subrequest in the format of the REST API. */
 static int forward_error(struct request *rq, const struct request *sub)
 {
-	int status = sub->answer.status;
+	const bool to_target = sub->match.route == &target_route;
+	const int status = sub->answer.status;
+	/* After a server error, `why` is meant for the log. */
+	const char *why = status >= 500 ? sub->answer.line : sub->answer.why;
 
 	if (sub->answer.none)
 		return reply_failure(rq, -ECANCELED, "copying a version");
-	if (sub->match.route == &target_route &&
-	    sub->permissions.restriction >= RESTRICTION_SSO)
+	if (to_target && sub->permissions.restriction >= RESTRICTION_SSO)
 		return auth_refuse_restricted(rq, sub->permissions.restriction,
 					      sub->repo.namespace);
 	rq->answer.excused = sub->answer.excused;
-	/* After a server error, `why` is meant for the log. */
-	return reply_api_error(
-		rq, status == 400 || status == 413 ? 422 : status, "Cannot copy %s %s: %s",
-		sub->match.route == &target_route ? "to" : "from", sub->repo.full,
-		status >= 500 ? sub->answer.line : sub->answer.why);
+	if (sub->answer.message != NULL) {
+		rq->answer.message = arena_strdup(rq->arena, sub->answer.message);
+		rq->answer.message_code = arena_strdup(rq->arena, sub->answer.message_code);
+		rq->answer.message_params = arena_strdup(rq->arena, sub->answer.message_params);
+	} else if (status == 403 && !to_target) {
+		why = reply_message(rq, "[copy_source_refused] %s", why);
+	} else if (status == 403 && !auth_may(sub, ACTION_PUSH)) {
+		why = reply_message(rq, "[copy_target_denied] %s", why);
+	}
+	/* A push rejects some manifests that a cache or an earlier release has stored. */
+	return reply_api_error(rq, status == 400 || status == 413 ? 409 : status,
+			       "Cannot copy %s %s: %s", to_target ? "to" : "from",
+			       sub->repo.full, why);
 }
 
 /* Runs a step as a registry request of the same caller, with its own memory. */

@@ -114,7 +114,7 @@ BEGIN
 		AND a.detail #>> '{claims,issuer}' IS NOT NULL AND a.detail ->> 'repository' IS NOT NULL LIMIT 1) c
 	CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.id = (SELECT event_version(p_event))
 		AND l.created_at = p_event.at LIMIT 1) m
-	WHERE p_event.detail -> 'created' = 'true' AND NOT p_event.detail ? 'remote_id';
+	WHERE p_event.detail -> 'created' = 'true' AND NOT p_event.detail ?| '{remote_id,copied}';
 END $$;
 
 -- The version that an audit event names by its digest, or NULL.
