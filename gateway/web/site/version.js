@@ -276,6 +276,12 @@ async function relativesOf(version) {
 	return {notices, parentTag: indexes.find(one => one.tag)?.tag};
 }
 
+/** @param {string} [tag] */
+function copyButton(tag) {
+	const ask = async () => (await import("./copy.js")).copyDialog(`${path}/versions/${id}`, here.owner, tag);
+	return el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.copyTo);
+}
+
 /** @param {Api.PackageVersion} version */
 function deleteButton(version) {
 	const ask = async () =>
@@ -366,6 +372,7 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 		marks,
 		choices.length > 0 && choice(texts.platform, needsImage ? choices : [["", texts.allPlatforms], ...choices], selected ? (platform ?? "") : "", select),
 		el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
+		state.read_only === null && state.user !== null && copyButton(tag),
 		state.read_only === null && version.viewer.role === "admin" && deleteButton(version),
 	);
 }

@@ -3,6 +3,7 @@ import {words} from "./core.js";
 
 const texts = {
 	compare: "Compare",
+	copyTo: "Copy to…",
 	immutable: "Immutable tag",
 	signatures: "Signatures",
 	verify: "An attached signature proves nothing until it is verified. To verify it yourself, use the signer's public key or identity:",

@@ -3,6 +3,7 @@ import {words} from "./core.js";
 
 const texts = {
 	compare: "比较",
+	copyTo: "复制到…",
 	immutable: "不可变标签",
 	signatures: "签名",
 	verify: "附加的签名须经验证才可信。如需自行验证，请使用签名者的公钥或身份进行验证：",
