@@ -69,6 +69,7 @@ void image_components(void);
 void image_sbom(void);
 void image_scan(void);
 void compare_versions(void);
+void copy_version(void);
 void command_find(void);
 void command_security(void);
 void policy_show(void);

@@ -21,6 +21,7 @@ static const struct topic GROUPS[] = {
 	{"package", "list, rename, delete", false},
 	{"version", "inspect, prune, restore", false},
 	{"tag", "move, roll back, delete", false},
+	{"copy", "promote to another package", false},
 	{"compare", "changes between two tags", false},
 	{"retention", "automatic cleanup", false},
 	{"hold", "protect running images", false},

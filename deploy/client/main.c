@@ -40,7 +40,7 @@ static const char *take_version(const char **reference, const char *metavar)
 
 /*
  * Lets the user write OWNER/NAME:TAG for a package and a version. The command gets the package
- * as its first operand, and only tags or digests after it.
+ * as its first operand, and only tags or digests after it, except in an operand OTHER.
  */
 static void split_references(const struct command *c, const struct syntax *s)
 {
@@ -62,13 +62,17 @@ static void split_references(const struct command *c, const struct syntax *s)
 		size_t position = count < s->operand_count ? count : s->operand_count - 1;
 
 		version = other;
-		if (strchr(other, '/') != NULL) {
+		if (strchr(other, '/') != NULL &&
+		    !equal(s->operands[position].metavar, "OTHER")) {
 			version = take_version(&other, s->operands[position].metavar);
 			split_package(other); /* rejects the host of another registry */
 			if (version == NULL ||
 			    strcasecmp(without_host(other), without_host(package)) != 0)
-				usage_error("%s: expected a version of %s", operand(i),
-					    package);
+				usage_error(
+					"%s: expected a version of %s%s", operand(i), package,
+					strncmp(c->synopsis, "tag set ", 8) == 0
+						? "; to copy from another package, run `packhouse copy`"
+						: "");
 		}
 		split[count++] = version;
 	}

@@ -162,6 +162,10 @@ const struct command command_table[] = {
 	 "$ tag rollback acme/web:stable"},
 	{"tag delete OWNER/NAME:TAG… [--dry-run]", "deletes tags and keeps their versions",
 	 tag_delete, "$ tag delete acme/web:pr-17 acme/web:pr-18"},
+	{"copy OWNER/NAME:VERSION OTHER",
+	 "copies a version with its platforms, signatures and SBOMs to another package of the "
+	 "registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag, if one is given",
+	 copy_version, "$ copy acme/staging/web:1.2 acme/web:1.2"},
 
 	{"access list OWNER/NAME",
 	 "lists the roles of users, teams and repositories' workflows (Actions access) on a "
@@ -394,14 +398,15 @@ const struct command command_table[] = {
 	 image_sbom, "$ image sbom acme/web:1.4"},
 	{"image scan OWNER/NAME[:VERSION]", "queues a new scan of an image", image_scan,
 	 "$ image scan acme/web:1.4"},
-	{"compare OWNER/NAME:VERSION VERSION [--platform PLATFORM] [--no-files] "
+	{"compare OWNER/NAME:VERSION OTHER [--platform PLATFORM] [--no-files] "
 	 "[-L|--limit COUNT]",
-	 "shows the vulnerabilities, components and files that differ between two versions",
+	 "shows the vulnerabilities, components and files that differ between two versions. "
+	 "OTHER is a VERSION of the same package, or OWNER/NAME:VERSION",
 	 compare_versions,
 	 "--platform compare only this platform, such as linux/arm64\n"
 	 "--no-files skip the files, for which the registry must read every layer\n"
 	 "--limit print at most COUNT rows of each table (default: 50)\n"
-	 "$ compare acme/web:1.4 acme/web:1.5\n"
+	 "$ compare acme/web:1.4 acme/staging/web:1.5\n"
 	 "$ compare acme/web:1.4 1.5 --no-files --jq .verdict"},
 
 	{"find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "

@@ -1,4 +1,4 @@
-/* `packhouse tag`. */
+/* `packhouse tag` and `packhouse copy`. */
 #include <string.h>
 
 #include "deploy/client/handlers.h"
@@ -83,6 +83,32 @@ void tag_set(void)
 	const char *path = tag_path();
 
 	move_tag(path, current_tag(path), version, option("--yes") == NULL);
+}
+
+void copy_version(void)
+{
+	const char *package = operand(2), *tag = split_version(&package);
+	const json_t *version, *result, *item;
+	const char *path;
+	size_t i;
+
+	if (strchr(operand(2), '@') != NULL || (tag == NULL && !equal(package, operand(2))))
+		usage_error("%s: expected OWNER/NAME:TAG or OWNER/NAME", operand(2));
+	split_package(package); /* rejects the host of another registry */
+	version = find_version(operand(0), operand(1), false);
+	if (tag == NULL && strchr(operand(1), ':') == NULL && current_tag(tag_path()) != NULL)
+		tag = operand(1);
+	path = format("%s/versions/%s/copy", package_path(operand(0)), text_at(version, "id"));
+	result = request("POST", path,
+			 pack("{ss ss*}", "package", without_host(package), "tag", tag));
+	json_array_foreach(member(result, "kept_tags"), i, item)
+		notice("packhouse: warning: %s was not copied, because it would replace the "
+		       "target's own attachments",
+		       as_text(item));
+	json_array_foreach(member(result, "warnings"), i, item)
+		notice("packhouse: warning: %s", as_text(item));
+	show_result(result, "copied %s to %s%s", text_at(result, "digest"), package,
+		    tag != NULL ? format(":%s", tag) : " without a tag");
 }
 
 void tag_rollback(void)

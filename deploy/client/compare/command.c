@@ -1,5 +1,6 @@
-/* `packhouse compare`: what changes from one version of a package to another. */
+/* `packhouse compare`: what changes from one version to another. */
 #include <string.h>
+#include <strings.h>
 
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
@@ -8,8 +9,9 @@
 #define DEFAULT_ROWS 50
 
 struct compared {
-	const char *path;     /* of the package's versions */
-	const char *names[2]; /* as the user wrote them, the base first */
+	const char *path;	  /* of the versions of the head's package */
+	const char *base_package; /* NULL: the same package */
+	const char *names[2];	  /* as the user wrote them, the base first */
 	const char *ids[2];
 	bool has_index;
 };
@@ -49,12 +51,24 @@ static const char *phrase_for(const struct phrase *table, const char *key)
 
 static struct compared read_operands(void)
 {
-	struct compared c = {.path = format("%s/versions", package_path(operand(0))),
-			     .names = {operand(1), operand(2)}};
+	const char *packages[2] = {operand(0), operand(0)};
+	struct compared c = {.names = {operand(1), operand(2)}};
 
+	if (strchr(operand(2), '/') != NULL) {
+		packages[1] = operand(2);
+		if ((c.names[1] = split_version(&packages[1])) == NULL)
+			usage_error("%s: expected OWNER/NAME:VERSION", operand(2));
+	}
+	if (strcasecmp(without_host(packages[0]), without_host(packages[1])) != 0)
+		c.base_package = without_host(packages[0]);
+	c.path = format("%s/versions", package_path(packages[1]));
 	for (int i = 0; i < 2; i++) {
-		const json_t *version = find_version(operand(0), c.names[i], false);
+		const json_t *version = find_version(packages[i], c.names[i], false);
 
+		if (c.base_package != NULL)
+			c.names[i] =
+				format("%s%c%s", packages[i],
+				       strchr(c.names[i], ':') != NULL ? '@' : ':', c.names[i]);
 		c.ids[i] = text_at(version, "id");
 		c.has_index |= equal(string_at(version, "kind"), "index");
 	}
@@ -63,8 +77,9 @@ static struct compared read_operands(void)
 
 static const char *resource_path(const struct compared *c, const char *resource)
 {
-	return format("%s/%s/%s?base=%s", c->path, encoded(c->ids[1]), resource,
-		      encoded(c->ids[0]));
+	return with_query(format("%s/%s/%s?base=%s", c->path, encoded(c->ids[1]), resource,
+				 encoded(c->ids[0])),
+			  "base_package", c->base_package);
 }
 
 /*

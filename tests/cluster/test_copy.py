@@ -1,0 +1,241 @@
+"""Copying a version to another package. test_permissions.py covers the roles and scopes on both sides."""
+
+import json
+import time
+
+import pytest
+
+from harness.client import new_shell  # noqa: F401
+from harness.layers import push_version, tar_of
+from harness.manifests import COSIGN, Package
+from harness.people import Person, enroll, invalid, refused
+from harness.policy import Jobs, Project, denied
+from harness.registry import CONFIG, INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok
+from harness.run import wait_for
+from harness.upstream import Cache
+
+SHARES_CLUSTER = True
+
+TARGET = "user/packages/container/release"
+
+
+class Source(Package):
+    def __init__(self, cluster):
+        super().__init__(cluster)
+        self.target = f"{self.owner.login}/release"
+
+    def copy(self, manifest, **body):
+        return self.owner.ask("POST", f"{self.path}/versions/{self.versions()[manifest['digest']][0]}/copy",
+                              {"package": self.target, **body})
+
+    def target_tags(self):
+        return {tag["name"]: tag["digest"] for tag in self.owner.get(f"{TARGET}/tags")}
+
+    def signature(self, subject, *signers):
+        layers = [{**descriptor(b"{}", COSIGN), "annotations": {"signer": signer}} for signer in signers]
+        return self.put(MANIFEST, signature_tag(subject), config=descriptor(b"{}", CONFIG), layers=layers)["digest"]
+
+
+def signature_tag(subject):
+    return subject["digest"].replace(":", "-") + ".sig"
+
+
+@pytest.fixture
+def source(cluster):
+    return Source(cluster)
+
+
+@pytest.fixture
+def project(cluster):
+    jobs = Jobs(cluster)
+    yield Project(cluster, jobs)
+    jobs.close()
+
+
+def copy_tag(registry, package, tag, target):
+    """`package` is a path of the REST API."""
+    version = ok(registry.call("GET", f"/api/v3/{package}/tags/{tag}"), 200).json()["version_id"]
+    return registry.call("POST", f"/api/v3/{package}/versions/{version}/copy", json={"package": target, "tag": tag})
+
+
+def events(cluster, version_id):
+    return [row[0] for row in cluster.query(
+        "SELECT detail FROM audit WHERE action = 'manifest.push' "
+        "AND package_id = (SELECT package_id FROM manifest WHERE id = %s) ORDER BY id", version_id)]
+
+
+def test_copy_has_platforms_and_attachments_and_is_idempotent(cluster, source):
+    unrelated = set(source.versions())
+    shared, other = source.image(), source.image()
+    index = source.put(INDEX, "1.2", manifests=[shared, source.put(INDEX, None, manifests=[shared, other])])
+    nested = source.refer(source.refer(other))
+    source.put(INDEX, None, manifests=[index], subject=index)  # a cycle
+    tags = {signature_tag(subject): source.signature(subject, "ci") for subject in (index, shared, nested)}
+    for suffix in ".att", ".sbom":
+        name = signature_tag(index).replace(".sig", suffix)
+        tags[name] = source.image(name, "text/spdx")["digest"]
+
+    result = ok(source.copy(index, tag="stable"), 201).json()
+    assert source.owner.get(f"{TARGET}/versions/{result['version_id']}")["name"] == result["digest"] == index["digest"]
+    assert source.target_tags() == {"stable": index["digest"], **tags}
+    assert {version["name"] for version in source.owner.get(f"{TARGET}/versions")} == set(source.versions()) - unrelated
+    assert source.registry.pull_image(source.target, other["digest"])[1] == [b"{}"]
+    logged = events(cluster, result["version_id"])
+    assert {(event["copied"], event["source"]) for event in logged} == {(True, source.name)}
+    assert ok(source.copy(index, tag="stable"), 201).json() == result
+    assert events(cluster, result["version_id"]) == logged
+
+
+def test_copy_never_drops_a_signature_of_the_target(source):
+    image = source.image()
+    tag = signature_tag(image)
+    for signers in ["ci"], ["ci", "release"]:
+        signature = source.signature(image, *signers)
+        assert ok(source.copy(image), 201).json()["kept_tags"] == []
+        assert source.target_tags() == {tag: signature}
+    source.signature(image, "ci", "test")
+    assert ok(source.copy(image), 201).json()["kept_tags"] == [tag]
+    assert source.target_tags() == {tag: signature}
+
+
+def test_immutable_tag_refuses_the_copy(source):
+    first, second = source.image(), source.image()
+    source.signature(second, "ci")
+    ok(source.copy(first, tag="v1"), 201)
+    source.owner.do("PUT", f"{TARGET}/retention", {"fixed_tags": ["v*"]})
+    refused(source.copy(second, tag="v1"), 403, "the tag v1 is immutable")
+    ok(source.copy(first, tag="v1"), 201)
+    assert source.target_tags() == {"v1": first["digest"]} and len(source.owner.get(f"{TARGET}/versions")) == 1
+
+
+@pytest.mark.parametrize("quota", [{"size": 20000}, {"versions": 1}], ids=["size", "versions"])
+def test_quota_refuses_the_copy_and_no_tag_is_set(cluster, source, quota):
+    org = f"org-{source.owner.login}"
+    cluster.new_organization(org, source.owner.login)
+    ok(cluster.admin("PUT", f"orgs/{org}/quota", quota), 200)
+    time.sleep(1.05)  # workers remember for QUOTA_CACHE_MS that there was no quota
+    image = descriptor(source.registry.push_image(source.name, "large", [bytes(30000)]), MANIFEST)
+    source.signature(image, "ci")
+    refused(source.copy(image, package=f"{org}/app", tag="v1"), 403, "quota exceeded")
+    for tag in "v1", signature_tag(image):
+        ok(source.registry.manifest(f"{org}/app", tag), 404)
+
+
+def test_invalid_requests_create_nothing(cluster, source):
+    image = source.image()
+    for field, value in ("package", "web"), ("package", "a/b:1"), ("tag", ""), ("tag", "-x"):
+        invalid(source.copy(image, **{field: value}), field, "invalid")
+    foreign = Source(cluster)
+    [(version, _)] = foreign.versions().values()
+    refused(source.owner.ask("POST", f"{source.path}/versions/{version}/copy", {"package": source.target}), 404)
+    private, missing = (ok(source.copy(image, package=name), 403).text.replace(name, "")
+                        for name in (foreign.name, foreign.target))
+    assert private == missing
+    subject = image
+    for _ in range(32):
+        subject = source.refer(subject)
+    refused(source.copy(image), 409, "nested too deeply")
+    source.owner.get(TARGET, 404)
+
+
+def test_former_name_is_no_target(source):
+    image = source.image()
+    ok(source.copy(image), 201)
+    source.owner.do("POST", f"{TARGET}/rename", {"name": "renamed"})
+    refused(source.copy(image), 403, "has moved to")
+
+
+def test_source_policy_exempts_no_pusher(project):
+    target = f"{project.org}/release"
+    project.set_policy(f"{project.path}/policy")
+    manual = project.push("manual")
+    project.registry.session.headers["User-Agent"] = "cosign/v2"
+    for pusher in project.registry, project.job:
+        ok(project.pull(manual, pusher), 200)
+        refused(copy_tag(pusher, project.path, "manual", target), 403, "not pushed by an accepted workflow")
+
+    # An image is no attachment, although it names an accepted image as its subject.
+    attached = json.dumps({**project.pull(manual, project.job).json(),
+                           "subject": descriptor(ok(project.pull("built"), 200).content, MANIFEST)}).encode()
+    ok(project.registry.put_manifest(project.name, digest_of(attached), attached), 201)
+    refused(copy_tag(project.job, project.path, "built", target), 403, f"/{project.version_id(digest_of(attached))}")
+    project.owner.get(project.package_path("release"), 404)
+
+    project.set_policy(f"{project.path}/policy", mode="audit")
+    [warning] = ok(copy_tag(project.job, project.path, "manual", target), 201).json()["warnings"]
+    assert warning.startswith("would be refused by the policy")
+
+
+def test_copying_job_is_not_the_builder(cluster, project):
+    target = f"{project.org}/release"
+    project.push("own", project.job, target)
+    project.set_policy(packages=["release"])
+    project.push_index("index", [project.push("manual")])
+    for tag in "manual", "built", "index", "manual":
+        ok(copy_tag(project.job, project.path, tag, target), 201)
+        denied(project.reader.manifest(target, tag), "workflows")
+    [(newest,)] = cluster.query("SELECT max(id) FROM audit")
+    wait_for("the keeper has not read the events", lambda: cluster.query("SELECT done FROM trust_place")[0][0] >= newest)
+    for tag in "manual", "built", "index":
+        denied(project.reader.manifest(target, tag), "workflows")
+    ok(project.reader.manifest(target, "own"), 200)
+
+
+def test_label_links_only_what_the_copier_can_write(cluster, project):
+    member = Person(cluster)
+    enroll(cluster, project.org, member.login)
+    url = f"{cluster.url()}/{project.repository}"
+    config = json.dumps({"config": {"Labels": {"org.opencontainers.image.source": url}}}).encode()
+    for person, linked in (member, 404), (project.owner, 200):
+        registry, name = person.registry(), f"{person.login}/app"
+        registry.push_blob(name, config)
+        ok(registry.put_manifest(name, "v1", manifest_of(config, [])), 201)
+        result = ok(copy_tag(registry, "user/packages/container/app", "v1", f"{project.org}/{person.login}"), 201).json()
+        project.owner.get(f"{project.package_path(person.login)}/repository", linked)
+        assert name not in str(events(cluster, result["version_id"]))
+
+
+def test_cache_is_a_source_once_it_has_everything_and_never_a_target(cluster, upstream):
+    upstream.put_index("app", "v1")
+    cache = Cache(cluster, upstream)
+    registry, name, target = cache.owner.registry(), f"{cache.org}/app", f"{cache.owner.login}/app"
+    path = f"orgs/{cache.org}/packages/container/app"
+    with upstream.fault("/blobs/", status=404):
+        children = ok(registry.manifest(name, "v1"), 200).json()["manifests"]
+        refused(copy_tag(registry, path, "v1", target), 409, "pull all platforms")
+    images = [registry.pull_image(name, child["digest"]) for child in children]
+    wait_for("the copy is refused", lambda: copy_tag(registry, path, "v1", target).status_code == 201)
+    assert [registry.pull_image(target, child["digest"]) for child in children] == images
+    refused(copy_tag(registry, path, "v1", f"{cache.org}/other"), 403, "pull-through cache")
+
+
+def test_client_copies_and_compares_across_packages(cluster, packhouse):
+    owner = Person(cluster)
+    staging, release = f"{owner.login}/staging/web", f"{owner.login}/web"
+    login = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": owner.token}
+    for tag in "1", "2":
+        push_version(owner.registry(), staging, tag, [(tar_of((f"file-{tag}", b"")), {})])
+    assert f"to {release}:1" in packhouse("copy", f"{staging}:1", release, **login)
+    packhouse("version", "delete", f"{staging}:1", "--yes", **login)
+    files = packhouse.json("compare", f"{release}:1", f"{staging}:2", **login)["files"]["items"]
+    assert [(file["type"], file["path"]) for file in files] == [("removed", "/file-1"), ("added", "/file-2")]
+    assert "packhouse copy" in packhouse.error("tag", "set", f"{release}:2", f"{staging}:2", **login)
+    digest = packhouse.json("copy", f"{staging}:2", f"{release}:stable", **login)["digest"]
+    assert "without a tag" in packhouse("copy", f"{staging}@{digest}", release, **login)
+    for target in f"{release}:", f"{release}@{digest}", "web":
+        assert "OWNER/NAME" in packhouse.error("copy", f"{staging}:2", target, **login)
+    assert owner.registry().tags(release) == ["1", "stable"]
+
+
+def test_comparison_needs_access_to_the_base_package(cluster, source):
+    other = Source(cluster)
+    [(head, _)], [(base, _)] = source.versions().values(), other.versions().values()
+
+    def compare(resource, package, status):
+        return source.owner.get(f"{source.path}/versions/{head}/{resource}?base={base}&base_package={package}", status)
+
+    for resource in "comparison", "file-changes":
+        assert compare(resource, other.name, 404) == compare(resource, other.target, 404)
+        compare(resource, source.name, 404)
+    other.owner.do("PUT", f"{other.path}/visibility", {"visibility": "public"})
+    compare("comparison", other.name, 200)
