@@ -19,6 +19,7 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
+import {allPages} from "./paging.js";
 import {patchEdited} from "./edits.js";
 import {groupsOf} from "./identity_groups.js";
 
@@ -116,7 +117,7 @@ function browserOf(agent) {
 const sessions = el("div");
 
 function drawSessions() {
-	return loadInto(sessions, async () => sessionTable((await api("user/sessions?per_page=100")).data));
+	return loadInto(sessions, async () => sessionTable(await allPages("user/sessions?per_page=100")));
 }
 
 /** @param {Api.Session} session */

@@ -1,18 +1,14 @@
 // /admin/remotes: the mirrors, and the remotes of all accounts with the failing ones first.
 import {a, admin, adminPage, changeMenu, menuItem, openedBy} from "./admin.js";
 import {autocompleteField, badge, confirmDialog, el, field, fieldError, showDialog, t, table} from "./core.js";
+import {allPages} from "./paging.js";
 import {isFailing, remoteTable} from "./remote.js";
 
 const NAME = {autocomplete: "off", autocapitalize: "none", spellcheck: "false", maxlength: "255"};
 
 /** The API orders remotes by ID, so sorting them by status needs all pages. @returns {Promise<Api.Remote[]>} */
 async function allRemotes() {
-	const remotes = [];
-	for (let number = 1, more = true; more; number++) {
-		const {data, last} = await admin(`admin/remotes?per_page=100&page=${number}`);
-		remotes.push(...data);
-		more = number < last;
-	}
+	const remotes = await allPages("admin/remotes?per_page=100", admin);
 	return remotes.sort((x, y) => Number(isFailing(y)) - Number(isFailing(x)));
 }
 

@@ -1,5 +1,6 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
 import {ago, api, badge, count, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
+import {firstPageNote} from "./paging.js";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
 /** @typedef {typeof api} Call the function that sends API requests */
@@ -21,7 +22,7 @@ export async function loadHooks(place, call = api) {
 	}
 	const own = `${place}/hooks/${encodeURIComponent(chosen)}`;
 	const [hook, told] = await Promise.all([call(own), call(`${own}/deliveries?after=&per_page=50`)]);
-	return {hook: hook.data, told: told.data};
+	return {hook: hook.data, told};
 }
 
 /** @param {string[]} events */
@@ -194,7 +195,7 @@ function deliveryRow(own, message, call) {
 	);
 }
 
-/** @param {string} place @param {Hook} hook @param {Api.HookDelivery[]} told @param {boolean} mayChange @param {Call} call */
+/** @param {string} place @param {Hook} hook @param {{data: Api.HookDelivery[], next: string | null}} told @param {boolean} mayChange @param {Call} call */
 function hookDetails(place, hook, told, mayChange, call) {
 	const own = `${place}/hooks/${hook.id}`;
 	const ping = el(
@@ -219,12 +220,13 @@ function hookDetails(place, hook, told, mayChange, call) {
 		el("p", {class: "lead"}, el("bdi", null, hook.config.url)),
 		el("p", {class: "quiet"}, describeEvents(hook.events), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
 		hook.disabled && el("p", null, texts.disabledWhy),
-		told.length > 0
+		told.data.length > 0
 			? table(
 					[texts.when, texts.event, texts.subject, texts.answer, [texts.duration, "number"], ""],
-					told.map(message => deliveryRow(own, message, call)),
+					told.data.map(message => deliveryRow(own, message, call)),
 				)
 			: el("p", {class: "quiet"}, texts.nothingTold),
+		firstPageNote(told),
 		mayChange &&
 			el(
 				"p",

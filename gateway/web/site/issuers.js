@@ -2,6 +2,7 @@
 import {a, admin, adminPage, openedBy} from "./admin.js";
 import {setUpCi} from "./ci.js";
 import {api, ApiError, choice, command, el, icon, nullIfNotFound, showDialog, showToast, table} from "./core.js";
+import {allPages} from "./paging.js";
 
 const EVERYBODY = {match: {sub: "*"}, login: "{preferred_username}", name: "{name}", email: "{email}"};
 
@@ -278,7 +279,7 @@ const rulesCell = (label, count) =>
 	el("td", {"data-label": label}, count > 0 ? i.ruleCount(count) : el("span", {class: "quiet"}, "–"));
 
 adminPage(async ({sign_in: ways}) => {
-	const {data} = await admin("admin/issuers?per_page=100");
+	const data = await allPages("admin/issuers?per_page=100", admin);
 	const setUp = () => setUpCi(data, admin).then(() => location.reload());
 	const signsIn = (/** @type {Api.Issuer} */ issuer) =>
 		ways.issuers.some(({url}) => url.endsWith(`/oidc/${issuer.id}`));

@@ -1,6 +1,7 @@
 // /orgs/ORG/repositories[/NAME] and /settings/repositories[/NAME]: the source repositories of an organization or of
 // the user, and the roles that users and teams have on each.
 import {accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, loadInto, page, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table} from "./core.js";
+import {firstPageNote} from "./paging.js";
 import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
 import {editRepository} from "./repository.js";
 
@@ -28,7 +29,7 @@ async function load() {
 		PERSONAL ? null : numbered(`${path}/teams`, 100),
 		api(`${path}/packages?per_page=100`),
 	]);
-	return {owner, repository, users, teams, packages: packages.data};
+	return {owner, repository, users, teams, packages};
 }
 
 /** @param {Api.Repository} repository */
@@ -104,7 +105,7 @@ function grantCard(kind, repository, grants, manages, scene) {
 	);
 }
 
-/** @param {Api.Package[]} packages */
+/** @param {import("./core.js").Answer} packages */
 function packageCard(packages) {
 	const item = (/** @type {Api.Package} */ one) =>
 		el(
@@ -115,7 +116,9 @@ function packageCard(packages) {
 		);
 	return card(
 		texts.packages,
-		packages.length > 0 ? el("ul", {class: "grants"}, packages.map(item)) : el("p", {class: "quiet"}, texts.noPackages),
+		packages.data.length > 0
+			? [el("ul", {class: "grants"}, packages.data.map(item)), firstPageNote(packages)]
+			: el("p", {class: "quiet"}, texts.noPackages),
 	);
 }
 

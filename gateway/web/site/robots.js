@@ -1,5 +1,6 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows one robot and its tokens.
 import {ago, api, dangerZone, el, field, icon, savedChoice, settingRow, showDialog, t, table} from "./core.js";
+import {allPages} from "./paging.js";
 import {numbered, org, organizationPage, pages} from "./organization.js";
 import {tokenManager} from "./token.js";
 
@@ -92,7 +93,11 @@ if (name === null)
 else
 	organizationPage(
 		"robots",
-		() => api(`${own}?include=tokens`),
+		async () => {
+			const found = await api(`${own}?include=tokens`);
+			if (found.data.tokens.length === 100) found.data.tokens = await allPages(`${own}/tokens?per_page=100`);
+			return found;
+		},
 		({data: robot}, {mayChange}) => {
 			const holder = {path: `${own}/tokens`, login: robot.login, others: []};
 			const [button, place, rows] = tokenManager(holder, robot.tokens, {empty: texts.noTokens});

@@ -1,5 +1,6 @@
 // /settings/tokens: the user's tokens and their single sign-on authorizations.
 import {accountHeader, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
+import {allPages} from "./paging.js";
 import {tokenManager} from "./token.js";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log", "read:config"];
@@ -51,7 +52,7 @@ function newTokenAuthorizations(token) {
 
 page(t.tokens, async ({user}) => {
 	if (user === null) return redirectTo(signInAddress());
-	const {data} = await api("user/tokens?per_page=100&include=sso");
+	const data = await allPages("user/tokens?per_page=100&include=sso");
 	const [button, place, rows] = tokenManager({path: "user/tokens", login: user.login, others: OTHERS}, data, {
 		empty: t.needToken,
 		open: data.length === 0 || location.pathname.endsWith("/new"),
