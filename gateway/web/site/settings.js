@@ -12,6 +12,7 @@ import {
 	fieldError,
 	fill,
 	icon,
+	manualLink,
 	notFoundPage,
 	notice,
 	nullIfNotFound,
@@ -41,15 +42,24 @@ const SHOWN = `${path}?include=viewer,access,aliases`;
 const CARDS = {visibility, access, source, actions, codespaces, why};
 /** @type {Record<string, () => any>} the rows of the danger zone */
 const DANGERS = {name: names, owner: ownership, delete: deletion};
+/** @type {Record<string, string>} the manual's section for each card */
+const GUIDES = {
+	visibility: "access.md#visibility",
+	access: "access.md#granting-roles",
+	source: "access.md#linked-repositories",
+	actions: "access.md#access-for-workflows-and-codespaces",
+	codespaces: "access.md#access-for-workflows-and-codespaces",
+};
 const top = el("div"),
 	sections = el("fieldset", {class: "settings"});
 
 async function draw() {
 	fill(
 		sections,
-		Object.entries(CARDS).map(([id, content]) =>
-			Object.assign(card(id === "visibility" ? t.visibility : /** @type {any} */ (s)[id], content()), {id}),
-		),
+		Object.entries(CARDS).map(([id, content]) => {
+			const title = id === "visibility" ? t.visibility : /** @type {any} */ (s)[id];
+			return Object.assign(card(title, content(), GUIDES[id] && manualLink(GUIDES[id])), {id});
+		}),
 		// A cached package cannot be renamed or transferred.
 		dangerZone(Object.entries(about.remote ? {delete: deletion} : DANGERS).map(([id, row]) => Object.assign(row(), {id}))),
 	);
