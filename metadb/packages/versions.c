@@ -6,11 +6,13 @@
 
 /*
  * Of an index: each image with a platform. Where v.compressed is known, there are few blobs to
- * add up (version_sizes() in schema/functions/version_facts.sql).
+ * add up (version_sizes() in schema/functions/version_facts.sql). Otherwise the stored size
+ * counts.
  */
 #define PLATFORMS                                                                        \
-	"(SELECT json_agg(json_build_array(k.platform, k.os_details, s.size) "           \
-	"ORDER BY k.platform) FROM (SELECT * FROM manifest_child "                       \
+	"(SELECT json_agg(json_build_array(k.platform, k.os_details, "                   \
+	"coalesce(s.size, k.compressed_size)) ORDER BY k.platform) "                     \
+	"FROM (SELECT * FROM manifest_child "                                            \
 	"WHERE manifest_child.manifest_id = f.id LIMIT 100) c "                          \
 	"CROSS JOIN LATERAL (SELECT * FROM manifest m WHERE m.package_id = "             \
 	"c.package_id AND m.algorithm = c.algorithm AND m.digest = c.digest LIMIT 1) k " \
@@ -20,20 +22,20 @@
 	"= r.digest LIMIT 1) b) s ON v.compressed IS NOT NULL "                          \
 	"WHERE f.kind = 2 AND k.platform IS NOT NULL)::text"
 
-#define VERSION_COLUMNS                                                            \
-	"f.id, algorithm, digest, v.variety, media_type, artifact_type, size, "    \
-	"subject_algorithm, subject_digest, created_at, updated_at, deleted_at, "  \
-	"description, license, tags, parents, v.platform, v.compressed, v.alone, " \
-	"version_downloads(f.id), "                                                \
-	"w.os_details::text, " PLATFORMS ", pusher.id, pusher.login, deleter.id, " \
+#define VERSION_COLUMNS                                                                 \
+	"f.id, algorithm, digest, v.variety, media_type, artifact_type, size, "         \
+	"subject_algorithm, subject_digest, created_at, updated_at, deleted_at, "       \
+	"description, license, tags, parents, v.platform, "                             \
+	"coalesce(v.compressed, w.compressed_size), v.alone, version_downloads(f.id), " \
+	"w.os_details::text, " PLATFORMS ", pusher.id, pusher.login, deleter.id, "      \
 	"deleter.login, w.signed, w.has_sbom, w.immutable_tags, w.missing, w.deferred"
 /* The rest of the row, and who was there. */
-#define VERSION_REST                                                                         \
-	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by, k.signed, "     \
-	"m.deferred_at IS NOT NULL AS deferred, "                                            \
-	"k.has_sbom, k.immutable_tags, version_missing_size(m.id, m.package_id) AS missing " \
-	"FROM manifest m, version_marks(m.package_id, m.id) k "                              \
-	"WHERE m.id = f.id LIMIT 1) w ON true " PERSON("pusher", "w.pushed_by")              \
+#define VERSION_REST                                                                          \
+	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by, k.signed, "      \
+	"m.deferred_at IS NOT NULL AS deferred, "                                             \
+	"k.has_sbom, k.immutable_tags, version_missing_size(m.id, m.package_id) AS missing, " \
+	"m.compressed_size FROM manifest m, version_marks(m.package_id, m.id) k "             \
+	"WHERE m.id = f.id LIMIT 1) w ON true " PERSON("pusher", "w.pushed_by")               \
 		PERSON("deleter", "w.deleted_by")
 #define PERSON(name, id)                                                          \
 	"LEFT JOIN LATERAL (SELECT p.id, p.login FROM account p WHERE p.id = " id \
