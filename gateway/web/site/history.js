@@ -1,5 +1,6 @@
 // The history of a tag, with links that compare its versions and a button that rolls the tag back.
 import {ago, api, ApiError, confirmDialog, el, list, loadInto, t} from "./core.js";
+import {firstPageNote} from "./paging.js";
 
 const ROWS = 30;
 
@@ -53,8 +54,9 @@ export function tagHistory(path, tag, current, mayMove) {
 	};
 	const place = el("section");
 	const read = async () => {
-		const {data} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
-		return data.length === 0 ? el("p", {class: "quiet"}, t.noHistory) : el("table", {class: "rows"}, el("tbody", null, data.map(row)));
+		const {data, next} = await list(`${path}/tags/${encodeURIComponent(tag)}/history?per_page=${ROWS}&after=`, ROWS);
+		if (data.length === 0 && next === null) return el("p", {class: "quiet"}, t.noHistory);
+		return [el("table", {class: "rows"}, el("tbody", null, data.map(row))), firstPageNote({data, next})];
 	};
 	const fold = el(
 		"details",

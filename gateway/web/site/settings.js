@@ -172,7 +172,7 @@ function names() {
 	});
 	return settingRow(
 		s.name,
-		[s.renameWhy, aliases.length > 0 && [el("p", {class: "below"}, s.former), el("ul", {class: "chips"}, aliases)]],
+		[s.renameWhy, aliases.length > 0 && [el("p", {class: "below"}, s.former), el("ul", {class: "chips"}, aliases, aliases.length >= 100 && el("li", null, "…"))]],
 		el("button", {type: "button", class: "danger", click: rename}, s.rename),
 	);
 }

@@ -418,9 +418,9 @@ function drawMarks(place, version) {
 function loadReport({contents: {version}, image, platform, selected, state}, marks, verdict) {
 	const place = el("section", {id: "trust", class: "tidy"}),
 		narrowed = selected && image && tab !== "attachments" ? image.version : null;
-	const changed = (/** @type {Api.TrustReport} */ {scan, vulnerabilities, signed_by, policy}) => {
+	const changed = (/** @type {Api.TrustReport} */ {scan, policy, ...report}) => {
 		const {state: scanState, stale, partial, components} = scan;
-		drawMarks(marks, {...version, trust: {scan: scanState, stale, partial, empty: components === 0, vulnerabilities, signed_by, policy: policy.state}});
+		drawMarks(marks, {...version, trust: {...report, scan: scanState, stale, partial, empty: components === 0, policy: policy.state}});
 	};
 	loadInto(place, async () => {
 		const {trustReport} = await import("./trust.js"),
