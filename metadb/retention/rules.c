@@ -312,8 +312,11 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 	}
 	out->rule = arena_alloc(r->arena, (out->count + 1) * sizeof(*out->rule));
 	for (size_t i = 0; i < out->count; i++) {
-		r->path = arena_printf(r->arena, "rules[%zu]", i);
+		const char *path = arena_printf(r->arena, "rules[%zu]", i);
+
+		r->path = path;
 		read_rule(r, json_array_get(list, i), &out->rule[i]);
+		r->path = path;
 		/* retention_drops_packages() identifies a rule by its name. */
 		for (size_t k = 0; r->words == NULL && k < i; k++)
 			if (out->rule[k].packages.count + out->rule[i].packages.count > 0 &&

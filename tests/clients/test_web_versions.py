@@ -121,3 +121,10 @@ def test_version_pages_in_a_browser(package, web_program):
     package.api("PUT", "retention", {"fixed_tags": ["1.1.0"]})
     package.api("PUT", "visibility", {"visibility": "public"})
     web_program("versions", package.user, path=package.path, old=digest_of(old), new=digest_of(new))
+
+
+def test_patterns_and_protected_signatures_in_a_browser(package, web_program):
+    for tag in ("v1", "v2"):
+        package.refer(package.image([tag], [tag.encode()]), BUNDLE)
+    signatures = sorted(one["id"] for one in package.api("GET", "versions?tagged=false").json())
+    web_program("patterns", package.user, path=package.path, signatures=signatures)

@@ -144,7 +144,7 @@ static const struct page {
 	{"SELECT retention_next_of(2, 'p5', false)", 1, 3},
 	{"SELECT retention_next(1, 3600)", 1, 30},
 	{"SELECT retention_frees(1, '{1}', 50)", 1, 4000},
-	{"SELECT tag_matching(1, '{release-%,t5001_%}')", 1, 10},
+	{"SELECT tag_matching(1, 'release-%', '{}'), tag_matching(1, 't5001_%', '{}')", 1, 10},
 	{"SELECT policy_preview(NULL, 2, NULL, '{\"mode\": \"audit\"}', '20000.0', 10)", 1,
 	 500},
 	/* what lists say of each package, and how many there are */

@@ -111,12 +111,10 @@ json_t *api_version_json(struct request *rq, const struct version *v,
 			  api_version_words(v->tags));
 
 	if (v->deleted_at != 0) {
-		bool deferred = strcmp(v->parents, "[]") != 0;
-
 		json_object_set_new(json, "deleted_at",
 				    json_string(api_json_time(rq->arena, v->deleted_at)));
-		json_object_set_new(json, "deferred", json_boolean(deferred));
-		api_deletion_add(rq, json, &v->deleted_by, deferred ? 0 : v->deleted_at);
+		json_object_set_new(json, "deferred", json_boolean(v->deferred));
+		api_deletion_add(rq, json, &v->deleted_by, v->deferred ? 0 : v->deleted_at);
 	}
 	json_object_set_new(json, "pushed_by",
 			    !auth_has_package_role(rq) ? json_null()

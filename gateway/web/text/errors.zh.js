@@ -169,7 +169,7 @@ const messages = {
 	remote_needs_https: "地址必须以 https:// 开头。使用 HTTP 需要站点管理员允许访问私有网络。",
 	remote_url_invalid: "请输入 https://registry.example.org 这样的地址，不含凭据和查询参数；路径只能是小写的命名空间。",
 	remote_username_invalid: "用户名不能超过 {limit} 字节，且不能包含冒号或控制字符。",
-	rename_changes_policy: "此操作会使软件包脱离组织的拉取策略或匹配其例外，只有组织的所有者可以执行。",
+	rename_changes_policy: "此操作会使软件包脱离组织的拉取策略、匹配其例外，或改变适用于它的保留策略，只有组织的所有者可以执行。",
 	rename_changes_roles: "新名称会改变适用的软件包角色，而您无权创建该软件包。请组织的所有者重命名或转移。",
 	repository_admin_required: "您需要该代码仓库的管理角色。",
 	repository_creation_denied: "您不是该组织的成员，或该组织只允许所有者创建此类代码仓库。",

@@ -85,6 +85,39 @@ LANGUAGE sql STABLE AS $$
 	SELECT * FROM page_ranked($1, $2, $3, $4, $5, $6, (SELECT state FROM s WHERE state ->> 'next' IS NULL))
 $$;
 
+CREATE OR REPLACE FUNCTION tag_matching(p_package bigint, p_patterns text[]) RETURNS text LANGUAGE plpgsql STABLE
+SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN (SELECT min(tag_matching(p_package, p, '{}')) FROM unnest(p_patterns) p);
+END $$;
+
+-- Release 0.4.0 reports an excluded tag as immutable.
+CREATE OR REPLACE FUNCTION tag_rules(in_package bigint)
+RETURNS TABLE (rule text, pattern text, of_package boolean) LANGUAGE sql STABLE ROWS 5 AS $$
+	SELECT r.rule, r.pattern, r.of_package FROM immutable_rules($1) r
+$$;
+
+-- A document without rules, whose protected and immutable tags have neither exclusions nor package patterns.
+CREATE OR REPLACE FUNCTION retention_safeguards(p_document jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE STRICT AS $$
+	SELECT jsonb_object_agg(list, ARRAY(SELECT substring(e FROM '[^:]*$')
+		FROM jsonb_array_elements_text($1 -> list) e WHERE NOT starts_with(e, '!')))
+	FROM unnest(ARRAY['fixed_tags', 'protect']) list
+$$;
+
+-- Release 0.4.0 cannot parse exclusions or package patterns. If either document has one, that release gets no rules
+-- from both, because omitting a single rule would expose its images to later rules.
+CREATE OR REPLACE FUNCTION retention_documents(in_package bigint, OUT own text, OUT its_owner text, OUT stamp text,
+	OUT moment bigint)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT i.own, i.its_owner, i.stamp, i.moment INTO own, its_owner, stamp, moment FROM retention_inputs($1) i;
+	IF jsonb_build_array(own::jsonb, its_owner::jsonb) @? '$[*] ? (exists(@.rules.packages)
+		|| @.rules.tags like_regex "!" || @.protect like_regex "[!:]" || @.fixed_tags like_regex "[!:]")' THEN
+		own := retention_safeguards(own::jsonb);
+		its_owner := retention_safeguards(its_owner::jsonb);
+	END IF;
+END $$;
+
 CREATE OR REPLACE FUNCTION dashboard_state(p_scope read_scope, p_namespace bigint) RETURNS jsonb
 LANGUAGE sql STABLE AS $$
 	WITH RECURSIVE s(state) AS (SELECT dashboard_step($1, $2, NULL)

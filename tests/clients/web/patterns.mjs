@@ -1,0 +1,57 @@
+// Exclusions, package patterns and protected signatures. test_web_versions.py pushes the images.
+import assert from "node:assert/strict";
+import {given, go, open, tests, words} from "./client.mjs";
+
+const {login, path} = given;
+const read = (page, address) => page.evaluate(async url => (await fetch(url)).json(), `/api/v3/${address}`);
+const confirm = page => Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+
+await tests({
+	async "signatures are revoked at once, or after a deferred deletion"() {
+		await open(
+			async page => {
+				const deferred = async () => (await read(page, `${path}/versions?state=deleted`)).map(one => one.deferred);
+				for (const [index, id] of given.signatures.entries()) {
+					await go(page, `/${path}/${id}`);
+					await page.click("main button.danger");
+					assert.match(await words(page, "dialog"), /Will remain in effect/);
+					await page.setChecked("#revoke", index === 0);
+					await confirm(page);
+				}
+				assert.deepEqual(await deferred(), [true, false]);
+				await go(page, `/${path}/versions?view=deleted`);
+				await page.click("text=Revoke now");
+				await confirm(page);
+				assert.deepEqual(await deferred(), [false, false]);
+			},
+			{login},
+		);
+	},
+
+	async "an owner saves exclusions and package patterns"() {
+		await open(
+			async page => {
+				await go(page, "/settings/retention");
+				await page.click("text=Add rule");
+				await page.fill("#name", "ci");
+				await page.fill("#packages", "ci/*, !ci/base");
+				await page.fill("#tags", "!main");
+				assert.match(await words(page, "#rule-summary"), /only exclusions/);
+				await page.fill("#tags", "*, !main");
+				assert.match(await words(page, "#rule-summary"), /packages: ci\/\*.*tagged main is kept/s);
+				await page.click("dialog button[type=submit]");
+				await page.waitForSelector("td >> text=!ci/base");
+				await page.fill("#fixed_tags", "prod/*:*, !latest");
+				await page.uncheck("#protect_referrers");
+				await page.waitForSelector("text=Recommended");
+				await page.click("main button:text-is('Save')");
+				await page.click("text=Save rules");
+				await page.waitForSelector("main :text-is('Unsaved changes')", {state: "detached"});
+				const {fixed_tags, protect_referrers, rules} = await read(page, "user/retention");
+				assert.deepEqual([fixed_tags, protect_referrers], [["prod/*:*", "!latest"], false]);
+				assert.deepEqual([rules[0].packages, rules[0].tags], [["ci/*", "!ci/base"], ["*", "!main"]]);
+			},
+			{login},
+		);
+	},
+});
