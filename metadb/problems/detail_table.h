@@ -97,7 +97,7 @@
 {"forge_sync_failing_stopped", "forge sync is not running: {error}"},
 {"forge_sync_failing", "forge sync of {organization}: the last sync failed: {error}"},
 {"forge_removals_held", "forge sync of {organization}: {count} removals need confirmation"},
-{"forge_list_missing", "{error}"},
+{"forge_list_missing", "{file}: {}"},
 {"forge_sync_incomplete_pending", "forge sync of {organization}: it has not run yet{}"},
 {"forge_sync_incomplete", "forge sync of {organization}: {error}"},
 {"directory_sync_failing", "the directory {id} ({url}): the last sync failed: {error}"},

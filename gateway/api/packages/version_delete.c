@@ -76,11 +76,12 @@ static int refuse_needed(struct request *rq, const struct version_effects *found
 				    *image = protecting_image(found);
 
 	if (image != NULL)
-		return reply_api_error(
-			rq, 409,
-			"This version is attached to the image %s (tags: %s), whose referrers are "
-			"protected. To delete it anyway, use dependents=revoke.",
-			digest_str(rq->arena, &image->digest), image->tags);
+		return reply_api_error(rq, 409,
+				       "[referrer_protected digest] This version is attached "
+				       "to the image %s (tags: %s), whose referrers are "
+				       "protected. To delete it anyway, use "
+				       "dependents=revoke.",
+				       digest_str(rq->arena, &image->digest), image->tags);
 	return reply_api_error(
 		rq, 409,
 		"[version_referenced digest] This version is referenced by "
@@ -204,9 +205,9 @@ int api_version_purge(struct request *rq)
 				       "restored. Permanently delete the index first.",
 				       digest_str(rq->arena, &needed_by));
 	if (rc == ERR_PRECONDITION)
-		return reply_api_error(
-			rq, 409,
-			"This version is still attached to an image, because its deletion was "
-			"deferred. First delete it with dependents=revoke.");
+		return reply_api_error(rq, 409,
+				       "[referrer_deferred] This version is still attached "
+				       "to an image, because its deletion was deferred. "
+				       "First delete it with dependents=revoke.");
 	return end_change(rq, rc, "purging a version");
 }

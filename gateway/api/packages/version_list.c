@@ -276,11 +276,11 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 		return status;
 	job.total = rc = await_versions_sort(rq->worker->metadb, rq->arena, f, sort, &keys);
 	if (rc == ERR_LIMIT)
-		return api_json_wrong(
-			rq, "PackageVersion", "sort",
-			"must be \"created\" for a list of more than %d versions, "
-			"and direction must be \"desc\"",
-			VERSION_SORT_MAX);
+		return api_json_wrong(rq, "PackageVersion", "sort",
+				      "[too_many_to_sort limit] must be \"created\" for a "
+				      "list of more than %d versions, and direction must be "
+				      "\"desc\"",
+				      VERSION_SORT_MAX);
 	for (; count < page.size && page.offset + count < job.total; count++)
 		ids[count] = keys[page.offset + count].id;
 	if (rc >= 0)

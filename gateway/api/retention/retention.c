@@ -78,9 +78,9 @@ int api_retention_put(struct request *rq)
 	rc = await_retention_set(rq->worker->metadb, &who, &of, &rules.fixed,
 				 serialize_rules(rq, body), base);
 	if (rc == ERR_PRECONDITION)
-		status = reply_api_error(
-			rq, 409,
-			"The retention settings have changed: they no longer match base.");
+		status = reply_api_error(rq, 409,
+					 "[edit_conflict] The retention settings have "
+					 "changed: they no longer match base.");
 	else if (of.package_id != 0)
 		status = await_settings_end(
 			rq, rc, &(struct settings_change){.doing = "setting retention rules"});

@@ -178,7 +178,10 @@ export async function errorFromResponse(answer, body) {
 	/** @type {FieldError[]} */
 	const errors = body?.errors ?? [];
 	for (const one of errors) one.text = await translate(one);
-	const details = errors.filter(one => one.message).map(one => `${one.field}: ${one.message}`).join("; ");
+	const details = errors
+		.filter(one => one.message && one.message !== body.message)
+		.map(one => `${one.field}: ${one.message}`)
+		.join("; ");
 	const wait = Number(answer.headers.get("Retry-After"));
 	const text = (await translate(body)) || details || body?.message || `${answer.status} ${answer.statusText}`;
 	const error = new ApiError(
@@ -462,6 +465,3 @@ export async function notFoundPage() {
 export function providersOf({issuers, directories}) {
 	return [...issuers, ...directories.map(({issuer}) => ({name: issuer ?? "", issuer: issuer ?? ""}))];
 }
-
-/** @param {string} message @param {string[]} texts */
-const translateError = (message, texts) => texts[0] ?? message;

@@ -94,7 +94,8 @@ export function showErrors(form, error, texts = {}) {
 		let text = code === "local" ? (message ?? "") : (translated ?? detail);
 		if (own && code !== "local") text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
 		if (control) markInvalid(control, [text, help()]);
-		else rest.push(own || code === "local" ? text : `${name}: ${translated ?? message ?? text}`);
+		else if (own || code === "local") rest.push(text);
+		else rest.push(code === "custom" ? error.message : `${name}: ${translated ?? message ?? text}`);
 	}
 	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
 	return rest.join("") && [rest.join(" "), help()];

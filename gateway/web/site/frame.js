@@ -296,9 +296,10 @@ export async function page(title, draw) {
 			throw error;
 		});
 		if (state.user) new BroadcastChannel(SIGNED_IN).postMessage(state.user.login);
+		const readOnly = (await translate(state.read_only_reason)) ?? state.read_only;
 		fill(
 			top,
-			state.read_only !== null && el("p", {class: "notice", role: "status"}, translateError(state.read_only, t.apiErrors) || t.readOnly),
+			state.read_only !== null && el("p", {class: "notice", role: "status"}, readOnly || t.readOnly),
 			header(state),
 		);
 		document.documentElement.classList.toggle("read-only", state.read_only !== null);

@@ -11,7 +11,9 @@ import {processSection, processTiles} from "./processes.js";
 /** @param {Api.RegistryProblem} problem */
 function problemItem(problem) {
 	const {code, severity, count: total, details} = problem,
-		remedy = problemRemedy(problem).split("`").map((text, at) => (at % 2 ? el("code", null, text) : withManualLinks(text)));
+		remedy = problemRemedy(problem)
+			.split("`")
+			.map((text, at) => (at % 2 ? el("code", null, text) : withManualLinks(text)));
 	return el(
 		"li",
 		{"data-code": code},

@@ -66,7 +66,6 @@ const t = {
 		already_exists: "This value is already in use.",
 		invalid: "This value is not valid.",
 	}),
-	apiErrors: [],
 	// By message_code, without loading errors.js
 	messages: words({
 		authentication_required: "Sign in to continue.",

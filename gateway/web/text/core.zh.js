@@ -59,7 +59,6 @@ const t = {
 
 	// forms and components
 	fieldErrors: words({missing_field: "此项为必填项。", already_exists: "此值已被使用。", invalid: "此值无效。"}),
-	apiErrors: [],
 	// By message_code, without loading errors.js
 	messages: words({
 		authentication_required: "请登录后继续。",

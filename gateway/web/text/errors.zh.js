@@ -163,6 +163,8 @@ const messages = {
 	read_only_site: "这是只读站点 {site}。请在 {url} 推送、登录或进行更改。",
 	reason_invalid: "请填写原因，不超过 500 字节。",
 	reauthentication_required: "请输入密码或重新登录。",
+	referrer_deferred: "此版本的删除已被推迟，它仍附属于某个镜像。请先立即撤销它。",
+	referrer_protected: "此版本附属于镜像 {digest}，其签名和证明受到保护。如仍要删除，请选择立即撤销。",
 	remote_disabled: "此远程仓库的创建者已失去权限，或所属账户已停用。请确认其 URL 可信，然后启用以接管。",
 	remote_inactive: "此远程仓库未启用。请先启用。",
 	remote_limit: "每个账户最多 20 个远程仓库。请先删除一个。",

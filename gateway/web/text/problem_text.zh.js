@@ -191,7 +191,7 @@ const detailTexts = {
 	forge_sync_failing_stopped: "同步未运行：{error}",
 	forge_sync_failing: "{organization} 上次同步失败：{error}",
 	forge_removals_held: "{organization} 有 {count} 项移除需要确认",
-	forge_list_missing: "无法读取列表：{error}",
+	forge_list_missing: "文件 {file} 不存在",
 	forge_sync_incomplete_pending: "{organization} 尚未同步，或该组织不存在",
 	forge_sync_incomplete: "{organization} 的同步不完整：{error}",
 	directory_sync_failing: "目录 {id}（{url}）上次同步失败：{error}",

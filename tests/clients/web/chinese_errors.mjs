@@ -50,8 +50,8 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/admin");
-				assert.equal(await words(page, "[data-code=backup_old] li"), "还没有备份");
-				assert.equal(await page.locator("a[href='/docs/problems.md#backup_old']").count(), 1);
+				assert.match(await words(page, "[data-code=disks_shared] li"), /^所有副本都在同一块磁盘上/);
+				assert.equal(await page.locator("a[href='/docs/problems.md#disks_shared']").count(), 1);
 				const rows = await page.$$eval(".bars tbody tr", all =>
 					all.map(row => [/\((.*)%\)/.exec(row.textContent)?.[1], row.querySelector("progress")?.position]));
 				for (const [percent, bar] of rows.filter(([share]) => share))
