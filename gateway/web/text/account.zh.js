@@ -2,13 +2,13 @@
 
 const s = {
 	profileWhy: "其他人会在您的用户名旁看到您的姓名，并可以用两者找到您。",
-	emailTaken: "此邮箱地址已被其他账号使用。",
+	emailTaken: "此邮箱地址已被其他账户使用。",
 	email: "邮箱地址",
 
 	changePassword: "更改密码",
 	passwordsOff: "密码登录已关闭。只有应急账户可以使用和更改密码。",
 	passwordWhy: "至少 10 个字符。您的其他登录会话都会结束。",
-	wrongPassword: "密码错误，或者您的账号没有密码。",
+	wrongPassword: "密码错误，或者您的账户没有密码。",
 	oldPassword: "当前密码",
 	passwordChanged: "密码已更改，其他登录会话都已结束",
 

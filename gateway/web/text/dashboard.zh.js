@@ -11,7 +11,7 @@ const texts = {
 	criticalWhy: (/** @type {string[]} */ names, /** @type {boolean} */ more) => `正在运行或一周内被拉取：${names.join("、")}${more ? " 等" : ""}`,
 	refused: (/** @type {number} */ n) => `${n.toLocaleString("zh")} 个版本被拉取策略拒绝`,
 	refusedWhy: "在解决问题或添加例外之前，拉取将会失败",
-	stale: "漏洞数据库已过期",
+	stale: "漏洞库已过期",
 	staleWhy: "无法发现新的漏洞。站点管理员可以更新数据库",
 	quotaFull: (/** @type {string} */ name) => `${name} 的存储配额已用完`,
 	quotaNear: (/** @type {string} */ name) => `${name} 的存储配额即将用完`,

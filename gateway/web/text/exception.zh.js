@@ -6,7 +6,7 @@ const texts = {
 	subject: "漏洞或摘要",
 	subjectWhy: "填写漏洞（例如 CVE-2021-44228）时，策略在所有版本中忽略它。填写摘要时，该版本不受任何规则限制。",
 	shortDigest: "请输入完整的摘要。",
-	packagesWhy: "模式，例如 prod/*，用逗号分隔。留空表示所有软件包。",
+	packagesWhy: "通配符，例如 prod/*，用逗号分隔。留空表示所有软件包。",
 	reason: "原因",
 	until: "到期时间",
 	untilWhy: "按您所在的时区。留空表示永久有效。",

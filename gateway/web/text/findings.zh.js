@@ -8,7 +8,7 @@ const texts = {
 	version: "版本",
 	fixedIn: "修复版本",
 	noFix: "暂无修复",
-	exploited: "已被利用",
+	exploited: "存在在野利用",
 	excepted: "已设例外",
 	anySeverity: "所有严重程度",
 	atLeast: (/** @type {string} */ name, /** @type {boolean} */ worst) => (worst ? name : `${name}及以上`),

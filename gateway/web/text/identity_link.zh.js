@@ -1,15 +1,15 @@
 // The Chinese texts of site/identity_link.js.
 
 const n = {
-	title: "关联您的账号",
-	provider: "身份提供方",
+	title: "关联您的账户",
+	provider: "身份提供商",
 	username: "在提供方的用户名",
 	email: "邮箱地址",
 	subject: "Subject",
-	signInFirst: "已有账号使用此邮箱地址。如需关联，请先用密码或其他提供方登录该账号。",
-	otherAccount: (/** @type {string} */ login) => `您当前登录的账号 ${login} 未使用此邮箱地址。请登录使用此地址的账号。`,
+	signInFirst: "已有账户使用此邮箱地址。如需关联，请先用密码或其他提供方登录该账户。",
+	otherAccount: (/** @type {string} */ login) => `您当前登录的账户 ${login} 未使用此邮箱地址。请登录使用此地址的账户。`,
 	signInToConfirm: "登录以确认",
-	askAdmin: "如果您没有其他登录方式，请将提供方和 subject 发送给站点管理员，由其关联账号。",
+	askAdmin: "如果您没有其他登录方式，请将提供方和 subject 发送给站点管理员，由其关联账户。",
 	warning: (/** @type {string} */ login) => `此身份将获得 ${login} 的全部权限。仅当它属于您、且您刚刚亲自用它登录时才继续。`,
 	link: (/** @type {string} */ login) => `关联到 ${login}`,
 	expired: "没有待确认的关联",

@@ -4,7 +4,7 @@ const texts = {
 	directory: "如果您在公司目录中有账户，请使用其用户名和密码。",
 	noPassword: "还没有密码，或者忘记了？站点管理员可以给您发送设置密码的链接。",
 	nameTaken: "此用户名已被使用",
-	newAccount: "创建单独的账号",
+	newAccount: "创建单独的账户",
 	emergency: "使用应急账户登录",
 	passwordsOff: "只有应急账户可以使用本地密码登录。",
 	choosePassword: "设置密码",

@@ -19,7 +19,7 @@ const texts = {
 	removeWhy: "此人将立即失去在那里的一切：团队，以及在仓库和软件包中的角色。",
 	leave: "退出",
 	leaveTitle: (/** @type {string} */ org) => `退出 ${org}？`,
-	leaveWhy: "你将立即失去在那里的一切：团队，以及在仓库和软件包中的角色。所有者可以重新添加你。",
+	leaveWhy: "您将立即失去在那里的一切：团队，以及在仓库和软件包中的角色。所有者可以重新添加您。",
 	nobody: (/** @type {string} */ part) => `没有成员的登录名或姓名包含“${part}”`,
 	inviteInstead: "邀请还没有账户的人",
 	inviteHint: "新成员可以通过邀请链接创建账户并加入。",

@@ -8,7 +8,7 @@ const search = {
 	inImages: "在镜像的组件中搜索",
 	shortDigest: "摘要太短",
 	shortDigestWhy: "请至少输入 7 位十六进制数字。",
-	signInWhy: "没有账号时只能找到公开的软件包。",
+	signInWhy: "没有账户时只能找到公开的软件包。",
 	people: "人员和组织",
 	organization: "组织",
 };

@@ -12,7 +12,7 @@ const texts = {
 	policyOf: (/** @type {string} */ name) => `${name} 的策略：`,
 	takesEffect: "生效时间：",
 	addException: "添加例外",
-	exemptVersion: "使此版本不受所有规则限制",
+	exemptVersion: "使此版本不受任何规则限制",
 	origin: "来源",
 	pushedBy: (/** @type {string} */ file, /** @type {string} */ repository, /** @type {string} */ commit) =>
 		`由 ${repository} 的 ${file || "CI 作业"} 推送${commit && `，提交 ${commit}`}`,
