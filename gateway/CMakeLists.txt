@@ -93,7 +93,7 @@ packhouse_program(packhouse-gateway
 	api/site/managed_objects.c api/site/operations.c
 	api/site/bucket_blobs.c api/site/openapi.c api/site/storage.c api/site/storage_changes.c api/site/user_admin.c
 	api/tokens/admin_token.c api/tokens/identity.c api/tokens/issuer.c api/tokens/issuer_sign_in.c
-	api/tokens/directory.c api/tokens/directory_sign_in.c
+	api/device/device_login.c api/tokens/directory.c api/tokens/directory_sign_in.c
 	api/tokens/identity_request.c api/tokens/password_work.c api/tokens/sign_in_policy.c
 	api/tokens/login_oidc.c api/tokens/oidc.c api/tokens/repository_token.c api/tokens/robot.c
 	api/tokens/session.c api/tokens/session_state.c api/tokens/sso.c api/tokens/token.c api/tokens/user_token.c

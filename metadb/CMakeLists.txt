@@ -26,7 +26,7 @@ packhouse_library(packhouse_metadb
 	cluster/node_beats.c cluster/node_change.c cluster/node_replace.c cluster/partitions.c
 	cluster/actions/node_action.c cluster/actions/node_report.c cluster/storage_state.c
 	core/cache.c core/metadb.c core/modes.c core/pg_tx.c core/query.c core/standby.c
-	credentials/directories.c credentials/identities.c credentials/identity_requests.c
+	credentials/device_logins.c credentials/directories.c credentials/identities.c credentials/identity_requests.c
 	credentials/issuers.c credentials/key_watch.c credentials/sign_in.c credentials/sso.c
 	credentials/invitations.c credentials/renewals.c credentials/sign_in_policy.c credentials/signing_keys.c
 	credentials/token_last_used.c credentials/token_list.c credentials/token_text.c credentials/tokens.c

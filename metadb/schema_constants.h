@@ -15,6 +15,7 @@
 #include "metadb/cluster/pending_work.h"
 #include "metadb/cluster/planner/plan.h"
 #include "metadb/core/modes.h"
+#include "metadb/credentials/device_logins.h"
 #include "metadb/credentials/directories.h"
 #include "metadb/credentials/identities.h"
 #include "metadb/credentials/invitations.h"

@@ -14,13 +14,14 @@ add_executable(packhouse-client
 	complete.c credentials.c filter.c help.c http.c lookup.c main.c output.c progress.c resources.c table.c
 	apply/checks.c apply/command.c apply/compare.c apply/execute.c apply/prune.c apply/records.c apply/registry.c
 	apply/defaults.c apply/export.c apply/renames.c apply/report.c apply/validate.c
-	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/login.c commands/organizations.c
+	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/organizations.c
 	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
 	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c
 	columns.c fields.c commands/issuers.c commands/directories.c operations/reports.c operations/run.c
 	import/command.c import/compare.c import/copy.c import/fetch.c import/harbor.c import/harbor_members.c
 	import/harbor_robots.c import/harbor_rules.c import/owners.c import/records.c import/report.c import/session.c
 	import/settings.c import/sources.c import/steps.c
+	login/command.c login/device.c login/helper.c login/store.c login/tools.c
 	commands/role.c kubernetes/command.c
 	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/sign_in.c commands/sites.c
 	compare/command.c export/command.c commands/holds.c commands/pods.c
@@ -67,6 +68,10 @@ install(CODE "set(run_client \"${PROJECT_BINARY_DIR}/run-client\")" ALL_COMPONEN
 # the program itself under that name, so it is not part of a server's installation.
 if(NOT PACKHOUSE_CLIENT_ONLY)
 	install(TARGETS packhouse-client RUNTIME DESTINATION bin)
+	install(CODE [[
+		set(bin "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/bin")
+		file(CREATE_LINK packhouse-client "${bin}/docker-credential-packhouse" SYMBOLIC)
+	]])
 	set(excluded EXCLUDE_FROM_ALL)
 endif()
 install(TARGETS packhouse-client RUNTIME DESTINATION bin COMPONENT client ${excluded})
@@ -75,6 +80,7 @@ install(FILES ../host/command/_packhouse DESTINATION share/zsh/vendor-completion
 install(CODE [[
 	set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
 	file(RENAME "${root}/bin/packhouse-client" "${root}/bin/packhouse")
+	file(CREATE_LINK packhouse "${root}/bin/docker-credential-packhouse" SYMBOLIC)
 	file(MAKE_DIRECTORY "${root}/share/man/man1")
 	execute_process(COMMAND "${run_client}" man OUTPUT_FILE "${root}/share/man/man1/packhouse.1"
 		COMMAND_ERROR_IS_FATAL ANY)

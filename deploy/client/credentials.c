@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "deploy/client/login/store.h"
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 
@@ -25,48 +25,23 @@ const char *checked_origin(const char *url, const char *source)
 
 const char *login_file(void)
 {
-	const char *base = environment("XDG_CONFIG_HOME"), *home = environment("HOME");
-
-	if (base != NULL && *base == '/')
-		return format("%s/packhouse/login.json", base);
-	return home != NULL ? format("%s/.config/packhouse/login.json", home) : NULL;
+	return config_path("packhouse/login.json");
 }
 
-void login_store(const struct credentials *c)
-{
-	const char *file = login_file();
-	const json_t *login =
-		pack("{ss ss ss*}", "url", c->origin, "token", c->token, "ca", c->ca);
-	char *temporary;
-	int fd;
-
-	if (file == NULL)
-		fail("cannot store the login: set HOME or XDG_CONFIG_HOME");
-	for (const char *slash = file; (slash = strchr(slash + 1, '/')) != NULL;)
-		mkdir(format("%.*s", (int)(slash - file), file),
-		      0700); /* mkstemp reports errors */
-	temporary = format("%s.XXXXXX", file);
-	fd = mkstemp(temporary); /* mode 0600 */
-	if (fd < 0 || dprintf(fd, "%s\n", as_json(login)) < 0 || fsync(fd) < 0 ||
-	    close(fd) < 0 || rename(temporary, file) < 0) {
-		const char *why = strerror(errno);
-
-		unlink(temporary);
-		fail("cannot write %s: %s", file, why);
-	}
-}
-
-/* Returns empty credentials if there is no login. */
-static struct credentials read_login(void)
+/* The login to the host of `origin`, or else the default one. Returns empty credentials if
+ * there is none. */
+static struct credentials read_login(const char *origin)
 {
 	const char *file = login_file();
 	struct credentials c = {0};
-	const json_t *login;
+	const json_t *login, *match;
 
 	if (file == NULL || access(file, F_OK) < 0)
 		return c;
 	set_hint("Run `packhouse login URL` to replace the file.");
 	login = parse_json(read_input(file), file);
+	if (origin != NULL && (match = login_find(host_of(origin))) != NULL)
+		login = match;
 	c.origin = c.public_url =
 		checked_origin(text_at(login, "url"), format("the url in %s", file));
 	c.token = string_at(login, "token");
@@ -164,7 +139,7 @@ static struct credentials select_registry(const char *origin, const char *token)
 	}
 	if (wants_admin && local.origin != NULL && (origin == NULL || serves(&local, origin)))
 		return local;
-	login = read_login();
+	login = read_login(origin);
 	if (origin == NULL) {
 		if (login.origin == NULL && local.origin == NULL)
 			fail_without_registry(dir);

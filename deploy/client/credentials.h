@@ -1,4 +1,4 @@
-/* Selects the registry and the token, and stores the login. The manual has the rules. */
+/* Selects the registry and the token. The manual has the rules. */
 #pragma once
 
 #include "deploy/client/invocation.h"
@@ -22,6 +22,5 @@ void credentials_override(const struct credentials *c);
 /* url_origin(), or an error that names `source`. */
 const char *checked_origin(const char *url, const char *source);
 
-/* The file that contains the stored login, or NULL if the user has no home directory. */
+/* The file that contains the stored logins, or NULL if the user has no home directory. */
 const char *login_file(void);
-void login_store(const struct credentials *c);

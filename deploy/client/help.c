@@ -53,8 +53,8 @@ static const struct topic GROUPS[] = {
 	{"kubernetes", "pulls without a Secret", false},
 	{"delegation", "what acts for a user", false},
 	{NULL, "General", false},
-	{"login", "store a token", false},
-	{"logout", "delete the stored token", false},
+	{"login", "log in, also for docker", false},
+	{"logout", "delete the stored logins", false},
 	{"whoami", "current registry and user", false},
 	{"status", "problems and remedies", false},
 	{"jobs", "background jobs", false},
@@ -369,7 +369,7 @@ void print_man_page(void)
 		     "and\n"
 		     "\\fBbackup verify\\fR exits with 2 for an intact backup without layers.");
 	puts(".SH FILES");
-	print_man_entry("~/.config/packhouse/login.json", "The stored login");
+	print_man_entry("~/.config/packhouse/login.json", "The stored logins");
 	if (on_server()) {
 		print_man_entry(
 			"/var/lib/packhouse",

@@ -23,7 +23,7 @@
 #define PEM_END		  "-----END CERTIFICATE-----"
 
 static CURL *connection;
-static bool retries, rehearses, tolerates_outages;
+static bool retries, rehearses, tolerates_outages, posts_form;
 static char curl_error[CURL_ERROR_SIZE];
 static json_t *dependencies; /* description by path, in the order of depends_on() */
 static json_t *field_labels; /* argument by field */
@@ -98,9 +98,10 @@ static void open_connection(const struct credentials *c)
 	if (c->token == NULL && c->is_local_admin)
 		fail("this host has no administrator token: run this command on the host with "
 		     "the registry's database");
-	if (c->token == NULL || *c->token == '\0' || !is_visible_ascii(c->token))
+	if (!posts_form &&
+	    (c->token == NULL || *c->token == '\0' || !is_visible_ascii(c->token)))
 		fail("the token is empty, or contains white space or control characters");
-	if (!is_local && strncmp(c->origin, "http:", strlen("http:")) == 0)
+	if (!posts_form && !is_local && strncmp(c->origin, "http:", strlen("http:")) == 0)
 		notice("packhouse: warning: sending the token to %s without encryption",
 		       c->origin);
 	if ((connection = curl_easy_init()) == NULL)
@@ -207,9 +208,9 @@ static struct response send_once(const char *method, const char *path, const cha
 	body_stream = open_memstream(&body_data, &r.body.len);
 	if (head_stream == NULL || body_stream == NULL)
 		fail("out of memory");
-	list = request_headers(c->token, headers, body != NULL);
+	list = posts_form ? NULL : request_headers(c->token, headers, body != NULL);
 	curl_easy_setopt(connection, CURLOPT_URL,
-			 format("%s" API_PREFIX "%s", c->origin, path));
+			 format("%s%s%s", c->origin, posts_form ? "" : API_PREFIX, path));
 	if (body == NULL && (equal(method, "GET") || equal(method, "DELETE")))
 		curl_easy_setopt(connection, CURLOPT_HTTPGET, 1L);
 	else
@@ -237,6 +238,22 @@ static struct response send_once(const char *method, const char *path, const cha
 	r.scopes = response_header("X-OAuth-Scopes");
 	r.accepted_scopes = response_header("X-Accepted-OAuth-Scopes");
 	r.location = response_header("Location");
+	return r;
+}
+
+/* Each form has its own connection, because `logout` visits registries with different CAs. */
+struct response http_post_form(const char *path, const char *form, bool may_fail)
+{
+	CURL *saved = connection;
+	struct response r;
+
+	connection = NULL;
+	posts_form = true;
+	tolerates_outages = may_fail;
+	r = send_once("POST", path, form, NULL);
+	posts_form = tolerates_outages = false;
+	curl_easy_cleanup(connection);
+	connection = saved;
 	return r;
 }
 
@@ -378,7 +395,7 @@ void http_check(const struct response *r)
 		     r->location, r->status);
 	if (r->status == 401 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL &&
 	    strstr(error_message(r), "same token") == NULL)
-		set_hint(format("Run `packhouse login %s` with a valid token.", c->origin));
+		set_hint(format("Run `packhouse login %s` to log in again.", c->origin));
 	/* The site administrator's token cannot help where a package scope is required. */
 	if (r->status == 403 && c->dir != NULL && !c->is_local_admin &&
 	    strstr(r->accepted_scopes, ":packages") == NULL)

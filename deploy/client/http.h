@@ -18,6 +18,9 @@ struct response {
 /* Fails only if there is no response. `headers` is an array of lines, or NULL. */
 struct response http_send(const char *method, const char *path, const char *body,
 			  const json_t *headers);
+/* Posts a form to an absolute path, without a token. With `may_fail`, the status is 0 if there
+ * is no response. */
+struct response http_post_form(const char *path, const char *form, bool may_fail);
 /* From now on, http_send() waits and tries again when a response has Retry-After. */
 void http_retry_when_busy(void);
 /* From now on, http_send() returns the status 0 if there is no response. */

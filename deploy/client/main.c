@@ -6,6 +6,7 @@
 #include "deploy/client/filter.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/help.h"
+#include "deploy/client/login/login.h"
 #include "deploy/client/output.h"
 #include "deploy/client/progress.h"
 #include "deploy/client/resources.h"
@@ -129,7 +130,11 @@ int main(int argc, char **argv)
 	char *const *words = argv + (argc > 0);
 
 	invocation.arena = arena_new();
-	if (equal(words[0], "complete"))
+	if (argc > 0 && equal(strrchr(format("/%s", argv[0]), '/') + 1, HELPER_PROGRAM))
+		helper_run(words[0]);
+	else if (equal(words[0], "credential-helper")) /* for the helper of a clone */
+		helper_run(words[1]);
+	else if (equal(words[0], "complete"))
 		print_completions(words + 1);
 	else if (equal(words[0], "progress") && argc == 3)
 		show_progress(words[1]);

@@ -62,14 +62,19 @@
 #define NODES_WAIT "--wait return when rebalancing has finished\n"
 
 const struct command command_table[] = {
-	{"login URL [--ca FILE]",
-	 "verifies and stores a token, which it reads from a prompt or standard input; FILE "
-	 "contains a private CA",
+	{"login URL [--ca FILE] [--scope SCOPE]… [--web] [--with-token]",
+	 "logs in through a browser, or with a token from standard input, and offers to "
+	 "configure docker, podman, helm and oras",
 	 command_login,
 	 "--ca the certificate of the registry's private CA, in PEM format\n"
-	 "$ login https://registry.example.org"},
-	{"logout", "deletes the stored login; the token stays valid", command_logout,
-	 "$ logout"},
+	 "--scope the token's scopes; by default write:packages and read:org\n"
+	 "--web use a browser even if standard input is not a terminal\n"
+	 "--with-token prompt for a token instead of using a browser\n"
+	 "$ login registry.example.org"},
+	{"logout [URL]",
+	 "deletes all logins, or one, and restores the configuration of other tools; it "
+	 "revokes the token of a browser login",
+	 command_logout, "$ logout"},
 	{"whoami", "shows which registry and which user the commands use", command_whoami,
 	 "$ whoami"},
 
@@ -620,12 +625,13 @@ const struct command command_table[] = {
 
 	{"sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign-in show"},
 	{"sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "
-	 "[--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
+	 "[--device-login STATE] [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	 "changes the given settings; STATE is on or off, --emergency replaces the list of "
 	 "accounts, and `none` removes a limit or the list",
 	 sign_in_set,
 	 "--passwords whether users can sign in with a password\n"
 	 "--emergency accounts that can always use their password\n"
+	 "--device-login whether users can approve `packhouse login` in a browser\n"
 	 "--invitations whether an invitation can create an account\n" LIMIT_OPTIONS
 	 "$ sign-in set --passwords off --emergency admin"},
 	{"sign-in secret URL FILE",

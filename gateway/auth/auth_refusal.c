@@ -136,7 +136,11 @@ const char *auth_wrong_state(struct request *rq, enum caller_state state)
 				    "provider at %s/login and try again with the same token",
 				    request_base_url(rq));
 	default:
-		return "authentication required";
+		return arena_printf(
+			rq->arena,
+			"authentication required: log in with a valid token, not with a "
+			"password. Run `packhouse login %s`, or create a token at %s/settings/tokens",
+			request_base_url(rq), request_base_url(rq));
 	}
 }
 

@@ -265,6 +265,9 @@ ROUTE(GET,    "/v2/{name}/referrers/{digest}",      REFERRERS,       v2_referrer
 
 ROUTE(GET,    "/login/oidc/{id}",                   NOTHING,         login_oidc_begin)
 ROUTE(GET,    "/login/oidc/{id}/callback",          OIDC_CALLBACK,   login_oidc_callback)
+ROUTE(POST,   "/login/device/code",                 EXCHANGE,        login_device_code)
+ROUTE(POST,   "/login/oauth/access_token",          EXCHANGE,        login_device_token)
+ROUTE(POST,   "/login/oauth/revoke",                EXCHANGE,        login_device_revoke)
 ROUTE(GET,    "/orgs/{org}/sso",                    NOTHING,         login_org_sso)
 
 ROUTE(GET,    "/assets/avatars/{id}",               AVATAR,          avatar_get)
@@ -276,6 +279,7 @@ ROUTE(GET,    "/packages",                          PAGE,            web_package
 ROUTE(GET,    "/login",                             ADMIN_PAGE,      web_sign_in_get)
 ROUTE(GET,    "/setup",                             PAGE,            web_setup_get)
 ROUTE(GET,    "/join",                              PAGE,            web_join_get)
+ROUTE(GET,    "/login/device",                      PAGE,            web_device_get)
 ROUTE(GET,    "/login/link",                        PAGE,            web_identity_link_get)
 ROUTE(GET,    "/search",                            PAGE,            web_search_get)
 ROUTE(GET,    "/security",                          PAGE,            web_security_section_get)
@@ -553,6 +557,7 @@ ROUTE(POST,   "/api/v3/session",                    SIGN_IN,         api_session
 ROUTE(GET,    "/api/v3/session",                    SESSION,         api_session_get)
 ROUTE(DELETE, "/api/v3/session",                    CALLER,          api_session_delete)
 ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session_elevate)
+ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_login_review)
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
 ROUTE(POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm)
 ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get)

@@ -164,6 +164,11 @@ int web_admin_sign_in_get(struct request *rq)
 	return reply_page(rq, "admin_sign_in", "");
 }
 
+int web_device_get(struct request *rq)
+{
+	return reply_page(rq, "device", "");
+}
+
 int web_identity_link_get(struct request *rq)
 {
 	return reply_page(rq, "identity_link", "");

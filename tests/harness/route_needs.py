@@ -132,6 +132,10 @@ ROUTES = {
     "/setup": {"GET": ("page", 200)},
     "/join": {"GET": ("page", 200)},
     "/admin/sign-in": {"GET": ("page", 200)},
+    "/login/device": {"GET": ("page", 200)},
+    "/login/device/code": {"POST": ("oauth", 400)},  # done in test_device_login.py
+    "/login/oauth/access_token": {"POST": ("oauth", 400)},
+    "/login/oauth/revoke": {"POST": ("oauth", 400)},
     "/login/link": {"GET": ("page", 200)},
     "/help": {"GET": ("page", 200)},
     "/docs/": {"GET": ("page", 303)},
@@ -331,6 +335,7 @@ ROUTES = {
     "/api/v3/admin/sign-in-policy": {"GET": ("site", 200), "PATCH": ("site", 200)},
     "/api/v3/password": {"PUT": ("nothing", 422)},
     "/api/v3/password/check": {"POST": ("nothing", 422)},
+    "/api/v3/session/device-login": {"POST": ("account", 403)},
     "/api/v3/session/identity-request": {"GET": ("nothing", 404), "POST": ("account", 403)},
     "/api/v3/admin/users/{username}/sessions": {"DELETE": ("site", 204)},
     "/api/v3/user/sessions": {"GET": ("manager", 200), "DELETE": ("manager", 204)},

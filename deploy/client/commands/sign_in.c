@@ -29,6 +29,7 @@ static void show_policy(const json_t *policy)
 		    COLUMNS({"Passwords", "password_sign_in", as_state},
 			    COLUMN("Emergency accounts", "emergency_accounts"),
 			    {"Invitations", "owner_invitations", as_state},
+			    {"Device login", "device_login", as_state},
 			    {"Maximum sign-in age", "max_sign_in_age", as_limit},
 			    {"Maximum token lifetime", "max_token_lifetime", as_limit}));
 }
@@ -64,6 +65,7 @@ void sign_in_set(void)
 		{"--passwords", "password_sign_in", read_state},
 		{"--emergency", "emergency_accounts", read_accounts},
 		{"--invitations", "owner_invitations", read_state},
+		{"--device-login", "device_login", read_state},
 		{"--max-sign-in-age", "max_sign_in_age", read_limit},
 		{"--max-token-lifetime", "max_token_lifetime", read_limit},
 	};

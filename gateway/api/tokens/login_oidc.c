@@ -36,8 +36,9 @@
 #define DETAIL_MAX    400
 #define LINKED_READ_S 30 /* to read on the page which account was linked */
 
-/* The return path of a sign-in with account=new. The state carries it to the callback. */
-#define NEW_ACCOUNT_PAGE "/?account=new"
+/* The query in the return path of a sign-in with account=new. The state carries it to the
+ * callback. */
+#define NEW_ACCOUNT "?account=new"
 
 static int refuse_begun(struct request *rq, const char *why)
 {
@@ -126,10 +127,11 @@ static int read_return(struct request *rq, const char **out)
 	const char *account = parameter(rq, "account", &status);
 
 	*out = parameter(rq, "return_to", &status);
-	if (account != NULL && strcmp(account, "new") == 0)
-		*out = NEW_ACCOUNT_PAGE;
 	if (*out == NULL)
 		*out = "/";
+	if (account != NULL && strcmp(account, "new") == 0)
+		*out = arena_printf(rq->arena, "%.*s" NEW_ACCOUNT, (int)strcspn(*out, "?#"),
+				    *out);
 	if (status == 0 && !sign_in_return_allowed(*out))
 		return reply_error_by_kind(
 			rq, REQUEST_INVALID,
@@ -380,13 +382,19 @@ static const char *describe_conflict(struct arena *a, int result, const char *na
 }
 
 static int refuse_unknown(struct request *rq, const struct issuer *i,
-			  const struct identity_claims *c, const char *why, const char *offer)
+			  const struct identity_claims *c, const char *why, const char *offer,
+			  const char *return_to)
 {
+	const char *back = strcmp(return_to, "/") == 0
+				   ? ""
+				   : arena_printf(rq->arena, "&return_to=%s",
+						  uri_escape(rq->arena, return_to, "/"));
+
 	if (*offer != '\0')
 		why = arena_printf(rq->arena,
 				   "%s. If that account is not yours, open "
-				   "%s/login/oidc/%lld?account=new to create the account %s",
-				   why, request_base_url(rq), (long long)i->id, offer);
+				   "%s/login/oidc/%lld?account=new%s to create the account %s",
+				   why, request_base_url(rq), (long long)i->id, back, offer);
 	return reply_error_by_kind(rq, DENIED,
 				   "%s authenticated you, but %s. A site administrator can "
 				   "release the username of a former user, or link an account "
@@ -480,7 +488,7 @@ static int await_open(struct request *rq, const struct issuer *i,
 	case IDENTITY_UNKNOWN:
 		return *entered.linked != '\0'
 			       ? await_request_link(rq, i, c, c->address, return_to)
-			       : refuse_unknown(rq, i, c, why, "");
+			       : refuse_unknown(rq, i, c, why, "", return_to);
 	case IDENTITY_LOGIN_TAKEN:
 	case IDENTITY_SITE_ADMIN:
 	case IDENTITY_OTHER_SUBJECT:
@@ -488,7 +496,7 @@ static int await_open(struct request *rq, const struct issuer *i,
 		why = rc == IDENTITY_SUSPENDED && *entered.offer == '\0'
 			      ? "your account is suspended or blocked"
 			      : describe_conflict(rq->arena, rc, c->outside, entered.login);
-		return refuse_unknown(rq, i, c, why, entered.offer);
+		return refuse_unknown(rq, i, c, why, entered.offer, return_to);
 	default:
 		return reply_failure(rq, rc, "opening a session");
 	}
@@ -534,6 +542,6 @@ int login_oidc_callback(struct request *rq)
 		return refuse_issuer(rq, &i, rc);
 	status = read_claims(rq, &i, &s, &t, &claims, &why);
 	claims.renewal = renewal;
-	claims.new_account = strcmp(flow.return_to, NEW_ACCOUNT_PAGE) == 0;
+	claims.new_account = strcmp(strchrnul(flow.return_to, '?'), NEW_ACCOUNT) == 0;
 	return status != 0 ? status : await_open(rq, &i, &claims, why, flow.return_to);
 }

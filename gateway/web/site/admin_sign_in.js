@@ -14,10 +14,12 @@ function duration(seconds) {
 adminPage(async ({read_only}) => {
 	/** @type {Api.SignInPolicy} */
 	const policy = (await admin(PATH)).data;
-	const box = (/** @type {"password_sign_in" | "owner_invitations"} */ id) => el("input", {id, type: "checkbox", checked: policy[id]});
+	const box = (/** @type {"password_sign_in" | "owner_invitations" | "device_login"} */ id) =>
+		el("input", {id, type: "checkbox", checked: policy[id]});
 	const text = (/** @type {string} */ id, /** @type {string} */ value) => el("input", {id, value, autocapitalize: "none", spellcheck: "false"});
 	const passwords = box("password_sign_in"),
 		invitations = box("owner_invitations"),
+		devices = box("device_login"),
 		emergency = text("emergency_accounts", policy.emergency_accounts.join(", ")),
 		age = text("max_sign_in_age", duration(policy.max_sign_in_age)),
 		lifetime = text("max_token_lifetime", duration(policy.max_token_lifetime)),
@@ -26,6 +28,7 @@ adminPage(async ({read_only}) => {
 	const values = () => ({
 		password_sign_in: passwords.checked,
 		owner_invitations: invitations.checked,
+		device_login: devices.checked,
 		emergency_accounts: splitList(emergency.value),
 		max_sign_in_age: age.value.trim() || null,
 		max_token_lifetime: lifetime.value.trim() || null,
@@ -47,6 +50,7 @@ adminPage(async ({read_only}) => {
 		field(texts.emergency, emergency, texts.emergencyWhy),
 		field(texts.age, age, texts.ageWhy),
 		field(texts.lifetime, lifetime, texts.lifetimeWhy),
+		labeled(devices, texts.devices, texts.devicesWhy),
 		labeled(invitations, texts.invitations, texts.invitationsWhy),
 		wrong,
 		el("p", null, el("button", {type: "submit", class: "main", disabled: read_only !== null}, t.save)),

@@ -1,5 +1,6 @@
 // Token management, shared by users and robots: the token table, the creation form, and the one-time display of a new
 // token.
+import {clientChoice, clientSetup, loginCommand} from "./commands.js";
 import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, splitList, t, table, whileBusy} from "./core.js";
 
 /**
@@ -147,7 +148,7 @@ function revealToken(text, login, note) {
 			}),
 		),
 		el("p", {class: "quiet"}, t.thenLogIn),
-		command(`docker login ${location.host} -u ${login}`),
+		clientChoice(client => [clientSetup(client), command(loginCommand(client, login))]),
 	);
 }
 

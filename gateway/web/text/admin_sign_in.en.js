@@ -9,6 +9,8 @@ const texts = {
 	ageWhy: "A duration such as 30d. After this time, a user's tokens stop working until the user signs in again. Leave empty for no limit.",
 	lifetime: "Maximum lifetime of personal tokens",
 	lifetimeWhy: "A duration such as 90d. Leave empty for no limit.",
+	devices: "Allow device login",
+	devicesWhy: "Users approve packhouse login in the browser. If you turn this off, existing tokens keep working.",
 	invitations: "Allow organization owners to invite new people",
 	invitationsWhy: "An invited person can create an account, and can then read internal packages. Turning this off deletes all pending invitations.",
 };

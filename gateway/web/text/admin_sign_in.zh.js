@@ -9,6 +9,8 @@ const texts = {
 	ageWhy: "例如 30d。超过此时间后，用户的令牌将停止工作，直到该用户重新登录。留空表示不限制。",
 	lifetime: "个人令牌的最长有效期",
 	lifetimeWhy: "例如 90d。留空表示不限制。",
+	devices: "允许设备登录",
+	devicesWhy: "用户在浏览器中批准 packhouse login。关闭后，已有的令牌继续有效。",
 	invitations: "允许组织所有者邀请新用户",
 	invitationsWhy: "受邀者可以创建账户，并因此可以读取内部软件包。关闭后，所有待处理的邀请都将被删除。",
 };

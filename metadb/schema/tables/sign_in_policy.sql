@@ -9,7 +9,8 @@ CREATE TABLE sign_in_policy (
 	emergency_accounts bigint[] NOT NULL DEFAULT '{}',
 	owner_invitations boolean NOT NULL DEFAULT false,
 	-- set by the first account_block_add(); until then, authorization need not look for blocks
-	sign_ins_end boolean NOT NULL DEFAULT false
+	sign_ins_end boolean NOT NULL DEFAULT false,
+	device_login boolean NOT NULL DEFAULT true
 );
 
 -- Pending invitations to an organization. A row is deleted when it is accepted or revoked.

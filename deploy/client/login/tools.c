@@ -1,0 +1,144 @@
+/* Adds the credential helper to the configuration of docker, podman, helm and oras, and removes
+ * it. */
+#include <string.h>
+#include <unistd.h>
+
+#include "deploy/client/login/login.h"
+#include "deploy/client/output.h"
+
+static json_t *helper_for(const json_t *config, const char *host)
+{
+	return json_object_get(member(config, "credHelpers"), host);
+}
+
+static bool uses_helper(const json_t *config, const char *host)
+{
+	return equal(json_string_value(helper_for(config, host)), HELPER_NAME);
+}
+
+static bool may_have_credentials(const json_t *config, const char *host)
+{
+	json_t *auths = member(config, "auths"), *value;
+	const char *key;
+
+	json_object_foreach(auths, key, value)
+		if (equal(host_of(key), host))
+			return true;
+	return helper_for(config, host) != NULL || member(config, "credsStore") != NULL;
+}
+
+static json_t *files_to_edit(const char *host)
+{
+	const char *paths[] = {
+		or_else(path_below("DOCKER_CONFIG", "config.json"),
+			path_below("HOME", ".docker/config.json")),
+		environment("REGISTRY_AUTH_FILE"),
+		/* The tools continue with Docker's file if these have no credentials. */
+		or_else(path_below("XDG_RUNTIME_DIR", "containers/auth.json"),
+			format("/run/containers/%u/auth.json", (unsigned)getuid())),
+		config_path("containers/auth.json"),
+		environment("HELM_REGISTRY_CONFIG"),
+		path_below("HELM_CONFIG_HOME", "registry/config.json"),
+		config_path("helm/registry/config.json"),
+		path_below("HOME", "Library/Preferences/helm/registry/config.json"),
+	};
+	json_t *files = pack("[]");
+
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		const json_t *config = load_object(paths[i]);
+
+		if (paths[i] != NULL && !uses_helper(config, host) &&
+		    (i < 2 || may_have_credentials(config, host)))
+			json_array_append(files, pack("s", paths[i]));
+	}
+	return files;
+}
+
+static bool helper_is_installed(void)
+{
+	char *path = format("%s", or_else(environment("PATH"), ""));
+
+	for (char *dir = strtok(path, ":"); dir != NULL; dir = strtok(NULL, ":"))
+		if (*dir == '/' && access(format("%s/" HELPER_PROGRAM, dir), X_OK) == 0)
+			return true;
+	return false;
+}
+
+static bool user_agrees(const json_t *files)
+{
+	char answer[16];
+
+	if (option("--yes") != NULL)
+		return true;
+	fflush(stdout);
+	fprintf(stderr,
+		"Use this login for docker, podman, helm and oras? This edits %s. [Y/n] ",
+		escaped(as_enumeration(files)));
+	return fgets(answer, sizeof(answer), stdin) != NULL && strspn(answer, "yY\n") > 0;
+}
+
+/* Sets the host's helper in a file, or removes it (JSON's null). Returns the previous one in
+ * the same form. */
+static json_t *swap_helper(const char *path, const char *host, json_t *helper)
+{
+	const char *text = access(path, F_OK) == 0 ? read_input(path) : "";
+	json_t *config =
+		text[strspn(text, " \r\n")] != '\0' ? parse_json(text, path) : pack("{}");
+	json_t *previous = pack("s?", json_string_value(helper_for(config, host))),
+	       *helpers = pack("{}");
+
+	json_object_update(helpers, member(config, "credHelpers"));
+	if (json_object_set(config, "credHelpers", helpers) < 0)
+		fail("%s does not contain a JSON object", path);
+	if (json_is_string(helper))
+		json_object_set(helpers, host, helper);
+	else if (json_object_del(helpers, host) == 0 && json_object_size(helpers) == 0)
+		json_object_del(config, "credHelpers");
+	save_object(path, config);
+	return previous;
+}
+
+void tools_configure(const char *host, json_t *login)
+{
+	json_t *files = files_to_edit(host), *file;
+	size_t i;
+
+	if (json_array_size(files) == 0 || (!isatty(STDIN_FILENO) && option("--yes") == NULL))
+		return;
+	if (!helper_is_installed()) {
+		notice("To use the login with docker, put " HELPER_PROGRAM
+		       " in your PATH, and log in again.");
+		return;
+	}
+	if (!user_agrees(files))
+		return;
+	set_hint(format("You are logged in. Add \"credHelpers\": {\"%s\": \"" HELPER_NAME
+			"\"} to that file.",
+			host));
+	json_array_foreach(files, i, file) {
+		const char *path = json_string_value(file);
+		json_t *previous;
+
+		if (uses_helper(load_object(path), host)) /* two paths can name one file */
+			continue;
+		previous = swap_helper(path, host, pack("s", HELPER_NAME));
+		json_object_set(member(login, "configured"), real_path(path), previous);
+		login_replace(host, login);
+		notice("added the credential helper to %s", path);
+	}
+}
+
+void tools_restore(const char *host, const json_t *login)
+{
+	json_t *files = member(login, "configured"), *previous;
+	const char *path;
+
+	json_object_foreach(files, path, previous) {
+		if (!uses_helper(load_object(path), host))
+			continue;
+		swap_helper(path, host, previous);
+		notice("removed the credential helper from %s", path);
+		if (may_have_credentials(load_object(path), host))
+			notice("An earlier login of that tool may apply again.");
+	}
+}

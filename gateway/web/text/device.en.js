@@ -1,0 +1,30 @@
+// The English texts of site/device.js.
+const texts = {
+	title: "Device login",
+	code: "Code",
+	codeWhy: "Enter the code that packhouse login shows in your terminal.",
+	next: "Continue",
+	question: "Approve this device?",
+	address: "Requested from",
+	scopes: "Scopes",
+	/** @type {Record<string, string>} */
+	scope: {
+		"read:packages": "Pull packages",
+		"write:packages": "Pull, push and configure packages",
+		"delete:packages": "Delete packages",
+		"read:org": "View members and teams",
+		"admin:org": "Manage your organizations",
+		repo: "View and change repositories",
+		user: "Manage your tokens, sessions and profile",
+	},
+	authorized: "Authorized for single sign-on to",
+	needsSignOn: (/** @type {string} */ org) => `${org} requires single sign-on. To use its packages, sign in first.`,
+	signOn: (/** @type {string} */ org) => `Sign in to ${org}`,
+	warning: "The device will act as you. If someone else gave you this code, deny the login.",
+	approve: "Approve",
+	deny: "Deny",
+	approved: "Login approved",
+	approvedWhy: "Return to your terminal. You can revoke the device's token at any time.",
+	denied: "Login denied",
+	deniedWhy: "The device has received no access.",
+};

@@ -1,0 +1,30 @@
+// The Chinese texts of site/device.js.
+const texts = {
+	title: "设备登录",
+	code: "验证码",
+	codeWhy: "请输入 packhouse login 在终端中显示的验证码。",
+	next: "继续",
+	question: "批准此设备？",
+	address: "请求来源",
+	scopes: "权限范围",
+	/** @type {Record<string, string>} */
+	scope: {
+		"read:packages": "拉取软件包",
+		"write:packages": "拉取、推送和配置软件包",
+		"delete:packages": "删除软件包",
+		"read:org": "查看成员和团队",
+		"admin:org": "管理您的组织",
+		repo: "查看和修改代码仓库",
+		user: "管理您的令牌、会话和个人资料",
+	},
+	authorized: "已通过单点登录授权的组织",
+	needsSignOn: (/** @type {string} */ org) => `${org} 要求单点登录。如需使用其软件包，请先登录。`,
+	signOn: (/** @type {string} */ org) => `登录 ${org}`,
+	warning: "该设备将以您的身份操作。如果验证码是别人发给您的，请拒绝此次登录。",
+	approve: "批准",
+	deny: "拒绝",
+	approved: "已批准登录",
+	approvedWhy: "请返回终端。您可以随时撤销该设备的令牌。",
+	denied: "已拒绝登录",
+	deniedWhy: "该设备未获得任何访问权限。",
+};
