@@ -82,7 +82,9 @@ make_programs_layer() {
 	for path in "${program_paths[@]}"; do
 		strip_program "$build_dir/$path" "$1/usr/bin/${path##*/}"
 	done
-	[ ! -e "$1/usr/bin/packhouse-client" ] || ln -s packhouse-client "$1/usr/bin/packhouse"
+	for path in packhouse docker-credential-packhouse; do
+		[ ! -e "$1/usr/bin/packhouse-client" ] || ln -s packhouse-client "$1/usr/bin/$path"
+	done
 	# On Debian 12, the gateway contains llhttp.
 	[ ! -e "$build_dir/gateway/libllhttp.a" ] ||
 		install -D -m 0644 /usr/share/doc/node-llhttp/copyright "$1/usr/share/doc/packhouse/copyright.llhttp"

@@ -23,7 +23,8 @@ def test_login_verifies_and_protects_the_token(cluster, packhouse):
     user = cluster.new_user()
     assert "(401)" in packhouse.error("login", cluster.url(), stdin="wrong")
     assert not packhouse.login_file.exists()
-    status, screen = packhouse.on_terminal("login", f"{cluster.url()}/", prompt="Token: ", reply=user.token)
+    status, screen = packhouse.on_terminal("login", f"{cluster.url()}/", "--with-token", prompt="Token: ",
+                                           reply=user.token)
     assert status == 0 and f"as {user.login}" in screen and user.token not in screen
     assert packhouse.login_file.stat().st_mode & 0o777 == 0o600
     assert packhouse.json("whoami", PACKHOUSE_URL=cluster.url().upper())["login"] == user.login

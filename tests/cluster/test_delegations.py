@@ -40,6 +40,7 @@ NO_DELEGATION = {
         rf"{OWN}/(hooks.*|holds/\S+|rename|transfer|delegations/take-over)"
         r"|user(/(repos|password|memberships/.*|tokens.*))?|session.*|password(/check)?",
     "the site's policy, and the use of an invitation": r"admin/sign-in-policy|invitation/\S+",
+    "an ordinary personal token; see test_device_login.py": r"/login/(device|oauth)/\S+",
     "an issuer is its source; see test_workflow_tokens.py": r"oidc/token",
     "tested separately below": r".*/hooks/\{hook_id\}.*|.*/delegations/take-over",
     "places the same holds as the route of a package": r"holds/\{cluster\}",

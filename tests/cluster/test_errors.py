@@ -79,7 +79,7 @@ def test_anonymous_is_challenged_alike_for_private_and_missing(cluster, owner, m
 @pytest.mark.parametrize("path", ["/v2/", "/v2/a/b/tags/list", "/token"])
 def test_invalid_credential_is_401_everywhere(cluster, header, path):
     answer = cluster.anonymous().call("GET", path, headers={"Authorization": header})
-    assert error_of(answer, 401, "UNAUTHORIZED") == "authentication required"
+    assert error_of(answer, 401, "UNAUTHORIZED").startswith("authentication required: log in with a valid token")
     if path == "/token":
         assert answer.headers["WWW-Authenticate"] == 'Basic realm="packhouse"'
     else:

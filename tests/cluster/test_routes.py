@@ -517,8 +517,8 @@ def test_pages(world, name):
             need, done = ROUTES[pattern].get(method, ("nothing", 405))
             headers, body = request_of(world, world.callers[name], method, pattern)
             answer = wire.ask(method, fill(world, pattern, "private"), headers, body)
-            assert need in ("nothing", "page") and answer.status == done, answer.asked
-            kind = "text/html" if need == "page" else "text/plain"
+            assert answer.status == done, answer.asked
+            kind = {"page": "text/html", "oauth": "application/json", "nothing": "text/plain"}[need]
             assert answer.headers["Content-Type"].startswith(kind), answer.asked
 
 

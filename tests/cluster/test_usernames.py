@@ -80,6 +80,9 @@ def test_a_taken_name_offers_a_separate_account(cluster, issuer):
     told(attempt(cluster, provider, f"{name}@two.example"), 403, f"?account=new to create the account {name[:37]}-2")
     for number in (2, 3):
         assert sign_in(cluster, provider, name, "?account=new").login == f"{name[:37]}-{number}"
+    query = "?account=new&return_to=/login/device"
+    told(attempt(cluster, provider, name, "?return_to=/login/device"), 403, query)
+    assert "/login/device?" in attempt(cluster, provider, name, query).headers["Location"]
     told(attempt(cluster, issuer(None), name, "?account=new"), 403, "no account is linked")
 
 

@@ -140,6 +140,7 @@ const log = {
 		"org.invitation_create": "created an invitation to {owner} with the {role} role",
 		"org.invitation_revoke": "revoked an invitation to {owner}",
 		"org.invitation_accept": "accepted an invitation from {account} to {owner}",
+		"user.device_login": "decided on a device login",
 		"user.elevate": "confirmed access to site administration",
 		"user.sign_out_everywhere": "signed {owner} out everywhere",
 		"user.password": "set the password of {owner}",

@@ -143,6 +143,7 @@ const log = {
 		"org.invitation_create": "创建了以{role}身份加入 {owner} 的邀请",
 		"org.invitation_revoke": "撤销了加入 {owner} 的邀请",
 		"org.invitation_accept": "接受了 {account} 发出的加入 {owner} 的邀请",
+		"user.device_login": "审核了设备登录",
 		"user.elevate": "确认了站点管理权限",
 		"user.sign_out_everywhere": "退出了 {owner} 的所有会话",
 		"user.password": "设置了 {owner} 的密码",

@@ -1,5 +1,5 @@
 // Runs oidc-provider with rotating refresh tokens on a free loopback port, and prints its URL. The query parameter
-// `login_hint` says who signs in, and POST /disable/LOGIN disables that user.
+// or cookie `login_hint` says who signs in, and POST /disable/LOGIN disables that user.
 import {once} from "node:events";
 import {createServer} from "node:http";
 
@@ -22,9 +22,10 @@ const provider = new Provider(url, {
 			redirect_uris: [String(redirect).trim()],
 		},
 	],
+	claims: {openid: ["sub", "groups"]},
 	rotateRefreshToken: true,
 	features: {devInteractions: {enabled: false}},
-	findAccount: (_, id) => (disabled.has(id) ? undefined : {accountId: id, claims: () => ({sub: id})}),
+	findAccount: (_, id) => (disabled.has(id) ? undefined : {accountId: id, claims: () => ({sub: id, groups: ["staff"]})}),
 });
 
 server.on("request", async (request, response) => {
@@ -33,6 +34,7 @@ server.on("request", async (request, response) => {
 		response.end();
 	} else if (request.url.startsWith("/interaction/")) {
 		const {params} = await provider.interactionDetails(request, response);
+		params.login_hint ??= /login_hint=([^;]*)/.exec(request.headers.cookie)[1];
 		const grant = new provider.Grant({accountId: params.login_hint, clientId: params.client_id});
 		grant.addOIDCScope(params.scope);
 		await provider.interactionFinished(request, response, {
