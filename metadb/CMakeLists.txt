@@ -35,7 +35,7 @@ packhouse_library(packhouse_metadb
 	migrate/old_processes.c migrate/relay.c
 	packages/copies.c packages/downloads.c packages/explain.c packages/package_access.c packages/package_detail.c
 	packages/package_list.c packages/package_settings.c packages/tags.c packages/version_deletes.c
-	packages/package_roles.c packages/usage.c packages/versions.c
+	packages/package_roles.c packages/usage.c packages/version_sort.c packages/versions.c
 	problems/detail.c problems/list.c problems/operations.c problems/remedy.c problems/reporter.c problems/streak.c
 	remotes/cache_refs.c remotes/eviction.c remotes/fills.c remotes/gauges.c remotes/jobs.c remotes/manage.c
 	remotes/imports.c remotes/mirrors.c remotes/remotes.c remotes/rule_state.c
