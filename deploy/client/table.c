@@ -78,14 +78,15 @@ const struct command command_table[] = {
 	{"whoami", "shows which registry and which user the commands use", command_whoami,
 	 "$ whoami"},
 
-	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort FIGURE] [--deleted] "
+	{"package list [OWNER] [--search TEXT] [--visibility WORD] [--sort ORDER] [--deleted] "
 	 "[-L|--limit COUNT]",
 	 "lists the packages that you can see, or those of OWNER; --deleted lists those that "
 	 "can be restored",
 	 package_list,
 	 "--search words, a digest or an image reference\n"
 	 "--visibility only private, internal or public packages\n"
-	 "--sort by size, pulls, severity or updated; without --limit, only the top 100\n"
+	 "--sort by name, size, pulls, updated, severity or tag_severity; "
+	 "without --limit, only the top 100\n"
 	 "--deleted list the packages that can be restored\n"
 	 "$ package list acme --sort size\n"
 	 "$ package list --search web --jq '.[].name'"},
@@ -121,13 +122,16 @@ const struct command command_table[] = {
 	 "restores the most recently deleted package of that name", package_restore,
 	 "$ package restore acme/web"},
 
-	{"version list OWNER/NAME [--untagged] [--deleted] [-L|--limit COUNT]",
+	{"version list OWNER/NAME [--untagged] [--deleted] [--sort ORDER] [--reverse] "
+	 "[-L|--limit COUNT]",
 	 "lists the versions of a package, newest first; --deleted lists those that can be "
 	 "restored",
 	 version_list,
 	 "--untagged only versions without a tag\n"
 	 "--deleted list the versions that can be restored\n"
-	 "$ version list acme/web --limit 10"},
+	 "--sort by version, size, severity, downloads or last_downloaded\n"
+	 "--reverse list the oldest or lowest first\n"
+	 "$ version list acme/web --sort version --limit 10"},
 	{"version show OWNER/NAME[:VERSION]", "shows the details of a version", version_view,
 	 "$ version show acme/web:1.4\n"
 	 "$ version show acme/web --jq .name"},

@@ -85,8 +85,13 @@ static void warn_about_coverage(const json_t *scan)
 		       "vulnerabilities may be missing");
 }
 
-static const char *as_counts(const json_t *counts)
+/* Older registries count only findings. */
+static const char *as_counts(const json_t *report)
 {
+	const json_t *counts = member(report, "distinct_vulnerabilities");
+
+	if (counts == NULL)
+		counts = member(report, "vulnerabilities");
 	if (!json_is_object(counts))
 		return "unknown";
 	return format("%s critical, %s high, %s medium, %s low, %s unknown; %s fixable",
@@ -157,8 +162,7 @@ void image_report(void)
 	path = image_path("trust");
 	report = waits ? poll_report(path) : get(path);
 	show_fields(report,
-		    COLUMNS({"Scan", "scan", as_scan},
-			    {"Vulnerabilities", "vulnerabilities", as_counts},
+		    COLUMNS({"Scan", "scan", as_scan}, {"Vulnerabilities", "", as_counts},
 			    COLUMN("Distribution", "scan.distributions"),
 			    {"Not checked", "scan", as_unchecked},
 			    COLUMN("Database built", "scan.database_built_at"),
@@ -206,10 +210,13 @@ void image_vulnerabilities(void)
 
 void image_components(void)
 {
+	const char *version = image_path("");
+
 	label_field("q", "--search");
-	show_list(get_all(with_query(image_path("components"), "q", option("--search"))),
+	show_list(get_all(with_query(format("%scomponents", version), "q", option("--search"))),
 		  COLUMNS(COLUMN("NAME", "name"), COLUMN("VERSION", "version"),
 			  COLUMN("TYPE", "type"), COLUMN("PATH", "path")));
+	warn_about_coverage(member(get(format("%strust", version)), "scan"));
 }
 
 void image_sbom(void)

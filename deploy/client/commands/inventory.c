@@ -44,9 +44,34 @@ static const char *as_component(const json_t *component)
 	return format("%s %s", text_at(component, "name"), text_at(component, "version"));
 }
 
-static const char *as_components(const json_t *components)
+static const char *as_components(const json_t *match)
 {
-	return join(components, as_component);
+	const json_t *components = member(match, "components");
+	const char *text = join(components, as_component);
+	json_int_t more = json_integer_value(member(match, "component_count")) -
+			  (json_int_t)json_array_size(components);
+
+	return more > 0 ? format("%s; and %lld more", text, (long long)more) : text;
+}
+
+/* A partial or outdated scan gives a lower bound. */
+static const char *severity_count(const json_t *trust, const char *severity)
+{
+	const char *number = text_at(member(trust, "distinct_vulnerabilities"), severity);
+	bool more =
+		json_is_true(member(trust, "partial")) || json_is_true(member(trust, "stale"));
+
+	return *number == '\0' ? "?" : format("%s%s", number, more ? "+" : "");
+}
+
+const char *as_critical_count(const json_t *trust)
+{
+	return severity_count(trust, "critical");
+}
+
+const char *as_high_count(const json_t *trust)
+{
+	return severity_count(trust, "high");
 }
 
 /* Adds the violations under former names, with the former name as their package. */
@@ -154,7 +179,7 @@ void command_find(void)
 	}
 	show_list(member(result, "matches"),
 		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
-			  COLUMN("TAGS", "tags"), {"COMPONENTS", "components", as_components},
+			  COLUMN("TAGS", "tags"), {"COMPONENTS", "", as_components},
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
 	if (json_array_size(member(result, "matches")) > 0) {
@@ -217,6 +242,7 @@ void command_security(void)
 				    COLUMN("HIGH", "vulnerabilities.high"),
 				    COLUMN("IMAGES", "images"), COLUMN("IN-USE", "in_use"),
 				    COLUMN("REFUSED", "refused")));
+		notice("Each table has at most the 10 most urgent entries.");
 	}
 	if (json_is_false(member(summary, "scanner")))
 		notice("packhouse: warning: no scanner is registered, so new images are "
@@ -225,6 +251,9 @@ void command_security(void)
 		notice("There are too many findings to count, so the numbers for %s "
 		       "and lower severities are lower bounds.",
 		       text_at(summary, "truncated_at"));
+	if (json_is_true(member(summary, "images.truncated")))
+		notice("The numbers omit the oldest images of packages with more than 20,000 "
+		       "versions.");
 	if (json_is_true(member(summary, "pending")))
 		notice("The registry is still processing recent changes.");
 	warn_if_stale(summary);

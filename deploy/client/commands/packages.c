@@ -1,6 +1,7 @@
 /* `packhouse package`. */
 #include <string.h>
 
+#include "deploy/client/commands/trust.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -96,7 +97,19 @@ void package_list(void)
 		owner_path(owner); /* an unknown owner is an error, not an empty list */
 	found = text != NULL ? search_packages(owner, trimmed(text))
 			     : packages_matching(owner, NULL);
+	if (equal(option("--sort"), "tag_severity")) {
+		show_list(found,
+			  COLUMNS({"PACKAGE", "", package_name}, COLUMN("TAGS", "summary.tags"),
+				  {"CRITICAL", "summary.trust", as_critical_count},
+				  {"HIGH", "summary.trust", as_high_count},
+				  COLUMN("UPDATED", "updated_at")));
+		return;
+	}
 	if (option("--sort") != NULL) {
+		for (size_t i = 0; i < json_array_size(found); i++)
+			if (json_is_true(member(json_array_get(found, i), "summary.truncated")))
+				notice("%s has too many images to count all vulnerabilities.",
+				       package_name(json_array_get(found, i)));
 		show_list(found, COLUMNS({"PACKAGE", "", package_name},
 					 COLUMN("CRITICAL", "summary.vulnerabilities.critical"),
 					 COLUMN("HIGH", "summary.vulnerabilities.high"),

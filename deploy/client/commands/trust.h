@@ -7,3 +7,6 @@
 const char *with_flag(const char *path, const char *name, const char *option_name);
 /* The messages of a list of policy violations. */
 const char *as_violations(const json_t *violations);
+/* The distinct vulnerabilities in the `trust` member of a list; "?" if they are unknown. */
+const char *as_critical_count(const json_t *trust);
+const char *as_high_count(const json_t *trust);

@@ -1,6 +1,7 @@
 /* `packhouse version`. */
 #include <string.h>
 
+#include "deploy/client/commands/trust.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -74,7 +75,8 @@ static void add_platform_notes(const char *package, json_t *versions)
 
 static const char *as_deletion_time(const json_t *version)
 {
-	return json_is_true(member(version, "deferred")) ? "deferred" : text_at(version, "deleted_at");
+	return json_is_true(member(version, "deferred")) ? "deferred"
+							 : text_at(version, "deleted_at");
 }
 
 void version_list(void)
@@ -85,6 +87,18 @@ void version_list(void)
 
 	path = with_query(path, "state", deleted ? "deleted" : NULL);
 	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
+	path = with_query(path, "sort", option("--sort"));
+	path = with_query(path, "direction", option("--reverse") != NULL ? "asc" : NULL);
+	if (option("--sort") != NULL || option("--reverse") != NULL)
+		path = with_query(path, "after", "");
+	if (equal(option("--sort"), "severity")) {
+		show_list(get_all(with_query(path, "include", "trust")),
+			  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
+				  COLUMN("KIND", "kind"),
+				  {"CRITICAL", "trust", as_critical_count},
+				  {"HIGH", "trust", as_high_count}, COLUMN("TAGS", TAGS)));
+		return;
+	}
 	versions = get_all(path);
 	add_platform_notes(package, versions);
 	show_list(versions,
@@ -200,7 +214,7 @@ static void print_outcome(const json_t *outcome)
 	json_array_foreach(member(outcome, "deferred"), i, version)
 		add_row(rows, version,
 			json_is_true(member(version, "attached")) ? "delete with its image"
-						     : "delete with its index");
+								  : "delete with its index");
 	json_array_foreach(member(outcome, "refused"), i, version) {
 		char *reason = format("%s", text_at(version, "reason")),
 		     *gap = strchr(reason, '_');
