@@ -284,7 +284,8 @@ def test_narrow_credential_changes_nothing_outside_its_bounds(world, name):
         if method == "GET" or right in NO_AUTHORITY or pattern == sequence or (
                 name in PERMITTED and PERMITTED[name].match(f"{method} {pattern}")):
             continue
-        response = world.send(token, method, pattern)
+        body = {"package": f"{world.org}/copy"} if pattern.endswith("/copy") else None
+        response = world.send(token, method, pattern, body)
         if response.status not in (403, 404):
             accepted.append(response.asked)
         steps.append({"method": method, "path": pattern.format_map(world.values).removeprefix("/api/v3/"),

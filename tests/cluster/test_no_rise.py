@@ -329,6 +329,8 @@ def test_ids_of_another_organization(world):
             if path.endswith(("/comparison", "/file-changes")):
                 path += f"?base={foreign.version}"
             body = {"role": "read"} if method == "PUT" and "/access/" in path else None
+            if path.endswith("/copy"):
+                body = {"package": f"{world.org}/copy"}
             answer = world.ann.ask(method, path.removeprefix("/api/v3/"), body)
             assert answer.status_code == 404, f"{method} {path}: {answer.status_code} {answer.text[:300]}"
         tried |= kinds

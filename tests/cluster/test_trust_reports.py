@@ -314,6 +314,12 @@ def test_reports_need_read_access_and_clusters_need_a_role(cluster, org):
         assert (compared["verdict"] != "unknown", compared["components"] is not None) == (visible, visible)
         for path in lists:
             assert ('"signed_by"' in ok(ask(path), 200).text) == visible, path
+    base = version.rpartition("/")[2]
+    own = ok(stranger.ask("POST", f"{version}/copy", {"package": f"{stranger.login}/own"}), 201).json()["version_id"]
+    compared = stranger.get(f"user/packages/container/own/versions/{own}/comparison?base={base}"
+                            f"&base_package={org.login}/app")
+    assert compared["gaps"] == [{"side": "base", "code": "hidden", "platforms": []}]
+    stranger.do("DELETE", "user/packages/container/own")
     cluster.restart("gateway-1", flags=["--gateway.public_reports=on"])
 
 

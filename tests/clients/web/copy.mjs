@@ -1,0 +1,32 @@
+// A user copies a version to another package.
+import assert from "node:assert/strict";
+import {given, go, layoutFaults, open, settled, tests} from "./client.mjs";
+
+const {login, version} = given;
+
+function copy(locale, button, denial) {
+	const run = async page => {
+		const submit = async name => {
+			await page.fill("#copy-package", name);
+			await page.press("#copy-package", "Enter");
+		};
+		await go(page, `/users/${login}/packages/container/app/${version}`);
+		await page.click(`text=${button}`);
+		await submit("web:1");
+		await page.waitForSelector("#copy-package[aria-invalid]");
+		await submit("no-such-owner/web");
+		await page.waitForSelector(`dialog .wrong >> text=${denial}`);
+		await page.screenshot({path: `/tmp/copy-${locale}.png`});
+		assert.deepEqual(await layoutFaults(page), []);
+		await submit(`${login}/release/${locale}`);
+		await page.click(`dialog a >> text=${login}/release/${locale}:latest`);
+		await page.waitForURL(/release%2F\w+[/]\d+$/);
+		await settled(page);
+	};
+	return open(run, {login, locale, refused: response => response.url().endsWith("/copy")});
+}
+
+await tests({
+	"the dialog explains refusals and links to the copy": () => copy("en", "Copy to…", "no user or organization"),
+	"refusals are translated": () => copy("zh", "复制到…", "无权推送"),
+});
