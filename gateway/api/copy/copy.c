@@ -38,8 +38,12 @@ static struct api_slots copies = {
 	.what = "copies", .total = 8, .per_caller = 4, .wait_ms = 30000};
 
 static const struct route source_route = {
+	.methods = METHOD_GET,
+	.pattern = "/v2/{name}/manifests/{reference}",
 	.access = {.need = NEED_PACKAGE, .action = ACTION_PULL}};
 static const struct route target_route = {
+	.methods = METHOD_PUT,
+	.pattern = "/v2/{name}/manifests/{reference}",
 	.access = {.need = NEED_PACKAGE, .action = ACTION_PUSH, .creates = true}};
 
 static struct reference planned(const struct copy *c, const char *list, size_t i)

@@ -16,7 +16,6 @@ function copy(locale, button, denial) {
 		await page.waitForSelector("#copy-package[aria-invalid]");
 		await submit("no-such-owner/web");
 		await page.waitForSelector(`dialog .wrong >> text=${denial}`);
-		await page.screenshot({path: `/tmp/copy-${locale}.png`});
 		assert.deepEqual(await layoutFaults(page), []);
 		await submit(`${login}/release/${locale}`);
 		await page.click(`dialog a >> text=${login}/release/${locale}:latest`);
