@@ -131,7 +131,7 @@ def test_retention_errors_name_the_option_and_the_value(packhouse, owner):
     from_file = ("retention", *change, "--file", "-")
     assert "packhouse: protect: " in packhouse.error(*from_file, stdin='{"protect": ["a b"]}')
     for field in ("protected", "base", "at"):
-        assert f"unknown field {field}; valid fields: rules, protect, minimum_age, fixed_tags\n" in packhouse.error(
+        assert f"unknown field {field}; valid fields: rules, protect, minimum_age, fixed_tags," in packhouse.error(
             *from_file, stdin=json.dumps({field: []}))
 
 
