@@ -739,11 +739,12 @@ const struct command command_table[] = {
 	 org_remove, "$ org delete acme --dry-run"},
 
 	{"team list ORG", "lists the teams of an organization", team_list, "$ team list acme"},
-	{"team add ORG/TEAM [--secret]",
+	{"team add ORG/TEAM [--secret] [--slug SLUG]",
 	 "creates a team; a secret team is visible only to its members and the organization's "
 	 "owners",
 	 team_add,
 	 "--secret hide the team from other members of the organization\n"
+	 "--slug the team's identifier in commands and URLs; by default, it is generated\n"
 	 "$ team add acme/frontend"},
 	{"team show ORG/TEAM", "shows a team's name, visibility and size", team_show,
 	 "$ team show acme/frontend"},

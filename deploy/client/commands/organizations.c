@@ -192,9 +192,10 @@ void team_list(void)
 void team_add(void)
 {
 	struct full_name name = split_name(operand(0), TEAM_FORM);
-	const json_t *team = request("POST", format("%s/teams", org_path(name.owner)),
-				     pack("{ss ss}", "name", name.name, "privacy",
-					  option("--secret") != NULL ? "secret" : "closed"));
+	const json_t *team =
+		request("POST", format("%s/teams", org_path(name.owner)),
+			pack("{ss ss* ss}", "name", name.name, "slug", option("--slug"),
+			     "privacy", option("--secret") != NULL ? "secret" : "closed"));
 
 	show_result(team, "created the team %s/%s", name.owner, text_at(team, "slug"));
 }
