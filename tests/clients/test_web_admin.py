@@ -1,4 +1,4 @@
-"""Administration in a real browser, and the journey of a new user. The last test kills a storage daemon."""
+"""Administration in a real browser. The last test kills a storage daemon."""
 
 import urllib.parse
 
@@ -37,12 +37,6 @@ def new_person(cluster, site_admin=False):
     if site_admin:
         ok(cluster.admin("PUT", f"users/{person.login}/site_admin"), 204)
     return person
-
-
-def test_journey_from_setup_link_to_restored_package(web_program, cluster):
-    admin = cluster.new_user().login
-    ok(cluster.admin("PUT", f"users/{admin}/site_admin"), 204)
-    web_program("journey", None, admin=admin, setup=setup_token(cluster, admin))
 
 
 def test_operations_are_started_and_settings_are_listed(web_program, cluster):

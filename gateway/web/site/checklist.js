@@ -4,13 +4,16 @@ import {api, badge, card, el, settingRow} from "./core.js";
 /** Resolves to undefined on failure, so that the step counts as not done. @param {string} path */
 const read = async path => (await api(path).catch(() => null))?.data;
 
-/** The owner's newest package: the address of its settings, and whether others have access. @param {string} owner */
-async function newestPackage(owner) {
-	const [found] = (await read(`packages?owner=${owner}&per_page=1`)) ?? [];
+/**
+ * The newest package that the user has pushed: the address of its settings, and whether others have access.
+ * @param {string} owner @param {string} login
+ */
+async function newestPackage(owner, login) {
+	const [found] = (await read(`packages?owner=${owner}&creator=${login}&per_page=1`)) ?? [];
 	if (!found) return null;
 	const {access} = (await read(`${found.url.split("/api/v3/")[1]}?include=access`)) ?? {};
-	// The publisher has a role from the start.
-	const granted = access && (access.people_count > 1 || access.teams_count + access.roles_count > 0);
+	const isOther = (/** @type {Api.PackagePerson} */ one) => one.user.login !== login;
+	const granted = access && (access.people.some(isOther) || access.teams_count + access.roles_count > 0);
 	const page = new URL(found.html_url).pathname.replace(/\/package\/(?!package(%2F|$))([^/]+)$/, "/$2");
 	return {settings: `${page}/settings`, shared: granted || found.visibility !== "private"};
 }
@@ -23,7 +26,7 @@ export async function checklist({user, owned_organizations: [org]}) {
 	const [accounts, organizations, pushed, issuers] = await Promise.all([
 		read("users?per_page=30"),
 		org ? [org] : read("organizations?per_page=1"),
-		newestPackage(org ?? user.login),
+		newestPackage(org ?? user.login, user.login),
 		user.elevation?.expires_at && read("admin/issuers?per_page=1"),
 	]);
 	const colleague = accounts?.some((/** @type {Api.Account} */ one) => one.type === "User" && one.id !== user.id);

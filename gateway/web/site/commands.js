@@ -6,6 +6,7 @@ import {choice, command, copyButton, el, fill, t} from "./core.js";
 const PLAIN = location.protocol === "http:";
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname);
 const CHOSEN = "packhouse-client";
+const SETUP_OPEN = "packhouse-client-setup";
 
 /** The host in image names. Clients take a name without a dot or a port for a user of Docker Hub. */
 export const registry = /[.:]|^localhost$/.test(location.host) ? location.host : `${location.host}:${PLAIN ? 80 : 443}`;
@@ -43,8 +44,10 @@ export function codeBlock(text) {
  * @param {string} client
  */
 export function clientSetup(client) {
+	const open = PLAIN && localStorage.getItem(SETUP_OPEN) !== "false";
+	const toggle = (/** @type {any} */ {target}) => localStorage.setItem(SETUP_OPEN, target.open);
 	/** @param {string} title @param {Child[]} steps */
-	const details = (title, ...steps) => el("details", {class: "setup", open: PLAIN}, el("summary", null, title), steps);
+	const details = (title, ...steps) => el("details", {class: "setup", open, toggle}, el("summary", null, title), steps);
 	if (PLAIN && (client !== "docker" || LOOPBACK)) return null;
 	if (PLAIN) {
 		const setting = codeBlock(`{"insecure-registries": ["${registry}"]}`);
@@ -117,7 +120,7 @@ export function pushCommands(client, owner, name) {
  */
 export function clientChoice(draw, clients = ["docker", "podman", "skopeo", "helm"], labels = {}) {
 	const first = clients.find(client => client === localStorage.getItem(CHOSEN)) ?? clients[0];
-	const output = el("div", {class: "steps"}, draw(first));
+	const output = el("div", {class: "commands"}, draw(first));
 	const select = choice(t.client, clients.map(client => [client, labels[client] ?? client]), first, client => {
 		localStorage.setItem(CHOSEN, client);
 		fill(output, draw(client));

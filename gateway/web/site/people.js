@@ -2,7 +2,7 @@
 // and the invitations.
 import {stateBadge} from "./account_state.js";
 import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
-import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
+import {loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {keyof typeof texts.roles} Role */
@@ -104,13 +104,14 @@ function accessNotice() {
 
 /** Resolves to true if the site allows invitations. Otherwise it says so, and lets a site admin turn them on. */
 async function ensureInvitations() {
-	const {actions} = (await api(`orgs/${org}?include=viewer`).catch(() => null))?.data.viewer ?? {};
+	const {actions} = (await loadOrganization().catch(() => null))?.viewer ?? {};
 	// The form reports any other obstacle.
 	if (!actions?.manage.allowed || actions.invite?.allowed !== false) return true;
 	if (!(await session).user?.site_admin) return showInfo(texts.off, el("p", null, texts.askAdmin));
 	return showDialog(texts.off, el("p", null, texts.turnOnWhy), texts.turnOn, async () => {
 		const {admin} = await import("./admin.js");
 		await admin("admin/sign-in-policy", {method: "PATCH", body: {owner_invitations: true}});
+		actions.invite.allowed = true;
 		return true;
 	});
 }

@@ -42,7 +42,7 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME", 
 	/** @param {string} client @param {HTMLElement} [snippet] */
 	const steps = (client, snippet = command(pullCommand(client, image))) => [
 		clientSetup(client),
-		restricted && loginSteps(client, login, "read"),
+		restricted && [loginSteps(client, login, "read"), el("p", null, snippets.use)],
 		use(snippet),
 	];
 	/** @type {Record<string, () => any>} */

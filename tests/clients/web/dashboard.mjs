@@ -189,6 +189,19 @@ await tests({
 		});
 	},
 
+	async "the home page has no alarms for the packages of other organizations"() {
+		await open(
+			async page => {
+				await go(page, "/");
+				assert.match(await words(page, ".attention"), /critical vulnerabilities/);
+				await page.evaluate(login => fetch(`/api/v3/orgs/acme/members/${login}`, {method: "DELETE"}), member);
+				await go(page, "/");
+				assert.match(await words(page), /Nothing needs attention[^]*gateway/);
+			},
+			{login: member},
+		);
+	},
+
 	async "the screenshot for README.md is taken"() {
 		await open(
 			async page => {

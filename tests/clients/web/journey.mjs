@@ -1,9 +1,10 @@
-// A new user's way from a setup link to a restored package. It clicks from page to page, and uses no API except the push.
+// A new registry's first users. They click from page to page, and run the commands that the pages show.
 import assert from "node:assert/strict";
-import {createHash} from "node:crypto";
-import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {Terminal} from "./terminal.mjs";
 
-const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
+const {admin, language} = given;
+const loopback = `http://localhost:${new URL(given.url).port}`;
 
 /** Clicks something that loads another page, or this one again. */
 async function follow(page, selector) {
@@ -19,74 +20,122 @@ async function menu(page, name) {
 	await follow(page, `header .menu a:text-is('${name}')`);
 }
 
-async function setPassword(page, link) {
+/** Follows the checklist's first open step, after `done` completed ones. */
+async function nextStep(page, done) {
+	if (done > 0) await follow(page, ".brand");
+	assert.equal(await page.locator("#checklist .badge").count(), done);
+	await follow(page, "#checklist a >> nth=0");
+}
+
+/** Creates a token through the link beside the commands. */
+async function createToken(page) {
+	const [form] = await Promise.all([page.context().waitForEvent("page"), page.click(".commands a[href*=tokens]")]);
+	await form.fill("#note", "laptop");
+	await form.press("#note", "Enter");
+	const token = await form.inputValue(".secret");
+	await form.close();
+	return token;
+}
+
+/** Runs the page's commands for each client, without the configuration and the login of the previous one. */
+async function runCommands(page, token, ...clients) {
+	for (const client of clients) {
+		await page.selectOption("main select:has([value=skopeo])", client);
+		await new Terminal(token).follow(page);
+	}
+}
+
+async function canPullAnonymously() {
+	const {token} = await (await fetch(`${given.url}/token?scope=repository:acme/shop:pull`)).json();
+	return (await fetch(`${given.url}/v2/acme/shop/tags/list`, {headers: {Authorization: `Bearer ${token}`}})).ok;
+}
+
+const openPackage = (page, name) => follow(page, `tbody a.name[href$='/${name}']`);
+
+let token = "";
+
+async function joinAndPull(page, link, share) {
 	await go(page, link);
-	await page.fill("#new", PASSWORD);
-	await page.fill("#again", PASSWORD);
-	await follow(page, "form.card button");
+	await page.fill("#login", "ada");
 	await page.fill("#password", PASSWORD);
-	await follow(page, "form.card button");
+	await page.fill("#again", PASSWORD);
+	await follow(page, "main [type=submit]");
+	assert.match(await words(page, ".note"), {en: /private packages/, zh: /私有软件包/}[language]);
+	await runCommands(page, await createToken(page), "podman");
+	await share();
+	await follow(page, ".commands a[href='/acme']");
+	await openPackage(page, `hello-${admin}`);
+	await page.waitForSelector(".visibility.private");
+	const readToken = await createToken(page);
+	await new Terminal().run("docker image prune --all --force");
+	await runCommands(page, readToken, "skopeo", "podman", "docker");
+	assert.deepEqual(await layoutFaults(page), []);
 }
-
-/** Sends a request to the repository acme/shop as docker would, with a bearer token. */
-async function registry(credentials, method, path, body, type = "application/octet-stream") {
-	const headers = credentials ? {Authorization: `Basic ${Buffer.from(credentials).toString("base64")}`} : {},
-		{token} = await (await fetch(`${given.url}/token?scope=repository:acme/shop:pull,push`, {headers})).json();
-	return fetch(`${given.url}/v2/acme/shop/${path}`, {
-		method,
-		body,
-		headers: {Authorization: `Bearer ${token}`, "Content-Type": type, Accept: MANIFEST},
-	});
-}
-
-async function push(credentials, tag) {
-	const blob = async (body, mediaType) => {
-		const digest = `sha256:${createHash("sha256").update(body).digest("hex")}`;
-		assert.equal((await registry(credentials, "POST", `blobs/uploads/?digest=${digest}`, body)).status, 201);
-		return {mediaType, digest, size: body.length};
-	};
-	const manifest = {
-		schemaVersion: 2,
-		mediaType: MANIFEST,
-		config: await blob('{"architecture":"amd64","os":"linux"}', "application/vnd.oci.image.config.v1+json"),
-		layers: [await blob(`layer of ${tag}`, "application/vnd.oci.image.layer.v1.tar")],
-	};
-	assert.equal((await registry(credentials, "PUT", `manifests/${tag}`, JSON.stringify(manifest), MANIFEST)).status, 201);
-}
-
-const canPullAnonymously = async () => (await registry(null, "GET", "manifests/1.0")).ok;
-
-let adaLink = "";
 
 await tests({
-	async "the site admin sets a password, and creates a user and an organization"() {
-		await open(async page => {
-			await setPassword(page, `/setup#${given.setup}`);
-			await tab(page, "Administration");
-			await tab(page, "Users");
-			await page.click("text=New user");
-			await page.fill("#user-login", "ada");
-			await page.click(SUBMIT);
-			adaLink = await words(page, "dialog code");
-			await follow(page, "dialog button:text-is('Close')");
-			await tab(page, "Organizations");
-			await page.click("text=New organization");
-			await page.fill("#org-login", "acme");
-			await page.fill("#admin", "ada");
-			await follow(page, SUBMIT);
-			assert.match(await words(page), /acme[^]*ada/);
-		});
-	},
-
-	async "the user creates a team and a repository, pushes, shares, deletes and restores"() {
+	async "the checklist leads from the first link to a colleague's pull of a private image"() {
 		await open(
 			async page => {
-				await setPassword(page, adaLink);
+				await go(page, `/setup#${given.setup}`);
+				await page.fill("#new", PASSWORD);
+				await page.fill("#again", PASSWORD);
+				await follow(page, "form.card button");
 
+				await nextStep(page, 0);
+				await page.fill("#org-login", "acme");
+				await follow(page, SUBMIT);
+
+				await nextStep(page, 1);
+				token = await createToken(page);
+				await runCommands(page, token, "helm", "skopeo", "docker");
+
+				await nextStep(page, 2);
+				assert.match(await words(page, "dialog h2"), {en: /turned off/, zh: /已关闭/}[language]);
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog #email");
+				await page.click(SUBMIT);
+				const link = await words(page, "dialog code");
+				await page.click(SUBMIT);
+
+				const share = async () => {
+					await nextStep(page, 3);
+					await page.fill("#grantee", "ada");
+					await page.press("#grantee", "Enter");
+					await page.waitForSelector(".grants >> text=ada");
+				};
+				await open(colleague => joinAndPull(colleague, link, share), {locale: language});
+				await follow(page, ".brand");
+				assert.equal(await page.locator("#checklist .badge").count(), 4);
+				await openPackage(page, `hello-${admin}-chart`);
+				await new Terminal(token).follow(page, ".artifact");
+			},
+			{locale: language},
+		);
+	},
+});
+
+// These depend on English texts and on plain HTTP.
+if (language === "en") await tests({
+	async "the commands of the help page work on a loopback address"() {
+		await open(
+			async page => {
+				await go(page, "/help");
+				await runCommands(page, token, "helm", "skopeo", "podman", "docker");
+				assert.equal(await page.locator(".setup").count(), 0);
+			},
+			{login: admin, baseURL: loopback, others: [loopback]},
+		);
+	},
+
+	async "an owner creates a team and a repository, pushes, shares, deletes and restores"() {
+		await open(
+			async page => {
+				await go(page, "/");
 				await menu(page, "acme");
 				await tab(page, "Teams");
 				await page.click("text=New team");
-				await page.fill("#name", "Backend");
+				await page.fill("#name", "后端组");
+				await page.fill("#slug", "backend");
 				await follow(page, SUBMIT);
 
 				await tab(page, "Repositories");
@@ -97,15 +146,12 @@ await tests({
 				await page.fill("#grantee", "backend");
 				await page.selectOption("#role", "Write");
 				await page.click(SUBMIT);
-				assert.equal(await page.inputValue(".grants li:has-text('Backend') select"), "push");
+				assert.equal(await page.inputValue(".grants li:has-text('后端组') select"), "push");
 
-				await menu(page, "Tokens");
-				if (!(await page.isVisible("#note"))) await page.click("text=New token");
-				await page.fill("#note", "laptop");
-				await page.click("button:text-is('Create token')");
-				const credentials = `ada:${await page.inputValue(".secret")}`;
-				await page.click(".made .copy");
-				for (const tag of ["1.0", "pr-1", "pr-2"]) await push(credentials, tag);
+				const {host} = new URL(given.url);
+				await new Terminal(token).run(`docker login ${host} -u ${admin}
+					for tag in 1.0 pr-1 pr-2; do tar -c -T /dev/null | docker import - ${host}/acme/shop:$tag; done
+					docker push --all-tags ${host}/acme/shop`);
 
 				await menu(page, "acme");
 				await follow(page, "tbody a:has-text('shop')");
@@ -155,20 +201,20 @@ await tests({
 				await follow(page, "main a:text-is('Audit log')");
 				const log = await words(page, "tbody");
 				for (const sentence of [
-					`${given.admin} gave ada the owner role in acme`,
-					"ada gave the team backend the write role on the repository shop",
-					"ada pushed pr-2 to acme/shop",
-					"ada made acme/shop inherit access from acme/shop",
-					"ada gave the workflows of acme/shop the write role on acme/shop",
-					"ada changed the visibility of acme/shop to public",
-					"ada changed the retention settings of acme/shop",
-					"ada restored the package acme/shop",
+					`gave ${admin} the owner role in acme`,
+					"gave the team 后端组 the write role on the repository shop",
+					"pushed pr-2 to acme/shop",
+					"made acme/shop inherit access from acme/shop",
+					"gave the workflows of acme/shop the write role on acme/shop",
+					"changed the visibility of acme/shop to public",
+					"changed the retention settings of acme/shop",
+					"restored the package acme/shop",
 				])
-					assert.ok(log.includes(sentence), `${sentence}\n${log}`);
+					assert.ok(log.includes(`${admin} ${sentence}`), `${sentence}\n${log}`);
 				await page.click("summary:has-text('changed the visibility of acme/shop to public')");
 				assert.match(await words(page, "tbody details[open]"), /Visibility\s+private → public[^]*package\.visibility_set/);
 			},
-			{permissions: ["clipboard-write", "clipboard-read"]},
+			{login: admin},
 		);
 	},
 });

@@ -18,7 +18,7 @@ await tests({
 			assert.equal(await words(page, "#again ~ .wrong"), "The passwords do not match");
 			await page.fill("#again", PASSWORD);
 			await page.click("form.card button");
-			await page.waitForSelector(".steps");
+			await page.waitForSelector(".commands");
 			assert.match(await words(page), new RegExp(`docker login .* -u ${given.newcomer}`));
 		});
 	},

@@ -153,7 +153,7 @@ await tests({
 					await other.fill("#new", PASSWORD);
 					await other.fill("#again", PASSWORD);
 					await other.click("form.card button");
-					await other.waitForSelector(".steps");
+					await other.waitForSelector(".commands");
 				});
 				await Promise.all([page.waitForEvent("load"), page.click("dialog >> text=Close")]);
 				await go(page, `/admin/users?q=${name}`);
