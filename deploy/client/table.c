@@ -227,12 +227,14 @@ const struct command command_table[] = {
 	{"retention show TARGET",
 	 "shows the retention rules, protected tags and immutable tags", retention_show,
 	 "$ retention show acme"},
-	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--keep COUNT] "
+	{"retention add TARGET RULE [--tag PATTERN]… [--untagged] [--package PATTERN]… "
+	 "[--keep COUNT] "
 	 "[--pushed-within DURATION] [--pulled-within DURATION] [--dry-run]",
 	 "adds or replaces a rule that deletes matching images; the rule keeps the COUNT "
 	 "newest images and any that were pushed or pulled within DURATION",
 	 retention_add,
-	 "--tag match images whose tags all match these patterns\n"
+	 "--tag match images whose tags all match these patterns; !PATTERN excludes\n"
+	 "--package only in the owner's packages that match, such as 'ci/*'\n"
 	 "--untagged match images without a tag\n"
 	 "--keep keep the newest COUNT matching images\n"
 	 "--pushed-within keep images that were pushed within this period\n"
@@ -249,7 +251,7 @@ const struct command command_table[] = {
 	 "--file a document as `retention show --json` prints it\n"
 	 "--protect the tags that no rule deletes\n"
 	 "--no-protect protect no tags\n"
-	 "--immutable the tags that cannot be moved or deleted\n"
+	 "--immutable the tags that cannot be moved or deleted; !PATTERN excludes\n"
 	 "--no-immutable make no tags immutable\n"
 	 "--minimum-age rules never delete an image that is newer\n"
 	 "--protect-referrers on defers the deletion of tagged images' signatures; or off\n"

@@ -77,7 +77,8 @@ def test_lists_mark_signatures_and_sboms_in_each_format(package):
     package.artifact([cosign_tag(image["provenance"], "att")], DSSE, {"predicateType": SLSA})
     package.image([cosign_tag(image["impostor"], "sig")], [b"a runnable image"])
     revoked = digest_of(package.refer(image["revoked"], BUNDLE))
-    package.api("DELETE", f"versions/{package.api('GET', f'versions?digest={revoked}').json()[0]['id']}")
+    [version] = package.api("GET", f"versions?digest={revoked}").json()
+    package.api("DELETE", f"versions/{version['id']}?dependents=revoke")
     sbom = package.artifact([], IN_TOTO, {"in-toto.io/predicate-type": SPDX})
     package.index(["buildkit"], {"amd64": package.image([], [b"platform"]), "unknown": sbom})
 

@@ -309,7 +309,7 @@ def test_versions_are_deleted_by_conditions(house):
     told = many(house, "bulk", tags=["pr-?"], keep=1, dry_run=True)
     assert tags_of(told["deleted"]) == [["pr-2"], ["pr-1"], ["pr-0"]] and told["dry_run"] and told["cursor"] is None
     for kind, end in (("signature", "sig"), ("attestation", "sbom")):  # as lists have them
-        assert [one["name"] for one in many(house, "bulk", kinds=[kind], dry_run=True)["deleted"]] == [about[end]]
+        assert [one["name"] for one in many(house, "bulk", kinds=[kind], dry_run=True)["deferred"]] == [about[end]]
         assert [one["name"] for one in house.owner.get(f"{path}?kind={kind}")] == [about[end]]
     assert [one["name"] for one in many(house, "bulk", kinds=["child"], dry_run=True)["deferred"]] == [child]
     both = many(house, "bulk", kinds=["index", "child"], dry_run=True)

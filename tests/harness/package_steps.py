@@ -255,6 +255,8 @@ class Steps:
             page = {**body, "cursor": told["cursor"]}
         if body["dry_run"] and body.get("dependents") == "cascade" and "limit" in body:
             return  # deploy/docs/deleting.md lists this exception
+        if body["dry_run"] and deferred and any(map(self.package.is_protected, self.package.versions)):
+            return  # and this one
         gone = {*deleted, *(one["name"] for one in got["deleted"])}  # an earlier page may have deleted a refused part
         self.same("of a bulk deletion",
                   {**self.words({"deleted": deleted, "deferred": deferred}),
