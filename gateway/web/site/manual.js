@@ -1,5 +1,7 @@
 // /docs/PAGE.md: the manual, with navigation and search. gateway/manual/README.md describes the files that it loads.
-import {ApiError, copyButton, el, followHash, icon, manualLink, notice, sideMenu, staticPage, t} from "./core.js";
+import {
+	ApiError, copyButton, el, followHash, icon, manualLink, sideMenu, staticPage, t, withManualLinks,
+} from "./core.js";
 
 const MAX_RESULTS = 30;
 const name = location.pathname.slice("/docs/".length);
@@ -13,7 +15,7 @@ async function load(file) {
 
 /** @param {any} node a text, or [tag, attributes, ...children] @returns {any} */
 function build(node) {
-	if (typeof node === "string") return node;
+	if (typeof node === "string") return name === "problems.md" && node.includes(".md") ? withManualLinks(node) : node;
 	const [tag, attributes, ...children] = node;
 	const content = children.map(build);
 	if (tag === "pre") {
@@ -48,7 +50,7 @@ function navigation(contents) {
  */
 async function search(query) {
 	const phrase = query.toLowerCase();
-	const words = phrase.split(/\s+/);
+	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|s)$/, "$1")); // without endings
 	const pages = new Map();
 	const found = [];
 	for (const [href, title, ...parts] of await load("search")) {
@@ -88,7 +90,7 @@ async function article() {
 		title.after(el("nav", {"aria-label": manual.onThisPage}, links));
 	}
 	const foreign = body.lang !== document.documentElement.lang;
-	return [foreign && notice("", manual.otherLanguage, manualLink(manual.startPage, manual.start)), body];
+	return [foreign && el("p", null, manual.otherLanguage, manualLink(manual.startPage, manual.start)), body];
 }
 
 staticPage(t.manual, async () => {
@@ -98,4 +100,8 @@ staticPage(t.manual, async () => {
 	const input = el("input", {type: "search", name: "q", value: query, placeholder: manual.search, ...label});
 	const form = el("form", {role: "search", action: "/docs/README.md", ...label}, input);
 	return [navigation(build(contents)), el("div", {class: "prose manual"}, form, content)];
-}).then(() => followHash());
+}).then(() => {
+	const menu = document.querySelector(".side");
+	menu?.scrollBy(0, (menu.querySelector("[aria-current]")?.getBoundingClientRect().top ?? 0) - innerHeight / 2);
+	followHash();
+});
