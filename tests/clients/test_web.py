@@ -209,7 +209,7 @@ def browser(cluster, chromium):
 
 @pytest.mark.parametrize("program", [
     "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
-    "cross_origin", "chinese_errors", "components"])
+    "cross_origin", "chinese_errors", "components", "manual"])
 def test_browser_scenario(browser, program):
     browser(program)
 

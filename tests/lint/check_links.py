@@ -5,7 +5,7 @@ import re
 
 MANUAL = "deploy/docs/"
 LINK = re.compile(r"\]\(([^)\s]+)\)")
-MENTION = re.compile(r"(?<![\w%-])([a-z][a-z-]+\.md(?:#[\w-]+)?)\b")
+MENTION = re.compile(r"(?<![a-zA-Z\d_%-])((?:api/)?[a-z][a-z-]+\.md(?:#[\w-]+)?)(?![a-zA-Z\d_])")
 # Files of the OCI specifications, generated files, and the files of the tests' own repositories.
 OTHER_FILES = {"annotations.md", "config.md", "descriptor.md", "image-index.md", "layer.md", "manifest.md",
                "media-types.md", "readme.md", "schemas.md", "version-notes.md", "guide.md"}
