@@ -5,7 +5,7 @@ import re
 
 MANUAL = "deploy/docs/"
 LINK = re.compile(r"\]\(([^)\s]+)\)")
-MENTION = re.compile(r"(?<![a-zA-Z\d_%-])((?:api/)?[a-z][a-z-]+\.md(?:#[\w-]+)?)(?![a-zA-Z\d_])")
+MENTION = re.compile(r"(?<![a-zA-Z\d_%-])((?:api/)?[a-z][a-z-]+\.md(?:#[\w.-]*\w)?)(?![a-zA-Z\d_])")
 # Files of the OCI specifications, generated files, and the files of the tests' own repositories.
 OTHER_FILES = {"annotations.md", "config.md", "descriptor.md", "image-index.md", "layer.md", "manifest.md",
                "media-types.md", "readme.md", "schemas.md", "version-notes.md", "guide.md"}
@@ -26,10 +26,17 @@ def anchors_of(tree, path):
     return {re.sub(r"[^\w\- ]", "", title).replace(" ", "-") for title in titles}
 
 
+def rows_of(tree, path):
+    """The anchors that only the served manual has: the rows of generated tables."""
+    tables = re.findall(r"^<!-- table: .*\n((?:\|.*\n)+)", tree.text(path), flags=re.M)
+    return set(re.findall(r"^\| `([^`]+)`", "".join(tables), flags=re.M))
+
+
 def exists(tree, source, link):
     name, _, anchor = link.partition("#")
     target = os.path.normpath(os.path.join(os.path.dirname(source), name)) if name else source
-    return (tree.root / target).exists() and (not anchor or anchor in anchors_of(tree, target))
+    return (tree.root / target).exists() and (
+        not anchor or anchor in anchors_of(tree, target) or (source == MANUAL and anchor in rows_of(tree, target)))
 
 
 def check(tree):
