@@ -87,6 +87,7 @@ def test_requests_have_the_same_result_at_both_sizes(probes):
     small, large = probes
     assert [request for request, status in large.statuses.items() if status >= 500] == []
     # The API refuses to sort more than 100,000 versions.
+    assert 422 in [status for request, status in large.statuses.items() if re.search("/versions.*sort=size", request)]
     assert [request for request, status in large.statuses.items()
             if status != small.statuses[request] and not re.search(r"/versions.*(sort=|=asc)", request)] == []
 

@@ -66,9 +66,9 @@ function verdictNotice({verdict, gaps, policy, vulnerabilities}, names) {
 	const tone = /** @type {const} */ ({better: "good", same: "", mixed: "warning", worse: "danger", incomplete: "warning", unknown: ""})[verdict];
 	const reasons = gaps.map(({side, code, platforms}) => el("li", null, el("bdi", null, names[side]), texts.gaps[code], platforms.join(", ")));
 	const [fixed, introduced] = [vulnerabilities?.fixed, vulnerabilities?.introduced].map(one => /** @type {Record<string, number>} */ (one?.counts ?? {}));
-	// A mixed result takes its color from the highest severity that has changed.
+	// A mixed result is good if it introduces only minor vulnerabilities, and fixes a more severe one.
 	const worst = Object.keys(severityNames).find(severity => fixed[severity] + introduced[severity] > 0) ?? "";
-	const improves = verdict === "mixed" && gaps.length + introduced[worst] + introduced.unknown === 0;
+	const improves = verdict === "mixed" && gaps.length === 0 && [worst, "high", "unknown"].every(one => !introduced[one]);
 	const described = (/** @type {"fixed" | "introduced"} */ key) => texts.described(vulnerabilities?.[key].total ?? 0, severityText({fixed, introduced}[key]));
 	const made = notice(
 		policy === "refused" ? "danger" : improves ? "good" : tone,

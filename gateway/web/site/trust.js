@@ -20,7 +20,8 @@ const RELEASE = /^(v\d+|\d+\.\d+)(\.\d+)*/i;
  */
 async function allowedTagLink(here, version) {
 	const suffixOf = (/** @type {string} */ tag) => (RELEASE.test(tag) ? tag.replace(RELEASE, "").replace(/\d+/g, "") : null);
-	const suffixes = version.metadata.container.tags.map(suffixOf).filter(suffix => suffix !== null);
+	const suffixes = version.metadata.container.tags.map(suffixOf)
+		.flatMap(suffix => (suffix === null ? [] : [suffix, suffix.replace(/^[-.]?(alpha|beta|rc)\.?/, "")]));
 	const isRelease = suffixes.length > 0;
 	const filter = `kind=${version.kind === "artifact" ? "artifact" : "image,index"}&sort=${isRelease ? "version" : "created"}`;
 	/** @type {Required<Api.PackageVersion>[]} */
@@ -29,7 +30,7 @@ async function allowedTagLink(here, version) {
 		if (isRelease ? id === version.id : id <= version.id) break;
 		const tags = metadata.container.tags.filter(tag => !isRelease || suffixes.some(suffix => suffix === suffixOf(tag)));
 		const [tag] = tags.sort((a, b) => b.split(".").length - a.split(".").length);
-		if (tag && trust.policy === "passed") return el("p", null, el("a", {class: "button", href: here.below(id)}, texts.useAllowed(tag)));
+		if (tag && trust.policy === "passed") return el("a", {class: "button", href: here.below(id)}, texts.useAllowed(tag));
 	}
 	return null;
 }

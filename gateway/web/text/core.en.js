@@ -172,7 +172,6 @@ const t = {
 	findTag: "Search by tag or digest",
 	digest: "Digest",
 	order: "Sort by",
-	orders: words({created: "Recently pushed", downloads: "Most pulled", last_downloaded: "Recently pulled"}),
 	next: "Next page",
 	until: "Permanent deletion",
 	never: "Never",

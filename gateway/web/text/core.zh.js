@@ -155,7 +155,6 @@ const t = {
 	findTag: "标签的一部分，或摘要",
 	digest: "摘要",
 	order: "排序",
-	orders: words({created: "最新推送", downloads: "拉取最多", last_downloaded: "最近拉取"}),
 	next: "下一页",
 	until: "永久删除",
 	never: "从未",
