@@ -28,7 +28,8 @@ def issuer(production_site):
         settings = ok(cluster.admin("PUT", f"admin/issuers/{number}/sign-in", {
             "client_id": "packhouse", "client_secret": "a secret/+", "scopes": ["openid", "offline_access"],
             "renewal": True, "renewal_consent": True}), 200).json()
-        print(f"{cluster.url()}/login/oidc/{number}/callback", file=node.stdin, flush=True)
+        callback = f"/login/oidc/{number}/callback"
+        print(f"{cluster.url()}{callback} https://{production_site.registry}{callback}", file=node.stdin, flush=True)
         assert settings["renewal"] and "ready\n" in node.stdout
         yield url, number
         cluster.admin("PATCH", "admin/sign-in-policy", {"emergency_accounts": []})

@@ -10,7 +10,7 @@ await once(server, "listening");
 const url = `http://127.0.0.1:${server.address().port}`;
 console.log(`issuer ${url}`);
 
-// The redirect URI contains the issuer's ID in the registry, which the test sends once it is known.
+// The redirect URIs contain the issuer's ID in the registry, which the test sends once it is known.
 const [redirect] = await once(process.stdin, "data");
 const disabled = new Set();
 const provider = new Provider(url, {
@@ -19,7 +19,7 @@ const provider = new Provider(url, {
 			client_id: "packhouse",
 			client_secret: "a secret/+",
 			grant_types: ["authorization_code", "refresh_token"],
-			redirect_uris: [String(redirect).trim()],
+			redirect_uris: String(redirect).trim().split(" "),
 		},
 	],
 	claims: {openid: ["sub", "groups"]},
