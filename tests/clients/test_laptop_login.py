@@ -91,7 +91,7 @@ def test_new_employee_pushes_until_offboarded(production_site, issuer, org, lapt
         cluster.query("UPDATE package SET visibility = 2 FROM account a WHERE a.id = namespace_id AND login = %s",
                       other.login)
         laptop(*tool, "pull", own)
-        laptop(*tool, "rmi", own, image, "example/image:latest")
+        laptop(*tool, "rmi", own, image)
     laptop("packhouse", "logout")
 
 

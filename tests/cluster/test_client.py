@@ -454,7 +454,7 @@ def test_client_is_built_and_installed_without_the_server(tmp_path):
     assert not re.search("libzmq|libpq|libevent|PROTOC", (build / "CMakeCache.txt").read_text(encoding="utf-8"))
     run("cmake", "--build", build)
     run("cmake", "--install", build, "--prefix", prefix)
-    assert os.listdir(prefix / "bin") == ["packhouse"]
+    assert sorted(os.listdir(prefix / "bin")) == ["docker-credential-packhouse", "packhouse"]
     libraries = re.findall(r"NEEDED.*\[(\w+)", run("readelf", "-d", prefix / "bin/packhouse"))
     assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libjq", "libyaml"]
     page = (prefix / "share/man/man1/packhouse.1").read_text(encoding="utf-8")

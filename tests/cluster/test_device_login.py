@@ -11,12 +11,11 @@ import requests
 
 from harness.client import new_server, new_shell  # noqa: F401
 from harness.cluster import ROOT
-from harness.device import pending_login
+from harness.device import GRANT, pending_login
 from harness.provider import Browser
 from harness.registry import ok
 from test_admin_api import refused, rest
 
-GRANT = "urn:ietf:params:oauth:grant-type:device_code"
 NOT_FOUND = "credentials not found in native keychain\n"
 
 
@@ -204,6 +203,7 @@ def test_login_configures_tools_and_logout_undoes_it(cluster, browser, packhouse
         tokens.append(json.loads(helper("get", f"https://{host}/v2/\n"))["Secret"])
     assert [one.get("credHelpers") for one in configs()] == [{"a": "b", host: "packhouse"}, {host: "packhouse"}, None]
     assert [rest(cluster, "GET", "user", one).status_code for one in (browser.user.token, *tokens)] == [200, 401, 200]
+    assert "--scope" in packhouse.error("token", "list")
     packhouse("logout")
     ok(rest(cluster, "GET", "user", tokens[1]), 401)
     assert configs() == list(before.values()) and (home / "config.json").is_symlink()

@@ -15,6 +15,7 @@ from math import inf
 
 import pytest
 
+from harness.device import device_token
 from harness.offboarding_model import RACE, Account, Entry, Model
 from harness.offboarding_world import GROUPS, LOCKS, Clock, DirectorySource, OidcSource
 from harness.people import OWNER_SCOPES, Person
@@ -196,7 +197,10 @@ class Sequence:
         def create(path, **body):
             return ok(browser.call("POST", path, body), 201).json()
 
-        account.credentials["token"] = create("user/tokens", scopes=["read:packages"])["token"]
+        account.credentials["token"] = device_token(browser, "read:packages")
+        # The model has neither the limit on device logins nor the expiry of their tokens.
+        self.cluster.query("DELETE FROM sign_in_try; UPDATE token SET expires_at = NULL WHERE hash = sha256(%s)",
+                           account.credentials["token"].encode())
         if "workflow token" not in account.credentials and self.random.random() < 0.5:
             repository = create("user/repos", name=next(self.names))["full_name"]
             account.credentials["workflow token"] = create(f"repos/{repository}/workflow-tokens")["token"]

@@ -1,10 +1,23 @@
-"""Runs `packhouse login` through the device flow."""
+"""The device flow: its requests, and `packhouse login`."""
 
 import contextlib
 import re
 import subprocess
 
+from harness.registry import ok
+
+GRANT = "urn:ietf:params:oauth:grant-type:device_code"
 USER_CODE = re.compile(r"\b[A-Z]{4}-[A-Z]{4}\b")
+
+
+def device_token(browser, scope):
+    """Returns the token of a device login that this browser approves."""
+    def post(path, **form):
+        return ok(browser.session.post(f"{browser.base}/login/{path}", form, timeout=120), 200).json()
+
+    codes = post("device/code", client_id="test", scope=scope)
+    ok(browser.call("POST", "session/device-login", {"user_code": codes["user_code"], "decision": "approve"}), 200)
+    return post("oauth/access_token", device_code=codes["device_code"], grant_type=GRANT)["access_token"]
 
 
 @contextlib.contextmanager
