@@ -146,12 +146,16 @@ class Released(unittest.TestCase):
                     f" FROM ({TABLES}) t JOIN pg_attribute ON attrelid = relname::text::regclass"
                     " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped GROUP BY 1"))
                 columns.pop("rights_change", None)  # a migration invalidates the authorization cache
+                if "version_count_place" in columns:  # and restarts versions_reclassify()
+                    columns["version_count_place"] = "id"
+                [began] = sql("old", "SELECT now()")
                 before = rows("old", columns)
                 self.assertEqual([table for table, said in before.items() if said.startswith("0|")], [])
                 migrate("old")
                 if dump in RELEASED[:3]:  # the migration requests a recount and new verdicts
                     sql("old", "DELETE FROM quota_change WHERE bytes IS NULL")
                     sql("old", "DELETE FROM trust_due WHERE due_at >= (SELECT min(upgraded_at) FROM policy)")
+                sql("old", f"DELETE FROM trust_due WHERE due_at BETWEEN '{began}' AND now()")
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
 
