@@ -86,7 +86,7 @@ await tests({
 			async page => {
 				await page.route(STATUS, route => route.fulfill({json: {stale: true, problems}}));
 				await go(page, "/admin");
-				assert.equal(await words(page, "[data-code=keeper_down] p"), "kubectl logs k 会显示停止原因。");
+				assert.equal(await words(page, "[data-code=keeper_down] p"), "kubectl logs k 会显示停止原因。 手册");
 			},
 			{login: given.admin, locale: "zh-CN"},
 		);

@@ -29,16 +29,6 @@ async function invite(page) {
 }
 
 await tests({
-	async "an owner learns before the form that invitations are off"() {
-		await open(
-			async page => {
-				await go(page, `/orgs/${given.house}/people#invite`);
-				assert.match(await words(page, "dialog"), /turned off\s+Ask a site admin/);
-			},
-			{login: given.login},
-		);
-	},
-
 	async "people join with a password, and through a provider once passwords are off"() {
 		await open(
 			async page => {

@@ -40,7 +40,7 @@ await tests({
 				await go(page, PEOPLE);
 				await page.click("text=Add member");
 				await page.click("text=Invite a person without an account");
-				await page.click("dialog:has-text('Create link') >> text=Cancel");
+				await page.click("dialog:has-text('Ask a site admin to turn them on') >> text=Close");
 				await page.click("text=Add member");
 				await page.fill("#login", stranger.slice(0, -1));
 				await page.waitForSelector(`datalist option[value="${stranger}"]`, {state: "attached"});

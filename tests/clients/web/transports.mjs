@@ -11,7 +11,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, `/users/${login}/packages/container/package/team%2Fapp`);
-				await page.click("main >> text=Sign in");
+				await page.click("main a:text-is('Sign in')");
 				await page.fill("#login", login);
 				await page.fill("#password", PASSWORD);
 				await page.press("#password", "Enter");
