@@ -157,7 +157,7 @@ def test_client_asks_for_a_token_without_the_flow(cluster, browser, packhouse, s
     for url, reason in ((server.url, "does not offer it"), (cluster.url(), "turned device login off")):
         status, screen = packhouse.on_terminal("login", url, prompt="Token: ", reply=browser.user.token)
         assert status == 0 and reason in screen
-    (packhouse.home / "site.yaml").write_text("version: 1\nsign_in_policy: {device_login: true}\n")
+    (packhouse.home / "site.yaml").write_text("sign_in_policy: {device_login: true}\n")
     packhouse("apply", "site.yaml", "--yes", PACKHOUSE_TOKEN=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     assert poll(cluster, codes)["error"] == "expired_token"
 

@@ -198,9 +198,7 @@ class Sequence:
             return ok(browser.call("POST", path, body), 201).json()
 
         account.credentials["token"] = device_token(browser, "read:packages")
-        # The model has neither the limit on device logins nor the expiry of their tokens.
-        self.cluster.query("DELETE FROM sign_in_try; UPDATE token SET expires_at = NULL WHERE hash = sha256(%s)",
-                           account.credentials["token"].encode())
+        self.cluster.query("DELETE FROM sign_in_try")  # the limit on device logins from one address
         if "workflow token" not in account.credentials and self.random.random() < 0.5:
             repository = create("user/repos", name=next(self.names))["full_name"]
             account.credentials["workflow token"] = create(f"repos/{repository}/workflow-tokens")["token"]
