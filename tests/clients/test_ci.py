@@ -160,7 +160,7 @@ def test_gitlab_job_logs_in_with_busybox_and_no_curl(production_site, http_site,
 
 
 def test_login_falls_back_to_pulls_if_the_registry_is_read_only(start_cluster, tmp_path_factory):
-    cluster = start_cluster(storage=1, gateways=1, workers=1)
+    cluster = start_cluster(production=False, storage=1, gateways=1, workers=1)  # BusyBox needs plain HTTP
     with contextlib.closing(Jobs(cluster)) as jobs:
         project = Project(cluster, jobs)
         ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}))

@@ -299,3 +299,15 @@ def test_broken_cosign_is_failed_and_can_be_retried(owner, worker, script):
         worker.install(tool("cosign").resolve())
     ok(owner.ask("POST", f"{image.path}/scan"), 202)
     assert image.wait("verified")["signed_by"] == ["release"]
+
+
+@pytest.mark.parametrize("bundle", [True, False], ids=["bundle", "tag"])
+def test_copy_keeps_its_signature(owner, cosign, bundle):
+    enforce(owner, signers=["release"])
+    image, target = new_image(owner), f"{owner.login}/release"
+    ok(owner.ask("POST", f"{image.path}/copy", {"package": target, "tag": "1"}), 403)
+    cosign.sign(KEY, image.package, image.digest, bundle=bundle)
+    image.wait_for_pull(200)
+    ok(owner.ask("POST", f"{image.path}/copy", {"package": target, "tag": "1"}), 201)
+    Subject(owner, target, image.digest).wait_for_pull(200)
+    cosign.verify(KEY, target, image.digest)
