@@ -69,11 +69,12 @@ static void split_references(const struct command *c, const struct syntax *s)
 			split_package(other); /* rejects the host of another registry */
 			if (version == NULL ||
 			    strcasecmp(without_host(other), without_host(package)) != 0)
-				usage_error(
-					"%s: expected a version of %s%s", operand(i), package,
-					strncmp(c->synopsis, "tag set ", 8) == 0
-						? "; to copy from another package, run `packhouse copy`"
-						: "");
+				usage_error("%s: expected a version of %s%s", operand(i),
+					    package,
+					    strncmp(c->synopsis, "tag set ", 8) == 0
+						    ? "; to copy from another package, "
+						      "run `packhouse copy`"
+						    : "");
 		}
 		split[count++] = version;
 	}

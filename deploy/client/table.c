@@ -173,7 +173,7 @@ const struct command command_table[] = {
 	 tag_delete, "$ tag delete acme/web:pr-17 acme/web:pr-18"},
 	{"copy OWNER/NAME:VERSION OTHER",
 	 "copies a version with its platforms, signatures and SBOMs to another package of the "
-	 "registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag, if one is given",
+	 "registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag",
 	 copy_version, "$ copy acme/staging/web:1.2 acme/web:1.2"},
 
 	{"access list OWNER/NAME",

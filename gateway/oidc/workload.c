@@ -88,8 +88,8 @@ int await_workload_repository(struct request *rq, struct workload *w, struct rep
 		return ERR_DENIED;
 	}
 	if (rc < 0) {
-		w->why =
-			"the matching rule does not produce a valid repository name (OWNER/NAME)";
+		w->why = "the matching rule does not produce a valid repository name "
+			 "(OWNER/NAME)";
 		return ERR_NOT_FOUND;
 	}
 	*write = grant.write;

@@ -175,7 +175,7 @@ def test_copying_job_is_not_the_builder(cluster, project):
         ok(copy_tag(project.job, project.path, tag, target), 201)
         denied(project.reader.manifest(target, tag), "workflows")
     [(newest,)] = cluster.query("SELECT max(id) FROM audit")
-    wait_for("the keeper has not read the events", lambda: cluster.query("SELECT done FROM trust_place")[0][0] >= newest)
+    wait_for("the keeper has not read the log", lambda: cluster.query("SELECT done FROM trust_place")[0][0] >= newest)
     for tag in "manual", "built", "index":
         denied(project.reader.manifest(target, tag), "workflows")
     ok(project.reader.manifest(target, "own"), 200)
@@ -190,9 +190,9 @@ def test_label_links_only_what_the_copier_can_write(cluster, project):
         registry, name = person.registry(), f"{person.login}/app"
         registry.push_blob(name, config)
         ok(registry.put_manifest(name, "v1", manifest_of(config, [])), 201)
-        result = ok(copy_tag(registry, "user/packages/container/app", "v1", f"{project.org}/{person.login}"), 201).json()
+        result = ok(copy_tag(registry, "user/packages/container/app", "v1", f"{project.org}/{person.login}"), 201)
         project.owner.get(f"{project.package_path(person.login)}/repository", linked)
-        assert name not in str(events(cluster, result["version_id"]))
+        assert name not in str(events(cluster, result.json()["version_id"]))
 
 
 def test_cache_is_a_source_once_it_has_everything_and_never_a_target(cluster, upstream):

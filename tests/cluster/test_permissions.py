@@ -7,6 +7,7 @@ No case changes anything: what is allowed asks for something that then is refuse
 import concurrent.futures
 import dataclasses
 import json
+from unittest import mock
 from urllib.parse import quote
 
 import pytest
@@ -132,7 +133,11 @@ class Asker:
         headers = {"Authorization": credential.header} if credential.header else {}
         if media:
             headers["Content-Type"] = media
-        self.connection.request(method, path, body, headers)
+        # nginx drops a connection whose response precedes the request's body, so head and body go in one write.
+        parts = []
+        with mock.patch.object(self.connection, "send", parts.append):
+            self.connection.request(method, path, body, headers)
+        self.connection.send(b"".join(parts))
         answer = self.connection.getresponse()
         data = answer.read()
         openapi.check(method, path, answer.status, answer.headers, data)
@@ -157,8 +162,9 @@ def wanted(action, refusal):
 def run(cluster, cases):
     """cases: (what it is, action, credential, owner, name, organization?, refusal). All that differ, at once."""
     wrong = []
-    [source] = cluster.query("SELECT a.login, m.id FROM account a JOIN package p ON p.namespace_id = a.id JOIN manifest m "
-                             "ON m.package_id = p.id WHERE a.kind = 1 AND p.name = 'public-unlinked' LIMIT 1")
+    [source] = cluster.query("SELECT a.login, m.id FROM account a JOIN package p ON p.namespace_id = a.id "
+                             "JOIN manifest m ON m.package_id = p.id "
+                             "WHERE a.kind = 1 AND p.name = 'public-unlinked' LIMIT 1")
 
     def some(part):
         asker = Asker(cluster.url(1 + part % 2), source)

@@ -60,10 +60,10 @@ static struct reference planned(const struct copy *c, const char *list, size_t i
 static int reply_step_failure(struct request *sub, int rc)
 {
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT || rc == ERR_PRECONDITION)
-		return reply_api_error(
-			sub, 409,
-			"[copy_interrupted] a package changed during the copy, or a layer of the "
-			"source is lost; try again");
+		return reply_api_error(sub, 409,
+				       "[copy_interrupted] "
+				       "a package changed during the copy, or a layer of the "
+				       "source is lost; try again");
 	return rc < 0 ? reply_failure(sub, rc, "copying a version") : rc;
 }
 
@@ -88,11 +88,12 @@ static int await_plan(struct copy *c, struct request *sub)
 			"too deeply; use a client such as `oras cp -r`",
 			COPY_MANIFESTS_MAX, COPY_MANIFEST_MIB_MAX, COPY_BLOBS_MAX);
 	if (*row_text(c->plan, "missing") != '\0')
-		return reply_api_error(
-			sub, 409,
-			"[copy_incomplete digest] the source has not stored %s, which is part of the "
-			"version; %s all platforms and attachments first",
-			row_text(c->plan, "missing"), c->rq->remote_id != 0 ? "pull" : "push");
+		return reply_api_error(sub, 409,
+				       "[copy_incomplete digest] "
+				       "the source has not stored %s, which is part of the "
+				       "version; %s all platforms and attachments first",
+				       row_text(c->plan, "missing"),
+				       c->rq->remote_id != 0 ? "pull" : "push");
 	c->count = json_array_size(json_object_get(c->plan, "manifests"));
 	version = planned(c, "manifests", c->count - 1);
 	/* The last step decides. This check only avoids storing what cannot be tagged. */

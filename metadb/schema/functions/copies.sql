@@ -11,7 +11,8 @@ $$;
 
 -- A version and, recursively, its children and attachments. Children precede their indexes. The version is the last
 -- element, and also occurs earlier if one of its attachments lists it. NULL if the graph is too large.
-CREATE OR REPLACE FUNCTION copy_versions(p_version bigint, p_most integer) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION copy_versions(p_version bigint, p_most integer)
+RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	most_entries CONSTANT integer := 20000;	-- as in index_check_limits()
 	ids bigint[] := '{}';
@@ -40,7 +41,8 @@ BEGIN
 		level := ARRAY(SELECT DISTINCT index_entries(level, most_entries) ORDER BY 1);
 		ids := level || ids;
 	END LOOP;
-	RETURN ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n)) || p_version;
+	RETURN ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n))
+		|| p_version;
 END $$;
 
 -- What a copy stores in the package p_target (0: a new one), as metadb/packages/copies.h describes it.
@@ -51,7 +53,8 @@ LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	ids bigint[];
 BEGIN
-	IF (SELECT m.package_id = p_source AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_version) IS NOT TRUE THEN
+	IF (SELECT m.package_id = p_source AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_version)
+	   IS NOT TRUE THEN
 		RETURN;
 	END IF;
 	ids := copy_versions(p_version, p_most_manifests);
@@ -69,7 +72,8 @@ BEGIN
 	too_large := jsonb_array_length(blobs) > p_most_blobs;
 	missing := (SELECT digest_text(a.algorithm, a.digest) FROM unnest(ids) AS q(id) CROSS JOIN LATERAL (
 		SELECT l.algorithm, l.digest FROM manifest_absent l WHERE l.manifest_id = q.id UNION ALL
-		SELECT l.algorithm, l.digest FROM manifest_missing_blob l WHERE l.manifest_id = q.id LIMIT 1) a LIMIT 1);
+		SELECT l.algorithm, l.digest FROM manifest_missing_blob l WHERE l.manifest_id = q.id LIMIT 1) a
+		LIMIT 1);
 	-- cosign keeps all signatures of a digest in one manifest. Moving its tag must not drop any from the target.
 	SELECT jsonb_agg(to_jsonb(t) ORDER BY t.name) FILTER (WHERE t.moves),
 		coalesce(jsonb_agg(t.name ORDER BY t.name) FILTER (WHERE NOT t.moves), '[]')

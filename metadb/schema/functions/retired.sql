@@ -141,4 +141,6 @@ $$;
 -- Called by gateways of release 0.4.0.
 CREATE OR REPLACE FUNCTION version_comparison(p_package_id bigint, p_base_id bigint, p_head_id bigint,
 	p_visible boolean, p_stale interval)
-RETURNS jsonb LANGUAGE sql STABLE AS $$ SELECT versions_compare($1, $2, $1, $3, CASE WHEN NOT $4 THEN 'head' END, $5) $$;
+RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT versions_compare($1, $2, $1, $3, CASE WHEN NOT $4 THEN 'head' END, $5)
+$$;
