@@ -50,6 +50,7 @@ def test_release_keeps_all_signature_formats_until_it_is_deleted(package, newest
         assert response.headers["X-Packhouse-Deletion"] == "deferred"
     assert deferred(package) == set(parts) and served(package, *references) == references
     assert package.owner.get(path_of(package, index))["signed"]
+    assert references - set(parts) < {tag["name"] for tag in package.owner.get(f"{package.path}/tags")}
 
     number = package.delete(index)
     assert not deferred(package) and not served(package, *references)

@@ -421,6 +421,8 @@ def test_retraction_counts_in_all_packages_until_an_admin_deletes_it(cluster, sc
     assert not app.served(copy)
     scratch.delete(app.attest("affected", "2026-01-02", scratch))
     assert not app.served(copy)
+    ok(app.owner.ask("DELETE", retraction), 204)  # deferred
+    assert not app.served(copy)
     ok(app.owner.ask("DELETE", f"{retraction}?dependents=revoke"), 204)
     assert app.served(copy)
     ok(app.owner.ask("POST", f"{retraction}/restore"), 204)

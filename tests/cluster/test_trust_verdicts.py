@@ -357,6 +357,9 @@ def test_either_signature_suffices_and_deleting_the_last_refuses(cluster, projec
     ok(project.pull(project.built), 200)
     ok(project.registry.call("DELETE", f"/v2/{project.name}/manifests/{tag}"), 202)
     wait_until_idle(cluster)
+    ok(project.pull(project.built), 200)  # the bundle's deletion is deferred
+    ok(project.owner.ask("DELETE", f"{version}?dependents=revoke"), 204)
+    wait_until_idle(cluster)
     for digest in (index, project.built):
         denied(project.pull(digest), "signers")
     ok(project.owner.ask("POST", f"{version}/restore"), 204)

@@ -299,7 +299,7 @@ class Subject:
         return attach(self.registry, self.package, self.digest, layers, suffix)["digest"]
 
     def delete(self, digest):
-        ok(self.person.ask("DELETE", self.version_path(digest)), 204)
+        ok(self.person.ask("DELETE", f"{self.version_path(digest)}?dependents=revoke"), 204)
 
     def trust(self):
         return self.person.get(f"{self.path}/trust")

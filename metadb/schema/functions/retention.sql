@@ -118,11 +118,10 @@ BEGIN
 	RETURN EXISTS (SELECT FROM versions_immutable_tags(in_package, ids, 1));
 END $$;
 
--- The effective protect_referrers of an account. It is off in a cache, whose referrers follow the upstream registry.
+-- The effective protect_referrers of an account.
 CREATE OR REPLACE FUNCTION referrers_protected(p_account_id bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT a.cache_id IS NULL FROM account a WHERE a.id = p_account_id) AND coalesce(
-		(SELECT r.more ->> 'protect_referrers' FROM account_retention r
+	RETURN coalesce((SELECT r.more ->> 'protect_referrers' FROM account_retention r
 			WHERE r.account_id = p_account_id)::boolean,
 		(SELECT d.protect_referrers FROM retention_default d), true);
 END $$;
@@ -134,7 +133,7 @@ BEGIN
 		a.login COLLATE "default")
 	FROM (SELECT DISTINCT l.account_id FROM signer l) s
 	CROSS JOIN LATERAL (SELECT * FROM account l WHERE l.id = s.account_id LIMIT 1) a
-	WHERE NOT (SELECT d.protect_referrers FROM retention_default d) AND a.deleted_at IS NULL AND a.cache_id IS NULL
+	WHERE NOT (SELECT d.protect_referrers FROM retention_default d) AND a.deleted_at IS NULL
 	AND NOT EXISTS (SELECT FROM account_retention r WHERE r.account_id = a.id AND r.more ? 'protect_referrers');
 END $$;
 

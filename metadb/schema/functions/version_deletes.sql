@@ -170,15 +170,21 @@ DECLARE
 	all_gone bigint[] := gone || without;
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = gone[1]);
 BEGIN
+	-- Most packages have no deferred version, and an image can have thousands of attachments.
 	PERFORM FROM manifest m WHERE m.package_id BETWEEN in_package AND in_package AND m.deferred_at IS NOT NULL
 	ORDER BY m.package_id, m.id LIMIT 1;
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
-	RETURN QUERY SELECT d.id FROM (SELECT k.id
-	FROM (SELECT index_entries(gone, NULL) UNION SELECT versions_about(in_package, gone)) AS q(id)
-	-- Filtered outside the probe, or it might scan the index of all deferred versions.
-	CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l WHERE l.id = q.id LIMIT 1) k
+	RETURN QUERY SELECT d.id FROM (SELECT DISTINCT k.id FROM (SELECT m.* FROM unnest(gone) AS q(id)
+		CROSS JOIN LATERAL (SELECT * FROM manifest_child l WHERE l.manifest_id = q.id OFFSET 0) c
+		CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l
+			WHERE l.package_id = c.package_id AND l.algorithm = c.algorithm AND l.digest = c.digest
+			LIMIT 1) m
+		UNION ALL SELECT m.* FROM versions_about(in_package, gone) AS q(id)
+		CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l
+			WHERE l.id = q.id LIMIT 1) m) k
+	-- Filtered outside the probes, or they might scan the index of all deferred versions.
 	WHERE k.deleted_at IS NULL AND k.deferred_at IS NOT NULL AND k.id NOT IN (SELECT unnest(all_gone)) OFFSET 0) d
 	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL;
 END $$;
