@@ -598,11 +598,10 @@ static void error_bodies(void **state)
 		   "registry\",\"detail\":1},{\"code\":\"BLOB_UNKNOWN\"");
 	assert_got("\"detail\":{\"b\":2}}]}");
 	client_asks("GET", "/api/v3/error");
-	assert_got(
-		"{\"message\":\"not \\\"so\\\" 5% 7.\",\"errors\":[{\"code\":\"x\"," NOT_SO
-		"}],"
-		"\"documentation_url\":\"http://h:1/help#status-422\",\"status\":\"422\"," NOT_SO
-		"}");
+	assert_got("{\"message\":\"not \\\"so\\\" 5% 7.\",\"errors\":[{\"code\":\"x\"," NOT_SO
+		   "}],"
+		   "\"documentation_url\":\"http://h:1/help#status-422\","
+		   "\"status\":\"422\"," NOT_SO "}");
 	client_asks("GET", "/v2/wrong");
 	assert_got(" 500 Internal Server Error");
 }

@@ -51,7 +51,7 @@ await tests({
 			async page => {
 				await go(page, "/admin");
 				assert.match(await words(page, "[data-code=disks_shared] li"), /^所有副本都在同一块磁盘上/);
-				assert.equal(await page.locator("a[href='/docs/problems.md#disks_shared']").count(), 1);
+				assert.match(await page.getAttribute("[data-code=disks_shared] a", "href"), /problems\.md#disks_shared$/);
 				const rows = await page.$$eval(".bars tbody tr", all =>
 					all.map(row => [/\((.*)%\)/.exec(row.textContent)?.[1], row.querySelector("progress")?.position]));
 				for (const [percent, bar] of rows.filter(([share]) => share))
