@@ -241,7 +241,8 @@ static int64_t await_expect(const char *code, const char *detail)
 		if (strstr(text_at(first, "remedy"), *p) != NULL &&
 		    strstr(text_at(first, "remedy"), "`packhouse") != NULL)
 			fail_msg("a name is missing from %s", json_dumps(first, 0));
-	if (code != NULL && strcmp(code, "from_a_newer_release") != 0 &&
+	/* The tests make up the details of these two codes. */
+	if (code != NULL && strstr("from_a_newer_release disk_full", code) == NULL &&
 	    json_object_size(json_array_get(json_object_get(first, "detail_codes"), 0)) == 0)
 		fail_msg("detail_table.h has no template for %s: %s", code, text);
 	assert_in_range(json_array_size(json_object_get(first, "details")), 0, 10);
