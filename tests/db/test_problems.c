@@ -466,7 +466,8 @@ H_TEST(many_occurrences_are_counted_but_not_all_listed)
 {
 	await_h_sql(
 		"INSERT INTO remote (account_id, mode, creator_id, url, state, reported_at) "
-		"SELECT id, 2, id, 'https://r', 1, now() FROM account, generate_series(1, 50)");
+		"SELECT id, 2, id, 'https://r', 1, now() FROM account, generate_series(1, 50) "
+		"WHERE login = 'ada'");
 	assert_int_equal(await_expect("remote_failing", "unreachable"), 50);
 }
 
