@@ -93,6 +93,7 @@ page(help.title, async ({user}) => {
 	const {data} = await api("meta");
 	const login = user?.login ?? "USERNAME";
 	const reference = referenceSections(data.limits);
+	const all = [...clientSections("docker", login), ...reference];
 	const [select, steps] = clientChoice(client => clientSections(client, login).map(drawSection));
 	return [
 		el("div", {class: "title"}, el("h1", null, help.title)),
@@ -103,7 +104,7 @@ page(help.title, async ({user}) => {
 			el(
 				"nav",
 				{"aria-label": help.onThisPage},
-				[...clientSections("docker", login), ...reference].map(([id, title]) => el("a", {href: `#${id}`}, title)),
+				all.map(([id, title]) => el("a", {href: `#${id}`}, title)),
 				el("p", {class: "quiet"}, `Packhouse ${data.installed_version}`),
 			),
 		),

@@ -50,7 +50,8 @@ function navigation(contents) {
  */
 async function search(query) {
 	const phrase = query.toLowerCase();
-	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|s)$/, "$1")); // without endings
+	// Without its ending, "restore" also finds "restoring".
+	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|s)$/, "$1"));
 	const pages = new Map();
 	const found = [];
 	for (const [href, title, ...parts] of await load("search")) {

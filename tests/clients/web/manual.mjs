@@ -15,7 +15,7 @@ await tests({
 				for (const [query, target] of [
 					["gateway.web_folder", /^gateway.web_folder/],
 					["Immutable TAGS", /^Immutable tags/],
-					["退款", /用标记描述镜像/],
+					["许可证", /用标记描述镜像/],
 				]) {
 					await page.fill(".manual input", query);
 					await page.press(".manual input", "Enter");
