@@ -327,7 +327,8 @@ static bool add_unless_deleted(json_t *found, const char *package, const char *r
 	else if (deferred && option("--revoke") != NULL)
 		json_array_append(found, lookup_version(package, reference, true));
 	else if (deferred)
-		notice("packhouse: skipping %s, whose deletion is deferred; to revoke a signature, add --revoke",
+		notice("packhouse: skipping %s, whose deletion is deferred; to revoke a "
+		       "signature, add --revoke",
 		       reference);
 	else if (deleted != NULL)
 		notice("packhouse: skipping %s, which is already deleted", reference);

@@ -121,12 +121,12 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 	if (package != NULL)
 		r->owner_field = path_of(r, name);
 	if (package != NULL && !package_glob_valid(package))
-		reject_value(
-			r, name, value,
-			arena_printf(
-				r->arena,
-				"%s[%zu] must have a lowercase package name without its owner, with at most 8 wildcards, such as web/*",
-				name, index));
+		reject_value(r, name, value,
+			     arena_printf(r->arena,
+					  "%s[%zu] must have a lowercase package "
+					  "name without its owner, with at most 8 "
+					  "wildcards, such as web/*",
+					  name, index));
 	like = tag_glob_like(r->arena, tag);
 	if (like == NULL)
 		reject_value(

@@ -86,7 +86,9 @@ void retention_show(void)
 		mention_namespace(split_package(operand(0)).owner);
 	mention_cleanup_pause(state);
 	if (is_unset && json_is_false(member(state, "protect_referrers")))
-		notice("Cleanup scripts can delete the signatures of tagged images. To prevent this, run `packhouse retention set %s --protect-referrers on`.",
+		notice("Cleanup scripts can delete the signatures of tagged images. To prevent "
+		       "this, run `packhouse retention set %s "
+		       "--protect-referrers on`.",
 		       operand(0));
 }
 

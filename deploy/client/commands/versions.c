@@ -336,7 +336,8 @@ void version_delete(void)
 		warn_if_in_use(package, version);
 	json_array_foreach(member(plan, "deferred"), i, version)
 		if (json_is_true(member(version, "attached")))
-			notice("packhouse: warning: %s@%s remains in effect until its image is deleted; to delete it now, add --revoke",
+			notice("packhouse: warning: %s@%s remains in effect until its image is "
+			       "deleted; to delete it now, add --revoke",
 			       operand(0), text_at(version, "name"));
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
 	if (option("--yes") == NULL && !json_equal(plan, deletion_plan(package, deletions))) {

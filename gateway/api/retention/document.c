@@ -28,8 +28,8 @@ int api_retention_read(struct request *rq, const struct retention_owner *of,
 	if (retention_rules_read(rq->arena, document, out, &field, &words) < 0)
 		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
 	if (of->package_id != 0 && out->owner_field != NULL)
-		return api_json_wrong(
-			rq, "Retention", out->owner_field,
-			"[value_invalid] has a value that only an organization or user can set, not a package");
+		return api_json_wrong(rq, "Retention", out->owner_field,
+				      "[value_invalid] has a value that only an "
+				      "organization or user can set, not a package");
 	return 0;
 }

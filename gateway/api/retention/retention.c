@@ -87,7 +87,8 @@ int api_retention_put(struct request *rq)
 	else if (rc == ERR_CONFLICT)
 		status = api_json_wrong(
 			rq, "Retention", "rules",
-			"[value_invalid] a rule omits the package patterns that it has now; to apply it to all packages, give it the package pattern *");
+			"[value_invalid] a rule omits the package patterns that it has now; "
+			"to apply it to all packages, give it the package pattern *");
 	else if (rc == ERR_NOT_FOUND)
 		status = reply_api_error(rq, 404, "Not Found");
 	else if (rc < 0)
