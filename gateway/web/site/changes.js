@@ -65,11 +65,14 @@ export function boundedTable(headings, items, row, total = items.length) {
 function verdictNotice({verdict, gaps, policy, vulnerabilities}, names) {
 	const tone = /** @type {const} */ ({better: "good", same: "", mixed: "warning", worse: "danger", incomplete: "warning", unknown: ""})[verdict];
 	const reasons = gaps.map(({side, code, platforms}) => el("li", null, el("bdi", null, names[side]), texts.gaps[code], platforms.join(", ")));
-	const [fixed, introduced] = [vulnerabilities?.fixed, vulnerabilities?.introduced].map(one => /** @type {Record<string, number>} */ (one?.counts ?? {}));
+	const [fixed, introduced] = [vulnerabilities?.fixed, vulnerabilities?.introduced].map(one =>
+		/** @type {Record<string, number>} */ (one?.counts ?? {}));
 	// A mixed result is good if it introduces only minor vulnerabilities, and fixes a more severe one.
 	const worst = Object.keys(severityNames).find(severity => fixed[severity] + introduced[severity] > 0) ?? "";
-	const improves = verdict === "mixed" && gaps.length === 0 && [worst, "high", "unknown"].every(one => !introduced[one]);
-	const described = (/** @type {"fixed" | "introduced"} */ key) => texts.described(vulnerabilities?.[key].total ?? 0, severityText({fixed, introduced}[key]));
+	const improves = verdict === "mixed" && gaps.length === 0 &&
+		[worst, "high", "unknown"].every(one => !introduced[one]);
+	const described = (/** @type {"fixed" | "introduced"} */ key) =>
+		texts.described(vulnerabilities?.[key].total ?? 0, severityText({fixed, introduced}[key]));
 	const made = notice(
 		policy === "refused" ? "danger" : improves ? "good" : tone,
 		el("strong", null, texts.verdict(verdict, names.head, described("fixed"), described("introduced"))),
@@ -109,19 +112,23 @@ export async function scanChanges(path, base, names) {
 			null,
 			changeCell(one.change),
 			el("td", {class: "wraps"}, el("bdi", {class: "name"}, one.name), only(one.platforms)),
-			el("td", {class: "wraps"}, el("code", null, [one.before, one.after].filter(list => list.length > 0).map(enumeration).join(" → "))),
+			el("td", {class: "wraps"},
+				el("code", null, [one.before, one.after].filter(list => list.length > 0).map(enumeration).join(" → "))),
 			el("td", {class: "quiet minor"}, el("bdi", null, one.type)),
 		);
 	const kinds = /** @type {const} */ (["introduced", "fixed", "remaining"]).map(key => ({key, ...vulnerabilities[key]}));
 	const findingTable = (/** @type {(typeof kinds)[0]} */ {items, total}) =>
 		boundedTable([texts.severity, texts.vulnerability, texts.component, ""], items, findingRow, total);
 	const tiles = kinds.map(({key, total, counts}) =>
-		tile(titles[key], count(total), total > 0 ? `#${key}` : null, el("div", null, severityBar(/** @type {Record<string, number>} */ (counts)))),
+		tile(titles[key], count(total), total > 0 ? `#${key}` : null,
+			el("div", null, severityBar(/** @type {Record<string, number>} */ (counts)))),
 	);
 	return {
 		verdict,
-		vulnerabilities: [el("div", {class: "tiles"}, tiles), kinds.map(kind => kind.total > 0 && section(titles[kind.key], findingTable(kind), kind.key))],
-		components: section(texts.components, boundedTable([texts.change, texts.component, texts.version, [t.type, "minor"]], components.items, componentRow, components.total), "components"),
+		vulnerabilities: [el("div", {class: "tiles"}, tiles),
+			kinds.map(kind => kind.total > 0 && section(titles[kind.key], findingTable(kind), kind.key))],
+		components: section(texts.components, boundedTable([texts.change, texts.component, texts.version,
+			[t.type, "minor"]], components.items, componentRow, components.total), "components"),
 	};
 }
 

@@ -121,7 +121,8 @@ const IMAGE_TABS = {
 	layers: layerDifferences,
 	files: (both, here) => {
 		const sizes = new Map(both.flatMap(one => one.layers).map(layer => [layer.digest, layer.size]));
-		return fileChanges(`${here.path}/versions/${both[1].id}`, both[0].id, [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0));
+		return fileChanges(`${here.path}/versions/${both[1].id}`, both[0].id,
+			[...sizes.values()].reduce((sum, bytes) => sum + bytes, 0));
 	},
 	configuration: both => [
 		entryDifferences(texts.configuration, both, one => [["Platform", platformName(one.version.platform)], ...configEntries(one)]),
@@ -158,7 +159,8 @@ async function differences(here, sides) {
 	const [base, head] = sides;
 	if (base.contents.name === head.contents.name) return [notice("good", texts.identical)];
 	/** @type {Record<string, any>} */
-	const {verdict, ...scans} = await scanChanges(`${here.path}/versions/${head.contents.id}`, base.contents.id, {base: base.name, head: head.name})
+	const {verdict, ...scans} = await scanChanges(`${here.path}/versions/${head.contents.id}`, base.contents.id,
+		{base: base.name, head: head.name})
 		.catch(error => ({verdict: notice("warning", texts.scansFailed, error.message)}));
 	const keys = Object.keys({...scans, ...IMAGE_TABS}),
 		tab = keys.find(key => key === asked.get("tab")) ?? keys[0];

@@ -10,8 +10,12 @@ const MOST_PAGES = 500;
  * @typedef {(cursor: any) => Promise<{items: any[], next: any, gap?: string | false}>} PageReader
  */
 
-/** Columns that are named after members. @param {string[]} names @param {(item: any) => any} [part] @returns {Columns} */
-export const columnsOf = (names, part = item => item) => Object.fromEntries(names.map(name => [name, item => part(item)?.[name]]));
+/**
+ * Columns that are named after members.
+ * @param {string[]} names @param {(item: any) => any} [part] @returns {Columns}
+ */
+export const columnsOf = (names, part = item => item) =>
+	Object.fromEntries(names.map(name => [name, item => part(item)?.[name]]));
 
 /**
  * A spreadsheet runs a cell that begins with = + - or @ as a formula, even in quotes, so such a cell gets an apostrophe.

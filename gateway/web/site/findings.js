@@ -121,7 +121,8 @@ function listExport(path, view, filters, gap) {
 		...columnsOf(["fixed_in", "platforms", "aliases", "summary", "url"]),
 	};
 	return exportButton(list, columns, async query => {
-		const {data, links} = await api(`${path}/${list}?${query ?? new URLSearchParams([...filters, ["per_page", "100"]])}`);
+		const {data, links} =
+			await api(`${path}/${list}?${query ?? new URLSearchParams([...filters, ["per_page", "100"]])}`);
 		return {items: data, next: nextQuery(links), gap};
 	});
 }
@@ -181,7 +182,8 @@ export function findings(path, withPlatforms, exceptionButton, partial) {
 	const input = el("input", {type: "search", maxlength: "128", placeholder: texts.find, "aria-label": texts.find}),
 		severity = choice(texts.severity, [["", texts.anySeverity], ...levels], "", apply),
 		fixable = el("input", {type: "checkbox", change: apply});
-	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input), severity, el("label", null, fixable, texts.onlyFixable), exporter);
+	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input),
+		severity, el("label", null, fixable, texts.onlyFixable), exporter);
 	apply();
 	return [tools, place];
 }

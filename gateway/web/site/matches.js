@@ -39,7 +39,8 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 			{class: "wraps"},
 			el("a", {class: "name", href: new URL(html_url).pathname + (byId ? "?tab=vulnerabilities" : "")}, full),
 			" ",
-			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)), tags.length > 3 && (tags.length < TAGS_MAX ? `+${tags.length - 3}` : "…")),
+			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)),
+				tags.length > 3 && (tags.length < TAGS_MAX ? `+${tags.length - 3}` : "…")),
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),
 		),
 		el("td", {class: "wraps"}, details),
@@ -175,7 +176,8 @@ function searchExport(request) {
 		const gap = page.matches.some(match => match.component_count > match.components.length)
 			? texts.firstComponents
 			: !!page.unscanned && texts.unscanned(page.unscanned, page.unscanned >= UNSCANNED_MAX);
-		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))), next: page.cursor, gap};
+		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))),
+			next: page.cursor, gap};
 	});
 }
 

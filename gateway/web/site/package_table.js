@@ -23,14 +23,17 @@ function packageRow(one, named, scanned) {
 	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
 	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
 	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
-	const report = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1").concat(`/${version_id}?tab=vulnerabilities`);
+	// PKG/package/NAME becomes PKG/NAME/ID, as in packageHere().
+	const report = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1")
+		.concat(`/${version_id}?tab=vulnerabilities`);
 	return el(
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(one.kind), el("div", null, link, " ", visibilityMark(one.visibility), about))),
 		el("td", {class: "newest"}, tags.map(tag => Object.assign(chip(tag), {title: tag}))),
 		scanned && trustCell({trust: trust ?? undefined}, report),
-		sorted === "severity" && el("td", {"data-label": texts.allVersions}, vulnerabilities && severityBar(vulnerabilities, path, truncated ? "critical" : null)),
+		sorted === "severity" && el("td", {"data-label": texts.allVersions},
+			vulnerabilities && severityBar(vulnerabilities, path, truncated ? "critical" : null)),
 		el("td", {class: sorted === "size" ? "number" : "number minor"}, size(bytes)),
 		el("td", {class: sorted === "pulls" ? "number" : "number minor", "data-label": t.pulls}, count(recent_pulls)),
 		el("td", {class: "time"}, ago(one.updated_at, "short")),
@@ -47,7 +50,8 @@ export function packageTable(rows, named, addressOf) {
 	const heading = (sort, style, title) =>
 		el(
 			"th",
-			{scope: "col", class: style, title, "aria-sort": addressOf && sort === sorted && (sort === "name" ? "ascending" : "descending")},
+			{scope: "col", class: style, title,
+				"aria-sort": addressOf && sort === sorted && (sort === "name" ? "ascending" : "descending")},
 			addressOf ? el("a", {href: addressOf(sort === sorted ? "" : sort)}, sortNames[sort]) : sortNames[sort],
 		);
 	return table(

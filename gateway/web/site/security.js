@@ -27,10 +27,12 @@ let call = api;
 const queryOf = members => String(new URLSearchParams(Object.entries(members).filter(([, value]) => value)));
 
 /** The API path of a resource in this page's scope. @param {string} path @param {Record<string, any>} [query] */
-const apiPath = (path, query) => `${section === "admin" ? "admin/" : ""}${path}?${queryOf({owner, affiliated, ...query})}`;
+const apiPath = (path, query) =>
+	`${section === "admin" ? "admin/" : ""}${path}?${queryOf({owner, affiliated, ...query})}`;
 
 /** Another view of the same packages. @param {Record<string, any>} [query] */
-const address = query => `${location.pathname}?${queryOf({owner: section !== "orgs" && owner, affiliated, ...query})}`.replace(/\?$/, "");
+const address = query =>
+	`${location.pathname}?${queryOf({owner: section !== "orgs" && owner, affiliated, ...query})}`.replace(/\?$/, "");
 
 /** @param {string} name @param {string} label @param {Record<string, string>} choices */
 function filter(name, label, choices) {
@@ -61,7 +63,8 @@ function searchForm(controls, state) {
 		autocompleteField({id: "subject", type: "search", name: "q", value: subject, maxlength: "512", placeholder: texts.find, "aria-label": texts.find}, suggest),
 		el("button", {type: "submit", class: "main"}, texts.search),
 		owners.length > 0 ? filter("owner", texts.owner, {"": texts.allOwners, ...Object.fromEntries(owners.map(login => [login, login]))}) : section === "admin" && owner && filter("owner", texts.owner, {"": texts.allOwners}),
-		state && el("label", null, el("input", {type: "checkbox", name: "affiliated", value: "true", checked: affiliated}), texts.affiliated),
+		state && el("label", null,
+			el("input", {type: "checkbox", name: "affiliated", value: "true", checked: affiliated}), texts.affiliated),
 		controls,
 	);
 }
@@ -115,7 +118,8 @@ function severityList({vulnerabilities, truncated_at}) {
 		bar.style.width = `${(100 * counts[severity]) / most}%`;
 		return el("a", {href: address({view: "vulnerabilities", severity})}, severityBadge(severity), bar, el("strong", null, bounded(counts[severity], severity, truncated_at)));
 	};
-	return el("div", {class: "tile by-severity"}, Object.keys(severityNames).filter(severity => severity !== "unknown" || counts.unknown > 0 || truncated_at).map(row));
+	return el("div", {class: "tile by-severity"}, Object.keys(severityNames).filter(severity =>
+		severity !== "unknown" || counts.unknown > 0 || truncated_at).map(row));
 }
 
 /** @param {Api.SecuritySummary["images"]} images */
@@ -163,13 +167,15 @@ async function overview() {
 	);
 	const some = images.total + images.violating > 0;
 	const gap = images.truncated ? texts.imagesTruncated : worst.length > 0 && truncated_at && texts.truncated;
-	return {content: [caveats(summary), gap && notice("warning", gap), some && tiles(images), worst.length > 0 ? lists : noVulnerabilities(summary), some && el("p", {class: "hint"}, texts.inUseWhy)]};
+	return {content: [caveats(summary), gap && notice("warning", gap), some && tiles(images),
+		worst.length > 0 ? lists : noVulnerabilities(summary), some && el("p", {class: "hint"}, texts.inUseWhy)]};
 }
 
 /** Why a list may lack rows that match the filter. @param {{truncated?: boolean, truncated_at?: string | null}} page */
 function gapOf({truncated, truncated_at}) {
 	const severities = (asked.get("severity") || "unknown").split(",");
-	return truncated ? texts.imagesTruncated : severities.some(one => isTruncated(one, truncated_at)) && texts.truncated;
+	return truncated ? texts.imagesTruncated
+		: severities.some(one => isTruncated(one, truncated_at)) && texts.truncated;
 }
 
 /**
@@ -194,13 +200,15 @@ async function numberedList(kind, state, columns, draw) {
 		return {items: found[kind], next: number * 100 < found.total_count ? number + 1 : null, gap: gapOf(found)};
 	};
 	const heading = el("h2", null, gap && texts.atLeast, texts.total[kind](data.total_count));
-	return [el("div", {class: "tools"}, heading, exportButton(view, columns, read)), gap && notice("warning", gap), draw(data), pages(last)];
+	return [el("div", {class: "tools"}, heading, exportButton(view, columns, read)), gap && notice("warning", gap),
+		draw(data), pages(last)];
 }
 
 /** @returns {Promise<View>} */
 async function vulnerabilities() {
 	const columns = columnsOf(["id", "severity", "exploited", "component", "fixed_in", "packages", "images", "in_use", "aliases", "summary", "url"]);
-	const draw = (/** @type {Api.SecurityVulnerabilities} */ {vulnerabilities: list, truncated_at}) => vulnerabilityTable(list, truncated_at);
+	const draw = (/** @type {Api.SecurityVulnerabilities} */ {vulnerabilities: list, truncated_at}) =>
+		vulnerabilityTable(list, truncated_at);
 	return {controls: listFilters(), content: await numberedList("vulnerabilities", null, columns, draw)};
 }
 

@@ -19,18 +19,22 @@ const RELEASE = /^(v\d+|\d+\.\d+)(\.\d+)*/i;
  * @param {Here} here @param {Required<Api.PackageVersion>} version
  */
 async function allowedTagLink(here, version) {
-	const suffixOf = (/** @type {string} */ tag) => (RELEASE.test(tag) ? tag.replace(RELEASE, "").replace(/\d+/g, "") : null);
+	const suffixOf = (/** @type {string} */ tag) =>
+		(RELEASE.test(tag) ? tag.replace(RELEASE, "").replace(/\d+/g, "") : null);
 	const suffixes = version.metadata.container.tags.map(suffixOf)
 		.flatMap(suffix => (suffix === null ? [] : [suffix, suffix.replace(/^[-.]?(alpha|beta|rc)\.?/, "")]));
 	const isRelease = suffixes.length > 0;
-	const filter = `kind=${version.kind === "artifact" ? "artifact" : "image,index"}&sort=${isRelease ? "version" : "created"}`;
+	const filter =
+		`kind=${version.kind === "artifact" ? "artifact" : "image,index"}&sort=${isRelease ? "version" : "created"}`;
 	/** @type {Required<Api.PackageVersion>[]} */
 	const versions = (await api(`${here.path}/versions?include=trust&tagged=true&${filter}&after=&per_page=50`)).data;
 	for (const {id, metadata, trust} of versions) {
 		if (isRelease ? id === version.id : id <= version.id) break;
-		const tags = metadata.container.tags.filter(tag => !isRelease || suffixes.some(suffix => suffix === suffixOf(tag)));
+		const tags =
+			metadata.container.tags.filter(tag => !isRelease || suffixes.some(suffix => suffix === suffixOf(tag)));
 		const [tag] = tags.sort((a, b) => b.split(".").length - a.split(".").length);
-		if (tag && trust.policy === "passed") return el("a", {class: "button", href: here.below(id)}, texts.useAllowed(tag));
+		if (tag && trust.policy === "passed")
+			return el("a", {class: "button", href: here.below(id)}, texts.useAllowed(tag));
 	}
 	return null;
 }
@@ -93,7 +97,8 @@ function attachment({version_id, predicate_type, format, state, signers, provena
 function coverageNotice({partial, distributions, unmatched_packages, unreadable_files, unreadable_paths, missing_platforms}) {
 	const gaps = [
 		unmatched_packages && texts.unmatched(unmatched_packages, distributions.length > 0),
-		unreadable_files && [texts.unreadable(unreadable_files), el("bdi", null, unreadable_paths.join(", ")), unreadable_files > unreadable_paths.length && ", …"],
+		unreadable_files && [texts.unreadable(unreadable_files), el("bdi", null, unreadable_paths.join(", ")),
+			unreadable_files > unreadable_paths.length && ", …"],
 		missing_platforms.length > 0 && [texts.missingPlatforms, el("bdi", null, missing_platforms.join(", "))],
 	];
 	return partial && notice("warning", texts.partial, el("ul", {class: "violations"}, gaps.map(gap => (gap ? el("li", null, gap) : null))));
@@ -220,7 +225,8 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 			fill(
 				tables,
 				scan.state === "done" &&
-					findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan.partial),
+					findings(path, version.kind === "index",
+						excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan.partial),
 			);
 		listed = rows;
 	};

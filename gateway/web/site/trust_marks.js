@@ -25,7 +25,10 @@ export function isTruncated(severity, truncated) {
 	return !!truncated && order.indexOf(severity) >= order.indexOf(truncated);
 }
 
-/** A number, with + if it is a lower bound. @param {number} n @param {string} severity @param {string | null} [truncated] */
+/**
+ * A number, with + if it is a lower bound.
+ * @param {number} n @param {string} severity @param {string | null} [truncated]
+ */
 export const bounded = (n, severity, truncated) => count(n) + (isTruncated(severity, truncated) ? "+" : "");
 
 /** For example "1 critical, 2 low". @param {Record<string, number>} counts @param {string | null} [truncated] */
@@ -73,7 +76,10 @@ function scanMark({scan, stale, partial, empty, policy, distinct_vulnerabilities
 	return stale || partial ? null : badge(empty ? texts.noComponents : texts.noneFound);
 }
 
-/** @param {{trust?: Api.TrustSummary, signed?: boolean, kind?: string | null}} version @param {string} [href] its report */
+/**
+ * @param {{trust?: Api.TrustSummary, signed?: boolean, kind?: string | null}} version
+ * @param {string} [href] its report
+ */
 export function trustMarks({trust, signed, kind}, href) {
 	return trust && [
 		!(trust.scan === "unsupported" && (kind === "signature" || kind === "attestation")) && scanMark(trust, href),

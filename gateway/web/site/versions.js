@@ -133,7 +133,8 @@ function lastCell(version) {
 	if (version.deferred) {
 		const click = async () => (await deleting()).revoke(path, version);
 		const actions = [" ", button, " ", el("button", {type: "button", class: "danger", click}, t.revokeNow)];
-		return [el("span", {class: "quiet", title: t.deferredWhy}, t.deferred), version.parents.length === 0 && actions];
+		return [el("span", {class: "quiet", title: t.deferredWhy}, t.deferred),
+			version.parents.length === 0 && actions];
 	}
 	const purge = async () => (await deleting()).purge(path, version, name);
 	return [button, purges && [" ", el("button", {type: "button", class: "danger", click: purge}, t.purge)]];
@@ -193,7 +194,8 @@ function row(version, versions, deletes) {
 function compareAddress(versions) {
 	const top = versions.length <= 2 ? versions : versions.filter(one => tagsOf(one).some(text => !digestInTag(text)));
 	const newestFirst = (/** @type {Version} */ a, /** @type {Version} */ b) => b.id - a.id;
-	const [head = "", base = ""] = (order === "version" ? top : top.toSorted(newestFirst)).slice(0, 2).map(one => tagsOf(one)[0] ?? one.name);
+	const [head = "", base = ""] =
+		(order === "version" ? top : top.toSorted(newestFirst)).slice(0, 2).map(one => tagsOf(one)[0] ?? one.name);
 	return `?${new URLSearchParams({base, head})}`;
 }
 
@@ -233,7 +235,8 @@ function versionTable(versions, deletes) {
 			at = boxes.findIndex(box => box === target);
 		if (at < 0) return;
 		if (shiftKey && anchor >= 0)
-			for (const box of boxes.slice(Math.min(at, anchor), Math.max(at, anchor) + 1)) box.checked = boxes[at].checked;
+			for (const box of boxes.slice(Math.min(at, anchor), Math.max(at, anchor) + 1))
+				box.checked = boxes[at].checked;
 		anchor = at;
 	};
 	const rows = table(
@@ -291,7 +294,8 @@ function emptyState(paged) {
 		el(
 			"h2",
 			null,
-			paged ? texts.noneOnPage : sought + tag !== "" ? t.noSuchTag(sought || tag) : view === "deleted" ? t.nothingDeleted : t.noTags,
+			paged ? texts.noneOnPage : sought + tag !== "" ? t.noSuchTag(sought || tag) :
+				view === "deleted" ? t.nothingDeleted : t.noTags,
 		),
 		DIGEST_PREFIX.test(sought) && el("p", null, texts.prefixLimit),
 		sought + tag !== "" && el("a", {href: address({})}, t.dropFilter),
@@ -350,7 +354,8 @@ page(`${full} · ${t.versions}`, async state => {
 				sought + tag === "" &&
 				choice(
 					t.order,
-					ORDERS.filter(one => one !== "severity" || one === order || showsTrust(data)).map(one => [one, texts.orders[one]]),
+					ORDERS.filter(one => one !== "severity" || one === order || showsTrust(data)).map(one =>
+						[one, texts.orders[one]]),
 					order,
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
@@ -360,7 +365,8 @@ page(`${full} · ${t.versions}`, async state => {
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
 		),
-		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) : versionTable(data, admin && view !== "deleted"),
+		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) :
+			versionTable(data, admin && view !== "deleted"),
 		pages(found.next),
 		tag !== "" && tagHistory(path, tag, data[0]?.name, mayMove),
 	];

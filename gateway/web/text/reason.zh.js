@@ -39,7 +39,7 @@ const violations = [
 	[/（medium）/, "（中危）"],
 	[/（low）/, "（低危）"],
 	[/（unknown）/, "（未知）"],
-	[/, and (\d+) more$/, "，另有 $1 个漏洞"],
+	[/, and (\d+) more$/, "，另有 $1 处"],
 	[/, fixed in ([^，]+)/, "，已在 $1 中修复"],
 	[/^not pushed by an accepted workflow$/, "不是由受认可的工作流推送的"],
 	[/(?<=^not signed by .*) or /g, " 或 "],

@@ -99,8 +99,8 @@ BEGIN
 			WHEN 'pulls' THEN (SELECT sum(d.pulls)::bigint FROM recent_pulls(p.id) d)
 			WHEN 'updated' THEN (SELECT v.id FROM newest_version(p.id) v)
 			WHEN 'name' THEN 0
-			ELSE (SELECT CASE p_sort
-				WHEN 'severity' THEN severity_rank(ARRAY[x.critical, x.high, x.medium, x.low, x.unknown])
+			ELSE (SELECT CASE p_sort WHEN 'severity'
+				THEN severity_rank(ARRAY[x.critical, x.high, x.medium, x.low, x.unknown])
 				ELSE (SELECT v.rank + 1 FROM default_tag(p.id) t, version_severity(t.manifest_id) v) END
 				FROM package_security x WHERE x.package_id = p.id AND CASE WHEN x.images > 0
 					THEN p_public OR (SELECT true FROM reports_open(s, p_query.token, p)) END)
@@ -108,7 +108,8 @@ BEGIN
 			CASE p_sort WHEN 'name' THEN (SELECT a.login || ' ' || p.name FROM account a
 				WHERE a.id = p.namespace_id) END COLLATE "C" AS name
 			FROM unnest(part.packages) p UNION ALL
-			SELECT * FROM jsonb_to_recordset(state -> 'top') t(id bigint, figure bigint, name text) OFFSET 0) c
+			SELECT * FROM jsonb_to_recordset(state -> 'top')
+				t(id bigint, figure bigint, name text) OFFSET 0) c
 		WHERE CASE p_sort WHEN 'name' THEN strpos(p_word, ' ') = 0 OR c.name > p_word
 			ELSE below IS NULL OR (c.figure, c.id) < (below, p_id) END
 		GROUP BY c.id ORDER BY max(c.figure) DESC, min(c.name), c.id DESC LIMIT p_limit + 1));
@@ -173,6 +174,7 @@ BEGIN
 	LEFT JOIN LATERAL (SELECT l.manifest_id FROM tag l WHERE l.package_id = f.id AND l.name = f.tags ->> 0
 		LIMIT 1) t(id) ON true
 	LEFT JOIN LATERAL (SELECT * FROM package_security l WHERE l.package_id = f.id AND (p_public
-		OR (SELECT true FROM package p, reports_open(s, p_reader.token, p) WHERE p.id = f.id)) LIMIT 1) x ON true
+		OR (SELECT true FROM package p, reports_open(s, p_reader.token, p) WHERE p.id = f.id))
+		LIMIT 1) x ON true
 	ORDER BY f.ordinality;
 END $$;

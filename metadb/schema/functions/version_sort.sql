@@ -26,7 +26,8 @@ END $$;
 -- Whether one of the package's 20 newest artifacts is a Helm chart. Its tags are then SemVer.
 CREATE OR REPLACE FUNCTION package_has_charts(p_package bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN EXISTS (SELECT FROM walk_versions(p_package, false, 1 << :VERSION_ARTIFACT, 9223372036854775807, 20) w(id)
+	RETURN EXISTS (
+		SELECT FROM walk_versions(p_package, false, 1 << :VERSION_ARTIFACT, 9223372036854775807, 20) w(id)
 		WHERE (SELECT m.artifact_type FROM manifest m WHERE m.id = w.id)
 			= 'application/vnd.cncf.helm.config.v1+json');
 END $$;
