@@ -139,7 +139,8 @@ const char *auth_wrong_state(struct request *rq, enum caller_state state)
 		return arena_printf(
 			rq->arena,
 			"authentication required: log in with a valid token, not with a "
-			"password. Run `packhouse login %s`, or create a token at %s/settings/tokens",
+			"password. Run `packhouse login %s`, or create a token at "
+			"%s/settings/tokens",
 			request_base_url(rq), request_base_url(rq));
 	}
 }

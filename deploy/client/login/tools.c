@@ -56,9 +56,10 @@ static json_t *files_to_edit(const char *host)
 
 static bool helper_is_installed(void)
 {
-	char *path = format("%s", or_else(environment("PATH"), ""));
+	char *path = format("%s", or_else(environment("PATH"), "")), *rest;
 
-	for (char *dir = strtok(path, ":"); dir != NULL; dir = strtok(NULL, ":"))
+	for (char *dir = strtok_r(path, ":", &rest); dir != NULL;
+	     dir = strtok_r(NULL, ":", &rest))
 		if (*dir == '/' && access(format("%s/" HELPER_PROGRAM, dir), X_OK) == 0)
 			return true;
 	return false;

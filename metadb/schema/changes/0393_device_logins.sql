@@ -8,6 +8,6 @@ CREATE TABLE device_login (
 	expires_at timestamptz NOT NULL,
 	polled_at timestamptz,
 	approved boolean,	-- NULL until a user decides
-	session_id bigint	-- the token that decided. No foreign key: sessions are deleted, and IDs are never reused
+	session_id bigint	-- the reviewer. No foreign key: sessions are deleted, and IDs are never reused
 );
 ALTER TABLE sign_in_policy ADD device_login boolean NOT NULL DEFAULT true;

@@ -8,5 +8,5 @@ CREATE TABLE device_login (
 	expires_at timestamptz NOT NULL,
 	polled_at timestamptz,
 	approved boolean,	-- NULL until a user decides
-	session_id bigint	-- the token that decided. No foreign key: sessions are deleted, and IDs are never reused
+	session_id bigint	-- the reviewer. No foreign key: sessions are deleted, and IDs are never reused
 );
