@@ -115,7 +115,7 @@ const char *reply_constant(struct request *rq, const char *text);
 /* Those two JSON members, or "" unless `message` is the last result that had a code. */
 const char *reply_message_members(struct request *rq, const char *message);
 
-/* Where the help page says what to do about that status: documentation_url. */
+/* The documentation_url of an error: a section of the manual, or of the help page. */
 const char *reply_documentation(struct request *rq, int status);
 /* The REST body {message, documentation_url, status}. */
 int reply_api_error(struct request *rq, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
