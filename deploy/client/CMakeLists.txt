@@ -21,7 +21,7 @@ add_executable(packhouse-client
 	import/command.c import/compare.c import/copy.c import/fetch.c import/harbor.c import/harbor_members.c
 	import/harbor_robots.c import/harbor_rules.c import/owners.c import/records.c import/report.c import/session.c
 	import/settings.c import/sources.c import/steps.c
-	login/command.c login/device.c login/helper.c login/store.c login/tools.c
+	login/command.c login/device.c login/helper.c login_store.c login/tools.c
 	commands/role.c kubernetes/command.c
 	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/sign_in.c commands/sites.c
 	compare/command.c export/command.c commands/holds.c commands/pods.c

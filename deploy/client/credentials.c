@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "deploy/client/login/store.h"
+#include "deploy/client/login_store.h"
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 

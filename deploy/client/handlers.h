@@ -170,3 +170,8 @@ void command_nodes(void);
 void command_status(void);
 void command_api(void);
 void command_completion(void);
+
+#define HELPER_NAME    "packhouse"
+#define HELPER_PROGRAM "docker-credential-" HELPER_NAME
+/* Runs an action of Docker's credential helper protocol. */
+void helper_run(const char *action);

@@ -398,8 +398,7 @@ void http_check(const struct response *r)
 		set_hint(format("Run `packhouse login %s` to log in again.", c->origin));
 	if (r->status == 403 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL &&
 	    strstr(error_message(r), " scope ") != NULL)
-		set_hint(
-			"For other scopes, run `packhouse login` with --scope or --with-token.");
+		set_hint("For other scopes, log in again with --scope or --with-token.");
 	/* The site administrator's token cannot help where a package scope is required. */
 	if (r->status == 403 && c->dir != NULL && !c->is_local_admin &&
 	    strstr(r->accepted_scopes, ":packages") == NULL)

@@ -6,7 +6,6 @@
 #include "deploy/client/filter.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/help.h"
-#include "deploy/client/login/login.h"
 #include "deploy/client/output.h"
 #include "deploy/client/progress.h"
 #include "deploy/client/resources.h"

@@ -20,7 +20,8 @@ static bool revoke_device_token(const json_t *login, const char *ca)
 	if ((ca == NULL || access(ca, R_OK) == 0) &&
 	    http_post_form("/login/oauth/revoke", form, true).status == 200)
 		return true;
-	notice("packhouse: warning: cannot revoke the old token: revoke it at %s/settings/tokens",
+	notice("packhouse: warning: cannot revoke the old token: revoke it at "
+	       "%s/settings/tokens",
 	       c.origin);
 	return false;
 }

@@ -1,17 +1,13 @@
 /* The parts of `packhouse login` and `logout`. A login is an element of logins_load(). */
 #pragma once
 
-#include "deploy/client/login/store.h"
-
-#define HELPER_NAME    "packhouse"
-#define HELPER_PROGRAM "docker-credential-" HELPER_NAME
+#include "deploy/client/handlers.h"
+#include "deploy/client/login_store.h"
 
 /* Runs the device flow and returns the token response, or NULL if the registry does not offer
  * the flow. */
 json_t *device_authorize(void);
 
-/* Runs an action of Docker's credential helper protocol. */
-void helper_run(const char *action);
 /* Discards the effect of `docker login` and `docker logout` on a host. */
 void helper_reset(const char *host);
 

@@ -130,10 +130,10 @@ int login_device_code(struct request *rq)
 	if ((scopes & ~scope_closure(session.scopes)) != 0)
 		return reply_oauth_error(
 			rq, 400, "invalid_scope",
-			arena_printf(
-				rq->arena,
-				"a device login grants only the scopes %s and those that they include",
-				scope_names(session.scopes, names, sizeof(names))));
+			arena_printf(rq->arena,
+				     "a device login grants only the scopes %s "
+				     "and those that they include",
+				     scope_names(session.scopes, names, sizeof(names))));
 	session_random(device, DEVICE_CODE_LEN);
 	make_user_code(user);
 	rc = await_device_login_start(rq->worker->metadb, rq->arena, device, user, scopes,
@@ -198,9 +198,9 @@ int api_device_login_review(struct request *rq)
 	if (status != 0)
 		return status;
 	if (rq->caller->kind != TOKEN_SESSION)
-		return reply_api_error(
-			rq, 403,
-			"[device_needs_session] Only a browser session can review a device login");
+		return reply_api_error(rq, 403,
+				       "[device_needs_session] "
+				       "Only a browser session can review a device login");
 	typed = api_json_text(rq, body, "DeviceLogin", "user_code", true, &status);
 	if (status != 0)
 		return status;
@@ -219,6 +219,7 @@ int api_device_login_review(struct request *rq)
 	if (rc != DEVICE_OK)
 		return reply_api_error(
 			rq, 404,
-			"[device_code_unknown] The code is incorrect, has expired or was already used");
+			"[device_code_unknown] "
+			"The code is incorrect, has expired or was already used");
 	return api_json_reply(rq, 200, api_object(rq, row));
 }

@@ -1,4 +1,4 @@
-/* The stored logins, one for each host. README.md describes the files. */
+/* The stored logins, one for each host. login/README.md describes the files. */
 #pragma once
 
 #include "deploy/client/invocation.h"

@@ -1,5 +1,5 @@
 /* Reads and writes the login file and other JSON configuration files. */
-#include "deploy/client/login/store.h"
+#include "deploy/client/login_store.h"
 
 #include <stdlib.h>
 #include <string.h>
