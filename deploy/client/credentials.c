@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "deploy/client/login_store.h"
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 

@@ -1,6 +1,4 @@
 /* Reads and writes the login file and other JSON configuration files. */
-#include "deploy/client/login_store.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 /* The parts of `packhouse login` and `logout`. A login is an element of logins_load(). */
 #pragma once
 
+#include "deploy/client/credentials.h"
 #include "deploy/client/handlers.h"
-#include "deploy/client/login_store.h"
 
 /* Runs the device flow and returns the token response, or NULL if the registry does not offer
  * the flow. */
