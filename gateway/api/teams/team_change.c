@@ -28,16 +28,19 @@ static int refuse_answer(struct request *rq, int answer)
 		[TEAM_ABSENT] = {404, NULL, NULL, "Not Found"},
 		[TEAM_NAME_TAKEN] =
 			{422, "name", "already_exists",
-			 "[team_name_taken] another team in the organization has the same slug or name"},
+			 "[team_name_taken] another team in the organization has the same "
+			 "slug or name"},
 		[TEAM_PARENT_ABSENT] =
 			{422, "parent_team_id", "missing",
 			 "[team_not_found] must be the ID of a team in the organization"},
 		[TEAM_PARENT_FOREIGN] =
 			{403, NULL, NULL,
-			 "[parent_maintainer_required] You must be a maintainer of the parent team"},
+			 "[parent_maintainer_required] You must be a maintainer of the "
+			 "parent team"},
 		[TEAM_PARENT_SECRET] =
 			{422, "parent_team_id", "invalid",
-			 "[secret_team_nested] is a secret team; only closed teams can have child teams"},
+			 "[secret_team_nested] is a secret team; only closed teams can have"
+			 " child teams"},
 		[TEAM_PARENT_BELOW] =
 			{422, "parent_team_id", "invalid",
 			 "[team_cycle] must not be the team itself or one of its descendants"},
@@ -46,27 +49,33 @@ static int refuse_answer(struct request *rq, int answer)
 			 "[teams_too_deep] would nest teams more than 32 levels deep"},
 		[TEAM_SECRET_NESTED] =
 			{422, "privacy", "invalid",
-			 "[secret_team_nested] must be \"closed\" for a team with a parent or children"},
+			 "[secret_team_nested] must be \"closed\" for a team with a parent "
+			 "or children"},
 		[TEAM_NO_MEMBER] =
 			{422, "maintainers", "invalid",
-			 "[team_maintainer_invalid] must list only usernames of members of the organization"},
+			 "[team_maintainer_invalid] must list only usernames of members of "
+			 "the organization"},
 		[TEAM_TOO_MANY] = {403, NULL, NULL,
 				   "[team_limit] The organization has too many teams"},
 		[TEAM_NAME_EMPTY] =
 			{422, "name", "invalid",
-			 "[team_name_invalid] must contain at least one letter or digit, unless a slug is given"},
+			 "[team_name_invalid] must contain at least one letter or digit, "
+			 "unless a slug is given"},
 		[TEAM_FOREIGN] = {403, NULL, NULL,
 				  "[maintainer_required] You must be a maintainer of the team"},
 		[TEAM_HAS_CHILDREN] =
 			{403, NULL, NULL,
-			 "[team_has_children] Only an organization owner can delete a team that "
+			 "[team_has_children] Only an organization owner can delete a team "
+			 "that "
 			 "has child teams"},
 		[TEAM_SLUG_INVALID] =
 			{422, "slug", "invalid",
-			 "[team_slug_invalid] must consist of a-z, 0-9 and _, with periods or single hyphens between them"},
+			 "[team_slug_invalid] must consist of a-z, 0-9 and _, with periods "
+			 "or single hyphens between them"},
 		[TEAM_SLUG_TAKEN] =
 			{422, "slug", "already_exists",
-			 "[team_slug_taken] another team in the organization has the same slug"},
+			 "[team_slug_taken] another team in the organization has the same "
+			 "slug"},
 	};
 
 	if (answer < 0)
@@ -167,7 +176,8 @@ static int await_repository(struct request *rq, const char *full, json_t *ids)
 	if (rc == ERR_NOT_FOUND || (r.role < REPOSITORY_ADMIN && !rq->org->site))
 		return api_json_wrong(
 			rq, RESOURCE, "repo_names",
-			"[repository_admin_required _] must list only repositories in the organization on which "
+			"[repository_admin_required _] must list only repositories in the "
+			"organization on which "
 			"you have the admin role, such as %s/NAME",
 			org->login);
 	json_array_append_new(ids, json_integer(r.id));
