@@ -52,7 +52,7 @@ def test_names_in_any_script_get_distinct_slugs(co):
         invalid(co.ann.ask("POST", co.path, {"name": name}), "name", "already_exists")
     log = co.owner.get(f"orgs/{co.login}/audit-log?order=asc&phrase=action:team.create")
     assert [entry["names"]["team"] for entry in log] == names
-    assert [co.make(co.ann, name)["slug"] for name in ("A", "Dev – Ops 🚀")] == ["a", "dev-ops"]
+    assert [co.make(co.ann, name)["slug"] for name in ("Platform 平台", "Dev – Ops 🚀")] == ["platform", "dev-ops"]
 
 
 def test_generated_slug_follows_the_name_and_chosen_slug_stays(co):
@@ -63,8 +63,7 @@ def test_generated_slug_follows_the_name_and_chosen_slug_stays(co):
     assert change("backend", name="Server") == "backend"
     assert change("backend", slug="") == "server"
     assert change(change("server", name="服务端"), name="API") == "api"
-    # Release 0.4.0 generated this slug.
-    co.make(co.ann, "运维A组", slug="a")
+    co.make(co.ann, "运维A组")
     assert change("a", name="运维A组", description="Same name") == "a"
     for method, path in (("POST", co.path), ("PATCH", f"{co.path}/api")):
         invalid(co.ann.ask(method, path, {"name": "运维a组"}), "name", "already_exists")

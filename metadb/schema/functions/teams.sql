@@ -35,15 +35,24 @@ CREATE OR REPLACE FUNCTION team_slug(name text) RETURNS text LANGUAGE sql IMMUTA
 		100))
 $$;
 
--- The slug of a team for which none was chosen. team_slug() drops all scripts but Latin, so a name in another script
--- gets a hash: "运维A组" → "team-a-" and eight hex digits. Returns '' for a name of only ASCII punctuation.
-CREATE OR REPLACE FUNCTION team_default_slug(p_name text) RETURNS text LANGUAGE sql STABLE AS $$
+-- team_slug() drops all scripts but Latin. This adds a hash for a name in another script: "运维A组" → "team-a-" and
+-- eight hex digits. Returns '' for a name of only ASCII punctuation.
+CREATE OR REPLACE FUNCTION team_hashed_slug(p_name text) RETURNS text LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN n.plain ~ '[\u0370-\u1fff\u2c00-\ud7ff\U00020000-\U0003ffff]'
 			OR (n.latin = '' AND n.plain ~ '[^\u0001-\u007f]')
 		THEN team_slug(concat_ws('-', 'team', left(n.latin, 80),
 			left(encode(sha256(convert_to(n.plain, 'UTF8')), 'hex'), 8)))
 		ELSE n.latin END
 	FROM (SELECT lower(normalize(p_name, NFKD) COLLATE "C"), team_slug(p_name)) AS n(plain, latin)
+$$;
+
+-- The slug of a team for which none was chosen. Scripts rely on team_slug(), so it applies unless it is empty or taken.
+CREATE OR REPLACE FUNCTION team_generated_slug(p_organization bigint, p_team team, p_suggested text)
+RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN latin = team_hashed_slug(p_team.name) OR latin <> '' AND NOT EXISTS (SELECT FROM team o
+			WHERE o.organization_id = p_organization AND o.slug = latin AND o.id IS DISTINCT FROM p_team.id)
+		THEN latin ELSE team_hashed_slug(coalesce(p_suggested, p_team.name)) END
+	FROM team_slug(p_team.name) latin
 $$;
 
 -- Checks the name and slug of a new or changed team. p_chosen: the slug was not generated. The caller has locked the
@@ -112,8 +121,7 @@ BEGIN
 	people := ARRAY(SELECT a.id FROM account a JOIN membership m
 		ON m.account_id = a.id AND m.organization_id = organization
 		WHERE a.login = ANY (maintainers) AND a.deleted_at IS NULL ORDER BY a.id);
-	n.slug := coalesce(nullif(n.slug, ''), CASE WHEN team_default_slug(n.name) <> team_slug(n.name)
-		THEN team_default_slug(fields ->> 'suggested_slug') END, team_default_slug(n.name));
+	n.slug := coalesce(nullif(n.slug, ''), team_generated_slug(organization, n, fields ->> 'suggested_slug'));
 	status := CASE
 		WHEN cardinality(people) <> cardinality(maintainers) THEN :TEAM_NO_MEMBER
 		WHEN n.parent_id IS NOT NULL AND n.privacy = :PRIVACY_SECRET THEN :TEAM_SECRET_NESTED
@@ -164,8 +172,8 @@ BEGIN
 	power := team_power(who, site, which);
 	n := jsonb_populate_record(t, changes);
 	IF n.slug = '' OR (NOT changes ? 'slug' AND n.name <> t.name
-		AND t.slug IN (team_slug(t.name), team_default_slug(t.name))) THEN
-		n.slug := team_default_slug(n.name);
+		AND t.slug IN (team_slug(t.name), team_hashed_slug(t.name))) THEN
+		n.slug := team_generated_slug(t.organization_id, n, NULL);
 	END IF;
 	IF n.parent_id IS DISTINCT FROM t.parent_id AND n.parent_id IS NOT NULL THEN
 		refused := team_parent_check(who, site, t.organization_id, which, n.parent_id);
