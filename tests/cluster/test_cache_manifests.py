@@ -594,6 +594,7 @@ def test_sparse_images_pass_the_consistency_check(second, upstream):
         ok(get(cache, f"app/manifests/{reference}"), 200)
     version = next(v for v in cache.owner.get(rest(cache, "/versions")) if v["name"] == index.digest)
     assert version["missing_size"] == len(index.children[0].layers[0])
+    assert index.children[1].digest in str(cache.owner.get(rest(cache, f"/versions/{version['id']}/contents")))
     ok(cache.owner.ask("DELETE", rest(cache)), 204)
     ok(cache.owner.ask("POST", rest(cache, "/restore")), 204)
     assert result(get(cache, "app/manifests/v1")) == "hit"

@@ -140,7 +140,7 @@ static json_t *child_json(struct request *rq, const json_t *d, const struct vers
 	json_object_set_new(json, "kind",
 			    v != NULL ? json_string(version_kinds[v->variety]) : json_null());
 	json_object_set_new(json, "artifact_type",
-			    api_json_maybe(v != NULL ? v->artifact_type : NULL));
+			    api_json_maybe(v != NULL ? v->artifact_type : ""));
 	json_object_set_new(json, "platform", platform_json(rq->arena, &declared));
 	json_object_set_new(json, "compressed_size",
 			    sized ? json_integer(v->compressed) : json_null());

@@ -27,9 +27,11 @@
 
 /* A page of what is about a version ends where the manifests reach this size together: their
  * annotations are read as well. */
-#define ABOUT_BYTES ((size_t)2 * 1024 * 1024)
+#define ABOUT_BYTES   ((size_t)2 * 1024 * 1024)
 
-/* Each page of a sorted list reads all versions of the package. */
+#define SMALL_PACKAGE 500 /* versions */
+
+/* Each page of a sorted list reads all versions, so large packages wait for a slot. */
 static struct api_slots sorted_lists = {
 	.what = "sorted version lists", .total = 4, .per_caller = 2, .wait_ms = 10000};
 
@@ -270,7 +272,7 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 
 	if (status == 0 && strcmp(sort->by, "severity") == 0)
 		status = await_api_reports_require(rq);
-	if (status == 0)
+	if (status == 0 && (f->deleted || package->version_count > SMALL_PACKAGE))
 		status = await_api_slot(rq, &sorted_lists);
 	if (status != 0)
 		return status;

@@ -50,7 +50,8 @@ static int reject_reference(struct request *rq, const struct policy_fault *fault
 		reply_constant(rq, "[signer_not_found] ");
 	else if (strstr(fault->field, "repository") != NULL)
 		reply_constant(rq, "[workflow_repository_not_found] ");
-	else
+	else if (strcmp(fault->field, "exempt") == 0 ||
+		 strcmp(fault->field, "hold_accounts") == 0)
 		reply_message(rq, "[policy_account_not_found login] %.*s",
 			      (int)strcspn(text, " "), text);
 	return api_json_wrong(rq, "Policy", fault->field, "%s", text);
