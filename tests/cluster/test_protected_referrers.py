@@ -2,6 +2,7 @@
 
 import pytest
 
+from harness import whole
 from harness.manifests import COSIGN, Package
 from harness.people import invalid, refused
 from harness.registry import INDEX, ok
@@ -124,3 +125,32 @@ def test_buildkit_attestation_is_deleted_with_its_index(package):
             package.delete(index)  # leaves the attestation for `untagged`
     bulk(package, untagged=True)
     assert referrers(package, platform) == [attestations[-1]["digest"]]
+
+
+def test_buildkit_attestation_stays_with_a_tagged_platform(package):
+    platform = package.image("v1-amd64")
+    attestation = package.image(None, "application/vnd.in-toto+json", subject=platform,
+                                artifactType="application/vnd.docker.attestation.manifest.v1+json")
+    package.put(INDEX, None, manifests=[platform, attestation])
+    assert [len(bulk(package, untagged=True)["deleted"]) for _ in range(2)] == [1, 0]
+    assert referrers(package, platform) == [attestation["digest"]]
+
+
+def test_cascade_keeps_an_attachment_that_another_release_shares(package):
+    first, second = package.image("v1"), package.image("v2")
+    tags = [one["digest"].replace(":", "-") + ".sig" for one in (first, second)]
+    shared = package.image(tags[0], COSIGN)
+    ok(package.owner.ask("PUT", f"{package.path}/tags/{tags[1]}", {"digest": shared["digest"]}), 201)
+    for image, remains in ((first, {tags[1]}), (second, set())):
+        ok(package.owner.ask("DELETE", f"{path_of(package, image)}?dependents=cascade"), 204)
+        assert served(package, tags[1]) == remains
+
+
+def test_deferred_signatures_are_consistent_and_exported(cluster, package):
+    image = package.image("v1")
+    tag = image["digest"].replace(":", "-") + ".sig"
+    for signature in (package.refer(image), package.image(tag, COSIGN)):
+        package.delete(signature)
+    assert (tag,) in cluster.query("SELECT tag FROM rule_export_page(%s, 0, '')", package.owner.get(package.path)["id"])
+    checks = whole.check(cluster)[1]["checks"]
+    assert checks["tag_of_a_deleted_manifest"] == checks["deferred_manifest_that_no_index_needs"] == 0

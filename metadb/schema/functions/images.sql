@@ -19,22 +19,24 @@ END $$;
 -- The versions that p_version is attached to: by its subject, or by tags such as sha256-HEX.sig if it has no others.
 -- The id is NULL for a digest that is not in this package; signatures can be kept in a package of their own.
 -- A BuildKit attestation belongs to the index of its build instead, because identical rebuilds share its subject.
+-- It stays attached to a subject that has a tag of its own.
 CREATE OR REPLACE FUNCTION version_subjects(p_package bigint, p_version bigint, p_since timestamptz)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
 	RETURN QUERY SELECT m.id FROM (
-		SELECT l.subject_algorithm AS algorithm, l.subject_digest AS digest FROM manifest l
-			WHERE l.id = p_version AND l.subject_digest IS NOT NULL
-			AND (l.artifact_type IS DISTINCT FROM 'application/vnd.docker.attestation.manifest.v1+json'
-				OR NOT EXISTS (SELECT FROM version_parents(ARRAY[p_version], '-infinity', 1)))
+		SELECT l.subject_algorithm AS algorithm, l.subject_digest AS digest,
+			l.artifact_type = 'application/vnd.docker.attestation.manifest.v1+json' AS of_build
+			FROM manifest l WHERE l.id = p_version AND l.subject_digest IS NOT NULL
 		UNION ALL SELECT CASE WHEN t.name LIKE 'sha256-%' THEN 1 ELSE 2 END,
-			decode(substring(t.name FROM '^sha[0-9]+-([0-9a-f]+)'), 'hex')
+			decode(substring(t.name FROM '^sha[0-9]+-([0-9a-f]+)'), 'hex'), false
 			FROM tag t WHERE t.manifest_id = p_version AND t.aside AND NOT EXISTS (
 				SELECT FROM tag o WHERE o.manifest_id = p_version AND NOT o.aside)
 			AND NOT version_standalone(t.manifest_id)) d
 	LEFT JOIN LATERAL (SELECT l.id, l.deleted_at FROM manifest l WHERE l.package_id = p_package
 		AND l.algorithm = d.algorithm AND l.digest = d.digest LIMIT 1) m ON true
-	WHERE m.id IS DISTINCT FROM p_version AND coalesce(m.deleted_at, 'infinity') >= p_since;
+	WHERE m.id IS DISTINCT FROM p_version AND coalesce(m.deleted_at, 'infinity') >= p_since
+	AND (d.of_build IS NOT TRUE OR NOT EXISTS (SELECT FROM version_parents(ARRAY[p_version], '-infinity', 1))
+		OR EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id AND NOT t.aside OFFSET 0));
 END $$;
 
 -- Is it attached to a live version other than these, or to one in another package?

@@ -182,7 +182,9 @@ BEGIN
 			WHERE (SELECT i.deferred_at IS NULL FROM manifest i WHERE i.id = p.id))
 	FROM (SELECT l.id, l.algorithm, l.digest, l.kind FROM manifest l
 		WHERE (l.package_id, l.id) >= (p_package, p_version) AND l.package_id <= p_package
-		AND l.deleted_at IS NULL AND l.deferred_at IS NULL ORDER BY l.package_id, l.id LIMIT 101) m
+		AND l.deleted_at IS NULL AND (l.deferred_at IS NULL
+			OR EXISTS (SELECT FROM tag g WHERE g.manifest_id = l.id OFFSET 0)) -- a protected signature
+		ORDER BY l.package_id, l.id LIMIT 101) m
 	LEFT JOIN LATERAL (SELECT l.name FROM tag l WHERE l.manifest_id = m.id
 		AND NOT (l.aside AND m.kind = :MANIFEST_INDEX AND l.name NOT LIKE '%.%') OFFSET 0) t ON true
 	WHERE m.id > p_version OR t.name > p_tag ORDER BY m.id, t.name LIMIT 100;

@@ -229,6 +229,7 @@ BEGIN
 	WHILE mode = :VERSION_CASCADE AND cardinality(more) > 0 LOOP
 		more := ARRAY(SELECT n.id FROM versions_needing(more) AS n(id)
 			UNION SELECT r.id FROM versions_about(in_package, more) AS r(id)
+				WHERE referrer_protected_by(r.id, goes || without) IS NULL
 			EXCEPT SELECT g.id FROM unnest(goes || without) AS g(id) LIMIT most + 1);
 		goes := goes || more;
 		IF cardinality(goes) > most THEN
