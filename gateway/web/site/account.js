@@ -42,7 +42,7 @@ async function profile() {
 	/** @type {any} */
 	const made = form(
 		[
-			input("name", t.name, {value: data.name ?? "", autocomplete: "name"}),
+			input("name", t.fullName, {value: data.name ?? "", autocomplete: "name"}),
 			input("email", s.email, {type: "email", value: data.email ?? "", maxlength: "254", autocomplete: "email"}),
 		],
 		t.save,

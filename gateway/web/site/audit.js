@@ -23,7 +23,7 @@ function valuesOf({action, data, names, org, user, package: name}) {
 	name ??= action.startsWith("package.") ? values.name : null;
 	values.package = name && [values.owner, name].filter(Boolean).join("/");
 	values.target = action.startsWith("package.") ? values.package : values.owner;
-	values.grantee = values.team ? log.team(values.team) : (values.account ?? values.login);
+	values.grantee = values.team ? log.team(values.team) : log.account(values.account ?? values.login ?? log.unknown);
 	values.holder = values.repository ?? values.account ?? values.owner;
 	values.digest = values.digest?.slice(0, 19);
 	values.version = values.tags?.length > 0 ? values.tags : values.digest;

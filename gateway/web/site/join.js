@@ -44,7 +44,7 @@ function profile(username, address) {
 		name = input("name", {maxlength: "255", autocomplete: "name"}),
 		email = input("email", {type: "email", maxlength: "254", value: address});
 	return {
-		fields: [field(t.login, login), field(t.name, name), field(texts.email, email)],
+		fields: [field(t.login, login), field(t.fullName, name), field(texts.email, email)],
 		create: (/** @type {Record<string, string>} */ more) =>
 			send("sign-up", {login: login.value.trim(), name: name.value.trim(), email: email.value.trim(), ...more}),
 	};

@@ -213,7 +213,7 @@ organizationPage("people", members, ({data, last, next}, scene) => [
 	invited && invitationTable(data, scene),
 	!invited && data.length > 0
 		? table(
-				[[texts.person], [t.name], [texts.role], ["", "act"]],
+				[[texts.person], [t.fullName], [texts.role], ["", "act"]],
 				data.map((/** @type {Api.OrganizationMember} */ one) => row(one, scene)),
 			)
 		: !invited && el(

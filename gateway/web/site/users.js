@@ -26,7 +26,7 @@ function newUser() {
 		name = el("input", {id: "user-name", name: "name", maxlength: "255"});
 	showDialog(
 		u.newUser,
-		[field(t.login, login), field(u.email, email), field(t.name, name)],
+		[field(t.login, login), field(u.email, email), field(t.fullName, name)],
 		u.makeUser,
 		() =>
 			admin("admin/users", {

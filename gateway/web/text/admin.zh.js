@@ -18,7 +18,7 @@ const a = {
 	confirmWhy: "确认后 15 分钟内可以管理整个镜像仓库。",
 	confirmIt: "确认",
 	noAuthTime: (/** @type {string} */ login) =>
-		`您的身份提供商未报告认证时间，请通过它重新登录。如果此提示仍然存在，说明提供方不支持 auth_time，请使用密码。如果您没有密码，运维人员可以运行“packhouse user password ${login}”。`,
+		`您的身份提供商未报告认证时间，请通过它重新登录。如果此提示仍然存在，说明身份提供商不支持 auth_time，请使用密码。如果您没有密码，运维人员可以运行“packhouse user password ${login}”。`,
 	change: "更改",
 	manage: (/** @type {string} */ name) => `更改 ${name}`,
 	save: "保存",

@@ -15,7 +15,7 @@ const texts = {
 	required: (/** @type {string} */ names) => `以下拉取策略需要扫描器：${names}。没有扫描器时，这些策略无法检查新镜像，并可能拒绝它们。`,
 	allStale: "没有扫描器拥有最新的漏洞库，因此无法发现新漏洞。",
 	queue: "队列",
-	queueFigures: {read: "待扫描的镜像", verify: "待验证的附件", match: "待重新检查的组件", running: "运行中的作业", failed: "失败的扫描"},
+	queueFigures: {read: "待扫描的镜像", verify: "待验证的附件", match: "待重新检查的组件", running: "运行中的任务", failed: "失败的扫描"},
 	oldest: "最早的请求",
 	removeTitle: (/** @type {string} */ name) => `移除扫描器 ${name}？`,
 	removeWhy: "其令牌将立即失效。扫描结果和策略仍然有效，因此没有扫描器时，要求扫描或签名的策略可能会拒绝新镜像。",

@@ -32,6 +32,7 @@ const log = {
 	itself: "System",
 	unknown: "(deleted or hidden)",
 	team: (/** @type {string} */ name) => `the team ${name}`,
+	account: (/** @type {string} */ login) => login,
 	other: "performed {action}",
 	nothing: "No matching entries",
 	values: words({site_admin: "site admin"}),

@@ -20,7 +20,7 @@ const texts = {
 	done: (/** @type {string} */ platform) => `${platform} 已设置完成`,
 	disabled: "此身份提供商已禁用。启用之前，作业无法登录。",
 	register: (/** @type {string} */ repository) =>
-		`作业代表 ${repository} 操作，该代码仓库必须已在其所有者的“代码仓库”页登记。作业可以创建软件包，也可以使用已向该代码仓库授予 Actions 权限的软件包。`,
+		`作业代表 ${repository} 操作，该代码仓库必须已在其所有者的“代码仓库”页注册。作业可以创建软件包，也可以使用已向该代码仓库授予 Actions 权限的软件包。`,
 	copyFiles: "将 Packhouse 源代码中的 deploy/ci 目录复制到您的代码仓库，并添加以下文件：",
 	copy: "复制工作流",
 };

@@ -103,6 +103,7 @@ const t = {
 
 	// packages
 	name: "Name",
+	fullName: "Name",
 	packages: "Packages",
 	publicPackages: "Public packages",
 	owners: "Your account and organizations",

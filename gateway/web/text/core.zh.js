@@ -94,6 +94,7 @@ const t = {
 
 	// packages
 	name: "名称",
+	fullName: "姓名",
 	packages: "软件包",
 	publicPackages: "公开的软件包",
 	owners: "我的",

@@ -67,7 +67,7 @@ const h = {
 	isOff: "已关闭",
 	end: "结束",
 	endWhy: "所有人都可以立即继续使用。",
-	message: "告诉用户的内容",
+	message: "提示信息",
 	messageLike: "正在更换磁盘，中午恢复",
 	modes: {
 		"read-only": {

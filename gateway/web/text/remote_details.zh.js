@@ -10,7 +10,7 @@ const texts = {
 	rateLimit: "剩余请求配额",
 	waiting: "等待中的软件包",
 	apiPrefix: "API 前缀",
-	login: "登录名",
+	login: "用户名",
 	anonymous: "匿名",
 	sizeLimit: "容量上限",
 	noLimit: "不限制",

@@ -2,11 +2,11 @@
 import {words} from "./core.js";
 
 const texts = {
-	add: "登记代码仓库",
+	add: "注册代码仓库",
 	find: "搜索代码仓库",
 	none: "没有代码仓库",
 	noMatch: "没有匹配的代码仓库",
-	noneWhy: "登记代码仓库后，可以关联软件包、继承其权限，并允许其 CI 作业推送。",
+	noneWhy: "注册代码仓库后，可以关联软件包、继承其权限，并允许其 CI 作业推送。",
 	edit: "编辑或重命名…",
 	packages: "关联的软件包",
 	noPackages: "没有关联的软件包。您可以在软件包的设置中关联。",

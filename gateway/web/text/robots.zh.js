@@ -2,7 +2,7 @@
 const texts = {
 	add: "新建机器人",
 	name: "名称",
-	nameWhy: (/** @type {string} */ org) => `其登录名为 ${org}+名称。它像人员一样获得软件包的访问权限。`,
+	nameWhy: (/** @type {string} */ org) => `其用户名为 ${org}+名称。它像人员一样获得软件包的访问权限。`,
 	about: "说明",
 	robot: "机器人",
 	makes: "新软件包",

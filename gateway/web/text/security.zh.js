@@ -45,7 +45,7 @@ const texts = {
 	noVulnerabilities: "没有已知漏洞",
 	nothingScanned: "还没有完整扫描过的镜像",
 	nothingScannedWhy: "扫描器读取您推送的镜像后，结果会显示在这里。",
-	noScanner: "尚未注册扫描器，因此不会检查新镜像。站点管理员可以在“管理 → 扫描器”中添加。",
+	noScanner: "尚未注册扫描器，因此不会检查新镜像。站点管理员可以在“站点管理 → 扫描器”中添加。",
 	stale: "漏洞库已过期，可能缺少最近的漏洞。",
 	pending: "镜像仓库仍在处理最近的变更，这些数字可能会变化。",
 	signOn: (/** @type {string} */ login) => `未包含 ${login} 的私有软件包。登录该组织后即可查看。`,

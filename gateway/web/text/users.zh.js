@@ -19,10 +19,10 @@ const u = {
 	provider: "身份提供商",
 	subject: "Subject",
 	identityWarning: (/** @type {string} */ login) =>
-		`关联的身份拥有 ${login} 的全部权限。请通过可信渠道向本人核实该 subject 属于他们。邮箱地址相同不能作为证明。关联同一提供方的第二个 subject 会撤销该用户的令牌和密码。`,
+		`关联的身份拥有 ${login} 的全部权限。请通过可信渠道向本人核实该 subject 属于他们。邮箱地址相同不能作为证明。关联同一身份提供商的第二个 subject 会撤销该用户的令牌和密码。`,
 	linkIdentity: "关联身份",
 	unlinkQuestion: "移除此身份？",
-	unlinkWhy: "通过它打开的登录会话，以及该提供方的单点登录授权都会结束。",
+	unlinkWhy: "通过它打开的登录会话，以及该身份提供商的单点登录授权都会结束。",
 	release: "释放用户名",
 	releaseWhy: "释放曾用名，或已停用、已阻止用户的用户名（其账户将被停用并重命名为 NAME-former，令牌和密码将被撤销）。之后无法再通过该名称拉取此账户的软件包。",
 	signOut: "在所有设备上退出",
