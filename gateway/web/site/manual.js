@@ -37,7 +37,8 @@ function navigation(contents) {
 	/** @type {[string, [string, string][]][]} */
 	const groups = [[t.manual, [["/docs/README.md", manual.contents]]]];
 	for (const one of contents.querySelectorAll("h2, li a")) {
-		const text = (one.textContent ?? "").replace(/^./, letter => letter.toUpperCase());
+		const text = manual.titles.get(one.id || one.getAttribute("href")) ??
+			(one.textContent ?? "").replace(/^./, letter => letter.toUpperCase());
 		if (one.tagName === "H2") groups.push([text, []]);
 		else groups[groups.length - 1][1].push([`/docs/${one.getAttribute("href")}`, text]);
 	}
@@ -54,8 +55,10 @@ async function search(query) {
 	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|s)$/, "$1"));
 	const pages = new Map();
 	const found = [];
-	for (const [href, title, ...parts] of await load("search")) {
+	for (const [href, original, ...parts] of await load("search")) {
 		const file = href.split("#")[0];
+		const translated = !pages.has(file) && manual.titles.get(file);
+		const title = translated && !original.includes(translated) ? `${translated} · ${original}` : original;
 		if (!pages.has(file)) pages.set(file, title);
 		const text = parts.join(" ");
 		const [heading, page, body] = [title, pages.get(file), text].map(one => one.toLowerCase());

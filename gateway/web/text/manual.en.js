@@ -11,4 +11,6 @@ const manual = {
 	otherLanguage: "This page is in Chinese. ",
 	start: "Quick start in English",
 	startPage: "quick-start.md",
+	// Translations for the navigation and the search, by file name or by anchor in the table of contents.
+	titles: new Map(),
 };
