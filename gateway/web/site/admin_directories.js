@@ -1,5 +1,8 @@
 // /admin/directories: adds, edits, tests and syncs LDAP directories.
-import {ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, notice, showDialog, showInfo, t} from "./core.js";
+import {
+	ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, normalizeDuration, notice,
+	showDialog, showInfo, t,
+} from "./core.js";
 import {admin, adminPage, menuItem} from "./admin.js";
 
 const PATH = "admin/directories";
@@ -39,6 +42,7 @@ async function edit(old) {
 	/** @param {any} input */
 	const read = input => {
 		if (input.type === "checkbox") return input.checked;
+		if (["sync_interval", "renewal_limit"].includes(input.name)) return normalizeDuration(input.value) || null;
 		return (input.type === "password" ? input.value : input.value.trim()) || null;
 	};
 	const initial = Object.fromEntries(Object.entries(inputs).map(([name, input]) => [name, old ? read(input) : null]));

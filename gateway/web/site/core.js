@@ -384,9 +384,9 @@ export function autocompleteField(attributes, find) {
 				choices.map(([value, about]) => el("option", {value}, about)),
 			);
 	};
-	const later = () => {
+	const later = (/** @type {InputEvent} */ event) => {
 		clearTimeout(timer);
-		timer = Number(setTimeout(look, 150));
+		if (!event.isComposing) timer = Number(setTimeout(look, 150));
 	};
 	const field = el("input", {
 		autocomplete: "off",
@@ -394,6 +394,7 @@ export function autocompleteField(attributes, find) {
 		spellcheck: "false",
 		list: found.id,
 		input: later,
+		compositionend: later,
 		focus: later,
 		...attributes,
 	});

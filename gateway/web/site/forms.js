@@ -15,19 +15,26 @@ export function field(label, input, ...more) {
 
 /** The names or patterns in a field. Forms write them with commas, and also accept spaces. @param {string} text */
 export function splitList(text) {
-	return text.split(/[\s,，]+/).filter(Boolean);
+	return text.split(/[\s,，、]+/).filter(Boolean);
 }
 
 /** @type {Record<string, number>} */
 const UNIT_SECONDS = {w: 604800, d: 86400, h: 3600, m: 60, s: 1};
 const DURATION_TERM = /(\d+\.?\d*|\.\d+)\s*(?:(m|milli)(?=s))?(w(?:eeks?)?|d(?:ays?)?|h(?:(?:ou)?rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)\s*/g;
+/** @type {Record<string, string>} */
+const CHINESE_UNITS = {周: "w", 星期: "w", 天: "d", 日: "d", 小时: "h", 分钟: "m", 分: "m", 秒钟: "s", 秒: "s"};
+
+/** Converts full-width characters and Chinese units, which the API does not accept. @param {string} text */
+export function normalizeDuration(text) {
+	return text.normalize("NFKC").trim().replace(/个?(\p{sc=Han}+)/gu, (all, unit) => CHINESE_UNITS[unit] ?? all);
+}
 
 /**
  * The seconds of a duration such as "30d" or "1 day 12 hours": 0 for an empty text, and NaN for an invalid one.
  * @param {string} text @param {number} [unit] the seconds that a number without a unit counts in; by default only 0 needs none
  */
 export function parseDuration(text, unit = NaN) {
-	const terms = text.trim().toLowerCase().replace(/^\+/, "");
+	const terms = normalizeDuration(text).toLowerCase().replace(/^\+/, "");
 	if (/^\d*$/.test(terms)) return Number(terms) && Number(terms) * unit;
 	if (terms.replace(DURATION_TERM, "") !== "") return NaN;
 	return [...terms.matchAll(DURATION_TERM)].reduce((sum, [, n, milli, name]) => sum + Number(n) * (milli ? 0.001 : UNIT_SECONDS[name[0]]), 0);
@@ -99,6 +106,12 @@ export function showErrors(form, error, texts = {}) {
 	}
 	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
 	return rest.join("") && [rest.join(" "), help()];
+}
+
+/** For catch(): an empty list with the reason, so that the page still draws its filters. @param {ApiError} error */
+export function emptyIfInvalid(error) {
+	if (error.status !== 422) throw error;
+	return {data: [], next: null, last: 1, invalid: el("p", {class: "wrong", role: "alert"}, error.message)};
 }
 
 /**

@@ -59,7 +59,7 @@ function preferences() {
 				t.language,
 				[
 					["en", "English"],
-					["zh", "中文"],
+					["zh", "简体中文"],
 				],
 				language,
 				value => {

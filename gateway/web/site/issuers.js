@@ -1,7 +1,10 @@
 // /admin/issuers: configures OIDC identity providers for user sign-in and for CI jobs.
 import {a, admin, adminPage, openedBy} from "./admin.js";
 import {setUpCi} from "./ci.js";
-import {api, ApiError, choice, command, el, icon, nullIfNotFound, showDialog, showToast, table} from "./core.js";
+import {
+	api, ApiError, choice, command, el, icon, normalizeDuration, nullIfNotFound, showDialog, showToast, splitList,
+	table,
+} from "./core.js";
 import {allPages} from "./paging.js";
 
 const EVERYBODY = {match: {sub: "*"}, login: "{preferred_username}", name: "{name}", email: "{email}"};
@@ -43,10 +46,10 @@ function addCluster() {
 		field("audience", i.audience, {required: true, placeholder: `production.${location.hostname}`}),
 		keysField(),
 		field("robot", i.robot, {required: true, placeholder: "acme+production"}),
-		field("namespaces", i.namespaces, {required: true, pattern: "[a-z0-9.*,\\s\\-]+", placeholder: "shop team-*"}),
+		field("namespaces", i.namespaces, {required: true, pattern: "[a-z0-9.*,，、\\s\\-]+", placeholder: "shop team-*"}),
 	);
 	showDialog(i.addCluster, fields, i.addCluster, async () => {
-		const match = {"/kubernetes.io/namespace": valueOf(fields, "namespaces").match(/[^\s,]+/g) ?? []};
+		const match = {"/kubernetes.io/namespace": splitList(valueOf(fields, "namespaces"))};
 		const body = {
 			issuer: valueOf(fields, "issuer"),
 			audience: valueOf(fields, "audience"),
@@ -118,7 +121,7 @@ function renewalFields(now) {
 			renewal: mode !== "off",
 			renewal_consent: mode === "consent" || mode === "google",
 			renewal_interval: valueOf(nodes[1], "renewal_interval") || null,
-			renewal_limit: valueOf(nodes[2], "renewal_limit") || null,
+			renewal_limit: normalizeDuration(valueOf(nodes[2], "renewal_limit")) || null,
 		};
 	};
 	return {nodes, add};
@@ -218,7 +221,7 @@ async function editSignIn(issuer) {
 				client_id: valueOf(fields, "client"),
 				...(secret === "" ? {} : {client_secret: secret}),
 				subject_claim: valueOf(fields, "subject_claim"),
-				scopes: valueOf(fields, "scopes").split(/[\s,]+/),
+				scopes: splitList(valueOf(fields, "scopes")),
 				groups_claim: valueOf(fields, "groups_claim"),
 				creates: creates ? readCreation() : null,
 				links: links || null,

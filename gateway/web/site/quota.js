@@ -11,7 +11,7 @@ const FIELDS = [
 
 /** Returns the limit in a field, or null if it is empty. @param {HTMLInputElement} input @param {number} unit */
 function limitIn(input, unit) {
-	const text = input.value.trim();
+	const text = input.value.normalize("NFKC").trim();
 	if (text === "") return null;
 	const valid = (unit === GB ? /^\d*\.?\d+$/ : /^\d+$/).test(text) && Number(text) <= MAX;
 	if (!valid && input.value !== input.defaultValue) throw fieldError(input.id, (unit === GB ? texts.sizeRule : texts.countRule)(MAX));

@@ -15,6 +15,7 @@ import {
 	guardUnsaved,
 	icon,
 	loadInto,
+	normalizeDuration,
 	notFoundPage,
 	notice,
 	nullIfNotFound,
@@ -256,8 +257,8 @@ function editRule(old) {
 				...(newest !== "" && order.value !== "pushed" && {order: order.value}),
 				...(newest !== "" && per.value !== "rule" && {per: per.value}),
 				...(newest !== "" && order.value === "version" && group.checked && {group_suffixes: true}),
-				...(text("pushed") !== "" && {pushed_within: text("pushed")}),
-				...(text("pulled") !== "" && {pulled_within: text("pulled")}),
+				...(text("pushed") !== "" && {pushed_within: normalizeDuration(text("pushed"))}),
+				...(text("pulled") !== "" && {pulled_within: normalizeDuration(text("pulled"))}),
 			},
 		};
 	};
@@ -462,7 +463,7 @@ function editor(now, mayChange, protects) {
 	/** @param {"fixed_tags" | "protect" | "minimum_age"} key @param {string} example */
 	const setting = (key, example) => {
 		const input = (/** @type {any} */ {target}) => {
-			if (key === "minimum_age") draft[key] = target.value.trim();
+			if (key === "minimum_age") draft[key] = normalizeDuration(target.value);
 			else draft[key] = splitList(target.value);
 			changed();
 		};

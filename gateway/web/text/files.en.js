@@ -23,5 +23,7 @@ const f = {
 	canceled: "Reading was canceled, so the list is incomplete.",
 	tooMany: "There are too many files to show, so the list is incomplete. Choose a single layer, or use the REST API.",
 	download: (/** @type {string} */ bytes) => `Download (${bytes})`,
+	escapedNames: "Some names are not valid UTF-8. Their bytes are shown as \\xNN.",
+	notUtf8: "This file is not valid UTF-8, so some characters are wrong. Download it to read it in its own encoding.",
 	noPreview: "No preview: the file is binary or larger than 512 kB.",
 };

@@ -23,5 +23,7 @@ const f = {
 	canceled: "已取消读取，列表不完整。",
 	tooMany: "文件过多，列表不完整。请选择单个层，或使用 REST API。",
 	download: (/** @type {string} */ bytes) => `下载（${bytes}）`,
+	escapedNames: "部分名称不是 UTF-8 编码，其字节显示为 \\xNN。",
+	notUtf8: "该文件不是 UTF-8 编码，部分字符无法正确显示。请下载后用相应的编码（如 GBK）打开。",
 	noPreview: "无法预览：该文件是二进制文件，或大于 512 kB。",
 };

@@ -2,7 +2,7 @@
 const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ org) => `向 ${org} 添加成员`,
-	login: "用户名或姓名",
+	login: "用户名",
 	addWhy: "添加后立即成为成员。",
 	role: "角色",
 	roles: {member: "成员", admin: "所有者"},

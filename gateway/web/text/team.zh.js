@@ -2,7 +2,7 @@
 const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ team) => `向 ${team} 添加成员`,
-	login: "用户名或姓名",
+	login: "用户名",
 	addWhy: "组织的成员，或其机器人，例如 acme+ci。",
 	person: "成员",
 	role: "角色",
