@@ -126,6 +126,6 @@ packhouse_program(packhouse-gateway
 	transfer/object_read.c transfer/object_share.c transfer/object_usage.c registry/redirect.c
 	transfer/bucket_faults.c transfer/object_check.c
 	transfer/adopt.c transfer/layer_read.c transfer/upload_object.c transfer/upload_stream.c text/decompress.c
-	text/file_diff.c text/markdown.c web/asset.c web/page.c ${web_c}
+	text/file_diff.c text/markdown.c web/asset.c web/message.c web/page.c ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
 		packhouse_directory packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)

@@ -22,6 +22,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/symptoms.h"
 #include "gateway/text/traceparent.h"
+#include "gateway/web/message.h"
 #include "metadb/core/standby.h"
 #include "metadb/registry/lookups.h"
 #include "proto/async/log_ratelimit.h"
@@ -213,6 +214,8 @@ static void await_serve(struct request *rq)
 		log_error("handler sent no response", "route=%s", rq->match.route->pattern);
 		reply_error_by_kind(rq, UNKNOWN, NULL);
 	}
+	if (rq->api_kind == API_WEB)
+		web_translate_message(rq);
 }
 
 void await_dispatch_step(struct request *rq)

@@ -223,12 +223,42 @@ static const char *one_error(struct request *rq, const char *resource, const cha
 		words != NULL ? reply_json_string(rq->arena, words) : "");
 }
 
+/* The codes that explain the syntax of a field. A row without a resource applies to all. */
+static const struct {
+	const char *resource, *field, *code;
+} syntax_codes[] = {
+	{NULL, "base_package", "[full_package_name_invalid] "},
+	{NULL, "creator", "[login_invalid] "},
+	{NULL, "digest", "[digest_invalid] "},
+	{NULL, "homepage", "[url_invalid] "},
+	{NULL, "last_pulled_before", "[time_invalid] "},
+	{NULL, "login", "[login_invalid] "},
+	{NULL, "older_than", "[time_invalid] "},
+	{NULL, "owner", "[login_invalid] "},
+	{NULL, "source_url", "[url_invalid] "},
+	{NULL, "tag", "[tag_invalid] "},
+	{NULL, "unused_since", "[time_invalid] "},
+	{"Copy", "package", "[full_package_name_invalid] "},
+	{"Package", "name", "[package_name_invalid] "},
+	{"Package", "q", "[search_invalid] "},
+	{"Package", "repository", "[repository_name_invalid] "},
+	{"PackageRole", "pattern", "[package_pattern_invalid] "},
+	{"Repository", "name", "[repository_characters_invalid] "},
+	{"Repository", "new_name", "[repository_characters_invalid] "},
+	{"Scanner", "name", "[scanner_name_invalid] "},
+};
+
 int api_json_invalid(struct request *rq, const char *resource, const char *field,
 		     const char *code)
 {
 	bool taken = strcmp(code, "already_exists") == 0;
-	const char *words = taken ? NULL : api_params_fit(rq, field);
+	const char *words;
 
+	for (size_t i = 0; i < sizeof(syntax_codes) / sizeof(syntax_codes[0]); i++)
+		if (strcmp(syntax_codes[i].field, field) == 0 &&
+		    strcmp(syntax_codes[i].resource ?: resource, resource) == 0)
+			reply_constant(rq, syntax_codes[i].code);
+	words = taken ? NULL : api_params_fit(rq, field);
 	if (taken || strcmp(code, "missing_field") == 0)
 		reply_constant(rq, taken ? "[value_taken] " : "[value_required] ");
 	return reply_api_errors(rq, 422, one_error(rq, resource, field, code, words),

@@ -123,6 +123,7 @@ static void set_message_code(struct request *rq, const json_t *schema, const jso
 	bool text = json_is_string(value), list = json_is_array(value);
 	const json_t *low = json_object_get(schema, "minimum");
 	const json_t *high = json_object_get(schema, text ? "maxLength" : "maxItems");
+	const char *unit = json_string_value(json_object_get(schema, "x-unit"));
 	size_t size = text ? utf8_count(json_string_value(value)) : json_array_size(value);
 
 	if (json_is_null(value) || ((text || list) && size == 0))
@@ -133,10 +134,14 @@ static void set_message_code(struct request *rq, const json_t *schema, const jso
 				   : "[too_many_items limit] %lld",
 			      json_integer_value(high));
 	else if (low != NULL && (high = json_object_get(schema, "maximum")) != NULL)
-		reply_message(rq, "[value_out_of_range minimum maximum unit] %lld%lld%s",
-			      json_integer_value(low), json_integer_value(high),
-			      json_string_value(json_object_get(schema, "x-unit")) ?: "");
-	else
+		reply_message(
+			rq,
+			unit != NULL ? "[duration_out_of_range minimum maximum unit] %lld%lld%s"
+				     : "[value_out_of_range minimum maximum] %lld%lld%s",
+			json_integer_value(low), json_integer_value(high), unit ?: "");
+	else if (low != NULL)
+		reply_message(rq, "[value_too_small minimum] %lld", json_integer_value(low));
+	else if (rq->answer.message == NULL)
 		reply_constant(rq, "[value_invalid] ");
 }
 

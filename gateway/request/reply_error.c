@@ -397,6 +397,8 @@ static int error_by_kind(struct request *rq, int status, enum error_code code,
 	case API_WEB:
 		break;
 	}
+	if (message == NULL && code == UNAVAILABLE)
+		reply_constant(rq, "[page_unavailable] ");
 	rq->answer.code = error_codes[code].code;
 	rq->answer.why = text;
 	text = arena_printf(rq->arena, "%s\n", text);

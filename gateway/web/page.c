@@ -11,6 +11,7 @@
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/web/asset.h"
+#include "gateway/web/message.h"
 #include "proto/model/name.h"
 
 #define LANGUAGE_MAX  8
@@ -46,7 +47,7 @@ static const char *preference_cookie(struct request *rq, const char *name)
 }
 
 /* Returns the first supported language; browsers sort their list by preference. */
-static const char *language_of(struct request *rq)
+const char *web_language(struct request *rq)
 {
 	const char *word = preference_cookie(rq, "packhouse-language");
 	const char *list = request_header(rq, "Accept-Language");
@@ -101,7 +102,7 @@ static const char *preload(struct request *rq, const char *script, const char *d
 /* `data`: the script's first API requests, in the format of preload(). */
 static int reply_html(struct request *rq, int status, const char *script, const char *data)
 {
-	const char *language = language_of(rq),
+	const char *language = web_language(rq),
 		   *colours = preference_cookie(rq, "packhouse-colours");
 	const char *assets = web_assets_path(rq, language);
 	const char *text = arena_printf(rq->arena, PAGE, language, colours, assets, assets,

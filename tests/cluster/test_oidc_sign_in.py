@@ -73,6 +73,17 @@ def whoami(browser):
     return ok(browser.call("GET", "user"), 200).json()["login"]
 
 
+def test_errors_use_the_language_of_the_ui(cluster, provider):
+    browser, chinese = Browser(cluster), {"Accept": "text/html", "Accept-Language": "zh-CN"}
+    newcomer(cluster, provider, groups=[], sub='{issuer} "100%s"')
+    callback = browser.begin(provider)
+    told(browser.land(*callback, **chinese), 403, f'签发者 {provider.url}，subject {{issuer}} "100%s"')
+    told(browser.land(*callback, **chinese), 400, "已被使用")
+    told(browser.land(*callback, **{**chinese, "Accept": "*/*"}), 400, "already used")
+    told(browser.get("/login/oidc/0", Accept="text/html", Cookie="packhouse-language=zh"), 404, "未启用单点登录")
+    told(browser.get("/login/oidc/0", **chinese, Cookie="packhouse-language=en"), 404, "not enabled")
+
+
 # whose account it is
 
 

@@ -57,6 +57,7 @@ static int read_role(struct request *rq, const json_t *body, struct package_role
 		return status;
 	if ((out->team == NULL) == (out->robot == NULL))
 		return api_json_wrong(rq, RESOURCE, "team",
+				      "[team_or_robot] "
 				      "or robot must be given, but not both");
 	if (role_parse(role, &out->role) < 0)
 		return api_json_invalid(rq, RESOURCE, "role", "invalid");

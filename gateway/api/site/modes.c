@@ -85,8 +85,10 @@ static int await_set(struct request *rq, const struct mode_fields *l)
 	if (enabled == NULL)
 		return api_json_invalid(rq, RESOURCE, "enabled", "missing_field");
 	message = strict_json_text(body, l->message_field);
-	if (message != NULL && strlen(message) > MODE_MESSAGE_MAX)
+	if (message != NULL && strlen(message) > MODE_MESSAGE_MAX) {
+		reply_message(rq, "[too_many_bytes limit] %d", MODE_MESSAGE_MAX);
 		return api_json_invalid(rq, RESOURCE, l->message_field, "too_long");
+	}
 	rc = await_mode_set(rq->worker->metadb, &who, l->mode, json_is_true(enabled), message);
 	if (rc < 0)
 		return reply_failure(rq, rc, "changing the registry's mode");

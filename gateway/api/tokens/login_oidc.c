@@ -42,7 +42,8 @@
 
 static int refuse_begun(struct request *rq, const char *why)
 {
-	return reply_error_by_kind(rq, REQUEST_INVALID, "%s; start the sign-in again", why);
+	return reply_error_by_kind(rq, REQUEST_INVALID, "%s; start the sign-in again",
+				   reply_constant(rq, why));
 }
 
 /* The issuer {id}, if people may sign in through it: 0, or the status of an error answer. */
@@ -59,6 +60,7 @@ static int await_issuer(struct request *rq, struct issuer *issuer, struct issuer
 		rc = await_issuer_sign_in_find(rq->worker->metadb, rq->arena, id, issuer, s);
 	if (rc == ERR_NOT_FOUND || (rc == 0 && !issuer->enabled))
 		return reply_error_by_kind(rq, NOT_FOUND,
+					   "[oidc_disabled] "
 					   "single sign-on is not enabled for this issuer");
 	return rc < 0 ? reply_failure(rq, rc, "looking up the issuer") : 0;
 }
@@ -68,7 +70,9 @@ static const char *parameter(struct request *rq, const char *name, int *status)
 {
 	if (*status == 0 && uri_query_get(&rq->query, name, 1) != NULL)
 		*status = reply_error_by_kind(rq, REQUEST_INVALID,
-					      "the parameter %s is repeated", name);
+					      "[oidc_parameter_invalid] "
+					      "the parameter %s is repeated",
+					      name);
 	return request_query(rq, name);
 }
 
@@ -116,6 +120,7 @@ static int refuse_issuer(struct request *rq, const struct issuer *i, int rc)
 		return reply_failure(rq, rc, "contacting an identity provider");
 	return reply_error_by_kind(
 		rq, UNAVAILABLE,
+		"[oidc_unreachable issuer] "
 		"the identity provider %s is unreachable or returned an invalid response; "
 		"try again",
 		i->url);
@@ -135,6 +140,7 @@ static int read_return(struct request *rq, const char **out)
 	if (status == 0 && !sign_in_return_allowed(*out))
 		return reply_error_by_kind(
 			rq, REQUEST_INVALID,
+			"[oidc_parameter_invalid] "
 			"return_to must be a path on this registry of at most %d bytes",
 			SIGN_IN_RETURN_MAX);
 	return status;
@@ -147,6 +153,7 @@ static bool read_prompt(struct request *rq, int *status)
 
 	if (*status == 0 && prompt != NULL && strcmp(prompt, "login") != 0)
 		*status = reply_error_by_kind(rq, REQUEST_INVALID,
+					      "[oidc_parameter_invalid] "
 					      "prompt must be \"login\" or absent");
 	return prompt != NULL;
 }
@@ -222,6 +229,7 @@ int login_org_sso(struct request *rq)
 	if (rc == ERR_NOT_FOUND)
 		return reply_error_by_kind(
 			rq, NOT_FOUND,
+			"[oidc_organization_unknown] "
 			"the organization does not exist or does not use single sign-on");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an organization's issuer");
@@ -248,13 +256,16 @@ static int await_resumed(struct request *rq, const struct issuer *i, const char 
 	if (key != NULL && state != NULL)
 		rc = sign_in_resume(rq->arena, key, i->id, state, (int64_t)time(NULL), flow);
 	if (rc == -ETIMEDOUT)
-		return refuse_begun(rq, "the sign-in request has expired");
+		return refuse_begun(rq, "[oidc_expired] "
+					"the sign-in request has expired");
 	if (rc < 0)
-		return refuse_begun(rq, "this sign-in was not started in this browser");
+		return refuse_begun(rq, "[oidc_other_browser] "
+					"this sign-in was not started in this browser");
 	token_hash(state, strlen(state), hash);
 	rc = await_sign_in_state_use(rq->worker->metadb, hash, (SIGN_IN_LIFE_S + 120) * 1000LL);
 	if (rc == ERR_CONFLICT)
-		return refuse_begun(rq, "the identity provider's response was already used");
+		return refuse_begun(rq, "[oidc_expired] "
+					"the identity provider's response was already used");
 	return rc < 0 ? reply_failure(rq, rc, "recording a sign-in") : 0;
 }
 
@@ -290,18 +301,22 @@ static int read_answer(struct request *rq, const struct issuer *i, struct oidc_a
 		return status;
 	/* RFC 9207 */
 	if (iss != NULL && strcmp(iss, i->url) != 0)
-		return refuse_begun(rq, "the response came from a different identity provider");
+		return refuse_begun(rq, "[oidc_response_invalid] "
+					"the response came from a different identity provider");
 	if (error != NULL) {
 		len = strspn(error, "abcdefghijklmnopqrstuvwxyz_");
 		if (error[len] != '\0' || len > ERROR_MAX)
 			error = "unspecified error";
 		return reply_error_by_kind(
-			rq, DENIED, "the identity provider %s rejected the sign-in: %s%s",
+			rq, DENIED,
+			"[oidc_rejected issuer error detail] "
+			"the identity provider %s rejected the sign-in: %s%s",
 			i->url, error, error_detail(rq));
 	}
 	if (out->code == NULL || *out->code == '\0' || strlen(out->code) > OIDC_CODE_MAX)
 		return refuse_begun(
-			rq, "the identity provider's response has no authorization code");
+			rq, "[oidc_response_invalid] "
+			    "the identity provider's response has no authorization code");
 	return 0;
 }
 
@@ -334,6 +349,7 @@ static int read_claims(struct request *rq, const struct issuer *i,
 	    strlen(out->subject) > IDENTITY_SUBJECT_MAX)
 		return reply_error_by_kind(
 			rq, DENIED,
+			"[oidc_subject_invalid claim limit issuer] "
 			"the claim %s, which identifies users, must be a string of 1 to %d "
 			"bytes in the ID token from %s",
 			s->subject_claim, IDENTITY_SUBJECT_MAX, i->url);
@@ -381,7 +397,7 @@ static const char *describe_conflict(struct arena *a, int result, const char *na
 			    name, holder);
 }
 
-static int refuse_unknown(struct request *rq, const struct issuer *i,
+static int refuse_unknown(struct request *rq, int result, const struct issuer *i,
 			  const struct identity_claims *c, const char *why, const char *offer,
 			  const char *return_to)
 {
@@ -390,11 +406,24 @@ static int refuse_unknown(struct request *rq, const struct issuer *i,
 				   : arena_printf(rq->arena, "&return_to=%s",
 						  uri_escape(rq->arena, return_to, "/"));
 
-	if (*offer != '\0')
-		why = arena_printf(rq->arena,
-				   "%s. If that account is not yours, open "
-				   "%s/login/oidc/%lld?account=new%s to create the account %s",
-				   why, request_base_url(rq), (long long)i->id, back, offer);
+	reply_message(rq,
+		      result == IDENTITY_UNKNOWN     ? "[oidc_no_account issuer subject] %s%s"
+		      : result == IDENTITY_SUSPENDED ? "[oidc_suspended issuer subject] %s%s"
+		      : result == IDENTITY_LOGIN_TAKEN
+			      ? "[oidc_username_taken issuer subject] %s%s"
+			      : "[oidc_not_linkable issuer subject] %s%s",
+		      i->url, c->subject);
+	if (*offer != '\0') {
+		const char *url = arena_printf(rq->arena, "%s/login/oidc/%lld?account=new%s",
+					       request_base_url(rq), (long long)i->id, back);
+
+		reply_message(rq, "[oidc_username_offered issuer subject url login] %s%s%s%s",
+			      i->url, c->subject, url, offer);
+		why = arena_printf(
+			rq->arena,
+			"%s. If that account is not yours, open %s to create the account %s",
+			why, url, offer);
+	}
 	return reply_error_by_kind(rq, DENIED,
 				   "%s authenticated you, but %s. A site administrator can "
 				   "release the username of a former user, or link an account "
@@ -429,6 +458,7 @@ static int await_request_link(struct request *rq, const struct issuer *i,
 	reply_header(rq, "Refresh", "0; url=%s", page);
 	return reply_error_by_kind(
 		rq, DENIED,
+		"[oidc_confirm_link url minutes issuer subject] "
 		"An account with your email address already exists, and its owner must "
 		"confirm the link. Sign in to that account by another method in this "
 		"browser, and confirm at %s within %d minutes. Alternatively, ask a site "
@@ -442,8 +472,9 @@ static int reply_linked(struct request *rq, const struct issuer *i,
 			const char *return_to)
 {
 	bool by_email = strcmp(e->linked, "email") == 0;
-	const char *text = arena_printf(
-		rq->arena,
+	const char *text = reply_message(
+		rq,
+		"[oidc_linked login issuer _ match _ subject origin path] "
 		"You are signed in as %s. This existing account is now linked to your "
 		"identity at %s, because the %s matches: %s.\n\n"
 		"If this is not your account, sign out and contact a site administrator: "
@@ -484,11 +515,12 @@ static int await_open(struct request *rq, const struct issuer *i,
 		break;
 	case IDENTITY_ISSUER_ENDED:
 		return reply_error_by_kind(rq, NOT_FOUND,
+					   "[oidc_disabled] "
 					   "single sign-on is not enabled for this issuer");
 	case IDENTITY_UNKNOWN:
 		return *entered.linked != '\0'
 			       ? await_request_link(rq, i, c, c->address, return_to)
-			       : refuse_unknown(rq, i, c, why, "", return_to);
+			       : refuse_unknown(rq, rc, i, c, why, "", return_to);
 	case IDENTITY_LOGIN_TAKEN:
 	case IDENTITY_SITE_ADMIN:
 	case IDENTITY_OTHER_SUBJECT:
@@ -496,7 +528,7 @@ static int await_open(struct request *rq, const struct issuer *i,
 		why = rc == IDENTITY_SUSPENDED && *entered.offer == '\0'
 			      ? "your account is suspended or blocked"
 			      : describe_conflict(rq->arena, rc, c->outside, entered.login);
-		return refuse_unknown(rq, i, c, why, entered.offer, return_to);
+		return refuse_unknown(rq, rc, i, c, why, entered.offer, return_to);
 	default:
 		return reply_failure(rq, rc, "opening a session");
 	}
@@ -536,8 +568,10 @@ int login_oidc_callback(struct request *rq)
 	if (rc == ERR_DENIED)
 		await_audit_failure(rq, &i, NULL, "invalid_token");
 	if (rc == ERR_DENIED)
-		return reply_error_by_kind(
-			rq, DENIED, "cannot verify your identity with %s: %s", i.url, why);
+		return reply_error_by_kind(rq, DENIED,
+					   "[oidc_token_invalid issuer detail] "
+					   "cannot verify your identity with %s: %s",
+					   i.url, why);
 	if (rc < 0)
 		return refuse_issuer(rq, &i, rc);
 	status = read_claims(rq, &i, &s, &t, &claims, &why);

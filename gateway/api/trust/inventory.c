@@ -99,9 +99,10 @@ static int read_subject(struct request *rq, json_t *search)
 	const char *below = request_query(rq, "below");
 
 	if (component == (request_query(rq, "vulnerability") != NULL))
-		return api_json_wrong(rq, RESOURCE, "component", "%s",
+		return api_json_wrong(rq, RESOURCE, "component",
 				      component ? "cannot be combined with vulnerability"
-						: "is required, unless vulnerability is given");
+						: "[value_required] "
+						  "is required, unless vulnerability is given");
 	if (!component && (below != NULL || request_query(rq, "type") != NULL))
 		return api_json_wrong(rq, RESOURCE, below != NULL ? "below" : "type",
 				      "[component_required] can be used only with component");

@@ -343,7 +343,9 @@ static json_t *read_exception(struct reader *r, const char *path, const json_t *
 		r, path, in, WORDS("vulnerability", "digest", "packages", "until", "reason"));
 
 	if ((member(&o, "vulnerability") == NULL) == (member(&o, "digest") == NULL))
-		reject(&o, "", "must have either vulnerability or digest, but not both");
+		reject(&o, "",
+		       "[exception_subject_required] "
+		       "must have either vulnerability or digest, but not both");
 	else if (member(&o, "digest") != NULL)
 		read_string(&o, "digest", as_digest,
 			    "[digest_invalid] must be a digest such as sha256:9f86d08…");

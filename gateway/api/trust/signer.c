@@ -235,9 +235,12 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 		const char *problem;
 
 		if (needed != (value != NULL))
-			return api_json_wrong(rq, "Signer", fields[i].name,
-					      "is %s for a signer of the type %s",
-					      needed ? "required" : "not allowed", type);
+			return api_json_wrong(
+				rq, "Signer", fields[i].name,
+				needed ? "[value_required] "
+					 "is required for a signer of the type %s"
+				       : "is not allowed for a signer of the type %s",
+				type);
 		if (!needed)
 			continue;
 		problem = check_field(rq->arena, fields[i].name, value);

@@ -74,7 +74,7 @@ function jobRow({name, state, last_success_at: success, last_error: error, backl
 	return el(
 		"tr",
 		null,
-		el("td", {class: "wide"}, el("span", {class: "name"}, name), detail),
+		el("td", {class: "wide"}, el("span", {class: "name"}, texts.job(name)), detail),
 		el("td", null, badge(texts.states[state], state === "ok" ? "good" : "warning")),
 		el("td", {class: "time", "data-label": texts.success}, success ? ago(success) : "–"),
 		el("td", {class: "time", "data-label": texts.backlog}, queued),

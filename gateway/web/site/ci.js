@@ -95,7 +95,7 @@ export async function setUpCi(issuers, call) {
 		source = input("ci-source", {pattern: "([\\w.\\-]+\\/)+[\\w.\\-]+|[\\w.\\-]+\\/\\*", title: texts.sourceWhy}),
 		id = input("ci-id", {pattern: "\\d+", inputmode: "numeric", title: texts.idRule}),
 		target = input("ci-target", {required: false, pattern: "[\\w\\-]+\\/[\\w.\\-]+", title: texts.targetWhy}),
-		branch = input("ci-branch", {value: "main", pattern: "[\\w.\\-\\/]+"}),
+		branch = input("ci-branch", {value: "main", pattern: "[\\w.\\-\\/]+", title: texts.branchRule}),
 		idHint = el("p", {class: "hint"}, texts.idWhy[kind]);
 	// Repositories in the registry have no subgroups, so a deeper path needs another name.
 	source.addEventListener("input", () => Object.assign(target, {required: source.value.split("/").length > 2}));

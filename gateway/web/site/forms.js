@@ -57,6 +57,19 @@ function controlOf(form, name) {
 	return form.querySelector(`:is(input, select, textarea):is([name=${quoted}], [id=${quoted}], [data-field=${quoted}])`);
 }
 
+/** Also finds `exempt` for exempt[0], and `url` for config.url. @param {Element} form @param {string} path */
+function controlAt(form, path) {
+	const name = path.replace(/\[\d+\]$/, "");
+	return controlOf(form, name) ?? controlOf(form, name.replace(/^[\w.]+\.(?=\w)/, ""));
+}
+
+/** Says where a translated error belongs, if no control shows it. @param {string} path @param {string} [code] */
+function placeOf(path, code = "") {
+	const [, list, index] = /(\w+)\[(\d+)\]/.exec(path) ?? [];
+	if (list) return t.listItem(list, Number(index) + 1);
+	return /^(value|too_many)_/.test(code) ? `${path}: ` : ""; // the other texts name their subject
+}
+
 /** @param {HTMLInputElement} control @param {Child} text */
 function markInvalid(control, text) {
 	const message = el("p", {class: "wrong at-field", role: "alert", id: `${control.id || control.name}-error`}, text);
@@ -93,8 +106,8 @@ export function showErrors(form, error, texts = {}) {
 	const errors = byStatus ? [{field: byStatus.split(".")[0], code: String(error.status)}] : (error.errors ?? []);
 	const help = () => (error.section ? helpLink(error.section) : null);
 	const rest = errors.length > 0 ? [] : [error.message];
-	for (const {field: name = "", code, message, text: translated} of /** @type {FieldError[]} */ (errors)) {
-		const control = name === "" ? null : controlOf(form, name);
+	for (const {field: name = "", code, message, message_code, text: translated} of /** @type {FieldError[]} */ (errors)) {
+		const control = name === "" ? null : controlAt(form, name);
 		const own = texts[`${name}.${code}`] ?? texts[name];
 		const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
 		const detail = message && code !== "missing_field" ? `${general.slice(0, -1)}: ${message}` : general;
@@ -102,7 +115,8 @@ export function showErrors(form, error, texts = {}) {
 		if (own && code !== "local") text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
 		if (control) markInvalid(control, [text, help()]);
 		else if (own || code === "local") rest.push(text);
-		else rest.push(code === "custom" ? error.message : `${name}: ${translated ?? message ?? text}`);
+		else if (translated) rest.push(placeOf(name, message_code) + translated);
+		else rest.push(code === "custom" ? error.message : `${name}: ${message ?? text}`);
 	}
 	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
 	return rest.join("") && [rest.join(" "), help()];

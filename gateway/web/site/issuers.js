@@ -46,7 +46,8 @@ function addCluster() {
 		field("audience", i.audience, {required: true, placeholder: `production.${location.hostname}`}),
 		keysField(),
 		field("robot", i.robot, {required: true, placeholder: "acme+production"}),
-		field("namespaces", i.namespaces, {required: true, pattern: "[a-z0-9.*,，、\\s\\-]+", placeholder: "shop team-*"}),
+		field("namespaces", i.namespaces, {required: true, pattern: "[a-z0-9.*,，、\\s\\-]+", title: i.namespacesRule,
+			placeholder: "shop team-*"}),
 	);
 	showDialog(i.addCluster, fields, i.addCluster, async () => {
 		const match = {"/kubernetes.io/namespace": splitList(valueOf(fields, "namespaces"))};

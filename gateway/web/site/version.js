@@ -63,6 +63,7 @@ function addTag() {
 		required: true,
 		maxlength: "128",
 		pattern: "[A-Za-z0-9_][A-Za-z0-9_.\\-]*",
+		title: texts.tagRule,
 	});
 	const content = [
 		el("p", null, t.addTagWhy),

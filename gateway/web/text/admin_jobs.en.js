@@ -4,6 +4,7 @@ const texts = {
 	checks: "Consistency check",
 	syncs: "Forge sync",
 	jobs: "Background jobs",
+	job: (/** @type {string} */ name) => name,
 	why: {
 		checks: "Compares the database with the replicas on all disks, and changes nothing.",
 		syncs: "Updates members, teams and repositories from the forges in keeper.forges.",

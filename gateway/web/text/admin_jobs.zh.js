@@ -1,9 +1,48 @@
 // The Chinese texts of site/admin_jobs.js.
 
+/** @type {Record<string, string>} */
+const JOBS = {
+	"bootstrap": "初始化和心跳",
+	"secrets": "密钥维护",
+	"reconcile": "副本修复",
+	"gc": "垃圾回收",
+	"permission changes": "清理权限变更记录",
+	"retention": "执行保留规则",
+	"download totals": "下载量汇总",
+	"usage totals": "用量汇总",
+	"cache eviction": "缓存淘汰",
+	"quota totals": "配额汇总",
+	"group mappings": "应用组映射",
+	"webhooks": "生成 Webhook 消息",
+	"webhooks due": "投递 Webhook",
+	"verdicts": "评估拉取策略",
+	"scans": "维护扫描队列",
+	"security summaries": "安全状况汇总",
+	"forges": "代码托管平台同步",
+	"sign-in renewal": "登录续期",
+	"directories": "目录同步",
+	"moves": "数据再平衡",
+	"progress": "再平衡进度",
+	"rollout": "滚动更新",
+	"starts": "重启后检查",
+	"problems": "问题检测",
+	"bucket marker": "检查存储桶标记",
+	"bucket figures": "存储桶统计",
+	"bucket work": "存储桶传输",
+	"bucket tiering": "存储桶分层",
+	"bucket audit": "存储桶核对",
+	"bucket deletion": "存储桶清理",
+	"requested checks": "手动检查",
+	"requested syncs": "手动同步",
+	"reports": "状态报告",
+};
+
 const texts = {
 	checks: "一致性检查",
 	syncs: "代码托管平台同步",
 	jobs: "后台任务",
+	// Logs and metrics use the English name.
+	job: (/** @type {string} */ name) => (name in JOBS ? `${JOBS[name]}（${name}）` : name),
 	why: {
 		checks: "将数据库与所有磁盘上的副本进行比对，不做任何更改。",
 		syncs: "从 keeper.forges 所列的平台更新成员、团队和代码仓库。",

@@ -8,6 +8,7 @@ const texts = {
 	source: "Repository on the platform",
 	sourceWhy: "For example, acme/web. Enter acme/* for all repositories of acme.",
 	id: "Numeric ID of the repository's owner",
+	branchRule: "Use letters, digits, underscores, periods, hyphens and slashes.",
 	idRule: "Enter the numeric ID, not the name.",
 	idWhy: {
 		github: "The id field at https://api.github.com/users/OWNER. Checking the ID prevents access by anyone who later registers the same name.",

@@ -8,6 +8,7 @@ const texts = {
 	source: "平台上的代码仓库",
 	sourceWhy: "例如 acme/web。输入 acme/* 表示 acme 的所有代码仓库。",
 	id: "其所有者的数字 ID",
+	branchRule: "只能使用英文字母、数字、下划线、句点、连字符和斜杠。",
 	idRule: "请输入数字 ID，而不是名称。",
 	idWhy: {
 		github: "即 https://api.github.com/users/OWNER 中的 id 字段。该 ID 可防止他人日后冒用同一名称。",

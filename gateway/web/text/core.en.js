@@ -61,6 +61,7 @@ const t = {
 	passwordOf: (/** @type {string} */ login) => `Password for ${login}`,
 
 	// forms and components
+	listItem: (/** @type {string} */ list, /** @type {number} */ n) => `${list} ${n}: `,
 	fieldErrors: words({
 		missing_field: "This field is required.",
 		already_exists: "This value is already in use.",
@@ -68,6 +69,7 @@ const t = {
 	}),
 	// By message_code, without loading errors.js
 	messages: words({
+		team_or_robot: "Enter either a team or a robot.",
 		authentication_required: "Sign in to continue.",
 		not_found: "This item does not exist, or you do not have access to it.",
 		package_not_found: "The package has been deleted, or you no longer have access to it.",

@@ -65,6 +65,7 @@ const i = {
 		"Pods in these namespaces can pull what the robot can read, without a Secret. Each cluster needs its own audience, and its nodes need the Packhouse credential provider.",
 	keys: "Signing keys (JWKS)",
 	keysWhy: "The output of kubectl get --raw /openid/v1/jwks. If this is empty, Packhouse fetches the keys from the issuer URL.",
+	namespacesRule: "Enter lowercase namespaces, separated by commas or spaces. * is a wildcard.",
 	keysWrong: (/** @type {string} */ why) => `The keys are not valid JSON: ${why}`,
 	robot: "Robot",
 	namespaces: "Namespaces (* matches any text)",

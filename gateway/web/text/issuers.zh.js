@@ -1,5 +1,11 @@
 // The Chinese texts of site/issuers.js.
 
+/** The browser's message is English, so only its position is shown. @param {string} why */
+function invalidJson(why) {
+	const at = /line (\d+) column (\d+)/.exec(why);
+	return `不是有效的 JSON${at ? `（第 ${at[1]} 行第 ${at[2]} 列）` : ""}。请检查括号、逗号和引号，它们必须是半角字符。`;
+}
+
 const i = {
 	issuer: "签发者",
 	issuersWhy: "可以证明他人身份的服务（OpenID Connect）：用于人员登录和 CI 作业。",
@@ -11,8 +17,8 @@ const i = {
 	audienceWhy: "其令牌必须面向此受众。人员登录时，它是客户端 id。",
 	audienceIs: "受众 ",
 	rules: "CI 作业和 Pod 的规则",
-	rulesWhy: "JSON 格式：哪个作业代表哪个代码仓库，或哪些 Pod 使用哪个机器人。以第一条符合的规则为准；没有规则时不接受任何任务。",
-	rulesWrong: (/** @type {string} */ why) => `规则不是有效的 JSON：${why}`,
+	rulesWhy: "JSON 格式：哪个作业代表哪个代码仓库，或哪些 Pod 使用哪个机器人。以第一条符合的规则为准；没有规则时不接受任何作业。",
+	rulesWrong: (/** @type {string} */ why) => `规则${invalidJson(why)}`,
 	changed: "未保存：该身份提供商在您打开本页后已被更改。请复制您的修改，然后刷新页面。",
 	ruleCount: (/** @type {number} */ n) => `${n} 条规则`,
 	forPeople: "人员",
@@ -62,7 +68,8 @@ const i = {
 	clusterWhy: "这些命名空间中的 Pod 无需 Secret 即可拉取该机器人有权读取的镜像。每个集群需要各自的受众，其节点需要安装 Packhouse 凭据提供程序。",
 	keys: "签名密钥（JWKS）",
 	keysWhy: "kubectl get --raw /openid/v1/jwks 的输出。留空时，Packhouse 从签发者地址获取密钥。",
-	keysWrong: (/** @type {string} */ why) => `密钥不是有效的 JSON：${why}`,
+	namespacesRule: "请输入小写的命名空间，以逗号或空格分隔，可以使用通配符 *。",
+	keysWrong: (/** @type {string} */ why) => `密钥${invalidJson(why)}`,
 	robot: "机器人",
 	namespaces: "命名空间（* 匹配任意文本）",
 	setUpCi: "设置 CI",

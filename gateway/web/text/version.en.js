@@ -13,6 +13,7 @@ const texts = {
 	configuration: "Configuration",
 	labels: "Labels",
 	annotations: "Annotations",
+	tagRule: "Use letters, digits, underscores, periods and hyphens, and do not begin with a period or a hyphen.",
 	tagMoved: (/** @type {string} */ tag) => `Not removed: ${tag} now points to another version. Reload the page.`,
 	tabs: words({label: "Version", overview: "Overview", vulnerabilities: "Vulnerabilities", layers: "Layers", files: "Files", attachments: "Attachments"}),
 	platform: "Platform",

@@ -13,6 +13,7 @@ const texts = {
 	configuration: "配置",
 	labels: "标记",
 	annotations: "注解",
+	tagRule: "只能使用英文字母、数字、下划线、句点和连字符，且不能以句点或连字符开头。",
 	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,
 	tabs: words({label: "版本", overview: "概览", vulnerabilities: "漏洞", layers: "层", files: "文件", attachments: "附件"}),
 	platform: "平台",

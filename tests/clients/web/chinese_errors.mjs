@@ -35,6 +35,9 @@ await tests({
 						`orgs/${org}/packages/container/secret/access/users/${stranger}`, {role: "read"}],
 					["“nobody-at-all”既不是用户", "PUT", `orgs/${org}/policy`, {mode: "audit", exempt: ["nobody-at-all"]}],
 					["最多可以输入 \\d+ 个字符", "POST", `orgs/${org}/teams`, {name: "长".repeat(999)}],
+					["团队或机器人", "POST", `orgs/${org}/package-roles`, {role: "read"}],
+					["小写英文字母", "POST", `orgs/${org}/package-roles`, {role: "read", team: "a", pattern: "支付"}],
+					["用户名", "GET", "packages?creator=支付"],
 					["必填", "POST", `orgs/${org}/teams`, {}],
 					["未知的限定词", "GET", `orgs/${org}/audit-log?phrase=color:red`],
 				])
@@ -43,6 +46,40 @@ await tests({
 				assert.equal(await errorOf(page, "GET", "later"), "New");
 			},
 			{...chinese, login},
+		);
+	},
+
+	async "errors of nested fields appear at their control, or with the number of their item"() {
+		await open(
+			async page => {
+				await go(page, `/organizations/${org}/settings/policy`);
+				const shown = await page.evaluate(async () => {
+					const {el, showErrors} = await import(new URL("core.js", document.querySelector("script[type=module]").src));
+					const form = el("form", null, el("input", {id: "url"}), el("input", {id: "exempt"}));
+					return ["config.url", "exempt[0]", "rules[1].url", "jwks"].map(field =>
+						showErrors(form, {errors: [{field, text: "无效"}]})[0] ?? form.querySelector("[aria-invalid]").id);
+				});
+				assert.deepEqual(shown, ["url", "exempt", "第 2 条规则：无效", "无效"]);
+			},
+			{...chinese, login},
+		);
+	},
+
+	async "administration pages say in Chinese what is valid"() {
+		await open(
+			async page => {
+				await go(page, "/admin/jobs");
+				await page.waitForSelector("text=垃圾回收（gc）");
+				assert.match(await errorOf(page, "POST", "admin/scanners", {name: "扫描器"}), /小写英文字母/);
+				assert.match(await errorOf(page, "POST", "admin/directories", {sync_interval: "1s"}), /时长.*m（分钟）/);
+				await go(page, "/admin/issuers");
+				await page.click("text=新建身份提供商");
+				await page.fill("#issuer", given.url);
+				await page.fill("#rules", "[{，}]");
+				await page.click("dialog [type=submit]");
+				await page.waitForSelector("text=规则不是有效的 JSON（第 1 行第 3 列）");
+			},
+			{...chinese, login: given.admin},
 		);
 	},
 
