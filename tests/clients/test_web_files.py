@@ -21,6 +21,8 @@ UPPER = tar_of(
     ("etc/motd", MARKUP), ("etc/.wh.removed", b""), ("etc/again", b"new"), ("etc/.wh.again", b""),
     ("etc/issue", {"type": tarfile.LNKTYPE, "linkname": "etc/motd"}), ("opt/new", b"x"), ("opt/.wh..wh..opq", b""),
     ("replaced", b"now a file"))
+ENCODED = tar_of(*(("文/" + name.encode("gbk").decode(errors="surrogateescape"), name.encode("gbk")) for name in "订单"),
+                 ("文/cafe\u0301", "\ufffd".encode()), *((str(number), b"") for number in range(15)))
 CHART = tar_of(("shop/charts/db/README.md", b"subchart"), ("shop/README.md", b"Sells things."),
                ("shop/values.yaml", b"replicas: 3\n"))
 CARD = b"---\nlicense: mit\n---\n# Tiny\n\nPredicts words.\n\n---\n\nSecond part.\n"
@@ -38,6 +40,8 @@ def test_files_charts_and_artifacts(cluster, web_program, request):
 
     push("image", "v0", [(gzip_of(LOWER), {})])
     push("image", "v1", [(gzip_of(LOWER), {}), (zstd_of(UPPER), {})])
+    push("encoded", "v0", [(tar_of(("0", b"")), {})])
+    push("encoded", "v1", [(ENCODED, {})])
     push("broken", "v1", [(None, FOREIGN), (gzip_of(UPPER)[:-9], {}), (b"text", {}), (tar_of(("intact", b"")), {}),
                           (gzip_of(tar_of(("cut", random.Random(1).randbytes(400_000))))[:300_000], {})])
     push("shop", "1.2.0_b5", [(gzip_of(CHART), {"mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"})],

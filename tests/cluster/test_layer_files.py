@@ -92,6 +92,14 @@ def test_paths_and_links_are_not_resolved(package, tmp_path):
     assert list(tmp_path.iterdir()) == [existing] and existing.read_bytes() == b"outside"
 
 
+def test_longest_paths_that_are_not_utf8_are_encoded(package):
+    name = "\udcb6" * 4000
+    link, plain = package.lines(package.push(tar_of(
+        (f"%/{name}", {"type": tarfile.SYMTYPE, "linkname": name}), ("文", b""))))[:2]
+    assert (link["encoded_path"], link["encoded_link"]) == ("%25/" + "%B6" * 4000, "%B6" * 4000)
+    assert link["link"] == "\ufffd" * 4000 and "encoded_path" not in plain
+
+
 def zeros_layer(size):
     """A small zstd layer with one file of `size` zeros."""
     info = tarfile.TarInfo("zeros")

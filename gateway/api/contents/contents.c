@@ -23,6 +23,7 @@
 #include "gateway/text/platform.h"
 #include "gateway/transfer/config_read.h"
 #include "metadb/registry/lookups.h"
+#include "proto/base/utf8.h"
 #include "proto/compute/compute.h"
 #include "proto/json/strict_json.h"
 
@@ -317,4 +318,14 @@ void contents_start_lines(struct request *rq)
 {
 	reply_header(rq, "X-Accel-Buffering", "no"); /* nginx would delay the progress lines */
 	reply_start(rq, 200, "application/x-ndjson", REPLY_UNTIL_END);
+}
+
+const char *contents_path_json(struct arena *a, const char *key, const char *path)
+{
+	const char *value = path != NULL ? reply_json_string(a, path) : "null";
+
+	if (path == NULL || utf8_valid(path))
+		return arena_printf(a, "\"%s\":%s", key, value);
+	return arena_printf(a, "\"%s\":%s,\"encoded_%s\":\"%s\"", key, value, key,
+			    uri_escape(a, path, "/"));
 }

@@ -14,3 +14,5 @@ int await_contents_manifest(struct request *rq, int64_t id, struct version *v,
 			    json_t **manifest) MUST_CHECK;
 /* Starts a response of JSON lines, which proxies must pass on as they are sent. */
 void contents_start_lines(struct request *rq);
+/* Formats a path or NULL as the JSON member KEY. Adds encoded_KEY if the path is not UTF-8. */
+const char *contents_path_json(struct arena *a, const char *key, const char *path);

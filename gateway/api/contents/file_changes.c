@@ -197,10 +197,9 @@ static const char *entry_json(struct arena *a, const struct diff_entry *e)
 		return "null";
 	return arena_printf(a,
 			    "{\"type\":\"%s\",\"size\":%lld,\"mode\":%u,"
-			    "\"uid\":%lld,\"gid\":%lld,\"link\":%s}",
+			    "\"uid\":%lld,\"gid\":%lld,%s}",
 			    e->type, (long long)e->size, e->mode, (long long)e->uid,
-			    (long long)e->gid,
-			    e->link != NULL ? reply_json_string(a, e->link) : "null");
+			    (long long)e->gid, contents_path_json(a, "link", e->link));
 }
 
 static int await_send_change(struct request *rq, const char *type,
@@ -209,10 +208,9 @@ static int await_send_change(struct request *rq, const char *type,
 	const char *path = (after != NULL ? after : before)->path;
 	struct arena *a = arena_new();
 	int rc = await_send_text(
-		rq,
-		arena_printf(a, "{\"type\":\"%s\",\"path\":%s,\"before\":%s,\"after\":%s}\n",
-			     type, reply_json_string(a, *path != '\0' ? path : "/"),
-			     entry_json(a, before), entry_json(a, after)));
+		rq, arena_printf(a, "{\"type\":\"%s\",%s,\"before\":%s,\"after\":%s}\n", type,
+				 contents_path_json(a, "path", *path != '\0' ? path : "/"),
+				 entry_json(a, before), entry_json(a, after)));
 
 	arena_free(a);
 	return rc < 0 ? rc : await_turn();

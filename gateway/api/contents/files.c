@@ -14,7 +14,7 @@
 #include "gateway/transfer/layer_read.h"
 
 #define SEND_BYTES     ((size_t)64 * 1024)
-#define LINE_BYTES_MAX ((size_t)56 * 1024) /* two paths of 4096 bytes, escaped */
+#define LINE_BYTES_MAX ((size_t)80 * 1024) /* two paths of 4096 bytes, escaped and encoded */
 #define NAME_BYTES_MAX 255
 
 static struct api_slots readers = {
@@ -98,11 +98,11 @@ static int await_add_entry(struct listing *l, const struct layer_entry *e)
 	struct arena *scratch = arena_new();
 
 	ADD_LINE(l,
-		 "{\"type\":\"%s\",\"index\":%lld,\"path\":%s,\"size\":%lld,\"mode\":%u,"
-		 "\"uid\":%lld,\"gid\":%lld,\"link\":%s}",
-		 e->type, (long long)e->index, reply_json_string(scratch, e->path),
+		 "{\"type\":\"%s\",\"index\":%lld,%s,\"size\":%lld,\"mode\":%u,"
+		 "\"uid\":%lld,\"gid\":%lld,%s}",
+		 e->type, (long long)e->index, contents_path_json(scratch, "path", e->path),
 		 (long long)e->size, e->mode, (long long)e->uid, (long long)e->gid,
-		 e->link != NULL ? reply_json_string(scratch, e->link) : "null");
+		 contents_path_json(scratch, "link", e->link));
 	arena_free(scratch);
 	return l->len >= SEND_BYTES ? await_flush(l) : 0;
 }

@@ -2,7 +2,7 @@
 import {api, badge, el, fill, loadInto, notice, progressBar, size, t, table} from "./core.js";
 import {tile} from "./chart.js";
 import {affectedLink, vulnerabilityCell} from "./findings.js";
-import {readLines} from "./layer.js";
+import {foldText, readLines} from "./layer.js";
 import {severityBadge, severityBar, severityNames, severityText} from "./trust_marks.js";
 
 /** @typedef {"added" | "removed" | "changed" | "same"} Change */
@@ -157,8 +157,8 @@ function fileTable(lines, {added, removed, changed}) {
 		place = el("div");
 	if (total === 0) return el("p", {class: "quiet"}, texts.sameFiles);
 	const draw = () => {
-		const words = filter.value.trim().toLowerCase(),
-			found = lines.filter(line => line.path.toLowerCase().includes(words));
+		const words = foldText(filter.value.trim()),
+			found = lines.filter(line => foldText(line.path).includes(words));
 		if (found.length === 0) return fill(place, el("p", {class: "quiet"}, texts.noListedFile));
 		fill(place, boundedTable([texts.change, texts.path, [t.size, "number"]], found, fileRow, words === "" ? total : found.length));
 	};

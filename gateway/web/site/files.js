@@ -1,7 +1,7 @@
 // The Files tab of a version: the files of the layer `files` (counted from 1), or else of the whole image. The fragment
 // is the current directory. The page keeps only the listing, and requests the content of a file on demand.
 import {ApiError, badge, choice, count, el, fill, icon, loadInto, notice, progressBar, showInfo, size, t, table} from "./core.js";
-import {blobUrl, readLayer, readText} from "./layer.js";
+import {blobUrl, foldText, readLayer, readText} from "./layer.js";
 import {stepText, withParameters} from "./platforms.js";
 import {OPAQUE, WHITEOUT, addEntry, findItem, pathOf, walk} from "./tree.js";
 
@@ -44,7 +44,10 @@ function showFile(item) {
 			if (!abort.signal.aborted) throw error;
 			return null;
 		});
-		return text === null ? el("p", {class: "quiet"}, f.noPreview) : el("pre", {class: "file", tabindex: "0"}, text);
+		if (text === null) return el("p", {class: "quiet"}, f.noPreview);
+		// A replacement character is longer than the invalid bytes that it stands for.
+		const replaced = new Blob([text]).size > bytes;
+		return [replaced && notice("warning", f.notUtf8), el("pre", {class: "file", tabindex: "0"}, text)];
 	});
 }
 
@@ -107,11 +110,11 @@ function directoriesFirst(a, b) {
 /** Shows the current directory, or the matches of the filter below it. @param {number} [first] the first row */
 function draw(first = 0) {
 	const directory = currentDirectory(),
-		words = filter.value.trim().toLowerCase(),
+		words = foldText(filter.value.trim()),
 		prefix = pathOf(directory).length + 1;
 	/** @type {Item[]} */
 	let items = [];
-	if (words !== "") walk(directory, item => item.name.toLowerCase().includes(words) && items.push(item));
+	if (words !== "") walk(directory, item => foldText(item.name).includes(words) && items.push(item));
 	else items = [...(directory.children?.values() ?? [])].sort(directoriesFirst);
 	const crumbs = [];
 	for (let item = directory; item.parent !== null; item = item.parent) crumbs.unshift(" / ", opener(item, item.name));
@@ -123,6 +126,7 @@ function draw(first = 0) {
 	fill(
 		listing,
 		el("nav", {"aria-label": f.directory, tabindex: "-1"}, opener(root, f.root), crumbs),
+		items.some(item => item.entry?.encoded_path) && el("p", {class: "quiet"}, f.escapedNames),
 		rows.length > 0 &&
 			table([t.name, [f.mode, "minor"], [f.owner, "minor"], [t.size, "number"], [f.from, "number"]], rows),
 		el(

@@ -37,6 +37,30 @@ export async function readText(url, bytes = 0, signal = undefined) {
 	return text.includes("\0") ? null : text;
 }
 
+/** Removes case, accents and differences of Unicode form, for filters. @param {string} text */
+export function foldText(text) {
+	return text.normalize("NFKD").replace(/[\u0300-\u036f]/g, "").toLowerCase();
+}
+
+/** Decodes a percent-encoded file name. Unless it is UTF-8, its bytes become \xNN. @param {string} name */
+function decodeName(name) {
+	try {
+		return decodeURIComponent(name);
+	} catch {
+		return decodeURIComponent(name.replace(/%([89a-f].|5c)/gi, "\\x$1"));
+	}
+}
+
+/** Parses a line, and keeps paths distinct that are not UTF-8. @param {string} text @returns {Line} */
+function parseLine(text) {
+	const line = JSON.parse(text);
+	for (const file of [line, line.before, line.after]) {
+		if (file?.encoded_path) file.path = file.encoded_path.replace(/[^/]+/g, decodeName);
+		if (file?.encoded_link) file.link = file.encoded_link.replace(/[^/]+/g, decodeName);
+	}
+	return line;
+}
+
 /**
  * Calls `visit` for each line of a stream of JSON objects, and returns the line that ends it. Throws an ApiError if the
  * stream is incomplete.
@@ -54,8 +78,7 @@ export async function readLines(url, visit, signal) {
 			const lines = (rest + value).split("\n");
 			rest = lines.pop() ?? "";
 			for (const text of lines) {
-				/** @type {Line} */
-				const line = JSON.parse(text);
+				const line = parseLine(text);
 				if (line.type === "error") throw new ApiError(faults[line.code] ?? line.message, 422);
 				if (line.type === "end") return await reader.read().then(() => line, () => line); // lets the response finish
 				visit(line);

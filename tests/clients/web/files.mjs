@@ -63,6 +63,25 @@ async function comparisonsListChangedFiles(page) {
 	assert.match(await words(page, "#files"), /3 added, 4 removed, 2 changed[^]*Changed\s+\/etc\/again\s+3\sB[^]*Removed\s+\/etc\/removed/);
 }
 
+async function otherEncodingsAreExplained(page) {
+	await go(page, `${given.encoded}?files=all#/文`);
+	assert.equal(await names(page), "\\xB5\\xA5, \\xB6\\xA9, cafe\u0301");
+	assert.match(await words(page, ".files"), /not valid UTF-8/);
+	for (const [filter, notices] of [["xb6", 1], ["CAFÉ", 0]]) {
+		await page.fill(".file-filters input", filter);
+		await page.click(".files td button");
+		await page.waitForSelector("dialog pre");
+		assert.equal(await page.locator("dialog .note").count(), notices);
+		await page.keyboard.press("Escape");
+		await page.waitForSelector("dialog", {state: "detached"});
+	}
+	await go(page, `${packages}/encoded/versions?base=v0&head=v1&tab=files`);
+	for (const filter of ["xb6", "CAFÉ"]) {
+		await page.fill("#files input", filter);
+		assert.equal(await page.locator("#files tbody tr").count(), 1);
+	}
+}
+
 async function largeDirectoriesArePagedAndFiltered(page) {
 	await go(page, `${image}?files=1#/many`);
 	assert.equal(await words(page, ".files .pages span"), "1–200 of 3,000");
@@ -159,6 +178,7 @@ const refused = response => response.status() === 404 && response.url().includes
 const SCENARIOS = [
 	layersAreMerged,
 	comparisonsListChangedFiles,
+	otherEncodingsAreExplained,
 	largeDirectoriesArePagedAndFiltered,
 	singleLayerShowsItsWhiteouts,
 	unreadableLayersAreExplained,
