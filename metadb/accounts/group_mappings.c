@@ -7,7 +7,7 @@
 /* Users are counted only for the mappings that the condition selects. */
 #define MAPPINGS(condition)                                                                 \
 	"SELECT g.id, i.url AS issuer, g.group_name AS \"group\", t.slug AS team, "         \
-	"group_mapping_role(g) AS role, "                                                   \
+	"t.name AS team_name, group_mapping_role(g) AS role, "                              \
 	"(SELECT count(*) FROM group_accounts(g.issuer_id, g.group_name)) AS users_count, " \
 	"g.created_at FROM group_mapping g JOIN issuer i ON i.id = g.issuer_id "            \
 	"LEFT JOIN team t ON t.id = g.team_id WHERE " condition " ORDER BY g.id"
@@ -67,7 +67,9 @@ int await_dormant_grant_list(struct metadb *db, struct arena *a, const struct ac
 			     struct db_page *out)
 {
 	return await_db_page(db, a,
-			     DB_READ("SELECT (d).id, login, n.*, (d).expires_at "
+			     DB_READ("SELECT (d).id, login, n.*, (d).expires_at, "
+				     "(SELECT name FROM team WHERE id = (d).team_id) "
+				     "AS team_name "
 				     "FROM (SELECT d, a.login " DORMANT
 				     " ORDER BY d.account_id, d.id LIMIT $4 OFFSET $5) page, "
 				     "dormant_grant_names(d) n ORDER BY (d).account_id, (d).id",

@@ -5,11 +5,14 @@
 #include "metadb/accounts/accounts.h"
 #include "metadb/core/metadb_private.h"
 
+#define TEAM_NAMES                                                                \
+	"to_jsonb(ARRAY(SELECT t.name FROM team t WHERE t.id = ANY (i.team_ids) " \
+	"ORDER BY t.slug)) AS team_names, "
 /* clang-format off */
 #define COLUMNS                                                                                 \
 	"i.id, NULL::text AS login, i.email, "                                                  \
 	"(ARRAY['direct_member', 'admin'])[i.role] AS role, invitation_teams(i) AS teams, "     \
-	"jsonb_array_length(invitation_teams(i)) AS team_count, "                               \
+	"jsonb_array_length(invitation_teams(i)) AS team_count, " TEAM_NAMES                    \
 	USER_ROW("u") " AS \"inviter:user\", i.created_at, i.expires_at, "                      \
 	"CASE WHEN NOT invitation_valid(i) THEN 'The inviter is no longer an active owner' "    \
 	"END AS failed_reason "
@@ -63,7 +66,7 @@ int await_invitation_find(struct metadb *db, struct arena *a,
 		db, a,
 		DB_READ("SELECT o.login AS organization, u.login AS inviter, i.email, "
 			"(ARRAY['direct_member', 'admin'])[i.role] AS role, "
-			"invitation_teams(i) AS teams, i.expires_at, "
+			"invitation_teams(i) AS teams, " TEAM_NAMES "i.expires_at, "
 			"invitation_takes_password(i) AS password_sign_up, "
 			"(SELECT url FROM issuer WHERE id = invitation_issuer(i)) "
 			"AS required_issuer " TABLES

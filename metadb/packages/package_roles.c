@@ -5,6 +5,7 @@
 
 #define SELECT_ROLES                                                                \
 	"SELECT r.id, (SELECT t.slug FROM team t WHERE t.id = r.team_id) AS team, " \
+	"(SELECT t.name FROM team t WHERE t.id = r.team_id) AS team_name, "         \
 	"(SELECT a.login FROM account a WHERE a.id = r.robot_id) AS robot, "        \
 	"r.role AS \"role:package_role\", r.pattern, r.created_at"
 #define OF_ORGANIZATION " FROM package_role r WHERE r.organization_id = $1"

@@ -209,7 +209,7 @@ def browser(cluster, chromium):
 
 @pytest.mark.parametrize("program", [
     "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
-    "cross_origin", "chinese_errors", "components", "manual"])
+    "cross_origin", "chinese_errors", "components", "manual", "input"])
 def test_browser_scenario(browser, program):
     browser(program)
 
@@ -235,7 +235,8 @@ def test_sign_in_policy_and_invitations(browser, cluster):
     set_password(cluster, admin.login)
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
     cluster.new_organization("inviting", admin.login)
-    ok(cluster.admin("POST", "orgs/inviting/teams", {"name": "crew"}), 201)
+    for name in "crew", "支付 一组":
+        ok(cluster.admin("POST", "orgs/inviting/teams", {"name": name}), 201)
     try:
         browser("invitations", admin=admin.login, org="inviting", provider=provider.url)
     finally:

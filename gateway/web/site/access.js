@@ -122,11 +122,12 @@ function ownList() {
 /** The organization's roles whose patterns match this package. Its owners change them on another page. */
 function patternRoles() {
 	const {roles, roles_count: total} = about.access;
-	const row = (/** @type {Api.PatternRole} */ {team, robot, role, pattern}) =>
+	const row = (/** @type {Api.PatternRole} */ {team, team_name, robot, role, pattern}) =>
 		el(
 			"li",
 			null,
-			el("span", {class: "name"}, robot ?? `${owner}/${team}`, el("span", {class: "about"}, `${owner}/${pattern}`)),
+			el("span", {class: "name"}, robot ?? `${owner}/${team_name ?? team}`,
+				el("span", {class: "about"}, `${owner}/${pattern}`)),
 			el("span", null, s.roles[role]),
 		);
 	return (

@@ -1,7 +1,7 @@
 // The configuration with which Docker, containerd and Podman pull through a cache. tests/clients/test_mirror.py runs
 // the clients with it.
 import {card, choice, command, el, fill, notice, t} from "./core.js";
-import {clientSetup, codeBlock, loginSteps, registry, tokenLink} from "./commands.js";
+import {chosenClient, clientSetup, codeBlock, loginSteps, pullCommand, registry, tokenLink} from "./commands.js";
 
 const CONTAINERD_CA = "/etc/containerd/certs.d/packhouse-ca.crt";
 
@@ -36,7 +36,8 @@ export function cacheClients(org, url, visibility, hosts, mirrors) {
 	};
 	/** @type {Record<string, () => any[]>} */
 	const views = {
-		name: () => [el("p", null, texts.byName(source)), logIn("docker"), command(`docker pull ${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`)],
+		name: () => [el("p", null, texts.byName(source)), logIn(chosenClient()),
+			command(pullCommand(chosenClient(), `${prefix}/${hub ? "alpine:3" : "NAME:TAG"}`))],
 		podman: () => [
 			el("p", null, texts.unchangedNames(source)),
 			configuration(

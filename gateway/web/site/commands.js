@@ -113,13 +113,18 @@ export function pushCommands(client, owner, name) {
 	return [`tar -cf - -T /dev/null | ${client} import - ${image}`, commandLine(`${client} push`, image)];
 }
 
+/** The client that the user last selected, if it is in the list, or else the first one. */
+export function chosenClient(clients = ["docker", "podman"]) {
+	return clients.find(client => client === localStorage.getItem(CHOSEN)) ?? clients[0];
+}
+
 /**
  * Returns a menu of clients, and an element with `draw`'s result for the selected one. Pages share the selection.
  * @param {(client: string) => Child} draw @param {string[]} [clients] @param {Record<string, string>} [labels]
  * @returns {HTMLElement[]}
  */
 export function clientChoice(draw, clients = ["docker", "podman", "skopeo", "helm"], labels = {}) {
-	const first = clients.find(client => client === localStorage.getItem(CHOSEN)) ?? clients[0];
+	const first = chosenClient(clients);
 	const output = el("div", {class: "commands"}, draw(first));
 	const select = choice(t.client, clients.map(client => [client, labels[client] ?? client]), first, client => {
 		localStorage.setItem(CHOSEN, client);

@@ -1,5 +1,5 @@
 // The list of delegations, shared by the pages of an organization, of one's own account and of the registry.
-import {ago, el, icon, showDialog, t, table} from "./core.js";
+import {ago, el, emptyIfInvalid, icon, showDialog, t, table} from "./core.js";
 import {pages} from "./organization.js";
 
 /** @typedef {typeof import("./core.js").api} Call */
@@ -13,7 +13,7 @@ export function loadDelegations(place, call) {
 		const value = asked.get(name)?.trim();
 		if (value) query.set(name, value);
 	}
-	return call(`${place}/delegations?${query}`);
+	return call(`${place}/delegations?${query}`).catch(emptyIfInvalid);
 }
 
 function filters() {
@@ -66,10 +66,11 @@ function row(one, box) {
 
 /**
  * Returns the page's actions, followed by its content.
- * @param {string} place @param {{data: Api.Delegation[], last: number}} found @param {boolean} mayChange @param {Call} call
+ * @param {string} place @param {{data: Api.Delegation[], last: number, invalid?: HTMLElement}} found
+ * @param {boolean} mayChange @param {Call} call
  * @returns {any[]}
  */
-export function drawDelegations(place, {data, last}, mayChange, call) {
+export function drawDelegations(place, {data, last, invalid}, mayChange, call) {
 	const selected = () => data.filter((_, i) => boxes[i].checked);
 	const update = () => buttons.forEach(button => (button.disabled = selected().length === 0));
 	const boxes = data.map(one => el("input", {type: "checkbox", "aria-label": label(one), change: update}));
@@ -105,7 +106,7 @@ export function drawDelegations(place, {data, last}, mayChange, call) {
 					["", t.accountPages.delegations, texts.creator, texts.state, [texts.expires, "time"]],
 					data.map((one, i) => row(one, mayChange && boxes[i])),
 				)
-			: el("div", {class: "empty"}, icon("lock"), el("h2", null, texts.none)),
+			: invalid ?? el("div", {class: "empty"}, icon("lock"), el("h2", null, texts.none)),
 		mayChange && data.length > 0 && el("p", {class: "last line"}, el("label", null, all, texts.selectAll), buttons),
 		pages(last),
 	];

@@ -1,6 +1,6 @@
 // The list of group mappings, shared by the pages of an organization and of the site.
 import {ago, choice, confirmDialog, count, el, field, icon, providersOf, session, showDialog, t, table} from "./core.js";
-import {pages, teamField} from "./organization.js";
+import {pages, teamField, teamSlug} from "./organization.js";
 
 /**
  * Where the mappings are and how to change them. `org` is null for the site.
@@ -22,7 +22,7 @@ async function addMapping(place) {
 		[team, found] = teamField("team"),
 		role = Object.assign(choice(texts.role, [["member", texts.roles.member], ["maintainer", texts.maintainerOfTeam], ["admin", texts.ownerOfAll]], "member", () => null), {id: "role"});
 	team.value = onlyTeam;
-	const target = () => (place.org === null ? {} : {team: team.value.trim() || null, role: role.value});
+	const target = async () => (place.org === null ? {} : {team: (await teamSlug(team.value)) || null, role: role.value});
 	await showDialog(
 		texts.add,
 		[
@@ -31,20 +31,23 @@ async function addMapping(place) {
 			place.org === null ? el("p", null, texts.adminWarning) : [field(texts.teamOptional, team, found), field(texts.role, role)],
 		],
 		t.save,
-		() => place.call(pathOf(place), {method: "POST", body: {issuer: issuer.value.trim(), group: group.value.trim(), ...target()}}),
+		async () => {
+			const body = {issuer: issuer.value.trim(), group: group.value.trim(), ...(await target())};
+			return place.call(pathOf(place), {method: "POST", body});
+		},
 	);
 	place.again();
 }
 
 /** @param {Api.GroupMapping} mapping @param {Place} place */
-function mappingRow({id, issuer, group, team, role, users_count}, place) {
+function mappingRow({id, issuer, group, team, team_name, role, users_count}, place) {
 	const remove = () =>
 		confirmDialog(texts.removeTitle(group), texts.removeWhy, t.remove, () => place.call(`${pathOf(place)}/${id}`, {method: "DELETE"})).then(place.again);
 	return el(
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, el("span", {class: "name"}, el("bdi", null, group)), el("span", {class: "about"}, issuer)),
-		el("td", null, texts.roles[role], team && [" · ", el("a", {href: `/orgs/${place.org}/teams/${team}`}, team)]),
+		el("td", null, texts.roles[role], team && [" · ", el("a", {href: `/orgs/${place.org}/teams/${team}`}, team_name ?? team)]),
 		el("td", {"data-label": texts.users}, count(users_count)),
 		el("td", {class: "act"}, place.mayChange && el("button", {type: "button", click: remove}, t.remove)),
 	);
@@ -58,7 +61,8 @@ export function drawMappings({data, last}, place) {
 	return [
 		place.mayChange && el("button", {type: "button", class: "main", click: () => addMapping(place)}, texts.add),
 		el("p", {class: "quiet"}, place.org === null ? texts.aboutSite : texts.about),
-		onlyTeam !== "" && el("p", null, texts.onlyTeam(onlyTeam), " ", el("a", {href: location.pathname}, t.dropFilter)),
+		onlyTeam !== "" && el("p", null, texts.onlyTeam(data[0]?.team_name ?? onlyTeam), " ",
+			el("a", {href: location.pathname}, t.dropFilter)),
 		data.length > 0
 			? table([texts.group, texts.role, texts.users, ["", "act"]], data.map(one => mappingRow(one, place)))
 			: el("div", {class: "empty"}, icon("people"), el("h2", null, texts.none)),
@@ -70,7 +74,7 @@ export function drawMappings({data, last}, place) {
 function dormantRow(grant, {org, call, mayChange, again}) {
 	const holder = grant.actions_repository ?? grant.login,
 		kind = grant.team ? "team" : grant.package ? "package" : "repository",
-		role = `${texts.kinds[kind]} ${grant[kind]} · ${texts.grantRoles[grant.role]}`,
+		role = `${texts.kinds[kind]} ${grant.team_name ?? grant[kind]} · ${texts.grantRoles[grant.role]}`,
 		send = () => call(`orgs/${org}/dormant-grants/${grant.id}`, {method: "DELETE"}),
 		remove = () => confirmDialog(texts.removeDormant(holder), role, t.remove, send).then(again);
 	return el(

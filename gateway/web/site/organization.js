@@ -1,6 +1,7 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
 import {api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
+import {allPages} from "./paging.js";
 import {newLoginOf} from "./renamed.js";
 
 /** @typedef {keyof typeof texts.places} Place */
@@ -222,14 +223,19 @@ export function searchField(part, label) {
 	);
 }
 
-/** A field that suggests teams by a part of their name. A full name becomes the slug. @param {string} id */
+/** Converts the name of exactly one team to its slug. Other text is returned as it is. @param {string} text */
+export async function teamSlug(text, owner = org) {
+	const name = text.trim();
+	if (name === "") return name;
+	/** @type {Api.Team[]} */
+	const teams = await allPages(`orgs/${owner}/teams?per_page=100&q=${encodeURIComponent(name)}`).catch(() => []);
+	const named = teams.filter(team => team.name.localeCompare(name, "en", {sensitivity: "accent"}) === 0);
+	return named.length === 1 && !teams.some(team => team.slug === name) ? named[0].slug : name;
+}
+
+/** A field that suggests teams by a part of their name. Read it with teamSlug(). @param {string} id */
 export function teamField(id) {
-	const change = (/** @type {any} */ {target}) => {
-		const options = [...target.list.options];
-		const named = options.find(one => one.text === target.value.trim());
-		if (named && !options.some(one => one.value === named.text)) target.value = named.value;
-	};
-	return autocompleteField({id, maxlength: "100", change}, async (words, read) => {
+	return autocompleteField({id, maxlength: "100"}, async (words, read) => {
 		const teams = await read(`orgs/${org}/teams?per_page=8${words && `&q=${words}`}`);
 		return teams.map((/** @type {Api.Team} */ team) => [team.slug, team.name]);
 	});

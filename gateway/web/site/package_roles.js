@@ -1,12 +1,12 @@
 // /organizations/ORG/settings/roles: the roles of teams and robots on all packages that match a pattern.
 import {api, confirmDialog, el, field, icon, savedChoice, showDialog, t, table} from "./core.js";
-import {numbered, org, organizationPage, pages, teamField} from "./organization.js";
+import {numbered, org, organizationPage, pages, teamField, teamSlug} from "./organization.js";
 
 const path = `orgs/${org}/package-roles`;
 
 /** @param {Api.PatternRole} one @param {import("./organization.js").Scene} scene */
-function row({id, team, robot, role, pattern}, {mayChange, again}) {
-	const grantee = robot ?? `${org}/${team}`,
+function row({id, team, team_name, robot, role, pattern}, {mayChange, again}) {
+	const grantee = robot ?? `${org}/${team_name ?? team}`,
 		label = texts.roleOf(grantee, pattern);
 	const change = (/** @type {string} */ wanted) => api(path, {method: "POST", body: {team, robot, pattern, role: wanted}});
 	const remove = () =>
@@ -14,7 +14,7 @@ function row({id, team, robot, role, pattern}, {mayChange, again}) {
 	return el(
 		"tr",
 		{"data-row": true},
-		el("td", null, team ? el("a", {class: "name", href: `/orgs/${org}/teams/${team}`}, grantee) : grantee),
+		el("td", null, team ? el("a", {class: "name", href: `/orgs/${org}/teams/${team}`}, el("bdi", null, grantee)) : grantee),
 		el("td", {class: "wide", "data-label": texts.packages}, pattern === "*" ? texts.all : el("code", null, pattern),
 			pattern.startsWith(`${org}/`) && el("span", {class: "about"}, texts.repeats(`${org}/${pattern}`))),
 		el("td", {"data-label": texts.role}, savedChoice(label, Object.entries(texts.roles), role, change)),
@@ -28,8 +28,8 @@ function add() {
 		robot = el("input", {id: "robot", maxlength: "79", placeholder: `${org}+ci`, ...plain}),
 		pattern = el("input", {id: "pattern", required: true, maxlength: "255", value: "*", ...plain}),
 		role = el("select", {id: "role"}, Object.entries(texts.roles).map(([value, name]) => el("option", {value}, name)));
-	const body = () => ({
-		team: team.value.trim() || null,
+	const body = async () => ({
+		team: (await teamSlug(team.value)) || null,
 		robot: robot.value.trim() || null,
 		pattern: pattern.value.trim(),
 		role: role.value,
@@ -43,7 +43,7 @@ function add() {
 			field(texts.role, role, texts.roleHint),
 		],
 		texts.add,
-		() => api(path, {method: "POST", body: body()}),
+		async () => api(path, {method: "POST", body: await body()}),
 	);
 }
 

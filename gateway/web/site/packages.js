@@ -8,6 +8,7 @@ import {
 	choice,
 	command,
 	el,
+	emptyIfInvalid,
 	icon,
 	list,
 	notice,
@@ -240,7 +241,9 @@ async function plainHeading(state) {
 
 /** @param {import("./core.js").Session} state @param {HTMLElement | false} header that of an organization */
 async function listPage(state, header) {
-	const [{data, next}, top, quota] = await Promise.all([list(request(), ROWS), header || plainHeading(state), loadQuota(state)]);
+	const loading = list(request(), ROWS).catch(emptyIfInvalid);
+	const [found, top, quota] = await Promise.all([loading, header || plainHeading(state), loadQuota(state)]);
+	const {data, next} = found;
 	const renamed = owner !== null && data.length === 0 && (await newLoginOf(owner, state));
 	if (renamed) return redirectTo(`${location.pathname.startsWith("/orgs/") ? `/orgs/${renamed}/packages` : `/${renamed}`}${location.search}`);
 	return [
@@ -248,6 +251,7 @@ async function listPage(state, header) {
 		quotaUsage(quota, owner === state.user?.login),
 		ssoNotices(state),
 		(data.length > 0 || asked.size > 0) && filters(state.user?.login ?? null),
+		"invalid" in found && found.invalid,
 		data.length > 0 ? packageTable(data, owner === null, sort => address({sort})) : await emptyState(state),
 		pager(asked.get("after") ? address({}) : null, next && address({after: decodeURIComponent(next)})),
 	];

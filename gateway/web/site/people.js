@@ -2,7 +2,9 @@
 // and the invitations.
 import {stateBadge} from "./account_state.js";
 import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
-import {loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
+import {
+	loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
+} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {keyof typeof texts.roles} Role */
@@ -123,7 +125,9 @@ async function invite({again}) {
 		[teams, found] = teamField("teams"),
 		roles = roleChoice();
 	const create = async () => {
-		const slugs = splitList(teams.value);
+		// A name can contain separators, so text is split only if it names no team.
+		const parts = (await teamSlug(teams.value)).split(/[,，、]/);
+		const slugs = (await Promise.all(parts.map(one => teamSlug(one)))).flatMap(splitList);
 		const ids = slugs.map(async slug => (await api(`orgs/${org}/teams/${encodeURIComponent(slug)}`)).data.id);
 		const owner = roles.querySelector(":checked").value === "admin";
 		const body = {email: email.value.trim(), role: owner ? "admin" : "direct_member", team_ids: await Promise.all(ids)};
@@ -148,7 +152,7 @@ function invitationTable(invitations, {manages, again}) {
 				null,
 				el("td", {class: "wide"}, el("bdi", null, one.email ?? `#${one.id}`), one.failed_reason && [" ", badge(texts.disabled, "warning")]),
 				el("td", null, texts.roles[one.role === "admin" ? "admin" : "member"]),
-				el("td", null, one.teams.join(", ")),
+				el("td", null, (one.team_names ?? one.teams).join(", ")),
 				el("td", {"data-label": texts.inviter}, one.inviter.login),
 				el("td", {class: "time", "data-label": texts.expires}, ago(one.expires_at)),
 				el("td", {class: "act"}, manages && el("button", {type: "button", click: () => revoke(one.id)}, texts.revoke)),

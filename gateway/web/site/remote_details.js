@@ -184,14 +184,15 @@ function deletion(path, {mode, owner}, listAddress) {
 /** Who can pull from a cache, and how. @param {Api.Remote} remote */
 async function cacheUsage({owner: {login}, url, team, share_private, has_password, mirrors: hosts}) {
 	const {user} = await session;
-	const [about, mirrors] = await Promise.all([
+	const [about, mirrors, readers] = await Promise.all([
 		api(`orgs/${login}`),
 		user?.elevation?.expires_at ? api("admin/mirrors?per_page=100").catch(() => null) : null,
+		team ? api(`orgs/${login}/teams/${team}`).catch(() => null) : null,
 	]);
 	const visibility = about.data.default_package_visibility;
 	return [
 		card(texts.access, [
-			el("p", null, texts.readers[visibility], visibility === "private" && team && texts.team(team)),
+			el("p", null, texts.readers[visibility], visibility === "private" && team && texts.team(readers?.data.name ?? team)),
 			visibility !== "private" && has_password && el("p", null, share_private ? texts.privateShared : texts.privateKept),
 			el("p", null, el("a", {href: `/organizations/${login}/settings/packages`}, texts.changeVisibility), texts.visibilityWhy),
 		]),

@@ -1,5 +1,9 @@
 // The dialog that creates or edits a remote. It is loaded on demand.
-import {api, ApiError, choice, el, field, fieldError, fill, formatDuration, notice, session, showDialog, showErrors, splitList, t, whileBusy} from "./core.js";
+import {
+	api, ApiError, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, session,
+	showDialog, showErrors, splitList, t, whileBusy,
+} from "./core.js";
+import {teamSlug} from "./organization.js";
 import {stateName} from "./remote.js";
 
 const NEW_ORGANIZATION = "admin/remotes"; // creates a cache with its organization
@@ -45,7 +49,9 @@ function controls(values) {
 		/** @param {string} name */
 		patterns: (name, required = true) => text(name, {value: values[name].join(", "), required}, splitList),
 		/** The API parses the text, and reads a number without a unit in `unit`. @param {string} name @param {number} [unit] */
-		duration: (name, unit = 1) => text(name, {value: values[name] === null ? "" : formatDuration(values[name] * unit), required: unit === 1}),
+		duration: (name, unit = 1) =>
+			text(name, {value: values[name] === null ? "" : formatDuration(values[name] * unit), required: unit === 1},
+				value => normalizeDuration(value) || null),
 		/** @param {string} name @param {Record<string, any>} attributes @param {number} unit */
 		number: (name, attributes, unit) =>
 			text(name, {type: "number", value: values[name] && inUnits(values[name], unit), ...attributes}, value =>
@@ -191,12 +197,14 @@ export async function editRemote(path, mode, old) {
 		return old ? body : {mode, ...body};
 	};
 	/** @param {string} address @param {Record<string, any>} body */
-	const send = (address, body) =>
-		call(address, {method: old ? "PATCH" : "POST", body}).catch(error => {
+	const send = async (address, body) => {
+		body.team &&= await teamSlug(body.team, old?.owner.login);
+		return call(address, {method: old ? "PATCH" : "POST", body}).catch(error => {
 			const {field: name = ""} = error.errors[0] ?? {};
 			if (advanced.contains(inputs[name] ?? null)) advanced.open = true;
 			throw error.code === "remote_needs_https" ? fieldError(name, privateWhy) : error;
 		});
+	};
 	const test = old === null && connectionTest(read, body => send(`${path}/test`, body), privateWhy);
 	const save = async () => {
 		if (test) await test.check();

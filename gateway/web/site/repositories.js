@@ -1,8 +1,13 @@
 // /orgs/ORG/repositories[/NAME] and /settings/repositories[/NAME]: the source repositories of an organization or of
 // the user, and the roles that users and teams have on each.
-import {accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, loadInto, page, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table} from "./core.js";
+import {
+	accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, list, loadInto, page,
+	pager, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table,
+} from "./core.js";
 import {firstPageNote} from "./paging.js";
-import {numbered, org, organizationPage, pages, personField, searchField, teamField} from "./organization.js";
+import {
+	numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
+} from "./organization.js";
 import {editRepository} from "./repository.js";
 
 /** @typedef {Pick<import("./organization.js").Scene, "mayChange" | "again">} Scene */
@@ -11,7 +16,8 @@ import {editRepository} from "./repository.js";
 const PERSONAL = location.pathname.startsWith("/settings/");
 const LIST = PERSONAL ? "/settings/repositories" : `/orgs/${org}/repositories`;
 const chosen = location.pathname.split("/")[PERSONAL ? 3 : 4];
-const part = new URLSearchParams(location.search).get("q") ?? "";
+const asked = new URLSearchParams(location.search);
+const part = asked.get("q") ?? "";
 const ROLES = /** @type {[string, string][]} */ (Object.entries(texts.roles));
 /** The API takes `pull` and `push`, but reports the roles of users as `read` and `write`. @type {Record<string, string>} */
 const PERMISSIONS = {read: "pull", write: "push"};
@@ -20,7 +26,10 @@ async function load() {
 	const owner = PERSONAL ? ((await session).user?.login ?? "") : org;
 	if (!chosen) {
 		const path = PERSONAL ? "user/repos?affiliation=owner&" : `orgs/${org}/repos?`;
-		return {owner, ...(await numbered(`${path}sort=full_name${part && `&q=${encodeURIComponent(part)}`}`))};
+		if (part === "") return {owner, ...(await numbered(`${path}sort=full_name`))};
+		// A search has cursors instead of page numbers.
+		const query = new URLSearchParams({sort: "full_name", per_page: "50", q: part, after: asked.get("after") ?? ""});
+		return {owner, ...(await list(path + query, 50))};
 	}
 	const {data: repository} = await api(`repos/${owner}/${chosen}`),
 		path = `repos/${repository.full_name}`;
@@ -47,8 +56,9 @@ function row({name, description, visibility}) {
 	);
 }
 
-/** @param {{owner: string, data: Api.Repository[], last: number}} found @param {Scene} scene */
-function drawList({owner, data, last}, {mayChange}) {
+/** @param {{owner: string, data: Api.Repository[], last: number, next: string | null}} found @param {Scene} scene */
+function drawList({owner, data, last, next}, {mayChange}) {
+	const first = `?q=${encodeURIComponent(part)}`;
 	const click = () => editRepository(owner, {name: ""}).then(({name}) => location.assign(`${LIST}/${name}`));
 	return [
 		mayChange && el("button", {type: "button", class: "main", click}, texts.add),
@@ -56,7 +66,7 @@ function drawList({owner, data, last}, {mayChange}) {
 		data.length > 0
 			? table([t.name, t.visibility], data.map(row))
 			: el("div", {class: "empty"}, icon("book"), el("h2", null, part ? texts.noMatch : texts.none), el("p", null, texts.noneWhy)),
-		pages(last),
+		part === "" ? pages(last) : pager(asked.get("after") ? first : null, next && `${first}&after=${next}`),
 	];
 }
 
@@ -92,7 +102,10 @@ function grantCard(kind, repository, grants, manages, scene) {
 			labels.add,
 			[field(labels.field, input, found), field(texts.role, role, texts.rolesWhy)],
 			labels.add,
-			() => grant(grantPath(kind, repository, input.value.trim()), role.value),
+			async () => {
+				const name = kind === "user" ? input.value.trim() : await teamSlug(input.value);
+				return grant(grantPath(kind, repository, name), role.value);
+			},
 			{errors: {"grantee.404": kind === "user" ? t.noSuchUser : t.noSuchTeam}},
 		).then(scene.again);
 	};

@@ -1,6 +1,6 @@
 // /orgs/ORG/teams: lists the teams that the viewer can see, and creates teams.
 import {api, el, field, icon, showDialog, t, table} from "./core.js";
-import {numbered, org, organizationPage, pages, searchField, teamField} from "./organization.js";
+import {numbered, org, organizationPage, pages, searchField, teamField, teamSlug} from "./organization.js";
 
 const part = new URLSearchParams(location.search).get("q") ?? "";
 
@@ -55,7 +55,7 @@ function add() {
 			field(texts.parent, parent, found, texts.parentWhy),
 		],
 		texts.create,
-		() =>
+		async () =>
 			api(`orgs/${org}/teams`, {
 				method: "POST",
 				body: {
@@ -63,7 +63,7 @@ function add() {
 					slug: slug.value.trim(),
 					description: about.value.trim(),
 					privacy: seen.querySelector(":checked").value,
-					...(parent.value.trim() && {parent_team_slug: parent.value.trim()}),
+					...(parent.value.trim() && {parent_team_slug: await teamSlug(parent.value)}),
 				},
 			}),
 		{errors: {"name.already_exists": texts.taken}},

@@ -23,7 +23,7 @@ import {
 	whileBusy,
 } from "./core.js";
 import {artifactView, foreignSize} from "./artifact.js";
-import {clientSetup, commandLine, registry} from "./commands.js";
+import {chosenClient, clientSetup, commandLine, pullCommand, registry} from "./commands.js";
 import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
 import {digestInTag, hasTrust, versionMarks} from "./marks.js";
 import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms.js";
@@ -315,12 +315,13 @@ function overviewTab(view, report, notices) {
 	const titled = (/** @type {string} */ title) => (platform ? `${title} · ${platform}` : title);
 	const {os, architecture, variant} = (selected && image?.version.platform) || {};
 	const option = os ? `--platform ${[os, architecture, variant].filter(Boolean).join("/")} ` : "";
+	const client = chosenClient();
 	const usage = artifactView(here, version, tag, contents) ?? el(
 		"div",
 		null,
-		clientSetup("docker"),
-		tag !== undefined && command(`docker pull ${option}${reference}:${tag}`),
-		command(`docker pull ${reference}@${selected && image ? image.name : version.name}`),
+		clientSetup(client),
+		tag !== undefined && command(pullCommand(client, `${option}${reference}:${tag}`)),
+		command(pullCommand(client, `${reference}@${selected && image ? image.name : version.name}`)),
 	);
 	return el(
 		"div",

@@ -21,10 +21,10 @@ async function savePolicy(page, edit) {
 async function invite(page) {
 	await go(page, `/orgs/${org}/people?role=invited`);
 	await page.click("button >> text=Invite");
-	await page.fill("#teams", "crew");
+	await page.fill("#teams", "支付 一组、crew");
 	await page.click("dialog [type=submit]");
 	await page.waitForSelector("dialog >> text=/join#");
-	assert.match(await words(page), /crew/);
+	assert.match(await words(page), /crew, 支付 一组/);
 	return /\/join#\w+/.exec(await words(page, "dialog"))[0];
 }
 
@@ -36,6 +36,7 @@ await tests({
 				const [first, second] = [await invite(page), await invite(page)];
 				await open(async guest => {
 					await go(guest, first);
+					assert.match(await words(guest), /crew, 支付 一组/);
 					await guest.fill("#login", admin);
 					await guest.fill("#password", PASSWORD);
 					await guest.fill("#again", PASSWORD);

@@ -61,7 +61,11 @@ await tests({
 				await page.click("#workflows a");
 				assert.match(await words(page, ".here"), /工作流令牌/);
 				await settled(page);
+				const entries = await page.locator(".side nav > *").allTextContents();
+				assert.deepEqual(entries.filter(text => !/\p{sc=Han}/u.test(text)), []);
 				assert.deepEqual(await layoutFaults(page), []);
+				await go(page, "/docs/README.md?q=保留策略");
+				assert.match(await page.getAttribute(".result a", "href"), /retention\.md/);
 			},
 			{locale: "zh-CN", colorScheme: "dark", viewport: {width: 360, height: 800}},
 		);
