@@ -48,6 +48,7 @@ COPY --from=source /src/deploy/client deploy/client/
 COPY --from=source /src/deploy/scanner deploy/scanner/
 COPY --from=source /src/deploy/packaging/reference deploy/packaging/reference/
 COPY --from=source /src/deploy/docs deploy/docs/
+COPY --from=source /src/deploy/host/command/complete.bash /src/deploy/host/command/_packhouse deploy/host/command/
 COPY --from=source /src/proto proto/
 COPY --from=source /src/storage storage/
 COPY --from=source /src/metadb metadb/

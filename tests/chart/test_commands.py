@@ -133,3 +133,13 @@ def test_compose_image_has_the_commands_of_its_services_and_scripts(stage, comma
                 calls = filter(None, [service.get("entrypoint") or service.get("command"), check])
                 called.update(*(call_commands(*call) for call in calls))
     assert not missing(called - {"/usr/bin/packhouse", *(file.name for file in files)}, commands_of(tmp_path), "bash")
+
+
+def test_dockerfile_copies_every_input_of_the_build(tmp_path):
+    instructions = (ROOT / "deploy/Dockerfile").read_text().split("\nRUN cmake ")[0].split(" AS build\n")[1]
+    for source in re.findall(r" /src/(\S+)", instructions):
+        (tmp_path / source).parent.mkdir(parents=True, exist_ok=True)
+        subprocess.run(["cp", "-r", ROOT / source, tmp_path / source], check=True)
+    subprocess.run(["cmake", "-B", "build", "-G", "Ninja", "-DPACKHOUSE_TESTS=OFF", "-DCMAKE_SUPPRESS_REGENERATION=ON"],
+                   cwd=tmp_path, check=True)
+    subprocess.run(["ninja", "-C", "build", "-n", "--quiet"], cwd=tmp_path, check=True)
