@@ -128,7 +128,14 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 					  "wildcards, such as web/*",
 					  name, index));
 	like = tag_glob_like(r->arena, tag);
-	if (like == NULL)
+	if (like == NULL && syntax == GLOB_QUALIFIED_TAG && colon == NULL &&
+	    strchr(tag, '/') != NULL && package_glob_valid(tag))
+		record_error(r, name,
+			     arena_printf(r->arena,
+					  "%s[%zu] must be TAG or, for an owner, PACKAGE:TAG; "
+					  "for all tags of these packages, use %s:*",
+					  name, index, text));
+	else if (like == NULL)
 		reject_value(
 			r, name, value,
 			arena_printf(r->arena,

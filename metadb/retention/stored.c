@@ -44,6 +44,16 @@ int await_retention_other_rules(struct metadb *db, const struct retention_owner 
 			    of->account_id));
 }
 
+int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64_t account_id,
+				       const char *document, json_t **row)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT field, entry, corrected "
+				       "FROM retention_pattern_with_owner($1, $2::jsonb)",
+				       account_id, document),
+			       row);
+}
+
 int await_referrers_protected(struct metadb *db, int64_t account_id)
 {
 	return await_db_bool(db, DB_READ("SELECT referrers_protected($1)", account_id));

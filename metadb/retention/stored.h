@@ -35,6 +35,13 @@ int await_retention_set(struct metadb *db, const struct actor *who,
  */
 int await_retention_other_rules(struct metadb *db, const struct retention_owner *of) MUST_CHECK;
 
+/*
+ * Finds a package pattern in a valid document that begins with the account's name by mistake.
+ * The row has `field`, `entry` and `corrected`. ERR_NOT_FOUND: there is none.
+ */
+int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64_t account_id,
+				       const char *document, json_t **row) MUST_CHECK;
+
 /* Returns the effective protect_referrers of an account, 0 or 1. */
 int await_referrers_protected(struct metadb *db, int64_t account_id) MUST_CHECK;
 

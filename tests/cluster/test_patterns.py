@@ -117,6 +117,28 @@ def test_ambiguous_and_malformed_patterns_are_rejected(org):
     ok(org.put(rules=[rule("*")]), 200)
 
 
+def test_renamed_rule_cannot_lose_its_packages(org):
+    other = rule("a", name="other")
+    ok(org.put(rules=[other, rule("*", packages=["ci/*"])]), 200)
+    for name in "renamed", "other":
+        invalid(org.put(rules=[other, rule("*", name=name)]), "rules", "invalid")
+    ok(org.put(rules=[other, rule("*", name="renamed", packages=["ci/*"])]), 200)
+    ok(org.put(rules=[other]), 200)
+
+
+def test_mistaken_package_patterns_get_a_correction(org):
+    base = f"{org.login}/ci/base"
+    for document, corrected in (({"fixed_tags": [f"{org.login}/prod/*:*"]}, "prod/*:*"),
+                                ({"protect": ["prod/*"]}, "prod/*:*"), ({"protect": [f"{base}:v*"]}, "ci/base:v*"),
+                                ({"rules": [rule("*", packages=["*", f"!{base}"])]}, "!ci/base")):
+        for response in org.put(**document), org.owner.ask("POST", f"{org.path()}/retention/preview", document):
+            assert f"use {corrected}" in ok(response, 422).text
+    org.push(base, "v1")
+    ok(org.put(protect=[f"{base}:v*"]), 200)
+    ok(org.owner.ask("DELETE", org.path(base)), 204)
+    ok(org.put(minimum_age="2d"), 200)
+
+
 def test_immutable_tags_survive_a_rename_and_a_transfer(cluster, org):
     admin = Person(cluster)
     enroll(cluster, org.login, admin.login)

@@ -4,6 +4,8 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/text/json_print.h"
+#include "metadb/core/query.h"
 
 int await_api_retention_fill_omitted(struct request *rq, const struct retention_owner *of,
 				     json_t *document)
@@ -20,8 +22,24 @@ int await_api_retention_fill_omitted(struct request *rq, const struct retention_
 	return 0;
 }
 
-int api_retention_read(struct request *rq, const struct retention_owner *of,
-		       const json_t *document, struct retention_rules *out)
+static int await_check_package_patterns(struct request *rq, int64_t account_id,
+					const json_t *document)
+{
+	json_t *row;
+	int rc = await_retention_pattern_with_owner(rq->worker->metadb, rq->arena, account_id,
+						    json_print(rq->arena, document), &row);
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? 0
+					   : reply_failure(rq, rc, "checking package patterns");
+	return api_json_wrong(rq, "Retention", row_text(row, "field"),
+			      "[pattern_has_owner pattern corrected] %s matches no package, "
+			      "because patterns omit the owner; use %s",
+			      row_text(row, "entry"), row_text(row, "corrected"));
+}
+
+int await_api_retention_read(struct request *rq, const struct retention_owner *of,
+			     const json_t *document, struct retention_rules *out)
 {
 	const char *field, *words;
 
@@ -31,5 +49,7 @@ int api_retention_read(struct request *rq, const struct retention_owner *of,
 		return api_json_wrong(rq, "Retention", out->owner_field,
 				      "[value_invalid] has a value that only an "
 				      "organization or user can set, not a package");
-	return 0;
+	return out->owner_field != NULL
+		       ? await_check_package_patterns(rq, of->account_id, document)
+		       : 0;
 }

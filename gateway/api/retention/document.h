@@ -14,5 +14,5 @@ int await_api_retention_fill_omitted(struct request *rq, const struct retention_
 				     json_t *document) MUST_CHECK;
 
 /* Parses a complete document for `of`. Returns 0, or the status of an error response. */
-int api_retention_read(struct request *rq, const struct retention_owner *of,
-		       const json_t *document, struct retention_rules *out);
+int await_api_retention_read(struct request *rq, const struct retention_owner *of,
+			     const json_t *document, struct retention_rules *out) MUST_CHECK;

@@ -70,7 +70,7 @@ int api_retention_put(struct request *rq)
 				 ? take_base(rq, body, &base)
 				 : await_api_retention_fill_omitted(rq, &of, body);
 	if (status == 0)
-		status = api_retention_read(rq, &of, body, &rules);
+		status = await_api_retention_read(rq, &of, body, &rules);
 	if (status == 0)
 		status = await_api_retention_may_set(rq, &of, &rules);
 	if (status != 0)
@@ -87,7 +87,8 @@ int api_retention_put(struct request *rq)
 	else if (rc == ERR_CONFLICT)
 		status = api_json_wrong(
 			rq, "Retention", "rules",
-			"[value_invalid] a rule omits the package patterns that it has now; "
+			"[value_invalid] a rule without package patterns replaces "
+			"one that has them; "
 			"to apply it to all packages, give it the package pattern *");
 	else if (rc == ERR_NOT_FOUND)
 		status = reply_api_error(rq, 404, "Not Found");

@@ -160,6 +160,7 @@ const messages = {
 	password_needed_again: "更改地址、认证方式或 CA 证书时，必须重新输入密码。",
 	password_wrong: "密码不正确。",
 	passwords_off: "密码登录已关闭。请先在“登录规则”中将 {login} 设为应急账户。",
+	pattern_has_owner: "{pattern} 不匹配任何软件包，因为通配符不含所有者。请使用 {corrected}。",
 	pattern_invalid: "请输入标签或小写的软件包名称，每项最多包含 {limit} 个通配符（* 和 ?）。",
 	phrase_incomplete: "搜索内容中有空的条件或未闭合的引号。",
 	phrase_time_invalid: "时间无效。请使用 created:>=2026-01-31 或 created:2026-01-01..2026-01-31 这样的格式。",

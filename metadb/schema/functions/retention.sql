@@ -189,22 +189,44 @@ $$;
 -- Does a package pattern in the account's document match only one of the two names?
 CREATE OR REPLACE FUNCTION retention_names_differ(p_account_id bigint, p_name text, p_other text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	d jsonb := retention_document(p_account_id, NULL);
 BEGIN
-	RETURN EXISTS (SELECT FROM (SELECT jsonb_path_query(d, '$.rules[*].packages[*]') #>> '{}'
-			UNION SELECT substring(e FROM '^(.*):')
-			FROM jsonb_array_elements_text((d -> 'fixed_tags') || (d -> 'protect')) e) g(glob),
-		glob_like(ltrim(g.glob, '!')) pattern WHERE (p_name LIKE pattern) <> (p_other LIKE pattern));
+	RETURN EXISTS (SELECT FROM retention_package_patterns(retention_document(p_account_id, NULL))
+		WHERE (p_name LIKE pattern) <> (p_other LIKE pattern));
 END $$;
 
--- Does a rule in p_rest omit the `packages` that it has now? An editor that does not know the field would extend the
--- rule to all packages.
+-- The patterns of a document that name packages.
+CREATE OR REPLACE FUNCTION retention_package_patterns(d jsonb) RETURNS TABLE (field text, entry text, pattern text)
+LANGUAGE sql IMMUTABLE AS $$
+	SELECT p.*, glob_like(ltrim(split_part(p.entry, ':', 1), '!')) FROM (
+		SELECT 'rules[' || (r.n - 1)::text || '].packages', jsonb_array_elements_text(r.rule -> 'packages')
+		FROM jsonb_array_elements(d -> 'rules') WITH ORDINALITY r(rule, n)
+		UNION ALL SELECT f, e FROM unnest(ARRAY['fixed_tags', 'protect']) f, jsonb_array_elements_text(d -> f) e
+		WHERE strpos(e, ':') > 0) p(field, entry)
+$$;
+
+-- A pattern of p_document that begins with the account's name, matches none of its packages, and is not stored yet.
+CREATE OR REPLACE FUNCTION retention_pattern_with_owner(p_account_id bigint, p_document jsonb)
+RETURNS TABLE (field text, entry text, corrected text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT n.field, n.entry, regexp_replace(n.entry, '[^!/]+/', '')
+	FROM retention_package_patterns(p_document) n
+	WHERE starts_with(ltrim(n.entry, '!'),
+		(SELECT lower(a.login COLLATE "C") || '/' FROM account a WHERE a.id = p_account_id))
+	AND n.entry NOT IN (SELECT o.entry FROM retention_package_patterns(retention_document(p_account_id, NULL)) o)
+	AND NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = p_account_id AND p.deleted_at IS NULL
+		AND p.name LIKE n.pattern) LIMIT 1;
+END $$;
+
+-- Does p_rest replace a rule that has `packages` with one that omits them, under any name? An editor that does not know
+-- the field, such as the web UI of 0.4.0, would extend the rule to all packages, even through a newer gateway.
 CREATE OR REPLACE FUNCTION retention_drops_packages(p_account_id bigint, p_package_id bigint, p_rest text)
 RETURNS boolean LANGUAGE sql STABLE AS $$
-	SELECT EXISTS (SELECT FROM jsonb_array_elements(retention_document($1, $2) -> 'rules') o
-		JOIN jsonb_array_elements($3::jsonb -> 'rules') n ON n -> 'name' = o -> 'name'
-		WHERE o -> 'packages' <> '["*"]' AND NOT n ? 'packages')
+	WITH stored AS (SELECT r -> 'name' AS name, coalesce(r -> 'packages' <> '["*"]', false) AS limited
+		FROM jsonb_array_elements(retention_document($1, $2) -> 'rules') r),
+	sent AS (SELECT r -> 'name' AS name, r ? 'packages' AS explicit
+		FROM jsonb_array_elements($3::jsonb -> 'rules') r)
+	SELECT EXISTS (SELECT name FROM stored WHERE limited EXCEPT SELECT name FROM sent WHERE explicit)
+	AND EXISTS (SELECT name FROM sent WHERE NOT explicit EXCEPT ALL SELECT name FROM stored WHERE NOT limited)
 $$;
 
 -- Stores a document. Raises PH412 if the previous one differs from a given p_base, or a rule would lose its packages.
