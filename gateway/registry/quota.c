@@ -94,6 +94,26 @@ int await_quota_check_versions(struct request *rq, const struct digest *d)
 			   rq->repo.full, (long long)q.versions);
 }
 
+int await_quota_check_manifests(struct request *rq, int64_t count, int64_t bytes)
+{
+	struct quota q;
+	int64_t left;
+	int rc = await_quota(rq->worker->metadb, rq->namespace_id, rq->package_id, true, &q);
+
+	if (rc < 0 ||
+	    (rc = await_quota_versions_left(rq->worker->metadb, rq->package_id, &q, &left)) < 0)
+		return reply_failure(rq, rc, "looking up a quota");
+	if (count > 0 && count > left)
+		return reply_error(rq, DENIED,
+				   "[quota_exceeded owner] "
+				   "quota exceeded: %s is limited to %lld versions, and would "
+				   "have %lld. Delete versions, or ask for a larger quota",
+				   rq->repo.full, (long long)q.versions,
+				   (long long)(q.versions - left + count));
+	return bytes > 0 && bytes > quota_remaining(&q) ? await_quota_exceeded(rq, "version")
+							: 0;
+}
+
 void await_quota_warn(struct request *rq)
 {
 	struct quota q;

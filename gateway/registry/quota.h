@@ -19,6 +19,8 @@ int await_quota_check_size(struct request *rq, uint64_t bytes, uint64_t begun,
 			   bool now) MUST_CHECK;
 /* The same check for a manifest, against the limit on versions. */
 int await_quota_check_versions(struct request *rq, const struct digest *d) MUST_CHECK;
+/* Checks both limits for `count` new manifests with `bytes` in total. */
+int await_quota_check_manifests(struct request *rq, int64_t count, int64_t bytes) MUST_CHECK;
 /* Replies 403 DENIED after PostgreSQL has refused a "layer" or "manifest" with ERR_DENIED. */
 int await_quota_exceeded(struct request *rq, const char *what) MUST_CHECK;
 /* Adds a Warning header to a push response if a quota is nearly exhausted. */

@@ -16,6 +16,9 @@
  *   blobs       Digests.
  *   tags        cosign's tags, for struct manifest_new.
  *   kept_tags   The names of cosign's tags that must keep their version in the target.
+ *   revoked     Digests of the attachments that are left out, because the target revoked them.
+ *   new_versions, new_bytes
+ *               What the manifests add to the target's quotas.
  */
 int await_copy_plan(struct metadb *db, struct arena *a, int64_t source_id, int64_t version_id,
 		    int64_t target_id, json_t **row) MUST_CHECK;

@@ -197,16 +197,18 @@ static void put_sparse(struct pg_tx *tx, const struct actor *who, const struct m
 }
 
 #define NEWEST_EVENT "(SELECT coalesce(max(id), 0) FROM audit WHERE package_id = $7)"
+#define COPIED(copy) \
+	"SELECT p, copy_finish(" ACTOR_SQL ", p, " NEWEST_EVENT ", " copy "::jsonb) FROM "
 
 static void put_copied(struct pg_tx *tx, const struct actor *who, const struct manifest_new *m,
 		       const struct digest_set *blobs, const struct digest_set *children,
 		       const struct digest_set *images)
 {
 	struct pg_stmt *s =
-		pg_tx_add(tx, "SELECT p, copy_finish(" ACTOR_SQL ", p, " NEWEST_EVENT
-			      ", $41::jsonb) FROM " UNGUARDED " AS p");
+		pg_tx_add(tx, m->precondition != NULL ? COPIED("$44") GUARDED " AS p"
+						      : COPIED("$41") UNGUARDED " AS p");
 
-	assert(m->precondition == NULL && m->target.snapshot == NULL);
+	assert(m->target.snapshot == NULL);
 	bind_put(s, who, m, blobs, children, images);
 	pg_bind_text(s, m->copy);
 }

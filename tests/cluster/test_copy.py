@@ -98,6 +98,45 @@ def test_copy_never_drops_a_signature_of_the_target(source):
     assert source.target_tags() == {tag: signature}
 
 
+def delete_copy(source, digest, dependents):
+    [version] = [one["id"] for one in source.owner.get(f"{TARGET}/versions") if one["name"] == digest]
+    ok(source.owner.ask("DELETE", f"{TARGET}/versions/{version}?dependents={dependents}&force=true"), 204)
+
+
+def test_revoked_attachments_stay_revoked(cluster, source, packhouse):
+    image = source.image("v1")
+    revoked = sorted([source.signature(image, "stolen"), source.refer(image)["digest"]])
+    ok(source.copy(image, tag="v1"), 201)
+    delete_copy(source, image["digest"], "cascade")  # deletes the attachments without revoking them
+    assert ok(source.copy(image, tag="v1"), 201).json()["revoked"] == []
+    for digest in revoked:
+        delete_copy(source, digest, "revoke")
+    assert ok(source.copy(image, tag="v2"), 201).json()["revoked"] == revoked
+    delete_copy(source, image["digest"], "cascade")
+    extended = source.signature(image, "stolen", "new")
+    assert f"{extended} was not copied" in packhouse.attempt(
+        "copy", f"{source.name}:v1", source.target, PACKHOUSE_URL=cluster.url(),
+        PACKHOUSE_TOKEN=source.owner.token).stderr
+    assert [version["name"] for version in source.owner.get(f"{TARGET}/versions")] == [image["digest"]]
+    replacement = source.signature(image, "new")
+    ok(source.copy(image), 201)
+    assert source.target_tags()[signature_tag(image)] == replacement
+
+
+def test_client_asks_before_it_moves_a_tag(cluster, source, packhouse):
+    first, second, third = (source.image(tag) for tag in "123")
+    login = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": source.owner.token}
+    command = "copy", f"{source.name}:2", f"{source.target}:stable"
+    ok(source.copy(first, tag="stable", base_digest=""), 201)
+    refused(source.copy(second, tag="stable", base_digest=""), 409, "has changed")
+    assert f"instead of {first['digest']}. Confirm with --yes" in packhouse.error(*command, **login)
+    status, screen = packhouse.on_terminal(*command, prompt="Type yes", reply="yes", **login, meanwhile=lambda: ok(
+        source.copy(third, tag="stable", base_digest=first["digest"]), 201))
+    assert status == 1 and "has changed" in screen
+    assert f"replacing {third['digest']}" in packhouse(*command, "--yes", **login)
+    assert "replacing" not in packhouse(*command, **login)
+
+
 def test_immutable_tag_refuses_the_copy(source):
     first, second = source.image(), source.image()
     source.signature(second, "ci")
@@ -108,22 +147,26 @@ def test_immutable_tag_refuses_the_copy(source):
     assert source.target_tags() == {"v1": first["digest"]} and len(source.owner.get(f"{TARGET}/versions")) == 1
 
 
-@pytest.mark.parametrize("quota", [{"size": 20000}, {"versions": 1}], ids=["size", "versions"])
-def test_quota_refuses_the_copy_and_no_tag_is_set(cluster, source, quota):
+@pytest.mark.parametrize("quota", [{"size": 20000}, {"size": 30700}, {"versions": 1}], ids=str)
+def test_quota_refuses_the_copy_and_no_version_is_stored(cluster, source, quota):
     org = f"org-{source.owner.login}"
     cluster.new_organization(org, source.owner.login)
     ok(cluster.admin("PUT", f"orgs/{org}/quota", quota), 200)
     time.sleep(1.05)  # workers remember for QUOTA_CACHE_MS that there was no quota
     image = descriptor(source.registry.push_image(source.name, "large", [bytes(30000)]), MANIFEST)
-    source.signature(image, "ci")
+    signature = source.signature(image, "ci")
     refused(source.copy(image, package=f"{org}/app", tag="v1"), 403, "quota exceeded")
-    for tag in "v1", signature_tag(image):
-        ok(source.registry.manifest(f"{org}/app", tag), 404)
+    for digest in image["digest"], signature:
+        ok(source.registry.manifest(f"{org}/app", digest), 404)
+    if "versions" in quota:
+        unsigned = source.image()
+        for tag in "fits", "adds-nothing":
+            ok(source.copy(unsigned, package=f"{org}/app", tag=tag), 201)
 
 
 def test_invalid_requests_create_nothing(cluster, source):
     image = source.image()
-    for field, value in ("package", "web"), ("package", "a/b:1"), ("tag", ""), ("tag", "-x"):
+    for field, value in ("package", "web"), ("package", "a/b:1"), ("tag", ""), ("tag", "-x"), ("base_digest", "x"):
         invalid(source.copy(image, **{field: value}), field, "invalid")
     foreign = Source(cluster)
     [(version, _)] = foreign.versions().values()

@@ -88,19 +88,40 @@ void tag_set(void)
 void copy_version(void)
 {
 	const char *package = operand(2), *tag = split_version(&package);
-	const json_t *version, *result, *item;
-	const char *path;
+	const json_t *version, *result, *item, *current = NULL;
+	const char *path, *from, *base = NULL, *replaced = "";
+	struct full_name target;
 	size_t i;
 
 	if (strchr(operand(2), '@') != NULL || (tag == NULL && !equal(package, operand(2))))
 		usage_error("%s: expected OWNER/NAME:TAG or OWNER/NAME", operand(2));
-	split_package(package); /* rejects the host of another registry */
+	target = split_package(package); /* rejects the host of another registry */
 	version = find_version(operand(0), operand(1), false);
 	if (tag == NULL && strchr(operand(1), ':') == NULL && current_tag(tag_path()) != NULL)
 		tag = operand(1);
+	if (tag != NULL)
+		current = try_get(tag_path_in(format("users/%s/packages/container/%s",
+						     encoded(target.owner),
+						     encoded(encoded(target.name))),
+					      tag));
+	from = string_at(current, "digest");
+	if (from != NULL && !equal(from, text_at(version, "name"))) {
+		reject_immutable(current);
+		confirm(version, "The tag %s:%s will point to %s instead of %s.", package, tag,
+			text_at(version, "name"), from);
+		replaced = format(", replacing %s", from);
+	}
+	if (tag != NULL && option("--yes") == NULL)
+		base = or_else(from, "");
 	path = format("%s/versions/%s/copy", package_path(operand(0)), text_at(version, "id"));
 	result = request("POST", path,
-			 pack("{ss ss*}", "package", without_host(package), "tag", tag));
+			 pack("{ss ss* ss*}", "package", without_host(package), "tag", tag,
+			      "base_digest", base));
+	json_array_foreach(member(result, "revoked"), i, item)
+		notice("packhouse: warning: the attachment %s was not copied, because %s has "
+		       "revoked it or a signature in it; "
+		       "`packhouse version restore` undoes that",
+		       as_text(item), package);
 	json_array_foreach(member(result, "kept_tags"), i, item)
 		notice("packhouse: warning: %s was not copied, because it would replace the "
 		       "target's own attachments",
@@ -108,7 +129,7 @@ void copy_version(void)
 	json_array_foreach(member(result, "warnings"), i, item)
 		notice("packhouse: warning: %s", as_text(item));
 	show_result(result, "copied %s to %s%s", text_at(result, "digest"), package,
-		    tag != NULL ? format(":%s", tag) : " without a tag");
+		    tag != NULL ? format(":%s%s", tag, replaced) : " without a tag");
 }
 
 void tag_rollback(void)

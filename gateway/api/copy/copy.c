@@ -27,8 +27,9 @@
 struct copy {
 	struct request *rq; /* its package is the source */
 	struct repository_name target;
-	const char *tag; /* or NULL */
-	json_t *plan;	 /* metadb/packages/copies.h */
+	const char *tag;  /* or NULL */
+	const char *base; /* the digest that the tag must have; "": none; NULL: any */
+	json_t *plan;	  /* metadb/packages/copies.h */
 	json_t *warnings;
 	size_t current, count; /* of the plan's manifests */
 	int64_t version_id;    /* of the manifest that was stored last */
@@ -105,6 +106,28 @@ static int await_plan(struct copy *c, struct request *sub)
 	return 0;
 }
 
+/* The last step checks this again. */
+static int await_check_base(struct copy *c, struct request *sub)
+{
+	struct manifest_info m;
+	int rc = await_manifest_find(sub->worker->metadb, sub->arena, sub->package_id,
+				     &(struct reference){.tag = c->tag}, &m);
+
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return reply_step_failure(sub, rc);
+	if (strcmp(c->base, rc == 0 ? digest_str(sub->arena, &m.digest) : "") == 0)
+		return 0;
+	return reply_api_error(
+		sub, 409, "[edit_conflict] the tag %s has changed; check it, and try again",
+		c->tag);
+}
+
+static int await_check_quota(struct copy *c, struct request *sub)
+{
+	return await_quota_check_manifests(sub, row_int(c->plan, "new_versions"),
+					   row_int(c->plan, "new_bytes"));
+}
+
 static int await_check_policy(struct copy *c, struct request *sub)
 {
 	struct reference ref = planned(c, "manifests", c->current);
@@ -122,7 +145,7 @@ static int await_mount_blobs(struct copy *c, struct request *sub)
 {
 	struct package_target target = auth_target(sub);
 	struct actor who = auth_actor(sub);
-	int rc = 0;
+	int rc = await_check_quota(c, sub);
 
 	for (size_t i = 0; rc == 0 && i < json_array_size(json_object_get(c->plan, "blobs"));
 	     i++) {
@@ -131,6 +154,8 @@ static int await_mount_blobs(struct copy *c, struct request *sub)
 		rc = await_blob_mount(sub->worker->metadb, &who, &target, c->rq->package_id,
 				      &blob.digest);
 	}
+	if (rc == 0) /* the blobs may have left no room for the manifests */
+		return await_check_quota(c, sub);
 	if (rc == ERR_FIXED_TAG) /* the name is reserved */
 		return await_reject_immutable_tag(sub, NULL, 0, NULL);
 	return rc == ERR_DENIED ? await_quota_exceeded(sub, "version")
@@ -143,6 +168,11 @@ static int await_store_manifest(struct copy *c, struct request *sub)
 	struct manifest_new wanted = {.tags = &c->tag, .tags_count = last && c->tag != NULL};
 	struct reference ref = planned(c, "manifests", c->current);
 	struct metadb *db = sub->worker->metadb;
+	struct manifest_precondition unchanged = {
+		.by_tag = true, .if_match = &c->base, .if_match_count = 1};
+	struct manifest_precondition absent = {.by_tag = true,
+					       .if_none_match = (const char *[]){"*"},
+					       .if_none_match_count = 1};
 	struct manifest_body body = {0};
 	struct manifest_info m = {0};
 	json_t *copy =
@@ -154,6 +184,8 @@ static int await_store_manifest(struct copy *c, struct request *sub)
 	arena_own_json(sub->arena, copy);
 	wanted.copy = json_print(sub->arena, copy);
 	assert(wanted.copy != NULL);
+	if (last && c->base != NULL)
+		wanted.precondition = *c->base != '\0' ? &unchanged : &absent;
 	if (rc == 0)
 		rc = await_manifest_bytes(db, sub->arena, &m, &body.bytes);
 	if (rc == 0)
@@ -251,6 +283,12 @@ static int await_read_target(struct request *rq, struct copy *c)
 		return api_json_invalid(rq, "Copy", "package", "invalid");
 	if (status == 0 && c->tag != NULL && !tag_valid(c->tag, strlen(c->tag)))
 		return api_json_invalid(rq, "Copy", "tag", "invalid");
+	c->base = json_string_value(json_object_get(body, "base_digest"));
+	if (status == 0 && c->base != NULL && *c->base != '\0' &&
+	    digest_parse(c->base, strlen(c->base), &(struct digest){0}) < 0)
+		return api_json_invalid(rq, "Copy", "base_digest", "invalid");
+	if (status == 0 && c->base != NULL && c->tag == NULL)
+		return api_json_invalid(rq, "Copy", "tag", "missing_field");
 	return status;
 }
 
@@ -264,6 +302,8 @@ int api_version_copy(struct request *rq)
 		status = await_api_slot(rq, &copies);
 	if (status == 0)
 		status = await_subrequest(&c, &target_route, await_plan);
+	if (status == 0 && c.base != NULL)
+		status = await_subrequest(&c, &target_route, await_check_base);
 	/* The version comes first, so that a refusal links to its page. */
 	for (c.current = c.count; status == 0 && c.current-- > 0;)
 		status = await_subrequest(&c, &source_route, await_check_policy);
@@ -275,9 +315,10 @@ int api_version_copy(struct request *rq)
 		return status;
 	return api_json_reply(
 		rq, 201,
-		json_pack("{s:s, s:s?, s:O, s:I, s:O, s:O}", "package", c.target.full, "tag",
-			  c.tag, "digest",
+		json_pack("{s:s, s:s?, s:O, s:I, s:O, s:O, s:O}", "package", c.target.full,
+			  "tag", c.tag, "digest",
 			  json_array_get(json_object_get(c.plan, "manifests"), c.count - 1),
 			  "version_id", (json_int_t)c.version_id, "kept_tags",
-			  json_object_get(c.plan, "kept_tags"), "warnings", c.warnings));
+			  json_object_get(c.plan, "kept_tags"), "revoked",
+			  json_object_get(c.plan, "revoked"), "warnings", c.warnings));
 }

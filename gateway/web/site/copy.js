@@ -1,13 +1,17 @@
 // The dialog that copies a version to another package.
-import {api, el, field, notice, showDialog, showInfo} from "./core.js";
+import {api, confirmDialog, el, field, notice, showDialog, showInfo} from "./core.js";
+
+/** @param {string} fullName OWNER/NAME */
+function packagePath(fullName) {
+	const [owner, ...name] = fullName.split("/");
+	return `users/${encodeURIComponent(owner)}/packages/container/${encodeURIComponent(encodeURIComponent(name.join("/")))}`;
+}
 
 /** @param {Api.VersionCopy} copy */
 async function showResult(copy) {
-	const [owner, ...name] = copy.package.split("/");
-	const path = `users/${owner}/packages/container/${encodeURIComponent(name.join("/"))}/versions/${copy.version_id}`;
-	const version = await api(path).catch(() => null);
+	const version = await api(`${packagePath(copy.package)}/versions/${copy.version_id}`).catch(() => null);
 	const reference = copy.tag ? `${copy.package}:${copy.tag}` : `${copy.package}@${copy.digest.slice(0, 19)}`;
-	const warnings = [...copy.kept_tags.map(texts.keptTag), ...copy.warnings];
+	const warnings = [...copy.revoked.map(texts.revoked), ...copy.kept_tags.map(texts.keptTag), ...copy.warnings];
 	const link = version ? el("a", {href: new URL(version.data.html_url).pathname}, reference) : reference;
 	showInfo(texts.copied, [el("p", null, link), ...warnings.map(text => notice("warning", text))]);
 }
@@ -21,9 +25,18 @@ export function copyDialog(path, owner, tag = "") {
 		field(texts.package, target, texts.packageHint),
 		field(texts.tag, newTag, texts.tagHint),
 	];
-	const send = () =>
-		api(`${path}/copy`, {method: "POST", body: {package: target.value.trim(), tag: newTag.value.trim() || undefined}});
+	const submit = async () => {
+		const body = {package: target.value.trim(), tag: newTag.value.trim() || undefined};
+		const current = body.tag && (await api(`${packagePath(body.package)}/tags/${encodeURIComponent(body.tag)}`).catch(() => null));
+		const base = current ? current.data.digest : "";
+		const send = () => api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && base}});
+		if (!base || base === (await api(path)).data.name) return send();
+		const warning = el("p", null, texts.moveWhy(`${body.package}:${body.tag}`, base.slice(0, 19)));
+		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, send)};
+	};
 	const errors = {package: texts.invalidPackage, tag: texts.invalidTag};
-	showDialog(texts.title, content, texts.copy, send, {errors}).then(response => showResult(response.data));
+	showDialog(texts.title, content, texts.copy, submit, {errors})
+		.then(result => result.confirm?.() ?? result)
+		.then(response => showResult(response.data));
 	target.setSelectionRange(target.value.length, target.value.length);
 }

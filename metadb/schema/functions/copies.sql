@@ -9,31 +9,70 @@ CREATE OR REPLACE FUNCTION copy_attachment_tags(p_versions bigint[]) RETURNS SET
 		AND l.name = replace(digest_text(m.algorithm, m.digest), ':', '-') || s.suffix LIMIT 1) t
 $$;
 
+-- Was this attachment revoked? Every deletion counts, except one together with its subject, which was deleted at
+-- p_subject_deleted. The keeper can take several transactions for that.
+CREATE OR REPLACE FUNCTION attachment_revoked(a manifest, p_subject_deleted timestamptz)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT a.deleted_at IS NOT NULL AND (p_subject_deleted > to_timestamp(0) AND (a.deleted_at = p_subject_deleted
+		OR a.deleted_at > p_subject_deleted AND a.deleted_by IS NULL)) IS NOT TRUE
+$$;
+
+-- Would a copy of this attachment of p_subject undo a revocation in p_target? p_tag is its cosign tag, or NULL. cosign
+-- adds a signature by repeating the earlier ones in a new manifest, so the layers are compared too.
+CREATE OR REPLACE FUNCTION copy_is_revoked(p_attachment bigint, p_tag text, p_subject bigint, p_target bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
+DECLARE
+	a manifest := (SELECT l FROM manifest l WHERE l.id = p_attachment);
+	subject_deleted timestamptz := (SELECT (SELECT l.deleted_at FROM manifest l WHERE l.package_id = p_target
+		AND l.algorithm = s.algorithm AND l.digest = s.digest) FROM manifest s WHERE s.id = p_subject);
+BEGIN
+	RETURN (SELECT attachment_revoked(l, subject_deleted) FROM manifest l WHERE l.package_id = p_target
+		AND l.algorithm = a.algorithm AND l.digest = a.digest) IS TRUE
+	OR p_tag IS NOT NULL AND EXISTS (
+		SELECT jsonb_path_query(manifest_json(l.bytes), '$.layers[*]') FROM manifest l
+		WHERE l.package_id = p_target AND l.deleted_at IS NOT NULL AND l.subject_digest IS NULL
+		AND l.deleted_tags[1] LIKE 'sha%' AND l.deleted_tags[2] IS NULL AND l.deleted_tags[1] = p_tag
+		AND attachment_revoked(l, subject_deleted)
+		INTERSECT SELECT jsonb_path_query(manifest_json(a.bytes), '$.layers[*]')
+		EXCEPT SELECT jsonb_path_query(manifest_json(l.bytes), '$.layers[*]') FROM manifest l
+		WHERE l.id = (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_target AND t.name = p_tag));
+END $$;
+
 -- A version and, recursively, its children and attachments. Children precede their indexes. The version is the last
 -- element, and also occurs earlier if one of its attachments lists it. NULL if the graph is too large.
-CREATE OR REPLACE FUNCTION copy_versions(p_version bigint, p_most integer)
-RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+-- `skipped` has the attachments that are left out because p_target has revoked them.
+CREATE OR REPLACE FUNCTION copy_versions(p_version bigint, p_target bigint, p_most integer, OUT versions bigint[],
+	OUT skipped bigint[])
+LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	most_entries CONSTANT integer := 20000;	-- as in index_check_limits()
 	ids bigint[] := '{}';
 	level bigint[] := ARRAY[p_version];
+	attached bigint[];
 	depth integer := 0;
 BEGIN
 	WHILE level <> '{}' LOOP
 		ids := level || ids;
 		depth := depth + 1;
-		IF cardinality(ids) > p_most OR depth > 32
+		IF cardinality(ids || skipped) > p_most OR depth > 32
 		   OR (SELECT count(*) FROM index_entries(ids, most_entries + 1)) > most_entries THEN
-			RETURN NULL;
+			RETURN;
 		END IF;
-		level := ARRAY(SELECT index_entries(level, most_entries)
-			UNION SELECT t.manifest_id FROM copy_attachment_tags(level) t
-			UNION (SELECT r.id FROM unnest(level) AS q(id)
+		SELECT array_agg(a.id),
+			skipped || array_agg(a.id) FILTER (WHERE copy_is_revoked(a.id, a.tag, a.subject, p_target))
+		INTO attached, skipped FROM (
+			SELECT t.manifest_id, t.name, q.id FROM unnest(level) AS q(id)
+				CROSS JOIN LATERAL copy_attachment_tags(ARRAY[q.id]) t
+			UNION ALL (SELECT r.id, NULL, q.id FROM unnest(level) AS q(id)
 				CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
 				CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = m.package_id
 					AND l.subject_algorithm = m.algorithm AND l.subject_digest = m.digest
-					AND l.deleted_at IS NULL OFFSET 0) r LIMIT p_most + 1)
-			EXCEPT SELECT unnest(ids) ORDER BY 1);
+					AND l.deleted_at IS NULL OFFSET 0) r LIMIT p_most + 1)) a(id, tag, subject);
+		IF cardinality(skipped) > p_most THEN
+			RETURN;
+		END IF;
+		level := ARRAY(SELECT unnest(attached) EXCEPT SELECT unnest(skipped)
+			UNION SELECT index_entries(level, most_entries) EXCEPT SELECT unnest(ids) ORDER BY 1);
 	END LOOP;
 	level := ids;
 	ids := array_remove(ids, p_version);
@@ -41,23 +80,25 @@ BEGIN
 		level := ARRAY(SELECT DISTINCT index_entries(level, most_entries) ORDER BY 1);
 		ids := level || ids;
 	END LOOP;
-	RETURN ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n))
+	versions := ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n))
 		|| p_version;
 END $$;
 
 -- What a copy stores in the package p_target (0: a new one), as metadb/packages/copies.h describes it.
 CREATE OR REPLACE FUNCTION copy_plan(p_source bigint, p_version bigint, p_target bigint, p_most_manifests integer,
 	p_most_bytes integer, p_most_blobs integer)
-RETURNS TABLE (too_large boolean, missing text, manifests jsonb, blobs jsonb, tags jsonb, kept_tags jsonb)
+RETURNS TABLE (too_large boolean, missing text, manifests jsonb, blobs jsonb, tags jsonb, kept_tags jsonb,
+	revoked jsonb, new_versions bigint, new_bytes bigint)
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
 	ids bigint[];
+	skipped bigint[];
 BEGIN
 	IF (SELECT m.package_id = p_source AND m.deleted_at IS NULL FROM manifest m WHERE m.id = p_version)
 	   IS NOT TRUE THEN
 		RETURN;
 	END IF;
-	ids := copy_versions(p_version, p_most_manifests);
+	SELECT * INTO ids, skipped FROM copy_versions(p_version, p_target, p_most_manifests);
 	SELECT jsonb_agg(digest_text(m.algorithm, m.digest) ORDER BY q.n), ids IS NULL OR sum(m.size) > p_most_bytes
 	INTO manifests, too_large FROM unnest(ids) WITH ORDINALITY AS q(id, n)
 	CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m;
@@ -66,6 +107,14 @@ BEGIN
 		RETURN;
 	END IF;
 	ids := ARRAY(SELECT DISTINCT unnest(ids));
+	revoked := to_jsonb(ARRAY(SELECT digest_text(m.algorithm, m.digest) FROM manifest m
+		WHERE m.id = ANY (skipped) AND m.id <> ALL (ids) ORDER BY 1));
+	SELECT count(*) FILTER (WHERE o.id IS NULL OR coalesce(o.deleted_at, o.deferred_at) IS NOT NULL),
+		coalesce(sum(m.size) FILTER (WHERE o.id IS NULL), 0)
+	INTO new_versions, new_bytes FROM unnest(ids) AS q(id)
+	CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
+	LEFT JOIN LATERAL (SELECT * FROM manifest l WHERE l.package_id = p_target AND l.algorithm = m.algorithm
+		AND l.digest = m.digest LIMIT 1) o ON true;
 	blobs := to_jsonb(ARRAY(SELECT DISTINCT digest_text(b.algorithm, b.digest) FROM unnest(ids) AS q(id)
 		CROSS JOIN LATERAL (SELECT * FROM manifest_blob l WHERE l.manifest_id = q.id OFFSET 0) b
 		LIMIT p_most_blobs + 1));
@@ -85,7 +134,8 @@ BEGIN
 		FROM copy_attachment_tags(ids) g
 		CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = g.manifest_id LIMIT 1) m
 		LEFT JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = (SELECT k.manifest_id FROM tag k
-			WHERE k.package_id = p_target AND k.name = g.name) LIMIT 1) o ON true OFFSET 0) t;
+			WHERE k.package_id = p_target AND k.name = g.name) LIMIT 1) o ON true
+		WHERE g.manifest_id <> ALL (coalesce(skipped, '{}')) OFFSET 0) t;
 	RETURN NEXT;
 END $$;
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {given, go, layoutFaults, open, settled, tests} from "./client.mjs";
 
-const {login, version} = given;
+const {login, replaced, version} = given;
 
 function copy(locale, button, denial) {
 	const run = async page => {
@@ -18,11 +18,16 @@ function copy(locale, button, denial) {
 		await page.waitForSelector(`dialog .wrong >> text=${denial}`);
 		assert.deepEqual(await layoutFaults(page), []);
 		await submit(`${login}/release/${locale}`);
+		if (locale === "en") {
+			await page.waitForSelector(`dialog >> text=instead of ${replaced.slice(0, 19)}`);
+			assert.deepEqual(await layoutFaults(page), []);
+			await page.click("text=Copy and move tag");
+		}
 		await page.click(`dialog a >> text=${login}/release/${locale}:latest`);
 		await page.waitForURL(/release%2F\w+[/]\d+$/);
 		await settled(page);
 	};
-	return open(run, {login, locale, refused: response => response.url().endsWith("/copy")});
+	return open(run, {login, locale, refused: response => /[/](copy|tags[/]latest)$/.test(response.url())});
 }
 
 await tests({
