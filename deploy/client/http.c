@@ -3,6 +3,7 @@
 
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -382,6 +383,46 @@ const char *error_message(const struct response *r)
 		text, or_else(string_at(body, "message"), "the registry rejected the request"));
 }
 
+/* A new login replaces the stored one, so the command repeats its CA. */
+static const char *login_command(const struct credentials *c)
+{
+	return format("packhouse login %s%s", c->origin,
+		      c->ca != NULL ? format(" --ca '%s'", c->ca) : "");
+}
+
+/* Suggests a login with the token's scopes and those that the error message names. */
+static void suggest_scopes(const struct response *r)
+{
+	char *words = format("%s", error_message(r)), *held = format("%s", r->scopes), *word;
+	const char *command = login_command(credentials()), *previous = "", *list;
+	json_t *scopes = pack("[]");
+	size_t count;
+
+	while ((word = strsep(&held, ", ")) != NULL)
+		if (*word != '\0')
+			json_array_append(scopes, pack("s", word));
+	count = json_array_size(scopes);
+	for (; (word = strsep(&words, ",. ")) != NULL; previous = word) {
+		bool is_scope = fnmatch("[a-z]*:[a-z]*", word, FNM_PATHNAME) == 0 ||
+				equal(word, "site_admin") ||
+				(equal(previous, "scope") &&
+				 (equal(word, "repo") || equal(word, "user")));
+
+		if (is_scope &&
+		    strstr(format(",%s,", as_text(scopes)), format(",%s,", word)) == NULL)
+			json_array_append(scopes, pack("s", word));
+	}
+	if (count == 0 || json_array_size(scopes) == count)
+		return;
+	list = as_text(scopes);
+	/* A browser login cannot grant these. */
+	if (strstr(list, "site_admin") != NULL || strstr(list, "config") != NULL)
+		set_hint(format("Run `%s --with-token` with a token that has the scopes %s.",
+				command, as_enumeration(scopes)));
+	else
+		set_hint(format("To add the scope, run `%s --scope %s`.", command, list));
+}
+
 void http_check(const struct response *r)
 {
 	const struct credentials *c = credentials();
@@ -395,10 +436,10 @@ void http_check(const struct response *r)
 		     r->location, r->status);
 	if (r->status == 401 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL &&
 	    strstr(error_message(r), "same token") == NULL)
-		set_hint(format("Run `packhouse login %s` to log in again.", c->origin));
+		set_hint(format("Run `%s` to log in again.", login_command(c)));
 	if (r->status == 403 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL &&
 	    strstr(error_message(r), " scope ") != NULL)
-		set_hint("For other scopes, log in again with --scope or --with-token.");
+		suggest_scopes(r);
 	/* The site administrator's token cannot help where a package scope is required. */
 	if (r->status == 403 && c->dir != NULL && !c->is_local_admin &&
 	    strstr(r->accepted_scopes, ":packages") == NULL)

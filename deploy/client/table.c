@@ -66,8 +66,9 @@ const struct command command_table[] = {
 	 "logs in through a browser, or with a token from standard input, and offers to "
 	 "configure docker, podman, helm and oras",
 	 command_login,
-	 "--ca the certificate of the registry's private CA, in PEM format\n"
-	 "--scope the token's scopes; by default write:packages and read:org\n"
+	 "--ca the certificate of the registry's private CA, in PEM format; docker and podman "
+	 "need it separately\n"
+	 "--scope all of the token's scopes; by default write:packages and read:org\n"
 	 "--web use a browser even if standard input is not a terminal\n"
 	 "--with-token prompt for a token instead of using a browser\n"
 	 "$ login registry.example.org"},
@@ -291,6 +292,8 @@ const struct command command_table[] = {
 	 "$ quota set acme --size 50G --warn-size 40G"},
 
 	{"webhook list TARGET", "lists webhooks", webhook_list, "$ webhook list acme"},
+	{"webhook show TARGET ID", "shows a webhook's settings", webhook_show,
+	 "$ webhook show acme 3"},
 	{"webhook add TARGET URL [--event EVENT]… [--secret-file FILE]",
 	 "creates a JSON webhook (default event: package); FILE `-` reads the secret "
 	 "from a prompt or standard input",
@@ -823,6 +826,9 @@ const struct command command_table[] = {
 	 "lists an account's source repositories and the teams and direct collaborators of "
 	 "each; a collaborator's role may come from a team",
 	 repo_list, "$ repo list acme"},
+	{"repo show OWNER/NAME",
+	 "shows a source repository with its teams and direct collaborators", repo_show,
+	 "$ repo show acme/web"},
 	{"repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
 	 "[--user USERNAME=ROLE]…",
 	 "creates or updates a source repository; pushing an image whose source label matches "

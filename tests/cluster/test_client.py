@@ -35,6 +35,7 @@ def test_journey_from_another_account(cluster, packhouse):
     packhouse("repo", "add", "cli-acme/web", "--team", "build-team=write")
     packhouse("repo", "add", "cli-acme/web", "--source", "https://git.example/cli/web")
     packhouse("repo", "add", "cli-acme/ci", "--user", "cli-bob=read")
+    assert "cli-bob=read" in packhouse("repo", "show", "cli-acme/ci")
     assert re.search(r"^ci +private +cli-bob=read$", packhouse("repo", "list", "cli-acme"), flags=re.M)
     assert re.search(r"^web +private +https://git.example/cli/web +build-team=write$",
                      packhouse("repo", "list", "cli-acme"), flags=re.M)
@@ -127,6 +128,7 @@ def test_invalid_arguments_prevent_all_changes(cluster, packhouse, owner):
     assert "the team" in packhouse.error("repo", "add", f"{name}2", "--team", "absent=read")
     assert "expected the role" in packhouse.error("repo", "add", f"{name}2", "--user", f"{member}=raed")
     assert [(one["name"], one["private"]) for one in packhouse.json("repo", "list", owner.org)] == [("app", True)]
+    assert re.search(r"^Visibility: +private$", packhouse("repo", "show", f"{owner.org}/app"), flags=re.M)
 
     push(owner, name, "1")
     both = ("--user", member, "--user", outsider)
@@ -389,6 +391,7 @@ def test_webhooks(packhouse, owner, server):
     hook = packhouse.json("webhook", "add", owner.org, server.url, "--secret-file", "-", stdin="a secret\n")
     assert hook["config"]["secret"] and hook["config"]["content_type"] == "json"
     assert server.url in packhouse("webhook", "list", owner.org)
+    assert server.url in packhouse("webhook", "show", owner.org, hook["id"])
     packhouse("webhook", "ping", owner.org, hook["id"])
     assert " ping " in packhouse("webhook", "deliveries", owner.org, hook["id"])
     packhouse("webhook", "remove", owner.org, hook["id"], "--yes")

@@ -203,7 +203,9 @@ def test_login_configures_tools_and_logout_undoes_it(cluster, browser, packhouse
         tokens.append(json.loads(helper("get", f"https://{host}/v2/\n"))["Secret"])
     assert [one.get("credHelpers") for one in configs()] == [{"a": "b", host: "packhouse"}, {host: "packhouse"}, None]
     assert [rest(cluster, "GET", "user", one).status_code for one in (browser.user.token, *tokens)] == [200, 401, 200]
-    assert "--scope" in packhouse.error("token", "list")
+    scopes = "write:packages,read:org,user"
+    assert f"`packhouse login {cluster.url()} --scope {scopes}`" in packhouse.error("token", "list")
+    ok(start(cluster, scopes), 200)
     packhouse("logout")
     ok(rest(cluster, "GET", "user", tokens[1]), 401)
     assert configs() == list(before.values()) and (home / "config.json").is_symlink()
@@ -215,7 +217,8 @@ def test_login_asks_before_it_edits(packhouse, helper, server, reply):
     server.responses["/login/device/code"] = (200, {"device_code": "d", "interval": 1}, {})
     server.responses["/login/oauth/access_token"] = (200, {"access_token": "t", "expires_in": 0}, {})
     server.responses["/login/oauth/revoke"] = (503, b"", {})
-    assert packhouse.on_terminal("login", server.url, prompt="[Y/n]", reply=reply, PATH=packhouse.home)[0] == 0
+    assert packhouse.on_terminal("login", server.url, prompt="[Y/n]", reply=reply, typed_ahead="\n",
+                                 PATH=packhouse.home)[0] == 0
     assert (packhouse.home / ".docker/config.json").exists() == (reply == "")
     assert helper("get", server.url) == NOT_FOUND  # an expired token would prevent anonymous pulls
     assert "its token is still valid" in packhouse.error("logout")

@@ -51,10 +51,11 @@ class Shell:
         assert done.returncode == 1, (words, done.stdout, done.stderr)
         return done.stderr
 
-    def on_terminal(self, *words, prompt, reply, meanwhile=lambda: None, columns=0, **variables):
+    def on_terminal(self, *words, prompt, reply, meanwhile=lambda: None, columns=0, typed_ahead="", **variables):
         """Waits for the prompt, calls `meanwhile` and types the reply. Returns the exit status and the screen."""
         terminal, child = pty.openpty()
         termios.tcsetwinsize(child, (24, columns))
+        os.write(terminal, typed_ahead.encode())
         with subprocess.Popen([self.program, *words], stdin=child, stdout=child, stderr=child, start_new_session=True,
                               env={"HOME": self.home, **variables}, **self.options) as process:
             screen = b""

@@ -56,6 +56,17 @@ static json_t *export_repositories(const char *org)
 	return member(json_array_get(member(export, "organizations"), 0), "repositories");
 }
 
+static json_t *export_repository(struct full_name name)
+{
+	json_t *all = export_repositories(name.owner), *repository;
+	size_t i;
+
+	json_array_foreach(all, i, repository)
+		if (strcasecmp(text_at(repository, "name"), name.name) == 0)
+			return repository;
+	fail("the repository %s/%s was not found", name.owner, name.name);
+}
+
 /* Adds a list of roles to a repository, if the caller may read it. */
 static void add_roles(json_t *repository, const char *name, const char *query)
 {
@@ -103,6 +114,22 @@ void repo_list(void)
 			       {"USERS", "collaborators", as_roles}));
 }
 
+void repo_show(void)
+{
+	struct full_name name = split_name(operand(0), REPOSITORY_FORM);
+	bool is_local = credentials()->is_local_admin;
+	json_t *repository = is_local ? export_repository(name) : get(repository_path(name));
+
+	if (!is_local && option("--json") == NULL) {
+		add_roles(repository, "teams", "");
+		add_roles(repository, "collaborators", "?affiliation=direct");
+	}
+	show_fields(repository,
+		    COLUMNS(COLUMN("Name", "name"), COLUMN("Visibility", "visibility"),
+			    COLUMN("Source", "source_url"), {"Teams", "teams", as_roles},
+			    {"Users", "collaborators", as_roles}));
+}
+
 /* Converts the NAME=ROLE values of an option to [{KEY: NAME, "permission": ROLE}]. */
 static json_t *roles_from_option(const char *name, const char *key)
 {
@@ -123,8 +150,6 @@ static json_t *roles_from_option(const char *name, const char *key)
 static void add_with_sync(struct full_name name, json_t *settings, json_t *teams, json_t *users)
 {
 	const char *output;
-	json_t *all, *repository;
-	size_t i;
 
 	json_object_update(settings, pack("{sO sO}", "teams", teams, "collaborators", users));
 	output = run_sync("--file", "/dev/stdin",
@@ -134,10 +159,7 @@ static void add_with_sync(struct full_name name, json_t *settings, json_t *teams
 		print_text((struct slice){output, strlen(output)});
 		return;
 	}
-	all = export_repositories(name.owner);
-	json_array_foreach(all, i, repository)
-		if (equal(string_at(repository, "name"), name.name))
-			print_json(repository);
+	print_json(export_repository(name));
 }
 
 /* Validates a role for `holder`, and adds the request that grants it to `grants`. */

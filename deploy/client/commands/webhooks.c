@@ -23,6 +23,16 @@ void webhook_list(void)
 			  COLUMN("EVENTS", "events"), COLUMN("ACTIVE", "active")));
 }
 
+void webhook_show(void)
+{
+	show_fields(get(hook_path()),
+		    COLUMNS(COLUMN("ID", "id"), COLUMN("URL", "config.url"),
+			    COLUMN("Events", "events"), COLUMN("Active", "active"),
+			    COLUMN("Content type", "config.content_type"),
+			    COLUMN("Secret", "config.secret"),
+			    COLUMN("Updated", "updated_at")));
+}
+
 void webhook_add(void)
 {
 	const char *file = option("--secret-file");

@@ -73,6 +73,10 @@ void command_login(void)
 	show_result(user, "logged in to %s as %s", c.origin, text_at(user, "login"));
 	if (environment("PACKHOUSE_TOKEN") != NULL)
 		notice("packhouse: warning: PACKHOUSE_TOKEN is set, and overrides this login");
+	if (option("--ca") != NULL)
+		notice("docker and podman need the CA separately: copy it to "
+		       "/etc/docker/certs.d/%s/ca.crt",
+		       host);
 	tools_configure(host, login);
 }
 

@@ -1,6 +1,7 @@
 /* Adds the credential helper to the configuration of docker, podman, helm and oras, and removes
  * it. */
 #include <string.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "deploy/client/login/login.h"
@@ -71,6 +72,7 @@ static bool user_agrees(const json_t *files)
 
 	if (option("--yes") != NULL)
 		return true;
+	tcflush(STDIN_FILENO, TCIFLUSH); /* keys that were pressed during the wait */
 	fflush(stdout);
 	fprintf(stderr,
 		"Use this login for docker, podman, helm and oras? This edits %s. [Y/n] ",
