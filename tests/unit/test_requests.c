@@ -25,6 +25,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/symptoms.h"
+#include "gateway/web/message.h"
 #include "metadb/core/standby.h"
 #include "proto/base/cidr.h"
 #include "tests/unit/http_fake.h"
@@ -57,6 +58,11 @@ int await_mirror_resolve(struct request *rq)
 {
 	(void)rq;
 	return 0;
+}
+
+void web_translate_message(struct request *rq)
+{
+	(void)rq;
 }
 
 int await_cache_serve(struct request *rq)
