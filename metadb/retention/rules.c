@@ -1,6 +1,7 @@
 /*
  * Parses and validates a rules document. Unknown fields are rejected, because a typo could
- * delete images that were meant to be kept.
+ * delete images that were meant to be kept. An error that a form can cause begins with its
+ * [code] for the REST API.
  */
 #include "metadb/retention/rules.h"
 
@@ -123,6 +124,7 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 	if (package != NULL && !package_glob_valid(package))
 		reject_value(r, name, value,
 			     arena_printf(r->arena,
+					  "[package_pattern_invalid] "
 					  "%s[%zu] must have a lowercase package "
 					  "name without its owner, with at most 8 "
 					  "wildcards, such as web/*",
@@ -132,6 +134,7 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 	    strchr(tag, '/') != NULL && package_glob_valid(tag))
 		record_error(r, name,
 			     arena_printf(r->arena,
+					  "[qualified_pattern_invalid] "
 					  "%s[%zu] must be TAG or, for an owner, PACKAGE:TAG; "
 					  "for all tags of these packages, use %s:*",
 					  name, index, text));
@@ -139,6 +142,7 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 		reject_value(
 			r, name, value,
 			arena_printf(r->arena,
+				     "[tag_pattern_invalid] "
 				     "%s[%zu] must be a string of letters, digits, '_', "
 				     "'.', '-' and at most 8 wildcards (* matches any text, "
 				     "and ? matches one character)",
@@ -158,8 +162,10 @@ static struct retention_globs read_globs(struct reader *r, const json_t *object,
 			     (n == 0 && syntax == GLOB_PACKAGE))) {
 		reject_value(r, name, list,
 			     syntax == GLOB_PACKAGE
-				     ? "must be a list of 1 to 20 package patterns"
-				     : "must be a list of at most 20 tag patterns");
+				     ? "[pattern_count] "
+				       "must be a list of 1 to 20 package patterns"
+				     : "[pattern_count] "
+				       "must be a list of at most 20 tag patterns");
 		n = 0;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -169,6 +175,7 @@ static struct retention_globs read_globs(struct reader *r, const json_t *object,
 	}
 	if (n > 0 && exclusions == n)
 		record_error(r, name,
+			     "[patterns_only_exclude] "
 			     "has only exclusions; add the pattern * to match everything else");
 	return (struct retention_globs){glob, pattern, n};
 }
@@ -200,7 +207,9 @@ static int64_t read_span(struct reader *r, const json_t *object, const char *nam
 	int64_t seconds = value == NULL ? usual : seconds_of(value);
 
 	if (seconds < 0)
-		reject_value(r, name, value, "must be " DURATION_EXAMPLE ", at most 3650d");
+		reject_value(r, name, value,
+			     "[duration_invalid] "
+			     "must be " DURATION_EXAMPLE ", at most 3650d");
 	return seconds;
 }
 
@@ -255,11 +264,15 @@ static void read_newest(struct reader *r, const json_t *keep, struct retention_r
 	out->per = apart < 0 ? PER_RULE : (enum retention_per)apart;
 	if ((out->per == PER_MAJOR || out->per == PER_MINOR) && !out->by_version)
 		record_error(r, "order",
+			     "[rule_needs_version_order] "
 			     "must be \"version\" if per is \"major\" or \"minor\"");
 	if (out->per == PER_PREFIX && out->by_version)
-		record_error(r, "order", "must not be \"version\" if per is \"prefix\"");
+		record_error(r, "order",
+			     "[rule_prefix_order] "
+			     "must not be \"version\" if per is \"prefix\"");
 	if (out->by_version && out->untagged)
 		record_error(r, "order",
+			     "[rule_untagged_order] "
 			     "must not be \"version\" in a rule for untagged images");
 	if (group != NULL && !json_is_boolean(group))
 		reject_value(r, "group_suffixes", group, "must be true or false");
@@ -280,6 +293,7 @@ static void read_keep(struct reader *r, const json_t *keep, struct retention_rul
 	    json_object_get(keep, "pushed_within") == NULL &&
 	    json_object_get(keep, "pulled_within") == NULL)
 		record_error(r, "",
+			     "[rule_keeps_nothing] "
 			     "must be an object with newest, pushed_within or pulled_within");
 	out->pushed_within = read_span(r, keep, "pushed_within", 0);
 	out->pulled_within = read_span(r, keep, "pulled_within", 0);
@@ -298,6 +312,7 @@ static void read_rule(struct reader *r, const json_t *rule, struct retention_rul
 	out->name = json_string_value(json_object_get(rule, "name"));
 	if (out->name == NULL || *out->name == '\0' || strlen(out->name) > NAME_MAX_BYTES)
 		reject_value(r, "name", json_object_get(rule, "name"),
+			     "[rule_name_invalid] "
 			     "must be a string of 1 to 100 bytes");
 	if (untagged != NULL && !json_is_boolean(untagged))
 		reject_value(r, "untagged", untagged, "must be true or false");
@@ -306,7 +321,9 @@ static void read_rule(struct reader *r, const json_t *rule, struct retention_rul
 	out->packages = read_globs(r, rule, "packages", GLOB_PACKAGE);
 	out->kinds = read_kinds(r, json_object_get(rule, "kinds"));
 	if (out->tags.count == 0 && !out->untagged)
-		record_error(r, "", "must select images: set tags or untagged");
+		record_error(r, "",
+			     "[selection_required] "
+			     "must select images: set tags or untagged");
 	read_keep(r, json_object_get(rule, "keep"), out);
 }
 
@@ -314,7 +331,9 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 {
 	out->count = json_array_size(list);
 	if ((list != NULL && !json_is_array(list)) || out->count > RETENTION_RULES_MAX) {
-		record_error(r, "rules", "must be a list of at most 20 rules");
+		record_error(r, "rules",
+			     "[rule_limit] "
+			     "must be a list of at most 20 rules");
 		out->count = 0;
 	}
 	out->rule = arena_alloc(r->arena, (out->count + 1) * sizeof(*out->rule));
@@ -330,6 +349,7 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 			    strcmp(out->rule[k].name, out->rule[i].name) == 0)
 				record_error(
 					r, "name",
+					"[rule_name_taken] "
 					"must be unique if a rule with this name has packages");
 	}
 }

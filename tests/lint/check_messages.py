@@ -66,7 +66,7 @@ def uncoded_calls(tree: Tree) -> Iterator[Finding]:
 
 def check_errors(tree: Tree) -> Iterator[Finding]:
     uses: list[Use] = []
-    for path in gateway_sources(tree):
+    for path in [*gateway_sources(tree), "metadb/retention/rules.c"]:
         source = tree.text(path)
         for offset, text in literals(source):
             if found := CODED.match(text):

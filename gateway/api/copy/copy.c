@@ -236,6 +236,8 @@ static int forward_error(struct request *rq, const struct request *sub)
 		why = reply_message(rq, "[copy_source_refused] %s", why);
 	} else if (status == 403 && !auth_may(sub, ACTION_PUSH)) {
 		why = reply_message(rq, "[copy_target_denied] %s", why);
+	} else {
+		why = reply_message(rq, "[copy_failed detail] %s", why);
 	}
 	/* A push rejects some manifests that a cache or an earlier release has stored. */
 	return reply_api_error(rq, status == 400 || status == 413 ? 409 : status,

@@ -32,8 +32,8 @@ static int read_patterns(struct request *rq, const json_t *body, struct bulk_req
 	if (q->untagged && q->tags.count > 0)
 		return api_json_wrong(rq, "PackageVersion", "tags",
 				      "[tags_and_untagged] cannot be combined with untagged");
-	return error != NULL ? api_json_wrong(rq, "PackageVersion", "tags",
-					      "[value_invalid] %s", error)
+	return error != NULL ? api_json_wrong(rq, "PackageVersion", "tags", "%s",
+					      reply_constant(rq, error))
 			     : 0;
 }
 

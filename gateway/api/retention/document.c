@@ -44,10 +44,10 @@ int await_api_retention_read(struct request *rq, const struct retention_owner *o
 	const char *field, *words;
 
 	if (retention_rules_read(rq->arena, document, out, &field, &words) < 0)
-		return api_json_wrong(rq, "Retention", field, "[value_invalid] %s", words);
+		return api_json_wrong(rq, "Retention", field, "%s", reply_constant(rq, words));
 	if (of->package_id != 0 && out->owner_field != NULL)
 		return api_json_wrong(rq, "Retention", out->owner_field,
-				      "[value_invalid] has a value that only an "
+				      "[retention_owner_only] has a value that only an "
 				      "organization or user can set, not a package");
 	return out->owner_field != NULL
 		       ? await_check_package_patterns(rq, of->account_id, document)

@@ -87,7 +87,7 @@ int api_retention_put(struct request *rq)
 	else if (rc == ERR_CONFLICT)
 		status = api_json_wrong(
 			rq, "Retention", "rules",
-			"[value_invalid] a rule without package patterns replaces "
+			"[rule_drops_packages] a rule without package patterns replaces "
 			"one that has them; "
 			"to apply it to all packages, give it the package pattern *");
 	else if (rc == ERR_NOT_FOUND)

@@ -38,6 +38,9 @@ await tests({
 					["团队或机器人", "POST", `orgs/${org}/package-roles`, {role: "read"}],
 					["小写英文字母", "POST", `orgs/${org}/package-roles`, {role: "read", team: "a", pattern: "支付"}],
 					["用户名", "GET", "packages?creator=支付"],
+					["必须按版本号排序", "PUT", `orgs/${org}/retention`,
+						{rules: [{name: "a", tags: ["*"], keep: {newest: 1, per: "major"}}]}],
+					["排除项", "PUT", `orgs/${org}/retention`, {protect: ["!a"]}],
 					["必填", "POST", `orgs/${org}/teams`, {}],
 					["未知的限定词", "GET", `orgs/${org}/audit-log?phrase=color:red`],
 				])
