@@ -37,7 +37,7 @@ function navigation(contents) {
 	/** @type {[string, [string, string][]][]} */
 	const groups = [[t.manual, [["/docs/README.md", manual.contents]]]];
 	for (const one of contents.querySelectorAll("h2, li a")) {
-		const text = manual.titles.get(one.id || one.getAttribute("href")) ??
+		const text = manual.titles.get(one.getAttribute("href") ?? one.id) ??
 			(one.textContent ?? "").replace(/^./, letter => letter.toUpperCase());
 		if (one.tagName === "H2") groups.push([text, []]);
 		else groups[groups.length - 1][1].push([`/docs/${one.getAttribute("href")}`, text]);
