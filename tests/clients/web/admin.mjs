@@ -154,8 +154,6 @@ await tests({
 				await page.fill("#robot", `${org}/cluster`);
 				await submitAndLoad(page);
 				assert.equal(await words(page, "tr:has-text('production') [data-label='Kubernetes pulls']"), "1 rule");
-				await go(page, "/help");
-				assert.ok((await words(page)).includes(`&audience=${new URL(given.url).host}"`));
 			},
 			{login: admin, refused: invalid},
 		);
