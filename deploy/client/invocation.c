@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -273,13 +274,35 @@ const char *read_input(const char *path)
 	return text.data;
 }
 
+/* Unlike getpass(), this obeys Ctrl-C. That key ends the line, so the echo is restored first.
+ */
+static const char *read_hidden(const char *prompt)
+{
+	struct termios normal, hidden;
+	char line[4096];
+	ssize_t len;
+
+	if (tcgetattr(STDIN_FILENO, &normal) < 0)
+		fail("cannot read from the terminal: %s", strerror(errno));
+	hidden = normal;
+	hidden.c_lflag = (hidden.c_lflag | ICANON) & ~(tcflag_t)(ECHO | ISIG);
+	hidden.c_cc[VEOL] = normal.c_cc[VINTR];
+	tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+	fputs(prompt, stderr);
+	len = read(STDIN_FILENO, line, sizeof(line));
+	tcsetattr(STDIN_FILENO, TCSAFLUSH, &normal);
+	fputc('\n', stderr);
+	if (len > 0 && (cc_t)line[len - 1] == normal.c_cc[VINTR])
+		fail("canceled");
+	return arena_memdup(invocation.arena, line, len > 0 ? (size_t)len : 0);
+}
+
 const char *read_secret(const char *path, const char *prompt)
 {
-	const char *text =
-		equal(path, "-") && isatty(STDIN_FILENO) ? getpass(prompt) : read_input(path);
+	const char *text = equal(path, "-") && isatty(STDIN_FILENO) ? read_hidden(prompt)
+								    : read_input(path);
 	size_t len;
 
-	text = or_else(text, "");
 	text += strspn(text, " \t\r\n");
 	for (len = strlen(text); len > 0 && strchr(" \t\r\n", text[len - 1]) != NULL;)
 		len--;

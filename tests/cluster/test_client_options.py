@@ -45,6 +45,11 @@ def test_terminal_gets_colors_and_indented_json(packhouse, owner):
         assert ("\x1b[1mUSERNAME\x1b[m" in output) == colored
 
 
+def test_ctrl_c_ends_a_hidden_prompt(cluster, packhouse):
+    status, screen = packhouse.on_terminal("login", cluster.url(), "--with-token", prompt="Token: ", reply="typed\x03")
+    assert status == 1 and "canceled" in screen and "typed" not in screen
+
+
 def test_completion_script_loads_and_offers_teams(packhouse, owner):
     run("bash", "-ec", packhouse("completion", "bash") + "complete -p packhouse")
     assert packhouse("completion", "zsh").startswith("#compdef packhouse")
