@@ -32,6 +32,8 @@ static int read_patterns(struct request *rq, const json_t *body, struct bulk_req
 	if (q->untagged && q->tags.count > 0)
 		return api_json_wrong(rq, "PackageVersion", "tags",
 				      "[tags_and_untagged] cannot be combined with untagged");
+	if (error != NULL && strstr(error, "[tag_pattern_invalid]") == error)
+		return invalid(rq, "tags"); /* keeps the released message */
 	return error != NULL ? api_json_wrong(rq, "PackageVersion", "tags", "%s",
 					      reply_constant(rq, error))
 			     : 0;
