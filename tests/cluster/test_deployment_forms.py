@@ -77,8 +77,9 @@ def test_status_has_common_fields_and_text(packhouse):
 def test_remedies_have_real_names_and_suit_the_form(cluster, packhouse):
     cluster.query("INSERT INTO scanner (name, token_hash, seen_at) VALUES ('a', 'a', 'epoch'), ('b', 'b', 'epoch')")
     cluster.query("""INSERT INTO problem_report (reporter, code, details, reported_at)
-        SELECT i, code, '{"d-1 is unreachable", "$(id) is unreachable"}', now() + i * interval '30 s'
+        SELECT i, code, ARRAY['d-1' || state, '$(id)' || state], now() + i * interval '30 s'
         FROM unnest('{daemon_marked_out,daemon_unreachable,bucket_shared,certificate_expiring}'::text[]) code,
+        concat(' is unreachable', CASE code WHEN 'daemon_marked_out' THEN ' and marked out' END) state,
         generate_series(0, 40) i""")  # a report counts for 30 seconds
     try:
         assert "`packhouse scanner delete a`, `packhouse scanner delete b`" in \

@@ -138,7 +138,9 @@ def flood(h2, pieces, limit=60000):
     """Sends until the server closes; the code that it said, if that was seen."""
     block = b""
     for number, piece in enumerate(pieces):
-        assert number < limit, "the server takes it all"
+        if number == limit:  # The socket buffers can hold all of it before a busy server reads any.
+            assert (code := h2.end()) != 0, "the server takes it all, and closes the connection only when it is idle"
+            return code
         block += piece
         if len(block) > 4000:
             if not h2.try_to_send(block) or not h2.take() or h2.goaways:
