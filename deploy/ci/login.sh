@@ -57,8 +57,10 @@ log_in() {
 		docker* | *https://*) ;;
 		*) set -- "$@" --tls-verify=false ;;
 		esac
-		printf %s "$token" | "$tool" "$@" "$host" || die "$tool could not log in"
-		return
+		printf %s "$token" | "$tool" "$@" "$host" && return
+		# podman and buildah do not print the registry's reason.
+		reason=$(post "$url/token" "grant_type=password&username=ci&password=$token" | json_string message)
+		die "$tool could not log in${reason:+: $reason}"
 	done
 	die "cannot log in: docker, podman or buildah must be installed"
 }

@@ -288,6 +288,12 @@ static int refuse_registry(struct request *rq, enum verdict verdict,
 	case VERDICT_ABSENT:
 		return reply_error_with(rq, 404, NAME_UNKNOWN, detail, NULL);
 	case VERDICT_SCOPE:
+		if (rq->subject != NULL && c->found.caller.repository_id != 0)
+			return reply_error_with(
+				rq, 403, DENIED, detail,
+				"a login with the job's OIDC token can only pull: exchange the "
+				"token at %s/api/v3/oidc/token, and log in with the result",
+				request_base_url(rq));
 		return reply_error_with(
 			rq, 403, DENIED, detail,
 			"the token provided does not have the scope %s",

@@ -174,6 +174,11 @@ def test_login_falls_back_to_pulls_if_the_registry_is_read_only(start_cluster, t
             assert status == 0 and "can only pull" in log and "eyJ" not in log, log
             status, log = runner.run(f"skopeo inspect --raw --tls-verify=false {image}")
             assert status == 0, log
+        for reason, claims in ("expired", {"access": "write", "exp": 1}), ("match none", {}):
+            runner = Runner(tmp_path_factory.mktemp("job"), "podman", "sh", "curl", "sed", "tr",
+                            PACKHOUSE_JWT=jobs.token(repository=project.repository, **claims))
+            status, log = run_action(runner, {"registry": cluster.url()})
+            assert status == 1 and reason in log.partition("could not log in")[2] and "eyJ" not in log, log
     cluster.stop()
 
 

@@ -28,7 +28,9 @@ def test_login_only_pulls_and_writes_nothing(cluster, project):
     ok(job.call("GET", "/v2/"), 200)
     job.pull_image(project.name, "built")
     denied(project.pull("manual", job), "workflows")
-    ok(job.call("POST", f"/v2/{project.name}/blobs/uploads/"), 403)
+    for name in project.name, f"{project.org}/new":
+        refusal = ok(session(project, name).call("POST", f"/v2/{name}/blobs/uploads/"), 403).text
+        assert "can only pull: exchange the token" in refusal
     ok(job.call("DELETE", f"/v2/{project.name}/manifests/built"), 403)
     for path in "/v2/_catalog", "/token", f"/api/v3/{project.path}":
         ok(job.call("GET", path), 401)
