@@ -1,7 +1,7 @@
 """The dialog that copies a version to another package, in a real browser."""
 
 from harness.manifests import Package
-from harness.registry import digest_of
+from harness.registry import Registry, digest_of, ok
 
 SHARES_CLUSTER = True
 
@@ -10,6 +10,12 @@ def test_copy_dialog(cluster, web_program):
     source = Package(cluster)
     [(version, _)] = source.versions().values()
     replaced = digest_of(source.registry.push_image(f"{source.owner.login}/release/en", "latest", [b"old"]))
+    source.registry.push_image(f"{source.owner.login}/fixed", "latest", [b"old"])
+    source.owner.do("PUT", "user/packages/container/fixed/retention", {"fixed_tags": ["lat*"]})
+    workflows = [{"repository": f"{source.owner.login}/source"}]
+    developer = Registry(cluster.url(), source.owner.login, cluster.new_token(source.owner.login, ["repo"]))
+    ok(developer.call("POST", "/api/v3/user/repos", json={"name": "source"}), 201)
+    source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release/*"], "workflows": workflows})
     web_program("copy", source.owner, version=version, replaced=replaced)
     for locale in "en", "zh":
         assert source.registry.tags(f"{source.owner.login}/release/{locale}") == ["latest"]

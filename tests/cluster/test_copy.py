@@ -209,6 +209,26 @@ def test_source_policy_exempts_no_pusher(project):
     assert warning.startswith("would be refused by the policy")
 
 
+def test_copy_warns_if_the_target_refuses_pulls(cluster, project, packhouse):
+    target = f"{project.org}/release"
+    login = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": project.owner.token}
+
+    def refusal():
+        return ok(copy_tag(project.registry, project.path, "built", target), 201).json()["pull_refusal"]
+
+    assert refusal() is None
+    policy = {"packages": ["release"], "workflows": project.workflows}
+    project.owner.do("PUT", project.policy_path, {"mode": "audit", **policy})
+    assert refusal() is None
+    project.owner.do("PUT", project.policy_path, {"mode": "enforce", **policy})
+    project.push("built")
+    assert refusal()["rule"] == "workflows"
+    project.push("built")
+    status, screen = packhouse.on_terminal("copy", f"{project.name}:built", target, prompt="Type yes", reply="yes",
+                                           **login)
+    assert status == 0 and "not pushed by" in screen and f"tag rollback {target}:built" in screen
+
+
 def test_copying_job_is_not_the_builder(cluster, project):
     target = f"{project.org}/release"
     project.push("own", project.job, target)

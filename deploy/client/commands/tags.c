@@ -128,6 +128,14 @@ void copy_version(void)
 		       as_text(item));
 	json_array_foreach(member(result, "warnings"), i, item)
 		notice("packhouse: warning: %s", as_text(item));
+	if (string_at(result, "pull_refusal.message") != NULL)
+		notice("packhouse: warning: the target's policy now refuses pulls of the copy: "
+		       "%s. Run `packhouse image report %s@%s --wait`%s",
+		       text_at(result, "pull_refusal.message"), package,
+		       text_at(result, "digest"),
+		       *replaced != '\0'
+			       ? format(", or `packhouse tag rollback %s:%s`", package, tag)
+			       : "");
 	show_result(result, "copied %s to %s%s", text_at(result, "digest"), package,
 		    tag != NULL ? format(":%s%s", tag, replaced) : " without a tag");
 }

@@ -20,6 +20,8 @@
 #include "metadb/packages/copies.h"
 #include "metadb/registry/mounts.h"
 #include "metadb/retention/stored.h"
+#include "metadb/trust/policies.h"
+#include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 
 #define WARNINGS_MAX 10
@@ -233,7 +235,7 @@ static int forward_error(struct request *rq, const struct request *sub)
 		rq->answer.message_code = arena_strdup(rq->arena, sub->answer.message_code);
 		rq->answer.message_params = arena_strdup(rq->arena, sub->answer.message_params);
 	} else if (status == 403 && !to_target) {
-		why = reply_message(rq, "[copy_source_refused] %s", why);
+		why = reply_message(rq, "[copy_source_refused detail] %s", why);
 	} else if (status == 403 && !auth_may(sub, ACTION_PUSH)) {
 		why = reply_message(rq, "[copy_target_denied] %s", why);
 	} else {
@@ -294,6 +296,24 @@ static int await_read_target(struct request *rq, struct copy *c)
 	return status;
 }
 
+/* Why the target refuses a reader without exemptions, or NULL. The copy is already stored, so a
+ * failure is only a warning. */
+static json_t *await_target_refusal(struct copy *c)
+{
+	struct pull pull = {.manifest_id = c->version_id,
+			    .as_attachment = c->tag == NULL || has_prefix(c->tag, "sha256-"),
+			    .silence_ms = c->rq->worker->set->gateway_scan_lease};
+	struct pull_refusal refusal;
+	int rc = await_pull_refusal(c->rq->worker->metadb, c->rq->arena, &pull, &refusal);
+
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		json_array_append_new(c->warnings,
+				      json_string("could not check the target's pull policy"));
+	if (rc < 0 || !refusal.enforced)
+		return NULL;
+	return json_pack("{s:s, s:s}", "rule", refusal.rule, "message", refusal.message);
+}
+
 int api_version_copy(struct request *rq)
 {
 	struct copy c = {.rq = rq, .warnings = json_array()};
@@ -317,10 +337,11 @@ int api_version_copy(struct request *rq)
 		return status;
 	return api_json_reply(
 		rq, 201,
-		json_pack("{s:s, s:s?, s:O, s:I, s:O, s:O, s:O}", "package", c.target.full,
-			  "tag", c.tag, "digest",
+		json_pack("{s:s, s:s?, s:O, s:I, s:O, s:O, s:O, s:o?}", "package",
+			  c.target.full, "tag", c.tag, "digest",
 			  json_array_get(json_object_get(c.plan, "manifests"), c.count - 1),
 			  "version_id", (json_int_t)c.version_id, "kept_tags",
 			  json_object_get(c.plan, "kept_tags"), "revoked",
-			  json_object_get(c.plan, "revoked"), "warnings", c.warnings));
+			  json_object_get(c.plan, "revoked"), "warnings", c.warnings,
+			  "pull_refusal", await_target_refusal(&c)));
 }

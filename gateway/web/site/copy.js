@@ -12,6 +12,8 @@ async function showResult(copy) {
 	const version = await api(`${packagePath(copy.package)}/versions/${copy.version_id}`).catch(() => null);
 	const reference = copy.tag ? `${copy.package}:${copy.tag}` : `${copy.package}@${copy.digest.slice(0, 19)}`;
 	const warnings = [...copy.revoked.map(texts.revoked), ...copy.kept_tags.map(texts.keptTag), ...copy.warnings];
+	const refusal = copy.pull_refusal;
+	if (refusal) warnings.unshift(refusal.rule === "waiting" ? texts.waiting : texts.refused(refusal.message));
 	const link = version ? el("a", {href: new URL(version.data.html_url).pathname}, reference) : reference;
 	showInfo(texts.copied, [el("p", null, link), ...warnings.map(text => notice("warning", text))]);
 }
@@ -29,10 +31,12 @@ export function copyDialog(path, owner, tag = "") {
 		const body = {package: target.value.trim(), tag: newTag.value.trim() || undefined};
 		const current = body.tag && (await api(`${packagePath(body.package)}/tags/${encodeURIComponent(body.tag)}`).catch(() => null));
 		const base = current ? current.data.digest : "";
-		const send = () => api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && base}});
+		const send = (expected = base) => api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && expected}});
 		if (!base || base === (await api(path)).data.name) return send();
+		// The server explains the rule. The empty base prevents an unconfirmed move if the rule was just removed.
+		if (current && current.data.fixed_by) return send("");
 		const warning = el("p", null, texts.moveWhy(`${body.package}:${body.tag}`, base.slice(0, 19)));
-		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, send)};
+		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, () => send())};
 	};
 	const errors = {package: texts.invalidPackage, tag: texts.invalidTag};
 	showDialog(texts.title, content, texts.copy, submit, {errors})

@@ -13,6 +13,8 @@ const texts = {
 	moveTitle: "Move the existing tag?",
 	moveWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `${tag} will point to this version instead of ${digest}.`,
 	move: "Copy and move tag",
+	waiting: "The target's policy refuses pulls of the copy until it has been checked.",
+	refused: (/** @type {string} */ reason) => `The target's policy refuses pulls of the copy: ${reason}`,
 	revoked: (/** @type {string} */ digest) => `The attachment ${digest.slice(0, 19)} was not copied, because the target has revoked it or a signature in it.`,
 	keptTag: (/** @type {string} */ tag) => `${tag} was not copied, because it would replace the target's own attachments.`,
 };

@@ -13,6 +13,8 @@ const texts = {
 	moveTitle: "移动已有的标签？",
 	moveWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `${tag} 将改为指向此版本，不再指向 ${digest}。`,
 	move: "复制并移动标签",
+	waiting: "检查完成前，目标软件包的拉取策略将拒绝拉取此副本。",
+	refused: (/** @type {string} */ reason) => `目标软件包的拉取策略拒绝拉取此副本：${reason}`,
 	revoked: (/** @type {string} */ digest) => `未复制附件 ${digest.slice(0, 19)}，因为目标软件包已撤销该附件或其中的签名。`,
 	keptTag: (/** @type {string} */ tag) => `未复制 ${tag}，因为它会替换目标软件包自己的附件。`,
 };

@@ -17,15 +17,22 @@ function copy(locale, button, denial) {
 		await submit("no-such-owner/web");
 		await page.waitForSelector(`dialog .wrong >> text=${denial}`);
 		assert.deepEqual(await layoutFaults(page), []);
+		await submit(`${login}/fixed`);
+		await page.waitForSelector("dialog .wrong >> text=lat*");
 		await submit(`${login}/release/${locale}`);
 		if (locale === "en") {
 			await page.waitForSelector(`dialog >> text=instead of ${replaced.slice(0, 19)}`);
 			assert.deepEqual(await layoutFaults(page), []);
 			await page.click("text=Copy and move tag");
 		}
+		await page.waitForSelector("dialog >> text=not pushed by");
 		await page.click(`dialog a >> text=${login}/release/${locale}:latest`);
 		await page.waitForURL(/release%2F\w+[/]\d+$/);
 		await settled(page);
+		await page.click(`text=${button}`);
+		await submit(`${login}/other`);
+		await page.waitForSelector("dialog .wrong >> text=/not pushed by.*; see http/");
+		assert.deepEqual(await layoutFaults(page), []);
 	};
 	return open(run, {login, locale, refused: response => /[/](copy|tags[/]latest)$/.test(response.url())});
 }
