@@ -5,6 +5,7 @@ import re
 import pytest
 
 from harness.client import new_shell  # noqa: F401
+from harness.registry import digest_of, ok
 from harness.reports import Organization
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
@@ -30,12 +31,28 @@ def org(cluster):
     return org
 
 
-def test_pages_and_exports(cluster, org, web_program):
+@pytest.fixture(scope="module")
+def mixed(cluster, org):
+    """Another owner, with a failed scan and a vulnerability in different components of two packages."""
+    mixed = Organization(cluster, org.scanner)
+    for name in ("one", "two"):
+        mixed.push(name, "1", [component(name, f"1.{n}", [finding("CVE-2031-1")]) for n in range(22)])
+    mixed.push("one", "2", [component("one", "2")])
+    org.scanner.read(digest_of(mixed.push("two", "broken")), error="not a tar archive")
+    wait_for("the keeper has not summarized the scans", lambda: not (found := mixed.owner.get("security"))["pending"]
+             and (found["images"]["scanned"], found["images"]["total"]) == (3, 4))
+    return mixed
+
+
+def test_pages_and_exports(cluster, org, mixed, web_program):
     cluster.query("INSERT INTO token (account_id, kind, hint, hash, note, scopes) SELECT account_id, kind, hint, "
                   "sha256(hash || n::text::bytea), 'extra-' || n, scopes FROM token, generate_series(1, 101) n "
                   "WHERE id = (SELECT min(id) FROM token WHERE account_id = (SELECT id FROM account WHERE login = %s))",
                   org.owner.login)
-    web_program("findings", org.owner, org=org.login)
+    token = ok(cluster.admin("POST", f"admin/users/{mixed.owner.login}/password-setup"), 201).json()["setup_token"]
+    ok(cluster.anonymous().call("PUT", "/api/v3/password",
+                                json={"setup_token": token, "password": "correct horse battery"}), 204)
+    web_program("findings", org.owner, org=org.login, mixed=mixed.owner.login)
 
 
 def test_client_tables(cluster, org, packhouse):
@@ -50,11 +67,27 @@ def test_client_tables(cluster, org, packhouse):
     assert "--sort must be" in packhouse.error("version", "list", app, "--sort", "name")
 
 
-def test_omitted_images_are_reported(cluster, org):
+def test_client_marks_truncated_lists_and_counts(cluster, org, mixed, packhouse):
+    packhouse("login", cluster.url(), stdin=org.owner.token)
+    assert " and 5 more " in packhouse("compare", f"{org.login}/app", "1.9.0", "1.10.0", "--no-files")
+    output = packhouse("security")
+    assert "1 critical, 0 high, 2 medium, 1000+ low, 0+ unknown" in output
+    assert re.search(r"critical +copy-\d+ and 24 more .* 1 +0\n", output)
+    assert re.search(r"low +large  .* 1\+ +0\+\n", output)
+    assert packhouse.json("security")["vulnerabilities"]["low"] == 1000
+    packhouse("login", cluster.url(), stdin=mixed.owner.token)
+    assert "two and 1+ more" in packhouse("security")
+    assert re.search(r"changed +one .* and 2 more +2 ",
+                     packhouse("compare", f"{mixed.login}/one", "1", "2", "--no-files"))
+
+
+def test_omitted_images_are_reported(cluster, org, packhouse):
+    packhouse("login", cluster.url(), stdin=org.owner.token)
     cluster.kill("metadb")  # it would correct the summaries
     for omitted in (True, False):
         cluster.query("UPDATE package_security SET truncated = %s, images_truncated = %s", omitted, omitted)
         summary = org.owner.get("security")
         assert summary["images"]["truncated"] == summary["top_packages"][0]["truncated"] == omitted
+        assert bool(re.search(r"(?s)Images:? +5\+.*/app +1\+ +0\+", packhouse("security"))) == omitted
         assert org.owner.get("security/images?state=unscanned")["truncated"] == omitted
         assert org.owner.get("packages?include=summary")[0]["summary"]["truncated"] == omitted

@@ -214,25 +214,72 @@ static const char *as_severity_counts(const json_t *counts)
 		      text_at(counts, "unknown"));
 }
 
+static const char *as_affected_components(const json_t *row)
+{
+	long long more = json_integer_value(member(row, "component_count")) - 1;
+	const char *name = text_at(row, "component");
+	bool exact = json_integer_value(member(row, "packages")) == 1;
+
+	return more > 0 ? format("%s and %lld%s more", name, more, exact ? "" : "+") : name;
+}
+
+/* Appends + to the object's number `name`, or to all of its numbers if that is NULL. */
+static void append_plus(json_t *object, const char *name)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(object, key, value)
+		if (json_is_integer(value) && (name == NULL || equal(name, key)))
+			json_object_set_new(object, key, json_sprintf("%s+", as_text(value)));
+}
+
+static void mark_lower_bounds(const json_t *summary)
+{
+	static const char *const severities[] = {"critical", "high",	"medium",
+						 "low",	     "unknown", NULL};
+	const char *const *severity = severities;
+	json_t *row;
+	size_t i;
+
+	while (*severity != NULL && !equal(*severity, text_at(summary, "truncated_at")))
+		severity++;
+	for (; *severity != NULL; severity++) {
+		append_plus(member(summary, "vulnerabilities"), *severity);
+		json_array_foreach(member(summary, "top_vulnerabilities"), i, row)
+			if (equal(*severity, text_at(row, "severity"))) {
+				append_plus(row, "images");
+				append_plus(row, "in_use");
+			}
+	}
+	json_array_foreach(member(summary, "top_packages"), i, row)
+		if (json_is_true(member(row, "truncated")))
+			append_plus(member(row, "vulnerabilities"), NULL);
+	if (json_is_true(member(summary, "images.truncated")))
+		append_plus(member(summary, "images"), NULL);
+}
+
 void command_security(void)
 {
 	const json_t *summary;
 
 	label_field("owner", "--owner");
 	summary = get(with_query(readable_path("security"), "owner", option("--owner")));
+	if (option("--json") == NULL)
+		mark_lower_bounds(summary);
 	show_fields(summary, COLUMNS({"Vulnerabilities", "vulnerabilities", as_severity_counts},
 				     COLUMN("Images", "images.total"),
 				     COLUMN("Fully scanned", "images.scanned"),
 				     COLUMN("Signed", "images.signed"),
 				     COLUMN("In use", "images.in_use"),
 				     COLUMN("Critical and in use", "images.critical_in_use"),
-				     COLUMN("Refused", "images.refused")));
+				     COLUMN("Refused versions", "images.refused")));
 	if (option("--json") == NULL && json_array_size(member(summary, "top_packages")) > 0) {
 		print_line("%s", "");
 		print_table(member(summary, "top_vulnerabilities"),
 			    COLUMNS(COLUMN("VULNERABILITY", "id"),
 				    COLUMN("SEVERITY", "severity"),
-				    COLUMN("COMPONENT", "component"),
+				    {"COMPONENT", "", as_affected_components},
 				    COLUMN("FIXED-IN", "fixed_in"), COLUMN("IMAGES", "images"),
 				    COLUMN("IN-USE", "in_use")));
 		print_line("%s", "");
@@ -241,7 +288,7 @@ void command_security(void)
 				    COLUMN("CRITICAL", "vulnerabilities.critical"),
 				    COLUMN("HIGH", "vulnerabilities.high"),
 				    COLUMN("IMAGES", "images"), COLUMN("IN-USE", "in_use"),
-				    COLUMN("REFUSED", "refused")));
+				    COLUMN("REFUSED-VERSIONS", "refused")));
 		notice("Each table has at most the 10 most urgent entries.");
 	}
 	if (json_is_false(member(summary, "scanner")))

@@ -167,6 +167,26 @@ static size_t number_at(const json_t *json, const char *path)
 	return (size_t)json_integer_value(member(json, path));
 }
 
+/* Replaces each truncated list of the item with a text that ends with "and N more". */
+static json_t *mark_truncated_lists(json_t *item)
+{
+	static const char *const lists[][2] = {{"components", "component_count"},
+					       {"platforms", "platform_count"},
+					       {"before", "before_count"},
+					       {"after", "after_count"}};
+
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		const json_t *list = member(item, lists[i][0]);
+		size_t shown = json_array_size(list), total = number_at(item, lists[i][1]);
+
+		if (total > shown)
+			json_object_set_new(
+				item, lists[i][0],
+				json_sprintf("%s and %zu more", as_text(list), total - shown));
+	}
+	return item;
+}
+
 static void print_section(const char *title, const json_t *section, size_t total,
 			  const struct column *columns)
 {
@@ -177,7 +197,7 @@ static void print_section(const char *title, const json_t *section, size_t total
 	print_line("%s", "");
 	print_line("%s: %zu", title, total);
 	for (size_t i = 0; i < most && i < json_array_size(items); i++)
-		json_array_append(rows, json_array_get(items, i));
+		json_array_append(rows, mark_truncated_lists(json_array_get(items, i)));
 	if (json_array_size(rows) > 0)
 		print_table(rows, columns);
 	if (total > json_array_size(rows))

@@ -12,8 +12,9 @@ const FIRST_ROWS = 15;
 const MORE_ROWS = 500;
 const AUTOMATIC_BYTES = 300e6; // larger images are read only on request
 
-/** The API cuts these lists at 20 entries. @param {string[]} list */
-const enumeration = list => (list.length < 20 ? list : [...list, "…"]).join(", ");
+/** @param {string[]} list the first entries @param {number} total */
+const enumeration = (list, total) =>
+	(total > list.length ? [...list, t.andMore(total - list.length)] : list).join(", ");
 
 /** @param {string} title @param {any} content @param {string} [id] */
 export function section(title, content, id) {
@@ -103,7 +104,8 @@ export async function scanChanges(path, base, names) {
 			null,
 			el("td", null, severityBadge(one.severity)),
 			vulnerabilityCell(one),
-			el("td", {class: "wraps"}, el("bdi", null, enumeration(one.components)), only(one.platforms)),
+			el("td", {class: "wraps"}, el("bdi", null, enumeration(one.components, one.component_count)),
+				only(one.platforms)),
 			el("td", {class: "links"}, affectedLink(one.id)),
 		);
 	const componentRow = (/** @type {(typeof components.items)[0]} */ one) =>
@@ -113,7 +115,8 @@ export async function scanChanges(path, base, names) {
 			changeCell(one.change),
 			el("td", {class: "wraps"}, el("bdi", {class: "name"}, one.name), only(one.platforms)),
 			el("td", {class: "wraps"},
-				el("code", null, [one.before, one.after].filter(list => list.length > 0).map(enumeration).join(" → "))),
+				el("code", null, [enumeration(one.before, one.before_count), enumeration(one.after, one.after_count)]
+					.filter(Boolean).join(" → "))),
 			el("td", {class: "quiet minor"}, el("bdi", null, one.type)),
 		);
 	const kinds = /** @type {const} */ (["introduced", "fixed", "remaining"]).map(key => ({key, ...vulnerabilities[key]}));

@@ -130,9 +130,9 @@ function listExport(path, view, filters, gap) {
 /**
  * The three lists, of which one is visible, and their filters.
  * @param {string} path of the version @param {boolean} withPlatforms @param {ExceptionButton} exceptionButton
- * @param {boolean} partial whether the scan has skipped a part of the image
+ * @param {{partial: boolean, stale: boolean}} scan why the lists may be incomplete
  */
-export function findings(path, withPlatforms, exceptionButton, partial) {
+export function findings(path, withPlatforms, exceptionButton, {partial, stale}) {
 	/** @type {View} */
 	let view = "upgrades";
 	const place = el("div", {class: "findings"}),
@@ -165,7 +165,8 @@ export function findings(path, withPlatforms, exceptionButton, partial) {
 		severity.hidden = fixable.parentElement.hidden = view === "components";
 		const filters = [["q", input.value.trim()], ...(view === "components" ? [] : [["severity", severity.value], ["fixable", fixable.checked ? "true" : ""]])];
 		const used = filters.filter(([, value]) => value !== "");
-		fill(exporter, listExport(path, view, used, partial && texts.partialExport));
+		const gap = partial ? texts.partialExport : stale && view !== "components" && texts.staleExport;
+		fill(exporter, listExport(path, view, used, gap));
 		return showPage(place, `${path}/${view}`, [String(new URLSearchParams([...used, ["per_page", String(ROWS)]]))], rows =>
 			rows.length > 0 ? draw[chosen](rows) : used.length > 0 && el("p", {class: "quiet"}, texts.noMatch),
 		);

@@ -175,7 +175,8 @@ function searchExport(request) {
 		const page = (await request({per_page: String(ROWS), cursor: cursor ?? ""})).data;
 		const gap = page.matches.some(match => match.component_count > match.components.length)
 			? texts.firstComponents
-			: !!page.unscanned && texts.unscanned(page.unscanned, page.unscanned >= UNSCANNED_MAX);
+			: page.unscanned ? texts.unscanned(page.unscanned, page.unscanned >= UNSCANNED_MAX)
+			: page.stale && texts.stale;
 		return {items: page.matches.flatMap(match => match.components.map(component => ({...match, component}))),
 			next: page.cursor, gap};
 	});

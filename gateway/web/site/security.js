@@ -74,7 +74,8 @@ const emptyState = (title, why, symbol = "shield") => el("div", {class: "empty"}
 
 /** @param {Api.SecurityVulnerability[]} list @param {string | null} truncated */
 function vulnerabilityTable(list, truncated) {
-	const row = (/** @type {Api.SecurityVulnerability} */ {id, severity, exploited, summary, component, fixed_in, images, in_use}) =>
+	const row = (/** @type {Api.SecurityVulnerability} */ {id, severity, exploited, summary, component,
+		component_count, fixed_in, packages, images, in_use}) =>
 		el(
 			"tr",
 			{"data-row": true},
@@ -85,6 +86,8 @@ function vulnerabilityTable(list, truncated) {
 				el("a", {class: "name", href: address(searchFor(id))}, id),
 				exploited && [" ", badge(texts.exploited, "danger", "warning")],
 				el("span", {class: "detail"}, el("bdi", null, component), " · ", fixed_in ? [texts.fixedIn, el("bdi", null, fixed_in)] : texts.noFix),
+				component_count > 1 &&
+					el("span", {class: "detail"}, texts.moreComponents(component_count - 1, packages > 1)),
 				view !== "overview" && summary && el("span", {class: "detail"}, el("bdi", null, summary)),
 			),
 			countCell(texts.images, images, bounded(images, severity, truncated), address(searchFor(id))),
@@ -185,28 +188,37 @@ function gapOf({truncated, truncated_at}) {
  */
 async function numberedList(kind, state, columns, draw) {
 	const query = {severity: asked.get("severity"), in_use: asked.get("in_use"), state};
-	const {data, last} = await call(apiPath(`security/${kind}`, {...query, per_page: ROWS, page: Number(asked.get("page")) || 1}));
+	const [{data, last}, {data: summary}] = await Promise.all([
+		call(apiPath(`security/${kind}`, {...query, per_page: ROWS, page: Number(asked.get("page")) || 1})),
+		call(apiPath("security")),
+	]);
 	const gap = gapOf(data);
+	const {scanned, total} = summary.images;
+	const needsScans = kind === "vulnerabilities" || !!query.severity;
+	const unscanned = needsScans && scanned < total && texts.checked(scanned, total) + texts.mayBeIncomplete;
+	const scanGap = unscanned || (needsScans && summary.stale && texts.stale) || (summary.pending && texts.pending);
 	if (data.total_count === 0) {
-		const summary = (await call(apiPath("security"))).data;
 		if (gap) return [caveats(summary), emptyState(texts.nothingInPart, gap, "warning")];
-		return [caveats(summary), emptyState(texts.nothing[view], view !== "violations" && texts.checked(summary.images.scanned, summary.images.total), "find")];
+		return [caveats(summary), emptyState(texts.nothing[view], (needsScans || view !== "violations") && texts.checked(scanned, total), "find")];
 	}
 	const end = Math.ceil(data.total_count / ROWS);
 	if (Number(asked.get("page")) > end) return redirectTo(address({...Object.fromEntries(asked), page: end}));
 	const read = async (/** @type {number | null} */ cursor) => {
 		const number = cursor ?? 1,
 			found = (await call(apiPath(`security/${kind}`, {...query, per_page: 100, page: number}))).data;
-		return {items: found[kind], next: number * 100 < found.total_count ? number + 1 : null, gap: gapOf(found)};
+		return {items: found[kind], next: number * 100 < found.total_count ? number + 1 : null,
+			gap: gapOf(found) || scanGap};
 	};
-	const heading = el("h2", null, gap && texts.atLeast, texts.total[kind](data.total_count));
+	const heading = el("h2", null, (gap || unscanned) && texts.atLeast,
+		texts.total[/refused|violating/.test(state ?? "") ? "versions" : kind](data.total_count));
 	return [el("div", {class: "tools"}, heading, exportButton(view, columns, read)), gap && notice("warning", gap),
-		draw(data), pages(last)];
+		unscanned && notice("warning", unscanned), caveats(summary), draw(data), pages(last)];
 }
 
 /** @returns {Promise<View>} */
 async function vulnerabilities() {
-	const columns = columnsOf(["id", "severity", "exploited", "component", "fixed_in", "packages", "images", "in_use", "aliases", "summary", "url"]);
+	const columns = columnsOf(["id", "severity", "exploited", "component", "fixed_in", "packages", "images", "in_use", "aliases", "summary", "url",
+		"component_count"]);
 	const draw = (/** @type {Api.SecurityVulnerabilities} */ {vulnerabilities: list, truncated_at}) =>
 		vulnerabilityTable(list, truncated_at);
 	return {controls: listFilters(), content: await numberedList("vulnerabilities", null, columns, draw)};

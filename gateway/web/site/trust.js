@@ -219,14 +219,14 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 		else if (tab === "overview") fill(summary, card(trustHeading, [scanned && scanSummary(trust, null), trust.vulnerabilities?.fixable ? tables : null, facts], all));
 		else fill(summary, facts);
 		// The tables keep their filters and page unless their rows can have changed.
-		const rows = JSON.stringify([scan.state, scan.scanned_at, scan.partial, trust.vulnerabilities, excepts]);
+		const rows = JSON.stringify([scan.state, scan.scanned_at, scan.partial, scan.stale, trust.vulnerabilities, excepts]);
 		if (rows !== listed && tab === "overview" && trust.vulnerabilities?.fixable) fill(tables, firstUpgrades(path));
 		if (rows !== listed && tab === "vulnerabilities")
 			fill(
 				tables,
 				scan.state === "done" &&
 					findings(path, version.kind === "index",
-						excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan.partial),
+						excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan),
 			);
 		listed = rows;
 	};

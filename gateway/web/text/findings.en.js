@@ -20,5 +20,6 @@ const texts = {
 	noFixYet: "No fix yet",
 	/** @param {string} fixed @param {string} all */
 	fixes: (fixed, all) => (fixed === all ? `Upgrade fixes ${fixed}` : `Upgrade fixes ${fixed} of ${all}`),
+	staleExport: "The file may be incomplete, because the vulnerability database is outdated.",
 	partialExport: "The file is incomplete, because the image was only partly scanned.",
 };

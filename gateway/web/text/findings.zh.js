@@ -20,5 +20,6 @@ const texts = {
 	noFixYet: "暂无修复",
 	/** @param {string} fixed @param {string} all */
 	fixes: (fixed, all) => (fixed === all ? `升级可修复 ${fixed} 个` : `升级可修复 ${all} 个中的 ${fixed} 个`),
+	staleExport: "漏洞库已过期，因此文件可能不完整。",
 	partialExport: "镜像仅部分经过扫描，因此文件不完整。",
 };

@@ -3,6 +3,8 @@ import {count, words} from "./core.js";
 
 /** @param {number} n */
 const imageCount = n => `${count(n)} ${n === 1 ? "image" : "images"}`;
+/** A policy also applies to artifacts that are not images. @param {number} n */
+const versionCount = n => `${count(n)} ${n === 1 ? "version" : "versions"}`;
 
 const texts = {
 	find: "Find a CVE or a component",
@@ -21,7 +23,7 @@ const texts = {
 	criticalInUse: "Critical and in use",
 	ofInUse: (/** @type {number} */ n) => `${imageCount(n)} in use`,
 	refused: "Refused by a policy",
-	violating: (/** @type {number} */ n) => `${imageCount(n)} with a violation`,
+	violating: (/** @type {number} */ n) => `${versionCount(n)} with a violation`,
 	scanned: "Fully scanned",
 	unscannedCount: (/** @type {number} */ n, /** @type {number} */ total) => (n === 0 ? `All of ${imageCount(total)}` : `${count(n)} of ${count(total)} not fully scanned`),
 	signed: "Signed",
@@ -35,13 +37,16 @@ const texts = {
 	violation: "Violation",
 	images: "Images",
 	package: "Package",
-	packageImages: (/** @type {number} */ n, /** @type {number} */ used, /** @type {number} */ refused) => [imageCount(n), used > 0 && `${count(used)} in use`, refused > 0 && `${count(refused)} refused`].filter(Boolean).join(" · "),
+	packageImages: (/** @type {number} */ n, /** @type {number} */ used, /** @type {number} */ refused) => [imageCount(n), used > 0 && `${count(used)} in use`, refused > 0 && `${versionCount(refused)} refused`].filter(Boolean).join(" · "),
 	exploited: "Exploited",
 	fixedIn: "Fixed in ",
+	moreComponents: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
+		`and ${count(n)}${orMore ? "+" : ""} more ${n === 1 && !orMore ? "component" : "components"}`,
 	noFix: "No fix yet",
-	total: {images: imageCount, vulnerabilities: (/** @type {number} */ n) => `${count(n)} ${n === 1 ? "vulnerability" : "vulnerabilities"}`},
+	total: {images: imageCount, versions: versionCount, vulnerabilities: (/** @type {number} */ n) => `${count(n)} ${n === 1 ? "vulnerability" : "vulnerabilities"}`},
 	nothing: words({images: "No image matches", vulnerabilities: "No vulnerability matches", violations: "No violations"}),
 	checked: (/** @type {number} */ n, /** @type {number} */ total) => `Fully scanned: ${count(n)} of ${imageCount(total)}.`,
+	mayBeIncomplete: " This list may be incomplete.",
 	noVulnerabilities: "No known vulnerabilities",
 	nothingScanned: "No image has been fully scanned",
 	nothingScannedWhy: "Findings appear here after a scanner has read the images that you push.",

@@ -3,6 +3,8 @@ import {count, words} from "./core.js";
 
 /** @param {number} n */
 const imageCount = n => `${count(n)} 个镜像`;
+/** @param {number} n */
+const versionCount = n => `${count(n)} 个版本`;
 
 const texts = {
 	find: "查找 CVE 或组件",
@@ -21,7 +23,7 @@ const texts = {
 	criticalInUse: "有严重漏洞且在使用",
 	ofInUse: (/** @type {number} */ n) => `${imageCount(n)}使用中`,
 	refused: "被策略拒绝",
-	violating: (/** @type {number} */ n) => `${imageCount(n)}有违规`,
+	violating: (/** @type {number} */ n) => `${versionCount(n)}有违规`,
 	scanned: "已完整扫描",
 	unscannedCount: (/** @type {number} */ n, /** @type {number} */ total) => (n === 0 ? `全部 ${imageCount(total)}` : `${count(total)} 个中有 ${count(n)} 个未完整扫描`),
 	signed: "已签名",
@@ -35,13 +37,16 @@ const texts = {
 	violation: "违规原因",
 	images: "镜像",
 	package: "软件包",
-	packageImages: (/** @type {number} */ n, /** @type {number} */ used, /** @type {number} */ refused) => [imageCount(n), used > 0 && `${count(used)} 个使用中`, refused > 0 && `${count(refused)} 个被拒绝`].filter(Boolean).join(" · "),
+	packageImages: (/** @type {number} */ n, /** @type {number} */ used, /** @type {number} */ refused) => [imageCount(n), used > 0 && `${count(used)} 个使用中`, refused > 0 && `${versionCount(refused)}被拒绝`].filter(Boolean).join(" · "),
 	exploited: "存在在野利用",
 	fixedIn: "修复版本：",
+	moreComponents: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
+		`${orMore ? "至少" : ""}还有 ${count(n)} 个组件`,
 	noFix: "暂无修复",
-	total: {images: imageCount, vulnerabilities: (/** @type {number} */ n) => `${count(n)} 个漏洞`},
+	total: {images: imageCount, versions: versionCount, vulnerabilities: (/** @type {number} */ n) => `${count(n)} 个漏洞`},
 	nothing: words({images: "没有匹配的镜像", vulnerabilities: "没有匹配的漏洞", violations: "没有违规"}),
 	checked: (/** @type {number} */ n, /** @type {number} */ total) => `${imageCount(total)}中有 ${count(n)} 个已完整扫描。`,
+	mayBeIncomplete: "此列表可能不完整。",
 	noVulnerabilities: "没有已知漏洞",
 	nothingScanned: "还没有完整扫描过的镜像",
 	nothingScannedWhy: "扫描器读取您推送的镜像后，结果会显示在这里。",

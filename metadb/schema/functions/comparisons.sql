@@ -42,8 +42,8 @@ BEGIN
 	changed AS (
 		SELECT c.change, c.vulnerability_id, max(c.severity) AS severity,
 			bool_or(c.fixed_in IS NOT NULL) AS fixable,
-			(array_agg(DISTINCT rtrim(c.name || ' ' || c.version)))[:20] AS components,
-			(array_agg(DISTINCT c.platform))[:100] AS platforms
+			array_agg(DISTINCT rtrim(c.name || ' ' || c.version)) AS components,
+			array_agg(DISTINCT c.platform) AS platforms
 		FROM classified c WHERE c.change = 'fixed' OR c.in_head AND (c.change = 'remaining' OR NOT c.had)
 		GROUP BY 1, 2)
 	SELECT jsonb_object_agg(k.change, jsonb_build_object(
@@ -52,7 +52,8 @@ BEGIN
 			FROM changed c WHERE c.change = k.change),
 		'items', ARRAY(SELECT jsonb_build_object('id', v.name, 'severity', severity_name(c.severity),
 				'exploited', v.exploited, 'url', v.url, 'summary', v.summary,
-				'components', c.components, 'platforms', c.platforms)
+				'components', c.components[:20], 'component_count', cardinality(c.components),
+				'platforms', c.platforms[:100], 'platform_count', cardinality(c.platforms))
 			FROM changed c
 			CROSS JOIN LATERAL (SELECT * FROM vulnerability l WHERE l.id = c.vulnerability_id LIMIT 1) v
 			WHERE c.change = k.change
@@ -65,7 +66,7 @@ CREATE OR REPLACE FUNCTION component_changes(p_platforms text[], p_base bigint[]
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN (WITH changed AS (
-		SELECT p.name, p.type, p.before, p.after, (array_agg(p.platform ORDER BY p.platform))[:100] AS platforms
+		SELECT p.name, p.type, p.before, p.after, array_agg(p.platform ORDER BY p.platform) AS platforms
 		FROM (SELECT c.platform, c.type, c.name,
 				coalesce(array_agg(DISTINCT c.version) FILTER (WHERE NOT c.in_head), '{}') AS before,
 				coalesce(array_agg(DISTINCT c.version) FILTER (WHERE c.in_head), '{}') AS after
@@ -73,7 +74,8 @@ BEGIN
 		WHERE p.before <> p.after GROUP BY 1, 2, 3, 4)
 	SELECT jsonb_build_object('total', (SELECT count(*) FROM changed), 'items', ARRAY(
 		SELECT jsonb_build_object('name', c.name, 'type', c.type, 'before', c.before[:20],
-			'after', c.after[:20], 'platforms', c.platforms,
+			'after', c.after[:20], 'platforms', c.platforms[:100], 'before_count', cardinality(c.before),
+			'after_count', cardinality(c.after), 'platform_count', cardinality(c.platforms),
 			'change', CASE WHEN c.before = '{}' THEN 'added' WHEN c.after = '{}' THEN 'removed'
 				ELSE 'changed' END)
 		FROM changed c ORDER BY lower(c.name), c.type, c.platforms LIMIT p_limit)));

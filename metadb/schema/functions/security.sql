@@ -88,9 +88,12 @@ BEGIN
 		SELECT (e.v).vulnerability_id AS id, max((e.v).severity) AS severity, count(*) AS packages,
 			sum((e.v).images) AS images,
 			sum(CASE WHEN e.running > 0 THEN (e.v).in_use ELSE (e.v).pulled END) AS in_use,
-			max((e.v).component_id) AS component_id
-		FROM (SELECT s.running, unnest((SELECT f.vulnerabilities[:s.share] FROM package_findings f
-			WHERE f.package_id = s.package_id)) AS v FROM shares s WHERE s.share > 0 OFFSET 0) e
+			max((e.v).component_id) AS component_id, max(e.component_count) AS component_count,
+			array_agg((e.v).component_id) AS components
+		FROM (SELECT s.running, unnest(f.vulnerabilities[:s.share]) AS v,
+				unnest(f.component_counts[:s.share]) AS component_count
+			FROM shares s CROSS JOIN LATERAL (SELECT * FROM package_findings l
+				WHERE l.package_id = s.package_id LIMIT 1) f WHERE s.share > 0 OFFSET 0) e
 		GROUP BY 1),
 	wanted AS MATERIALIZED (
 		SELECT t.*, (SELECT v.exploited FROM vulnerability v WHERE v.id = t.id) AS exploited FROM total t
@@ -106,6 +109,8 @@ BEGIN
 				'severity', severity_name(w.severity), 'exploited', v.exploited, 'url', v.url,
 				'summary', v.summary, 'packages', w.packages, 'images', w.images, 'in_use', w.in_use,
 				'component', (SELECT c.name FROM component c WHERE c.id = w.component_id),
+				'component_count', greatest(w.component_count, (SELECT count(DISTINCT c.name)
+					FROM component c WHERE c.id = ANY (w.components))),
 				'fixed_in', (SELECT f.fixed_in FROM finding f WHERE f.component_id = w.component_id
 					AND f.vulnerability_id = w.id))
 			FROM (SELECT * FROM wanted l ORDER BY l.severity DESC, l.exploited DESC, l.in_use DESC,

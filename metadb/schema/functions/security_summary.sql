@@ -112,6 +112,7 @@ DECLARE
 	most_components CONSTANT integer := 500000;
 	listed vulnerability_count[];
 	names text;
+	name_counts integer[];
 BEGIN
 	WITH image AS MATERIALIZED (
 		SELECT i.manifest_id AS id, i.running OR i.pulled AS in_use, i.pulled FROM image_security i
@@ -122,12 +123,14 @@ BEGIN
 		FROM image i CROSS JOIN LATERAL unnest(coalesce(versions_below(ARRAY[i.id], 1000), '{}')) AS q(id)
 		CROSS JOIN LATERAL (SELECT l.components FROM version_scan l WHERE l.manifest_id = q.id LIMIT 1) s),
 	used AS MATERIALIZED (
-		SELECT e.component_id, array_agg(e.id) AS images
+		SELECT e.component_id, array_agg(e.id) AS images,
+			(SELECT c.name FROM component c WHERE c.id = e.component_id) AS name
 		FROM (SELECT s.id, unnest(s.components) AS component_id FROM scan s WHERE s.spent <= most_components) e
 		GROUP BY 1),
 	affected AS MATERIALIZED (
 		SELECT f.vulnerability_id AS id, max(f.severity) AS severity, array_agg(u.component_id
-			ORDER BY f.fixed_in IS NULL, f.severity DESC, u.component_id) AS components
+			ORDER BY f.fixed_in IS NULL, f.severity DESC, u.component_id) AS components,
+			count(DISTINCT u.name) AS name_count
 		FROM used u
 		CROSS JOIN LATERAL (SELECT * FROM finding l WHERE l.component_id = u.component_id OFFSET 0) f
 		GROUP BY 1),
@@ -150,13 +153,14 @@ BEGIN
 					count(*) FILTER (WHERE i.pulled) AS pulled
 				FROM hit h JOIN image i ON i.id = h.image GROUP BY 1) n USING (id)
 			ORDER BY w.severity DESC, w.exploited DESC, w.id DESC),
-		array_to_string(ARRAY(SELECT DISTINCT (SELECT lower(c.name) FROM component c WHERE c.id = u.component_id
-			AND length(c.name) <= 128 AND strpos(c.name, E'\n') = 0) FROM used u ORDER BY 1 LIMIT 5000),
-			E'\n')
-	INTO counts, truncated, listed, names;
-	INSERT INTO package_findings AS f VALUES (p_package_id, listed, names)
-	ON CONFLICT (package_id) DO UPDATE SET vulnerabilities = listed, component_names = names
-	WHERE (f.vulnerabilities, f.component_names) IS DISTINCT FROM (listed, names);
+		array_to_string(ARRAY(SELECT DISTINCT lower(u.name) FROM used u
+			WHERE length(u.name) <= 128 AND strpos(u.name, E'\n') = 0 ORDER BY 1 LIMIT 5000), E'\n'),
+		ARRAY(SELECT w.name_count FROM worst w ORDER BY w.severity DESC, w.exploited DESC, w.id DESC)
+	INTO counts, truncated, listed, names, name_counts;
+	INSERT INTO package_findings AS f VALUES (p_package_id, listed, names, name_counts)
+	ON CONFLICT (package_id) DO UPDATE SET vulnerabilities = listed, component_names = names,
+		component_counts = name_counts
+	WHERE (f.vulnerabilities, f.component_names, f.component_counts) IS DISTINCT FROM (listed, names, name_counts);
 END $$;
 
 -- Summarizes a package from its newest 20,000 versions and those that a cluster holds. The next summary waits twenty

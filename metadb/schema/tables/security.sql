@@ -51,7 +51,8 @@ CREATE TYPE vulnerability_count AS (vulnerability_id integer, component_id integ
 CREATE TABLE package_findings (
 	package_id bigint PRIMARY KEY,
 	vulnerabilities vulnerability_count[] NOT NULL,	-- the worst 1,000, in that order
-	component_names text COLLATE "C" NOT NULL	-- up to 5,000 lines, in lower case
+	component_names text COLLATE "C" NOT NULL,	-- up to 5,000 lines, in lower case
+	component_counts integer[]			-- for each vulnerability, the distinct names of its components
 ) WITH (autovacuum_vacuum_scale_factor = 0.02);
 
 -- Packages whose summary is outdated. There is no unique key, so writers never wait for each other or for the keeper.

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
 
-const {login, org} = given;
+const {login, org, mixed} = given;
 const VERSIONS = `/orgs/${org}/packages/container/app/versions`;
 const signedIn = run => open(run, {login});
 
@@ -28,10 +28,31 @@ await tests({
 			assert.deepEqual(await exported(page), ["vulnerabilities-incomplete.csv", 1003]);
 			await go(page, "/security?view=vulnerabilities&severity=critical");
 			assert.deepEqual(await exported(page), ["vulnerabilities.csv", 1]);
+			assert.match(await words(page, "tbody"), /and 24 more components/);
 			await go(page, "/security?q=CVE-2030-1");
 			assert.deepEqual(await exported(page), ["affected-images-incomplete.csv", 20]);
 			await go(page, "/");
 			assert.match(await words(page), /1,003\+\s+1 critical, 2 medium, 1,000\+ low/);
+		}),
+
+	"lists that depend on scans report unscanned images": () =>
+		open(async page => {
+			await go(page, "/security?view=vulnerabilities");
+			assert.match(await words(page), /At least 1 vulnerability[^]*Fully scanned: 3 of 4[^]*and 1\+ more/);
+			assert.deepEqual(await exported(page), ["vulnerabilities-incomplete.csv", 1]);
+			assert.deepEqual(await layoutFaults(page), []);
+			await go(page, "/security?view=images&severity=critical");
+			assert.deepEqual(await exported(page), ["images-incomplete.csv", 2]);
+			await go(page, "/security?view=images");
+			assert.deepEqual(await exported(page), ["images.csv", 4]);
+		}, {login: mixed}),
+
+	"violations are counted as versions, because they include artifacts": () =>
+		signedIn(async page => {
+			await go(page, "/security");
+			assert.match(await words(page), /1 version with a violation[^]*4 images · 1 version refused/);
+			await go(page, "/security?view=violations");
+			assert.equal(await words(page, ".tools h2"), "1 version");
 		}),
 
 	"the mark beside a tag describes that tag, and leads to its report": () =>
@@ -56,6 +77,7 @@ await tests({
 		signedIn(async page => {
 			await go(page, `${VERSIONS}?base=1.9.0&head=1.10.0`);
 			assert.match(await words(page, ".verdict.good"), /fixes 1 .*\(1 critical\) and introduces 2 .*\(2 medium\)/);
+			assert.match(await words(page, "#fixed"), /, and 5 more/);
 			await follow(page, ".tabs a:text-is('Components')");
 			assert.match(await words(page, "#components"), /Removed\s+copy-0/);
 			await follow(page, ".compare .hint a");
