@@ -208,6 +208,8 @@ CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE OF renewal_limit
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE ON account_block FOR EACH ROW
 EXECUTE FUNCTION subject_rights_changed('account_id');
+CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OF enabled OR DELETE ON issuer FOR EACH STATEMENT
+EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER issuer_disabled AFTER UPDATE OF enabled ON issuer FOR EACH ROW
 WHEN (OLD.enabled AND NOT NEW.enabled) EXECUTE FUNCTION issuer_disabled();
 CREATE OR REPLACE TRIGGER identity_linking BEFORE INSERT ON account_identity FOR EACH ROW

@@ -205,6 +205,7 @@ static const struct {
 	{"DELETE FROM account_identity", NULL, true},
 	{"INSERT INTO account_block VALUES (BOB, 'provider_refused')",
 	 "DELETE FROM account_block", true},
+	{"UPDATE issuer SET enabled = false", NULL, true},
 	{"DELETE FROM session", NULL, false},
 	{"UPDATE sign_in_policy SET max_sign_in_age = NULL", NULL, true},
 	{"UPDATE account SET max_token_lifetime = 86400",
@@ -290,7 +291,7 @@ H_TEST(no_table_of_the_rights_is_forgotten)
 	char sql[2048];
 
 	snprintf(sql, sizeof(sql), "%sSELECT count(*) FROM read", reads);
-	assert_int_equal(await_h_int(sql), 24);
+	assert_int_equal(await_h_int(sql), 25);
 	snprintf(sql, sizeof(sql),
 		 "%sSELECT count(*) FROM read r WHERE NOT EXISTS (SELECT FROM pg_trigger t "
 		 "WHERE t.tgrelid = r.oid AND t.tgname = 'rights_changed')",

@@ -96,10 +96,10 @@ def test_either_format_suffices(owner, cosign):
     first, second = (f"{image.package_path}/versions/{one['version_id']}"
                      for one in image.wait("verified", "verified")["attachments"])
     for remaining, deleted in ((second, first), (first, second)):
-        ok(owner.ask("DELETE", deleted), 204)
+        ok(owner.ask("DELETE", f"{deleted}?dependents=revoke"), 204)
         assert image.wait("verified")["signed_by"] == ["release"]
         image.wait_for_pull(200)
-        ok(owner.ask("DELETE", remaining), 204)
+        ok(owner.ask("DELETE", f"{remaining}?dependents=revoke"), 204)
         image.wait_for_pull(403)
         for path in (first, second):
             ok(owner.ask("POST", f"{path}/restore"), 204)

@@ -263,7 +263,6 @@ CREATE OR REPLACE FUNCTION issuer_tokens_end(which bigint) RETURNS bigint LANGUA
 DECLARE
 	ended bigint;
 BEGIN
-	PERFORM rights_change_add(:SUBJECT_ALL, 0);	-- for the cached results of unstored_token()
 	UPDATE token SET revoked_at = now()
 	WHERE issuer_id = which AND expires_at > now() AND revoked_at IS NULL;
 	GET DIAGNOSTICS ended = ROW_COUNT;
