@@ -90,7 +90,7 @@ await tests({
 				await page.fill("#issuer", provider);
 				await page.fill("#group", "<i>dev</i>");
 				await page.click("dialog [type=submit]");
-				await page.click(`tr:has-text('<i>dev</i>') a >> text=${team}`);
+				await page.click(`tr:has-text('<i>dev</i>') a[href$='/teams/${team}']`);
 				await page.waitForSelector(`tr:has-text('${member}') >> text=By group`);
 				const path = `/api/v3/orgs/${house}/teams/${team}/memberships/${member}`;
 				assert.equal(await page.evaluate(async to => (await fetch(to, {method: "PUT", body: "{}"})).status, path), 200);
@@ -99,7 +99,7 @@ await tests({
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("text=No groups are mapped");
 				assert.match(await words(page), /Dormant grants/);
-				await page.click(`tr:has-text('${member}'):has-text('Team ${team}') >> text=Remove`);
+				await page.click(`tr:has-text('${member}'):has-text('<img src=x') >> text=Remove`);
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("text=Dormant grants", {state: "detached"});
 			},
