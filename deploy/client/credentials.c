@@ -27,8 +27,10 @@ const char *login_file(void)
 	return config_path("packhouse/login.json");
 }
 
-/* The login to the host of `origin`, or else the default one. Returns empty credentials if
- * there is none. */
+/*
+ * Returns the login for the host of `origin`, or else the default login. The credentials are
+ * empty if the user is not logged in.
+ */
 static struct credentials read_login(const char *origin)
 {
 	const char *file = login_file();

@@ -32,8 +32,9 @@ static json_t *field_value(const struct option_field *f, const char *text)
 		return option_list(f->option);
 	case FIELD_LIST_OR_NONE:
 		return none ? pack("[]") : split_values(option_list(f->option));
-	case FIELD_SWITCH: /* an option without a value is "yes" */
-		if (!has_word("yes on off", text))
+	case FIELD_ON_OR_OFF:
+	case FIELD_SWITCH:
+		if (!has_word(f->kind == FIELD_SWITCH ? "yes on off" : "on off", text))
 			usage_error("%s %s: expected on or off", f->option, text);
 		return json_boolean(!equal(text, "off"));
 	case FIELD_SIZE_OR_NONE:

@@ -14,7 +14,8 @@ enum field_kind {
 	FIELD_FILE_OR_NONE,
 	FIELD_JSON_FILE_OR_NONE,
 	FIELD_SECRET_OR_NONE,
-	FIELD_SWITCH,
+	FIELD_ON_OR_OFF,
+	FIELD_SWITCH, /* the same, or an option without a value, which is "yes" */
 };
 
 struct option_field {

@@ -65,6 +65,7 @@ def test_accounts_are_shown_and_changed(packhouse, owner):
                      packhouse("org", "show", owner.org), flags=re.S)
     assert "镜像" not in packhouse("org", "set", owner.org, "--description", "")
     assert "--base-role must be" in packhouse.error("org", "set", owner.org, "--base-role", "reed")
+    assert "expected on or off" in packhouse.error("org", "set", owner.org, "--inherit", "yes")
     assert "at least one setting" in packhouse.error("org", "set", owner.org)
     assert re.match(f"Username: +{owner.login}\n", packhouse("user", "show", owner.login))
     packhouse("team", "add", f"{owner.org}/core")

@@ -78,8 +78,8 @@ static const struct option_field SETTINGS[] = {
 	{"--group-filter", "group_filter", FIELD_TEXT_OR_NONE},
 	{"--sync-interval", "sync_interval", FIELD_TEXT_OR_NONE},
 	{"--renewal-limit", "renewal_limit", FIELD_TEXT_OR_NONE},
-	{"--link-by-username", "link_by_username", FIELD_SWITCH},
-	{"--enabled", "enabled", FIELD_SWITCH},
+	{"--link-by-username", "link_by_username", FIELD_ON_OR_OFF},
+	{"--enabled", "enabled", FIELD_ON_OR_OFF},
 	{0},
 };
 

@@ -10,7 +10,7 @@ static const struct option_field SETTINGS[] = {
 	{"--audience", "audience", FIELD_TEXT},
 	{"--rules", "rules", FIELD_JSON_FILE_OR_NONE},
 	{"--keys", "jwks", FIELD_JSON_FILE_OR_NONE},
-	{"--enabled", "enabled", FIELD_SWITCH},
+	{"--enabled", "enabled", FIELD_ON_OR_OFF},
 	{0},
 };
 

@@ -52,11 +52,11 @@ void org_set(void)
 		{"--description", "description", FIELD_TEXT_OR_EMPTY},
 		{"--email", "email", FIELD_TEXT_OR_EMPTY},
 		{"--base-role", "default_repository_permission", FIELD_TEXT},
-		{"--members-create", "members_can_create_packages", FIELD_SWITCH},
+		{"--members-create", "members_can_create_packages", FIELD_ON_OR_OFF},
 		{"--allow-visibility", "package_visibilities", FIELD_LIST_OR_NONE},
 		{"--visibility", "default_package_visibility", FIELD_TEXT},
-		{"--inherit", "packages_inherit_access_default", FIELD_SWITCH},
-		{"--require-sso", "sso_required", FIELD_SWITCH},
+		{"--inherit", "packages_inherit_access_default", FIELD_ON_OR_OFF},
+		{"--require-sso", "sso_required", FIELD_ON_OR_OFF},
 		{0},
 	};
 

@@ -1,5 +1,6 @@
 /* `packhouse sign-in`: the site's sign-in policy and the renewal of sign-ins. `org limits` is
  * the same policy's counterpart in an organization. */
+#include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
@@ -39,63 +40,34 @@ void sign_in_show(void)
 	show_policy(get(PATH));
 }
 
-static json_t *read_state(const char *name)
-{
-	if (!equal(option(name), "on") && !equal(option(name), "off"))
-		usage_error("%s %s: expected on or off", name, option(name));
-	return json_boolean(equal(option(name), "on"));
-}
-
-static json_t *read_accounts(const char *name)
-{
-	return equal(option(name), "none") ? pack("[]") : option_list(name);
-}
-
-static json_t *read_limit(const char *name)
-{
-	return equal(option(name), "none") ? json_null() : pack("s", option(name));
-}
-
 void sign_in_set(void)
 {
-	static const struct {
-		const char *option, *field;
-		json_t *(*read)(const char *name);
-	} settings[] = {
-		{"--passwords", "password_sign_in", read_state},
-		{"--emergency", "emergency_accounts", read_accounts},
-		{"--invitations", "owner_invitations", read_state},
-		{"--device-login", "device_login", read_state},
-		{"--max-sign-in-age", "max_sign_in_age", read_limit},
-		{"--max-token-lifetime", "max_token_lifetime", read_limit},
+	static const struct option_field settings[] = {
+		{"--passwords", "password_sign_in", FIELD_ON_OR_OFF},
+		{"--emergency", "emergency_accounts", FIELD_LIST},
+		{"--invitations", "owner_invitations", FIELD_ON_OR_OFF},
+		{"--device-login", "device_login", FIELD_ON_OR_OFF},
+		{"--max-sign-in-age", "max_sign_in_age", FIELD_TEXT_OR_NONE},
+		{"--max-token-lifetime", "max_token_lifetime", FIELD_TEXT_OR_NONE},
+		{0},
 	};
-	json_t *changes = pack("{}");
+	json_t *changes = changed_fields(settings);
 
-	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
-		label_field(settings[i].field, settings[i].option);
-		if (option(settings[i].option) != NULL)
-			json_object_set(changes, settings[i].field,
-					settings[i].read(settings[i].option));
-	}
-	if (json_object_size(changes) == 0)
-		usage_error("give at least one setting to change");
+	if (equal(option("--emergency"), "none"))
+		json_array_clear(member(changes, "emergency_accounts"));
 	show_policy(request("PATCH", PATH, changes));
-}
-
-static void change_limit(json_t *body, const char *field, const char *name)
-{
-	label_field(field, name);
-	if (option(name) != NULL)
-		json_object_set(body, field, read_limit(name));
 }
 
 void org_limits(void)
 {
+	static const struct option_field limits[] = {
+		{"--max-sign-in-age", "max_sign_in_age", FIELD_TEXT_OR_NONE},
+		{"--max-token-lifetime", "max_token_lifetime", FIELD_TEXT_OR_NONE},
+		{0},
+	};
 	const char *path = org_path(operand(0));
-	json_t *changes = pack("{}"), *org;
+	json_t *changes = fields_from_options(limits), *org;
 
-	change_limit(changes, "max_sign_in_age", "--max-sign-in-age");
-	change_limit(changes, "max_token_lifetime", "--max-token-lifetime");
 	org = json_object_size(changes) == 0 ? get(path) : request("PATCH", path, changes);
 	if (json_object_get(org, "max_sign_in_age") == NULL)
 		fail("only members of %s with the scope read:org can see its limits",
@@ -155,6 +127,11 @@ void sign_in_renewal(void)
 {
 	static const char *const read_only[] = {"issuer", "has_client_secret", "login_url",
 						"callback_url", "updated_at"};
+	static const struct option_field timing[] = {
+		{"--interval", "renewal_interval", FIELD_TEXT},
+		{"--max-age", "renewal_limit", FIELD_TEXT},
+		{0},
+	};
 	const char *state = operand(1), *path;
 	json_t *settings;
 
@@ -169,8 +146,7 @@ void sign_in_renewal(void)
 	if (equal(state, "on"))
 		turn_on_renewal(settings);
 	json_object_set(settings, "renewal", json_boolean(equal(state, "on")));
-	change_limit(settings, "renewal_interval", "--interval");
-	change_limit(settings, "renewal_limit", "--max-age");
+	json_object_update(settings, fields_from_options(timing));
 	show_fields(request("PUT", path, settings),
 		    COLUMNS({"Renewal", "renewal", as_state}, COLUMN("Scopes", "scopes"),
 			    {"Consent prompt", "renewal_consent", as_state},

@@ -53,7 +53,7 @@ void webhook_set(void)
 		{"--url", "url", FIELD_TEXT},
 		{"--secret-file", "secret", FIELD_SECRET_OR_NONE},
 		{"--event", "events", FIELD_LIST},
-		{"--active", "active", FIELD_SWITCH},
+		{"--active", "active", FIELD_ON_OR_OFF},
 		{0},
 	};
 	json_t *config = changed_fields(settings);
