@@ -17,7 +17,8 @@ list_changes() {
 		"${since:+$since..}HEAD" -- |
 		awk '
 		function print_change() {
-			if (programs && subject !~ /^(tests?|docs?|readme|README|style|bench|manual|release)[\/,: ]/)
+			if (subject ~ /: wrap [^,]*(lines|strings|messages)[^,]*$/) return
+			if (programs && subject !~ /^(tests?|docs?|readme|README|style|lint|bench|manual|release)[\/,: ]/)
 				print (manual ? "new" : "other"), subject
 		}
 		/^\001/ { print_change(); subject = substr($0, 2); programs = manual = 0; next }
@@ -29,27 +30,34 @@ list_changes() {
 # group_changes KIND: formats the output of list_changes as Markdown lists, grouped by area
 group_changes() {
 	awk -v kind="$1" '
-	function chapter(area) {
-		if (area ~ /^(gateway|registry|manifests|REST|api|lists)$/) return 1
-		if (area == "web") return 2
-		if (area ~ /^(hooks|quotas|retention|usage|sync)$/) return 3
-		if (area ~ /^(storage|keeper|nodes|wire|proto|base|async|network|model)$/) return 4
-		if (area ~ /^(metadb|database|schema)$/) return 5
-		if (area ~ /^(deploy|packhouse|chart|monitoring|settings|programs|keys)$/) return 6
-		return 7
+	function section(heading, areas,    names, i) {
+		title[++count] = heading
+		for (i = split(areas, names, " "); i > 0; i--) section_of[names[i]] = count
 	}
 	BEGIN {
-		split("Pulling, pushing and the REST API|Web UI|Webhooks, quotas and rules|Storage and the keeper|" \
-			"Database|Installation and operation|Miscellaneous", title, "|")
+		section("Pulling, pushing and the REST API",
+			"gateway registry manifests REST api lists packages versions copy files search downloads")
+		section("Web UI", "web dashboard")
+		section("Command-line client", "client login apply import export")
+		section("Accounts and access", "accounts auth sign-in ldap groups teams tokens sync")
+		section("Scanning and pull policies", "scanner security policies trust")
+		section("Webhooks, quotas and rules", "hooks webhooks quotas retention usage remotes")
+		section("Storage and the keeper",
+			"storage keeper nodes bucket cache wire proto base async network model")
+		section("Database", "metadb database schema")
+		section("Installation", "deploy up packhouse chart compose image deb programs ci")
+		section("Operation and monitoring",
+			"backup restore join leave keys settings status problems monitoring metrics probe")
+		section("Miscellaneous", "")
 	}
 	$1 == kind {
 		area = text = substr($0, length(kind) + 2)
 		sub(/[\/:, ].*/, "", area)
 		if (text !~ /`/) gsub(/[<>*\[\]]/, "\\\\&", text)
-		number = chapter(area)
+		number = area in section_of ? section_of[area] : count
 		lines[number] = lines[number] "- " text "\n"
 	}
-	END { for (i = 1; i <= 7; i++) if (lines[i] != "") printf "\n### %s\n\n%s", title[i], lines[i] }'
+	END { for (i = 1; i <= count; i++) if (lines[i] != "") printf "\n### %s\n\n%s", title[i], lines[i] }'
 }
 
 # list_settings COMMIT
@@ -75,8 +83,8 @@ print_upgrade() {
 
 		## Upgrade
 
-		From the previous release, these commands perform a rolling upgrade, so pushes and pulls continue to
-		work. For an older release, see \`deploy/docs/upgrading.md\`.
+		First read \`deploy/docs/upgrading.md\`, which lists the changes that you may need to act on. From the
+		previous release, these commands perform a rolling upgrade, so pushes and pulls continue to work.
 
 		- **Debian package:** \`apt install ./packhouse_${version}_\$(dpkg --print-architecture).deb\`
 		- **Client only:** \`apt install ./packhouse-client_${version}_\$(dpkg --print-architecture).deb\`
