@@ -34,6 +34,27 @@ json_object() {
 		--args "$@"
 }
 
+# disk_usage PATH: in bytes; 0 if it does not exist
+disk_usage() {
+	local kibibytes
+	read -r kibibytes _ < <(du -skD -- "$1" 2>/dev/null)
+	echo $((${kibibytes:-0} * 1024))
+}
+
+# format_size BYTES: in decimal units, as the client prints sizes
+format_size() {
+	awk -v size="$1" 'BEGIN {
+		for (unit = 1; size >= 999.5; unit++) size /= 1000
+		split("B kB MB GB TB PB EB", units)
+		printf "%.3g %s\n", size, units[unit]
+	}'
+}
+
+# format_usage PATH
+format_usage() {
+	format_size "$(disk_usage "$1")"
+}
+
 # show_done TEXT…: prints the text, or with --json the object in `answer`, or else one with the text
 show_done() {
 	if [ -n "${flag[json]-}" ]; then
