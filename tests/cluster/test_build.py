@@ -1,8 +1,9 @@
-"""The standard CMake build, and deploy/up on a system without apt."""
+"""The standard CMake build, and how deploy/up installs packages and builds."""
 
 import json
 import os
 import pathlib
+import re
 import shutil
 
 import pytest
@@ -54,6 +55,33 @@ def test_without_apt_the_requirements_are_listed_and_checked(tmp_path):
     (tmp_path / "ninja").symlink_to(shutil.which("ninja"))
     output = call("packages", "install_packages build run && echo continues", PATH=str(tmp_path))
     assert "libzmq3-dev" in output and "postgresql" in output and output.endswith("continues\n")
+
+
+def log_of(output):
+    return pathlib.Path(re.search(r"\(log: (.*)\)", output)[1]).read_text(encoding="utf-8")
+
+
+def test_a_build_prints_one_line_and_the_error_if_it_fails(tmp_path):
+    (tmp_path / "CMakeLists.txt").write_text("project(hello C)\nadd_executable(hello hello.c)\n")
+    (tmp_path / "hello.c").write_text("#error deliberate\n")
+    build = f"root={tmp_path} build_dir={tmp_path}/build program_paths=(hello); build_programs"
+    with pytest.raises(Failed, match=r"(?s)#error deliberate.*the build failed: .*\(full log: ") as failure:
+        call("build", build)
+    assert "Configuring done" in log_of(failure.value.output)
+    (tmp_path / "hello.c").write_text("int main(void) { return 0; }\n")
+    [line] = call("build", build).splitlines()
+    assert "Linking C executable" in log_of(line) and "deliberate" not in log_of(line)
+
+
+def test_an_installation_prints_one_line_and_the_end_of_its_log_if_it_fails(tmp_path):
+    """A function replaces sudo, so nothing is installed. tests/fresh runs the real one."""
+    install = """id() { echo 1000; }; list_packages() { echo absent; }; choose_packages() { :; }
+                 sudo() { seq 1000; echo last >&2; return $STATUS; }; install_packages run"""
+    [line] = call("packages", install, TMPDIR=str(tmp_path), STATUS="0").splitlines()
+    assert len(log_of(line).splitlines()) == 1001
+    with pytest.raises(Failed, match="last\n.*could not install absent: ") as failure:
+        call("packages", install, TMPDIR=str(tmp_path), STATUS="1")
+    assert len(failure.value.output.splitlines()) == 22
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can hide Debian's PostgreSQL")

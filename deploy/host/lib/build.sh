@@ -22,14 +22,18 @@ settle_programs() {
 # build_programs [TARGET…]: builds program_paths and these targets
 # shellcheck disable=SC2120
 build_programs() {
+	local log=$build_dir/build.log remedy="correct the error above, and run this command again"
+	# The previous log may belong to root.
+	mkdir -p "$build_dir" && rm -f "$log" && : >"$log" ||
+		die "cannot write to $build_dir: run this command as its owner, or use --build-dir"
+	say "building the programs, which can take a few minutes (log: $log)"
 	# A folder that an earlier version has configured, or tried to, would want the tests' packages, too.
 	if [ ! -f "$build_dir/build.ninja" ] || ! grep -q '^PACKHOUSE_TESTS:' "$build_dir/CMakeCache.txt"; then
-		say "configuring the build in $build_dir"
 		cmake -S "$root" -B "$build_dir" -G Ninja -DCMAKE_BUILD_TYPE=Release -DPACKHOUSE_TESTS=OFF \
-			"${configure_options[@]}" >&2 ||
-			die "cmake failed"
+			"${configure_options[@]}" >>"$log" 2>&1 || die_with_tail "$log" "cmake failed: $remedy"
 	fi
-	ninja -C "$build_dir" "${program_paths[@]}" "$@" >&2 || die "the build failed"
+	ninja -C "$build_dir" "${program_paths[@]}" "$@" >>"$log" 2>&1 ||
+		die_with_tail "$log" "the build failed: $remedy"
 }
 
 # Refuses a build folder without programs, when none are to be built.

@@ -47,6 +47,13 @@ die() {
 	exit 1
 }
 
+# die_with_tail LOG MESSAGE…: prints the end of LOG first. Ninja's progress lines are omitted, because the jobs that
+# finish after a failed one could displace its error.
+die_with_tail() {
+	grep -av '^\[[0-9]*/[0-9]*\] ' "$1" | tail -n 20 | sed 's/^/    /' | printable >&2
+	die "${*:2} (full log: $1)"
+}
+
 # A cluster's folder appears in configuration files, in command lines and in what users copy from the screen.
 # Restricting its letters is simpler than quoting right in all of them.
 check_path_letters() {

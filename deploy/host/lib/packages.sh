@@ -55,7 +55,7 @@ check_commands() {
 
 # install_packages LIST...: installs what is missing of them; does nothing when nothing is.
 install_packages() {
-	local missing names as_root=()
+	local missing names log as_root=()
 	mapfile -t missing < <(list_missing_packages "$@")
 	[ ${#missing[@]} -gt 0 ] || return 0
 	if ! command -v apt-get >/dev/null; then
@@ -69,9 +69,12 @@ install_packages() {
 				"apt-get install --no-install-recommends ${names[*]}"
 		as_root=(sudo)
 	fi
-	say "installing packages: ${missing[*]}"
-	"${as_root[@]}" bash "$root/deploy/host/lib/install-quietly" "${missing[@]}" ||
-		die "could not install the packages"
+	log=$(mktemp -t packhouse-packages-XXXXXX.log) || die "cannot create a log: set TMPDIR to a writable directory"
+	say "installing the missing Debian packages${as_root[*]:+ with sudo} (log: $log)"
+	# sudo prompts on the terminal, not on stderr.
+	"${as_root[@]}" bash "$root/deploy/host/lib/install-quietly" "${missing[@]}" >"$log" 2>&1 ||
+		die_with_tail "$log" "could not install ${missing[*]}: correct the error above, or install them" \
+			"yourself, and run this command again"
 }
 
 # packages_of_libraries: of those that stdin names, one a line
