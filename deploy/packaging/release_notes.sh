@@ -18,7 +18,8 @@ list_changes() {
 		awk '
 		function print_change() {
 			if (subject ~ /: wrap [^,]*(lines|strings|messages)[^,]*$/) return
-			if (programs && subject !~ /^(tests?|docs?|readme|README|style|lint|bench|manual|release)[\/,: ]/)
+			if (programs &&
+				subject !~ /^(tests?|docs?|readme|README|style|lint|bench|manual|release)[\/,: ]/)
 				print (manual ? "new" : "other"), subject
 		}
 		/^\001/ { print_change(); subject = substr($0, 2); programs = manual = 0; next }
