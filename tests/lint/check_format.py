@@ -1,10 +1,15 @@
 """C files are exactly as clang-format makes them."""
 
 import re
+import shutil
 import subprocess
+
+from tree import Skipped
 
 
 def check(tree):
+    if shutil.which("clang-format-14") is None:
+        raise Skipped("clang-format-14 is not installed, and other versions format differently")
     paths = tree.select(".c", ".h")
     if not paths:
         return
