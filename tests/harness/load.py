@@ -73,6 +73,8 @@ class Client(threading.Thread):
             if not self.breaks:
                 raise
             raise Interrupted("broken") from error
+        if self.breaks and answer.status_code == 502 and answer.headers.get("Server", "").startswith("nginx"):
+            raise Interrupted("broken")  # between the proxy and the gateway
         if answer.status_code == 503:
             assert answer.headers["Retry-After"]
             raise Interrupted("refused")

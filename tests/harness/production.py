@@ -70,8 +70,11 @@ class ProductionCluster(Cluster):
         first = free_ports(3 + 2 * gateways)
         primary, standby, pooler, self.proxy_port = range(first, first + 4)
         self.registry = f"localhost:{self.proxy_port}"
+        # A gateway rejects a standby unless the deletion delay exceeds the permitted lag of 12 hours.
+        uses_standby = str((settings or {}).get("keeper.trash_window", "1d")).endswith("d")
         super().__init__(build_dir, gateways=gateways, port=self.proxy_port + gateways, settings={
-            "database.url": database_url(pooler), "database.standby_url": database_url(pooler, "standby"),
+            "database.url": database_url(pooler),
+            "database.standby_url": database_url(pooler, "standby") if uses_standby else None,
             "database.direct_url": database_url(primary), "database.pooled": "on", "storage.local_reads": "off",
             "gateway.trusted_proxies": nginx.ADDRESS, "gateway.proxy_headers": "x-forwarded",
             "gateway.public_url": f"https://{self.registry}" if public_url else None, **(settings or {})},
@@ -108,6 +111,7 @@ class ProductionCluster(Cluster):
 
     def down(self, purge):
         with self.services:
+            (self.dir / "log").mkdir(exist_ok=True)  # missing if the first start failed
             for log in [] if purge else [self.nginx.log, self.pooler.log, *self.external.dir.glob("log/*")]:
                 shutil.copy(log, self.dir / "log" / f"external-{log.name}")
             super().down(purge)
@@ -128,6 +132,11 @@ class ProductionCluster(Cluster):
             self.servers[name].signal(number)  # PostgreSQL does not start again while one of its sessions is left
         else:
             super().kill(name, number)
+
+    def log(self, name):
+        if name == "postgres":
+            return (self.external.dir / "log/postgres.log").read_text(encoding="utf-8", errors="replace")
+        return super().log(name)
 
     def postgres_socket(self):
         return f"host={self.primary.socket} port={self.primary.port}"
