@@ -208,7 +208,7 @@ await tests({
 				await go(page, "/acme");
 				await page.screenshot({path: given.picture});
 			},
-			{login: owner, viewport: {width: 1120, height: 988}},
+			{login: owner, viewport: {width: 1120, height: 576}},
 		);
 	},
 });
