@@ -173,15 +173,6 @@ int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
 	return result;
 }
 
-int await_store_pull(struct store_client *c, uint16_t node, uint16_t source,
-		     const struct wire_pair *chunk, int64_t timeout_ms)
-{
-	int each[STORE_PULLS_MAX];
-	int rc = await_store_pulls(c, node, source, chunk, 1, timeout_ms, each);
-
-	return rc < 0 ? rc : each[0];
-}
-
 int await_store_verify(struct store_client *c, uint16_t node, const struct wire_pair *chunk,
 		       int64_t timeout_ms, bool *dropped)
 {

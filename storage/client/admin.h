@@ -50,13 +50,10 @@ int await_store_del(struct store_client *c, uint16_t node, int64_t epoch,
 		    const struct wire_pair *chunks, size_t count,
 		    int64_t timeout_ms) MUST_CHECK;
 
-/* `node` fetches the chunk (with its length) from `source` and keeps it; durable when 0. */
-int await_store_pull(struct store_client *c, uint16_t node, uint16_t source,
-		     const struct wire_pair *chunk, int64_t timeout_ms) MUST_CHECK;
-
 /*
- * The same for some chunks at once, so that the daemon writes them together: copies of a few
- * kilobytes would wait for the disk one by one. rc[i] is that of each. -ECANCELED, or 0.
+ * `node` fetches the chunks (with their lengths) from `source` and writes them together, so
+ * that small ones do not wait for the disk one by one. rc[i] is 0 if chunk i is durable.
+ * Returns 0 or -ECANCELED.
  */
 #define STORE_PULLS_MAX 24
 int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,

@@ -114,11 +114,6 @@ void reservation_request(struct reservations *r, struct reservation_wait *w, uin
 	buf_claim_queue(r->pool, &w->claim, len, on_claim, w);
 }
 
-void reservation_cancel(struct reservation_wait *w)
-{
-	buf_claim_cancel(w->reservations->pool, &w->claim);
-}
-
 static struct ticket *find(struct reservations *r, uint64_t id)
 {
 	struct ticket *t;

@@ -33,7 +33,6 @@ void reservations_free(struct reservations *r);
 void reservation_request(struct reservations *r, struct reservation_wait *w, uint32_t len,
 			 int64_t deadline_ms, void (*done)(void *arg, int rc, uint64_t ticket),
 			 void *arg);
-void reservation_cancel(struct reservation_wait *w);
 
 /*
  * The chunk has arrived, and its buffers are charged themselves, or it will not come. An

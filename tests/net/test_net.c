@@ -12,6 +12,15 @@
 
 #define MIB (1024u * 1024)
 
+static int await_pull(struct net *net, uint16_t node, uint16_t source,
+		      const struct wire_pair *chunk)
+{
+	int each[STORE_PULLS_MAX];
+
+	CHECK(await_store_pulls(net->client, node, source, chunk, 1, NET_WAIT_MS, each) == 0);
+	return each[0];
+}
+
 /* Chunks of every interesting size, then ranges over all of them. */
 static void await_round_trip(struct net *net)
 {
@@ -111,7 +120,7 @@ static void await_kill_one(struct net *net)
 		CHECK(await_sleep(10) == 0);
 	net_set_epoch(net, 1);
 	await_net_all_up(net);
-	CHECK(await_store_pull(net->client, 2, 1, &chunks[23], NET_WAIT_MS) == 0);
+	CHECK(await_pull(net, 2, 1, &chunks[23]) == 0);
 	net_kill(net, 0);
 	net_kill(net, 2);
 	CHECK(await_net_read(net, &chunks[23], &seeds[23], 1, 0, chunks[23].len) == 0);
@@ -302,7 +311,7 @@ static void await_delete(struct net *net)
 	CHECK(await_store_get(net->client, &pairs[9], 0, 1000, NET_WAIT_MS, &piece) ==
 	      ERR_NOT_FOUND);
 	/* From a peer that has not got it either. */
-	CHECK(await_store_pull(net->client, 1, 2, &pairs[9], NET_WAIT_MS) == ERR_NOT_FOUND);
+	CHECK(await_pull(net, 1, 2, &pairs[9]) == ERR_NOT_FOUND);
 }
 
 /* What is deleted gives its room back; what stays can be read while that goes on. */

@@ -146,21 +146,6 @@ static void test_too_late(void **state)
 	assert_int_equal(w[2].answers, 1);
 }
 
-static void test_cancel(void **state)
-{
-	struct waiting w[2] = {{.answers = 0}};
-
-	(void)state;
-	ask(&w[0], 11 * MIB, 60000); /* larger than the budget: goes alone */
-	ask(&w[1], MIB, 60000);
-	turn();
-	assert_int_equal(w[0].answers, 1);
-	reservation_cancel(&w[1].wait);
-	reservation_release(reservations, w[0].ticket);
-	turn();
-	assert_int_equal(w[1].answers, 0);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -168,7 +153,6 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_ticket_is_for_one_chunk, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_unused_tickets_run_out, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_too_late, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_cancel, setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
