@@ -148,15 +148,22 @@ const char *auth_wrong_state(struct request *rq, enum caller_state state)
 int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 			enum caller_state state)
 {
+	/* GitHub's bare "Bad credentials" would suggest that a new token helps. */
+	bool explain =
+		state == CALLER_SIGN_IN_REQUIRED ||
+		(state == CALLER_SUSPENDED && request_header(rq, "Authorization") != NULL);
 	int status;
 
-	if (rq->api_kind == API_REGISTRY || state != CALLER_SIGN_IN_REQUIRED)
+	if (rq->api_kind == API_REGISTRY || !explain)
 		return refuse_401(rq, access, "invalid_token", auth_wrong_state(rq, state));
 	status = rate_limit(rq, 0);
 	if (status != 0)
 		return status;
 	reply_challenge_basic(rq);
-	return reply_api_error(rq, 401, "[sign_in_expired] Bad credentials: %s",
+	return reply_api_error(rq, 401,
+			       state == CALLER_SUSPENDED
+				       ? "[token_suspended] Bad credentials: %s"
+				       : "[sign_in_expired] Bad credentials: %s",
 			       auth_wrong_state(rq, state));
 }
 

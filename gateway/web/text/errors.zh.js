@@ -284,6 +284,7 @@ const messages = {
 	token_limits_invalid: "请输入已存在的用户或组织，或其软件包，例如 acme 或 acme/web。",
 	token_qualifiers_conflict: "token_last_eight: 和 hashed_token: 不能同时使用。",
 	token_suffix_invalid: "请只输入令牌的最后八个字符。如果已输入完整的令牌，请撤销它。",
+	token_suspended: "此令牌所属的账户已停用。请联系站点管理员恢复该账户。",
 	too_large: "内容过长，请缩短后重试。",
 	too_many_attempts: "密码错误次数过多。",
 	too_many_bytes: "不能超过 {limit} 字节（一个汉字通常占 3 字节）。",
