@@ -104,6 +104,26 @@ def test_a_separate_account_does_not_bypass_a_suspension(cluster, issuer):
     told(attempt(cluster, provider, "twin", "?account=new", sub="3"), 403, "already taken")
 
 
+@pytest.mark.parametrize("setting, offered", [("subject_claim", False), ("client_id", False), ("groups_claim", True)])
+def test_new_subjects_do_not_bypass_a_suspension(cluster, issuer, setting, offered):
+    provider = issuer()
+    user = sign_in(cluster, provider, setting)
+    ok(cluster.admin("PUT", f"users/{user.login}/suspended"), 204)
+    changed = ok(cluster.admin("PATCH", f"{provider.path}/sign-in/settings", {setting: "oid"}), 200).json()
+    provider.client_id = changed["client_id"]
+    response = attempt(cluster, provider, setting, oid="1")
+    told(response, 403, "maps to the existing account")
+    assert ("?account=new" in response.text) == offered
+    ok(attempt(cluster, provider, setting, "?account=new", oid="1"), 303 if offered else 403)
+
+
+def test_a_suspended_users_token_is_refused_with_the_reason(cluster):
+    user = cluster.new_user()
+    ok(cluster.admin("PUT", f"users/{user.login}/suspended"), 204)
+    message = ok(rest(cluster, "GET", "user", user.token), 401).json()["message"]
+    assert message.startswith("Bad credentials: the account that owns this token is suspended")
+
+
 def test_a_derived_name_never_links_accounts(cluster, issuer):
     first, linking = issuer(), issuer(links="subject", subject_claim="preferred_username")
     for existing, arriving in (("resume", "résumé"), ("élan", "elan")):
@@ -172,6 +192,25 @@ def test_a_released_name_gets_a_new_account(cluster, issuer, packhouse):
     told(attempt(cluster, provider, "re.used", sub="1"), 403, "suspended")
     packhouse("user", "resume", "re-used-former")
     assert works(sign_in(cluster, provider, "re.used", sub="1")) and not works(leaver)
+
+
+@pytest.mark.parametrize("way", ["released", "relinked", "resumed"])
+def test_a_successor_inherits_no_active_webhook_or_rule(cluster, issuer, way):
+    provider = issuer()
+    user = sign_in(cluster, provider, way)
+    cluster.new_organization(f"{way}-org", way)
+    paths = []
+    for kind, body in (("hooks", {"config": {"url": provider.url}, "events": ["quota"]}),
+                       ("remotes", {"mode": "push", "url": provider.url.replace("http:", "https:")})):
+        path = f"orgs/{way}-org/{kind}"
+        paths.append(f"{path}/{ok(rest(cluster, 'POST', path, user.token, json=body), 201).json()['id']}")
+    ok(cluster.admin("PUT", f"users/{way}/suspended"), 204)
+    if way == "released":
+        ok(cluster.admin("DELETE", f"admin/usernames/{way}"), 200)
+    elif way == "relinked":
+        link(cluster, way, provider, "successor")
+    ok(cluster.admin("DELETE", f"users/{way}{'-former' * (way == 'released')}/suspended"), 204)
+    assert [ok(cluster.admin("GET", path), 200).json()["active"] for path in paths] == [way == "resumed"] * 2
 
 
 @pytest.mark.parametrize("history", ["private", "public", "transferred"])

@@ -452,6 +452,15 @@ BEGIN
 		its_remote, its_agent) IS NULL THEN :IDENTITY_SUSPENDED ELSE :IDENTITY_SIGNED_IN END;
 END $$;
 
+-- Has the issuer changed how it identifies users since the account was created, linked to it or last signed in?
+CREATE OR REPLACE FUNCTION identity_subject_outdated(p_account bigint, p_issuer bigint)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM issuer_sign_in s WHERE s.issuer_id = p_issuer AND s.subjects_since > ALL (
+		SELECT a.created_at FROM account a WHERE a.id = p_account
+		UNION ALL SELECT coalesce(i.last_used_at, i.created_at) FROM account_identity i
+		WHERE i.account_id = p_account AND i.issuer_id = p_issuer))
+$$;
+
 -- The login of a separate account for a subject whom identity_enter() has refused because of the account p_holder.
 -- NULL if an account that has lost its access may be the same person's, who must not escape a suspension this way.
 CREATE OR REPLACE FUNCTION identity_separate_login(p_issuer bigint, p_subject text, p_login text, p_holder text,
@@ -465,7 +474,8 @@ BEGIN
 				UNION SELECT f.account_id FROM former_identity f
 				WHERE f.subject = p_subject AND f.provider = identity_provider(p_issuer))) o (id)
 			WHERE (account_state(o.id)).state <> 'active'
-			AND identity_succeeds(o.id, p_issuer, p_subject) IS NOT TRUE) THEN
+			AND (identity_succeeds(o.id, p_issuer, p_subject) IS NOT TRUE
+				OR identity_subject_outdated(o.id, p_issuer))) THEN
 		RETURN NULL;
 	END IF;
 	RETURN login_unused(p_login, '');
@@ -548,16 +558,18 @@ BEGIN
 	SELECT * INTO was FROM issuer_sign_in WHERE issuer_id = p_issuer_id;
 	INSERT INTO issuer_sign_in AS n (issuer_id, client_id, client_secret, authorization_url, token_url,
 					 scopes, subject_claim, creates, links, verifies_email, groups_claim,
-					 renewal, renewal_consent, renewal_interval, renewal_limit)
+					 renewal, renewal_consent, renewal_interval, renewal_limit, subjects_since)
 	VALUES (p_issuer_id, s.client_id, coalesce(p_secret, ''), s.authorization_url, s.token_url, s.scopes,
 		s.subject_claim, s.creates, s.links, s.verifies_email, s.groups_claim,
-		s.renewal, s.renewal_consent, s.renewal_interval, s.renewal_limit)
+		s.renewal, s.renewal_consent, s.renewal_interval, s.renewal_limit, now())
 	ON CONFLICT (issuer_id) DO UPDATE SET client_id = s.client_id,
 		client_secret = coalesce(p_secret, n.client_secret), authorization_url = s.authorization_url,
 		token_url = s.token_url, scopes = s.scopes, subject_claim = s.subject_claim, creates = s.creates,
 		links = s.links, verifies_email = s.verifies_email, groups_claim = s.groups_claim,
 		renewal = s.renewal, renewal_consent = s.renewal_consent, renewal_interval = s.renewal_interval,
-		renewal_limit = s.renewal_limit, updated_at = now();
+		renewal_limit = s.renewal_limit, updated_at = now(),
+		subjects_since = CASE WHEN (n.subject_claim, n.client_id) = (s.subject_claim, s.client_id)
+			THEN n.subjects_since ELSE now() END;
 	PERFORM record(who, 'issuer.sign_in_set', NULL, NULL, jsonb_build_object('issuer', p_issuer_id, 'client_id',
 		s.client_id, 'secret', p_secret IS NOT NULL, 'subject_claim', s.subject_claim,
 		'creates', s.creates, 'links', s.links, 'groups_claim', s.groups_claim, 'renewal', s.renewal));

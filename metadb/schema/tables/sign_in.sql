@@ -52,7 +52,9 @@ CREATE TABLE issuer_sign_in (
 	renewal boolean NOT NULL DEFAULT false,	-- the keeper renews sign-ins with refresh tokens
 	renewal_consent boolean NOT NULL DEFAULT false,	-- the provider issues them only after a consent prompt
 	renewal_interval integer NOT NULL DEFAULT 1800,	-- in seconds
-	renewal_limit integer NOT NULL DEFAULT 2592000	-- in seconds since the last interactive sign-in
+	renewal_limit integer NOT NULL DEFAULT 2592000,	-- in seconds since the last interactive sign-in
+	-- when subject_claim or client_id last changed, either of which can give the same person another subject
+	subjects_since timestamptz NOT NULL DEFAULT 'epoch'
 );
 
 -- Maps an issuer's subjects to accounts; nothing else does. An identity without an issuer is the lower-case name, in an
