@@ -454,6 +454,19 @@ static void add_deleted(struct bulk *b, int64_t *ids, size_t count,
 			add_effect(b, ids[i], BULK_DELETED, NULL);
 }
 
+/* Reports an image that was used after its evaluation, unless it has been deleted since. */
+static int await_report_changed(struct bulk *b, int64_t id)
+{
+	int rc = await_db_bool(b->db,
+			       DB_READ("SELECT EXISTS (SELECT FROM manifest WHERE id = $1 "
+				       "AND coalesce(deleted_at, deferred_at) IS NULL)",
+				       id));
+
+	if (rc > 0)
+		add_effect(b, id, BULK_REFUSED, "changed");
+	return rc < 0 ? rc : 0;
+}
+
 static int await_remove(struct bulk *b, const struct retention_image *image,
 			const struct cascade *cascade)
 {
@@ -489,6 +502,8 @@ static int await_remove(struct bulk *b, const struct retention_image *image,
 			   retention_reason_names[RETENTION_IMMUTABLE]);
 	else if (rc != ERR_NOT_FOUND)
 		return rc;
+	else if (!q->dry_run)
+		return await_report_changed(b, image->id);
 	return 0;
 }
 

@@ -1,5 +1,6 @@
 """Bulk deletion and retention rules agree on what an image is and on what counts as use."""
 
+import concurrent.futures
 import datetime
 import itertools
 import json
@@ -421,3 +422,16 @@ def test_runnable_image_under_a_signature_tag_is_not_deleted_with_the_subject(pa
     assert package.bulk(**body) == package.bulk(False, **body) == digests(old, signature)
     assert package.bulk(untagged=True) == package.by_rule({"newest": 0}, untagged=True) == set()
     assert package.bulk(tags=["sha256-*"]) == package.bulk(False, tags=["sha256-*"]) == digests(*runnable)
+
+
+def test_an_image_that_changes_during_the_request_is_reported(cluster, package):
+    image, package_id = package.image("old"), package.owner.get(package.path)["id"]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with cluster.pooled_connection() as connection, connection.cursor() as cursor:
+            cursor.execute("BEGIN; SELECT deletions_lock(%s)", [package_id])
+            refused = pool.submit(package.refused, tags=["old"])
+            wait_for("the deletion does not wait", lambda: cluster.query(
+                "SELECT 1 FROM pg_stat_activity WHERE %s = ANY (pg_blocking_pids(pid))", connection.get_backend_pid()))
+            cursor.execute("UPDATE tag SET name = 'new' WHERE name = 'old' AND package_id = %s; COMMIT", [package_id])
+        assert refused.result() == {digest_of(image): "changed"}
+    package.request("GET", "new")

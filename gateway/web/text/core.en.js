@@ -246,6 +246,7 @@ const t = {
 		paused: "deletion by last pull is paused",
 		needed: "referenced by another image",
 		last_tagged: "last tagged version of the package",
+		changed: "used or changed during the deletion",
 		too_many: "too many other versions depend on it",
 		held: "held by a cluster, or restored within the last week",
 		protected: "has a protected tag",

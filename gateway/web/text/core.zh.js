@@ -229,6 +229,7 @@ const t = {
 		paused: "按最近拉取的删除已暂停",
 		needed: "有其他镜像需要它",
 		last_tagged: "它是最后一个有标签的版本",
+		changed: "在删除期间被使用或更改",
 		too_many: "依赖它的版本过多",
 		held: "集群正在运行它，或它在一周内恢复过",
 		protected: "它有受保护的标签",
