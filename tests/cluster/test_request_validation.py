@@ -282,6 +282,55 @@ def test_a_value_beyond_any_declared_limit_is_rejected(site):
     assert not wrong, "\n".join(wrong)
 
 
+def complete(schema, samples):
+    """A value of the schema that has all required fields."""
+    base, schema = valid(schema), {**openapi_document.resolved(DOCUMENT, schema), **schema}
+    if "items" in schema:
+        return [complete(schema["items"], samples)]
+    if "properties" in schema:
+        return {**{name: samples.get(name) or complete(schema["properties"][name], samples)
+                   for name in schema.get("required", [])}, **base}
+    return {"integer": 1, "boolean": False}.get(str(schema.get("type")), base)
+
+
+def incomplete(schema, samples):
+    """Yields (the name of a required field at any depth, a value of the schema that lacks only that field)."""
+    base, schema = complete(schema, samples), {**openapi_document.resolved(DOCUMENT, schema), **schema}
+    for name in schema.get("required", []):
+        yield name, {key: value for key, value in base.items() if key != name} if isinstance(base, dict) else {}
+    for part in schema.get("allOf", []) + schema.get("anyOf", []):
+        yield from incomplete(part, samples)
+    if "items" in schema:
+        yield from ((field, [value]) for field, value in incomplete(schema["items"], samples))
+    for name, part in schema.get("properties", {}).items():
+        yield from ((field, {**base, name: value}) for field, value in incomplete(part, samples) if name != "base")
+
+
+# The first three are read only after a valid secret. An incomplete summary is ignored, so that the holds are renewed.
+UNCHECKED = {("/invitation/sign-up", "login"), ("/password", "password"), ("/user/password", "password"),
+             ("/holds/{cluster}", "held"), ("/holds/{cluster}", "unprotected")}
+
+
+def test_a_body_without_a_required_field_is_rejected(site):
+    """The handlers check this, not the validator."""
+    samples = {"digest": "sha256:" + "0" * 64, "package": f"{site.org}/app", "url": "ldaps://127.0.0.1:1",
+               "base_dn": "dc=example", "path": "/user", "started_at": "2026-01-01T00:00:00Z"}
+    wrong = []
+    for pattern, method, operation, _item in openapi_document.operations(DOCUMENT):
+        if pattern.startswith(("/scanner/", "/oidc/", "/session/")) or pattern.endswith(("/bucket/blobs", "/export")):
+            continue  # these need another credential, a bucket or a push rule
+        body = openapi_document.resolved(DOCUMENT, operation.get("requestBody", {}))
+        for field, value in incomplete(body.get("content", {}).get("application/json", {}).get("schema", {}), samples):
+            if (pattern, field) in UNCHECKED:
+                continue
+            if pattern.endswith("/import"):
+                value["dry_run"] = True  # otherwise it needs a package too
+            response = site.owner.ask(method.upper(), site.path(pattern.replace("{remote_id}", "1")), value)
+            if response.status_code != 422 or field not in response.text:
+                wrong.append(f"{method} {pattern} {field}: {response.status_code} {response.text[:300]}")
+    assert not wrong, "\n".join(wrong)
+
+
 def test_values_that_releases_accepted_still_work(site):
     for query in ("per_page=0", "per_page=101", "page=0", f"per_page={'9' * 30}"):
         ok(site.owner.ask("GET", f"user/packages/container/app/versions?{query}"), 200)

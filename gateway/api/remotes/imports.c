@@ -159,6 +159,15 @@ static bool record_valid(const json_t *record)
 	       strlen(scope) + strlen(key) <= RECORD_KEY_MAX;
 }
 
+static int check_holder(struct request *rq, const json_t *body, const char *field)
+{
+	if (json_unpack_ex(json_object_get(body, field), NULL, JSON_VALIDATE_ONLY, "{ss sI ss}",
+			   "host", "pid", "started_at") == 0)
+		return 0;
+	return api_json_refuse(rq, RESOURCE, field, "missing_field",
+			       "must have host, pid and started_at");
+}
+
 int api_import_state(struct request *rq)
 {
 	json_t *body, *record;
@@ -166,10 +175,12 @@ int api_import_state(struct request *rq)
 	size_t i;
 	int rc = await_api_json(rq, &body);
 
+	if (rc == 0)
+		rc = check_holder(rq, body, "holder");
+	if (rc == 0 && json_is_object(json_object_get(body, "replaces")))
+		rc = check_holder(rq, body, "replaces");
 	if (rc != 0)
 		return rc;
-	if (!json_is_object(json_object_get(body, "holder")))
-		return api_json_invalid(rq, RESOURCE, "holder", "missing_field");
 	json_array_foreach(json_object_get(body, "records"), i, record)
 		if (!record_valid(record))
 			return api_json_wrong(
