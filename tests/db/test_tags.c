@@ -15,6 +15,16 @@ H_TEST(makes_a_user)
 	alice.account_id = await_h_user("alice");
 }
 
+#define WORD_KEY_SCANS "pg_stat_get_xact_numscans('package_word_pkey'::regclass)"
+
+H_TEST(words_are_deleted_by_primary_key_after_an_empty_analyze)
+{
+	await_h_sql("ANALYZE package_word");
+	await_h_sql("DO $$ DECLARE p package; scans bigint := " WORD_KEY_SCANS "; "
+		    "BEGIN p.id := 1; PERFORM index_package(p); "
+		    "ASSERT " WORD_KEY_SCANS " > scans; END $$");
+}
+
 static int64_t await_push(const char *name, int64_t *package, const char *text, const char *tag,
 			  const char *child)
 {
@@ -203,6 +213,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(makes_a_user),
+		cmocka_unit_test(words_are_deleted_by_primary_key_after_an_empty_analyze),
 		cmocka_unit_test(tags_by_name_and_by_age),
 		cmocka_unit_test(a_tag_moves_and_says_so_once),
 		cmocka_unit_test(conditions_mean_versions),

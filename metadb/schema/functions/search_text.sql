@@ -65,7 +65,9 @@ $$;
 
 CREATE OR REPLACE FUNCTION index_package(p package) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	DELETE FROM package_word WHERE package_id = p.id;
+	-- The order selects the primary key. In a table that was analyzed while empty, all indexes look equally cheap.
+	DELETE FROM package_word WHERE ctid = ANY (ARRAY(SELECT w.ctid FROM package_word w
+		WHERE w.package_id BETWEEN p.id AND p.id ORDER BY w.package_id, w.word));
 	IF p.deleted_at IS NULL AND p.published_at IS NOT NULL THEN
 		INSERT INTO package_word (package_id, word, namespace_id, visibility)
 		SELECT p.id, w, p.namespace_id, p.visibility
