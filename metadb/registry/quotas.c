@@ -219,9 +219,7 @@ int await_quota_versions_left(struct metadb *db, int64_t package_id, const struc
 	if (q->versions < 0)
 		return 0;
 	return await_db_int64(
-		db,
-		DB_READ("SELECT $2 - coalesce(versions_at_most($1, false, $2 + 2000), 0)",
-			package_id, q->versions),
+		db, DB_READ("SELECT quota_versions_left($1, $2)", package_id, q->versions),
 		out);
 }
 

@@ -243,6 +243,13 @@ BEGIN
 	END IF;
 END $$;
 
+-- The number of versions that a package can add under this limit; negative if it has too many. Unlike quota_full(),
+-- which every push calls, it counts as far as the limit however far the keeper's count lags.
+CREATE OR REPLACE FUNCTION quota_versions_left(p_package_id bigint, p_limit bigint)
+RETURNS bigint LANGUAGE sql STABLE STRICT AS $$
+	SELECT p_limit - coalesce(versions_at_most(p_package_id, false, p_limit + 2000), 0)
+$$;
+
 -- Admits restored versions, or (NULL) a whole package that was restored or transferred. One request can add a lot, so
 -- these wait for each other per account. A whole package is not checked against its own quota, which nobody could
 -- raise while it is deleted.
@@ -255,7 +262,7 @@ DECLARE
 BEGIN
 	IF home IS NULL THEN
 		RETURN;
-	ELSIF most IS NOT NULL AND versions_at_most(p_package_id, false, most + 2000) > most THEN
+	ELSIF quota_versions_left(p_package_id, most) < 0 THEN
 		RAISE EXCEPTION 'too many versions in package %', p_package_id USING ERRCODE = 'PH403';
 	ELSIF p_versions IS NULL AND quota_needs_steps(p_package_id, home) THEN
 		PERFORM quota_reserve(p_package_id, home);

@@ -88,11 +88,11 @@ DECLARE
 		AND m.digest = dig);
 BEGIN
 	IF names IS NOT NULL THEN
-		name := (SELECT t.name FROM unnest(names) AS n(name)
+		name := (SELECT t.name FROM unnest(names) AS n(name) JOIN immutable_rules(in_package) r
+			ON n.name LIKE r.pattern AND n.name NOT LIKE ALL (r.excluded) AND tag_counts(n.name)
 			CROSS JOIN LATERAL (SELECT * FROM tag l WHERE l.package_id = in_package
 				AND l.name = n.name LIMIT 1) t
-			WHERE tag_rule(in_package, t.name) IS NOT NULL
-			AND t.manifest_id IS DISTINCT FROM version LIMIT 1);
+			WHERE t.manifest_id IS DISTINCT FROM version LIMIT 1);
 	ELSIF version IS NOT NULL THEN
 		name := (SELECT min(t COLLATE "C") FROM versions_immutable_tags(in_package, ARRAY[version], 1000) t);
 	ELSE
