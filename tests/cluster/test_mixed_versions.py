@@ -11,8 +11,9 @@ import pytest
 import requests
 
 import harness.cluster
-from harness import directory, openapi, releases, slapd
+from harness import openapi, releases, slapd
 from harness.cluster import ROOT, free_ports
+from harness.configured import configured
 from harness.load import Load, Resting
 from harness.manifests import Package
 from harness.old_process import old_process
@@ -31,7 +32,7 @@ TAKES_LONG = True
 @pytest.fixture(scope="module")
 def previous():
     """The sources and the programs of the previous release."""
-    root = releases.build(releases.PREVIOUS)
+    root = releases.build(releases.PREVIOUS, [*releases.SERVERS, releases.CLIENT])
     return root, root / "programs"
 
 
@@ -58,13 +59,9 @@ def pooled_url(cluster):
 
 
 @pytest.fixture(scope="module")
-def ldap(cluster):
-    """The path of a directory, whose user has signed in although shadowExpire has passed."""
-    server = slapd.Slapd(slapd.person("ada", objectClass=["inetOrgPerson", "shadowAccount"], shadowExpire=1))
-    path = directory.add(cluster, server.settings())
-    directory.sign_in(cluster, "ada")
-    yield path
-    server.stop()
+def configuration(cluster, tmp_path_factory):
+    with configured(cluster, tmp_path_factory.mktemp("configuration")) as made:
+        yield made
 
 
 def up(cluster, release):
@@ -100,6 +97,7 @@ def load_without_failures(user):
     with Load(user, clients=2, largest=1 << 16, kind=Resting) as load:
         load.await_more(pushed=2, pulled=2)
         yield load
+    print(load.counts())
     load.pull_everything()
     assert load.counts()["refused"] == 0
 
@@ -109,17 +107,16 @@ def test_older_process_behind_pgbouncer_prevents_the_migration(cluster, current,
         migrate(cluster, current, f"--database.url={pooled_url}")
 
 
-def test_migration_fails_no_request(cluster, user, previous, current, pooled_url, ldap):
+def test_migration_fails_no_request(cluster, previous, current, pooled_url, configuration):
     """PgBouncer still has the session of the older process. Functions and triggers are replaced several times,
     because a request that can fail does so only for a moment."""
     with extra_gateway(cluster, previous, f"--database.url={pooled_url}", "--database.pooled=on"):
-        with load_without_failures(user) as load:
+        with load_without_failures(configuration.owner) as load:
             for _ in range(3):
                 assert 'to="functions"' in migrate(cluster, current, f"--database.url={pooled_url}")
                 cluster.query("UPDATE schema_state SET digest = ''")
                 load.await_more(pushed=3, pulled=3)
-    directory.sign_in(cluster, "ada")
-    assert slapd.sync(cluster, ldap)["error"] is None
+    configuration.assert_in_force(previous[1])
 
 
 @pytest.mark.parametrize("dry_run", [True, False])
@@ -181,13 +178,13 @@ def test_upgraded_registry_protects_referrers_only_on_request(cluster, current):
     assert status_after_deletion() == 200
 
 
-def test_upgrade_and_downgrade_fail_no_request(cluster, user, previous, current, ldap):
-    with load_without_failures(user) as load:
-        for release in (current, previous):
+def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, configuration):
+    for release in (current, previous):
+        with load_without_failures(configuration.owner) as load:
             token = bearer(cluster, 1)
             assert "replacing gateway-2: new program" in up(cluster, release)
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
-            if release == current:
-                assert "shadowExpire has passed for 1 of" in slapd.sync(cluster, ldap)["warnings"][0]
-            directory.sign_in(cluster, "ada")
+        if release == current:
+            assert "shadowExpire has passed for 1 of" in slapd.sync(cluster, configuration.directory)["warnings"][0]
+        configuration.assert_in_force(release[1])

@@ -12,6 +12,7 @@ from .run import run
 COMMITS = {"0.1.0": "3805427", "0.2.0": "f17b25ec", "0.3.0": "7149c5ba", "0.4.0": "ea64b370"}
 PREVIOUS = list(COMMITS)[-1]
 SERVERS = ("gateway/packhouse-gateway", "storage/packhouse-storage", "metadb/packhouse-metadb")
+CLIENT = "deploy/client/packhouse-client"
 
 
 def extract(release, directory):
@@ -23,15 +24,15 @@ def extract(release, directory):
     subprocess.run(["tar", "-xC", directory], input=archive, check=True)
 
 
-def build(release):
-    """Returns the sources of a release, with its servers in programs/. They are built once, without optimization."""
+def build(release, programs=SERVERS):
+    """Returns the sources of a release, with the programs in programs/. They are built once, unoptimized."""
     root = ROOT / "build/released" / release
     root.mkdir(parents=True, exist_ok=True)
     with open(root / "lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not all((root / "programs" / server).exists() for server in SERVERS):
+        if not all((root / "programs" / program).exists() for program in programs):
             extract(release, root)
             run("cmake", "-S", root, "-B", root / "programs", "-G", "Ninja", "-DPACKHOUSE_BUILD=check",
                 "-DPACKHOUSE_TESTS=OFF", f"-DCMAKE_C_COMPILER_LAUNCHER={shutil.which('ccache') or ''}", timeout=600)
-            run("ninja", "-C", root / "programs", *SERVERS, timeout=1400)
+            run("ninja", "-C", root / "programs", *programs, timeout=1400)
     return root

@@ -57,19 +57,20 @@ def group(dn, *members):
     return ldif(dn, {"objectClass": "groupOfNames", "member": [ROOT_DN, *members]})
 
 
-def make_certificate(folder, name):
-    """Self-signed, for 127.0.0.1 only."""
+def make_certificate(folder, name, host="127.0.0.1"):
+    """Self-signed, for that address only."""
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
+            "-addext", f"subjectAltName=IP:{host}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
     return (folder / f"{name}.crt").read_text()
 
 
 class Slapd:
-    def __init__(self, entries=""):
+    def __init__(self, entries="", host="127.0.0.1"):
+        """`host` is the address for LDAPS."""
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="slapd"))
-        self.ca = make_certificate(self.dir, "server")
+        self.ca = make_certificate(self.dir, "server", host)
         port = free_ports(2)
-        self.url, self.start_tls_url = f"ldaps://127.0.0.1:{port}", f"ldap://127.0.0.1:{port + 1}"
+        self.url, self.start_tls_url = f"ldaps://{host}:{port}", f"ldap://127.0.0.1:{port + 1}"
         config = self.dir / "slapd.conf"
         config.write_text(
             "".join(f"include /etc/ldap/schema/{name}.schema\n" for name in ("core", "cosine", "nis", "inetorgperson"))
