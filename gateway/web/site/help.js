@@ -89,12 +89,15 @@ function referenceSections(limits) {
 /** @param {Section} section */
 const drawSection = ([id, title, content]) => el("section", {id}, el("h2", null, title), content);
 
-page(help.title, async ({user}) => {
+page(help.title, async ({user, read_only_reason: reason}) => {
 	const {data} = await api("meta");
 	const login = user?.login ?? "USERNAME";
 	const reference = referenceSections(data.limits);
-	const all = [...clientSections("docker", login), ...reference];
-	const [select, steps] = clientChoice(client => clientSections(client, login).map(drawSection));
+	const acceptsPushes = reason?.message_code !== "read_only_site";
+	/** @param {string} client */
+	const sections = client => clientSections(client, login).filter(([id]) => acceptsPushes || id !== "push");
+	const all = [...sections("docker"), ...reference];
+	const [select, steps] = clientChoice(client => sections(client).map(drawSection));
 	return [
 		el("div", {class: "title"}, el("h1", null, help.title)),
 		el(

@@ -29,8 +29,15 @@ async function openSession(body) {
 	location.assign(returnAddress());
 }
 
+/** A second site cannot create a session. @param {string} url */
+function signInAtFirstSite(url) {
+	const link = el("a", {class: "button wide", href: new URL(`/login${location.search}`, url).href}, url);
+	return el("div", {class: "narrow"}, el("div", {class: "card"}, el("h1", null, t.signIn), link));
+}
+
 /** @param {import("./core.js").Session} state */
-function signIn({sign_in: ways}) {
+function signIn({sign_in: ways, read_only_reason: reason}) {
+	if (reason?.message_code === "read_only_site") return signInAtFirstSite(reason.message_params?.url ?? "");
 	const known = new URLSearchParams(location.search).get("login");
 	const login = input("login", {
 		autocomplete: "username",

@@ -124,6 +124,22 @@ await tests({
 		);
 	},
 
+	async "a second site offers neither a sign-in form nor push commands"() {
+		const message_params = {site: "frankfurt", url: "https://first.test"};
+		const site = {read_only: "read-only", read_only_reason: {message_code: "read_only_site", message_params}};
+		await open(async page => {
+			await page.route("**/api/v3/session*", async route =>
+				route.fulfill({json: {...(await (await route.fetch()).json()), ...site}}),
+			);
+			await go(page, "/login?return_to=/help");
+			assert.equal(await page.locator("#password").count(), 0);
+			assert.equal(await page.getAttribute(".card a", "href"), "https://first.test/login?return_to=/help");
+			await go(page, "/help");
+			assert.equal(await page.locator("#pull").count(), 1);
+			assert.equal(await page.locator("#push, [href='#push']").count(), 0);
+		});
+	},
+
 	async "read-only mode is shown, and changes work again afterward"() {
 		const message = "moving to other disks";
 		const readOnly = (other, enabled) =>
