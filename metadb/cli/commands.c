@@ -80,7 +80,7 @@ static int run_in_task(struct invocation *in)
 	struct metadb_options options;
 	struct loop *loop;
 
-	log_open("metadb", LOG_WARN);
+	log_open("metadb", LOG_ERROR); /* the command itself reports a lost connection */
 	metadb_options_load_command(&options,
 				    arena_printf(in->arena, "packhouse-metadb %s", in->name));
 	if ((in->command->flags & SHORT_TIMEOUT) != 0)

@@ -87,8 +87,9 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     with pytest.raises(Failed, match="unreachable; the standby is [0-9]+ seconds behind[^,]"):  # the limit may differ
         run("env", "PACKHOUSE_DEPLOYMENT=kubernetes/a/b", cluster.dir / "bin/packhouse-metadb", "status",
             f"--config={cluster.dir}/packhouse.conf", "--database.command_connect_timeout=3s")
-    with pytest.raises(Failed, match="nodes: the primary database is unavailable; start it"):
+    with pytest.raises(Failed, match="nodes: the primary database is unavailable; start it") as failure:
         cluster.metadb("nodes", "--database.command_connect_timeout=1s")
+    assert "level=warn" not in failure.value.output
 
     cluster.kill("gateway-1")
     (cluster.dir / "run/gateway-1.pid").unlink()
