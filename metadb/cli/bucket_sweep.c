@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "metadb/cli/bucket.h"
+#include "metadb/cluster/collect.h"
 #include "metadb/core/modes.h"
 #include "metadb/objects/checks.h"
 #include "proto/async/task.h"
@@ -20,6 +21,7 @@
 struct sweep {
 	struct bucket_command *command;
 	const struct bucket_object **selected; /* from the current page */
+	int64_t delay_ms;
 	int64_t objects, bytes;
 	int64_t recent; /* unknown, but younger than the deletion delay */
 };
@@ -64,9 +66,9 @@ static int await_sweep_object(void *arg, struct arena *a, size_t i)
 	return 0;
 }
 
-static bool is_old(const struct bucket_object *o)
+static bool is_old(const struct bucket_object *o, int64_t delay_ms)
 {
-	int64_t delay = (settings()->keeper_trash_window + 999) / 1000;
+	int64_t delay = (delay_ms + 999) / 1000;
 
 	return o->modified != 0 && (int64_t)time(NULL) - o->modified >= delay;
 }
@@ -88,7 +90,7 @@ static int await_sweep_page(struct sweep *s, struct arena *a, const struct bucke
 		if (strcmp(page->objects[i].key, keys[next]) != 0)
 			continue;
 		next++;
-		if (is_old(&page->objects[i]))
+		if (is_old(&page->objects[i], s->delay_ms))
 			s->selected[count++] = &page->objects[i];
 		else
 			s->recent++;
@@ -105,6 +107,8 @@ int await_sweep(struct bucket_command *c)
 	struct sweep s = {.command = c};
 	int rc = await_check_authority(c, c->arena);
 
+	if (rc == 0)
+		rc = await_deletion_delay(c->db, settings()->keeper_trash_window, &s.delay_ms);
 	while (rc == 0 && (rc = await_next_page(c, &listing)) > 0)
 		rc = await_sweep_page(&s, listing.arena, &listing.page);
 	bucket_listing_end(&listing);

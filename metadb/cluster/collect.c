@@ -161,6 +161,15 @@ int await_deletion_delay_report(struct metadb *db, const char *address, int64_t 
 					  address, delay_ms));
 }
 
+int await_deletion_delay(struct metadb *db, int64_t own_ms, int64_t *out_ms)
+{
+	return await_db_int64(db,
+			      DB_READ("SELECT (1000 * extract(epoch FROM "
+				      "deletion_delay($1 * interval '1 millisecond')))::bigint",
+				      own_ms),
+			      out_ms);
+}
+
 int await_purge_finish(struct metadb *db, const struct purge *p)
 {
 	struct arena *a = arena_new();

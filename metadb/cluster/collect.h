@@ -96,3 +96,5 @@ int await_cluster_adopt(struct metadb *db) MUST_CHECK;
 /* Records this keeper's deletion delay. All keepers apply the longest one. */
 int await_deletion_delay_report(struct metadb *db, const char *address,
 				int64_t delay_ms) MUST_CHECK;
+/* Sets *out_ms to the longest of `own_ms` and the keepers' deletion delays. */
+int await_deletion_delay(struct metadb *db, int64_t own_ms, int64_t *out_ms) MUST_CHECK;

@@ -300,6 +300,7 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
     before = store.list("/")
 
     assert bucket(cluster, "sweep", "--json") == {"deleted": False, "objects": 3, "bytes": 15, "recent": 1}
+    assert bucket(cluster, "sweep", "--json", "--keeper.trash_window=1h")["recent"] == 1  # the keeper's delay is longer
     assert "bucket.read_only" in bucket(cluster, "sweep", "--yes", "--bucket.read_only=true", status=1)
     ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}))
     assert "read-only or maintenance" in bucket(cluster, "sweep", "--yes", status=1)

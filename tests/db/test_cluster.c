@@ -510,7 +510,8 @@ H_TEST(replicas_are_lowered)
 	layout_input(&l, a, &in);
 	in.replicas = l.map.replicas - 1;
 	assert_int_equal(plan_table(&in, NULL, 0, l.map.epoch + 1, &next), 0);
-	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &next, NULL, 0, 3600000), 1);
+	await_h_sql("SELECT 0 FROM deletion_delay_report('other', '1 hour')");
+	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &next, NULL, 0, 0), 1);
 	assert_int_equal(await_partition_rows(h_db, a, &part, 1,
 					      &(struct chunk_range){.limit = 100}, 0, true,
 					      &rows),

@@ -259,7 +259,7 @@ BEGIN
 	END IF;
 	SELECT m.replicas - its_replicas INTO fewer FROM cluster_map m WHERE m.epoch = based;
 	UPDATE cluster SET grown_at = NULL, extras = greatest(0, extras + fewer),
-		extras_kept_until = CASE WHEN fewer > 0 THEN now() + kept ELSE extras_kept_until END;
+		extras_kept_until = CASE WHEN fewer > 0 THEN now() + deletion_delay(kept) ELSE extras_kept_until END;
 	INSERT INTO cluster_map (epoch, replicas, parts, reason) VALUES (next_epoch, its_replicas, its_table, why);
 	DELETE FROM cluster_map WHERE epoch <= (SELECT epoch FROM cluster_map ORDER BY epoch DESC OFFSET 16 LIMIT 1);
 	PERFORM FROM partition_owes o WHERE o.part = ANY (moved) ORDER BY o.part, o.node FOR UPDATE;
