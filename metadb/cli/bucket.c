@@ -71,10 +71,22 @@ int bucket_command_require_writable(const struct bucket_command *c)
 		"the bucket cannot be changed while bucket.read_only is set");
 }
 
+/* Checks the marker without writing to the database. */
+static int await_inspect_marker(struct bucket_command *c, struct transfer *t,
+				struct marker *out)
+{
+	struct bucket_identity ours;
+	int rc = await_bucket_identity(c->db, c->arena, settings()->bucket_url, NULL, NULL,
+				       false, &ours);
+
+	return rc < 0 ? rc : await_marker_inspect(t, c->arena, &ours, out, &c->error);
+}
+
 int await_require_marker(struct bucket_command *c, bool create, struct marker *out)
 {
 	struct transfer t = {.loop = c->loop, .db = c->db, .bucket = c->bucket};
-	int rc = await_marker_read(&t, create, out, &c->error);
+	int rc = c->on_standby ? await_inspect_marker(c, &t, out)
+			       : await_marker_read(&t, create, out, &c->error);
 
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT)
 		return bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", c->error.reason);
@@ -318,7 +330,9 @@ int keeper_bucket(struct invocation *in)
 		options.timeout_ms = optional ? OPTIONAL_DATABASE_MS : STATEMENT_MS;
 		if (optional)
 			options.connect_timeout_ms = OPTIONAL_DATABASE_MS;
-		if (optional && *settings()->site_name && *settings()->database_standby_url)
+		c->on_standby = (in->command->flags & READS_SITE_STANDBY) &&
+				*settings()->site_name && *settings()->database_standby_url;
+		if (c->on_standby)
 			options.url = command_standby_url(in);
 		c->db = metadb_open(c->loop, &options);
 	}

@@ -27,6 +27,7 @@ struct bucket_command {
 	const struct bucket_options *options;
 	struct loop *loop;
 	struct arena *arena;
+	bool on_standby; /* `db` is the standby of a second site */
 	struct bucket *bucket;
 	struct metadb *db;	   /* NULL if the action uses no database */
 	struct bucket_error error; /* printed in place of an error code, if it has a reason */

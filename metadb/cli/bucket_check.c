@@ -83,7 +83,9 @@ static int await_report(struct check *k, struct arena *a, enum object_verdict ve
 	if (k->confirming)
 		return await_object_suspect(db, key);
 	if (row != NULL) {
-		count = await_object_suspect(db, key);
+		/* A second site's bucket may be a replica, which the keepers do not use. */
+		if (!k->command->on_standby)
+			count = await_object_suspect(db, key);
 		if (count == 0)
 			count = await_blob_images(db, a, &row->digest, IMAGES_MAX + 1, &names);
 		if (count < 0)
@@ -264,7 +266,7 @@ static int await_compare(struct check *k)
 
 	k->listing.prefix = BUCKET_BLOBS;
 	k->row_arena = arena_new();
-	if (rc == 0 && !k->confirming)
+	if (rc == 0 && !k->confirming && !k->command->on_standby)
 		rc = await_lost_objects_retry(k->command->db);
 	if (rc == 0)
 		rc = await_merge(k);

@@ -83,7 +83,7 @@ COMMAND(await_nodes_command, IN_TASK, "nodes resume", "End both kinds of pause."
 
 BUCKET(await_show_status, NEEDS_DATABASE | BUCKET_OPTIONAL, "bucket status [--json]",
 	"Show the mode, the statistics and the last error of the S3 bucket.")
-BUCKET(await_test_bucket, DATABASE_OPTIONAL, "bucket test [--json]",
+BUCKET(await_test_bucket, DATABASE_OPTIONAL | READS_SITE_STANDBY, "bucket test [--json]",
 	"Send each kind of request to the bucket, and report those that fail.\n"
 	"If the database is available, also check packhouse.json, the marker object\n"
 	"that records which registry owns the bucket prefix.")
@@ -91,11 +91,12 @@ BUCKET(await_layers_moved, NEEDS_DATABASE, "bucket wait [--timeout DURATION] [--
 	"Wait until the layers pushed so far are in the bucket (tier and primary\n"
 	"modes), on the disks (drain mode), or in both places (copy mode).\n"
 	"The default timeout is 1h.")
-BUCKET(await_check_objects, NEEDS_DATABASE, "bucket check [--read] [--json]",
+BUCKET(await_check_objects, NEEDS_DATABASE | READS_SITE_STANDBY,
+	"bucket check [--read] [--json]",
 	"Compare the objects with the database. --read also verifies their digests.")
 BUCKET(await_sweep, NEEDS_DATABASE, "bucket sweep [--yes] [--json]",
 	"List the unknown objects below blobs/ that are older than\n"
-	"keeper.deletion_delay. --yes deletes them.")
+	"the longest keeper.deletion_delay of any keeper. --yes deletes them.")
 BUCKET(await_detach, NEEDS_DATABASE, "bucket detach --yes [--json]",
 	"Stop tracking the objects in the bucket, so that bucket.url can be unset.\n"
 	"Requires drain mode. No object is deleted.")

@@ -17,6 +17,7 @@ enum command_flag {
 	/* On a group's first row: a wrong subcommand or operand exits with 1 instead of 2. */
 	MISUSE_IS_FAILURE = 32,
 	SHORT_TIMEOUT = 64, /* its statements get database.timeout, as those of requests do */
+	READS_SITE_STANDBY = 128, /* at a second site, it connects to that site's standby */
 };
 
 struct bucket_command;

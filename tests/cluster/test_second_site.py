@@ -249,6 +249,7 @@ def test_pulls_need_nothing_from_the_first_site(first, site, user, store, relay)
     with pytest.raises(Failed, match="gateway-1 +(ready|fallback)"):
         site.packhouse("status")
     assert json.loads(site.packhouse("bucket", "test", "--json"))["marker_checked"]
+    assert json.loads(site.packhouse("bucket", "check", "--json"))["clean"]
 
 
 def test_dry_run_lists_the_losses(site, user, store):
@@ -256,6 +257,8 @@ def test_dry_run_lists_the_losses(site, user, store):
     [(key,)] = as_superuser(site, f"SELECT key FROM object WHERE digest = '\\x{digest_of(layer)[7:]}'")
     store.delete(f"/replica/{key}")
     before = store.list("/replica/"), store.read("/replica/packhouse-claim.json")
+    with pytest.raises(Failed, match=f"missing: {key} .* {user.login}/many:v7"):
+        site.packhouse("bucket", "check")
     output = site.packhouse("promote", "--dry-run")
     assert re.search(r"made after \d{4}-.* ago\)\n  uploads in progress: 1\n", output)
     assert f"bucket: 1\n    {user.login}/many:v7\n" in output
