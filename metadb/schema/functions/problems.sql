@@ -92,7 +92,7 @@ BEGIN
 	END IF;
 	RETURN QUERY WITH process AS (SELECT * FROM process_reports() WHERE seen_at > now() - interval '15 seconds')
 	SELECT 'database_not_adopted', CASE WHEN displaced THEN 'another registry holds the bucket'
-		ELSE 'the database was restored or replaced' END || ': pushes and deletions are rejected'
+		ELSE 'the database was restored or replaced' END || ': uploads and deletions are rejected'
 	FROM bucket_state WHERE NOT adopted()
 	UNION ALL
 	SELECT CASE rival WHEN :RIVAL_HOLDS THEN 'bucket_taken' ELSE 'bucket_shared' END,
