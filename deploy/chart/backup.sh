@@ -330,6 +330,8 @@ print_restore_sql() {
 		adapt_settings | rename_schema
 	cat <<-'SQL'
 		SET search_path = :"schema";
+		-- A dump of release 0.4.0 or older cannot detect by itself that it was restored on the same server.
+		UPDATE cluster SET behind = true;
 		-- The original's daemons may still be running. `adopt` waits until each has replaced this address.
 		UPDATE node SET control = '127.0.0.1:1', bulk = '127.0.0.1:1';
 		-- In a move between deployment forms, the new daemons take the places of the old ones.

@@ -1,7 +1,7 @@
 -- The initial rows of a new database.
 
-INSERT INTO cluster (adopted_system, adopted_timeline)
-VALUES (server_system(), server_timeline());
+INSERT INTO cluster (adopted_system, adopted_timeline, adopted_table)
+VALUES (server_system(), server_timeline(), 'cluster'::regclass);
 INSERT INTO partition_check (part) SELECT generate_series(0, 16383);
 INSERT INTO downtime_clock DEFAULT VALUES;
 INSERT INTO registry_mode DEFAULT VALUES;

@@ -230,8 +230,8 @@ EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT OR UPDATE OR DELETE ON registry_mode FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON cluster FOR EACH ROW
-WHEN ((OLD.behind, OLD.adopted_system, OLD.adopted_timeline)
-	IS DISTINCT FROM (NEW.behind, NEW.adopted_system, NEW.adopted_timeline))
+WHEN ((OLD.behind, OLD.adopted_system, OLD.adopted_timeline, OLD.adopted_table)
+	IS DISTINCT FROM (NEW.behind, NEW.adopted_system, NEW.adopted_timeline, NEW.adopted_table))
 EXECUTE FUNCTION rights_changed();
 CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON token FOR EACH ROW EXECUTE FUNCTION token_rights_changed();
 CREATE OR REPLACE TRIGGER rights_gone AFTER DELETE ON package FOR EACH ROW EXECUTE FUNCTION package_rights_changed();

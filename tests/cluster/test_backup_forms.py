@@ -18,7 +18,6 @@ from harness.cluster import ROOT
 from harness.problems import list_problems
 from harness.production import database_url
 from harness.run import Failed, run
-from harness.whole import await_position
 
 TAKES_LONG = True
 pytestmark = pytest.mark.slow
@@ -165,7 +164,6 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     assert cluster.pids() == pids and cluster.user.registry().manifest(name, "later").ok
 
     form.keys = keys
-    await_position(cluster)
     form.restore_registry(dump)
     cluster.idle.clear()
     assert "adopted:" in cluster.metadb("adopt")
@@ -174,6 +172,24 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     registry.push_image(name, "again", [secrets.token_bytes()])
     assert cluster.query(ACTIVE) == [(True,)] and cluster.query("TABLE last_backup")
     administer(cluster, "packhouse", "TABLE neighbor.package")
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+@pytest.mark.parametrize("tool", ["packhouse", "pg_restore"])
+def test_dump_restored_on_the_same_server_is_detected_without_disks_or_keeper(cluster, other, tool, tmp_path):
+    """No process uses `other`, so nothing can tell it about the later upload."""
+    start_upload = "SELECT gen FROM warming_start(1, 1::smallint)"
+    dump = Chart(cluster, tmp_path).dump()
+    [(later,)] = query(cluster.env["PACKHOUSE_DATABASE_URL"], start_upload)
+    if tool == "packhouse":
+        Chart(cluster, tmp_path, other).restore(dump, "--original")
+        run("psql", "-X", other, "-c", "UPDATE cluster SET adopted_table = tableoid")  # as when an old dump is migrated
+    else:
+        administer(cluster, "other", "DROP SCHEMA packhouse; GRANT ALL ON SCHEMA public TO packhouse")
+        run("pg_restore", "--exit-on-error", "--no-owner", "--schema=public", f"--dbname={other}", dump)
+    with pytest.raises(psycopg2.Error, match="has not been adopted"):
+        assert query(other, start_upload) != [(later,)]
+    assert query(other, f"SELECT cluster_adopt(); {start_upload}")[0][0] > later
 
 
 def test_restore_refuses_a_database_in_use(cluster, tmp_path):

@@ -165,7 +165,7 @@ report_available_images() {
 }
 
 restore() {
-	local backups from disks direct_url pooled outcome=needs had=no
+	local backups from disks direct_url pooled had=no
 	is_number "${flag[port]-1}" 1 65535 || usage_error "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
@@ -203,13 +203,13 @@ restore() {
 	report_read_only_bucket
 	# The registry's programs may be older than this script.
 	if [[ $(run_metadb_as_owner --help) = *'adopt [--take-over] [--dry-run]'* ]] &&
-		! outcome=$(run_metadb_as_owner adopt --dry-run --timeout=5m); then
+		! run_metadb_as_owner adopt --dry-run --timeout=5m >/dev/null; then
 		say "Some storage daemons are unreachable, and images on them cannot be pulled. Start them" \
 			"(\`packhouse status\` names them) before you run \`packhouse adopt\`."
 		return
 	fi
 	report_available_images
-	[[ $outcome != needs* ]] || say "Pushes are disabled. Check that this is the right backup, then run" \
+	say "Pushes are disabled. Check that this is the right backup, then run" \
 		"\`packhouse adopt\`, which deletes the layers that were pushed after this backup." \
 		"$(describe_pushes_after_adopt)"
 }

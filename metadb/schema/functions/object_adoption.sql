@@ -53,6 +53,7 @@ BEGIN
 			RETURN :ADOPTION_NO_OWNER;
 		END IF;
 	END IF;
+	PERFORM gens_begin();
 	created := object_adopt_blob(p_algorithm, p_digest, p_size, p_key, p_needs_object);
 	IF created IS NULL THEN
 		RETURN :ADOPTION_REFUSED;

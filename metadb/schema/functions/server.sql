@@ -98,7 +98,7 @@ BEGIN
 			USING ERRCODE = '57000';
 	END IF;
 	SELECT * INTO c FROM cluster;
-	RETURN NOT c.behind AND c.adopted_system = system::bigint
+	RETURN NOT c.behind AND c.adopted_system = system::bigint AND c.adopted_table = 'cluster'::regclass
 		AND c.adopted_timeline = server_timeline();
 END $$;
 
@@ -111,6 +111,7 @@ BEGIN
 	PERFORM setval(seq, greatest(nextval(seq), newest_gen, seen_gen, gens_of(now())) + 4294967296)
 	FROM cluster;
 	UPDATE cluster SET adopted_system = server_system(), adopted_timeline = server_timeline(),
+		adopted_table = 'cluster'::regclass,
 		behind = false, examined_timeline = 0, adoption = greatest(adoption, seen_adoption) + 1,
 		gens_since = pg_postmaster_start_time(), skipped_from = 1, skipped_to = 0;
 	PERFORM record(NULL, 'cluster.adopt', NULL, NULL, (SELECT jsonb_build_object(
@@ -255,7 +256,7 @@ BEGIN
 	SELECT * INTO c FROM cluster;
 	RETURN coalesce(NOT c.behind AND pg_last_wal_receive_lsn() IS NOT NULL
 		AND server_timeline() = c.adopted_timeline + 1
-		AND c.adopted_system = server_system()
+		AND c.adopted_system = server_system() AND c.adopted_table = 'cluster'::regclass
 		AND (c.replicated OR was_shut_down)
 		AND their_adoption <= c.adoption
 		AND (their_adoption < c.adoption OR their_place <= took_over), false);

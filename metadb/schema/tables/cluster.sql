@@ -42,7 +42,9 @@ CREATE TABLE cluster (
 	keys_told bigint NOT NULL DEFAULT 0,		-- the newest key list that all storage daemons had
 	keys_from timestamptz NOT NULL DEFAULT '-infinity',	-- older keys are due for rotation
 	examined_timeline integer NOT NULL DEFAULT 0,	-- the last one that a keeper could not adopt automatically
-	enrollment_open boolean NOT NULL DEFAULT true	-- cluster.token suffices to register a daemon's key
+	enrollment_open boolean NOT NULL DEFAULT true,	-- cluster.token suffices to register a daemon's key
+	-- This table's OID at the adoption. Restoring a dump changes the OID, even on the adopted server.
+	adopted_table oid NOT NULL DEFAULT 0
 );
 
 -- Storage daemons, identified by the UUID on their disk. Names are unique among the nodes that are not retired.
