@@ -169,7 +169,7 @@ def test_secrets_and_internal_ports_are_not_exposed(project):
 
 
 def test_programs_have_no_failpoints(project):
-    count = "grep -hc PACKHOUSE_FAILPOINTS /usr/bin/packhouse-* || true"
+    count = "grep -hczx PACKHOUSE_FAILPOINTS /usr/bin/packhouse-* || true"  # a whole string: the manual names it too
     assert project.compose("exec", "-T", "keeper", "sh", "-c", count).split() == ["0"] * 6
 
 
