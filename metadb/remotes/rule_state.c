@@ -27,6 +27,23 @@ int await_manifest_has_lost_blob(struct metadb *db, int64_t package_id, const st
 					  package_id, d));
 }
 
+static void read_subject(void *out, struct pg_rows *r, int row)
+{
+	pg_digest(r, row, 0, out);
+}
+
+int await_subjects_of_lost_referrers(struct metadb *db, struct arena *a, int64_t package_id,
+				     const struct digest *d, struct digest **out)
+{
+	int rc;
+
+	*out = await_db_rows(
+		db, a,
+		DB_READ("SELECT * FROM subjects_of_lost_referrers($1, $2, $3)", package_id, d),
+		read_subject, sizeof(**out), &rc);
+	return rc;
+}
+
 int await_rule_add_packages(struct metadb *db, int64_t remote_id, const char *const *names,
 			    size_t count)
 {

@@ -132,6 +132,21 @@ def test_all_images_are_imported_once(cluster, docker_registry, front, move):
     assert {one["note"] for one in tokens} == {"test"}  # that of the import has ended with it
 
 
+def test_lost_layer_of_a_platforms_referrer_is_restored(cluster, docker_registry, front, move):
+    house, there, layer = House(cluster, "moved-parts"), docker_registry.registry, random_bytes(100)
+    _, sbom = push_all_kinds(there, "parts/app")
+    platform = there.manifest("parts/app", "1").json()["manifests"][0]
+    there.push_blob("parts/app", layer)
+    sbom = json.dumps({**json.loads(sbom), "subject": platform, "layers": [descriptor(layer, "text/plain")]}).encode()
+    ok(there.put_manifest("parts/app", digest_of(sbom), sbom), 201)
+    front.referrers[platform["digest"]] = [descriptor(sbom, MANIFEST)]
+    move(f"{front.url}/parts", "--to", house.login)
+    assert cluster.query("UPDATE blob SET lost_at = now() WHERE digest = decode(%s, 'hex') RETURNING true",
+                         digest_of(layer)[7:])
+    assert "Copied 0 tags. 5 were already imported, 0 failed." in move(f"{front.url}/parts", "--to", house.login)
+    assert house.registry.pull_image(f"{house.login}/app", digest_of(sbom))[1] == [layer]
+
+
 def test_failed_images_are_imported_by_the_next_run(cluster, docker_registry, front, move):
     """An interrupted layer resumes in the middle. Rejected images are reported and do not block the rest."""
     house = House(cluster, "moved-later")

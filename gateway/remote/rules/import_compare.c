@@ -140,18 +140,14 @@ static int await_package_has(struct rule *r, struct arena *a, const struct refer
 }
 
 static int await_new_referrers(struct comparison *c, struct rule *r, struct arena *a,
-			       const struct digest *subject, json_t *image)
+			       const struct digest *subject, json_t *missing)
 {
-	json_t *listed = arena_own_json(a, json_object()), *missing, *value;
+	json_t *listed = arena_own_json(a, json_object()), *value;
 	struct reference ref = {.is_digest = true};
 	const char *key;
 	struct digest found;
 	int rc;
 
-	if (json_object_get(c->subjects, digest_str(a, subject)) != NULL)
-		return 0;
-	json_object_set_new(c->subjects, digest_str(a, subject), json_null());
-	json_object_set_new(image, "referrers", missing = json_array());
 	rc = peer_side.await_referrers(r, a, subject, listed);
 	c->step->rule->no_referrers_api |= r->no_referrers_api;
 	json_object_foreach(listed, key, value) {
@@ -164,6 +160,27 @@ static int await_new_referrers(struct comparison *c, struct rule *r, struct aren
 			json_array_append_new(missing, json_string(key));
 	}
 	return rc < 0 ? rc : 0;
+}
+
+/* To save requests, the referrers of an index's child are listed only if one has lost a blob.
+ */
+static int await_compare_referrers(struct comparison *c, struct rule *r, struct arena *a,
+				   const struct digest *subject, json_t *image)
+{
+	struct digest *parts;
+	json_t *missing;
+	int count, rc;
+
+	if (json_object_get(c->subjects, digest_str(a, subject)) != NULL)
+		return 0;
+	json_object_set_new(c->subjects, digest_str(a, subject), json_null());
+	json_object_set_new(image, "referrers", missing = json_array());
+	count = await_subjects_of_lost_referrers(r->db, a, r->package_id, subject, &parts);
+	rc = count < 0 ? count : await_new_referrers(c, r, a, subject, missing);
+	for (int i = 0; i < count && rc == 0; i++)
+		if (!digest_equal(&parts[i], subject))
+			rc = await_new_referrers(c, r, a, &parts[i], missing);
+	return rc;
 }
 
 static int await_compare_tag(struct comparison *c, struct rule *r, struct arena *a,
@@ -208,7 +225,7 @@ static int await_compare_tag(struct comparison *c, struct rule *r, struct arena 
 	if (rc >= 0)
 		rc = await_manifest_has_lost_blob(r->db, r->package_id, &source);
 	if (rc <= 0)
-		return rc < 0 ? rc : await_new_referrers(c, r, a, &source, image);
+		return rc < 0 ? rc : await_compare_referrers(c, r, a, &source, image);
 	json_object_set_new(image, "lost_layers", json_true());
 	return 0;
 }
