@@ -90,6 +90,12 @@ def test_compare_says_what_it_could_not_compare(packhouse, owner, scanner):
     assert "in common: linux/amd64" in packhouse.error("compare", package, "1", "2", "--platform", "linux/arm")
 
 
+def test_components_are_sorted_by_version_number(packhouse, owner, scanner):
+    versions = [f"1.{minor}.0" for minor in range(120)]  # more than one page
+    scanner.read(push(owner, f"{owner.org}/app", "1"), [component("lodash", version) for version in versions])
+    assert [one["version"] for one in packhouse.json("image", "components", f"{owner.org}/app:1")] == versions
+
+
 def test_image_reports_and_find(packhouse, owner, scanner):
     package, image = f"{owner.org}/app", f"{owner.org}/app:1"
     digest = push(owner, package, "1")

@@ -329,7 +329,13 @@ BEGIN
 		WHERE p_part IS NULL OR strpos(lower(c.name), lower(p_part COLLATE "C")) > 0)
 	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
 		SELECT (SELECT component_json(c, f.path) FROM component c WHERE c.id = f.id)
-		FROM (SELECT * FROM found l ORDER BY l.name, l.version, l.id OFFSET p_offset LIMIT p_limit) f))
+		FROM (SELECT * FROM found l ORDER BY l.name,
+			-- The key is expensive, so it is computed only for this page's names of up to 1,000 rows.
+			CASE WHEN l.name IN (SELECT g.name FROM found g WHERE g.name = ANY (ARRAY(
+					SELECT n.name FROM found n ORDER BY 1 OFFSET p_offset LIMIT p_limit))
+				GROUP BY 1 HAVING count(*) <= 1000)
+				THEN component_version_key(l.version) END COLLATE "C",
+			l.version, l.id OFFSET p_offset LIMIT p_limit) f))
 	INTO total, body;
 END $$;
 
