@@ -64,8 +64,8 @@ const facts = rows => el("dl", {class: "config"}, rows.map(([label, value]) => [
 
 /** @param {Api.DirectoryUser} user */
 function preview({dn, subject, account, sign_in, username_reused, groups, roles}) {
-	const roleNames = roles.map(({organization, team, role}) =>
-		organization === null ? texts.siteAdmin : `${organization}${team ? `/${team}` : ""}: ${texts.roleNames[role]}`,
+	const roleNames = roles.map(({organization, team, team_name, role}) =>
+		organization === null ? texts.siteAdmin : `${organization}${team ? `/${team_name ?? team}` : ""}: ${texts.roleNames[role]}`,
 	);
 	return facts([
 		["DN", el("bdi", null, dn)],
