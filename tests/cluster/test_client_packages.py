@@ -7,6 +7,7 @@ import pytest
 
 from harness.client import push, tags_of
 from harness.client import interrupted_command, logged_in_owner, new_shell  # noqa: F401
+from harness.manifests import Package
 from harness.registry import INDEX, MANIFEST, descriptor, manifest_of, ok
 
 SHARES_CLUSTER = True
@@ -223,3 +224,11 @@ def test_deleting_all_tagged_versions_needs_force(packhouse, owner):
     pruned = packhouse("version", "prune", package, "--tag", "1", "--dry-run")
     assert re.search(rf"{signature} +delete with \d+", pruned) and "2 versions of" in pruned
     assert "deleted 2 versions" in packhouse("version", "delete", package, "1", "2", "--force", "--yes")
+
+
+def test_version_show_marks_a_truncated_platform_list(packhouse, cluster):
+    package = Package(cluster)
+    package.put(INDEX, "all", manifests=[{**package.image(), "platform": {"os": "linux", "architecture": f"cpu{n}"}}
+                                         for n in range(101)])
+    assert "(the list is limited to 100)" in packhouse(
+        "version", "show", f"{package.name}:all", PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=package.owner.token)

@@ -173,6 +173,11 @@ def test_version_delete_warns_about_holds_and_revokes_signatures(packhouse, clus
     assert "is held" not in packhouse.attempt(*plan, **token).stderr
     package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [image["digest"]], "days": 1})
     assert "a cluster is running it" in packhouse.attempt(*plan, **token).stderr
+    held = [image["digest"], package.image("v2")["digest"]]
+    package.image("v3")
+    package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": held, "days": 1})
+    warnings = packhouse.attempt("version", "delete", package.name, "v1", "v3", *held, "--dry-run", **token).stderr
+    assert sorted(re.findall(r"@(\S+) is held", warnings)) == sorted(held)
 
     done = packhouse.attempt("version", "delete", signature, "--yes", **token)
     assert "1 deferred, and still served" in done.stdout and "add --revoke" in done.stderr

@@ -6,8 +6,9 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define TAGS	"metadata.container.tags"
-#define IDS_MAX 1000 /* in one request for bulk deletion */
+#define TAGS	      "metadata.container.tags"
+#define IDS_MAX	      1000 /* in one request for bulk deletion */
+#define PLATFORMS_MAX 100  /* that the API lists for a version */
 
 static const char *stored_size(const json_t *version)
 {
@@ -121,7 +122,9 @@ static const char *as_platforms(const json_t *platforms)
 					      text_at(platform, "architecture"),
 					      *variant != '\0' ? "/" : "", variant));
 	}
-	return as_text(names);
+	return i < PLATFORMS_MAX ? as_text(names)
+				 : format("%s (the list is limited to %d)", as_text(names),
+					  PLATFORMS_MAX);
 }
 
 static void print_files(const char *package, const json_t *version)
@@ -280,20 +283,73 @@ static json_t *deletion_plan(const char *package, json_t *deletions)
 	return plan;
 }
 
-/* Deleting a single version ignores holds and protected tags, so a bulk dry run finds them. */
-static void warn_if_in_use(const char *package, const json_t *version)
+static void report_page(const json_t *page)
 {
-	const json_t *page = request("POST", format("%s/versions/delete", package),
-				     pack("{s[O] s[ssss] sb sb}", "ids", member(version, "id"),
-					  "kinds", "image", "index", "artifact", "child",
-					  "force", true, "dry_run", true));
-	const char *reason = text_at(json_array_get(member(page, "refused"), 0), "reason");
+	json_t *version;
+	size_t i;
 
-	if (equal(reason, "held") || equal(reason, "protected"))
-		notice("packhouse: warning: %s@%s %s", operand(0), text_at(version, "name"),
-		       equal(reason, "held")
-			       ? "is held: a cluster is running it, or it was restored recently"
-			       : "belongs to a protected tag");
+	json_array_foreach(member(page, "deleted"), i, version)
+		report_version(version, member(version, "tags"));
+	json_array_foreach(member(page, "deferred"), i, version)
+		report_version(version, member(version, "tags"));
+}
+
+/* Runs a bulk deletion with the additional fields `extra` to its last page. */
+static void delete_matching(const char *path, json_t *conditions, json_t *extra,
+			    json_t *outcome)
+{
+	json_t *partial_matches = pack("[]");
+	const json_t *page;
+	size_t pages = 0;
+
+	json_object_update(extra, conditions);
+	do {
+		page = request("POST", path, extra);
+		mention_cleanup_pause(page);
+		add_outcome(outcome, page);
+		if (member(extra, "dry_run") == NULL)
+			report_page(page);
+		else
+			json_array_append(partial_matches, member(page, "partial_matches"));
+		json_object_set(extra, "cursor", member(page, "cursor"));
+		count_page(&pages);
+	} while (string_at(page, "cursor") != NULL);
+	mention_partial_matches(partial_matches);
+}
+
+/* The same, but only for `versions`. */
+static void delete_listed(const char *path, json_t *conditions, const json_t *versions,
+			  json_t *outcome)
+{
+	for (size_t i = 0; i < json_array_size(versions);) {
+		json_t *ids = pack("[]");
+
+		for (size_t end = i + IDS_MAX; i < end && i < json_array_size(versions); i++)
+			json_array_append(ids, member(json_array_get(versions, i), "id"));
+		delete_matching(path, conditions, pack("{sO}", "ids", ids), outcome);
+	}
+}
+
+/* Deleting a single version ignores holds and protected tags, so a bulk dry run finds them. */
+static void warn_if_in_use(const char *package, const json_t *versions)
+{
+	json_t *outcome = empty_outcome(), *version;
+	size_t i;
+
+	delete_listed(format("%s/versions/delete", package),
+		      pack("{s[ssss] sb sb}", "kinds", "image", "index", "artifact", "child",
+			   "force", true, "dry_run", true),
+		      versions, outcome);
+	json_array_foreach(member(outcome, "refused"), i, version) {
+		const char *reason = text_at(version, "reason");
+
+		if (equal(reason, "held") || equal(reason, "protected"))
+			notice("packhouse: warning: %s@%s %s", operand(0),
+			       text_at(version, "name"),
+			       equal(reason, "held") ? "is held: a cluster is running it, "
+						       "or it was restored recently"
+						     : "belongs to a protected tag");
+	}
 }
 
 /* The last line of a deletion, which must not suggest that a deferred version is unavailable.
@@ -332,8 +388,7 @@ void version_delete(void)
 	/* A plan is also available while the registry accepts no deletions. */
 	rehearse("DELETE", deletion_path(package, json_array_get(versions, 0)), NULL);
 	print_outcome(plan);
-	json_object_foreach(deletions, digest, version)
-		warn_if_in_use(package, version);
+	warn_if_in_use(package, versions);
 	json_array_foreach(member(plan, "deferred"), i, version)
 		if (json_is_true(member(version, "attached")))
 			notice("packhouse: warning: %s@%s remains in effect until its image is "
@@ -354,40 +409,6 @@ void version_delete(void)
 		report_version(version, member(version, TAGS));
 	}
 	show_deleted(plan);
-}
-
-static void report_page(const json_t *page)
-{
-	json_t *version;
-	size_t i;
-
-	json_array_foreach(member(page, "deleted"), i, version)
-		report_version(version, member(version, "tags"));
-	json_array_foreach(member(page, "deferred"), i, version)
-		report_version(version, member(version, "tags"));
-}
-
-/* Runs a bulk deletion with the additional fields `extra` to its last page. */
-static void delete_matching(const char *path, json_t *conditions, json_t *extra,
-			    json_t *outcome)
-{
-	json_t *partial_matches = pack("[]");
-	const json_t *page;
-	size_t pages = 0;
-
-	json_object_update(extra, conditions);
-	do {
-		page = request("POST", path, extra);
-		mention_cleanup_pause(page);
-		add_outcome(outcome, page);
-		if (member(extra, "dry_run") == NULL)
-			report_page(page);
-		else
-			json_array_append(partial_matches, member(page, "partial_matches"));
-		json_object_set(extra, "cursor", member(page, "cursor"));
-		count_page(&pages);
-	} while (string_at(page, "cursor") != NULL);
-	mention_partial_matches(partial_matches);
 }
 
 /* Names the confirmed versions that the registry did not delete. */
@@ -432,13 +453,7 @@ void version_prune(void)
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
 
 	/* The IDs ensure that only the confirmed versions are deleted. */
-	for (size_t i = 0; i < json_array_size(selected);) {
-		json_t *ids = pack("[]");
-
-		for (size_t end = i + IDS_MAX; i < end && i < json_array_size(selected); i++)
-			json_array_append(ids, member(json_array_get(selected, i), "id"));
-		delete_matching(path, conditions, pack("{sO}", "ids", ids), done);
-	}
+	delete_listed(path, conditions, selected, done);
 	report_skipped(selected, done);
 	show_deleted(done);
 }
