@@ -66,7 +66,7 @@ void count_page(size_t *pages);
  */
 const char *depends_on(const char *path, const char *what);
 /* Makes validation errors name `argument`, such as "--keep", instead of the request's `field`.
- */
+ * A given option with the field's own name needs no label. */
 void label_field(const char *field, const char *argument);
 
 /* Percent-encodes a path segment or a query value. */

@@ -354,3 +354,17 @@ const char *string_at(const json_t *json, const char *path)
 {
 	return json_string_value(member(json, path));
 }
+
+json_t *sorted_array(const json_t *array, int (*compare)(const void *, const void *))
+{
+	size_t count = json_array_size(array);
+	json_t **items = arena_alloc(invocation.arena, count * sizeof(json_t *)),
+	       *sorted = pack("[]");
+
+	for (size_t i = 0; i < count; i++)
+		items[i] = json_array_get(array, i);
+	qsort(items, count, sizeof(json_t *), compare);
+	for (size_t i = 0; i < count; i++)
+		json_array_append(sorted, items[i]);
+	return sorted;
+}

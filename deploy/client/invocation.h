@@ -89,3 +89,5 @@ json_t *parse_json(const char *text, const char *source);
 json_t *member(const json_t *json, const char *path);
 /* The same if it is a string. */
 const char *string_at(const json_t *json, const char *path);
+/* A sorted copy. `compare` receives pointers to json_t pointers. */
+json_t *sorted_array(const json_t *array, int (*compare)(const void *, const void *));

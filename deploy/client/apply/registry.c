@@ -173,20 +173,6 @@ static int compare_text(const void *a, const void *b)
 		      json_string_value(*(json_t *const *)b));
 }
 
-static json_t *sorted(const json_t *list, int (*compare)(const void *, const void *))
-{
-	size_t count = json_array_size(list);
-	json_t **all = arena_alloc(invocation.arena, (count + 1) * sizeof(json_t *));
-	json_t *result = pack("[]");
-
-	for (size_t i = 0; i < count; i++)
-		all[i] = json_array_get(list, i);
-	qsort(all, count, sizeof(json_t *), compare);
-	for (size_t i = 0; i < count; i++)
-		json_array_append(result, all[i]);
-	return result;
-}
-
 static const char *name_of(const struct object *o, const json_t *live)
 {
 	return local_name(o->kind, o->parent, text_at(live, o->kind->name_at));
@@ -204,7 +190,7 @@ static json_t *section_of(const struct object *o)
 		return section;
 	if ((list = json_object_get(responses, path)) == NULL) {
 		act_for(o);
-		list = sorted(get_all(path), compare_by_id);
+		list = sorted_array(get_all(path), compare_by_id);
 		json_object_set(responses, path, list);
 	}
 	json_object_set(sections, key, section = pack("{}"));
@@ -300,7 +286,7 @@ json_t *live_names(const struct kind *kind, struct object *parent)
 			json_array_append(
 				names,
 				pack("s", kind->name_at != NULL ? name_of(&any, live) : name));
-	return sorted(names, compare_text);
+	return sorted_array(names, compare_text);
 }
 
 json_t *live_fields(const struct object *o)

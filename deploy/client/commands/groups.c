@@ -59,7 +59,6 @@ void group_map(void)
 	if (role != NULL && target.owner == NULL)
 		usage_error("--role and --site-admin cannot be combined");
 	label_field("issuer", "--issuer");
-	label_field("role", "--role");
 	mapping = request("POST", mappings_path(target),
 			  pack("{ss ss ss* ss*}", "issuer", chosen_issuer(), "group",
 			       operand(0), "team", target.name, "role",

@@ -153,7 +153,6 @@ void hold_renew(void)
 
 	if (strchr(or_else(option("--alias"), ""), '/') != NULL)
 		fail("--alias must be a host without a scheme or path, such as eu.example.org");
-	label_field("days", "--days");
 	pods_read(option("--pods"), add_pod, images);
 	json_object_foreach(images, key, image) {
 		if (json_array_size(batch) == BATCH_SIZE)

@@ -197,7 +197,6 @@ void image_vulnerabilities(void)
 {
 	const char *version = image_path(""), *path = format("%svulnerabilities", version);
 
-	label_field("severity", "--severity");
 	path = with_query(path, "severity", option("--severity"));
 	show_list(get_all(with_flag(path, "fixable", "--fixable")),
 		  COLUMNS(COLUMN("ID", "id"), COLUMN("SEVERITY", "severity"),

@@ -167,8 +167,6 @@ void command_find(void)
 	if (by_id && (option("--below") != NULL || option("--type") != NULL))
 		usage_error("--below and --type apply only to a component");
 	label_field(field, "NAME");
-	label_field("below", "--below");
-	label_field("type", "--type");
 	path = with_query(inventory_path(), field, operand(0));
 	path = with_query(with_query(path, "below", option("--below")), "type",
 			  option("--type"));
@@ -263,7 +261,6 @@ void command_security(void)
 {
 	const json_t *summary;
 
-	label_field("owner", "--owner");
 	summary = get(with_query(readable_path("security"), "owner", option("--owner")));
 	if (option("--json") == NULL)
 		mark_lower_bounds(summary);

@@ -316,7 +316,6 @@ static void show_packages(const json_t *packages)
 
 void remote_packages(void)
 {
-	label_field("state", "--state");
 	show_packages(get_all(
 		with_query(format("%s/packages", remote_path()), "state", option("--state"))));
 }

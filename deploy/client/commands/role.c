@@ -46,9 +46,6 @@ void role_grant(void)
 	json_t *role = selected_role();
 
 	json_object_set_new(role, "role", json_string(operand(1)));
-	label_field("team", "--team");
-	label_field("robot", "--robot");
-	label_field("pattern", "--pattern");
 	label_field("role", "ROLE");
 	role = request("POST", roles_path(), role);
 	if (strncasecmp(text_at(role, "pattern"), format("%s/", operand(0)),

@@ -60,19 +60,3 @@ static inline json_int_t sum_values(json_t *object)
 		sum = add_count(sum, value);
 	return sum;
 }
-
-/* `compare` receives pointers to json_t pointers. */
-static inline json_t *sorted_array(const json_t *array,
-				   int (*compare)(const void *, const void *))
-{
-	size_t count = json_array_size(array);
-	json_t **items = arena_alloc(invocation.arena, count * sizeof(json_t *)),
-	       *sorted = pack("[]");
-
-	for (size_t i = 0; i < count; i++)
-		items[i] = json_array_get(array, i);
-	qsort(items, count, sizeof(json_t *), compare);
-	for (size_t i = 0; i < count; i++)
-		json_array_append(sorted, items[i]);
-	return sorted;
-}

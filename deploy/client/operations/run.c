@@ -55,7 +55,6 @@ void command_check(void)
 	json_t *check, *result;
 
 	set_error_cleanup(exit_with_2);
-	label_field("sample", "--sample");
 	check = run_operation("check", pack("{sO*}", "sample", option_count("--sample", 1)));
 	result = member(check, "result");
 	if (check_exit_status(result) == CANNOT_CHECK)
