@@ -89,13 +89,13 @@ export function tabs(label, now, list) {
 }
 
 /**
- * A menu beside everything that follows it on the page. On a phone, it is closed and shows the current entry.
+ * A menu beside everything that follows it on the page. On a narrow screen, it is closed and shows the current entry.
  * @param {string} label @param {string} now the address of the current entry
  * @param {[string, [string, string][]][]} groups each group's heading, and the address and text of its entries
  */
 export function sideMenu(label, now, groups) {
 	const link = (/** @type {[string, string]} */ [href, text]) => el("a", {href, "aria-current": href === now && "page"}, text);
-	const narrow = matchMedia("(max-width: 760px)"),
+	const narrow = matchMedia("(max-width: 1000px)"),
 		current = groups.flatMap(([, entries]) => entries).find(([href]) => href === now);
 	const menu = el(
 		"details",

@@ -66,7 +66,7 @@ function tokenRow(token, holder, more) {
 		),
 		el(
 			"td",
-			null,
+			{class: "wraps"},
 			describeScopes(token.scopes),
 			places.length > 0 && el("span", {class: "about"}, t.onlyAt, places.join(", ")),
 		),

@@ -241,7 +241,7 @@ function versionTable(versions, deletes) {
 	};
 	const rows = table(
 		[
-			deletes && el("th", {class: "check"}, all),
+			deletes && el("th", {class: "check"}, el("label", {"data-label": t.chooseAll}, all)),
 			t.tag,
 			showsTrust(versions) && trustHeading,
 			t.digest,

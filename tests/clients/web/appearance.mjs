@@ -1,7 +1,7 @@
 // Every page on a small screen, in the dark theme, in Chinese, by keyboard and with hostile texts, and the size and
 // request count of each page.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, preloadAxe, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, preloadAxe, settled, tests, widthFaults, words} from "./client.mjs";
 
 const {login, org, house} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
@@ -137,7 +137,7 @@ await tests({
 		);
 	},
 
-	async "pages are accessible on a desktop, and stay within their size and request budgets"() {
+	async "pages are accessible on a desktop, fit a tablet, and stay within their size and request budgets"() {
 		const faults = [];
 		for (const who of [null, login, given.admin])
 			await open(
@@ -175,6 +175,10 @@ await tests({
 						);
 						assert.deepEqual(unused, [], address);
 						faults.push(...(await pageFaults(page, "en")));
+						const desktop = page.viewportSize();
+						await page.setViewportSize({width: 768, height: 1024});
+						faults.push(...(await widthFaults(page)));
+						await page.setViewportSize(desktop);
 					}
 				},
 				{login: who, fresh: true},
@@ -182,10 +186,12 @@ await tests({
 		assert.deepEqual(faults, []);
 	},
 
-	async "the version page is reachable from the list on a phone"() {
+	async "versions can be selected and opened on a phone"() {
 		await open(
 			async page => {
 				await go(page, `${PACKAGE}/web/versions`);
+				await page.check("thead input");
+				assert.equal(await page.locator("tbody input:not(:checked)").count(), 0);
 				await page.locator("main tbody a:visible").first().click();
 				await page.waitForURL(/\/web\/\d+[?]tag=/);
 				await settled(page);

@@ -183,7 +183,6 @@ export function preloadAxe(page) {
 
 /** Returns the accessibility violations of a page, and its excess width. */
 export async function layoutFaults(page) {
-	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
 	if (!(await page.evaluate(() => window.loadAxe?.()))) await page.evaluate(axe);
 	const violations = await page.evaluate(() =>
 		window.axe.run({
@@ -193,9 +192,15 @@ export async function layoutFaults(page) {
 		}).then(result => result.violations),
 	);
 	return [
-		...(wide > 0 ? [`${page.url()} is ${wide} too wide at ${page.viewportSize().width}`] : []),
+		...(await widthFaults(page)),
 		...violations.map(one => [page.url(), one.id, one.nodes.map(node => node.html)]),
 	];
+}
+
+/** Returns a fault if the page scrolls horizontally. */
+export async function widthFaults(page) {
+	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+	return wide > 0 ? [`${page.url()} is ${wide} too wide at ${page.viewportSize().width}`] : [];
 }
 
 /** Runs each test of a program, in its order. */
