@@ -107,7 +107,7 @@ export function drawDelegations(place, {data, last, invalid}, mayChange, call) {
 					data.map((one, i) => row(one, mayChange && boxes[i])),
 				)
 			: invalid ?? el("div", {class: "empty"}, icon("lock"), el("h2", null, texts.none)),
-		mayChange && data.length > 0 && el("p", {class: "last line"}, el("label", null, all, texts.selectAll), buttons),
+		mayChange && data.length > 0 && el("p", {class: "last line"}, el("label", null, all, t.chooseAll), buttons),
 		pages(last),
 	];
 }

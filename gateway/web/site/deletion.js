@@ -1,7 +1,7 @@
 // The dialogs that delete, bulk-delete and purge versions. Before a deletion, a dry run shows which versions will be
 // deleted, deferred or kept, and why.
 import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, splitList, t, whileBusy} from "./core.js";
-import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
+import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
 
 const SHOWN = 50;
 const IDS_MAX = 1000; // in one request
@@ -55,7 +55,7 @@ async function restoreWindow() {
 /** @param {Effects} effects @param {string} restorable from restoreWindow() */
 function effectsOf({deleted, deferred, refused, pause}, restorable) {
 	return [
-		pause && notice("warning", texts.cleanupPaused(pause.until)),
+		pauseNotice(pause),
 		group(t.goesNow, deleted, ""),
 		group(t.waits, deferred.filter(one => !one.attached), t.waitsWhy),
 		group(texts.attached, deferred.filter(one => one.attached), texts.attachedWhy),
@@ -344,35 +344,10 @@ export function cleanUp(path) {
 					const rules = conditionsOf(new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))));
 					stopped = false;
 					const restorable = await restoreWindow();
-					fill(
-						seen,
-						t.looking(0),
-						el(
-							"button",
-							{
-								type: "button",
-								click: () => {
-									stopped = true;
-								},
-							},
-							t.stop,
-						),
-					);
+					const stop = el("button", {type: "button", click: () => (stopped = true)}, t.stop);
+					fill(seen, t.looking(0), stop);
 					const effects = await bulkDelete(path, {...rules, dry_run: true}, so => {
-						fill(
-							/** @type {Element} */ (seen),
-							t.looking(so.deleted.length),
-							el(
-								"button",
-								{
-									type: "button",
-									click: () => {
-										stopped = true;
-									},
-								},
-								t.stop,
-							),
-						);
+						fill(seen, t.looking(so.deleted.length), stop);
 						return !stopped;
 					});
 					previewed = stopped ? null : {rules, versions: [...effects.deleted, ...effects.deferred]};

@@ -38,7 +38,7 @@ import {
 } from "./core.js";
 import {packageHeader, packageHere, tagChips} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
-import {addPartialMatches, partialMatchNotice} from "./partial_matches.js";
+import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
 
 /** @typedef {{name: string, packages?: string[], tags?: string[], untagged?: boolean, kinds?: string[],
  *	keep: Record<string, any>}} Rule */
@@ -317,9 +317,6 @@ function keptMatches(kept) {
 	const reasons = Object.entries(kept).sort(([, a], [, b]) => b - a);
 	return reasons.length > 0 && el("p", null, texts.keptMatches(reasons.map(([reason, images]) => texts.keptBecause[reason].replace("#", count(images)))));
 }
-
-/** @param {Api.CleanupPause} pause */
-const pauseNotice = pause => pause && notice("warning", texts.cleanupPaused(pause.until));
 
 /** @param {any[]} images */
 function imageTable(images) {

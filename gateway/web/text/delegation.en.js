@@ -24,7 +24,6 @@ const texts = {
 	/** @type {Record<string, string>} */
 	remoteModes: {cache: "Caches images of that registry", pull: "Pulls images from that registry", push: "Pushes images to that registry"},
 	allPackages: "all packages",
-	selectAll: "Select all on this page",
 	none: "No delegations found",
 	actions: {"take-over": "Take over", revoke: "Revoke"},
 	confirm: {

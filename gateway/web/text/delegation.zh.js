@@ -24,7 +24,6 @@ const texts = {
 	/** @type {Record<string, string>} */
 	remoteModes: {cache: "缓存该镜像仓库的镜像", pull: "从该镜像仓库拉取镜像", push: "向该镜像仓库推送镜像"},
 	allPackages: "所有软件包",
-	selectAll: "选择本页全部项目",
 	none: "未找到委托",
 	actions: {"take-over": "接管", revoke: "撤销"},
 	confirm: {

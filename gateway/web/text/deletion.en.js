@@ -1,7 +1,5 @@
 // The English texts of site/deletion.js.
 const texts = {
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`Deletion by last pull is paused until ${until ? new Date(until).toLocaleString("en") : "a silent second site reports or is removed"}, because pull counts may be incomplete.`,
 	canBeRestored: (/** @type {string} */ time) => `You can restore deleted versions from the Deleted tab for ${time}.`,
 	partly: (/** @type {number} */ deleted, /** @type {number} */ failed) => `${deleted} deleted, ${failed} failed.`,
 	attached: "Will remain in effect until the image is deleted",

@@ -1,7 +1,5 @@
 // The Chinese texts of site/deletion.js.
 const texts = {
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`拉取计数可能不完整，按最近拉取的删除已暂停，直到${until ? new Date(until).toLocaleString("zh") : "无报告的第二站点恢复报告或被移除"}。`,
 	canBeRestored: (/** @type {string} */ time) => `删除后 ${time}内可以在“已删除”标签页中恢复。`,
 	partly: (/** @type {number} */ deleted, /** @type {number} */ failed) => `已删除 ${deleted} 个，${failed} 个失败。`,
 	attached: "在镜像删除之前仍然有效",

@@ -2,8 +2,6 @@
 import {plural} from "./core.js";
 
 const texts = {
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`Deletion by last pull is paused until ${until ? new Date(until).toLocaleString("en") : "a silent second site reports or is removed"}, because pull counts may be incomplete.`,
 	storage: "Storage",
 	storageWhy: "The total size of the layers of all versions, excluding deleted versions. Shared layers are counted once. A quota also counts manifests and unfinished uploads.",
 	pushesBlocked: "Pushes are rejected until you delete images or the quota is raised.",

@@ -1,7 +1,5 @@
 // The Chinese texts of site/storage.js.
 const texts = {
-	cleanupPaused: (/** @type {string | null} */ until) =>
-		`拉取计数可能不完整，按最近拉取的删除已暂停，直到${until ? new Date(until).toLocaleString("zh") : "无报告的第二站点恢复报告或被移除"}。`,
 	storage: "存储",
 	storageWhy: "所有未删除版本的层，每个层只计算一次。配额还计入清单和未完成的上传。",
 	pushesBlocked: "在删除镜像或提高配额之前，推送会被拒绝。",

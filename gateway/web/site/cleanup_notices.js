@@ -1,4 +1,4 @@
-// Explains the images that retention rules and bulk deletion keep because only some of their tags match.
+// Explains why retention rules and bulk deletion keep images: only some of their tags match, or cleanup is paused.
 import {el, notice} from "./core.js";
 
 /** Combines the counts of two pages. @param {Api.PartialMatches} [sum] @param {Api.PartialMatches} [more] */
@@ -9,4 +9,9 @@ export function addPartialMatches(sum, more) {
 /** @param {Api.PartialMatches | undefined} found @param {boolean} warn whether nothing is deleted */
 export function partialMatchNotice(found, warn) {
 	return found && notice(warn ? "warning" : "", el("p", null, el("strong", null, texts.kept(found.images, found.other_tag))), el("p", null, texts.advice));
+}
+
+/** @param {Api.CleanupPause | undefined} pause */
+export function pauseNotice(pause) {
+	return pause && notice("warning", texts.cleanupPaused(pause.until));
 }
