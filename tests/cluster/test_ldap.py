@@ -57,7 +57,8 @@ def test_a_new_user_joins_the_team_and_loses_access_with_the_directory(cluster, 
     preview = run_test(cluster, cluster.directory, username="ada")["user"]
     assert sorted(preview["groups"]) == sorted([DEVELOPERS, BACKEND, UNIQUE, POSIX])
     assert (preview["account"], preview["sign_in"]) == ("ada", "creates_account")
-    assert {"organization": "acme", "team": "developers", "team_name": "developers", "role": "member"} in preview["roles"]
+    assert {"organization": "acme", "team": "developers", "team_name": "developers",
+            "role": "member"} in preview["roles"]
 
     browser, ada = with_token(cluster, "ada")
     assert pull(ada) == 200
