@@ -80,6 +80,13 @@ def test_new_user_pulls_until_removed_from_the_group(cluster, company):
     assert pull() == 403 and company.role() is None
 
 
+def test_a_mistyped_groups_claim_is_logged(cluster, company):
+    company.configure(groups_claim="rolse")
+    company.sign_in(roles=["dev"])
+    wait_for("the gateway logs no warning", lambda: any("check groups_claim" in line and company.provider.url in line
+                                                        for line in cluster.log("gateway-1").splitlines()))
+
+
 class Grants:
     """The user is a member by group, and has one direct grant of each kind."""
 

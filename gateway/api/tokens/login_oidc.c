@@ -25,6 +25,7 @@
 #include "metadb/credentials/sign_in_policy.h"
 #include "metadb/credentials/sso.h"
 #include "metadb/directory/syntax.h"
+#include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/groups.h"
@@ -361,6 +362,10 @@ static int read_claims(struct request *rq, const struct issuer *i,
 	out->username = oidc_claim_text(rq->arena, t->claims, "preferred_username");
 	out->groups = groups.known ? groups.names : NULL;
 	out->group_count = groups.count;
+	/* The default claim is often absent, but another one may have been mistyped. */
+	if (groups.known && groups.count == 0 && strcmp(s->groups_claim, "groups") != 0)
+		log_warn("ID token has no groups; if the user has some, check groups_claim",
+			 "issuer=\"%s\"", i->url);
 	out->auth_time = jwt_auth_time(t, (int64_t)time(NULL));
 	if (oidc_accounts_apply(rq->arena, creates, t->claims, &person, why) == 0) {
 		out->login = person.login;
