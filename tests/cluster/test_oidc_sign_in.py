@@ -92,8 +92,9 @@ def test_an_account_is_made_at_the_first_sign_in(cluster, provider):
     sent = browser.get(f"/login/oidc/{provider.id}?return_to=/acme%3Ftab=1")
     assert sent.status_code == 303 and sent.headers["Cache-Control"] == "no-store"
     name, rest_of_it = sent.headers["Set-Cookie"].split("=", 1)
-    assert name == "packhouse-sign-in"
-    assert rest_of_it.split("; ", 1)[1] == "Path=/; Max-Age=600; HttpOnly; SameSite=Lax"
+    prefix, secure = ("__Host-", "; Secure") if browser.base.startswith("https:") else ("", "")
+    assert name == f"{prefix}packhouse-sign-in"
+    assert rest_of_it.split("; ", 1)[1] == f"Path=/; Max-Age=600; HttpOnly; SameSite=Lax{secure}"
     place, answer = provider.authorize(sent.headers["Location"])
     assert place == f"{browser.base}/login/oidc/{provider.id}/callback"
     # Another gateway, under the same name, knows as much of it.
@@ -101,7 +102,7 @@ def test_an_account_is_made_at_the_first_sign_in(cluster, provider):
     landed = browser.land(second, answer, Host=urlsplit(browser.base).netloc)
     assert landed.status_code == 303 and landed.headers["Location"] == "/acme?tab=1", landed.text
     assert landed.headers["Set-Cookie"].removeprefix("__Host-").startswith("packhouse=s")
-    assert landed.headers["Set-Cookie"].endswith("; Path=/; HttpOnly; SameSite=Lax")
+    assert landed.headers["Set-Cookie"].endswith(f"; Path=/; HttpOnly; SameSite=Lax{secure}")
     me = ok(browser.call("GET", "user"), 200).json()
     assert (me["login"], me["name"], me["email"]) == (login, "Some One", f"{login}@example.org")
     [form] = provider.forms
@@ -485,7 +486,8 @@ def test_single_sign_on_from_end_to_end(cluster, provider, house):
     provider.person = {"sub": f"sub of {member.login}"}
     browser = Browser(cluster)
     sent = browser.get(where + "?return_to=/settings")
-    assert sent.status_code == 303 and sent.headers["Location"] == f"/login/oidc/{provider.id}?return_to=/settings"
+    assert sent.status_code == 303
+    assert sent.headers["Location"].removeprefix(browser.base) == f"/login/oidc/{provider.id}?return_to=/settings"
     landed = browser.land(*provider.authorize(browser.get(sent.headers["Location"]).headers["Location"]))
     assert landed.status_code == 303 and landed.headers["Location"] == "/settings"
     ok(browser.call("GET", f"orgs/{org}/members"), 200)

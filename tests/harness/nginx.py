@@ -22,6 +22,7 @@ pid pid;
 events {{ worker_connections 768; }}
 http {{
     access_log off;
+    keepalive_timeout 10m;  # like gateway.idle_timeout of the shared cluster
     client_body_temp_path body;
     proxy_temp_path proxy;
     fastcgi_temp_path fastcgi;
