@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/err.h"
 
@@ -15,8 +16,8 @@ int pg_prepared_number(struct pg_prepared *p, const char *sql, bool *is_new)
 			return (int)i;
 	if (p->count == PG_PREPARED_MAX)
 		return -1;
-	if (p->count == 0)
-		arc4random_buf(&p->nonce, sizeof(p->nonce));
+	if (p->count == 0 && getentropy(&p->nonce, sizeof(p->nonce)) != 0)
+		fatal("getentropy failed");
 	*is_new = true;
 	p->sql[p->count] = xstrdup(sql);
 	return (int)p->count++;
