@@ -206,7 +206,7 @@ METRIC(KEEPER_MOVES_FULL, GAUGE,    "packhouse_keeper_moves", "why=\"full\"", ""
 METRIC(KEEPER_MOVES_RULE, GAUGE,    "packhouse_keeper_moves", "why=\"rule\"", "")
 METRIC(KEEPER_MOVES_EVEN, GAUGE,    "packhouse_keeper_moves", "why=\"even\"", "")
 METRIC(KEEPER_MOVES_LEFT, GAUGE,    "packhouse_keeper_moves_left", "", "Partition replicas that are waiting to move")
-METRIC(KEEPER_MOVES_LEFT_BYTES, GAUGE, "packhouse_keeper_moves_left_bytes", "", "Approximate bytes that the current rebuild or rebalance has yet to copy")
+METRIC(KEEPER_MOVES_LEFT_BYTES, GAUGE, "packhouse_keeper_moves_left_bytes", "", "Approximate bytes that the current rebuild or rebalance has yet to copy, or -1 until a starting keeper has measured it")
 METRIC(KEEPER_MOVES_DONE_BYTES, GAUGE, "packhouse_keeper_moves_done_bytes", "", "Bytes that all keepers have copied in the current rebuild or rebalance")
 METRIC(KEEPER_MOVES_SECONDS_LEFT, GAUGE, "packhouse_keeper_moves_seconds_left", "", "Estimated time until the current rebuild or rebalance finishes, or -1 if it has just started, is paused or has stalled")
 METRIC(KEEPER_MOVES_HELD, GAUGE,    "packhouse_keeper_moves_held", "", "1 if some partition replicas cannot move to their target. The label `why` has the reason")
