@@ -112,6 +112,10 @@ class Release:
     def metadb(self, *words):
         return self.kubectl("exec", "deployment/packhouse-keeper", "-c", "keeper", "--", "packhouse-metadb", *words)
 
+    def query(self, sql):
+        return self.kubectl("exec", "packhouse-database-0", "-c", "postgresql", "--", "sh", "-c",
+                            'PGPASSWORD=$PASSWORD psql -XAtq -h localhost -U packhouse -c "$0"', sql)
+
     def claims(self):
         """The volume claims of the storage daemons."""
         return self.get("pvc", "-l", "app.kubernetes.io/component=storage")["items"]
@@ -171,6 +175,7 @@ class Load:
             self.await_more()
         lines = self.lines()
         self.release.kubectl("delete", "pod", "load")
+        print(f"load: {len(lines)} requests")
         failed = [line for line in lines if line not in ("push 201", "pull 200")]
         assert not failed, f"{len(failed)} of {len(lines)} failed: {failed[:10]}"
         return False

@@ -75,11 +75,6 @@ def run_pods(release, *images):
                     *(one["metadata"]["name"] for one in running))
 
 
-def query(release, sql):
-    return release.kubectl("exec", "packhouse-database-0", "-c", "postgresql", "--", "sh", "-c",
-                           'PGPASSWORD=$PASSWORD psql -XAtq -h localhost -U packhouse -c "$0"', sql)
-
-
 def test_running_images_survive_retention_and_eviction(registry):
     operator, host, upstream, stack = registry
     release, url = operator.release, f"http://{host}"
@@ -114,7 +109,7 @@ def test_running_images_survive_retention_and_eviction(registry):
 
     def remaining():
         """Makes cleanup due, with all images unused for 40 days. Returns the remaining ones except `stable`."""
-        return set(query(release, """
+        return set(release.query("""
             UPDATE manifest SET created_at = now() - interval '40 days', pushed_again_at = NULL;
             UPDATE tag SET updated_at = now() - interval '40 days';
             UPDATE download_version SET last_at = now() - interval '40 days';
@@ -130,7 +125,7 @@ def test_running_images_survive_retention_and_eviction(registry):
         ada.pull_image(name, "running")
     upstream.start()
 
-    query(release, "UPDATE hold_cluster SET renewed_at = now() - interval '8 days'; "
-                   "UPDATE retention_hold SET until = now() - interval '1 day'")
+    release.query("UPDATE hold_cluster SET renewed_at = now() - interval '8 days'; "
+                  "UPDATE retention_hold SET until = now() - interval '1 day'")
     assert "the cluster kubernetes of ada last renewed" in ok(admin.call("GET", "/api/v3/manage/v1/problems")).text
     wait_for("the images survive without their holds", lambda: not remaining(), PATIENCE)

@@ -1,16 +1,37 @@
 """Upgrades to another image, upgrades with wrong values, and the upgrade from the released chart."""
 
+import contextlib
 import os
+import pathlib
 
 import pytest
 
 from harness import releases
+from harness.cluster import Cluster
+from harness.configured import UNCHANGED, configured
 from harness.run import wait_for
 from release import CHART, Load, Release, attempt, call
+from test_apply import DOCUMENT, robot_secret
 from test_standby import STANDBY, wait_for_replay
 
 DATABASE = "packhouse-database-0"
 HOST = "registry.example.org"
+
+
+class ServiceCluster:
+    """Presents a release to the harness as a Cluster, at the address of its Service."""
+
+    ca, admin = True, Cluster.admin
+
+    def __init__(self, release):
+        self.release, self.env = release, {"PACKHOUSE_ADMIN_TOKEN": release.admin_token()}
+        self.address = release.get("service", "packhouse-gateway")["spec"]["clusterIP"]
+
+    def url(self, _gateway=1):
+        return f"http://{self.address}"
+
+    def query(self, statement, *values):
+        self.release.query(statement % tuple(map(repr, values)))
 
 
 def image_values(variable):
@@ -127,23 +148,33 @@ def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(t
     old = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_RELEASED_IMAGE").items())
     new = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_SECOND_IMAGE").items())
     tags = [f"image-{number}" for number in range(30)]
+    address, build = os.environ.get("PACKHOUSE_LOCAL_ADDRESS"), os.environ.get("PACKHOUSE_BUILD_DIR")
+    (tmp_path / "document.yaml").write_text(DOCUMENT)
     release = Release()
+    release.values.update({"database.standby.enabled": "true", "apply.prune": "true", "apply.secrets[0]": "hooks",
+                           "apply.robotTokens[0].robot": "acme+pull", "apply.robotTokens[0].secret": "pull"})
 
     def volumes():
         return {claim["metadata"]["name"]: claim["metadata"]["uid"] for claim in release.get("pvc")["items"]}
 
     def upgrade(values):
-        notes = call("helm", "upgrade", "packhouse", CHART, "-n", release.namespace, "--reuse-values", "--set", values)
+        notes = call("helm", "upgrade", "packhouse", CHART, "-n", release.namespace, "--reuse-values", "--set", values,
+                     "--timeout=15m")
         release.await_ready()
         return notes
 
-    try:
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(release.remove)
+        release.kubectl("create", "secret", "generic", "hooks", "--from-literal=secret=word")
         call(*release.helm(f"--set={old},ingress.enabled=true,ingress.host={HOST},publicUrl=http://{HOST}",
-                           "--set=database.standby.enabled=true", chart=released_chart(tmp_path)))
+                           f"--set-file=apply.document={tmp_path}/document.yaml", "--timeout=15m",
+                           chart=released_chart(tmp_path)))
         release.await_ready()
         release.kubectl("wait", "--for=condition=Complete", "job", "--all", "--timeout=15m")
+        configuration = address and build and cleanup.enter_context(
+            configured(ServiceCluster(release), tmp_path, address))
         release.push_images(*tags)
-        before, database = volumes(), release.pods()[DATABASE]
+        before, database, secret = volumes(), release.pods()[DATABASE], robot_secret(release)
 
         with Load(release):
             assert f"WARNING: This upgrade keeps the URL http://{HOST}" in upgrade(f"{new},publicUrl=")
@@ -153,6 +184,10 @@ def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(t
         release.pull_images(*tags)
         assert restarts.take() <= {STANDBY}  # that of release 0.4.0 exits every minute
         wait_for_replay(release, "upgraded")
+        assert UNCHANGED.search(release.kubectl("logs", "job/packhouse-apply"))
+        assert robot_secret(release) == secret
+        if configuration:
+            configuration.assert_in_force(pathlib.Path(build))
 
         # https stays once it is chosen.
         with Load(release):
@@ -161,5 +196,3 @@ def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(t
                 assert announced_url(release) == f"https://{HOST}"
         assert release.pods()[DATABASE] == database
         assert "has not followed" not in release.kubectl("logs", STANDBY)
-    finally:
-        release.remove()
