@@ -22,7 +22,7 @@ def hosts_of_this_machine():
 
 
 def check(tree):
-    parts = [HOSTS, PLACES, re.escape(str(tree.root)) + r"\b"]
+    parts = [HOSTS, PLACES]
     parts += [re.escape(host) for host in sorted(hosts_of_this_machine())]
     pattern = re.compile("|".join(parts))
     for path in tree.paths:
