@@ -135,7 +135,8 @@ class Description:
     def validate(self, schema, value, what):
         if (key := (repr(schema), shape(value))) in self.resolver.valid:
             return
-        validator = Validator(schema, resolver=self.resolver)
+        # For unevaluatedProperties, jsonschema 4.19 resolves references in the schema itself.
+        validator = Validator({**schema, "components": self.document.get("components")}, resolver=self.resolver)
         with self.lock:
             errors = list(validator.iter_errors(value))
         if errors:

@@ -113,7 +113,7 @@ static void check_table(const struct plan_cluster *c)
 
 		for (unsigned i = 0; i < c->table.replicas; i++) {
 			assert_int_equal(c->node[row[i] - 1].state, PLAN_ACTIVE);
-			for (uint16_t to = 1; to <= c->count; to++)
+			for (size_t to = 1; to <= c->count; to++)
 				assert_false(could_move(c, places, row, i, to));
 		}
 	}
@@ -147,7 +147,7 @@ static bool near_limit(const struct plan_cluster *c)
 		const struct plan_node *n = &c->node[i];
 		uint32_t on_host = places[i], in_zone = places[i];
 
-		for (uint16_t j = 1; j <= c->count; j++) {
+		for (size_t j = 1; j <= c->count; j++) {
 			on_host += j != i + 1 && same_place(n, &c->node[j - 1], true)
 					   ? places[j - 1]
 					   : 0;
