@@ -121,7 +121,7 @@ def postgres_jobs():
 
 def compose_jobs():
     """Debian 12 has neither Compose 2 nor buildx, so this uses conda-forge's Compose and the classic builder."""
-    test = Job("compose", "compose", [ROOT / "tests/compose/run"], 300, environment={
+    test = Job("compose", "compose", [ROOT / "tests/compose/run"], 300, timeout=3 * 3600, environment={
         "PATH": f"{os.environ['PATH']}:{ROOT}/build/compose/bin", "DOCKER_BUILDKIT": "0"})
     minio = Job("compose", "get_minio", [RUNNER / "get_tools", "compose"], then=lambda: [test])
     return [Job("compose", "get_compose", [RUNNER / "get_conda", "compose", "docker-compose"], then=lambda: [minio])]
