@@ -55,10 +55,11 @@ needs_working_bucket() {
 	return 1
 }
 
-# print_database_setting: prints database.url, with which the test checks the marker. A new registry may have none.
-print_database_setting() {
+# print_database_settings: prints those with which the test checks the marker. A new registry may have none.
+print_database_settings() {
 	if [ -n "${setting[database.url]-}" ]; then
 		echo "database.url = ${setting[database.url]}"
+		echo "database.pooled = ${setting[database.pooled]:-off}"
 	else
 		grep -s '^database\.url = ' "$dir/packhouse.conf" || true
 	fi
@@ -75,7 +76,7 @@ test_bucket() {
 		say "settings are not propagated to other hosts: repeat this bucket.* change on each host." \
 			"When you add a bucket, use bucket.mode=copy until every gateway has bucket.url"
 	install_file "$copy" 0755 "$caller" <"$build_dir/${program_paths[2]}"
-	print_database_setting | install_settings "$copy.conf" # every user can read arguments
+	print_database_settings | install_settings "$copy.conf" # every user can read arguments
 	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?
 	rm -f "$copy" "$copy.conf"
 	[[ $output != *"marker was not checked"* ]] || marker_unchecked=yes
