@@ -46,6 +46,7 @@ def certificate():
         "-keyout", directory / "tls.key", "-out", directory / "tls.crt")
     if SYSTEM_CAS:
         shutil.copyfile(directory / "tls.crt", SYSTEM_CAS)
+        os.environ["REQUESTS_CA_BUNDLE"] = str(SYSTEM_CAS)  # requests 2.32 reads its default only once
     return directory / "tls.crt"
 
 
