@@ -78,6 +78,7 @@ def readiness(cluster):
 def test_two_killed(cluster, user):
     name = f"{user.login}/before"
     manifest, layers = push_all_copies(cluster, user, name)
+    _, uncached = push_all_copies(cluster, user, f"{name}-unread")
     cluster.kill("storage-1")
     cluster.kill("storage-3")
 
@@ -100,7 +101,7 @@ def test_two_killed(cluster, user):
     cluster.kill("storage-2")
     wait_for("it is not said that none is left", lambda: ": 0 storage daemons are reachable" in readiness(cluster).text)
     assert readiness(cluster).status_code == 200  # a client hears 503 and when to come back, not a closed port
-    assert user.registry().call("GET", f"/v2/{name}/blobs/{digest_of(layers[0])}").status_code == 503
+    assert user.registry().call("GET", f"/v2/{name}-unread/blobs/{digest_of(uncached[0])}").status_code == 503
 
     cluster.up()
     assert user.registry().pull_image(name, "v1") == (manifest, layers)
