@@ -3,14 +3,13 @@
 import concurrent.futures
 import contextlib
 import itertools
-import pathlib
 import signal
 
 import pytest
 
 from harness.cached_layer import MIB, CachedLayer
 from harness.cluster import children_of, is_alive
-from harness.failpoints import Failpoints
+from harness.failpoints import Failpoints, require_failpoints
 from harness.memory import Watch, anonymous_of
 from harness.registry import digest_of, ok
 from harness.run import wait_for
@@ -41,8 +40,7 @@ def cluster(start_cluster, failpoint_directory):  # pylint: disable=unused-argum
 
 @pytest.fixture
 def points(cluster, failpoint_directory):
-    if "-DPACKHOUSE_FAILPOINTS" not in pathlib.Path(cluster.build_dir, "compile_commands.json").read_text("utf-8"):
-        pytest.skip("this build has no failpoints")
+    require_failpoints(cluster)
     return failpoint_directory
 
 

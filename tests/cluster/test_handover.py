@@ -15,7 +15,7 @@ from harness.whole import wait_for
 pytestmark = pytest.mark.slow
 
 NAME = "gateway-1"
-NOWHERE = "--database.url=host=127.0.0.1 port=1"  # with this one no gateway gets ready
+NOWHERE = ("--database.url=host=127.0.0.1 port=1", "--database.standby_url=")  # with these no gateway gets ready
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +74,7 @@ def test_a_running_upload_is_finished_by_the_predecessor(cluster, user):
 
 def test_a_successor_that_never_gets_ready_changes_nothing(cluster):
     before, since = cluster.pid(NAME), len(cluster.log(NAME))
-    successor = start_successor(cluster, NOWHERE)
+    successor = start_successor(cluster, *NOWHERE)
     await_words(cluster, "getting ready to take over", since)
     assert cluster.is_ready(NAME) and all(is_served(cluster) for _ in range(50))
     successor.kill()
@@ -85,7 +85,7 @@ def test_a_successor_that_never_gets_ready_changes_nothing(cluster):
 
 def test_the_later_of_two_successors_takes_over(cluster):
     since = len(cluster.log(NAME))
-    first = start_successor(cluster, NOWHERE)
+    first = start_successor(cluster, *NOWHERE)
     await_words(cluster, "getting ready to take over", since)
     before = replace(cluster)
     assert first.wait(timeout=120) == 1
@@ -96,7 +96,7 @@ def test_the_later_of_two_successors_takes_over(cluster):
 
 def test_a_successor_serves_alone_when_the_predecessor_dies(cluster):
     since = len(cluster.log(NAME))
-    successor = start_successor(cluster, NOWHERE)
+    successor = start_successor(cluster, *NOWHERE)
     await_words(cluster, "getting ready to take over", since)
     cluster.kill(NAME)
     wait_for("it does not take over", lambda: cluster.pid(NAME) == successor.pid)

@@ -8,7 +8,7 @@ import pytest
 from harness import places
 from harness.client import new_shell  # noqa: F401
 from harness.cluster import ROOT
-from harness.failpoints import Failpoints
+from harness.failpoints import Failpoints, require_failpoints
 from harness.registry import ok, random_bytes
 from harness.whole import number, wait_for, wait_for_gateways, wait_for_keeper_rounds, wait_until_whole
 
@@ -82,6 +82,7 @@ def progress(cluster):
 
 
 def test_progress_of_a_drain_survives_a_restart_and_shows_a_stall(cluster, user, points, packhouse):
+    require_failpoints(cluster)
     for _ in range(40):
         user.registry().push_blob(f"{user.login}/kept", random_bytes(1000))
     wait_until_whole(cluster)

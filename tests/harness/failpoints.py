@@ -8,6 +8,8 @@ import shutil
 import tempfile
 import time
 
+import pytest
+
 from .cluster import ROOT, is_alive
 from .run import Failed, wait_for
 
@@ -18,6 +20,11 @@ UNKNOWN_OUTCOME = -1010
 def names():
     """Of all failpoints there are."""
     return re.findall(r'^FAILPOINT\(\w+,\s*"([\w.]+)"', TABLE.read_text(encoding="utf-8"), flags=re.M)
+
+
+def require_failpoints(cluster):
+    if "-DPACKHOUSE_FAILPOINTS" not in (cluster.build_dir / "compile_commands.json").read_text("utf-8"):
+        pytest.skip("this build has no failpoints")
 
 
 class Failpoints:
