@@ -28,11 +28,6 @@ def counted(cluster):
     return metrics[RECALLED], metrics[DOUBTED]
 
 
-def relative(place):
-    """Behind a proxy, a Location includes the origin, and would lead back to the gateway that sent it."""
-    return place[place.index("/v2/"):]
-
-
 class Pusher:
     """Whoever shows that token, with one connection to each gateway; by bearer or by password."""
 
@@ -51,16 +46,16 @@ class Pusher:
 
     def patch(self, place, data=b"", gateway=1, start=None):
         headers = {} if start is None else {"Content-Range": f"{start}-{start + len(data) - 1}"}
-        return self.at[gateway].call("PATCH", relative(place), data=data, headers=headers)
+        return self.at[gateway].call("PATCH", place, data=data, headers=headers)
 
     def put(self, place, data, whole=None, gateway=1):
-        return self.at[gateway].finish_upload(relative(place), data, digest_of(data if whole is None else whole))
+        return self.at[gateway].finish_upload(place, data, digest_of(data if whole is None else whole))
 
     def put_manifest(self, tag, gateway=1):
         return self.at[gateway].put_manifest(self.name, tag, manifest_of(self.config, []))
 
     def stands(self, place, gateway=2):
-        return ok(self.at[gateway].call("GET", relative(place).split("?")[0]), 204).headers["Range"]
+        return ok(self.at[gateway].call("GET", place.split("?")[0]), 204).headers["Range"]
 
     def warm(self):
         """Until all four statements were answered out of memory; a session with `some ` in it."""
@@ -391,7 +386,7 @@ def test_a_session_that_was_cancelled_elsewhere(pusher):
         for data in (b"", b"more"):
             place = pusher.remembered()
             ok(pusher.at[2].call("DELETE", place.split("?")[0]), 204)
-            answer = pusher.at[1].call("PATCH", relative(place), data=data, headers=headers)
+            answer = pusher.at[1].call("PATCH", place, data=data, headers=headers)
             assert answer.status_code == 404, f"{headers} {data}: {answer.status_code} {answer.text}"
             assert pusher.put(place, data, b"never stored").status_code == 404
             assert pusher.put(place, data, b"wrong").status_code == 404

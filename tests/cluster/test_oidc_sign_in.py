@@ -100,7 +100,7 @@ def test_an_account_is_made_at_the_first_sign_in(cluster, provider):
     # Another gateway, under the same name, knows as much of it.
     second = cluster.url(2) + urlsplit(place).path
     landed = browser.land(second, answer, Host=urlsplit(browser.base).netloc)
-    assert landed.status_code == 303 and landed.headers["Location"] == "/acme?tab=1", landed.text
+    assert ok(landed, 303).headers["Location"].removeprefix(browser.base) == "/acme?tab=1"
     assert landed.headers["Set-Cookie"].removeprefix("__Host-").startswith("packhouse=s")
     assert landed.headers["Set-Cookie"].endswith(f"; Path=/; HttpOnly; SameSite=Lax{secure}")
     me = ok(browser.call("GET", "user"), 200).json()
@@ -489,7 +489,7 @@ def test_single_sign_on_from_end_to_end(cluster, provider, house):
     assert sent.status_code == 303
     assert sent.headers["Location"].removeprefix(browser.base) == f"/login/oidc/{provider.id}?return_to=/settings"
     landed = browser.land(*provider.authorize(browser.get(sent.headers["Location"]).headers["Location"]))
-    assert landed.status_code == 303 and landed.headers["Location"] == "/settings"
+    assert ok(landed, 303).headers["Location"].removeprefix(browser.base) == "/settings"
     ok(browser.call("GET", f"orgs/{org}/members"), 200)
     listed = browser.call("GET", f"orgs/{org}/packages?package_type=container")
     assert [one["name"] for one in ok(listed, 200).json()] == ["app"] and "X-GitHub-SSO" not in listed.headers

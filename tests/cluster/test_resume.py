@@ -208,13 +208,13 @@ class Uploader:
         self.deadline = time.monotonic() + 600
 
     def call(self, *args, **options):
-        """The next gateway that answers, with anything but 503."""
+        """The next gateway that answers, with anything but 503 or a proxy's 502."""
         while True:
             assert time.monotonic() < self.deadline, "no gateway answers"
             try:
                 answer = next(self.registries).call(*args, **options)
                 whole = len(answer.content) == int(answer.headers.get("Content-Length", 0))
-                if answer.status_code != 503 and whole:  # the client does not check it
+                if answer.status_code not in (502, 503) and whole:  # the client does not check it
                     return answer
             except BROKEN:
                 pass
@@ -225,7 +225,7 @@ class Uploader:
         """The next gateway's answer, None when there is none."""
         try:
             answer = next(self.registries).call(*args, **options)
-            if answer.status_code not in (503, 416):
+            if answer.status_code not in (502, 503, 416):
                 return answer
         except BROKEN:
             pass

@@ -236,7 +236,8 @@ def test_invitation_creates_an_account_through_the_required_provider(cluster, or
     body = {**link, "login": "guest", "issuer": provider.url, "subject": "guest"}
     refused(browser.call("POST", "invitation/sign-up", body), 403, "Open the invitation again")
     for one in (other, provider):
-        assert ok(browser.sign_in(one, "?return_to=/join"), 303).headers["Location"] == "/join"
+        landed = ok(browser.sign_in(one, "?return_to=/join"), 303)
+        assert landed.headers["Location"].removeprefix(browser.base) == "/join"
     refused(browser.call("POST", "invitation/sign-up", {**body, "issuer": other.url}), 403, "sign-in method")
     refused(Browser(cluster).call("POST", "invitation/sign-up", body), 403, "another browser")
     ok(browser.call("POST", "invitation/sign-up", body), 201)

@@ -64,6 +64,8 @@ class Registry:
 
     def call(self, method, path, **options):
         options.setdefault("timeout", DEADLINE)
+        if path.startswith("https://") and "/blobs/uploads/" in path:  # behind a proxy, it may name another gateway
+            path = path[path.index("/v2/"):]
         return self.session.request(method, urljoin(self.base, path), **options)
 
     # blobs
