@@ -709,9 +709,12 @@ def test_prefetched_image_passes_during_an_outage(cluster, upstream, scanner):
     ids = [job["signers"][0]["id"]]
     [layer] = ok(job.call("GET", f"manifests/{vex['digest']}"), 200).json()["layers"]
     ok(job.call("GET", f"blobs/{layer['digest']}"), 200)
-    ok(cache.pull_during(image.digest, lambda: ok(job.finish(signers=ids, predicate_type="https://openvex.dev/ns", vex=[
-        {"vulnerability": "CVE-2030-7", "status": "not_affected", "signers": ids}]), 204)), 200)
-    ok(cache.pull("1"), 200)
+    finish = functools.partial(job.finish, signers=ids, predicate_type="https://openvex.dev/ns", vex=[
+        {"vulnerability": "CVE-2030-7", "status": "not_affected", "signers": ids}])
+    wait_for("a verdict is pending", lambda: "pending" not in cache.owner.get(f"orgs/{cache.org}/policy"))
+    with without_keeper(cluster):  # so the index keeps its outdated verdict
+        ok(cache.pull_during(image.digest, lambda: ok(finish(), 204)), 200)
+        ok(cache.pull("1"), 200)
 
 
 def test_limited_number_of_pulls_wait_for_a_running_scanner(cluster, upstream, scanner):

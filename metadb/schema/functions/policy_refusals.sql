@@ -59,6 +59,15 @@ BEGIN
 			WHERE version_verifying(i.id));
 END $$;
 
+-- Whether one of the version's images awaits a new verdict. The keeper queues their index only afterward.
+CREATE OR REPLACE FUNCTION version_has_queued_image(p_package_id bigint, p_manifest_id bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM trust_due d WHERE d.package_id = p_package_id AND d.manifest_id > 0)
+		AND EXISTS (SELECT FROM (SELECT version_images(p_manifest_id) LIMIT 32) AS i(id) WHERE EXISTS (
+			SELECT FROM trust_due d WHERE d.package_id = p_package_id AND d.manifest_id = i.id OFFSET 0));
+END $$;
+
 -- The reason to refuse a GET of a manifest whose refused_from has passed, or no row if it is served without a warning.
 -- If the keeper's verdict is not current, this evaluates the version, so a looser policy applies at the next request.
 -- scope and rule are those of the first violation. The message has all of them, shortened to about 320 characters.
@@ -81,7 +90,7 @@ BEGIN
 	IF p_as_attachment AND (reads_back OR coalesce(t.attachment,
 		(SELECT manifest_class(m) = 'attachment' FROM manifest m WHERE m.id = p_manifest_id))) THEN
 		RETURN;
-	ELSIF t.manifest_id IS NULL THEN
+	ELSIF t.manifest_id IS NULL OR version_has_queued_image(in_package, p_manifest_id) THEN
 		t.violations := version_violations(p_manifest_id);
 	END IF;
 	scanning := p_silence IS NULL OR EXISTS (SELECT FROM scanner s WHERE s.seen_at >= now() - p_silence);
