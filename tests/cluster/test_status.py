@@ -66,6 +66,9 @@ def test_every_process_and_the_last_backup_are_listed(cluster):
     def report():
         return ok(cluster.admin("GET", "manage/v1/status"), 200).json()
 
+    def processes():
+        return [one for one in report()["processes"] if one["kind"] != "standby"]  # the production layout has one
+
     # A gateway from before a restart, one that has stopped, and one of the previous release.
     cluster.query("""INSERT INTO secret_process (instance, name, key_ids, seen_at, version, keeper, label, host)
         SELECT i, n, key_ids, now() - interval '5 minutes', v, false, l, host
@@ -73,8 +76,8 @@ def test_every_process_and_the_last_backup_are_listed(cluster):
         (VALUES (2, '', '1', 'gateway-1'), (4, '', '1', 'stopped'), (6, 'old/0', NULL, NULL)) x (i, n, v, l)""")
     expected = [("database", "running"), ("gateway", "running"), ("gateway", "silent"), ("gateway", "silent"),
                 ("keeper", "running"), *[("storage", "running")] * 3]
-    wait_for("the states differ", lambda: [(one["kind"], one["state"]) for one in report()["processes"]] == expected)
-    assert [one["name"] for one in report()["processes"][1:4]] == ["gateway-1", "old", "stopped"]
+    wait_for("the states differ", lambda: [(one["kind"], one["state"]) for one in processes()] == expected)
+    assert [one["name"] for one in processes()[1:4]] == ["gateway-1", "old", "stopped"]
     assert report()["backup"] is None
     cluster.query("SELECT backup_record(true, true, '2020-01-02Z'), backup_record(false, false, '2020-01-01Z')")
     assert report()["backup"] == {"kind": "bucket", "made_at": "2020-01-02T00:00:00Z"}
