@@ -61,7 +61,7 @@ configure_root() {
 }
 
 make_packages_layer() {
-	local file
+	local file package
 	mkdir -p "$1"/{etc/ssl/certs,usr/{bin,sbin,lib,lib64},var/lib/dpkg/status.d,tmp,proc,sys,dev} || exit 1
 	ln -s usr/bin usr/sbin usr/lib usr/lib64 "$1"
 	say "downloading Debian packages"
@@ -71,6 +71,10 @@ make_packages_layer() {
 	while read -r file; do
 		unpack_package "$file" "$1" || die "could not unpack $file"
 	done <"$work/files"
+	for package in $(list_compiled_in); do
+		dpkg-query --status "$package" >"$1/var/lib/dpkg/status.d/$package" &&
+			install -D -m 0644 {,"$1"}"/usr/share/doc/$package/copyright" || die "could not record $package"
+	done
 	(cd "$1" && configure_root) || die "could not prepare the image's root file system"
 	chmod 1777 "$1/tmp"
 	check_libraries "$1"
@@ -85,9 +89,6 @@ make_programs_layer() {
 	for path in packhouse docker-credential-packhouse; do
 		[ ! -e "$1/usr/bin/packhouse-client" ] || ln -s packhouse-client "$1/usr/bin/$path"
 	done
-	# On Debian 12, the gateway contains llhttp.
-	[ ! -e "$build_dir/gateway/libllhttp.a" ] ||
-		install -D -m 0644 /usr/share/doc/node-llhttp/copyright "$1/usr/share/doc/packhouse/copyright.llhttp"
 }
 
 # make_tools_layer DIRECTORY [TOOLS]: syft, grype and cosign, from the directory TOOLS or downloaded

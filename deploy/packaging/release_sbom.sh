@@ -33,6 +33,7 @@ list_tools() {
 
 list_linked() {
 	list_needed "${program_paths[@]/#/$build_dir/}" | in_target packages_of_libraries
+	list_compiled_in
 }
 
 # The jq program that turns the output of list_records into the SBOM.

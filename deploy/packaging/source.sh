@@ -54,3 +54,8 @@ write_version() {
 	job=$(printf %s "$job" | sha256sum)
 	sed -i -E "s/^(  name: packhouse-setup-)[0-9a-f]{8} /\1${job:0:8} /" "$plain"
 }
+
+# list_compiled_in: the packages whose sources the programs contain. Debian 12 has no llhttp library.
+list_compiled_in() {
+	[[ ! -e $build_dir/gateway/libllhttp.a || ${program_paths[*]} != *gateway* ]] || echo node-llhttp
+}
