@@ -18,6 +18,7 @@ from harness.cluster import ROOT
 from harness.problems import list_problems
 from harness.production import database_url
 from harness.run import Failed, run
+from harness.whole import await_position
 
 TAKES_LONG = True
 pytestmark = pytest.mark.slow
@@ -270,6 +271,7 @@ def test_dump_for_the_bucket_is_not_recorded_before_its_upload(cluster, tmp_path
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
 def test_adopt_waits_for_the_daemon_that_knows_a_newer_database(cluster):
+    await_position(cluster)  # a new cluster's daemon may not know the adoption yet
     for name in "storage-1", "metadb":
         cluster.kill(name)
     cluster.query("UPDATE cluster SET adoption = 0")
