@@ -11,7 +11,7 @@ import pytest
 import requests
 
 from harness.cluster import is_alive
-from harness.registry import digest_of, ok, random_bytes
+from harness.registry import digest_of, is_proxy_error, ok, random_bytes
 from harness.run import wait_for
 from harness.slow import Slow
 from harness.whole import wait_for_gateways
@@ -214,7 +214,7 @@ class Uploader:
             try:
                 answer = next(self.registries).call(*args, **options)
                 whole = len(answer.content) == int(answer.headers.get("Content-Length", 0))
-                if answer.status_code not in (502, 503) and whole:  # the client does not check it
+                if answer.status_code != 503 and not is_proxy_error(answer) and whole:  # the client does not check it
                     return answer
             except BROKEN:
                 pass
@@ -225,7 +225,7 @@ class Uploader:
         """The next gateway's answer, None when there is none."""
         try:
             answer = next(self.registries).call(*args, **options)
-            if answer.status_code not in (502, 503, 416):
+            if answer.status_code not in (503, 416) and not is_proxy_error(answer):
                 return answer
         except BROKEN:
             pass

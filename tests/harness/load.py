@@ -17,7 +17,7 @@ import time
 
 import requests
 
-from .registry import Punctual, digest_of, manifest_of, random_bytes
+from .registry import Punctual, digest_of, is_proxy_error, manifest_of, random_bytes
 from .whole import wait_for
 
 PACE = float(os.environ.get("PACKHOUSE_TEST_PACE", "0.3"))  # seconds between the steps of a paced client; soaks set 0
@@ -73,8 +73,8 @@ class Client(threading.Thread):
             if not self.breaks:
                 raise
             raise Interrupted("broken") from error
-        if self.breaks and answer.status_code == 502 and answer.headers.get("Server", "").startswith("nginx"):
-            raise Interrupted("broken")  # between the proxy and the gateway
+        if self.breaks and is_proxy_error(answer):
+            raise Interrupted("broken")
         if answer.status_code == 503:
             assert answer.headers["Retry-After"]
             raise Interrupted("refused")

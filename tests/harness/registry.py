@@ -35,6 +35,11 @@ def ok(answer, *statuses):
     return answer
 
 
+def is_proxy_error(answer):
+    """Did the connection between nginx and the gateway break?"""
+    return answer.status_code == 502 and answer.headers.get("Server", "").startswith("nginx")
+
+
 def open_connection(url, timeout=DEADLINE):
     """Returns an HTTP or HTTPS connection, for requests that `requests` would normalize or slow down."""
     kind = http.client.HTTPSConnection if url.startswith("https:") else http.client.HTTPConnection
