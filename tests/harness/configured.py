@@ -10,7 +10,7 @@ import secrets
 
 from . import directory, releases, slapd
 from .cluster import User
-from .registry import Registry, digest_of, ok, random_bytes
+from .registry import digest_of, ok, random_bytes
 from .retention import make_older, run_rules
 from .run import run, wait_for
 
@@ -48,13 +48,6 @@ def configured(cluster, home, host="127.0.0.1"):
         server.stop()
 
 
-class DirectRegistry(Registry):
-    """Continues an upload at the address that it began at, because the public URL may be only an example."""
-
-    def start_upload(self, name):
-        return re.sub(r"^https?://[^/]+", "", super().start_upload(name))
-
-
 class Configuration:
     """`owner` is the account for the load: its own namespace also has a policy, retention rules and a quota."""
 
@@ -71,7 +64,7 @@ class Configuration:
         for kind in "policy", "retention":
             self.client(f"{kind} set load --file {kind}.json --yes", token=token)
         self.push("shop/app:v1", "shop/app:pr-kept", "shop/app:pr-first", "shop/prod/app:v1")
-        self.registry().push_image("full/app", "v1", [random_bytes(40000)])
+        self.owner.registry().push_image("full/app", "v1", [random_bytes(40000)])
         self.session, self.member = directory.with_token(cluster, "lin")
 
     def client(self, command, build=None, token=None):
@@ -79,12 +72,9 @@ class Configuration:
             "HOME": self.home, "SECRET": slapd.READER_PASSWORD, "PACKHOUSE_URL": self.cluster.url(),
             "PACKHOUSE_TOKEN": token or self.cluster.env["PACKHOUSE_ADMIN_TOKEN"]})
 
-    def registry(self):
-        return DirectRegistry(self.cluster.url(), self.owner.login, self.owner.token)
-
     def push(self, *images):
         for image in images:
-            self.registry().push_image(*image.split(":"), [random_bytes(100)])
+            self.owner.registry().push_image(*image.split(":"), [random_bytes(100)])
 
     def assert_in_force(self, build):
         """The previous release's client and the one in `build` find nothing to change, and every rule applies."""
@@ -113,13 +103,13 @@ class Configuration:
 
     def assert_quota_refuses(self):
         """The layer exceeds the quota only together with the one from before the upgrade."""
-        registry, layer = self.registry(), random_bytes(40000)
+        registry, layer = self.owner.registry(), random_bytes(40000)
         wait_for("the usage is not counted", lambda: self.cluster.admin("GET", "orgs/full/storage").json()["size"])
         response = registry.finish_upload(registry.start_upload("full/app"), layer, digest_of(layer))
         assert "quota exceeded" in ok(response, 403).text
 
     def assert_retention_deletes(self):
-        registry, recent = self.registry(), f"pr-{secrets.token_hex(4)}"
+        registry, recent = self.owner.registry(), f"pr-{secrets.token_hex(4)}"
         make_older(self.cluster, "shop", 2)
         self.push(f"shop/app:{recent}")
         self.cluster.query("UPDATE retention_place SET seen_at = '-infinity'")  # ends the claim of a replaced keeper

@@ -69,7 +69,7 @@ class Registry:
 
     def call(self, method, path, **options):
         options.setdefault("timeout", DEADLINE)
-        if path.startswith("https://") and "/blobs/uploads/" in path:  # behind a proxy, it may name another gateway
+        if path.startswith("http") and "/blobs/uploads/" in path:  # the public URL may lead elsewhere
             path = path[path.index("/v2/"):]
         return self.session.request(method, urljoin(self.base, path), **options)
 

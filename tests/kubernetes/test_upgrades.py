@@ -196,3 +196,6 @@ def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(t
                 assert announced_url(release) == f"https://{HOST}"
         assert release.pods()[DATABASE] == database
         assert "has not followed" not in release.kubectl("logs", STANDBY)
+    if not configuration:
+        pytest.skip("the upgrade passed, but its checks of the directory, policies and quotas need "
+                    "PACKHOUSE_LOCAL_ADDRESS and PACKHOUSE_BUILD_DIR")
