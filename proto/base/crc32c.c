@@ -87,9 +87,14 @@ static void make_tables(void)
 		for (int k = 1; k < 8; k++)
 			slice[k][n] = slice[k - 1][n] >> 8 ^ slice[0][slice[k - 1][n] & 0xff];
 	}
-	for (uint32_t n = 0; n < 256; n++) {
-		for (int k = 0; k < 4; k++)
-			lane_shift[k][n] = shift_slowly(n << 8 * k, LANE);
+	/* The map is linear, so the entries of single bits determine all others. */
+	for (int k = 0; k < 4; k++) {
+		for (uint32_t bit = 1; bit < 256; bit *= 2) {
+			uint32_t shifted = shift_slowly(bit << 8 * k, LANE);
+
+			for (uint32_t n = 0; n < bit; n++)
+				lane_shift[k][bit + n] = shifted ^ lane_shift[k][n];
+		}
 	}
 #ifdef __x86_64__
 	__builtin_cpu_init();
