@@ -35,15 +35,15 @@ char *schema_file_sql(const struct schema_file *f)
 
 	if (out == NULL)
 		fatal("out of memory reading the schema");
-	for (const char *p = f->sql; *p != '\0'; p++) {
+	for (const char *p = f->sql; *p != '\0';) {
 		const struct schema_constant *c = *p == ':' ? constant_at(p + 1) : NULL;
+		size_t length = 1 + (c == NULL ? strcspn(p + 1, ":") : strlen(c->name));
 
-		if (c == NULL) {
-			fputc(*p, out);
-			continue;
-		}
-		fprintf(out, "%d", c->value);
-		p += strlen(c->name);
+		if (c == NULL)
+			fwrite(p, 1, length, out);
+		else
+			fprintf(out, "%d", c->value);
+		p += length;
 	}
 	fclose(out);
 	return sql;
