@@ -353,10 +353,19 @@ void label_field(const char *field, const char *argument)
 	json_object_set(field_labels, field, pack("s", argument));
 }
 
+/* Explains the code of a field error that has no message. */
+static const char *describe_code(const char *code)
+{
+	return equal(code, "already_exists")  ? "this value is already in use"
+	       : equal(code, "missing_field") ? "a value is required"
+					      : code;
+}
+
 static const char *field_error(const json_t *error)
 {
 	const char *field = or_else(string_at(error, "field"), text_at(error, "resource"));
-	const char *message = or_else(string_at(error, "message"), text_at(error, "code"));
+	const char *message =
+		or_else(string_at(error, "message"), describe_code(text_at(error, "code")));
 	const char *label = json_string_value(json_object_get(field_labels, field));
 	/* This skips the path of a list element, as in "protect[1] must be". */
 	const char *requirement = strstr(message, "must be ");
