@@ -7,8 +7,8 @@ from harness.registry import digest_of, manifest_of, ok
 SHARES_CLUSTER = True
 
 
-def push(user, tags, **labels):
-    registry, name = user.registry(), f"{user.login}/app"
+def push(user, tags, package="app", **labels):
+    registry, name = user.registry(), f"{user.login}/{package}"
     config = json.dumps({"architecture": "amd64", "os": "linux", "author": user.login}).encode()
     registry.push_blob(name, config)
     manifest = manifest_of(config, [], annotations={f"org.opencontainers.image.{key}": labels[key] for key in labels})
@@ -21,4 +21,6 @@ def test_package_overview(cluster, web_program):
     user = cluster.new_user()
     digest = push(user, ["3.0.0", "latest"], description="Current", licenses="MIT", source="https://git.test/acme/app")
     push(user, ["1.1.1"], description="Backport")
+    push(user, range(7), "few")
+    push(user, range(33), "many")
     web_program("overview", user, digest=digest)

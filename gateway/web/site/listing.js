@@ -64,13 +64,17 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 	);
 }
 
-/** Tags as chips. The first is the link that the j and k keys focus. @param {string[]} tags @param {string | null} href */
-export function tagChips(tags, href, most = 5) {
+/**
+ * Tags as chips. The first is the link that the j and k keys focus. Hidden tags are counted only if the list is complete.
+ * @param {string[]} tags @param {string | null} href
+ */
+export function tagChips(tags, href, {most = 5, complete = true} = {}) {
 	return el(
 		"span",
 		{class: "tags"},
 		tags.slice(0, most).map((tag, at) => chip(tag, href && `${href}?tag=${tag}`, at === 0 ? "name tag" : "tag")),
-		tags.length > most && el("span", {class: "quiet", title: tags.slice(most).join(" ")}, `+${tags.length - most}`),
+		tags.length > most &&
+			el("span", {class: "quiet", title: tags.slice(most).join(" ")}, complete ? `+${tags.length - most}` : "…"),
 	);
 }
 

@@ -37,14 +37,14 @@ const {full, path, below} = here;
 /** The Trust column, loaded only if a tag needs it. @type {typeof import("./trust_marks.js") | undefined} */
 let trustColumn;
 
-/** @param {Version} version @param {boolean} withActor */
-function tagRow(version, withActor) {
+/** @param {Version} version @param {boolean} withActor @param {boolean} complete whether all tags are loaded */
+function tagRow(version, withActor, complete) {
 	const tags = tagsOf(version),
 		reference = `${location.host}/${full}:${tags[0]}`;
 	return el(
 		"tr",
 		{"data-row": true},
-		el("td", {class: "wide"}, tagChips(tags, below(version.id)), versionMarks(version)),
+		el("td", {class: "wide"}, tagChips(tags, below(version.id), {complete}), versionMarks(version)),
 		trustColumn?.trustCell(version, `${below(version.id)}?tab=vulnerabilities`),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
 		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
@@ -55,9 +55,10 @@ function tagRow(version, withActor) {
 	);
 }
 
-/** @param {Version[]} versions */
-function tagTable(versions) {
-	const withActor = versions.some(version => version.updated_by);
+/** @param {Required<Api.PackageFull>} about */
+function tagTable(about) {
+	const versions = versionsOf(about.tags).slice(0, ROWS),
+		withActor = versions.some(version => version.updated_by);
 	return table(
 		[
 			t.tag,
@@ -69,7 +70,7 @@ function tagTable(versions) {
 			[t.pulls, "number"],
 			el("th", {class: "act"}, el("span", {class: "away"}, t.copyCommand)),
 		],
-		versions.map(version => tagRow(version, withActor)),
+		versions.map(version => tagRow(version, withActor, about.tags.length >= about.tagged.tags)),
 	);
 }
 
@@ -139,7 +140,7 @@ function usageAndTags(about, login) {
 	return [
 		artifact ? [refused, artifact] : useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login, refused),
 		el("h2", null, t.tags),
-		tagTable(versionsOf(about.tags).slice(0, ROWS)),
+		tagTable(about),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),
 	];
 }

@@ -56,6 +56,18 @@ await tests({
 		);
 	},
 
+	async "hidden tags are counted only if the page has loaded all tags"() {
+		await open(
+			async page => {
+				for (const [name, rest] of Object.entries({few: "+2", many: "…"})) {
+					await go(page, home.replace(/app$/, name));
+					assert.equal(await words(page, ".tags .quiet"), rest);
+				}
+			},
+			{login: owner},
+		);
+	},
+
 	async "the README renders as on GitHub, and concurrent edits conflict"() {
 		await open(
 			async (page, _requests, context) => {
