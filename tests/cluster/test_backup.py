@@ -106,7 +106,7 @@ def test_restore_recovers_deleted_images(cluster, folder):
         packhouse(cluster, "restore", folder)
     assert "1\tuser.delete" in failed.value.output
     restored = packhouse(cluster, "restore", folder, "--yes", terminal=True)
-    assert "run `packhouse adopt`" in restored
+    assert f"run `packhouse --dir {cluster.dir} adopt`" in restored
     assert "\x1b[K" in said and "\x1b[K" in restored, "a progress bar was erased"
     assert all_images(cluster, user, images) == images
     assert key_file.read_text(encoding="ascii").split() == keys

@@ -260,9 +260,9 @@ def read_until(words, process):
     return said
 
 
-def start_up(*options):
+def start_up(*options, **popen):
     return subprocess.Popen([str(word) for word in (ROOT / "deploy/up", *options)], stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT, text=True)
+                            stderr=subprocess.STDOUT, text=True, **popen)
 
 
 def test_a_process_that_dies_while_up_waits_for_it(cluster):
@@ -304,11 +304,32 @@ def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster,
     assert f"certs.d/localhost:{port + 1}/ca.crt" in moved and "/setup#" not in moved and "docker login" not in moved
 
 
+def test_a_first_start_with_a_strict_umask(cluster, folder):
+    nested = folder / "new/registry"
+    try:
+        output = run(ROOT / "deploy/up", *cluster.common, "--dir", nested, "--port", free_ports(1), "--tls", "--keys",
+                     "--storage", 1, umask=0o077)
+        assert "Packhouse is running" in output
+    finally:
+        run(ROOT / "deploy/down", "--dir", nested)
+
+
+@pytest.mark.parametrize("phase", ["building the programs", "starting metadb"])
+def test_ctrl_c_is_reported_as_an_interruption(cluster, folder, tmp_path, phase):
+    build = [tmp_path] if "building" in phase else [cluster.build_dir, "--no-build"]
+    up = start_up("--dir", folder, "--port", free_ports(1), "--no-install", "--build-dir", *build,
+                  start_new_session=True, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+    read_until(phase, up)
+    os.killpg(up.pid, signal.SIGINT)
+    output = up.communicate(timeout=600)[0]
+    assert up.returncode == 130 and output.endswith("was interrupted; run it again to continue\n"), output
+
+
 def test_in_the_foreground_what_dies_is_named(cluster):
     up = start_up(*(word for word in cluster.common if word != "--detach"))
     read_until("following the logs", up)
     cluster.kill("storage-2")
-    read_until("storage-2 has exited", up)
+    assert "storage-2.log <==\n\n" not in read_until("storage-2 has exited", up), "a header without any line"
     assert "storage-2 is not running" in problems(cluster)
     pids = cluster.pids()
     up.send_signal(signal.SIGTERM)

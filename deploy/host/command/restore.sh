@@ -151,13 +151,13 @@ report_available_images() {
 		say "Images can be pulled: $(print_count)."
 	elif [ -n "$bucket" ]; then
 		say "According to the backup, $(print_count). The other images can be pulled if their layers" \
-			"reached the bucket later, or are on other hosts. After you run \`packhouse adopt\`," \
-			"\`packhouse status\` reports the layers that are lost."
+			"reached the bucket later, or are on other hosts. After you run \`$packhouse adopt\`," \
+			"\`$packhouse status\` reports the layers that are lost."
 	elif others=$(list_nodes_where '.heard and .places > 0 and (.name | is_local | not)') &&
 		[ -n "$others" ]; then
 		say "Images can be pulled from the storage daemons on other hosts ($others). After you run" \
-			"\`packhouse adopt\`, the keeper copies the layers to this host. Layers that are neither" \
-			"in the backup nor on another host are missing; \`packhouse check\` reports them."
+			"\`$packhouse adopt\`, the keeper copies the layers to this host. Layers that are neither" \
+			"in the backup nor on another host are missing; \`$packhouse check\` reports them."
 	else
 		say "Warning: only $(print_count). The other images cannot be pulled until they are pushed again;" \
 			"\`packhouse backup verify\` lists them."
@@ -165,7 +165,8 @@ report_available_images() {
 }
 
 restore() {
-	local backups from disks direct_url pooled had=no
+	local backups from disks direct_url pooled packhouse had=no
+	packhouse=packhouse$(dir_option)
 	is_number "${flag[port]-1}" 1 65535 || usage_error "--port ${flag[port]}: expected a number from 1 to 65535"
 	check_path_letters "$dir"
 	read_build_options
@@ -196,7 +197,8 @@ restore() {
 	unlock_registry
 	say "starting the registry"
 	restart_registry "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
-		die "the database was restored, but the registry did not start: fix the error above, then run \`$up\`"
+		die "the database was restored, but the registry did not start: fix the error above, then run" \
+			"\`$up$(dir_option)\`"
 	read_ports # deploy/up may have chosen new ones
 	record_backup no "$(backup_field time)"
 	show_done "restored the database from the backup of $(backup_field time)"
@@ -205,11 +207,11 @@ restore() {
 	if [[ $(run_metadb_as_owner --help) = *'adopt [--take-over] [--dry-run]'* ]] &&
 		! run_metadb_as_owner adopt --dry-run --timeout=5m >/dev/null; then
 		say "Some storage daemons are unreachable, and images on them cannot be pulled. Start them" \
-			"(\`packhouse status\` names them) before you run \`packhouse adopt\`."
+			"(\`$packhouse status\` names them) before you run \`$packhouse adopt\`."
 		return
 	fi
 	report_available_images
 	say "Pushes are disabled. Check that this is the right backup, then run" \
-		"\`packhouse adopt\`, which deletes the layers that were pushed after this backup." \
+		"\`$packhouse adopt\`, which deletes the layers that were pushed after this backup." \
 		"$(describe_pushes_after_adopt)"
 }

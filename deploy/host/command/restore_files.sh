@@ -15,7 +15,7 @@ open_registry_directory() {
 	check_is_ours "$dir"
 	make_account
 	check_folder "$dir"
-	mkdir -p "$dir" || die "cannot create the directory $dir"
+	create_registry_directory
 	stop_start_retries
 	lock_registry 10
 	make_folders

@@ -94,10 +94,15 @@ check_is_ours() {
 	done
 }
 
+# create_registry_directory: the account must be able to enter it, whatever root's umask is
+create_registry_directory() {
+	(if [ $EUID = 0 ]; then umask 022; fi && mkdir -p "$dir") || die "cannot create the directory $dir"
+}
+
 # Makes the cluster's folders. They belong to the account, but for the programs: root runs these, too, and a process
 # that was taken over must not be able to replace them.
 make_folders() {
-	mkdir -p "$dir" || die "cannot create the directory $dir"
+	create_registry_directory
 	local sub
 	for sub in run log data cache bin; do
 		[ -d "$dir/$sub" ] || mkdir -p "$dir/$sub" || die "cannot create the directory $dir/$sub"

@@ -195,11 +195,18 @@ print_password_link() {
 	TEXT
 }
 
+# dir_option: prints the option that a suggested command needs to select this registry, after a space
+dir_option() {
+	local default=/var/lib/packhouse
+	! has_source || default=$root/var
+	[[ -z ${PACKHOUSE_DIR-} && $dir -ef $default ]] || echo " --dir $dir"
+}
+
 # print_tutorial: the commands of the top-level README.md, adapted to this installation and directory
 print_tutorial() {
-	local packhouse=packhouse default=/var/lib/packhouse file='-C /etc os-release' select=" --dir $dir"
-	! has_source || packhouse=deploy/packhouse default=$root/var file=README.md
-	[[ -n ${PACKHOUSE_DIR-} || ! $dir -ef $default ]] || select=
+	local packhouse=packhouse file='-C /etc os-release' select
+	! has_source || packhouse=deploy/packhouse file=README.md
+	select=$(dir_option)
 	packhouse+=$select
 	cat <<-TEXT
 
