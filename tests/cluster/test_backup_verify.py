@@ -378,6 +378,18 @@ def test_a_full_disk_leaves_the_last_backup_complete(site, original):
         run("umount", folder)
 
 
+def test_a_warning_does_not_change_which_disks_are_copied(site, folder):
+    program = site.cluster.dir / "bin/packhouse-metadb"
+    real = program.rename(program.with_suffix(".real"))
+    program.write_text(f'#!/bin/sh\necho a warning >&2\nexec {real} "$@"\n', encoding="ascii")
+    program.chmod(0o755)
+    try:
+        output = site.backup(folder, "--disks").stderr
+    finally:
+        real.replace(program)
+    assert output.count("copying the disk of") == 1, output
+
+
 def test_verify_counts_an_index_once_and_ignores_deleted_images(site, folder):
     registry, name = site.user.registry(), f"{site.user.login}/multi"
     layers = [random_bytes(1000) for _ in range(3)]

@@ -135,7 +135,7 @@ stop_group() {
 
 # list_nodes_where CONDITION: the names of the storage daemons that meet this condition of jq, on one line
 list_nodes_where() {
-	run_nodes --json | jq -r --arg here " ${known[*]} " "def is_local: \" \(.) \" | inside(\$here);
+	run_metadb_as_owner nodes --json | jq -r --arg here " ${known[*]} " "def is_local: \" \(.) \" | inside(\$here);
 		[.nodes[] | select($1) | .name] | join(\" \")"
 }
 
