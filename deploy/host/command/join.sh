@@ -372,7 +372,7 @@ remove_lost_host() {
 	[[ $1 =~ ^[A-Za-z0-9._-]+$ ]] || die "there is no host $1"
 	! is_joined || has_external_database || die "run this command on the host that runs the registry's database"
 	list=$(run_metadb_as_owner nodes --json) || die "cannot list the storage daemons"
-	! jq -e --arg host "$1" '[.nodes[] | select(.host == $host and .heard)] != []' <<<"$list" >/dev/null ||
+	jq -e --arg host "$1" '[.nodes[] | select(.host == $host and .heard)] == []' <<<"$list" >/dev/null ||
 		die "$1 is still reachable: run \`packhouse leave\` on that host, or stop it first"
 	mapfile -t disks < <(jq -r --arg host "$1" '.nodes[] | select(.host == $host) | .name' <<<"$list")
 	mapfile -t key < <(metadb key list |
