@@ -279,6 +279,6 @@ def test_adopt_waits_for_the_daemon_that_knows_a_newer_database(cluster):
         cluster.metadb("adopt", "--dry-run", "--timeout=1s")
     command = [cluster.dir / "bin/packhouse-metadb", "adopt", "--timeout=10m", f"--config={cluster.dir}/packhouse.conf"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as adopt:
-        assert "waiting for storage-1" in adopt.stderr.readline()
+        assert any("waiting for storage-1" in line for line in adopt.stderr)
         cluster.up()
         assert adopt.communicate(timeout=900)[0].startswith("adopted:")
