@@ -26,9 +26,10 @@ def run(*command, timeout=600, terminal=False, **options):
         command = ("env", "TERM=xterm", "SHELL=/bin/sh", "script", "-qec", shlex.join(map(str, command)), "/dev/null")
     done = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=timeout, check=False, stdin=subprocess.DEVNULL, **options)
+    output = strip_asan_notice(done.stdout)
     if done.returncode != 0:
-        raise Failed(command, done.returncode, done.stdout)
-    return strip_asan_notice(done.stdout)
+        raise Failed(command, done.returncode, output)
+    return output
 
 
 def wait_for(what, happened, seconds=600):

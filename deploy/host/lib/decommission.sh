@@ -40,7 +40,7 @@ check_removal() {
 }
 
 reject_removal() {
-	die "cannot remove ${leaving[*]}: ${1#packhouse-metadb: nodes: }"
+	die "cannot remove ${leaving[*]}: ${1#*packhouse-metadb: nodes: }"
 }
 
 # have_joined: succeeds if all desired daemons are admitted and all daemons to be removed are reachable
@@ -184,7 +184,7 @@ cancel_removals() {
 		list=$(list_nodes) || die "cannot check whether $name was removed: $(run_nodes)"
 		if grep -q "^$name " <<<"$list"; then
 			said=$(run_nodes keep "$name") ||
-				die "cannot cancel the removal of $name: ${said#packhouse-metadb: nodes: }"
+				die "cannot cancel the removal of $name: ${said#*packhouse-metadb: nodes: }"
 			rm -f "$dir/run/$name.leaves"
 		else
 			delete_daemon "$name"

@@ -12,7 +12,7 @@ apply_replica_count() {
 	if ! said=$(run_nodes replicas "$copies"); then
 		option[replicas]=${saved_option[replicas]}
 		write_options
-		die "--replicas $copies: ${said#packhouse-metadb: nodes: }"
+		die "--replicas $copies: ${said#*packhouse-metadb: nodes: }"
 	fi
 	say "the replica count is set to $copies; the keeper adjusts existing data in the background"
 }
