@@ -11,7 +11,7 @@ from harness.forge_world import World
 from harness.forges import GitHub
 from harness.registry import ok
 from harness.restarts import killed
-from harness.run import Failed, strip_asan_notice, wait_for
+from harness.run import Failed, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -66,7 +66,7 @@ def test_remote_check_equals_the_local_one(cluster):
                   "DEFAULT; CREATE INDEX invalid ON ONLY parent (n)")
     with pytest.raises(Failed, match="ended with 1") as local:
         cluster.metadb(*words)
-    assert remote(cluster, *words, status=1) == strip_asan_notice(local.value.output)
+    assert remote(cluster, *words, status=1) == local.value.output
     cluster.query("DROP TABLE parent")
     assert "--sample" in remote(cluster, "check", "--sample", "16385", status=2)
     assert cluster.query("SELECT detail -> 'options' FROM audit WHERE action = 'registry.check' "

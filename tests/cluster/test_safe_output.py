@@ -11,7 +11,7 @@ import requests
 
 from harness.cluster import ROOT
 from harness.registry import ok
-from harness.run import run, wait_for
+from harness.run import run, strip_asan_notice, wait_for
 from test_admin_api import rest
 
 SHARES_CLUSTER = True
@@ -22,8 +22,9 @@ UNSAFE = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 def packhouse(cluster, *words):
     """Both output streams, whatever the exit status."""
-    return subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, *words], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, check=False, timeout=120).stdout.decode()
+    done = subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, *words], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, check=False, timeout=120)
+    return strip_asan_notice(done.stdout.decode())
 
 
 def test_tokens_are_masked_in_logs(cluster, user):
