@@ -353,12 +353,12 @@ void label_field(const char *field, const char *argument)
 	json_object_set(field_labels, field, pack("s", argument));
 }
 
-/* Explains the code of a field error that has no message. */
+/* Explains the code of a field error that has no message. Scripts may look for the code. */
 static const char *describe_code(const char *code)
 {
-	return equal(code, "already_exists")  ? "this value is already in use"
-	       : equal(code, "missing_field") ? "a value is required"
-					      : code;
+	if (equal(code, "already_exists"))
+		return "already_exists: this value is in use; choose another";
+	return equal(code, "missing_field") ? "missing_field: a value is required" : code;
 }
 
 static const char *field_error(const json_t *error)

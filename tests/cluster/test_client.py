@@ -23,7 +23,7 @@ def test_journey_from_another_account(cluster, packhouse):
     assert "you are not logged in" in packhouse.error("user", "list")
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     assert "/setup#" in packhouse("user", "add", "cli-ada")
-    assert "login: this value is already in use (422)" in packhouse.error("user", "add", "cli-ada")
+    assert "login: already_exists: this value is in use" in packhouse.error("user", "add", "cli-ada")
     packhouse("user", "add", "cli-bob")
     packhouse("org", "add", "cli-acme", "--owner", "cli-ada")
     packhouse("login", cluster.url(), stdin=packhouse("token", "add", "cli-ada", *SCOPES))
