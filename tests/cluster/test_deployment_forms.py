@@ -10,7 +10,7 @@ from harness.client import new_server  # noqa: F401
 from harness.cluster import ROOT
 from harness.problems import list_problems, wait_for_problem
 from harness.registry import ok
-from harness.run import run
+from harness.run import run, strip_asan_notice
 
 KUBERNETES = "kubernetes/ci/hub-keeper"
 KUBECTL = "kubectl -n ci exec deployment/hub-keeper -- packhouse"
@@ -37,7 +37,7 @@ def packhouse(cluster):
         program = ROOT / "deploy/packhouse" if form == "host" else cluster.dir / "bin/packhouse-client"
         done = subprocess.run([program, *words], capture_output=True, text=True, timeout=900, check=False, env={
             "PATH": f"{cluster.dir}/bin:/usr/bin:/usr/sbin", **environments[form], **variables})
-        return done.returncode, done.stdout + done.stderr
+        return done.returncode, done.stdout + strip_asan_notice(done.stderr)
 
     return attempt
 
