@@ -17,7 +17,7 @@ import requests
 
 from . import template
 from .registry import Registry
-from .run import run, wait_for
+from .run import run, strip_asan_notice, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # A test's machine may stand still for some seconds, and its disk for longer: that is no outage.
@@ -195,7 +195,7 @@ class Cluster:
         return family
 
     def log(self, name):
-        return (self.dir / "log" / f"{name}.log").read_text(encoding="utf-8", errors="replace")
+        return strip_asan_notice((self.dir / "log" / f"{name}.log").read_text(encoding="utf-8", errors="replace"))
 
     # what it says about itself
 
