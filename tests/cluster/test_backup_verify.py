@@ -467,7 +467,7 @@ def test_restore_reports_whether_other_hosts_hold_the_layers(places, bucket, mes
                                   {"name": "storage-201", "heard": True, "places": places}]})
     report = json.dumps({"images": 1, "complete": 0, "incomplete": [{"lost": False}]})
     assert run("bash", "-c", f"""root={ROOT}; . $root/deploy/host/lib/common.sh; . $root/deploy/host/command/verify.sh
-        . $root/deploy/host/command/restore.sh; run_nodes() {{ echo '{nodes}'; }}
+        . $root/deploy/host/command/restore.sh; run_metadb_as_owner() {{ echo '{nodes}'; }}
         restored_bucket_url() {{ echo {bucket}; }}; known=(storage-2)
         report='{report}'; report_available_images""").startswith(message)
 

@@ -124,7 +124,9 @@ ONE_DISK = """
     "${as_owner[@]}" mkdir -p "$dir"/data/storage-{1,2}
     say_what_fails() { :; }; await_whole() { true; }; process_runs() { true; }; process_ready() { true; }
     wait_until() { :; }; read_registry() { :; }; pids_of() { echo $$; }
-    run_nodes() { echo '{"nodes": [{"name": "storage-1", "places": 16384}, {"name": "storage-2", "places": 16384}]}'; }
+    run_metadb_as_owner() {
+        echo '{"nodes": [{"name": "storage-1", "places": 16384}, {"name": "storage-2", "places": 16384}]}'
+    }
     stop_processes() { flock -n "$dir/.lock" true || echo 'alone while it stands still'; }
     start_one() { :; }
 """
