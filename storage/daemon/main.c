@@ -245,7 +245,8 @@ static void TASK_ENTRY start_main(void *arg)
 
 int main(int argc, char **argv)
 {
-	struct daemon d = {.drain_until_ms = 1, .server.owed = WIRE_OWED_UNKNOWN};
+	/* After a failed start, other threads still use it when main() returns. */
+	static struct daemon d = {.drain_until_ms = 1, .server.owed = WIRE_OWED_UNKNOWN};
 	struct server *s = &d.server;
 
 	process_begin();
