@@ -171,7 +171,7 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     with pytest.raises(Failed, match="check the bucket's name"):
         packhouse(cluster, "restore", "s3://mistyped/prod", *access(store))
     output = packhouse(cluster, "restore", store.url, *access(store))
-    assert "reads their layers from the bucket" in output and " adopt`, which deletes" in output
+    assert "reads their layers from the bucket" in output and f"run `packhouse --dir {cluster.dir} adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
     packhouse(cluster, "restore", store.url, "--yes")  # the dump lacks the new token of the administrator
     cluster.up()  # reads the new token and database password
