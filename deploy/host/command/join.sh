@@ -69,11 +69,11 @@ check_join_state() {
 		return
 	fi
 	read_options
-	is_joined || die "$dir already contains a registry: delete it with \`$down --purge\`, or choose another" \
-		"directory with --dir"
+	is_joined || die "$dir already contains a registry: delete it with \`$down$(dir_option) --purge\`, or choose" \
+		"another directory with --dir"
 	[ "$(invitation_field number)" = 0 ] ||
 		die "this host has already joined: use \`packhouse up\` to start it (with --set KEY=VALUE to correct" \
-			"a setting), \`packhouse leave\` to remove it, or an invitation from" \
+			"a setting), \`packhouse$(dir_option) leave\` to remove it, or an invitation from" \
 			"\`packhouse invite --again\` to update its addresses and keys"
 }
 
@@ -410,7 +410,7 @@ leave() {
 		return
 	fi
 	is_joined || die "only a host that was added with \`packhouse join\` can leave;" \
-		"to stop the registry, run \`$down\`"
+		"to stop the registry, run \`$down$(dir_option)\`"
 	if [ ! -e "$dir/left" ]; then # with this file, the database role is revoked and only deletion remains
 		for name in "${!disk[@]}"; do
 			words+=(--no-disk "${disk[$name]}")

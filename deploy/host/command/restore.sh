@@ -63,8 +63,8 @@ has_registry_data() {
 	cluster=$(run_query 'SELECT uuid FROM cluster')
 	[ -z "$cluster" ] || [ "$cluster" = "$(backup_field cluster)" ] ||
 		die "the backup belongs to a different registry than the one in $dir: choose another directory with" \
-			"--dir. If the disks are the backup's, and only the database is not, run \`$down\`, move" \
-			"$dir/data/postgres elsewhere, and restore again"
+			"--dir. If the disks are the backup's, and only the database is not, run" \
+			"\`$down$(dir_option)\`, move $dir/data/postgres elsewhere, and restore again"
 }
 
 # print_lost_changes: summarizes the audit events since the backup

@@ -110,7 +110,7 @@ remove_unwanted_daemons() {
 	((${#leaving[@]} > 0)) || return 0
 	if [[ $(read_private metadb /readyz) = *"packhouse-metadb adopt"* ]]; then
 		say "${leaving[*]} cannot be removed while writes are suspended, as after a restore or failover:" \
-			"run \`packhouse adopt\`, then $up again"
+			"run \`packhouse$(dir_option) adopt\`, then $up again"
 		return
 	fi
 	until have_joined || ((SECONDS - begin >= 60)); do

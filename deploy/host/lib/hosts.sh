@@ -80,7 +80,9 @@ apply_hosts_option() {
 	local address=${given[hosts]-} key port before=${setting[keeper.bind]-} keepers=,${setting[keeper.announce]-},
 	[ -n "${given[hosts]+x}" ] || return 0
 	if [ -z "$address" ]; then
-		! is_joined || complain_of hosts "this host has joined a registry; use \`packhouse leave\` to remove it"
+		! is_joined ||
+			complain_of hosts "this host has joined a registry; use \`packhouse$(dir_option) leave\` to" \
+				"remove it"
 		for key in storage.bind keeper.bind keeper.announce storage.zone; do
 			unset "setting[$key]"
 		done
@@ -222,5 +224,5 @@ print_join_summary() {
 			list_process_names | sort -V | paste -sd , | sed 's/,/, /g; s/metadb/keeper/')
 	TEXT
 	((option[gateways] == 0)) || echo "Its gateways listen at $(url_for_users)"
-	echo "\`packhouse nodes\` lists the disks of all hosts; \`packhouse leave\` removes this host."
+	echo "\`packhouse nodes\` lists the disks of all hosts; \`packhouse$(dir_option) leave\` removes this host."
 }

@@ -70,7 +70,7 @@ check_database_exists() {
 	[ -d "$dir/data/postgres" ] || is_joined || has_external_database ||
 		! compgen -G "$dir/data/storage-*/identity" >/dev/null ||
 		die "the database's directory $dir/data/postgres is missing, and nothing was changed: mount it," \
-			"or run \`packhouse restore BACKUP\` (see disaster-recovery.md in the manual)"
+			"or run \`packhouse$(dir_option) restore BACKUP\` (see disaster-recovery.md in the manual)"
 }
 
 pg_create() {

@@ -11,7 +11,7 @@ unready_limit=10 # seconds without an answer after which a daemon is not taken f
 drain_limit=60   # seconds that deploy/up waits for a gateway that has been replaced
 
 port_hint() {
-	echo "stop that program, or run $down and remove the port's line from $dir/packhouse.ports"
+	echo "stop that program, or run $down$(dir_option) and remove the port's line from $dir/packhouse.ports"
 }
 
 # Refuses to start on a port that somebody else has. A process that was just killed may hold it for a moment.
