@@ -11,6 +11,7 @@ import pytest
 from harness.cluster import ROOT, is_alive
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import run, wait_for
+from harness.whole import wait_for_gateways
 
 SIZES = (0, 1000, 200_001, 9_000_001)  # up to several chunks, which are written with direct I/O
 
@@ -111,7 +112,7 @@ def test_checksums_use_the_processors_instructions(cluster):
                                                        ("storage-2", "amd64", "storage-1")])
 def test_daemon_opens_the_disk_of_the_other_architecture(cluster, user, pushed, start, name, architecture, other):
     start(name, architecture)
-    wait_for(f"a gateway has not connected to {name}", lambda: all(map(cluster.is_ready, ("gateway-1", "gateway-2"))))
+    wait_for_gateways(cluster)
     stop(cluster, other)
     recovery = re.findall("store recovered.*", cluster.log(name))[-1]
     assert re.search(r"chunks=[1-9]\d* bad=0 .* damaged=0 missing=0 .* rebuilt=0", recovery)
