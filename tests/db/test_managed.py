@@ -10,6 +10,8 @@ import subprocess
 import sys
 import unittest
 
+from icu import require_icu
+
 PROGRAM = sys.argv.pop()
 PSQL = f"{os.environ['PACKHOUSE_TEST_POSTGRES_PROGRAMS']}/psql"
 SOCKET = os.environ["PACKHOUSE_TEST_POSTGRES"]
@@ -132,6 +134,7 @@ class Managed(unittest.TestCase):
 
     def test_repository_lookup_ignores_case_in_every_locale(self):
         """In Turkish the small letter of I has no dot."""
+        require_icu(self, lambda text: sql("postgres", text))
         role, base = self.given("turkish", "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'tr-TR'")
         sql(base, f"CREATE SCHEMA {role} AUTHORIZATION {role}")
         metadb(role, base, "migrate")

@@ -15,6 +15,8 @@ import subprocess
 import sys
 import unittest
 
+from icu import require_icu
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness.old_process import POLLS, old_process  # noqa: E402
 from harness.run import wait_for  # noqa: E402
@@ -328,6 +330,8 @@ class Released(unittest.TestCase):
                  "сервис", "οδός", "izmir", "lodz", "ﾍﾞｰｽ", "서비스", "whale", "w69"]
         content = gzip.decompress(RELEASED[-1].read_bytes()).decode()
         for locale in ("LOCALE 'C'", "LOCALE_PROVIDER icu ICU_LOCALE 'tr' LOCALE 'C.UTF-8'"):
+            if "icu" in locale:
+                require_icu(self, lambda text: sql(None, text, SERVER))
             create("words", content, template=f"template0 ENCODING 'UTF8' {locale}")
             sql("words", f"UPDATE package SET description = '{description}'")
             migrate("words")
