@@ -99,8 +99,10 @@ def dump(name, part):
 
 def schema(name):
     """All objects as text. PostgreSQL writes chains of AND otherwise once it has read them back."""
+    # PostgreSQL 18 names a NOT NULL constraint after its column, and keeps that name when the column is renamed.
+    text = re.sub(r"CONSTRAINT \w+_not_null (?=NOT NULL)", "", dump(name, "-s"))
     return re.sub(r"(?<=CHECK )\(.*\)(?=,?$)|(?<=ROW WHEN )\(.*\)(?= EXECUTE)", lambda m: re.sub(r"[()]", "", m[0]),
-                  dump(name, "-s"), flags=re.M)
+                  text, flags=re.M)
 
 
 def settings(name):
