@@ -56,12 +56,13 @@ BEGIN
 		DELETE FROM identity_renewal WHERE issuer_id = OLD.issuer_id;
 		PERFORM issuer_accounts_recheck(OLD.issuer_id) WHERE OLD.renewal;
 	ELSIF OLD.renewal IS NOT TRUE THEN
+		-- In RETURNING, PostgreSQL 18 gives NEW a second meaning.
 		WITH started AS (UPDATE account_identity i SET limit_from = now()
-			WHERE i.issuer_id = NEW.issuer_id AND i.ended_at IS NULL
-			RETURNING i.id, renewal_limit_at(i, NEW) AS due_at)
+			WHERE i.issuer_id = NEW.issuer_id AND i.ended_at IS NULL RETURNING i.id, i)
 		INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form,
 			due_at)
-		SELECT id, NEW.issuer_id, '', '', '', false, due_at FROM started ON CONFLICT DO NOTHING;
+		SELECT s.id, NEW.issuer_id, '', '', '', false, renewal_limit_at(s.i, NEW) FROM started s
+		ON CONFLICT DO NOTHING;
 	ELSE
 		-- The provider would refuse the tokens of another client, which would end every sign-in.
 		PERFORM renewals_discard(NEW.issuer_id) WHERE NEW.client_id <> OLD.client_id;
