@@ -55,12 +55,13 @@ RETURNS usage_sum LANGUAGE sql IMMUTABLE AS $$
 		CASE WHEN is_live THEN 0 ELSE bytes END, CASE WHEN is_live THEN 0 ELSE alone END, NULL)::usage_sum
 $$;
 
--- The contributions of these blobs to the sums of the registry, the affected accounts, and their sole holders.
+-- The contributions of these blobs to the sums of the registry, the affected accounts, and their sole holders. OFFSET 0
+-- prevents a hashed subplan, for which PostgreSQL 18 would scan all of usage_share despite enable_seqscan.
 CREATE OR REPLACE FUNCTION usage_parts(changes usage_change[]) RETURNS SETOF usage_sum LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY WITH blobs AS MATERIALIZED (
 		SELECT b.*, f.*, f.live OR EXISTS (SELECT FROM usage_share s WHERE s.algorithm = b.algorithm
-			AND s.digest = b.digest AND s.live > 0) AS live_anywhere
+			AND s.digest = b.digest AND s.live > 0 OFFSET 0) AS live_anywhere
 		FROM (SELECT DISTINCT c.algorithm, c.digest, c.size FROM unnest(changes) c) b
 		CROSS JOIN LATERAL (SELECT count(*) AS homes, max(l.namespace_id) AS home, bool_or(l.live > 0) AS live
 			FROM (SELECT * FROM usage_share s WHERE s.algorithm = b.algorithm AND s.digest = b.digest
