@@ -288,7 +288,8 @@ def test_an_interrupted_backup_of_an_earlier_release_is_skipped(site, folder, tm
         done = site.packhouse("status", registry=registry)
         assert (done.returncode, done.stderr) == (1, "") and "a restore was interrupted" in done.stdout
         done = site.packhouse("up", "--no-build", "--no-install", registry=registry)
-        assert done.returncode == 1 and f"run `packhouse --dir {registry} restore` again" in done.stderr
+        assert done.returncode == 1
+        assert f"did not finish: run `packhouse --dir {registry} restore` again" in done.stderr
 
     complete = as_released(newest(folder))
     site.push()

@@ -166,8 +166,8 @@ def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts)
     refused(good, "contains data of a storage daemon, storage-1", "--disk", (cluster.dir / "data").resolve())
     refused(changed(good, keeper="no"), "this host has nothing to run", "--port", "5000")
     refused(good, "expected a number from 0 to 64", *disk, "--gateways", "many")
-    refused(good, f"already contains a registry: delete it with `deploy/down --dir {cluster.dir} --purge`",
-            *disk, "--dir", cluster.dir)
+    refused(good, f"{cluster.dir} already contains a registry: delete it with "
+            f"`deploy/down --dir {cluster.dir} --purge`", *disk, "--dir", cluster.dir)
 
     clock = two.disks[1] / "date"  # of a machine whose clock is ten minutes ahead
     clock.write_text('#!/bin/sh\n[ "$*" != +%s ] || exec /bin/date -d "10 minutes" +%s\nexec /bin/date "$@"\n',
