@@ -13,8 +13,12 @@ static SSL_CTX *shared;
 bool secure_trust(const char *ca)
 {
 	shared = SSL_CTX_new(TLS_client_method());
-	/* Go clients prefer this suite. Offering no other makes every server use it. */
-	if (shared == NULL || SSL_CTX_set_ciphersuites(shared, "TLS_AES_128_GCM_SHA256") != 1)
+	/*
+	 * Go clients prefer this suite, and order the curves like this. Offering no other suite
+	 * makes every server use it.
+	 */
+	if (shared == NULL || SSL_CTX_set_ciphersuites(shared, "TLS_AES_128_GCM_SHA256") != 1 ||
+	    SSL_CTX_set1_groups_list(shared, "X25519:P-256:P-384:P-521") != 1)
 		fatal("libssl lacks what TLS needs");
 	SSL_CTX_set_verify(shared, SSL_VERIFY_PEER, NULL);
 	SSL_CTX_set_mode(shared,
