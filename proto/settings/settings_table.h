@@ -120,7 +120,7 @@ SETTING_SIZE(storage_compact_rate, "storage.compact_rate", (), BY_STORAGE, 64 * 
 SETTING_TIME(storage_scrub_age, "storage.scrub_age", (), BY_STORAGE, 14 * 86400000LL, 60000, 366 * 86400000LL, "30d", "Period in which the scrub reads every stored chunk once and verifies its checksums.")
 SETTING_SIZE(storage_scrub_rate, "storage.scrub_rate", (), BY_STORAGE, 20 * MIB, 64 * KIB, 64 * GIB, "5M", "Maximum bytes per second that the scrub reads.")
 SETTING_INT(storage_threads, "storage.threads", (), BY_STORAGE, 4, 1, 256, "8", "Number of threads that read and verify chunks.")
-SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account. This is several times faster, and large pulls take half the CPU time.")
+SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account. This saves the CPU time of sending the data through a socket.")
 
 SETTING_SECTION("bucket")
 SETTING_FORM(bucket_url, "bucket.url", (), BY_GATEWAY | BY_KEEPER, "", form_bucket_url, "s3://layers/prod", "S3-compatible [bucket](bucket.md) for layers, as `s3://NAME` or `s3://NAME/PREFIX`. The bucket must exist. Empty: layers are stored only on the disks.")
