@@ -2,8 +2,10 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import signal
+import socket
 import subprocess
 import tempfile
 
@@ -23,6 +25,22 @@ def test_scale_out_pulls_with_every_token_and_measures_the_database(pytestconfig
         steps = figures["load"]["requests_ms"]
         assert [steps[name]["count"] for name in ("GET token", "GET manifest", "GET blob")] == [20, 20, 80]
         assert figures["failed"] == 0 and figures["statements"] > 0 and figures["pages"] > 0
+
+
+def test_load_generator_proposes_x25519_regardless_of_the_default_curves(pytestconfig, tmp_path):
+    x25519_key_share, defaults = bytes.fromhex("0033 0026 0024 001d 0020"), tmp_path / "openssl.cnf"
+    defaults.write_text("openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\nGroups=P-384\n", encoding="ascii")
+    with socket.create_server(("127.0.0.1", 0)) as listener, subprocess.Popen(
+            [f"{pytestconfig.getoption('--build-dir')}/tests/bench/packhouse-load", "push-blob", "--count=1",
+             f"--url=https://127.0.0.1:{listener.getsockname()[1]}"],
+            env={**os.environ, "OPENSSL_CONF": defaults}) as client:
+        try:
+            listener.settimeout(60)
+            with listener.accept()[0] as connection:
+                connection.settimeout(60)
+                assert x25519_key_share in connection.recv(65536)
+        finally:
+            client.kill()
 
 
 def processes_in(directory):
