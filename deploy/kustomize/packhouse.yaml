@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -60,7 +60,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -85,7 +85,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -116,7 +116,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: preflight
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -135,7 +135,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -236,7 +236,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -256,7 +256,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -275,7 +275,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -295,7 +295,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -315,7 +315,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -336,7 +336,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -351,7 +351,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -364,7 +364,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 data:
   start: |
@@ -498,7 +498,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["list"]}
@@ -514,7 +514,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}
@@ -531,7 +531,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-keeper}
 subjects:
@@ -547,7 +547,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-setup}
 subjects:
@@ -562,7 +562,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -581,7 +581,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   type: ClusterIP
@@ -606,7 +606,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -628,7 +628,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -649,7 +649,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -699,7 +699,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -715,7 +715,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: gateway
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -800,7 +800,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -834,7 +834,7 @@ spec:
       automountServiceAccountToken: true
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -850,7 +850,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: keeper
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -925,7 +925,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -1030,7 +1030,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -1072,7 +1072,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
       - name: storage
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1146,12 +1146,12 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-d7fbe5f8 # a Job is immutable
+  name: packhouse-setup-d89e22ed # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   backoffLimit: 20
@@ -1177,7 +1177,7 @@ spec:
       restartPolicy: OnFailure
       initContainers:
       - name: encryption
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1290,7 +1290,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1403,7 +1403,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database-pod
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1516,7 +1516,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: cluster
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1630,7 +1630,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
       containers:
       - name: admin
-        image: localhost/packhouse:0.5.0
+        image: localhost/packhouse:0.6.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
