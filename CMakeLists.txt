@@ -34,10 +34,42 @@ add_compile_options(-fno-omit-frame-pointer ${stack_probes} -fstack-protector-st
 	$<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>)
 include_directories(${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 
-# packhouse_library(NAME FILE… [LINK TARGET…])
+# packhouse_sources(TARGET SOURCE…): a SOURCE is a file or a directory. A directory stands for all C files below it,
+# except those that an earlier target already compiles. Files that a target borrows from outside its own tree do not count.
+function(packhouse_sources target)
+	foreach(source ${ARGN})
+		get_filename_component(files ${source} ABSOLUTE)
+		cmake_path(IS_PREFIX CMAKE_CURRENT_SOURCE_DIR ${files} is_own)
+		if(IS_DIRECTORY ${files})
+			file(GLOB_RECURSE files CONFIGURE_DEPENDS ${files}/[a-z]*.c)
+			get_property(assigned GLOBAL PROPERTY assigned_sources)
+			list(REMOVE_ITEM files ${assigned})
+		endif()
+		if(is_own)
+			set_property(GLOBAL APPEND PROPERTY assigned_sources ${files})
+		endif()
+		target_sources(${target} PRIVATE ${files})
+	endforeach()
+endfunction()
+
+# packhouse_embed(OUTPUT DIRECTORY PATTERN…): DIRECTORY/embed.cmake generates the C file OUTPUT whenever a matching file
+# below the directory is added, changed or deleted.
+function(packhouse_embed output directory)
+	get_filename_component(directory ${directory} ABSOLUTE)
+	list(TRANSFORM ARGN PREPEND ${directory}/ OUTPUT_VARIABLE patterns)
+	file(GLOB_RECURSE files CONFIGURE_DEPENDS ${patterns} ${directory}/*.cmake)
+	file(CONFIGURE OUTPUT ${output}.inputs CONTENT "${files}")
+	add_custom_command(OUTPUT ${output}
+		COMMAND ${CMAKE_COMMAND} -DOUT=${output} -DDIR=${directory} -P ${directory}/embed.cmake
+		DEPENDS ${files} ${output}.inputs ${PROJECT_SOURCE_DIR}/deploy/packaging/cmake/embed.cmake
+		VERBATIM)
+endfunction()
+
+# packhouse_library(NAME SOURCE… [LINK TARGET…])
 function(packhouse_library name)
 	cmake_parse_arguments(L "" "" "LINK" ${ARGN})
-	add_library(${name} STATIC ${L_UNPARSED_ARGUMENTS})
+	add_library(${name} STATIC)
+	packhouse_sources(${name} ${L_UNPARSED_ARGUMENTS})
 	# -O0 halves the compile time. Only in these libraries does it cost the tests more than it saves.
 	if(PACKHOUSE_BUILD MATCHES "^(dev|asan)$" AND name MATCHES "_(base|model|planner)$|chunkstore")
 		target_compile_options(${name} PRIVATE -O1)
@@ -45,10 +77,11 @@ function(packhouse_library name)
 	target_link_libraries(${name} PUBLIC ${L_LINK})
 endfunction()
 
-# packhouse_program(NAME FILE… [LINK TARGET…])
+# packhouse_program(NAME SOURCE… [LINK TARGET…])
 function(packhouse_program name)
 	cmake_parse_arguments(P "" "" "LINK" ${ARGN})
-	add_executable(${name} ${P_UNPARSED_ARGUMENTS})
+	add_executable(${name})
+	packhouse_sources(${name} ${P_UNPARSED_ARGUMENTS})
 	target_link_libraries(${name} PRIVATE ${P_LINK})
 	install(TARGETS ${name} RUNTIME DESTINATION bin)
 endfunction()

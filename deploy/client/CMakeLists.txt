@@ -10,22 +10,9 @@ packhouse_library(packhouse_client_document invocation.c
 	apply/document.c apply/kinds.c apply/objects.c apply/schema.c apply/values.c apply/yaml.c
 	LINK packhouse_client_syntax PkgConfig::YAML)
 
-add_executable(packhouse-client
-	complete.c credentials.c filter.c help.c http.c lookup.c main.c output.c progress.c resources.c table.c
-	apply/checks.c apply/command.c apply/compare.c apply/execute.c apply/prune.c apply/records.c apply/registry.c
-	apply/defaults.c apply/export.c apply/renames.c apply/report.c apply/validate.c
-	commands/access.c commands/api.c commands/audit.c commands/delegations.c commands/organizations.c
-	commands/packages.c commands/quotas.c commands/repositories.c commands/retention.c commands/tags.c commands/tokens.c
-	commands/mirrors.c commands/remotes.c commands/users.c commands/versions.c commands/webhooks.c
-	columns.c fields.c commands/issuers.c commands/directories.c operations/reports.c operations/run.c
-	import/command.c import/compare.c import/copy.c import/fetch.c import/harbor.c import/harbor_members.c
-	import/harbor_robots.c import/harbor_rules.c import/owners.c import/records.c import/report.c import/session.c
-	import/settings.c import/sources.c import/steps.c
-	login/command.c login/device.c login/helper.c login_store.c login/tools.c
-	commands/role.c kubernetes/command.c
-	commands/images.c commands/inventory.c commands/policies.c commands/scanners.c commands/sign_in.c commands/sites.c
-	compare/command.c export/command.c commands/holds.c commands/pods.c
-	commands/groups.c dispatch.c cluster/nodes.c cluster/status.c)
+set_property(GLOBAL APPEND PROPERTY assigned_sources ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/credential_provider.c)
+add_executable(packhouse-client)
+packhouse_sources(packhouse-client .)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
 
 # Embeds the script that `packhouse completion SHELL` prints. embed_file() works only with ELF.

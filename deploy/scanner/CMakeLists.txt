@@ -4,9 +4,5 @@ set(shared base/address.c base/cidr.c base/crc32c.c base/peer_key.c json/image_k
 	model/sha256/lanes.c model/sha256/pair.c settings/args.c settings/check.c settings/forms.c settings/forms_bucket.c
 	settings/load.c settings/process.c settings/settings.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
-packhouse_library(packhouse_scanner
-	attestation.c attestation_predicates.c cosign.c database.c job.c registry.c sandbox.c
-	serve.c system.c tool.c tool_output.c verify.c
-	scan/diff_ids.c scan/distro.c scan/findings.c scan/layout.c scan/records.c scan/scan.c
-	${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
 packhouse_program(packhouse-scanner main.c LINK packhouse_scanner)
+packhouse_library(packhouse_scanner . ${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)

@@ -7,6 +7,5 @@ add_custom_command(
 	DEPENDS wire.proto
 	VERBATIM)
 
-packhouse_library(packhouse_wire
-	wire.c pg_position.c pair.c list.c frame_encode.c frame_decode.c call.c chunk_cipher.c link.c local.c stream.c stream_tls.c ${WIRE_PB}.c ${WIRE_PB}.h
+packhouse_library(packhouse_wire . ${WIRE_PB}.c ${WIRE_PB}.h
 	LINK packhouse_model PkgConfig::PROTOBUFC PkgConfig::SSL PkgConfig::CRYPTO)

@@ -34,5 +34,6 @@ def build(release, programs=SERVERS):
             extract(release, root)
             run("cmake", "-S", root, "-B", root / "programs", "-G", "Ninja", "-DPACKHOUSE_BUILD=check",
                 "-DPACKHOUSE_TESTS=OFF", f"-DCMAKE_C_COMPILER_LAUNCHER={shutil.which('ccache') or ''}", timeout=600)
-            run("ninja", "-C", root / "programs", *programs, timeout=1400)
+            run("env", "CCACHE_DEPEND=1", f"CCACHE_BASEDIR={root}",
+                "ninja", "-C", root / "programs", *programs, timeout=1400)
     return root
