@@ -163,7 +163,7 @@ static int await_replication(const struct pg_tx *repeated)
  */
 static void add_rollback(struct pg_tx *tx)
 {
-	assert(!tx->open && tx->count + 2 <= PG_STATEMENTS_MAX);
+	assert(tx->count + 2 <= PG_STATEMENTS_MAX);
 	pg_tx_add(tx, "BEGIN");
 	pg_tx_add(tx, "ROLLBACK");
 }
@@ -176,7 +176,7 @@ int await_pg_tx(struct pg_tx *tx)
 	if (tx->error != 0)
 		return tx->error;
 	assert(tx->count > 0 && !tx->ran);
-	if (tx->effect == PG_WRITE && task_caller()->dry_run)
+	if (tx->effect == PG_WRITE && task_caller()->dry_run && !tx->open)
 		add_rollback(tx);
 	else if (needs_barrier(tx))
 		pg_tx_add(tx, replication_barrier);
@@ -253,7 +253,7 @@ int await_pg_commit(struct pg_tx *tx)
 	if (tx->error != 0)
 		return tx->error;
 	assert(tx->open);
-	pg_tx_add(tx, "COMMIT");
+	pg_tx_add(tx, task_caller()->dry_run ? "ROLLBACK" : "COMMIT");
 	/* The transaction ends at this Sync: if the answer is lost, the outcome is unknown. */
 	tx->ran = true;
 	if (tx->job->slot == NULL)

@@ -12,7 +12,7 @@
  * is held open over several await_pg_tx(), for tasks that must look in between; it ends with
  * await_pg_commit(), or is rolled back when the arena is freed. Everything lives in the arena.
  *
- * In a task with task_caller()->dry_run, a write returns its results and is then rolled back.
+ * In a task with task_caller()->dry_run, every transaction rolls back instead of committing.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-"""POST /dry-runs, and the read-only scopes for the configuration."""
+"""Dry runs, and the read-only scopes for the configuration."""
 
 import concurrent.futures
 
@@ -63,6 +63,30 @@ def test_an_interrupted_sequence_stops_and_commits_nothing(cluster, user, interr
         cluster.query(interruption.format(org=org, pid=found[0][0]))
     assert running.result()["incomplete"] not in (None, "the time limit was reached")
     assert cluster.query("SELECT FROM account WHERE name ~ '^slow'") == []
+
+
+def test_dry_run_of_a_large_accounts_policy_is_rolled_back(cluster, user):
+    """With more than 500 packages, the change takes several statements in one transaction."""
+    cluster.query("INSERT INTO package (namespace_id, name, publisher_id) SELECT id, 'p' || n, id "
+                  "FROM account, generate_series(1, 501) n WHERE login = %s", user.login)
+    path, policy = f"users/{user.login}/policy", {"mode": "enforce", "workflows": [{"repository": "linked"}]}
+    guarded = "SELECT DISTINCT p.guarded FROM package p JOIN account a ON a.id = p.namespace_id WHERE a.login = %s"
+    before = cluster.query(STATE), cluster.query(guarded, user.login)
+    ok(cluster.admin("PUT", f"dry-run/{path}", policy), 200)
+    assert (cluster.query(STATE), cluster.query(guarded, user.login)) == before
+    ok(cluster.admin("PUT", path, policy), 200)
+    assert cluster.query(guarded, user.login) != before[1]
+
+
+def test_dry_run_of_a_large_packages_transfer_is_rolled_back(cluster, user):
+    """With 200 blobs, the package is measured against the quota in several statements of one transaction."""
+    cluster.new_organization("heir", user.login)
+    user.registry().push_image(f"{user.login}/large", "1", [b"%d" % n for n in range(200)])
+    token, path = cluster.new_token(user.login, ["write:packages", "delete:packages"]), "user/packages/container/large"
+    for size, status in ((1, 403), (1 << 30, 200)):
+        ok(cluster.admin("PUT", "orgs/heir/quota", {"size": size}), 200)
+        ok(api(cluster, "POST", f"dry-run/{path}/transfer", token, {"new_owner": "heir"}), status)
+    assert ok(api(cluster, "GET", path, token), 200).json()["owner"]["login"] == user.login
 
 
 def test_read_only_scopes_only_inspect_the_configuration(cluster, user):

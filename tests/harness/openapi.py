@@ -198,7 +198,7 @@ def description():
 
 def check(method, url, status, headers, body):
     """For any URL: what is not of /api/v3 is not looked at."""
-    path = urlsplit(url).path
+    path = urlsplit(url).path.replace(f"{PREFIX}/dry-run/", f"{PREFIX}/", 1)
     if path == PREFIX or path.startswith(PREFIX + "/"):
         description().check(method, path[len(PREFIX):] or "/", status, headers, body)
 
