@@ -10,8 +10,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
-#include "gateway/config_routes.h"
-#include "gateway/dry_run.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
@@ -99,6 +97,24 @@ static bool is_text(const struct uri_path *parts, const struct uri_query *query)
 	return true;
 }
 
+/*
+ * Turns /api/v3/dry-run/PATH into /api/v3/PATH, or returns false. The marker is part of the
+ * path because a gateway that does not know it then responds with 404. It would ignore a header
+ * or a parameter, and make the change.
+ */
+static bool strip_dry_run(struct uri_path *path)
+{
+	enum { MARKER_AT = 2 };
+	struct slice *marker = &path->segment[MARKER_AT];
+
+	if (path->count <= MARKER_AT || strcmp(path->segment[1].data, "v3") != 0 ||
+	    strcmp(marker->data, "dry-run") != 0)
+		return false;
+	path->count--;
+	memmove(marker, marker + 1, (path->count - MARKER_AT) * sizeof(*marker));
+	return true;
+}
+
 /* Finds the route and its parameters. Returns NULL, or what is wrong with path or query. */
 static const char *find_route(struct request *rq)
 {
@@ -121,7 +137,7 @@ static const char *find_route(struct request *rq)
 				    URI_QUERY_MAX);
 	if (rc < 0)
 		return malformed;
-	rq->dry_run = rq->api_kind == API_REST && dry_run_strip_marker(&parts);
+	rq->dry_run = rq->api_kind == API_REST && strip_dry_run(&parts);
 	route_find(route_table, rq->arena, rq->head->method, &parts, &rq->match);
 	if (rq->match.allowed == 0 && rq->api_kind == API_WEB &&
 	    (rq->head->method & (METHOD_GET | METHOD_HEAD)) != 0)
@@ -174,6 +190,22 @@ static bool may_use_standby(const struct request *rq)
 			     r->access.need != NEED_SCANNER);
 }
 
+static bool has_flag(const struct request *rq, enum route_flag flag)
+{
+	return rq->match.route != NULL && (rq->match.route->flags & flag) != 0;
+}
+
+static int await_dry_run(struct request *rq)
+{
+	if (rq->inspects_config)
+		return rq->match.route->handler(rq);
+	if (!has_flag(rq, HAS_DRY_RUN))
+		return reply_api_error(rq, 400,
+				       "This operation has no dry run. Nothing was changed");
+	task_caller()->dry_run = true;
+	return rq->match.route->handler(rq);
+}
+
 static void await_serve(struct request *rq)
 {
 	const char *fault = find_route(rq);
@@ -181,7 +213,7 @@ static void await_serve(struct request *rq)
 
 	task_caller()->waits_for_database = true;
 	task_caller()->may_use_standby = may_use_standby(rq);
-	rq->inspects_config = rq->api_kind == API_REST && route_reads_config(rq->match.route);
+	rq->inspects_config = rq->api_kind == API_REST && has_flag(rq, READS_CONFIG);
 	if (cors_preflight(rq)) {
 		say_allowed(rq);
 		return;
@@ -223,7 +255,7 @@ void await_dispatch_step(struct request *rq)
 	int rc = await_check_route(rq, find_route(rq));
 
 	rq->inspects_config = true;
-	if (rc == 0 && (rq->dry_run || !route_changes_config(rq->match.route)))
+	if (rc == 0 && (rq->dry_run || !has_flag(rq, CHANGES_CONFIG)))
 		rc = reply_api_error(rq, 400, "This operation cannot be part of a dry run");
 	if (rc == 0)
 		rc = await_request_authorize(rq, &rq->match.route->access);

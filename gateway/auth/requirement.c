@@ -11,7 +11,7 @@ static const struct {
 	const char *method, *pattern;
 	struct route_access access;
 } rows[] = {
-#define ROUTE(method, pattern, access, handler) {#method, pattern, ACCESS_##access},
+#define ROUTE(method, pattern, access, handler, ...) {#method, pattern, ACCESS_##access},
 #include "gateway/request/route_table.h"
 };
 

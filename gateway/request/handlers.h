@@ -8,7 +8,7 @@
 
 struct request;
 
-#define ROUTE(method, pattern, access, handler) int handler(struct request *rq);
+#define ROUTE(method, pattern, access, handler, ...) int handler(struct request *rq);
 #include "gateway/request/route_table.h"
 #undef ROUTE
 

@@ -65,12 +65,12 @@ struct request {
 	enum api_kind api_kind;
 	struct uri_query query;
 	struct route_match match;
-	bool dry_run;		     /* gateway/dry_run.h */
+	bool dry_run;		     /* the path began with /api/v3/dry-run/ */
 	const char *base_url;	     /* the result of request_base_url(), once it was called */
 	struct repository_name repo; /* with a {name} or a {package_name} in the pattern */
 
 	const char *sequence_body; /* NULL unless it is a step of gateway/dry_run_sequence.c */
-	bool inspects_config;	   /* gateway/config_routes.h */
+	bool inspects_config;	   /* it is such a step, or its route has READS_CONFIG */
 	unsigned lent_scopes;	   /* that caller->scopes has only for that reason */
 
 	/* Set for a pull through a mirror (gateway/remote/mirror.h). */

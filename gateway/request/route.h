@@ -90,6 +90,22 @@ struct route_access {
 	bool free_when_authenticated;
 };
 
+/*
+ * The configuration is what `packhouse apply` and `packhouse export` manage. The first two
+ * flags grant access: the scopes read:config and read:site_config allow exactly the requests
+ * that read the configuration, or try to change it in POST /api/v3/dry-runs.
+ */
+enum route_flag {
+	/* The handler must not change data, return image contents or test a guessed secret. */
+	READS_CONFIG = 1 << 0,
+	/* The handler must change only the database, and must not send a request, fill a cache
+	 * of the worker or call await_pg_begin() in a sandbox. */
+	CHANGES_CONFIG = 1 << 1,
+	/* Also served below /api/v3/dry-run/, where each write is rolled back at once. The
+	 * handler must change only the database, and must not depend on its earlier writes. */
+	HAS_DRY_RUN = 1 << 2,
+};
+
 struct route {
 	unsigned methods; /* METHOD_… bits; where GET changes nothing, HEAD is known, too */
 	const char *pattern;
@@ -97,6 +113,7 @@ struct route {
 	/* Runs in the request's task and may await. Returns the status of its answer: what the
 	 * functions of gateway/request/reply.h return. */
 	int (*handler)(struct request *rq);
+	unsigned flags; /* enum route_flag */
 };
 
 #define ROUTE_PARAMS_MAX 6

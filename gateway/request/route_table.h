@@ -1,7 +1,7 @@
 /*
- * Every route of the gateway: ROUTE(method, pattern, access, handler). The access X stands for
- * ACCESS_X, a struct route_access. Rows of one pattern stand together, and the first pattern
- * that fits a path decides (gateway/request/route.h).
+ * Every route of the gateway: ROUTE(method, pattern, access, handler[, flags]). The access X
+ * stands for ACCESS_X, a struct route_access; the flags are those of enum route_flag. Rows of
+ * one pattern stand together, and the first pattern that fits a path decides (route.h).
  *
  * The dispatcher's table, the handlers' prototypes and the "Requires" sentences of the OpenAPI
  * description are derived from these rows.
@@ -85,27 +85,27 @@
 
 /* Routes of a package, below an organization, a user, and the caller. */
 #define ROUTES_PACKAGE(P) \
-	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get) \
-	ROUTE(DELETE, P,                                  DELETE,          api_package_delete) \
-	ROUTE(PATCH,  P "/settings",                      SETTINGS,        api_package_update) \
+	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get, READS_CONFIG) \
+	ROUTE(DELETE, P,                                  DELETE,          api_package_delete, HAS_DRY_RUN) \
+	ROUTE(PATCH,  P "/settings",                      SETTINGS,        api_package_update, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/restore",                       PACKAGE_RESTORE, api_package_restore) \
 	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads) \
 	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads) \
 	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage) \
-	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get) \
-	ROUTE(PUT,    P "/retention",                     SETTINGS,        api_retention_put) \
-	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview) \
-	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview) \
+	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG) \
+	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview, READS_CONFIG) \
+	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview, READS_CONFIG) \
 	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list) \
 	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put) \
 	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete) \
-	ROUTE(GET,    P "/quota",                         SETTINGS,        api_package_quota_get) \
-	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put) \
+	ROUTE(GET,    P "/quota",                         SETTINGS,        api_package_quota_get, READS_CONFIG) \
+	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
 	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list) \
-	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many) \
+	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get) \
-	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete) \
+	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN) \
 	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \
 	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads) \
 	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage) \
@@ -115,12 +115,12 @@
 	ROUTE(GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files) \
 	ROUTE(GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file) \
 	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge) \
-	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get) \
-	ROUTE(PUT,    P "/policy",                        SETTINGS,        api_policy_put) \
-	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete) \
+	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get, READS_CONFIG) \
+	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations) \
 	ROUTE(GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get) \
-	ROUTE(DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete) \
+	ROUTE(DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get) \
 	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get) \
 	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities) \
@@ -134,41 +134,43 @@
 	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list) \
 	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history) \
 	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get) \
-	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put) \
-	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete) \
-	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get) \
+	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put, HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete, HAS_DRY_RUN) \
+	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get, READS_CONFIG) \
 	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain) \
-	ROUTE(PUT,    P "/access/inherit",                SETTINGS,        api_access_inherit) \
-	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people) \
-	ROUTE(PUT,    P "/access/users/{member}",         SETTINGS,        api_access_person_set) \
-	ROUTE(DELETE, P "/access/users/{member}",         SETTINGS,        api_access_person_set) \
+	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG) \
+	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(GET,    P "/access/roles",                  SETTINGS,        api_access_roles) \
-	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams) \
-	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS,        api_access_team_set) \
-	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS,        api_access_team_set) \
-	ROUTE(GET,    P "/access/actions",                SETTINGS,        api_access_actions) \
-	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set) \
-	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set) \
-	ROUTE(GET,    P "/access/codespaces",             SETTINGS,        api_access_codespaces) \
-	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set) \
-	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set) \
-	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility) \
-	ROUTE(GET,    P "/repository",                    PACKAGE_READ,    api_package_link_get) \
+	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams, READS_CONFIG) \
+	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(GET,    P "/access/actions",                SETTINGS,        api_access_actions, READS_CONFIG) \
+	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
+	      CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
+	      CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(GET,    P "/access/codespaces",             SETTINGS,        api_access_codespaces, READS_CONFIG) \
+	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
+	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility, HAS_DRY_RUN) \
+	ROUTE(GET,    P "/repository",                    PACKAGE_READ,    api_package_link_get, READS_CONFIG) \
 	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put) \
 	ROUTE(DELETE, P "/repository",                    SETTINGS,        api_package_link_delete) \
 	ROUTE(GET,    P "/readme",                        PACKAGE_READ,    api_package_readme_get) \
 	ROUTE(PUT,    P "/readme",                        SETTINGS,        api_package_readme_put) \
-	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename) \
-	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer) \
+	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename, CHANGES_CONFIG) \
+	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/aliases",                       SETTINGS,        api_package_aliases) \
 	ROUTE(DELETE, P "/aliases/{owner}/{alias}",       SETTINGS,        api_package_alias_delete)
 
 #define ROUTES_HOOKS(P, RIGHT) \
-	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list) \
-	ROUTE(POST,   P "/hooks",                         RIGHT,           api_hooks_post) \
+	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list, READS_CONFIG) \
+	ROUTE(POST,   P "/hooks",                         RIGHT,           api_hooks_post, CHANGES_CONFIG) \
 	ROUTE(GET,    P "/hooks/{hook_id}",               RIGHT,           api_hook_get) \
-	ROUTE(PATCH,  P "/hooks/{hook_id}",               RIGHT,           api_hook_patch) \
-	ROUTE(DELETE, P "/hooks/{hook_id}",               RIGHT,           api_hook_remove) \
+	ROUTE(PATCH,  P "/hooks/{hook_id}",               RIGHT,           api_hook_patch, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/hooks/{hook_id}",               RIGHT,        api_hook_remove, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(GET,    P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_get) \
 	ROUTE(PATCH,  P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_patch) \
 	ROUTE(POST,   P "/hooks/{hook_id}/pings",         RIGHT,           api_hook_ping) \
@@ -177,12 +179,12 @@
 	ROUTE(POST,   P "/hooks/{hook_id}/deliveries/{delivery_id}/attempts", RIGHT, api_hook_attempt)
 
 #define ROUTES_REMOTES(P, READ, WRITE) \
-	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list) \
-	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create) \
+	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list, READS_CONFIG) \
+	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/remotes/test",                  WRITE,           api_remote_test_draft) \
 	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get) \
-	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch) \
-	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,           api_remote_delete) \
+	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,      api_remote_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(POST,   P "/remotes/{remote_id}/test",      WRITE,           api_remote_test) \
 	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
 	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export) \
@@ -190,26 +192,26 @@
 	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages)
 
 #define ROUTES_TRUST(P, READ, WRITE, SEARCH, REVIEW) \
-	ROUTE(GET,    P "/policy",                        READ,            api_policy_get) \
-	ROUTE(PUT,    P "/policy",                        WRITE,           api_policy_put) \
-	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete) \
+	ROUTE(GET,    P "/policy",                        READ,            api_policy_get, READS_CONFIG) \
+	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations) \
 	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get) \
-	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete) \
+	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get) \
-	ROUTE(GET,    P "/signers",                       READ,            api_signer_list) \
+	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG) \
 	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get) \
-	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put) \
-	ROUTE(DELETE, P "/signers/{signer}",              WRITE,           api_signer_delete)
+	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/signers/{signer}",              WRITE,        api_signer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
-	ROUTE(GET,    P "/group-mappings",                RIGHT,           api_group_mapping_list) \
-	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set) \
-	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT,           api_group_mapping_delete)
+	ROUTE(GET,    P "/group-mappings",                RIGHT,           api_group_mapping_list, READS_CONFIG) \
+	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 
 #define ROUTES_DELEGATIONS(P, RIGHT) \
 	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list) \
-	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke) \
+	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke, HAS_DRY_RUN) \
 	ROUTE(POST,   P "/delegations/take-over",         RIGHT,           api_delegation_take_over)
 
 /* Names may have slashes; a package that is itself called `package` has the long form only. */
@@ -231,19 +233,19 @@
 /* A team, by its name or, as some clients remember it, by its number. */
 #define ROUTES_TEAM(P) \
 	ROUTE(GET,    P,                                  ORG_MEMBER,      api_team_get) \
-	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch) \
-	ROUTE(DELETE, P,                                  ORG_CHANGE,      api_team_delete) \
+	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch, CHANGES_CONFIG) \
+	ROUTE(DELETE, P,                                  ORG_CHANGE,   api_team_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(GET,    P "/teams",                         ORG_MEMBER,      api_team_child_list) \
-	ROUTE(GET,    P "/members",                       ORG_MEMBER,      api_team_member_list) \
+	ROUTE(GET,    P "/members",                       ORG_MEMBER,      api_team_member_list, READS_CONFIG) \
 	ROUTE(GET,    P "/invitations",                   ORG_MEMBER,      api_team_invitation_list) \
 	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get) \
-	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put) \
-	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete) \
+	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG) \
 	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list) \
 	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list) \
 	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get) \
-	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put) \
-	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete)
+	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG)
 
 ROUTE(GET,    "/v2/",                               PING,            v2_base_get)
 ROUTE(GET,    "/token",                             NOTHING,         v2_token_get)
@@ -350,12 +352,12 @@ ROUTE(GET,    "/api/v3/openapi.json",               VALID,           api_openapi
 ROUTE(GET,    "/api/v3/meta",                       VALID,           api_meta_get)
 ROUTE(GET,    "/api/v3/rate_limit",                 RATE_LIMIT,      api_rate_limit_get)
 ROUTE(POST,   "/api/v3/markdown/html",              MARKDOWN,        api_markdown_post)
-ROUTE(POST,   "/api/v3/dry-runs",                   CALLER,          api_dry_run_sequence)
+ROUTE(POST,   "/api/v3/dry-runs",                   CALLER,          api_dry_run_sequence, READS_CONFIG)
 ROUTE(POST,   "/api/graphql",                       GRAPHQL,         api_graphql_post)
 ROUTE(GET,    "/api/v3/user",                       CALLER,          api_user_self)
 ROUTE(PATCH,  "/api/v3/user",                       OWN_PROFILE,     api_user_patch)
 ROUTE(GET,    "/api/v3/user/orgs",                  CALLER,          api_user_org_list)
-ROUTE(GET,    "/api/v3/user/memberships/orgs",      CALLER,          api_user_membership_list)
+ROUTE(GET,    "/api/v3/user/memberships/orgs",      CALLER,          api_user_membership_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/user/memberships/orgs/{org}", ORG_MEMBER, api_user_membership_get)
 ROUTE(PATCH,  "/api/v3/user/memberships/orgs/{org}", ORG_MEMBER, api_user_membership_patch)
 ROUTE(GET,    "/api/v3/user/repository_invitations", CALLER, api_invitation_list)
@@ -373,25 +375,25 @@ ROUTE(DELETE, "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_to
 ROUTE(GET,    "/api/v3/users",                      CALLER,          api_user_list)
 ROUTE(GET,    "/api/v3/users/{username}",           PROFILE,         api_user_get)
 ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list)
-ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend)
-ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend)
-ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote)
-ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote)
+ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend, CHANGES_CONFIG)
+ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG)
 
-ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list)
-ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get)
-ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get)
-ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch)
-ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list)
+ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get, READS_CONFIG)
+ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete, HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get)
-ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete)
+ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list)
 ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put)
 ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get)
-ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put)
-ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list)
 ROUTE(POST,   "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_create)
 ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete)
@@ -399,28 +401,28 @@ ROUTE(POST,   "/api/v3/invitation/check",           EXCHANGE,        api_invitat
 ROUTE(POST,   "/api/v3/invitation/sign-up",         EXCHANGE,        api_invitation_sign_up)
 ROUTE(POST,   "/api/v3/invitation/accept",          CALLER,          api_invitation_accept)
 
-ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list, READS_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/credential-authorizations/{credential_id}", ORG_ADMIN, api_org_credential_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get)
-ROUTE(PUT,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_put)
-ROUTE(DELETE, "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_list)
-ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create)
+ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_put, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_delete, CHANGES_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get)
-ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list)
-ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete)
+ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
 ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create)
 ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_repo_list)
-ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list)
-ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get)
-ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update)
-ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create, CHANGES_CONFIG)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get, READS_CONFIG)
+ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/transfer", REPO_ADMIN, api_repo_transfer)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/readme", README_READ, api_readme_get)
 ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/readme", REPO_WRITE, api_readme_put)
@@ -429,18 +431,19 @@ ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/topics", REPO_ADMIN, api_repo_topics
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/invitations", REPO_ADMIN, api_invitation_list)
 ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get)
-ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put)
-ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete,
+      CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission)
-ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list)
-ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set)
-ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN,    api_package_role_delete)
+ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete)
 ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list)
 ROUTE(GET,    "/api/v3/user/packages",              CALLER,          api_own_package_list)
 ROUTE(GET,    "/api/v3/dashboard",                  CALLER,          api_dashboard_get)
@@ -460,22 +463,22 @@ ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/purge", CALLER, api_ow
 ROUTE(GET,    "/api/v3/holds",                      CALLER,          api_hold_cluster_list)
 ROUTE(PUT,    "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_put)
 ROUTE(DELETE, "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_retire)
-ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get)
-ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put)
-ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get)
-ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put)
-ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get)
-ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put)
-ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview)
-ROUTE(POST,   "/api/v3/orgs/{org}/policy/preview",    ORG_TRIAL,     api_policy_preview)
-ROUTE(POST,   "/api/v3/users/{username}/retention/preview", SITE_TRIAL, api_retention_preview)
-ROUTE(POST,   "/api/v3/users/{username}/policy/preview",    SITE_TRIAL, api_policy_preview)
-ROUTE(POST,   "/api/v3/user/retention/preview",     OWN_TRIAL,       api_retention_preview)
-ROUTE(POST,   "/api/v3/user/policy/preview",        OWN_TRIAL,       api_policy_preview)
-ROUTE(GET,    "/api/v3/orgs/{org}/quota",           ORG_ADMIN,       api_org_quota_get)
-ROUTE(PUT,    "/api/v3/orgs/{org}/quota",           SITE_ADMIN,      api_org_quota_put)
-ROUTE(GET,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_get)
-ROUTE(PUT,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_put)
+ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/policy/preview",    ORG_TRIAL,     api_policy_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/users/{username}/retention/preview", SITE_TRIAL, api_retention_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/users/{username}/policy/preview",    SITE_TRIAL, api_policy_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/user/retention/preview",     OWN_TRIAL,       api_retention_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/user/policy/preview",        OWN_TRIAL,       api_policy_preview, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/quota",           ORG_ADMIN,       api_org_quota_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/orgs/{org}/quota",           SITE_ADMIN,      api_org_quota_put, CHANGES_CONFIG)
+ROUTE(GET,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_put, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/user/quota",                 OWN_PACKAGES,    api_own_quota_get)
 ROUTE(GET,    "/api/v3/orgs/{org}/storage",         ORG_ADMIN,       api_org_usage)
 ROUTE(GET,    "/api/v3/users/{username}/storage",   SITE_ADMIN,      api_user_usage)
@@ -495,8 +498,8 @@ ROUTES_REMOTES("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN)
 ROUTES_REMOTES("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS)
 ROUTE(POST,   "/api/v3/admin/import/state",         SITE_ADMIN,      api_import_state)
 ROUTE(POST,   "/api/v3/admin/import/user",          SITE_ADMIN,      api_import_user)
-ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list)
-ROUTE(POST,   "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_create)
+ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_create, CHANGES_CONFIG)
 ROUTE(POST,   "/api/v3/admin/remotes/test",         SITE_ADMIN,      api_remote_test_draft)
 ROUTE(GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get)
 ROUTE(PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put)
@@ -517,9 +520,9 @@ ROUTE(GET,    "/api/v3/admin/security/vulnerabilities", SITE_ADMIN,      api_sec
 ROUTE(GET,    "/api/v3/admin/security/components",  SITE_ADMIN,      api_security_components)
 ROUTE(GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list)
 ROUTE(POST,   "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_create)
-ROUTE(DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete)
+ROUTE(DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete, HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/admin/sites",                SITE_ADMIN,      api_site_list)
-ROUTE(DELETE, "/api/v3/admin/sites/{name}",         SITE_ADMIN,      api_site_delete)
+ROUTE(DELETE, "/api/v3/admin/sites/{name}",         SITE_ADMIN,      api_site_delete, HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/scanner/jobs",               SCANNER,         api_scan_job_take)
 ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_renew)
 ROUTE(DELETE, "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_release)
@@ -542,8 +545,8 @@ ROUTE(GET,    "/api/v3/orgs/{org}/audit-log",       ORG_AUDIT,       api_org_aud
 ROUTE(GET,    "/api/v3/user/audit-log",             OWN_AUDIT,       api_user_audit_log)
 ROUTE(GET,    "/api/v3/admin/audit-log",            SITE_ADMIN,      api_admin_audit_log)
 
-ROUTE(GET,    "/api/v3/orgs/{org}/teams",           ORG_MEMBER,      api_team_list)
-ROUTE(POST,   "/api/v3/orgs/{org}/teams",           ORG_CHANGE,      api_team_create)
+ROUTE(GET,    "/api/v3/orgs/{org}/teams",           ORG_MEMBER,      api_team_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/teams",           ORG_CHANGE,      api_team_create, CHANGES_CONFIG)
 ROUTES_TEAM("/api/v3/orgs/{org}/teams/{team_slug}")
 ROUTES_TEAM("/api/v3/organizations/{org_id}/team/{team_id}")
 
@@ -560,8 +563,8 @@ ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session
 ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_login_review)
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
 ROUTE(POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm)
-ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get)
-ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_patch)
+ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get, READS_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_patch, CHANGES_CONFIG)
 ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
 ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
 ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list)
@@ -571,31 +574,31 @@ ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_pa
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", SITE_ADMIN, api_admin_sessions_delete)
 
-ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list)
-ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set)
-ROUTE(DELETE, "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_delete)
-ROUTE(GET,    "/api/v3/admin/managed-objects", SITE_ADMIN, api_managed_object_list)
-ROUTE(PATCH,  "/api/v3/admin/managed-objects", SITE_ADMIN, api_managed_object_patch)
+ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/admin/managed-objects", SITE_ADMIN, api_managed_object_list, READS_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/managed-objects", SITE_ADMIN, api_managed_object_patch, CHANGES_CONFIG)
 ROUTE(POST,   "/api/v3/admin/managed-objects/comparison", SITE_TRIAL, api_managed_object_compare)
-ROUTE(GET,    "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_object_list)
-ROUTE(PATCH,  "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_object_patch)
+ROUTE(GET,    "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_object_list, READS_CONFIG)
+ROUTE(PATCH,  "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_object_patch, CHANGES_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/managed-objects/comparison", ORG_TRIAL, api_managed_object_compare)
 
-ROUTE(GET,    "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_list)
-ROUTE(POST,   "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_create)
+ROUTE(GET,    "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_get)
-ROUTE(PATCH,  "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_patch)
-ROUTE(DELETE, "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_delete)
+ROUTE(PATCH,  "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_patch, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/admin/directories/{id}/test", SITE_ADMIN,      api_directory_test)
 ROUTE(POST,   "/api/v3/admin/directories/{id}/sync", SITE_ADMIN,      api_directory_sync)
-ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list)
-ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create)
+ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get)
-ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch)
-ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete)
-ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get)
-ROUTE(PUT,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_put)
-ROUTE(DELETE, "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_delete)
+ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get, READS_CONFIG)
+ROUTE(PUT,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_put, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_delete, CHANGES_CONFIG)
 ROUTE(PATCH,  "/api/v3/admin/issuers/{id}/sign-in/settings", SITE_ADMIN, api_issuer_sign_in_patch)
 ROUTE(GET,    "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_list)
 ROUTE(POST,   "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_create)
@@ -603,12 +606,12 @@ ROUTE(DELETE, "/api/v3/admin/users/{username}/identities/{id}", SITE_ADMIN, api_
 
 ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_account_list)
 ROUTE(DELETE, "/api/v3/admin/usernames/{login}",    SITE_ADMIN,      api_username_release)
-ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list)
-ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create)
-ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename)
-ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete)
-ROUTE(POST,   "/api/v3/admin/organizations",        SITE_ADMIN,      api_admin_org_create)
-ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename)
+ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list, READS_CONFIG)
+ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create, CHANGES_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete, HAS_DRY_RUN)
+ROUTE(POST,   "/api/v3/admin/organizations",        SITE_ADMIN,      api_admin_org_create, CHANGES_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_user_token_list)
 ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
 ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list)

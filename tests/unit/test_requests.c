@@ -14,9 +14,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
-#include "gateway/config_routes.h"
 #include "gateway/dispatch.h"
-#include "gateway/dry_run.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/mirror.h"
@@ -107,29 +105,6 @@ int await_request_params(struct request *rq)
 {
 	return request_query(rq, "unknown") != NULL ? reply_error(rq, REQUEST_INVALID, NULL)
 						    : 0;
-}
-
-bool route_reads_config(const struct route *route)
-{
-	(void)route;
-	return false;
-}
-
-bool route_changes_config(const struct route *route)
-{
-	(void)route;
-	return false;
-}
-
-bool dry_run_strip_marker(struct uri_path *path)
-{
-	(void)path;
-	return false;
-}
-
-int await_dry_run(struct request *rq)
-{
-	return reply(rq, 501);
 }
 
 void await_moved_reply(struct request *rq)
@@ -243,19 +218,19 @@ static int get_each(struct request *rq)
 #define FREE .access = {.need = NEED_NOTHING}
 const struct route route_fallback[] = {{0}};
 const struct route route_table[] = {
-	{METHOD_GET | METHOD_HEAD, "/v2/{name}/thing", FREE, get_thing},
-	{METHOD_DELETE, "/v2/{name}/thing", FREE, delete_it},
-	{METHOD_POST, "/v2/harmless", {.changes_nothing = true}, delete_it},
-	{METHOD_GET, "/v2/", {.need = NEED_CALLER}, get_thing},
-	{METHOD_PUT, "/v2/echo", FREE, put_echo},
-	{METHOD_GET | METHOD_HEAD, "/v2/stream", FREE, get_stream},
-	{METHOD_GET, "/v2/lines", FREE, get_lines},
-	{METHOD_GET, "/v2/trouble", FREE, get_trouble},
-	{METHOD_GET, "/v2/wrong", FREE, get_wrong},
-	{METHOD_GET, "/v2/each", FREE, get_each},
-	{METHOD_GET, "/v2/origin", FREE, get_origin},
-	{METHOD_GET, "/api/v3/error", FREE, get_api_error},
-	{METHOD_GET, "/api/v3/trouble", FREE, get_trouble},
+	{METHOD_GET | METHOD_HEAD, "/v2/{name}/thing", FREE, get_thing, 0},
+	{METHOD_DELETE, "/v2/{name}/thing", FREE, delete_it, 0},
+	{METHOD_POST, "/v2/harmless", {.changes_nothing = true}, delete_it, 0},
+	{METHOD_GET, "/v2/", {.need = NEED_CALLER}, get_thing, 0},
+	{METHOD_PUT, "/v2/echo", FREE, put_echo, 0},
+	{METHOD_GET | METHOD_HEAD, "/v2/stream", FREE, get_stream, 0},
+	{METHOD_GET, "/v2/lines", FREE, get_lines, 0},
+	{METHOD_GET, "/v2/trouble", FREE, get_trouble, 0},
+	{METHOD_GET, "/v2/wrong", FREE, get_wrong, 0},
+	{METHOD_GET, "/v2/each", FREE, get_each, 0},
+	{METHOD_GET, "/v2/origin", FREE, get_origin, 0},
+	{METHOD_GET, "/api/v3/error", FREE, get_api_error, 0},
+	{METHOD_GET, "/api/v3/trouble", FREE, get_trouble, 0},
 	{0},
 };
 
