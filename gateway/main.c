@@ -28,7 +28,7 @@ int main(int argc, char **argv)
 		return markdown_child_main();
 	process_begin();
 	process_tune_malloc();
-	settings_load(argc, argv, USAGE, gateway_check_settings);
+	settings_load(argc, argv, BY_GATEWAY, USAGE, gateway_check_settings);
 	process_log_open(settings()->gateway_name);
 	files = process_raise_file_limit();
 	if (files < settings()->gateway_connections + OTHER_FILES)

@@ -151,7 +151,8 @@ static int dispatch(struct arena *a, char *const *argv)
 		if (file != NULL && !COMMANDS[i].has_operand)
 			return report(EXIT_USAGE,
 				      arena_printf(a, "unexpected argument %s", file));
-		settings_load(args.setting_count, args.settings, USAGE, COMMANDS[i].check);
+		settings_load(args.setting_count, args.settings, BY_SCANNER, USAGE,
+			      COMMANDS[i].check);
 		process_log_open("scanner");
 		stop_on_signals();
 		return COMMANDS[i].run(a, file);

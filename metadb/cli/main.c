@@ -177,7 +177,7 @@ static int run(int argc, char **argv)
 
 	if (strncmp(in.name, "--", 2) == 0) {
 		/* --help, --version, --dump, --check */
-		settings_load(argc, argv, usage, keeper_check_settings);
+		settings_load(argc, argv, BY_KEEPER, usage, keeper_check_settings);
 		return command_usage_error("the command must be the first argument");
 	}
 	if (*in.name == '\0')
@@ -199,7 +199,8 @@ static int run(int argc, char **argv)
 		command_usage_error("%s", error);
 		return group->flags & MISUSE_IS_FAILURE ? EXIT_FAILURE : EXIT_USAGE;
 	}
-	settings_load(in.args.setting_count, in.args.settings, usage, check_settings);
+	settings_load(in.args.setting_count, in.args.settings, BY_KEEPER, usage,
+		      check_settings);
 	process_log_open("metadb");
 	return command_run(&in);
 }

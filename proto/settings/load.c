@@ -18,6 +18,7 @@
 #define EXIT_USAGE 2
 
 struct reading {
+	enum setting_readers program;
 	struct arena *arena;
 	const char **places; /* where the value of each row was set; NULL: nowhere */
 	int mistakes;
@@ -314,13 +315,9 @@ static void load(struct reading *r, int argc, char **argv, const char *usage,
 	if (rest < argc)
 		mistake(r, argv[rest], "unexpected argument; --help lists the options");
 	if (r->mistakes == 0 && (r->help || r->version)) {
+		puts(r->help ? usage : "packhouse " PACKHOUSE_VERSION);
 		if (r->help)
-			printf("%s\n"
-			       "Any setting can be given as --key=value. Common options: "
-			       "--config FILE, --check, --dump.\n",
-			       usage);
-		else
-			puts("packhouse " PACKHOUSE_VERSION);
+			settings_print_help(stdout, r->program);
 		exit(0);
 	}
 	/* With --dump some required settings may still be missing. */
@@ -334,9 +331,10 @@ static void load(struct reading *r, int argc, char **argv, const char *usage,
 		exit(0);
 }
 
-void settings_load(int argc, char **argv, const char *usage, settings_check *check)
+void settings_load(int argc, char **argv, enum setting_readers program, const char *usage,
+		   settings_check *check)
 {
-	struct reading r = {.arena = arena_new()};
+	struct reading r = {.arena = arena_new(), .program = program};
 
 	r.places = arena_alloc(r.arena, SETTING_ROW_COUNT * sizeof(*r.places));
 	now = &r;

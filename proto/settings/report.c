@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/utf8.h"
-#include "proto/settings/settings.h"
+#include "proto/settings/rows.h"
 
 #define VALUE_MAX 1024 /* so that the report of a storage daemon fits in an announcement */
 

@@ -1,7 +1,7 @@
 /* The effective settings of this process, as the admin API shows them. */
 #pragma once
 
-#include "proto/settings/rows.h"
+#include "proto/settings/settings.h"
 
 /*
  * Returns a line "key=value" for each setting that `reader` reads. Secrets become "***".

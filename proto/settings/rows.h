@@ -29,19 +29,19 @@ setting_form form_text, form_path, form_level, form_log_format, form_database, f
 setting_form form_bucket_url, form_bucket_endpoint, form_bucket_region, form_bucket_mode,
 	form_bucket_addressing, form_bucket_credentials, form_bucket_redirect;
 
-/* The programs whose code reads a setting; tests/lint/check_settings.py verifies that. */
-enum setting_readers {
-	BY_GATEWAY = 1 << 0,
-	BY_KEEPER = 1 << 1,
-	BY_STORAGE = 1 << 2,
-	BY_SCANNER = 1 << 3,
-	BY_ALL = BY_GATEWAY | BY_KEEPER | BY_STORAGE | BY_SCANNER,
+/* In the order in which settings are listed. */
+enum setting_tier {
+	SETTING_COMMON,	    /* what most operators need */
+	SETTING_DEPLOYMENT, /* `packhouse up`, Compose or the Helm chart sets it */
+	SETTING_ADVANCED,   /* the default suits most registries */
+	SETTING_TIER_COUNT,
 };
 
 struct setting_row {
 	const char *key;
 	const char *aliases[3]; /* ends with NULL */
 	unsigned readers;
+	enum setting_tier tier;
 	enum setting_kind kind;
 	size_t offset;
 	int64_t number;	  /* default of numbers and booleans */
@@ -66,6 +66,10 @@ int setting_row_set(const struct setting_row *row, const char *value, char *why,
 /* The value as it is printed in messages and by --dump. */
 void setting_row_print(FILE *out, const struct setting_row *row);
 void setting_readers_print(FILE *out, const struct setting_row *row, const char *separator);
+/* The length of the description's first sentence. */
+int setting_summary_length(const char *doc);
+/* For --help: the program's common settings, and the names of those that a deployment sets. */
+void settings_print_help(FILE *out, unsigned program);
 /* The row's key or alias that `name` may be a typo of, or NULL. */
 const char *setting_row_near(const struct setting_row *row, const char *name);
 /* It may hold a password: messages do not repeat it. */

@@ -8,6 +8,7 @@
 #include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 
+#define HELP_WIDTH		100
 #define TIME_MAX_MS		(30 * 86400000LL)
 #define PEER_TIMEOUT_DEFAULT_MS 3000
 
@@ -25,13 +26,14 @@ int peer_timeout_ms(int ms)
 
 const struct setting_row SETTING_ROWS[] = {
 #define UNPARENTHESIZE(...) __VA_ARGS__
-#define SETTING(type, member, name, other_names, by, sample, description, ...) \
-	{.key = name,                                                          \
-	 .aliases = {UNPARENTHESIZE other_names},                              \
-	 .readers = by,                                                        \
-	 .offset = offsetof(struct settings, member),                          \
-	 .example = sample,                                                    \
-	 .doc = description,                                                   \
+#define SETTING(type, member, name, other_names, by, level, sample, description, ...) \
+	{.key = name,                                                                 \
+	 .aliases = {UNPARENTHESIZE other_names},                                     \
+	 .readers = by,                                                               \
+	 .tier = SETTING_##level,                                                     \
+	 .offset = offsetof(struct settings, member),                                 \
+	 .example = sample,                                                           \
+	 .doc = description,                                                          \
 	 __VA_ARGS__},
 #include "proto/settings/settings_table.h"
 };
@@ -293,22 +295,87 @@ void setting_readers_print(FILE *out, const struct setting_row *row, const char 
 	}
 }
 
-/* Prints Markdown with each "[text](target)" reduced to its text. */
-static void print_without_links(FILE *out, const char *text)
+/* Reduces each "[text](target)" of Markdown to its text. */
+static const char *without_links(struct arena *a, const char *text)
 {
-	const char *middle;
+	const char *middle = strstr(text, "]("), *start, *end;
 
-	while ((middle = strstr(text, "](")) != NULL) {
-		const char *start = memrchr(text, '[', (size_t)(middle - text));
-		const char *end = strchr(middle, ')');
+	if (middle == NULL || (start = memrchr(text, '[', (size_t)(middle - text))) == NULL ||
+	    (end = strchr(middle, ')')) == NULL)
+		return text;
+	return arena_printf(a, "%.*s%.*s%s", (int)(start - text), text,
+			    (int)(middle - start - 1), start + 1, without_links(a, end + 1));
+}
 
-		if (start == NULL || end == NULL)
-			break;
-		fprintf(out, "%.*s%.*s", (int)(start - text), text, (int)(middle - start - 1),
-			start + 1);
-		text = end + 1;
+int setting_summary_length(const char *doc)
+{
+	const char *end = strstr(doc, ". ");
+
+	return end != NULL ? (int)(end - doc) + 1 : (int)strlen(doc);
+}
+
+/* Prints the first sentence of `text` after `term`, with a hanging indent. */
+static void print_summary(FILE *out, const char *term, const char *text)
+{
+	const char *end = text + setting_summary_length(text);
+	int indent = fprintf(out, " %s", term), column = indent;
+
+	for (int len; text < end; text += len + 1) {
+		len = (int)strcspn(text, " ");
+		if (column + len >= HELP_WIDTH)
+			column = fprintf(out, "\n%*s", indent, "") - 1;
+		column += fprintf(out, " %.*s", len, text);
 	}
-	fputs(text, out);
+	fputc('\n', out);
+}
+
+void settings_print_help(FILE *out, unsigned program)
+{
+	struct arena *a = arena_new();
+	const char *names = "";
+
+	fputs("Common settings:\n", out);
+	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
+		const struct setting_row *row = &SETTING_ROWS[i];
+
+		if ((row->readers & program) == 0)
+			continue;
+		if (row->tier == SETTING_COMMON)
+			print_summary(out, arena_printf(a, " %-26s", row->key),
+				      without_links(a, row->doc));
+		else if (row->tier == SETTING_DEPLOYMENT)
+			names = arena_printf(a, "%s%s%s", names, *names != '\0' ? ", " : "",
+					     row->key);
+	}
+	fputs("\nSet by `packhouse up`, Compose or the Helm chart:\n", out);
+	print_summary(out, "", names);
+	fputs("\nAny setting can be given as --key=value. Common options: --config FILE, "
+	      "--check, --dump.\n--dump describes all settings, including the advanced ones.\n",
+	      out);
+	arena_free(a);
+}
+
+static void dump_tier(FILE *out, enum setting_tier tier, const char *heading)
+{
+	struct arena *a = arena_new();
+
+	fprintf(out, "### %s\n\n", heading);
+	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
+		const struct setting_row *row = &SETTING_ROWS[i];
+
+		if (row->tier != tier)
+			continue;
+		fputs("# Read by: ", out);
+		setting_readers_print(out, row, ", ");
+		for (const char *const *alias = row->aliases; *alias != NULL; alias++)
+			fprintf(out, ". Alias: %s", *alias);
+		fprintf(out, ".\n# %s", without_links(a, row->doc));
+		print_limits(out, row);
+		fprintf(out, "\n%s = ", row->key);
+		setting_row_print(out, row);
+		fputs("\n\n", out);
+	}
+	arena_free(a);
 }
 
 void settings_dump(FILE *out)
@@ -320,18 +387,7 @@ void settings_dump(FILE *out)
 	      "# Comments start with #, except within a path or free text.\n"
 	      "# Quote a value that contains # or is followed by a comment.\n\n",
 	      out);
-	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
-		const struct setting_row *row = &SETTING_ROWS[i];
-
-		fputs("# Read by: ", out);
-		setting_readers_print(out, row, ", ");
-		for (const char *const *alias = row->aliases; *alias != NULL; alias++)
-			fprintf(out, ". Alias: %s", *alias);
-		fputs(".\n# ", out);
-		print_without_links(out, row->doc);
-		print_limits(out, row);
-		fprintf(out, "\n%s = ", row->key);
-		setting_row_print(out, row);
-		fputs("\n\n", out);
-	}
+	dump_tier(out, SETTING_COMMON, "Common settings");
+	dump_tier(out, SETTING_DEPLOYMENT, "Set by `packhouse up`, Compose or the Helm chart");
+	dump_tier(out, SETTING_ADVANCED, "Advanced settings");
 }

@@ -21,6 +21,15 @@ struct settings {
 #include "proto/settings/settings_table.h"
 };
 
+/* The programs whose code reads a setting; tests/lint/check_settings.py verifies that. */
+enum setting_readers {
+	BY_GATEWAY = 1 << 0,
+	BY_KEEPER = 1 << 1,
+	BY_STORAGE = 1 << 2,
+	BY_SCANNER = 1 << 3,
+	BY_ALL = BY_GATEWAY | BY_KEEPER | BY_STORAGE | BY_SCANNER,
+};
+
 /* The defaults, until settings_load() or settings_set() changes them. */
 const struct settings *settings(void);
 
@@ -39,10 +48,12 @@ typedef void settings_check(void);
 /*
  * Read all sources, then run `check`, unless NULL. Also handles --config FILE, --check (exits
  * with 0 if everything is valid), --dump (prints every key with value, limits and description,
- * and exits), --help and --version. Mistakes are printed on stderr, each on one line with its
- * position; then the process exits with 2.
+ * and exits), --help (prints `usage` and the common settings of `program`) and --version.
+ * Mistakes are printed on stderr, each on one line with its position; then the process exits
+ * with 2.
  */
-void settings_load(int argc, char **argv, const char *usage, settings_check *check);
+void settings_load(int argc, char **argv, enum setting_readers program, const char *usage,
+		   settings_check *check);
 
 /* Report a mistake in the value of `key`: what is wrong, and what would be right. */
 void settings_wrong(const char *key, const char *fmt, ...) PRINTF_LIKE(2, 3);

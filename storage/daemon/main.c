@@ -255,7 +255,7 @@ int main(int argc, char **argv)
 	/* After a failed start, other threads still use OpenSSL while the process exits. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	process_tune_malloc();
-	settings_load(argc, argv, usage, storage_check_settings);
+	settings_load(argc, argv, BY_STORAGE, usage, storage_check_settings);
 	process_log_open(settings()->storage_name);
 	signal(SIGPIPE, SIG_IGN);
 	metrics_setup(1);

@@ -83,7 +83,7 @@ static int setup(void **state)
 	if (h_setup(state) < 0)
 		return -1;
 	snprintf(url, sizeof(url), "--database.url=%s", h_url);
-	settings_load(2, argv, "", NULL);
+	settings_load(2, argv, BY_KEEPER, "", NULL);
 	h_reset_timeouts();
 	h_run(await_world, NULL);
 	return 0;

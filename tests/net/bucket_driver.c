@@ -276,7 +276,8 @@ int main(int argc, char **argv)
 	char *line = NULL;
 	size_t size = 0;
 
-	settings_load(argc, argv, "bucket_driver --bucket.url=URL ...", bucket_check_settings);
+	settings_load(argc, argv, BY_KEEPER, "bucket_driver --bucket.url=URL ...",
+		      bucket_check_settings);
 	signal(SIGPIPE, SIG_IGN);
 	loop = loop_new();
 	bucket = bucket_new(loop, BUCKET_IN_KEEPER);

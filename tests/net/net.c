@@ -435,7 +435,7 @@ int net_run(const char *name, void (*fn)(struct net *), const char *setting)
 	int64_t start;
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
-	settings_load(setting == NULL ? 2 : 3, (char **)flags, "", NULL);
+	settings_load(setting == NULL ? 2 : 3, (char **)flags, BY_ALL, "", NULL);
 	log_open("net-test", LOG_WARN);
 	metrics_setup(1);
 	net_open(&net);

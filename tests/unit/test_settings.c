@@ -29,7 +29,7 @@ static void load_bytes(const char *bytes, size_t len, const char *flag, settings
 	unlink(name); /* a setting that is refused ends the process */
 	snprintf(path, sizeof(path), "/dev/fd/%d", fd);
 	assert_int_equal(write(fd, bytes, len), len);
-	settings_load(flag == NULL ? 3 : 4, argv, "usage", check);
+	settings_load(flag == NULL ? 3 : 4, argv, BY_ALL, "usage", check);
 	close(fd);
 }
 
@@ -338,6 +338,48 @@ static void dump_can_be_read_again(void **state)
 	free(text);
 }
 
+static void dump_has_every_setting_in_the_order_of_tiers(void **state)
+{
+	enum setting_tier previous = SETTING_COMMON;
+	size_t len = 0, count = 0;
+	char *text = NULL;
+	FILE *out = open_memstream(&text, &len);
+
+	(void)state;
+	settings_dump(out);
+	fclose(out);
+	for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const struct setting_row *row;
+
+		if (*line == '#' || *line == '\0')
+			continue;
+		row = setting_row_find(strsep(&line, " "));
+		assert_non_null(row);
+		assert_true(row->tier >= previous);
+		previous = row->tier;
+		count++;
+	}
+	assert_int_equal(count, SETTING_ROW_COUNT);
+	free(text);
+}
+
+static void help_has_the_common_settings_of_the_program(void **state)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+
+	(void)state;
+	settings_print_help(out, BY_KEEPER);
+	fclose(out);
+	assert_said(text, "\n  keeper.audit_days ");
+	assert_said(text, " Number of days for which the audit log is kept.\n");
+	assert_said(text, "Helm chart:\n  pidfile, ");
+	assert_null(strstr(text, "keeper.purge_chunks"));
+	assert_null(strstr(text, "gateway.port"));
+	free(text);
+}
+
 static void aliases_work_in_every_source(void **state)
 {
 	(void)state;
@@ -484,6 +526,8 @@ int main(void)
 		cmocka_unit_test(a_program_checks_its_own),
 		cmocka_unit_test(files_of_all_editors_are_read),
 		cmocka_unit_test(dump_can_be_read_again),
+		cmocka_unit_test(dump_has_every_setting_in_the_order_of_tiers),
+		cmocka_unit_test(help_has_the_common_settings_of_the_program),
 		cmocka_unit_test(aliases_work_in_every_source),
 		cmocka_unit_test(both_spellings_in_one_source_are_reported),
 		cmocka_unit_test(names_are_unique_and_examples_are_valid),

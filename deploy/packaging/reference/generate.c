@@ -63,7 +63,7 @@ static void print_settings_list(FILE *out)
 	}
 }
 
-static void print_setting(FILE *out, const struct setting_row *row)
+static void print_key_and_default(FILE *out, const struct setting_row *row)
 {
 	fprintf(out, "| `%s` | ", row->key);
 	if (row->kind == SETTING_KIND_TEXT && row->text[0] == '\0') {
@@ -73,7 +73,16 @@ static void print_setting(FILE *out, const struct setting_row *row)
 		setting_row_print(out, row);
 		fputc('`', out);
 	}
-	fputs(" | ", out);
+}
+
+static void print_setting(FILE *out, const struct setting_row *row)
+{
+	static const char *const tiers[] = {[SETTING_COMMON] = "common",
+					    [SETTING_DEPLOYMENT] = "deployment",
+					    [SETTING_ADVANCED] = "advanced"};
+
+	print_key_and_default(out, row);
+	fprintf(out, " | %s | ", tiers[row->tier]);
 	setting_readers_print(out, row, ", ");
 	fprintf(out, " | %s", row->doc);
 	for (const char *const *alias = row->aliases; *alias != NULL; alias++)
@@ -81,26 +90,41 @@ static void print_setting(FILE *out, const struct setting_row *row)
 	fprintf(out, row->example[0] == '\0' ? " | %s|\n" : " | `%s` |\n", row->example);
 }
 
+static void print_common_settings(FILE *out)
+{
+	fputs("| Setting | Default | Summary |\n|---|---|---|\n", out);
+	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
+		const struct setting_row *row = &SETTING_ROWS[i];
+
+		if (row->tier != SETTING_COMMON)
+			continue;
+		print_key_and_default(out, row);
+		fprintf(out, " | %.*s |\n", setting_summary_length(row->doc), row->doc);
+	}
+}
+
 /* Prints the table of a SETTING_SECTION, and returns the number of its settings. */
 static size_t print_settings(FILE *out, const char *section)
 {
-	const struct setting_row *row = SETTING_ROWS;
-	size_t count = 0;
-	bool inside = false;
+	const struct setting_row *rows = SETTING_ROWS;
+	size_t at = 0, count = 0;
 
-	fputs("| Setting | Default | Read by | Description | Example |\n"
-	      "|---|---|---|---|---|\n",
-	      out);
-	for (size_t i = 0; i < ENTRIES; i++) {
-		if (SECTIONS[i] != NULL) {
-			inside = strcmp(SECTIONS[i], section) == 0;
-			continue;
-		}
-		if (inside)
-			print_setting(out, row);
-		count += inside;
-		row++;
+	if (strcmp(section, "common") == 0) {
+		print_common_settings(out);
+		return 0; /* they are also in their sections */
 	}
+	for (; at < ENTRIES && (SECTIONS[at] == NULL || strcmp(SECTIONS[at], section) != 0);
+	     at++)
+		rows += SECTIONS[at] == NULL;
+	while (++at < ENTRIES && SECTIONS[at] == NULL)
+		count++;
+	fputs("| Setting | Default | Tier | Read by | Description | Example |\n"
+	      "|---|---|---|---|---|---|\n",
+	      out);
+	for (enum setting_tier tier = 0; tier < SETTING_TIER_COUNT; tier++)
+		for (size_t i = 0; i < count; i++)
+			if (rows[i].tier == tier)
+				print_setting(out, &rows[i]);
 	return count;
 }
 
