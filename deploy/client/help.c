@@ -15,74 +15,63 @@ struct topic {
 	bool server_only;
 };
 
-/* The overview: a heading, or a command's first word and a summary of at most 26 columns. */
-static const struct topic GROUPS[] = {
+/*
+ * The commands that most operators need: a heading, or a first word and a summary of at most 26
+ * columns. All other commands are advanced, and the overview only names them.
+ */
+static const struct topic COMMON_COMMANDS[] = {
 	{NULL, "Images", false},
 	{"package", "list, rename, delete", false},
 	{"version", "inspect, prune, restore", false},
 	{"tag", "move, roll back, delete", false},
 	{"copy", "promote to another package", false},
-	{"compare", "changes between two tags", false},
 	{"retention", "automatic cleanup", false},
-	{"hold", "protect running images", false},
 	{"quota", "storage limits", false},
 	{"webhook", "event notifications", false},
 	{"remote", "caches and replication", false},
-	{"mirror", "stand in for a registry", false},
 	{NULL, "Security", false},
 	{"image", "vulnerabilities and SBOM", false},
 	{"find", "images with a CVE", false},
 	{"security", "summary of findings", false},
 	{"policy", "which images may be pulled", false},
-	{"signer", "trusted signatures", false},
 	{"scanner", "vulnerability scanners", false},
 	{"audit", "who changed what", false},
 	{NULL, "Accounts and access", false},
 	{"access", "roles on one package", false},
-	{"role", "roles on all packages", false},
 	{"user", "accounts", false},
 	{"org", "organizations", false},
 	{"team", "teams and their members", false},
 	{"robot", "service accounts", false},
 	{"token", "personal access tokens", false},
 	{"repo", "source repositories", false},
-	{"sign-in", "passwords and time limits", false},
 	{"issuer", "OpenID Connect providers", false},
-	{"directory", "LDAP directories", false},
-	{"group", "identity provider groups", false},
-	{"kubernetes", "pulls without a Secret", false},
-	{"delegation", "what acts for a user", false},
 	{NULL, "General", false},
 	{"login", "log in, also for docker", false},
 	{"logout", "delete the stored logins", false},
 	{"whoami", "current registry and user", false},
 	{"status", "problems and remedies", false},
-	{"jobs", "background jobs", false},
 	{"settings", "effective settings", false},
 	{"import", "copy another registry", false},
 	{"apply", "configure from YAML files", false},
-	{"export", "print the configuration", false},
-	{"site", "second sites", false},
 	{"api", "send a REST request", false},
-	{"completion", "for bash and zsh", false},
 	{NULL, "Server", false},
 	{"up", "start or reconfigure", false},
 	{"down", "stop the registry", false},
 	{"logs", "logs of all processes", false},
 	{"backup", "create and verify backups", false},
 	{"restore", "restore a backup", false},
-	{"invite", "invite another host", false},
-	{"join", "add this host", false},
-	{"leave", "remove a host", false},
 	{"nodes", "storage daemons", false},
 	{"bucket", "the S3 bucket", false},
 	{"check", "check consistency", false},
-	{"sync", "users and teams of a forge", false},
-	{"adopt", "confirm a restore", false},
-	{"migrate", "update the schema", false},
-	{"promote", "fail over to this site", false},
-	{"key", "cluster keys", false},
-	{"secrets", "encryption of secrets", false},
+	{NULL, NULL, false},
+};
+/* In a container, these run in packhouse-metadb and have no row in the table. */
+static const struct topic METADB_COMMANDS[] = {
+	{"adopt", "confirms a restored or failed-over database", false},
+	{"key", "manages the cluster keys", false},
+	{"migrate", "updates the database schema", false},
+	{"promote", "makes this second site the first", false},
+	{"secrets", "manages the encryption of stored secrets", false},
 	{NULL, NULL, false},
 };
 static const struct topic OPTIONS[] = {
@@ -241,25 +230,36 @@ static size_t print_subcommands(const char *prefix, const char *heading, int wid
 	return count;
 }
 
-static bool has_command(const char *word)
+/* Removes `word` from the array. Returns false if it is not there. */
+static bool take_word(json_t *words, const char *word)
 {
-	for (const struct command *c = all_commands(); c->synopsis != NULL; c++)
-		if (starts_with_words(c->synopsis, word))
-			return true;
-	return deployment_in_container() && command_place(word) == RUNS_IN_METADB;
+	for (size_t i = 0; i < json_array_size(words); i++)
+		if (equal(json_string_value(json_array_get(words, i)), word))
+			return json_array_remove(words, i) == 0;
+	return false;
+}
+
+static void print_advanced(json_t *words)
+{
+	for (const struct topic *t = METADB_COMMANDS; t->name != NULL; t++)
+		if (deployment_in_container())
+			json_array_append(words, pack("s", t->name));
+	puts("\n\nAdvanced:");
+	print_wrapped(as_enumeration(words), " ", printf("  "), 2, LINE_WIDTH);
 }
 
 static void print_overview(void)
 {
+	json_t *words = next_words(NULL);
 	const char *heading = NULL;
 	int count = 0, column = 0;
 
 	printf("usage: packhouse %sCOMMAND [--json | --jq EXPR] [--yes]",
 	       on_server() ? "[--dir DIR] " : "");
-	for (const struct topic *t = GROUPS; t->description != NULL; t++) {
+	for (const struct topic *t = COMMON_COMMANDS; t->description != NULL; t++) {
 		if (t->name == NULL) {
 			heading = t->description;
-		} else if (has_command(t->name)) {
+		} else if (take_word(words, t->name)) {
 			if (heading != NULL)
 				printf("\n\n%s:", heading);
 			count = heading != NULL ? 0 : count + 1;
@@ -269,7 +269,8 @@ static void print_overview(void)
 			column = printf("  %-11s %s", t->name, t->description);
 		}
 	}
-	puts("\n\nRun `packhouse COMMAND --help` for details, or `packhouse help all`.");
+	print_advanced(words);
+	puts("\nRun `packhouse help all` to list all commands, or `packhouse COMMAND --help`.");
 }
 
 void print_help(const char *name)
@@ -284,6 +285,8 @@ void print_help(const char *name)
 	}
 	if (equal(name, "all")) {
 		print_subcommands("", "Registry commands:", SYNOPSIS_WIDTH);
+		if (deployment_in_container())
+			print_terms("Server commands", topics_in(METADB_COMMANDS, NULL));
 		print_terms("Arguments", topics_in(OPERANDS, NULL));
 		print_terms("Global options", topics_in(OPTIONS, NULL));
 		print_terms("Environment", topics_in(VARIABLES, NULL));

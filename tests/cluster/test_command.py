@@ -112,20 +112,37 @@ def test_help_man_page_and_completion_cover_every_command(packhouse):
     commands = client | server
     page = packhouse("man").replace("\\-", "-")
     overview = packhouse("help")
+    common, _, rest = overview.partition("Advanced:")
+    advanced = re.findall("[a-z-]+", rest.split("\n\n")[0])
     complete = functools.cache(lambda *words: packhouse("complete", *words, "").splitlines())
     for words in commands:
         name = [word for word in words if re.fullmatch("[a-z][a-z-]*", word)]
         assert f".B {' '.join(name)}" in page
         assert name[-1] in complete(*name[:-1])
-        assert re.search(rf"  {name[0]} +\w", overview)
+        assert bool(re.search(rf"  {name[0]:11} \w", common)) != (name[0] in advanced)
         assert f"$ packhouse {' '.join(name)}" in page, "the command needs an example"
-    assert len(overview.splitlines()) <= 45 and max(map(len, overview.splitlines())) <= 80
+    assert len(overview.splitlines()) <= 38 and max(map(len, overview.splitlines())) <= 80
     assert re.findall(r"^\.B (.*)\n\.$", page, flags=re.M) == [], "these options need a description"
     names = {"_".join(word for word in words if word.islower() and word.isalpha()) for words in server}
     parts = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "deploy/host/command").rglob("*.sh"))
     passed_on = {"up", "down", "join", "nodes", "check", "sync", "adopt", "key", "secrets", "bucket", "migrate"}
     assert names - passed_on == {name for name in names if f"\n{name}() {{" in parts}
     assert "--email" in packhouse("complete", "user", "add", "").splitlines()
+
+
+def test_help_leads_with_the_common_commands(cluster, packhouse):
+    def in_container(*words):
+        return run(cluster.dir / "bin/packhouse-client", *words,
+                   env={"PACKHOUSE_DEPLOYMENT": "compose", "PATH": f"{cluster.dir}/bin"})
+
+    for command in packhouse, in_container:
+        common, advanced = command("--help").split("Advanced:")
+        everything = command("help", "all")
+        assert all(f"  {word} " in common for word in ("login", "package", "user", "status"))
+        assert "`packhouse help all`" in advanced
+        for word in "adopt", "migrate", "promote", "key", "secrets", "site", "delegation", "jobs":
+            assert f"  {word:11} " not in common and f" {word}" in advanced and f"\n  {word}" in everything
+        assert "--take-over" in command("help", "adopt")
 
 
 def test_missing_registry_is_reported(tmp_path):

@@ -106,7 +106,7 @@ TABLE
 # print_usage [COMMAND]: the help of one host command or of all of them, for as long as there is no client
 print_usage() {
 	local commands
-	if [ $# -gt 0 ]; then
+	if [ "${1-all}" != all ]; then
 		commands=$(list_commands | grep -E "^$1( |\|)") ||
 			die "there is no command $1 (\`packhouse help\` lists the commands)"
 	else

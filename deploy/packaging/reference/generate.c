@@ -274,6 +274,8 @@ static void generate_commands(struct generator *g, char **programs)
 	      out);
 	if (setenv("PACKHOUSE_CLIENT", CLIENT_PROGRAM, 1) != 0)
 		fatal("out of memory");
+	print_output(out, "\"$ARGUMENT/deploy/packhouse\" --help", g->root);
+	fputs("```\n\n### All commands\n\n```text\n", out);
 	print_output(out, "\"$ARGUMENT/deploy/packhouse\" help all", g->root);
 	fputs("```\n\n## deploy/up\n\n`packhouse up` accepts these options.\n\n```text\n", out);
 	print_output(out, "\"$ARGUMENT/deploy/up\" --help", g->root);
