@@ -222,7 +222,7 @@ DECLARE
 	found integer := 0;
 	bytes bigint := 0;
 	made jsonb;
-	r record;
+	r audit;
 BEGIN
 	IF c.slow THEN
 		within := greatest(within / 5, most + 1);

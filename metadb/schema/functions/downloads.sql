@@ -150,30 +150,38 @@ CREATE OR REPLACE FUNCTION downloads_aggregate(p_most integer, INOUT upto bigint
 LANGUAGE plpgsql SET enable_bitmapscan = off SET work_mem = '16MB' AS $$
 DECLARE
 	shards CONSTANT integer := 16;
-	head download := ROW(0);
+	head download;
+	total download;	-- its `id` is the number of combined rows
 	counts download[];
 	postponed download[];
 BEGIN
 	upto := coalesce(upto, (SELECT max(d.id) FROM download d));
 	counted := 0;
+	head.id := 0;
 	LOOP
 		SELECT * INTO head FROM (SELECT * FROM download d WHERE d.id > head.id AND d.id <= upto
 			ORDER BY d.id LIMIT p_most * shards) d
 		WHERE pg_try_advisory_xact_lock(1885430650, (d.package_id % shards)::integer) LIMIT 1;
 		more := FOUND;
 		EXIT WHEN NOT more;
+		FOR total.id, total.package_id, total.manifest_id, total.tag, total.day, total.downloads, total.checks,
+			total.last_at IN
 		WITH taken AS (DELETE FROM download d WHERE d.ctid = ANY (ARRAY(SELECT l.ctid FROM download l
 			WHERE l.id BETWEEN head.id AND least(upto, head.id + p_most * shards)
 			AND l.package_id % shards = head.package_id % shards ORDER BY l.id LIMIT p_most)) RETURNING d.*)
-		SELECT counts || array_agg(ROW(s.*)::download), counted + coalesce(sum(s.id), 0) INTO counts, counted
-		-- From here on, `id` is the number of combined rows.
-		FROM (SELECT count(*) AS id, t.package_id, t.manifest_id, t.tag, t.day, sum(t.downloads), sum(t.checks),
-			max(t.last_at) FROM taken t GROUP BY 2, 3, 4, 5) s;
+		SELECT count(*), t.package_id, t.manifest_id, t.tag, t.day, sum(t.downloads)::bigint,
+			sum(t.checks)::bigint, max(t.last_at)
+		FROM taken t GROUP BY 2, 3, 4, 5 LOOP
+			counts := counts || total;
+			counted := counted + total.id;
+		END LOOP;
 		EXIT WHEN counted >= p_most;
 	END LOOP;
 	IF counted > 0 THEN
 		SELECT * INTO postponed, error FROM downloads_add(counts);
-		INSERT INTO download OVERRIDING USER VALUE SELECT * FROM unnest(postponed);
+		INSERT INTO download (package_id, manifest_id, tag, day, downloads, checks, last_at)
+		SELECT c.package_id, c.manifest_id, c.tag, c.day, c.downloads, c.checks, c.last_at
+		FROM unnest(postponed) c;
 		counted := counted - (SELECT coalesce(sum(c.id), 0) FROM unnest(postponed) c);
 	END IF;
 END $$;

@@ -29,6 +29,7 @@ $$;
 CREATE OR REPLACE FUNCTION package_slice(p_scope read_scope, p_query package_query, p_state jsonb,
 	OUT packages package[], OUT next text)
 LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_incremental_sort = off SET enable_bitmapscan = off AS $$
+<<slice>>
 DECLARE
 	size CONSTANT integer := 500;
 	after bigint[] := coalesce((p_state ->> 'next')::bigint[], ARRAY[coalesce(p_query.namespace_id, 0), 0, 0]);
@@ -36,16 +37,17 @@ DECLARE
 BEGIN
 	IF p_state IS NULL AND p_query.words IS NOT NULL THEN
 		ids := ARRAY(SELECT w.package_id FROM package_word w WHERE w.word >= p_query.words[1] COLLATE "C"
-			AND w.word < (p_query.words[1] || chr(1114111)) COLLATE "C" ORDER BY w.word LIMIT size);
+			AND w.word < (p_query.words[1] || chr(1114111)) COLLATE "C" ORDER BY w.word LIMIT slice.size);
 	END IF;
 	IF cardinality(ids) < size THEN
-		packages := ARRAY(SELECT p FROM package p WHERE p.id = ANY (ids));
+		packages := ARRAY(SELECT p FROM package p WHERE p.id = ANY (slice.ids));
 	ELSE
 		packages := ARRAY(SELECT p FROM package p WHERE p.deleted_at IS NULL AND p.published_at IS NOT NULL
-			AND (p.namespace_id, p.visibility, p.id) > (after[1], after[2]::smallint, after[3])
+			AND (p.namespace_id, p.visibility, p.id)
+				> (slice.after[1], slice.after[2]::smallint, slice.after[3])
 			AND p.namespace_id <= coalesce(p_query.namespace_id, 9223372036854775807)
-			ORDER BY p.namespace_id, p.visibility, p.id LIMIT size);
-		next := (SELECT ARRAY[p.namespace_id, p.visibility, p.id] FROM unnest(packages[size:]) p);
+			ORDER BY p.namespace_id, p.visibility, p.id LIMIT slice.size);
+		next := (SELECT ARRAY[p.namespace_id, p.visibility, p.id] FROM unnest(packages[slice.size:]) p);
 	END IF;
 	packages := ARRAY(SELECT p FROM unnest(packages) p, in_scope(p_scope, p)
 		WHERE p.deleted_at IS NULL AND p.published_at IS NOT NULL

@@ -86,20 +86,25 @@ END $$;
 -- only applies the limit.
 CREATE OR REPLACE FUNCTION renewals_claim(p_busy bigint[], p_per_issuer integer, p_most integer)
 RETURNS SETOF identity_renewal LANGUAGE plpgsql AS $$
+DECLARE
+	claimed identity_renewal;
 BEGIN
 	IF NOT adopted() OR outbound_paused() THEN
 		RETURN;
 	END IF;
-	RETURN QUERY UPDATE identity_renewal r SET due_at = now() + interval '2 minutes' WHERE r.id = ANY (ARRAY(
+	FOR claimed IN UPDATE identity_renewal r SET due_at = now() + interval '2 minutes' WHERE r.id = ANY (ARRAY(
 		SELECT d.id FROM issuer_sign_in s
 		CROSS JOIN LATERAL (SELECT l.id FROM identity_renewal l
 			WHERE l.issuer_id = s.issuer_id AND l.due_at <= now() ORDER BY l.due_at
 			LIMIT greatest(p_per_issuer - cardinality(array_positions(p_busy, s.issuer_id)), 0)
 			FOR UPDATE SKIP LOCKED) d
 		WHERE s.renewal LIMIT p_most))
-	RETURNING r.id, r.identity_id, r.issuer_id,
-		CASE WHEN (SELECT x.enabled FROM issuer x WHERE x.id = r.issuer_id) THEN r.refresh_token ELSE '' END,
-		r.subject, r.token_url, r.secret_in_form, r.due_at, r.failures, r.error;
+	RETURNING r.* LOOP
+		IF (SELECT x.enabled FROM issuer x WHERE x.id = claimed.issuer_id) IS NOT TRUE THEN
+			claimed.refresh_token := '';
+		END IF;
+		RETURN NEXT claimed;
+	END LOOP;
 END $$;
 
 -- Whether a renewal has failed for about an hour while the provider renews nearly everybody else. Some providers, such

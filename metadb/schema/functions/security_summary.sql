@@ -78,15 +78,18 @@ DECLARE
 	expiry timestamptz := (SELECT min(h.until) FROM retention_hold h WHERE h.package_id = p_package_id
 		AND h.until > now() AND h.since IS NOT NULL);
 	held boolean := expiry IS NOT NULL;
+	image image_security;
+	changes_at timestamptz;
 	rows image_security[];
 BEGIN
-	SELECT array_agg((p_package_id, q.id,
-			severity_bits(coalesce(t.counts, images_finding_counts(v.tree))),
-			CASE WHEN v.scannable THEN t.scan_state = 'done' AND NOT t.partial END,
-			t.signer_ids <> '{}', v.state NOT IN ('none', 'passed'), v.state = 'refused',
-			held AND version_clusters(q.id) <> '{}', coalesce(u.until > now(), false))::image_security),
-		least(expiry, min(u.until) FILTER (WHERE u.until > now()), min(v.begins))
-	INTO rows, expiry FROM unnest(inventory_listed(p_versions)) AS q(id)
+	FOR image.package_id, image.manifest_id, image.severities, image.scanned, image.signed, image.violating,
+		image.refused, image.running, image.pulled, changes_at IN
+	SELECT p_package_id, q.id, severity_bits(coalesce(t.counts, images_finding_counts(v.tree))),
+		CASE WHEN v.scannable THEN t.scan_state = 'done' AND NOT t.partial END,
+		t.signer_ids <> '{}', v.state NOT IN ('none', 'passed'), v.state = 'refused',
+		held AND version_clusters(q.id) <> '{}', coalesce(u.until > now(), false),
+		least(CASE WHEN u.until > now() THEN u.until END, v.begins)
+	FROM unnest(inventory_listed(p_versions)) AS q(id)
 	CROSS JOIN LATERAL (SELECT * FROM version_trust l WHERE l.manifest_id = q.id LIMIT 1) t
 	CROSS JOIN LATERAL (SELECT NOT t.attachment AND t.scan_state <> 'unsupported' AS scannable,
 		coalesce(CASE WHEN EXISTS (SELECT FROM manifest_child c WHERE c.manifest_id = q.id OFFSET 0)
@@ -95,11 +98,18 @@ BEGIN
 		(SELECT min(e."from") FROM jsonb_to_recordset(t.violations) AS e("from" timestamptz)
 			WHERE e."from" > now()) AS begins OFFSET 0) v
 	CROSS JOIN LATERAL (SELECT w.pulled + in_use_period() FROM versions_used(v.tree) w) AS u(until)
-	WHERE v.scannable OR v.state NOT IN ('none', 'passed');
+	WHERE v.scannable OR v.state NOT IN ('none', 'passed') LOOP
+		rows := rows || image;
+		expiry := least(expiry, changes_at);
+	END LOOP;
 	DELETE FROM image_security i WHERE i.package_id = p_package_id AND i.manifest_id = ANY (ARRAY(
 		SELECT o.manifest_id FROM (SELECT * FROM image_security l WHERE l.package_id = p_package_id
 			EXCEPT SELECT * FROM unnest(rows)) o));
-	INSERT INTO image_security SELECT * FROM unnest(rows) ON CONFLICT DO NOTHING;
+	INSERT INTO image_security (package_id, manifest_id, severities, scanned, signed, violating, refused, running,
+		pulled)
+	SELECT r.package_id, r.manifest_id, r.severities, r.scanned, r.signed, r.violating, r.refused, r.running,
+		r.pulled
+	FROM unnest(rows) r ON CONFLICT DO NOTHING;
 	RETURN expiry;
 END $$;
 

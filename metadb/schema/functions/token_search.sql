@@ -29,9 +29,9 @@ DECLARE
 			|| suspended END,
 		'coalesce(t.last_used_at, t.created_at) < ' || quote_literal(unused));
 	found bigint := 0;
-	r record;
+	r token;
 BEGIN
-	FOR r IN EXECUTE format('SELECT t.id FROM (SELECT * FROM token t WHERE %s ORDER BY t.id DESC LIMIT %s) t'
+	FOR r.id IN EXECUTE format('SELECT t.id FROM (SELECT * FROM token t WHERE %s ORDER BY t.id DESC LIMIT %s) t'
 			' WHERE %s OFFSET %s LIMIT %s', walk, coalesce(within::text, 'ALL'), also, skip, most + 1) LOOP
 		IF found = most THEN
 			go_on := id;

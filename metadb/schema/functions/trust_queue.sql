@@ -209,7 +209,8 @@ BEGIN
 	job_tokens := ARRAY(SELECT t FROM unnest(job_tokens) t WHERE token_claims(t) IS NOT NULL);
 	packages := ARRAY(SELECT p FROM unnest(packages) p WHERE trust_applies(p));
 	IF job_tokens <> '{}' THEN
-		INSERT INTO version_origin SELECT o.* FROM (SELECT a AS event FROM audit a
+		INSERT INTO version_origin (manifest_id, repository_id, issuer, claims)
+		SELECT o.manifest_id, o.repository_id, o.issuer, o.claims FROM (SELECT a AS event FROM audit a
 			WHERE a.id > place.done AND a.id <= batch.last AND a.action = 'manifest.push'
 			AND a.token_id = ANY (job_tokens) OFFSET 0) e
 		CROSS JOIN LATERAL push_origin(e.event) o

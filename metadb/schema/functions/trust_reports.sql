@@ -216,6 +216,17 @@ LANGUAGE sql STABLE ROWS 400 AS $$
 		(SELECT c.name FROM component c WHERE c.id = e.id))), lower(p_part COLLATE "C")) > 0)
 $$;
 
+-- A finding with the columns that reports use.
+CREATE OR REPLACE FUNCTION finding_row(p_component_id integer, p_vulnerability_id integer, p_severity smallint,
+	p_fixed_in text, OUT f finding)
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	f.component_id := p_component_id;
+	f.vulnerability_id := p_vulnerability_id;
+	f.severity := p_severity;
+	f.fixed_in := p_fixed_in;
+END $$;
+
 CREATE OR REPLACE FUNCTION finding_json(f finding, p_path text, p_images bigint[], p_excepted boolean) RETURNS jsonb
 LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('id', v.name, 'aliases', v.aliases, 'severity', severity_name(f.severity),
@@ -250,7 +261,7 @@ BEGIN
 	END IF;
 	WITH found AS MATERIALIZED (SELECT * FROM report_findings(all_images, p_severity, p_fixable, p_part)),
 	page AS MATERIALIZED (
-		SELECT l.*, (l.id, l.vulnerability_id, l.severity, l.fixed_in, NULL, NULL)::finding AS finding
+		SELECT l.*, finding_row(l.id, l.vulnerability_id, l.severity, l.fixed_in) AS finding
 		FROM found l
 		ORDER BY l.severity DESC, l.exploited DESC, l.name COLLATE "C" DESC, l.id OFFSET p_offset LIMIT p_limit)
 	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(
@@ -296,7 +307,7 @@ BEGIN
 	excepted AS MATERIALIZED (
 		SELECT e.vulnerability_id, array_agg(e.component_id) AS ids
 		FROM images_findings_excepted(p_package_id, all_images, ARRAY(
-			SELECT (unnest(l.ids), l.vulnerability_id, l.severity, NULL, NULL, NULL)::finding
+			SELECT finding_row(unnest(l.ids), l.vulnerability_id, l.severity, NULL)
 			FROM listed l)) e GROUP BY 1)
 	SELECT (SELECT count(*) FROM upgrades), to_jsonb(ARRAY(
 		SELECT jsonb_build_object('name', u.component, 'version', u.version, 'type', u.type,
@@ -304,7 +315,7 @@ BEGIN
 			'upgrade_to', (SELECT v FROM unnest(u.fixes) v
 				ORDER BY component_version_key(v) COLLATE "C" DESC NULLS LAST LIMIT 1),
 			'findings', ARRAY(SELECT finding_json(
-					(f.ids[1], f.vulnerability_id, f.severity, f.fixed_in, NULL, NULL)::finding,
+					finding_row(f.ids[1], f.vulnerability_id, f.severity, f.fixed_in),
 					f.path, f.images, coalesce(f.ids <@ e.ids, false))
 				FROM listed f LEFT JOIN excepted e USING (vulnerability_id)
 				WHERE (f.component, f.version, f.type) = (u.component, u.version, u.type)

@@ -48,12 +48,20 @@ BEGIN
 	RETURN found_version;
 END $$;
 
--- A blob's contribution to a sum.
+-- A blob's contribution to a sum. Callers use OFFSET 0, so that it runs once per row and not once per column.
 CREATE OR REPLACE FUNCTION usage_part(kind smallint, id bigint, is_live boolean, bytes bigint, alone bigint)
-RETURNS usage_sum LANGUAGE sql IMMUTABLE AS $$
-	SELECT ROW(kind, id, CASE WHEN is_live THEN bytes ELSE 0 END, CASE WHEN is_live THEN alone ELSE 0 END,
-		CASE WHEN is_live THEN 0 ELSE bytes END, CASE WHEN is_live THEN 0 ELSE alone END, NULL)::usage_sum
-$$;
+RETURNS usage_sum LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	part usage_sum;
+BEGIN
+	part.kind := kind;
+	part.id := id;
+	part.live := CASE WHEN is_live THEN bytes ELSE 0 END;
+	part.live_alone := CASE WHEN is_live THEN alone ELSE 0 END;
+	part.gone := CASE WHEN is_live THEN 0 ELSE bytes END;
+	part.gone_alone := CASE WHEN is_live THEN 0 ELSE alone END;
+	RETURN part;
+END $$;
 
 -- The contributions of these blobs to the sums of the registry, the affected accounts, and their sole holders. OFFSET 0
 -- prevents a hashed subplan, for which PostgreSQL 18 would scan all of usage_share despite enable_seqscan.
@@ -73,14 +81,16 @@ BEGIN
 		CROSS JOIN LATERAL (SELECT * FROM usage_share l WHERE l.algorithm = h.algorithm
 			AND l.digest = h.digest AND l.namespace_id = h.home LIMIT 1) s
 	)
-	SELECT (usage_part(:USAGE_PACKAGE::smallint, s.package_ids, s.live > 0, 0, s.size)).* FROM shares s
-	WHERE s.packages = 1
-	UNION ALL
-	SELECT (usage_part(:USAGE_ACCOUNT::smallint, s.namespace_id, s.live > 0, s.size, 0)).* FROM shares s
-	UNION ALL
-	SELECT (usage_part(:USAGE_ACCOUNT::smallint, b.home, b.live, 0, b.size)).* FROM blobs b WHERE b.homes = 1
-	UNION ALL
-	SELECT (usage_part(:USAGE_REGISTRY::smallint, 0, b.live_anywhere, b.size, b.size)).* FROM blobs b;
+	SELECT (u.part).* FROM (
+		SELECT usage_part(:USAGE_PACKAGE::smallint, s.package_ids, s.live > 0, 0, s.size) FROM shares s
+		WHERE s.packages = 1
+		UNION ALL
+		SELECT usage_part(:USAGE_ACCOUNT::smallint, s.namespace_id, s.live > 0, s.size, 0) FROM shares s
+		UNION ALL
+		SELECT usage_part(:USAGE_ACCOUNT::smallint, b.home, b.live, 0, b.size) FROM blobs b WHERE b.homes = 1
+		UNION ALL
+		SELECT usage_part(:USAGE_REGISTRY::smallint, 0, b.live_anywhere, b.size, b.size) FROM blobs b
+		OFFSET 0) u(part);
 END $$;
 
 -- Applies changes as the difference between the blobs' old and new contributions. Rows are changed one by one, here and
@@ -90,6 +100,7 @@ SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 DECLARE
 	change usage_change;
 	before usage_sum[];
+	delta usage_sum;
 	differences usage_sum[];
 BEGIN
 	PERFORM usage_lock(1885430700, ARRAY(SELECT hashtext(encode(c.digest, 'hex')) FROM unnest(changes) c));
@@ -109,24 +120,28 @@ BEGIN
 		AND s.namespace_id = change.old_home AND s.packages = 0;
 	END LOOP;
 
-	differences := ARRAY(SELECT ROW(p.kind, p.id, sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n),
-		sum(p.gone_alone * p.n), CASE p.kind WHEN :USAGE_PACKAGE
-			THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END)::usage_sum
+	FOR delta.kind, delta.id, delta.live, delta.live_alone, delta.gone, delta.gone_alone, delta.home IN
+	SELECT p.kind, p.id, sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n), sum(p.gone_alone * p.n),
+		CASE p.kind WHEN :USAGE_PACKAGE THEN (SELECT l.namespace_id FROM package l WHERE l.id = p.id) END
 	FROM (SELECT b.*, -1 AS n, false AS moved FROM unnest(before) b
 		UNION ALL SELECT a.*, 1, false FROM usage_parts(changes) a
-		UNION ALL SELECT (usage_part(:USAGE_PACKAGE::smallint, c.package_id, h.version > 0, c.size, 0)).*, h.n,
+		UNION ALL SELECT (u.part).*, u.n, u.moved FROM (
+			SELECT usage_part(:USAGE_PACKAGE::smallint, c.package_id, h.version > 0, c.size, 0), h.n,
 				c.old_home IS DISTINCT FROM c.new_home
 			FROM unnest(changes) c
 			CROSS JOIN LATERAL (VALUES (c.old_version, -1), (c.new_version, 1)) h(version, n)
-			WHERE h.version IS NOT NULL) p
+			WHERE h.version IS NOT NULL OFFSET 0) u(part, n, moved)) p
 	GROUP BY p.kind, p.id
 	HAVING bool_or(p.moved)
 	OR (sum(p.live * p.n), sum(p.live_alone * p.n), sum(p.gone * p.n), sum(p.gone_alone * p.n)) <> (0, 0, 0, 0)
-	ORDER BY p.kind, p.id);
+	ORDER BY p.kind, p.id LOOP
+		differences := differences || delta;
+	END LOOP;
 	INSERT INTO usage_day AS d (kind, id, day, growth)
 	SELECT c.kind, c.id, now() AT TIME ZONE 'UTC', c.live FROM unnest(differences) c WHERE c.live <> 0
 	ON CONFLICT (kind, id, day) DO UPDATE SET growth = d.growth + excluded.growth;
-	INSERT INTO usage_sum AS s SELECT * FROM unnest(differences)
+	INSERT INTO usage_sum AS s (kind, id, live, live_alone, gone, gone_alone, home)
+	SELECT c.kind, c.id, c.live, c.live_alone, c.gone, c.gone_alone, c.home FROM unnest(differences) c
 	ON CONFLICT (kind, id) DO UPDATE SET live = s.live + excluded.live,
 		live_alone = s.live_alone + excluded.live_alone, gone = s.gone + excluded.gone,
 		gone_alone = s.gone_alone + excluded.gone_alone, home = excluded.home;
@@ -141,12 +156,14 @@ END $$;
 CREATE OR REPLACE FUNCTION usage_look(links manifest_blob[], collected usage_change[]) RETURNS void LANGUAGE plpgsql
 SET enable_hashjoin = off SET enable_mergejoin = off AS $$
 DECLARE
-	changes usage_change[];
+	changes usage_change[] := '{}';
 	held usage_change[];
 	link usage_change;
 BEGIN
-	changes := ARRAY(SELECT ROW(f.package_id, f.algorithm, f.digest, f.size, f.counted_in, f.counted_for,
-			CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version)::usage_change
+	FOR link.package_id, link.algorithm, link.digest, link.size, link.old_home, link.old_version,
+		link.new_home, link.new_version IN
+		SELECT f.package_id, f.algorithm, f.digest, f.size, f.counted_in, f.counted_for,
+			CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version
 		FROM (SELECT l.*, b.size, p.namespace_id, CASE WHEN p.deleted_at IS NULL THEN v.version
 				ELSE v.version * 0 END AS version
 			FROM unnest(links) w
@@ -166,7 +183,10 @@ BEGIN
 			OFFSET 0) f
 		WHERE (f.counted_in, f.counted_for) IS DISTINCT FROM
 			(CASE WHEN f.version IS NOT NULL THEN f.namespace_id END, f.version)
-		ORDER BY f.package_id, f.algorithm, f.digest);
+		ORDER BY f.package_id, f.algorithm, f.digest
+	LOOP
+		changes := changes || link;
+	END LOOP;
 	IF cardinality(changes) + cardinality(collected) = 0 THEN
 		RETURN;
 	END IF;
@@ -194,10 +214,18 @@ END $$;
 -- The next blob links after a position, in key order, up to the package `upto`.
 CREATE OR REPLACE FUNCTION usage_walk(in_package bigint, alg smallint, dig bytea, upto bigint, most integer)
 RETURNS manifest_blob[] LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off AS $$
+DECLARE
+	link manifest_blob;
+	links manifest_blob[] := '{}';
 BEGIN
-	RETURN ARRAY(SELECT ROW(NULL, l.package_id, l.algorithm, l.digest)::manifest_blob FROM package_blob l
+	FOR link.package_id, link.algorithm, link.digest IN
+		SELECT l.package_id, l.algorithm, l.digest FROM package_blob l
 		WHERE (l.package_id, l.algorithm, l.digest) > (in_package, alg, dig) AND l.package_id <= upto
-		ORDER BY l.package_id, l.algorithm, l.digest LIMIT most);
+		ORDER BY l.package_id, l.algorithm, l.digest LIMIT most
+	LOOP
+		links := links || link;
+	END LOOP;
+	RETURN links;
 END $$;
 
 -- Processes at most `most` queue entries with about four times as many blob links, and `most` collected links. The
@@ -208,7 +236,9 @@ SET enable_bitmapscan = off AS $$
 DECLARE
 	d record;
 	done tid[] := '{}';
+	link manifest_blob;
 	links manifest_blob[] := '{}';
+	distinct_links manifest_blob[] := '{}';
 	reserved manifest_blob[] := '{}';
 	walked manifest_blob[];
 	collected usage_change[];
@@ -253,10 +283,15 @@ BEGIN
 	WITH taken AS (DELETE FROM usage_change c WHERE c.ctid = ANY (ARRAY(SELECT l.ctid FROM usage_change l
 		WHERE l.old_home = ANY (p_accounts) LIMIT most)) RETURNING c)
 	SELECT coalesce(array_agg(t.c), '{}') INTO collected FROM taken t;
-	PERFORM usage_look(ARRAY(SELECT ROW(max((SELECT CASE WHEN m.deleted_at IS NULL THEN m.id ELSE 0 END
-				FROM manifest m WHERE m.id = k.manifest_id)),
-			k.package_id, k.algorithm, k.digest)::manifest_blob
-		FROM unnest(links) k GROUP BY k.package_id, k.algorithm, k.digest), collected);
+	FOR link.package_id, link.algorithm, link.digest, link.manifest_id IN
+		SELECT k.package_id, k.algorithm, k.digest,
+			max((SELECT CASE WHEN m.deleted_at IS NULL THEN m.id ELSE 0 END
+				FROM manifest m WHERE m.id = k.manifest_id))
+		FROM unnest(links) k GROUP BY k.package_id, k.algorithm, k.digest
+	LOOP
+		distinct_links := distinct_links || link;
+	END LOOP;
+	PERFORM usage_look(distinct_links, collected);
 	-- The blobs of unfinished pushes continue to count after the reservation.
 	PERFORM quota_blob(k.package_id, k.algorithm, k.digest, 0) FROM unnest(reserved) k
 	WHERE (SELECT l.counted_for IS NULL AND l.deleted_at IS NULL FROM package_blob l

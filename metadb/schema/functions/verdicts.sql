@@ -106,15 +106,21 @@ END $$;
 -- The origin that a manifest.push event proves; no row unless it created the version with a token that an issuer
 -- vouches for. The event of the first push has the time of the version, because both are written in one transaction.
 CREATE OR REPLACE FUNCTION push_origin(p_event audit) RETURNS SETOF version_origin LANGUAGE plpgsql STABLE ROWS 1 AS $$
+DECLARE
+	origin version_origin;
 BEGIN
-	RETURN QUERY SELECT m.id, (c.detail ->> 'repository')::bigint, c.detail #>> '{claims,issuer}',
+	SELECT m.id, (c.detail ->> 'repository')::bigint, c.detail #>> '{claims,issuer}',
 		(c.detail -> 'claims') - 'issuer'
+	INTO origin.manifest_id, origin.repository_id, origin.issuer, origin.claims
 	FROM (SELECT a.detail FROM audit a
 		WHERE a.id = (SELECT t.audit_id FROM token_made t WHERE t.token_id = p_event.token_id)
 		AND a.detail #>> '{claims,issuer}' IS NOT NULL AND a.detail ->> 'repository' IS NOT NULL LIMIT 1) c
 	CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.id = (SELECT event_version(p_event))
 		AND l.created_at = p_event.at LIMIT 1) m
 	WHERE p_event.detail -> 'created' = 'true' AND NOT p_event.detail ?| '{remote_id,copied}';
+	IF FOUND THEN
+		RETURN NEXT origin;
+	END IF;
 END $$;
 
 -- The version that an audit event names by its digest, or NULL.
@@ -187,9 +193,8 @@ RETURNS TABLE (component_id integer, vulnerability_id integer, severity smallint
 LANGUAGE plpgsql STABLE ROWS 10 SET enable_nestloop = off AS $$
 DECLARE
 	fixable boolean := p_document #> '{vulnerabilities,fixable}' = 'true';
-	findings finding[] := ARRAY(SELECT (f.component_id, f.vulnerability_id, f.severity, f.fixed_in,
-			greatest(f.reached_at[p_least], CASE WHEN fixable THEN f.reached_at[5] END), NULL)::finding
-		FROM finding f WHERE f.component_id = ANY (p_components) AND f.severity >= p_least);
+	findings finding[] := ARRAY(SELECT f FROM finding f
+		WHERE f.component_id = ANY (p_components) AND f.severity >= p_least);
 	whole timestamptz;
 	grace timestamptz;
 BEGIN
@@ -198,7 +203,8 @@ BEGIN
 	END IF;
 	whole := digest_excepted_until(p_image_id, p_document, p_name);
 	grace := exceptions_grace(p_image_id, p_document);
-	RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in, f.since,
+	RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in,
+		greatest(f.reached_at[p_least], CASE WHEN fixable THEN f.reached_at[5] END),
 		greatest(whole, e.until, g.until)
 	FROM unnest(findings) f
 	LEFT JOIN findings_excepted(findings, p_document, p_name,
