@@ -22,3 +22,6 @@ add_test(NAME db_released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres /usr
 	${CMAKE_CURRENT_SOURCE_DIR}/test_released.py $<TARGET_FILE:packhouse-metadb>)
 add_test(NAME db_managed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres --own /usr/bin/python3 -B
 	${CMAKE_CURRENT_SOURCE_DIR}/test_managed.py $<TARGET_FILE:packhouse-metadb>)
+add_test(NAME db_sql_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres /usr/bin/python3 -B
+	${CMAKE_CURRENT_SOURCE_DIR}/test_sql_check.py $<TARGET_FILE:packhouse-metadb>)
+set_tests_properties(db_sql_check PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED db_sql_check")
