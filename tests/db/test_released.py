@@ -330,7 +330,7 @@ class Released(unittest.TestCase):
                        + " ".join(f"w{number}" for number in range(70)))
         found = ["支付", "款", "订单服务 退款", "基于java", "ＪＡＶＡ", "überw", "U\u0308BERWACHUNG", "uberwachung", "STRASSE",
                  "сервис", "οδός", "izmir", "lodz", "ﾍﾞｰｽ", "서비스", "whale", "w69"]
-        content = gzip.decompress(RELEASED[-1].read_bytes()).decode()
+        content = gzip.decompress(RELEASED[3].read_bytes()).decode()
         for locale in ("LOCALE 'C'", "LOCALE_PROVIDER icu ICU_LOCALE 'tr' LOCALE 'C.UTF-8'"):
             if "icu" in locale:
                 require_icu(self, lambda text: sql(None, text, SERVER))
