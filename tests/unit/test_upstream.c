@@ -201,6 +201,18 @@ static void test_jobs_leave_slots_for_clients(void **state)
 	assert_int_equal(request_slots(30, (struct slot){.account_id = 1, .layer = true}), 24);
 }
 
+static void test_setting_limits_only_layer_transfers(void **state)
+{
+	char why[128];
+
+	(void)state;
+	assert_int_equal(settings_set("gateway.remote_transfers", "4", why, sizeof(why)), 0);
+	assert_int_equal(request_slots(9, (struct slot){.account_id = 1, .layer = true}), 4);
+	assert_int_equal(request_slots(9, (struct slot){.account_id = 2, .layer = true}), 1);
+	assert_int_equal(request_slots(9, (struct slot){.account_id = 1}), 9);
+	assert_int_equal(settings_set("gateway.remote_transfers", "32", why, sizeof(why)), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -211,6 +223,8 @@ int main(void)
 		cmocka_unit_test_teardown(test_one_account_cannot_take_all_slots,
 					  release_slots),
 		cmocka_unit_test_teardown(test_jobs_leave_slots_for_clients, release_slots),
+		cmocka_unit_test_teardown(test_setting_limits_only_layer_transfers,
+					  release_slots),
 	};
 	int failed;
 
