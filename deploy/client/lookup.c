@@ -7,11 +7,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "proto/base/spelling.h"
 #include "proto/settings/deployment.h"
 
 #define COMMANDS_MAX 256
+
+const struct command command_table[] = {
+#define COMMAND(...) {__VA_ARGS__},
+#include "deploy/client/command_table.h"
+	{NULL, NULL, NULL, NULL},
+};
 
 /* An alias applies to every command with this verb, so its group must not use the alias as a
  * verb. */
