@@ -178,15 +178,6 @@ static int await_scan(struct scan *s)
 	return rc;
 }
 
-static void add_evicted(void *out, struct pg_rows *r, int row)
-{
-	struct eviction_result *result = out;
-
-	result->images += pg_int(r, row, 0) > 0;
-	result->versions += pg_int(r, row, 0);
-	result->bytes += pg_int(r, row, 1);
-}
-
 static int await_evict(struct scan *s, struct eviction_result *out)
 {
 	int64_t deadline = clock_now_ms() + RETENTION_VERDICT_MS;
@@ -197,35 +188,30 @@ static int await_evict(struct scan *s, struct eviction_result *out)
 		bool by_age = out->bytes >= s->excess;
 		int64_t began = clock_now_ms();
 		struct arena *a;
+		json_t *row;
 
 		if ((by_age && last_used(c) >= s->unused_since) || began > deadline ||
 		    mode_seen(s->db) != MODE_NORMAL)
 			break;
 		a = arena_new();
-		rc = await_db_row(
+		rc = await_db_object(
 			s->db, a,
 			DB_WRITE("SELECT versions, freed FROM cache_image_evict($1, $2, "
 				 "$3, $4, $5, $6, $7, $8, $9, $10, $11)",
 				 s->keeper, s->remote_id, s->version, by_age, c->package_id,
 				 c->id, c->stamp, c->tags, c->pushed_at, c->pulled_at,
 				 PARTS_MAX),
-			add_evicted, out);
+			&row);
+		if (rc == 0) {
+			out->images += row_int(row, "versions") > 0;
+			out->versions += row_int(row, "versions");
+			out->bytes += row_int(row, "freed");
+		}
 		arena_free(a);
 		if (rc == 0)
 			rc = await_retention_pause(began);
 	}
 	return rc;
-}
-
-static void read_claim(void *out, struct pg_rows *r, int row)
-{
-	struct scan *s = out;
-
-	s->remote_id = pg_int(r, row, 0);
-	s->account_id = pg_int(r, row, 1);
-	s->version = pg_int(r, row, 2);
-	s->unused_since = pg_int(r, row, 3);
-	s->excess = pg_int(r, row, 4);
 }
 
 static int await_run_claimed(struct scan *s, struct eviction_result *out)
@@ -252,13 +238,21 @@ int await_cache_evict_next(struct metadb *db, int64_t keeper, int64_t after,
 {
 	struct arena *a = arena_new();
 	struct scan *s = arena_alloc(a, sizeof(*s));
-	int rc = await_db_row(
+	json_t *row;
+	int rc = await_db_object(
 		db, a,
 		DB_WRITE("SELECT id, account_id, version, unused_since, excess FROM "
 			 "cache_eviction_claim($1, $2, $3 * interval '1 ms')",
 			 keeper, after, interval_ms),
-		read_claim, s);
+		&row);
 
+	if (rc == 0) {
+		s->remote_id = row_int(row, "id");
+		s->account_id = row_int(row, "account_id");
+		s->version = row_int(row, "version");
+		s->unused_since = row_int(row, "unused_since");
+		s->excess = row_int(row, "excess");
+	}
 	s->db = db;
 	s->keeper = keeper;
 	*out = (struct eviction_result){.remote_id = s->remote_id};

@@ -3,6 +3,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+#include "proto/json/strict_json.h"
 
 void remote_jobs_watch(struct metadb *db, void (*on_due)(void *arg), void *arg)
 {
@@ -29,7 +30,7 @@ int await_rule_run(struct metadb *db, int64_t remote_id, const char *const *name
 }
 
 int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,
-		      const char *request)
+		      const json_t *request)
 {
 	int rc = await_db_exec(
 		db, DB_WRITE("SELECT rule_import($1, $2, $3)", remote_id, name, request));
@@ -40,7 +41,7 @@ int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,
 }
 
 int await_rule_export(struct metadb *db, int64_t remote_id, int64_t user_id, const char *name,
-		      const char *request)
+		      const json_t *request)
 {
 	int rc = await_db_exec(db, DB_WRITE("SELECT rule_export($1, $2, $3, $4)", remote_id,
 					    user_id, name, request));
@@ -64,60 +65,55 @@ int await_rule_import_permitted(struct metadb *db, int64_t user_id)
 	return await_db_bool(db, DB_READ("SELECT creator_standing($1) = 2", user_id));
 }
 
-static void read_import_status(void *arg, struct pg_rows *r, int row)
+int await_import_state_update(struct metadb *db, struct arena *a, const json_t *request,
+			      const char **result)
 {
-	*(struct import_status *)arg =
-		(struct import_status){pg_text(r, row, 0), pg_bool(r, row, 1)};
+	return await_db_text(db, a,
+			     DB_WRITE("SELECT import_state_update($1::jsonb)::text", request),
+			     result);
 }
 
 int await_rule_import_status(struct metadb *db, struct arena *a, int64_t remote_id,
-			     struct import_status *out)
+			     json_t **row)
 {
-	return await_db_row(
+	return await_db_object(
 		db, a,
 		DB_READ("SELECT coalesce(j.report, json_build_object('state', "
-			"remote_job_state(j))::text), j.report IS NOT NULL FROM remote_job j "
-			"WHERE j.remote_id = $1 AND j.request IS NOT NULL",
+			"remote_job_state(j))::text) AS report, j.report IS NOT NULL AS done "
+			"FROM remote_job j WHERE j.remote_id = $1 AND j.request IS NOT NULL",
 			remote_id),
-		read_import_status, out);
-}
-
-static void read_page(void *arg, struct pg_rows *r, int row)
-{
-	*(struct remote_job_page *)arg =
-		(struct remote_job_page){pg_text(r, row, 0), pg_int(r, row, 1)};
+		row);
 }
 
 int await_remote_jobs_page(struct metadb *db, struct arena *a, int64_t remote_id,
-			   const char *state, int64_t offset, int64_t limit,
-			   struct remote_job_page *out)
+			   const char *state, int64_t offset, int64_t limit, json_t **row)
 {
-	return await_db_row(db, a,
-			    DB_READ("SELECT * FROM remote_jobs_page($1, $2, $3, $4)", remote_id,
-				    state, offset, limit),
-			    read_page, out);
-}
-
-static void read_job(void *arg, struct pg_rows *r, int row)
-{
-	*(struct remote_job *)arg = (struct remote_job){
-		.remote_id = pg_int(r, row, 0),
-		.account_id = pg_int(r, row, 1),
-		.name = pg_text(r, row, 2),
-		.manifest_id = pg_int(r, row, 3),
-		.lease = pg_text(r, row, 4),
-		.stamp = pg_int(r, row, 5),
-		.compare = pg_bool(r, row, 6),
-		.request = pg_null(r, row, 7) ? NULL : pg_text(r, row, 7),
-	};
+	return await_db_object(db, a,
+			       DB_READ("SELECT * FROM remote_jobs_page($1, $2, $3, $4)",
+				       remote_id, state, offset, limit),
+			       row);
 }
 
 int await_remote_job_claim(struct metadb *db, struct arena *a, const int64_t *busy,
 			   size_t count, struct remote_job *out)
 {
-	return await_db_row(
+	json_t *row;
+	int rc = await_db_object(
 		db, a, DB_WRITE("SELECT * FROM remote_job_claim($1)", db_int8s(busy, count)),
-		read_job, out);
+		&row);
+
+	if (rc == 0)
+		*out = (struct remote_job){
+			.remote_id = row_int(row, "remote_id"),
+			.account_id = row_int(row, "account_id"),
+			.name = row_text(row, "name"),
+			.manifest_id = row_int(row, "manifest_id"),
+			.lease = row_text(row, "lease"),
+			.stamp = row_int(row, "stamp"),
+			.compare = row_bool(row, "compare"),
+			.request = strict_json_text(row, "request"),
+		};
+	return rc;
 }
 
 int await_remote_job_renew(struct metadb *db, int64_t remote_id, const char *lease)
@@ -169,20 +165,16 @@ struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
 		read_missing, sizeof(struct missing_content), rc);
 }
 
-static void read_lookup(void *out, struct pg_rows *r, int row)
+int await_due_lookups(struct metadb *db, struct arena *a, const struct remote_job *job,
+		      json_t **rows)
 {
-	*(struct due_lookup *)out = (struct due_lookup){pg_text(r, row, 0), pg_bool(r, row, 1)};
-}
-
-struct due_lookup *await_due_lookups(struct metadb *db, struct arena *a,
-				     const struct remote_job *job, int *rc)
-{
-	return await_db_rows(
+	return await_db_objects(
 		db, a,
-		DB_READ("SELECT DISTINCT cache_attachments_due(m.id), p.visibility <> 0 "
+		DB_READ("SELECT DISTINCT cache_attachments_due(m.id) AS reference, "
+			"p.visibility <> 0 AS open "
 			"FROM manifest m JOIN package p ON p.id = m.package_id "
 			"WHERE m.id = ANY (ARRAY(SELECT id FROM cache_prefetch_images($1, $2)) "
 			"|| $2) AND m.deleted_at IS NULL AND p.deleted_at IS NULL",
 			job->remote_id, job->manifest_id),
-		read_lookup, sizeof(struct due_lookup), rc);
+		rows);
 }

@@ -20,38 +20,34 @@
 int await_rule_run(struct metadb *db, int64_t remote_id, const char *const *names, size_t count,
 		   bool again) MUST_CHECK;
 
-struct remote_job_page {
-	const char *json; /* an array, as the REST API returns it */
-	int64_t total;
-};
-/* `state` is waiting, running, done or failing; NULL selects all. */
+/* `state` is waiting, running, done or failing; NULL selects all. The row has `page`, as JSON
+ * text, and `total`. */
 int await_remote_jobs_page(struct metadb *db, struct arena *a, int64_t remote_id,
 			   const char *state, int64_t offset, int64_t limit,
-			   struct remote_job_page *out) MUST_CHECK;
+			   json_t **row) MUST_CHECK;
 
 /* Queues a batch of an import. ERR_NOT_FOUND: the remote is not a pull rule. ERR_DENIED: the
  * request's publisher is not an owner. */
 int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,
-		      const char *request) MUST_CHECK;
+		      const json_t *request) MUST_CHECK;
 
 /* Queues a step of an export. ERR_NOT_FOUND: the remote is not this user's export rule. */
 int await_rule_export(struct metadb *db, int64_t remote_id, int64_t user_id, const char *name,
-		      const char *request) MUST_CHECK;
+		      const json_t *request) MUST_CHECK;
 /* The rows of rule_export_page(), at most EXPORT_PAGE. */
 #define EXPORT_PAGE 100
 int await_rule_export_page(struct metadb *db, struct arena *a, int64_t package_id,
 			   int64_t version, const char *tag, json_t **rows) MUST_CHECK;
 
+/* Updates an import's lock and records, with the JSON of POST /admin/import/state. */
+int await_import_state_update(struct metadb *db, struct arena *a, const json_t *request,
+			      const char **result) MUST_CHECK;
 /* Returns 1 if the user who queued a batch may still do so, and 0 if not. */
 int await_rule_import_permitted(struct metadb *db, int64_t user_id) MUST_CHECK;
 
-struct import_status {
-	const char *json; /* as the REST API returns it */
-	bool done;
-};
-/* ERR_NOT_FOUND: the rule has no batch. */
+/* The row has `report`, as JSON text, and `done`. ERR_NOT_FOUND: the rule has no batch. */
 int await_rule_import_status(struct metadb *db, struct arena *a, int64_t remote_id,
-			     struct import_status *out) MUST_CHECK;
+			     json_t **row) MUST_CHECK;
 
 /* Registers a function (or NULL) that remote_jobs_wake() calls. */
 void remote_jobs_watch(struct metadb *db, void (*on_due)(void *arg), void *arg);
@@ -99,11 +95,7 @@ struct missing_content *await_missing_images(struct metadb *db, struct arena *a,
 struct missing_content *await_missing_blobs(struct metadb *db, struct arena *a,
 					    const struct remote_job *job, int *rc);
 
-struct due_lookup {
-	const char *reference; /* as in struct cache_key */
-	bool open;	       /* the package is public or internal */
-};
-
-/* The searches for attachments that the policies of a cache job's images need. */
-struct due_lookup *await_due_lookups(struct metadb *db, struct arena *a,
-				     const struct remote_job *job, int *rc);
+/* The searches for attachments that the policies of a cache job's images need. Each row has a
+ * `reference`, as in struct cache_key, and `open`: the package is public or internal. */
+int await_due_lookups(struct metadb *db, struct arena *a, const struct remote_job *job,
+		      json_t **rows) MUST_CHECK;

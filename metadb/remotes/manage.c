@@ -6,19 +6,13 @@
 #include "metadb/secrets/secrets.h"
 #include "proto/async/task.h"
 
-static void read_page(void *out, struct pg_rows *r, int row)
-{
-	*(struct remote_page *)out =
-		(struct remote_page){pg_text(r, row, 0), pg_int(r, row, 1)};
-}
-
 int await_remote_list(struct metadb *db, struct arena *a, int64_t account_id, int64_t offset,
-		      int64_t limit, struct remote_page *out)
+		      int64_t limit, json_t **row)
 {
-	return await_db_row(db, a,
-			    DB_READ("SELECT page, total FROM remotes_page($1, $2, $3)",
-				    db_id(account_id), offset, limit),
-			    read_page, out);
+	return await_db_object(db, a,
+			       DB_READ("SELECT page, total FROM remotes_page($1, $2, $3)",
+				       db_id(account_id), offset, limit),
+			       row);
 }
 
 int await_remote_json(struct metadb *db, struct arena *a, int64_t id, const char **json)
@@ -45,48 +39,37 @@ int await_remote_cache_expire(struct metadb *db, int64_t id, const char *const *
 					  id, db_texts(names, count)));
 }
 
-struct set_result {
-	int refusal;
-	int64_t id;
-};
-
-static void read_set_result(void *out, struct pg_rows *r, int row)
-{
-	*(struct set_result *)out =
-		(struct set_result){(int)pg_int(r, row, 0), pg_int(r, row, 1)};
-}
-
 int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who,
 		     struct remote_change *change)
 {
 	const char *password = change->password;
-	struct set_result result;
+	json_t *row;
 	int rc = await_secret_encrypt(db, a, SECRET_REMOTE_PASSWORD, &password);
 
 	if (rc < 0)
 		return rc;
 	if (change->id == 0 && change->mode == REMOTE_CACHE)
-		rc = await_db_row(
+		rc = await_db_object(
 			db, a,
 			DB_WRITE("SELECT refusal, remote_id FROM cache_create(" ACTOR_SQL
 				 ", $5, $6, $7, $8::jsonb, $9)",
 				 who, db_id(change->account_id), change->organization,
 				 change->visibility, change->fields, password),
-			read_set_result, &result);
+			&row);
 	else
-		rc = await_db_row(
+		rc = await_db_object(
 			db, a,
 			DB_WRITE("SELECT refusal, remote_id FROM remote_set(" ACTOR_SQL
 				 ", $5, $6, $7, $8, $9::jsonb, $10, $11)",
 				 who, change->account_id, db_id(change->id), change->version,
 				 db_int2((int)change->mode), change->fields, password,
 				 change->take_over),
-			read_set_result, &result);
+			&row);
 	if (rc < 0)
 		return rc;
-	if (result.refusal == 0)
-		change->id = result.id;
-	return result.refusal;
+	if (row_int(row, "refusal") == 0)
+		change->id = row_int(row, "remote_id");
+	return (int)row_int(row, "refusal");
 }
 
 int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, bool purge)

@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include "metadb/remotes/remotes.h"
 
 /* Why a change was not made. The numbers are those of remote_set(). */
@@ -23,7 +25,7 @@ struct remote_change {
 	int64_t account_id;
 	int64_t id, version; /* 0: create a remote */
 	enum remote_mode mode;
-	const char *fields;   /* a JSON object of validated REST fields, without the password */
+	const json_t *fields; /* the validated REST fields, without the password */
 	const char *password; /* in plain text; NULL: unchanged; "": none */
 	bool take_over;	      /* the actor becomes the creator */
 	/* Only for a new cache; NULL if not given. */
@@ -32,14 +34,9 @@ struct remote_change {
 	const char *visibility; /* the organization's new default visibility */
 };
 
-struct remote_page {
-	const char *json; /* an array */
-	int64_t total;
-};
-
-/* A page of an account's remotes; account 0 stands for all accounts. */
+/* Lists an account's remotes, or (0) all. The row has `page`, as JSON text, and `total`. */
 int await_remote_list(struct metadb *db, struct arena *a, int64_t account_id, int64_t offset,
-		      int64_t limit, struct remote_page *out) MUST_CHECK;
+		      int64_t limit, json_t **row) MUST_CHECK;
 /* A remote as the REST API shows it, or ERR_NOT_FOUND. */
 int await_remote_json(struct metadb *db, struct arena *a, int64_t id,
 		      const char **json) MUST_CHECK;

@@ -4,65 +4,57 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
-#include "metadb/core/query.h"
+#include "proto/json/strict_json.h"
 
 /* The process that made a change reloads the list without waiting for its next poll. */
 #define STAMP_UNKNOWN (-1)
 
-struct mirror_row {
-	struct mirror mirror;
-	int64_t stamp;
-};
+#define MIRROR_ROWS                                                                      \
+	"SELECT m.host, a.login AS organization, a.id AS _organization_id, "             \
+	"a.deleted_at IS NOT NULL AS organization_deleted, m.server_name FROM mirror m " \
+	"LEFT JOIN LATERAL (SELECT * FROM account WHERE id = m.account_id LIMIT 1) a ON true "
 
-static const char *optional_text(struct pg_rows *r, int row, int column)
+int await_mirror_list(struct metadb *db, struct arena *a, const char *host, int64_t offset,
+		      int64_t limit, struct db_page *out)
 {
-	return pg_null(r, row, column) ? NULL : pg_text(r, row, column);
-}
-
-static void read_row(void *out, struct pg_rows *r, int row)
-{
-	*(struct mirror_row *)out = (struct mirror_row){
-		.stamp = pg_int(r, row, 0),
-		.mirror = {.host = optional_text(r, row, 1),
-			   .organization = optional_text(r, row, 2),
-			   .organization_id = pg_int(r, row, 3),
-			   .organization_deleted = pg_bool(r, row, 4),
-			   .server_name = optional_text(r, row, 5)},
-	};
-}
-
-int await_mirror_list(struct metadb *db, struct arena *a, struct mirror_list *out)
-{
-	struct mirror *item;
-	int count;
-	/* Without mirrors, there is one row that has only the stamp. */
-	const struct mirror_row *row = await_db_rows(
+	return await_db_page(
 		db, a,
-		DB_READ("SELECT r.mirror_stamp, m.host, a.login, a.id, "
-			"a.deleted_at IS NOT NULL, m.server_name FROM registry_mode r "
-			"LEFT JOIN mirror m ON true LEFT JOIN LATERAL (SELECT * FROM account l "
-			"WHERE l.id = m.account_id LIMIT 1) a ON true ORDER BY m.host"),
-		read_row, sizeof(*row), &count);
-
-	if (count <= 0)
-		return count < 0 ? count : ERR_CORRUPT;
-	item = arena_alloc(a, (size_t)count * sizeof(*item));
-	*out = (struct mirror_list){.item = item, .stamp = row[0].stamp};
-	for (int i = 0; i < count && row[i].mirror.host != NULL; i++)
-		item[out->count++] = row[i].mirror;
-	return 0;
+		DB_READ(MIRROR_ROWS
+			"WHERE $1 IS NULL OR host = $1 ORDER BY host LIMIT $2 OFFSET $3",
+			host, limit, offset),
+		DB_READ("SELECT count(*) FROM mirror WHERE $1 IS NULL OR host = $1", host),
+		out);
 }
 
 static int await_reload(struct metadb *db)
 {
 	struct arena *a = arena_new();
 	struct mirror_list *list = arena_alloc(a, sizeof(*list));
-	int rc = await_mirror_list(db, a, list);
+	struct mirror *item;
+	json_t *rows, *row;
+	size_t i;
+	/* Without mirrors, there is one row that has only the stamp. */
+	int rc = await_db_objects(db, a,
+				  DB_READ("SELECT r.mirror_stamp, m.* FROM registry_mode r "
+					  "LEFT JOIN (" MIRROR_ROWS
+					  ") m ON true ORDER BY m.host"),
+				  &rows);
 
-	if (rc < 0) {
+	if (rc < 0 || json_array_size(rows) == 0) {
 		arena_free(a);
-		return rc;
+		return rc < 0 ? rc : ERR_CORRUPT;
 	}
+	list->item = item = arena_alloc(a, json_array_size(rows) * sizeof(*item));
+	list->stamp = row_int(json_array_get(rows, 0), "mirror_stamp");
+	json_array_foreach(rows, i, row)
+		if (*row_text(row, "host") != '\0')
+			item[list->count++] = (struct mirror){
+				.host = row_text(row, "host"),
+				.organization = strict_json_text(row, "organization"),
+				.organization_id = row_int(row, "_organization_id"),
+				.organization_deleted = row_bool(row, "organization_deleted"),
+				.server_name = strict_json_text(row, "server_name"),
+			};
 	if (db->mirror_arena != NULL)
 		arena_free(db->mirror_arena);
 	db->mirror_arena = a;

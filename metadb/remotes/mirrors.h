@@ -4,9 +4,7 @@
  */
 #pragma once
 
-#include <jansson.h>
-
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 
 #define MIRRORS_MAX 100
 
@@ -31,7 +29,9 @@ struct mirror_list {
  */
 bool mirror_has_organization(const struct mirror *m, const char *name);
 
-int await_mirror_list(struct metadb *db, struct arena *a, struct mirror_list *out) MUST_CHECK;
+/* A page of all mirrors, or of the one for `host` unless that is NULL. */
+int await_mirror_list(struct metadb *db, struct arena *a, const char *host, int64_t offset,
+		      int64_t limit, struct db_page *out) MUST_CHECK;
 
 /*
  * The list as of the last poll of the cluster map. It runs a statement only after a change. On

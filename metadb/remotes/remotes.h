@@ -28,9 +28,9 @@ struct remote_status {
 	const char *message;	  /* valid UTF-8, or NULL */
 	int64_t rests_until;	  /* gateways back off until then; 0: they do not */
 	int rate_limit_remaining; /* -1: unknown */
-	int64_t succeeded_at;	  /* ignored in a report */
 };
 
+/* The fields that the gateway acts on. remote_json() in SQL defines the REST response. */
 struct remote {
 	int64_t id;
 	int64_t version; /* increases with every change of the configuration */
@@ -68,16 +68,12 @@ struct remote {
 
 	/* Caches only. */
 	int max_age;		  /* seconds; 0: always check */
-	int keep_days;		  /* 0: no limit */
-	int64_t max_size;	  /* bytes; 0: no limit */
 	const char *default_path; /* or NULL */
-	int64_t team_id;	  /* 0: none */
 	bool share_private;
 	bool has_policy; /* the account or one of its packages has a pull policy */
 
 	/* Rules only. */
 	struct remote_globs tags;
-	int interval; /* seconds; 0: on request only */
 	bool replace;
 	/* It runs a site admin's import: allow_private_network also covers redirects. */
 	bool importing;

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "metadb/core/query.h"
+#include "proto/json/strict_json.h"
 
 int await_rule_package(struct metadb *db, const struct remote_job *job, int64_t *id)
 {
@@ -113,20 +114,20 @@ int await_rule_drop_unknown(struct metadb *db, const struct remote_job *job)
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static void read_blob(void *arg, struct pg_rows *r, int row)
-{
-	*(struct rule_blob *)arg =
-		(struct rule_blob){pg_null(r, row, 0) ? NULL : pg_text(r, row, 0),
-				   pg_null(r, row, 1) ? NULL : pg_text(r, row, 1)};
-}
-
 int await_rule_blob_claim(struct metadb *db, struct arena *a, const struct remote_job *job,
 			  const char *url, const char *digest, struct rule_blob *out)
 {
-	return await_db_row(db, a,
-			    DB_WRITE("SELECT * FROM rule_blob_claim($1, $2::uuid, $3, $4, $5)",
-				     job->remote_id, job->lease, job->name, url, digest),
-			    read_blob, out);
+	json_t *row;
+	int rc = await_db_object(
+		db, a,
+		DB_WRITE("SELECT * FROM rule_blob_claim($1, $2::uuid, $3, $4, $5)",
+			 job->remote_id, job->lease, job->name, url, digest),
+		&row);
+
+	if (rc == 0)
+		*out = (struct rule_blob){strict_json_text(row, "holder"),
+					  strict_json_text(row, "upload_url")};
+	return rc;
 }
 
 int await_rule_blob_progress(struct metadb *db, const struct remote_job *job,
@@ -170,39 +171,40 @@ const char **await_rule_tags_maybe_on(struct metadb *db, struct arena *a,
 int await_rule_tag_on(struct metadb *db, struct arena *a, const struct remote_job *job,
 		      const char *digest, const char **tag)
 {
-	return await_db_row(
+	return await_db_text(
 		db, a,
 		DB_READ("SELECT reference FROM rule_tag WHERE remote_id = $1 AND name = $2 "
 			"AND digest = $3 AND NOT unlisted AND tag_counts(reference) LIMIT 1",
 			job->remote_id, job->name, digest),
-		read_name, tag);
-}
-
-static void read_tag(void *arg, struct pg_rows *r, int row)
-{
-	*(struct rule_tag *)arg = (struct rule_tag){
-		.reference = pg_text(r, row, 0),
-		.digest = pg_null(r, row, 1) ? NULL : pg_text(r, row, 1),
-		.attempted = pg_null(r, row, 2) ? NULL : pg_text(r, row, 2),
-		.owned = pg_bool(r, row, 3),
-		.conflict = pg_bool(r, row, 4),
-		.unlisted = pg_bool(r, row, 5),
-		.stamp = pg_int(r, row, 6),
-		.selected = pg_bool(r, row, 7),
-		.verify = pg_bool(r, row, 8),
-	};
+		tag);
 }
 
 int await_rule_tag_next(struct metadb *db, struct arena *a, const struct remote_job *job,
 			struct rule_tag *out)
 {
-	return await_db_row(db, a,
-			    DB_READ("SELECT n.*, (SELECT t.verify FROM rule_tag t "
-				    "WHERE t.remote_id = $1 AND t.name = $3 "
-				    "AND t.reference = n.reference COLLATE \"C\") "
-				    "FROM rule_tag_next($1, $2::uuid) n",
-				    job->remote_id, job->lease, job->name),
-			    read_tag, out);
+	json_t *row;
+	int rc = await_db_object(
+		db, a,
+		DB_READ("SELECT n.*, (SELECT t.verify FROM rule_tag t "
+			"WHERE t.remote_id = $1 AND t.name = $3 "
+			"AND t.reference = n.reference COLLATE \"C\") AS verify "
+			"FROM rule_tag_next($1, $2::uuid) n",
+			job->remote_id, job->lease, job->name),
+		&row);
+
+	if (rc == 0)
+		*out = (struct rule_tag){
+			.reference = row_text(row, "reference"),
+			.digest = strict_json_text(row, "digest"),
+			.attempted = strict_json_text(row, "attempted"),
+			.owned = row_bool(row, "owned"),
+			.conflict = row_bool(row, "conflict"),
+			.unlisted = row_bool(row, "unlisted"),
+			.stamp = row_int(row, "stamp"),
+			.selected = row_bool(row, "selected"),
+			.verify = row_bool(row, "verify"),
+		};
+	return rc;
 }
 
 int await_rule_tag_attempt(struct metadb *db, const struct remote_job *job,
@@ -231,20 +233,20 @@ int await_rule_tag_record(struct metadb *db, const struct remote_job *job,
 			tag->owned, tag->conflict, forget, failure, db_texts(copied, count)));
 }
 
-static void read_referrer(void *arg, struct pg_rows *r, int row)
-{
-	*(struct rule_referrer *)arg = (struct rule_referrer){
-		pg_text(r, row, 0), pg_text(r, row, 1), pg_bool(r, row, 2)};
-}
-
 int await_rule_referrer_find(struct metadb *db, struct arena *a, const struct remote_job *job,
 			     const char *digest, struct rule_referrer *out)
 {
-	return await_db_row(db, a,
-			    DB_READ("SELECT digest, subject, pending FROM rule_referrer "
-				    "WHERE remote_id = $1 AND name = $2 AND digest = $3",
-				    job->remote_id, job->name, digest),
-			    read_referrer, out);
+	json_t *row;
+	int rc = await_db_object(db, a,
+				 DB_READ("SELECT digest, subject, pending FROM rule_referrer "
+					 "WHERE remote_id = $1 AND name = $2 AND digest = $3",
+					 job->remote_id, job->name, digest),
+				 &row);
+
+	if (rc == 0)
+		*out = (struct rule_referrer){row_text(row, "digest"), row_text(row, "subject"),
+					      row_bool(row, "pending")};
+	return rc;
 }
 
 const char **await_rule_referrers(struct metadb *db, struct arena *a,
@@ -324,12 +326,12 @@ int await_rule_unsupported_add(struct metadb *db, int64_t account_id, const char
 int await_rule_unsupported_find(struct metadb *db, struct arena *a, int64_t account_id,
 				const char *host, const char *digest, const char **message)
 {
-	return await_db_row(
+	return await_db_text(
 		db, a,
 		DB_READ("SELECT message FROM rule_unsupported WHERE account_id = $1 "
 			"AND host = $2 AND digest = $3 AND expires_at > now()",
 			account_id, host, digest),
-		read_name, message);
+		message);
 }
 
 int await_copy_unordered(struct metadb *db, int64_t package_id, const struct digest *d)

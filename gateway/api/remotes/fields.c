@@ -10,7 +10,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
-#include "gateway/text/json_print.h"
 #include "gateway/text/platform.h"
 #include "gateway/upstream/upstream.h"
 #include "proto/model/tag_glob.h"
@@ -438,6 +437,6 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 	if (change->password != NULL)
 		change->password = arena_strdup(rq->arena, change->password);
 	json_object_del(f.body, "password");
-	change->fields = json_print(rq->arena, f.body);
+	change->fields = f.body;
 	return 0;
 }

@@ -1,15 +1,14 @@
 /* The routes of `packhouse import`: the steps of its pull rule, its state, and its users. */
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/text/json_print.h"
 #include "gateway/transfer/adopt.h"
 #include "metadb/credentials/identities.h"
-#include "metadb/remotes/imports.h"
 #include "metadb/remotes/jobs.h"
 #include "proto/async/task.h"
 #include "proto/json/strict_json.h"
@@ -100,14 +99,11 @@ static int await_queue(struct request *rq, const char *step)
 	json_object_set_new(body, "step", step != NULL ? json_string(step) : json_null());
 	name = listing ? LISTING_JOB : strict_json_text(body, "package");
 	rc = await_rule_import(rq->worker->metadb, id,
-			       name != NULL ? name : strict_json_text(body, "source"),
-			       json_print(rq->arena, body));
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
+			       name != NULL ? name : strict_json_text(body, "source"), body);
 	if (rc == ERR_DENIED)
 		return api_json_wrong(rq, RESOURCE, "publisher_id",
 				      "must be the user ID of an owner of the rule's account");
-	return rc < 0 ? reply_failure(rq, rc, "queuing an import") : 0;
+	return rc < 0 ? api_failure(rq, rc, "queuing an import") : 0;
 }
 
 int api_import_put(struct request *rq)
@@ -135,19 +131,20 @@ int api_import_compare(struct request *rq)
 int api_import_get(struct request *rq)
 {
 	int64_t id, end_ms = clock_now_ms() + WAIT_MS;
-	struct import_status status = {0};
+	json_t *status = NULL;
+	const char *report;
 	int rc = request_param_number(rq, "remote_id", &id) ? 0 : ERR_NOT_FOUND;
 
 	for (int64_t pause_ms = 20; rc == 0; pause_ms += 20) {
 		rc = await_rule_import_status(rq->worker->metadb, rq->arena, id, &status);
-		if (rc < 0 || status.done || clock_now_ms() >= end_ms)
+		if (rc < 0 || row_bool(status, "done") || clock_now_ms() >= end_ms)
 			break;
 		rc = await_sleep(pause_ms);
 	}
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "looking up an import")
-		      : api_json_reply_text(rq, 200, status.json, strlen(status.json));
+	if (rc < 0)
+		return api_failure(rq, rc, "looking up an import");
+	report = row_text(status, "report");
+	return api_json_reply_text(rq, 200, report, strlen(report));
 }
 
 static bool record_valid(const json_t *record)
@@ -188,8 +185,7 @@ int api_import_state(struct request *rq)
 				"records[%zu] must have a value, and a scope and a "
 				"key of at most %d bytes together",
 				i, RECORD_KEY_MAX);
-	rc = await_import_state_update(rq->worker->metadb, rq->arena,
-				       json_print(rq->arena, body), &result);
+	rc = await_import_state_update(rq->worker->metadb, rq->arena, body, &result);
 	return rc < 0 ? reply_failure(rq, rc, "updating the state of an import")
 		      : api_json_reply_text(rq, 200, result, strlen(result));
 }

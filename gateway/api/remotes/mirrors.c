@@ -1,7 +1,7 @@
 /* Lets site administrators list, set and delete mirrors. */
 #include <string.h>
 
-#include "gateway/api/page.h"
+#include "gateway/api/object.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -15,13 +15,6 @@
 #define NOT_A_HOST                                                                           \
 	"[host_invalid example] must be a host name or address with an optional port, such " \
 	"as %s, without a scheme or a path"
-
-static json_t *mirror_json(const struct mirror *m)
-{
-	return json_pack("{s:s, s:s?, s:b, s:s?}", "host", m->host, "organization",
-			 m->organization, "organization_deleted", m->organization_deleted,
-			 "server_name", m->server_name);
-}
 
 /* A mirror's host as it is stored, or NULL if it is invalid. Docker Hub is docker.io. */
 static const char *mirror_host(struct request *rq, const char *text)
@@ -37,28 +30,18 @@ static const char *mirror_host(struct request *rq, const char *text)
 int api_mirror_list(struct request *rq)
 {
 	const char *host = request_query(rq, "host");
-	struct mirror_list all;
-	int64_t total = 0;
+	struct db_page found;
 	struct api_page page;
-	json_t *list;
 	int rc = api_page_read(rq, &page);
 
 	if (rc != 0)
 		return rc;
 	if (host != NULL && (host = mirror_host(rq, host)) == NULL)
 		return api_json_wrong(rq, RESOURCE, "host", NOT_A_HOST, "docker.io");
-	rc = await_mirror_list(rq->worker->metadb, rq->arena, &all);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing mirrors");
-	list = json_array();
-	for (size_t i = 0; i < all.count; i++) {
-		if (host != NULL && strcmp(host, all.item[i].host) != 0)
-			continue;
-		if (total >= page.offset && total - page.offset < page.size)
-			json_array_append_new(list, mirror_json(&all.item[i]));
-		total++;
-	}
-	return api_page_reply(rq, &page, list, total);
+	rc = await_mirror_list(rq->worker->metadb, rq->arena, host, page.offset, page.size,
+			       &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing mirrors")
+		      : api_objects_reply(rq, &page, &found);
 }
 
 /* Returns 0, or the status of an error response. */
@@ -102,7 +85,11 @@ int api_mirror_set(struct request *rq)
 	rc = await_mirror_set(rq->worker->metadb, &who, m.host, m.organization, m.server_name);
 	switch (rc) {
 	case MIRROR_STORED:
-		return api_json_reply(rq, 200, mirror_json(&m));
+		return api_json_reply(rq, 200,
+				      json_pack("{s:s, s:s?, s:b, s:s?}", "host", m.host,
+						"organization", m.organization,
+						"organization_deleted", false, "server_name",
+						m.server_name));
 	case MIRROR_NO_ORGANIZATION:
 		return api_json_wrong(rq, RESOURCE, "organization",
 				      "[organization_not_found] must be the login of an "
@@ -129,7 +116,5 @@ int api_mirror_delete(struct request *rq)
 	int rc = host != NULL ? await_mirror_delete(rq->worker->metadb, &who, host)
 			      : ERR_NOT_FOUND;
 
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "deleting the mirror") : reply(rq, 204);
+	return rc < 0 ? api_failure(rq, rc, "deleting the mirror") : reply(rq, 204);
 }

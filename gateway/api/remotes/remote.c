@@ -1,8 +1,8 @@
 /* Handlers of …/remotes for an organization and a user: caches and replication rules. */
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/api/owner.h"
-#include "gateway/api/page.h"
 #include "gateway/api/remotes/fields.h"
 #include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
@@ -10,7 +10,6 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/text/json_print.h"
 #include "gateway/upstream/upstream.h"
 #include "metadb/remotes/jobs.h"
 #include "metadb/secrets/secrets.h"
@@ -18,10 +17,13 @@
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
-static int reply_lookup_failure(struct request *rq, int rc)
+/* PostgreSQL has built the page's JSON, so it is sent without being parsed. */
+static int reply_page(struct request *rq, const struct api_page *page, const json_t *row)
 {
-	return rc == ERR_NOT_FOUND ? reply_api_error(rq, 404, "Not Found")
-				   : reply_failure(rq, rc, "looking up a remote");
+	const char *json = row_text(row, "page");
+
+	api_page_link(rq, page, row_int(row, "total"));
+	return api_json_reply_text(rq, 200, json, strlen(json));
 }
 
 /* Loads {remote_id} if it belongs to the account in the path. 0, or an error response's status.
@@ -40,7 +42,7 @@ static int await_find_remote(struct request *rq, struct remote *out)
 		     : ERR_NOT_FOUND;
 	if (rc == 0 && out->account_id != owner.account_id)
 		rc = ERR_NOT_FOUND;
-	return rc < 0 ? reply_lookup_failure(rq, rc) : 0;
+	return rc < 0 ? api_failure(rq, rc, "looking up a remote") : 0;
 }
 
 static int await_reply_remote(struct request *rq, int status, int64_t id)
@@ -48,14 +50,14 @@ static int await_reply_remote(struct request *rq, int status, int64_t id)
 	const char *json;
 	int rc = await_remote_json(rq->worker->metadb, rq->arena, id, &json);
 
-	return rc < 0 ? reply_lookup_failure(rq, rc)
+	return rc < 0 ? api_failure(rq, rc, "looking up a remote")
 		      : api_json_reply_text(rq, status, json, strlen(json));
 }
 
 int api_remote_list(struct request *rq)
 {
 	struct retention_owner owner;
-	struct remote_page found;
+	json_t *found;
 	struct api_page page;
 	int rc, status = await_api_owner(rq, &owner);
 
@@ -65,10 +67,7 @@ int api_remote_list(struct request *rq)
 		return status;
 	rc = await_remote_list(rq->worker->metadb, rq->arena, owner.account_id, page.offset,
 			       page.size, &found);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing remotes");
-	api_page_link(rq, &page, found.total);
-	return api_json_reply_text(rq, 200, found.json, strlen(found.json));
+	return rc < 0 ? reply_failure(rq, rc, "listing remotes") : reply_page(rq, &page, found);
 }
 
 static int reply_refusal(struct request *rq, enum remote_refusal refusal)
@@ -122,10 +121,8 @@ static int await_store_remote(struct request *rq, json_t *current, struct remote
 	if (status != 0)
 		return status;
 	rc = await_remote_set(rq->worker->metadb, rq->arena, &who, change);
-	if (rc == ERR_NOT_FOUND)
-		return reply_lookup_failure(rq, rc);
 	if (rc < 0)
-		return reply_failure(rq, rc, "storing a remote");
+		return api_failure(rq, rc, "storing a remote");
 	return rc > 0 ? reply_refusal(rq, (enum remote_refusal)rc) : 0;
 }
 
@@ -173,7 +170,7 @@ int api_remote_patch(struct request *rq)
 		return status;
 	rc = await_remote_json(rq->worker->metadb, rq->arena, remote.id, &json);
 	if (rc < 0)
-		return reply_lookup_failure(rq, rc);
+		return api_failure(rq, rc, "looking up a remote");
 	change = (struct remote_change){
 		.account_id = remote.account_id, .id = remote.id, .version = remote.version};
 	status = await_store_remote(rq, arena_own_json(rq->arena, json_loads(json, 0, NULL)),
@@ -246,9 +243,9 @@ static int await_reply_test(struct request *rq, const struct remote *remote, con
 }
 
 /* The part of a validated change that a test of the login needs, without the password. */
-static struct remote draft_of(struct arena *a, const struct remote_change *change)
+static struct remote draft_of(const struct remote_change *change)
 {
-	const json_t *fields = arena_own_json(a, json_loads(change->fields, 0, NULL));
+	const json_t *fields = change->fields;
 	const char *username = strict_json_text(fields, "username");
 	const char *prefix = strict_json_text(fields, "api_prefix");
 	const char *auth = strict_json_text(fields, "auth");
@@ -286,7 +283,7 @@ int api_remote_test_draft(struct request *rq)
 	if (status != 0 || (status = await_api_remote_fields(rq, NULL, &change)) != 0 ||
 	    (status = await_api_slot(rq, &tests)) != 0)
 		return status;
-	draft = draft_of(rq->arena, &change);
+	draft = draft_of(&change);
 	/* The client decrypts the password, so the caller's text must not pass for a stored
 	 * one. */
 	draft.password = change.password != NULL ? change.password : "";
@@ -375,11 +372,9 @@ int api_remote_export(struct request *rq)
 			"[package_name_invalid] must be a package name such as tools/app");
 	rc = await_rule_export(
 		rq->worker->metadb, remote.id, rq->caller->account_id, name,
-		json_print(rq->arena,
-			   arena_own_json(rq->arena,
-					  json_pack("{s:O*}", "after",
-						    json_object_get(rq->said, "after")))));
-	return rc < 0 ? reply_lookup_failure(rq, rc) : api_import_get(rq);
+		arena_own_json(rq->arena, json_pack("{s:O*}", "after",
+						    json_object_get(rq->said, "after"))));
+	return rc < 0 ? api_failure(rq, rc, "looking up a remote") : api_import_get(rq);
 }
 
 int api_remote_export_get(struct request *rq)
@@ -389,7 +384,7 @@ int api_remote_export_get(struct request *rq)
 
 	if (status == 0 &&
 	    (remote.mode != REMOTE_PUSH || remote.creator_id != rq->caller->account_id))
-		return reply_lookup_failure(rq, ERR_NOT_FOUND);
+		return reply_api_error(rq, 404, "Not Found");
 	return status != 0 ? status : api_import_get(rq);
 }
 
@@ -397,7 +392,7 @@ int api_remote_packages(struct request *rq)
 {
 	static const char *const states[] = {"waiting", "running", "done", "failing"};
 	const char *state = request_query(rq, "state");
-	struct remote_job_page found;
+	json_t *found;
 	struct api_page page;
 	struct remote remote;
 	bool known = state == NULL;
@@ -413,8 +408,6 @@ int api_remote_packages(struct request *rq)
 		return api_json_invalid(rq, REMOTE_RESOURCE, "state", "invalid");
 	rc = await_remote_jobs_page(rq->worker->metadb, rq->arena, remote.id, state,
 				    page.offset, page.size, &found);
-	if (rc < 0)
-		return reply_failure(rq, rc, "listing the packages of a remote");
-	api_page_link(rq, &page, found.total);
-	return api_json_reply_text(rq, 200, found.json, strlen(found.json));
+	return rc < 0 ? reply_failure(rq, rc, "listing the packages of a remote")
+		      : reply_page(rq, &page, found);
 }

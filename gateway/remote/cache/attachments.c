@@ -10,6 +10,7 @@
 #include "gateway/remote/cache/listing.h"
 #include "gateway/remote/complete.h"
 #include "gateway/remote/fill.h"
+#include "metadb/core/query.h"
 #include "proto/base/prefix.h"
 #include "proto/compute/compute.h"
 
@@ -134,18 +135,21 @@ int await_fetch_attachments(struct lookup *l)
 
 int await_cache_job(struct job_run *run)
 {
-	int count, rc = await_complete_image(run);
-	const struct due_lookup *due;
+	int listed, rc = await_complete_image(run);
+	json_t *rows, *due;
+	size_t i;
 
 	if (rc == -ECANCELED)
 		return rc;
-	due = await_due_lookups(run->worker->metadb, run->arena, &run->job, &count);
-	for (int i = 0; i < count; i++) {
-		const struct lookup_query query = {.reference = due[i].reference,
+	listed = await_due_lookups(run->worker->metadb, run->arena, &run->job, &rows);
+	if (listed < 0)
+		return listed;
+	json_array_foreach(rows, i, due) {
+		const struct lookup_query query = {.reference = row_text(due, "reference"),
 						   .await_fetch = await_fetch_attachments};
 		struct lookup_result result;
 
-		await_lookup_for_job(run, &query, due[i].open, &result);
+		await_lookup_for_job(run, &query, row_bool(due, "open"), &result);
 		if (result.error == -ECANCELED)
 			return result.error;
 		if (result.ref.outcome == CACHE_FAILED) {
@@ -153,5 +157,5 @@ int await_cache_job(struct job_run *run)
 			rc = ERR_UPSTREAM;
 		}
 	}
-	return count < 0 ? count : rc;
+	return rc;
 }
