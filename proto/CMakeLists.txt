@@ -1,4 +1,4 @@
-packhouse_library(packhouse_base async base compute problems settings
+packhouse_library(packhouse_base async base compute http/headers.c problems settings
 	LINK PkgConfig::LIBEVENT PkgConfig::ZMQ Threads::Threads)
 packhouse_library(packhouse_json json LINK packhouse_base PkgConfig::JANSSON)
 packhouse_library(packhouse_outgoing outgoing LINK packhouse_base PkgConfig::CURL PkgConfig::SSL PkgConfig::CRYPTO)

@@ -6,6 +6,8 @@
 #include <curl/curl.h>
 #include <string.h>
 
+#include "proto/http/headers.h"
+
 /* Returns one part of the URL in lower case, or "". */
 static const char *url_part(struct arena *a, const char *url, CURLUPart which)
 {
@@ -50,14 +52,9 @@ bool url_is_loopback(struct arena *a, const char *origin)
 
 const char *url_next_page(struct arena *a, const char *link)
 {
-	const char *end = strstr(link, ">; rel=\"next\"");
-	const char *start =
-		end != NULL ? strrchr(arena_memdup(a, link, (size_t)(end - link)), '<') : NULL;
-	const char *path;
+	const char *target = link_parse_next(a, link);
+	const char *path = target != NULL ? strstr(target, API_PREFIX) : NULL;
 
-	if (start == NULL)
-		return NULL;
-	path = strstr(start, API_PREFIX);
 	return path != NULL && is_visible_ascii(path) ? path + strlen(API_PREFIX) : NULL;
 }
 

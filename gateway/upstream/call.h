@@ -2,9 +2,9 @@
  * remote. */
 #pragma once
 
-#include "gateway/upstream/headers.h"
 #include "gateway/upstream/slots.h"
 #include "gateway/upstream/upstream.h"
+#include "proto/http/headers.h"
 #include "proto/model/name.h"
 #include "proto/outgoing/outgoing.h"
 

@@ -9,6 +9,7 @@
 
 #include "metadb/forges/fetch_private.h"
 #include "proto/async/task.h"
+#include "proto/http/headers.h"
 
 #define CONNECT_MS  10000
 #define RESPONSE_MS 60000
@@ -32,24 +33,6 @@ int fetch_fail(struct fetch *f, int rc, const char *fmt, ...)
 	return rc;
 }
 
-/* Link: <URL>; rel="prev", <URL>; rel="next" */
-static void parse_link(struct response *s, const char *value)
-{
-	for (const char *open = strchr(value, '<'); open != NULL; open = strchr(open, '<')) {
-		const char *close = strchr(open, '>');
-		size_t rest;
-
-		if (close == NULL)
-			return;
-		rest = strcspn(close, ",<");
-		if (memmem(close, rest, "rel=\"next\"", 10) != NULL &&
-		    (size_t)(close - open) <= sizeof(s->next))
-			snprintf(s->next, sizeof(s->next), "%.*s", (int)(close - open - 1),
-				 open + 1);
-		open = close;
-	}
-}
-
 /* X-OAuth-Scopes: read:org, repo. Only classic tokens have any. */
 static void parse_scopes(struct response *s, const char *scopes)
 {
@@ -60,10 +43,13 @@ static void parse_scopes(struct response *s, const char *scopes)
 	}
 }
 
-static void parse_header(struct response *s, const char *name, const char *value)
+static void parse_header(struct arena *a, struct response *s, const char *name,
+			 const char *value)
 {
-	if (strcasecmp(name, "Link") == 0)
-		parse_link(s, value);
+	const char *next = strcasecmp(name, "Link") == 0 ? link_parse_next(a, value) : NULL;
+
+	if (next != NULL && strlen(next) < sizeof(s->next))
+		memcpy(s->next, next, strlen(next) + 1);
 	else if (strcasecmp(name, "ETag") == 0 && strlen(value) < sizeof(s->etag))
 		memcpy(s->etag, value, strlen(value) + 1);
 	else if (strcasecmp(name, "X-Total-Count") == 0 || /* Gitea's */
@@ -219,7 +205,8 @@ static int await_response(struct fetch *f, struct arena *a, const char *url, con
 }
 
 /* Reads the response into f->response and f->body. Returns its status or an error. */
-static int await_store_response(struct fetch *f, const char *url, struct outgoing_response *r)
+static int await_store_response(struct fetch *f, struct arena *a, const char *url,
+				struct outgoing_response *r)
 {
 	const char *name, *value;
 	struct slice body;
@@ -232,7 +219,7 @@ static int await_store_response(struct fetch *f, const char *url, struct outgoin
 	f->body = memcpy(xrealloc(f->body, body.len + 1), body.data, body.len + 1);
 	f->len = body.len;
 	for (size_t i = 0; outgoing_header_at(r, i, &name, &value); i++)
-		parse_header(&f->response, name, value);
+		parse_header(a, &f->response, name, value);
 	f->response.wait = (long)outgoing_retry_after(r);
 	f->response.status = r->status;
 	if (f->response.has_scopes)
@@ -252,7 +239,7 @@ static int await_get_once(struct fetch *f, const char *url, const char *etag)
 	f->response = (struct response){.wait = -1, .total = -1};
 	rc = await_response(f, a, url, etag, &r);
 	if (rc == 0)
-		rc = await_store_response(f, url, r);
+		rc = await_store_response(f, a, url, r);
 	arena_free(a);
 	return rc;
 }

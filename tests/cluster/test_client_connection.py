@@ -49,7 +49,7 @@ def test_tokens_reach_only_their_own_registry(cluster, packhouse, owner, server)
     redirect = {"Location": f"{cluster.url()}/api/v3/user"}
     server.responses["/api/v3/user"] = (307, b"", redirect)
     assert "redirects are not followed" in packhouse.error("whoami")
-    link = {"Link": f'<{cluster.url()}/api/v3/organizations?page=2>; rel="next"'}
+    link = {"Link": f'<{cluster.url()}/api/v3/organizations?page=2>;rel=next'}
     server.responses["/api/v3/organizations?per_page=100"] = (200, [{"login": "one"}], link)
     server.responses["/api/v3/organizations?page=2"] = (200, [{"login": "two"}], {})
     assert packhouse("org", "list").split() == ["ORGANIZATION", "NAME", "one", "two"]

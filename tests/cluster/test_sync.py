@@ -404,7 +404,7 @@ def spoil(when):
     (spoil("/r3/teams")(404, {}), "status 404"), (spoil("/repos")(200, {"a": 1}), "expected a JSON array"),
     (spoil("/repos")(200, b"[1, 2"), "line 1"), (spoil("/repos")(200, b"["[:1] * 10000), "line 1"),
     (spoil("/repos")(200, b" " * (8 * 1024 * 1024 + 1)), "is larger than 8388608 bytes"),
-    (spoil("/repos")(200, [], Link='<http://127.0.0.2/next>; rel="next"'), "would send the token outside"),
+    (spoil("/repos")(200, [], Link='<http://127.0.0.2/next>; rel=next'), "would send the token outside"),
     (spoil("/repos")(302, [], Location="file:///etc/passwd"), "rotocol"),
     (spoil("/repos")(429, {}, Retry_After="3600"), "status 429"),
     (spoil("/members")(200, []), "lists no owners"),

@@ -19,7 +19,7 @@ packhouse_fuzz_target(http_body fuzz_http_body.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(http2 fuzz_http2.c LINK packhouse_http)
 packhouse_fuzz_target(proxy fuzz_proxy.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(etag fuzz_etag.c LINK packhouse_gateway_text)
-packhouse_fuzz_target(upstream fuzz_upstream.c ../../gateway/upstream/headers.c ../../gateway/upstream/url.c
+packhouse_fuzz_target(upstream fuzz_upstream.c ../../gateway/upstream/url.c
 	../../gateway/upstream/page.c LINK packhouse_model packhouse_gateway_text)
 packhouse_fuzz_target(graphql fuzz_graphql.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(cursor fuzz_cursor.c LINK packhouse_gateway_text)

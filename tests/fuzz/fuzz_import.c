@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "deploy/client/import/parse.h"
+#include "proto/http/headers.h"
 
 #define ORIGIN "https://example.org/"
 
@@ -21,7 +22,7 @@ static void check_record(json_t *record, const char *line)
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 {
 	struct arena *a = arena_new();
-	const char *text = arena_memdup(a, data, size), *link = parse_next_link(a, text);
+	const char *text = arena_memdup(a, data, size), *link = link_parse_next(a, text);
 	const char *url = resolve_link(a, ORIGIN "api", link != NULL ? link : text);
 	int delay = parse_delay(text, 1800000000);
 	struct source_address address;

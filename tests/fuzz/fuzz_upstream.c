@@ -2,8 +2,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "gateway/upstream/headers.h"
 #include "gateway/upstream/list.h"
+#include "proto/http/headers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

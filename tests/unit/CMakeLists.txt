@@ -29,7 +29,7 @@ packhouse_unit_test(forwarded test_forwarded.c LINK packhouse_gateway_text)
 packhouse_unit_test(page_links test_page_links.c LINK packhouse_gateway_text)
 packhouse_unit_test(traceparent test_traceparent.c LINK packhouse_gateway_text)
 packhouse_unit_test(etag test_etag.c LINK packhouse_gateway_text)
-packhouse_unit_test(upstream test_upstream.c ../../gateway/upstream/headers.c ../../gateway/upstream/slots.c
+packhouse_unit_test(upstream test_upstream.c ../../gateway/upstream/slots.c
 	../../gateway/upstream/url.c LINK packhouse_model)
 packhouse_unit_test(gzip test_gzip.c LINK packhouse_gateway_text)
 packhouse_unit_test(tag_glob test_tag_glob.c LINK packhouse_model)

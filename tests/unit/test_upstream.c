@@ -7,10 +7,10 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "gateway/upstream/headers.h"
 #include "gateway/upstream/slots.h"
 #include "gateway/upstream/upstream.h"
 #include "proto/base/metrics.h"
+#include "proto/http/headers.h"
 #include "proto/settings/settings.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))

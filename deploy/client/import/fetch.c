@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "deploy/client/import/import.h"
+#include "proto/http/headers.h"
 #include "proto/model/base64.h"
 
 #define CONNECT_TIMEOUT_S 30L
@@ -149,7 +150,7 @@ static struct reply fetch_once(const char *url, const char *body)
 		r.error = "the response is not JSON: check --kind and --api";
 	}
 	r.next_page =
-		or_else(parse_next_link(invocation.arena, or_else(find_header("Link"), "")),
+		or_else(link_parse_next(invocation.arena, or_else(find_header("Link"), "")),
 			string_at(r.body, "next"));
 	return r;
 }

@@ -54,20 +54,6 @@ const char *parse_source(struct arena *a, const char *text, struct source_addres
 	return NULL;
 }
 
-const char *parse_next_link(struct arena *a, const char *header)
-{
-	const char *start, *end = header;
-
-	while ((start = strchr(end, '<')) != NULL && (end = strchr(++start, '>')) != NULL) {
-		const char *rel = end + strspn(end, ">; ");
-
-		if (strncmp(rel, "rel=", 4) == 0 &&
-		    strncmp(rel + 4 + (rel[4] == '"'), "next", 4) == 0)
-			return arena_memdup(a, start, (size_t)(end - start));
-	}
-	return NULL;
-}
-
 const char *resolve_link(struct arena *a, const char *base, const char *link)
 {
 	const char *scheme = strstr(base, "://"), *host = scheme != NULL ? scheme + 3 : base;

@@ -18,8 +18,6 @@ struct source_address {
 /* Reads [SCHEME://]HOST[/PATH]. Returns an error message, or NULL. */
 const char *parse_source(struct arena *a, const char *text, struct source_address *out);
 
-/* Returns the target of rel="next" in a Link header, or NULL. */
-const char *parse_next_link(struct arena *a, const char *header);
 /* Makes `link` absolute. Returns NULL unless it has the origin of the URL `base`. */
 const char *resolve_link(struct arena *a, const char *base, const char *link);
 

@@ -1,4 +1,4 @@
-/* Parsers for response headers of other registries. Pure functions; any thread. */
+/* Parsers for HTTP response headers. Pure functions; any thread. */
 #pragma once
 
 #include <stdbool.h>

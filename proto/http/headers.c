@@ -1,5 +1,5 @@
 /* Parses WWW-Authenticate, Link and RateLimit-Remaining. */
-#include "gateway/upstream/headers.h"
+#include "proto/http/headers.h"
 
 #include <stdlib.h>
 #include <string.h>
