@@ -2,7 +2,7 @@
 set(shared base/arena.c base/err.c base/log.c base/log_json.c base/pem.c base/plain_text.c base/spelling.c base/utf8.c
 	json/check_text.c json/json_text.c json/bucket_text.c json/nodes_text.c json/status_text.c
 	settings/deployment.c settings/syntax.c settings/value.c)
-list(APPEND shared http/headers.c model/base64.c model/digest.c model/name.c)
+list(APPEND shared http/headers.c http/transfer.c model/base64.c model/digest.c model/name.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 packhouse_library(packhouse_client_syntax import/parse.c url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
 # The parts of `packhouse apply` that send no requests.

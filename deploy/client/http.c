@@ -1,10 +1,8 @@
 /* The libcurl connection, paging, and the messages for error responses. */
 #include "deploy/client/http.h"
 
-#include <curl/curl.h>
 #include <dlfcn.h>
 #include <fnmatch.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +10,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 #include "proto/base/pem.h"
+#include "proto/http/transfer.h"
 
 #define CONNECT_TIMEOUT_S 10L
 #define REQUEST_TIMEOUT_S 60L
@@ -25,7 +24,6 @@
 
 static CURL *connection;
 static bool retries, rehearses, tolerates_outages, posts_form;
-static char curl_error[CURL_ERROR_SIZE];
 static json_t *dependencies; /* description by path, in the order of depends_on() */
 static json_t *field_labels; /* argument by field */
 
@@ -35,23 +33,16 @@ static json_t *field_labels; /* argument by field */
  */
 static void pin_certificate(const char *path)
 {
-	struct curl_blob blob = {.flags = CURL_BLOB_COPY};
 	const char *why = "it contains no certificate", *end;
 	struct slice pem;
 
 	if (pem_file(invocation.arena, path, &pem, &why) < 0 ||
 	    (end = strstr(pem.data, PEM_END)) == NULL)
 		fail("cannot use %s: %s", path, why);
-	blob.data = format("%.*s" PEM_END "\n", (int)(end - pem.data), pem.data);
-	blob.len = strlen(blob.data);
-	if (curl_easy_setopt(connection, CURLOPT_CAINFO_BLOB, &blob) == CURLE_OK &&
-	    curl_easy_setopt(connection, CURLOPT_CAPATH, NULL) == CURLE_OK)
+	pem.data = format("%.*s" PEM_END "\n", (int)(end - pem.data), pem.data);
+	pem.len = strlen(pem.data);
+	if (transfer_trust_only(connection, pem))
 		curl_easy_setopt(connection, CURLOPT_SSL_VERIFYHOST, 0L);
-}
-
-static size_t receive(char *data, size_t size, size_t count, void *stream)
-{
-	return ftell(stream) > RESPONSE_MAX ? 0 : fwrite(data, size, count, stream);
 }
 
 /* Trusts the CAs in a PEM file, and no others. */
@@ -65,9 +56,7 @@ static void trust_only(const char *path)
 		fail("cannot use the CA file %s: %s", path, why);
 	blob.data = (void *)text.data;
 	blob.len = text.len;
-	/* Without CURLOPT_CAPATH = NULL, libcurl would also trust its own directory of CAs. */
-	if (curl_easy_setopt(connection, CURLOPT_CAINFO_BLOB, &blob) != CURLE_OK ||
-	    curl_easy_setopt(connection, CURLOPT_CAPATH, NULL) != CURLE_OK ||
+	if (!transfer_trust_only(connection, text) ||
 	    curl_easy_setopt(connection, CURLOPT_PROXY_CAINFO_BLOB, &blob) != CURLE_OK ||
 	    curl_easy_setopt(connection, CURLOPT_PROXY_CAPATH, NULL) != CURLE_OK)
 		fail("cannot use the CA file %s: libcurl cannot load certificates from memory",
@@ -111,8 +100,6 @@ static void open_connection(const struct credentials *c)
 	curl_easy_setopt(connection, CURLOPT_PATH_AS_IS, 1L);
 	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
 	curl_easy_setopt(connection, CURLOPT_TIMEOUT, REQUEST_TIMEOUT_S);
-	curl_easy_setopt(connection, CURLOPT_ERRORBUFFER, curl_error);
-	curl_easy_setopt(connection, CURLOPT_WRITEFUNCTION, receive);
 	curl_easy_setopt(connection, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 	if (is_local)
 		curl_easy_setopt(connection, CURLOPT_NOPROXY, "*");
@@ -138,17 +125,12 @@ static struct curl_slist *request_headers(const char *token, const json_t *extra
 
 static const char *response_header(const char *name)
 {
-	struct curl_header *header;
-
-	if (curl_easy_header(connection, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
-		return "";
-	return format("%s", header->value);
+	return or_else(transfer_header(invocation.arena, connection, name), "");
 }
 
-NORETURN static void fail_without_response(const struct credentials *c, CURLcode code)
+NORETURN static void fail_without_response(const struct credentials *c, CURLcode code,
+					   const char *why)
 {
-	const char *why = *curl_error != '\0' ? curl_error : curl_easy_strerror(code);
-
 	if (code == CURLE_WRITE_ERROR)
 		fail("the response exceeds %ld MiB", RESPONSE_MAX >> 20);
 	if (c->dir != NULL) {
@@ -191,11 +173,10 @@ static struct response send_once(const char *method, const char *path, const cha
 				 const json_t *headers)
 {
 	const struct credentials *c = credentials();
-	struct response r = {0};
-	char *head_data = NULL, *body_data = NULL;
-	FILE *head_stream, *body_stream;
+	struct transfer_request request = {
+		.method = method, .body = body, .response_max = RESPONSE_MAX};
+	struct transfer_result t;
 	struct curl_slist *list;
-	CURLcode code;
 
 	reject_dot_segments(path);
 	if (rehearses && strncmp(path, "dry-run/", strlen("dry-run/")) != 0)
@@ -205,41 +186,27 @@ static struct response send_once(const char *method, const char *path, const cha
 	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
-	head_stream = open_memstream(&head_data, &r.head.len);
-	body_stream = open_memstream(&body_data, &r.body.len);
-	if (head_stream == NULL || body_stream == NULL)
-		fail("out of memory");
-	list = posts_form ? NULL : request_headers(c->token, headers, body != NULL);
-	curl_easy_setopt(connection, CURLOPT_URL,
-			 format("%s%s%s", c->origin, posts_form ? "" : API_PREFIX, path));
-	if (body == NULL && (equal(method, "GET") || equal(method, "DELETE")))
-		curl_easy_setopt(connection, CURLOPT_HTTPGET, 1L);
-	else
-		curl_easy_setopt(connection, CURLOPT_POSTFIELDS, or_else(body, ""));
-	curl_easy_setopt(connection, CURLOPT_CUSTOMREQUEST, method);
-	curl_easy_setopt(connection, CURLOPT_HTTPHEADER, list);
-	curl_easy_setopt(connection, CURLOPT_HEADERDATA, head_stream);
-	curl_easy_setopt(connection, CURLOPT_WRITEDATA, body_stream);
-	code = curl_easy_perform(connection);
+	request.headers = list =
+		posts_form ? NULL : request_headers(c->token, headers, body != NULL);
+	request.url = format("%s%s%s", c->origin, posts_form ? "" : API_PREFIX, path);
+	if (body == NULL && !equal(method, "GET") && !equal(method, "DELETE"))
+		request.body = "";
+	t = transfer_run(invocation.arena, connection, &request);
 	if (option("--debug") != NULL)
-		log_request(method, code);
+		log_request(method, t.code);
 	curl_slist_free_all(list);
-	fclose(head_stream);
-	fclose(body_stream);
-	arena_defer(invocation.arena, free, head_data);
-	arena_defer(invocation.arena, free, body_data);
-	if (code != CURLE_OK && code != CURLE_WRITE_ERROR && tolerates_outages)
+	if (t.error != NULL && t.code != CURLE_WRITE_ERROR && tolerates_outages)
 		return (struct response){0};
-	if (code != CURLE_OK)
-		fail_without_response(c, code);
-	r.head.data = head_data;
-	r.body.data = body_data;
-	curl_easy_getinfo(connection, CURLINFO_RESPONSE_CODE, &r.status);
-	r.next_page = url_next_page(invocation.arena, response_header("Link"));
-	r.scopes = response_header("X-OAuth-Scopes");
-	r.accepted_scopes = response_header("X-Accepted-OAuth-Scopes");
-	r.location = response_header("Location");
-	return r;
+	if (t.error != NULL)
+		fail_without_response(c, t.code, t.error);
+	return (struct response){
+		.status = t.status,
+		.head = t.head,
+		.body = t.body,
+		.next_page = url_next_page(invocation.arena, response_header("Link")),
+		.scopes = response_header("X-OAuth-Scopes"),
+		.accepted_scopes = response_header("X-Accepted-OAuth-Scopes"),
+		.location = response_header("Location")};
 }
 
 /* Each form has its own connection, because `logout` visits registries with different CAs. */

@@ -1,8 +1,6 @@
 /* The libcurl connections: one for downloads, and one for the requests that run meanwhile. */
 #include "deploy/scanner/registry.h"
 
-#include <curl/curl.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "deploy/client/url.h"
@@ -10,6 +8,7 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/base/pem.h"
 #include "proto/base/plain_text.h"
+#include "proto/http/transfer.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
@@ -21,14 +20,6 @@
 
 static CURL *connections[2];
 static char token[TOKEN_MAX];
-
-struct transfer {
-	const struct registry_request *request;
-	CURL *connection;
-	char *body;
-	size_t len;
-	int64_t abort_at_ms;
-};
 
 /* Returns NULL or an error message. The previous token remains after an error. */
 static const char *read_token(struct arena *a)
@@ -75,40 +66,18 @@ void registry_check_settings(void)
 	arena_free(a);
 }
 
-static size_t on_data(char *data, size_t size, size_t count, void *context)
+static int poll_stop(void *context)
 {
-	struct transfer *t = context;
-	size_t len = size * count;
-	long status = 0;
+	int64_t *abort_at_ms = context;
 
-	curl_easy_getinfo(t->connection, CURLINFO_RESPONSE_CODE, &status);
-	if (t->request->receive != NULL && status == 200)
-		return t->request->receive(t->request->context, data, len) < 0 ? 0 : len;
-	if (len == 0 || t->len + len > RESPONSE_MAX)
-		return 0;
-	t->body = xrealloc(t->body, t->len + len);
-	memcpy(t->body + t->len, data, len);
-	t->len += len;
-	return len;
-}
-
-static int on_progress(void *context, curl_off_t expected, curl_off_t received,
-		       curl_off_t to_send, curl_off_t sent)
-{
-	struct transfer *t = context;
-
-	(void)expected, (void)received, (void)to_send, (void)sent;
-	if (t->request->receive != NULL)
-		return t->request->receive(t->request->context, "", 0) < 0;
-	if (stop_requested() && t->abort_at_ms == 0)
-		t->abort_at_ms = now_ms() + STOP_GRACE_MS;
-	return t->abort_at_ms != 0 && now_ms() > t->abort_at_ms;
+	if (stop_requested() && *abort_at_ms == 0)
+		*abort_at_ms = now_ms() + STOP_GRACE_MS;
+	return *abort_at_ms != 0 && now_ms() > *abort_at_ms ? -1 : 0;
 }
 
 /* The file is read for each request, because a certificate in it may have been renewed. */
 static void set_trust(struct arena *a, CURL *c, const char *origin)
 {
-	struct curl_blob blob = {.flags = CURL_BLOB_COPY};
 	struct slice pem;
 	const char *why;
 
@@ -117,32 +86,32 @@ static void set_trust(struct arena *a, CURL *c, const char *origin)
 	/* An unreadable file must not enable the default CAs. */
 	if (pem_file(a, settings()->scanner_ca_file, &pem, &why) < 0)
 		pem = (struct slice){"none", 4};
-	blob.data = (void *)pem.data;
-	blob.len = pem.len;
-	curl_easy_setopt(c, CURLOPT_CAINFO_BLOB, &blob);
-	curl_easy_setopt(c, CURLOPT_CAPATH, NULL);
 	/* An operator's certificate is issued for the public name. */
-	if (url_is_loopback(a, origin))
+	if (transfer_trust_only(c, pem) && url_is_loopback(a, origin))
 		curl_easy_setopt(c, CURLOPT_SSL_VERIFYHOST, 0L);
 }
 
-static CURLcode perform(struct arena *a, struct transfer *t, char *error)
+static struct transfer_result perform(struct arena *a, CURL *c,
+				      const struct registry_request *r)
 {
-	const struct registry_request *r = t->request;
 	const char *origin = url_origin(a, settings()->scanner_url);
 	struct curl_slist *headers =
 		curl_slist_append(NULL, arena_printf(a, "Authorization: Bearer %s", token));
-	CURL *c = t->connection;
-	CURLcode code;
+	int64_t abort_at_ms = 0;
+	struct transfer_request request = {
+		.method = r->method,
+		.url = arena_printf(a, "%s" API_PREFIX "scanner/%s", origin, r->path),
+		.body = r->body,
+		.headers = headers,
+		.response_max = RESPONSE_MAX,
+		.receive = r->receive,
+		.poll = poll_stop,
+		.context = r->receive != NULL ? r->context : &abort_at_ms,
+	};
+	struct transfer_result result;
 
-	if (r->body != NULL) {
-		headers = curl_slist_append(headers, "Content-Type: application/json");
-		curl_easy_setopt(c, CURLOPT_POSTFIELDS, r->body);
-	}
-	curl_easy_setopt(c, CURLOPT_URL,
-			 arena_printf(a, "%s" API_PREFIX "scanner/%s", origin, r->path));
-	curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, r->method);
-	curl_easy_setopt(c, CURLOPT_HTTPHEADER, headers);
+	if (r->body != NULL)
+		request.headers = curl_slist_append(headers, "Content-Type: application/json");
 	curl_easy_setopt(c, CURLOPT_USERAGENT, "packhouse-scanner/" PACKHOUSE_VERSION);
 	curl_easy_setopt(c, CURLOPT_NOPROXY, "*");
 	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
@@ -150,16 +119,11 @@ static CURLcode perform(struct arena *a, struct transfer *t, char *error)
 	curl_easy_setopt(c, CURLOPT_TIMEOUT, r->receive != NULL ? 0L : REQUEST_TIMEOUT_S);
 	curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, REQUEST_TIMEOUT_S);
-	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, error);
-	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_data);
-	curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
-	curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-	curl_easy_setopt(c, CURLOPT_XFERINFODATA, t);
-	curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
 	set_trust(a, c, origin);
-	code = curl_easy_perform(c);
+	result = transfer_run(a, c, &request);
+	curl_easy_reset(c); /* this keeps the connection open */
 	curl_slist_free_all(headers);
-	return code;
+	return result;
 }
 
 static const char *error_message(struct arena *a, const struct registry_response *r)
@@ -173,28 +137,23 @@ static const char *error_message(struct arena *a, const struct registry_response
 struct registry_response registry_send(struct arena *a, const struct registry_request *request)
 {
 	CURL **connection = &connections[request->receive != NULL];
-	struct transfer t = {.request = request};
 	struct registry_response r = {0};
-	char error[CURL_ERROR_SIZE] = "";
-	CURLcode code;
+	struct transfer_result t;
 
 	if (*connection == NULL && (*connection = curl_easy_init()) == NULL)
 		fatal("cannot initialize libcurl");
-	t.connection = *connection;
-	if ((code = perform(a, &t, error)) == CURLE_OK) {
-		curl_easy_getinfo(t.connection, CURLINFO_RESPONSE_CODE, &r.status);
-		if (t.len > 0)
-			r.json = arena_own_json(a, json_loadb(t.body, t.len, 0, NULL));
+	t = perform(a, *connection, request);
+	if (t.error == NULL) {
+		r.status = t.status;
+		if (t.body.len > 0)
+			r.json =
+				arena_own_json(a, json_loadb(t.body.data, t.body.len, 0, NULL));
 		r.message = r.status / 100 == 2 ? "" : error_message(a, &r);
 	} else {
-		const char *why = *error != '\0' ? error : curl_easy_strerror(code);
-
-		r.message = error_line(a, (struct slice){why, strlen(why)});
+		r.message = error_line(a, (struct slice){t.error, strlen(t.error)});
 	}
 	if (r.status == 401)
 		read_token(a);
-	curl_easy_reset(t.connection); /* this keeps the connection open */
-	free(t.body);
 	return r;
 }
 

@@ -130,8 +130,7 @@ FOREIGN = [
     (r"nghttp2/.*", r"gateway/http/http2_session\.c"),
     (r"protobuf-c/.*|.*\.pb-c\.h", r"proto/wire/.*"),
     (r"lmdb\.h", r"storage/chunkstore/index_lmdb\.c"),
-    (r"curl/.*", r"proto/outgoing/outgoing_private\.h|deploy/client/(http|url|commands/pods|import/(fetch|parse))\.c"
-                 r"|deploy/scanner/registry\.c"),
+    (r"curl/.*", r"proto/outgoing/outgoing_private\.h|proto/http/transfer\.h|deploy/client/(url|import/parse)\.c"),
     (r"jansson\.h", r"(gateway|metadb|proto/(json|oidc)|storage/bucket|deploy/(client|scanner|reference))/.*|tests/.*"),
     (r"jq\.h", r"deploy/client/filter\.c"),
     (r"yaml\.h", r"deploy/client/apply/yaml\.c"),

@@ -1,22 +1,16 @@
 /* Lists pods from a file, or through the Kubernetes API with the pod's service account. */
 #include "deploy/client/commands/pods.h"
 
-#include <curl/curl.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
+#include "proto/http/transfer.h"
 
 #define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
 #define PAGE_SIZE	100
 #define PAGE_BYTES_MAX	(64L << 20)
 #define TIMEOUT_S	60L
-
-static size_t receive(char *data, size_t size, size_t count, void *stream)
-{
-	return ftell(stream) > PAGE_BYTES_MAX ? 0 : fwrite(data, size, count, stream);
-}
 
 /* The API has its own CA and token, and is never reached through a proxy. */
 static CURL *connect_to_api(void)
@@ -31,7 +25,6 @@ static CURL *connect_to_api(void)
 	curl_easy_setopt(api, CURLOPT_CAPATH, NULL);
 	curl_easy_setopt(api, CURLOPT_NOPROXY, "*");
 	curl_easy_setopt(api, CURLOPT_TIMEOUT, TIMEOUT_S);
-	curl_easy_setopt(api, CURLOPT_WRITEFUNCTION, receive);
 	return api;
 }
 
@@ -48,26 +41,17 @@ static const char *api_origin(void)
 /* Returns a new reference. */
 static json_t *fetch_page(CURL *api, const char *url)
 {
-	char *data = NULL;
-	size_t len = 0;
-	FILE *stream = open_memstream(&data, &len);
-	long status = 0;
-	CURLcode code;
-	json_t *page;
+	struct arena *a = arena_new();
+	struct transfer_result t = transfer_run(
+		a, api, &(struct transfer_request){.url = url, .response_max = PAGE_BYTES_MAX});
+	json_t *page = json_loadb(t.body.data, t.body.len, JSON_ALLOW_NUL, NULL);
 
-	if (stream == NULL)
-		fail("out of memory");
-	curl_easy_setopt(api, CURLOPT_URL, url);
-	curl_easy_setopt(api, CURLOPT_WRITEDATA, stream);
-	code = curl_easy_perform(api);
-	fclose(stream);
-	page = json_loadb(data, len, JSON_ALLOW_NUL, NULL);
-	free(data);
-	curl_easy_getinfo(api, CURLINFO_RESPONSE_CODE, &status);
-	if (code != CURLE_OK)
-		fail("cannot list the pods: %s", curl_easy_strerror(code));
-	if (status != 200)
-		fail("cannot list the pods: %s (%ld)", text_at(owned(page), "message"), status);
+	arena_free(a);
+	if (t.code != CURLE_OK)
+		fail("cannot list the pods: %s", curl_easy_strerror(t.code));
+	if (t.status != 200)
+		fail("cannot list the pods: %s (%ld)", text_at(owned(page), "message"),
+		     t.status);
 	return page;
 }
 

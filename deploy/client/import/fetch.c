@@ -3,12 +3,11 @@
  * from the registry's, so that neither server receives the other's credentials. libcurl drops
  * the Authorization header when a redirect leaves the origin.
  */
-#include <curl/curl.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "deploy/client/import/import.h"
 #include "proto/http/headers.h"
+#include "proto/http/transfer.h"
 #include "proto/model/base64.h"
 
 #define CONNECT_TIMEOUT_S 30L
@@ -20,7 +19,6 @@
 #define HUB_RENEWAL_S	  300 /* a token of Docker Hub is valid for ten minutes */
 
 static CURL *connection;
-static char curl_error[CURL_ERROR_SIZE];
 static struct curl_slist *api_headers;
 static time_t logged_in_at;
 
@@ -31,15 +29,9 @@ const char *source_ca_file(void)
 	return path != NULL && access(path, R_OK) == 0 ? path : NULL;
 }
 
-static size_t receive_page(char *data, size_t size, size_t count, void *stream)
+static int poll_session(void *unused)
 {
-	return ftell(stream) > PAGE_BYTES_MAX ? 0 : fwrite(data, size, count, stream);
-}
-
-static int on_progress(void *arg, curl_off_t expected, curl_off_t received, curl_off_t size,
-		       curl_off_t sent)
-{
-	(void)arg, (void)expected, (void)received, (void)size, (void)sent;
+	(void)unused;
 	keep_session();
 	return 0;
 }
@@ -55,62 +47,40 @@ static void open_source_connection(void)
 	curl_easy_setopt(connection, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl_easy_setopt(connection, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
 	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
-	curl_easy_setopt(connection, CURLOPT_ERRORBUFFER, curl_error);
-	curl_easy_setopt(connection, CURLOPT_WRITEFUNCTION, receive_page);
-	curl_easy_setopt(connection, CURLOPT_XFERINFOFUNCTION, on_progress);
-	curl_easy_setopt(connection, CURLOPT_NOPROGRESS, 0L);
 	if ((ca = or_else(source_ca_file(), http_bundled_cas(connection))) != NULL)
 		curl_easy_setopt(connection, CURLOPT_CAINFO, ca);
 	if (environment("SSL_CERT_DIR") != NULL)
 		curl_easy_setopt(connection, CURLOPT_CAPATH, environment("SSL_CERT_DIR"));
 }
 
-/* GETs the URL, or POSTs `body`. Returns the response's body, or the error if *status is 0. */
-static const char *transfer(const char *url, const char *body, long timeout, long *status)
+/* GETs the URL, or POSTs `body`. */
+static struct transfer_result send_to_source(const char *url, const char *body, long timeout)
 {
-	char *data = NULL;
-	size_t len;
-	FILE *stream = open_memstream(&data, &len);
-	CURLcode code;
+	const struct transfer_request request = {.url = url,
+						 .body = body,
+						 .headers = api_headers,
+						 .response_max = PAGE_BYTES_MAX,
+						 .poll = poll_session};
 
-	if (stream == NULL)
-		fail("out of memory");
 	if (connection == NULL)
 		open_source_connection();
-	curl_easy_setopt(connection, CURLOPT_URL, url);
-	curl_easy_setopt(connection, CURLOPT_POSTFIELDS, body);
-	curl_easy_setopt(connection, CURLOPT_POST, (long)(body != NULL));
 	/* A redirect would take along the body, which contains the password. */
 	curl_easy_setopt(connection, CURLOPT_FOLLOWLOCATION, (long)(body == NULL));
-	curl_easy_setopt(connection, CURLOPT_HTTPHEADER, api_headers);
 	curl_easy_setopt(connection, CURLOPT_TIMEOUT, timeout);
-	curl_easy_setopt(connection, CURLOPT_WRITEDATA, stream);
-	code = curl_easy_perform(connection);
-	fclose(stream);
-	arena_defer(invocation.arena, free, data);
-	*status = 0;
-	if (code != CURLE_OK)
-		return escaped(*curl_error != '\0' ? curl_error : curl_easy_strerror(code));
-	curl_easy_getinfo(connection, CURLINFO_RESPONSE_CODE, status);
-	return data;
+	return transfer_run(invocation.arena, connection, &request);
 }
 
 bool source_is_harbor(void)
 {
-	long status;
-	const char *text = transfer(format("%s/api/v2.0/ping", source.address.origin), NULL,
-				    PROBE_TIMEOUT_S, &status);
+	struct transfer_result t = send_to_source(
+		format("%s/api/v2.0/ping", source.address.origin), NULL, PROBE_TIMEOUT_S);
 
-	return equal(text, "Pong") || equal(text, "Pong\n");
+	return t.error == NULL && (equal(t.body.data, "Pong") || equal(t.body.data, "Pong\n"));
 }
 
 static const char *find_header(const char *name)
 {
-	struct curl_header *header;
-
-	return curl_easy_header(connection, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
-		       ? format("%s", header->value)
-		       : NULL;
+	return transfer_header(invocation.arena, connection, name);
 }
 
 /* Pauses and returns true after a rate limit or a temporary failure. */
@@ -135,8 +105,9 @@ static bool wait_for_source(const struct reply *reply, int tries)
 
 static struct reply fetch_once(const char *url, const char *body)
 {
-	struct reply r = {0};
-	const char *text = transfer(url, body, REQUEST_TIMEOUT_S, &r.status);
+	struct transfer_result t = send_to_source(url, body, REQUEST_TIMEOUT_S);
+	struct reply r = {.status = t.status};
+	const char *text = t.error != NULL ? escaped(t.error) : t.body.data;
 
 	if (r.status == 0)
 		return (struct reply){.error = format("%s (no response)", text)};
