@@ -9,7 +9,10 @@
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "gateway/text/platform.h"
 #include "metadb/credentials/tokens.h"
+#include "metadb/packages/versions.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/base64.h"
 
@@ -163,11 +166,60 @@ static json_t *format_token_kind(struct request *rq, const json_t *value)
 	return json_string(token_kind_name((enum token_kind)json_integer_value(value)));
 }
 
+static json_t *format_json_text(struct request *rq, const json_t *text)
+{
+	(void)rq;
+	return json_loads(json_string_value(text), 0, NULL);
+}
+
+static json_t *format_version_kind(struct request *rq, const json_t *value)
+{
+	(void)rq;
+	return json_string(version_kinds[json_integer_value(value)]);
+}
+
+static json_t *format_platform(struct request *rq, const json_t *row)
+{
+	struct platform p = {json_string_value(json_array_get(row, 0)),
+			     json_string_value(json_array_get(row, 1))};
+
+	return platform_json(rq->arena, &p);
+}
+
+static json_t *format_platforms(struct request *rq, const json_t *text)
+{
+	json_t *list = format_json_text(rq, text), *row;
+	size_t i;
+
+	json_array_foreach(list, i, row) {
+		json_t *platform = format_platform(rq, row);
+
+		json_object_set(platform, "compressed_size", json_array_get(row, 2));
+		json_array_set_new(list, i, platform);
+	}
+	return list;
+}
+
+/* Gateways have the same restore window as the keeper, which enforces it. */
+static json_t *format_deletion(struct request *rq, const json_t *row)
+{
+	int64_t at = json_integer_value(json_array_get(row, 0));
+	int64_t until = at + rq->worker->set->keeper_restore_window / 1000;
+	json_t *id = json_array_get(row, 1), *deferred = json_array_get(row, 3), *by = NULL;
+
+	if (!json_is_null(id))
+		by = json_pack("{s:O, s:O}", "id", id, "login", json_array_get(row, 2));
+	return json_pack("{s:s, s:O*, s:o?, s:s?}", "deleted_at", api_json_time(rq->arena, at),
+			 "deferred", deferred, "deleted_by", by, "restorable_until",
+			 json_is_true(deferred) ? NULL : api_json_time(rq->arena, until));
+}
+
 static const struct {
 	const char *name;
 	json_t *(*convert)(struct request *rq, const json_t *value);
 } formats[] = {
 	{"json", format_json},
+	{"json_text", format_json_text},
 	{"url", format_url},
 	{"token_kind", format_token_kind},
 	{"scopes", format_scopes},
@@ -179,6 +231,10 @@ static const struct {
 	{"role_name", format_role_name},
 	{"permission_name", format_permission_name},
 	{"repository_role", format_repository_role},
+	{"version_kind", format_version_kind},
+	{"platform", format_platform},
+	{"platforms", format_platforms},
+	{"deletion", format_deletion},
 };
 
 static json_t *convert(struct request *rq, const char *format, const json_t *value)
@@ -228,7 +284,9 @@ static void add_nested_column(struct request *rq, json_t *object, const char *na
 		return;
 	if (inner == NULL)
 		inner = json_is_null(value) ? json_null() : json_object();
-	if (json_is_object(inner))
+	if (json_is_object(inner) && strchr(name + len + 1, '.') != NULL)
+		add_nested_column(rq, inner, name + len + 1, value);
+	else if (json_is_object(inner))
 		add_column(rq, &inner, name + len + 1, value);
 	json_object_setn_new_nocheck(object, name, len, inner);
 }

@@ -12,6 +12,7 @@
  *
  *   Format            Value               Result
  *   json              a JSON object       itself, so that ":json" adds its members
+ *   json_text         JSON as text        its value
  *   url               a path              the absolute URL on this registry
  *   user              USER_ROW("a")       api_account_brief(), for any kind of account
  *   account           ACCOUNT_ROW("a")    the same, but api_org_brief() for an organization
@@ -23,6 +24,11 @@
  *   role_name         a repository role   its name
  *   permission_name   the same            its older name, such as "push"
  *   repository_role   the same            api_repository_role_into()
+ *   version_kind      a version_variety   its name
+ *   platform          ROW(text, details)  platform_json()
+ *   platforms         JSON as text        the same for each [text, details, compressed_size]
+ *   deletion          ROW(Unix time, account ID, login), and `deferred` for a version:
+ *                                         deleted_at, deferred, deleted_by, restorable_until
  *   SchemaName        a `kept` column     that schema's stored fields (kept.h), even for NULL
  */
 #pragma once

@@ -49,20 +49,6 @@ int await_downloads_expire(struct metadb *db, int days)
 		db, DB_WRITE("SELECT downloads_expire($1, $2)", days, DOWNLOADS_BATCH));
 }
 
-struct downloads downloads_from_row(struct pg_rows *r, int row, int column, struct arena *a)
-{
-	int64_t *number;
-	size_t count = pg_int8s(r, row, column, a, &number);
-
-	if (count == 2 || count == 3)
-		return (struct downloads){number[0], number[1], number[count == 3 ? 2 : 0]};
-	if (r->error == 0)
-		r->error = ERR_PROTOCOL;
-	return (struct downloads){0};
-}
-
-/* Of d, a result of version_downloads() or package_pulls(). */
-#define TOTAL "d[1] AS download_count, to_timestamp(nullif(d[2], 0)) AS last_downloaded_at, "
 /* The last $2 days of package $1, or of its version or tag $3. */
 #define PACKAGE_DAYS                                                                        \
 	"(SELECT json_agg(json_build_object('day', c.day, 'download_count', c.downloads, "  \
@@ -88,16 +74,17 @@ int await_downloads_by_day(struct metadb *db, struct arena *a, int64_t package_i
 				package_id, days, tag),
 			out);
 	if (version != 0)
-		return await_db_object(
-			db, a,
-			DB_READ("SELECT " TOTAL DAYS
-				"FROM manifest m, version_downloads(m.id) d WHERE m.id = $3 "
-				"AND m.package_id = $1 AND m.deleted_at IS NULL",
-				package_id, days, version),
-			out);
+		return await_db_object(db, a,
+				       DB_READ("SELECT " DOWNLOAD_COLUMNS ", " DAYS
+					       "FROM manifest m, version_downloads(m.id) pulls "
+					       "WHERE m.id = $3 AND m.package_id = $1 "
+					       "AND m.deleted_at IS NULL",
+					       package_id, days, version),
+				       out);
 	return await_db_object(db, a,
-			       DB_READ("SELECT " TOTAL "d[3] AS pull_count, " PACKAGE_DAYS
-				       "FROM package_pulls($1) d",
+			       DB_READ("SELECT " DOWNLOAD_COLUMNS
+				       ", pulls[3] AS pull_count, " PACKAGE_DAYS
+				       "FROM package_pulls($1) pulls",
 				       package_id, days),
 			       out);
 }

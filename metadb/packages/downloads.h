@@ -38,13 +38,6 @@ int await_downloads_aggregate(struct metadb *db, struct arena *a, int most, int6
 #define DOWNLOADS_BATCH 1000
 int await_downloads_expire(struct metadb *db, int days) MUST_CHECK;
 
-/* Total of a version or package, as far as it was aggregated. */
-struct downloads {
-	int64_t total;
-	int64_t last_at; /* 0: never */
-	int64_t pulls;	 /* of a package: the total without the parts of images */
-};
-
 /*
  * The last `days` days of a live version, an existing tag, or the package (version 0 and tag
  * NULL), oldest first, as the response of …/downloads. A tag has no total, because it may have

@@ -54,13 +54,9 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 			 struct explanation *out) MUST_CHECK;
 
 struct token_explanation {
-	int64_t id;
-	const char *login;
-	enum token_kind kind;
+	const json_t *row; /* the response's `token` */
 	enum caller_state state;
 	const char *repository;		/* OWNER/NAME that it acts for; "" */
-	const char *last_eight;		/* characters, to recognise it */
-	const char *claims;		/* JSON: the issuer's claims about the CI job; "" */
 	struct permissions permissions; /* as for any request with it */
 };
 

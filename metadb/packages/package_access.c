@@ -58,28 +58,12 @@ int await_repository_visible(struct metadb *db, struct package_viewer viewer,
 	"AND NOT r.releasing AND " VISIBLE_TO_VIEWER
 #define GRANTS_PAGE " ORDER BY l.repository_id LIMIT $5 OFFSET $6"
 
-struct repository_brief repository_brief_of(const json_t *value)
-{
-	return (struct repository_brief){
-		.id = json_integer_value(json_array_get(value, 0)),
-		.public_id = json_integer_value(json_array_get(value, 1)),
-		.name = json_string_value(json_array_get(value, 2)),
-		.description = json_string_value(json_array_get(value, 3)),
-		.url = json_string_value(json_array_get(value, 4)),
-		.visibility = (enum visibility)json_integer_value(json_array_get(value, 5)),
-		.owner.id = json_integer_value(json_array_get(value, 6)),
-		.owner.kind = (enum account_kind)json_integer_value(json_array_get(value, 7)),
-		.owner.login = json_string_value(json_array_get(value, 8)),
-		.owner.site_admin = json_is_true(json_array_get(value, 9)),
-	};
-}
-
 int await_package_actions(struct metadb *db, struct arena *a, int64_t package_id,
 			  struct package_part part, struct db_page *out)
 {
 	return await_db_page(
 		db, a,
-		DB_READ("SELECT ROW(" REPOSITORY_BRIEF ") AS repository, "
+		DB_READ("SELECT " REPOSITORY_BRIEF ", "
 			"l.role AS \"role:package_role\"" GRANTS_IN("package_actions")
 				GRANTS_PAGE,
 			package_id, VIEWER_PARAMS(part.viewer), part.limit, part.offset),
@@ -93,8 +77,7 @@ int await_package_codespaces(struct metadb *db, struct arena *a, int64_t package
 {
 	return await_db_page(
 		db, a,
-		DB_READ("SELECT ROW(" REPOSITORY_BRIEF
-			") AS repository" GRANTS_IN("package_codespace") GRANTS_PAGE,
+		DB_READ("SELECT " REPOSITORY_BRIEF GRANTS_IN("package_codespace") GRANTS_PAGE,
 			package_id, VIEWER_PARAMS(part.viewer), part.limit, part.offset),
 		DB_READ("SELECT count(*)" GRANTS_IN("package_codespace"), package_id,
 			VIEWER_PARAMS(part.viewer)),

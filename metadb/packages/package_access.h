@@ -12,20 +12,6 @@
 #include "metadb/core/query.h"
 #include "proto/model/access.h"
 
-/* A source repository as embedded in other objects. */
-struct repository_brief {
-	int64_t id;
-	int64_t public_id; /* what others know it by */
-	struct account owner;
-	const char *name;
-	const char *description;
-	const char *url; /* of the source, "" if unknown */
-	enum visibility visibility;
-};
-
-/* Reads the column `repository` of the lists of workflows and codespaces. */
-struct repository_brief repository_brief_of(const json_t *value);
-
 /* The caller, who is shown only the repositories that SQL's repository_visible() allows. */
 struct package_viewer {
 	int64_t account_id; /* 0: anonymous */

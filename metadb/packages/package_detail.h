@@ -9,42 +9,13 @@
 
 enum package_linked_by { LINKED_BY_LABEL = 1, LINKED_BY_WORKFLOW, LINKED_BY_WORD };
 
-/* Whoever did something; id 0: nobody, or the account was deleted since. */
-struct person_brief {
-	int64_t id;
-	const char *login;
-};
-
-struct package_detail {
-	struct package package;
-	struct account owner;  /* of the namespace */
-	int64_t version_count; /* manifests */
-	struct downloads downloads;
-	int64_t updated_at;
-	const char *description; /* from the labels of the default tag; "" */
-	const char *licenses;
-	const char *newest_tag; /* "" */
-	const char *kind;	/* package_kind(); "" without a tag */
-	bool inherits;
-	bool linked; /* to a repository that the viewer may see; then: */
-	enum package_linked_by linked_by;
-	int64_t linked_at;
-	int64_t deleted_at; /* 0: it is there */
-	struct person_brief deleted_by;
-	struct repository_brief repository;
-};
-
-/* ERR_NOT_FOUND. Texts live in the arena. */
+/* The row has DETAIL_COLUMNS, `_repository_id`, `_linked_by` and `_linked_at`. The repository
+ * is NULL unless the viewer may see it. ERR_NOT_FOUND. */
 int await_package_detail(struct metadb *db, struct arena *a, int64_t package_id,
-			 struct package_viewer viewer, struct package_detail *out) MUST_CHECK;
-/* How many tags a package has, and deleted versions that can be restored; each counted up to
- * `most`. */
-struct package_counts {
-	int64_t tags;
-	int64_t deleted;
-};
-int await_package_counts(struct metadb *db, int64_t package_id, int64_t most,
-			 struct package_counts *out) MUST_CHECK;
+			 struct package_viewer viewer, json_t **out) MUST_CHECK;
+/* Counts a package's `tags` and its restorable `deleted` versions, each up to `most`. */
+int await_package_counts(struct metadb *db, struct arena *a, int64_t package_id, int64_t most,
+			 json_t **out) MUST_CHECK;
 /* Counts at most `most` tags, other than signature tags, and the versions that have them. */
 int await_package_tagged_counts(struct metadb *db, struct arena *a, int64_t package_id,
 				int64_t most, json_t **out) MUST_CHECK;

@@ -20,49 +20,35 @@ _Static_assert(PACKAGE_SCAN_MAX == 1000, "SCAN_MAX must have the same value");
 #define READER_PARAMS(who, namespace_id) \
 	namespace_id, (who)->whole, (who)->person, (who)->token, (who)->token
 
-struct page_result {
-	struct arena *arena;
-	struct package_page *page;
-	int64_t *number;   /* the total, or the ID of the next cursor */
-	const char **word; /* of the next cursor; NULL: the query has no such column */
-};
-
-/* The packages; also a page without any has a row. */
-static void read_page(void *result, struct pg_rows *r, int row)
-{
-	struct page_result *to = result;
-	struct package_page *out = to->page;
-
-	out->count = pg_null(r, row, 0) ? 0 : (size_t)pg_rows_count(r);
-	out->package = arena_alloc(to->arena, (out->count + 1) * sizeof(*out->package));
-	for (size_t i = 0; i < out->count; i++)
-		package_from_row(r, (int)i, to->arena, &out->package[i]);
-	*to->number = pg_int(r, row, DETAIL_COLUMNS_COUNT);
-	if (to->word != NULL)
-		*to->word = pg_text(r, row, DETAIL_COLUMNS_COUNT + 1);
-}
-
 int await_package_page(struct metadb *db, struct arena *a, const struct package_reader *who,
 		       int64_t namespace_id, unsigned visibilities,
-		       const struct list_part *part, struct package_page *out, int64_t *total)
+		       const struct list_part *part, struct db_page *out)
 {
-	*out = (struct package_page){0};
-	return await_db_row(
-		db, a,
-		DB_READ("SELECT d.*, x.total FROM numbered_packages($3, nullif($5, 0), $1, "
-			"$6, $7, $8, $9)" PACKAGES_OF_X,
-			READER_PARAMS(who, namespace_id), (int32_t)visibilities, part->limit,
-			part->offset, (int64_t)PACKAGE_COUNT_EXACT),
-		read_page, &(struct page_result){a, out, total, NULL});
+	json_t *first;
+	int rc = await_list_rows(db, a,
+				 DB_READ("SELECT d.*, x.total AS _total "
+					 "FROM numbered_packages($3, nullif($5, 0), $1, "
+					 "$6, $7, $8, $9)" PACKAGES_OF_X,
+					 READER_PARAMS(who, namespace_id),
+					 (int32_t)visibilities, part->limit, part->offset,
+					 (int64_t)PACKAGE_COUNT_EXACT),
+				 &out->rows, &first);
+
+	out->total = rc < 0 ? 0 : row_int(first, "_total");
+	return rc;
 }
 
-/* The page, and the place behind it in its last two columns. */
+/* Reads a page and the cursor of the next one. */
 static int await_places(struct metadb *db, struct arena *a, const struct db_query *q,
-			struct package_page *out, struct package_cursor *at)
+			json_t **out, struct package_cursor *at)
 {
-	*out = (struct package_page){0};
-	return await_db_row(db, a, q, read_page,
-			    &(struct page_result){a, out, &at->id, &at->word});
+	json_t *first;
+	int rc = await_list_rows(db, a, q, out, &first);
+
+	if (rc == 0)
+		*at = (struct package_cursor){row_int(first, "_next"),
+					      row_text(first, "_word")};
+	return rc;
 }
 
 /* Runs a statement for one slice of packages, and replaces *state. Returns 1 if more follow. */
@@ -91,7 +77,7 @@ static int await_slice(struct metadb *db, const struct db_query *q, json_t **sta
 		q->repository_id, q->creator_id, q->since, q->text, at->word, at->id, most
 
 int await_package_query(struct metadb *db, struct arena *a, const struct package_reader *who,
-			const struct package_query *q, int64_t most, struct package_page *out,
+			const struct package_query *q, int64_t most, json_t **out,
 			struct package_cursor *at)
 {
 	json_t *state = NULL;
@@ -107,8 +93,9 @@ int await_package_query(struct metadb *db, struct arena *a, const struct package
 	if (rc == 0)
 		rc = await_places(
 			db, a,
-			DB_READ("SELECT d.*, x.next_id, x.next_word FROM page_ranked(" QUERY_SQL
-				", " SCAN_MAX ", $5::jsonb)" PACKAGES_OF_X,
+			DB_READ("SELECT d.*, x.next_id AS _next, x.next_word AS _word "
+				"FROM page_ranked(" QUERY_SQL ", " SCAN_MAX
+				", $5::jsonb)" PACKAGES_OF_X,
 				QUERY_PARAMS(who, q, state, at, most)),
 			out, at);
 	json_decref(state);
@@ -117,18 +104,19 @@ int await_package_query(struct metadb *db, struct arena *a, const struct package
 
 int await_package_summaries(struct metadb *db, struct arena *a,
 			    const struct package_reader *who, const struct package_query *q,
-			    const struct package_page *page, json_t **rows)
+			    const json_t *packages, json_t **rows)
 {
-	int64_t *ids = arena_alloc(a, (page->count + 1) * sizeof(*ids));
+	size_t count = json_array_size(packages);
+	int64_t *ids = arena_alloc(a, (count + 1) * sizeof(*ids));
 
-	for (size_t i = 0; i < page->count; i++)
-		ids[i] = page->package[i].package.id;
+	for (size_t i = 0; i < count; i++)
+		ids[i] = row_int(json_array_get(packages, i), "id");
 	return await_db_objects(
 		db, a,
 		DB_READ("SELECT * FROM package_list_summaries(ROW($1, $2, $3, $4, 7, NULL, "
 			"NULL, NULL, NULL)::package_query, $5, $6, $7 * interval '1 ms')",
 			who->person, db_id(who->token), who->whole, db_id(q->namespace_id),
-			q->public_reports, db_int8s(ids, page->count), q->stale_ms),
+			q->public_reports, db_int8s(ids, count), q->stale_ms),
 		rows);
 }
 
@@ -158,58 +146,29 @@ int await_dashboard(struct metadb *db, struct arena *a, const struct package_rea
 	return rc;
 }
 
-/* Binds READER_PARAMS(). */
-static void bind_reader(struct pg_stmt *s, const struct package_reader *who,
-			int64_t namespace_id)
-{
-	pg_bind_int8(s, namespace_id);
-	pg_bind_bool(s, who->whole);
-	pg_bind_int8(s, who->person);
-	pg_bind_int8(s, who->token);
-	pg_bind_int8(s, who->token);
-}
-
 int await_team_packages(struct metadb *db, struct arena *a, const struct package_reader *who,
-			int64_t team, const struct list_part *part, struct package_page *out,
-			enum role **role, int64_t *total)
+			int64_t team, const struct list_part *part, struct db_page *out)
 {
-	struct pg_tx *tx = pg_tx_new(db, a, PG_READ);
-	struct pg_stmt *s = pg_tx_add(
-		tx, "SELECT " DETAIL_COLUMNS ", l.role "
-		    "FROM team_packages($3, nullif($5, 0), $1, $6, $7) l CROSS JOIN LATERAL "
-		    "(SELECT * FROM package WHERE package.id = l.id LIMIT 1) p" DETAIL_JOINS
-		    "ORDER BY l.place");
-	struct pg_rows *r;
-	int rc;
-
-	bind_reader(s, who, team);
-	pg_bind_int8(s, part->limit);
-	pg_bind_int8(s, part->offset);
-	s = pg_tx_add(tx, "SELECT count(*) FROM team_packages($3, nullif($5, 0), $1, NULL, 0)");
-	bind_reader(s, who, team);
-	rc = await_pg_tx(tx);
-	if (rc < 0)
-		return rc;
-	r = pg_tx_rows(tx, 0);
-	out->count = (size_t)pg_rows_count(r);
-	out->package = arena_alloc(a, (out->count + 1) * sizeof(*out->package));
-	*role = arena_alloc(a, (out->count + 1) * sizeof(**role));
-	for (size_t i = 0; i < out->count; i++) {
-		package_from_row(r, (int)i, a, &out->package[i]);
-		(*role)[i] = (enum role)pg_int(r, (int)i, DETAIL_COLUMNS_COUNT);
-	}
-	*total = pg_int(pg_tx_rows(tx, 1), 0, 0);
-	return pg_tx_error(tx);
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT " DETAIL_COLUMNS ", l.role AS _role FROM "
+			"team_packages($3, nullif($5, 0), $1, $6, $7) l CROSS JOIN LATERAL "
+			"(SELECT * FROM package WHERE package.id = l.id LIMIT 1) p" DETAIL_JOINS
+			"ORDER BY l.place",
+			READER_PARAMS(who, team), part->limit, part->offset),
+		DB_READ("SELECT count(*) FROM team_packages($3, nullif($5, 0), $1, NULL, 0)",
+			READER_PARAMS(who, team)),
+		out);
 }
 
 int await_deleted_packages(struct metadb *db, struct arena *a, const struct package_reader *who,
-			   int64_t namespace_id, int64_t most, struct package_page *out,
+			   int64_t namespace_id, int64_t most, json_t **out,
 			   struct package_cursor *at)
 {
 	return await_places(
 		db, a,
-		DB_READ("SELECT d.*, x.next_id, '' FROM page_deleted($3, nullif($5, 0), "
-			"$1, $6, $7, $8)" PACKAGES_OF_X,
+		DB_READ("SELECT d.*, x.next_id AS _next, '' AS _word FROM "
+			"page_deleted($3, nullif($5, 0), $1, $6, $7, $8)" PACKAGES_OF_X,
 			READER_PARAMS(who, namespace_id), at->id, most,
 			(int64_t)PACKAGE_SCAN_MAX),
 		out, at);

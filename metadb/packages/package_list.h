@@ -1,7 +1,7 @@
 /*
  * Lists of packages, page by page: those that somebody may read, of a namespace, a repository
  * or the whole registry; and deleted ones that they may restore. The linked repository is shown
- * to readers who may see it. Elements and texts live in the arena. Result codes:
+ * to readers who may see it. The rows have DETAIL_COLUMNS. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
@@ -17,24 +17,18 @@ struct package_reader {
 	bool whole;	/* a site admin, who lists everything */
 };
 
-struct package_page {
-	struct package_detail *package;
-	size_t count;
-};
-
 /* Numbered pages count exactly up to so many packages. */
 #define PACKAGE_COUNT_EXACT 1000
 
 /*
  * A numbered page of one namespace, newest first; visibilities: bits 1 << enum visibility.
- * *total: of all pages, never too low. Cost: the packages up to the end of the
+ * The total is never too low. Cost: the packages up to the end of the
  * page, but at least PACKAGE_COUNT_EXACT ids, times the number of the person's teams and
  * repositories there.
  */
 int await_package_page(struct metadb *db, struct arena *a, const struct package_reader *who,
 		       int64_t namespace_id, unsigned visibilities,
-		       const struct list_part *part, struct package_page *out,
-		       int64_t *total) MUST_CHECK;
+		       const struct list_part *part, struct db_page *out) MUST_CHECK;
 
 /* Conditions; 0 and NULL: none. */
 struct package_query {
@@ -65,12 +59,12 @@ struct package_cursor {
  */
 #define PACKAGE_SCAN_MAX 1000
 int await_package_query(struct metadb *db, struct arena *a, const struct package_reader *who,
-			const struct package_query *q, int64_t most, struct package_page *out,
+			const struct package_query *q, int64_t most, json_t **out,
 			struct package_cursor *at) MUST_CHECK;
 /* Returns one row for each package of a page, with the members of the REST field `summary`. */
 int await_package_summaries(struct metadb *db, struct arena *a,
 			    const struct package_reader *who, const struct package_query *q,
-			    const struct package_page *page, json_t **rows) MUST_CHECK;
+			    const json_t *packages, json_t **rows) MUST_CHECK;
 
 /*
  * Returns the row for GET /dashboard, which ignores who->whole. namespace_id 0 covers all
@@ -81,16 +75,16 @@ int await_dashboard(struct metadb *db, struct arena *a, const struct package_rea
 
 /*
  * A numbered page, by name, of the packages on which a team or one above it has a role, and
- * (*role)[i], the highest of these. Packages that the person may not read are left out, also
- * from *total.
+ * `_role`, the highest of these. Packages that the person may not read are left out, also
+ * from the total.
  */
 int await_team_packages(struct metadb *db, struct arena *a, const struct package_reader *who,
-			int64_t team, const struct list_part *part, struct package_page *out,
-			enum role **role, int64_t *total) MUST_CHECK;
+			int64_t team, const struct list_part *part,
+			struct db_page *out) MUST_CHECK;
 
 /* Deleted packages of a namespace that the person may restore, newest first; as above. */
 int await_deleted_packages(struct metadb *db, struct arena *a, const struct package_reader *who,
-			   int64_t namespace_id, int64_t most, struct package_page *out,
+			   int64_t namespace_id, int64_t most, json_t **out,
 			   struct package_cursor *at) MUST_CHECK;
 /* The person's role on a deleted package of the namespace. ERR_NOT_FOUND. */
 int await_deleted_package_role(struct metadb *db, const struct package_reader *who,

@@ -110,35 +110,20 @@ int await_package_alias_end(struct metadb *db, const struct actor *who, int64_t 
 			    ERR_NOT_FOUND);
 }
 
-static void read_limits(void *limits, struct pg_rows *r, int row)
+int await_package_limits(struct metadb *db, struct arena *a, int64_t package_id,
+			 int64_t version, int64_t person, json_t **out)
 {
-	struct package_limits *out = limits;
-	enum visibility now = (enum visibility)pg_int(r, row, 3);
-
-	out->owner = pg_bool(r, row, 4);
-	out->popular = pg_bool(r, row, 5);
-	out->last_tagged = pg_bool(r, row, 6);
-	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++) {
-		out->visibility[v] = (enum settings_refusal)pg_int(r, row, v);
-		if (v == (int)now)
-			out->visibility[v] = 0;
-		else if (out->visibility[v] == 0 && now == VISIBILITY_PUBLIC && !out->owner)
-			out->visibility[v] = SETTINGS_OWNERS_ONLY;
-	}
-}
-
-int await_package_limits(struct metadb *db, int64_t package_id, int64_t version, int64_t person,
-			 struct package_limits *out)
-{
-	return await_db_value(
-		db,
-		DB_READ("SELECT visibility_refusal(p.namespace_id, 0::smallint), "
-			"visibility_refusal(p.namespace_id, 1::smallint), "
-			"visibility_refusal(p.namespace_id, 2::smallint), p.visibility, "
-			"namespace_owned(p.namespace_id, $3), CASE WHEN $2 = 0 "
-			"THEN package_popular(p.id) ELSE version_popular($2) END, "
-			"$2 <> 0 AND versions_last(p.id, ARRAY[$2]) "
-			"FROM package p WHERE p.id = $1 AND p.deleted_at IS NULL",
-			package_id, version, person),
-		read_limits, out);
+	return await_db_object(
+		db, a,
+		DB_READ("SELECT (SELECT json_agg(CASE WHEN v <> p.visibility THEN "
+			"coalesce(nullif(visibility_refusal(p.namespace_id, v::smallint), 0), "
+			"CASE WHEN p.visibility = $4 AND owned IS NOT TRUE THEN $5 END, 0) "
+			"ELSE 0 END ORDER BY v) FROM generate_series(0, $4) v) AS refusals, "
+			"owned AS owner, CASE WHEN $2 = 0 THEN package_popular(p.id) "
+			"ELSE version_popular($2) END AS popular, "
+			"$2 <> 0 AND versions_last(p.id, ARRAY[$2]) AS last_tagged "
+			"FROM package p, namespace_owned(p.namespace_id, $3) owned "
+			"WHERE p.id = $1 AND p.deleted_at IS NULL",
+			package_id, version, person, VISIBILITY_PUBLIC, SETTINGS_OWNERS_ONLY),
+		out);
 }

@@ -68,16 +68,16 @@ int await_package_visibility_set(struct metadb *db, const struct actor *who, int
 int await_package_update(struct metadb *db, const struct actor *who, int64_t package_id,
 			 int visibility, const json_t *changes) MUST_CHECK;
 
-/* What stands in the way of a person who is an admin of the package. */
-struct package_limits {
-	enum settings_refusal visibility[3]; /* by enum visibility; 0: nothing */
-	bool owner;			     /* the person owns the namespace */
-	bool popular;			     /* protected: metadb/packages/downloads.h */
-	bool last_tagged;		     /* no other version has a tag */
-};
-/* The last two are about that version, or about the whole package if it is 0. */
-int await_package_limits(struct metadb *db, int64_t package_id, int64_t version, int64_t person,
-			 struct package_limits *out) MUST_CHECK;
+/*
+ * What restricts a person who is an admin of the package. The row has:
+ *
+ *   refusals     An array by enum visibility: the enum settings_refusal of that change, or 0.
+ *   owner        The person owns the namespace.
+ *   popular      The version, or the package if `version` is 0, is protected (downloads.h).
+ *   last_tagged  No other version has a tag.
+ */
+int await_package_limits(struct metadb *db, struct arena *a, int64_t package_id,
+			 int64_t version, int64_t person, json_t **out) MUST_CHECK;
 /*
  * Links the package to a repository, whose workflows get the role admin; a link to another one
  * ends. Access is not inherited until await_package_inherit_set(), and no longer when the link

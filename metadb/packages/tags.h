@@ -5,34 +5,16 @@
 #pragma once
 
 #include "metadb/accounts/repositories.h"
-#include "metadb/packages/downloads.h"
 #include "metadb/registry/lookups.h"
 
-struct tag {
-	const char *name; /* texts live in the arena */
-	int64_t version;
-	struct digest digest;
-	int64_t created_at; /* 0: unknown, the tag is older than this column */
-	int64_t updated_at; /* when it was pointed at this version */
-	int64_t setter;	    /* the account that set it then; 0: deleted since */
-	const char *setter_login;
-	const char *fixed_by; /* the rule by which nobody moves or deletes it, or NULL */
-};
-
-struct tag_list {
-	struct tag *tag; /* in the arena */
-	size_t count;
-	int64_t total; /* of all pages: exact up to TAG_COUNT_EXACT, and never too low */
-};
-
+/* The total of a list is exact up to this number, and never too low. */
 #define TAG_COUNT_EXACT 10000
 
 enum tag_order { TAGS_BY_NAME, TAGS_BY_AGE };
 
 /* A page. By name upwards unless `reversed`, by age the newest first unless `reversed`. */
 int await_tag_list(struct metadb *db, struct arena *a, int64_t package_id, enum tag_order order,
-		   bool reversed, const struct list_part *part,
-		   struct tag_list *out) MUST_CHECK;
+		   bool reversed, const struct list_part *part, struct db_page *out) MUST_CHECK;
 
 /* A position in a list with cursors: after this tag. An empty name: at the start; as an answer,
  * there is no next page. */
@@ -54,12 +36,12 @@ struct tag_query {
 	const char *part;
 };
 int await_tag_query(struct metadb *db, struct arena *a, const struct tag_query *q, int64_t most,
-		    struct tag_list *out, struct tag_position *at) MUST_CHECK;
+		    json_t **out, struct tag_position *at) MUST_CHECK;
 
 /* What tags are sorted by. */
 struct tag_key {
 	const char *name;
-	struct downloads downloads; /* of its version */
+	int64_t downloads, downloaded_at; /* of its version */
 	bool semver; /* the package holds Helm charts; the same for all its tags */
 };
 /* Those of all tags, or of the first `most`. downloads: these are wanted, too. */
@@ -67,10 +49,10 @@ int await_tag_keys(struct metadb *db, struct arena *a, int64_t package_id, int64
 		   bool downloads, struct tag_key **out, size_t *count) MUST_CHECK;
 /* The tags with these names, in this order. */
 int await_tags_named(struct metadb *db, struct arena *a, int64_t package_id,
-		     const char *const *name, size_t names, struct tag_list *out) MUST_CHECK;
+		     const char *const *name, size_t names, json_t **out) MUST_CHECK;
 /* ERR_NOT_FOUND. */
 int await_tag_find(struct metadb *db, struct arena *a, int64_t package_id, const char *name,
-		   struct tag *out) MUST_CHECK;
+		   json_t **out) MUST_CHECK;
 
 /* A tag to set, with what a push of the manifest under this tag would pass
  * (metadb/registry/manifests.h). */

@@ -39,21 +39,12 @@ int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t versio
 			      read_usage, out);
 }
 
-static void read_package(void *element, struct pg_rows *r, int row)
-{
-	struct package_usage *p = element;
-
-	*p = (struct package_usage){pg_text(r, row, 0), pg_int(r, row, 1), pg_int(r, row, 2)};
-}
-
 int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, int most,
-			struct package_usage **out)
+			json_t **rows)
 {
-	int rc;
-
-	*out = await_db_rows(
-		db, a,
-		DB_READ("SELECT name, live, gone FROM usage_largest($1, $2)", account_id, most),
-		read_package, sizeof(**out), &rc);
-	return rc;
+	return await_db_objects(db, a,
+				DB_READ("SELECT name, live AS size, gone AS deleted_size "
+					"FROM usage_largest($1, $2)",
+					account_id, most),
+				rows);
 }

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 
 enum usage_of {
 	USAGE_PACKAGE = 1,
@@ -39,11 +39,6 @@ int await_usage(struct metadb *db, enum usage_of kind, int64_t id, int64_t perso
 int await_usage_of_version(struct metadb *db, int64_t package_id, int64_t version,
 			   int64_t person, struct usage *out) MUST_CHECK;
 
-/* Lists an account's `most` largest packages in descending order, and returns their number. */
-struct package_usage {
-	const char *name;
-	int64_t live;
-	int64_t deleted;
-};
+/* Lists an account's `most` largest packages in descending order. */
 int await_usage_largest(struct metadb *db, struct arena *a, int64_t account_id, int most,
-			struct package_usage **out) MUST_CHECK;
+			json_t **rows) MUST_CHECK;

@@ -236,7 +236,7 @@ H_TEST(lists_and_details)
 					{.account_id = outsider.account_id},
 					{.account_id = owner.account_id, .token_id = 1 << 20},
 					{0}};
-	struct package_detail detail;
+	json_t *detail;
 	struct db_page list;
 	const json_t *row;
 
@@ -244,14 +244,16 @@ H_TEST(lists_and_details)
 	assert_int_equal(await_package_grant_set(h_db, &member, p, "owner", ROLE_WRITE), 0);
 	assert_int_equal(await_package_link(h_db, &owner, p, "acme", "site"), 0);
 	assert_int_equal(await_package_detail(h_db, a, p, eyes[0], &detail), 0);
-	assert_string_equal(detail.owner.login, "acme");
-	assert_string_equal(detail.package.name, "lists");
-	assert_true(detail.linked && !detail.inherits && detail.version_count == 0);
-	assert_string_equal(detail.repository.name, "Site");
-	assert_string_equal(detail.repository.owner.login, "acme");
+	assert_string_equal(account_of(json_object_get(detail, "owner:user")).login, "acme");
+	assert_string_equal(row_text(detail, "name"), "lists");
+	assert_true(row_int(detail, "repository.id") != 0 && !row_bool(detail, "inherits") &&
+		    row_int(detail, "version_count") == 0);
+	assert_string_equal(row_text(detail, "repository.name"), "Site");
+	assert_string_equal(account_of(json_object_get(detail, "repository.owner:user")).login,
+			    "acme");
 	for (int i = 0; i < 5; i++) {
 		assert_int_equal(await_package_detail(h_db, a, p, eyes[i], &detail), 0);
-		assert_int_equal(detail.linked, i < 2);
+		assert_int_equal(row_int(detail, "repository.id") != 0, i < 2);
 	}
 	await_sql("UPDATE package SET visibility = 0 WHERE id = %lld", (long long)p);
 	assert_int_equal(await_package_people(h_db, a, p, two, &list), 0);
@@ -274,8 +276,7 @@ H_TEST(lists_and_details)
 	row = json_array_get(list.rows, 0);
 	assert_true(json_array_size(list.rows) == 1 &&
 		    row_int(row, "role:package_role") == ROLE_ADMIN);
-	assert_string_equal(repository_brief_of(json_object_get(row, "repository")).name,
-			    "Site");
+	assert_string_equal(row_text(row, "repository.name"), "Site");
 	arena_free(a);
 }
 
@@ -351,7 +352,7 @@ H_TEST(what_is_not_there_has_no_settings)
 	static const char *const states[] = {"deleted_at = now()",
 					     "deleted_at = NULL, published_at = NULL"};
 	struct arena *a = arena_new();
-	struct package_detail detail;
+	json_t *detail;
 
 	for (int i = 0; i < 2; i++) {
 		await_sql("UPDATE package SET %s WHERE id = %lld", states[i], (long long)p);

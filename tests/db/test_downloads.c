@@ -103,6 +103,10 @@ static void await_fold_all(void)
 	assert_int_equal(await_h_int("SELECT count(*) FROM download"), 0);
 }
 
+struct downloads {
+	int64_t total, last_at;
+};
+
 static struct downloads await_total(const struct manifest_put *m)
 {
 	struct arena *a = arena_new();
@@ -110,7 +114,13 @@ static struct downloads await_total(const struct manifest_put *m)
 	struct version v;
 
 	assert_int_equal(await_version_find(h_db, a, m->package_id, m->manifest_id, &v), 0);
-	found = v.downloads;
+	found.total = row_int(v.row, "download_count");
+	assert_int_equal(await_db_int64(h_db,
+					DB_READ("SELECT extract(epoch FROM "
+						"nullif($1, '')::timestamptz)::bigint",
+						row_text(v.row, "last_downloaded_at")),
+					&found.last_at),
+			 0);
 	arena_free(a);
 	return found;
 }

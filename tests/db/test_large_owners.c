@@ -147,7 +147,7 @@ static void await_ended(const char *name, int64_t repository, int64_t admin)
 H_TEST(large_repository_deletion_takes_effect_immediately)
 {
 	int64_t id = await_repository_with(org, "large", MANY), package, again;
-	struct package_detail detail;
+	json_t *detail;
 	struct collected c;
 
 	assert_int_equal(await_read_by_bea("large"), MANY);
@@ -165,8 +165,8 @@ H_TEST(large_repository_deletion_takes_effect_immediately)
 					      (struct package_viewer){.site_admin = true},
 					      &detail),
 			 0);
-	assert_false(detail.linked);
-	assert_false(detail.inherits);
+	assert_true(json_is_null(json_object_get(detail, "repository.id")));
+	assert_false(row_bool(detail, "inherits"));
 	/* Its name is free; a link to the new one stays. */
 	again = await_h_repository(org, "large");
 	assert_int_equal(await_package_link(h_db, &as_ann, package, "org", "large"), 0);

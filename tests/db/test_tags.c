@@ -55,7 +55,7 @@ static int64_t await_push(const char *name, int64_t *package, const char *text, 
 static void await_order(int64_t package, enum tag_order order, bool turned, const char *wanted)
 {
 	struct arena *a = arena_new();
-	struct tag_list list;
+	struct db_page list;
 	const char *got = "";
 
 	for (int64_t at = 0; at < 4; at += 2) {
@@ -63,8 +63,9 @@ static void await_order(int64_t package, enum tag_order order, bool turned, cons
 						&(struct list_part){at, 2}, &list),
 				 0);
 		assert_int_equal(list.total, 4);
-		for (size_t i = 0; i < list.count; i++)
-			got = arena_printf(a, "%s%.6s ", got, list.tag[i].name);
+		for (size_t i = 0; i < json_array_size(list.rows); i++)
+			got = arena_printf(a, "%s%.6s ", got,
+					   row_text(json_array_get(list.rows, i), "name"));
 	}
 	assert_string_equal(got, wanted);
 	arena_free(a);
@@ -78,7 +79,7 @@ H_TEST(tags_by_name_and_by_age)
 	int64_t package = 0, one = await_push("order", &package, "{one}", "b", NULL), other = 0;
 	struct tag_put put = {.package_id = package, .name = "a", .version = one};
 	const char *aside = arena_printf(a, "sha256-%s.sig", digest_str(a, &d) + 7);
-	struct tag tag;
+	json_t *tag;
 
 	assert_int_equal(await_tag_put(h_db, &alice, &put), TAG_CREATED);
 	await_push("order", &package, "{signature}", aside, NULL);
@@ -96,8 +97,8 @@ H_TEST(tags_by_name_and_by_age)
 	await_order(package, TAGS_BY_AGE, false, "a sha256 b c ");
 	await_order(package, TAGS_BY_AGE, true, "c b sha256 a ");
 	assert_int_equal(await_tag_find(h_db, a, package, "b", &tag), 0);
-	assert_int_equal(tag.created_at, 0);
-	assert_string_equal(tag.setter_login, "alice");
+	assert_true(json_is_null(json_object_get(tag, "created_at")));
+	assert_string_equal(row_text(tag, "updated_by.login"), "alice");
 	assert_int_equal(await_tag_find(h_db, a, package, "x", &tag), ERR_NOT_FOUND);
 	arena_free(a);
 }
@@ -109,12 +110,12 @@ H_TEST(a_tag_moves_and_says_so_once)
 	int64_t package = 0, one = await_push("moves", &package, "{one}", "v1", NULL);
 	int64_t two = await_push("moves", &package, "{two}", "v2", NULL);
 	struct tag_put put = {.package_id = package, .name = "v2", .digest = &d};
-	struct tag tag;
+	json_t *tag;
 
 	assert_int_equal(await_tag_put(h_db, &alice, &put), 0);
 	assert_int_equal(await_tag_put(h_db, &alice, &put), 0);
 	assert_int_equal(await_tag_find(h_db, a, package, "v2", &tag), 0);
-	assert_int_equal(tag.version, one);
+	assert_int_equal(row_int(tag, "version_id"), one);
 	assert_int_equal(await_h_int("SELECT count(*) FROM audit a JOIN package p "
 				     "ON p.id = a.package_id WHERE p.name = 'moves' "
 				     "AND a.action = 'manifest.push'"),

@@ -39,11 +39,11 @@ static int64_t await_versions(int64_t package)
 {
 	struct package_viewer viewer = {.account_id = alice.account_id};
 	struct arena *a = arena_new();
-	struct package_detail found;
+	json_t *found;
 	int64_t n;
 
 	assert_int_equal(await_package_detail(h_db, a, package, viewer, &found), 0);
-	n = found.version_count;
+	n = row_int(found, "version_count");
 	arena_free(a);
 	return n;
 }

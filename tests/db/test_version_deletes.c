@@ -13,6 +13,8 @@
 #include "metadb/registry/manifests.h"
 #include "tests/db/harness.h"
 
+#define TAGS   "metadata.container.tags:json_text"
+
 #define ROUNDS 24
 #define HOUR   3600000
 
@@ -157,14 +159,12 @@ static int64_t await_count(int64_t package, bool deleted)
 {
 	struct arena *a = arena_new();
 	struct version_filter f = {.package_id = package, .deleted = deleted};
-	struct version_list list;
-	int64_t total;
+	struct db_page list;
 
-	assert_int_equal(
-		await_version_list(h_db, a, &f, &(struct list_part){0, 9}, &list, &total), 0);
-	assert_int_equal(list.count, total);
+	assert_int_equal(await_version_list(h_db, a, &f, &(struct list_part){0, 9}, &list), 0);
+	assert_int_equal(json_array_size(list.rows), list.total);
 	arena_free(a);
-	return total;
+	return list.total;
 }
 
 H_TEST(of_the_last_two_tagged_ones_one_stays)
@@ -197,9 +197,8 @@ H_TEST(what_comes_back)
 	int64_t package = 0, id = await_push("back", &package, "{back}", "kept", NULL);
 	struct removal r = {.package = package, .id = id};
 	struct version_filter gone = {.package_id = package, .deleted = true};
-	struct version_list list;
+	struct db_page list;
 	struct version found;
-	int64_t total;
 
 	assert_int_equal(await_version_restore(h_db, &alice, package, id), ERR_NOT_FOUND);
 	remove_one(&r);
@@ -207,13 +206,12 @@ H_TEST(what_comes_back)
 	assert_int_equal(await_remove(package + 1, id, VERSION_DEFER).rc, ERR_NOT_FOUND);
 	assert_int_equal(await_remove(package, id, VERSION_DEFER).rc, 0);
 	assert_int_equal(await_version_restore(h_db, &alice, package + 1, id), ERR_NOT_FOUND);
-	assert_int_equal(
-		await_version_list(h_db, a, &gone, &(struct list_part){0, 1}, &list, &total),
-		0);
-	assert_string_equal(list.version[0].tags, "[\"kept\"]");
+	assert_int_equal(await_version_list(h_db, a, &gone, &(struct list_part){0, 1}, &list),
+			 0);
+	assert_string_equal(row_text(json_array_get(list.rows, 0), TAGS), "[\"kept\"]");
 	assert_int_equal(await_version_restore(h_db, &alice, package, id), 0);
 	assert_int_equal(await_version_find(h_db, a, package, id, &found), 0);
-	assert_string_equal(found.tags, "[\"kept\"]");
+	assert_string_equal(row_text(found.row, TAGS), "[\"kept\"]");
 	assert_int_equal(await_h_int("SELECT count(*) FROM audit "
 				     "WHERE action = 'manifest.restore'"),
 			 1);
@@ -228,10 +226,9 @@ H_TEST(what_is_needed_waits_for_its_last_index)
 	int64_t first = await_push("waits", &package, "{first}", "a", "{child}");
 	int64_t second = await_push("waits", &package, "{second}", "b", "{child}");
 	struct version_filter gone = {.package_id = package, .deleted = true};
-	struct version_list list;
+	struct db_page list;
 	struct version found;
 	struct removal r;
-	int64_t total;
 
 	assert_int_equal(await_remove(package, child, VERSION_REFUSE).rc, ERR_CONFLICT);
 	r = await_remove(package, child, VERSION_DEFER);
@@ -242,13 +239,13 @@ H_TEST(what_is_needed_waits_for_its_last_index)
 	assert_int_equal(await_remove(package, child, VERSION_DEFER).rc, ERR_NOT_FOUND);
 	assert_int_equal(await_count(package, false), 2);
 	assert_int_equal(await_count(package, true), 1);
-	assert_int_equal(
-		await_version_list(h_db, a, &gone, &(struct list_part){0, 9}, &list, &total),
-		0);
-	assert_int_equal(list.count, 1);
-	assert_true(list.version[0].deleted_at != 0);
-	assert_string_equal(list.version[0].tags, "[\"c\"]");
-	assert_string_not_equal(list.version[0].parents, "[]");
+	assert_int_equal(await_version_list(h_db, a, &gone, &(struct list_part){0, 9}, &list),
+			 0);
+	assert_int_equal(json_array_size(list.rows), 1);
+	assert_true(json_is_array(json_object_get(json_array_get(list.rows, 0), ":deletion")));
+	assert_string_equal(row_text(json_array_get(list.rows, 0), TAGS), "[\"c\"]");
+	assert_string_not_equal(row_text(json_array_get(list.rows, 0), "parents:json_text"),
+				"[]");
 	r = (struct removal){.package = package, .by_registry = "{child}"};
 	remove_one(&r);
 	assert_int_equal(r.rc, ERR_CONFLICT);
@@ -276,7 +273,7 @@ H_TEST(what_waits_can_be_had_back)
 	assert_int_equal(await_version_restore(h_db, &alice, package, child), 0);
 	assert_int_equal(await_version_restore(h_db, &alice, package, child), ERR_NOT_FOUND);
 	assert_int_equal(await_version_find(h_db, a, package, child, &found), 0);
-	assert_string_equal(found.tags, "[\"c\"]");
+	assert_string_equal(row_text(found.row, TAGS), "[\"c\"]");
 	assert_int_equal(await_remove(package, child, VERSION_DEFER).deferred, 1);
 	assert_int_equal(await_push("had", &package, "{child}", NULL, NULL), child);
 	assert_int_equal(await_version_find(h_db, a, package, child, &found), 0);

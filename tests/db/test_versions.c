@@ -9,6 +9,8 @@
 #include "metadb/retention/rules.h"
 #include "tests/db/harness.h"
 
+#define TAGS "metadata.container.tags:json_text"
+
 static struct actor alice;
 
 H_TEST(makes_a_user)
@@ -41,16 +43,14 @@ static struct manifest_put await_push(const char *name, int64_t package, const c
 	return put;
 }
 
-static struct version_list await_list(struct arena *a, int64_t package, bool deleted,
-				      int64_t offset, int64_t limit)
+static struct db_page await_list(struct arena *a, int64_t package, bool deleted, int64_t offset,
+				 int64_t limit)
 {
 	struct version_filter f = {.package_id = package, .deleted = deleted};
-	struct version_list list;
-	int64_t total;
+	struct db_page list;
 
-	assert_int_equal(await_version_list(h_db, a, &f, &(struct list_part){offset, limit},
-					    &list, &total),
-			 0);
+	assert_int_equal(
+		await_version_list(h_db, a, &f, &(struct list_part){offset, limit}, &list), 0);
 	return list;
 }
 
@@ -60,24 +60,26 @@ H_TEST(newest_first_with_tags_and_parents)
 	struct digest child = h_digest("{child}");
 	struct manifest_put first = await_push("one", 0, "{child}", NULL, NULL);
 	int64_t package = first.package_id;
-	struct version_list list;
+	struct db_page list;
 	struct version found;
 
 	await_push("one", package, "{index}", "a", &child);
 	await_push("one", package, "{index}", "b", &child);
 	list = await_list(a, package, false, 0, 30);
-	assert_int_equal(list.count, 2);
-	assert_int_equal(list.version[0].variety, VERSION_INDEX);
-	assert_string_equal(list.version[0].tags, "[\"b\", \"a\"]");
-	assert_string_equal(list.version[0].parents, "[]");
-	assert_int_equal(list.version[0].size, 7);
-	assert_int_equal(list.version[1].id, first.manifest_id);
-	assert_string_equal(list.version[1].tags, "[]");
+	assert_int_equal(json_array_size(list.rows), 2);
+	assert_int_equal(row_int(json_array_get(list.rows, 0), "kind:version_kind"),
+			 VERSION_INDEX);
+	assert_string_equal(row_text(json_array_get(list.rows, 0), TAGS), "[\"b\", \"a\"]");
+	assert_string_equal(row_text(json_array_get(list.rows, 0), "parents:json_text"), "[]");
+	assert_int_equal(row_int(json_array_get(list.rows, 0), "size"), 7);
+	assert_int_equal(row_int(json_array_get(list.rows, 1), "id"), first.manifest_id);
+	assert_string_equal(row_text(json_array_get(list.rows, 1), TAGS), "[]");
 	assert_string_equal(
-		list.version[1].parents,
-		arena_printf(a, "[\"%s\"]", digest_str(a, &list.version[0].digest)));
-	assert_int_equal(await_list(a, package, false, 1, 30).version[0].id, first.manifest_id);
-	assert_int_equal(await_list(a, package, true, 0, 30).count, 0);
+		row_text(json_array_get(list.rows, 1), "parents:json_text"),
+		arena_printf(a, "[\"%s\"]", row_text(json_array_get(list.rows, 0), "name")));
+	list = await_list(a, package, false, 1, 30);
+	assert_int_equal(row_int(json_array_get(list.rows, 0), "id"), first.manifest_id);
+	assert_int_equal(json_array_size(await_list(a, package, true, 0, 30).rows), 0);
 	assert_int_equal(await_version_find(h_db, a, package, first.manifest_id, &found), 0);
 	assert_true(digest_equal(&found.digest, &child));
 	assert_int_equal(await_version_find(h_db, a, package + 1, first.manifest_id, &found),
@@ -128,16 +130,26 @@ static int64_t await_described(const char *name, int64_t package, struct push p)
 	return put.manifest_id;
 }
 
+static long long size_of(const json_t *row, const char *column)
+{
+	return json_is_null(json_object_get(row, column)) ? -1 : row_int(row, column);
+}
+
 /* "variety platform compressed unique" */
 static void await_facts(int64_t package, int64_t id, const char *wanted)
 {
 	struct arena *a = arena_new();
+	const char *platform;
 	struct version v;
 
 	assert_int_equal(await_version_find(h_db, a, package, id, &v), 0);
-	assert_string_equal(arena_printf(a, "%d %s %lld %lld", v.variety, v.platform,
-					 (long long)v.compressed, (long long)v.unique),
-			    wanted);
+	platform = json_string_value(
+		json_array_get(json_object_get(v.row, "platform:platform"), 0));
+	assert_string_equal(
+		arena_printf(a, "%d %s %lld %lld", (int)row_int(v.row, "kind:version_kind"),
+			     platform != NULL ? platform : "",
+			     size_of(v.row, "compressed_size"), size_of(v.row, "unique_size")),
+		wanted);
 	arena_free(a);
 }
 
@@ -275,15 +287,16 @@ static const char *await_page(struct arena *a, const struct version_filter *f, i
 			      int64_t most)
 {
 	static const char *const texts[] = {"{a1}", "{a2}", "{i1}", "{i2}", "{s1}"};
-	struct version_list list;
+	struct db_page list;
 	const char *out = "";
 
-	assert_int_equal(await_version_page(h_db, a, f, *at, most, &list, at), 0);
-	for (size_t i = 0; i < list.count; i++)
+	assert_int_equal(await_version_page(h_db, a, f, *at, most, &list.rows, at), 0);
+	for (size_t i = 0; i < json_array_size(list.rows); i++)
 		for (size_t k = 0; k < sizeof(texts) / sizeof(texts[0]); k++) {
 			struct digest d = h_digest(texts[k]);
 
-			if (digest_equal(&d, &list.version[i].digest))
+			if (strcmp(digest_str(a, &d),
+				   row_text(json_array_get(list.rows, i), "name")) == 0)
 				out = arena_printf(a, "%s%s", out, texts[k]);
 		}
 	return *at != 0 ? arena_printf(a, "%s…", out) : out;
@@ -303,12 +316,12 @@ static const char *await_pages(struct arena *a, struct version_filter f, int64_t
 
 H_TEST(pages_of_some_kinds)
 {
-	int64_t package = await_h_blob(alice.account_id, "sorts", "sorts"), total;
+	int64_t package = await_h_blob(alice.account_id, "sorts", "sorts");
 	struct arena *a = arena_new();
 	struct version_filter f = {.package_id = package};
 	struct push image = {.text = "{i1}", .type = MEDIA_OCI_CONFIG, .layer_type = ""};
 	struct push other = {.text = "{a1}", .type = "x/y", .layer_type = ""};
-	struct version_list list;
+	struct db_page list;
 	struct digest d, by;
 
 	await_described("sorts", package, image);
@@ -330,20 +343,22 @@ H_TEST(pages_of_some_kinds)
 	f.kinds = 0;
 	f.tagged = TAGGED_NO;
 	assert_string_equal(await_pages(a, f, 3), "{s1}{a2}{i2}…{a1}");
-	assert_int_equal(
-		await_version_list(h_db, a, &f, &(struct list_part){3, 30}, &list, &total), 0);
-	assert_int_equal(list.count, 1);
-	assert_int_equal(total, 4);
+	assert_int_equal(await_version_list(h_db, a, &f, &(struct list_part){3, 30}, &list), 0);
+	assert_int_equal(json_array_size(list.rows), 1);
+	assert_int_equal(list.total, 4);
 	d = h_digest("{a1}");
-	assert_int_equal(await_version_resolve(h_db, a, package, "latest", NULL, &list), 0);
-	assert_int_equal(list.count, 1);
-	assert_int_equal(await_version_resolve(h_db, a, package, "none", NULL, &list), 0);
-	assert_int_equal(list.count, 0);
-	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list), 0);
-	assert_true(list.count == 1 && digest_equal(&list.version[0].digest, &d));
+	assert_int_equal(await_version_resolve(h_db, a, package, "latest", NULL, &list.rows),
+			 0);
+	assert_int_equal(json_array_size(list.rows), 1);
+	assert_int_equal(await_version_resolve(h_db, a, package, "none", NULL, &list.rows), 0);
+	assert_int_equal(json_array_size(list.rows), 0);
+	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list.rows), 0);
+	assert_true(json_array_size(list.rows) == 1 &&
+		    strcmp(digest_str(a, &d), row_text(json_array_get(list.rows, 0), "name")) ==
+			    0);
 	assert_int_equal(await_manifest_delete(h_db, &alice, package, &d, &by), 0);
-	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list), 0);
-	assert_int_equal(list.count, 0);
+	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list.rows), 0);
+	assert_int_equal(json_array_size(list.rows), 0);
 	f = (struct version_filter){package, true, 1u << VERSION_ARTIFACT, TAGGED_ANY};
 	assert_string_equal(await_pages(a, f, 1), "{a1}");
 	f.kinds = 1u << VERSION_IMAGE;
@@ -354,12 +369,12 @@ H_TEST(pages_of_some_kinds)
 /* A deferred one is among the deleted, one that was purged nowhere. */
 H_TEST(pages_of_what_is_deferred)
 {
-	int64_t package = await_h_blob(alice.account_id, "waiting", "waiting"), at = 0, total;
+	int64_t package = await_h_blob(alice.account_id, "waiting", "waiting"), at = 0;
 	struct arena *a = arena_new();
 	struct version_filter f = {.package_id = package, .kinds = 1u << VERSION_IMAGE};
 	struct version_removal defer = {.package_id = package, .mode = VERSION_DEFER};
 	struct version_effects gone;
-	struct version_list list;
+	struct db_page list;
 	struct digest d = h_digest("{i1}");
 
 	defer.id = await_described(
@@ -371,8 +386,8 @@ H_TEST(pages_of_what_is_deferred)
 	await_described("waiting", package,
 			(struct push){.text = "{n}", .layer_type = "", .children = {"{i1}"}});
 	assert_int_equal(await_version_remove(h_db, a, &alice, &defer, &gone), 0);
-	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list), 0);
-	assert_int_equal(list.count, 0);
+	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list.rows), 0);
+	assert_int_equal(json_array_size(list.rows), 0);
 	assert_string_equal(await_pages(a, f, 1), "{i2}");
 	f.kinds = 0;
 	assert_string_equal(await_pages(a, f, 9), "{i2}");
@@ -381,9 +396,8 @@ H_TEST(pages_of_what_is_deferred)
 	await_h_sql("UPDATE manifest SET deleted_at = to_timestamp(0) WHERE deferred_at > "
 		    "to_timestamp(0)");
 	assert_string_equal(await_page(a, &f, &at, 9), "");
-	assert_int_equal(
-		await_version_list(h_db, a, &f, &(struct list_part){0, 9}, &list, &total), 0);
-	assert_int_equal(total, 0);
+	assert_int_equal(await_version_list(h_db, a, &f, &(struct list_part){0, 9}, &list), 0);
+	assert_int_equal(list.total, 0);
 	arena_free(a);
 }
 
@@ -434,7 +448,7 @@ static void await_is(int64_t package, int64_t id, enum version_variety variety, 
 	struct version v;
 
 	assert_int_equal(await_version_find(h_db, a, package, id, &v), 0);
-	assert_int_equal(v.variety, variety);
+	assert_int_equal(row_int(v.row, "kind:version_kind"), variety);
 	assert_int_equal(
 		await_h_int(arena_printf(a, "SELECT version_kinds(%lld)", (long long)id)),
 		bits);

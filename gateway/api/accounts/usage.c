@@ -4,6 +4,7 @@
  */
 #include "gateway/api/accounts/usage.h"
 
+#include "gateway/api/object.h"
 #include "gateway/api/owner.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
@@ -148,20 +149,15 @@ int api_version_usage(struct request *rq)
 /* Lists the account's largest packages. Returns 0, or the status of an error response. */
 static int await_list_largest(struct request *rq, int64_t account_id, json_t **out)
 {
-	struct package_usage *found;
-	int count, status = auth_require_scopes(rq, SCOPE_READ_PACKAGES);
+	json_t *found;
+	int rc, status = auth_require_scopes(rq, SCOPE_READ_PACKAGES);
 
 	if (status != 0)
 		return status;
-	count = await_usage_largest(rq->worker->metadb, rq->arena, account_id, LARGEST, &found);
-	if (count < 0)
-		return reply_failure(rq, count, "listing the largest packages");
-	*out = json_array();
-	for (int i = 0; i < count; i++)
-		json_array_append_new(*out,
-				      json_pack("{s:s, s:I, s:I}", "name", found[i].name,
-						"size", (json_int_t)found[i].live,
-						"deleted_size", (json_int_t)found[i].deleted));
+	rc = await_usage_largest(rq->worker->metadb, rq->arena, account_id, LARGEST, &found);
+	if (rc < 0)
+		return reply_failure(rq, rc, "listing the largest packages");
+	*out = api_objects(rq, found);
 	return 0;
 }
 

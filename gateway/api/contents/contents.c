@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "gateway/api/contents/config.h"
+#include "gateway/api/object.h"
 #include "gateway/api/packages/download.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/version.h"
@@ -44,7 +45,7 @@ static int await_load_manifest(struct request *rq, int64_t id, struct version *v
 	if (rc == 0) {
 		m.id = v->id;
 		m.digest = v->digest;
-		m.size = (size_t)v->size;
+		m.size = (size_t)row_int(v->row, "size");
 		rc = await_manifest_bytes(db, rq->arena, &m, bytes);
 	}
 	if (rc == ERR_NOT_FOUND)
@@ -107,16 +108,14 @@ static json_t *layers_json(const json_t *manifest)
 	return list;
 }
 
-static const struct version *find_child(const struct version_list *all, const json_t *d)
+static const json_t *find_child(const json_t *all, const json_t *d)
 {
-	const char *text = json_string_value(json_object_get(d, "digest"));
-	struct digest digest;
+	const json_t *digest = json_object_get(d, "digest"), *row;
+	size_t i;
 
-	if (text == NULL || digest_parse(text, strlen(text), &digest) < 0)
-		return NULL;
-	for (size_t i = 0; i < all->count; i++)
-		if (digest_equal(&all->version[i].digest, &digest))
-			return &all->version[i];
+	json_array_foreach(all, i, row)
+		if (json_equal(json_object_get(row, "_digest"), digest))
+			return row;
 	return NULL;
 }
 
@@ -124,27 +123,19 @@ static const struct version *find_child(const struct version_list *all, const js
  * Describes one manifest of an index. If it is missing (a sparse index), only its descriptor is
  * known. If it was deleted and is retained only for this index, it has no version ID.
  */
-static json_t *child_json(struct request *rq, const json_t *d, const struct version *v)
+static json_t *child_json(struct request *rq, const json_t *d, const json_t *row)
 {
 	struct platform declared = platform_read(rq->arena, json_object_get(d, "platform"));
 	json_t *annotations = json_object_get(d, "annotations");
 	json_t *json = descriptor_json(d);
-	bool sized = v != NULL && v->compressed >= 0;
 
+	json_object_update_new(
+		json, row != NULL ? api_object(rq, row)
+				  : json_pack("{s:n, s:n, s:n, s:n, s:n}", "version_id", "kind",
+					      "artifact_type", "platform", "compressed_size"));
 	/* The descriptor of a SOCI index has the platform of the image that it describes. */
-	if (v != NULL && (declared.text == NULL || (v->artifact_type != NULL &&
-						    strcmp(v->artifact_type, SOCI_INDEX) == 0)))
-		declared = (struct platform){v->platform, v->os};
-	json_object_set_new(json, "version_id",
-			    v != NULL && v->deleted_at == 0 ? json_integer(v->id)
-							    : json_null());
-	json_object_set_new(json, "kind",
-			    v != NULL ? json_string(version_kinds[v->variety]) : json_null());
-	json_object_set_new(json, "artifact_type",
-			    api_json_maybe(v != NULL ? v->artifact_type : ""));
-	json_object_set_new(json, "platform", platform_json(rq->arena, &declared));
-	json_object_set_new(json, "compressed_size",
-			    sized ? json_integer(v->compressed) : json_null());
+	if (declared.text != NULL && strcmp(row_text(json, "artifact_type"), SOCI_INDEX) != 0)
+		json_object_set_new(json, "platform", platform_json(rq->arena, &declared));
 	json_object_set_new(json, "annotations",
 			    json_is_object(annotations) ? json_incref(annotations)
 							: json_object());
@@ -153,7 +144,7 @@ static json_t *child_json(struct request *rq, const json_t *d, const struct vers
 
 /* Loads the versions of the first CHILDREN_MAX manifests of an index. */
 static int await_load_children(struct request *rq, const struct digest *index,
-			       const json_t *list, struct version_list *out)
+			       const json_t *list, json_t **out)
 {
 	struct metadb *db = rq->worker->metadb;
 	int64_t ids[CHILDREN_MAX];
@@ -161,7 +152,6 @@ static int await_load_children(struct request *rq, const struct digest *index,
 	size_t count = 0, all;
 	int rc = await_version_children(db, rq->arena, rq->package_id, index, &child, &all);
 
-	*out = (struct version_list){0};
 	for (size_t i = 0; rc == 0 && i < all && count < CHILDREN_MAX; i++) {
 		const char *digest = digest_str(rq->arena, &child[i].digest);
 		size_t k = 0;
@@ -173,7 +163,7 @@ static int await_load_children(struct request *rq, const struct digest *index,
 		if (k < CHILDREN_MAX && k < json_array_size(list))
 			ids[count++] = child[i].id;
 	}
-	return rc < 0 ? rc : await_versions_with_ids(db, rq->arena, ids, count, 0, out);
+	return rc < 0 ? rc : await_version_descriptions(db, rq->arena, ids, count, out);
 }
 
 /* Adds `manifests` (empty for an image) and `manifest_count`. */
@@ -181,8 +171,7 @@ static int await_add_manifests(struct request *rq, const struct version *v,
 			       const json_t *manifest, json_t *answer)
 {
 	const json_t *declared = json_object_get(manifest, "manifests");
-	struct version_list children = {0};
-	json_t *list;
+	json_t *children = NULL, *list;
 	int rc = json_array_size(declared) == 0
 			 ? 0
 			 : await_load_children(rq, &v->digest, declared, &children);
@@ -193,7 +182,7 @@ static int await_add_manifests(struct request *rq, const struct version *v,
 	for (size_t i = 0; i < json_array_size(declared) && i < CHILDREN_MAX; i++) {
 		const json_t *d = json_array_get(declared, i);
 
-		json_array_append_new(list, child_json(rq, d, find_child(&children, d)));
+		json_array_append_new(list, child_json(rq, d, find_child(children, d)));
 	}
 	json_object_set_new(answer, "manifests", list);
 	json_object_set_new(answer, "manifest_count",
@@ -249,15 +238,14 @@ enum { VERSION = 1, ATTACHED = 2, DOWNLOADS = 4, TRUST = 8 };
 static int await_add_included(struct request *rq, unsigned wanted, const struct version *v,
 			      json_t *answer)
 {
-	struct package_detail package;
-	json_t *part = NULL, *viewer = NULL;
+	json_t *package = NULL, *part = NULL, *viewer = NULL;
 	int status = wanted == 0 ? 0 : await_api_package(rq, &package);
 
 	if (status == 0 && (wanted & VERSION) != 0) {
 		status = await_api_version_viewer(rq, v->id, &viewer);
 		if (status != 0)
 			return status;
-		part = api_version_json(rq, v, &package);
+		part = api_version_json(rq, v->row, package);
 		json_object_set_new(part, "viewer", viewer);
 		json_object_set_new(answer, "version", part);
 		if ((wanted & TRUST) != 0) {
@@ -268,7 +256,7 @@ static int await_add_included(struct request *rq, unsigned wanted, const struct 
 		}
 	}
 	if (status == 0 && (wanted & ATTACHED) != 0) {
-		status = await_api_attached(rq, v, &package, &part);
+		status = await_api_attached(rq, v, package, &part);
 		if (status == 0)
 			json_object_set_new(answer, "attached", part);
 	}
@@ -298,8 +286,9 @@ int api_version_contents(struct request *rq)
 	annotations = json_object_get(manifest, "annotations");
 	config_digest = json_object_get(json_object_get(manifest, "config"), "digest");
 	answer = json_pack("{s:I, s:s, s:s, s:s, s:o, s:o}", "id", (json_int_t)v.id, "name",
-			   digest_str(rq->arena, &v.digest), "kind", version_kinds[v.variety],
-			   "media_type", v.media_type, "layers", layers, "annotations",
+			   digest_str(rq->arena, &v.digest), "kind",
+			   version_kinds[row_int(v.row, "kind:version_kind")], "media_type",
+			   row_text(v.row, "media_type"), "layers", layers, "annotations",
 			   json_is_object(annotations) ? json_incref(annotations)
 						       : json_object());
 	json_object_set(answer, "config_digest",

@@ -5,7 +5,6 @@
  */
 #include <string.h>
 
-#include "gateway/api/packages/package.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -35,20 +34,21 @@ static const char *event_to_change(const char *event)
 static void add_entry(struct request *rq, json_t *list, const json_t *e)
 {
 	const char *change = event_to_change(row_text(e, "action"));
-	struct person_brief who = {.id = *row_text(e, "actor") == '\0' ? 0
-								       : row_int(e, "actor_id"),
-				   .login = row_text(e, "actor")};
+	json_t *by = NULL;
 	json_t *digest = json_object_get(json_object_get(e, "data"), "digest");
 
 	if (change == NULL)
 		return;
-	if (!auth_has_package_role(rq)) /* hidden, like a version's pusher */
-		who.id = 0;
+	/* Hidden from callers without a role, like a version's pusher. */
+	if (auth_has_package_role(rq) && *row_text(e, "actor") != '\0' &&
+	    row_int(e, "actor_id") != 0)
+		by = json_pack("{s:I, s:s}", "id", (json_int_t)row_int(e, "actor_id"), "login",
+			       row_text(e, "actor"));
 	json_array_append_new(
-		list, json_pack("{s:s, s:O?, s:s, s:o}", "change", change, "digest", digest,
+		list, json_pack("{s:s, s:O?, s:s, s:o?}", "change", change, "digest", digest,
 				"changed_at",
 				api_json_time(rq->arena, row_int(e, "created_at") / 1000),
-				"changed_by", api_package_person(&who)));
+				"changed_by", by));
 }
 
 int api_tag_history(struct request *rq)

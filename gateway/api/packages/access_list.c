@@ -15,6 +15,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/packages/package_roles.h"
+#include "proto/json/json_arena.h"
 
 static const struct part {
 	const char *name;  /* its name in the answer of GET …/access */
@@ -31,18 +32,6 @@ static const struct part {
 		await_package_codespaces},
   ALIASES = {"aliases", "", "", "", await_package_aliases};
 
-/* Replaces a column `repository` with the object that a package also contains. */
-static void expand_repository(struct request *rq, json_t *grant)
-{
-	const json_t *column = json_object_get(grant, "repository");
-	struct repository_brief r;
-
-	if (column == NULL)
-		return;
-	r = repository_brief_of(column);
-	json_object_set_new(grant, "repository", api_package_repository(rq, &r));
-}
-
 /* The rows as JSON; 0, or the status of a failure. */
 static int await_part(struct request *rq, const struct part *p, int64_t offset, int64_t limit,
 		      json_t **list, int64_t *total)
@@ -53,10 +42,11 @@ static int await_part(struct request *rq, const struct part *p, int64_t offset, 
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the access to a package");
-	*list = api_objects(rq, rows.rows);
+	*list = json_array();
 	*total = rows.total;
-	for (size_t i = 0; i < json_array_size(*list); i++)
-		expand_repository(rq, json_array_get(*list, i));
+	for (size_t i = 0; i < json_array_size(rows.rows); i++)
+		json_array_append_new(*list,
+				      api_package_object(rq, json_array_get(rows.rows, i)));
 	return 0;
 }
 
@@ -72,19 +62,19 @@ static int await_page(struct request *rq, const struct part *p)
 	return status != 0 ? status : api_page_reply(rq, &page, list, total);
 }
 
-int await_api_access(struct request *rq, const struct package_detail *d, json_t **out)
+int await_api_access(struct request *rq, const json_t *d, json_t **out)
 {
 	static const struct part *const parts[] = {&PEOPLE, &TEAMS, &ROLES, &ACTIONS,
 						   &CODESPACES};
-	json_t *json =
-		json_pack("{s:b, s:s, s:o}", "inherits", d->inherits, "visibility",
-			  visibility_name(d->package.visibility), "repository",
-			  d->linked ? api_package_repository(rq, &d->repository) : json_null());
+	json_t *package = arena_own_json(rq->arena, api_package_object(rq, d));
+	json_t *json = json_pack("{s:b, s:s, s:O}", "inherits", row_bool(package, "inherits"),
+				 "visibility", row_text(package, "visibility"), "repository",
+				 json_object_get(package, "repository"));
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
 		const struct part *p = parts[i];
-		const char *url = arena_printf(rq->arena, "%s/access/%s",
-					       api_package_url(rq, d), p->path);
+		const char *url =
+			arena_printf(rq->arena, "%s/access/%s", row_text(d, "url"), p->path);
 		int64_t total = 0;
 		json_t *list = NULL;
 		int status = await_part(rq, p, 0, API_PAGE_MAX, &list, &total);
@@ -110,12 +100,11 @@ int await_api_aliases(struct request *rq, json_t **out)
 
 int api_access_get(struct request *rq)
 {
-	struct package_detail d;
-	json_t *json = NULL;
+	json_t *d, *json = NULL;
 	int status = await_api_package(rq, &d);
 
 	if (status == 0)
-		status = await_api_access(rq, &d, &json);
+		status = await_api_access(rq, d, &json);
 	return status != 0 ? status : api_json_reply(rq, 200, json);
 }
 

@@ -18,7 +18,7 @@
 static int await_list(struct request *rq, const struct account *owner)
 {
 	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, false};
-	struct package_page found;
+	json_t *found;
 	struct package_cursor at;
 	struct api_after after;
 	int rc, status = api_package_filter_scope(rq);
@@ -32,7 +32,7 @@ static int await_list(struct request *rq, const struct account *owner)
 				    &found, &at);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing deleted packages");
-	return api_after_reply(rq, api_package_list_json(rq, &found),
+	return api_after_reply(rq, api_package_list_json(rq, found),
 			       at.id == 0 ? NULL : &(struct cursor){at.id, ""});
 }
 

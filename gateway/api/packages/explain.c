@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account_json.h"
+#include "gateway/api/object.h"
 #include "gateway/api/packages/explain_text.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/tokens/token.h"
@@ -79,20 +80,18 @@ static json_t *actions_json(struct request *rq, const struct token_explanation *
 	return list;
 }
 
-static json_t *token_json(const struct token_explanation *t)
+static json_t *token_json(struct request *rq, const struct token_explanation *t)
 {
 	static const char *const states[] = {"unknown", "active", "unknown", "expired",
 					     "revoked"};
-	json_t *claims = *t->claims == '\0' ? NULL : json_loads(t->claims, 0, NULL);
+	const char *state = t->state >= CALLER_SUSPENDED ? "suspended" : states[t->state];
+	json_t *json = api_object(rq, t->row);
 	char scopes[512];
 
-	return json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:o, s:o}", "id", (json_int_t)t->id,
-			 "login", t->login, "kind", token_kind_name(t->kind), "state",
-			 t->state >= CALLER_SUSPENDED ? "suspended" : states[t->state],
-			 "scopes", scope_names(t->permissions.scopes, scopes, sizeof(scopes)),
-			 "repository", t->repository, "token_last_eight",
-			 api_json_maybe(t->last_eight), "claims",
-			 claims == NULL ? json_null() : claims);
+	scope_names(t->permissions.scopes, scopes, sizeof(scopes));
+	json_object_set_new(json, "state", json_string(state));
+	json_object_set_new(json, "scopes", json_string(scopes));
+	return json;
 }
 
 /* A token of a person or robot is explained together with the access of its account. */
@@ -111,12 +110,12 @@ static int await_token(struct request *rq, int64_t id)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
 		return reply_failure(rq, rc, "explaining a token's access");
-	json = json_pack("{s:o, s:s, s:o}", "token", token_json(&t), "role",
+	json = json_pack("{s:o, s:s, s:o}", "token", token_json(rq, &t), "role",
 			 role_name(t.permissions.role), "actions", actions_json(rq, &t));
 	if (*t.repository != '\0')
 		return api_json_reply(rq, 200, json);
-	rc = await_explain_person(rq->worker->metadb, rq->arena, rq->package_id, t.login,
-				  api_package_viewer(rq), &e);
+	rc = await_explain_person(rq->worker->metadb, rq->arena, rq->package_id,
+				  row_text(t.row, "login"), api_package_viewer(rq), &e);
 	if (rc < 0 && rc != ERR_NOT_FOUND) {
 		json_decref(json);
 		return reply_failure(rq, rc, "explaining a user's access");

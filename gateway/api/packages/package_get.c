@@ -26,24 +26,23 @@
 
 #define TAGS_COUNTED_MAX 1000
 
-static json_t *package_readme_json(struct request *rq, const struct package_detail *d,
-				   const char *text)
+static json_t *package_readme_json(struct request *rq, const json_t *d, const char *text)
 {
-	return api_readme_json(rq, arena_printf(rq->arena, "%s/readme", api_package_url(rq, d)),
+	return api_readme_json(rq, arena_printf(rq->arena, "%s/readme", row_text(d, "url")),
 			       text);
 }
 
 /* Leaves *text unchanged if no repository is linked or the caller cannot read it. */
-static int await_load_repository_readme(struct request *rq, const struct package_detail *d,
-					const char **text)
+static int await_load_repository_readme(struct request *rq, const json_t *d, const char **text)
 {
-	const struct repository_brief *r = &d->repository;
+	const char *owner = account_of(json_object_get(d, "repository.owner:user")).login;
 	int rc = ERR_NOT_FOUND;
 
-	if (d->linked)
-		rc = await_auth_repository_readable(rq, r->owner.login, r->name);
+	if (owner != NULL)
+		rc = await_auth_repository_readable(rq, owner, row_text(d, "repository.name"));
 	if (rc == 0)
-		rc = await_repository_readme(rq->worker->metadb, rq->arena, r->id, text);
+		rc = await_repository_readme(rq->worker->metadb, rq->arena,
+					     row_int(d, "_repository_id"), text);
 	return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -51,11 +50,11 @@ static int await_load_repository_readme(struct request *rq, const struct package
  * *out is JSON null if there is no readme that the caller can read. Returns 0, or the status of
  * an error response.
  */
-static int await_load_readme(struct request *rq, const struct package_detail *d, json_t **out)
+static int await_load_readme(struct request *rq, const json_t *d, json_t **out)
 {
-	const struct repository_brief *r = &d->repository;
+	const char *owner = account_of(json_object_get(d, "repository.owner:user")).login;
 	const char *text = "";
-	int rc = await_package_readme(rq->worker->metadb, rq->arena, d->package.id, &text);
+	int rc = await_package_readme(rq->worker->metadb, rq->arena, rq->package_id, &text);
 	bool own = rc == 0 && *text != '\0';
 
 	if (rc == 0 && !own)
@@ -68,18 +67,19 @@ static int await_load_readme(struct request *rq, const struct package_detail *d,
 		*out = json_null();
 	else
 		*out = api_readme_json(
-			rq, api_repository_readme_url(rq, r->owner.login, r->name), text);
+			rq,
+			api_repository_readme_url(rq, owner, row_text(d, "repository.name")),
+			text);
 	return 0;
 }
 
 int api_package_readme_get(struct request *rq)
 {
-	struct package_detail d;
-	json_t *json = NULL;
+	json_t *d, *json = NULL;
 	int status = await_api_package(rq, &d);
 
 	if (status == 0)
-		status = await_load_readme(rq, &d, &json);
+		status = await_load_readme(rq, d, &json);
 	if (status != 0)
 		return status;
 	return json_is_null(json) ? reply_api_error(rq, 404, "Not Found")
@@ -114,7 +114,7 @@ int api_package_readme_put(struct request *rq)
 {
 	struct settings_change change = {.doing = "writing the readme", .field = "content"};
 	struct actor who = auth_actor(rq);
-	struct package_detail d;
+	json_t *d;
 	const char *text = "", *base = NULL;
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
@@ -131,24 +131,21 @@ int api_package_readme_put(struct request *rq)
 	status = rc < 0 ? await_settings_end(rq, rc, &change) : 0;
 	if (status == 0)
 		status = await_api_package(rq, &d);
-	return status != 0 ? status
-			   : api_json_reply(rq, 200, package_readme_json(rq, &d, text));
+	return status != 0 ? status : api_json_reply(rq, 200, package_readme_json(rq, d, text));
 }
 
-static int await_load_default_tag(struct request *rq, const struct package_detail *d,
-				  json_t **out)
+static int await_load_default_tag(struct request *rq, const json_t *d, json_t **out)
 {
 	struct metadb *db = rq->worker->metadb;
-	struct tag_list found;
 	const char *name;
-	json_t *list;
+	json_t *found, *list;
 	int status, rc = await_package_default_tag(db, rq->arena, rq->package_id, &name);
 
 	if (rc == 0)
 		rc = await_tags_named(db, rq->arena, rq->package_id, &name, 1, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the default tag");
-	status = await_api_tags_json(rq, &found, d, &list);
+	status = await_api_tags_json(rq, found, d, &list);
 	if (status != 0)
 		return status;
 	if (json_array_size(list) > 0)
@@ -197,8 +194,7 @@ static const char *const part_names[] = {"viewer", "tags",    "readme",	     "do
 					 "access", "aliases", "default_tag", "source",
 					 "tagged", "trust"};
 
-static int await_load_included_part(struct request *rq, int part,
-				    const struct package_detail *d, json_t **out)
+static int await_load_included_part(struct request *rq, int part, const json_t *d, json_t **out)
 {
 	*out = json_null();
 	if ((part == ACCESS || part == ALIASES) && !auth_may(rq, ACTION_SETTINGS))
@@ -226,7 +222,7 @@ static int await_load_included_part(struct request *rq, int part,
 }
 
 /* Adds `remote`, the origin of a cached package. Returns 0, or an error response's status. */
-static int await_add_origin(struct request *rq, const struct package_detail *d, json_t *json)
+static int await_add_origin(struct request *rq, const json_t *d, json_t *json)
 {
 	struct remote cache;
 	int rc = await_remote_load(rq->worker->metadb, rq->arena, rq->remote_id, &cache);
@@ -235,7 +231,7 @@ static int await_add_origin(struct request *rq, const struct package_detail *d, 
 		return rc == ERR_NOT_FOUND ? 0 : reply_failure(rq, rc, "looking up the cache");
 	json_object_set_new(json, "remote",
 			    json_pack("{s:I, s:s, s:s++}", "id", (json_int_t)cache.id, "mode",
-				      "cache", "url", cache.url, "/", d->package.name));
+				      "cache", "url", cache.url, "/", row_text(d, "name")));
 	return 0;
 }
 
@@ -255,8 +251,7 @@ static int await_add_trust(struct request *rq, const json_t *json)
 
 int api_package_get(struct request *rq)
 {
-	struct package_detail d;
-	json_t *json, *part;
+	json_t *d, *json, *part;
 	unsigned wanted = 0;
 	int status = api_query_words(rq, "Package", "include", part_names, PARTS, &wanted);
 
@@ -264,13 +259,13 @@ int api_package_get(struct request *rq)
 		status = await_api_package(rq, &d);
 	if (status != 0)
 		return status;
-	json = api_package_json(rq, &d);
+	json = api_package_json(rq, d);
 	if (rq->remote_id != 0)
-		status = await_add_origin(rq, &d, json);
+		status = await_add_origin(rq, d, json);
 	for (int i = 0; i < TRUST && status == 0; i++) {
 		if ((wanted & (1u << i)) == 0)
 			continue;
-		status = await_load_included_part(rq, i, &d, &part);
+		status = await_load_included_part(rq, i, d, &part);
 		if (status == 0)
 			json_object_set_new(json, part_names[i], part);
 	}

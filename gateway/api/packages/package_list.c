@@ -37,10 +37,9 @@ static int await_numbered(struct request *rq, const struct account *owner, bool 
 {
 	struct package_reader who = {.person = rq->caller->account_id,
 				     .token = rq->caller->token_id};
-	struct package_page found;
+	struct db_page found;
 	unsigned visibilities = 0;
 	struct api_page page;
-	int64_t total;
 	int rc, status = api_package_filter_visibility(rq, &visibilities);
 
 	if (status == 0)
@@ -52,10 +51,10 @@ static int await_numbered(struct request *rq, const struct account *owner, bool 
 	if (none)
 		return api_page_reply(rq, &page, json_array(), 0);
 	rc = await_package_page(rq->worker->metadb, rq->arena, &who, owner->id, visibilities,
-				&(struct list_part){page.offset, page.size}, &found, &total);
+				&(struct list_part){page.offset, page.size}, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing packages");
-	return api_page_reply(rq, &page, api_package_list_json(rq, &found), total);
+	return api_page_reply(rq, &page, api_package_list_json(rq, found.rows), found.total);
 }
 
 static int await_list(struct request *rq, const struct account *owner)

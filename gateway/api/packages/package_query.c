@@ -149,18 +149,17 @@ static int await_page(struct request *rq, const struct package_query *q, bool wh
 {
 	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, whole};
 	struct package_cursor at = {after->cursor.id, after->cursor.word};
-	struct package_page found;
-	json_t *summaries = NULL;
+	json_t *found, *summaries = NULL;
 	int rc = await_package_query(rq->worker->metadb, rq->arena, &who, q, after->size,
 				     &found, &at);
 
 	if (rc == 0 && q->summary)
-		rc = await_package_summaries(rq->worker->metadb, rq->arena, &who, q, &found,
+		rc = await_package_summaries(rq->worker->metadb, rq->arena, &who, q, found,
 					     &summaries);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing packages");
-	for (size_t i = 0; i < found.count; i++) {
-		json_t *package = api_package_json(rq, &found.package[i]);
+	for (size_t i = 0; i < json_array_size(found); i++) {
+		json_t *package = api_package_json(rq, json_array_get(found, i));
 
 		if (q->summary)
 			json_object_set_new(package, "summary",

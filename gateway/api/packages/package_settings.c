@@ -9,6 +9,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/packages/package_settings.h"
+#include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
 static const char *fold(struct request *rq, const char *login)
@@ -65,19 +66,20 @@ static int await_link_reply(struct request *rq)
 		[LINKED_BY_WORKFLOW] = "workflow",
 		[LINKED_BY_WORD] = "settings",
 	};
-	struct package_detail d;
+	json_t *d, *package;
 	int status = await_api_package(rq, &d);
 
 	if (status != 0)
 		return status;
-	if (!d.linked)
+	if (row_int(d, "_repository_id") == 0)
 		return reply_api_error(rq, 404, "Not Found");
+	package = arena_own_json(rq->arena, api_package_object(rq, d));
 	return api_json_reply(rq, 200,
-			      json_pack("{s:o, s:s, s:s, s:b}", "repository",
-					api_package_repository(rq, &d.repository), "linked_by",
-					by[d.linked_by], "linked_at",
-					api_json_time(rq->arena, d.linked_at), "inherits",
-					d.inherits));
+			      json_pack("{s:O, s:s, s:s, s:b}", "repository",
+					json_object_get(package, "repository"), "linked_by",
+					by[row_int(d, "_linked_by")], "linked_at",
+					row_text(d, "_linked_at"), "inherits",
+					row_bool(d, "inherits")));
 }
 
 int api_package_link_get(struct request *rq)

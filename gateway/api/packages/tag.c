@@ -17,20 +17,16 @@
 /* Answers with the current state of the tag. */
 static int await_tag_reply(struct request *rq, int status)
 {
-	struct package_detail package;
-	struct tag found;
-	json_t *list, *json;
+	const char *name = request_param(rq, "tag");
+	json_t *package, *found, *list, *json;
 	int rc, refused = await_api_package(rq, &package);
 
 	if (refused != 0)
 		return refused;
-	rc = await_tag_find(rq->worker->metadb, rq->arena, rq->package_id,
-			    request_param(rq, "tag"), &found);
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Tag not found.");
+	rc = await_tags_named(rq->worker->metadb, rq->arena, rq->package_id, &name, 1, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a tag");
-	refused = await_api_tags_json(rq, &(struct tag_list){&found, 1, 1}, &package, &list);
+	refused = await_api_tags_json(rq, found, package, &list);
 	if (refused != 0)
 		return refused;
 	json = json_incref(json_array_get(list, 0));
@@ -86,7 +82,7 @@ static int read_base(struct request *rq, const json_t *body, bool may_be_empty,
 
 static int await_reply_base_mismatch(struct request *rq, const char *base)
 {
-	struct tag found;
+	json_t *found;
 
 	if (*base != '\0')
 		return reply_api_error(rq, 409,
@@ -100,7 +96,7 @@ static int await_reply_base_mismatch(struct request *rq, const char *base)
 	return reply_api_error(rq, 409,
 			       "[tag_exists] The tag already exists and points to %s, but "
 			       "base_digest is empty.",
-			       digest_str(rq->arena, &found.digest));
+			       row_text(found, "digest"));
 }
 
 /* A tag that is sent back has both fields: 0 if they agree, or the status of an error. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/packages/viewer.h"
@@ -22,83 +23,74 @@
 #include "proto/model/name.h"
 #include "proto/model/version_order.h"
 
-/* The account that set the tag: only users with a role on the package see it. */
-static json_t *setter_json(struct request *rq, const struct tag *t)
+static json_t *tag_json(struct request *rq, const json_t *row, json_t *facts, const char *base)
 {
-	if (t->setter == 0 || !auth_has_package_role(rq))
-		return json_null();
-	return api_package_person(&(struct person_brief){t->setter, t->setter_login});
+	long long version = row_int(row, "version_id");
+	json_t *json = api_object(rq, row);
+
+	json_object_set_new(json, "url",
+			    json_sprintf("%s/tags/%s", base, row_text(row, "name")));
+	json_object_set_new(json, "version_url",
+			    json_sprintf("%s/versions/%lld", base, version));
+	if (!auth_has_package_role(rq))
+		json_object_set_new(json, "updated_by", json_null());
+	json_object_update(json, facts);
+	return json;
 }
 
-static json_t *tag_json(struct request *rq, const struct tag *t,
-			const struct package_detail *package)
+size_t api_tag_version_ids(const json_t *tags, int64_t ids[API_PAGE_MAX])
 {
-	const char *base = api_package_url(rq, package);
-
-	return json_pack(
-		"{s:s, s:s, s:I, s:o, s:s, s:o, s:s, s:s, s:s?}", "name", t->name, "digest",
-		digest_str(rq->arena, &t->digest), "version_id", (json_int_t)t->version,
-		"created_at",
-		t->created_at == 0 ? json_null()
-				   : json_string(api_json_time(rq->arena, t->created_at)),
-		"updated_at", api_json_time(rq->arena, t->updated_at), "updated_by",
-		setter_json(rq, t), "url", arena_printf(rq->arena, "%s/tags/%s", base, t->name),
-		"version_url",
-		arena_printf(rq->arena, "%s/versions/%lld", base, (long long)t->version),
-		"fixed_by", t->fixed_by);
-}
-
-int await_api_tag_versions(struct request *rq, const struct tag_list *found, int texts,
-			   struct version_list *out)
-{
-	int64_t *ids = arena_alloc(rq->arena, (found->count + 1) * sizeof(*ids));
 	size_t count = 0;
 
-	for (size_t i = 0; i < found->count; i++) {
+	assert(json_array_size(tags) <= API_PAGE_MAX);
+	for (size_t i = 0; i < json_array_size(tags); i++) {
+		int64_t id = row_int(json_array_get(tags, i), "version_id");
 		size_t k = 0;
 
-		while (k < count && ids[k] != found->tag[i].version)
+		while (k < count && ids[k] != id)
 			k++;
-		ids[k] = found->tag[i].version;
+		ids[k] = id;
 		count += k == count;
 	}
-	return await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count, texts, out);
+	return count;
 }
 
-int await_api_tags_json(struct request *rq, const struct tag_list *found,
-			const struct package_detail *package, json_t **out)
+int await_api_tags_json(struct request *rq, const json_t *tags, const json_t *package,
+			json_t **out)
 {
-	struct version_list versions;
-	int rc = await_api_tag_versions(rq, found, 0, &versions);
+	int64_t ids[API_PAGE_MAX];
+	json_t *versions, *facts, *row;
+	size_t i, count = api_tag_version_ids(tags, ids);
+	int rc = await_version_facts(rq->worker->metadb, rq->arena, ids, count, &versions);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the versions of tags");
+	/* A version may be gone since the tags were read. Its tags are then omitted. */
+	json_array_foreach(versions, count, row)
+		ids[count] = row_int(row, "_id");
+	facts = api_objects(rq, versions);
 	*out = json_array();
-	for (size_t i = 0; i < found->count; i++) {
-		json_t *json = tag_json(rq, &found->tag[i], package);
-		size_t k = 0;
+	json_array_foreach(tags, i, row) {
+		int64_t id = row_int(row, "version_id");
 
-		while (k < versions.count && versions.version[k].id != found->tag[i].version)
-			k++;
-		if (k == versions.count) { /* deleted since the tags were read */
-			json_decref(json);
-			continue;
-		}
-		api_version_facts_add(rq, json, &versions.version[k]);
-		json_array_append_new(*out, json);
+		for (size_t k = 0; k < count; k++)
+			if (ids[k] == id)
+				json_array_append_new(*out, tag_json(rq, row,
+								     json_array_get(facts, k),
+								     row_text(package, "url")));
 	}
+	json_decref(facts);
 	return 0;
 }
 
-int await_api_newest_tags(struct request *rq, const struct package_detail *package,
-			  json_t **out)
+int await_api_newest_tags(struct request *rq, const json_t *package, json_t **out)
 {
-	struct tag_list found;
+	struct db_page found;
 	int rc = await_tag_list(rq->worker->metadb, rq->arena, rq->package_id, TAGS_BY_AGE,
 				false, &(struct list_part){0, API_PAGE_SIZE}, &found);
 
 	return rc < 0 ? reply_failure(rq, rc, "listing tags")
-		      : await_api_tags_json(rq, &found, package, out);
+		      : await_api_tags_json(rq, found.rows, package, out);
 }
 
 enum tag_sort { BY_NAME, BY_AGE, BY_VERSION, BY_DOWNLOADS, BY_LAST_DOWNLOAD, SORTS };
@@ -132,11 +124,10 @@ static int read_order(struct request *rq, struct tag_sort_request *out)
 }
 
 static int await_reply_numbered(struct request *rq, const struct api_page *page,
-				const struct tag_list *found,
-				const struct package_detail *package)
+				const struct db_page *found, const json_t *package)
 {
 	json_t *list;
-	int status = await_api_tags_json(rq, found, package, &list);
+	int status = await_api_tags_json(rq, found->rows, package, &list);
 
 	if (status == 0)
 		status = await_api_list_trust(rq, list, "version_id");
@@ -144,10 +135,10 @@ static int await_reply_numbered(struct request *rq, const struct api_page *page,
 }
 
 static int await_list_by_page(struct request *rq, const struct tag_sort_request *w,
-			      const struct package_detail *package)
+			      const json_t *package)
 {
 	bool by_age = w->sort == BY_AGE;
-	struct tag_list found;
+	struct db_page found;
 	struct api_page page;
 	int rc, status = api_page_read(rq, &page);
 
@@ -161,16 +152,15 @@ static int await_list_by_page(struct request *rq, const struct tag_sort_request 
 }
 
 static int await_list_by_cursor(struct request *rq, const struct tag_sort_request *w,
-				const struct package_detail *package)
+				const json_t *package)
 {
 	struct tag_query q = {.package_id = rq->package_id,
 			      .order = w->sort == BY_AGE ? TAGS_BY_AGE : TAGS_BY_NAME,
 			      .reversed = w->descending != (w->sort == BY_AGE),
 			      .part = w->part};
 	struct tag_position at;
-	struct tag_list found;
 	struct api_after after;
-	json_t *list;
+	json_t *found, *list;
 	int rc, status = api_after_read(rq, &after);
 
 	if (status != 0)
@@ -179,7 +169,7 @@ static int await_list_by_cursor(struct request *rq, const struct tag_sort_reques
 	rc = await_tag_query(rq->worker->metadb, rq->arena, &q, after.size, &found, &at);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing tags");
-	status = await_api_tags_json(rq, &found, package, &list);
+	status = await_api_tags_json(rq, found, package, &list);
 	if (status == 0)
 		status = await_api_list_trust(rq, list, "version_id");
 	if (status != 0)
@@ -200,9 +190,9 @@ static int compare_keys(const void *one, const void *other, void *arg)
 	int order = 0;
 
 	if (w->sort == BY_DOWNLOADS)
-		order = compare_numbers(a->downloads.total, b->downloads.total);
+		order = compare_numbers(a->downloads, b->downloads);
 	else if (w->sort == BY_LAST_DOWNLOAD)
-		order = compare_numbers(a->downloads.last_at, b->downloads.last_at);
+		order = compare_numbers(a->downloaded_at, b->downloaded_at);
 	if (order == 0 && a->semver)
 		order = semver_order(a->name, b->name);
 	if (order == 0)
@@ -232,11 +222,11 @@ static void sort_keys(void *arg)
 
 /* For orders without a database index: reads all keys and sorts them in memory. */
 static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_request *w,
-				       const struct package_detail *package)
+				       const json_t *package)
 {
 	struct metadb *db = rq->worker->metadb;
 	const char *name[API_PAGE_MAX];
-	struct tag_list found;
+	struct db_page found;
 	struct api_page page;
 	struct sort_job job = {.wanted = w};
 	size_t count = 0;
@@ -257,7 +247,7 @@ static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_reque
 		for (int64_t i = page.offset;
 		     i < (int64_t)job.count && count < (size_t)page.size; i++)
 			name[count++] = job.key[i].name;
-		rc = await_tags_named(db, rq->arena, rq->package_id, name, count, &found);
+		rc = await_tags_named(db, rq->arena, rq->package_id, name, count, &found.rows);
 		found.total = (int64_t)job.count;
 	}
 	return rc < 0 ? reply_failure(rq, rc, "listing tags")
@@ -266,7 +256,7 @@ static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_reque
 
 int api_tag_list(struct request *rq)
 {
-	struct package_detail package;
+	json_t *package;
 	struct tag_sort_request wanted = {0};
 	int status = read_order(rq, &wanted);
 
@@ -277,13 +267,13 @@ int api_tag_list(struct request *rq)
 	if (status == 0)
 		status = await_api_package(rq, &package);
 	if (status == 0)
-		status = await_api_package_counts(rq, &package);
+		status = await_api_package_counts(rq, package);
 	if (status != 0)
 		return status;
 	api_viewer_role_header(rq);
 	if (wanted.sort >= BY_VERSION)
-		return await_list_sorted_in_memory(rq, &wanted, &package);
+		return await_list_sorted_in_memory(rq, &wanted, package);
 	return wanted.part != NULL || api_after_wanted(rq)
-		       ? await_list_by_cursor(rq, &wanted, &package)
-		       : await_list_by_page(rq, &wanted, &package);
+		       ? await_list_by_cursor(rq, &wanted, package)
+		       : await_list_by_page(rq, &wanted, package);
 }

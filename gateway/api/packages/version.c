@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "gateway/api/object.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/viewer.h"
 #include "gateway/api/query.h"
@@ -12,8 +13,6 @@
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/text/json_print.h"
-#include "gateway/text/platform.h"
 #include "metadb/trust/reports.h"
 #include "proto/model/access.h"
 #include "proto/settings/settings.h"
@@ -25,109 +24,19 @@ json_t *api_version_words(const char *text)
 	return array != NULL ? array : json_array();
 }
 
-const char *const version_kinds[] = {"",	 "image",	"index",
-				     "artifact", "attestation", "signature"};
-
-static void add_sizes(json_t *json, const struct version *v)
+json_t *api_version_json(struct request *rq, const json_t *row, const json_t *package)
 {
-	bool known = v->unique >= 0;
+	struct account owner = account_of(json_object_get(package, "owner:user"));
+	long long id = row_int(row, "id");
+	const char *page = api_package_html_url(rq, &owner, row_text(package, "name"), id);
+	json_t *json = api_object(rq, row);
 
-	json_object_set_new(json, "unique_size", known ? json_integer(v->unique) : json_null());
-	json_object_set_new(json, "shared_size",
-			    known ? json_integer(v->compressed - v->unique) : json_null());
-}
-
-/*
- * An element of version.platforms: [platform, os details or null, bytes or null], with its
- * bytes.
- */
-static json_t *platform_of_index(struct request *rq, const json_t *said)
-{
-	const json_t *os = json_array_get(said, 1);
-	struct platform p = {
-		.text = json_string_value(json_array_get(said, 0)),
-		.details = json_is_object(os) ? json_print(rq->arena, os) : NULL,
-	};
-	json_t *json = platform_json(rq->arena, &p);
-
-	json_object_set(json, "compressed_size", json_array_get(said, 2));
-	return json;
-}
-
-/* Those of an index, or the one of an image; none, if there is no platform. */
-static json_t *platforms_json(struct request *rq, const struct version *v)
-{
-	json_t *list = json_array(), *said, *one;
-	size_t i;
-
-	if (v->platforms == NULL) {
-		one = platform_json(rq->arena, &(struct platform){v->platform, v->os});
-		if (json_is_object(one)) {
-			json_object_set_new(one, "compressed_size",
-					    v->compressed >= 0 ? json_integer(v->compressed)
-							       : json_null());
-			json_array_append(list, one);
-		}
-		json_decref(one);
-		return list;
-	}
-	said = api_version_words(v->platforms);
-	json_array_foreach(said, i, one)
-		json_array_append_new(list, platform_of_index(rq, one));
-	json_decref(said);
-	return list;
-}
-
-void api_version_facts_add(struct request *rq, json_t *json, const struct version *v)
-{
-	json_object_set_new(json, "kind", json_string(version_kinds[v->variety]));
-	json_object_set_new(json, "artifact_type", api_json_maybe(v->artifact_type));
-	json_object_set_new(json, "platforms", platforms_json(rq, v));
-	json_object_set_new(json, "compressed_size",
-			    v->compressed >= 0 ? json_integer(v->compressed) : json_null());
-	json_object_set_new(json, "missing_size",
-			    v->missing >= 0 ? json_integer(v->missing) : json_null());
-	json_object_set_new(json, "signed", json_boolean(v->is_signed));
-	json_object_set_new(json, "has_sbom", json_boolean(v->has_sbom));
-	api_download_add(rq, json, &v->downloads);
-}
-
-json_t *api_version_json(struct request *rq, const struct version *v,
-			 const struct package_detail *package)
-{
-	const char *url = arena_printf(rq->arena, "%s/versions/%lld",
-				       api_package_url(rq, package), (long long)v->id);
-	const char *html = api_package_html_url(rq, package);
-	const char *page = api_version_html_url(rq, package, v->id);
-	const char *subject = v->has_subject ? digest_str(rq->arena, &v->subject) : "";
-	json_t *json =
-		json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:{s:s, s:{s:o}}}",
-			  "id", (json_int_t)v->id, "name", digest_str(rq->arena, &v->digest),
-			  "url", url, "package_html_url", html, "html_url", page, "created_at",
-			  api_json_time(rq->arena, v->created_at), "updated_at",
-			  api_json_time(rq->arena, v->updated_at), "description",
-			  api_json_maybe(v->description), "license", api_json_maybe(v->license),
-			  "metadata", "package_type", "container", "container", "tags",
-			  api_version_words(v->tags));
-
-	if (v->deleted_at != 0) {
-		json_object_set_new(json, "deleted_at",
-				    json_string(api_json_time(rq->arena, v->deleted_at)));
-		json_object_set_new(json, "deferred", json_boolean(v->deferred));
-		api_deletion_add(rq, json, &v->deleted_by, v->deferred ? 0 : v->deleted_at);
-	}
-	json_object_set_new(json, "pushed_by",
-			    !auth_has_package_role(rq) ? json_null()
-						       : api_package_person(&v->pushed_by));
-	api_version_facts_add(rq, json, v);
-	json_object_set_new(json, "platform",
-			    platform_json(rq->arena, &(struct platform){v->platform, v->os}));
-	json_object_set_new(json, "media_type", json_string(v->media_type));
-	json_object_set_new(json, "size", json_integer(v->size));
-	add_sizes(json, v);
-	json_object_set_new(json, "subject", api_json_maybe(subject));
-	json_object_set_new(json, "immutable_tags", api_version_words(v->immutable_tags));
-	json_object_set_new(json, "parents", api_version_words(v->parents));
+	json_object_set_new(json, "url",
+			    json_sprintf("%s/versions/%lld", row_text(package, "url"), id));
+	json_object_set(json, "package_html_url", json_object_get(package, "html_url"));
+	json_object_set_new(json, "html_url", json_string(page));
+	if (!auth_has_package_role(rq))
+		json_object_set_new(json, "pushed_by", json_null());
 	return json;
 }
 
@@ -257,7 +166,7 @@ int64_t api_version_id(struct request *rq)
 
 int api_version_get(struct request *rq)
 {
-	struct package_detail package;
+	json_t *package;
 	struct version found;
 	json_t *json, *viewer = NULL;
 	bool wanted;
@@ -277,7 +186,7 @@ int api_version_get(struct request *rq)
 		status = await_api_version_viewer(rq, found.id, &viewer);
 	if (status != 0)
 		return status;
-	json = api_version_json(rq, &found, &package);
+	json = api_version_json(rq, found.row, package);
 	if (viewer != NULL)
 		json_object_set_new(json, "viewer", viewer);
 	return api_json_reply(rq, 200, json);

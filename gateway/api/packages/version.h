@@ -11,16 +11,10 @@
 #include "metadb/packages/version_deletes.h"
 #include "metadb/packages/versions.h"
 
-/* The words of enum version_variety. */
-extern const char *const version_kinds[];
-
-json_t *api_version_json(struct request *rq, const struct version *v,
-			 const struct package_detail *package);
+json_t *api_version_json(struct request *rq, const json_t *row, const json_t *package);
 /* The first versions that are attached to v. Returns 0, or the status of an error. */
-int await_api_attached(struct request *rq, const struct version *v,
-		       const struct package_detail *package, json_t **out) MUST_CHECK;
-/* Adds what a version is: kind, platforms and bytes, and how often it was pulled. */
-void api_version_facts_add(struct request *rq, json_t *json, const struct version *v);
+int await_api_attached(struct request *rq, const struct version *v, const json_t *package,
+		       json_t **out) MUST_CHECK;
 /*
  * Adds `trust` to each object of the array, with one statement. `id_key` names the member that
  * has the version's ID. Returns 0, or the status of an error response.

@@ -98,21 +98,21 @@ static int read_tagged(struct request *rq, bool deleted, enum version_tagged *ou
 	return 0;
 }
 
-static json_t *list_json(struct request *rq, const struct version_list *found,
-			 const struct package_detail *package)
+static json_t *list_json(struct request *rq, const json_t *found, const json_t *package)
 {
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < found->count; i++)
-		json_array_append_new(list, api_version_json(rq, &found->version[i], package));
+	for (size_t i = 0; i < json_array_size(found); i++)
+		json_array_append_new(list,
+				      api_version_json(rq, json_array_get(found, i), package));
 	return list;
 }
 
 /* A page to be converted to JSON. With 1,000 tags and parents per version, it has 20 MB. */
 struct page_job {
 	struct request *rq;
-	const struct version_list *found;
-	const struct package_detail *package;
+	json_t *found;
+	const json_t *package;
 	json_t *converted;	       /* the JSON, if it exists already */
 	json_t **list;		       /* receives the JSON; NULL: it is the response */
 	const struct api_page *number; /* of a numbered page; NULL: the page has a cursor */
@@ -149,11 +149,13 @@ static int await_page_job(struct page_job job)
 	size_t bytes = 0;
 	int rc = 0;
 
-	for (size_t i = 0; i < job.found->count; i++) {
-		const struct version *v = &job.found->version[i];
+	for (size_t i = 0; i < json_array_size(job.found); i++) {
+		const json_t *v = json_array_get(job.found, i);
 
-		bytes += strlen(v->tags) + strlen(v->parents) + strlen(v->description) +
-			 (v->platforms != NULL ? strlen(v->platforms) : 0);
+		bytes += strlen(row_text(v, "metadata.container.tags:json_text")) +
+			 strlen(row_text(v, "parents:json_text")) +
+			 strlen(row_text(v, "description")) +
+			 strlen(row_text(v, "platforms:platforms"));
 	}
 	if (job.list == NULL && api_list_includes_trust(job.rq)) {
 		rc = await_compute(bytes, convert_page, &job);
@@ -170,10 +172,10 @@ static int await_page_job(struct page_job job)
 }
 
 /* tag= or digest=: one version, or none, also if no tag or digest can look like this. */
-static int await_named(struct request *rq, const struct package_detail *package)
+static int await_named(struct request *rq, const json_t *package)
 {
 	const char *tag = request_query(rq, "tag"), *text = request_query(rq, "digest");
-	struct version_list found = {0};
+	json_t *found;
 	struct digest digest = {0};
 	int rc = 0;
 
@@ -188,42 +190,38 @@ static int await_named(struct request *rq, const struct package_detail *package)
 				   tag == NULL ? &digest : NULL, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a version");
-	return await_page_job((struct page_job){.rq = rq, .found = &found, .package = package});
+	return await_page_job((struct page_job){.rq = rq, .found = found, .package = package});
 }
 
 static int await_numbered(struct request *rq, const struct version_filter *f,
-			  const struct package_detail *package)
+			  const json_t *package)
 {
-	struct version_list found;
+	struct db_page found;
 	struct api_page page;
-	int64_t total = 0;
 	int rc, status = api_page_read(rq, &page);
 
 	if (status != 0)
 		return status;
 	rc = await_version_list(rq->worker->metadb, rq->arena, f,
-				&(struct list_part){page.offset, page.size}, &found, &total);
+				&(struct list_part){page.offset, page.size}, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing versions");
 	return await_page_job((struct page_job){.rq = rq,
-						.found = &found,
+						.found = found.rows,
 						.package = package,
 						.number = &page,
-						.total = total});
+						.total = found.total});
 }
 
 /*
  * Leaves out versions that are deleted and stay as long as an index needs them: only admins see
  * who deleted them, and what tags they had.
  */
-static void leave_out_deleted(struct version_list *found)
+static void leave_out_deleted(json_t *rows)
 {
-	size_t kept = 0;
-
-	for (size_t i = 0; i < found->count; i++)
-		if (found->version[i].deleted_at == 0)
-			found->version[kept++] = found->version[i];
-	found->count = kept;
+	for (size_t i = json_array_size(rows); i > 0; i--)
+		if (!json_is_null(json_object_get(json_array_get(rows, i - 1), ":deletion")))
+			json_array_remove(rows, i - 1);
 }
 
 static int read_sort(struct request *rq, struct version_sort *out)
@@ -260,10 +258,9 @@ static int read_sort_cursor(struct request *rq, struct api_page *page, struct ve
 }
 
 static int await_sorted(struct request *rq, const struct version_filter *f,
-			struct version_sort *sort, const struct package_detail *package)
+			struct version_sort *sort, const json_t *package)
 {
-	struct version_list found;
-	struct page_job job = {.rq = rq, .found = &found, .package = package};
+	struct page_job job = {.rq = rq, .package = package};
 	struct version_key *keys;
 	struct api_page page;
 	int64_t ids[API_PAGE_MAX], count = 0;
@@ -272,7 +269,7 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 
 	if (status == 0 && strcmp(sort->by, "severity") == 0)
 		status = await_api_reports_require(rq);
-	if (status == 0 && (f->deleted || package->version_count > SMALL_PACKAGE))
+	if (status == 0 && (f->deleted || row_int(package, "version_count") > SMALL_PACKAGE))
 		status = await_api_slot(rq, &sorted_lists);
 	if (status != 0)
 		return status;
@@ -287,11 +284,11 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 		ids[count] = keys[page.offset + count].id;
 	if (rc >= 0)
 		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, (size_t)count,
-					     VERSION_TEXTS_MAX, &found);
+					     &job.found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "sorting versions");
 	if (!f->deleted)
-		leave_out_deleted(&found);
+		leave_out_deleted(job.found);
 	if (!api_after_wanted(rq)) {
 		job.number = &page;
 	} else if (count < job.total) {
@@ -305,10 +302,10 @@ static int await_sorted(struct request *rq, const struct version_filter *f,
 }
 
 static int await_after(struct request *rq, const struct version_filter *f,
-		       const struct package_detail *package)
+		       const json_t *package)
 {
 	struct cursor next = {0, ""};
-	struct version_list found;
+	json_t *found;
 	struct api_after after;
 	int rc, status = api_after_read(rq, &after);
 
@@ -319,19 +316,19 @@ static int await_after(struct request *rq, const struct version_filter *f,
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing versions");
 	return await_page_job(
-		(struct page_job){.rq = rq, .found = &found, .package = package, .next = next});
+		(struct page_job){.rq = rq, .found = found, .package = package, .next = next});
 }
 
 /* q=: the versions of one page of matching tags, in the order of the tags' names. */
-static int await_search(struct request *rq, const char *part,
-			const struct package_detail *package)
+static int await_search(struct request *rq, const char *part, const json_t *package)
 {
 	struct tag_query q = {
 		.package_id = rq->package_id, .order = TAGS_BY_NAME, .part = part};
-	struct version_list found;
+	json_t *found;
 	struct tag_position at;
 	struct api_after after;
-	struct tag_list tags;
+	int64_t ids[API_PAGE_MAX];
+	json_t *tags;
 	int rc, status = api_after_read(rq, &after);
 
 	if (status != 0)
@@ -339,11 +336,12 @@ static int await_search(struct request *rq, const char *part,
 	at = (struct tag_position){after.cursor.word, after.cursor.id};
 	rc = await_tag_query(rq->worker->metadb, rq->arena, &q, after.size, &tags, &at);
 	if (rc == 0)
-		rc = await_api_tag_versions(rq, &tags, VERSION_TEXTS_MAX, &found);
+		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids,
+					     api_tag_version_ids(tags, ids), &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "searching versions");
 	return await_page_job((struct page_job){
-		.rq = rq, .found = &found, .package = package, .next = {0, at.name}});
+		.rq = rq, .found = found, .package = package, .next = {0, at.name}});
 }
 
 /* The ids of a page of what is about `d`, in the order of the pushes; next.id 0: the last. */
@@ -389,29 +387,29 @@ static int await_below(struct request *rq, const struct digest *d,
 	return 0;
 }
 
-int await_api_attached(struct request *rq, const struct version *v,
-		       const struct package_detail *package, json_t **out)
+int await_api_attached(struct request *rq, const struct version *v, const json_t *package,
+		       json_t **out)
 {
-	struct version_list found;
+	json_t *found;
 	int rc = await_version_attachments(rq->worker->metadb, rq->arena, v->id, API_PAGE_SIZE,
 					   &found);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing the referrers of a version");
-	leave_out_deleted(&found);
+	leave_out_deleted(found);
 	return await_page_job(
-		(struct page_job){.rq = rq, .found = &found, .package = package, .list = out});
+		(struct page_job){.rq = rq, .found = found, .package = package, .list = out});
 }
 
 /* subject= or parent=: versions by what they have to do with another one. */
-static int await_related(struct request *rq, const struct package_detail *package)
+static int await_related(struct request *rq, const json_t *package)
 {
 	const char *subject = request_query(rq, "subject"),
 		   *parent = request_query(rq, "parent");
 	const char *text = subject != NULL ? subject : parent;
 	int64_t ids[API_PAGE_MAX];
 	struct cursor next = {0, ""};
-	struct version_list found;
+	json_t *found;
 	struct api_after after;
 	struct digest d;
 	size_t count = 0;
@@ -426,19 +424,18 @@ static int await_related(struct request *rq, const struct package_detail *packag
 	rc = subject != NULL ? await_about(rq, &d, &after, ids, &count, &next)
 			     : await_below(rq, &d, &after, ids, &count, &next);
 	if (rc == 0)
-		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count,
-					     VERSION_TEXTS_MAX, &found);
+		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids, count, &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing versions");
-	leave_out_deleted(&found);
+	leave_out_deleted(found);
 	return await_page_job(
-		(struct page_job){.rq = rq, .found = &found, .package = package, .next = next});
+		(struct page_job){.rq = rq, .found = found, .package = package, .next = next});
 }
 
 int api_version_list(struct request *rq)
 {
 	struct version_filter f = {.package_id = rq->package_id};
-	struct package_detail package;
+	json_t *package;
 	struct version_sort sort = {0};
 	const char *part = NULL;
 	int status = read_state(rq, &f.deleted);
@@ -453,18 +450,18 @@ int api_version_list(struct request *rq)
 	if (status == 0)
 		status = await_api_package(rq, &package);
 	if (status == 0)
-		status = await_api_package_counts(rq, &package);
+		status = await_api_package_counts(rq, package);
 	if (status != 0)
 		return status;
 	api_viewer_role_header(rq);
 	if (request_query(rq, "tag") != NULL || request_query(rq, "digest") != NULL)
-		return await_named(rq, &package);
+		return await_named(rq, package);
 	if (request_query(rq, "subject") != NULL || request_query(rq, "parent") != NULL)
-		return await_related(rq, &package);
+		return await_related(rq, package);
 	if (part != NULL)
-		return await_search(rq, part, &package);
+		return await_search(rq, part, package);
 	if (sort.ascending || strcmp(sort.by, "created") != 0)
-		return await_sorted(rq, &f, &sort, &package);
-	return api_after_wanted(rq) ? await_after(rq, &f, &package)
-				    : await_numbered(rq, &f, &package);
+		return await_sorted(rq, &f, &sort, package);
+	return api_after_wanted(rq) ? await_after(rq, &f, package)
+				    : await_numbered(rq, &f, package);
 }

@@ -20,7 +20,7 @@
 /* Conditions other than permissions that can block a change. */
 struct obstacles {
 	const char *mode; /* why the registry rejects changes, or NULL */
-	struct package_limits limits;
+	json_t *limits;	  /* of await_package_limits() */
 };
 
 static int await_load_obstacles(struct request *rq, int64_t version, struct obstacles *out)
@@ -29,8 +29,8 @@ static int await_load_obstacles(struct request *rq, int64_t version, struct obst
 	int rc = await_auth_changes_stopped(rq, &out->mode);
 
 	if (rc == 0)
-		rc = await_package_limits(rq->worker->metadb, rq->package_id, version, person,
-					  &out->limits);
+		rc = await_package_limits(rq->worker->metadb, rq->arena, rq->package_id,
+					  version, person, &out->limits);
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's permissions") : 0;
@@ -46,14 +46,13 @@ static const char *denial_reason(struct request *rq, const struct obstacles *o,
 static void add_delete(struct request *rq, json_t *actions, const struct obstacles *o,
 		       bool of_version)
 {
-	const struct package_limits *l = &o->limits;
 	const char *why = denial_reason(rq, o, ACTION_DELETE), *with = NULL;
 
-	if (why == NULL && l->popular) {
+	if (why == NULL && row_bool(o->limits, "popular")) {
 		why = api_popular_words(rq, of_version);
-		with = l->owner ? "popular=true" : NULL;
+		with = row_bool(o->limits, "owner") ? "popular=true" : NULL;
 	}
-	if (l->last_tagged && (why == NULL || with != NULL)) {
+	if (row_bool(o->limits, "last_tagged") && (why == NULL || with != NULL)) {
 		with = why == NULL ? "force=true" : "popular=true&force=true";
 		why = why == NULL ? API_LAST_TAGGED : why;
 	}
@@ -69,7 +68,8 @@ static void add_settings(struct request *rq, json_t *actions, const struct obsta
 	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++) {
 		struct settings_change change = {.there = rq->repo.namespace,
 						 .visibility = (enum visibility)v};
-		enum settings_refusal refusal = o->limits.visibility[v];
+		enum settings_refusal refusal = (enum settings_refusal)json_integer_value(
+			json_array_get(json_object_get(o->limits, "refusals"), (size_t)v));
 		const char *why = settings;
 
 		if (why == NULL && refusal != 0)
@@ -136,7 +136,7 @@ int await_api_package_viewer(struct request *rq, json_t **out)
 	add_delete(rq, actions, &o, false);
 	api_viewer_add(rq, actions, "restore", denial_reason(rq, &o, ACTION_RESTORE), NULL);
 	api_viewer_add(rq, actions, "purge",
-		       purge == NULL && !o.limits.owner
+		       purge == NULL && !row_bool(o.limits, "owner")
 			       ? api_purge_words(rq, rq->repo.namespace)
 			       : purge,
 		       NULL);

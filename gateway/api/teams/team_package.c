@@ -17,21 +17,22 @@ int await_api_team_packages(struct request *rq, int64_t team, const struct api_p
 {
 	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, false};
 	struct list_part part = {page->offset, page->size};
-	struct package_page found = {0};
-	enum role *role = NULL;
+	struct db_page found = {0};
+	json_t *row;
+	size_t i;
 	int rc = 0;
 
-	*total = 0;
 	if (auth_has_scopes(rq, SCOPE_READ_PACKAGES))
 		rc = await_team_packages(rq->worker->metadb, rq->arena, &who, team, &part,
-					 &found, &role, total);
+					 &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing a team's packages");
 	*json = json_array();
-	for (size_t i = 0; i < found.count; i++)
-		json_array_append_new(*json, json_pack("{s:o, s:s}", "package",
-						       api_package_json(rq, &found.package[i]),
-						       "role", role_name(role[i])));
+	*total = found.total;
+	json_array_foreach(found.rows, i, row)
+		json_array_append_new(
+			*json, json_pack("{s:o, s:s}", "package", api_package_json(rq, row),
+					 "role", role_name((enum role)row_int(row, "_role"))));
 	return 0;
 }
 

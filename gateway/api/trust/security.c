@@ -70,19 +70,16 @@ void api_matches_add_urls(struct request *rq, json_t *list)
 			rq->arena, json_string_value(json_object_get(match, "package")));
 		char *slash = strchr(login, '/');
 		int64_t version_id = json_integer_value(json_object_get(match, "version_id"));
-		struct package_detail d = {0};
+		struct account owner = {.login = login};
 
 		*slash = '\0';
-		d.owner.login = login;
-		d.owner.kind = json_is_true(json_object_get(match, "organization"))
-				       ? ACCOUNT_ORGANIZATION
-				       : ACCOUNT_USER;
-		d.package.name = slash + 1;
+		owner.kind = json_is_true(json_object_get(match, "organization"))
+				     ? ACCOUNT_ORGANIZATION
+				     : ACCOUNT_USER;
 		json_object_del(match, "organization");
 		json_object_set_new(
 			match, "html_url",
-			json_string(version_id != 0 ? api_version_html_url(rq, &d, version_id)
-						    : api_package_html_url(rq, &d)));
+			json_string(api_package_html_url(rq, &owner, slash + 1, version_id)));
 	}
 }
 
