@@ -195,7 +195,8 @@ class Showcase:
         query = self.cluster.query
         query(BACKDATE, hours, digest[7:], pulls)
         wait_for("the storage is not counted",
-                 lambda: query("SELECT usage_fold(1000)") and not query("SELECT FROM usage_due"))
+                 lambda: query("SELECT usage_step(usage_accounts(-2, 1000), 1000)")
+                 and not query("SELECT FROM usage_due"))
         if hours >= 24:
             query(BACKDATE_USAGE, hours // 24)
 
@@ -256,7 +257,7 @@ class Showcase:
         query = self.cluster.query
         query("UPDATE package p SET (created_at, published_at) = (SELECT min(created_at), min(created_at) "
               "FROM manifest WHERE package_id = p.id)")
-        wait_for("the pulls are not counted", lambda: query("SELECT downloads_fold(10000)") == [(0,)])
+        wait_for("the pulls are not counted", lambda: not query("SELECT FROM download"))
         wait_for("a policy is pending",
                  lambda: not any("pending" in self.ask("GET", f"orgs/{org}/policy") for org in ("acme", "labs")))
 

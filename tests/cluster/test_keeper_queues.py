@@ -1,4 +1,4 @@
-"""The order, parallelism and fault isolation of verdicts and download counts. The tests act as the keepers."""
+"""The order, parallelism and fault isolation of verdicts and download counts."""
 
 import contextlib
 
@@ -13,23 +13,28 @@ VERSIONS = 230  # more than trust_stage_versions() returns at once
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    return start_cluster(storage=1, workers=1)
+    return start_cluster(storage=1, workers=1, settings={"keeper.downloads_interval": "200ms"})
 
 
 @pytest.fixture
 def projects(cluster):
     with contextlib.closing(Jobs(cluster)) as jobs:
-        made = Project(cluster, jobs), Project(cluster, jobs)
-        with without_keeper(cluster):
-            yield made
+        yield Project(cluster, jobs), Project(cluster, jobs)
+
+
+@pytest.fixture
+def stopped_keeper(cluster, projects):
+    with without_keeper(cluster):
+        yield
 
 
 @contextlib.contextmanager
 def transaction(cluster):
+    """The transaction begins with its first statement."""
     with contextlib.closing(cluster.database()) as connection, connection.cursor() as cursor:
-        cursor.execute("BEGIN")
+        connection.autocommit = False
         yield cursor
-        cursor.execute("COMMIT")
+        connection.commit()
 
 
 @contextlib.contextmanager
@@ -51,31 +56,27 @@ def add_versions(project, digest, count):
         "FROM manifest, generate_series(1, %s) n WHERE id = %s RETURNING id", count, project.version_id(digest))]
 
 
-def evaluate_all(cluster):
-    def is_idle():
-        while cluster.query("SELECT trust_step(false)")[0][0]:
-            pass
-        return not cluster.query("SELECT trust_pending()")[0][0]
-
-    wait_for("verdicts are still queued", is_idle)
+def wait_for_verdicts(cluster):
+    wait_for("verdicts are still queued", lambda: not cluster.query("SELECT trust_pending()")[0][0])
 
 
 def enforce(*projects):
-    evaluate_all(projects[0].cluster)
     for one in projects:
         ok(one.owner.ask("PUT", one.policy_path, {"mode": "enforce", "workflows": one.workflows}), 200)
 
 
 def queue_pulls(project, count, age="0"):
-    project.cluster.query(
+    """Returns the day of each pull."""
+    return project.cluster.query(
         "INSERT INTO download (package_id, manifest_id, day, downloads, checks, last_at) SELECT package_id, id, "
         "pulled AT TIME ZONE 'UTC', 1, 0, pulled FROM manifest, (SELECT now() - %s::interval) t(pulled), "
-        "generate_series(1, %s) WHERE id = %s",
+        "generate_series(1, %s) WHERE id = %s RETURNING day::text",
         age, count, project.version_id(project.built))
 
 
-def downloads(projects):
-    return [one.owner.get(one.path)["download_count"] for one in projects]
+def wait_for_downloads(projects, counts):
+    wait_for(f"the counts are not {counts}",
+             lambda: [one.owner.get(one.path)["download_count"] for one in projects] == counts)
 
 
 def test_policy_reaches_running_recent_and_tagged_images_first(cluster, projects):
@@ -88,9 +89,10 @@ def test_policy_reaches_running_recent_and_tagged_images_first(cluster, projects
     cluster.query("INSERT INTO tag (package_id, name, manifest_id, updated_by) "
                   "SELECT package_id, id, id, pushed_by FROM manifest WHERE id = ANY (%s)", large[-5:] + small[-5:])
     cluster.query("CREATE TABLE evaluated (id bigint, place serial)")
-    enforce(project)
+    wait_for_verdicts(cluster)
     with trigger(cluster, "version_trust", "true", "INSERT INTO evaluated VALUES (NEW.manifest_id)"):
-        evaluate_all(cluster)
+        enforce(project)
+        wait_for_verdicts(cluster)
 
     order = [row[0] for row in cluster.query("SELECT id FROM evaluated ORDER BY place")]
     assert order[:2] == [project.version_id(index), project.version_id(platform)]
@@ -100,7 +102,7 @@ def test_policy_reaches_running_recent_and_tagged_images_first(cluster, projects
     assert len(order) == VERSIONS + 24
 
 
-def test_policy_marks_a_large_account_in_several_statements_of_one_transaction(cluster, projects):
+def test_policy_marks_a_large_account_in_several_statements_of_one_transaction(cluster, projects, stopped_keeper):
     project = projects[0]
     account = project.owner.get(f"orgs/{project.org}")["id"]
     cluster.query("INSERT INTO package (namespace_id, name, publisher_id) SELECT %s, 'p' || n, 1 "
@@ -127,59 +129,57 @@ def test_two_keepers_evaluate_different_packages_of_one_account(cluster, project
     project = projects[0]
     for digest in (project.built, project.push("v1", name=f"{project.org}/second")):
         add_versions(project, digest, 55)
-    enforce(project)
-    cluster.query("UPDATE trust_due SET stage = 3")
+    wait_for_verdicts(cluster)
     account = project.owner.get(f"orgs/{project.org}")["id"]
     evaluated = ("SELECT DISTINCT p.id FROM version_trust t JOIN package p ON p.id = t.package_id "
                  f"WHERE p.namespace_id = {account}")
     with transaction(cluster) as first:
-        first.execute(f"SELECT trust_run_turn({account}, false); {evaluated}")
-        [[busy]] = first.fetchall()
-        cluster.query("SELECT trust_mark(%s)", busy)
-        while cluster.query("SELECT trust_step(false)")[0][0]:
-            pass
+        with without_keeper(cluster):
+            enforce(project)
+            cluster.query("UPDATE trust_due SET stage = 3")
+            first.execute(f"SELECT trust_run_turn({account}, false); {evaluated}")
+            [[busy]] = first.fetchall()
+            cluster.query("SELECT trust_mark(%s)", busy)
+        wait_for("the other package waits", lambda: cluster.query("SELECT package_id FROM trust_due") == [(busy,)] * 2)
         [[other]] = cluster.query(evaluated)
         assert other != busy
-        assert cluster.query("SELECT package_id FROM trust_due") == [(busy,), (busy,)]
 
 
 def test_canceled_verdict_does_not_stop_other_accounts(cluster, projects):
     slow, other = projects
-    enforce(*projects)
+    wait_for_verdicts(cluster)
     with trigger(cluster, "version_trust", f"NEW.manifest_id = {slow.version_id(slow.built)}",
                  "PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(60)"):
-        while cluster.query("SELECT trust_step(false)")[0][0]:
-            pass
-        assert [one.state(one.built) for one in (slow, other)] == ["waiting", "passed"]
+        enforce(*projects)
+        wait_for("the verdict is not postponed", lambda: cluster.query("SELECT FROM trust_due WHERE due_at > now()"))
+        wait_for("the other account waits", lambda: other.state(other.built) == "passed")
+        assert slow.state(slow.built) == "waiting"
     cluster.query("UPDATE trust_due SET due_at = now()")
-    evaluate_all(cluster)
+    wait_for_verdicts(cluster)
     assert slow.state(slow.built) == "passed"
 
 
 def test_two_keepers_count_different_packages(cluster, projects):
-    for one in projects:
-        queue_pulls(one, 20)
     with transaction(cluster) as first:
-        first.execute("SELECT downloads_fold(10)")
-        cluster.query("SET LOCAL lock_timeout = '5s'; SELECT downloads_fold(1000)")
-        assert downloads(projects) == [0, 20]
-    cluster.query("SELECT downloads_fold(1000)")
-    assert downloads(projects) == [20, 20]
+        with without_keeper(cluster):
+            for one in projects:
+                queue_pulls(one, 20)
+            first.execute("SELECT downloads_aggregate(10, NULL)")
+        wait_for_downloads(projects, [0, 20])
+    wait_for_downloads(projects, [20, 20])
 
 
 def test_failing_download_count_postpones_only_its_account(cluster, projects):
-    for one in projects:
-        queue_pulls(one, 20)
     version = projects[0].version_id(projects[0].built)
     with trigger(cluster, "download_version", f"NEW.manifest_id = {version}", "RAISE 'injected'"):
-        cluster.query("SELECT downloads_fold(1000)")
-        assert downloads(projects) == [0, 20]
-        assert cluster.query("SELECT error FROM downloads_aggregate(1000, NULL)")[0][0].endswith(": injected")
-    cluster.query("SELECT downloads_fold(1000)")
-    assert downloads(projects) == [20, 20]
+        for one in projects:
+            queue_pulls(one, 20)
+        wait_for_downloads(projects, [0, 20])
+        wait_for("the error is not logged", lambda: ": injected" in cluster.log("metadb"))
+    wait_for_downloads(projects, [20, 20])
 
 
-def test_retention_runs_during_a_backlog_and_sees_queued_pulls(cluster, projects):
+def test_retention_runs_during_a_backlog_and_sees_queued_pulls(cluster, projects, stopped_keeper):
     project = projects[0]
     queue_pulls(project, 1, "1 hour")
     cluster.query("UPDATE retention_place SET began_at = now() - interval '1 minute', keeper = 0, "
@@ -192,9 +192,7 @@ def test_retention_runs_during_a_backlog_and_sees_queued_pulls(cluster, projects
 def test_dashboard_includes_counts_that_arrive_days_late(cluster, projects):
     project, expected = projects[0], []
     for count, age in enumerate((40, 20, 3, 0, 0, 3, 1, 0), 1):
-        queue_pulls(project, count, f"{age} days")
-        expected += cluster.query("SELECT day::text FROM download WHERE manifest_id = %s",
-                                  project.version_id(project.built))
-        cluster.query("SELECT downloads_fold(1000)")
+        expected += queue_pulls(project, count, f"{age} days")
+        wait_for_downloads([project], [len(expected)])
         days = project.owner.get(f"dashboard?owner={project.org}")["days"]
         assert [one["pulls"] for one in days] == [expected.count((one["day"],)) for one in days]

@@ -194,8 +194,9 @@ def test_pushes_and_other_accounts_do_not_wait_for_a_large_package(cluster, jobs
         for one in (project, other):
             ok(one.owner.ask("PUT", one.policy_path, {"mode": "enforce", "workflows": one.workflows}), 200)
         new = project.push("new")
-        wait_for("the push or the other account was not evaluated", lambda: cluster.query("SELECT trust_step(false)")
-                 and other.state(other.built) == "passed")
+        one_turn = "SELECT trust_run_turn(account_id, urgent) FROM trust_next_turn(false)"
+        wait_for("the push or the other account was not evaluated",
+                 lambda: cluster.query(one_turn) and other.state(other.built) == "passed")
         assert cluster.query("SELECT count(*) FROM version_trust WHERE manifest_id = %s",
                              project.version_id(new)) == [(1,)]
         assert cluster.query("SELECT count(*) FROM version_trust WHERE manifest_id > %s",

@@ -1,5 +1,6 @@
 # Each program gets an empty database of its own; with_postgres makes a server when there is none.
-add_library(packhouse_db_harness STATIC harness.c released.c)
+add_library(packhouse_db_harness STATIC harness.c keeper.c released.c ../../metadb/keeper/jobs/shared_queue.c
+	../../metadb/keeper/jobs/totals.c)
 target_compile_definitions(packhouse_db_harness PRIVATE RELEASED_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}/released")
 target_link_libraries(packhouse_db_harness PUBLIC packhouse_metadb PkgConfig::CMOCKA)
 

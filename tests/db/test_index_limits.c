@@ -110,7 +110,8 @@ H_TEST(queries_over_dense_indexes_are_bounded)
 	assert_int_equal(await_pg_begin(tx), 0);
 	await_h_cheap(tx, "SELECT version_facts(v) FROM unnest(" VERSIONS ") v", 120,
 		      120 * 700);
-	await_h_cheap(tx, "SELECT version_kinds(v) FROM unnest(" VERSIONS ") v", 120, 120 * 10);
+	await_h_cheap(tx, "SELECT version_needed(v, '{}') FROM unnest(" VERSIONS ") v", 120,
+		      120 * 10);
 	await_h_cheap(tx, IMAGES("false"), 120, 3 * entries);
 	await_h_cheap(tx, IMAGES("true"), 4, 12 * entries); /* the statement ends early */
 	pg_tx_add(tx, "UPDATE manifest SET deferred_at = now() WHERE id = ANY ((" VERSIONS

@@ -52,7 +52,7 @@ static const struct {
 	 "SELECT id, issuer_id, '', '', '', false, now() FROM i",
 	 "UPDATE identity_renewal SET due_at = 'infinity'"},
 	{WORK_QUOTAS, "INSERT INTO quota_change (kind, id, bytes) VALUES (1, 1, 1)",
-	 "SELECT quota_fold()"},
+	 "SELECT quota_step(quota_keys(0, 1, false), false)"},
 	{WORK_WEBHOOK_EVENTS, "UPDATE hook_place SET done = 0, upto = 0",
 	 "UPDATE hook_place SET done = 1e9, upto = 1e9"},
 	{WORK_WEBHOOK_EVENTS, "INSERT INTO hook_unread VALUES (1, 1)",

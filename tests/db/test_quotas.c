@@ -10,6 +10,7 @@
 #include "metadb/registry/packages.h"
 #include "metadb/registry/quotas.h"
 #include "tests/db/harness.h"
+#include "tests/db/keeper.h"
 
 static struct actor owner, other;
 
@@ -27,15 +28,6 @@ static void await_bound(int64_t package, int64_t bytes, int64_t warn)
 	struct quota q = {.bytes = bytes, .warn = warn, .versions = -1};
 
 	assert_int_equal(await_quota_set(h_db, &owner, owner.account_id, package, &q), 0);
-}
-
-static void await_count_all(void)
-{
-	int rc = 1;
-
-	while (rc == 1)
-		rc = (int)await_h_int("SELECT usage_fold(100)::int");
-	assert_int_equal(rc, 0);
 }
 
 static int64_t await_image(int64_t package, const char *text, const char *layer)
@@ -84,7 +76,7 @@ H_TEST(a_blob_counts_once_from_its_commit_on)
 	assert_int_equal(await_now(two).used, 10);
 	version = await_image(one, "{1}", "1234567890");
 	assert_int_equal(await_now(one).used, 13); /* with the manifest */
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(one).used, 13);
 	assert_int_equal(await_now(two).used, 13);
 	await_h_blob(owner.account_id, "two", "12345");
@@ -97,7 +89,7 @@ H_TEST(a_blob_counts_once_from_its_commit_on)
 
 		await_h_sql("DELETE FROM quota_begun");
 		assert_int_equal(await_version_remove(h_db, a, &owner, &v, &found), 0);
-		await_count_all();
+		await_h_usage_totals();
 		assert_int_equal(await_now(0).used, 0);
 		arena_free(a);
 	}
@@ -113,11 +105,11 @@ H_TEST(a_mount_counts)
 	assert_int_equal(await_now(0).used, 7);
 	/* The blob of an abandoned push counts for as long as it exists. */
 	await_h_sql("UPDATE quota_begun SET created_at = now() - interval '2 hours'");
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, 7);
 	await_h_sql("UPDATE package_blob SET deleted_at = now()");
 	await_h_sql("UPDATE quota_begun SET created_at = now() - interval '2 hours'");
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, 0);
 	await_h_sql("UPDATE package_blob SET deleted_at = NULL");
 }
@@ -161,7 +153,7 @@ H_TEST(check_cost_is_independent_of_usage)
 	for (int i = 100; i < 200; i++)
 		await_h_blob(owner.account_id, "many", arena_printf(a, "%d", i));
 	assert_int_equal(await_now(0).used, before + 300);
-	await_h_sql("SELECT quota_fold()");
+	await_h_quota_totals();
 	assert_int_equal(await_now(0).used, before + 300);
 	assert_int_equal(await_pg_begin(tx), 0);
 	await_h_cheap(tx, "SELECT quota_find((SELECT id FROM quota WHERE kind = 2), 0)", 1, 20);
@@ -184,7 +176,7 @@ H_TEST(check_cost_is_independent_of_long_transactions)
 	assert_int_equal(await_pg_tx(oldest), 0);
 	await_h_sql("INSERT INTO quota_change (kind, id, bytes) SELECT kind, id, 0 FROM quota, "
 		    "generate_series(1, 100) WHERE kind = 2");
-	await_h_sql("SELECT quota_fold()");
+	await_h_quota_totals();
 	assert_int_equal(await_pg_begin(tx), 0);
 	pg_tx_add(tx, entries);
 	assert_int_equal(await_pg_tx(tx), 0);
@@ -210,15 +202,15 @@ H_TEST(push_during_a_recount_counts_once)
 	await_h_blob(owner.account_id, "many", "meanwhile");
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(await_now(0).used, before + 9);
-		await_h_sql("SELECT quota_fold()");
+		await_h_quota_totals();
 	}
 	assert_int_equal(await_pg_commit(tx), 0);
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(await_now(0).used, before + 59);
-		await_h_sql("SELECT quota_fold()");
+		await_h_quota_totals();
 	}
 	/* But there is no such blob, and a wrong sum does not last. */
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before + 9);
 	arena_free(a);
 }
@@ -231,7 +223,7 @@ H_TEST(restored_database_is_recounted)
 		    "seen = '9000000000000000000:9000000000000000000:'");
 	assert_int_equal(await_now(0).used, before);
 	await_h_blob(owner.account_id, "many", "restored");
-	await_h_sql("SELECT quota_fold()");
+	await_h_quota_totals();
 	assert_int_equal(await_now(0).used, before + 8);
 }
 
@@ -242,15 +234,15 @@ H_TEST(warning_threshold_is_reported_once)
 	int64_t used = await_now(0).used, before;
 
 	await_bound(0, 1000000, used + 10);
-	await_count_all();
+	await_h_usage_totals();
 	before = await_h_int(told);
 	await_h_blob(owner.account_id, "many", "below it");
-	await_h_sql("SELECT quota_fold()");
+	await_h_quota_totals();
 	assert_int_equal(await_h_int(told), before);
 	for (int i = 0; i < 2; i++) {
 		await_h_blob(owner.account_id, "many", i == 0 ? "above" : "still above");
-		await_h_sql("SELECT quota_fold()");
-		await_count_all();
+		await_h_quota_totals();
+		await_h_usage_totals();
 		assert_int_equal(await_h_int(told), before + 1);
 	}
 	await_bound(0, 100, -1);
@@ -288,7 +280,7 @@ H_TEST(recount_cost_is_independent_of_registry_size)
 			pg_tx_add(tx, "INSERT INTO package_blob SELECT -i, 1, 'x', now() FROM "
 				      "generate_series(1, 5000) i");
 		assert_int_equal(await_pg_tx(tx), 0);
-		await_h_cheap(tx, "SELECT usage_fold(500)", 1, 1000);
+		await_h_cheap(tx, "SELECT usage_step(usage_accounts(-2, 32), 500)", 1, 1000);
 	}
 	arena_free(a); /* rolls back; until then no other session can aggregate */
 	await_h_sql("SELECT usage_lock(1885430698, ARRAY(SELECT hashint8(id) FROM account))");
@@ -303,7 +295,7 @@ H_TEST(a_lost_blob_that_is_pushed_again_counts_once)
 	await_bound(0, 1000, -1);
 	await_bound(package, 100, -1);
 	await_image(package, "{healed}", "healed");
-	await_count_all();
+	await_h_usage_totals();
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(await_quota_get(h_db, owner.account_id, package, &q), 0);
 		assert_int_equal(q.used, strlen("healed{healed}"));
@@ -317,14 +309,14 @@ H_TEST(sums_from_before_manifests_counted_are_recounted)
 {
 	int64_t before;
 
-	await_count_all();
+	await_h_usage_totals();
 	before = await_now(0).used;
 	assert_int_equal(await_h_int("SELECT manifest_bytes FROM quota_sum WHERE kind = 2"),
 			 strlen("{healed}"));
 	/* The state after changes/0199_recount_quotas.sql. */
 	await_h_sql("UPDATE quota_sum SET used = used - manifest_bytes, manifest_bytes = NULL");
 	await_h_sql("INSERT INTO quota_change (kind, id) SELECT kind, id FROM quota");
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before);
 }
 
@@ -343,8 +335,8 @@ H_TEST(a_restore_that_is_undone_before_the_recount_frees_its_bytes)
 			assert_int_equal(await_version_restore(h_db, &owner, package, v.id), 0);
 		assert_int_equal(await_now(0).used, before + strlen("undone{u}"));
 		assert_int_equal(await_version_remove(h_db, a, &owner, &v, &found), 0);
-		await_h_sql("SELECT quota_fold()");
-		await_count_all();
+		await_h_quota_totals();
+		await_h_usage_totals();
 		assert_int_equal(await_now(0).used, before);
 	}
 	arena_free(a);
@@ -356,10 +348,10 @@ H_TEST(a_deleted_layer_of_an_unfinished_push_frees_its_bytes)
 
 	await_h_blob(owner.account_id, "unfinished", "deleted layer");
 	await_h_blob(owner.account_id, "unfinished", "kept");
-	await_count_all();
+	await_h_usage_totals();
 	await_h_sql("SELECT link_delete(NULL, id, 1::smallint, sha256('deleted layer')) "
 		    "FROM package WHERE name = 'unfinished'");
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before + strlen("kept"));
 	await_h_blob(owner.account_id, "unfinished", "deleted layer");
 	assert_int_equal(await_now(0).used, before + strlen("keptdeleted layer"));
@@ -376,12 +368,12 @@ H_TEST(a_deleted_package_frees_its_unfinished_pushes)
 	assert_int_equal(await_upload_start(h_db, &owner, &target, DIGEST_SHA256, &u), 0);
 	assert_int_equal(await_upload_append(h_db, &u, &chunk, 1, "", 0, NULL), 0);
 	await_h_sql("SELECT package_delete(NULL, id) FROM package WHERE name = 'gone'");
-	await_h_sql("SELECT quota_fold()");
-	await_count_all();
+	await_h_quota_totals();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before);
 	await_h_sql("SELECT package_restore(NULL, id) FROM package WHERE name = 'gone'");
-	await_h_sql("SELECT quota_fold()");
-	await_count_all();
+	await_h_quota_totals();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before + strlen("layerupload"));
 }
 
@@ -392,8 +384,8 @@ H_TEST(a_version_that_is_purged_before_it_was_counted_frees_its_bytes)
 	await_image(await_h_blob(owner.account_id, "purged", "purged"), "{p}", "purged");
 	await_h_sql("UPDATE manifest SET deleted_at = to_timestamp(0) WHERE bytes = '{p}'");
 	assert_int_equal(await_h_int("SELECT manifests_collect('30 days', 100)"), 1);
-	await_h_sql("SELECT quota_fold()");
-	await_count_all();
+	await_h_quota_totals();
+	await_h_usage_totals();
 	assert_int_equal(await_now(0).used, before);
 }
 
@@ -463,7 +455,7 @@ static int64_t await_large(const char *name, int first, int last)
 				 "INSERT INTO manifest_blob SELECT id, $1, 1, digest FROM m",
 				 package, first, last)),
 		0);
-	await_count_all();
+	await_h_usage_totals();
 	return package;
 }
 
@@ -479,7 +471,7 @@ static int64_t await_used(void)
 static void await_delete(int64_t package)
 {
 	assert_int_equal(await_package_delete(h_db, &owner, package), 0);
-	await_count_all();
+	await_h_usage_totals();
 }
 
 static void await_new_owner(const char *login)
@@ -498,18 +490,18 @@ H_TEST(large_package_is_restored_only_if_it_fits)
 	large = await_large("large", 1, 1100);
 	await_h_sql("UPDATE manifest SET deleted_at = now() "
 		    "WHERE digest = sha256(int4send(1100))");
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_used(), full);
 	for (int counted = 0; counted < 2; counted++) {
 		assert_int_equal(await_package_delete(h_db, &owner, large), 0);
-		await_h_sql("SELECT usage_fold(100)");
+		await_h_sql("SELECT usage_step(usage_accounts(-2, 32), 100)");
 		if (counted)
-			await_count_all();
+			await_h_usage_totals();
 		await_bound(0, full - 1, -1);
 		assert_int_equal(await_package_restore(h_db, &owner, large), ERR_DENIED);
 		await_bound(0, full, -1);
 		assert_int_equal(await_package_restore(h_db, &owner, large), 0);
-		await_count_all();
+		await_h_usage_totals();
 		assert_int_equal(await_used(), full);
 	}
 }
@@ -532,7 +524,7 @@ H_TEST(restored_package_counts_at_every_step)
 		assert_in_range(await_used(), full, full + 10);
 		assert_int_equal(await_quota_get(h_db, owner.account_id, large, &q), 0);
 		assert_in_range(q.used, full, full + 10);
-		more = await_h_int("SELECT usage_fold(20)::int");
+		more = await_h_int("SELECT usage_step(usage_accounts(-2, 32), 20)::int");
 		await_h_sql("SELECT quota_keep(kind, id, true) FROM quota");
 	}
 	assert_int_equal(await_used(), full);
@@ -548,7 +540,7 @@ H_TEST(two_restores_cannot_use_the_same_room)
 	await_bound(0, 5000, -1);
 	assert_int_equal(await_package_restore(h_db, &owner, first), 0);
 	assert_int_equal(await_package_restore(h_db, &owner, second), -EALREADY);
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_package_restore(h_db, &owner, second), ERR_DENIED);
 }
 
@@ -575,7 +567,7 @@ H_TEST(large_package_is_transferred_only_if_it_fits)
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(await_quota_get(h_db, target, 0, &q), 0);
 		assert_int_equal(q.used, q.bytes);
-		await_count_all();
+		await_h_usage_totals();
 	}
 	assert_int_equal(await_used(), 0);
 }

@@ -7,6 +7,7 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
+#include "metadb/packages/downloads.h"
 #include "metadb/packages/tags.h"
 #include "metadb/packages/usage.h"
 #include "metadb/packages/version_deletes.h"
@@ -18,6 +19,7 @@
 #include "metadb/retention/run.h"
 #include "metadb/retention/stored.h"
 #include "tests/db/harness.h"
+#include "tests/db/keeper.h"
 
 #define PACKAGES 3
 #define LAYERS	 12
@@ -320,8 +322,12 @@ static void await_by_hand(void)
 
 static void await_days_go_by(void)
 {
+	struct arena *a = arena_new();
+	json_t *batch;
+
 	today++;
-	await_h_sql("SELECT downloads_fold(1000)");
+	assert_int_equal(await_downloads_aggregate(h_db, a, 1000, 0, &batch), 0);
+	arena_free(a);
 	await_h_sql("UPDATE download_check SET last_at = last_at - interval '1 day'");
 	await_h_sql("UPDATE tag_loss SET lost_at = lost_at - interval '1 day'");
 	await_h_sql("UPDATE manifest SET created_at = created_at - interval '1 day', "
@@ -359,11 +365,8 @@ static void await_rules(void)
 static int64_t await_live_bytes(int of)
 {
 	struct usage u;
-	int rc = 1;
 
-	while (rc == 1)
-		rc = (int)await_h_int("SELECT usage_fold(100)::int");
-	assert_int_equal(rc, 0);
+	await_h_usage_totals();
 	assert_int_equal(await_usage(h_db, USAGE_PACKAGE, package[of].id, 0, &u), 0);
 	return u.live;
 }

@@ -12,6 +12,7 @@
 #include "metadb/registry/manifests.h"
 #include "metadb/registry/packages.h"
 #include "tests/db/harness.h"
+#include "tests/db/keeper.h"
 
 #define USERS	 3
 #define PACKAGES 4 /* names for each */
@@ -51,15 +52,6 @@ static const char differences[] =
 	"SELECT count(*) FROM ((SELECT * FROM wanted EXCEPT SELECT * FROM found) "
 	"UNION ALL (SELECT * FROM found EXCEPT SELECT * FROM wanted)) d";
 
-static void await_count_all(void)
-{
-	int rc = 1;
-
-	while (rc == 1)
-		rc = (int)await_h_int("SELECT usage_fold(100)::int");
-	assert_int_equal(rc, 0);
-}
-
 /* The packages and accounts whose manifest bytes differ from a full count. */
 static const char manifest_differences[] =
 	"WITH p AS (SELECT *, (SELECT coalesce(sum(size), 0) FROM manifest m "
@@ -72,7 +64,7 @@ static const char manifest_differences[] =
 static void await_compare(void)
 {
 	assert_int_equal(await_h_int(manifest_differences), 0);
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_h_int(manifest_differences), 0);
 	assert_int_equal(await_h_int(differences), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM usage_sum s JOIN package p "
@@ -182,19 +174,19 @@ H_TEST(each_blob_counts_once)
 
 	first = await_image(&user[0], "first", "{1}", both, 2, &version);
 	assert_int_equal(await_read(USAGE_PACKAGE, first).live, 0); /* not counted yet */
-	await_count_all();
+	await_h_usage_totals();
 	u = await_read(USAGE_PACKAGE, first);
 	assert_int_equal(u.live, 15);
 	assert_int_equal(u.live_exclusive, 15);
 	assert_true(u.complete);
 	second = await_image(&user[0], "second", "{2}", one, 1, NULL);
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_read(USAGE_PACKAGE, first).live_exclusive, 10);
 	assert_int_equal(await_read(USAGE_PACKAGE, second).live, 5);
 	assert_int_equal(await_read(USAGE_PACKAGE, second).live_exclusive, 0);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live, 15);
 	other = await_image(&user[1], "other", "{3}", one, 1, NULL);
-	await_count_all();
+	await_h_usage_totals();
 	/* Other accounts' blobs do not affect the sizes of these packages. */
 	assert_int_equal(await_read(USAGE_PACKAGE, other).live_exclusive, 5);
 	assert_int_equal(await_read(USAGE_ACCOUNT, user[0].account_id).live_exclusive, 10);
@@ -210,7 +202,7 @@ H_TEST(each_blob_counts_once)
 	assert_int_equal(await_usage_of_version(h_db, second, version, 0, &u), ERR_NOT_FOUND);
 
 	await_remove(&user[0], first, version);
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_usage_of_version(h_db, first, version, 0, &u), 0);
 	assert_int_equal(u.live, 0);
 	assert_int_equal(u.deleted, 15);
@@ -239,7 +231,7 @@ H_TEST(unfinished_push_does_not_count)
 /* A keeper that finds nothing to do writes nothing. */
 H_TEST(version_is_not_counted_twice)
 {
-	assert_int_equal(await_h_int("SELECT (NOT usage_fold(1000) AND "
+	assert_int_equal(await_h_int("SELECT (NOT usage_step(usage_accounts(-2, 32), 1000) AND "
 				     "pg_current_xact_id_if_assigned() IS NULL)::int"),
 			 1);
 }
@@ -251,7 +243,7 @@ H_TEST(shared_layers_count_once_toward_a_batch)
 
 	for (char text[] = "{0}"; text[1] < '8'; text[1]++)
 		await_image(&user[2], "sharing", text, layer, 2, NULL);
-	assert_int_equal(await_h_int("SELECT usage_fold(10)::int"), 0);
+	assert_int_equal(await_h_int("SELECT usage_step(usage_accounts(-2, 32), 10)::int"), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM usage_due"), 0);
 	await_compare();
 }
@@ -265,10 +257,10 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	int64_t purged, kept, package;
 
 	package = await_image(&user[2], "purged", "{p1}", layer, 2, &purged);
-	await_count_all();
+	await_h_usage_totals();
 	await_image(&user[2], "purged", "{p2}", layer + 1, 1, &kept);
 	await_remove(&user[2], package, kept);
-	await_count_all();
+	await_h_usage_totals();
 	await_remove(&user[2], package, purged);
 	assert_int_equal(
 		await_version_purge(h_db, &user[2], package, purged, &(struct digest){0}), 0);
@@ -382,7 +374,7 @@ static void await_step(void)
 	else if (n < 91)
 		await_collect_all();
 	else
-		await_h_sql("SELECT usage_fold(3)");
+		await_h_sql("SELECT usage_step(usage_accounts(-2, 32), 3)");
 }
 
 H_TEST(usage_matches_a_recount_after_random_changes)
@@ -401,14 +393,14 @@ H_TEST(existing_versions_are_counted_in_batches)
 	await_h_sql("TRUNCATE usage_sum, usage_share, usage_due, usage_change, usage_place, "
 		    "manifest_sum");
 	await_push_any();
-	await_count_all(); /* not begun: the functions are not there yet */
+	await_h_usage_totals(); /* not begun: the functions are not there yet */
 	assert_int_equal(await_h_int("SELECT count(*) FROM usage_sum"), 0);
 	await_h_sql("INSERT INTO usage_place (manifests_upto) VALUES (0)");
-	await_count_all();
+	await_h_usage_totals();
 	assert_false(await_read(USAGE_REGISTRY, 0).complete);
 	await_h_sql("UPDATE usage_place SET since = now() - interval '1 hour'");
 	for (int i = 0; i < 40; i++) {
-		await_h_sql("SELECT usage_fold(2)");
+		await_h_sql("SELECT usage_step(usage_accounts(-2, 32), 2)");
 		await_step();
 	}
 	await_compare();
@@ -427,7 +419,7 @@ H_TEST(busy_account_does_not_delay_another)
 	pg_tx_add(tx,
 		  "SELECT quota_measure(id, namespace_id) FROM package WHERE name = 'busy'");
 	assert_int_equal(await_pg_tx(tx), 0);
-	await_count_all();
+	await_h_usage_totals();
 	assert_int_equal(await_read(USAGE_PACKAGE, idle).live, 4);
 	assert_true(await_read(USAGE_PACKAGE, idle).complete);
 	assert_false(await_read(USAGE_PACKAGE, busy).complete);

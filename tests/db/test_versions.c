@@ -450,7 +450,10 @@ static void await_is(int64_t package, int64_t id, enum version_variety variety, 
 	assert_int_equal(await_version_find(h_db, a, package, id, &v), 0);
 	assert_int_equal(row_int(v.row, "kind:version_kind"), variety);
 	assert_int_equal(
-		await_h_int(arena_printf(a, "SELECT version_kinds(%lld)", (long long)id)),
+		await_h_int(arena_printf(a,
+					 "SELECT kinds FROM image_versions(%lld, '{%lld}', "
+					 "now(), 'infinity', true)",
+					 (long long)package, (long long)id)),
 		bits);
 	arena_free(a);
 }
