@@ -4,14 +4,15 @@
  * so this module watches the database for a while. Only activity after the start counts,
  * because PgBouncer keeps the sessions of stopped processes open.
  *
- * With the functions of 0.3.0 or 0.4.0 installed, only what 0.4.0 never does is evidence, so a
- * rolling upgrade from 0.4.0 is never refused:
+ * With the functions of 0.3.0 or later installed, only what 0.5.0 never does is evidence, so a
+ * rolling upgrade from 0.5.0 is never refused:
  *
- *   0.3.0  reports itself in secret_process, without a version.
+ *   0.4.0  reports itself in secret_process, with its version.
+ *   0.3.0  reports itself there without a version.
  *   0.2.0  adopted() recognizes its poll, and records it in secret_process as instance 0.
  *   0.1.0  pg_stat_activity shows the last statement of its poll, or an authorization.
  *
- * Release 0.3.0 does not serve an older database. There, every session with the name of a
+ * Neither 0.3.0 nor 0.4.0 serves an older database. There, every session with the name of a
  * gateway worker or keeper is evidence too, unless the name ends with a version.
  */
 #include "metadb/migrate/old_processes.h"
@@ -46,17 +47,18 @@
  * Returns the names of `processes`, and whether one could still appear. Behind PgBouncer, which
  * reports another process ID than the server ($1), a client need not have a session.
  */
-#define SAMPLE_SQL(processes)                                                        \
-	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), " \
-	"pg_backend_pid() <> $1 OR EXISTS (SELECT " SESSIONS_SQL                     \
-	"AND application_name !~ ' \\d+\\.\\d+\\.\\d+$') FROM (" processes           \
+#define SAMPLE_SQL(processes)                                                           \
+	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), "    \
+	"pg_backend_pid() <> $1 OR EXISTS (SELECT " SESSIONS_SQL                        \
+	"AND application_name !~ ' (?!0\\.4\\.0)\\d+\\.\\d+\\.\\d+$') FROM (" processes \
 	") p(name, address)"
 
 /* The schema of 0.3.0 lacks the column `version`. */
 static const char recorded_sql[] =
 	SAMPLE_SQL(ACTIVE_SQL "AND (" FIRST_RELEASE_SQL
 			      ") UNION SELECT name, address FROM secret_process s "
-			      "WHERE to_jsonb(s) ->> 'version' IS NULL AND seen_at > now()");
+			      "WHERE coalesce(to_jsonb(s) ->> 'version', '') IN ('', '0.4.0') "
+			      "AND seen_at BETWEEN now() AND clock_timestamp()");
 
 /* The statements identify processes whose database.url overrides application_name. */
 static const char named_sql[] = SAMPLE_SQL(
@@ -112,10 +114,11 @@ int report_old_processes(struct session *s, void (*report)(void *arg, const char
 		rc = session_run(s, WHAT, "ROLLBACK");
 	if (names == NULL)
 		return rc;
-	text = xasprintf("processes older than release 0.4.0 use the database, and would fail "
+	text = xasprintf("processes older than release 0.5.0 use the database, and would fail "
 			 "after the migration. Stop all gateways and keepers, then upgrade "
 			 "again. `packhouse up` stops those of its own host; run `packhouse "
-			 "down` on the other hosts first. On Kubernetes, scale both "
+			 "down` on the other hosts first. With Compose, run `docker compose "
+			 "stop`. On Kubernetes, scale both "
 			 "Deployments to 0. Found: %s (there may be others)",
 			 names);
 	report(arg, text);

@@ -21,14 +21,14 @@
 #define RETENTION_RULES_MAX 20
 #define RETENTION_GLOBS_MAX 20
 
-enum retention_kinds { /* as version_kinds() of the schema, and caches */
-		       RETENTION_IMAGE = 1,
-		       RETENTION_INDEX = 2,
-		       RETENTION_ATTESTATION = 8,
-		       RETENTION_SIGNATURE = 16,
-		       RETENTION_ARTIFACT = 32,
-		       RETENTION_CACHE = 64,  /* of BuildKit; it is an artifact, too */
-		       RETENTION_CHART = 128, /* of Helm; an artifact with SemVer tags */
+enum retention_kinds {
+	RETENTION_IMAGE = 1,
+	RETENTION_INDEX = 2,
+	RETENTION_ATTESTATION = 8,
+	RETENTION_SIGNATURE = 16,
+	RETENTION_ARTIFACT = 32,
+	RETENTION_CACHE = 64,  /* of BuildKit; it is an artifact, too */
+	RETENTION_CHART = 128, /* of Helm; an artifact with SemVer tags */
 };
 
 /* How tags are grouped for `newest`. */

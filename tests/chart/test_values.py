@@ -353,18 +353,17 @@ def test_interrupted_restore_resumes_the_pods_and_asks_to_be_repeated(tmp_path):
     assert "verify x.dump" in calls and '"paused": null' in calls.splitlines()[-1]
 
 
-def test_restore_uses_only_the_released_commands_in_a_released_pod(tmp_path):
-    (tmp_path / "sleep").symlink_to("/bin/true")
+def test_restore_refuses_an_installation_older_than_0_5_0(tmp_path):
     (tmp_path / "kubectl").write_text("""#!/bin/sh
         case $* in
         get*) echo deployment/x-backup ;;
-        *' backup' | *--original* | *prepare* | *--dry-run*) echo 'usage: backup [--identity] dump'; exit 1 ;;
-        */metrics) echo packhouse_keeper_nodes 3; echo packhouse_keeper_nodes_alive 3 ;;
+        *' backup') echo 'usage: backup [--identity] dump'; exit 1 ;;
+        patch* | delete*) echo stopped >&2 ;;
         esac""")
     (tmp_path / "kubectl").chmod(0o755)
     done = subprocess.run([CHART / "restore", "--original", "--adopt"], capture_output=True, text=True,
                           env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, timeout=120, check=False)
-    assert "accepts pulls and pushes" in done.stdout, done.stderr
+    assert done.returncode == 1 and done.stderr.startswith("restore: the installation is older than release 0.5.0")
 
 
 def test_restore_passes_the_identity_on_standard_input(tmp_path):

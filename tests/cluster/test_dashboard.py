@@ -198,8 +198,3 @@ def test_figures_and_rankings_span_several_statements(cluster, org):
     for person, numbers in ((org.owner, range(1100, 0, -1)), (stranger, range(1099, 0, -2))):
         listed = walk(person, f"packages?owner={org.login}&sort=pulls&q=many&per_page=100")
         assert [one["name"] for one in listed] == [f"many-{n}" for n in numbers]
-    # Release 0.4.0 computes both in one statement.
-    owner, account = org.owner.get("user")["id"], org.owner.get(org.path)["id"]
-    assert cluster.query("SELECT package_count FROM dashboard(%s, NULL, %s, false)", owner, account) == [(1101,)]
-    assert cluster.query("SELECT next_word FROM page_sorted(ROW(%s, NULL, false, %s, 7, NULL, NULL, NULL, NULL), "
-                         "NULL, '', 0, 2, 0, 'pulls', true)", owner, account) == [("1099",)]

@@ -11,18 +11,15 @@ import pytest
 import requests
 
 import harness.cluster
-from harness import openapi, releases, slapd
+from harness import openapi, releases
 from harness.cluster import ROOT, free_ports
 from harness.configured import configured
 from harness.load import Load, Resting
-from harness.manifests import Package
 from harness.old_process import old_process
 from harness.people import Person
 from harness.pgbouncer import Pooler
 from harness.registry import ok
-from harness.retention import make_older, run_rules
 from harness.run import Failed, run
-from test_patterns import Organization, rule
 from test_pgbouncer import wait_ready
 from test_secrets import assert_accepted, bearer
 
@@ -103,7 +100,7 @@ def load_without_failures(user):
 
 
 def test_older_process_behind_pgbouncer_prevents_the_migration(cluster, current, pooled_url):
-    with old_process("0.3.0", pooled_url), pytest.raises(Failed, match="Found: gateway-1/0"):
+    with old_process("0.4.0", pooled_url), pytest.raises(Failed, match="Found: gateway-1/0"):
         migrate(cluster, current, f"--database.url={pooled_url}")
 
 
@@ -136,48 +133,6 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, current, dry_ru
     assert deleted == {f"v{number}" for number in range(6)}
 
 
-def test_previous_release_deletes_nothing_under_new_patterns(cluster, current):
-    """The cluster's keeper and gateways are of the previous release."""
-    documents = [{"rules": [rule("*", "!v1")]}, {"rules": [rule("*", packages=["other"])]},
-                 {"rules": [rule("*")], "protect": ["app:v*"], "minimum_age": "5m"},
-                 {"rules": [rule("*")], "fixed_tags": ["*", "!latest"]}, {"rules": [rule("*")]}]
-    *orgs, control = (Organization(cluster) for _ in documents)
-    with extra_gateway(cluster, current) as extra:
-        for org, document in zip((*orgs, control), documents):
-            org.push("app", "v1", "latest")
-            make_older(cluster, org.login, 2)
-            ok(requests.put(f"{extra}/api/v3/{org.path()}/retention", json=document, timeout=120,
-                            headers={"Authorization": f"token {org.owner.token}"}), 200)
-    for org in orgs:
-        stored = org.owner.get(f"{org.path()}/retention")
-        ok(org.put(minimum_age="1h"), 422)
-        ok(org.put(**stored, base=stored), 422)
-        assert ok(org.owner.ask("POST", f"{org.path()}/retention/preview", {}), 200).json()["images"] == []
-    ok(orgs[1].put(rules=[rule("*")]), 409)  # as the previous web UI saves an edited rule
-    for org in orgs[2:]:
-        assert ok(org.owner.ask("POST", f"{org.path('app')}/versions/delete", {"tags": ["v1"]}), 200).json()["refused"]
-    ok(orgs[3].owner.ask("DELETE", f"{orgs[3].path('app')}/tags/v1"), 403)
-    orgs[3].push("app", "v2 latest")
-    run_rules(cluster, lambda: "v1" not in control.tags("app"))  # accounts are visited in order
-    assert all("v1" in org.tags("app") for org in orgs)
-
-
-def test_upgraded_registry_protects_referrers_only_on_request(cluster, current):
-    package = Package(cluster)
-    image = package.image("v1")
-
-    def status_after_deletion():
-        package.delete(signature := package.refer(image))
-        return package.registry.call("HEAD", f"/v2/{package.name}/manifests/{signature['digest']}").status_code
-
-    assert status_after_deletion() == 404
-    with extra_gateway(cluster, current) as extra:
-        ok(requests.put(f"{extra}/api/v3/user/retention", json={"protect_referrers": True}, timeout=120,
-                        headers={"Authorization": f"token {package.owner.token}"}), 200)
-    ok(package.owner.ask("PUT", "user/retention", {"minimum_age": "5m"}), 200)
-    assert status_after_deletion() == 200
-
-
 def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, configuration):
     for release in (current, previous):
         with load_without_failures(configuration.owner) as load:
@@ -185,6 +140,4 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
             assert "replacing gateway-2: new program" in up(cluster, release)
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
-        if release == current:
-            assert "shadowExpire has passed for 1 of" in slapd.sync(cluster, configuration.directory)["warnings"][0]
         configuration.assert_in_force(release[1])

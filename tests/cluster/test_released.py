@@ -11,6 +11,7 @@ import pytest
 import requests
 
 from harness.cluster import ROOT, Cluster
+from harness.manifests import Package
 from harness.old_process import old_process
 from harness.policy import denied
 from harness.registry import Registry, digest_of, ok, random_bytes
@@ -91,7 +92,7 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
         pidfile.write_text(f"{gateway.pid}\n")
         output = cluster.up()
         assert gateway.poll() == -signal.SIGTERM
-    assert output.index("gateway-1 runs a release older than 0.4.0") < output.index("stopping gateway-1")
+    assert output.index("gateway-1 runs a release older than 0.5.0") < output.index("stopping gateway-1")
     cluster.metadb("adopt")  # another server has the database now
     registry = Registry(cluster.url(), LOGIN, TOKEN)
     assert sorted(registry.tags(f"{LOGIN}/kept")) == ["latest", "old"]
@@ -101,6 +102,23 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
                                headers={"Authorization": f"token {TOKEN}"}), 200).json()
     assert [one["metadata"]["container"]["tags"] for one in versions] == [["old"], ["latest"]]
     assert_accepts_pushes_and_is_clean(cluster)
+
+
+def test_upgraded_registry_protects_referrers_only_on_request(cluster):
+    """Uses the registry that the previous test has upgraded."""
+    cluster.env["PACKHOUSE_ADMIN_TOKEN"] = cluster.metadb("admin-token", "--login", "site-admin").strip()
+    cluster.users = 9000  # lower numbers are taken
+    package = Package(cluster)
+    image = package.image("v1")
+
+    def status_after_deletion():
+        package.delete(signature := package.refer(image))
+        return package.registry.call("HEAD", f"/v2/{package.name}/manifests/{signature['digest']}").status_code
+
+    assert status_after_deletion() == 404
+    for settings in {"protect_referrers": True}, {"minimum_age": "5m"}:
+        ok(package.owner.ask("PUT", "user/retention", settings), 200)
+    assert status_after_deletion() == 200
 
 
 def assert_third_release(cluster):
@@ -122,15 +140,13 @@ def assert_third_release(cluster):
     assert "encrypted with key 27ab79a80398d500" in cluster.metadb("secrets")  # fails if one cannot be decrypted
 
 
-def assert_fourth_release(cluster):
-    """The file that release 0.4.0 applied still matches the registry, including the fingerprints of its secrets."""
-    registry = Registry(cluster.url(), LOGIN, TOKEN)
-    assert registry.pull_image("fourth-release/web/app", "v1")[1] == [random_bytes(1000, "fourth")]
-    run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "apply", RELEASED / "0.4.0.apply.yaml", "--name", "released",
-        "--prune", "--dry-run", env={**os.environ, "SECRET": "released"})  # fails if they differ
+def assert_applied(cluster, release, name):
+    """The file that a release applied still matches the registry, including the fingerprints of its secrets."""
+    run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "apply", RELEASED / f"{release}.apply.yaml", "--name", name,
+        "--prune", "--dry-run", env={**os.environ, "SECRET": "released", "HOOK_URL": "https://hooks.example.org/b"})
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0"])
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
 def test_released_backup_is_restored(request, release):
     other = Cluster(request.config.getoption("--build-dir"), storage=1, gateways=1)
     other.first = []
@@ -151,7 +167,11 @@ def test_released_backup_is_restored(request, release):
         if release >= "0.3.0":
             assert_third_release(other)
         if release >= "0.4.0":
-            assert_fourth_release(other)
+            assert registry.pull_image("fourth-release/web/app", "v1")[1] == [random_bytes(1000, "fourth")]
+            assert_applied(other, "0.4.0", "released")
+        if release >= "0.5.0":
+            assert registry.pull_image("fifth-release/web/app", "v1")[1] == [random_bytes(1000, "fifth")]
+            assert_applied(other, "0.5.0", "fifth")
         assert_accepts_pushes_and_is_clean(other)
     finally:
         other.down(purge=True)

@@ -10,7 +10,7 @@ import lzma
 import pytest
 
 from harness.image import LAYER_GZIP, layer_of
-from harness.policy import Jobs, Project, denied, without_keeper
+from harness.policy import Jobs, Project, denied, start_upgrade_grace, without_keeper
 from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import Scanner
@@ -223,8 +223,7 @@ def test_version_from_before_the_upgrade_gets_a_grace_period(cluster, project):
             SELECT id, package_id, subject_digest IS NOT NULL, 'unsupported', jsonb_build_array(
                 jsonb_build_object('policy', 'owner', 'rule', 'workflows', 'from', created_at, 'message', ''))
             FROM manifest WHERE id = ANY (%s) RETURNING 1""", [project.version_id(old), project.version_id(refused)])
-        cluster.query("UPDATE policy SET upgraded_at = now() WHERE account_id = "
-                      "(SELECT id FROM account WHERE login = %s) RETURNING 1", project.org)
+        start_upgrade_grace(cluster, project.org)
         new = push(project, manifest(project, (ROOTFS, CUSTOM), (TAR, LAYER), subject=subject))
     wait_for("the image is not queued", lambda: scan(project, old)["pending"])
     wait_for("the keeper still has work", lambda: not cluster.query("SELECT trust_pending()")[0][0])

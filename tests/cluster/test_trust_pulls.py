@@ -12,7 +12,7 @@ import time
 import pytest
 
 from harness.people import Person, enroll
-from harness.policy import Jobs, Project, denied, without_keeper
+from harness.policy import Jobs, Project, denied, start_upgrade_grace, without_keeper
 from harness.registry import INDEX, MANIFEST, Registry, descriptor, digest_of, manifest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import SIGNATURE, Scanner, component, finding
@@ -530,8 +530,7 @@ def test_upgrade_grace_is_shown_and_can_be_ended(cluster, project):
     assert_states(project, refused=[project.manual])
     path = f"{project.policy_path}/upgrade-grace"
     assert project.owner.get(path) == {"until": None}
-    cluster.query("UPDATE policy SET upgraded_at = now() WHERE account_id = (SELECT id FROM account WHERE login = %s)",
-                  project.org)
+    start_upgrade_grace(cluster, project.org)
     project.set_policy(**project.owner.get(project.policy_path) | {"exempt": [Person(cluster).login]})
     until = project.owner.get(path)["until"]
     assert_states(project, grace=[project.manual], refused=[unheld])

@@ -537,7 +537,6 @@ H_TEST(changes_are_forgotten_once_all_have_seen_them)
 	assert_int_equal(await_rights_changes_prune(h_db), 0);
 	await_h_sql(sql);
 	assert_int_equal(await_rights_changes_prune(h_db), 0);
-	await_h_sql("SELECT rights_changes_forget(pg_current_xact_id())");
 	assert_int_equal(await_check(&snapshot, NULL), ERR_STALE_RIGHTS);
 	await_h_sql(sql);
 	assert_int_equal(await_rights_changes_prune(h_db), 0);

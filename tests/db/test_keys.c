@@ -155,11 +155,8 @@ H_TEST(fallback_key_serves_only_new_gateways_and_expires)
 	await_h_sql("SELECT key_revoke(" KEY("42") ")");
 	assert_int_equal(await_h_int("SELECT fallback_signing_key(" KEY("42") ")"), 0);
 	assert_int_equal(await_kind(0x41, &number), PEER_DAEMON); /* may only read */
-	/* It is writable while gateways of release 0.4.0 report it. */
-	await_h_sql("SELECT gateway_key_note(public, name, NULL) FROM peer_key WHERE kind = 2");
-	(void)await_distributed(0);
-	assert_int_equal(await_kind(0x41, &number), PEER_GATEWAY);
-	await_h_sql("UPDATE peer_key SET seen_at = now() - interval '3 hours'");
+	/* No gateway can register it as its own key. */
+	assert_int_equal(await_h_int("SELECT gateway_key_note(" KEY("41") ", 'g', NULL)"), 0);
 	(void)await_distributed(0);
 	assert_int_equal(await_kind(0x41, &number), PEER_DAEMON);
 	await_h_sql("UPDATE signing_key SET expires_at = now()");

@@ -148,7 +148,8 @@ class Released(unittest.TestCase):
                 columns = dict(line.split("|") for line in sql(
                     "old", "SELECT relname, string_agg(quote_ident(attname), ', ' ORDER BY attnum)"
                     f" FROM ({TABLES}) t JOIN pg_attribute ON attrelid = relname::text::regclass"
-                    " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped GROUP BY 1"))
+                    " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped"
+                    " AND (relname, attname) <> ('bucket_state', 'old_keeper_at') GROUP BY 1"))
                 columns.pop("rights_change", None)  # a migration invalidates the authorization cache
                 if "version_count_place" in columns:  # and restarts versions_reclassify()
                     columns["version_count_place"] = "id"
@@ -190,10 +191,10 @@ class Released(unittest.TestCase):
             for old, new in zip(before, sql("rights", query.format("permissions_all")), strict=True):
                 self.assertEqual(new.split("|")[:old.count("|") + 1], old.split("|"))
 
-    def test_processes_older_than_0_4_0_prevent_the_migration(self):
+    def test_processes_older_than_0_5_0_prevent_the_migration(self):
         """Also with a newer schema, as after a downgrade, and whatever their sessions are called."""
         for first, release in enumerate(POLLS):
-            for dump in RELEASED[first:4 if release == "0.3.0" else 3]:  # those that it can use
+            for dump in RELEASED[first:max(first + 2, 3)]:  # those that it can use
                 with self.subTest(release=release, database=dump.name):
                     released("used", dump)
                     version = sql("used", "SELECT max(abs(version)) FROM schema_version")
@@ -208,9 +209,21 @@ class Released(unittest.TestCase):
         with old_process("0.2.0", url("hidden") + "&user=postgres"):
             self.assertIn("Found: gateway-1/0", migrate("hidden", status=1))
 
-    def test_release_0_2_0_cannot_poll_a_migrated_database(self):
-        with self.assertRaisesRegex(AssertionError, "release 0.2.0 cannot use this database"):
-            sql("new", POLLS["0.2.0"][0])
+    def test_older_process_with_a_version_in_its_name_prevents_the_migration(self):
+        released("named", RELEASED[4])
+        with old_process("0.4.0", url("named")):
+            self.assertIn("Found: gateway-1/0 0.4.0", migrate("named", status=1))
+
+    def test_older_releases_cannot_poll_a_migrated_database(self):
+        for release in "0.2.0", "0.4.0":
+            with self.assertRaisesRegex(AssertionError, "start release 0.5.0 or later"):
+                sql("new", POLLS[release][0])
+
+    def test_fallback_key_of_0_4_0_becomes_read_only(self):
+        released("keys", RELEASED[3])
+        sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")
+        migrate("keys")
+        self.assertEqual(sql("keys", "SELECT name, kind FROM peer_key ORDER BY 1"), ["fallback key 1|2", "gateway-1|1"])
 
     def test_offboarding_limits_start_at_the_upgrade(self):
         """`moved` has an ended sign-in, and an older one at a directory."""
@@ -236,6 +249,7 @@ class Released(unittest.TestCase):
             FROM account WHERE id IN (SELECT account_id FROM account_identity) ORDER BY 1""")
         self.assertEqual(states, [
             "ended|blocked|", "moved|active|168", "renewed|active|", "synced|active|720", "tokenless|active|24"])
+        self.assertEqual(sql("limits", "SELECT shadow_grace_until > now() + '29 days' FROM directory_limit"), ["t"])
         self.assertRegex("".join(sql("limits", "SELECT * FROM problems_of_accounts()")),
                          "sign_ins_due.users who must sign in: 3")
         sql("limits", "UPDATE account_identity SET limit_from = limit_from - interval '31 days'")
@@ -321,6 +335,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("grace", "SELECT manifest_id FROM trust_due WHERE package_id = 141"), ["0"])
         self.assertEqual(sql("grace", states), ["passed", "spared", "grace", "refused"])
         for end in ("UPDATE policy SET upgraded_at = upgraded_at - interval '15 days'",
+                    "UPDATE policy SET upgraded_at = now()",  # the period of a later upgrade
                     "UPDATE package SET moved_at = now()", "UPDATE policy SET grace_ended = true"):
             self.assertEqual(sql("grace", f"BEGIN; {end}; {states}; ROLLBACK"),
                              ["passed", "spared", "refused", "refused"])

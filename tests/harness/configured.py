@@ -38,12 +38,11 @@ def document(server):
 
 
 @contextlib.contextmanager
-def configured(cluster, home, host="127.0.0.1"):
-    """The directory listens at `host`. The previous release lets its user sign in although shadowExpire has passed."""
-    server = slapd.Slapd(slapd.person("lin", objectClass=["inetOrgPerson", "shadowAccount"], shadowExpire=1)
-                         + slapd.group(GROUP, slapd.user_dn("lin")), host)
+def configured(cluster, home, host="127.0.0.1", release=releases.PREVIOUS):
+    """The directory listens at `host`, and `release` selects the client."""
+    server = slapd.Slapd(slapd.person("lin") + slapd.group(GROUP, slapd.user_dn("lin")), host)
     try:
-        yield Configuration(cluster, server, home)
+        yield Configuration(cluster, server, home, release)
     finally:
         server.stop()
 
@@ -51,9 +50,9 @@ def configured(cluster, home, host="127.0.0.1"):
 class Configuration:
     """`owner` is the account for the load: its own namespace also has a policy, retention rules and a quota."""
 
-    def __init__(self, cluster, server, home):
+    def __init__(self, cluster, server, home, release):
         self.cluster, self.server, self.home = cluster, server, home
-        self.old_build = releases.build(releases.PREVIOUS, [releases.CLIENT]) / "programs"
+        self.old_build = releases.build(release, [releases.CLIENT]) / "programs"
         for name, content in ("registry", document(server)), ("policy", POLICY), ("retention", RETENTION):
             (home / f"{name}.json").write_text(json.dumps(content))
         self.client("apply registry.json --name upgrade")

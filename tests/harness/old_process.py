@@ -1,4 +1,4 @@
-"""old_process.py RELEASE URL [WORD...]: stands in for a gateway or keeper of a release from 0.1.0 to 0.3.0.
+"""old_process.py RELEASE URL [WORD...]: stands in for a gateway or keeper of a release from 0.1.0 to 0.4.0.
 
 It repeats the statements by which `migrate` recognizes that release, until it is killed or gets an error. Further
 words only appear in its command line. soak/upgrade runs the real programs.
@@ -16,6 +16,8 @@ POLLS = {
     "0.2.0": ["SELECT uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster",
               "SELECT max(version) FROM schema_version"],
     "0.3.0": ["SELECT secret_report(3, '{}', false)"],
+    "0.4.0": ["SELECT c.uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster c",
+              "SELECT process_report(4, '0.4.0', '{}', false, 'gateway-1', 'host', now())"],
 }
 
 
@@ -36,7 +38,8 @@ def poll(cursor, release):
 
 
 def main(release, url, *_):
-    connection = psycopg2.connect(url, fallback_application_name="gateway-1/0")
+    name = f"gateway-1/0 {release}" if release >= "0.4.0" else "gateway-1/0"
+    connection = psycopg2.connect(url, fallback_application_name=name)
     connection.autocommit = True
     poll(connection.cursor(), release)
     print("connected", flush=True)

@@ -144,7 +144,7 @@ def test_rollback_replaces_a_broken_postgresql_pod(release):
     wait_for("the registry did not recover", lambda: "failed" not in release.ask("pull_image", "kept"))
 
 
-def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(tmp_path, restarts):
+def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(tmp_path):
     old = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_RELEASED_IMAGE").items())
     new = ",".join(f"{key}={value}" for key, value in image_values("PACKHOUSE_SECOND_IMAGE").items())
     tags = [f"image-{number}" for number in range(30)]
@@ -182,7 +182,6 @@ def test_upgrade_from_the_released_chart_fails_no_request_and_keeps_the_scheme(t
         assert release.images() == {os.environ["PACKHOUSE_SECOND_IMAGE"]}
         assert volumes() == before
         release.pull_images(*tags)
-        assert restarts.take() <= {STANDBY}  # that of release 0.4.0 exits every minute
         wait_for_replay(release, "upgraded")
         assert UNCHANGED.search(release.kubectl("logs", "job/packhouse-apply"))
         assert robot_secret(release) == secret

@@ -1,4 +1,4 @@
-"""Direct upgrades from the real programs of releases 0.1.0 to 0.3.0. soak/upgrade runs this file."""
+"""Direct upgrades from the real programs of releases 0.1.0 to 0.4.0. soak/upgrade runs this file."""
 
 import shutil
 
@@ -7,6 +7,7 @@ import pytest
 import harness.cluster
 from harness import openapi, releases
 from harness.cluster import ROOT
+from harness.configured import configured
 from harness.registry import random_bytes
 from harness.run import Failed, run, wait_for
 from harness.whole import assert_clean
@@ -15,7 +16,8 @@ UNKNOWN_SETTINGS = dict.fromkeys(["database.stall_timeout", "cluster.peer_timeou
 
 
 @pytest.mark.parametrize("release, schema", [("0.1.0", "0.1.0"), ("0.2.0", "0.2.0"), ("0.3.0", "0.3.0"),
-                                             ("0.1.0", "0.3.0"), ("0.2.0", "0.3.0"), ("0.3.0", "0.4.0")])
+                                             ("0.1.0", "0.3.0"), ("0.2.0", "0.3.0"), ("0.3.0", "0.4.0"),
+                                             ("0.4.0", "0.4.0"), ("0.4.0", "0.5.0")])
 def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, start_cluster, release, schema):
     old = releases.build(release)
     programs = (ROOT / "tests" / request.config.getoption("--build-dir")).resolve()
@@ -31,7 +33,7 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     user.registry().push_image(name, "v1", layers)
 
     def assert_refused(process):
-        with pytest.raises(Failed, match=f"older than release 0.4.0.*Found: .*{process}"):
+        with pytest.raises(Failed, match=f"older than release 0.5.0.*Found: .*{process}"):
             run(programs / "metadb/packhouse-metadb", "migrate", config)
 
     # Each kind of process is recognized on its own.
@@ -48,19 +50,23 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     old_gateway = shutil.copy(gateway[0], cluster.dir / "bin/old-gateway")
     old_config = shutil.copy(cluster.dir / "packhouse.conf", cluster.dir / "old.conf")
     cluster.common[cluster.common.index("--build-dir") + 1] = programs
-    assert "runs a release older than 0.4.0" in cluster.up()
+    assert "runs a release older than 0.5.0" in cluster.up()
     assert user.registry().pull_image(name, "v1")[1] == layers
     assert_clean(cluster)
 
     cluster.kill("gateway-1")
     old_config.chmod(0o644)
     cluster.launch("gateway-1", [*variables, old_gateway, *gateway[1:], f"--config={old_config}"])
-    if release == "0.2.0":
-        wait_for("it logs no reason", lambda: "release 0.2.0 cannot use this database" in cluster.log("gateway-1"))
+    if release >= "0.2.0":
+        wait_for("it logs no reason", lambda: "start release 0.5.0 or later" in cluster.log("gateway-1"))
         assert not cluster.is_ready("gateway-1")
-    elif release == "0.3.0":  # it polls like 0.4.0, so it becomes ready
-        wait_for("it logs no reason", lambda: "secret_report" in cluster.log("gateway-1"))
     else:
         wait_for("it does not start", lambda: cluster.is_ready("gateway-1"))
         assert user.registry().manifest(name, "v1").status_code == 503
     cluster.stop()
+
+
+def test_client_of_0_4_0_configures_the_current_release(start_cluster, tmp_path):
+    cluster = start_cluster(storage=1, workers=1)
+    with configured(cluster, tmp_path, release="0.4.0") as configuration:
+        configuration.assert_in_force(cluster.build_dir)

@@ -124,7 +124,7 @@ static json_t *reset_body(const struct object *o)
 {
 	json_t *body = parse_json(or_else(o->kind->reset, "{}"), "the table of resources");
 
-	/* Only when it is set, because the previous release rejects the field. */
+	/* Only an owner's retention settings have this field. */
 	if (member(o->live, "protect_referrers") != NULL)
 		set_member(body, "protect_referrers", json_null());
 	return body;

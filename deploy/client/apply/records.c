@@ -302,21 +302,13 @@ void record_forget(const char *scope, const char *id)
 void records_flush(void)
 {
 	const char *scope;
-	json_t *body, *one;
-	size_t i;
+	json_t *body;
 
 	act_for(NULL);
 	json_object_foreach(queue, scope, body) {
 		const char *path = format("%s/managed-objects", scope);
 		struct response r = http_send("PATCH", path, as_json(body), NULL);
 
-		if (r.status == 422) { /* release 0.4.0 lacks these members */
-			json_array_foreach(member(body, "objects"), i, one) {
-				json_object_del(one, "fields");
-				json_object_del(one, "take_over");
-			}
-			r = http_send("PATCH", path, as_json(body), NULL);
-		}
 		http_check(&r);
 	}
 	json_object_clear(queue);

@@ -28,7 +28,7 @@ void command_jobs(void)
 			    COLUMN("BACKLOG", "backlog"),
 			    {"LAST-ERROR", "last_error", as_error}));
 	if (json_integer_value(member(report, "keepers_without_report")) > 0)
-		notice("keepers that are starting or older than 0.5.0 are not included");
+		notice("keepers that are starting are not included");
 	else if (json_array_size(member(report, "keepers")) == 0)
 		notice("no keeper is running");
 }
@@ -42,8 +42,7 @@ static void add_settings(json_t *rows, const json_t *process)
 	if (equal(kind, "keeper") || equal(name, kind))
 		name = format("%s@%s", kind, text_at(process, "host"));
 	if (!json_is_object(member(process, "settings")))
-		notice("%s has not reported its settings; it is starting or older than 0.5.0",
-		       name);
+		notice("%s has not reported its settings; it is starting", name);
 	json_object_foreach(member(process, "settings"), key, value) {
 		const char *id = format("%s %s", key, as_text(value));
 

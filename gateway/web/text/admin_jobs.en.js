@@ -30,6 +30,6 @@ const texts = {
 	state: "State",
 	success: "Last success",
 	backlog: "Backlog",
-	unreported: "Keepers that are starting or older than 0.5.0 are not included.",
+	unreported: "Keepers that are starting are not included.",
 	noKeeper: "No keeper is reporting its jobs.",
 };

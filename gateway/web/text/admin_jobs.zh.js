@@ -68,6 +68,6 @@ const texts = {
 	state: "状态",
 	success: "最近成功",
 	backlog: "积压",
-	unreported: "不包括正在启动或版本低于 0.5.0 的 keeper。",
+	unreported: "不包括正在启动的 keeper。",
 	noKeeper: "没有 keeper 报告其任务。",
 };

@@ -5,5 +5,5 @@ const texts = {
 	value: "Value",
 	empty: "Not set",
 	differs: "Differs",
-	unreported: (/** @type {string} */ names) => `Not included (starting or older than 0.5.0): ${names}`,
+	unreported: (/** @type {string} */ names) => `Not included (starting): ${names}`,
 };

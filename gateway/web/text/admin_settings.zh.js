@@ -5,5 +5,5 @@ const texts = {
 	value: "值",
 	empty: "未设置",
 	differs: "不一致",
-	unreported: (/** @type {string} */ names) => `未包括（正在启动或版本低于 0.5.0）：${names}`,
+	unreported: (/** @type {string} */ names) => `未包括（正在启动）：${names}`,
 };

@@ -110,8 +110,8 @@ BEGIN
 			AND blob.digest = f.digest LIMIT 1) b
 		WHERE f.counted_in IS NOT NULL
 	), changed AS (
-		INSERT INTO rights_change
-		SELECT DISTINCT pg_current_xact_id(), 0, package_id, package_id * 10 + :SUBJECT_PACKAGE FROM freed
+		INSERT INTO rights_change (xid, subject)
+		SELECT DISTINCT pg_current_xact_id(), package_id * 10 + :SUBJECT_PACKAGE FROM freed
 		ON CONFLICT DO NOTHING
 	), noted AS (
 		INSERT INTO blob_review (algorithm, digest)

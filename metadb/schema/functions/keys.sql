@@ -39,8 +39,6 @@ BEGIN
 		DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND seen_at < now() - interval '30 days';
 		PERFORM peer_key_add(its_key, :KEY_GATEWAY, its_name, in_place_of);
 		RETURN 1;
-	ELSIF k.kind = :KEY_READ_ONLY THEN	-- the caller runs release 0.4.0: see fallback_key_note()
-		UPDATE peer_key SET kind = :KEY_GATEWAY WHERE public = its_key AND kind = :KEY_READ_ONLY;
 	ELSIF k.kind <> :KEY_GATEWAY THEN
 		RETURN 0;
 	END IF;
@@ -70,8 +68,7 @@ CREATE OR REPLACE FUNCTION fallback_key_name(signing_key_id bigint) RETURNS text
 	SELECT 'fallback key ' || signing_key_id
 $$;
 
--- Registers a fallback key as read-only. Gateways of release 0.4.0 push with that key, and register it through
--- gateway_key_note(), which updates seen_at hourly. It stays writable until those updates stop (keys_note_told()).
+-- Registers a fallback key as read-only.
 CREATE OR REPLACE FUNCTION fallback_key_note(its_key bytea, signing_key_id bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF NOT EXISTS (SELECT FROM peer_key WHERE public = its_key) THEN
@@ -96,8 +93,6 @@ BEGIN
 	UPDATE node SET next_key = NULL WHERE closed AND key IS NULL AND next_key IS NOT NULL;
 	UPDATE cluster SET keys_told = its_number WHERE keys_told < its_number;
 	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at < now() - interval '10 minutes';
-	UPDATE peer_key SET kind = :KEY_READ_ONLY
-	WHERE kind = :KEY_GATEWAY AND name LIKE 'fallback key %' AND seen_at < now() - interval '2 hours';
 	DELETE FROM peer_key WHERE kind <> :KEY_REVOKED AND name LIKE 'fallback key %'
 		AND name NOT IN (SELECT fallback_key_name(id) FROM signing_key WHERE expires_at > now());
 	RETURN (SELECT string_agg(key, '') FROM node WHERE key IS NOT NULL AND retired_at IS NULL

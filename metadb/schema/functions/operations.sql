@@ -6,7 +6,7 @@ BEGIN
 	IF o.result IS NULL AND o.error IS NULL AND (o.expires_at <= now() OR o.finished_at IS NOT NULL) THEN
 		o.finished_at := o.expires_at;
 		o.error := format(CASE WHEN o.started_at IS NULL
-			THEN 'no keeper started the %s; make sure that a keeper of release 0.5.0 or later is running'
+			THEN 'no keeper started the %s; make sure that a keeper is running'
 			ELSE 'the keeper stopped or lost its database connection; start the %s again' END, o.kind);
 	END IF;
 	RETURN json_build_object('id', o.id, 'options', o.options,

@@ -36,7 +36,7 @@ BEGIN
 	WHEN :WORK_RETENTION THEN	-- retention_next()
 		RETURN EXISTS (SELECT FROM retention_place
 			WHERE account_id IS NOT NULL OR began_at <= now() - p_retention_interval);
-	WHEN :WORK_QUOTAS THEN	-- quota_fold()
+	WHEN :WORK_QUOTAS THEN	-- quota_step()
 		RETURN EXISTS (SELECT FROM quota_change WHERE bytes IS NOT NULL);
 	WHEN :WORK_WEBHOOK_EVENTS THEN	-- hooks_read()
 		RETURN EXISTS (SELECT FROM hook_unread) OR EXISTS (SELECT FROM hook_backlog)
@@ -65,7 +65,7 @@ BEGIN
 		RETURN EXISTS (SELECT FROM directories_due());
 	WHEN :WORK_VERDICTS THEN	-- trust_next_turn()
 		RETURN trust_pending();
-	WHEN :WORK_SCANS THEN	-- scans_maintain(), vulnerability_events_send() and security_claim()
+	WHEN :WORK_SCANS THEN	-- scans_maintain(), vulnerability_events_write() and security_claim()
 		RETURN scans_pending() OR security_pending()
 		OR (SELECT true FROM vulnerability_event WHERE due_at <= now() ORDER BY due_at LIMIT 1);
 	END CASE;

@@ -41,7 +41,7 @@ DECLARE
 	y policy := policy_in_scope(p, 'owner');
 	document jsonb := policy_with_grace(y);
 	owner_id bigint := (SELECT l.namespace_id FROM package l WHERE l.id = p.id);
-	grace_end timestamptz := upgrade_grace(p_manifest_id, document);
+	grace_end timestamptz := upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, document);
 	earliest timestamptz := greatest(y.created_at, grace_end,
 		digest_excepted_until(p_manifest_id, document, a.name));
 BEGIN

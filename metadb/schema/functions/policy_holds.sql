@@ -159,7 +159,7 @@ BEGIN
 END $$;
 
 -- What a violation means for a caller who is not exempt: grace, spared, audit or refused. `begins` is p_begins, unless
--- the previous release spared the version, which then gets the upgrade's grace period. A policy in audit mode spares
+-- release 0.3.0 spared the version, which then gets the upgrade's grace period. A policy in audit mode spares
 -- what it would spare if it were enforced from now on.
 CREATE OR REPLACE FUNCTION violation_effect(p_package package, p_policy policy, p_manifest_id bigint, p_rule text,
 	p_begins timestamptz, OUT effect text, OUT begins timestamptz)
@@ -177,7 +177,8 @@ BEGIN
 		effect := 'spared';
 		RETURN;
 	ELSIF held < least(p_policy.upgraded_at, greatest(begins, p_policy.created_at)) THEN
-		begins := coalesce(upgrade_grace(p_manifest_id, policy_with_grace(p_policy)), begins);
+		begins := coalesce(upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, policy_with_grace(p_policy)),
+			begins);
 	END IF;
 	effect := CASE WHEN begins > now() THEN 'grace' WHEN p_policy.enforced_since IS NULL THEN 'audit'
 		ELSE 'refused' END;

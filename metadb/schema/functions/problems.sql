@@ -71,7 +71,7 @@ BEGIN
 		FROM report WHERE NOT keeper GROUP BY label, host)
 	SELECT 'gateway_silent', format('%s on %s has been silent since %s', label, host, rfc3339(max(p.seen_at)))
 	FROM report p JOIN gateway g USING (label, host)
-	WHERE NOT p.keeper AND NOT p.stopping AND p.version <> '0.4.0'
+	WHERE NOT p.keeper AND NOT p.stopping
 	AND p.seen_at BETWEEN now() - interval '10 minutes' AND now() - interval '30 seconds'
 	AND p.seen_at > greatest(g.last_start, (SELECT max(n.first_start) FROM gateway n))
 	AND NOT EXISTS (SELECT FROM report n

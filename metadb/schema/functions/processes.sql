@@ -64,11 +64,3 @@ BEGIN
 		'backup', (SELECT json_build_object('kind', b.kind, 'made_at', rfc3339(b.made_at))
 			FROM backup_latest() b WHERE b.made_at IS NOT NULL));
 END $$;
-
--- For the processes of release 0.4.0, which do not know the kind `standby`.
-CREATE OR REPLACE FUNCTION registry_status(p_heartbeat interval, p_scan_lease interval) RETURNS json
-LANGUAGE sql STABLE AS $$
-	SELECT jsonb_set(s::jsonb, '{processes}',
-		jsonb_path_query_array(s::jsonb, '$.processes[*] ? (@.kind != "standby")'))::json
-	FROM registry_status(p_heartbeat, p_scan_lease, false) s
-$$;

@@ -211,7 +211,7 @@ DECLARE
 	late bigint;
 	reserved bigint;
 BEGIN
-	WHILE quota_measure(p_package_id, p_home) LOOP	-- gateways have done this already, unless they run 0.4.0
+	WHILE quota_measure(p_package_id, p_home) LOOP	-- completes any measurement of the caller
 	END LOOP;
 	m := current_setting('packhouse.measurement')::quota_measurement;
 	IF m.added > m.room THEN
@@ -401,11 +401,6 @@ BEGIN
 	PERFORM quota_keep((k >> 56)::smallint, k << 8 >> 8, p_recount) FROM unnest(p_keys) k;
 	RETURN false;
 END $$;
-
--- Adds all recorded changes in a single call, for keepers of release 0.4.0.
-CREATE OR REPLACE FUNCTION quota_fold() RETURNS void LANGUAGE sql AS $$
-	SELECT quota_step(quota_keys(0, NULL, false), false)
-$$;
 
 -- Schedules recounts after usage_sum has changed.
 CREATE OR REPLACE FUNCTION quota_usage_changed(changes usage_change[]) RETURNS void LANGUAGE plpgsql AS $$

@@ -3,8 +3,8 @@
 -- p_kind: an enum subject_kind. A NULL ID records nothing.
 CREATE OR REPLACE FUNCTION rights_change_add(p_kind integer, p_id bigint) RETURNS void LANGUAGE plpgsql STRICT AS $$
 BEGIN
-	INSERT INTO rights_change VALUES (pg_current_xact_id(), CASE p_kind WHEN :SUBJECT_TOKEN THEN p_id ELSE 0 END,
-		CASE p_kind WHEN :SUBJECT_PACKAGE THEN p_id ELSE 0 END, p_id * 10 + p_kind) ON CONFLICT DO NOTHING;
+	INSERT INTO rights_change (xid, subject) VALUES (pg_current_xact_id(), p_id * 10 + p_kind)
+	ON CONFLICT DO NOTHING;
 END $$;
 
 CREATE OR REPLACE FUNCTION rights_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$

@@ -1,7 +1,11 @@
 -- The grace period after an upgrade that makes the rules of pull policies stricter.
 --
--- The migration sets policy.upgraded_at. A rule that has become stricter uses upgrade_grace() as the beginning of those
--- violations that the previous release did not report, so the version is served in the state `grace` until then.
+-- A script in changes/ starts the period by setting policy.upgraded_at to now(). A rule that has become stricter uses
+-- upgrade_grace_of() as the beginning of those violations that the previous release did not report, so the version is
+-- served in the state `grace` until then.
+--
+-- Each rule names its script, and gets no grace from a period that starts later. A script must therefore keep a period
+-- that an earlier script of the same migration has started.
 
 -- When the period ends, unless an owner ends it sooner. NULL if the policy is newer than the upgrade.
 CREATE OR REPLACE FUNCTION upgrade_grace_end(p_policy policy) RETURNS timestamptz LANGUAGE sql STABLE AS $$
@@ -12,7 +16,7 @@ CREATE OR REPLACE FUNCTION upgrade_grace_active(p_policy policy) RETURNS boolean
 	SELECT coalesce(upgrade_grace_end(p_policy) > now() AND NOT p_policy.grace_ended, false)
 $$;
 
--- A policy's document, with the period for upgrade_grace() while it lasts.
+-- A policy's document, with the period for upgrade_grace_of() while it lasts.
 CREATE OR REPLACE FUNCTION policy_with_grace(p_policy policy) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN upgrade_grace_active(p_policy) THEN p_policy.document || jsonb_build_object(
 		'upgraded_at', p_policy.upgraded_at, 'upgrade_grace_end', upgrade_grace_end(p_policy))
@@ -20,8 +24,8 @@ CREATE OR REPLACE FUNCTION policy_with_grace(p_policy policy) RETURNS jsonb LANG
 $$;
 
 -- The end of the period, if the version was stored before the upgrade and its package has not been renamed or
--- transferred since; otherwise NULL. p_document comes from policies_for().
-CREATE OR REPLACE FUNCTION upgrade_grace(p_manifest_id bigint, p_document jsonb)
+-- transferred since; otherwise NULL. p_script is an enum stricter_upgrade, and p_document comes from policies_for().
+CREATE OR REPLACE FUNCTION upgrade_grace_of(p_script integer, p_manifest_id bigint, p_document jsonb)
 RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF NOT p_document ? 'upgraded_at' THEN
@@ -29,7 +33,9 @@ BEGIN
 	END IF;
 	RETURN (SELECT (p_document ->> 'upgrade_grace_end')::timestamptz FROM manifest m WHERE m.id = p_manifest_id
 		AND greatest(m.created_at, (SELECT p.moved_at FROM package p WHERE p.id = m.package_id))
-			< (p_document ->> 'upgraded_at')::timestamptz);
+			< (p_document ->> 'upgraded_at')::timestamptz
+		AND (p_document ->> 'upgraded_at')::timestamptz
+			<= (SELECT v.applied_at FROM schema_version v WHERE v.version IN (p_script, -p_script)));
 END $$;
 
 -- When a violation would have begun without the period. A hold that was placed during the period spares nothing.

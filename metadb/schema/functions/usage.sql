@@ -401,15 +401,6 @@ BEGIN
 	RETURN usage_fold_accounts(p_accounts, most) OR more;
 END $$;
 
--- One batch and the recounts of quotas in a single call, for keepers of release 0.4.0. An idle call writes nothing.
-CREATE OR REPLACE FUNCTION usage_fold(most integer) RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
-	more boolean := usage_step(usage_accounts(-2, most + 1), most);
-BEGIN
-	PERFORM quota_step(quota_keys(0, 100, true), true) WHERE NOT more;
-	RETURN more;
-END $$;
-
 CREATE OR REPLACE FUNCTION usage_due_account() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	NEW.namespace_id := coalesce((SELECT p.namespace_id FROM package p WHERE p.id = NEW.package_id), 0);

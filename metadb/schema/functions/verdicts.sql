@@ -299,7 +299,7 @@ END $$;
 CREATE OR REPLACE FUNCTION reclassified_until(p_manifest_id bigint, p_scope text, p_document jsonb, p_previous jsonb)
 RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	until timestamptz := upgrade_grace(p_manifest_id, p_document);
+	until timestamptz := upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, p_document);
 BEGIN
 	IF until IS NULL OR EXISTS (SELECT FROM jsonb_to_recordset(p_previous) AS v(policy text, "from" timestamptz)
 		WHERE v.policy = p_scope AND v."from" <= now()) THEN

@@ -12,18 +12,6 @@ EXCEPTION WHEN data_exception OR program_limit_exceeded THEN
 	RETURN NULL;
 END $$;
 
--- Bits: 1 image, 2 index, 4 a live index needs it, 8 attestation, 16 signature, 32 artifact.
-CREATE OR REPLACE FUNCTION version_kinds(which bigint) RETURNS integer LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	kinds integer := (ARRAY[1, 2, 32, 8, 16])[(SELECT coalesce(l.variety, variety_undecided(l.id))
-		FROM manifest l WHERE l.id = which)];
-BEGIN
-	IF version_needed(which, '{}') THEN
-		kinds := kinds | 4;
-	END IF;
-	RETURN kinds;
-END $$;
-
 -- 1 image, 2 index, 3 artifact, 4 attestation, 5 signature. layer_type: of its first layer, '' for none. All Sigstore
 -- bundles have the same type, and an annotation identifies their content.
 CREATE OR REPLACE FUNCTION version_variety(its_kind smallint, artifact_type text, layer_type text,

@@ -266,7 +266,7 @@ END $$;
 CREATE OR REPLACE FUNCTION exceptions_grace(p_image_id bigint, p_document jsonb)
 RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	grace timestamptz := upgrade_grace(p_image_id, p_document);
+	grace timestamptz := upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_image_id, p_document);
 BEGIN
 	IF grace IS NULL OR EXISTS (SELECT FROM version_trust t CROSS JOIN LATERAL policies_of(t.package_id) y
 		CROSS JOIN LATERAL jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz)

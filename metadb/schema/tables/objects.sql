@@ -48,7 +48,7 @@ CREATE TABLE bucket_state (
 	counted_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last stored them
 	recount_at timestamptz NOT NULL DEFAULT '-infinity',	-- until then, keepers reuse the counts
 	counting jsonb,						-- the unfinished result of bucket_count()
-	-- The columns from here to old_keeper_at belong to bucket_writer.sql.
+	-- The columns from here to paused_until belong to bucket_writer.sql.
 	watch_time interval NOT NULL DEFAULT '1 minute',	-- the keepers' bucket.watch_time
 	watched_on text NOT NULL DEFAULT '',			-- bucket_watch_server() at watched_at
 	watched_at timestamptz NOT NULL DEFAULT '-infinity',	-- when a keeper last read the marker and the claim
@@ -60,7 +60,6 @@ CREATE TABLE bucket_state (
 	displaced boolean NOT NULL DEFAULT false,		-- it held the marker; until `adopt`
 	chosen_adoption bigint NOT NULL DEFAULT 0,		-- markers of earlier adoptions are overwritten
 	paused_until timestamptz NOT NULL DEFAULT '-infinity',	-- finite until it has held the marker on this server
-	old_keeper_at timestamptz NOT NULL DEFAULT '-infinity',	-- only the functions of release 0.4.0 read it
 	list_at timestamptz NOT NULL DEFAULT '-infinity'	-- if after listed_at, when an early listing is due
 ) WITH (fillfactor = 50);
 

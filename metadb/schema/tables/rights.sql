@@ -11,8 +11,8 @@
 -- its namespace, which also owns the package's repository.
 CREATE TABLE rights_change (
 	xid xid8 NOT NULL,
-	token_id bigint NOT NULL,	-- the subject for gateways of release 0.4.0; 0: all
-	package_id bigint NOT NULL,	-- likewise
+	token_id bigint NOT NULL DEFAULT 0,	-- retired: only the functions of release 0.5.0 set it
+	package_id bigint NOT NULL DEFAULT 0,	-- likewise
 	subject bigint NOT NULL DEFAULT 0,
 	seen_at timestamptz,	-- when rights_changes_prune() first saw the row
 	PRIMARY KEY (subject, xid, token_id, package_id)

@@ -18,7 +18,7 @@ CREATE UNLOGGED TABLE secret_process (
 	label text,			-- gateway.name, or keeper.bind
 	host text,
 	started_at timestamptz,
-	stopping boolean NOT NULL DEFAULT false,	-- a gateway has begun to shut down; release 0.4.0 never sets it
+	stopping boolean NOT NULL DEFAULT false,	-- a gateway has begun to shut down
 	-- Each instance has one row. A backup's snapshot retains all its versions, and this key finds the newest first.
 	PRIMARY KEY (instance, seen_at)
 );
