@@ -9,6 +9,7 @@ project(packhouse VERSION 0.6.0 LANGUAGES C)
 
 include(deploy/packaging/cmake/options.cmake)
 include(deploy/packaging/cmake/dependencies.cmake)
+include(deploy/packaging/cmake/embed.cmake)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_EXTENSIONS ON)
@@ -50,19 +51,6 @@ function(packhouse_sources target)
 		endif()
 		target_sources(${target} PRIVATE ${files})
 	endforeach()
-endfunction()
-
-# packhouse_embed(OUTPUT DIRECTORY PATTERN…): DIRECTORY/embed.cmake generates the C file OUTPUT whenever a matching file
-# below the directory is added, changed or deleted.
-function(packhouse_embed output directory)
-	get_filename_component(directory ${directory} ABSOLUTE)
-	list(TRANSFORM ARGN PREPEND ${directory}/ OUTPUT_VARIABLE patterns)
-	file(GLOB_RECURSE files CONFIGURE_DEPENDS ${patterns} ${directory}/*.cmake)
-	file(CONFIGURE OUTPUT ${output}.inputs CONTENT "${files}")
-	add_custom_command(OUTPUT ${output}
-		COMMAND ${CMAKE_COMMAND} -DOUT=${output} -DDIR=${directory} -P ${directory}/embed.cmake
-		DEPENDS ${files} ${output}.inputs ${PROJECT_SOURCE_DIR}/deploy/packaging/cmake/embed.cmake
-		VERBATIM)
 endfunction()
 
 # packhouse_library(NAME SOURCE… [LINK TARGET…])

@@ -42,6 +42,33 @@ def test_missing_libraries_are_named(tmp_path):
     assert "lmdb (Debian package: liblmdb-dev)" in failure.value.output
 
 
+@pytest.mark.slow
+def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
+    """In depend mode, ccache compares only the C files. The changes keep each file's size."""
+    for directory in "gateway/web", "metadb/schema", "deploy/packaging/cmake":
+        shutil.copytree(ROOT / directory, tmp_path / directory)
+    for script in (tmp_path / "gateway/web/site").iterdir():  # joining them all takes seconds
+        script.unlink()
+    lines = ["cmake_minimum_required(VERSION 3.25)", "project(embedded C)", f'include_directories("{ROOT}")',
+             "include(deploy/packaging/cmake/embed.cmake)", "add_compile_definitions(_GNU_SOURCE)"]
+    for parent, name in ("metadb", "schema"), ("gateway", "web"):
+        [patterns] = re.findall(rf"packhouse_embed\(\S+ {name} (.*)\)", (ROOT / parent / "CMakeLists.txt").read_text())
+        lines += [f"packhouse_embed({tmp_path}/build/{name}.c {parent}/{name} {patterns})",
+                  f"add_library({name} {tmp_path}/build/{name}.c)"]
+    (tmp_path / "CMakeLists.txt").write_text("\n".join(lines))
+    environment = {**os.environ, "CCACHE_DEPEND": "1", "CCACHE_DIR": str(tmp_path / "cache"),
+                   "CCACHE_SLOPPINESS": "include_file_mtime,include_file_ctime"}  # also cache files that are new
+    run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-GNinja", "-DCMAKE_C_COMPILER_LAUNCHER=ccache")
+    for markers in [b"marker-1"], [b"marker-2"], []:
+        for source in tmp_path / "metadb/schema/changes/9999_test.sql", tmp_path / "gateway/web/site/test.js":
+            source.unlink(missing_ok=True)
+            if markers:
+                source.write_bytes(*markers)
+        run("ninja", "-C", tmp_path / "build", env=environment)
+        for library in "libschema.a", "libweb.a":
+            assert set(re.findall(rb"marker-\d", (tmp_path / "build" / library).read_bytes())) == set(markers), library
+
+
 def call(parts, command, *prefix, **environment):
     script = f'root=$0; for part in common {parts}; do . "$root/deploy/host/lib/$part.sh"; done; {command}'
     return run(*prefix, "/bin/bash", "-c", script, ROOT, env={**os.environ, **environment})

@@ -7,7 +7,7 @@ set(PACKHOUSE_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize: address,u
 set(PACKHOUSE_BUILD "" CACHE STRING "A preset that overrides the other options: release, dev, check, asan, tsan, coverage or fuzz")
 
 # Presets: build type, failpoints, sanitizers, and the flags that replace those of the build type.
-set(preset_release  Release OFF ""                "-O2 -g")
+set(preset_release  Release OFF ""                "-O2 -g1")
 set(preset_dev      Debug   ON  ""                "-O0 -g")
 set(preset_check    Debug   ON  ""                "-O0")
 set(preset_asan     Debug   ON  address,undefined "-O0 -g1")
