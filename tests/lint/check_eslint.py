@@ -1,14 +1,21 @@
 """ESLint's recommended rules on the web UI and on new JavaScript tests."""
 
 import json
+from collections.abc import Iterator
 
-from javascript import WEB, install_tools, ui_modules
+from cache import cached
+from javascript import WEB, input_files, install_tools, ui_modules
 from legacy import new_files
+from tree import Finding, Tree
 
 CONFIG = "tests/lint/linters/eslint.config.mjs"
 
 
 def check(tree):
+    return cached(tree, "eslint", {"all": input_files(tree)}, lambda _: lint(tree))
+
+
+def lint(tree: Tree) -> Iterator[Finding]:
     tools = install_tools(tree)
     with ui_modules(tree, tools) as workspace:
         workspace.add("eslint.config.mjs", [CONFIG])

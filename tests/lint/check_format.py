@@ -3,16 +3,20 @@
 import re
 import shutil
 import subprocess
+from collections.abc import Iterator
 
-from tree import Skipped
+from cache import cached
+from tree import Finding, Skipped, Tree
 
 
 def check(tree):
     if shutil.which("clang-format-14") is None:
         raise Skipped("clang-format-14 is not installed, and other versions format differently")
     paths = tree.select(".c", ".h")
-    if not paths:
-        return
+    return cached(tree, "format", {path: [path] for path in paths}, lambda changed: lint(tree, changed))
+
+
+def lint(tree: Tree, paths: list[str]) -> Iterator[Finding]:
     result = subprocess.run(["clang-format-14", "--dry-run", *paths], cwd=tree.root, capture_output=True, text=True,
                             check=False)
     seen = set()

@@ -6,8 +6,11 @@ Its findings about unused and unassigned variables are therefore compared with t
 
 import json
 import re
+from collections.abc import Iterator
 
+from cache import cached
 from legacy import new_files
+from tree import Finding, Tree
 
 NOT_FOLLOWED = "SC1091"
 # Finding: the pattern that refutes it if another file matches it. NAME stands for the variable.
@@ -18,6 +21,10 @@ REFUTED_BY = {2034: USED, 2153: ASSIGNED, 2154: ASSIGNED}
 
 def check(tree):
     scripts = [path for path in tree.paths if tree.is_shell(path)]
+    return cached(tree, "shell", {"all": scripts}, lambda _: lint(tree, scripts))
+
+
+def lint(tree: Tree, scripts: list[str]) -> Iterator[Finding]:
     for path in filter(tree.is_shell, new_files(tree)):
         for item in json.loads(tree.run("shellcheck", "--format=json", "--exclude", NOT_FOLLOWED, path)):
             if not is_refuted(item, (tree.text(other) for other in scripts if other != path)):

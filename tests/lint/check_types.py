@@ -1,9 +1,12 @@
 """TypeScript in strict mode on the web UI's JSDoc types. Checking every language also finds missing translations."""
 
 import re
+from collections.abc import Iterator
 
 from api_types import declarations
-from javascript import install_tools, ui_modules
+from cache import cached
+from javascript import input_files, install_tools, ui_modules
+from tree import Finding, Tree
 
 CONFIG = "tests/lint/linters/tsconfig.json"
 # Indented lines continue the message; errors in the configuration have no position.
@@ -11,6 +14,10 @@ ERROR = re.compile(r"^(?:(.+?)\((\d+),\d+\): )?error (TS\d+: .*(?:\n .*)*)", re.
 
 
 def check(tree):
+    return cached(tree, "types", {"all": input_files(tree)}, lambda _: lint(tree))
+
+
+def lint(tree: Tree) -> Iterator[Finding]:
     tools = install_tools(tree)
     with ui_modules(tree, tools) as workspace:
         workspace.add("tsconfig.json", [CONFIG])

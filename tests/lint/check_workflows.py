@@ -17,7 +17,7 @@ def check(tree):
         raise Skipped("installing actionlint needs micromamba")
     tree.run("tests/runner/get_conda", "actionlint", PACKAGE, statuses=(0,))
     paths = [path for path in tree.select(".yml", ".yaml") if path.startswith(".github/workflows/")]
-    usage = tree.run("bash", "-c", "/usr/bin/python3 -B tests/runner/suites.py --help 2>&1")
+    usage = tree.run("bash", "-c", "/usr/bin/python3 -B tests/runner/main.py --help 2>&1")
     for group, workflow in (("all", "tests"), ("release", "release"), ("release", "nightly")):
         path = f".github/workflows/{workflow}.yml"
         suites = json.dumps(re.findall(rf"^  {group} .*: (.*)", usage, flags=re.M)[0].split())

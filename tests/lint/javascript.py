@@ -9,7 +9,15 @@ import pathlib
 import re
 import tempfile
 
+from tree import Tree
+
 WEB = "gateway/web"
+
+
+def input_files(tree: Tree) -> list[str]:
+    """The scripts, the rules that join them, and the sources of the API's types."""
+    description = [path for path in tree.paths if path.startswith(("gateway/openapi/", "tests/harness/openapi"))]
+    return [*tree.select(".js", ".mjs", ".cjs", ".ts"), f"{WEB}/embed.cmake", *description]
 
 
 def install_tools(tree):

@@ -1,6 +1,7 @@
 """Runs commands in parallel, the most expensive first, and counts the tests that each reports."""
 
 import dataclasses
+import math
 import os
 import pathlib
 import re
@@ -19,12 +20,12 @@ class Job:
     suite: str
     name: str
     command: list
-    cost: float = 0  # jobs with a higher cost start first
     directory: pathlib.Path = ROOT
     environment: dict = dataclasses.field(default_factory=dict)
     timeout: float = 3600
     # Only for a job that prepares others, and is not a test itself: returns the jobs that its success makes possible.
     then: typing.Optional[typing.Callable] = None
+    cost: float = math.inf  # jobs with a higher cost start first, and preparations before all tests
     process: typing.Optional[subprocess.Popen] = None
     began: float = 0
     seconds: float = 0
@@ -34,11 +35,26 @@ class Job:
     skipped: list = dataclasses.field(default_factory=list)  # the lines that give the reasons
 
     @property
+    def key(self) -> str:
+        return f"{self.suite}/{self.name}"
+
+    @property
     def log(self):
-        return REPORTS / self.suite / f"{self.name}.log"
+        return REPORTS / f"{self.key}.log"
+
+    @property
+    def result_file(self) -> pathlib.Path:
+        return self.log.with_suffix(".passed")
+
+    @property
+    def test_files(self) -> list[pathlib.Path]:
+        """The files that the job passes to runner/pytest."""
+        words = list(map(pathlib.Path, self.command))
+        return [word for word in words if word.suffix == ".py" and words[0].name == "pytest"]
 
     def start(self):
         self.log.parent.mkdir(parents=True, exist_ok=True)
+        self.result_file.unlink(missing_ok=True)
         options = f"{self.environment.get('PYTEST_ADDOPTS', '')} '--junitxml={self.log.with_suffix('.xml')}'"
         self.began = time.monotonic()
         with open(self.log, "wb") as log:
@@ -70,7 +86,7 @@ class Job:
             late = f"; killed after {self.timeout:.0f} s" if self.seconds > self.timeout else ""
             print(f"---- the end of {self.log}{late}", *output.splitlines()[-150:], sep="\n")
         self.skipped = re.findall(r"^SKIPPED .*|^lint \w+: skipped.*", output, flags=re.M)
-        print(f"{'FAILED' if self.failed else 'ok':6} {self.suite + '/' + self.name:44} {self.passed:4} passed"
+        print(f"{'FAILED' if self.failed else 'ok':6} {self.key:44} {self.passed:4} passed"
               f" {self.seconds:5.0f} s {self.cpu_seconds:5.0f} s CPU", *self.skipped, sep="\n       ", flush=True)
 
 
@@ -94,13 +110,13 @@ def idle_seconds():
     return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in mine) / os.sysconf("SC_CLK_TCK")
 
 
-def run_jobs(waiting):
-    """Runs them and those that they lead to; returns all.
+def run_jobs(jobs, select, on_end):
+    """Runs the jobs and those that they lead to, as far as select(jobs) returns them. Returns all that ran.
 
     One job per CPU always runs. More start only while CPU time is left over: a cluster polls and its clients push for
     as long as a test lasts, so an overloaded machine does more work in total.
     """
-    waiting, running, ended = list(waiting), [], []
+    waiting, running, ended = select(jobs), [], []
     sampled, idle = time.monotonic(), idle_seconds()
     try:
         while waiting or running:
@@ -119,11 +135,12 @@ def run_jobs(waiting):
                 running.remove(job)
                 ended.append(job)
                 job.report()
+                on_end(job)
                 if job.then and not job.failed:
-                    waiting += job.then()
+                    waiting += select(job.then())
     finally:
         for job in running:
-            print(f"interrupted: {job.suite}/{job.name}, see {job.log}", flush=True)
+            print(f"interrupted: {job.key}, see {job.log}", flush=True)
             job.signal(signal.SIGINT)
         for job in running:
             try:

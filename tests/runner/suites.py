@@ -1,22 +1,17 @@
-"""suites.py [--packages] [SUITE...]: the part of tests/run that knows the suites; tests/README.md describes them.
+"""The suites, which tests/README.md describes: their packages, builds and jobs."""
 
-It builds each configuration once, and runs the tests of all suites in one pool. With --packages it only prints the
-package lists that the suites need.
-"""
-
+import collections
+import dataclasses
 import itertools
 import json
+import math
 import os
-import pathlib
 import platform
 import re
-import shutil
-import signal
 import subprocess
 import sys
-import time
 
-from jobs import REPORTS, ROOT, Job, run_jobs
+from jobs import ROOT, Job
 
 RUNNER = ROOT / "tests/runner"
 PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all", "deploy/scanner/all"]
@@ -36,13 +31,17 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
     "unit_generated_files": "it runs arm64 programs from a shell script, which fails with \"Exec format error\" "
                             "without a binfmt handler",
 }
+# Tests with large or released databases are left to the full run. The basic run also omits those that take long.
+NOT_QUICK = r"db_(\w+_scale|readable|released)"
+NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
+FILES_PER_CLUSTER = 16
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust"]
 RELEASE = ["sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba"]
 GROUPS = {"all": ALL, "release": RELEASE}
 BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
-PACKAGES = {  # lists of deploy/packages beyond build, run and test
+PACKAGES = {  # lists of deploy/packages beyond those that package_lists() adds
     **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
                      "production", "arm64", *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
@@ -50,6 +49,11 @@ PACKAGES = {  # lists of deploy/packages beyond build, run and test
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
     "soak:fanout": ["bench"], "samba": ["samba"],
 }
+
+
+def package_lists(suites: list[str]) -> list[str]:
+    more = {name for suite in suites if suite != "basic" for name in ["test", *PACKAGES.get(suite, [])]}
+    return ["build", "run", "test-basic", *sorted(more)]
 
 
 def marks_all(text, mark):
@@ -69,6 +73,25 @@ def is_sanitized(path):
             or "harness.failpoints" in path.read_text(encoding="utf-8"))
 
 
+def share_clusters(jobs: list[Job], prefix: str) -> list[Job]:
+    """Merges the jobs of files with the same SHARES_CLUSTER, unless they also have TAKES_LONG."""
+    merged, layouts = [], collections.defaultdict(list)
+    for job in jobs:
+        text = "".join(path.read_text(encoding="utf-8") for path in job.test_files)
+        found = re.search(r'^SHARES_CLUSTER = (?:True|"(\w+)")', text, flags=re.M)
+        if found and not re.search("^TAKES_LONG = True", text, flags=re.M):
+            layouts[found[1] or "shared"].append(job)
+        else:
+            merged.append(job)
+    for layout, members in layouts.items():
+        count = math.ceil(len(members) / FILES_PER_CLUSTER)
+        for number in range(count):
+            first, *others = members[number::count]
+            command = [*first.command, *(path for job in others for path in job.test_files)]
+            merged.append(dataclasses.replace(first, name=f"{prefix}_{layout}_{number + 1}", command=command))
+    return merged
+
+
 def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None):
     """The tests with this label in build/PRESET, after the download of their tools.
 
@@ -79,20 +102,16 @@ def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, ne
     tests, setup = [], None
     for test in json.loads(listing)["tests"]:
         known = {one["name"]: one["value"] for one in test["properties"]}
-        command = test["command"]
-        if needs_file and command[0] == str(RUNNER / "pytest"):
-            command = [word for word in command if not word.endswith(".py") or needs_file(pathlib.Path(word))]
-            if not command[-1].endswith(".py"):
-                continue
-        job = Job(suite, prefix + test["name"], command, known.get("COST", 0), known["WORKING_DIRECTORY"],
-                  environment or {}, known.get("TIMEOUT", 900))
+        job = Job(suite, prefix + test["name"], test["command"], known["WORKING_DIRECTORY"], environment or {},
+                  known.get("TIMEOUT", 900))
         if "FIXTURES_SETUP" in known:
             setup = job
-        else:
+        elif not needs_file or all(map(needs_file, job.test_files)):
             tests.append(job)
+    tests = share_clusters(tests, prefix + label)
     if setup is None or not tools:
         return tests
-    setup.cost, setup.then = 1000, lambda: tests
+    setup.then = lambda: tests
     return [setup]
 
 
@@ -121,14 +140,14 @@ def postgres_jobs():
 
 def compose_jobs():
     """Debian 12 has neither Compose 2 nor buildx, so this uses conda-forge's Compose and the classic builder."""
-    test = Job("compose", "compose", [ROOT / "tests/compose/run"], 300, timeout=3 * 3600, environment={
+    test = Job("compose", "compose", [ROOT / "tests/compose/run"], timeout=3 * 3600, environment={
         "PATH": f"{os.environ['PATH']}:{ROOT}/build/compose/bin", "DOCKER_BUILDKIT": "0"})
     minio = Job("compose", "get_minio", [RUNNER / "get_tools", "compose"], then=lambda: [test])
     return [Job("compose", "get_compose", [RUNNER / "get_conda", "compose", "docker-compose"], then=lambda: [minio])]
 
 
 def gitea_jobs():
-    test = Job("gitea", "gitea", [RUNNER / "pytest", f"--build-dir={ROOT}/build/dev", "gitea"], 300)
+    test = Job("gitea", "gitea", [RUNNER / "pytest", f"--build-dir={ROOT}/build/dev", "gitea"])
     return [Job("gitea", "get_gitea", [RUNNER / "get_conda", "gitea", "gitea=1.25.5"], then=lambda: [test])]
 
 
@@ -142,7 +161,7 @@ def bucket_jobs():
         for store, redirect in itertools.product(("minio", "garage", "seaweedfs"), ("never", "all")):
             prefix = f"{store}_redirect_{redirect}_"
             environment = {"PACKHOUSE_TEST_BUCKET": f"{store} redirect={redirect} evict_after=2s"}
-            yield Job("bucket", prefix + "protocol", [RUNNER / "pytest", *protocol, "bucket/variant.py"], 100,
+            yield Job("bucket", prefix + "protocol", [RUNNER / "pytest", *protocol, "bucket/variant.py"],
                       environment=environment)
             yield from ctest_jobs("bucket", "release", "clients", environment, prefix, tools=False,
                                   needs_file=lambda path: not re.match("test_web(?!_files)", path.stem))
@@ -150,8 +169,8 @@ def bucket_jobs():
     def tests():
         return [*ctest_jobs("bucket", "release", "bucket", tools=False), *repeats()]
 
-    clients = Job("bucket", "get_clients", [RUNNER / "get_tools", "clients"], 1000, then=tests)
-    return [Job("bucket", "get_stores", [RUNNER / "get_tools", "bucket"], 1000, then=lambda: [clients])]
+    clients = Job("bucket", "get_clients", [RUNNER / "get_tools", "clients"], then=tests)
+    return [Job("bucket", "get_stores", [RUNNER / "get_tools", "bucket"], then=lambda: [clients])]
 
 
 def arm64_jobs():
@@ -161,30 +180,31 @@ def arm64_jobs():
         for job in units:
             if reason := EMULATOR_FAILURES.get(job.name):
                 job.command = ["printf", r"SKIPPED %s\n1 skipped\n", reason]
-        return [*units, Job("arm64", "cluster", [RUNNER / "pytest", f"--build-dir={ROOT}/build/dev", "arm64"], 300)]
+        return [*units, Job("arm64", "cluster", [RUNNER / "pytest", f"--build-dir={ROOT}/build/dev", "arm64"])]
 
-    return [Job("arm64", "build", [ROOT / "tests/arm64/build", *TARGETS["release"]], 1000, then=tests)]
+    return [Job("arm64", "build", [ROOT / "tests/arm64/build", *TARGETS["release"]], then=tests)]
 
 
 def plan(suite, suites):
     """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
-    def labels(preset, *names, **options):
-        return preset, lambda: [job for name in names for job in ctest_jobs(
-            name if suite == "quick" else suite, preset, name, **options)]
+    def labels(preset, *names, omit="", **options):
+        return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)
+                                if not re.fullmatch(omit, job.name)]
 
     def script(preset, *command):
-        return preset, lambda: [Job(suite, suite.replace(":", "_"), [ROOT / command[0], *command[1:]], 300,
+        return preset, lambda: [Job(suite, suite.replace(":", "_"), [ROOT / command[0], *command[1:]],
                                     timeout=7 * 86400 if suite in SOAKS else 3 * 3600)]
 
     match suite:
+        case "basic":
+            return labels("dev", "unit", "db", "cluster", omit=NOT_BASIC, tools=False,
+                          environment={"PYTEST_ADDOPTS": "-m basic", **FEWER_STEPS},
+                          needs_file=lambda path: "mark.basic" in path.read_text(encoding="utf-8"))
         case "quick":
-            preset, jobs = labels("dev", "lint", "unit", "db", "cluster", "clients", tools=False,
-                                  environment={"PYTEST_ADDOPTS": "--quick"}, needs_file=has_quick_tests)
-            # Tests with large or released databases are left to the full run.
-            large = r"db_(\w+_scale|readable|released)"
-            return preset, lambda: [job for job in jobs() if not re.fullmatch(large, job.name)]
+            return labels("dev", "lint", "unit", "db", "cluster", "clients", omit=NOT_QUICK, tools=False,
+                          environment={"PYTEST_ADDOPTS": "--quick"}, needs_file=has_quick_tests)
         case "lint":
-            return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"], 300)]
+            return None, lambda: [Job(suite, "lint_all", [sys.executable, "-B", ROOT / "tests/lint/run.py"])]
         case "db":
             return labels("dev", suite)
         case "faults":
@@ -236,96 +256,11 @@ def first_jobs(suites):
     """The builds, and the tests that need none."""
     plans = [plan(suite, suites) for suite in suites]
     jobs = [job for preset, then in plans if preset is None for job in then()]
-    for order, (preset, targets) in enumerate(TARGETS.items()):
+    for preset, targets in TARGETS.items():
         users = [then for wanted, then in plans if wanted == preset]
         if any(suite in SOAKS for suite in suites):
             targets = []
         if users:
-            jobs.append(Job("build", preset, [RUNNER / "build", preset, *targets], 1000 - order,
+            jobs.append(Job("build", preset, [RUNNER / "build", preset, *targets],
                             then=lambda users=users: [job for then in users for job in then()]))
     return jobs
-
-
-def shared_postgres_seconds():
-    """CPU time of the finished sessions of the server that with_postgres started for the db tests; it is in no job."""
-    if not (directory := os.environ.get("PACKHOUSE_TEST_POSTGRES")):
-        return 0
-    pid = pathlib.Path(directory, "data/postmaster.pid").read_text(encoding="utf-8").split()[0]
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
-    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
-
-
-def print_summary(suites, jobs, seconds):
-    """Returns the number of failures. A suite without any test counts as one."""
-    print("\n==== summary; suites run at the same time, so their times overlap")
-    passed = failed = 0
-    for suite in dict.fromkeys([*(job.suite for job in jobs), *(suite for suite in suites if suite != "quick")]):
-        own = [job for job in jobs if job.suite == suite]
-        good, bad = sum(job.passed for job in own), sum(job.failed for job in own)
-        if suite != "build" and good + bad == 0:
-            print(f"FAILED: no test of the suite {suite} ran")
-            bad = 1
-        print(f"{suite:14} {good:5} passed {bad:5} failed {sum(job.seconds for job in own):6.0f} s"
-              f" {sum(job.cpu_seconds for job in own):6.0f} s CPU")
-        passed, failed = passed + good, failed + bad
-    postgres = shared_postgres_seconds()
-    print(f"{'PostgreSQL of the db tests':49} {postgres:6.0f} s CPU")
-    print(f"{'total':49} {postgres + sum(job.cpu_seconds for job in jobs):6.0f} s CPU\n\nthe most expensive jobs:")
-    for job in sorted(jobs, key=lambda one: -one.cpu_seconds)[:10]:
-        print(f"{job.suite + '/' + job.name:49} {job.cpu_seconds:6.0f} s CPU")
-    print()
-    for job in jobs:
-        for line in job.skipped:
-            print(f"{job.suite}/{job.name}: {line}")
-    for job in jobs:
-        if job.failed:
-            print(f"FAILED: {job.log}")
-    print(f"elapsed: {seconds // 60:.0f} min {seconds % 60:.0f} s\n{passed} passed, {failed} failed")
-    return failed
-
-
-def parse(words):
-    usage = ("usage: tests/run [SUITE...]\n\n"
-             "Installs missing packages, builds Packhouse and runs the given test suites (see tests/README.md).\n\n"
-             "  quick    the default: lint, unit and database tests, and the shorter cluster tests\n"
-             f"  all      these suites: {' '.join(ALL)}\n"
-             f"  release  the additional suites that a release requires: {' '.join(RELEASE)}\n\n"
-             f"Other suites: {' '.join(BY_NAME)}\n"
-             f"Long-running suites: {' '.join(SOAKS)}")
-    for word in words:
-        if word in ("-h", "--help"):
-            print(usage, file=sys.stderr)
-            sys.exit(0)
-        if word not in ["quick", *GROUPS, *ALL, *RELEASE, *BY_NAME, *SOAKS]:
-            print(f'tests/run: unknown suite "{word}"\n{usage}', file=sys.stderr)
-            sys.exit(2)
-    suites = [suite for word in words or ["quick"] for suite in GROUPS.get(word, [word])]
-    return list(dict.fromkeys(suites))
-
-
-def main():
-    if sys.argv[1:2] == ["--packages"]:
-        suites = parse(sys.argv[2:])
-        print("build", "run", "test", *sorted({name for suite in suites for name in PACKAGES.get(suite, [])}))
-        return 0
-    suites, began, jobs = parse(sys.argv[1:]), time.monotonic(), []
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    shutil.rmtree(REPORTS, ignore_errors=True)
-    print(f"running {' '.join(suites)}; logs are in {REPORTS}", flush=True)
-    if os.environ.get("PACKHOUSE_TEST_BUCKET"):
-        subprocess.run([RUNNER / "get_tools", "bucket"], check=True)
-    # Benchmarks and soaks have the machine to themselves, and their output is their result.
-    alone = [suite for suite in suites if suite == "bench" or suite in SOAKS]
-    jobs += run_jobs(first_jobs([suite for suite in suites if suite not in alone]))
-    for suite in alone:
-        jobs += run_jobs(first_jobs([suite]))
-        if jobs[-1].suite == suite and not jobs[-1].failed:
-            print(jobs[-1].log.read_text(encoding="utf-8", errors="replace"))
-    return 1 if print_summary(suites, jobs, time.monotonic() - began) else 0
-
-
-if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)

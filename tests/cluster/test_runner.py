@@ -1,0 +1,112 @@
+"""tests/run selects shards and repeats failed jobs, and the linters' cache hides no finding."""
+
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from harness.cluster import ROOT
+
+SHARES_CLUSTER = True
+NAMES = [f"job{number}" for number in range(8)]
+# Replaces the real jobs. Each notes its start, and then runs the script with its name, if there is one.
+SUITES = f"""
+def first_jobs(suites):
+    script = 'echo $0 >>started; [ ! -e $0 ] || . ./$0'
+    return [Job("build", "dev", ["true"], then=lambda: [
+        Job(suite, name, ["sh", "-c", script, name]) for suite in suites for name in {NAMES}])]
+"""
+
+
+def execute(*command, **environment):
+    return subprocess.run(command, capture_output=True, text=True, timeout=600, check=False,
+                          env={**os.environ, "PACKHOUSE_TEST_POSTGRES": "", **environment})
+
+
+@pytest.fixture
+def runner(tmp_path):
+    """runner(*arguments) runs a copy of the runner on one CPU, and returns the jobs in the order of their start."""
+    shutil.copytree(ROOT / "tests/runner", tmp_path / "tests/runner")
+    (tmp_path / "tests/soak").mkdir()
+    with open(tmp_path / "tests/runner/suites.py", "a", encoding="utf-8") as file:
+        file.write(SUITES)
+    (tmp_path / "tests/runner/costs.txt").write_text("unit/job3 90\nunit/job5 50\nunit/job1 40\nfuzz/other 7\n")
+
+    def call(*arguments, status=0, **environment):
+        (tmp_path / "started").write_text("")
+        done = execute("taskset", "-c", str(min(os.sched_getaffinity(0))), "/usr/bin/python3", "-B",
+                       tmp_path / "tests/runner/main.py", *arguments, **environment)
+        call.output = done.stdout + done.stderr
+        assert done.returncode == status, call.output
+        return (tmp_path / "started").read_text().split()
+    return call
+
+
+def test_shards_run_each_job_once_and_balance_the_recorded_costs(runner):
+    first, second = runner("unit", "--shard", "1/2"), runner("--shard=2/2", "unit")
+    assert sorted(first + second) == NAMES
+    assert first[0] == "job3" and second[0] == "job5" and "job1" in second
+    assert f"belong to other shards: {len(first)}\n" in runner.output
+    assert runner("unit", "--shard", "999/999") == []
+
+
+def test_rerun_repeats_only_failed_jobs_and_still_reports_skips(runner, tmp_path):
+    (tmp_path / "job2").write_text("exit 1")
+    (tmp_path / "job4").write_text("echo SKIPPED needs root")
+    assert sorted(runner("postgres", status=1)) == NAMES
+    assert runner("--rerun", status=1) == ["job2"]
+    (tmp_path / "job2").unlink()
+    runner("unit")
+    assert runner("postgres", "--rerun") == ["job2"]
+    assert "passed in an earlier run: 7\n" in runner.output and "job4: SKIPPED needs root" in runner.output
+    assert runner.output.endswith("\n1 passed, 0 failed\n")
+    assert sorted(runner("--rerun", PACKHOUSE_TEST_SEED="another")) == NAMES
+
+
+def test_rerun_continues_an_interrupted_run(runner, tmp_path):
+    runner("unit")
+    (tmp_path / "job0").write_text("kill -KILL $PPID")
+    runner("unit", status=-9)
+    finished = {name for name in NAMES if f"unit/{name} " in runner.output}
+    (tmp_path / "job0").unlink()
+    assert finished and set(runner("--rerun")) == set(NAMES) - finished
+
+
+def test_recording_keeps_the_costs_of_failed_jobs_and_other_suites(runner, tmp_path):
+    (tmp_path / "job5").write_text("exit 1")
+    runner("unit", "--record-costs", status=1)
+    rows = (tmp_path / "tests/runner/costs.txt").read_text().splitlines()[1:]
+    assert [row.split() for row in rows] == [["fuzz/other", "7"], ["unit/job5", "50"]]
+
+
+@pytest.mark.parametrize("word, message", [("--shard=0/2", "such as 1/2"), ("--shard=3/2", "such as 1/2"),
+                                           ("--rerun", "no earlier run"), ("al", 'unknown suite "al"')])
+def test_bad_arguments_start_nothing(runner, word, message):
+    assert runner(word, status=2) == [] and message in runner.output
+
+
+def test_lint_cache_notices_changes_of_headers_and_configuration(tmp_path):
+    root, tools = tmp_path / "clone", tmp_path / "bin"
+    shutil.copytree(ROOT / "tests/lint", root / "tests/lint")
+    (root / "build/dev").mkdir(parents=True)
+    (root / "build/dev/compile_commands.json").write_text(
+        f'[{{"directory": "{root}", "command": "cc -o a.o -c {root}/sample.c", "file": "{root}/sample.c"}}]')
+    (root / "sample.c").write_text('#include "outer.h"\n')
+    (root / "outer.h").write_text('#include "inner.h"\n')
+    tools.mkdir()
+    (tools / "clang-tidy-14").symlink_to("/bin/false")
+
+    def tidy(macro, check, **environment):
+        (root / "inner.h").write_text(f"#define TWICE(x) {macro}\n")
+        (root / ".clang-tidy").write_text(f"Checks: '-*,{check}'\nWarningsAsErrors: '*'\n")
+        done = execute("/usr/bin/python3", "-B", root / "tests/lint/tidy.py", "dev", XDG_CACHE_HOME=tmp_path,
+                       **environment)
+        return done.returncode, done.stdout.partition(": ")[0]
+
+    assert tidy("((x) * 2)", "bugprone-*", PATH=tools) == (1, "")
+    assert tidy("((x) * 2)", "bugprone-*") == (0, "")
+    assert tidy("((x) * 2)", "bugprone-*", PATH=tools) == (0, "")  # the broken tool is not started
+    assert tidy("x * 2", "misc-redundant-expression") == (0, "")
+    for _ in range(2):
+        assert tidy("x * 2", "bugprone-*") == (1, "inner.h:1")

@@ -1,0 +1,114 @@
+"""What earlier runs have left: the CPU cost of each job, and the jobs that passed. Selects the jobs of a run by them."""
+
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import re
+import zlib
+
+from jobs import REPORTS, Job
+
+COSTS = pathlib.Path(__file__).with_name("costs.txt")
+COSTS_HEADER = "# CPU seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`; see README.md.\n"
+# Variables that change what a test does. The excepted ones name the temporary server of one run.
+TEST_VARIABLE = re.compile(r"PACKHOUSE_(?!TEST_(POSTGRES|POSTGRES_CONTROL|DATABASE_URL)$)")
+
+
+@functools.cache
+def recorded_costs() -> dict[str, int]:
+    rows = [line.split() for line in COSTS.read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
+    return {key: int(seconds) for key, seconds in rows}
+
+
+def cost_of(job: Job) -> float:
+    """A job without a record takes that of its namesake in another suite. A new cluster test costs at least 10 s."""
+    costs = recorded_costs()
+    namesakes = (seconds for key, seconds in costs.items() if job.name.endswith(key.partition("/")[2]))
+    return costs.get(job.key) or max(namesakes, default=10 if job.test_files else 1)
+
+
+def record_costs(suites: list[str], jobs: list[Job]) -> None:
+    """Replaces the rows of these suites. A job that has no successful result keeps its row."""
+    before = recorded_costs()
+    costs = {key: seconds for key, seconds in before.items() if key.partition("/")[0] not in suites}
+    for job in jobs:
+        costs[job.key] = round(last_success(job).get("cost", before.get(job.key, 0)))
+    rows = [f"{key:50} {seconds:5}\n" for key, seconds in sorted(costs.items()) if seconds >= 2]
+    COSTS.write_text(COSTS_HEADER + "".join(rows), encoding="utf-8")
+
+
+def fingerprint(job: Job) -> str:
+    """Changes when the job's name comes to mean other tests, as when a file joins a group."""
+    variables = {name: value for name, value in os.environ.items() if TEST_VARIABLE.match(name)}
+    text = json.dumps([list(map(str, job.command)), variables, job.environment], sort_keys=True)
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+def save_result(job: Job) -> None:
+    if not job.failed and not job.then:
+        # A db test waits while a server outside the job does its work, so its duration stands for its CPU time.
+        cost = job.seconds if pathlib.Path(job.command[0]).name == "with_postgres" else job.cpu_seconds
+        result = {"fingerprint": fingerprint(job), "cost": cost, "skipped": job.skipped}
+        job.result_file.write_text(json.dumps(result), encoding="utf-8")
+
+
+def last_success(job: Job) -> dict:
+    """Returns {} if the job failed, did not finish or has not run."""
+    try:
+        result = json.loads(job.result_file.read_text(encoding="utf-8"))
+    except (FileNotFoundError, json.JSONDecodeError):
+        return {}
+    return result if result["fingerprint"] == fingerprint(job) else {}
+
+
+def remember_arguments(words: list[str]) -> None:
+    REPORTS.mkdir(parents=True, exist_ok=True)
+    (REPORTS / "arguments").write_text(" ".join(words), encoding="utf-8")
+
+
+def last_arguments() -> list[str]:
+    file = REPORTS / "arguments"
+    return file.read_text(encoding="utf-8").split() if file.exists() else []
+
+
+@dataclasses.dataclass
+class Selection:
+    """Decides which jobs run, and collects the others. Builds and downloads always run."""
+
+    suites: list[str]
+    shard: int = 1
+    shards: int = 1
+    rerun: bool = False
+    other_shards: list[Job] = dataclasses.field(default_factory=list)
+    passed_before: list[Job] = dataclasses.field(default_factory=list)
+
+    @functools.cached_property
+    def recorded_shards(self) -> dict[str, int]:
+        """Gives each job, the most expensive first, to the shard with the least work.
+
+        The jobs of a run become known only as its builds end. The table alone decides, so all machines agree.
+        """
+        loads, shards = [0] * self.shards, {}
+        for key, seconds in sorted(recorded_costs().items(), key=lambda row: -row[1]):
+            if key.partition("/")[0] in self.suites:
+                shards[key] = loads.index(min(loads))
+                loads[shards[key]] += seconds
+        return shards
+
+    def select(self, jobs: list[Job]) -> list[Job]:
+        selected = []
+        for job in jobs:
+            if job.then:
+                selected.append(job)
+            elif self.recorded_shards.get(job.key, zlib.crc32(job.key.encode()) % self.shards) != self.shard - 1:
+                self.other_shards.append(job)
+            elif self.rerun and (result := last_success(job)):
+                job.skipped = result["skipped"]
+                self.passed_before.append(job)
+            else:
+                job.cost = cost_of(job)
+                selected.append(job)
+        return selected
