@@ -2,6 +2,7 @@
 
 import contextlib
 import faulthandler
+import functools
 import pathlib
 import signal
 import sys
@@ -17,8 +18,15 @@ from harness import nginx, openapi  # noqa: E402
 from harness.bucket import VARIANT, VARIANT_SETTINGS, open_store  # noqa: E402
 from harness.chunk_cache import damaging_caches  # noqa: E402
 from harness.cluster import DEPLOYED, SHARED_SETTINGS, Cluster  # noqa: E402
+from harness.keep_alive import reusing_connections  # noqa: E402
 from harness.production import REPLACED_OPTIONS, ProductionCluster  # noqa: E402
 from harness.upstream import Upstream  # noqa: E402
+
+# The values of SHARES_CLUSTER; see cluster/README.md.
+SHARED_LAYOUTS = {True: {"storage": 3, "gateways": 2, "workers": 1},
+                  "workers": {"storage": 3, "gateways": 2, "workers": 2},
+                  "small": {"storage": 1, "gateways": 1, "workers": 1,
+                            "settings": {**SHARED_SETTINGS, "keeper.hook_networks": "127.0.0.1"}}}
 
 openapi.watch()
 # Tests reach only local servers, with explicit credentials. These two lookups take a fifth of each request's time.
@@ -34,6 +42,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    config.addinivalue_line("markers", "basic: part of the default run")
     config.addinivalue_line("markers", "quick: part of the quick run, although its file is not")
     config.addinivalue_line("markers", "slow: not part of the quick run, although its file is")
     config.addinivalue_line("markers", "release: the full run uses the release build, where it asserts more")
@@ -115,11 +124,12 @@ def start_cluster(request, start_store):
             settings = {**store.settings(**VARIANT_SETTINGS), **settings}
         if build_dir:  # of a release that lacks the setting
             settings = {"database.outage_wait": None, **settings}
-        layout = ProductionCluster if production else Cluster
+        number = len(clusters) if template and len(clusters) < 3 else None  # few sessions start more
+        layout = functools.partial(ProductionCluster, template_number=number) if production else Cluster
         cluster = layout(build_dir or request.config.getoption("--build-dir"), settings=settings, **options)
         cluster.store = store
-        if template and not production and len(clusters) < 3:  # few sessions start more
-            cluster.clone_database(len(clusters))
+        if number is not None and not production:
+            cluster.clone_database(number)
         clusters.append(cluster)
         cluster.up()
         return cluster
@@ -132,20 +142,22 @@ def start_cluster(request, start_store):
 
 
 @pytest.fixture(scope="session")
-def shared_cluster(start_cluster):
-    """Of a run's modules that say SHARES_CLUSTER = True: they leave its processes and settings alone.
+def shared_clusters(start_cluster):
+    """shared_clusters(layout) returns the cluster of the modules with that SHARES_CLUSTER.
 
     No test waits for one of its time-outs, so they are longer than a busy machine stands still.
     """
-    return start_cluster(storage=3, gateways=2, settings={**SHARED_SETTINGS, "gateway.trusted_proxies": nginx.ADDRESS})
+    settings = {**SHARED_SETTINGS, "gateway.trusted_proxies": nginx.ADDRESS}
+    return functools.cache(lambda layout: start_cluster(**{"settings": settings, **SHARED_LAYOUTS[layout]}))
 
 
 @pytest.fixture(scope="module")
-def cluster(request, start_cluster):
+def cluster(request, start_cluster, shared_clusters):
     """Three storage daemons, two gateways: a module's own, so that it may kill what it likes, unless it shares."""
-    if getattr(request.module, "SHARES_CLUSTER", False):
-        shared = request.getfixturevalue("shared_cluster")
-        yield shared
+    if layout := getattr(request.module, "SHARES_CLUSTER", False):
+        shared = shared_clusters(layout)
+        with contextlib.nullcontext() if layout == "workers" else reusing_connections(shared):
+            yield shared
         # The keeper would scan this module's caches twice a second until the session ends.
         shared.query("UPDATE cache_eviction SET keeper = 0, claimed_until = 'infinity'")
         return

@@ -25,6 +25,11 @@ def start_cluster(start_cluster):
 
 
 @pytest.fixture(scope="session")
+def shared_cluster(shared_clusters):
+    return shared_clusters(True)
+
+
+@pytest.fixture(scope="session")
 def work():
     """A folder of the session with room for images; /var/tmp, because /tmp may be small and in memory.
 

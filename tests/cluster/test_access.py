@@ -12,6 +12,7 @@ from harness.people import refused
 from harness.registry import manifest_of, ok
 
 SHARES_CLUSTER = True
+pytestmark = pytest.mark.basic
 
 OWNER_SCOPES = ("write:packages", "delete:packages", "admin:org")
 

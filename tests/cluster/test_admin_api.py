@@ -12,7 +12,7 @@ from harness.routes import routes
 from harness.run import Failed
 from harness.whole import wait_for, wait_for_keeper_rounds
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 
 def rest(cluster, method, path, token=None, **options):

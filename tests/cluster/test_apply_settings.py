@@ -11,8 +11,10 @@ import pytest
 from harness.client import push
 from harness.registry import ok
 from harness.signing import Key
-from test_apply import Proxy, new_client, own_cluster  # noqa: F401
+from test_apply import Proxy, new_client  # noqa: F401
 from test_group_mappings import company  # noqa: F401
+
+SHARES_CLUSTER = "small"
 
 
 class Organization:

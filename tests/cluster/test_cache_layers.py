@@ -10,7 +10,7 @@ from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.upstream import Cache
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 NO_LENGTH = {"Content-Length": None}
 
 

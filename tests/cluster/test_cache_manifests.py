@@ -11,7 +11,7 @@ from harness.run import wait_for
 from harness.upstream import Cache
 from harness.whole import check
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 
 def get(cache, path, gateway=1, method="GET", **options):

@@ -80,7 +80,7 @@ from harness.signing_seed import signing_seed
 from harness.upstream import Cache
 from harness.whole import wait_for, wait_for_keeper_rounds
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 NOWHERE = "sha256:" + "0" * 64
 

@@ -7,7 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
+from harness.image import make_image
 from harness.registry import digest_of, random_bytes
+from harness.run import Failed, run
 from harness.whole import assert_clean, wait_for, wait_for_gateways, wait_until_whole
 
 pytestmark = pytest.mark.slow
@@ -16,6 +18,7 @@ DAEMONS = ("storage-1", "storage-2", "storage-3")
 MANY = 40
 
 
+@pytest.mark.basic
 @pytest.mark.quick
 def test_one_killed_among_pushes_and_pulls(cluster, user):
     old = [random_bytes(3 << 20)]
@@ -59,6 +62,40 @@ def test_one_killed_among_pushes_and_pulls(cluster, user):
     # whoever has copied something has the partition compared once more: that is no debt of before
     assert cluster.query("SELECT part FROM partition_owes o JOIN node n ON n.id = o.node "
                          "WHERE o.urgent AND n.name = 'storage-2' AND o.since < %s", back) == []
+
+
+@pytest.mark.basic
+def test_skopeo_logs_in_pushes_and_pulls_while_a_daemon_is_lost(cluster, user, tmp_path):
+    host = f"127.0.0.1:{cluster.port}"
+    package = f"docker://{host}/{user.login}/app"
+
+    def skopeo(command, *words):
+        return run("skopeo", "--insecure-policy", command, f"--authfile={tmp_path}/auth.json", *words)
+
+    def log_in(login, token):
+        skopeo("login", "--tls-verify=false", f"--username={login}", f"--password={token}", host)
+
+    def copy(source, target):
+        skopeo("copy", "--preserve-digests", "--src-tls-verify=false", "--dest-tls-verify=false", source, target)
+
+    def blobs(directory):
+        return {path.name: digest_of(path.read_bytes()) for path in (tmp_path / directory / "blobs/sha256").iterdir()}
+
+    with pytest.raises(Failed, match="invalid username/password"):
+        log_in(user.login, "wrong")
+    log_in(user.login, user.token)
+    wait_for_gateways(cluster)
+    copy(f"oci:{make_image(tmp_path / 'before')}:latest", f"{package}:before")
+    cluster.kill("storage-1")
+    copy(f"oci:{make_image(tmp_path / 'after')}:latest", f"{package}:after")
+    for tag in "before", "after":
+        copy(f"{package}:{tag}", f"oci:{tmp_path}/pulled-{tag}:latest")
+        assert blobs(f"pulled-{tag}") == blobs(tag)
+    stranger = cluster.new_user()
+    log_in(stranger.login, stranger.token)
+    with pytest.raises(Failed, match="denied"):
+        copy(f"{package}:before", f"oci:{tmp_path}/denied:latest")
+    cluster.up()
 
 
 def push_all_copies(cluster, user, name):

@@ -16,6 +16,7 @@ from harness.routes import routes
 from harness.run import run, wait_for
 from test_hooks import Receiver
 
+SHARES_CLUSTER = "small"
 pytestmark = pytest.mark.slow
 
 SCOPES = (*OWNER_SCOPES, "repo")
@@ -46,13 +47,6 @@ NO_DELEGATION = {
     "places the same holds as the route of a package": r"holds/\{cluster\}",
     "tested in test_remotes_api.py": r".*/remotes(/.*)?",
 }
-
-
-@pytest.fixture(scope="module")
-def cluster(start_cluster):
-    made = start_cluster(storage=1, settings={"keeper.hook_networks": "127.0.0.1"})
-    yield made
-    made.stop()
 
 
 @pytest.fixture(scope="module")

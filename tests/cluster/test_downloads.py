@@ -11,7 +11,7 @@ from harness.people import Person, enroll, invalid, refused, walk
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 PULLS, THREADS = 1000, 10
 

@@ -17,14 +17,8 @@ from harness.people import OWNER_SCOPES, Person, enroll, invalid, refused
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import run, wait_for
 
+SHARES_CLUSTER = "small"
 SECRET = "a long random word"
-
-
-@pytest.fixture(scope="module")
-def cluster(start_cluster):
-    made = start_cluster(storage=1, settings={"keeper.hook_networks": "127.0.0.1"})
-    yield made
-    made.stop()
 
 
 class Receiver(Mock):

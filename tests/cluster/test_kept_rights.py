@@ -16,7 +16,7 @@ from harness.run import wait_for
 from test_admin_api import READ_ONLY, switches, throw  # noqa: F401
 from test_next_request import World
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 numbers = itertools.count(1)
 RECALLED, DOUBTED = (f"packhouse_gateway_rights_{word}_total" for word in ("recalled", "doubted"))

@@ -9,7 +9,7 @@ from harness.layers import gzip_of, push_version, tar_of, zstd_of
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 TAKES_LONG = True
 
 LARGE = random_bytes(5_000_000, seed="layer files")  # spans two chunks

@@ -13,7 +13,7 @@ from harness.org_world import OrgWorld
 from harness.people import Person
 from harness.registry import Registry, ok
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 numbers = itertools.count(1)
 

@@ -12,7 +12,7 @@ from harness.registry import ok
 from test_admin_api import refused, rest
 from test_sign_in import set_up
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 CREATES = {"match": {"groups": ["dev", "ops-*"]}, "login": "{preferred_username}", "name": "{name}", "email": "{email}"}
 

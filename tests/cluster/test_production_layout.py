@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    return start_cluster(production=True, storage=1, workers=1, settings={"database.timeout": "8s"})
+    return start_cluster(production=True, template=False, storage=1, workers=1, settings={"database.timeout": "8s"})
 
 
 def test_nginx_balances_over_both_gateways(cluster, user):

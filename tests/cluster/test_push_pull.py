@@ -4,7 +4,8 @@ import pytest
 
 from harness.registry import digest_of, manifest_of, ok, random_bytes
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
+pytestmark = pytest.mark.basic
 
 
 def test_image_through_another_gateway(user):

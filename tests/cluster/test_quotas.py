@@ -9,7 +9,7 @@ from harness.people import Person, enroll, invalid, refused
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 
 
 @pytest.fixture(name="owner", scope="module")

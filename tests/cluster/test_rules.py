@@ -12,7 +12,7 @@ from harness.run import wait_for
 from harness.upstream import Upstream
 from harness.upstream import Fault
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 TAKES_LONG = True
 
 

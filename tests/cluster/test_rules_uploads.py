@@ -12,7 +12,7 @@ from harness.registry import random_bytes
 from harness.rules import Rule
 from harness.upstream import Fault, Request, Upstream
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 TAKES_LONG = True
 KIB = 1024
 

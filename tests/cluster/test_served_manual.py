@@ -11,6 +11,7 @@ from harness.cluster import ROOT
 from harness.registry import ok
 from harness.route_needs import ROUTES
 
+SHARES_CLUSTER = True
 DOCS = ROOT / "deploy/docs"
 
 

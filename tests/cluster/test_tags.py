@@ -8,6 +8,7 @@ from harness.people import Person, invalid, links, refused, walk
 from harness.registry import digest_of, ok
 
 SHARES_CLUSTER = True
+pytestmark = pytest.mark.basic
 
 names = (f"tagged-{number}" for number in itertools.count(1))
 

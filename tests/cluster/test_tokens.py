@@ -12,6 +12,7 @@ from harness.whole import wait_for
 from test_admin_api import refused, rest
 
 SHARES_CLUSTER = True
+pytestmark = pytest.mark.basic
 
 NOBODY = ("GET", "user")
 

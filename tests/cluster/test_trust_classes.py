@@ -16,6 +16,7 @@ from harness.run import wait_for
 from harness.scanner import Scanner
 from harness.upstream import FORMATS, Cache
 
+SHARES_CLUSTER = "small"
 pytestmark = pytest.mark.slow
 
 _, DOCKER_MANIFEST, _, DOCKER_LAYER = FORMATS["docker"]
@@ -31,13 +32,11 @@ def config_of(layer):
 ROOTFS = config_of(TAR)
 
 
-@pytest.fixture(scope="module")
-def cluster(start_cluster):
-    """Not shared, because these tests stop the keeper and register a scanner."""
-    made = start_cluster(storage=1, workers=1, settings={"gateway.remote_networks": "127.0.0.1"})
-    Scanner(made)
-    yield made
-    made.stop()
+@pytest.fixture(scope="module", autouse=True)
+def idle_scanner(cluster):
+    scanner = Scanner(cluster)
+    yield
+    scanner.remove()
 
 
 @pytest.fixture(scope="module")

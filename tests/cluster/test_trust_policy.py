@@ -10,17 +10,10 @@ from harness.policy import Jobs, Project, without_keeper
 from harness.registry import ok
 from harness.run import wait_for
 
+SHARES_CLUSTER = "small"
 DIGEST = "sha256:" + "a" * 64
 CVE = {"vulnerability": "CVE-2021-44228", "reason": "JNDI is removed"}
 DEFAULTS = {"exceptions": [], "exempt": [], "spare_running": True}
-
-
-@pytest.fixture(scope="module")
-def cluster(start_cluster):
-    """Not shared, because these tests register and remove scanners."""
-    made = start_cluster(storage=1, workers=1)
-    yield made
-    made.stop()
 
 
 @pytest.fixture(scope="module")

@@ -14,7 +14,7 @@ from harness.registry import ok
 from harness.run import wait_for
 from harness.upstream import Cache, Remote, registry_error
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 DENIED = registry_error("DENIED", "denied")
 
 

@@ -13,7 +13,7 @@ from harness.run import run
 from harness.services import SERVICES, Acr
 from harness.upstream import Cache, Upstream
 
-SHARES_CLUSTER = True
+SHARES_CLUSTER = "workers"
 TAKES_LONG = True
 
 

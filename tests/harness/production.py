@@ -13,8 +13,8 @@ import shutil
 import signal
 import tempfile
 
-from . import nginx
-from .cluster import Cluster, free_ports
+from . import nginx, template
+from .cluster import ROOT, Cluster, free_ports
 from .manual import read_example, substitute
 from .pgbouncer import Pooler
 from .run import run
@@ -31,25 +31,43 @@ def database_url(port, name="packhouse"):
 
 
 class ExternalDatabase:
-    """A primary and an asynchronous standby that deploy/up does not manage."""
+    """A primary and an asynchronous standby that deploy/up does not manage. Without a template, they have no tables."""
 
-    def __init__(self, cluster, primary_port, standby_port):
+    def __init__(self, cluster, primary_port, standby_port, template_number=None):
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-postgres-", dir=cluster.dir.parent))
-        data, owner, version = self.dir / "data/postgres", (cluster.dir / "data").stat().st_uid, cluster.version
+        data, owner = self.dir / "data/postgres", (cluster.dir / "data").stat().st_uid
         os.chown(self.dir, owner, -1)
         run("mkdir", "-p", "data", "log", "run/postgres", user=owner, cwd=self.dir)
+
+        def create_template(archive):
+            server = self.create(data, owner, cluster.version, primary_port)
+            run(cluster.build_dir / "metadb/packhouse-metadb", "migrate", f"--database.url={database_url(server.port)}")
+            server.control("stop")
+            run("tar", "-C", self.dir, "-cf", archive, "--remove-files", "data/postgres")
+
+        if template_number is None:
+            self.primary = self.create(data, owner, cluster.version, primary_port)
+        else:
+            template.extract(cluster.build_dir, f"external-{template_number}",
+                             [pathlib.Path(__file__), ROOT / "deploy/docs/postgresql.md"], create_template, self.dir)
+            self.primary = Server(self, data, primary_port)
+            self.primary.start()
+        self.standby = self.primary.standby(standby_port)
+
+    def create(self, data, owner, version, port):
+        """Returns a running server with the role and the database of the manual."""
         run(f"/usr/lib/postgresql/{version}/bin/initdb", "--no-sync", "--username=postgres", "--locale=C.UTF-8",
             "--auth-local=trust", "--auth-host=scram-sha-256", data, user=owner, cwd="/")
         with open(data / "postgresql.conf", "a", encoding="utf-8") as file:
             file.write("wal_keep_size = 256MB\n")
-        self.primary = Server(self, data, primary_port)
-        self.primary.start()
+        server = Server(self, data, port)
+        server.start()
         setup = substitute(read_example("postgresql.md", "CREATE ROLE packhouse LOGIN"),
                            {"registry": "packhouse", "secret": PASSWORD})
-        self.primary.run("psql", "-h", self.primary.socket, "-p", primary_port, "-U", "postgres", "-vON_ERROR_STOP=1",
-                         *(f"--command={line}" for line in setup.splitlines()),
-                         "--command=ALTER ROLE postgres SET search_path = packhouse, public")
-        self.standby = self.primary.standby(standby_port)
+        server.run("psql", "-h", server.socket, "-p", port, "-U", "postgres", "-vON_ERROR_STOP=1",
+                   *(f"--command={line}" for line in setup.splitlines()),
+                   "--command=ALTER ROLE postgres SET search_path = packhouse, public")
+        return server
 
     def close(self):
         for server in (self.primary, self.standby):
@@ -66,7 +84,7 @@ class ProductionCluster(Cluster):
     With `public_url`, the gateways are configured with their URL instead of taking it from nginx's headers.
     """
 
-    def __init__(self, build_dir, gateways=2, settings=None, public_url=False, **options):
+    def __init__(self, build_dir, gateways=2, settings=None, public_url=False, template_number=None, **options):
         first = free_ports(3 + 2 * gateways)
         primary, standby, pooler, self.proxy_port = range(first, first + 4)
         self.registry = f"localhost:{self.proxy_port}"
@@ -90,7 +108,7 @@ class ProductionCluster(Cluster):
             def own(service):
                 return services.enter_context(contextlib.closing(service))
 
-            self.external = own(ExternalDatabase(self, primary, standby))
+            self.external = own(ExternalDatabase(self, primary, standby, template_number))
             self.pooler = own(Pooler(self, pooler, POOL_SIZE,
                                      {"packhouse": database_url(primary), "standby": database_url(standby)}))
             self.nginx = own(nginx.Nginx(

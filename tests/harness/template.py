@@ -19,18 +19,25 @@ pg_ctl start -o "-c listen_addresses= -c fsync=off -c hba_file=$dir/data/hba -k 
     die_with_log postgres failed
 "$build_dir/metadb/packhouse-metadb" migrate "--database.url=host=$dir/data user=packhouse dbname=packhouse"
 status=$?
-pg_ctl stop && [ $status = 0 ] && tar -C "$dir" -cf "$archive.new" data/postgres && mv "$archive.new" "$archive"
+pg_ctl stop && [ $status = 0 ] && tar -C "$dir" -cf "$archive" data/postgres
 """
+
+
+def extract(build_dir, name, sources, create, directory):
+    """Extracts a template. If it is older than the keeper or one of `sources`, create(archive) first writes it."""
+    archive = build_dir / f"template-{os.geteuid()}-{name}.tar"
+    sources = [build_dir / "metadb/packhouse-metadb", pathlib.Path(__file__), *sources]
+    with open(f"{archive}.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not archive.exists() or any(archive.stat().st_mtime < source.stat().st_mtime for source in sources):
+            create(f"{archive}.new")
+            os.replace(f"{archive}.new", archive)
+    run("tar", "-C", directory, "-xf", archive)
 
 
 def clone(root, build_dir, directory, number):
     """Puts the database, and the file with its password, into the directory of a cluster that has not started yet."""
-    archive = build_dir / f"template-{os.geteuid()}-{number}.tar"
-    sources = [build_dir / "metadb/packhouse-metadb", root / "deploy/host/lib/postgres.sh", pathlib.Path(__file__)]
-    with open(f"{archive}.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not archive.exists() or any(archive.stat().st_mtime < source.stat().st_mtime for source in sources):
-            run("bash", "-c", CREATE, "template", root, build_dir, archive, PASSWORD)
-    run("tar", "-C", directory, "-xf", archive)
+    extract(build_dir, number, [root / "deploy/host/lib/postgres.sh"],
+            lambda archive: run("bash", "-c", CREATE, "template", root, build_dir, archive, PASSWORD), directory)
     (directory / "packhouse.env").write_text(f"PACKHOUSE_DATABASE_URL='postgresql://packhouse:{PASSWORD}@'\n",
                                              encoding="ascii")
