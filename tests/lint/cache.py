@@ -1,7 +1,7 @@
 """Remembers the inputs in which an external linter found nothing, so that it does not read them again.
 
-A key is the hash of the input files, the linters' code and configuration, and the versions of all Debian packages, which
-stand for the tools and the system headers. Findings are never cached. All clones of a user share the cache.
+A key is the hash of the input files, the linters' code and configuration, and the versions of all Debian packages,
+which stand for the tools and the system headers. Findings are never cached. All clones of a user share the cache.
 """
 
 import contextlib
@@ -47,5 +47,6 @@ def cached(tree: Tree, name: str, inputs: dict[str, list[str]], lint: Callable[[
     passed = {key for unit, key in keys.items() if unit not in faulty and key == hash_all(common + unit, inputs[unit])}
     with contextlib.suppress(OSError):
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text("\n".join([*(key for key in clean if key not in passed), *passed][-MAX_KEYS:]), encoding="ascii")
+        older = [key for key in clean if key not in passed]
+        file.write_text("\n".join([*older, *passed][-MAX_KEYS:]), encoding="ascii")
     return findings

@@ -1,4 +1,4 @@
-"""What earlier runs have left: the CPU cost of each job, and the jobs that passed. Selects the jobs of a run by them."""
+"""Records the CPU cost of each job and the jobs that passed, and selects the jobs of a shard or a rerun."""
 
 import dataclasses
 import functools
@@ -12,7 +12,7 @@ import zlib
 from jobs import REPORTS, Job
 
 COSTS = pathlib.Path(__file__).with_name("costs.txt")
-COSTS_HEADER = "# CPU seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`; see README.md.\n"
+COSTS_HEADER = "# CPU seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`.\n"
 # Variables that change what a test does. The excepted ones name the temporary server of one run.
 TEST_VARIABLE = re.compile(r"PACKHOUSE_(?!TEST_(POSTGRES|POSTGRES_CONTROL|DATABASE_URL)$)")
 
