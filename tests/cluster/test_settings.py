@@ -27,6 +27,10 @@ def test_a_setting_restarts_readers_that_its_prefix_does_not_name(cluster, setti
     assert restarted_by(cluster, "--set", setting) == ["gateway-1", "metadb"]
 
 
+def test_sessions_inherit_plpgsql_so_that_a_package_update_cannot_break_them(cluster):
+    assert "/plpgsql.so" in run("cat", f"/proc/{cluster.pid('postgres')}/maps")
+
+
 def test_an_alias_is_stored_under_the_released_name(cluster):
     restarted = restarted_by(cluster, "--set", "keeper.trash_window=2d", "--set", "keeper.deletion_delay=3d")
     assert restarted == ["gateway-1", "metadb"]

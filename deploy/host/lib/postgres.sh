@@ -159,6 +159,9 @@ pg_configure() {
 		full_page_writes = on
 		wal_compression = lz4
 
+		# After a package update, new sessions would load a plpgsql.so that does not match the running server.
+		shared_preload_libraries = 'plpgsql'
+
 		shared_buffers = 128MB
 		max_wal_size = 1GB
 		random_page_cost = 1.1
