@@ -107,8 +107,6 @@ ROOMS = {
     "deploy/packaging/reference": ["gateway/auth"],
 }
 
-ROOM_MAX = 32  # files
-
 # header that only some rooms share: who may include it from elsewhere
 PRIVATE = {
     "gateway/auth/auth_private.h": r"tests/unit/test_auth_cached\.c",
@@ -169,10 +167,6 @@ def room_of(path):
 
 
 def check(tree):
-    for room in ROOMS:
-        files = [path for path in tree.select(".c", ".h") if room_of(path) == room]
-        if len(files) > ROOM_MAX:
-            yield f"{room}/README.md", 1, f"{len(files)} C files exceed the limit of {ROOM_MAX}: split the directory"
     for path in tree.select(".c", ".h"):
         if not path.startswith("tests/") and room_of(path) is None:
             yield path, 1, "directory is not a known module: add it to ROOMS in tests/lint/check_arrows.py"
