@@ -29,6 +29,13 @@ def test_the_default_is_a_release_and_options_change_it(tmp_path):
     assert development <= set(debug) and "-O2" not in debug
 
 
+def test_configuring_again_changes_no_compile_command(tmp_path):
+    flags(tmp_path)
+    first = (tmp_path / "compile_commands.json").read_bytes().splitlines()
+    flags(tmp_path)
+    assert len(set((tmp_path / "compile_commands.json").read_bytes().splitlines()) - set(first)) == 0
+
+
 @pytest.mark.parametrize("option", ["PACKHOUSE_FAILPOINTS=OF", "CMAKE_BUILD_TYPE=Relase", "PACKHOUSE_SANITIZE=adress"])
 def test_misspelled_values_are_refused(tmp_path, option):
     with pytest.raises(Failed, match=f"{option}: use"):
