@@ -49,6 +49,8 @@ def test_shards_run_each_job_once_and_balance_the_recorded_costs(runner):
     assert first[0] == "job3" and second[0] == "job5" and "job1" in second
     assert f"belong to other shards: {len(first)}\n" in runner.output
     assert runner("unit", "--shard", "999/999") == []
+    assert runner("--rerun", "--record-costs", status=2) == [] and "without --shard" in runner.output
+    assert runner("unit", "--rerun") == []  # each shard has kept the results of the others
 
 
 def test_rerun_repeats_only_failed_jobs_and_still_reports_skips(runner, tmp_path):

@@ -98,12 +98,22 @@ class Selection:
                 loads[shards[key]] += seconds
         return shards
 
+    def is_in_shard(self, key: str) -> bool:
+        return self.recorded_shards.get(key, zlib.crc32(key.encode()) % self.shards) == self.shard - 1
+
+    def delete_reports(self) -> None:
+        """Those of other suites and shards remain, so that their runs can still be continued."""
+        for suite in self.suites:
+            for file in (REPORTS / suite).glob("*"):
+                if file.is_file() and self.is_in_shard(f"{suite}/{file.stem}"):
+                    file.unlink()
+
     def select(self, jobs: list[Job]) -> list[Job]:
         selected = []
         for job in jobs:
             if job.then:
                 selected.append(job)
-            elif self.recorded_shards.get(job.key, zlib.crc32(job.key.encode()) % self.shards) != self.shard - 1:
+            elif not self.is_in_shard(job.key):
                 self.other_shards.append(job)
             elif self.rerun and (result := last_success(job)):
                 job.skipped = result["skipped"]

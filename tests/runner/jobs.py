@@ -76,8 +76,8 @@ class Job:
     def signal(self, number):
         os.killpg(self.process.pid, number)
 
-    def report(self):
-        """Prints one line, after the end of the log if the job failed."""
+    def report(self, on_end):
+        """Counts the tests and calls on_end(self). Then prints one line, after the end of the log if the job failed."""
         output = self.log.read_text(encoding="utf-8", errors="replace")
         self.passed, self.failed = (0, 0) if self.then else count_tests(output, self.process.returncode == 0)
         if self.process.returncode != 0:
@@ -86,6 +86,7 @@ class Job:
             late = f"; killed after {self.timeout:.0f} s" if self.seconds > self.timeout else ""
             print(f"---- the end of {self.log}{late}", *output.splitlines()[-150:], sep="\n")
         self.skipped = re.findall(r"^SKIPPED .*|^lint \w+: skipped.*", output, flags=re.M)
+        on_end(self)
         print(f"{'FAILED' if self.failed else 'ok':6} {self.key:44} {self.passed:4} passed"
               f" {self.seconds:5.0f} s {self.cpu_seconds:5.0f} s CPU", *self.skipped, sep="\n       ", flush=True)
 
@@ -134,8 +135,7 @@ def run_jobs(jobs, select, on_end):
             for job in [job for job in running if job.has_ended()]:
                 running.remove(job)
                 ended.append(job)
-                job.report()
-                on_end(job)
+                job.report(on_end)
                 if job.then and not job.failed:
                     waiting += select(job.then())
     finally:

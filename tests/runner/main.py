@@ -8,7 +8,6 @@ import argparse
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -62,6 +61,8 @@ def parse(words: list[str]) -> argparse.Namespace:
         if not (last := history.last_arguments()):
             parser.error("--rerun found no earlier run in this clone; name the suites to run")
         options = parser.parse_intermixed_args([*last, *words])
+    if options.record_costs and options.shard[1] > 1:
+        parser.error("--record-costs would move jobs between the shards; name the suites, without --shard")
     for word in options.suites:
         if word not in ["basic", "quick", *GROUPS, *ALL, *RELEASE, *BY_NAME, *SOAKS]:
             parser.error(f'unknown suite "{word}"')
@@ -124,8 +125,8 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     selection = history.Selection(suites, *options.shard, options.rerun)
     history.remember_arguments([*suites, f"--shard={selection.shard}/{selection.shards}"])
-    for suite in [] if options.rerun else suites:
-        shutil.rmtree(REPORTS / suite, ignore_errors=True)
+    if not options.rerun:
+        selection.delete_reports()
     print(f"running {' '.join(suites)}; logs are in {REPORTS}", flush=True)
     if os.environ.get("PACKHOUSE_TEST_BUCKET"):
         subprocess.run([RUNNER / "get_tools", "bucket"], check=True)
@@ -140,7 +141,7 @@ def main() -> int:
     if options.record_costs and any(job.then and job.failed for job in jobs):
         print("no costs were recorded, because a build or a download failed")
     elif options.record_costs:
-        history.record_costs(suites, jobs + selection.other_shards + selection.passed_before)
+        history.record_costs(suites, jobs + selection.passed_before)
     return 1 if print_summary(selection, jobs, time.monotonic() - began) else 0
 
 
