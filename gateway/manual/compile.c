@@ -54,6 +54,15 @@ static bool starts_with(const char *text, const char *prefix)
 	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+/* Its rows get anchors. The table of common settings only summarizes rows of other tables. */
+static bool is_reference_table(cmark_node *table)
+{
+	const char *marker = cmark_node_get_literal(cmark_node_previous(table));
+
+	return starts_with(marker, "<!-- table:") &&
+	       !starts_with(marker, "<!-- table: common ");
+}
+
 /* Returns the text of a node and its descendants, without markup. */
 static const char *plain_text(cmark_node *node)
 {
@@ -131,9 +140,7 @@ static json_t *convert(struct compiler *c, cmark_node *node, json_t *row)
 		tag = FORMAT("h%d", cmark_node_get_heading_level(node));
 		c->section = add_index_entry(c, attributes, heading_anchor(c, plain_text(node)),
 					     plain_text(node));
-	} else if (has_type(node, "table_row") &&
-		   starts_with(cmark_node_get_literal(cmark_node_previous(parent)),
-			       "<!-- table:")) {
+	} else if (has_type(node, "table_row") && is_reference_table(parent)) {
 		const char *name =
 			plain_text(cmark_node_first_child(cmark_node_first_child(node)));
 

@@ -77,14 +77,14 @@ static void print_key_and_default(FILE *out, const struct setting_row *row)
 
 static void print_setting(FILE *out, const struct setting_row *row)
 {
-	static const char *const tiers[] = {[SETTING_COMMON] = "common",
-					    [SETTING_DEPLOYMENT] = "deployment",
-					    [SETTING_ADVANCED] = "advanced"};
+	static const char *const tiers[] = {[SETTING_COMMON] = "",
+					    [SETTING_DEPLOYMENT] = "*Deployment.* ",
+					    [SETTING_ADVANCED] = "*Advanced.* "};
 
 	print_key_and_default(out, row);
-	fprintf(out, " | %s | ", tiers[row->tier]);
+	fputs(" | ", out);
 	setting_readers_print(out, row, ", ");
-	fprintf(out, " | %s", row->doc);
+	fprintf(out, " | %s%s", tiers[row->tier], row->doc);
 	for (const char *const *alias = row->aliases; *alias != NULL; alias++)
 		fprintf(out, " Alias: `%s`.", *alias);
 	fprintf(out, row->example[0] == '\0' ? " | %s|\n" : " | `%s` |\n", row->example);
@@ -118,8 +118,8 @@ static size_t print_settings(FILE *out, const char *section)
 		rows += SECTIONS[at] == NULL;
 	while (++at < ENTRIES && SECTIONS[at] == NULL)
 		count++;
-	fputs("| Setting | Default | Tier | Read by | Description | Example |\n"
-	      "|---|---|---|---|---|---|\n",
+	fputs("| Setting | Default | Read by | Description | Example |\n"
+	      "|---|---|---|---|---|\n",
 	      out);
 	for (enum setting_tier tier = 0; tier < SETTING_TIER_COUNT; tier++)
 		for (size_t i = 0; i < count; i++)
