@@ -373,7 +373,8 @@ static void help_has_the_common_settings_of_the_program(void **state)
 	settings_print_help(out, BY_KEEPER);
 	fclose(out);
 	assert_said(text, "\n  keeper.audit_days ");
-	assert_said(text, " Number of days for which the audit log is kept.\n");
+	assert_said(text, " Number of days for which the audit log is kept; `0` keeps it");
+	assert_said(text, " Maximum number of PostgreSQL connections per process.\n");
 	assert_said(text, "Helm chart:\n  pidfile, ");
 	assert_null(strstr(text, "keeper.purge_chunks"));
 	assert_null(strstr(text, "gateway.port"));
