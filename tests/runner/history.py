@@ -24,10 +24,11 @@ def recorded_costs() -> dict[str, int]:
 
 
 def cost_of(job: Job) -> float:
-    """A job without a record takes that of its namesake in another suite. A new cluster test costs at least 10 s."""
+    """A job without a record takes that of its namesake in another suite, or else an estimate."""
     costs = recorded_costs()
     namesakes = (seconds for key, seconds in costs.items() if job.name.endswith(key.partition("/")[2]))
-    return costs.get(job.key) or max(namesakes, default=10 if job.test_files else 1)
+    is_whole_suite = job.name == job.suite
+    return costs.get(job.key) or max(namesakes, default=300 if is_whole_suite else 10 if job.test_files else 1)
 
 
 def record_costs(suites: list[str], jobs: list[Job]) -> None:
