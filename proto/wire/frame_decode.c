@@ -171,6 +171,8 @@ static bool take_request(struct wire_request *out, const Wire__Request *m)
 		out->op = WIRE_PING;
 		out->ping.wants_write_offer = m->ping->wants_write_offer;
 		out->ping.fallback = m->ping->fallback;
+		out->ping.healthy = m->ping->healthy;
+		out->ping.padded = m->ping->padding.len > 0;
 		return TAKE(out->ping.name, m->ping->name) &&
 		       TAKE(out->ping.cluster_uuid, m->ping->cluster_uuid);
 	case WIRE__REQUEST__BODY_RESERVE:
@@ -256,7 +258,10 @@ static bool take_pong(struct wire_pong *to, const Wire__Pong *from)
 	to->used = from->used;
 	to->free = from->free;
 	to->incarnation = from->incarnation;
+	to->healthy_gateway = from->healthy_gateway;
+	to->padded = from->padding.len > 0;
 	return TAKE(to->uuid, from->uuid) && TAKE(to->cluster_uuid, from->cluster_uuid) &&
+	       take_pg_position(&to->pg_position, from->pg_position) &&
 	       take_offer(&to->reads, from) && take_write_offer(&to->writes, from);
 }
 

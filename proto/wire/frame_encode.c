@@ -23,6 +23,14 @@ static ProtobufCBinaryData key_bytes(const struct peer_key *key)
 				     (uint8_t *)(uintptr_t)key->bytes};
 }
 
+/* The size of a jumbo frame. */
+static ProtobufCBinaryData padding(bool wanted)
+{
+	static uint8_t zeros[9000];
+
+	return (ProtobufCBinaryData){wanted ? sizeof(zeros) : 0, zeros};
+}
+
 static void fill_pair(Wire__Pair *to, const struct wire_pair *from)
 {
 	wire__pair__init(to);
@@ -156,6 +164,8 @@ static void fill_request(Wire__Request *out, struct request_parts *p,
 		p->ping.cluster_uuid = text(m->ping.cluster_uuid);
 		p->ping.wants_write_offer = m->ping.wants_write_offer;
 		p->ping.fallback = m->ping.fallback;
+		p->ping.healthy = m->ping.healthy;
+		p->ping.padding = padding(m->ping.padded);
 		out->body_case = WIRE__REQUEST__BODY_PING;
 		out->ping = &p->ping;
 		break;
@@ -225,16 +235,14 @@ void *frame_encode_request(struct arena *a, const struct wire_request *m, size_t
 
 struct reply_parts {
 	Wire__Pairs pairs;
+	Wire__PgPosition pg_position;
 	union {
 		Wire__Pong pong;
 		Wire__Reserved reserved;
 		Wire__Got got;
 		Wire__Listed listed;
 		Wire__Verified verified;
-		struct {
-			Wire__Announced announced;
-			Wire__PgPosition pg_position;
-		};
+		Wire__Announced announced;
 	};
 };
 
@@ -248,6 +256,8 @@ static void fill_pong(Wire__Pong *to, const struct wire_pong *from)
 	to->used = from->used;
 	to->free = from->free;
 	to->incarnation = from->incarnation;
+	to->healthy_gateway = from->healthy_gateway;
+	to->padding = padding(from->padded);
 	to->read_port = from->reads.port;
 	to->read_secret.data = (uint8_t *)(uintptr_t)from->reads.secret;
 	to->read_secret.len = from->reads.keyed ? sizeof(from->reads.secret) : 0;
@@ -282,6 +292,7 @@ static void fill_reply(Wire__Reply *out, struct reply_parts *p, const struct wir
 	switch (m->op) {
 	case WIRE_PING:
 		fill_pong(&p->pong, &m->pong);
+		p->pong.pg_position = fill_pg_position(&p->pg_position, &m->pong.pg_position);
 		out->body_case = WIRE__REPLY__BODY_PONG;
 		out->pong = &p->pong;
 		break;

@@ -65,6 +65,8 @@ struct wire_ping {
 	char cluster_uuid[WIRE_UUID_MAX]; /* "" when not known */
 	bool wants_write_offer;
 	bool fallback; /* the client serves from a standby, because the primary is down */
+	bool healthy;  /* the client belongs to a gateway that can serve every request */
+	bool padded;   /* fills a packet of any network, and asks for a reply that does too */
 };
 /* Where a gateway may send encrypted chunks. */
 struct wire_write_offer {
@@ -78,6 +80,9 @@ struct wire_pong {
 	uint64_t total, used, free, incarnation;
 	struct stream_offer reads; /* where it answers GETs, too */
 	struct wire_write_offer writes;
+	struct wire_pg_position pg_position; /* highest known; older daemons do not send it */
+	bool healthy_gateway; /* one has pinged the daemon in the last few seconds */
+	bool padded;
 };
 
 /* Answered when all copies are durably deleted; missing ones are ignored. */

@@ -18,6 +18,7 @@
 #define TICK_MS	       250
 #define STALE_TELL_MS  1000
 #define RENEW_MS       3000
+#define FEW_NODES      4
 
 static bool is_renewing(const struct store_client *c, int64_t now)
 {
@@ -42,7 +43,8 @@ static void renew_one(struct store_client *c, int64_t now)
 	}
 }
 
-/* Pings the idle nodes in turn, so that their number hardly affects the cost. */
+/* Pings the idle nodes, in turn unless they are few, so that their number hardly affects the
+ * cost. */
 static void ping_idle_nodes(struct store_client *c, int64_t now, bool all)
 {
 	struct node *n, *oldest = NULL;
@@ -53,7 +55,8 @@ static void ping_idle_nodes(struct store_client *c, int64_t now, bool all)
 	TAILQ_FOREACH(n, &c->nodes, link) {
 		if (!n->idle)
 			continue;
-		if (all || now - n->ping_ms >= NODE_IDLE_PING_MAX_MS)
+		if (all || c->node_count <= FEW_NODES ||
+		    now - n->ping_ms >= NODE_IDLE_PING_MAX_MS)
 			node_ping(n, now);
 		else if (oldest == NULL || n->ping_ms < oldest->ping_ms)
 			oldest = n;
@@ -235,6 +238,11 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 void store_client_set_fallback(struct store_client *c, bool fallback)
 {
 	c->fallback = fallback;
+}
+
+const struct wire_pg_position *store_client_pg_position(const struct store_client *c)
+{
+	return &c->pg_position;
 }
 
 bool store_node_up(const struct store_client *c, uint16_t node)

@@ -62,6 +62,9 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
  */
 void store_client_set_fallback(struct store_client *c, bool fallback);
 
+/* The highest position that daemons of this cluster have reported; all 0 before the first. */
+const struct wire_pg_position *store_client_pg_position(const struct store_client *c);
+
 /* The node has answered its last ping and serves. */
 bool store_node_up(const struct store_client *c, uint16_t node);
 /* How often the node has become writable: it is up again, or its disk has room again. */

@@ -36,6 +36,7 @@ struct store_client {
 	bool allows_idle; /* store_client_allow_idle() */
 	int64_t idle_ping_ms; /* when the next idle node is pinged */
 	bool fallback;	      /* store_client_set_fallback() */
+	struct wire_pg_position pg_position;
 };
 
 /* Row of the chunk's partition; NULL without a map. */

@@ -131,6 +131,7 @@ static void on_pong(struct call *call, int rc, const struct wire_reply *reply, s
 	n->state = reply->pong.state;
 	if (!wrong_daemon) {
 		client_note_epoch(n->client, reply->epoch);
+		(void)wire_pg_position_raise(&n->client->pg_position, &reply->pong.pg_position);
 		read_link_set_offer(n, &reply->pong.reads);
 		write_link_connect(n, &reply->pong.writes);
 	}

@@ -28,6 +28,8 @@ void on_ping(struct job *j)
 	reply.pong.free = s->stats.available_bytes;
 	reply.pong.total = server_capacity(s);
 	reply.pong.incarnation = s->incarnation;
+	reply.pong.pg_position = s->pg_position;
+	reply.pong.padded = j->req.ping.padded;
 	read_port_offer(s->read_port, &j->key, &reply.pong.reads);
 	if (j->req.ping.wants_write_offer)
 		write_port_offer(s->write_port, &j->key, &reply.pong.writes);
