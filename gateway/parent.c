@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "gateway/auth/rate_table.h"
+#include "gateway/health.h"
 #include "gateway/net/conn_counts.h"
 #include "gateway/parent_private.h"
 #include "gateway/symptoms.h"
@@ -315,6 +316,7 @@ static void serve(struct parent *p)
 	p->slot = xcalloc(p->count, sizeof(*p->slot));
 	metrics_setup((int)p->count + 1);
 	symptoms_setup();
+	health_setup(p->count);
 	auth_cache_setup((size_t)p->set->gateway_auth_cache);
 	p->position_fd = p->set->database_read_urls[0] != '\0' ? read_standbys_setup() : -1;
 	p->shared.alive_ms = shared_memory_new((p->count + 1) * sizeof(*p->shared.alive_ms));

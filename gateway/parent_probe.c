@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <string.h>
 
+#include "gateway/health.h"
 #include "gateway/net/tls.h"
 #include "gateway/parent_private.h"
 #include "proto/base/metrics.h"
@@ -28,7 +29,7 @@ static bool is_own_reason(const char *line)
 /*
  * Print to `out`, unless NULL, why a worker is not fully ready, a line each. Returns whether it
  * serves: at least pulls, or the gateway did so before, and only PostgreSQL or storage is away.
- * Every gateway notices that at once. If all left their load balancer, users would meet a
+ * All gateways may share that fault. If all left their load balancer, users would meet a
  * closed port instead of 503 with Retry-After.
  */
 static bool print_reasons(const struct worker_slot *w, FILE *out)
@@ -74,6 +75,27 @@ static bool ready(void *arg, FILE *why)
 		all = !hung && print_reasons(w, why) && all;
 	}
 	return all;
+}
+
+/* HAProxy sends no new requests after a 404, but lets running ones finish. */
+static int ready_for(void *arg, const char *purpose, FILE *why)
+{
+	bool pushes = strcmp(purpose, "pushes") == 0, service = strcmp(purpose, "service") == 0;
+	const char *fault;
+
+	if (!pushes && !service && strcmp(purpose, "pulls") != 0) {
+		fprintf(why, "the parameter `for` must be pushes, pulls or service\n");
+		return 400;
+	}
+	if (!service && !ready(arg, why))
+		return 503;
+	fault = service	 ? health_own_fault()
+		: pushes ? health_push_fault()
+			 : health_pull_fault();
+	if (fault == NULL)
+		return 200;
+	fprintf(why, "%s\n", fault);
+	return service ? 503 : 404;
 }
 
 static void metrics(void *arg, FILE *out)
@@ -134,6 +156,7 @@ static void tasks(void *arg, FILE *out)
 
 const struct probe_hooks parent_hooks = {
 	.ready = ready,
+	.ready_for = ready_for,
 	.metrics = metrics,
 	.tasks = tasks,
 };

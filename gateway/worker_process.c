@@ -27,6 +27,7 @@
 #include "gateway/channel.h"
 #include "gateway/conn_limit.h"
 #include "gateway/dispatch.h"
+#include "gateway/health.h"
 #include "gateway/http/conn.h"
 #include "gateway/net/tls.h"
 #include "gateway/oidc/issuer_description.h"
@@ -46,6 +47,7 @@
 #include "metadb/core/metadb.h"
 #include "metadb/core/standby.h"
 #include "metadb/credentials/key_watch.h"
+#include "metadb/problems/database_probe.h"
 #include "metadb/problems/reporter.h"
 #include "metadb/secrets/secret_watch.h"
 #include "metadb/transfer/transfer.h"
@@ -84,6 +86,7 @@ struct worker_process {
 	struct gateway_key *key; /* NULL: it has none */
 	struct secret_watch *secrets;
 	struct problem_reporter *problems;
+	struct database_probe *probe;
 	struct remote_runner *jobs;
 	int channel;
 	struct watch channel_watch;
@@ -188,6 +191,7 @@ static void report_readiness(struct worker_process *p)
 	describe_readiness(&p->worker, why);
 	if (fclose(why) != 0)
 		fatal("out of memory");
+	health_update(&p->worker, p->probe, len == 0);
 	if (p->readiness_sent != NULL && strcmp(p->readiness_sent, text) == 0) {
 		free(text);
 		return;
@@ -459,6 +463,7 @@ static void open_clients(struct worker_process *p)
 	load_database_options(&options, w->name);
 	w->metadb = metadb_open(w->loop, &options);
 	p->problems = problem_reporter_new(w->metadb, w->name, w->set->gateway_name);
+	p->probe = database_probe_new(w->metadb);
 	p->secrets = secret_watch_new(w->metadb, false, w->set->gateway_name);
 	w->keys = key_watch_new(w->metadb);
 	w->bearer_cache = bearer_cache_new();
@@ -571,6 +576,7 @@ static void tear_down(struct worker_process *p)
 	gateway_key_free(p->key);
 	secret_watch_free(p->secrets);
 	problem_reporter_free(p->problems);
+	database_probe_free(p->probe);
 	key_watch_free(w->keys);
 	bearer_cache_free(w->bearer_cache);
 	issuer_keys_free(w->issuer_keys);

@@ -16,6 +16,7 @@
 {"keeper_down", "no keeper is running{}"},
 {"keeper_job_failing", "the job \"{job}\" failed {count} times in the last {seconds} s, {} s ago: {error}"},
 {"keeper_job_failing_stalled", "the job \"{job}\" has not {} for {seconds} s"},
+{"gateway_cut_off", "cannot serve pushes: {error}"},
 {"gateway_silent", "{gateway} on {host} has been silent since {time}"},
 {"pulls_failing", "pulls failed {count} times in the last {seconds} s, {} s ago: {error}"},
 {"pushes_failing", "pushes failed {count} times in the last {seconds} s, {} s ago: {error}"},

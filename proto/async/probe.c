@@ -68,36 +68,46 @@ static void on_livez(struct evhttp_request *rq, void *arg)
 	answer(rq, 200, "text/plain", "ok\n", 3);
 }
 
-static void answer_whether(struct evhttp_request *rq, bool (*is_so)(void *, FILE *), void *arg)
+static void answer_whether(struct evhttp_request *rq, bool (*is_so)(void *, FILE *),
+			   const struct probe *p)
 {
+	const char *query = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(rq));
 	char *why = NULL;
 	size_t len = 0;
 	FILE *out = open_memstream(&why, &len);
-	bool ready;
+	int code;
 
 	if (out == NULL)
 		fatal("out of memory answering a probe");
-	ready = is_so(arg, out);
+	if (p->hooks->ready_for != NULL && query != NULL && strncmp(query, "for=", 4) == 0)
+		code = p->hooks->ready_for(p->arg, query + 4, out);
+	else
+		code = is_so(p->arg, out) ? 200 : 503;
 	fclose(out);
-	if (ready && len == 0)
+	if (code == 200 && len == 0)
 		answer(rq, 200, "text/plain", "ok\n", 3);
 	else
-		answer(rq, ready ? 200 : 503, "text/plain", why, len);
+		answer(rq, code, "text/plain", why, len);
 	free(why);
 }
 
 static void on_readyz(struct evhttp_request *rq, void *arg)
 {
 	struct probe *p = arg;
+	const char *padding =
+		evhttp_find_header(evhttp_request_get_input_headers(rq), "X-Padding");
 
-	answer_whether(rq, p->hooks->ready, p->arg);
+	/* The echo lets a load balancer test full-size packets in both directions. */
+	if (padding != NULL)
+		evhttp_add_header(evhttp_request_get_output_headers(rq), "X-Padding", padding);
+	answer_whether(rq, p->hooks->ready, p);
 }
 
 static void on_settledz(struct evhttp_request *rq, void *arg)
 {
 	struct probe *p = arg;
 
-	answer_whether(rq, p->hooks->settled, p->arg);
+	answer_whether(rq, p->hooks->settled, p);
 }
 
 static void on_metrics(struct evhttp_request *rq, void *arg)

@@ -28,6 +28,8 @@ struct probe_hooks {
 	/* Where all processes are scraped, as Prometheus reads it by HTTP; false: that is not
 	 * known, and `out` says why. Or NULL. */
 	bool (*targets)(void *arg, FILE *out);
+	/* The HTTP status of /readyz?for=PURPOSE. Reasons as for ready(). Or NULL. */
+	int (*ready_for)(void *arg, const char *purpose, FILE *why);
 };
 
 #define PROBE_SOCKETS_MAX 8

@@ -44,7 +44,7 @@ static void renew_one(struct store_client *c, int64_t now)
 }
 
 /* Pings the idle nodes, in turn unless they are few, so that their number hardly affects the
- * cost. */
+ * cost. A gateway with a fault asks all of them for a healthy one. */
 static void ping_idle_nodes(struct store_client *c, int64_t now, bool all)
 {
 	struct node *n, *oldest = NULL;
@@ -55,7 +55,7 @@ static void ping_idle_nodes(struct store_client *c, int64_t now, bool all)
 	TAILQ_FOREACH(n, &c->nodes, link) {
 		if (!n->idle)
 			continue;
-		if (all || c->node_count <= FEW_NODES ||
+		if (all || !c->healthy || c->node_count <= FEW_NODES ||
 		    now - n->ping_ms >= NODE_IDLE_PING_MAX_MS)
 			node_ping(n, now);
 		else if (oldest == NULL || n->ping_ms < oldest->ping_ms)
@@ -227,6 +227,7 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 	}
 	close_absent(c, nodes, count);
 	open_new(c, nodes, count);
+	c->reach_known = false;
 	if (newer) {
 		log_info("storage client switched to a new cluster map",
 			 "epoch=%lld replicas=%u nodes=%zu", (long long)map->epoch,
@@ -238,6 +239,16 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 void store_client_set_fallback(struct store_client *c, bool fallback)
 {
 	c->fallback = fallback;
+}
+
+void store_client_set_healthy(struct store_client *c, bool healthy)
+{
+	c->healthy = healthy;
+}
+
+bool store_client_knows_healthy_gateway(const struct store_client *c)
+{
+	return clock_now_ms() < c->healthy_gateway_ms;
 }
 
 const struct wire_pg_position *store_client_pg_position(const struct store_client *c)
@@ -260,6 +271,34 @@ uint64_t store_node_gains(const struct store_client *c, uint16_t node)
 static bool is_quorum(const struct store_client *c, unsigned nodes)
 {
 	return c->map.table != NULL && nodes >= map_write_quorum(c->map.replicas);
+}
+
+static enum store_reach compute_reach(const struct store_client *c)
+{
+	enum store_reach reach = STORE_REACH_WRITES;
+
+	for (unsigned part = 0; part < PARTITIONS; part++) {
+		const uint16_t *row = map_row(&c->map, part);
+		unsigned up = 0;
+
+		for (unsigned i = 0; i < c->map.replicas; i++)
+			up += store_node_up(c, row[i]);
+		if (up == 0)
+			return STORE_REACH_NONE;
+		for (unsigned i = 0; i < MAP_SPARES; i++)
+			up += store_node_up(c, row[c->map.replicas + i]);
+		if (!is_quorum(c, up))
+			reach = STORE_REACH_READS;
+	}
+	return reach;
+}
+
+enum store_reach store_client_reach(struct store_client *c)
+{
+	if (!c->reach_known && c->map.table != NULL)
+		c->reach = compute_reach(c);
+	c->reach_known = true;
+	return c->reach;
 }
 
 bool store_client_writable(const struct store_client *c)

@@ -62,6 +62,15 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
  */
 void store_client_set_fallback(struct store_client *c, bool fallback);
 
+/* Pings tell the daemons whether the owner's gateway can serve every request. */
+void store_client_set_healthy(struct store_client *c, bool healthy);
+/* Has some gateway told a daemon so in the last 15 seconds? */
+bool store_client_knows_healthy_gateway(const struct store_client *c);
+
+/* What the nodes that are up allow in every partition. Writes imply reads. */
+enum store_reach { STORE_REACH_NONE, STORE_REACH_READS, STORE_REACH_WRITES };
+enum store_reach store_client_reach(struct store_client *c);
+
 /* The highest position that daemons of this cluster have reported; all 0 before the first. */
 const struct wire_pg_position *store_client_pg_position(const struct store_client *c);
 

@@ -37,6 +37,10 @@ struct store_client {
 	int64_t idle_ping_ms; /* when the next idle node is pinged */
 	bool fallback;	      /* store_client_set_fallback() */
 	struct wire_pg_position pg_position;
+	bool healthy;		    /* store_client_set_healthy() */
+	int64_t healthy_gateway_ms; /* when the last report of one expires */
+	enum store_reach reach;
+	bool reach_known; /* since the last change of the map or of a node's state */
 };
 
 /* Row of the chunk's partition; NULL without a map. */

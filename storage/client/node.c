@@ -19,12 +19,14 @@
 #include "proto/base/address.h"
 #include "storage/client/client_private.h"
 
-#define HEDGE_MIN_MS	 20
-#define HEDGE_MAX_MS	 1000
-#define HEDGE_UNKNOWN_MS 100
-#define LATENCY_OLD_MS	 5000
-#define NODE_RENEW_MS	 30000
-#define NODE_AGAIN_MS	 5000
+#define HEDGE_MIN_MS	   20
+#define HEDGE_MAX_MS	   1000
+#define HEDGE_UNKNOWN_MS   100
+#define LATENCY_OLD_MS	   5000
+#define NODE_RENEW_MS	   30000
+#define NODE_AGAIN_MS	   5000
+#define PADDED_PING_MS	   peer_timeout_ms(15000)
+#define HEALTHY_GATEWAY_MS peer_timeout_ms(9000)
 
 static int64_t ping_interval_ms(const struct node *n)
 {
@@ -55,6 +57,7 @@ static void set_up(struct node *n, bool up, const char *why)
 		return;
 	end_idle(n);
 	n->up = up;
+	n->client->reach_known = false;
 	/* What it answers later counts only when it is up again: it may be another daemon. */
 	n->awaited_ms = !up && clock_now_ms() - n->pong_ms > 2 * ping_interval_ms(n)
 				? n->pong_ms + NODE_PATIENCE_MS
@@ -114,6 +117,7 @@ static void update_state(struct node *n, int64_t now_ms)
 static void on_pong(struct call *call, int rc, const struct wire_reply *reply, struct zmsg *msg)
 {
 	struct node *n = (struct node *)((char *)call - offsetof(struct node, ping));
+	int64_t now = clock_now_ms();
 	bool wrong_daemon;
 
 	(void)msg;
@@ -127,15 +131,24 @@ static void on_pong(struct call *call, int rc, const struct wire_reply *reply, s
 			 reply->pong.cluster_uuid);
 	n->wrong_daemon = wrong_daemon;
 	n->responded = true;
-	n->pong_ms = clock_now_ms();
+	if (n->padded) {
+		n->padding_lost = false;
+		n->padding_due_ms = now + PADDED_PING_MS;
+	}
+	if (n->up || !n->padding_lost)
+		n->pong_ms = now;
+	else
+		n->ping_ms = 0; /* the next tick sends the padded ping that decides */
 	n->state = reply->pong.state;
 	if (!wrong_daemon) {
 		client_note_epoch(n->client, reply->epoch);
 		(void)wire_pg_position_raise(&n->client->pg_position, &reply->pong.pg_position);
+		if (reply->pong.healthy_gateway)
+			n->client->healthy_gateway_ms = now + HEALTHY_GATEWAY_MS;
 		read_link_set_offer(n, &reply->pong.reads);
 		write_link_connect(n, &reply->pong.writes);
 	}
-	update_state(n, n->pong_ms);
+	update_state(n, now);
 }
 
 void node_ping(struct node *n, int64_t now_ms)
@@ -145,12 +158,16 @@ void node_ping(struct node *n, int64_t now_ms)
 	if (n->ping.waiting || n->control == NULL || !link_up(n->control))
 		return;
 	end_idle(n);
+	n->padded = n->responded && now_ms >= n->padding_due_ms;
+	n->padding_lost |= n->padded;
 	n->responded = false;
 	client_request(n->client, WIRE_PING, &req);
 	memcpy(req.ping.name, n->client->name, sizeof(req.ping.name));
 	memcpy(req.ping.cluster_uuid, n->client->cluster_uuid, sizeof(req.ping.cluster_uuid));
 	req.ping.wants_write_offer = n->write_link.wants_offer;
 	req.ping.fallback = n->client->fallback;
+	req.ping.healthy = n->client->healthy;
+	req.ping.padded = n->padded;
 	/* Not the same for each, so that they do not all come at once. */
 	n->ping_ms = now_ms - ping_interval_ms(n) * (n->self.id % 16) / 64;
 	if (link_call(n->control, &n->ping, &req, NULL, 0, NODE_SILENCE_MS, on_pong) < 0)
@@ -387,6 +404,8 @@ static void release_if_unused(struct node *n, int64_t now_ms)
 void node_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 {
 	bool was_up = n->up;
+	/* A padded ping that has timed out may block its connection. */
+	bool blocked = n->padded && n->padding_lost && !n->ping.waiting;
 
 	n->pong_ms += paused_ms;
 	n->bulk_late_ms += n->bulk_late_ms > 0 ? paused_ms : 0;
@@ -396,7 +415,7 @@ void node_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 		node_ping(n, now_ms);
 	update_state(n, now_ms);
 	if (now_ms >= n->again_ms && (locator_tick(n, now_ms) || n->control == NULL ||
-				      (was_up && !n->up && link_up(n->control))))
+				      ((was_up || blocked) && !n->up && link_up(n->control))))
 		renew_links(n);
 	local_link_tick(&n->local, now_ms);
 	read_link_tick(n, now_ms, paused_ms);

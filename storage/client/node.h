@@ -69,6 +69,9 @@ struct node {
 	bool counted;	   /* writable, and among the client's gains */
 	bool wrong_daemon; /* another daemon or cluster has answered (logged once) */
 	unsigned state;	   /* enum wire_state of the last pong */
+	bool padded;	   /* the last ping was */
+	bool padding_lost; /* the last padded ping has no reply yet */
+	int64_t padding_due_ms;
 	struct call ping;
 	int64_t ping_ms;  /* last sent */
 	int64_t pong_ms;  /* last answered, or last idle */

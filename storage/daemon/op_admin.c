@@ -7,9 +7,12 @@
 #include "proto/base/metrics.h"
 #include "proto/model/cluster.h"
 #include "proto/model/digest.h"
+#include "proto/settings/settings.h"
 #include "storage/daemon/read_port.h"
 #include "storage/daemon/server.h"
 #include "storage/daemon/write_port.h"
+
+#define HEALTHY_GATEWAY_MS peer_timeout_ms(6000)
 
 void on_ping(struct job *j)
 {
@@ -21,6 +24,9 @@ void on_ping(struct job *j)
 		if (s->fallback_first_ms == 0)
 			s->fallback_first_ms = s->fallback_last_ms;
 	}
+	if (j->req.ping.healthy && strcmp(j->req.ping.cluster_uuid, s->cluster_uuid) == 0)
+		s->healthy_gateway_ms = clock_now_ms() + HEALTHY_GATEWAY_MS;
+	reply.pong.healthy_gateway = clock_now_ms() < s->healthy_gateway_ms;
 	memcpy(reply.pong.uuid, s->uuid, sizeof(s->uuid));
 	memcpy(reply.pong.cluster_uuid, s->cluster_uuid, sizeof(s->cluster_uuid));
 	reply.pong.state = server_state(s);

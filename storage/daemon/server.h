@@ -72,6 +72,7 @@ struct server {
 	bool draining;
 	/* The first and the last ping of a gateway that serves from a standby; 0: none */
 	int64_t fallback_first_ms, fallback_last_ms;
+	int64_t healthy_gateway_ms;    /* when the last ping of a healthy gateway expires */
 	struct chunkstore_stats stats; /* a second old at most */
 	size_t jobs;
 	struct client_latency client_latency;

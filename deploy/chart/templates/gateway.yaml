@@ -127,10 +127,10 @@ spec:
         ports:
         - {name: users, containerPort: 5000, protocol: TCP}
         - {name: private, containerPort: 9090, protocol: TCP}
-        # A started gateway stays in the Service, so that clients get 503 instead of a refused connection while the database is down.
+        # A started gateway leaves the Service only if another one is healthy, so that clients get 503 instead of a refused connection while the database is down.
         {{- include "packhouse.probes" (dict "startup" (include "packhouse.gatewayStarted" .)) | nindent 8 }}
         readinessProbe:
-          httpGet: {path: /livez, port: private}
+          httpGet: {path: "/readyz?for=service", port: private}
           periodSeconds: 2
           timeoutSeconds: 3
         resources: {{- toYaml .Values.gateway.resources | nindent 10 }}

@@ -41,6 +41,30 @@ BEGIN
 	DELETE FROM problem_report WHERE reporter = id;
 END $$;
 
+-- A gateway's periodic test of the primary. A gateway with a fault also asks whether another one is healthy, and those
+-- reply. Questions and replies are reports without details, which the list of problems omits, and last for p_life.
+-- Each session has its own rows, so that one which is cut off blocks no other.
+CREATE OR REPLACE FUNCTION gateway_probe(p_healthy boolean, p_asks boolean, p_life interval,
+	OUT commits boolean, OUT healthy_gateway boolean) LANGUAGE plpgsql AS $$
+DECLARE
+	recent text[] := ARRAY(SELECT DISTINCT code FROM problem_report
+		WHERE reporter >= 'probe:' AND reporter < 'probe;'
+		AND reported_at BETWEEN now() - p_life AND clock_timestamp());
+BEGIN
+	healthy_gateway := 'reply' = ANY (recent);
+	commits := write_obstacle() IS NULL;
+	IF commits AND current_setting('synchronous_standby_names') <> '' THEN	-- a lost standby may still be listed
+		commits := NOT EXISTS (SELECT FROM pg_stat_get_activity(NULL)
+			WHERE wait_event = 'SyncRep' AND query_start < now() - p_life);
+	END IF;
+	IF commits AND (p_asks OR p_healthy AND 'question' = ANY (recent)) THEN
+		PERFORM set_config('synchronous_commit', 'off', true);
+		INSERT INTO problem_report (reporter, code, details)
+		VALUES ('probe:' || pg_backend_pid(), CASE WHEN p_asks THEN 'question' ELSE 'reply' END, '{}')
+		ON CONFLICT (reporter, code) DO UPDATE SET reported_at = now();
+	END IF;
+END $$;
+
 -- The first item in the queue of each job that skips locked rows or waits for other transactions, as a line for the
 -- operator. A job has stopped advancing if its line stays the same.
 CREATE OR REPLACE FUNCTION queue_heads(p_deletion_delay interval) RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
