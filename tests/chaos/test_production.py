@@ -16,12 +16,10 @@ from harness.whole import check, wait_until_whole
 
 from .resources import count_idle_resources, count_resources
 from .single_faults import BLOCKING_WRITES, FAULTS, Injector
-from .traffic import Traffic
+from .traffic import ALARM_AFTER, Traffic, alarm_periods
 
 CHOSEN = os.environ.get("PACKHOUSE_TEST_FAULTS", "").split()
 SECONDS = int(os.environ.get("PACKHOUSE_TEST_SECONDS") or (90 if CHOSEN else 1200))
-ALARM_AFTER = 60  # seconds of failures after which status must report a problem
-FAILURE_GAP = 20  # failures that are further apart are separate incidents
 
 Report = collections.namedtuple("Report", "source time codes stale")
 
@@ -38,17 +36,6 @@ def schedule(source):
         if (left := end - time.monotonic()) <= 0:
             return
         yield fault, min(left, source.uniform(2, 30) if number % 5 else source.uniform(130, 240))
-
-
-def alarm_periods(failures):
-    """Returns the intervals in which requests had been failing for ALARM_AFTER seconds, and still were."""
-    incidents = []
-    for failure in failures:
-        if incidents and failure.began - incidents[-1][1] <= FAILURE_GAP:
-            incidents[-1][1] = failure.ended
-        else:
-            incidents.append([failure.ended, failure.ended])
-    return [(first + ALARM_AFTER, last) for first, last in incidents]
 
 
 class Episode:

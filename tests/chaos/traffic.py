@@ -15,6 +15,8 @@ from .single_faults import repeating
 
 LARGEST_LAYER = 1 << 20
 CLIENTS = [("pull", 0.5), ("pull", 0.5), ("push", 2), ("push", 2), ("change", 2)]  # with their pauses, in seconds
+ALARM_AFTER = 60  # seconds of failures after which status must report a problem
+FAILURE_GAP = 20  # failures that are further apart are separate incidents
 
 
 @dataclasses.dataclass
@@ -25,6 +27,17 @@ class Outcome:
     error: str = ""
     status: int = 0  # of the last response; 0 if the connection broke
     gateways: str = ""  # the addresses that nginx tried for it
+
+
+def alarm_periods(failures):
+    """Returns the intervals in which requests had been failing for ALARM_AFTER seconds, and still were."""
+    incidents = []
+    for failure in failures:
+        if incidents and failure.began - incidents[-1][1] <= FAILURE_GAP:
+            incidents[-1][1] = failure.ended
+        else:
+            incidents.append([failure.ended, failure.ended])
+    return [(first + ALARM_AFTER, last) for first, last in incidents]
 
 
 class Traffic:

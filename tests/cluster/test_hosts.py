@@ -11,13 +11,12 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import tempfile
 
 import pytest
 
-from harness.cable import may_lay
 from harness.cluster import ROOT, Cluster, children_of, is_alive
+from harness.hosts import BridgedHost, bridge
 from harness.load import Load, Resting
 from harness.members import change
 from harness.registry import Registry, random_bytes
@@ -29,33 +28,15 @@ TAKES_LONG = True
 FIRST, NEXT = "10.78.0.1", "10.78.0.9"
 
 
-class Host:
+class Host(BridgedHost):
     """A name, a network and two disks. Its programs are those of the first one."""
 
     def __init__(self, cluster, place, folder):
-        self.name, self.address, self.cable = f"host-{place}", f"10.78.0.{place}", f"cable-{place}"
-        self.dir = folder / self.name
+        super().__init__(f"host-{place}", f"10.78.0.{place}", folder / f"host-{place}")
         self.disks = [folder / f"disk-{place}-{disk}" for disk in "ab"]
         self.options = ["--build-dir", cluster.build_dir, "--no-build", "--no-install"]
         for disk in self.disks:
             disk.mkdir()
-        # Both namespaces exist for as long as a process is in them.
-        self.holder = subprocess.Popen(
-            ["unshare", "--net", "--uts", "sh", "-c", 'hostname "$0" && echo && exec sleep infinity', self.name],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-        self.holder.stdout.readline()
-        run("ip", "link", "add", self.cable, "type", "veth", "peer", "name", "eth", "netns", self.holder.pid)
-        run("ip", "link", "set", self.cable, "master", "bridge", "up")
-        run(*self.prefix, "ip", "address", "add", f"{self.address}/24", "dev", "eth")
-        for device in ("eth", "lo"):
-            run(*self.prefix, "ip", "link", "set", device, "up")
-
-    @property
-    def prefix(self):
-        return ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", f"--uts=/proc/{self.holder.pid}/ns/uts"]
-
-    def packhouse(self, *words, **options):
-        return run(*self.prefix, ROOT / "deploy/packhouse", "--dir", self.dir, *words, timeout=900, **options)
 
     def join(self, invitation, *words, **options):
         return self.packhouse("join", invitation, *words, *self.options, **options)
@@ -83,7 +64,6 @@ class Host:
             self.lose()
         self.holder.kill()
         self.holder.wait()
-        self.holder.stdout.close()
 
 
 def up(cluster, *words):
@@ -95,11 +75,7 @@ def start_first(request):
     """The first host, with two disks. It has served for a while, alone, when others are let in."""
     if os.geteuid() != 0:
         pytest.skip("only root can create the networks of several hosts")
-    assert may_lay(), "only root in a network of its own can have hosts: begin with tests/run"
-    run("ip", "link", "add", "name", "bridge", "type", "bridge")
-    try:
-        run("ip", "address", "add", f"{FIRST}/24", "dev", "bridge")
-        run("ip", "link", "set", "bridge", "up")
+    with bridge(FIRST):
         made = Cluster(request.config.getoption("--build-dir"), storage=2, settings={
             "keeper.reconcile_rate": 10000, "storage.zone": "host-1"})
         made.up()
@@ -109,8 +85,6 @@ def start_first(request):
         assert user.registry().pull_image(f"{user.login}/alone", "v1")[0] == image
         yield made
         made.down(purge=not getattr(request.session, "packhouse_failed", False))
-    finally:
-        run("ip", "link", "delete", "bridge")
 
 
 @pytest.fixture(name="hosts", scope="module")

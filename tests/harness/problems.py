@@ -25,10 +25,10 @@ def wait_for_no_problem(cluster, code):
     wait_for(f"the problem {code} is still listed", lambda: code not in list_problems(cluster))
 
 
-def read_status(directory):
+def read_status(directory, prefix=()):
     """Returns the report of `packhouse status`."""
     try:
-        output = run(ROOT / "deploy/packhouse", "--dir", directory, "status", "--json")
+        output = run(*prefix, ROOT / "deploy/packhouse", "--dir", directory, "status", "--json")
     except Failed as failure:
         output = failure.output
     return json.loads(output)

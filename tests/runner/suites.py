@@ -47,7 +47,7 @@ PACKAGES = {  # lists of deploy/packages beyond those that package_lists() adds
     **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
     "reproducible": ["chart", "release", "cross-amd64" if platform.machine() == "aarch64" else "cross-arm64"],
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
-    "soak:fanout": ["bench"], "samba": ["samba"],
+    "soak:fanout": ["bench"], "soak:partitions": ["patroni"], "samba": ["samba"],
 }
 
 

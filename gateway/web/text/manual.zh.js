@@ -30,6 +30,7 @@ const manual = {
 		"forge-sync.md": "代码托管平台同步",
 		"operations": "运维", "disks.md": "磁盘", "bucket.md": "S3 存储桶", "hosts.md": "多主机部署",
 		"high-availability.md": "高可用", "backup.md": "备份", "disaster-recovery.md": "灾难恢复",
+		"patroni.md": "使用 Patroni 自动故障转移",
 		"upgrading.md": "升级与降级", "kubernetes-operations.md": "Kubernetes 运维", "keys.md": "密钥",
 		"monitoring.md": "监控与日志", "problems.md": "问题代码", "alerts.md": "告警处理",
 		"troubleshooting.md": "故障排查",
