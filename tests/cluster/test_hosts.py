@@ -317,6 +317,18 @@ def test_first_host_changes_its_address(cluster, hosts):
         node["heard"] for node in json.loads(two.packhouse("nodes", "--json"))["nodes"]))
 
 
+def test_joined_host_changes_its_address(cluster, hosts):
+    """The replicas that it has missed cannot be repaired before its daemon restarts."""
+    two, user = hosts[0], cluster.new_user()
+    run(*two.prefix, "ip", "address", "delete", f"{two.address}/24", "dev", "eth")
+    two.address = "10.78.0.12"
+    run(*two.prefix, "ip", "address", "add", f"{two.address}/24", "dev", "eth")
+    cluster.query("SELECT partitions_due('{1}', id, true) FROM node WHERE host = 'host-2' AND retired_at IS NULL")
+    assert "restarting all of its processes" in two.packhouse("up", "--hosts", two.address, *two.options)
+    user.registry().push_image(f"{user.login}/moved", "v1", [random_bytes(300_000)])
+    wait_until_whole(cluster)
+
+
 def test_overlong_path_is_rejected_before_any_change(cluster):
     folder = pathlib.Path("/var/tmp") / ("a" * 100)
     with pytest.raises(Failed, match="is too long for PostgreSQL's Unix socket"):

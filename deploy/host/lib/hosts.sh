@@ -137,11 +137,13 @@ check_no_hosts_remain() {
 # stop_for_address_change: stops the cluster when --hosts changes. A rolling restart would wait forever for hosts that
 # do not know the new address yet. A restored registry may have joined hosts but no previous address.
 stop_for_address_change() {
-	[ -n "${option[hosts]}" ] && [ "${saved_option[hosts]}" != "${option[hosts]}" ] && ! is_joined &&
+	[ -n "${option[hosts]}" ] && [ "${saved_option[hosts]}" != "${option[hosts]}" ] &&
 		{ [ -n "${saved_option[hosts]}" ] || list_saved_host_roles | grep -q ' joined '; } &&
 		any_process_runs || return 0
-	say "this host's address is now ${option[hosts]}: restarting all of its processes. Hosts that still" \
-		"connect to an earlier address need an invitation from \`packhouse invite --again\`"
+	say "this host's address is now ${option[hosts]}: restarting all of its processes"
+	is_joined ||
+		say "hosts that still connect to an earlier address need an invitation from" \
+			"\`packhouse invite --again\`"
 	stop_cluster
 }
 
