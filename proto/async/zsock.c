@@ -33,7 +33,8 @@
 #define RECONNECT_MAX_MS     1000
 #define HEARTBEAT_MS	     peer_timeout_ms(5000)
 #define HEARTBEAT_TIMEOUT_MS peer_timeout_ms(20000)
-#define KEEPALIVE_S	     120
+#define KEEPALIVE_S	     (peer_timeout_ms(15000) / 1000)
+#define KEEPALIVE_RETRY_S    ((peer_timeout_ms(1000) + 999) / 1000)
 #define HANDSHAKE_MS	     peer_timeout_ms(5000)
 #define CONNECT_MS	     3000 /* a peer that was replaced does not even refuse */
 #define CURVE_BYTES	     64	  /* more than encryption adds to a frame */
@@ -124,8 +125,11 @@ static void apply_options(struct zsock *z, const struct zsock_options *o)
 	} else {
 		set_int(z, ZMQ_TCP_KEEPALIVE, 1);
 		set_int(z, ZMQ_TCP_KEEPALIVE_IDLE, KEEPALIVE_S);
-		set_int(z, ZMQ_TCP_MAXRT, HEARTBEAT_TIMEOUT_MS); /* TCP_USER_TIMEOUT */
+		set_int(z, ZMQ_TCP_KEEPALIVE_INTVL, KEEPALIVE_RETRY_S);
 	}
+	/* TCP_USER_TIMEOUT. Neither heartbeats nor keepalives are sent while output is stuck.
+	 */
+	set_int(z, ZMQ_TCP_MAXRT, HEARTBEAT_TIMEOUT_MS);
 	set_int(z, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
 	set_int(z, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
 	set_int(z, ZMQ_IPV6, 1);
