@@ -10,9 +10,9 @@
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 #include "proto/base/pem.h"
+#include "proto/http/timeouts.h"
 #include "proto/http/transfer.h"
 
-#define CONNECT_TIMEOUT_S 10L
 #define REQUEST_TIMEOUT_S 60L
 #define STREAM_TIMEOUT_S  3600L
 #define RESPONSE_MAX	  (256L << 20)
@@ -98,7 +98,7 @@ static void open_connection(const struct credentials *c)
 		fail("cannot initialize libcurl");
 	curl_easy_setopt(connection, CURLOPT_USERAGENT, "packhouse/" PACKHOUSE_VERSION);
 	curl_easy_setopt(connection, CURLOPT_PATH_AS_IS, 1L);
-	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
+	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
 	curl_easy_setopt(connection, CURLOPT_TIMEOUT, REQUEST_TIMEOUT_S);
 	curl_easy_setopt(connection, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 	if (is_local)

@@ -8,11 +8,11 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/base/pem.h"
 #include "proto/base/plain_text.h"
+#include "proto/http/timeouts.h"
 #include "proto/http/transfer.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define CONNECT_TIMEOUT_S 10L
 #define REQUEST_TIMEOUT_S 120L /* for a download: without any progress */
 #define STOP_GRACE_MS	  3000 /* for each request after SIGTERM */
 #define RESPONSE_MAX	  ((size_t)32 << 20)
@@ -115,7 +115,7 @@ static struct transfer_result perform(struct arena *a, CURL *c,
 	curl_easy_setopt(c, CURLOPT_USERAGENT, "packhouse-scanner/" PACKHOUSE_VERSION);
 	curl_easy_setopt(c, CURLOPT_NOPROXY, "*");
 	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
+	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
 	curl_easy_setopt(c, CURLOPT_TIMEOUT, r->receive != NULL ? 0L : REQUEST_TIMEOUT_S);
 	curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, REQUEST_TIMEOUT_S);

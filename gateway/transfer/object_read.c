@@ -17,6 +17,7 @@
 #include "gateway/transfer/object_share.h"
 #include "gateway/transfer/object_usage.h"
 #include "proto/base/log.h"
+#include "proto/http/timeouts.h"
 #include "storage/bucket/bucket.h"
 #include "storage/client/cache.h"
 
@@ -45,7 +46,8 @@ struct object_reader *object_reader_new(struct worker *w, const struct blob_info
 		.worker = w,
 		.blob = blob,
 		.key = xstrdup(key),
-		.timeout_ms = timeout_ms > 0 ? timeout_ms : w->set->bucket_timeout,
+		.timeout_ms = timeout_ms > 0 ? MAX(timeout_ms, CONNECT_TIMEOUT_MS)
+					     : w->set->bucket_timeout,
 	};
 	hasher_init(&r->hash, blob->digest.algorithm);
 	return r;

@@ -8,7 +8,8 @@
 
 struct object_reader;
 
-/* The blob must outlive the reader; the key is copied. timeout_ms 0: bucket.timeout. */
+/* The blob must outlive the reader; the key is copied. timeout_ms 0: bucket.timeout; other
+ * values are raised to CONNECT_TIMEOUT_MS. */
 struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
 					const char *key, int64_t timeout_ms);
 /*

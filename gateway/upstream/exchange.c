@@ -8,7 +8,6 @@
 #include "proto/json/strict_json.h"
 
 #define REDIRECTS_MAX	    10
-#define CONNECT_MS	    10000
 #define HEADERS_MAX	    8
 #define ERROR_BODY_MAX	    8192
 #define ERROR_TEXT_MAX	    200
@@ -211,7 +210,6 @@ int await_exchange(struct call *c, struct outgoing_request request, const char *
 		headers[count] = arena_printf(c->arena, "Authorization: %s", authorization);
 	request.headers = headers;
 	request.extra_ca = c->remote->ca_certificate;
-	request.connect_ms = CONNECT_MS;
 	c->response = (struct upstream_response){.length = -1};
 	c->failure = FAILURE_NONE;
 	c->foreign = false;

@@ -11,7 +11,6 @@
 #include "proto/async/task.h"
 #include "proto/http/headers.h"
 
-#define CONNECT_MS  10000
 #define RESPONSE_MS 60000
 #define REDIRECTS   3
 #define TRIES	    4
@@ -170,7 +169,6 @@ static int await_response(struct fetch *f, struct arena *a, const char *url, con
 					   .decompress = true,
 					   .networks = f->networks,
 					   .proxy = OUTGOING_PROXY_TRUSTED,
-					   .connect_ms = CONNECT_MS,
 					   .idle_ms = RESPONSE_MS,
 					   .total_ms = RESPONSE_MS};
 	size_t last = 3;

@@ -11,7 +11,7 @@
 
 #include "proto/outgoing/outgoing.h"
 
-#define FETCH_TIMEOUT_MS 5000
+#define FETCH_TIMEOUT_MS CONNECT_TIMEOUT_MS
 
 /*
  * Is this https://…, or http://… of this machine (localhost, 127.0.0.1, [::1]), without

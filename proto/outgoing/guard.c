@@ -154,7 +154,9 @@ int await_guard_host(struct transfer *t, const char *host, int64_t timeout_ms)
 	resolve = resolve_begin(t->pool->outgoing->loop, &host, 1, on_resolved, &l);
 	if (resolve == NULL)
 		return transfer_fail(t, OUTGOING_UNREACHABLE, "cannot start a DNS lookup");
-	rc = task_wait(&l.waiter, "DNS", timeout_ms < LOOKUP_MS ? timeout_ms : LOOKUP_MS);
+	if (!g->networks_only && timeout_ms > LOOKUP_MS) /* it can proceed without a result */
+		timeout_ms = LOOKUP_MS;
+	rc = task_wait(&l.waiter, "DNS", timeout_ms);
 	if (!l.waiter.done)
 		resolve_cancel(resolve);
 	if (t->pool == NULL) /* by outgoing_free() */

@@ -21,6 +21,7 @@
 
 #include "proto/async/loop.h"
 #include "proto/base/arena.h"
+#include "proto/http/timeouts.h"
 
 #define OUTGOING_HEADERS_MAX (64 * 1024) /* bytes in a response's header section */
 #define OUTGOING_URL_MAX     8192
@@ -73,7 +74,7 @@ struct outgoing_request {
 	const char *extra_ca; /* PEM text with more CAs, not for the proxy; may be "" */
 	bool skip_verify;     /* accept any certificate */
 
-	int64_t connect_ms; /* including DNS, the proxy and TLS; default: 3 s */
+	int64_t connect_ms; /* default: CONNECT_TIMEOUT_MS */
 	int64_t idle_ms;    /* longest wait without a byte in either direction; default: 30 s */
 	int64_t total_ms;   /* until the end of the response body; default: unlimited */
 	/* Finish even if the task is canceled. Needs total_ms. */

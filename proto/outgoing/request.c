@@ -6,7 +6,6 @@
 #include "proto/outgoing/outgoing_private.h"
 #include "proto/settings/settings.h"
 
-#define CONNECT_MS	  3000
 #define IDLE_MS		  30000
 #define RECEIVE_BYTES	  (64 * 1024L)
 #define SEND_BYTES	  (256 * 1024L) /* libcurl sends one buffer per turn of the loop */
@@ -268,7 +267,7 @@ static const char *bare_host(struct arena *a, const char *host)
 static int await_start(struct outgoing *o, struct transfer *t,
 		       const struct outgoing_request *request)
 {
-	int64_t connect_ms = request->connect_ms > 0 ? request->connect_ms : CONNECT_MS;
+	int64_t connect_ms = request->connect_ms > 0 ? request->connect_ms : CONNECT_TIMEOUT_MS;
 	struct outgoing_url url;
 	const char *host;
 	int rc;

@@ -19,7 +19,6 @@
 #define BACKOFF_MIN_MS	 100
 #define BACKOFF_MAX_MS	 5000
 #define FAIL_FAST_MS	 400 /* the backoff after which a `fail_fast` request gives up */
-#define CONNECT_MS	 5000
 #define ERROR_BYTES_MAX	 ((size_t)64 * 1024)
 #define INLINE_BYTES_MAX ((size_t)64 * 1024) /* libcurl sends these with the headers */
 #define PIECE_BYTES	 ((size_t)4 * 1024 * 1024)
@@ -234,7 +233,7 @@ static int await_attempt(struct bucket *b, struct s3_request *q)
 		.networks = OUTGOING_ANY_NETWORK,
 		.proxy = OUTGOING_PROXY_TRUSTED,
 		.ca_file = *s->bucket_ca != '\0' ? s->bucket_ca : NULL,
-		.connect_ms = q->timeout_ms < CONNECT_MS ? q->timeout_ms : CONNECT_MS,
+		.connect_ms = q->timeout_ms < CONNECT_TIMEOUT_MS ? q->timeout_ms : 0,
 		.idle_ms = q->timeout_ms,
 	};
 	int rc = q->url == NULL ? sign_request(b, q, &http) : 0;

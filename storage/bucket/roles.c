@@ -15,7 +15,7 @@
 #define IMDS		"http://169.254.169.254"
 #define RESPONSE_MAX	((size_t)64 * 1024)
 #define VALUE_MAX	((size_t)32 * 1024) /* a key or a token */
-#define REQUEST_MS	5000
+#define REQUEST_MS	CONNECT_TIMEOUT_MS
 #define LIFETIME_MAX_S	(7 * 86400)
 #define EXPIRED_MS	10000
 

@@ -125,7 +125,6 @@ int await_hook_send(struct outgoing *o, struct arena *a, const struct hook_messa
 					   .own_addresses = m->own != NULL ? m->own : "",
 					   .proxy = OUTGOING_PROXY_SETTING,
 					   .skip_verify = m->insecure,
-					   .connect_ms = HOOK_TIMEOUT_MS,
 					   .total_ms = HOOK_TIMEOUT_MS,
 					   .close_connection = true};
 	int64_t start_ms = clock_now_ms();

@@ -9,7 +9,7 @@
 #include "proto/json/json_arena.h"
 
 #define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
-#define TIMEOUT_MS	10000
+#define TIMEOUT_MS	CONNECT_TIMEOUT_MS
 #define RESPONSE_MAX	((size_t)32 * 1024 * 1024)
 #define LINE_MAX_BYTES	16384 /* of a token */
 
@@ -83,7 +83,6 @@ static int await_request(struct kubernetes *k, struct arena *a, const char *grou
 		.networks = OUTGOING_ANY_NETWORK,
 		.proxy = OUTGOING_PROXY_NONE,
 		.ca_file = SERVICE_ACCOUNT "ca.crt",
-		.connect_ms = TIMEOUT_MS,
 		.total_ms = TIMEOUT_MS};
 	int rc = prepare(k, a, group, path, &request.url, &headers[0]);
 	struct outgoing_response *r;
