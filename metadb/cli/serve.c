@@ -208,6 +208,7 @@ int keeper_serve(struct invocation *in __attribute__((unused)))
 	outgoing_free(k.outgoing);
 	throttles_free(&k.paces);
 	strays_free(&k.strays);
+	free(k.reach.down_since_ms);
 	problem_reporter_free(k.problems);
 	metadb_close(k.db);
 	if (k.planner != NULL)

@@ -10,6 +10,7 @@
 #include "metadb/core/metadb.h"
 #include "metadb/keeper/bucket/keeper_bucket.h"
 #include "metadb/keeper/key_rotation.h"
+#include "metadb/keeper/reachability.h"
 #include "metadb/keeper/repair/cluster.h"
 #include "metadb/keeper/repair/strays.h"
 #include "metadb/keeper/repair/throttle.h"
@@ -37,6 +38,7 @@ struct keeper {
 	struct probe *probe;
 	struct cluster cluster;
 	struct keeper_lease lease;
+	struct reachability reach;
 	struct jobs *jobs;
 	struct problem_reporter *problems;
 	struct outgoing *outgoing; /* the HTTP client for other servers */

@@ -43,6 +43,7 @@
 {"write_quorum_lost", "too few storage daemons are available for a push"},
 {"layers_unavailable", "{count} of {total} partitions have no reachable replica"},
 {"layers_lost", "lost layers: {count}. {}"},
+{"daemon_unreachable_keeper", "{name} is unreachable from the keeper on {host}"},
 {"daemon_unreachable", "{name} is unreachable"},
 {"daemon_not_marked_out", "{name} is unreachable but has not been marked out: {error}"},
 {"daemon_marked_out", "{name} is unreachable and marked out"},

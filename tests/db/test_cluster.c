@@ -140,6 +140,36 @@ H_TEST(nodes_are_noted_together)
 		"DELETE FROM node WHERE name IN ('storage-20', 'storage-21', 'storage-22')");
 }
 
+H_TEST(keepers_on_other_hosts_decide_whether_a_node_is_blocked)
+{
+	static const struct {
+		const char *keepers; /* unreached, local_nodes, cut_off */
+		int blocked;
+	} cases[] = {
+		{"('{1}', '{}', false), ('{}', '{1}', false)", 1},
+		{"('{1}', '{}', false), ('{}', '{}', false)", 0},
+		{"('{1}', '{}', false), ('{2}', '{}', true)", 0},
+		{"('{1}', '{}', true), ('{}', '{1}', false)", 0},
+		{"('{1}', '{}', true)", 0},
+		{"('{1}', '{1}', false)", 1},
+		{"('{1}', '{1}', false), ('{}', '{1}', false)", 0},
+		{"('{1}', '{}', false), (NULL, NULL, false)", 1}, /* release 0.5.0 */
+	};
+	char sql[512];
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		snprintf(sql, sizeof(sql),
+			 "INSERT INTO keeper (incarnation, place, unreached, local_nodes, "
+			 "cut_off) SELECT row_number() OVER (), '', u::int[], l::int[], c "
+			 "FROM (VALUES %s) k (u, l, c)",
+			 cases[i].keepers);
+		await_h_sql(sql);
+		assert_int_equal(await_h_int("SELECT cardinality(nodes_blocked())"),
+				 cases[i].blocked);
+		await_h_sql("DELETE FROM keeper");
+	}
+}
+
 static bool has_address(const struct cluster_view *view, const char *bulk)
 {
 	for (size_t i = 0; i < view->node_count; i++)
@@ -601,6 +631,7 @@ int main(void)
 		cmocka_unit_test(a_node_is_its_disk),
 		cmocka_unit_test(two_keepers_hear_one_new_daemon),
 		cmocka_unit_test(nodes_are_noted_together),
+		cmocka_unit_test(keepers_on_other_hosts_decide_whether_a_node_is_blocked),
 		cmocka_unit_test(the_first_epoch_comes_once_all_are_there),
 		cmocka_unit_test(copies_are_lacking_when_they_still_are_at_the_next_look),
 		cmocka_unit_test(heartbeat_timeout_decides_when_a_node_is_unreachable),

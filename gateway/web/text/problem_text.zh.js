@@ -138,6 +138,7 @@ const detailTexts = {
 	write_quorum_lost: "可用的存储服务太少，无法推送",
 	layers_unavailable: "{total} 个分区中有 {count} 个没有可访问的副本",
 	layers_lost: "丢失了 {count} 个层，使用它们的镜像无法拉取",
+	daemon_unreachable_keeper: "{host} 上的 keeper 无法访问 {name}",
 	daemon_unreachable: "{name} 无法访问",
 	daemon_not_marked_out: "{name} 无法访问，但尚未被放弃：{error}",
 	daemon_marked_out: "{name} 无法访问，已被放弃",

@@ -317,6 +317,8 @@ static int await_round(struct keeper *k)
 	if (rc == 0)
 		rc = await_report_delay(k);
 	if (rc == 0)
+		rc = await_reachability_report(k);
+	if (rc == 0)
 		rc = await_epoch(k);
 	if (rc == 0)
 		rc = await_epoch_beyond(k);

@@ -192,7 +192,8 @@ static int await_next_round(struct job_runner *r)
 static bool requirement_met(const struct keeper *k, enum job_requirement requirement)
 {
 	if (requirement == JOB_REQUIRES_CLUSTER)
-		return k->reachable && k->adopted && map_watch_view(k->cluster.map) != NULL;
+		return k->reachable && k->adopted && !k->reach.yields &&
+		       map_watch_view(k->cluster.map) != NULL;
 	return requirement == JOB_REQUIRES_NOTHING || k->reachable;
 }
 

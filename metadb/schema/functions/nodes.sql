@@ -38,7 +38,8 @@ BEGIN
 	END IF;
 	IF n.id IS NOT NULL AND (n.name, n.zone, n.control, n.bulk, n.incarnation)
 	   = (its_name, its_zone, its_control, its_bulk, its_incarnation) THEN
-		UPDATE node SET seen_at = now(), total_bytes = total, used_bytes = used
+		UPDATE node SET seen_at = CASE WHEN id = ANY (nodes_blocked()) THEN seen_at ELSE now() END,
+			total_bytes = total, used_bytes = used
 		WHERE id = n.id;
 		status := 0;
 		node_id := n.id;
@@ -82,7 +83,8 @@ RETURNS SETOF integer LANGUAGE sql AS $$
 			ON h.id = n.id AND h.incarnation = n.incarnation
 		WHERE n.retired_at IS NULL
 		ORDER BY n.id FOR NO KEY UPDATE OF n)	-- a fixed order, because every keeper updates all rows
-	UPDATE node n SET seen_at = now(), total_bytes = heard.total, used_bytes = heard.used
+	UPDATE node n SET seen_at = CASE WHEN n.id IN (SELECT unnest(nodes_blocked())) THEN n.seen_at ELSE now() END,
+		total_bytes = heard.total, used_bytes = heard.used
 	FROM heard WHERE n.id = heard.id RETURNING n.id
 $$;
 

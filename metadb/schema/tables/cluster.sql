@@ -149,7 +149,10 @@ CREATE TABLE keeper (
 	fenced boolean NOT NULL DEFAULT false,	-- its commands carry the epoch of their comparison
 	-- The oldest open write transaction, and since when this keeper has seen it: stuck_writer()
 	writer bigint,
-	writer_since timestamptz NOT NULL DEFAULT now()
+	writer_since timestamptz NOT NULL DEFAULT now(),
+	unreached integer[],	-- the nodes that do not respond to its pings; NULL: it has not reported
+	local_nodes integer[],	-- the nodes on its own host
+	cut_off boolean NOT NULL DEFAULT false	-- it cannot reach most hosts
 ) WITH (fillfactor = 50);
 
 -- Moves of a partition's replica from one node to another. The replica is first copied and verified, and then a new
