@@ -270,6 +270,7 @@ static void report_standby(const struct worker *w)
 static void on_tick(void *arg)
 {
 	struct worker_process *p = arg;
+	const struct wire_pg_position *position = store_client_pg_position(p->worker.store);
 
 	*p->alive_ms = clock_now_ms();
 	metric_set(M_LOOP_LAG_US, loop_take_lag_us(p->worker.loop));
@@ -278,6 +279,7 @@ static void on_tick(void *arg)
 	metric_set(M_HTTP_UNADOPTED, !metadb_adopted(p->worker.metadb));
 	if (p->cache != NULL && p->worker.index == 1) /* the workers' values are summed */
 		metric_set(M_CACHE_BYTES, (int64_t)cache_index_ready_bytes(p->cache));
+	metadb_track_primary(p->worker.metadb, position->adoption, position->wal_end);
 	report_standby(&p->worker);
 	report_readiness(p);
 	listen_when_ready(p);

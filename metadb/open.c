@@ -87,6 +87,8 @@ struct metadb *metadb_open(struct loop *l, const struct metadb_options *o)
 	db->options.name = o->name;
 	db->options.optional = o->auxiliary;
 	db->options.pooled = o->pooled;
+	db->options.marks_former = o->marks_former;
+	db->options.accepts_former = o->accepts_former;
 	db->options.connect_timeout_ms = o->connect_timeout_ms;
 	/* The server times out first, so that its error still reaches us. */
 	db->options.statement_timeout_ms = o->timeout_ms - o->timeout_ms / 8;

@@ -6,7 +6,7 @@
 #include "metadb/cli/commands.h"
 #include "metadb/cluster/collect.h"
 #include "metadb/cluster/layout.h"
-#include "metadb/core/query.h"
+#include "metadb/core/metadb_private.h"
 #include "metadb/keeper/bucket/watch.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
@@ -16,6 +16,7 @@
 
 #define POLL_MS		    200
 #define DAEMONS_MS	    60000
+#define MARK_MS		    10000
 #define KEEPER_MS	    30000
 #define KEEPER_UNADOPTED_MS 5000 /* writes are failing meanwhile */
 
@@ -169,6 +170,20 @@ static int await_confirm(struct invocation *in)
 	return EXIT_SUCCESS;
 }
 
+/* Returns 1 once a keeper has marked this server as a former primary. No daemon reports to it.
+ */
+static int await_superseded(struct metadb *db)
+{
+	int64_t deadline = clock_now_ms() + MARK_MS;
+	int rc;
+
+	do
+		rc = await_db_bool(db,
+				   DB_READ("SELECT superseded_by IS NOT NULL FROM cluster"));
+	while (rc == 0 && clock_now_ms() < deadline && (rc = await_sleep(POLL_MS)) >= 0);
+	return rc;
+}
+
 int await_adopt_command(struct invocation *in)
 {
 	const char *timeout = command_option(in, "--timeout"), *absent = "";
@@ -179,6 +194,12 @@ int await_adopt_command(struct invocation *in)
 	if (timeout != NULL && settings_time(timeout, &timeout_ms) < 0)
 		return command_usage_error("--timeout %s: expected a duration, such as 30s",
 					   timeout);
+	if (command_switch(in, "--discard-newer") && (rc = await_superseded(in->db)) != 0) {
+		if (rc < 0 || !dry_run)
+			return rc < 0 ? rc : await_confirm(in);
+		puts("needs adoption: this database is a former primary");
+		return EXIT_SUCCESS;
+	}
 	if ((rc = await_daemons(in, timeout_ms, &absent)) < 0)
 		return rc;
 	if (*absent != '\0') {
@@ -194,6 +215,8 @@ int await_adopt_command(struct invocation *in)
 	if (rc == 0)
 		fputs("warning: not every keeper has compared the database with the disks\n",
 		      stderr);
+	/* A keeper may have marked the server during those waits. */
+	pg_pool_verify_again(in->db->pool);
 	if (!dry_run)
 		return await_confirm(in);
 	if ((rc = await_db_bool(in->db, DB_READ("SELECT adopted()"))) < 0)

@@ -148,13 +148,15 @@ COMMAND(keeper_verify_images, 0, "verify-images CHUNKS",
 	"Read a database dump as SQL from standard input and report which of its\n"
 	"images are complete. CHUNKS is a file with the output of\n"
 	"`packhouse-storage list-chunks`. Used by `packhouse backup verify`.")
-COMMAND(await_adopt_command, IN_TASK, "adopt [--take-over] [--dry-run] [--timeout DURATION]",
+COMMAND(await_adopt_command, IN_TASK, "adopt [--take-over] [--dry-run] [--timeout DURATION] [--discard-newer]",
 	"Confirm a restored or failed-over database and re-enable writes. If a copy\n"
 	"of the registry has used the same bucket, also choose this registry as the\n"
 	"bucket's writer. The command refuses while the other registry is running,\n"
 	"unless you specify --take-over; that registry then rejects pushes.\n"
 	"It first waits for the storage daemons, by default for up to 1m. --dry-run\n"
-	"only prints whether the database needs adoption, or fails if one is absent.")
+	"only prints whether the database needs adoption, or fails if one is absent.\n"
+	"--discard-newer adopts a former primary whose successor is lost. All changes\n"
+	"since the failover are discarded, including revocations.")
 COMMAND(await_promote_command, IN_TASK, "promote [--dry-run] [--force]",
 	"Make this second site's standby the primary, write off the first site's\n"
 	"disks, and take over the bucket. The command refuses while the first site\n"

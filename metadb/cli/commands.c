@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "metadb/core/metadb.h"
+#include "metadb/core/metadb_private.h"
+#include "metadb/core/standby.h"
+#include "metadb/pg/lineage.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
@@ -58,6 +60,55 @@ const char *command_standby_url(const struct invocation *in)
 					       : '?');
 }
 
+static int fail_for_former_primary(const struct invocation *in, const struct metadb *db)
+{
+	return command_fail(
+		in, EXIT_FAILURE,
+		"%s. Start its successor, or restore the connection to it. If it is "
+		"lost, see \"A former primary\" in the manual (high-availability.md)",
+		metadb_former_primaries(db));
+}
+
+static void on_answered(struct pg_job *job)
+{
+	*(bool *)job->arg = true;
+}
+
+const char *command_primary_url(const struct invocation *in, const char *url)
+{
+	struct pg_stmt stmt = {.sql = "SELECT 1"};
+	struct loop *loop = loop_new();
+	struct metadb_options options;
+	struct metadb *db;
+	struct pg_job *job;
+	bool answered = false;
+	char *found;
+
+	metadb_options_load_command(&options, "packhouse-metadb");
+	options.url = url;
+	options.auxiliary = true;
+	db = metadb_open(loop, &options);
+	job = pg_job_new(db->pool);
+	job->work = (struct pg_work){.stmt = &stmt, .count = 1};
+	job->done = on_answered;
+	job->arg = &answered;
+	pg_job_submit(job);
+	while (pg_pool_lineage(db->pool)->several && !answered)
+		loop_turn(loop, 1000);
+	found = job->work.rc == 0 ? pg_pool_server_url(db->pool) : NULL;
+	if (found != NULL) {
+		url = arena_strdup(in->arena, found);
+	} else if (*metadb_former_primaries(db) != '\0') {
+		fail_for_former_primary(in, db);
+		url = NULL;
+	}
+	free(found);
+	pg_job_end(job);
+	metadb_close(db);
+	loop_free(loop);
+	return url;
+}
+
 struct job {
 	struct invocation *in;
 	bool ended;
@@ -85,13 +136,17 @@ static int run_in_task(struct invocation *in)
 				    arena_printf(in->arena, "packhouse-metadb %s", in->name));
 	if ((in->command->flags & SHORT_TIMEOUT) != 0)
 		options.timeout_ms = settings()->database_timeout;
+	options.accepts_former = command_switch(in, "--discard-newer");
 	in->loop = loop = loop_new();
 	in->db = metadb_open(loop, &options);
 	if (task_spawn(loop, in->name, NULL, job_main, &job) == NULL)
 		fatal("cannot start a task");
 	while (!job.ended)
 		loop_turn(loop, 1000);
-	if (job.rc == ERR_UNAVAILABLE && !metadb_up(in->db, NULL))
+	if (job.rc == ERR_UNAVAILABLE && !metadb_up(in->db, NULL) &&
+	    *metadb_former_primaries(in->db) != '\0')
+		job.rc = fail_for_former_primary(in, in->db);
+	else if (job.rc == ERR_UNAVAILABLE && !metadb_up(in->db, NULL))
 		job.rc = command_fail(in, EXIT_FAILURE,
 				      "the primary database is unavailable; start it or check "
 				      "database.url, then try again. `packhouse status` shows "

@@ -50,6 +50,9 @@ int command_fail(const struct invocation *in, int status, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
 /* Returns database.standby_url in a form that connects both before and after a promotion. */
 const char *command_standby_url(const struct invocation *in);
+/* For commands that call libpq: narrows a URL with several servers to the latest primary, if
+ * one responds. If only a former primary does, it prints an error and returns NULL. */
+const char *command_primary_url(const struct invocation *in, const char *url);
 /* Prints the message with a reference to the help, and returns EXIT_USAGE. */
 int command_usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 

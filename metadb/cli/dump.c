@@ -42,6 +42,8 @@ static const char *open_database(struct invocation *in, struct session *s, const
 	const char *identity = NULL;
 	PGresult *rows;
 
+	if ((url = command_primary_url(in, url)) == NULL)
+		return NULL;
 	session_try(s, url, true, SESSION_CONNECT_MS);
 	if (PQstatus(s->pg) != CONNECTION_OK) {
 		session_close(s);

@@ -17,6 +17,8 @@ int keeper_migrate(struct invocation *in)
 
 	if (rc == 0 && (wait != NULL || *standby != '\0'))
 		rc = schema_wait(url, standby, ms);
+	if (rc == 0 && (url = command_primary_url(in, url)) == NULL)
+		return EXIT_FAILURE;
 	if (rc == 0)
 		rc = dry_run ? schema_migrate_plan(url, role, stdout)
 			     : schema_migrate(url, role);

@@ -150,6 +150,7 @@ static int start(struct keeper *k)
 	int rc;
 
 	metadb_options_load(&options, "packhouse-metadb");
+	options.marks_former = true;
 	k->db = metadb_open(k->loop, &options);
 	rc = probe_open(k->loop, settings()->keeper_private, &hooks, k, &k->probe);
 	if (rc == 0)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/pg/survey.h"
 
 #define COUNT_BATCH 500 /* manifests; a lock for each package that is large */
 
@@ -203,6 +204,7 @@ static void read_server_status(void *element, struct pg_rows *r, int row)
 	out->position.wal_end = pg_int(r, row, 3);
 	out->position.gen = pg_int(r, row, 4);
 	out->failed_over = pg_bool(r, row, 5);
+	out->undecided = pg_bool(r, row, 6);
 }
 
 int await_server_status(struct metadb *db, const struct server_position *seen,
@@ -210,20 +212,26 @@ int await_server_status(struct metadb *db, const struct server_position *seen,
 {
 	return await_db_value(
 		db,
-		DB_WRITE("SELECT is_adopted, is_behind, adoption, place, gen, false "
+		DB_WRITE("SELECT is_adopted, is_behind, adoption, place, gen, false, false "
 			 "FROM server_seen($1, $2, $3)",
 			 seen->adoption, seen->wal_end, seen->gen),
 		read_server_status, out);
 }
 
-int await_server_follow(struct metadb *db, const struct server_position *seen, bool shut_down,
-			struct server_status *out)
+int await_server_follow(struct metadb *db, const struct server_position *seen,
+			int64_t last_wal_end, struct server_status *out)
 {
-	return await_db_value(db,
-			      DB_WRITE("SELECT is_adopted, is_behind, adoption, place, gen, "
-				       "failed_over FROM server_look($1, $2, $3, $4)",
-				       seen->adoption, seen->wal_end, seen->gen, shut_down),
-			      read_server_status, out);
+	struct pg_witnesses w = pg_survey_witnesses(pg_pool_survey(db->pool));
+	int rc = await_db_value(
+		db,
+		DB_WRITE("SELECT * FROM server_examine($1, $2, $3, $4, $5, $6, $7, $8)",
+			 seen->adoption, seen->wal_end, seen->gen, last_wal_end, w.timeline,
+			 w.diverged, w.uptime_ms, w.may_change),
+		read_server_status, out);
+
+	if (rc == 0 && out->undecided)
+		pg_pool_verify_again(db->pool);
+	return rc;
 }
 
 int await_cluster_adopt(struct metadb *db)

@@ -74,6 +74,7 @@ struct server_status {
 	struct server_position position;
 	bool adopted;
 	bool behind;	  /* older than a reported position: restored from a backup */
+	bool undecided;	  /* it may still be adopted automatically */
 	bool failed_over; /* a standby that has everything took over; it has just been adopted
 			   */
 };
@@ -85,11 +86,11 @@ int await_server_status(struct metadb *db, const struct server_position *seen,
 			struct server_status *out) MUST_CHECK;
 /*
  * The same, after adopting a standby that took over and has everything. Only when all who may
- * know a higher position have reported it. shut_down: metadb_shut_down() of the connections to
- * the server before this one.
+ * know a higher position have reported it. last_wal_end: the last position that was read from
+ * the previous server, if that was shut down cleanly; otherwise 0.
  */
-int await_server_follow(struct metadb *db, const struct server_position *seen, bool shut_down,
-			struct server_status *out) MUST_CHECK;
+int await_server_follow(struct metadb *db, const struct server_position *seen,
+			int64_t last_wal_end, struct server_status *out) MUST_CHECK;
 /* An operator adopts this server as the authoritative one. 1: done; 0: it was already. */
 int await_cluster_adopt(struct metadb *db) MUST_CHECK;
 

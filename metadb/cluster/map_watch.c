@@ -173,6 +173,8 @@ static int take(void *arg, struct pg_rows *rows)
 		return 0;
 	(void)mode_from_row(w->db, rows, 0, MODE);
 	w->db->mirror_stamp = pg_int(rows, 0, MIRROR_STAMP);
+	if (w->db->adopted != pg_bool(rows, 0, ADOPTED))
+		pg_pool_verify_again(w->db->pool);
 	w->db->adopted = pg_bool(rows, 0, ADOPTED);
 	if (w->db->on_job_due != NULL && pg_bool(rows, 0, JOBS_DUE))
 		w->db->on_job_due(w->db->job_arg);

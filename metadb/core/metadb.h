@@ -28,12 +28,14 @@
 struct metadb;
 
 struct metadb_options {
-	const char *url;    /* libpq connection string or URI */
-	const char *name;   /* application_name, e.g. "gateway-1/2" */
-	bool pooled;	    /* a transaction-pooling pgbouncer is in use */
-	bool auxiliary;	    /* a second handle, which the process's metrics and log ignore */
-	int connections;    /* at most */
-	int64_t timeout_ms; /* of a statement or transaction, waiting in the queue included */
+	const char *url;     /* libpq connection string or URI */
+	const char *name;    /* application_name, e.g. "gateway-1/2" */
+	bool pooled;	     /* a transaction-pooling pgbouncer is in use */
+	bool auxiliary;	     /* a second handle, which the process's metrics and log ignore */
+	bool marks_former;   /* it marks former primaries as superseded */
+	bool accepts_former; /* it ignores that mark, to adopt such a server */
+	int connections;     /* at most */
+	int64_t timeout_ms;  /* of a statement or transaction, waiting in the queue included */
 	int64_t connect_timeout_ms;
 	int64_t upload_life_ms; /* of an upload session, after its last request */
 	int64_t protection_ms;	/* retention guarantee for uploaded blobs:

@@ -13,9 +13,11 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/pg/poller.h"
 #include "metadb/pg/servers.h"
+#include "metadb/pg/survey.h"
 #include "proto/problems/problems.h"
 
-#define PAUSE_MS 2000
+#define PAUSE_MS     2000
+#define RECONNECT_MS 10000
 /* Well above the intervals of this poll and of the keeper's heartbeat. */
 #define TOLERATED_LAG_MS 30000
 
@@ -25,6 +27,8 @@ struct standby_watch {
 	int64_t data_time; /* standby_data_time(), in microseconds */
 	bool migrated;
 	bool writable;
+	bool foreign;
+	int64_t reconnect_due_ms;
 };
 
 static void bind_poll(void *arg, struct arena *a, struct pg_stmt *stmt)
@@ -33,7 +37,8 @@ static void bind_poll(void *arg, struct arena *a, struct pg_stmt *stmt)
 
 	pg_stmt_init(&stmt[0], a,
 		     "SELECT uuid::text, (" SCHEMA_VERSION_SQL
-		     "), pg_is_in_recovery() FROM cluster");
+		     "), pg_is_in_recovery(), coalesce((j ->> 'adoption')::bigint, 0), "
+		     "j ->> 'superseded_by' IS NOT NULL FROM cluster c, to_jsonb(c) j");
 	/* An older schema lacks the function. */
 	pg_stmt_init(&stmt[1], a,
 		     w->migrated ? PG_STANDBY_LAG_SQL
@@ -58,12 +63,23 @@ static int take(void *arg, struct pg_rows *rows)
 {
 	struct standby_watch *w = arg;
 	struct metadb *db = w->db;
+	const struct pg_lineage *l = pg_pool_lineage(db->pool);
 	bool was_migrated = w->migrated;
 
-	db->router.standby_rejected = db->cluster_uuid[0] != '\0' &&
-				      strcmp(db->cluster_uuid, pg_text(&rows[0], 0, 0)) != 0;
+	w->foreign = db->cluster_uuid[0] != '\0' &&
+		     strcmp(db->cluster_uuid, pg_text(&rows[0], 0, 0)) != 0;
 	w->migrated = pg_int(&rows[0], 0, 1) >= db->schema_needed;
 	w->writable = !pg_bool(&rows[0], 0, 2);
+	db->router.standby_rejected =
+		w->foreign || pg_bool(&rows[0], 0, 4) ||
+		pg_int(&rows[0], 0, 3) < (l->restored_adoption ?: l->latest.adoption);
+	/* The URL may now lead to another server. Until a primary is found, this one is needed.
+	 */
+	if ((db->router.standby_rejected || (w->writable && pg_pool_up(db->pool, NULL))) &&
+	    clock_now_ms() >= w->reconnect_due_ms) {
+		w->reconnect_due_ms = clock_now_ms() + RECONNECT_MS;
+		pg_pool_reconnect(db->router.standby, "the server does not follow the primary");
+	}
 	update_lag(w, pg_int(&rows[1], 0, 0), pg_int(&rows[1], 0, 1));
 	/* A standby that has the registry's data gives way only to a primary that has it too.
 	 */
@@ -130,8 +146,10 @@ void metadb_standby(const struct metadb *db, struct standby_state *out)
 		out->lag_ms = r->standby_lag_ms + clock_now_ms() - r->standby_read_ms;
 	if (pg_pool_unreachable(r->standby))
 		out->error = pg_pool_error(r->standby);
-	else if (r->standby_rejected)
+	else if (w->foreign)
 		out->error = "it holds the database of another registry";
+	else if (r->standby_rejected)
+		out->error = "it does not follow the latest primary";
 	else if (poller_failed(w->poller))
 		out->error = "queries fail; check that the URL names the registry's database";
 	else if (r->standby_read_ms != 0 && !w->migrated)
@@ -155,6 +173,18 @@ void metadb_report_read_standbys(const struct metadb *db)
 				 pg_pool_address(read_standby_pool(db->router.reader[i])), why);
 	}
 	problem_set(PROBLEM_READ_STANDBY_UNUSED, details);
+}
+
+const char *metadb_former_primaries(const struct metadb *db)
+{
+	return pg_survey_rejections(pg_pool_survey(db->pool));
+}
+
+void metadb_track_primary(struct metadb *db, int64_t adoption, int64_t wal_end)
+{
+	pg_lineage_hear(pg_pool_lineage(db->pool), db->cluster_uuid, adoption, wal_end,
+			clock_now_ms());
+	problem_set(PROBLEM_DATABASE_FORMER_PRIMARY, metadb_former_primaries(db));
 }
 
 bool await_metadb_primary(struct metadb *db)

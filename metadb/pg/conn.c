@@ -40,7 +40,7 @@ struct pg_conn {
 	void *arg;
 	enum state state;
 	struct pg_connect *connect;
-	char settings[320];
+	char settings[512];
 	PGconn *pg; /* once it is connected */
 	struct watch watch;
 	bool watching;
@@ -116,6 +116,11 @@ void pg_conn_free(struct pg_conn *c)
 	free(c);
 }
 
+const struct pg_address *pg_conn_address(const struct pg_conn *c)
+{
+	return pg_connect_address(c->connect);
+}
+
 bool pg_conn_idle(const struct pg_conn *c)
 {
 	return c->state == IDLE;
@@ -144,7 +149,7 @@ void pg_work_clear(struct pg_work *w)
 	}
 	w->rc = 0;
 	w->retry = false;
-	w->not_ready = w->read_only = w->foreign = false;
+	w->not_ready = w->read_only = w->foreign = w->lacks_schema = false;
 }
 
 /* One line, without libpq's line ends. */
@@ -313,6 +318,7 @@ void pg_conn_open(struct pg_conn *c)
 	struct pg_connect_options o = {.name = c->options->name,
 				       .known_addresses = c->options->known_addresses,
 				       .standby = c->options->standby,
+				       .only_server = c->options->only_server,
 				       .timeout_ms = c->options->connect_timeout_ms};
 
 	assert(c->state == CLOSED);
@@ -461,6 +467,7 @@ static void statement_failed(struct pg_conn *c, PGresult *res)
 	}
 	w->read_only = !c->options->standby && field_is(res, PG_DIAG_SQLSTATE, "25006");
 	w->not_ready = w->read_only || field_is(res, PG_DIAG_SQLSTATE, "57000");
+	w->lacks_schema = state != NULL && strncmp(state, "42", 2) == 0;
 	w->rc = pg_error_code(state, &w->retry);
 	if (state != NULL && !w->retry && !w->tentative && pg_error_unexpected(w->rc)) {
 		const char *text = PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY);

@@ -46,9 +46,10 @@ struct pg_work {
 	 * failure, or never reached the server, and may be sent again as a whole. */
 	int rc;
 	bool retry;
-	bool not_ready; /* the server is not the primary, or no keeper has verified it yet */
-	bool read_only; /* with not_ready: it has refused to write */
-	bool foreign;	/* with not_ready: it has failed the check of cluster_uuid */
+	bool not_ready;	   /* the server is not the primary, or no keeper has verified it yet */
+	bool read_only;	   /* with not_ready: it has refused to write */
+	bool foreign;	   /* with not_ready: it has failed the check of cluster_uuid */
+	bool lacks_schema; /* an object is missing or inaccessible */
 };
 
 struct pg_conn_handler {
@@ -64,13 +65,15 @@ struct pg_servers;
 
 struct pg_conn_options {
 	const char *url;
-	const char *name;	/* application_name */
-	bool pooled;		/* a pooler is in use: no startup options (session.c) */
-	bool known_addresses;	/* metadb/pg/connect.h */
-	bool standby;		/* the URL is that of a standby */
-	bool optional;		/* its failures fail no request, so they are not counted */
-	bool has_alternative;	/* jobs do not wait for a server that is unreachable */
-	int reserved_for_reads; /* connections of a pool that writes cannot take */
+	const char *name;     /* application_name */
+	bool pooled;	      /* a pooler is in use: no startup options (session.c) */
+	bool known_addresses; /* metadb/pg/connect.h */
+	bool standby;	      /* the URL is that of a standby */
+	bool optional;	      /* its failures fail no request, so they are not counted */
+	bool has_alternative; /* jobs do not wait for a server that is unreachable */
+	bool marks_former, accepts_former; /* metadb/core/metadb.h */
+	int only_server;		   /* metadb/pg/connect.h */
+	int reserved_for_reads;		   /* connections of a pool that writes cannot take */
 	/* Statements run only in the database of this registry. "": of any registry that has a
 	 * cluster map. NULL: in any database. */
 	const char *cluster_uuid;
@@ -92,6 +95,8 @@ struct pg_conn *pg_conn_new(struct loop *l, const struct pg_conn_options *o,
 void pg_conn_free(struct pg_conn *c);
 
 void pg_conn_open(struct pg_conn *c);
+/* Valid while it is connected. */
+const struct pg_address *pg_conn_address(const struct pg_conn *c);
 bool pg_conn_idle(const struct pg_conn *c);
 bool pg_conn_closed(const struct pg_conn *c);
 /* Work runs, and the packets that were sent for it are not acknowledged (metadb/pg/socket.h).

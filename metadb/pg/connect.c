@@ -11,12 +11,14 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "metadb/pg/timeout.h"
 #include "proto/base/log.h"
 
-#define PARAMS_MAX     (PG_PARAMS_OF_URL + 12)
+#define PARAMS_MAX     (PG_PARAMS_OF_URL + 14)
 #define TIMEOUT_MAX_MS 600000
+#define LOOKUP_MS      500 /* the wait for DNS if addresses are known */
 
 struct pg_connect {
 	struct loop *loop;
@@ -31,6 +33,7 @@ struct pg_connect {
 	struct pg_address address[PG_ADDRESSES_MAX];
 	PGconn *pg;	   /* to address[next − 1] */
 	PGconn *read_only; /* the result, unless a later address is writable */
+	struct pg_address chosen;
 	struct watch watch;
 	bool watching;
 	char why[512];
@@ -80,7 +83,7 @@ static bool is_read_only_primary(const struct pg_connect *c, const PGconn *pg)
 {
 	const char *value = PQparameterStatus(pg, "default_transaction_read_only");
 
-	return !c->options.standby &&
+	return !c->options.standby && c->options.only_server == 0 &&
 	       pg_servers_option(c->servers, "target_session_attrs") == NULL && value != NULL &&
 	       strcmp(value, "on") == 0;
 }
@@ -91,6 +94,8 @@ static void on_attempt_succeeded(struct pg_connect *c)
 
 	c->pg = NULL;
 	close_attempt(c);
+	if (c->read_only == NULL || !is_read_only_primary(c, pg))
+		c->chosen = c->address[c->next - 1];
 	if (is_read_only_primary(c, pg)) {
 		if (c->read_only == NULL)
 			c->read_only = pg;
@@ -100,7 +105,8 @@ static void on_attempt_succeeded(struct pg_connect *c)
 		return;
 	}
 	pg_connect_stop(c);
-	pg_servers_prefer(c->servers, &c->address[c->next - 1]);
+	if (c->options.only_server == 0)
+		pg_servers_prefer(c->servers, &c->chosen);
 	c->done(c->arg, pg, "connected");
 }
 
@@ -165,11 +171,13 @@ static PGconn *start(struct pg_connect *c, const struct pg_address *a)
 	add(key, value, &n, "keepalives_idle", "30");
 	add(key, value, &n, "keepalives_interval", "10");
 	add(key, value, &n, "keepalives_count", "3");
-	if (c->options.standby && pg_servers_several(c->servers))
+	if (c->options.standby && pg_servers_count(c->servers) > 1)
 		add(key, value, &n, "target_session_attrs", "standby");
-	else if (!c->options.standby && (c->count > 1 || pg_servers_several(c->servers)))
+	else if (!c->options.standby && (c->count > 1 || pg_servers_count(c->servers) > 1))
 		add(key, value, &n, "target_session_attrs", "primary");
 	n += pg_servers_options(c->servers, key + n, value + n, PG_PARAMS_OF_URL);
+	if (c->options.only_server != 0)
+		add(key, value, &n, "target_session_attrs", "any");
 	snprintf(name, sizeof(name), "%s " PACKHOUSE_VERSION, c->options.name);
 	add(key, value, &n, "fallback_application_name", name);
 	add(key, value, &n, "client_encoding", "UTF8");
@@ -192,7 +200,12 @@ static void try_next(struct pg_connect *c)
 	PGconn *read_only = c->read_only;
 
 	while (c->next < c->count) {
-		c->pg = start(c, &c->address[c->next++]);
+		const struct pg_address *a = &c->address[c->next++];
+
+		if (c->options.only_server != 0 ? a->server != c->options.only_server - 1
+						: a->avoided && read_only != NULL)
+			continue;
+		c->pg = start(c, a);
 		if (c->pg != NULL && PQstatus(c->pg) != CONNECTION_BAD) {
 			pg_timeout_start(&c->timeout, timeout_ms(c));
 			watch_for(c, WATCH_WRITE);
@@ -240,6 +253,9 @@ static void on_timeout(void *arg)
 
 void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o)
 {
+	bool known = pg_servers_list(c->servers, c->address) >=
+		     (unsigned)pg_servers_count(c->servers);
+
 	assert(c->pg == NULL && !c->lookup.waits && !c->start_attempts.queued);
 	c->options = *o;
 	c->count = c->next = 0;
@@ -248,7 +264,13 @@ void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o)
 	    pg_servers_resolve(c->servers, &c->lookup))
 		deferred_queue(&c->start_attempts);
 	else
-		pg_timeout_start(&c->timeout, timeout_ms(c));
+		pg_timeout_start(&c->timeout,
+				 known ? MIN(LOOKUP_MS, timeout_ms(c)) : timeout_ms(c));
+}
+
+const struct pg_address *pg_connect_address(const struct pg_connect *c)
+{
+	return &c->chosen;
 }
 
 void pg_connect_stop(struct pg_connect *c)

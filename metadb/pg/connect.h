@@ -15,6 +15,7 @@ struct pg_connect_options {
 	int64_t timeout_ms;   /* per address; connect_timeout in the URL overrides it */
 	bool known_addresses; /* skip DNS if addresses are already known */
 	bool standby;	      /* of several servers, accept only one that is in recovery */
+	int only_server;      /* if not 0: the server, counted from 1, to accept in any role */
 };
 
 struct pg_connect;
@@ -28,3 +29,5 @@ void pg_connect_free(struct pg_connect *c);
 void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o);
 /* Cancels the attempt, so that done() is not called. Harmless if none was started. */
 void pg_connect_stop(struct pg_connect *c);
+/* The address of the last successful attempt. */
+const struct pg_address *pg_connect_address(const struct pg_connect *c);

@@ -90,6 +90,17 @@ const char *pg_pool_last_error(const struct pg_pool *p);
  * one. The pool calls it periodically. */
 void pg_pool_close_spare(struct pg_pool *p, int64_t busy_ms);
 
+/* Replaces the connections, preferably with ones to another address. */
+void pg_pool_reconnect(struct pg_pool *p, const char *why);
+
+/* For the primary's pool only; see lineage.h and survey.h. */
+struct pg_lineage *pg_pool_lineage(struct pg_pool *p);
+struct pg_survey *pg_pool_survey(const struct pg_pool *p);
+/* Identifies all servers again, including that of each connection before its next job. */
+void pg_pool_verify_again(struct pg_pool *p);
+/* Returns a connection string for the server in use, or NULL. The caller frees it. */
+char *pg_pool_server_url(const struct pg_pool *p);
+
 /* How many connections were lost or opened so far. While it stays the same, it is the same
  * server with the same history; a new connection may lead to another one. */
 uint64_t pg_pool_reconnects(const struct pg_pool *p);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/pg/lineage.h"
 #include "proto/async/resolve.h"
 #include "proto/base/log.h"
 
@@ -13,7 +14,9 @@ struct host {
 	const char *name; /* NULL: libpq's default */
 	const char *port; /* likewise */
 	bool looked_up;	  /* the name must be resolved */
+	bool avoided;
 	struct resolved found;
+	char label[PG_SERVER_NAME_MAX];
 };
 
 struct pg_servers {
@@ -22,7 +25,7 @@ struct pg_servers {
 	char *names, *addresses, *ports; /* the strings that `host` points into */
 	unsigned count;
 	struct host host[PG_SERVERS_MAX];
-	struct pg_address preferred;
+	struct pg_address preferred, rejected;
 	struct pg_endpoint endpoint;
 	struct resolve *lookup; /* in progress, or NULL */
 	TAILQ_HEAD(, pg_lookup) waiting;
@@ -74,14 +77,26 @@ void pg_servers_cancel(struct pg_servers *s, struct pg_lookup *w)
 	w->waits = false;
 }
 
-bool pg_servers_several(const struct pg_servers *s)
+int pg_servers_count(const struct pg_servers *s)
 {
-	return s->count > 1;
+	return (int)s->count;
+}
+
+const char *pg_servers_name(const struct pg_servers *s, int server)
+{
+	return s->host[server].label;
 }
 
 static bool same_address(const struct pg_address *a, const struct pg_address *b)
 {
 	return a->host == b->host && a->port == b->port && strcmp(a->numeric, b->numeric) == 0;
+}
+
+static int rank(const struct pg_servers *s, const struct pg_address *a)
+{
+	return same_address(a, &s->rejected) ? 3
+	       : a->avoided		     ? 2
+					     : !same_address(a, &s->preferred);
 }
 
 unsigned pg_servers_list(const struct pg_servers *s,
@@ -93,15 +108,15 @@ unsigned pg_servers_list(const struct pg_servers *s,
 		const struct host *h = &s->host[i];
 
 		for (unsigned j = 0; j < h->found.count && count < PG_ADDRESSES_MAX; j++) {
-			struct pg_address a = {.host = h->name, .port = h->port};
+			struct pg_address a = {
+				.host = h->name, .port = h->port, .server = (int)i};
+			unsigned at = count++;
 
 			memcpy(a.numeric, h->found.numeric[j], sizeof(a.numeric));
-			address[count] = a;
-			if (same_address(&a, &s->preferred)) {
-				address[count] = address[0];
-				address[0] = a;
-			}
-			count++;
+			a.avoided = h->avoided || same_address(&a, &s->rejected);
+			for (; at > 0 && rank(s, &address[at - 1]) > rank(s, &a); at--)
+				address[at] = address[at - 1];
+			address[at] = a;
 		}
 	}
 	return count;
@@ -110,6 +125,49 @@ unsigned pg_servers_list(const struct pg_servers *s,
 void pg_servers_prefer(struct pg_servers *s, const struct pg_address *a)
 {
 	s->preferred = *a;
+}
+
+void pg_servers_avoid(struct pg_servers *s, int server, bool avoid)
+{
+	if (s->host[server].avoided && !avoid && s->rejected.server == server)
+		s->rejected = (struct pg_address){0};
+	s->host[server].avoided = avoid;
+}
+
+void pg_servers_reject(struct pg_servers *s, const struct pg_address *a)
+{
+	s->rejected = *a;
+	s->host[a->server].avoided = true;
+}
+
+static void print_option(FILE *out, const char *key, const char *value)
+{
+	if (value == NULL)
+		return;
+	fprintf(out, "%s='", key);
+	for (; *value != '\0'; value++)
+		fprintf(out, "%s%c", strchr("'\\", *value) != NULL ? "\\" : "", *value);
+	fputs("' ", out);
+}
+
+char *pg_servers_url(const struct pg_servers *s, const struct pg_address *a)
+{
+	const char *key[PG_PARAMS_OF_URL], *value[PG_PARAMS_OF_URL];
+	unsigned count = pg_servers_options(s, key, value, PG_PARAMS_OF_URL);
+	char *text = NULL;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+
+	if (out == NULL)
+		fatal("out of memory");
+	for (unsigned i = 0; i < count; i++)
+		print_option(out, key[i], value[i]);
+	print_option(out, "host", a->host);
+	print_option(out, "hostaddr", a->numeric);
+	print_option(out, "port", a->port);
+	if (fclose(out) != 0)
+		fatal("out of memory");
+	return text;
 }
 
 /* ---- reading the URL ---- */
@@ -168,7 +226,10 @@ static void add_host(struct pg_servers *s, const char *name, const char *address
 		     const char *port)
 {
 	struct host *h = &s->host[s->count++];
+	const char *shown = name ?: address ?: "localhost";
 
+	snprintf(h->label, sizeof(h->label), strchr(shown, ':') != NULL ? "[%s]:%s" : "%s:%s",
+		 shown, port ?: "5432");
 	h->name = name;
 	h->port = port;
 	h->looked_up = address == NULL && name != NULL && is_name(name);

@@ -23,6 +23,8 @@ struct pg_address {
 	const char *host; /* as in database.url, for certificates; NULL: libpq's default */
 	const char *port; /* NULL: libpq's default */
 	char numeric[PG_ADDRESS_TEXT]; /* empty: a Unix socket, or libpq's default */
+	int server;		       /* its index in the URL */
+	bool avoided;		       /* it is silent, or a former primary */
 };
 
 /* A request that waits for a lookup. */
@@ -53,12 +55,20 @@ const char *pg_pool_address(const struct pg_pool *p);
 bool pg_servers_resolve(struct pg_servers *s, struct pg_lookup *w);
 void pg_servers_cancel(struct pg_servers *s, struct pg_lookup *w);
 
-/* True if database.url lists several servers, even if only one of them has known addresses. */
-bool pg_servers_several(const struct pg_servers *s);
-/* The addresses to try, the one that worked last first; returns their number. */
+/* The number of servers in the URL, including those without known addresses. */
+int pg_servers_count(const struct pg_servers *s);
+/* "HOST:PORT", for messages. */
+const char *pg_servers_name(const struct pg_servers *s, int server);
+/* The addresses to try: the one that worked last comes first, and the avoided ones last.
+ * Returns their number. */
 unsigned pg_servers_list(const struct pg_servers *s,
 			 struct pg_address address[static PG_ADDRESSES_MAX]);
 void pg_servers_prefer(struct pg_servers *s, const struct pg_address *a);
+void pg_servers_avoid(struct pg_servers *s, int server, bool avoid);
+/* Avoids one address, until another is rejected or its server is no longer avoided. */
+void pg_servers_reject(struct pg_servers *s, const struct pg_address *a);
+/* Returns a connection string for one address. The caller frees it. */
+char *pg_servers_url(const struct pg_servers *s, const struct pg_address *a);
 
 /* An option of database.url, or NULL. */
 const char *pg_servers_option(const struct pg_servers *s, const char *key);

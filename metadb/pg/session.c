@@ -44,6 +44,12 @@
 	X("plan_cache_mode", "force_generic_plan")      \
 	X("synchronous_commit", "on")                   \
 	X("client_min_messages", "warning")
+/* The server ends the session of a vanished client after a minute, instead of two hours. */
+#define TCP_SETTINGS(X)                    \
+	X("tcp_keepalives_idle", "30")     \
+	X("tcp_keepalives_interval", "10") \
+	X("tcp_keepalives_count", "3")     \
+	X("tcp_user_timeout", "60000")
 #define AS_OPTION(name, value) " -c " name "=" value
 #define AS_CALL(name, value)   ", set_config('" name "', '" value "', true)"
 
@@ -87,7 +93,8 @@ void pg_session_options(const struct pg_conn_options *o, char *out, size_t size)
 	snprintf(
 		out, size,
 		"-c statement_timeout=%lld -c default_transaction_isolation=read\\ committed%s",
-		(long long)o->statement_timeout_ms, SETTINGS(AS_OPTION));
+		(long long)o->statement_timeout_ms,
+		SETTINGS(AS_OPTION) TCP_SETTINGS(AS_OPTION));
 }
 
 void pg_session_begin(struct pg_session *s, const struct pg_conn_options *o,

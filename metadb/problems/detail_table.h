@@ -9,6 +9,8 @@
 {"database_write_failed_read_only", "cannot write to the database: the database is read-only{}"},
 {"database_write_failed_sync", "cannot write to the database: commits wait for a synchronous standby{}"},
 {"database_write_failed", "cannot write to the database: {error}"},
+{"database_former_primary_unnamed", "{server} is a former primary, which another server has replaced"},
+{"database_former_primary", "{server} is a former primary, which {successor} has replaced"},
 {"database_not_adopted_bucket", "another registry holds the bucket{}"},
 {"database_not_adopted", "the database was restored or replaced{}"},
 {"transaction_stuck", "PostgreSQL process {pid} ({client})"},

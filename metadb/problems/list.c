@@ -227,6 +227,8 @@ static int await_list(struct metadb *db, enum depth depth, json_t **out)
 	if (rc < 0)
 		add(found, PROBLEM_DATABASE_UNAVAILABLE,
 		    "cannot query the database: ", metadb_error_text(db, rc));
+	if (*metadb_former_primaries(db) != '\0')
+		add(found, PROBLEM_DATABASE_FORMER_PRIMARY, "", metadb_former_primaries(db));
 	add_own_symptoms(found, a);
 	*out = list_json(found);
 	if (depth == WITH_PROCESSES)

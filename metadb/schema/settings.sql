@@ -5,12 +5,16 @@
 -- the first parameter values.
 --
 -- The checks that follow a lock need a new snapshot, which only READ COMMITTED takes.
+--
+-- Keepalives end the sessions of a vanished pooler, migration or backup. tcp_user_timeout is not set for the role,
+-- because it would also end a pg_dump whose output is blocked for a while.
 DO $$
 DECLARE
 	setting text;
 BEGIN
 	FOREACH setting IN ARRAY ARRAY['enable_seqscan = off', 'jit = off',
 		'plan_cache_mode = force_generic_plan', 'synchronous_commit = on',
+		'tcp_keepalives_idle = 30', 'tcp_keepalives_interval = 10', 'tcp_keepalives_count = 3',
 		'default_transaction_isolation = ''read committed'''] LOOP
 		EXECUTE format('ALTER ROLE CURRENT_USER IN DATABASE %I SET %s', current_database(), setting);
 	END LOOP;

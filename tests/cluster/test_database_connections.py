@@ -58,6 +58,10 @@ def test_connections_dropped_by_a_firewall_are_replaced(cluster, user):
         assert registry.pull_image(name, "v1")[1] == layers  # the first timeout costs time, but no request fails
         print(f"the first pull took {time.monotonic() - start:.2f} s")
         registry.push_image(name, "v2", [random_bytes(2000)])
+        cluster.idle.clear()
+        wait_for("the gateway's sessions remain", lambda: not cluster.query(
+            "SELECT FROM pg_stat_activity WHERE application_name LIKE 'gateway%%' AND client_port = ANY (%s)",
+            list(old)), 30)  # less than the server's keepalives need
     finally:
         run("iptables", "-F", "INPUT")
 

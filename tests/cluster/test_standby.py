@@ -299,6 +299,18 @@ def test_primary_is_not_reported_as_a_standby(cluster):
     wait_for("it is accepted", lambda: "it is not in recovery" in cluster.admin("GET", "manage/v1/problems").text)
 
 
+def test_gateway_leaves_a_promoted_standby(cluster, standby):
+    promoted = first_server(cluster).standby(free_ports(1))
+    try:
+        restart_gateway(cluster, "--database.standby_url=" + standby.url.replace("@", f"@127.0.0.1:{promoted.port},"))
+        sessions = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'packhouse'"
+        wait_for("the gateway does not connect", lambda: promoted.sql(sessions) != "0")
+        promoted.control("promote")
+        wait_for("the gateway stays", lambda: promoted.sql(sessions) == "0" and metric(cluster, "standby_up") == 1)
+    finally:
+        promoted.control("stop", "--mode=immediate")
+
+
 def test_standby_of_another_registry_is_not_used(cluster):
     primary = first_server(cluster)
     primary.sql("CREATE DATABASE other OWNER packhouse")

@@ -209,7 +209,7 @@ def test_keeper_started_after_a_failover_consults_the_storage_daemons(cluster, s
 
 
 def test_returning_old_primary_is_detected(cluster, servers):
-    """It takes itself for the adopted one: only storage daemons know that another one followed it."""
+    """It takes itself for the adopted one, and its successor is down."""
     registry, name = servers.user.registry(), f"{servers.user.login}/alone"
     registry.push_image(name, "v1", [random_bytes(3000)])
     wait_until_whole(cluster)
@@ -217,8 +217,9 @@ def test_returning_old_primary_is_detected(cluster, servers):
     newest.control("stop", "--mode=fast")
     oldest.start()
     try:
-        assert_waits(cluster, registry, name)
-        assert cluster.metrics("metadb")["packhouse_keeper_behind"] == 1
+        wait_for("the gateway does not reject it", lambda: f":{oldest.port} is a former primary" in requests.get(
+            cluster.private("gateway-1") + "/readyz", timeout=120).text)
+        wait_for("the keeper does not mark it", lambda: oldest.sql("SELECT behind FROM cluster") == "t")
     finally:
         oldest.control("stop", "--mode=immediate")
     newest.start()

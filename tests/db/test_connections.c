@@ -129,7 +129,7 @@ static int taken_by(int listener)
 	return count;
 }
 
-/* The first server never responds. The next one is tried, and is preferred from then on. */
+/* The first server never responds. It is polled, while the next one is used. */
 H_TEST(each_host_has_its_own_timeout)
 {
 	char *silent = xstrdup("/tmp/packhouse-silent-XXXXXX");
@@ -153,7 +153,7 @@ H_TEST(each_host_has_its_own_timeout)
 	while (metadb_up(db, NULL))
 		assert_int_equal(await_sleep(1), 0);
 	await_up(db);
-	assert_int_equal(taken_by(fd), 0);
+	assert_int_equal(await_text(db, "SELECT 1", PG_READ, NULL), 0);
 	close_at(db, url);
 	close(fd);
 	unlink(address.sun_path);

@@ -13,6 +13,7 @@ add_test(NAME unit_generated_files COMMAND generate-manual --check ${PROJECT_SOU
 packhouse_unit_test(plain_text test_plain_text.c LINK packhouse_base)
 packhouse_unit_test(outgoing test_outgoing.c LINK packhouse_outgoing PkgConfig::ZLIB)
 packhouse_unit_test(bucket test_bucket.c LINK packhouse_bucket)
+packhouse_unit_test(lineage test_lineage.c ../../metadb/pg/lineage.c LINK packhouse_base)
 packhouse_unit_test(streak test_streak.c ../../metadb/problems/streak.c LINK packhouse_base)
 packhouse_unit_test(buf test_buf.c LINK packhouse_base)
 packhouse_unit_test(model test_model.c LINK packhouse_model)

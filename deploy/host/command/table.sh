@@ -78,9 +78,10 @@ check [--sample N]
 sync [OPTION]…
 	synchronizes the members, teams and repositories of organizations from a file, GitHub, GitLab or Gitea
 	$ sync --file people.json --dry-run
-adopt [--take-over]
+adopt [--take-over] [--discard-newer]
 	confirms a restored or failed-over database and re-enables writes; --take-over: even if a copy uses the bucket
 	--take-over even if another copy of the registry uses the bucket
+	--discard-newer even if it is a former primary; this discards all changes since the failover
 	$ adopt
 migrate [--dry-run]
 	updates the database schema and the settings of its role, as `packhouse up` does

@@ -112,6 +112,7 @@ static int await_epoch_beyond(struct keeper *k)
 void keeper_note_position(struct keeper *k, const struct wire_pg_position *position)
 {
 	(void)wire_pg_position_raise(&k->highest_position, position);
+	metadb_track_primary(k->db, k->highest_position.adoption, k->highest_position.wal_end);
 }
 
 /* A daemon that we have not heard yet may know a higher position of the server. */
@@ -156,14 +157,12 @@ static struct server_position server_position(const struct wire_pg_position *p)
  * read. */
 static int await_forge_sync(struct keeper *k, struct server_status *now)
 {
-	bool shut_down = metadb_shut_down(k->db);
-	struct wire_pg_position seen = k->highest_position;
-	struct server_position position;
+	struct server_position position = server_position(&k->highest_position);
+	struct wire_pg_position last = k->highest_position;
 
-	if (shut_down)
-		(void)wire_pg_position_raise(&seen, &k->newest_position);
-	position = server_position(&seen);
-	return await_server_follow(k->db, &position, shut_down, now);
+	(void)wire_pg_position_raise(&last, &k->newest_position);
+	return await_server_follow(k->db, &position, metadb_shut_down(k->db) ? last.wal_end : 0,
+				   now);
 }
 
 static int await_status(struct keeper *k, struct server_status *now)
@@ -191,9 +190,10 @@ static int await_adoption(struct keeper *k)
 		log_info("PostgreSQL failed over to an up-to-date standby, which was adopted "
 			 "automatically",
 			 "adoption=%lld", (long long)now.position.adoption);
-	if (!now.adopted && heard && (!k->logged_waits || now.behind != k->behind))
+	if (!now.adopted && !now.undecided && heard &&
+	    (!k->logged_waits || now.behind != k->behind))
 		log_status(k, &now);
-	k->logged_waits = !now.adopted && heard;
+	k->logged_waits = !now.adopted && !now.undecided && heard;
 	k->waits = !now.adopted;
 	k->catching_up = k->catching_up || k->waits;
 	now.adopted = now.adopted && heard;

@@ -35,6 +35,7 @@
 #define SPARE_BUSY_MS 25  /* in one period of spare_period_ms() */
 #define CHECK_MS      450 /* between checks for dead connections while jobs run */
 #define SLOW_WRITE_MS 1000
+#define CUT_PAUSE_MS  5000
 
 static void dispatch(struct pg_pool *p);
 
@@ -93,10 +94,16 @@ static void finish(struct pg_job *job, int rc)
 	job_free(job);
 }
 
+static bool is_verification(const struct pg_job *job)
+{
+	return job->slot != NULL && job == &job->slot->verification;
+}
+
 static bool may_retry(struct pg_pool *p, struct pg_job *job)
 {
-	return job->work.retry && !job->hold && !job->abandoned && !p->closing &&
-	       ++job->tries < TRIES_MAX && clock_now_ms() < job->work.deadline_ms;
+	return job->work.retry && !job->hold && !is_verification(job) && !job->abandoned &&
+	       !p->closing && ++job->tries < TRIES_MAX &&
+	       clock_now_ms() < job->work.deadline_ms;
 }
 
 static void set_up(struct pg_slot *slot, bool up)
@@ -153,6 +160,8 @@ static void on_done(void *arg, struct pg_work *w)
 	slot->busy_ms += now - job->started_ms;
 	if (p->watchdog != NULL)
 		pg_watchdog_end(p->watchdog, !closed);
+	if (!closed)
+		pg_verify_response(slot, w);
 	if (closed) {
 		set_up(slot, false);
 		if (w->rc == ERR_UNKNOWN_OUTCOME && now >= w->deadline_ms) {
@@ -165,6 +174,7 @@ static void on_done(void *arg, struct pg_work *w)
 			p->unusable_ms = now;
 	} else {
 		p->foreign = false;
+		p->rejections = 0;
 		log_connected(p);
 		p->answered_ms = now;
 		p->unusable_ms = 0;
@@ -196,7 +206,9 @@ static void on_done(void *arg, struct pg_work *w)
 /* Grows with each attempt that fails, not when a connection is lost. */
 static void back_off(struct pg_pool *p, bool was_up)
 {
-	p->next_attempt_ms = clock_now_ms() + p->backoff_ms;
+	p->next_attempt_ms =
+		clock_now_ms() +
+		(p->rejections > (unsigned)p->count ? BACKOFF_MAX_MS : p->backoff_ms);
 	if (!was_up)
 		p->backoff_ms *= 2;
 	if (p->backoff_ms > BACKOFF_MAX_MS)
@@ -219,6 +231,8 @@ static void on_state(void *arg, bool up, const char *why)
 	if (!up && slot->unsuitable && strcmp(p->why, why) != 0)
 		p->logged_down = false;
 	slot->unsuitable = false;
+	if (!up)
+		pg_verify_closed(slot);
 	if (slot->retired) {
 		slot->retired = slot->established = slot->up = false;
 		count_connections(p);
@@ -237,7 +251,8 @@ static void on_state(void *arg, bool up, const char *why)
 		if (!timer_running(&p->idle))
 			timer_start(&p->idle, spare_period_ms(p));
 		p->backoff_ms = BACKOFF_MIN_MS;
-		if (!p->options.pooled) /* a pooler accepts connections without its server */
+		/* A pooler accepts connections without its server. */
+		if (!p->options.pooled && p->rejections == 0)
 			log_connected(p);
 	} else {
 		char quoted[512];
@@ -330,10 +345,11 @@ static void open_one(struct pg_pool *p)
 	for (int i = p->count - 1; i >= 0; i--) {
 		if (pg_conn_closed(p->slot[i].conn))
 			closed = &p->slot[i];
-		else if (!p->slot[i].up)
+		else if (!p->slot[i].up || p->slot[i].job == &p->slot[i].verification)
 			return; /* connecting */
 	}
-	if (closed == NULL || clock_now_ms() < p->next_attempt_ms)
+	if (closed == NULL || clock_now_ms() < p->next_attempt_ms ||
+	    (p->survey != NULL && !pg_survey_ready(p->survey)))
 		return;
 	if (slots_up(p) + p->gate.abandoned >= p->count && slots_up(p) > 0 &&
 	    slots_up(p) >= p->options.reserved_for_reads)
@@ -349,14 +365,26 @@ static void replace_unsuitable(struct pg_pool *p)
 {
 	for (int i = 0; i < p->count; i++) {
 		struct pg_slot *slot = &p->slot[i];
+		bool at_once = slot->rejected || slot->retired;
 
-		if (!slot->unsuitable || slot->job != NULL)
+		if (!(slot->unsuitable || at_once) || slot->job != NULL)
 			continue;
-		if (slots_up(p) > 1 || p->count == 1 || p->foreign)
+		if (at_once || slots_up(p) > 1 || p->count == 1 || p->foreign)
 			pg_conn_abort(slot->conn, p->last_error);
 		else
 			open_one(p);
 	}
+}
+
+void pg_pool_reconnect(struct pg_pool *p, const char *why)
+{
+	pg_pool_note_error(p, why);
+	for (int i = 0; i < p->count; i++)
+		if (p->slot[i].up) {
+			p->slot[i].unsuitable = true;
+			pg_servers_reject(p->servers, pg_conn_address(p->slot[i].conn));
+		}
+	deferred_queue(&p->look);
 }
 
 /* Sums up how long jobs have lacked a connection in the current second. */
@@ -433,7 +461,12 @@ static void dispatch(struct pg_pool *p)
 	struct pg_job *job;
 
 	replace_unsuitable(p);
+	/* Requests wait in the router meanwhile, so no job would find the later primary. */
+	if (p->rejections > 0 && (slot = idle_slot(p)) != NULL)
+		(void)pg_verify_start(slot);
 	while ((job = pg_schedule_next(p)) != NULL && (slot = idle_slot(p)) != NULL) {
+		if (pg_verify_start(slot))
+			continue;
 		TAILQ_REMOVE(&p->queue, job, link);
 		run(slot, job);
 	}
@@ -494,11 +527,12 @@ static void on_idle(void *arg)
 static void on_check(void *arg)
 {
 	struct pg_pool *p = arg;
-	bool runs = false, found = false;
+	bool runs = false, found = false, unknown = false;
 
 	for (int i = 0; i < p->count; i++)
 		if (pg_conn_cut_off(p->slot[i].conn)) {
 			found = true;
+			unknown |= p->slot[i].session == 0;
 			pg_conn_abort(p->slot[i].conn,
 				      "the server stopped acknowledging TCP packets");
 		}
@@ -518,6 +552,11 @@ static void on_check(void *arg)
 		    clock_now_ms() - job->started_ms >= SLOW_WRITE_MS)
 			pg_gate_suspect(p);
 	}
+	/* verify.c cannot end an unknown session, so a lasting fault must not leave many. */
+	if (unknown && p->cut_ms != 0 && clock_now_ms() - p->cut_ms < 3L * CUT_PAUSE_MS)
+		p->next_attempt_ms = clock_now_ms() + CUT_PAUSE_MS;
+	if (unknown)
+		p->cut_ms = clock_now_ms();
 	if (runs)
 		timer_start(&p->check, CHECK_MS);
 }
@@ -554,6 +593,8 @@ struct pg_pool *pg_pool_new(struct loop *l, const struct pg_conn_options *o, int
 	deferred_init(&p->look, l, on_look, p);
 	snprintf(p->why, sizeof(p->why), "not connected yet");
 	p->servers = pg_servers_new(l, o->url);
+	if (!o->standby)
+		p->survey = pg_survey_new(l, o, p->servers, &p->lineage, &p->look);
 	if (!o->pooled)
 		p->watchdog = pg_watchdog_new(l, &p->options, p->servers, on_silent, p);
 	for (int i = 0; i < connections; i++) {
@@ -580,6 +621,7 @@ void pg_pool_free(struct pg_pool *p)
 	timer_fini(&p->idle);
 	deferred_cancel(&p->look);
 	pg_watchdog_free(p->watchdog);
+	pg_survey_free(p->survey);
 	for (int i = 0; i < p->count; i++)
 		pg_conn_free(p->slot[i].conn);
 	pg_servers_free(p->servers);
@@ -615,7 +657,8 @@ void pg_job_submit(struct pg_job *job)
 	job->work.deadline_ms = clock_now_ms() + p->timeout_ms;
 	job->work.label = job->work.stmt[0].sql;
 	job->tries = 0;
-	job->throttled = job->outage = job->work.fallback = false;
+	job->throttled = job->outage = false;
+	job->work.fallback = is_verification(job); /* which cannot be retried */
 	job->state = PG_JOB_QUEUED;
 	if (job->slot != NULL) {
 		run(job->slot, job);

@@ -1,7 +1,10 @@
-/* The members of a pool, for pool.c, pool_state.c, schedule.c and write_gate.c. */
+/* The members of a pool, for the files of this directory. */
 #pragma once
 
 #include "metadb/pg/pool.h"
+#include "metadb/pg/survey.h"
+
+#define PG_ORPHANS_MAX 16
 
 struct pg_write_gate {
 	enum { GATE_UNUSED, GATE_OPEN, GATE_CHECKING, GATE_CLOSED } state;
@@ -22,6 +25,14 @@ struct pg_slot {
 	bool unsuitable;  /* its server is read-only, or lacks the registry */
 	bool retired;	  /* closed because nobody needs it */
 	int64_t busy_ms;  /* since the last pg_pool_close_spare() */
+	/* verify.c */
+	struct pg_job verification;
+	int64_t verified_ms; /* 0: not yet */
+	unsigned generation; /* of the lineage, at that time */
+	unsigned orphans;    /* of the pool, when the verification began */
+	int64_t session;
+	bool current;  /* its server was the latest primary */
+	bool rejected; /* it must run no other job */
 };
 
 struct pg_pool {
@@ -31,6 +42,13 @@ struct pg_pool {
 	struct pg_servers *servers;
 	struct pg_watchdog *watchdog; /* NULL behind a pgbouncer */
 	struct pg_write_gate gate;
+	struct pg_lineage lineage;
+	struct pg_survey *survey;	/* NULL in a standby's pool */
+	int64_t orphan[PG_ORPHANS_MAX]; /* the latest sessions that may have outlived their
+					   connections */
+	unsigned orphans;
+	unsigned rejections; /* consecutive connections to a former primary */
+	int64_t cut_ms;	     /* when a connection last stopped acknowledging packets */
 	struct timer check;
 	struct timer idle;
 	TAILQ_HEAD(, pg_job) queue;
@@ -92,3 +110,9 @@ bool pg_gate_admits(struct pg_pool *p);
 void pg_gate_suspect(struct pg_pool *p);
 /* Starts a check if one is due. */
 void pg_gate_poll(struct pg_pool *p);
+
+/* Occupies an idle connection with its verification, and returns true, if one is due. */
+bool pg_verify_start(struct pg_slot *slot);
+/* Takes note of any response. For a former primary, it sets w->foreign. */
+void pg_verify_response(struct pg_slot *slot, struct pg_work *w);
+void pg_verify_closed(struct pg_slot *slot);

@@ -5,7 +5,7 @@
 
 bool pg_pool_up(const struct pg_pool *p, FILE *why)
 {
-	if (slots_up(p) > 0)
+	if (slots_up(p) > 0 && p->rejections == 0)
 		return true;
 	if (why != NULL)
 		fprintf(why, "PostgreSQL: %s\n", p->why);

@@ -432,6 +432,9 @@ BEGIN
 	IF (SELECT max(beat_at) FROM keeper) > clock_timestamp() THEN
 		PERFORM clock_went_back();
 	END IF;
+	IF adopted() AND server_tells_position() THEN
+		PERFORM setval('heartbeat_position', (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::bigint);
+	END IF;
 	INSERT INTO keeper (incarnation, place) VALUES (its_incarnation, its_place)
 	ON CONFLICT (incarnation) DO UPDATE SET beat_at = now();
 	WITH dead AS (

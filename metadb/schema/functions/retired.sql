@@ -5,3 +5,11 @@ CREATE OR REPLACE FUNCTION upgrade_grace(p_manifest_id bigint, p_document jsonb)
 RETURNS timestamptz LANGUAGE sql STABLE AS $$
 	SELECT upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, p_document)
 $$;
+
+CREATE OR REPLACE FUNCTION server_look(their_adoption bigint, their_place bigint, their_gen bigint,
+	was_shut_down boolean, OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint,
+	OUT gen bigint, OUT failed_over boolean)
+LANGUAGE sql AS $$
+	SELECT s.is_adopted, s.is_behind, s.adoption, s.place, s.gen, s.failed_over FROM server_examine(their_adoption,
+		their_place, their_gen, was_shut_down::integer, server_timeline(), 0, 0, false) s
+$$;

@@ -45,6 +45,9 @@ BEGIN
 	IF current_setting('transaction_read_only')::boolean THEN	-- an error would cost the caller its connection
 		RETURN state.key_id;
 	END IF;
+	IF NOT adopted() THEN
+		PERFORM timeline_note();
+	END IF;
 	PERFORM pg_advisory_xact_lock(1885430642, hashint8(p_instance));	-- a retry may overlap its first attempt
 	UPDATE secret_process p SET key_ids = p_key_ids, seen_at = now(),
 		since = CASE WHEN p.seen_at > now() - interval '30 seconds' THEN p.since ELSE now() END

@@ -68,7 +68,8 @@ BEGIN
 	IF adopted() THEN
 		RETURN;
 	END IF;
-	IF server_has_everything(0, 0, true) AND (SELECT examined_timeline FROM cluster) <> server_timeline()
+	IF (SELECT server_has_position(0, 0) AND (replicated OR server_has_everything(0, 0, true))
+		AND examined_timeline <> server_timeline() FROM cluster)
 	   OR adopted() THEN	-- a keeper adopted it between the two statements
 		RAISE EXCEPTION 'no keeper has verified this server since the failover' USING ERRCODE = '57000';
 	END IF;
@@ -114,6 +115,7 @@ BEGIN
 	UPDATE cluster SET adopted_system = server_system(), adopted_timeline = server_timeline(),
 		adopted_table = 'cluster'::regclass,
 		behind = false, examined_timeline = 0, adoption = greatest(adoption, seen_adoption) + 1,
+		superseded_by = NULL, promoted_timeline = 0, promoted_start = NULL, synchronous_timeline = 0,
 		gens_since = pg_postmaster_start_time(), skipped_from = 1, skipped_to = 0;
 	PERFORM record(NULL, 'cluster.adopt', NULL, NULL, (SELECT jsonb_build_object(
 		'system', adopted_system::text, 'timeline', adopted_timeline,
@@ -235,57 +237,115 @@ BEGIN
 	is_adopted := adopted();
 END $$;
 
--- Has this server taken over from the adopted one without losing an acknowledged write? If so, it can be adopted
--- automatically. The arguments are the old primary's highest known position, and whether it was shut down cleanly.
---
--- A standby has its primary's WAL without gaps up to its promotion. Nothing is missing if no known position is later
--- than that, and either:
--- - commits waited for a standby, so none was acknowledged that only the old primary had; or
--- - the old primary was shut down cleanly, which waits until its standbys have everything.
--- PostgreSQL reports the promotion position, and the last position that it received, only until it is restarted. After
--- several failovers it reports only the last.
-CREATE OR REPLACE FUNCTION server_has_everything(their_adoption bigint, their_place bigint, was_shut_down boolean)
-RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
-	took_over bigint;
-	c cluster;
+-- Marks this server as a former primary, unless it has changed since the caller identified it. The commit must not wait
+-- for a standby, which has probably become the successor.
+CREATE OR REPLACE FUNCTION server_supersede(p_adoption bigint, p_timeline bigint, p_latest bigint, p_successor text)
+RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	IF NOT server_tells_position() THEN
-		RETURN false;
+	IF NOT current_setting('transaction_read_only')::boolean THEN
+		PERFORM set_config('synchronous_commit', 'local', true);
+		UPDATE cluster SET behind = true, seen_adoption = greatest(seen_adoption, p_latest),
+			superseded_by = p_successor
+		WHERE adoption = p_adoption AND server_timeline() = p_timeline;
 	END IF;
-	took_over := pg_last_wal_replay_lsn() - '0/0'::pg_lsn;
-	SELECT * INTO c FROM cluster;
-	RETURN coalesce(NOT c.behind AND pg_last_wal_receive_lsn() IS NOT NULL
-		AND server_timeline() = c.adopted_timeline + 1
-		AND c.adopted_system = server_system() AND c.adopted_table = 'cluster'::regclass
-		AND (c.replicated OR was_shut_down)
-		AND their_adoption <= c.adoption
-		AND (their_adoption < c.adoption OR their_place <= took_over), false);
 END $$;
 
--- server_seen(), after adopting a new primary that has lost nothing.
-CREATE OR REPLACE FUNCTION server_look(their_adoption bigint, their_place bigint, their_gen bigint,
-	was_shut_down boolean, OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint,
-	OUT gen bigint, OUT failed_over boolean)
+CREATE OR REPLACE FUNCTION commits_are_synchronous() RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT current_setting('synchronous_standby_names') <> ''
+		AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+$$;
+
+-- The position up to which this server is known to have the adopted server's WAL. PostgreSQL reports only the position
+-- of the last promotion, and only until it is restarted; the result is then NULL.
+CREATE OR REPLACE FUNCTION server_inherited() RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+	IF NOT server_tells_position() THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT CASE WHEN server_timeline() = c.adopted_timeline + 1 THEN pg_last_wal_replay_lsn() - '0/0'::pg_lsn
+			ELSE (SELECT last_value FROM heartbeat_position) END
+		FROM cluster c WHERE NOT c.behind AND pg_last_wal_replay_lsn() IS NOT NULL
+		AND server_timeline() > c.adopted_timeline
+		AND c.adopted_system = server_system() AND c.adopted_table = 'cluster'::regclass);
+END $$;
+
+-- Was this server promoted after it had replayed the adopted server's highest known position? That alone proves
+-- nothing about later commits.
+CREATE OR REPLACE FUNCTION server_has_position(their_adoption bigint, their_place bigint) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN (SELECT inherited IS NOT NULL AND (their_adoption, their_place) <= (c.adoption, inherited)
+		FROM cluster c, server_inherited() inherited);
+END $$;
+
+-- Has this server, as a streaming standby, taken over without losing an acknowledged write? It has if either:
+-- - the commits of each primary since the adoption waited for a standby; or
+-- - its predecessor was the adopted server and was shut down cleanly, which waits until the standbys have everything.
+CREATE OR REPLACE FUNCTION server_has_everything(their_adoption bigint, their_place bigint, was_shut_down boolean)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	IF NOT server_has_position(their_adoption, their_place) THEN
+		RETURN false;
+	END IF;
+	RETURN (SELECT pg_last_wal_receive_lsn() IS NOT NULL
+		AND CASE WHEN server_timeline() = adopted_timeline + 1 THEN replicated OR was_shut_down
+			ELSE server_timeline() <= synchronous_timeline + 1 END FROM cluster);
+END $$;
+
+-- Records whether the commits of a server that awaits adoption are synchronous, in case it fails too.
+CREATE OR REPLACE FUNCTION timeline_note() RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	timeline integer := server_timeline() - (NOT commits_are_synchronous())::integer;
+BEGIN
+	UPDATE cluster SET synchronous_timeline = timeline
+	WHERE synchronous_timeline <> timeline AND server_has_everything(0, 0, false);
+END $$;
+
+-- server_seen(), after adopting a new primary that has lost nothing. p_shutdown is the last position of a predecessor
+-- that was shut down cleanly, or 0. The other arguments are those of struct pg_witnesses. There are two proofs:
+-- - server_has_everything(), unless another standby has received more: that may have been the synchronous one.
+-- - Commits were synchronous, and all standbys follow this server. PostgreSQL does not let a standby do so if it has
+--   more of the old timeline. They must have run since before this server started, or they may have been rewound.
+CREATE OR REPLACE FUNCTION server_examine(their_adoption bigint, their_place bigint, their_gen bigint,
+	p_shutdown bigint, p_timeline bigint, p_diverged bigint, p_uptime_ms bigint, p_may_change boolean,
+	OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint, OUT gen bigint,
+	OUT failed_over boolean, OUT undecided boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
-	waits boolean := current_setting('synchronous_standby_names') <> ''
-		AND current_setting('synchronous_commit') NOT IN ('off', 'local');
+	c cluster;
 BEGIN
 	failed_over := false;
-	IF NOT adopted() AND server_has_everything(their_adoption, their_place, was_shut_down) THEN
+	undecided := false;
+	IF NOT adopted() THEN
 		PERFORM pg_advisory_xact_lock(1885430635, 2);
-		IF NOT adopted() THEN
+		SELECT * INTO c FROM cluster;
+		-- With synchronous commits, the end of the WAL may never have been acknowledged.
+		IF NOT c.replicated THEN
+			their_place := greatest(their_place, p_shutdown);
+		END IF;
+		IF server_has_position(their_adoption, their_place) THEN
+			failed_over := p_timeline = server_timeline() AND (
+				server_has_everything(their_adoption, their_place, p_shutdown > 0)
+					AND p_diverged <= server_inherited()
+				OR c.replicated AND p_uptime_ms > 0
+					AND now() - p_uptime_ms * interval '1 ms' < c.promoted_start) IS TRUE;
+			undecided := NOT failed_over AND (p_timeline <> server_timeline()
+				OR p_may_change AND (c.replicated OR p_shutdown > 0));
+		END IF;
+		IF failed_over THEN
 			PERFORM server_adopt(their_gen, true);
-			failed_over := true;
 		END IF;
 	END IF;
 	SELECT s.* INTO is_adopted, is_behind, adoption, place, gen
 	FROM server_seen(their_adoption, their_place, their_gen) s;
 	IF is_adopted THEN
-		UPDATE cluster SET replicated = waits WHERE replicated <> waits;
+		UPDATE cluster SET replicated = NOT replicated WHERE replicated <> commits_are_synchronous();
 	ELSE
-		UPDATE cluster SET examined_timeline = server_timeline() WHERE examined_timeline <> server_timeline();
+		UPDATE cluster SET promoted_timeline = server_timeline(),
+			promoted_start = coalesce(promoted_start, pg_postmaster_start_time())
+		WHERE promoted_timeline <> server_timeline();
+		UPDATE cluster SET examined_timeline = server_timeline()
+		WHERE examined_timeline <> server_timeline() AND NOT undecided;
 	END IF;
 END $$;
 

@@ -44,8 +44,16 @@ CREATE TABLE cluster (
 	examined_timeline integer NOT NULL DEFAULT 0,	-- the last one that a keeper could not adopt automatically
 	enrollment_open boolean NOT NULL DEFAULT true,	-- cluster.token suffices to register a daemon's key
 	-- This table's OID at the adoption. Restoring a dump changes the OID, even on the adopted server.
-	adopted_table oid NOT NULL DEFAULT 0
+	adopted_table oid NOT NULL DEFAULT 0,
+	superseded_by text,	-- on a former primary: the address of a later one
+	-- The rest describes the promotions since the adoption. A standby that shows this timeline follows it.
+	promoted_timeline integer NOT NULL DEFAULT 0,
+	promoted_start timestamptz,	-- the start time of the first promoted server that a keeper saw
+	synchronous_timeline integer NOT NULL DEFAULT 0	-- commits waited for a standby up to this timeline
 );
+
+-- The adopted server's WAL position at the last heartbeat. Unlike a row, a sequence needs no lock and no vacuum.
+CREATE SEQUENCE heartbeat_position;
 
 -- Storage daemons, identified by the UUID on their disk. Names are unique among the nodes that are not retired.
 CREATE TABLE node (
