@@ -293,8 +293,10 @@ static void test_encrypted_put(void **state)
 	assert_int_equal(reply_there_and_back(&m, &reply), 0);
 	assert_int_equal(reply.reserved.ticket, 7);
 	m = (struct wire_reply){.op = WIRE_PING, .pong.writes = {7004, {[15] = 9}}};
+	m.pong.pg_position.adoption = 3;
 	assert_int_equal(reply_there_and_back(&m, &reply), 0);
 	assert_memory_equal(&reply.pong.writes, &m.pong.writes, sizeof(m.pong.writes));
+	assert_int_equal(reply.pong.pg_position.adoption, 3);
 }
 
 static void assert_refused(const struct wire_request *req)
