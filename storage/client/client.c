@@ -87,7 +87,7 @@ static void on_tick(void *arg)
 	c->tick_ms = now;
 	renew_one(c, now);
 	metric_set(M_STORE_NODES, store_client_nodes_up(c));
-	put_on_tick(c, now);
+	put_on_tick(c);
 	if (c->cache != NULL)
 		chunk_cache_tick(c->cache, now);
 	if (c->newest_epoch > c->map.epoch)

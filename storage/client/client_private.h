@@ -61,5 +61,5 @@ size_t near_sources(const struct store_client *c, const struct wire_pair *chunk,
 
 /* Defined in put.c: the map has changed; a timer tick; drop all puts. */
 void put_on_map(struct store_client *c);
-void put_on_tick(struct store_client *c, int64_t now_ms);
+void put_on_tick(struct store_client *c);
 void put_drop_all(struct store_client *c);

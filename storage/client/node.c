@@ -439,9 +439,14 @@ bool node_awaited(const struct node *n, int64_t now_ms)
 	return now_ms < n->awaited_ms && has_room(n);
 }
 
-bool node_stalled(const struct node *n, int64_t now_ms)
+bool node_lagging(const struct node *n)
 {
-	return !TAILQ_EMPTY(&n->rpcs) && now_ms - n->heard_ms > NODE_STALL_MS;
+	const struct rpc *a;
+
+	TAILQ_FOREACH(a, &n->rpcs, link)
+		if (a->req.op == WIRE_PUT)
+			return clock_now_us() - a->sent_us > NODE_LAG_US;
+	return false;
 }
 
 void node_note_latency(struct node *n, int64_t us)

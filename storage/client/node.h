@@ -37,9 +37,8 @@
 #define NODE_CONNECT_MS peer_timeout_ms(10000)
 /* A node that was silent for no longer may only stand still: writes wait for it. */
 #define NODE_PATIENCE_MS peer_timeout_ms(15000)
-/* Without any reply for so long, although requests are in flight, the node is stalled: copies
- * beyond the quorum that are not sent yet may be given up. */
-#define NODE_STALL_MS 1000
+/* A node lags while its oldest write has been unanswered for this long. */
+#define NODE_LAG_US 500000
 
 struct locator {
 	struct cluster_node registered; /* as in the database */
@@ -73,10 +72,9 @@ struct node {
 	bool padding_lost; /* the last padded ping has no reply yet */
 	int64_t padding_due_ms;
 	struct call ping;
-	int64_t ping_ms;  /* last sent */
-	int64_t pong_ms;  /* last answered, or last idle */
-	int64_t used_ms;  /* when a request was last in progress */
-	int64_t heard_ms; /* last reply to a request */
+	int64_t ping_ms; /* last sent */
+	int64_t pong_ms; /* last answered, or last idle */
+	int64_t used_ms; /* when a request was last in progress */
 	/* Smoothed mean and mean deviation of GET times, computed like TCP's round-trip
 	 * time. */
 	int64_t latency_us;
@@ -114,7 +112,7 @@ bool node_bulk_up(struct node *n);
 bool node_writable(const struct node *n);
 /* It has fallen silent, and may answer again at any moment. */
 bool node_awaited(const struct node *n, int64_t now_ms);
-bool node_stalled(const struct node *n, int64_t now_ms);
+bool node_lagging(const struct node *n);
 void node_note_latency(struct node *n, int64_t us);
 /* 0 when there is no recent measurement. */
 int64_t node_latency_us(const struct node *n, int64_t now_ms);

@@ -314,6 +314,29 @@ static void start_copies(struct store_put *p)
 		release_blocks(&p->plaintext);
 }
 
+/*
+ * After the quorum, and if memory is scarce, cancels the copies that still wait for a slow
+ * node. They count as missing and are repaired later. Returns whether there were any.
+ */
+static bool drop_lagging_copies(struct store_put *p)
+{
+	const struct buf_pool *pool = p->client->pool;
+	bool dropped = false;
+
+	if (!buf_contended(pool) && buf_used(pool) <= buf_budget(pool) / 4 * 3)
+		return false;
+	for (unsigned i = 0; i < p->count; i++) {
+		struct rpc *a = &p->targets[i].rpc;
+
+		if (p->copies[i].state != COPY_BUSY || !rpc_unsent(a) || !node_lagging(a->node))
+			continue;
+		rpc_cancel(a);
+		p->copies[i].state = COPY_FAILED;
+		dropped = true;
+	}
+	return dropped;
+}
+
 static void advance(struct store_put *p)
 {
 	if (p->settled || p->waits_for_map)
@@ -335,6 +358,8 @@ static void advance(struct store_put *p)
 		if (outcome <= 0 && !again)
 			decide(p, outcome == 0 ? 0 : failure_of(p));
 	}
+	if (p->result == 0)
+		drop_lagging_copies(p);
 	if (p->result != 1 && !is_busy(p)) {
 		p->settled = true;
 		timer_stop(&p->timer);
@@ -498,32 +523,16 @@ void put_on_map(struct store_client *c)
 	}
 }
 
-void put_on_tick(struct store_client *c, int64_t now_ms)
+void put_on_tick(struct store_client *c)
 {
-	bool contended = buf_contended(c->pool);
 	struct store_put *p, *next;
 
-	/*
-	 * Somebody waits for memory: give up copies beyond the quorum that cannot be sent
-	 * because their node is stalled. Like every unacknowledged copy they count as missing
-	 * and are repaired later.
+	/* An awaited node may have returned or timed out, and another may have fallen behind.
 	 */
 	for (p = TAILQ_FIRST(&c->puts); p != NULL; p = next) {
 		next = TAILQ_NEXT(p, link);
-		if (p->result == 1)
-			advance(p); /* a node that is awaited may be there, or be so no more */
-		if (!contended || p->result != 0 || p->settled)
-			continue;
-		for (unsigned i = 0; i < p->count; i++) {
-			struct rpc *a = &p->targets[i].rpc;
-
-			if (p->copies[i].state != COPY_BUSY || !rpc_unsent(a) ||
-			    !node_stalled(a->node, now_ms))
-				continue;
-			rpc_cancel(a);
-			p->copies[i].state = COPY_FAILED;
-		}
-		advance(p);
+		if (p->result == 1 || (p->result == 0 && drop_lagging_copies(p)))
+			advance(p);
 	}
 }
 

@@ -12,7 +12,7 @@
  * gets a copy instead. That copy counts for the quorum, but the member's replica is still
  * missing. Only copies that a daemon acknowledged after its fdatasync count. After
  * store_put_end() copies in flight go on until their deadline and keep their bufs; if the
- * buffer pool is contended, those not sent yet are cancelled. A daemon with a newer epoch
+ * pool is nearly full, those queued for a slow node are canceled. A daemon with a newer epoch
  * refuses: then on_stale() is called, and the write goes on once under the new map.
  */
 #pragma once

@@ -91,7 +91,6 @@ static void finish(struct rpc *a, int rc, const struct wire_reply *reply, struct
 
 static void note_reply(struct node *n, const struct wire_reply *reply)
 {
-	n->heard_ms = clock_now_ms();
 	client_note_epoch(n->client, reply->epoch);
 }
 
@@ -270,9 +269,6 @@ int rpc_start(struct rpc *a, struct node *n, struct buf *const *parts, unsigned 
 	if (!n->up)
 		return ERR_PEER_GONE;
 	node_mark_used(n);
-	/* The node can be silent only from now on, when something waits for its answer. */
-	if (TAILQ_EMPTY(&n->rpcs))
-		n->heard_ms = clock_now_ms();
 	a->node = n;
 	a->lane = lane_of(&a->req);
 	a->bytes = bytes_of(&a->req);
