@@ -18,6 +18,9 @@
 
 #define MAX_GAP_MS 30000
 #define ROUTES_MAX 1024
+/* Waits for memory are a problem once they have lasted this long, with only short gaps. */
+#define SHORTAGE_MS	10000
+#define SHORTAGE_GAP_MS 2000
 
 enum request_class { PULLS, PUSHES, API, CLASSES };
 
@@ -116,10 +119,26 @@ void symptoms_record(struct request *rq)
 	pthread_mutex_unlock(&shared->lock);
 }
 
-void symptoms_report(void)
+static void report_shortage(const struct buf_pool *pool)
+{
+	static int64_t first_ms, last_ms;
+	int64_t now = clock_now_ms();
+
+	if (!buf_contended(pool))
+		return;
+	if (now - last_ms > SHORTAGE_GAP_MS)
+		first_ms = now;
+	last_ms = now;
+	if (now - first_ms >= SHORTAGE_MS)
+		problem_set_for(PROBLEM_BUFFERS_EXHAUSTED,
+				"a worker has used up buffers.budget", SHORTAGE_GAP_MS);
+}
+
+void symptoms_report(const struct worker *w)
 {
 	char detail[STREAK_TEXT_MAX];
 
+	report_shortage(w->bufs);
 	if (!try_lock())
 		return;
 	for (enum request_class c = 0; c < CLASSES; c++)

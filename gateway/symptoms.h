@@ -9,5 +9,5 @@ void symptoms_setup(void);
 /* Records the outcome of a request. A success costs one read unless requests have failed. */
 void symptoms_record(struct request *rq);
 
-/* Sets or clears the problems of this worker. */
-void symptoms_report(void);
+/* Sets or clears the problems of this worker, including lasting waits for memory. */
+void symptoms_report(const struct worker *w);

@@ -284,7 +284,7 @@ static void on_tick(void *arg)
 	report_readiness(p);
 	listen_when_ready(p);
 	report_problems(p);
-	symptoms_report();
+	symptoms_report(&p->worker);
 	timer_start_aligned(&p->tick, p->listening ? TICK_MS : START_TICK_MS);
 }
 

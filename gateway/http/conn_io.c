@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "gateway/http/conn_private.h"
 #include "gateway/http/print.h"
@@ -45,17 +46,31 @@ static int64_t patience(const struct http_conn *c, int what)
 	return left < 0 ? 0 : left < ms ? left : ms;
 }
 
+int64_t conn_write_grace_ms(const struct http_conn *c)
+{
+	struct transport *t = c->transport;
+	int64_t ms;
+
+	if (t == NULL || t->ops->stalled_ms == NULL)
+		return 0;
+	ms = c->server->limits.progress_ms - t->ops->stalled_ms(t);
+	return MAX(ms, 0);
+}
+
 /* Until the transport is ready; -ETIMEDOUT when the client makes no progress. */
 static int await_transport(struct http_conn *c, int what, const char *name)
 {
+	int64_t ms = patience(c, what);
 	struct waiter w;
 	int rc;
 
-	waiter_init(&w);
-	c->waiter = &w;
-	c->waiting_for = what;
-	conn_want(c, c->wanted | what);
-	rc = task_wait(&w, name, patience(c, what));
+	do {
+		waiter_init(&w);
+		c->waiter = &w;
+		c->waiting_for = what;
+		conn_want(c, c->wanted | what);
+		rc = task_wait(&w, name, ms);
+	} while (rc == -ETIMEDOUT && what == WATCH_WRITE && (ms = conn_write_grace_ms(c)) > 0);
 	c->waiter = NULL;
 	c->waiting_for = 0;
 	return c->transport == NULL ? ERR_PEER_GONE : rc;
@@ -219,6 +234,10 @@ static int64_t await_read(struct http_stream *s, void *data, size_t capacity)
 			n = moved;
 			break;
 		}
+		if (n == -EAGAIN && s->read_nowait) {
+			c->more_likely = false;
+			return n;
+		}
 		if (n == -EAGAIN) {
 			rc = await_transport(c, WATCH_READ, "the client to send data");
 			if (rc < 0)
@@ -305,7 +324,7 @@ static int await_write_parts(struct http_conn *c, const struct reply_head *head,
 	struct iovec all[SEND_PARTS + 3];
 	char chunk[CHUNK_HEAD_MAX];
 	struct unsent u = {all, 0};
-	bool prints = !c->head_sent;
+	bool prints = !c->head_sent, chunked = head->length == -1 && c->minor > 0;
 	int rc;
 
 	if (prints) {
@@ -313,7 +332,7 @@ static int await_write_parts(struct http_conn *c, const struct reply_head *head,
 		if (rc < 0)
 			return rc;
 	}
-	if (head->length == -1 && c->minor > 0) {
+	if (chunked) {
 		u.count += add_chunk(all + u.count, chunk, iov, count);
 	} else {
 		memcpy(all + u.count, iov, (size_t)count * sizeof(*iov));
@@ -327,9 +346,11 @@ static int await_write_parts(struct http_conn *c, const struct reply_head *head,
 		memcpy(c->unsent_head, all[0].iov_base, all[0].iov_len);
 		all[0].iov_base = c->unsent_head;
 	}
+	c->last_part = count > 0 ? &all[prints + chunked + count - 1] : NULL;
 	rc = await_transport(c, WATCH_WRITE, "the client to accept data");
 	if (rc == 0)
 		rc = await_write_all(c, &u);
+	c->last_part = NULL;
 	free(c->unsent_head);
 	c->unsent_head = NULL;
 	return rc;
@@ -348,6 +369,19 @@ static int await_write(struct http_stream *s, const struct reply_head *head,
 	if (rc < 0)
 		c->cut = true;
 	return rc;
+}
+
+size_t conn_move_part(struct iovec *part, void *copy, size_t capacity)
+{
+	size_t len = MIN(part->iov_len, capacity), dropped = part->iov_len - len;
+
+	*part = (struct iovec){memcpy(copy, part->iov_base, len), len};
+	return dropped;
+}
+
+static size_t detach_write(struct http_stream *s, void *copy, size_t capacity)
+{
+	return conn_move_part(((struct http_conn *)s)->last_part, copy, capacity);
 }
 
 /* 0: the rest of the file cannot be read. Otherwise as writev(), with ERR_PEER_GONE. */
@@ -430,6 +464,7 @@ const struct http_stream_ops conn_stream_ops = {
 	.await_read = await_read,
 	.await_ready = await_ready,
 	.await_write = await_write,
+	.detach_write = detach_write,
 	.await_send_file = await_send_file,
 	.await_end = await_end,
 	.cut = cut,

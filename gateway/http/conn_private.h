@@ -100,8 +100,9 @@ struct http_conn {
 	bool head_sent;
 	bool keep; /* after this answer; decided with its head */
 	bool cut;
-	char *unsent_head;     /* head bytes that the socket did not take yet */
-	struct waiter *waiter; /* of the task, while it waits for the transport */
+	char *unsent_head;	 /* head bytes that the socket did not take yet */
+	struct iovec *last_part; /* of the write that the task waits in */
+	struct waiter *waiter;	 /* of the task, while it waits for the transport */
 	int waiting_for;
 };
 
@@ -140,3 +141,10 @@ static inline size_t conn_in_len(const struct http_conn *c)
 
 /* conn_io.c */
 extern const struct http_stream_ops conn_stream_ops;
+/*
+ * How much longer a write that has timed out may wait, or 0. A slow client can be accepting
+ * data long before its socket becomes writable.
+ */
+int64_t conn_write_grace_ms(const struct http_conn *c);
+/* Moves the start of `part` to `copy`. Returns the number of bytes that did not fit. */
+size_t conn_move_part(struct iovec *part, void *copy, size_t capacity);

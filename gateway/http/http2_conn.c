@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "gateway/http/http2_private.h"
 #include "proto/base/log.h"
@@ -66,6 +67,24 @@ static void lose(struct http2 *h)
 	}
 }
 
+/*
+ * Frames that the socket refuses may have to be copied, so a batch is only about as large as
+ * the free space. A small batch does not need the system calls that measure it.
+ */
+static void gather_batch(struct http2 *h)
+{
+	struct transport *t = h->conn->transport;
+	size_t space;
+
+	h->out->limit = HTTP2_DATA_MAX;
+	http2_session_gather(h);
+	if (!http2_out_full(h->out))
+		return;
+	space = t->ops->send_space != NULL ? t->ops->send_space(t) : OUT_BATCH;
+	h->out->limit = MIN(space, OUT_BATCH);
+	http2_session_gather(h);
+}
+
 /* One batch: 1 when there may be another, 0 when there is none or the transport is full. */
 static int write_batch(struct http2 *h)
 {
@@ -74,7 +93,7 @@ static int write_batch(struct http2 *h)
 	if (h->out == NULL)
 		h->out = http2_out_new();
 	if (h->out->first == h->out->count)
-		http2_session_gather(h);
+		gather_batch(h);
 	if (h->out->first == h->out->count) {
 		drop_out(h);
 		return 0;

@@ -20,12 +20,13 @@ struct http2_out *http2_out_new(void)
 	spare = NULL;
 	o->first = o->count = 0;
 	o->bytes = o->text_len = 0;
+	o->limit = OUT_BATCH;
 	return o;
 }
 
 bool http2_out_full(const struct http2_out *o)
 {
-	return o->bytes >= OUT_BATCH || o->text_len + OUT_FRAME > OUT_TEXT ||
+	return o->bytes >= o->limit || o->text_len + OUT_FRAME > OUT_TEXT ||
 	       o->count + SEND_PARTS + 2 > OUT_PIECES;
 }
 

@@ -32,6 +32,7 @@ struct http2_out {
 	} piece[OUT_PIECES];
 	unsigned first, count; /* pieces first … count − 1 wait */
 	size_t bytes;
+	size_t limit; /* the batch is full at this number of bytes */
 	size_t text_len;
 	char text[OUT_TEXT];
 };

@@ -192,7 +192,8 @@ static int64_t await_direct(struct http2_stream *s, void *data, size_t capacity)
 
 	lend(s, data, capacity);
 	if (!http2_read(s->http2) && s->dest_len == 0 && !s->gone && !s->ended)
-		rc = await_change(s, true, "the client to send data");
+		rc = s->stream.read_nowait ? -EAGAIN
+					   : await_change(s, true, "the client to send data");
 	n = take_back(s);
 	return n > 0 ? n : rc;
 }
@@ -262,12 +263,15 @@ static bool all_out(const struct http2_stream *s)
 
 /*
  * No byte of this stream was sent for the whole time-out. That is not the client's fault while
- * its window is open and the connection is busy with other streams.
+ * its window is open and the connection is busy with other streams, or while the full socket
+ * is still draining.
  */
 static bool others_are_served(const struct http2_stream *s)
 {
 	const struct http2 *h = s->http2;
 
+	if (h->out != NULL && conn_write_grace_ms(h->conn) > 0)
+		return true;
 	return !h->lost && !http2_session_shut(s) &&
 	       clock_now_ms() - h->wrote_ms < h->conn->server->limits.progress_ms;
 }
@@ -325,6 +329,22 @@ static int await_write(struct http_stream *st, const struct reply_head *head,
 	return rc;
 }
 
+static size_t detach_write(struct http_stream *st, void *copy, size_t capacity)
+{
+	struct http2_stream *s = (struct http2_stream *)st;
+	size_t dropped = 0;
+
+	if (s->parts_len > 0)
+		dropped = conn_move_part(&s->parts[s->part_count - 1], copy, capacity);
+	s->parts_len -= dropped;
+	if (s->in_out > 0) {
+		st->bytes_out += (int64_t)s->in_out;
+		http2_out_rescue(s->http2->out, s);
+		http2_stream_wake(s);
+	}
+	return dropped;
+}
+
 /* Read and discard a small rest of the body: many clients report RST_STREAM as an error. */
 static void await_end(struct http_stream *st)
 {
@@ -363,6 +383,7 @@ const struct http_stream_ops http2_stream_ops = {
 	.await_read = await_read,
 	.await_ready = await_ready,
 	.await_write = await_write,
+	.detach_write = detach_write,
 	.await_end = await_end,
 	.cut = cut,
 	.done = done,

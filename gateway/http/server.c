@@ -38,6 +38,8 @@
 #define LATE_MS	   200 /* more than a round trip to most clients */
 #define QUEUED_MS  50  /* in the backlog: no worker has had time */
 #define ACCEPT_MAX 64  /* in one turn */
+/* Connections that may fill their whole send buffer, which is 4 MiB by default. */
+#define UNLIMITED_SOCKETS 32
 
 static void on_pause_over(void *arg);
 static void on_late_over(void *arg);
@@ -242,6 +244,7 @@ static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 	struct sockaddr_storage ss;
 	socklen_t len = sizeof(ss);
 	char remote[ADDRESS_TEXT_MAX];
+	struct transport *t;
 	uint64_t ticket;
 	int one = 1;
 	int fd = accept4(listener, (struct sockaddr *)&ss, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -263,10 +266,11 @@ static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 	}
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
 	remote_text(&ss, remote);
-	serve(s,
-	      s->tls != NULL ? transport_tls_new(s->loop, fd, s->tls)
-			     : transport_plain_new(s->loop, fd),
-	      remote, ticket);
+	t = s->tls != NULL ? transport_tls_new(s->loop, fd, s->tls)
+			   : transport_plain_new(s->loop, fd);
+	if (s->count >= UNLIMITED_SOCKETS)
+		transport_limit_unsent(t, fd);
+	serve(s, t, remote, ticket);
 	return 1;
 }
 
@@ -306,6 +310,7 @@ void http_server_listen(struct http_server *s, int fd)
 	assert(s->listeners < HTTP_LISTENERS_MAX);
 	s->listeners++;
 	ln->server = s;
+	transport_configure_listener(fd);
 	watch_init(&ln->watch, s->loop, fd, on_listener, ln);
 	watch_listeners(s);
 }

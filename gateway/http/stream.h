@@ -68,6 +68,13 @@ struct http_stream_ops {
 	int (*await_write)(struct http_stream *s, const struct reply_head *head,
 			   const struct iovec *iov, int count);
 	/*
+	 * Called from the loop while the task waits in await_write(), to release the memory of
+	 * that write's last part. Up to `capacity` of its unsent bytes move to `copy`, and are
+	 * sent from there. Returns the number of bytes beyond those, with which the next write
+	 * must begin. In a response of unknown length, the whole part must fit.
+	 */
+	size_t (*detach_write)(struct http_stream *s, void *copy, size_t capacity);
+	/*
 	 * Send what next(arg, bytes sent so far) says, until it has no more: the number of
 	 * bytes, or errors as above. For streams with sends_files, after the first
 	 * await_write() of an answer with a known length.
@@ -88,6 +95,7 @@ struct http_stream {
 	const char *remote; /* "ADDR:PORT" of the client */
 	bool secure;	    /* over TLS */
 	bool sends_files;   /* await_send_file() is possible */
+	bool read_nowait; /* set by the task: await_read() returns -EAGAIN instead of waiting */
 	/* clock_now_ms() until which reads may wait, set by the task; 0: no such limit */
 	int64_t read_until_ms;
 	int64_t bytes_in;  /* body bytes read so far */

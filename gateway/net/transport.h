@@ -27,8 +27,10 @@ struct transport_ops {
 	/* Bytes of a file, not copied on their way: > 0, 0 where the file has none, -EAGAIN,
 	 * another -errno. NULL: this transport changes the bytes. */
 	ssize_t (*send_file)(struct transport *t, const struct file_range *from);
-	/* Estimates how many bytes send_file() would accept now. Set along with send_file. */
+	/* Estimates how many bytes a write would accept now. Optional without send_file. */
 	size_t (*send_space)(struct transport *t);
+	/* The time since the client last accepted data from the socket. Optional. */
+	int64_t (*stalled_ms)(struct transport *t);
 	void (*want)(struct transport *t, int what);
 	/* No more will be written (FIN); reading goes on. */
 	void (*shutdown)(struct transport *t);
@@ -44,12 +46,22 @@ struct transport {
 	const struct transport_ops *ops;
 	void (*on_ready)(void *arg, int ready);
 	void *arg;
+	bool unsent_limited; /* by transport_limit_unsent() */
 };
 
-/* readv, writev and send_space of a socket itself. */
+/* readv, writev, send_space and stalled_ms of a socket itself. */
 ssize_t transport_socket_readv(int fd, const struct iovec *iov, int count);
 ssize_t transport_socket_writev(int fd, const struct iovec *iov, int count);
-size_t transport_socket_send_space(int fd);
+size_t transport_socket_send_space(const struct transport *t, int fd);
+int64_t transport_socket_stalled_ms(int fd);
+
+/* Sets the TCP options that accepted sockets inherit. */
+void transport_configure_listener(int fd);
+/*
+ * Limits the bytes that t's socket queues beyond those in flight. Otherwise a slow client holds
+ * megabytes of the kernel's TCP memory. The limit costs a fast download about 4% more CPU time.
+ */
+void transport_limit_unsent(struct transport *t, int fd);
 
 /* A connected, non-blocking socket; takes over the fd. */
 struct transport *transport_plain_new(struct loop *l, int fd);

@@ -3,7 +3,12 @@
  */
 #include <errno.h>
 #include <linux/sock_diag.h>
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -13,12 +18,30 @@
 #include "proto/base/err.h"
 
 #define SEND_SPACE_GUESS ((size_t)256 * 1024) /* if a sandbox does not support SO_MEMINFO */
+#define UNSENT_MAX	 (256 * 1024)
 
 struct plain {
 	struct transport base; /* first */
 	struct watch watch;
 	int fd;
 };
+
+void transport_configure_listener(int fd)
+{
+	/* The keepalive probes detect a vanished client within a minute. */
+	static const struct {
+		int level, name, value;
+	} options[] = {
+		{IPPROTO_TCP, TCP_KEEPIDLE, 30},
+		{IPPROTO_TCP, TCP_KEEPINTVL, 10},
+		{IPPROTO_TCP, TCP_KEEPCNT, 3},
+		{SOL_SOCKET, SO_KEEPALIVE, 1},
+	};
+
+	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
+		(void)setsockopt(fd, options[i].level, options[i].name, &options[i].value,
+				 sizeof(int));
+}
 
 ssize_t transport_socket_readv(int fd, const struct iovec *iov, int count)
 {
@@ -54,21 +77,51 @@ static ssize_t plain_send_file(struct transport *t, const struct file_range *fro
 	return n < 0 ? -errno : n;
 }
 
-size_t transport_socket_send_space(int fd)
+void transport_limit_unsent(struct transport *t, int fd)
+{
+	int bytes = UNSENT_MAX;
+
+	t->unsent_limited =
+		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes)) == 0;
+}
+
+size_t transport_socket_send_space(const struct transport *t, int fd)
 {
 	uint32_t info[SK_MEMINFO_VARS] = {0};
 	socklen_t len = sizeof(info);
+	size_t space;
+	int unsent = 0;
 
 	if (getsockopt(fd, SOL_SOCKET, SO_MEMINFO, info, &len) < 0)
 		return SEND_SPACE_GUESS;
 	if (info[SK_MEMINFO_WMEM_QUEUED] > info[SK_MEMINFO_SNDBUF])
 		return 0;
-	return info[SK_MEMINFO_SNDBUF] - info[SK_MEMINFO_WMEM_QUEUED];
+	space = info[SK_MEMINFO_SNDBUF] - info[SK_MEMINFO_WMEM_QUEUED];
+	if (!t->unsent_limited || ioctl(fd, SIOCOUTQNSD, &unsent) < 0)
+		return space;
+	return unsent > UNSENT_MAX ? 0 : MIN(space, (size_t)(UNSENT_MAX - unsent));
 }
 
 static size_t plain_send_space(struct transport *t)
 {
-	return transport_socket_send_space(((struct plain *)t)->fd);
+	return transport_socket_send_space(t, ((struct plain *)t)->fd);
+}
+
+int64_t transport_socket_stalled_ms(int fd)
+{
+	struct tcp_info info = {0};
+	socklen_t len = sizeof(info);
+
+	/* A sandbox may leave the counters at zero. */
+	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0 || info.tcpi_snd_mss == 0)
+		return INT64_MAX;
+	/* A paused client acknowledges probes, and a vanished one is sent retransmissions. */
+	return MAX(info.tcpi_last_data_sent, info.tcpi_last_ack_recv);
+}
+
+static int64_t plain_stalled_ms(struct transport *t)
+{
+	return transport_socket_stalled_ms(((struct plain *)t)->fd);
 }
 
 static void plain_want(struct transport *t, int what)
@@ -105,6 +158,7 @@ struct transport *transport_plain_new(struct loop *l, int fd)
 		.writev = plain_writev,
 		.send_file = plain_send_file,
 		.send_space = plain_send_space,
+		.stalled_ms = plain_stalled_ms,
 		.want = plain_want,
 		.shutdown = plain_shutdown,
 		.close = plain_close,

@@ -212,7 +212,8 @@ static struct iovec next_record(const struct iovec *iov, int count, size_t skip)
 static int encrypt_batch(struct secure *s, const struct iovec *iov, int count, size_t len)
 {
 	if (len > 2 * RECORD_MAX) {
-		size_t space = transport_socket_send_space(s->fd) / RECORD_MAX * RECORD_MAX;
+		size_t space =
+			transport_socket_send_space(&s->base, s->fd) / RECORD_MAX * RECORD_MAX;
 
 		len = MIN(len, MIN(MAX(space, RECORD_MAX), TLS_BATCH_MAX));
 	}
@@ -259,6 +260,16 @@ static ssize_t secure_writev(struct transport *t, const struct iovec *iov, int c
 	len = MIN(len, s->encrypted);
 	s->encrypted -= len;
 	return (ssize_t)len;
+}
+
+static size_t secure_send_space(struct transport *t)
+{
+	return transport_socket_send_space(t, secure_of(t)->fd);
+}
+
+static int64_t secure_stalled_ms(struct transport *t)
+{
+	return transport_socket_stalled_ms(secure_of(t)->fd);
 }
 
 static void secure_want(struct transport *t, int what)
@@ -335,6 +346,8 @@ struct transport *transport_tls_new(struct loop *l, int fd, const struct tls *tl
 	static const struct transport_ops ops = {
 		.readv = secure_readv,
 		.writev = secure_writev,
+		.send_space = secure_send_space,
+		.stalled_ms = secure_stalled_ms,
 		.want = secure_want,
 		.shutdown = secure_shutdown,
 		.handshake_done = secure_opened,

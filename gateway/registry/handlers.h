@@ -10,8 +10,6 @@
 struct page;
 struct referrer_query;
 struct request;
-struct store_bytes;
-struct blob_reader;
 struct manifest_body;
 struct manifest_new;
 
@@ -65,9 +63,6 @@ void blob_describe(struct request *rq, const struct digest *d);
 enum range_kind blob_ranges(struct request *rq, const struct digest *d, int64_t size,
 			    struct range_set *out);
 int reply_range_unsatisfiable(struct request *rq, int64_t size);
-/* Sends `lead` and then the piece that was read last, and releases that piece. */
-int await_blob_send_piece(struct request *rq, struct blob_reader *r, const char *lead,
-			  const struct store_bytes *piece) MUST_CHECK;
 
 /* 503 for a push that cannot reach the bucket. */
 int reply_bucket_failure(struct request *rq);

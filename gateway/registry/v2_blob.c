@@ -21,6 +21,7 @@
 #include "gateway/transfer/object_check.h"
 #include "gateway/transfer/object_read.h"
 #include "gateway/transfer/object_usage.h"
+#include "gateway/transfer/piece_send.h"
 #include "metadb/cluster/map_watch.h"
 #include "metadb/registry/blobs.h"
 #include "proto/async/failpoint.h"
@@ -95,33 +96,6 @@ struct plan {
 /* Instead of a status: the part was sent, the answer has not ended. */
 #define GOES_ON (-1)
 
-static int await_file_piece(struct request *rq, struct blob_reader *r)
-{
-	int64_t n = await_send_file(rq, blob_reader_file, r);
-
-	if (n < 0)
-		return (int)n;
-	blob_reader_used(r, (uint64_t)n);
-	return 0;
-}
-
-static int await_piece(struct request *rq, const char *lead, const struct store_bytes *piece)
-{
-	struct iovec parts[2] = {{(void *)(uintptr_t)lead, strlen(lead)},
-				 {piece->buf->data + piece->offset, piece->len}};
-	bool led = parts[0].iov_len > 0;
-	int rc = await_send_parts(rq, led ? parts : parts + 1, led ? 2 : 1);
-
-	buf_unref(piece->buf);
-	return rc;
-}
-
-int await_blob_send_piece(struct request *rq, struct blob_reader *r, const char *lead,
-			  const struct store_bytes *piece)
-{
-	return piece->buf == NULL ? await_file_piece(rq, r) : await_piece(rq, lead, piece);
-}
-
 /* Send what the reader brings, beginning with `piece`, which it has brought already. */
 static int await_pieces(struct request *rq, const struct digest *d, struct blob_reader *r,
 			const char *lead, struct store_bytes piece)
@@ -129,7 +103,7 @@ static int await_pieces(struct request *rq, const struct digest *d, struct blob_
 	int rc;
 
 	do {
-		rc = await_blob_send_piece(rq, r, lead, &piece);
+		rc = await_piece_send(rq, r, lead, &piece);
 		lead = "";
 		if (rc < 0)
 			return reply_failure(rq, rc, "sending the blob");

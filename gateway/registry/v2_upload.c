@@ -41,6 +41,10 @@
 #include "proto/base/log.h"
 #include "storage/client/client.h"
 
+static const char outdated_advice[] =
+	". The upload URL is out of date: use the Location of this "
+	"response, or specify the offset with Content-Range";
+
 enum step { STEP_OPEN, STEP_RECEIVE, STEP_RECORD, STEP_COMMIT };
 
 /* The progress of a request with a body. */
@@ -53,6 +57,7 @@ struct push {
 	int status;	 /* of await_check_request() */
 	int receive_rc;	 /* the body broke off with this error; STEP_RECORD keeps the rest */
 	bool over_limit; /* the stream has reported ERR_LIMIT */
+	uint64_t outdated_at; /* the session's size on arrival if the URL was outdated, or 0 */
 };
 
 /*
@@ -205,8 +210,8 @@ static enum fit check_fit(struct request *rq, const struct upload *u)
 /*
  * A body without Content-Range belongs at the offset that the session had when its Location was
  * issued (`v`). If the session has advanced since, a client that missed the response may have
- * sent these bytes already, and they must not be appended twice. PUT needs no such check,
- * because the digest reveals the mistake.
+ * sent these bytes already, and they must not be appended twice. A PUT is rejected only if its
+ * digest is wrong too, because a client may send its last part to the session's first URL.
  */
 static bool location_outdated(struct request *rq, const struct upload *u)
 {
@@ -214,8 +219,8 @@ static bool location_outdated(struct request *rq, const struct upload *u)
 	char now[32];
 
 	snprintf(now, sizeof(now), "%lld", (long long)u->version);
-	return !request_is(rq, METHOD_PUT) && u->size > 0 && version != NULL &&
-	       strcmp(version, now) != 0 && request_header(rq, "Content-Range") == NULL;
+	return u->size > 0 && version != NULL && strcmp(version, now) != 0 &&
+	       request_header(rq, "Content-Range") == NULL;
 }
 
 /* May the body of a PATCH or PUT be appended to the session? 0, or an HTTP status. */
@@ -224,17 +229,14 @@ static int await_check_request(struct request *rq, const struct upload *u)
 	int64_t length = request_body_length(rq);
 	int status, rc;
 
-	if (length != 0 && location_outdated(rq, u)) {
+	if (length != 0 && !request_is(rq, METHOD_PUT) && location_outdated(rq, u)) {
 		char first; /* a chunked body may turn out to be empty */
 		int64_t n = length > 0 ? length : await_body_read(rq, &first, 1);
 
 		if (n < 0)
 			return reply_failure(rq, (int)n, "waiting for the body");
 		if (n > 0)
-			return await_reject_offset(
-				rq, u,
-				". The upload URL is out of date: use the Location of this "
-				"response, or specify the offset with Content-Range");
+			return await_reject_offset(rq, u, outdated_advice);
 	}
 	switch (check_fit(rq, u)) {
 	case FIT_BAD_RANGE:
@@ -273,9 +275,15 @@ static int await_request_ready(void *arg, uint64_t *remaining)
 	return await_body_ready(rq);
 }
 
-static int64_t await_request_read(void *rq, void *data, size_t capacity)
+static int64_t await_request_read(void *arg, void *data, size_t capacity)
 {
-	return await_body_read(rq, data, capacity);
+	struct request *rq = arg;
+	int64_t n;
+
+	rq->stream->read_nowait = true;
+	n = await_body_read(rq, data, capacity);
+	rq->stream->read_nowait = false;
+	return n;
 }
 
 /*
@@ -325,6 +333,7 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 					    [STEP_RECORD] = "recording the upload",
 					    [STEP_COMMIT] = "finishing the upload"};
 	const struct upload *u = p->upload;
+	bool repeated = p->outdated_at > 0 && rq->stream->bytes_in > 0;
 	struct blob_info blob;
 
 	if (p->receive_rc < 0) {
@@ -362,9 +371,16 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 		return await_reject_limit(rq, u, upload_stream_size(p->stream));
 	if (rc != ERR_BAD_DIGEST || p->step != STEP_COMMIT)
 		return reply_storage_failure(rq, rc, doing[p->step]);
+	if (repeated && u->size == p->outdated_at) /* nothing of this body is recorded */
+		return await_reject_offset(rq, u, outdated_advice);
 	rc = await_discard(rq, u);
 	if (rc < 0)
 		return reply_failure(rq, rc, "canceling the upload");
+	if (repeated)
+		return reply_error(rq, RANGE_INVALID,
+				   "upload offset mismatch: the upload URL is out of date, and "
+				   "the body did not continue at byte %llu; start a new upload",
+				   (unsigned long long)p->outdated_at);
 	return reply_error(rq, DIGEST_INVALID,
 			   "digest mismatch: the digest of the uploaded content is %s",
 			   digest_str(rq->arena, &p->actual));
@@ -451,6 +467,7 @@ static int await_patch_or_put(struct request *rq, void *arg)
 		if (may_be_sealed(rq, p) && request_body_length(rq) > 0 &&
 		    has_digest(p->upload, p->digest))
 			return cached != NULL ? ERR_STALE_RIGHTS : ERR_CONFLICT;
+		p->outdated_at = location_outdated(rq, p->upload) ? p->upload->size : 0;
 		p->status = await_check_request(rq, p->upload);
 		if (p->status != 0)
 			return ERR_PRECONDITION;

@@ -26,7 +26,7 @@ int64_t await_body_read(struct request *rq, void *data, size_t capacity)
 {
 	int64_t n = rq->stream->ops->await_read(rq->stream, data, capacity);
 
-	if (n < 0)
+	if (n < 0 && n != -EAGAIN)
 		rq->fault = (int)n;
 	return n;
 }

@@ -15,6 +15,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/transfer/object_read.h"
+#include "gateway/transfer/piece_send.h"
 #include "metadb/objects/reads.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -187,6 +188,18 @@ int await_blob_read(struct blob_reader *r, struct store_bytes *out)
 	return rc;
 }
 
+bool blob_reader_can_rewind(const struct blob_reader *r)
+{
+	return r->disks != NULL;
+}
+
+void blob_reader_rewind(struct blob_reader *r, size_t bytes)
+{
+	store_reader_rewind(r->disks, bytes);
+	r->offset -= bytes;
+	r->left += bytes;
+}
+
 const struct wire_pair *blob_reader_failed(const struct blob_reader *r)
 {
 	return r->failed;
@@ -236,8 +249,7 @@ int await_reply_blob(struct request *rq, const struct blob_info *blob)
 	source = blob_source_of(rq->worker, rq->arena, blob);
 	r = blob_read_start(&source, 0, blob->size);
 	while ((rc = await_blob_read(r, &piece)) == 0 && piece.len > 0) {
-		rc = await_send(rq, piece.buf->data + piece.offset, piece.len);
-		buf_unref(piece.buf);
+		rc = await_piece_send(rq, r, "", &piece);
 		if (rc < 0)
 			break;
 	}

@@ -47,6 +47,9 @@ void blob_reader_seek(struct blob_reader *r, uint64_t first, uint64_t length);
  * object, is ERR_UNAVAILABLE. After an error the reader can only be ended.
  */
 int await_blob_read(struct blob_reader *r, struct store_bytes *out) MUST_CHECK;
+/* False for a piece from the bucket, whose memory object_share.h limits instead. */
+bool blob_reader_can_rewind(const struct blob_reader *r);
+void blob_reader_rewind(struct blob_reader *r, size_t bytes);
 /* The chunk that the daemons could not deliver, or NULL. */
 const struct wire_pair *blob_reader_failed(const struct blob_reader *r);
 /* Whether the last read failed because the bucket has no such object. */

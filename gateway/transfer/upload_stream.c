@@ -8,12 +8,17 @@
  * in the pool's fair queue; a timer does the same while readers wait and no upload is active. A
  * waiting task holds no pointer into its unfinished chunk (it waits for the source before it
  * takes a block), so the chunk may be closed early meanwhile.
+ *
+ * Slow sources do not get that far: the timer closes their oldest chunks when they hold half of
+ * the budget. Such a stream then pauses while data collects in its socket. Otherwise each
+ * packet would take a new block and become a chunk of its own.
  */
 #include "gateway/transfer/upload_stream.h"
 
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "gateway/request/worker.h"
@@ -34,6 +39,13 @@
 #define STRAGGLER_MS 250
 /* How often to free memory of stalled uploads while somebody waits for it. */
 #define MEMORY_CHECK_MS 100
+/* A source is slow if it takes longer to fill a chunk. */
+#define SLOW_MS 1000
+/* A pause lasts until about this much has arrived, which socket buffers can hold. */
+#define PAUSE_BYTES  ((int64_t)128 * 1024)
+#define PAUSE_MAX_MS 10000
+/* How much longer a stream of low priority may pause. Proxies commonly wait for a minute. */
+#define YIELD_MAX_MS 20000
 
 struct upload_stream {
 	struct worker *worker;
@@ -47,16 +59,21 @@ struct upload_stream {
 	uint64_t size;		/* received, with what u->size counts */
 	bool canceled;		/* the owner's task was canceled in one of our calls */
 	bool reading;		/* the source is being read into the last block: do not cut */
-	uint32_t chunks;	/* of the blob, those that are not recorded included */
-	unsigned unconfirmed;	/* first chunks in flight: appended, but not answered */
-	int64_t recorded_ms;	/* the last time */
+	bool idle;		/* it waits for the source */
+	uint64_t caller;
+	bool low_priority; /* its caller already had many streams */
+	int64_t chunk_started_ms;
+	int64_t resume_ms;    /* the end of the pause after a cut, or 0 */
+	uint32_t chunks;      /* of the blob, those that are not recorded included */
+	unsigned unconfirmed; /* first chunks in flight: appended, but not answered */
+	int64_t recorded_ms;  /* the last time */
 	int64_t record_interval_ms;
 	struct upload_inflight inflight;
 	struct upload_object *object; /* NULL unless the blob must reach the bucket */
 	TAILQ_ENTRY(upload_stream) link;
 };
 
-/* All streams of this process, and the timer that frees their memory under pressure. */
+/* All streams of this process, newest chunk first, and the timer that frees their memory. */
 static TAILQ_HEAD(, upload_stream) streams = TAILQ_HEAD_INITIALIZER(streams);
 static struct timer memory_timer;
 
@@ -110,6 +127,54 @@ static void launch(struct upload_stream *s, struct chunk_closed *c)
 	s->chunks++;
 }
 
+static bool holds_slow_chunk(const struct upload_stream *s, int64_t now_ms)
+{
+	return s->idle && s->fill.count > 0 && s->inflight.failed == 0 &&
+	       now_ms - s->chunk_started_ms >= SLOW_MS;
+}
+
+/* Closes the unfinished chunk early and sends it. */
+static void cut_chunk(struct upload_stream *s)
+{
+	int64_t now = clock_now_ms(), ms = 0;
+	struct chunk_closed closed;
+
+	if (holds_slow_chunk(s, now))
+		ms = (now - s->chunk_started_ms) * PAUSE_BYTES / (int64_t)(s->fill.len + 1);
+	ms = MIN(ms, PAUSE_MAX_MS);
+	/* Streams that are cut together must not resume together. */
+	s->resume_ms = now + ms - arc4random_uniform((uint32_t)ms / 2 + 1);
+	if (ms > 0 ||
+	    s->fill.len >= PAUSE_BYTES) /* or constant cuts would hide a slow source */
+		s->chunk_started_ms = now;
+	upload_inflight_release(&s->inflight);
+	if (chunk_fill_cut(&s->fill, &closed))
+		launch(s, &closed);
+}
+
+static bool nearly_full(const struct buf_pool *pool)
+{
+	return buf_used(pool) > buf_budget(pool) / 4 * 3;
+}
+
+/* Leaves half of the budget to slow sources, or a quarter if the pool is nearly full. */
+static void limit_slow_chunks(const struct buf_pool *pool)
+{
+	size_t limit = buf_budget(pool) / (nearly_full(pool) ? 4 : 2), held = 0;
+	int64_t now = clock_now_ms();
+	struct upload_stream *s;
+
+	if (buf_used(pool) <= limit)
+		return;
+	TAILQ_FOREACH(s, &streams, link) {
+		if (!holds_slow_chunk(s, now))
+			continue;
+		held += s->fill.count * s->fill.block[0]->capacity;
+		if (held > limit)
+			cut_chunk(s);
+	}
+}
+
 /*
  * Release the buffers of durable chunks. Then, unless so much is in flight that memory comes
  * back soon anyway, close the largest unfinished chunk of the process early and send it.
@@ -117,7 +182,6 @@ static void launch(struct upload_stream *s, struct chunk_closed *c)
 static void free_some_memory(struct buf_pool *pool)
 {
 	struct upload_stream *s, *fullest = NULL;
-	struct chunk_closed closed;
 	size_t flying = 0;
 
 	TAILQ_FOREACH(s, &streams, link) {
@@ -126,15 +190,15 @@ static void free_some_memory(struct buf_pool *pool)
 		    (fullest == NULL || s->fill.len > fullest->fill.len))
 			fullest = s;
 	}
-	if (fullest != NULL && flying < buf_budget(pool) / 4 &&
-	    chunk_fill_cut(&fullest->fill, &closed))
-		launch(fullest, &closed);
+	if (fullest != NULL && flying < buf_budget(pool) / 4)
+		cut_chunk(fullest);
 }
 
 static void on_memory_timer(void *arg)
 {
 	struct worker *w = arg;
 
+	limit_slow_chunks(w->bufs);
 	if (buf_contended(w->bufs))
 		free_some_memory(w->bufs);
 	timer_start(&memory_timer, MEMORY_CHECK_MS);
@@ -156,6 +220,10 @@ static int await_block(struct upload_stream *s, uint64_t rest)
 		rc = await_buf(pool, want, s->worker->set->gateway_storage_timeout, &b);
 		if (rc < 0)
 			return rc == -ETIMEDOUT ? ERR_UNAVAILABLE : rc;
+	}
+	if (s->fill.count == 0) {
+		TAILQ_REMOVE(&streams, s, link);
+		TAILQ_INSERT_HEAD(&streams, s, link);
 	}
 	chunk_fill_block(&s->fill, b);
 	return 0;
@@ -289,6 +357,17 @@ static void release(void *arg)
 		stream_end(s);
 }
 
+/* Would the caller's streams take a quarter of the budget with one block each? */
+static bool has_many_streams(uint64_t caller, const struct buf_pool *pool)
+{
+	const struct upload_stream *s;
+	size_t count = 0;
+
+	TAILQ_FOREACH(s, &streams, link)
+		count += s->caller == caller;
+	return count * BUF_BLOCK >= buf_budget(pool) / 4;
+}
+
 int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 		       struct upload_stream **out)
 {
@@ -312,11 +391,14 @@ int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 	*out = s = xcalloc(1, sizeof(*s));
 	s->worker = w;
 	s->u = u;
+	s->caller = task_caller()->id;
+	s->low_priority = has_many_streams(s->caller, w->bufs);
 	s->size = u->size;
 	s->chunks = u->chunks;
 	s->recorded = recorded;
 	s->recorded_ms = clock_now_ms();
 	s->record_interval_ms = RECORD_MS;
+	s->chunk_started_ms = s->recorded_ms;
 	chunk_fill_init(&s->fill, &recorded);
 	upload_inflight_init(&s->inflight);
 	s->object = upload_object_new(w, u);
@@ -373,6 +455,7 @@ static int await_send_chunk(struct upload_stream *s)
 		rc = await_upload_inflight_below(&s->inflight, UPLOAD_INFLIGHT_MAX);
 	if (rc < 0)
 		return rc;
+	s->chunk_started_ms = clock_now_ms();
 	n = upload_inflight_durable(&s->inflight, &bytes);
 	due = bytes >= RECORD_BYTES || n >= RECORD_CHUNKS ||
 	      clock_now_ms() - s->recorded_ms >= s->record_interval_ms ||
@@ -400,6 +483,26 @@ static int await_write_key(const struct worker *w)
 	return rc;
 }
 
+/*
+ * Follows a cut. Streams of low priority wait for memory outside the pool's queue, where other
+ * callers would have to wait behind all of them for each block. A slow source may never fill a
+ * chunk, so its chunks are recorded here.
+ */
+static int await_resume(struct upload_stream *s)
+{
+	int64_t ms = s->resume_ms - clock_now_ms();
+	int rc = ms > 0 ? await_sleep(ms) : 0;
+	uint64_t bytes;
+	unsigned n;
+
+	while (rc == 0 && s->low_priority && nearly_full(s->worker->bufs) &&
+	       clock_now_ms() < s->resume_ms + YIELD_MAX_MS)
+		rc = await_sleep(MEMORY_CHECK_MS + arc4random_uniform(SLOW_MS));
+	n = upload_inflight_durable(&s->inflight, &bytes);
+	s->resume_ms = 0;
+	return rc == 0 && n >= RECORD_CHUNKS ? await_append(s, n) : rc;
+}
+
 int await_upload_stream_receive(struct upload_stream *s, const struct upload_source *source)
 {
 	int rc = await_write_key(s->worker);
@@ -412,8 +515,13 @@ int await_upload_stream_receive(struct upload_stream *s, const struct upload_sou
 		size_t room;
 		int64_t n;
 
+		s->idle = true;
 		rc = source->await_ready(source->arg, &remaining);
+		s->idle = false;
 		if (rc <= 0)
+			break;
+		rc = s->resume_ms != 0 ? await_resume(s) : 0;
+		if (rc < 0)
 			break;
 		while ((room = chunk_fill_room(&s->fill, &at)) == 0) {
 			rc = await_block(s, remaining);
@@ -423,6 +531,8 @@ int await_upload_stream_receive(struct upload_stream *s, const struct upload_sou
 		s->reading = true;
 		n = source->await_read(source->arg, at, room);
 		s->reading = false;
+		if (n == -EAGAIN)
+			continue;
 		if (n <= 0)
 			return note_result(s, (int)n);
 		s->size += (uint64_t)n;

@@ -47,7 +47,10 @@ struct upload_source {
 	 * must not deliver more than that until the stream is recorded.
 	 */
 	int (*await_ready)(void *arg, uint64_t *remaining);
-	/* Reads into the chunk: the number of bytes, 0 at the end, or an error code. */
+	/*
+	 * Reads into the chunk: the number of bytes, 0 at the end, or an error code. The chunk
+	 * cannot be released during this call, so it should return -EAGAIN rather than wait.
+	 */
 	int64_t (*await_read)(void *arg, void *data, size_t capacity);
 	void *arg;
 };

@@ -30,6 +30,7 @@
 {"writes_disabled", "{} read-only mode"},
 {"cluster_key_revoked", "its key is revoked"},
 {"certificate_expiring", "its TLS certificate is valid until {time}"},
+{"buffers_exhausted", "a worker has used up buffers.budget"},
 {"chunk_cache_failing", "could not use its chunk cache{}"},
 {"proxy_headers_conflict", "received conflicting headers{}"},
 {"database_fallback_public", "{}only public packages are served; the standby is {seconds} seconds behind{}"},

@@ -23,6 +23,7 @@ PROBLEM(ROLLOUT_BLOCKED, "rollout_blocked", "info", "The rolling update of the s
 PROBLEM(WRITES_DISABLED, "writes_disabled", "info", "The registry is in read-only or maintenance mode", "A site administrator can end this mode in the web UI, at /admin")
 PROBLEM(CLUSTER_KEY_REVOKED, "cluster_key_revoked", "warning", "The cluster key of a gateway or storage daemon is revoked, so the other processes reject it", "To keep the process, give it a new key; see \"Revoking a key\" in the manual (keys.md)")
 PROBLEM(CERTIFICATE_EXPIRING, "certificate_expiring", "warning", "A TLS certificate has expired, or expires within 14 days", "Replace the certificate's files or Secret; the gateways reload them. On a host, `packhouse up` renews a certificate that `--tls` generated")
+PROBLEM(BUFFERS_EXHAUSTED, "buffers_exhausted", "warning", "Transfers keep waiting for a gateway's memory, so pushes and pulls are slow", "Look for a slow disk, or a slow link to a storage daemon. Otherwise raise `buffers.budget`, or add workers or gateways")
 PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
 PROBLEM(PROXY_HEADERS_CONFLICT, "proxy_headers_conflict", "info", "A proxy passes on `Forwarded` and `X-Forwarded-*` headers that disagree, so clients can falsify their address in the logs", "Set `gateway.proxy_headers` to the family that your proxy sets, usually `x-forwarded`")
 

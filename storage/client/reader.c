@@ -41,6 +41,8 @@
 #define STALL_MS   500
 /* Pieces without read-ahead after a stall. They exceed what a slow client's socket buffers. */
 #define ON_DEMAND_PIECES 32
+/* A rewind adds this many single blocks before them, so that the next one discards little. */
+#define SINGLE_BLOCK_PIECES 16
 
 enum piece_state { PIECE_PLANNED, PIECE_ASKED, PIECE_READY };
 
@@ -76,6 +78,7 @@ struct store_reader {
 	struct timer stall; /* runs while the owner is busy with a piece */
 	struct buf_claim claim;
 	bool claiming;
+	bool rewound; /* at least once */
 	bool use_files;
 	struct cache_read cache_read;
 	bool fills_cache, long_read;
@@ -161,7 +164,7 @@ static void plan(struct store_reader *r)
 	p->trim = r->offset - p->offset;
 
 	/* The last byte wanted of this piece, then rounded up to its block. */
-	limit = p->offset + r->most;
+	limit = p->offset + (r->on_demand > ON_DEMAND_PIECES ? WIRE_BLOCK : r->most);
 	if (r->most ==
 	    PIECE_FIRST) /* so that it lies within one piece that the cache fetches */
 		limit = MIN(limit, roundup(p->offset + 1, WIRE_PIECE_MAX));
@@ -294,17 +297,34 @@ static void discard_ring(struct store_reader *r)
 	}
 }
 
+static void stop_read_ahead(struct store_reader *r)
+{
+	discard_ring(r);
+	r->window = STORE_READER_WINDOW;
+	r->on_demand = ON_DEMAND_PIECES + (r->rewound ? SINGLE_BLOCK_PIECES : 0);
+}
+
 static void on_stall(void *arg)
 {
 	struct store_reader *r = arg;
 
-	if (r->on_demand == 0 && buf_used(r->client->pool) < buf_budget(r->client->pool) / 2) {
+	if (r->on_demand == 0 && buf_used(r->client->pool) < buf_budget(r->client->pool) / 2)
 		timer_start(&r->stall, STALL_MS);
-		return;
-	}
-	discard_ring(r);
-	r->window = STORE_READER_WINDOW;
-	r->on_demand = ON_DEMAND_PIECES;
+	else
+		stop_read_ahead(r);
+}
+
+void store_reader_rewind(struct store_reader *r, size_t bytes)
+{
+	r->rewound = true;
+	stop_read_ahead(r);
+	if (r->file != NULL)
+		local_replica_release(r->file, 0);
+	r->file = NULL;
+	if (bytes > r->offset) /* the piece was the last one of its chunk */
+		r->offset = r->chunks[--r->chunk].len;
+	r->offset -= (uint32_t)bytes;
+	r->left += bytes;
 }
 
 struct store_reader *store_reader_start(struct store_client *c, const struct wire_pair *chunks,

@@ -61,6 +61,12 @@ void store_reader_used(struct store_reader *r, uint64_t bytes);
  */
 int await_store_read(struct store_reader *r, struct store_bytes *out) MUST_CHECK;
 
+/*
+ * For a caller that has stalled: releases the read-ahead, and continues with small pieces. The
+ * last `bytes` of the previous piece, which must have been a buf, are read again.
+ */
+void store_reader_rewind(struct store_reader *r, size_t bytes);
+
 /* Waits until await_store_read() would not wait: 0, -ETIMEDOUT or -ECANCELED. The reader stays
  * usable after a timeout. */
 int await_store_ready(struct store_reader *r, int64_t timeout_ms) MUST_CHECK;

@@ -129,6 +129,15 @@ def test_a_part_that_is_sent_again_is_not_there_twice(user, chunked):
     assert ok(registry.blob(name, digest_of(data))).content == data
 
 
+def test_repeated_put_gets_the_offset_to_resume_at(user):
+    """The session has the first part of the body, as after a connection reset."""
+    name, registry, data = f"{user.login}/repeated", user.registry(), random_bytes(3000)
+    first = registry.start_upload(name)
+    ok(registry.call("PATCH", first, data=data[:1000]), 202)
+    sent_again(registry.finish_upload(first, data, digest_of(data)), 1000)
+    ok(registry.finish_upload(first, data[1000:], digest_of(data)), 201)
+
+
 def test_a_part_that_is_sent_again_while_it_still_comes(user):
     name, registry, data = f"{user.login}/twice", user.registry(), random_bytes(6 * MIB)
     place = registry.start_upload(name)

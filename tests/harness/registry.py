@@ -3,10 +3,12 @@
 Its methods return what the server sent; .ok(…) is for tests that expect success.
 """
 
+import functools
 import hashlib
 import http.client
 import json
 import random
+import ssl
 import time
 from urllib.parse import urljoin, urlsplit
 
@@ -40,10 +42,17 @@ def is_proxy_error(answer):
     return answer.status_code == 502 and answer.headers.get("Server", "").startswith("nginx")
 
 
-def open_connection(url, timeout=DEADLINE):
+@functools.cache
+def tls_context(ca):
+    return ssl.create_default_context(cafile=ca)
+
+
+def open_connection(url, timeout=DEADLINE, ca=True):
     """Returns an HTTP or HTTPS connection, for requests that `requests` would normalize or slow down."""
-    kind = http.client.HTTPSConnection if url.startswith("https:") else http.client.HTTPConnection
-    return kind(urlsplit(url).netloc, timeout=timeout)
+    if not url.startswith("https:"):
+        return http.client.HTTPConnection(urlsplit(url).netloc, timeout=timeout)
+    context = None if ca is True else tls_context(ca)
+    return http.client.HTTPSConnection(urlsplit(url).netloc, timeout=timeout, context=context)
 
 
 def descriptor(data, media):

@@ -9,7 +9,7 @@ from .registry import open_connection
 
 class Slow:
     def __init__(self, user, place, length, gateway=1, method="PATCH", media="application/octet-stream"):
-        self.connection = open_connection(user.cluster.url(gateway))
+        self.connection = open_connection(user.cluster.url(gateway), ca=user.cluster.ca)
         self.connection.putrequest(method, place)
         for name, value in (("Authorization", f"Bearer {user.token}"), ("Content-Length", str(length)),
                             ("Content-Type", media)):

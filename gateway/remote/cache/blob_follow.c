@@ -11,7 +11,7 @@
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/blob_miss.h"
 #include "gateway/request/worker.h"
-#include "gateway/transfer/blob_read.h"
+#include "gateway/transfer/piece_send.h"
 
 /* Headers go with the first bytes, but no later than this: containerd waits 30 s for them. */
 #define HEADERS_MS 15000
@@ -40,7 +40,7 @@ static int await_send_stored(struct blob_miss *m, const struct blob_source *sour
 			break;
 		}
 		blob_miss_start(m, CACHE_MISS);
-		rc = await_blob_send_piece(rq, r, "", &piece);
+		rc = await_piece_send(rq, r, "", &piece);
 		m->offset = m->first + rq->answer.sent;
 	}
 	blob_reader_end(r);
@@ -72,9 +72,8 @@ static int await_send_window(struct blob_miss *m, const struct fill_window_block
 	int rc;
 
 	blob_miss_start(m, CACHE_MISS);
-	rc = await_send(m->rq, buf->data + at, len);
-	buf_unref(buf);
-	m->offset += (int64_t)len;
+	rc = await_piece_send(m->rq, NULL, "", &(struct store_bytes){buf, at, len});
+	m->offset = m->first + m->rq->answer.sent;
 	return rc;
 }
 
