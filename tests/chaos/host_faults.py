@@ -46,6 +46,10 @@ def mtu(host, peers):
     return dropping(*between(host, peers, "ip length > 1400"))
 
 
+def balancer_mtu(host, _):
+    return dropping((host, f"ip saddr {BALANCER} ip length > 1400"))
+
+
 @contextlib.contextmanager
 def dns(host, peers):
     with dropping(*((one, f"ip saddr {NAME_SERVERS[0]}") for one in (host, *peers))):
@@ -77,7 +81,7 @@ def crash(host, _):
 
 # The arguments are the affected host, and the others in the order of ROLES.
 FAULTS = {"one-way": one_way, "crash": crash, "partial": partial, "partition": partition, "mtu": mtu, "dns": dns,
-          "freeze": freeze, "power": power}
+          "freeze": freeze, "power": power, "balancer-mtu": balancer_mtu}
 
 
 def parse_step(text):

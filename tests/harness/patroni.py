@@ -58,6 +58,7 @@ class PatroniHost(BridgedHost):
         return substitute(own, {"host-1": self.name, ADDRESSES["host-1"]: self.address}) + common
 
     def start_database(self):
+        run(*self.prefix, "sysctl", *read_example("patroni.md", "net.ipv4").split())
         run(*self.prefix, "mount", "--bind", self.files / "resolv.conf", "/etc/resolv.conf")
         run(*self.prefix, "mount", "--bind", self.data / "postgresql", "/var/lib/postgresql")
         run(*self.prefix, "mount", "--mkdir", "-t", "tmpfs", "tmpfs", "/run/postgresql")
