@@ -6,6 +6,7 @@ an absent or revoked key is None. A write that failed may take effect at any lat
 
 import collections
 import dataclasses
+import itertools
 import json
 import math
 import sys
@@ -129,7 +130,10 @@ class Checker:
                 yield request, f"{request.kind} of {request.key}: {request.error}"
 
     def check_unreported(self):
-        for first, last in alarm_periods(failed_requests(self.events)):
+        # Requests work before each fault, so no period of failures spans two faults.
+        episodes = itertools.groupby(failed_requests(self.events),
+                                     lambda one: sum(fault.began < one.ended for fault, _ in self.faults))
+        for first, last in (period for _, failures in episodes for period in alarm_periods(failures)):
             reports = [one for one in self.select("status") if first <= one.began and one.ended <= last
                        and not one.error]
             yield from ((one, "status reports no problem") for one in reports if not one.value)

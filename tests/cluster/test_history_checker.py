@@ -53,6 +53,7 @@ CASES = {
     "black hole at a standby": ("unavailable", *fault("mtu", "sync"), failure(200)),
     "alarm": (None, *OUTAGE, event("status", 60, []), event("status", 80, ["problem"])),
     "no alarm": ("unreported", *OUTAGE, event("status", 80, [])),
+    "between two faults": (None, *OUTAGE, event("status", 95, []), event("fault", 105), failure(106)),
     "no status": ("unreported", *fault("mtu"), *map(failure, range(10, 200, 10))),
 }
 
