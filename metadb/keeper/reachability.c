@@ -92,9 +92,8 @@ static void apply_result(struct reachability *r, const char *details, bool yield
 	problem_set(PROBLEM_DAEMON_UNREACHABLE, settled ? details : NULL);
 	yields = yields && settled;
 	if (yields && !r->yields)
-		log_warn(
-			"pausing cluster jobs, because another keeper reaches more storage daemons",
-			NULL);
+		log_warn("pausing cluster jobs: another keeper reaches more storage daemons",
+			 NULL);
 	else if (!yields && r->yields)
 		log_info("resuming cluster jobs", NULL);
 	r->yields = yields;
