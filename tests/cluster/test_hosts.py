@@ -320,11 +320,13 @@ def test_first_host_changes_its_address(cluster, hosts):
 def test_joined_host_changes_its_address(cluster, hosts):
     """The replicas that it has missed cannot be repaired before its daemon restarts."""
     two, user = hosts[0], cluster.new_user()
+    two.packhouse("up", "--bind", two.address, "--monitor", f"{two.address}:9200", *two.options)
     run(*two.prefix, "ip", "address", "delete", f"{two.address}/24", "dev", "eth")
     two.address = "10.78.0.12"
     run(*two.prefix, "ip", "address", "add", f"{two.address}/24", "dev", "eth")
     cluster.query("SELECT partitions_due('{1}', id, true) FROM node WHERE host = 'host-2' AND retired_at IS NULL")
     assert "restarting all of its processes" in two.packhouse("up", "--hosts", two.address, *two.options)
+    assert f"{two.address}:9200" in (two.dir / "packhouse.options").read_text(encoding="utf-8")
     user.registry().push_image(f"{user.login}/moved", "v1", [random_bytes(300_000)])
     wait_until_whole(cluster)
 

@@ -75,6 +75,16 @@ find_free_keeper_port() {
 	echo "$port"
 }
 
+# replace_lost_address OLD NEW: moves the saved --bind and --monitor away from an address that this host no longer has
+replace_lost_address() {
+	local bind=,${option[bind]}, port=${option[monitor]##*:}
+	[ -n "$1" ] && ! is_own_address "$1" || return 0
+	bind=${bind/",$1,"/",$2,"}
+	[ -n "${given[bind]+x}" ] || option[bind]=${bind:1:-1}
+	[ -n "${given[monitor]+x}" ] || [ "${option[monitor]}" != "$(format_endpoint "$1" "$port")" ] ||
+		option[monitor]=$(format_endpoint "$2" "$port")
+}
+
 # apply_hosts_option: binds the storage daemons and the keeper to the address of --hosts
 apply_hosts_option() {
 	local address=${given[hosts]-} key port before=${setting[keeper.bind]-} keepers=,${setting[keeper.announce]-},
@@ -93,6 +103,7 @@ apply_hosts_option() {
 			"$(list_reachable_addresses)"
 	is_joined || [ -n "${setting[database.url]-}" ] || [ -n "$(pg_socket_folder)" ] ||
 		complain_of hosts "cannot add hosts: the path $dir is too long for PostgreSQL's Unix socket"
+	replace_lost_address "${saved_option[hosts]-}" "$address"
 	port=${setting[keeper.bind]-}
 	port=${port##*:}
 	port=${port:-$(find_free_keeper_port)}
