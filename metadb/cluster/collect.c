@@ -226,7 +226,7 @@ int await_server_follow(struct metadb *db, const struct server_position *seen,
 		db,
 		DB_WRITE("SELECT * FROM server_examine($1, $2, $3, $4, $5, $6, $7, $8)",
 			 seen->adoption, seen->wal_end, seen->gen, last_wal_end, w.timeline,
-			 w.diverged, w.uptime_ms, w.may_change),
+			 w.diverged, db_int8s(w.uptime_ms, w.count), w.may_change),
 		read_server_status, out);
 
 	if (rc == 0 && out->undecided)

@@ -21,7 +21,7 @@ void metadb_report_read_standbys(const struct metadb *db);
  */
 void metadb_require_cluster(struct metadb *db, const char *uuid);
 
-/* Passes on the highest position that storage daemons have reported, and sets or clears the
+/* Passes on a position that storage daemons have reported, and sets or clears the
  * problem database_former_primary. */
 void metadb_track_primary(struct metadb *db, int64_t adoption, int64_t wal_end);
 /* The details of that problem, or "". Valid until the task waits. */

@@ -13,6 +13,7 @@
 #include <sys/param.h>
 
 #include "metadb/cluster/partitions.h"
+#include "metadb/core/standby.h"
 #include "metadb/keeper/clone_detect.h"
 #include "metadb/keeper/enrollment.h"
 #include "proto/async/failpoint.h"
@@ -354,6 +355,8 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 	hear_bad(e, m->bad);
 	if (m->cluster_uuid[0] != '\0') {
 		keeper_note_position(e->registry->keeper, &m->pg_position);
+		metadb_track_primary(e->registry->keeper->db, m->pg_position.adoption,
+				     m->pg_position.wal_end);
 		hear_epoch(e->registry->keeper, epoch);
 	}
 	e->heard.incarnation = m->incarnation;

@@ -22,7 +22,13 @@ static bool note_adoption(struct pg_lineage *l, const char *uuid, int64_t adopti
 	if (*uuid == '\0' || (l->latest.uuid[0] != '\0' && strcmp(l->latest.uuid, uuid) != 0))
 		return false;
 	if (adoption > l->latest.adoption) {
-		l->latest = (struct pg_identity){.server = -1, .adoption = adoption};
+		/* What ran while the daemons knew of no later adoption was not restored. */
+		l->latest =
+			(struct pg_identity){.server = -1,
+					     .adoption = adoption,
+					     .seen_ms = l->confirmed ? l->latest.seen_ms : 0};
+		l->confirmed = false;
+		l->wal_end = 0;
 		snprintf(l->latest.uuid, sizeof(l->latest.uuid), "%s", uuid);
 		l->generation++;
 	}
@@ -31,20 +37,26 @@ static bool note_adoption(struct pg_lineage *l, const char *uuid, int64_t adopti
 
 void pg_lineage_observe(struct pg_lineage *l, const struct pg_identity *id)
 {
+	/* A server forgets this when it restarts. */
+	int64_t received = id->timeline == l->latest.timeline ? l->latest.received : 0;
+
 	if (!note_adoption(l, id->uuid, id->adoption) || id->standby ||
 	    id->superseded_by[0] != '\0' || is_older(id, &l->latest))
 		return;
 	if (is_older(&l->latest, id) || l->latest.seen_ms == 0)
 		l->generation++;
 	l->latest = *id;
+	l->latest.received = id->received ?: received;
 }
 
 void pg_lineage_hear(struct pg_lineage *l, const char *uuid, int64_t adoption, int64_t wal_end,
 		     int64_t now_ms)
 {
-	if (!note_adoption(l, uuid, adoption) || l->restored_adoption == 0 ||
-	    adoption <= l->restored_adoption || wal_end == l->wal_end ||
-	    now_ms - l->advanced_ms < ADVANCE_MIN_MS)
+	if (!note_adoption(l, uuid, adoption) || adoption < l->latest.adoption)
+		return;
+	l->confirmed = true;
+	if (l->restored_adoption == 0 || adoption == l->restored_adoption ||
+	    wal_end <= l->wal_end || now_ms - l->advanced_ms < ADVANCE_MIN_MS)
 		return;
 	l->advances = now_ms - l->advanced_ms < RUNNING_MS ? l->advances + 1 : 0;
 	l->advanced_ms = now_ms;
@@ -64,12 +76,15 @@ enum pg_verdict pg_lineage_judge(const struct pg_lineage *l, const struct pg_ide
 	/* An examined server that knows of the later adoption was accepted as a restore. */
 	bool was_primary =
 		id->adopted || (id->examined && id->seen_adoption < latest->adoption);
+	/* An operator may try out a recovery, and return to the original without adopting it.
+	 */
+	bool trial = id->adoption == latest->adoption && latest->received == 0;
 
 	if (id->superseded_by[0] != '\0' && (id->adopted || id->examined))
 		return PG_FORMER;
 	if (id->standby || strcmp(id->uuid, latest->uuid) != 0 || !is_older(id, latest))
 		return PG_CURRENT;
-	if (was_primary &&
+	if (was_primary && !trial &&
 	    ((l->several && elsewhere) || (seen && id->started_ms < latest->seen_ms)))
 		return PG_FORMER;
 	return elsewhere && seen && now_ms - latest->seen_ms < RUNNING_MS ? PG_OUTRANKED

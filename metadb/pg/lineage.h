@@ -20,8 +20,7 @@ struct pg_identity {
 	bool examined; /* or else, a keeper has used it while it awaited adoption */
 	int64_t adoption, seen_adoption, promoted_timeline; /* columns of `cluster` */
 	char superseded_by[PG_SERVER_NAME_MAX];		    /* likewise */
-	int64_t received;				    /* a standby's WAL position */
-	int64_t session;				    /* identifies the connection */
+	int64_t received; /* the WAL position that it has streamed as a standby, or 0 */
 	int64_t started_ms;
 	int64_t seen_ms; /* when it was last known to run */
 };
@@ -39,13 +38,14 @@ struct pg_lineage {
 	struct pg_identity latest;
 	unsigned generation;	   /* changes whenever a verdict may have changed */
 	int64_t restored_adoption; /* of the server in use, if that is PG_RESTORED */
+	bool confirmed;		   /* a storage daemon has reported the latest adoption */
 	/* The progress that storage daemons report for a later primary meanwhile. */
 	int64_t wal_end, advanced_ms;
 	int advances;
 };
 
 void pg_lineage_observe(struct pg_lineage *l, const struct pg_identity *id);
-/* Records the highest position that storage daemons of the registry `uuid` have reported. */
+/* Records a position that a storage daemon of the registry `uuid` has reported. */
 void pg_lineage_hear(struct pg_lineage *l, const char *uuid, int64_t adoption, int64_t wal_end,
 		     int64_t now_ms);
 enum pg_verdict pg_lineage_judge(const struct pg_lineage *l, const struct pg_identity *id,

@@ -8,8 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "metadb/pg/servers.h"
-
 #define POLL_MS	    2000
 #define WAIT_MS	    2000 /* for the slowest server, before the others' results are used */
 #define DEADLINE_MS 5000
@@ -21,14 +19,13 @@
  */
 const char pg_identity_sql[] =
 	"SELECT uuid::text, s, t, r, same AND t = adopted_timeline, "
-	"same AND t = examined_timeline, adoption, seen_adoption, "
-	"coalesce((j->>'promoted_timeline')::int, 0), coalesce(j->>'superseded_by', ''), "
-	"CASE WHEN r AND adopted_timeline > 0 "
+	"same AND t IN (examined_timeline, p), adoption, seen_adoption, p, "
+	"coalesce(j->>'superseded_by', ''), CASE WHEN t > 0 OR r AND adopted_timeline > 0 "
 	"THEN (pg_last_wal_receive_lsn() - '0/0')::bigint END, "
-	"(SELECT " PG_SESSION_SQL " FROM pg_stat_get_activity(pg_backend_pid())), "
 	"(extract(epoch FROM now() - pg_postmaster_start_time()) * 1000)::bigint "
 	"FROM cluster c, to_jsonb(c) j, server_system() s, pg_is_in_recovery() r, "
 	"LATERAL (SELECT CASE WHEN r THEN 0 ELSE server_timeline() END t, "
+	"coalesce((j->>'promoted_timeline')::int, 0) p, "
 	"NOT r AND s = adopted_system AND c.tableoid = adopted_table same) l";
 
 struct probe {
@@ -71,8 +68,7 @@ static void read_identity(struct pg_result *result, struct pg_identity *id)
 	id->promoted_timeline = pg_int(r, 0, 8);
 	snprintf(id->superseded_by, sizeof(id->superseded_by), "%s", pg_text(r, 0, 9));
 	id->received = pg_null(r, 0, 10) ? 0 : pg_int(r, 0, 10);
-	id->session = pg_null(r, 0, 11) ? 0 : pg_int(r, 0, 11);
-	id->started_ms = clock_now_ms() - MAX(pg_int(r, 0, 12), 0);
+	id->started_ms = clock_now_ms() - MAX(pg_int(r, 0, 11), 0);
 }
 
 static enum pg_verdict judge(const struct probe *p)
@@ -248,7 +244,6 @@ struct pg_witnesses pg_survey_witnesses(const struct pg_survey *s)
 	int64_t now = clock_now_ms();
 	struct pg_witnesses w = {
 		.timeline = polled_since(s, s->timeline_since_ms) ? s->used.timeline : 0,
-		.uptime_ms = s->count > 1 ? INT64_MAX : 0,
 		.may_change = s->count > 1 && now - s->timeline_since_ms < FOLLOW_MS};
 
 	for (int i = 0; i < s->count; i++) {
@@ -259,7 +254,7 @@ struct pg_witnesses pg_survey_witnesses(const struct pg_survey *s)
 
 		if (i == s->used.server)
 			continue;
-		w.uptime_ms = follows ? MIN(w.uptime_ms, now - id->started_ms) : 0;
+		w.uptime_ms[w.count++] = follows ? now - id->started_ms : ours ? 0 : -1;
 		if (ours && !follows)
 			w.diverged = MAX(w.diverged, id->received);
 	}

@@ -6,9 +6,7 @@
 
 #include "metadb/pg/conn.h"
 #include "metadb/pg/lineage.h"
-
-/* The value of pg_identity.session, for a row of pg_stat_get_activity(). */
-#define PG_SESSION_SQL "pid + (extract(epoch FROM backend_start) * 1e6)::bigint"
+#include "metadb/pg/servers.h"
 
 struct pg_survey;
 
@@ -32,9 +30,12 @@ const char *pg_survey_rejections(struct pg_survey *s);
 
 /* What the other servers show about the promotion of the one in use; see server_examine(). */
 struct pg_witnesses {
-	int64_t timeline;  /* of the server in use; 0 until the others have been polled */
-	int64_t diverged;  /* the highest position of a standby that does not follow it */
-	int64_t uptime_ms; /* the shortest, if all others are standbys that follow it; or 0 */
-	bool may_change;   /* standbys may still be about to follow it */
+	int64_t timeline; /* of the server in use; 0 until the others have been polled */
+	int64_t diverged; /* the highest position of a standby that does not follow it */
+	/* For each other server: its uptime if it follows, 0 if it does not, and -1 if it is no
+	 * standby or does not respond. */
+	int64_t uptime_ms[PG_SERVERS_MAX];
+	size_t count;
+	bool may_change; /* standbys may still be about to follow it */
 };
 struct pg_witnesses pg_survey_witnesses(const struct pg_survey *s);

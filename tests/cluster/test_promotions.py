@@ -13,7 +13,7 @@ from harness.problems import list_problems, wait_for_no_problem, wait_for_proble
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
 from harness.standbys import first_server, know_servers
-from harness.whole import await_position
+from harness.whole import await_position, wait_for_keeper_rounds
 
 TAKES_LONG = True
 
@@ -39,9 +39,9 @@ def crash(server):
     server.control("stop", "--mode=immediate")
 
 
-def restart_and_promote(server):
-    """As Patroni does after a crash."""
-    crash(server)
+def restart_and_promote(server, mode="immediate"):
+    """As Patroni does after a crash, or after an outage of etcd."""
+    server.control("stop", f"--mode={mode}")
     (server.data / "standby.signal").touch()
     server.start()
     server.control("promote")
@@ -76,10 +76,16 @@ def test_repeated_crash_recovery_is_adopted(cluster):
     wait_for_uploads(cluster)
 
 
+def test_one_standby_is_proof_after_a_clean_shutdown(cluster):
+    first, _, third = cluster.servers
+    crash(third)
+    restart_and_promote(first, "fast")
+    wait_for_uploads(cluster)
+
+
 def test_recovery_is_not_adopted_on_the_word_of_a_restarted_standby(cluster):
     """That standby may have been the synchronous one, and may have been rewound."""
     first, _, third = cluster.servers
-    crash(third)
     restart_and_promote(first)
     third.start()
     wait_for("no operator is requested", lambda: "adopt" in ok(upload(cluster), 503).text, 120)
@@ -160,7 +166,7 @@ def test_standby_that_missed_a_revocation_is_not_adopted(cluster):
         shutil.rmtree(server.data)
     second, third = (first.standby(server.port) for server in others)
     first.configure("synchronous_standby_names", "*")
-    wait_for("the keeper misses the standbys", lambda: second.sql("SELECT replicated FROM cluster") == "t")
+    wait_for("the keeper misses the standbys", lambda: second.sql("SELECT several_standbys FROM cluster") == "t")
     with Stopped(cluster, "metadb"):
         second.configure("primary_conninfo", "")
         wait_for("it still streams", lambda: not first.wal_sender(second))
@@ -169,3 +175,7 @@ def test_standby_that_missed_a_revocation_is_not_adopted(cluster):
         wait_for_problem(cluster, "database_not_adopted")
     wait_for("no operator is requested", lambda: "adopt" in ok(upload(cluster), 503).text, 120)
     assert third.sql("SELECT superseded_by FROM cluster") == f"127.0.0.1:{second.port}"
+    crash(first)
+    crash(third)
+    wait_for_keeper_rounds(cluster, 10)
+    assert second.sql("SELECT adopted()") == "f"

@@ -106,10 +106,39 @@ static void single_server_counts_as_restored_unless_a_later_one_advances(void **
 	assert_int_equal(verdict_after_reports(false, 1, 100), PG_CURRENT);
 }
 
+static void running_server_that_daemons_confirmed_is_no_restore(void **state)
+{
+	struct pg_lineage l = {0};
+
+	(void)state;
+	pg_lineage_observe(&l, &successor);
+	pg_lineage_hear(&l, "a", 2, 1, SEEN_MS);
+	pg_lineage_hear(&l, "a", 3, 1, SEEN_MS);
+	assert_int_equal(pg_lineage_judge(&l, &successor, SEEN_MS + 60000), PG_FORMER);
+}
+
+static void unadopted_server_supersedes_only_if_it_was_a_standby(void **state)
+{
+	(void)state;
+	for (int received = 0; received < 2; received++) {
+		struct pg_lineage l = {.several = true};
+
+		pg_lineage_observe(&l, &(struct pg_identity){.uuid = "a",
+							     .timeline = 3,
+							     .adoption = 2,
+							     .received = received,
+							     .seen_ms = SEEN_MS});
+		assert_int_equal(pg_lineage_judge(&l, &successor, SEEN_MS + 60000),
+				 received ? PG_FORMER : PG_RESTORED);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(verdicts_after_a_failover),
+		cmocka_unit_test(running_server_that_daemons_confirmed_is_no_restore),
+		cmocka_unit_test(unadopted_server_supersedes_only_if_it_was_a_standby),
 		cmocka_unit_test(single_server_counts_as_restored_unless_a_later_one_advances),
 	};
 

@@ -112,7 +112,6 @@ static int await_epoch_beyond(struct keeper *k)
 void keeper_note_position(struct keeper *k, const struct wire_pg_position *position)
 {
 	(void)wire_pg_position_raise(&k->highest_position, position);
-	metadb_track_primary(k->db, k->highest_position.adoption, k->highest_position.wal_end);
 }
 
 /* A daemon that we have not heard yet may know a higher position of the server. */

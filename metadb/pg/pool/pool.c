@@ -265,7 +265,8 @@ static void on_state(void *arg, bool up, const char *why)
 			slot->job->slot = NULL;
 			slot->job = NULL;
 		}
-		if (!p->closing && !p->options.optional && (p->was_up || !p->logged_down))
+		if (!p->closing && !p->options.optional && (p->was_up || !p->logged_down) &&
+		    (was_up || slots_up(p) == 0 || !p->options.standby))
 			log_warn(p->options.standby ? "standby connection lost"
 						    : "PostgreSQL connection lost",
 				 "server=%s left=%d why=%s", pg_pool_address(p), slots_up(p),

@@ -47,7 +47,7 @@ struct pg_pool {
 	int64_t orphan[PG_ORPHANS_MAX]; /* the latest sessions that may have outlived their
 					   connections */
 	unsigned orphans;
-	unsigned rejections; /* consecutive connections to a former primary */
+	unsigned rejections; /* consecutive connections to a former or foreign primary */
 	int64_t cut_ms;	     /* when a connection last stopped acknowledging packets */
 	struct timer check;
 	struct timer idle;

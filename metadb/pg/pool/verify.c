@@ -8,15 +8,18 @@
 #include <sys/param.h>
 
 #include "metadb/pg/pool/pool_private.h"
-#include "metadb/pg/servers.h"
+#include "proto/base/log.h"
 
 /* A pooler can change its server at any time, which matters once there has been a failover. */
 #define POOLED_MS 2000
 
-/* A session that waits for a synchronous standby must stay; see write_gate.c. */
+/* Returns an ID for this session. One that waits for a synchronous standby must stay; see
+ * write_gate.c. */
 static const char end_orphans_sql[] =
-	"SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL) "
-	"WHERE wait_event_type = 'Client' AND " PG_SESSION_SQL " = ANY ($1)";
+	"SELECT coalesce(max(id) FILTER (WHERE pid = pg_backend_pid()), 0), count(CASE WHEN "
+	"wait_event_type = 'Client' AND id = ANY ($1) THEN pg_terminate_backend(pid) END) "
+	"FROM pg_stat_get_activity(NULL), "
+	"LATERAL (SELECT pid + (extract(epoch FROM backend_start) * 1e6)::bigint id) s";
 
 static bool is_due(const struct pg_slot *slot)
 {
@@ -48,7 +51,7 @@ bool pg_verify_start(struct pg_slot *slot)
 		.pool = p,
 		.slot = slot,
 		.done = on_verified,
-		.work = {.stmt = stmt, .count = p->orphans > 0 ? 2 : 1, .tentative = true}};
+		.work = {.stmt = stmt, .count = p->options.pooled ? 1 : 2, .tentative = true}};
 	slot->orphans = p->orphans;
 	pg_job_submit(&slot->verification);
 	slot->verification.work.stmt = NULL;
@@ -64,15 +67,22 @@ static void take_verification(struct pg_slot *slot, struct pg_work *w)
 	enum pg_verdict verdict;
 
 	if (w->result[0] == NULL && w->rc == ERR_UNAVAILABLE && !w->lacks_schema) {
-		slot->rejected = !w->foreign;
+		slot->rejected = true;
+		p->rejections += w->foreign;
 		return;
 	}
+	if (w->result[0] == NULL && w->rc != ERR_UNAVAILABLE && slot->verified_ms == 0)
+		log_warn(
+			"cannot identify the PostgreSQL server, so a former primary would not be detected; its log has the error",
+			"server=%s", pg_pool_address(p));
 	w->rc = 0;
 	verdict = pg_survey_admit(p->survey, w->result[0], &id);
 	/* Behind a proxy or a moved name, only a new connection reaches the later primary. */
 	slot->retired = verdict == PG_RESTORED && slot->current;
 	slot->current = verdict == PG_CURRENT && !id.standby && id.uuid[0] != '\0';
-	slot->session = p->options.pooled ? 0 : id.session;
+	slot->session = w->result[1] == NULL
+				? 0
+				: pg_int(&(struct pg_rows){.result = w->result[1]}, 0, 0);
 	slot->generation = p->lineage.generation;
 	slot->verified_ms = clock_now_ms();
 	if (slot->orphans == p->orphans)

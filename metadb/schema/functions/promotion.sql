@@ -33,8 +33,7 @@ END $$;
 
 -- Would a commit wait for a standby that is not connected? Not every role may read sync_state.
 CREATE OR REPLACE FUNCTION commits_would_hang() RETURNS boolean LANGUAGE sql AS $$
-	SELECT current_setting('synchronous_standby_names') <> ''
-		AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+	SELECT commits_are_synchronous()
 		AND NOT EXISTS (SELECT FROM pg_stat_replication r WHERE r.sync_state IS DISTINCT FROM 'async')
 $$;
 

@@ -11,5 +11,5 @@ CREATE OR REPLACE FUNCTION server_look(their_adoption bigint, their_place bigint
 	OUT gen bigint, OUT failed_over boolean)
 LANGUAGE sql AS $$
 	SELECT s.is_adopted, s.is_behind, s.adoption, s.place, s.gen, s.failed_over FROM server_examine(their_adoption,
-		their_place, their_gen, was_shut_down::integer, server_timeline(), 0, 0, false) s
+		their_place, their_gen, was_shut_down::integer, server_timeline(), 0, '{}', false) s
 $$;

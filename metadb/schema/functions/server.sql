@@ -301,18 +301,35 @@ BEGIN
 	WHERE synchronous_timeline <> timeline AND server_has_everything(0, 0, false);
 END $$;
 
+-- Is it proved that this server has every acknowledged commit? Never if a standby has received more. Otherwise:
+-- - By server_has_everything(). If any of several standbys could confirm a commit, all servers but the predecessors must
+--   respond, and must do so before an operator is asked, who may rebuild them.
+-- - By standbys that follow this server, which PostgreSQL refuses if they have more of the old timeline. They must have
+--   run since before this server started, or they may have been rewound. With synchronous commits, all of them are
+--   needed. After a clean shutdown, one is enough.
+CREATE OR REPLACE FUNCTION server_is_complete(p_shut_down boolean, p_diverged bigint, p_uptimes_ms bigint[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN (SELECT p_diverged <= server_inherited() AND (
+			server_has_everything(0, 0, p_shut_down) AND (p_shut_down OR NOT c.several_standbys
+				OR s.absent <= promotions AND c.examined_timeline <> server_timeline())
+			OR s.witnesses > 0 AND (c.replicated AND s.witnesses = s.total OR p_shut_down AND promotions = 1))
+		FROM cluster c, LATERAL (SELECT server_timeline() - c.adopted_timeline) t (promotions),
+		LATERAL (SELECT count(*) AS total, count(*) FILTER (WHERE ms < 0) AS absent,
+			count(*) FILTER (WHERE ms > 0 AND now() - ms * interval '1 ms' < c.promoted_start) AS witnesses
+			FROM unnest(p_uptimes_ms) ms) s);
+END $$;
+
 -- server_seen(), after adopting a new primary that has lost nothing. p_shutdown is the last position of a predecessor
--- that was shut down cleanly, or 0. The other arguments are those of struct pg_witnesses. There are two proofs:
--- - server_has_everything(), unless another standby has received more: that may have been the synchronous one.
--- - Commits were synchronous, and all standbys follow this server. PostgreSQL does not let a standby do so if it has
---   more of the old timeline. They must have run since before this server started, or they may have been rewound.
+-- that was shut down cleanly, or 0. The arguments after it are the members of struct pg_witnesses.
 CREATE OR REPLACE FUNCTION server_examine(their_adoption bigint, their_place bigint, their_gen bigint,
-	p_shutdown bigint, p_timeline bigint, p_diverged bigint, p_uptime_ms bigint, p_may_change boolean,
+	p_shutdown bigint, p_timeline bigint, p_diverged bigint, p_uptimes_ms bigint[], p_may_change boolean,
 	OUT is_adopted boolean, OUT is_behind boolean, OUT adoption bigint, OUT place bigint, OUT gen bigint,
 	OUT failed_over boolean, OUT undecided boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
 	c cluster;
+	several boolean := false;
 BEGIN
 	failed_over := false;
 	undecided := false;
@@ -324,11 +341,8 @@ BEGIN
 			their_place := greatest(their_place, p_shutdown);
 		END IF;
 		IF server_has_position(their_adoption, their_place) THEN
-			failed_over := p_timeline = server_timeline() AND (
-				server_has_everything(their_adoption, their_place, p_shutdown > 0)
-					AND p_diverged <= server_inherited()
-				OR c.replicated AND p_uptime_ms > 0
-					AND now() - p_uptime_ms * interval '1 ms' < c.promoted_start) IS TRUE;
+			failed_over := p_timeline = server_timeline()
+				AND server_is_complete(p_shutdown > 0, p_diverged, p_uptimes_ms);
 			undecided := NOT failed_over AND (p_timeline <> server_timeline()
 				OR p_may_change AND (c.replicated OR p_shutdown > 0));
 		END IF;
@@ -339,7 +353,11 @@ BEGIN
 	SELECT s.* INTO is_adopted, is_behind, adoption, place, gen
 	FROM server_seen(their_adoption, their_place, their_gen) s;
 	IF is_adopted THEN
-		UPDATE cluster SET replicated = NOT replicated WHERE replicated <> commits_are_synchronous();
+		IF current_setting('synchronous_standby_names') ~ '[*,]' THEN
+			several := (SELECT count(*) > 1 FROM pg_stat_replication);
+		END IF;
+		UPDATE cluster SET replicated = commits_are_synchronous(), several_standbys = several
+		WHERE (replicated, several_standbys) <> (commits_are_synchronous(), several);
 	ELSE
 		UPDATE cluster SET promoted_timeline = server_timeline(),
 			promoted_start = coalesce(promoted_start, pg_postmaster_start_time())
