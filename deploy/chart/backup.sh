@@ -16,6 +16,7 @@
 # shellcheck shell=sh
 set -eu
 registry_password=${PGPASSWORD-} # use_url overwrites it
+successor="to_jsonb(c) ->> 'superseded_by'" # of a former primary; older schemas lack the column
 
 # decode TEXT: as in URLs, a%40b is a@b
 decode() {
@@ -49,10 +50,27 @@ use_url() {
 		;;
 	*password*=*) fail "the database's URL must be postgresql://USER:PASSWORD@HOST/NAME for backups" ;;
 	esac
+	choose_server
 }
 
 # query SQL [OPTION...]
 query() { printf %s "$1" | { shift && $run_as psql -XqAt -v ON_ERROR_STOP=1 "$@" "$url"; }; }
+
+# choose_server: narrows a url with several servers to the latest primary, as metadb/pg/lineage.c does. The chart's
+# backup image has no program of Packhouse.
+choose_server() {
+	servers=$(printf %s "$url" | sed -En 's|^postgres(ql)?://([^/?]*@)?([^/?@]*,[^/?@]*).*|\3|p')
+	[ -n "$servers" ] || return 0
+	before=${url%%"$servers"*} after=${url#*"$servers"}
+	best=$(echo "$servers" | tr , '\n' | while read -r server; do
+		url=$before$server$after position=$((${position-0} - 1))
+		export PGCONNECT_TIMEOUT=10
+		{ [ "$(query 'SELECT pg_is_in_recovery()')" = f ] && rank=$(query_registry "SELECT CASE WHEN $successor IS NULL
+			THEN adoption * 2 + (adopted_system = server_system())::int ELSE -1 END || ' ' || server_timeline()
+			FROM cluster c") && echo "${rank:-0 0} $position $server"; } 2>/dev/null &
+	done | sort -k1,1n -k2,2n -k3,3n | tail -n 1)
+	[ -z "$best" ] || url=$before${best##* }$after
+}
 
 # query_as_registry SQL: with the role of the gateways, and through their pooler
 query_as_registry() (
@@ -212,6 +230,8 @@ check_unused() {
 
 # write_dump OPTION...: a dump that names the schema public would fail to create it in a plain pg_restore
 write_dump() {
+	later=$(query_registry "SELECT $successor FROM cluster c")
+	[ -z "$later" ] || fail "this server is a former primary, which $later has replaced; no dump was created or deleted"
 	only=$(query "SELECT '--schema=' || quote_ident(current_schema()) FROM pg_namespace
 		WHERE nspname !~ '^(pg_.*|public|information_schema)$' LIMIT 1")
 	[ -n "${DUMP_THROUGH-}" ] || set -- "$@" "$url"
@@ -401,6 +421,7 @@ list) for file in *.dump *.dump.age; do [ ! -f "$file" ] || { open_dump "$file";
 export) choose "$@"; is_locked || check_dump; cat "$file" ;;
 verify) connect; choose "$@"; check_dump; check_target; echo "the dump is complete" >&2; echo "$file" ;;
 restore) connect; choose "$@"; check_dump; check_target; load; record_dump; echo "restored $(describe)" ;;
+server) use_url "$PACKHOUSE_DATABASE_URL"; echo "$url" ;;
 key-ids) print_key_ids ;;
 write) connect; write_dump "$@" ;;
 read) choose "$1"; shift; read_dump "$@" ;;

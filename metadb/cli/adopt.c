@@ -184,6 +184,23 @@ static int await_superseded(struct metadb *db)
 	return rc;
 }
 
+static int await_discard_newer(struct invocation *in, bool dry_run)
+{
+	int rc = await_db_bool(in->db, DB_READ("SELECT commits_would_hang()"));
+
+	if (rc != 0)
+		return rc < 0 ? rc
+			      : command_fail(
+					in, EXIT_FAILURE,
+					"this server waits for a synchronous standby, but none is "
+					"connected; reset its synchronous_standby_names and repeat the command");
+	if (dry_run)
+		puts("needs adoption: this database is a former primary");
+	else if ((rc = await_confirm(in)) == EXIT_SUCCESS)
+		puts("The changes since the failover are discarded. Repeat any revocations.");
+	return rc;
+}
+
 int await_adopt_command(struct invocation *in)
 {
 	const char *timeout = command_option(in, "--timeout"), *absent = "";
@@ -194,12 +211,8 @@ int await_adopt_command(struct invocation *in)
 	if (timeout != NULL && settings_time(timeout, &timeout_ms) < 0)
 		return command_usage_error("--timeout %s: expected a duration, such as 30s",
 					   timeout);
-	if (command_switch(in, "--discard-newer") && (rc = await_superseded(in->db)) != 0) {
-		if (rc < 0 || !dry_run)
-			return rc < 0 ? rc : await_confirm(in);
-		puts("needs adoption: this database is a former primary");
-		return EXIT_SUCCESS;
-	}
+	if (command_switch(in, "--discard-newer") && (rc = await_superseded(in->db)) != 0)
+		return rc < 0 ? rc : await_discard_newer(in, dry_run);
 	if ((rc = await_daemons(in, timeout_ms, &absent)) < 0)
 		return rc;
 	if (*absent != '\0') {

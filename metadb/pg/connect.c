@@ -248,6 +248,10 @@ static void on_timeout(void *arg)
 		 c->address[c->next - 1].numeric);
 	append_error(c, text);
 	close_attempt(c);
+	/* The rest are avoided too, and a standby may have been promoted meanwhile. */
+	if (c->address[c->next - 1].avoided && !c->address[0].avoided &&
+	    c->options.only_server == 0 && !c->options.standby)
+		c->next = c->count;
 	try_next(c);
 }
 

@@ -80,7 +80,7 @@ enum pg_verdict pg_lineage_judge(const struct pg_lineage *l, const struct pg_ide
 	 */
 	bool trial = id->adoption == latest->adoption && latest->received == 0;
 
-	if (id->superseded_by[0] != '\0' && (id->adopted || id->examined))
+	if (id->superseded_by[0] != '\0')
 		return PG_FORMER;
 	if (id->standby || strcmp(id->uuid, latest->uuid) != 0 || !is_older(id, latest))
 		return PG_CURRENT;

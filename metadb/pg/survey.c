@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #define POLL_MS	    2000
+#define SINGLE_MS   5000
 #define WAIT_MS	    2000 /* for the slowest server, before the others' results are used */
 #define DEADLINE_MS 5000
 #define FOLLOW_MS   30000 /* Patroni redirects its standbys within two cycles of 10 s */
@@ -20,7 +21,8 @@
 const char pg_identity_sql[] =
 	"SELECT uuid::text, s, t, r, same AND t = adopted_timeline, "
 	"same AND t IN (examined_timeline, p), adoption, seen_adoption, p, "
-	"coalesce(j->>'superseded_by', ''), CASE WHEN t > 0 OR r AND adopted_timeline > 0 "
+	"coalesce(CASE WHEN same THEN j->>'superseded_by' END, ''), "
+	"CASE WHEN t > 0 OR r AND adopted_timeline > 0 "
 	"THEN (pg_last_wal_receive_lsn() - '0/0')::bigint END, "
 	"(extract(epoch FROM now() - pg_postmaster_start_time()) * 1000)::bigint "
 	"FROM cluster c, to_jsonb(c) j, server_system() s, pg_is_in_recovery() r, "
@@ -147,6 +149,8 @@ static void on_done(void *arg, struct pg_work *w)
 	    (p->id.superseded_by[0] == '\0' ||
 	     p->id.seen_adoption < p->survey->lineage->latest.adoption))
 		mark_superseded(p);
+	else if (p->survey->count == 1 && pg_conn_idle(p->conn))
+		timer_start(&p->survey->timer, 1); /* closes the connection */
 }
 
 static void on_state(void *arg, bool up, const char *why)
@@ -161,22 +165,38 @@ static void on_state(void *arg, bool up, const char *why)
 		take(p, NULL);
 }
 
+/* Keeps the last result. */
+static void hang_up(struct probe *p)
+{
+	struct pg_identity id = p->id;
+
+	if (!pg_conn_closed(p->conn))
+		pg_conn_abort(p->conn, "no longer needed");
+	p->id = id;
+}
+
 static void on_timer(void *arg)
 {
 	struct pg_survey *s = arg;
+	bool single = s->count == 1;
 
 	for (int i = 0; i < s->count; i++) {
 		struct probe *p = &s->probe[i];
 
-		if (i == s->used.server)
+		/* A single address may lead new connections to another server. */
+		if (single ? !p->options.marks_former ||
+				     pg_servers_name(s->servers, 0)[0] == '/'
+			   : i == s->used.server)
 			continue;
-		if (pg_conn_idle(p->conn)) {
-			identify(p);
-		} else if (pg_conn_closed(p->conn)) {
+		if (pg_conn_closed(p->conn)) {
 			p->asked_ms = clock_now_ms();
 			pg_conn_open(p->conn);
+		} else if (pg_conn_idle(p->conn) && single) {
+			hang_up(p);
+		} else if (pg_conn_idle(p->conn)) {
+			identify(p);
 		}
-		timer_start(&s->timer, POLL_MS);
+		timer_start(&s->timer, single ? SINGLE_MS : POLL_MS);
 	}
 }
 
@@ -214,8 +234,8 @@ enum pg_verdict pg_survey_admit(struct pg_survey *s, struct pg_result *result,
 			pg_survey_poll_now(s);
 		}
 		s->used = *id;
-		if (!pg_conn_closed(p->conn))
-			pg_conn_abort(p->conn, "the pool uses this server");
+		if (s->count > 1)
+			hang_up(p);
 	} else if (s->used.server == id->server) {
 		s->used.server = -1;
 		pg_survey_poll_now(s);
@@ -230,7 +250,8 @@ const char *pg_survey_rejections(struct pg_survey *s)
 	for (int i = 0; i < s->count; i++) {
 		size_t len = strlen(s->rejections);
 
-		if (i != s->used.server && judge(&s->probe[i]) > PG_RESTORED)
+		if ((i != s->used.server || s->probe[i].id.timeline != s->used.timeline) &&
+		    judge(&s->probe[i]) > PG_RESTORED)
 			snprintf(s->rejections + len, sizeof(s->rejections) - len,
 				 "%s%s is a former primary, which %s has replaced",
 				 len > 0 ? "\n" : "", pg_servers_name(s->servers, i),

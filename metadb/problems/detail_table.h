@@ -12,6 +12,7 @@
 {"database_former_primary_unnamed", "{server} is a former primary, which another server has replaced"},
 {"database_former_primary", "{server} is a former primary, which {successor} has replaced"},
 {"database_not_adopted_bucket", "another registry holds the bucket{}"},
+{"database_not_adopted_older", "this database predates a failover{}"},
 {"database_not_adopted", "the database was restored or replaced{}"},
 {"transaction_stuck", "PostgreSQL process {pid} ({client})"},
 {"transaction_stuck_prepared", "the prepared transaction {id}"},

@@ -8,10 +8,11 @@ import signal
 
 import pytest
 
-from harness.cluster import Stopped, children_of, is_alive
+from harness.cluster import ROOT, Stopped, children_of, is_alive
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
+from harness.second_site import Link
 from harness.standbys import first_server, know_servers
 from harness.whole import await_position, wait_for_keeper_rounds
 
@@ -63,6 +64,11 @@ def wait_for_uploads(cluster):
 def revoke_token(cluster, primary):
     token = primary.sql("SELECT max(id) FROM token")
     ok(cluster.admin("DELETE", f"admin/tokens/{token}"), 204)
+
+
+def run_backup_script(cluster, command):
+    return run("env", "BACKUP_DIR=/", f"PACKHOUSE_DATABASE_URL={cluster.env['PACKHOUSE_DATABASE_URL']}",
+               "sh", ROOT / "deploy/chart/backup.sh", command)
 
 
 def log_in(cluster, user):
@@ -118,6 +124,7 @@ def test_commands_skip_a_former_primary(cluster):
         first.start()
         assert run(cluster.dir / "bin/packhouse-metadb", "dump", f"--config={cluster.dir}/packhouse.conf", "--",
                    "psql", "-XAtc", "SHOW port").strip() == str(third.port)
+        assert f"@127.0.0.1:{third.port}/" in run_backup_script(cluster, "server")
         cluster.metadb("migrate", timeout=120)
         with pytest.raises(Failed) as status:
             cluster.metadb("status", "--json")
@@ -146,13 +153,27 @@ def test_new_gateway_learns_of_the_successor_from_a_storage_daemon(cluster):
     assert "database_not_adopted" not in list_problems(cluster)
 
 
+def test_keeper_notices_that_a_proxy_has_returned_to_the_former_primary(cluster):
+    """Its own connections still lead to the successor."""
+    first, _, third = cluster.servers
+    url, proxy = cluster.env["PACKHOUSE_DATABASE_URL"], Link(("127.0.0.1", third.port))
+    host, port = proxy.server_address
+    cluster.restart("metadb", flags=[f"--database.url={url.split('@')[0]}@{host}:{port}/packhouse"])
+    first.sql("UPDATE cluster SET superseded_by = NULL")
+    proxy.target = ("127.0.0.1", first.port)
+    wait_for("it is not marked", lambda: first.sql("SELECT superseded_by FROM cluster"), 120)
+    cluster.restart("metadb", flags=[f"--database.url={url}"])
+    proxy.shutdown()
+
+
 def test_former_primary_is_adopted_only_on_request(cluster):
     first, _, third = cluster.servers
-    wait_for("it is not marked", lambda: first.sql("SELECT superseded_by FROM cluster"))
     crash(third)
     for command in "adopt", "migrate":
         with pytest.raises(Failed, match="former primary"):
             cluster.metadb(command)
+    with pytest.raises(Failed, match="former primary"):
+        run_backup_script(cluster, "write")
     assert "adopted:" in cluster.metadb("adopt", "--discard-newer")
     wait_for_uploads(cluster)
     assert log_in(cluster, cluster.revoked) == 200

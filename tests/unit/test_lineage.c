@@ -48,9 +48,7 @@ static void verdicts_after_a_failover(void **state)
 		{{.server = 1, .uuid = "a", .timeline = 2, .adoption = 1},
 		 PG_RESTORED,
 		 PG_RESTORED},
-		{{.uuid = "a", .system = 7, .adoption = 1, .superseded_by = "b"},
-		 PG_OUTRANKED,
-		 PG_RESTORED},
+		{{.uuid = "a", .system = 7, .adoption = 1}, PG_OUTRANKED, PG_RESTORED},
 		/* A promoted server that was never adopted, and a point-in-time recovery. */
 		{{.uuid = "a", .timeline = 3, .adoption = 1, .examined = true},
 		 PG_FORMER,

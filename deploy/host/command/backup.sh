@@ -201,7 +201,7 @@ backup() {
 	settle_postgres
 	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"
 	read_registry
-	use_database "$(read_setting database.url)"
+	use_primary "$(read_setting database.url)"
 	if [ $# = 0 ]; then
 		check_bucket_destination
 		[ -n "$keep" ] || keep=$(read_bucket_keep) || exit

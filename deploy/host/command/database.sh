@@ -23,6 +23,12 @@ use_database() {
 			"form postgresql://USER:PASSWORD@HOST/DATABASE"
 }
 
+# use_primary URL: the same, but of several servers it keeps only the latest primary
+use_primary() {
+	use_database "$1"
+	[[ $database_url != *,* ]] || database_url=$(exec_backup_script server) || exit
+}
+
 # run_pg_program PROGRAM [ARGUMENT…]: runs it as the service account, which could impersonate the server to a client
 # that runs as root. Like the registry's programs, it reads no files from a home directory.
 run_pg_program() {

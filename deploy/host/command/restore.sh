@@ -51,7 +51,7 @@ choose_backup() {
 # start_database: starts PostgreSQL alone, and creates its data directory if that was lost or moved aside for an upgrade
 start_database() {
 	! runs_postgres || process_runs postgres || pg_start
-	use_database "${setting[database.url]:-$(pg_url_of_programs)}"
+	use_primary "${setting[database.url]:-$(pg_url_of_programs)}"
 	direct_url=${setting[database.direct_url]-} pooled=$(! is_pooled || echo yes)
 	run_query 'SELECT 1' >/dev/null || die "cannot connect to the database, and nothing was changed"
 }

@@ -119,6 +119,10 @@ BEGIN
 		ELSE 'the database was restored or replaced' END || ': uploads and deletions are rejected'
 	FROM bucket_state WHERE NOT adopted()
 	UNION ALL
+	SELECT 'database_not_adopted', 'this database predates a failover or a restore; do not adopt it if the server '
+		'that took over still has its data'
+	FROM cluster, bucket_state WHERE behind AND seen_adoption > adoption AND NOT displaced
+	UNION ALL
 	SELECT CASE rival WHEN :RIVAL_HOLDS THEN 'bucket_taken' ELSE 'bucket_shared' END,
 		'another registry with a copy of this database '
 		|| CASE rival WHEN :RIVAL_HOLDS THEN 'holds' ELSE 'has used' END || ' the bucket'
