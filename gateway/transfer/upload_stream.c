@@ -44,8 +44,9 @@
 /* A pause lasts until about this much has arrived, which socket buffers can hold. */
 #define PAUSE_BYTES  ((int64_t)128 * 1024)
 #define PAUSE_MAX_MS 10000
-/* How much longer a stream of low priority may pause. Proxies commonly wait for a minute. */
-#define YIELD_MAX_MS 20000
+/* A stream whose pause is shorter is too fast to be throttled. */
+#define THROTTLE_PAUSE_MS   250
+#define THROTTLE_TIMEOUT_MS 300000
 
 struct upload_stream {
 	struct worker *worker;
@@ -61,7 +62,10 @@ struct upload_stream {
 	bool reading;		/* the source is being read into the last block: do not cut */
 	bool idle;		/* it waits for the source */
 	uint64_t caller;
-	bool low_priority; /* its caller already had many streams */
+	bool one_of_many; /* its caller already had many streams */
+	bool throttled;	  /* it is also slow: see admit_throttled() */
+	bool pausing;
+	struct waiter *admission; /* set while it waits for admit_throttled() */
 	int64_t chunk_started_ms;
 	int64_t resume_ms;    /* the end of the pause after a cut, or 0 */
 	uint32_t chunks;      /* of the blob, those that are not recorded included */
@@ -74,7 +78,7 @@ struct upload_stream {
 };
 
 /* All streams of this process, newest chunk first, and the timer that frees their memory. */
-static TAILQ_HEAD(, upload_stream) streams = TAILQ_HEAD_INITIALIZER(streams);
+static TAILQ_HEAD(stream_list, upload_stream) streams = TAILQ_HEAD_INITIALIZER(streams);
 static struct timer memory_timer;
 
 static void stream_free(struct upload_stream *s)
@@ -142,6 +146,8 @@ static void cut_chunk(struct upload_stream *s)
 	if (holds_slow_chunk(s, now))
 		ms = (now - s->chunk_started_ms) * PAUSE_BYTES / (int64_t)(s->fill.len + 1);
 	ms = MIN(ms, PAUSE_MAX_MS);
+	if (s->one_of_many && ms >= THROTTLE_PAUSE_MS)
+		s->throttled = true;
 	/* Streams that are cut together must not resume together. */
 	s->resume_ms = now + ms - arc4random_uniform((uint32_t)ms / 2 + 1);
 	if (ms > 0 ||
@@ -152,15 +158,11 @@ static void cut_chunk(struct upload_stream *s)
 		launch(s, &closed);
 }
 
-static bool nearly_full(const struct buf_pool *pool)
-{
-	return buf_used(pool) > buf_budget(pool) / 4 * 3;
-}
-
 /* Leaves half of the budget to slow sources, or a quarter if the pool is nearly full. */
 static void limit_slow_chunks(const struct buf_pool *pool)
 {
-	size_t limit = buf_budget(pool) / (nearly_full(pool) ? 4 : 2), held = 0;
+	bool nearly_full = buf_used(pool) > buf_budget(pool) / 4 * 3;
+	size_t limit = buf_budget(pool) / (nearly_full ? 4 : 2), held = 0;
 	int64_t now = clock_now_ms();
 	struct upload_stream *s;
 
@@ -194,10 +196,39 @@ static void free_some_memory(struct buf_pool *pool)
 		cut_chunk(fullest);
 }
 
+/*
+ * Resumes throttled streams, oldest first, while all of them have less than a sixteenth of the
+ * budget on its way to storage. If they send more than storage can take, the backlog thus stays
+ * in their sockets, and not in the queues in which other callers wait.
+ */
+static void admit_throttled(const struct buf_pool *pool)
+{
+	uint64_t busy = 0, durable;
+	struct upload_stream *s;
+
+	TAILQ_FOREACH(s, &streams, link) {
+		if (!s->throttled || s->inflight.failed != 0)
+			continue;
+		upload_inflight_durable(&s->inflight, &durable);
+		busy += s->size - chunk_fill_pending(&s->fill) - s->recorded.total - durable;
+		if (!s->idle && !s->pausing)
+			busy += BUF_BLOCK;
+	}
+	TAILQ_FOREACH_REVERSE(s, &streams, stream_list, link) {
+		if (busy >= buf_budget(pool) / 16)
+			break;
+		if (s->admission == NULL || s->admission->done)
+			continue;
+		waiter_done(s->admission, 0);
+		busy += BUF_BLOCK;
+	}
+}
+
 static void on_memory_timer(void *arg)
 {
 	struct worker *w = arg;
 
+	admit_throttled(w->bufs);
 	limit_slow_chunks(w->bufs);
 	if (buf_contended(w->bufs))
 		free_some_memory(w->bufs);
@@ -392,7 +423,7 @@ int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 	s->worker = w;
 	s->u = u;
 	s->caller = task_caller()->id;
-	s->low_priority = has_many_streams(s->caller, w->bufs);
+	s->one_of_many = has_many_streams(s->caller, w->bufs);
 	s->size = u->size;
 	s->chunks = u->chunks;
 	s->recorded = recorded;
@@ -456,6 +487,7 @@ static int await_send_chunk(struct upload_stream *s)
 	if (rc < 0)
 		return rc;
 	s->chunk_started_ms = clock_now_ms();
+	s->throttled = false;
 	n = upload_inflight_durable(&s->inflight, &bytes);
 	due = bytes >= RECORD_BYTES || n >= RECORD_CHUNKS ||
 	      clock_now_ms() - s->recorded_ms >= s->record_interval_ms ||
@@ -483,21 +515,24 @@ static int await_write_key(const struct worker *w)
 	return rc;
 }
 
-/*
- * Follows a cut. Streams of low priority wait for memory outside the pool's queue, where other
- * callers would have to wait behind all of them for each block. A slow source may never fill a
- * chunk, so its chunks are recorded here.
- */
+/* Follows a cut. A slow source may never fill a chunk, so its chunks are recorded here. */
 static int await_resume(struct upload_stream *s)
 {
 	int64_t ms = s->resume_ms - clock_now_ms();
-	int rc = ms > 0 ? await_sleep(ms) : 0;
+	struct waiter admission;
 	uint64_t bytes;
 	unsigned n;
+	int rc;
 
-	while (rc == 0 && s->low_priority && nearly_full(s->worker->bufs) &&
-	       clock_now_ms() < s->resume_ms + YIELD_MAX_MS)
-		rc = await_sleep(MEMORY_CHECK_MS + arc4random_uniform(SLOW_MS));
+	s->pausing = true;
+	rc = ms > 0 ? await_sleep(ms) : 0;
+	if (rc == 0 && s->throttled) {
+		waiter_init(&admission);
+		s->admission = &admission;
+		rc = task_wait(&admission, "a turn among slow uploads", THROTTLE_TIMEOUT_MS);
+		s->admission = NULL;
+	}
+	s->pausing = false;
 	n = upload_inflight_durable(&s->inflight, &bytes);
 	s->resume_ms = 0;
 	return rc == 0 && n >= RECORD_CHUNKS ? await_append(s, n) : rc;

@@ -38,7 +38,7 @@ def transfer_slowly(user, direction, started):
     user.registry().push_blob(name, data)
     while True:
         began = time.monotonic()
-        while len(sockets) < COUNT and time.monotonic() < began + STEP_SECONDS:
+        while len(sockets) < COUNT and time.monotonic() < began + 5 * STEP_SECONDS:
             request = (Slow(user, f"/v2/{name}/blobs/{digest}", 0, method="GET") if direction == "downloads" else
                        Slow(user, f"/v2/{name}/blobs/uploads/?digest={digest}", len(data), method="POST"))
             sockets.append(request.connection.sock)
