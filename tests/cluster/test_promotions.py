@@ -156,7 +156,7 @@ def test_new_gateway_learns_of_the_successor_from_a_storage_daemon(cluster):
 def test_keeper_notices_that_a_proxy_has_returned_to_the_former_primary(cluster):
     """Its own connections still lead to the successor."""
     first, _, third = cluster.servers
-    url, proxy = cluster.env["PACKHOUSE_DATABASE_URL"], Link(("127.0.0.1", third.port))
+    url, proxy = cluster.env["PACKHOUSE_DATABASE_URL"], Link(("127.0.0.1", third.port), "127.0.0.1")
     host, port = proxy.server_address
     cluster.restart("metadb", flags=[f"--database.url={url.split('@')[0]}@{host}:{port}/packhouse"])
     first.sql("UPDATE cluster SET superseded_by = NULL")

@@ -55,8 +55,8 @@ class Link(socketserver.ThreadingTCPServer):
 
     daemon_threads, request_queue_size = True, 64
 
-    def __init__(self, target):
-        super().__init__((ADDRESS, 0), Forwarder)
+    def __init__(self, target, address=ADDRESS):
+        super().__init__((address, 0), Forwarder)
         self.target, self.passing = target, threading.Event()
         self.passing.set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
