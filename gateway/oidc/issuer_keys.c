@@ -73,8 +73,7 @@ static void make_room(struct issuer_keys *k)
 {
 	struct entry *e;
 
-	TAILQ_FOREACH_REVERSE(e, &k->entries, entry_list, link)
-	{
+	TAILQ_FOREACH_REVERSE(e, &k->entries, entry_list, link) {
 		if (k->count < ISSUERS_MAX)
 			return;
 		if (e->users == 0) {
