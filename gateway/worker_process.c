@@ -45,6 +45,7 @@
 #include "metadb/cluster/map_watch.h"
 #include "metadb/core/cache.h"
 #include "metadb/core/metadb.h"
+#include "metadb/core/primary.h"
 #include "metadb/core/standby.h"
 #include "metadb/credentials/key_watch.h"
 #include "metadb/problems/database_probe.h"

@@ -64,10 +64,11 @@ choose_server() {
 	before=${url%%"$servers"*} after=${url#*"$servers"}
 	best=$(echo "$servers" | tr , '\n' | while read -r server; do
 		url=$before$server$after position=$((${position-0} - 1))
-		export PGCONNECT_TIMEOUT=10
-		{ [ "$(query 'SELECT pg_is_in_recovery()')" = f ] && rank=$(query_registry "SELECT CASE WHEN $successor IS NULL
-			THEN adoption * 2 + (adopted_system = server_system())::int ELSE -1 END || ' ' || server_timeline()
-			FROM cluster c") && echo "${rank:-0 0} $position $server"; } 2>/dev/null &
+		export PGCONNECT_TIMEOUT=5
+		{ [ "$(query 'SELECT pg_is_in_recovery()')" = f ] && rank=$(query_registry "SELECT CASE
+			WHEN $successor IS NULL THEN adoption * 2 + (adopted_system = server_system())::int
+			ELSE -1 END || ' ' || server_timeline() FROM cluster c") &&
+			echo "${rank:-0 0} $position $server"; } 2>/dev/null &
 	done | sort -k1,1n -k2,2n -k3,3n | tail -n 1)
 	[ -z "$best" ] || url=$before${best##* }$after
 }
@@ -231,7 +232,8 @@ check_unused() {
 # write_dump OPTION...: a dump that names the schema public would fail to create it in a plain pg_restore
 write_dump() {
 	later=$(query_registry "SELECT $successor FROM cluster c")
-	[ -z "$later" ] || fail "this server is a former primary, which $later has replaced; no dump was created or deleted"
+	[ -z "$later" ] ||
+		fail "this server is a former primary, which $later has replaced; no dump was created or deleted"
 	only=$(query "SELECT '--schema=' || quote_ident(current_schema()) FROM pg_namespace
 		WHERE nspname !~ '^(pg_.*|public|information_schema)$' LIMIT 1")
 	[ -n "${DUMP_THROUGH-}" ] || set -- "$@" "$url"

@@ -6,7 +6,8 @@
 #include "metadb/cli/commands.h"
 #include "metadb/cluster/collect.h"
 #include "metadb/cluster/layout.h"
-#include "metadb/core/metadb_private.h"
+#include "metadb/core/primary.h"
+#include "metadb/core/query.h"
 #include "metadb/keeper/bucket/watch.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
@@ -188,12 +189,13 @@ static int await_discard_newer(struct invocation *in, bool dry_run)
 {
 	int rc = await_db_bool(in->db, DB_READ("SELECT commits_would_hang()"));
 
-	if (rc != 0)
-		return rc < 0 ? rc
-			      : command_fail(
-					in, EXIT_FAILURE,
-					"this server waits for a synchronous standby, but none is "
-					"connected; reset its synchronous_standby_names and repeat the command");
+	if (rc < 0)
+		return rc;
+	if (rc == 1)
+		return command_fail(in, EXIT_FAILURE,
+				    "this server waits for a synchronous standby, but none "
+				    "is connected; reset its synchronous_standby_names "
+				    "and repeat the command");
 	if (dry_run)
 		puts("needs adoption: this database is a former primary");
 	else if ((rc = await_confirm(in)) == EXIT_SUCCESS)
@@ -229,7 +231,7 @@ int await_adopt_command(struct invocation *in)
 		fputs("warning: not every keeper has compared the database with the disks\n",
 		      stderr);
 	/* A keeper may have marked the server during those waits. */
-	pg_pool_verify_again(in->db->pool);
+	metadb_verify_primary(in->db);
 	if (!dry_run)
 		return await_confirm(in);
 	if ((rc = await_db_bool(in->db, DB_READ("SELECT adopted()"))) < 0)

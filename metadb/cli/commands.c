@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "metadb/core/metadb_private.h"
-#include "metadb/core/standby.h"
-#include "metadb/pg/lineage.h"
+#include "metadb/core/primary.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
@@ -69,33 +67,18 @@ static int fail_for_former_primary(const struct invocation *in, const struct met
 		metadb_former_primaries(db));
 }
 
-static void on_answered(struct pg_job *job)
-{
-	*(bool *)job->arg = true;
-}
-
 const char *command_primary_url(const struct invocation *in, const char *url)
 {
-	struct pg_stmt stmt = {.sql = "SELECT 1"};
 	struct loop *loop = loop_new();
 	struct metadb_options options;
 	struct metadb *db;
-	struct pg_job *job;
-	bool answered = false;
 	char *found;
 
 	metadb_options_load_command(&options, "packhouse-metadb");
 	options.url = url;
 	options.auxiliary = true;
 	db = metadb_open(loop, &options);
-	job = pg_job_new(db->pool);
-	job->work = (struct pg_work){.stmt = &stmt, .count = 1};
-	job->done = on_answered;
-	job->arg = &answered;
-	pg_job_submit(job);
-	while (pg_pool_lineage(db->pool)->several && !answered)
-		loop_turn(loop, 1000);
-	found = job->work.rc == 0 ? pg_pool_server_url(db->pool) : NULL;
+	found = metadb_find_primary(db);
 	if (found != NULL) {
 		url = arena_strdup(in->arena, found);
 	} else if (*metadb_former_primaries(db) != '\0') {
@@ -103,7 +86,6 @@ const char *command_primary_url(const struct invocation *in, const char *url)
 		url = NULL;
 	}
 	free(found);
-	pg_job_end(job);
 	metadb_close(db);
 	loop_free(loop);
 	return url;

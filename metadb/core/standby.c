@@ -11,9 +11,9 @@
 #include <sys/param.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/pg/lineage.h"
 #include "metadb/pg/poller.h"
 #include "metadb/pg/servers.h"
-#include "metadb/pg/survey.h"
 #include "proto/problems/problems.h"
 
 #define PAUSE_MS     2000
@@ -173,18 +173,6 @@ void metadb_report_read_standbys(const struct metadb *db)
 				 pg_pool_address(read_standby_pool(db->router.reader[i])), why);
 	}
 	problem_set(PROBLEM_READ_STANDBY_UNUSED, details);
-}
-
-const char *metadb_former_primaries(const struct metadb *db)
-{
-	return pg_survey_rejections(pg_pool_survey(db->pool));
-}
-
-void metadb_track_primary(struct metadb *db, int64_t adoption, int64_t wal_end)
-{
-	pg_lineage_hear(pg_pool_lineage(db->pool), db->cluster_uuid, adoption, wal_end,
-			clock_now_ms());
-	problem_set(PROBLEM_DATABASE_FORMER_PRIMARY, metadb_former_primaries(db));
 }
 
 bool await_metadb_primary(struct metadb *db)

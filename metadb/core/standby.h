@@ -21,12 +21,6 @@ void metadb_report_read_standbys(const struct metadb *db);
  */
 void metadb_require_cluster(struct metadb *db, const char *uuid);
 
-/* Passes on a position that storage daemons have reported, and sets or clears the
- * problem database_former_primary. */
-void metadb_track_primary(struct metadb *db, int64_t adoption, int64_t wal_end);
-/* The details of that problem, or "". Valid until the task waits. */
-const char *metadb_former_primaries(const struct metadb *db);
-
 /* See await_pg_primary() in metadb/pg/router.h. */
 bool await_metadb_primary(struct metadb *db);
 

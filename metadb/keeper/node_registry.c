@@ -13,7 +13,7 @@
 #include <sys/param.h>
 
 #include "metadb/cluster/partitions.h"
-#include "metadb/core/standby.h"
+#include "metadb/core/primary.h"
 #include "metadb/keeper/clone_detect.h"
 #include "metadb/keeper/enrollment.h"
 #include "proto/async/failpoint.h"

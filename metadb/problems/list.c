@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "metadb/core/primary.h"
 #include "metadb/core/query.h"
 #include "metadb/core/standby.h"
 #include "metadb/problems/detail.h"

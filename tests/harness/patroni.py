@@ -130,9 +130,7 @@ class PatroniCluster(contextlib.ExitStack):
                         "--set", f"gateway.public_url={URL}", "--set", f"gateway.trusted_proxies={BALANCER}",
                         "--set", "gateway.proxy_headers=x-forwarded", "--set", f"database.url={database}")
         for host in others:
-            # Without the variable, the command of release 0.5.0 writes to the first server, even if it is a standby.
-            first.packhouse("invite", "--keeper", "--out", host.data / "invitation",
-                            env={**os.environ, "PGTARGETSESSIONATTRS": "primary"})
+            first.packhouse("invite", "--keeper", "--out", host.data / "invitation")
             host.packhouse("join", host.data / "invitation", *options(host))
         first.packhouse("nodes", "replicas", 3, "--wait")
         for host in self.hosts.values():

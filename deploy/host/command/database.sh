@@ -26,7 +26,7 @@ use_database() {
 # use_primary URL: the same, but of several servers it keeps only the latest primary
 use_primary() {
 	use_database "$1"
-	[[ $database_url != *,* ]] || database_url=$(exec_backup_script server) || exit
+	[[ $database_url != *,* ]] || database_url=$(identity='' exec_backup_script server)
 }
 
 # run_pg_program PROGRAM [ARGUMENT…]: runs it as the service account, which could impersonate the server to a client

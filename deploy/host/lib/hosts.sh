@@ -181,7 +181,7 @@ discover_keepers() {
 # use_registry_database: selects the registry's database for run_query, and fails if it does not respond
 use_registry_database() {
 	if [ -n "${setting[database.url]-}" ]; then
-		use_database "${setting[database.url]}"
+		use_primary "${setting[database.url]}"
 	else
 		process_runs postgres && use_database "$(pg_url_of_programs)"
 	fi && PGCONNECT_TIMEOUT=5 run_query 'SELECT 1' >/dev/null 2>&1

@@ -72,9 +72,9 @@ static void take_verification(struct pg_slot *slot, struct pg_work *w)
 		return;
 	}
 	if (w->result[0] == NULL && w->rc != ERR_UNAVAILABLE && slot->verified_ms == 0)
-		log_warn(
-			"cannot identify the PostgreSQL server, so a former primary would not be detected; its log has the error",
-			"server=%s", pg_pool_address(p));
+		log_warn("cannot identify the PostgreSQL server, so a former primary "
+			 "would not be detected; its log has the error",
+			 "server=%s", pg_pool_address(p));
 	w->rc = 0;
 	verdict = pg_survey_admit(p->survey, w->result[0], &id);
 	/* Behind a proxy or a moved name, only a new connection reaches the later primary. */

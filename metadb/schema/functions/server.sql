@@ -262,7 +262,8 @@ BEGIN
 	IF NOT server_tells_position() THEN
 		RETURN NULL;
 	END IF;
-	RETURN (SELECT CASE WHEN server_timeline() = c.adopted_timeline + 1 THEN pg_last_wal_replay_lsn() - '0/0'::pg_lsn
+	RETURN (SELECT CASE WHEN server_timeline() = c.adopted_timeline + 1
+			THEN pg_last_wal_replay_lsn() - '0/0'::pg_lsn
 			ELSE (SELECT last_value FROM heartbeat_position) END
 		FROM cluster c WHERE NOT c.behind AND pg_last_wal_replay_lsn() IS NOT NULL
 		AND server_timeline() > c.adopted_timeline
@@ -302,7 +303,7 @@ BEGIN
 END $$;
 
 -- Is it proved that this server has every acknowledged commit? Never if a standby has received more. Otherwise:
--- - By server_has_everything(). If any of several standbys could confirm a commit, all servers but the predecessors must
+-- - By server_has_everything(). If any of several standbys could confirm a commit, all but the former primaries must
 --   respond, and must do so before an operator is asked, who may rebuild them.
 -- - By standbys that follow this server, which PostgreSQL refuses if they have more of the old timeline. They must have
 --   run since before this server started, or they may have been rewound. With synchronous commits, all of them are
@@ -313,7 +314,8 @@ BEGIN
 	RETURN (SELECT p_diverged <= server_inherited() AND (
 			server_has_everything(0, 0, p_shut_down) AND (p_shut_down OR NOT c.several_standbys
 				OR s.absent <= promotions AND c.examined_timeline <> server_timeline())
-			OR s.witnesses > 0 AND (c.replicated AND s.witnesses = s.total OR p_shut_down AND promotions = 1))
+			OR s.witnesses > 0 AND (c.replicated AND s.witnesses = s.total
+				OR p_shut_down AND promotions = 1))
 		FROM cluster c, LATERAL (SELECT server_timeline() - c.adopted_timeline) t (promotions),
 		LATERAL (SELECT count(*) AS total, count(*) FILTER (WHERE ms < 0) AS absent,
 			count(*) FILTER (WHERE ms > 0 AND now() - ms * interval '1 ms' < c.promoted_start) AS witnesses

@@ -46,7 +46,7 @@ CREATE TABLE cluster (
 	-- This table's OID at the adoption. Restoring a dump changes the OID, even on the adopted server.
 	adopted_table oid NOT NULL DEFAULT 0,
 	superseded_by text,	-- on a former primary: the address of a later one
-	several_standbys boolean NOT NULL DEFAULT false,	-- like `replicated`: any of several can confirm a commit
+	several_standbys boolean NOT NULL DEFAULT false,	-- any of several could confirm a commit
 	-- The rest describes the promotions since the adoption. A standby that shows this timeline follows it.
 	promoted_timeline integer NOT NULL DEFAULT 0,
 	promoted_start timestamptz,	-- the start time of the first promoted server that a keeper saw
