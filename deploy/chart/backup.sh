@@ -93,6 +93,10 @@ connect() {
 	done
 	schema=$(query 'SELECT current_schema()') || fail "cannot read the database; check its URL and password"
 	[ -n "$schema" ] || fail "the database role has no schema; see postgresql.md in the manual"
+	# The target of a restore can be empty, damaged or locked.
+	later=$(query "SET LOCAL lock_timeout = 1000; SELECT $successor FROM cluster c" -1 -f - 2>/dev/null) || later=
+	[ -z "$later" ] || fail "this server is a former primary, which $later has replaced, so nothing was changed;" \
+		"see \"A former primary\" in the manual (high-availability.md)"
 	identify='SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), current_schema()'
 	[ -z "$direct" ] || [ "$(query "$identify")" = "$(query_as_registry "$identify")" ] ||
 		fail "the direct and the pooled URL must lead to the same server, database and schema"
@@ -231,9 +235,6 @@ check_unused() {
 
 # write_dump OPTION...: a dump that names the schema public would fail to create it in a plain pg_restore
 write_dump() {
-	later=$(query_registry "SELECT $successor FROM cluster c")
-	[ -z "$later" ] ||
-		fail "this server is a former primary, which $later has replaced; no dump was created or deleted"
 	only=$(query "SELECT '--schema=' || quote_ident(current_schema()) FROM pg_namespace
 		WHERE nspname !~ '^(pg_.*|public|information_schema)$' LIMIT 1")
 	[ -n "${DUMP_THROUGH-}" ] || set -- "$@" "$url"

@@ -172,8 +172,9 @@ def test_former_primary_is_adopted_only_on_request(cluster):
     for command in "adopt", "migrate":
         with pytest.raises(Failed, match="former primary"):
             cluster.metadb(command)
-    with pytest.raises(Failed, match="former primary"):
-        run_backup_script(cluster, "write")
+    for command in "write", "restore":
+        with pytest.raises(Failed, match="former primary"):
+            run_backup_script(cluster, command)
     assert "adopted:" in cluster.metadb("adopt", "--discard-newer")
     wait_for_uploads(cluster)
     assert log_in(cluster, cluster.revoked) == 200
