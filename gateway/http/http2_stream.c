@@ -246,7 +246,7 @@ static int await_ready(struct http_stream *st)
 	while ((rc = body_comes(s)) > 0 && s->inbox.len == 0 && !more_likely(s)) {
 		widen(s);
 		say_continue(s);
-		if (http2_read(s->http2))
+		if (http2_read(s->http2) || s->gone)
 			continue;
 		rc = await_change(s, true, "the client to send data");
 		if (rc < 0)

@@ -6,8 +6,9 @@ import signal
 import time
 
 import pytest
+import requests
 
-from harness.cluster import Stopped, is_alive
+from harness.cluster import Stopped, is_alive, signal_family
 from harness.frames import (DATA, END_STREAM, FLOW_CONTROL_ERROR, HEADERS, INITIAL_WINDOW, NO_ERROR, PING,
                             Frames, frame, literal, running)
 from harness.registry import CONFIG, MANIFEST, digest_of, manifest_of, ok, random_bytes
@@ -278,6 +279,19 @@ def test_broken_off_upload_keeps_what_came(h2, user):
 
     wait_for("nothing was kept", lambda: stands_at() >= 4 * MIB)
     assert h2.call("GET", "/v2/").status == 200
+
+
+def test_upload_ends_when_the_disconnect_arrives_with_data(cluster, user):
+    with Frames(cluster, user=user) as h2:
+        stream = h2.request("PATCH", start_upload(h2, f"{user.login}/closed"), [OCTETS])
+        wait_for("the upload does not wait", lambda: "the client to send data" in requests.get(
+            cluster.private("gateway-1") + "/debug/tasks", timeout=120).text)
+        assert h2.call("GET", "/v2/").status == 200
+        family = signal_family(cluster.pid("gateway-1"), signal.SIGSTOP)
+        h2.data(stream, b"x" * 1000)
+    for pid in family:
+        os.kill(pid, signal.SIGCONT)
+    wait_for("the upload waits for its timeout", lambda: running(cluster) == 0, 60)
 
 
 def test_cancelled_requests_end(cluster, h2, user):
