@@ -22,13 +22,13 @@ soak_only = pytest.mark.skipif("PACKHOUSE_TEST_SECONDS" not in os.environ, reaso
 
 BUDGET = 16 * MIB
 CLIENTS = 70  # with one block each, they would exceed the budget
+SETTINGS = {"buffers.budget": BUDGET, "gateway.progress_timeout": "10m", "storage.local_reads": "off",
+            "gateway.cache_size": 0, "storage.segment_size": "16M"}
 
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    return start_cluster(storage=1, workers=1, tls=True, settings={
-        "buffers.budget": BUDGET, "gateway.progress_timeout": "10m", "storage.local_reads": "off",
-        "gateway.cache_size": 0, "storage.segment_size": "16M"})
+    return start_cluster(storage=1, workers=1, tls=True, settings=SETTINGS)
 
 
 @pytest.fixture
@@ -49,14 +49,18 @@ def start_download(blobs, digest, first=0, segment=1400):
     plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 32768)
     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, segment)
     plain.connect((connection.host, connection.port))
-    connection.sock = tls_context(blobs.cluster.ca).wrap_socket(plain, server_hostname=connection.host)
+    connection.sock = plain
+    if blobs.cluster.url().startswith("https:"):
+        connection.sock = tls_context(blobs.cluster.ca).wrap_socket(plain, server_hostname=connection.host)
     connection.request("GET", f"/v2/{blobs.name}/blobs/{digest}",
                        headers={"Authorization": f"Bearer {blobs.user.token}", "Range": f"bytes={first}-"})
     return connection.getresponse()
 
 
-def test_paused_downloads_release_their_buffers(blobs):
+@pytest.mark.parametrize("tls", [True, False])
+def test_paused_downloads_release_their_buffers(start_cluster, cluster, tls):
     """They pause on both sides of the end of a chunk."""
+    blobs = CachedBlobs(cluster if tls else start_cluster(storage=1, workers=1, settings=SETTINGS))
     digest = blobs.push(5 * MIB)
     paused = {first: start_download(blobs, digest, first) for first in range(3 * MIB, 4 * MIB, MIB // CLIENTS)}
     assert_memory_is_left(blobs)
