@@ -326,6 +326,16 @@ static int await_transfer(struct request *rq, struct push *p,
 	return rc < 0 || p->receive_rc < 0 ? rc : await_upload_stream_flush(p->stream);
 }
 
+/* At the session's first URL, a repeated body includes everything that the session has. */
+static bool may_repeat_bytes(struct request *rq, const struct push *p)
+{
+	const char *version = request_query(rq, "v");
+
+	return p->outdated_at > 0 && version != NULL &&
+	       (uint64_t)rq->stream->bytes_in >=
+		       (strcmp(version, "0") == 0 ? p->outdated_at : 1);
+}
+
 /* The response to a request whose transfer has ended with `rc`. Returns the HTTP status. */
 static int await_respond(struct request *rq, const struct push *p, int rc)
 {
@@ -333,7 +343,7 @@ static int await_respond(struct request *rq, const struct push *p, int rc)
 					    [STEP_RECORD] = "recording the upload",
 					    [STEP_COMMIT] = "finishing the upload"};
 	const struct upload *u = p->upload;
-	bool repeated = p->outdated_at > 0 && rq->stream->bytes_in > 0;
+	bool repeated = may_repeat_bytes(rq, p);
 	struct blob_info blob;
 
 	if (p->receive_rc < 0) {
