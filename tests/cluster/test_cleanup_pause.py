@@ -82,7 +82,7 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     with pytest.raises(Failed) as failure:
         run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
     for pattern in (r"gateway-1 +fallback", r"only public packages are served.*standby_max_lag is 1 seconds",
-                    "promote the standby.*raise that limit"):
+                    "Promote the standby.*raise that limit"):
         assert re.search(pattern, failure.value.output), failure.value.output
     with pytest.raises(Failed, match="unreachable; the standby is [0-9]+ seconds behind[^,]"):  # the limit may differ
         run("env", "PACKHOUSE_DEPLOYMENT=kubernetes/a/b", cluster.dir / "bin/packhouse-metadb", "status",
