@@ -91,12 +91,13 @@ static bool is_read_only_primary(const struct pg_connect *c, const PGconn *pg)
 static void on_attempt_succeeded(struct pg_connect *c)
 {
 	PGconn *pg = c->pg;
+	bool read_only = is_read_only_primary(c, pg);
 
 	c->pg = NULL;
 	close_attempt(c);
-	if (c->read_only == NULL || !is_read_only_primary(c, pg))
+	if (c->read_only == NULL || !read_only)
 		c->chosen = c->address[c->next - 1];
-	if (is_read_only_primary(c, pg)) {
+	if (read_only) {
 		if (c->read_only == NULL)
 			c->read_only = pg;
 		else
@@ -257,19 +258,18 @@ static void on_timeout(void *arg)
 
 void pg_connect_start(struct pg_connect *c, const struct pg_connect_options *o)
 {
-	bool known = pg_servers_list(c->servers, c->address) >=
-		     (unsigned)pg_servers_count(c->servers);
+	unsigned known = pg_servers_list(c->servers, c->address);
+	bool all_known = known >= (unsigned)pg_servers_count(c->servers);
 
 	assert(c->pg == NULL && !c->lookup.waits && !c->start_attempts.queued);
 	c->options = *o;
 	c->count = c->next = 0;
 	c->why[0] = '\0';
-	if ((o->known_addresses && pg_servers_list(c->servers, c->address) > 0) ||
-	    pg_servers_resolve(c->servers, &c->lookup))
+	if ((o->known_addresses && known > 0) || pg_servers_resolve(c->servers, &c->lookup))
 		deferred_queue(&c->start_attempts);
 	else
 		pg_timeout_start(&c->timeout,
-				 known ? MIN(LOOKUP_MS, timeout_ms(c)) : timeout_ms(c));
+				 all_known ? MIN(LOOKUP_MS, timeout_ms(c)) : timeout_ms(c));
 }
 
 const struct pg_address *pg_connect_address(const struct pg_connect *c)
