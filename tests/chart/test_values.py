@@ -288,6 +288,15 @@ def test_fullname_override_renames_every_object():
     assert "more than 36 characters" in render_error("fullnameOverride=" + "a" * 37)
 
 
+def test_backup_volume_prefers_another_node_and_zone_than_the_database():
+    objects = objects_with(backup={"enabled": True})
+    database = find(objects, "StatefulSet", "packhouse-database")["spec"]["selector"]
+    assert pod_spec(objects, "Deployment", "backup")["affinity"] == {"podAntiAffinity": {
+        "preferredDuringSchedulingIgnoredDuringExecution": [
+            {"weight": 100, "podAffinityTerm": {"labelSelector": database, "topologyKey": key}}
+            for key in ("kubernetes.io/hostname", "topology.kubernetes.io/zone")]}}
+
+
 def test_backup_volume_has_a_consumer_at_once():
     objects = objects_with(backup={"enabled": True})
     claim = {"name": "backup", "persistentVolumeClaim": {"claimName": "packhouse-backup"}}

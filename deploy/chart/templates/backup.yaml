@@ -139,6 +139,14 @@ data:
 {{- $resources := dict "requests" (dict "cpu" "10m" "memory" "32Mi") "limits" (dig "resources" "limits" dict .Values.backup) }}
 {{- $_ := set $tools "container" (dict "command" (list "sleep" "2147483647") "resources" $resources) }}
 {{- $_ := set $tools "upload" $tools.container.command }}
+{{- /* The scheduler also applies these preferences to a database pod that it places after this one. */}}
+{{- if not .Values.database.existingSecret }}
+{{- $_ := set $tools "affinity" (deepCopy (.Values.backup.affinity | default dict)) }}
+{{- range list "kubernetes.io/hostname" (.Values.storage.zoneLabel | default "topology.kubernetes.io/zone") }}
+{{- $term := set (include "packhouse.nodesOf" (dict "root" $ "component" "database") | fromYaml) "topologyKey" . }}
+{{- include "packhouse.addAffinity" (dict "to" $tools.affinity "kind" "podAntiAffinity" "when" "preferred" "term" $term) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
