@@ -217,7 +217,7 @@ tls:
 
 ingress:
   enabled: false
-  className: nginx
+  className: nginx # such as traefik; "" selects the cluster's default class
   host: "" # the public URL becomes https://HOST; for an ingress without TLS, set publicUrl to http://HOST
   tlsSecretName: ""
   extraHosts: [] # such as {host: mirror.example.org}, optionally with its own tlsSecretName
@@ -228,6 +228,8 @@ route: # a Gateway API HTTPRoute
   host: ""
   extraHosts: [] # further host names
   parentRefs: []
+  # By default, requests have no time limit, because a push can take long. For a controller that rejects the field, set {}.
+  # timeouts: {request: 0s, backendRequest: 0s}
   annotations: {}
   backendTls: # the BackendTLSPolicy that is created if tls.secretName is set
     enabled: true

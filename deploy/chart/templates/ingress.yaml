@@ -2,7 +2,8 @@
 {{- $name := include "packhouse.name" . }}
 {{- $who := dict "root" $ "component" "gateway" }}
 {{- $annotations := dict }}
-{{- if eq .Values.ingress.className "nginx" }}
+{{- /* The cluster's default class may be ingress-nginx too. */}}
+{{- if eq (.Values.ingress.className | default "nginx") "nginx" }}
 {{- /* Without these annotations, ingress-nginx rejects layers above 1 MiB and interrupts long pushes and pulls. */}}
 {{- range $key, $value := dict "proxy-body-size" "0" "proxy-request-buffering" "off" "proxy-buffering" "off" "proxy-read-timeout" "900" "proxy-send-timeout" "900" }}
 {{- $_ := set $annotations (printf "nginx.ingress.kubernetes.io/%s" $key) $value }}
@@ -19,7 +20,9 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  ingressClassName: {{ .Values.ingress.className }}
+  {{- with .Values.ingress.className }}
+  ingressClassName: {{ . }}
+  {{- end }}
   {{- $hosts := prepend (.Values.ingress.extraHosts | default list) .Values.ingress }}
   {{- /* One entry for each Secret, because cert-manager rejects a Secret that is listed twice. */}}
   {{- $tls := dict }}

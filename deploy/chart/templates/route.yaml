@@ -23,7 +23,10 @@ spec: # includes the API server's defaults, which Argo CD would otherwise report
       name: {{ $name }}-gateway
       port: {{ ternary 443 80 (ne .Values.tls.secretName "") }}
       weight: 1
-    timeouts: {request: 0s, backendRequest: 0s} # no limit: a push may take long
+    {{- /* Helm would merge a default in values.yaml into an empty mapping, which could then not remove the field. */}}
+    {{- with dig "timeouts" (dict "request" "0s" "backendRequest" "0s") .Values.route }}
+    timeouts: {{ toJson . }}
+    {{- end }}
 {{- $tls := .Values.route.backendTls | default dict }}
 {{- $version := include "packhouse.backendTlsVersion" . }}
 {{- if and .Values.tls.secretName $version (dig "enabled" true $tls) }}
