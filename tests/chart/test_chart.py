@@ -18,7 +18,8 @@ CHART = ROOT / "deploy/chart"
 PLAIN = ROOT / "deploy/kustomize/packhouse.yaml"
 SCHEMAS = ROOT / "build/schemas"
 VERSIONS = ("3.19.0", "4.2.0")
-EXAMPLES = [None] + sorted(path.stem for path in (CHART / "examples").glob("*.yaml") if path.stem != "argo-cd")
+EXAMPLES = [None, "production/values"] + sorted(
+    path.stem for path in (CHART / "examples").glob("*.yaml") if path.stem != "argo-cd")
 
 
 def run_helm(version, *arguments):

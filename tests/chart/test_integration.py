@@ -99,6 +99,37 @@ def test_further_hosts_route_defaults_and_load_balancer_fields():
     assert rule["matches"] and rule["backendRefs"][0].keys() >= {"group", "kind", "weight"}
 
 
+def test_empty_ingress_class_is_omitted_and_keeps_the_nginx_annotations():
+    default, empty = (find(objects_with(ingress={"enabled": True, "host": "a", **more}), "Ingress", "packhouse")
+                      for more in ({}, {"className": ""}))
+    assert default["spec"].pop("ingressClassName") == "nginx"
+    assert empty == default
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("values, expected", [
+    ("", {"request": "0s", "backendRequest": "0s"}), ("timeouts: {request: 1h}", {"request": "1h"}),
+    ("timeouts: {}", "absent"), ("timeouts: null", "absent")])
+def test_route_timeouts_can_be_replaced_or_removed(tmp_path, version, values, expected):
+    (tmp_path / "values.yaml").write_text(f"route: {{{values}}}")
+    objects = objects_of(render(version, "gateway-api", "--values", tmp_path / "values.yaml"))
+    [rule] = find(objects, "HTTPRoute", "packhouse")["spec"]["rules"]
+    assert rule.get("timeouts", "absent") == expected
+
+
+def test_production_example_matches_its_database():
+    cluster = yaml.safe_load((CHART / "examples/production/postgresql.yaml").read_text())
+    name, spec = cluster["metadata"]["name"], cluster["spec"]
+    objects = objects_of(render(HELM, "production/values"))
+    gateway, backup = (pod_spec(objects, "Deployment", one)["containers"][0] for one in ("gateway", "backup"))
+    variables = {one["name"]: one.get("value") or one.get("valueFrom") for one in gateway["env"]}
+    url = "postgresql://{owner}@{}:5432/{database}?sslmode=verify-full"
+    assert variables["PACKHOUSE_DATABASE_URL"] == url.format(f"{name}-rw", **spec["bootstrap"]["initdb"])
+    assert variables["PACKHOUSE_DATABASE_STANDBY_URL"] == url.format(f"{name}-ro", **spec["bootstrap"]["initdb"])
+    assert variables["PGPASSWORD"] == {"secretKeyRef": {"name": f"{name}-app", "key": "password"}}
+    assert re.search(r":\d+", backup["image"])[0] == re.search(r":\d+", spec["imageName"])[0]
+
+
 def test_postgresql_parameters_override_the_charts_on_both_servers_and_are_checked():
     parameters = {"jit": True, "max_wal_size": 2000000, "random_page_cost": 1.1, "wal_keep_size": "1GB"}
     flags = ["--jit=true", "--max_wal_size=2000000", "--random_page_cost=1.1", "--wal_keep_size=1GB"]
@@ -128,6 +159,7 @@ def test_parent_chart_has_several_aliases_with_conditions(tmp_path, version):
     ("database.userKey=login", "requires database.url"), ("bucket.keys.accessKeyId=id", "secretAccessKey"),
     ("extraCAs[0].secret=a,outgoing.caSecret=b", "move that Secret"), ("extraCAs[0].key=a", "configMap"),
     ("database.embedded.parameters.port=1", "cannot contain port"),
+    ("route.timeouts.request=1d", "timeouts/request"),
     ("service.loadBalancerClass=a", "requires service.type LoadBalancer")])
 def test_incomplete_or_conflicting_values_are_rejected(values, message):
     assert message in render_error(values)

@@ -341,10 +341,10 @@ def test_keepers_may_delete_only_storage_pods_and_only_if_they_update_them(value
     assert ("in every zone at the same time" in text) != managed
 
 
-@pytest.mark.parametrize("example", ["bucket", "cloudnative-pg", "production"])
+@pytest.mark.parametrize("example", ["bucket", "cloudnative-pg", "production", "production/values"])
 def test_rehearsal_has_its_own_database_and_no_writable_bucket(example):
     original = example, "--set=backup.enabled=true"
-    assert ("name: WRITABLE_BUCKET" in render(HELM, *original)) == (example == "bucket")
+    assert ("name: WRITABLE_BUCKET" in render(HELM, *original)) == (example in ("bucket", "production/values"))
     copy = render(HELM, *original, "--values", CHART / "rehearsal.yaml")
     assert "name: WRITABLE_BUCKET" not in copy and "kind: Ingress" not in copy
     assert find(objects_of(copy), "StatefulSet", "packhouse-database")

@@ -1,14 +1,6 @@
-# An external PostgreSQL that CloudNativePG manages. Apply this Cluster first; the operator then creates the Secret below.
-#
-#   apiVersion: postgresql.cnpg.io/v1
-#   kind: Cluster
-#   metadata: {name: packhouse-db}
-#   spec:
-#     instances: 3
-#     minSyncReplicas: 1 # so that a failover loses no push
-#     maxSyncReplicas: 1
-#     bootstrap: {initdb: {database: packhouse, owner: packhouse}}
-#     storage: {size: 20Gi}
+# For releases that were installed with this file. Start new ones from production/values.yaml.
+# If your Cluster has minSyncReplicas and maxSyncReplicas, a failover can lose pushes. Replace them with
+# `postgresql.synchronous` from production/postgresql.yaml.
 database:
   existingSecret: packhouse-db-app
   key: uri

@@ -1,4 +1,5 @@
-# Three volumes on three nodes, an external PostgreSQL with standbys, and ingress-nginx.
+# For releases that were installed with this file. Start new ones from production/values.yaml.
+# These values use ingress-nginx and an external PostgreSQL, and configure neither a standby nor backups.
 image:
   repository: mirror.example.org/packhouse
 ingress:
