@@ -1099,6 +1099,8 @@ spec:
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        - name: PACKHOUSE_STORAGE_HOST # not a flag, which the images of older releases would reject
+          valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
         - name: PACKHOUSE_CLUSTER_KEEPER_KEYS
           valueFrom: {secretKeyRef: {name: packhouse-cluster, key: keeper_keys}}
         - name: PACKHOUSE_CLUSTER_TOKEN

@@ -70,11 +70,14 @@ int await_node_register(struct metadb *db, const struct node_announcement *n, ui
 	bind_key(s, &n->key);
 	bind_key(s, &n->next_key);
 	pg_bind_bool(s, !n->lacks_token);
-	s = pg_tx_add(tx, "UPDATE node SET filesystem = $3 "
-			  "WHERE uuid = $1::uuid AND incarnation = $2 AND filesystem <> $3");
+	s = pg_tx_add(tx, "UPDATE node SET filesystem = $3, reported_host = $4, host_since = "
+			  "CASE reported_host WHEN $4 THEN host_since ELSE now() END "
+			  "WHERE uuid = $1::uuid AND incarnation = $2 "
+			  "AND (filesystem, reported_host) <> ($3, $4)");
 	pg_bind_text(s, n->uuid);
 	pg_bind_int8(s, (int64_t)n->incarnation);
 	pg_bind_int8(s, n->filesystem);
+	pg_bind_text(s, n->host);
 	rc = await_pg_tx(tx);
 	if (rc == 0) {
 		int64_t status = pg_int(pg_tx_rows(tx, 0), 0, 0);
@@ -126,7 +129,8 @@ static void take_named(void *element, struct pg_rows *r, int i)
 	struct map_node *n = element;
 
 	*n = (struct map_node){.id = (uint16_t)pg_int(r, i, 0),
-			       .weight = (unsigned)pg_int(r, i, 1)};
+			       .weight = (unsigned)pg_int(r, i, 1),
+			       .host = (uint16_t)pg_int(r, i, 4)};
 	snprintf(n->uuid, sizeof(n->uuid), "%s", pg_text(r, i, 2));
 	snprintf(n->zone, sizeof(n->zone), "%s", pg_text(r, i, 3));
 }
@@ -135,9 +139,12 @@ static void take_named(void *element, struct pg_rows *r, int i)
 static int await_named_nodes(struct pg_tx *tx, struct arena *a, const char *const *name,
 			     size_t count, struct map_node **out)
 {
-	struct pg_stmt *s = pg_tx_add(tx, "SELECT id, weight, uuid::text, zone FROM node "
-					  "WHERE name = ANY ($1) AND retired_at IS NULL "
-					  "ORDER BY id");
+	struct pg_stmt *s = pg_tx_add(
+		tx, "SELECT id, weight, uuid::text, CASE WHEN node_host_is_zone(n) "
+		    "THEN min(zone) OVER same_host ELSE zone END, "
+		    "CASE reported_host WHEN '' THEN 0 ELSE min(id) OVER same_host END "
+		    "FROM node n WHERE name = ANY ($1) AND retired_at IS NULL "
+		    "WINDOW same_host AS (PARTITION BY node_host(n)) ORDER BY id");
 	struct pg_array names;
 	int rc;
 

@@ -8,6 +8,7 @@
 
 #include "metadb/cluster/map_watch.h"
 #include "metadb/core/metadb.h"
+#include "proto/wire/wire.h"
 
 /* The cluster's uuid, as text with NUL. */
 int await_cluster_uuid(struct metadb *db, char uuid[37]) MUST_CHECK;
@@ -17,6 +18,7 @@ struct node_announcement {
 	char uuid[37];
 	char name[NODE_NAME_MAX];
 	char zone[NODE_NAME_MAX];
+	char host[WIRE_HOST_MAX];
 	char control[NODE_ADDRESS_MAX];
 	char bulk[NODE_ADDRESS_MAX];
 	uint64_t incarnation;

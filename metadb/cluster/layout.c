@@ -49,6 +49,10 @@ static void read_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 			.capacity = pg_int(r, i, 15),
 			.shares_filesystem = pg_bool(r, i, 16),
 			.enlarged = pg_bool(r, i, 17),
+			.reports_host = pg_bool(r, i, 18),
+			.host_is_zone = pg_bool(r, i, 19),
+			.host_group = (uint16_t)pg_int(r, i, 20),
+			.on_host_us = pg_int(r, i, 21),
 		};
 }
 
@@ -81,6 +85,7 @@ static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 	l->lost = pg_int(r, 0, 3);
 	l->lost_hot = pg_int(r, 0, 13);
 	l->heartbeats_stale = !pg_bool(r, 0, 14);
+	l->groups_ignored = pg_bool(r, 0, 15);
 	l->replicas = pg_int(r, 0, 4) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 4);
 	l->extras_kept = pg_bool(r, 0, 5);
 	l->extras_due = pg_bool(r, 0, 6);
@@ -116,11 +121,14 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 	s = pg_tx_add(
 		tx,
 		"SELECT id, state, leaves, seen_at > now() - " HEARTBEAT_TIMEOUT_SQL ", name, "
-		"host, zone, coalesce(nullif(counted_bytes, 0), total_bytes) / 100 * weight, "
+		"node_host(node), zone, "
+		"coalesce(nullif(counted_bytes, 0), total_bytes) / 100 * weight, "
 		"used_bytes, weight, uuid::text, "
 		"(extract(epoch FROM now() - seen_at) * 1000)::bigint, silent_ms, "
 		"total_bytes, filesystem, " NODE_CAPACITY_SQL ", " NODE_SHARERS_SQL " > 1, "
-		"state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5 "
+		"state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5, "
+		"reported_host <> '', node_host_is_zone(node), host_group, "
+		"(extract(epoch FROM now() - host_since) * 1000000)::bigint "
 		"FROM node WHERE retired_at IS NULL ORDER BY id");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx,
@@ -144,7 +152,10 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"coalesce(out_paused_until > now(), false), (SELECT mode FROM registry_mode), "
 		"extras, stuck_writer(), (SELECT coalesce(max(epoch), 0) FROM cluster_map), "
 		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold), "
-		"keeper_running(" HEARTBEAT_TIMEOUT_SQL ") FROM cluster");
+		"keeper_running(" HEARTBEAT_TIMEOUT_SQL "), "
+		/* Keepers of 0.5.0 never set `unreached`. */
+		"EXISTS (SELECT FROM keeper, node WHERE unreached IS NULL AND host_group <> 0 "
+		"AND beat_at > now() - " HEARTBEAT_TIMEOUT_SQL ") FROM cluster");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	rc = await_pg_tx(tx);
 	if (rc < 0)
@@ -193,7 +204,8 @@ unsigned layout_places(const struct layout *l, uint16_t node)
 	return places;
 }
 
-static struct plan_node plan_node(const struct layout *l, const struct layout_node *n)
+static struct plan_node plan_node(const struct layout *l, const struct layout_node *n,
+				  struct arena *a)
 {
 	struct plan_node out = {.id = n->id,
 				.host = n->host,
@@ -205,6 +217,10 @@ static struct plan_node plan_node(const struct layout *l, const struct layout_no
 				.capacity = (uint64_t)n->capacity,
 				.unreachable = !n->reachable};
 
+	if (n->host_group != 0) {
+		out.host = arena_printf(a, "group %u", n->host_group);
+		out.zone = n->host_is_zone ? out.host : n->zone;
+	}
 	out.state = n->state == NODE_OUT	? PLAN_OUT
 		    : n->state == NODE_DRAINING ? PLAN_DRAINING
 						: PLAN_ACTIVE;
@@ -277,7 +293,7 @@ void layout_input(const struct layout *l, struct arena *a, struct plan_input *ou
 	for (size_t i = 0; i < l->nodes; i++) {
 		used += (uint64_t)l->node[i].used;
 		if (l->node[i].state != NODE_WAITING)
-			node[out->node_count++] = plan_node(l, &l->node[i]);
+			node[out->node_count++] = plan_node(l, &l->node[i], a);
 	}
 	subtract_extras(l, out, node, used);
 }

@@ -19,8 +19,12 @@ struct layout_node {
 	int64_t since_heartbeat_ms; /* since its last heartbeat */
 	int64_t downtime_ms; /* the part of that in which a keeper reached most other nodes */
 	const char *uuid, *name, *host, *zone;
-	int64_t bytes;	   /* admitted size × weight; the current size if it is waiting */
-	int64_t max_bytes; /* maximum size, given other data on the disk */
+	bool reports_host;   /* so `host` can change, and the planner uses `host_group` */
+	bool host_is_zone;   /* it reports a host, but no zone */
+	uint16_t host_group; /* see hosts.h; 0: none */
+	int64_t on_host_us;  /* since its host last changed */
+	int64_t bytes;	     /* admitted size × weight; the current size if it is waiting */
+	int64_t max_bytes;   /* maximum size, given other data on the disk */
 	int64_t used;
 	int64_t filesystem;
 	int64_t capacity; /* like `max_bytes`, but shared free space is divided among the
@@ -31,8 +35,8 @@ struct layout_node {
 };
 
 struct layout {
-	struct cluster_map map; /* epoch 0: no map yet. Freed by layout_fini() */
-	struct layout_node *node;
+	struct cluster_map map;	  /* epoch 0: no map yet. Freed by layout_fini() */
+	struct layout_node *node; /* sorted by ID */
 	size_t nodes;
 	struct plan_move *move; /* in progress, sorted by partition */
 	bool *filled; /* per move: the target is complete and has not restarted since */
@@ -51,6 +55,7 @@ struct layout {
 	bool out_paused;	   /* automatic marking out is paused */
 	unsigned mode;		   /* of the registry: enum registry_mode */
 	const char *older_release; /* a daemon or keeper that runs an older release, or NULL */
+	bool groups_ignored;	   /* host groups exist, and a keeper may not know about them */
 	/* the holder of a long write transaction that blocks moves, or NULL */
 	const char *stuck_writer;
 	bool recent;	/* the newest epoch is only a few seconds old */

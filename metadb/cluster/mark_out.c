@@ -23,7 +23,7 @@ static bool is_missing(const struct layout *l, const struct layout_node *n)
 static bool on_one_host(const struct layout_node *a, const struct layout_node *b)
 {
 	return a == b || (a->host[0] != '\0' && strcmp(a->host, b->host) == 0 &&
-			  strcmp(a->zone, b->zone) == 0);
+			  (a->host_is_zone || strcmp(a->zone, b->zone) == 0));
 }
 
 /* True if every node in the zone is missing. */

@@ -50,7 +50,7 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 		"SELECT id, uuid::text, name, zone, weight, "
 		"seen_at > now() - " HEARTBEAT_TIMEOUT_SQL
 		", greatest(extract(epoch FROM now() - seen_at), 0)::bigint, " NODE_CAPACITY_SQL
-		", used_bytes, host, state, leaves, filesystem FROM node "
+		", used_bytes, node_host(node), state, leaves, filesystem FROM node "
 		"WHERE retired_at IS NULL ORDER BY name");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx, "SELECT part, node FROM partition_owes WHERE urgent AND node <> 0 "

@@ -350,6 +350,7 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 	snprintf(e->heard.uuid, sizeof(e->heard.uuid), "%s", m->uuid);
 	snprintf(e->heard.name, sizeof(e->heard.name), "%s", m->name);
 	snprintf(e->heard.zone, sizeof(e->heard.zone), "%s", m->zone);
+	snprintf(e->heard.host, sizeof(e->heard.host), "%s", m->host);
 	snprintf(e->heard.control, sizeof(e->heard.control), "%s", m->control);
 	snprintf(e->heard.bulk, sizeof(e->heard.bulk), "%s", m->bulk);
 	hear_bad(e, m->bad);

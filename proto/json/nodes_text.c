@@ -11,23 +11,30 @@ static double gibibytes(const json_t *object, const char *name)
 
 void disks_print(struct arena *a, const json_t *nodes, bool stale)
 {
-	bool shared = false;
+	bool shared = false, hosts = false;
 	json_t *n;
-	size_t i, width = 20;
+	size_t i, width = 20, zone_width = 4;
 
-	json_array_foreach(nodes, i, n)
+	json_array_foreach(nodes, i, n) {
+		const char *host = report_text(a, n, "host"), *zone = report_text(a, n, "zone");
+
 		width = MAX(width, strlen(report_text(a, n, "name")));
-	printf("%-*s %-9s %-9s %10s %10s %10s  %s\n", (int)width, "NAME", "STATE", "REACHABLE",
-	       "PARTITIONS", "USED GiB", "SIZE GiB", "ZONE");
+		zone_width = MAX(zone_width, strlen(zone));
+		hosts |= *host != '\0' && strcmp(host, zone) != 0;
+	}
+	zone_width = hosts ? zone_width + 2 : 0;
+	printf("%-*s %-9s %-9s %10s %10s %10s  %-*s%s\n", (int)width, "NAME", "STATE",
+	       "REACHABLE", "PARTITIONS", "USED GiB", "SIZE GiB", (int)zone_width, "ZONE",
+	       hosts ? "HOST" : "");
 	json_array_foreach(nodes, i, n) {
 		const char *heard = report_flag(n, "heard") ? "yes" : "no";
 
-		printf("%-*s %-9s %-9s %10llu %10.1f %10.1f  %s\n", (int)width,
+		printf("%-*s %-9s %-9s %10llu %10.1f %10.1f  %-*s%s\n", (int)width,
 		       report_text(a, n, "name"),
 		       report_flag(n, "leaves") ? "leaving" : report_text(a, n, "state"),
 		       stale ? "unknown" : heard, report_count(n, "places"),
-		       gibibytes(n, "used_bytes"), gibibytes(n, "bytes"),
-		       report_text(a, n, "zone"));
+		       gibibytes(n, "used_bytes"), gibibytes(n, "bytes"), (int)zone_width,
+		       report_text(a, n, "zone"), hosts ? report_text(a, n, "host") : "");
 		shared |= report_flag(n, "shares_filesystem");
 	}
 	if (shared)

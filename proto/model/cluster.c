@@ -25,6 +25,7 @@ struct candidate {
 	unsigned zone;
 	double score;
 	bool taken;
+	unsigned taken_on_host;
 };
 
 struct zone {
@@ -108,6 +109,7 @@ static void rank(struct placement *p, unsigned partition)
 		struct candidate *c = &p->nodes[i];
 
 		c->taken = false;
+		c->taken_on_host = 0;
 		c->score = score_of(c->node->uuid, partition, c->node->weight);
 	}
 	for (unsigned z = 0; z < p->zone_count; z++) {
@@ -129,7 +131,9 @@ static struct candidate *best_of_zone(struct placement *p, unsigned zone)
 	for (size_t i = 0; i < p->node_count; i++) {
 		struct candidate *c = &p->nodes[i];
 
-		if (c->zone == zone && !c->taken && (best == NULL || c->score > best->score))
+		if (c->zone == zone && !c->taken &&
+		    (best == NULL || c->taken_on_host < best->taken_on_host ||
+		     (c->taken_on_host == best->taken_on_host && c->score > best->score)))
 			best = c;
 	}
 	return best;
@@ -148,6 +152,8 @@ static void fill_row(struct placement *p, uint16_t *row, unsigned width)
 		if (c == NULL)
 			continue;
 		c->taken = true;
+		for (size_t i = 0; c->node->host != 0 && i < p->node_count; i++)
+			p->nodes[i].taken_on_host += p->nodes[i].node->host == c->node->host;
 		row[filled++] = c->node->id;
 	}
 	while (filled < width)

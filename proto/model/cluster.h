@@ -36,6 +36,7 @@ struct map_node {
 	unsigned weight; /* ≥ 1 */
 	char uuid[NODE_UUID_MAX];
 	char zone[NODE_NAME_MAX];
+	uint16_t host; /* equal for nodes that share one; 0: its own */
 };
 
 struct cluster_map {

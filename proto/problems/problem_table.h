@@ -54,6 +54,8 @@ PROBLEM(DISK_FULL, "disk_full", "critical", "A disk is full. Pushes fail if too 
 PROBLEM(DISK_NEARLY_FULL, "disk_nearly_full", "info", "A disk is more than 85% full", "Add or enlarge a disk, or delete and purge unused images")
 PROBLEM(DISK_ENLARGED, "disk_enlarged", "info", "A disk has grown, but its share of the data has not", "`packhouse nodes admit NAME` gives it a larger share")
 PROBLEM(DISKS_SHARED, "disks_shared", "info", "Several replicas are on the same disk, and would be lost together", "Give each storage daemon a disk or volume on its own device. On a host, use `packhouse up --disk DIR` for each")
+PROBLEM(HOST_HOLDS_ALL_REPLICAS, "host_holds_all_replicas", "warning", "The loss of one host or Kubernetes node would lose layers", "Keep that host running. The keeper separates the replicas if daemons on other hosts are less than 85% full; after a daemon has moved, it first waits for `keeper.host_settle_time`. `packhouse nodes` shows the hosts and the remaining moves")
+PROBLEM(HOSTS_SHARED, "hosts_shared", "info", "One host or Kubernetes node holds a write quorum, so it may have the only replicas of some layers", "Spread the storage daemons evenly over at least as many hosts as replicas, and keep their disks less than 85% full. The keeper then separates the replicas. `packhouse nodes` shows the hosts and the remaining moves")
 
 /* Bucket */
 PROBLEM(BUCKET_STATE_UNKNOWN, "bucket_state_unknown", "warning", "The state of the bucket is unknown", "Check that a keeper is running and has the `bucket.*` settings")

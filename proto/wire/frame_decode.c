@@ -161,7 +161,8 @@ static bool take_announce(struct wire_announce *to, const Wire__Announce *from)
 	       TAKE(to->uuid, from->uuid) && TAKE(to->name, from->name) &&
 	       TAKE(to->zone, from->zone) && TAKE(to->control, from->control) &&
 	       TAKE(to->bulk, from->bulk) && TAKE(to->cluster_uuid, from->cluster_uuid) &&
-	       TAKE(to->token, from->token) && take_key(&to->next_key, &from->next_key);
+	       TAKE(to->host, from->host) && TAKE(to->token, from->token) &&
+	       take_key(&to->next_key, &from->next_key);
 }
 
 static bool take_request(struct wire_request *out, const Wire__Request *m)

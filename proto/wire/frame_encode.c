@@ -84,6 +84,7 @@ static void fill_announce(Wire__Announce *to, const struct wire_announce *from)
 	to->uuid = text(from->uuid);
 	to->name = text(from->name);
 	to->zone = text(from->zone);
+	to->host = text(from->host);
 	to->control = text(from->control);
 	to->bulk = text(from->bulk);
 	to->cluster_uuid = text(from->cluster_uuid);

@@ -34,6 +34,7 @@
 #define WIRE_DEADLINE_MAX_MS 600000
 #define WIRE_UUID_MAX	     37 /* this and the next ones: texts, with their NUL */
 #define WIRE_NAME_MAX	     64
+#define WIRE_HOST_MAX	     254
 #define WIRE_ADDRESS_MAX     64 /* "ADDR:PORT"; a numeric address, never a name */
 #define WIRE_TEXT_MAX	     128
 
@@ -110,6 +111,7 @@ struct wire_announce {
 	char uuid[WIRE_UUID_MAX];
 	char name[WIRE_NAME_MAX];
 	char zone[WIRE_NAME_MAX];
+	char host[WIRE_HOST_MAX]; /* storage.host; may be empty */
 	char control[WIRE_ADDRESS_MAX];
 	char bulk[WIRE_ADDRESS_MAX];
 	char cluster_uuid[WIRE_UUID_MAX]; /* of its disk; "" for a new disk */

@@ -170,6 +170,7 @@ static void fill(struct server *s, struct wire_announce *out)
 	memcpy(out->cluster_uuid, s->cluster_uuid, sizeof(out->cluster_uuid));
 	snprintf(out->name, sizeof(out->name), "%s", settings()->storage_name);
 	snprintf(out->zone, sizeof(out->zone), "%s", zone[0] ? zone : out->name);
+	snprintf(out->host, sizeof(out->host), "%s", settings()->storage_host);
 	memcpy(out->control, s->control_address, sizeof(out->control));
 	memcpy(out->bulk, s->bulk_address, sizeof(out->bulk));
 	out->incarnation = s->incarnation;

@@ -83,6 +83,9 @@ void storage_check_settings(void)
 	if (strlen(settings()->storage_zone) >= WIRE_NAME_MAX)
 		settings_wrong("storage.zone", "must not be longer than %d bytes",
 			       WIRE_NAME_MAX - 1);
+	if (strlen(settings()->storage_host) >= WIRE_HOST_MAX)
+		settings_wrong("storage.host", "must not be longer than %d bytes",
+			       WIRE_HOST_MAX - 1);
 	check_folder();
 	check_listeners();
 	check_advertised();

@@ -264,6 +264,11 @@ def test_extra_environment_volumes_and_affinity():
         assert volume in pod["volumes"] and pod["affinity"]["nodeAffinity"] == nodes
 
 
+def test_storage_daemons_learn_their_node():
+    variables = pod_spec(objects_with(), "StatefulSet", "storage")["containers"][0]["env"]
+    assert {"name": "PACKHOUSE_STORAGE_HOST", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}} in variables
+
+
 def test_storage_affinity_keeps_the_rules_for_zones_and_spread():
     required = "requiredDuringSchedulingIgnoredDuringExecution"
     expressions = [{"key": key, "operator": "Exists"} for key in ("ssd", "nvme")]

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "metadb/cluster/cluster_rows.h"
+#include "metadb/cluster/layout.h"
 #include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/moves.h"
 #include "metadb/cluster/partitions.h"
@@ -625,6 +626,37 @@ H_TEST(what_a_leaving_node_has_is_not_compared_all_the_time)
 	await_h_sql("DELETE FROM partition_owes");
 }
 
+/* Two daemons per host, first without zones and then all in one zone. */
+H_TEST(the_first_epoch_separates_reported_hosts)
+{
+	static const char *const six[] = {"storage-40", "storage-41", "storage-42",
+					  "storage-43", "storage-44", "storage-45"};
+
+	for (int zoned = 0; zoned < 2; zoned++) {
+		struct arena *a = arena_new();
+		struct layout l;
+		uint16_t id[6];
+		bool changed;
+
+		await_h_sql("DELETE FROM cluster_map");
+		for (int i = 0; i < 6; i++) {
+			struct node_announcement n = notice(40 + i);
+
+			snprintf(n.zone, sizeof(n.zone), "%s", zoned ? "hall" : six[i]);
+			snprintf(n.host, sizeof(n.host), "host-%d", i / 2);
+			assert_int_equal(await_node_register(h_db, &n, &id[i], &changed), 0);
+		}
+		assert_int_equal(await_first_epoch(h_db, six, 6, 0), 1);
+		assert_int_equal(await_layout(h_db, a, &l), 0);
+		for (unsigned p = 0; p < PARTITIONS; p++)
+			for (int i = 0; i < 6; i += 2)
+				assert_true(map_is_member(&l.map, p, id[i]) !=
+					    map_is_member(&l.map, p, id[i + 1]));
+		layout_fini(&l);
+		arena_free(a);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -643,6 +675,7 @@ int main(void)
 		cmocka_unit_test(what_has_not_left_a_disk_stays_when_the_disk_does),
 		cmocka_unit_test(a_node_leaves),
 		cmocka_unit_test(what_a_leaving_node_has_is_not_compared_all_the_time),
+		cmocka_unit_test(the_first_epoch_separates_reported_hosts),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

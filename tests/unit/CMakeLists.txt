@@ -100,6 +100,7 @@ packhouse_unit_test(retention_policy test_retention_policy.c LINK packhouse_meta
 packhouse_unit_test(compare test_compare.c ../../metadb/keeper/repair/compare.c LINK packhouse_metadb packhouse_wire)
 packhouse_unit_test(storage_state test_storage_state.c LINK packhouse_metadb)
 packhouse_unit_test(node_timeout test_node_timeout.c LINK packhouse_metadb)
+packhouse_unit_test(host_groups test_host_groups.c LINK packhouse_metadb)
 packhouse_unit_test(flap_damping test_flap_damping.c ../../metadb/keeper/repair/flap_damping.c)
 packhouse_unit_test(throttle test_throttle.c ../../metadb/keeper/repair/throttle.c ../../storage/daemon/client_latency.c LINK packhouse_model)
 packhouse_unit_test(pulls test_pulls.c ../../metadb/keeper/repair/pulls.c ../../metadb/keeper/repair/throttle.c LINK packhouse_model)

@@ -17,6 +17,7 @@ bucket.ca: use the chart value bucket.caSecret instead
 site.name: use the chart value site.name instead
 site.primary_url: use the chart value site.primaryUrl instead
 keeper.storage_pods: use the chart value storage.updateStrategy instead
+storage.host: each storage daemon reports the name of its node
 gateway.cache_dir: use the chart value gateway.cacheVolume instead, or set gateway.cache_size to 0 to turn the cache off
 gateway.drain_delay: use the chart value gateway.drainDelay instead
 cluster.secrets_key_file: use the chart value secrets.encryption instead

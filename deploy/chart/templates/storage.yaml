@@ -117,6 +117,8 @@ spec:
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        - name: PACKHOUSE_STORAGE_HOST # not a flag, which the images of older releases would reject
+          valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
         {{- with include "packhouse.keys" $ }}{{ . | nindent 8 }}{{ end }}
         {{- with $.Values.storage.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         ports:

@@ -13,6 +13,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/cluster/actions/node_action.h"
+#include "metadb/cluster/hosts.h"
 #include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/replicas.h"
 #include "proto/async/thread_pool.h"
@@ -78,8 +79,11 @@ static int read_weight_and_host(struct node_update *t, const json_t *body)
 		api_json_short_text(t->rq, body, RESOURCE, "host", NODE_NAME_MAX - 1, &status);
 	if (t->weight > 0)
 		n->bytes = n->bytes / n->weight * t->weight;
-	if (t->host != NULL)
+	if (t->host != NULL) {
 		n->host = t->host;
+		n->host_group = 0;
+		layout_group_hosts(&t->layout, INT64_MAX, t->rq->arena);
+	}
 	return status;
 }
 

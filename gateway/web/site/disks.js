@@ -59,6 +59,7 @@ function nodeRow(node, known) {
 			"td",
 			{class: "wide"},
 			el("span", {class: "name"}, el("bdi", null, node.name)),
+			node.host && node.host !== node.zone && el("span", {class: "about"}, el("bdi", null, node.host)),
 			node.state !== "active" &&
 				el(
 					"span",

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "metadb/cluster/hosts.h"
 #include "metadb/cluster/moves.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/keeper/jobs/node_timeout.h"
@@ -284,9 +285,10 @@ static int await_plan(struct round *r)
 	problem_set(PROBLEM_REBALANCING_BLOCKED, k->why_not);
 	/*
 	 * A partition has one move at a time. While a replica is being added, only the moves
-	 * that must happen are started, and they take its place.
+	 * that must happen are started, and they take its place. The others also wait for a
+	 * keeper that ignores host groups, because it would undo them.
 	 */
-	if (r->layout.replicas > r->layout.map.replicas)
+	if (r->layout.replicas > r->layout.map.replicas || r->layout.groups_ignored)
 		postpone_moves(&r->plan, PLAN_RULE, PLAN_BALANCE);
 	/*
 	 * Data that just left a full disk is still being deleted, which may free enough space.
@@ -395,6 +397,21 @@ static void report_stuck_writer(struct keeper *k, const char *writer)
 	problem_set(PROBLEM_TRANSACTION_STUCK, writer);
 }
 
+/* Gives only a hint if the installation is not meant to have replicas on several hosts. */
+static void report_host_risks(const struct layout *l, struct arena *a)
+{
+	struct host_risks risks = layout_host_risks(l, a);
+	bool in_bucket = bucket_mode() == BUCKET_PRIMARY &&
+			 metric_value(M_KEEPER_BUCKET_WAITING_BLOBS) == 0;
+	bool warn = risks.hosts > 1 && l->map.replicas > 1 && !in_bucket;
+
+	problem_set(PROBLEM_HOST_HOLDS_ALL_REPLICAS, warn ? risks.all_replicas : NULL);
+	problem_set(PROBLEM_HOSTS_SHARED,
+		    in_bucket ? NULL
+			      : arena_printf(a, "%s%s", warn ? "" : risks.all_replicas,
+					     risks.write_quorum));
+}
+
 static int await_steps(struct round *r)
 {
 	struct layout *l = &r->layout;
@@ -405,6 +422,9 @@ static int await_steps(struct round *r)
 	r->keeper->paces.moves_paused = l->paused;
 	update_move_metrics(l);
 	report_stuck_writer(r->keeper, l->stuck_writer);
+	report_host_risks(l, r->arena);
+	if (layout_group_hosts(l, settings()->keeper_host_settle_time, r->arena))
+		return await_host_groups_store(r->keeper->db, l, r->arena);
 	rc = await_admit(r);
 	if (rc != 0)
 		return rc;

@@ -60,6 +60,8 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	n node;
 BEGIN
+	-- Without a group, it joins that of its new host at once.
+	UPDATE node SET host_group = 0, host_since = now() WHERE id = its_id AND host <> its_host;
 	UPDATE node SET weight = CASE WHEN its_weight > 0 THEN its_weight ELSE weight END,
 		host = coalesce(its_host, host) WHERE id = its_id RETURNING * INTO n;
 	IF FOUND THEN
@@ -67,6 +69,20 @@ BEGIN
 			'host', n.host));
 	END IF;
 END $$;
+
+CREATE OR REPLACE FUNCTION node_host(n node) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(nullif(n.host, ''), n.reported_host)
+$$;
+
+-- Is its reported host also its zone? Without storage.zone, a daemon announces its name, which node_retire() extends.
+CREATE OR REPLACE FUNCTION node_host_is_zone(n node) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+	SELECT n.reported_host <> '' AND n.name IN (n.zone, left(n.zone, 50) || '.' || n.id::text)
+$$;
+
+CREATE OR REPLACE FUNCTION host_groups_set(p_ids integer[], p_groups integer[]) RETURNS void LANGUAGE sql AS $$
+	UPDATE node SET host_group = p_groups[array_position(p_ids, id)]
+	WHERE id = ANY (ARRAY(SELECT id FROM node WHERE id = ANY (p_ids) ORDER BY id FOR NO KEY UPDATE))
+$$;
 
 CREATE OR REPLACE FUNCTION moves_pause(who actor, ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

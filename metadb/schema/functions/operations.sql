@@ -141,5 +141,6 @@ BEGIN
 	SELECT json_build_object('processes', ARRAY(SELECT to_json(p) FROM process p ORDER BY kind, name, host),
 		'differences', ARRAY(SELECT key FROM process, jsonb_each_text(settings) WHERE state <> 'silent'
 			AND key !~ '(^|[._])(pidfile|name|zone|domain|bind|advertise|port|private|handover|dir|file)$'
+			AND key <> 'storage.host'
 			GROUP BY key HAVING count(DISTINCT value) > 1 ORDER BY key)));
 END $$;

@@ -20,7 +20,7 @@ BEGIN
 			AND (p.keeper IS NOT TRUE OR keeper_running(p_heartbeat)) THEN 'running' ELSE 'silent' END,
 		p.version, p.started_at, p.seen_at
 	FROM process_reports() p WHERE p.seen_at > now() - interval '1 hour' ORDER BY 1, 2, 3, p.seen_at DESC;
-	RETURN QUERY SELECT 'storage', n.name COLLATE "default", nullif(n.host, '') COLLATE "default",
+	RETURN QUERY SELECT 'storage', n.name COLLATE "default", nullif(node_host(n), '') COLLATE "default",
 		CASE WHEN NOT keeper_running(p_heartbeat) THEN 'unknown'
 		WHEN n.seen_at > now() - p_heartbeat THEN 'running' ELSE 'silent' END,
 		NULL::text, NULL::timestamptz, n.seen_at

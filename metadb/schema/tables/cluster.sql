@@ -76,7 +76,7 @@ CREATE TABLE node (
 	-- and its replicas do not count
 	state smallint NOT NULL DEFAULT 0,
 	leaves boolean NOT NULL DEFAULT false,		-- retired as soon as it is empty
-	host text COLLATE "C" NOT NULL DEFAULT '',	-- its failure domain; '': its own
+	host text COLLATE "C" NOT NULL DEFAULT '',	-- set by an operator; '': reported_host, or else its own
 	counted_bytes bigint NOT NULL DEFAULT 0,	-- total_bytes at admission, which determines its share
 	fenced_incarnation bigint NOT NULL DEFAULT 0,	-- the last start that fences its listings
 	silent_ms bigint NOT NULL DEFAULT 0,		-- downtime, as counted by keepers
@@ -84,7 +84,10 @@ CREATE TABLE node (
 	key bytea,					-- its daemon's public key; NULL: it accepts all peers
 	next_key bytea,					-- its key after the next rotation
 	key_since timestamptz NOT NULL DEFAULT now(),	-- infinity: revoked, and no process has `key`
-	filesystem bigint NOT NULL DEFAULT 0		-- equal for daemons that share their free space; 0: unknown
+	filesystem bigint NOT NULL DEFAULT 0,		-- equal for daemons that share their free space; 0: unknown
+	reported_host text COLLATE "C" NOT NULL DEFAULT '',	-- its daemon's storage.host
+	host_since timestamptz NOT NULL DEFAULT now(),	-- when its host last changed
+	host_group integer NOT NULL DEFAULT 0		-- see metadb/cluster/hosts.h; 0: none
 ) WITH (fillfactor = 50);
 CREATE UNIQUE INDEX node_name ON node (name) WHERE retired_at IS NULL;
 
