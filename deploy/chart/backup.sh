@@ -80,11 +80,9 @@ query_as_registry() (
 	query "$1"
 )
 
-# connect: sets url and schema. pg_dump and pg_restore change session settings, which a pooler would pass on.
+# connect: sets url and schema. The URL may lead to a pooler, so no session setting may outlast a transaction.
 connect() {
 	direct=${PACKHOUSE_DATABASE_DIRECT_URL-}
-	[ -n "$direct" ] || [ -z "${POOLED-}" ] || fail "database.pooled is on, so a direct connection is required:" \
-		"set database.direct_url (in the chart, database.directKey) to a URL that bypasses the pooler"
 	use_url "${direct:-$PACKHOUSE_DATABASE_URL}"
 	tries=0
 	until $run_as pg_isready -q -d "$url"; do
@@ -223,7 +221,7 @@ check_unused() {
 	while [ "$(query "SELECT now() < timestamptz '$since' + interval '10 seconds'
 		AND EXISTS (SELECT FROM secret_process WHERE seen_at > now() - interval '5 minutes')
 		AND EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND usesysid IS NOT NULL
-			AND pid <> pg_backend_pid())" 2>/dev/null)" = t ]; do
+			AND (pid <> pg_backend_pid() OR '${POOLED:+y}' = 'y'))" 2>/dev/null)" = t ]; do
 		sleep 1
 		users=$(query "SELECT string_agg(DISTINCT concat_ws(' on ', name, to_jsonb(p) ->> 'host'), ', ')
 			FROM secret_process p WHERE seen_at BETWEEN '$since' AND clock_timestamp()") || break
@@ -237,6 +235,11 @@ check_unused() {
 write_dump() {
 	only=$(query "SELECT '--schema=' || quote_ident(current_schema()) FROM pg_namespace
 		WHERE nspname !~ '^(pg_.*|public|information_schema)$' LIMIT 1")
+	if [ -n "${POOLED-}" ] && [ -z "$direct" ]; then
+		command -v packhouse-metadb >/dev/null || fail "database.pooled is on, so a direct connection is" \
+			"required: set database.direct_url to a URL that bypasses the pooler"
+		DUMP_THROUGH='packhouse-metadb dump --database.pooled=on -- pg_dump'
+	fi
 	[ -n "${DUMP_THROUGH-}" ] || set -- "$@" "$url"
 	encrypt=
 	for key in ${RECIPIENTS-}; do encrypt="${encrypt:-age} --recipient=$key"; done
@@ -280,8 +283,8 @@ dump() {
 # followed by a pause. Autovacuum yields after one second.
 print_lock_sql() {
 	cat <<-'SQL'
-		SET client_connection_check_interval = '1s'; -- stop waiting if the client is killed
 		BEGIN;
+		SET LOCAL client_connection_check_interval = '1s'; -- stop waiting if the client is killed
 		SET LOCAL statement_timeout = 0;
 		DO $$
 		DECLARE
@@ -373,6 +376,7 @@ print_restore_sql() {
 		FROM (VALUES ('hook', 'active', 'webhooks are disabled'),
 			('remote', 'active AND mode = 3', 'push rules are inactive')) t (name, filter, message)
 		WHERE :'copy' AND to_regclass(name) IS NOT NULL \gexec
+		RESET ALL; -- a pooler would pass the dump's settings on to its other clients
 		COMMIT;
 		\quit
 	SQL

@@ -20,7 +20,7 @@ PROGRAMS = {"packhouse", "packhouse-gateway", "packhouse-storage", "packhouse-me
 ALL_WORKLOADS = ["--values", CHART / "examples/bucket.yaml", *(f"--set={value}" for value in (
     "backup.enabled=true", "backup.toBucket=true", "scanner.enabled=true", "running.enabled=true",
     "running.tokenSecret=pull", f"backup.recipients[0]=age1{'q' * 58}", "publicUrl=https://registry.example.org",
-    "apply.document=users:"))]
+    "apply.document=users:", r"settings.database\.pooled=true"))]
 
 
 def nodes_of(tree):

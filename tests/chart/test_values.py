@@ -100,10 +100,16 @@ def test_gateways_get_the_read_standbys():
     assert "requires database.existingSecret" in render_error("database.readKey=reads")
 
 
-def test_pooled_database_asks_for_a_direct_url_and_passes_it_to_backups_and_keepers(tmp_path):
+def test_pooled_database_is_dumped_with_the_relay_or_a_direct_url():
     pooled = (r"--set=database.existingSecret=ours,backup.enabled=true,settings.database\.pooled=true",)
     direct = (*pooled, "--set=database.directKey=direct")
-    assert ["database.directKey" in notes(tmp_path, *values) for values in ((), pooled, direct)] == [False, True, False]
+    objects = objects_of(render(HELM, "bucket", *pooled, "--set=backup.toBucket=true"))
+    check_objects(objects)
+    for kind in "Deployment", "CronJob":
+        pod = pod_spec(objects, kind, "backup")
+        containers = {one["name"]: one for one in pod["initContainers"] + pod["containers"]}
+        assert list(containers)[-3:] == ["relay", "backup", "bucket"]
+        assert "/usr/local/bin/packhouse-metadb" in [one["mountPath"] for one in containers["backup"]["volumeMounts"]]
     objects = objects_of(render(HELM, None, *direct))
     for kind, name in ("Deployment", "keeper"), ("Deployment", "backup"), ("CronJob", "backup"):
         variables = pod_spec(objects, kind, name)["containers"][0]["env"]

@@ -105,15 +105,15 @@ def test_tools_may_be_newer_than_the_server(backup):
     assert backup.sql("SELECT 1 FROM package")
 
 
-def test_pooled_database_is_dumped_only_through_its_direct_url(backup):
+def test_plain_pg_dump_never_runs_through_a_pooler(backup):
     pooler = f"{backup.source}{'&' if '?' in backup.source else '?'}application_name=pooler"
     real = (backup.programs / "pg_dump").readlink()
     (backup.programs / "pg_dump").unlink()
     (backup.programs / "pg_dump").write_text(f'#!/bin/sh\ncase $* in *=pooler*) exit 1 ;; esac\nexec {real} "$@"\n')
     (backup.programs / "pg_dump").chmod(0o755)
     assert "created" in backup(pooler, "dump", POOLED="yes", PACKHOUSE_DATABASE_DIRECT_URL=backup.source)
+    assert "direct connection is required" in backup(pooler, "dump", POOLED="yes", status=1)
     for command in "dump", "restore":
-        assert "direct connection is required" in backup(backup.scratch, command, POOLED="yes", status=1)
         assert "the same server" in backup(pooler, command, PACKHOUSE_DATABASE_DIRECT_URL=backup.scratch, status=1)
 
 

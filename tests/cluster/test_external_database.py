@@ -7,6 +7,7 @@ import shutil
 import psycopg2
 import pytest
 
+from chart import images
 from harness import nginx
 from harness.cluster import ROOT, free_ports
 from harness.manual import read_example
@@ -49,7 +50,7 @@ def session_settings(cluster):
     """Returns the settings that clients have left in PgBouncer's server connections, of which it opens at least six."""
     found = set()
     with contextlib.ExitStack() as stack:
-        for _ in range(max(6, cluster.pooler.server_connections())):
+        for _ in range(min(max(6, cluster.pooler.server_connections()), 20)):  # the size of the pool
             connection = psycopg2.connect(database_url(cluster.pooler.listen))
             cursor = stack.enter_context(contextlib.closing(connection)).cursor()
             stack.callback(connection.rollback)
@@ -65,6 +66,32 @@ def test_backup_without_a_direct_url_leaves_pooled_sessions_unchanged(cluster, t
     assert session_settings(cluster) == before
     text = run(f"{cluster.primary.programs}/pg_restore", "--file=-", next(tmp_path.glob("*/database.dump")))
     assert "set_config('search_path', '', false)" in text and f"\t{cluster.user.login}\t" in text
+
+
+def test_chart_dumps_and_restores_through_the_pooler_and_leaves_its_sessions_unchanged(cluster, tmp_path):
+    def backup(command, pooled="yes"):
+        return run("sh", ROOT / "deploy/chart/backup.sh", command, *tmp_path.glob("*.dump"), env={
+            "PATH": str(programs), "DAYS": "7", "BACKUP_DIR": tmp_path, "POOLED": pooled,
+            "PACKHOUSE_CLUSTER_SECRETS_KEY_FILE": cluster.dir / "data/keys/secrets",
+            "PACKHOUSE_DATABASE_URL": database_url(cluster.pooler.listen)})
+
+    run("sh", "-c", images.relocate((ROOT / "deploy/chart/backup-relay.sh").read_text(), {"/relay": tmp_path}),
+        env={"PATH": f"{cluster.dir}/bin:{os.environ['PATH']}"})
+    programs = images.postgres_commands(tmp_path / "bin")
+    (programs / "packhouse-metadb").symlink_to(tmp_path / "run")
+    for name in cluster.pids():
+        if name.startswith(("gateway", "metadb")):
+            cluster.kill(name)
+    before = session_settings(cluster)
+    for command in "dump", "verify", "prepare":
+        backup(command)
+        assert session_settings(cluster) == before
+    for pooled in "", "yes":  # the second also ends the pooler's sessions, which would hide their settings
+        assert "restored" in backup("restore", pooled)
+        assert session_settings(cluster) <= before
+    cluster.up()
+    cluster.idle.clear()
+    assert "adopted:" in cluster.metadb("adopt")
 
 
 def test_up_and_status_ask_for_the_direct_url(cluster):

@@ -10,7 +10,8 @@ automountServiceAccountToken: false
 {{- $restores := eq .component "backup-tools" }}
 {{- $dumpsFirst := and .values.toBucket (eq .component "backup") }}
 {{- $trust := and .values.toBucket (include "packhouse.trustInit" $) }}
-{{- if or $dumpsFirst $trust .values.recipients }}
+{{- $relay := and (include "packhouse.pooled" $) (not $.Values.database.directKey) }}
+{{- if or $dumpsFirst $trust $relay .values.recipients }}
 initContainers:
 {{- with $trust }}{{ . | nindent 0 }}{{ end }}
 {{- end }}
@@ -22,6 +23,14 @@ initContainers:
   {{- include "packhouse.smallResources" $ | nindent 2 }}
   volumeMounts:
   - {name: age, mountPath: /age}
+{{- end }}
+{{- if $relay }}
+- name: relay
+  {{- include "packhouse.container" $ | nindent 2 }}
+  command: [sh, -c, {{ $.Files.Get "backup-relay.sh" | quote }}]
+  {{- include "packhouse.smallResources" $ | nindent 2 }}
+  volumeMounts:
+  - {name: relay, mountPath: /relay}
 {{- end }}
 {{- if not $dumpsFirst }}
 containers:
@@ -61,6 +70,10 @@ containers:
   {{- if .values.recipients }}
   - {name: age, mountPath: /usr/local/bin/age, subPath: age, readOnly: true}
   {{- end }}
+  {{- if $relay }}
+  - {name: relay, mountPath: /relay, readOnly: true}
+  - {name: relay, mountPath: /usr/local/bin/packhouse-metadb, subPath: run, readOnly: true}
+  {{- end }}
   - {name: script, mountPath: /usr/local/bin/backup, subPath: backup, readOnly: true}
   {{- with and $restores (include "packhouse.encryptionMount" $) }}{{ . | nindent 2 }}{{ end }}
   {{- with include "packhouse.databaseMount" $ }}{{ . | nindent 2 }}{{ end }}
@@ -96,6 +109,10 @@ volumes:
 {{- with and $restores (include "packhouse.encryptionVolume" $) }}{{ . | nindent 0 }}{{ end }}
 {{- if .values.recipients }}
 - name: age
+  emptyDir: {}
+{{- end }}
+{{- if $relay }}
+- name: relay
   emptyDir: {}
 {{- end }}
 {{- with include "packhouse.databaseVolume" $ }}{{ . | nindent 0 }}{{ end }}
