@@ -8,17 +8,18 @@
 
 #include "metadb/cluster/map_watch.h"
 #include "metadb/core/metadb.h"
-#include "proto/wire/wire.h"
 
 /* The cluster's uuid, as text with NUL. */
 int await_cluster_uuid(struct metadb *db, char uuid[37]) MUST_CHECK;
+
+#define NODE_HOST_MAX 254
 
 /* A storage daemon's announcement. */
 struct node_announcement {
 	char uuid[37];
 	char name[NODE_NAME_MAX];
 	char zone[NODE_NAME_MAX];
-	char host[WIRE_HOST_MAX];
+	char host[NODE_HOST_MAX];
 	char control[NODE_ADDRESS_MAX];
 	char bulk[NODE_ADDRESS_MAX];
 	uint64_t incarnation;

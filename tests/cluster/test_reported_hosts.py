@@ -81,3 +81,13 @@ def test_host_set_by_an_operator_wins_at_once(cluster):
     wait_for_problem(cluster, "hosts_shared", "rack holds a write quorum of 16384 partitions")
     wait_for("they are in different groups", lambda: number(
         cluster, "SELECT min(host_group) > 0 AND count(DISTINCT host_group) = 2 FROM node"))
+
+
+def test_primary_bucket_makes_shared_hosts_harmless(start_cluster, start_store):
+    made = start_cluster(storage=1, workers=1, settings={"storage.host": "a", **start_store("mock").settings("tier")})
+    wait_for_problem(made, "hosts_shared", "a holds all replicas")
+    made.restart("metadb", flags=["--bucket.mode=primary"])
+    made.query("UPDATE node SET host_group = 0 RETURNING 0")
+    wait_for("the keeper has not checked the hosts", lambda: number(made, "SELECT host_group FROM node"))
+    wait_for_no_problem(made, "hosts_shared")
+    made.stop()
