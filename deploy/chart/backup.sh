@@ -13,6 +13,7 @@
 #   --without-key       restore a dump whose encryption key is lost
 #   --original          keep webhooks and push rules active, which is the default only in the dumped database
 #   --copy              for a rehearsal: refuse the dumped database and a writable bucket
+# Without either, a restore into another database disables them. `adopt` enables them if the dump's daemons have joined.
 # shellcheck shell=sh
 set -eu
 registry_password=${PGPASSWORD-} # use_url overwrites it
@@ -57,7 +58,7 @@ use_url() {
 query() { printf %s "$1" | { shift && $run_as psql -XqAt -v ON_ERROR_STOP=1 "$@" "$url"; }; }
 
 # choose_server: narrows a url with several servers to the latest primary, as metadb/pg/lineage.c does. The chart's
-# backup image has no program of Packhouse.
+# backup container usually has no program of Packhouse.
 choose_server() {
 	servers=$(printf %s "$url" | sed -En 's|^postgres(ql)?://([^/?]*@)?([^/?@]*,[^/?@]*).*|\3|p')
 	[ -n "$servers" ] || return 0
@@ -188,7 +189,7 @@ check_key() {
 			"manual). If it is lost, specify --without-key, and enter the stored secrets again"
 }
 
-# check_target: also sets copy, unless an option has set it
+# check_target: also sets copy and undecided, unless an option has set copy
 check_target() {
 	[ "$(query "SELECT has_schema_privilege(current_schema(), 'CREATE')")" = t ] ||
 		fail "the database role does not own the schema $schema; set database.direct_url to the owner's URL"
@@ -211,7 +212,8 @@ check_target() {
 			"name. If this installation is the copy, remove it now, and install it with a new database"
 		[ -z "${WRITABLE_BUCKET-}" ] || fail "--copy: a copy must not write to the bucket; set bucket.read_only"
 	fi
-	[ "$target" = "$origin" ] || [ -n "$copy" ] || copy=yes undo='repeat the restore with --original'
+	copy=${copy:-${REHEARSAL-}}
+	[ "$target" = "$origin" ] || [ -n "$copy" ] || copy=yes undecided=yes
 }
 
 # Gateways and keepers report every five to seven seconds. Only a new report proves that one is running: old reports and
@@ -367,12 +369,22 @@ print_restore_sql() {
 		AND NOT EXISTS (SELECT FROM node WHERE name = ANY (:'daemons') AND retired_at IS NULL);
 		-- An empty disk replaces a lost one without the wait of keeper.replace_after.
 		UPDATE node SET seen_at = 'epoch' WHERE name = ANY (:'daemons');
+		\if :copy
+			CREATE TABLE IF NOT EXISTS restore_disabled (kind text, id bigint,
+				updated_at timestamptz NOT NULL, daemons integer[], PRIMARY KEY (kind, id));
+			UPDATE restore_disabled SET daemons = NULL;
+		\endif
 		SELECT role_serve(:'serving_role') WHERE :'serving_role' <> user;
 		\o
-		SELECT format($$WITH u AS (UPDATE %I SET active = false WHERE %s RETURNING id)
-			SELECT %L || ' in this copy (IDs: ' || string_agg(id::text, ', ' ORDER BY id)
-				|| '). If the original registry no longer runs, ' || %L FROM u HAVING count(*) > 0$$,
-			name, filter, message, :'undo')
+		SELECT format($$WITH u AS (UPDATE %1$I SET active = false WHERE %2$s RETURNING id, updated_at),
+			saved AS (INSERT INTO restore_disabled SELECT %1$L, id, updated_at, %3$L FROM u
+				ON CONFLICT (kind, id) DO UPDATE SET updated_at = excluded.updated_at, daemons = %3$L)
+			SELECT format(%4$L, string_agg(id::text, ', ' ORDER BY id)) FROM u HAVING count(*) > 0$$,
+			name, filter,
+			(SELECT array_agg(id) FROM node WHERE :'undecided' AND retired_at IS NULL AND state IN (1, 2)),
+			message || CASE WHEN :'undecided' THEN ' (IDs: %s). The adoption enables them if most '
+				'of the dump''s storage daemons have joined' ELSE ' in this copy (IDs: %s). If the '
+				'original registry no longer runs, run `packhouse problem fix disabled_by_restore`' END)
 		FROM (VALUES ('hook', 'active', 'webhooks are disabled'),
 			('remote', 'active AND mode = 3', 'push rules are inactive')) t (name, filter, message)
 		WHERE :'copy' AND to_regclass(name) IS NOT NULL \gexec
@@ -387,7 +399,8 @@ print_restore_sql() {
 run_script() {
 	{ "$1" | cat && printf '\n%s\n' '\.' '\.'; } | $run_as psql -XqAt -v ON_ERROR_STOP=1 -v schema="$schema" \
 		-v copy="${copy:-no}" -v daemons="{${DAEMONS-}}" -v all_daemons="${ALL_DAEMONS:-no}" \
-		-v serving_role="${serving_role-}" -v undo="$undo" "$url" >&2 || fail "the dump was not restored"
+		-v serving_role="${serving_role-}" -v undecided="$undecided" "$url" >&2 ||
+		fail "the dump was not restored"
 }
 
 load() {
@@ -409,7 +422,7 @@ record_dump() {
 print_trial_sql() { print_lock_sql && printf '%s\n' 'ROLLBACK;' '\quit'; }
 
 cd "${BACKUP_DIR:-/backup}"
-identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' undo='activate them again'
+identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' undecided=no
 unset BACKUP_IDENTITY
 while action=${1-} && shift $(($# > 0)); do
 	case $action in

@@ -14,7 +14,7 @@ database:
   standby: {enabled: false, url: "", key: ""}
 settings: {database.pooled: false, bucket.read_only: true}
 storage: {ephemeral: false}
-backup: {schedule: "0 0 31 2 *"} # never
+backup: {schedule: "0 0 31 2 *"} # never; keep it and bucket.read_only, by which a restore recognizes a rehearsal
 
 # The original keeps its addresses.
 publicUrl: ""

@@ -622,6 +622,11 @@ COMMAND("status",
 	"lists the registry's problems, with a remedy for each; exits with 1 if one "
 	"needs action",
 	command_status, "$ status")
+COMMAND("problem fix CODE", "applies the remedy of a problem that waits for your decision",
+	problem_fix, "$ problem fix disabled_by_restore")
+COMMAND("problem dismiss CODE",
+	"ends a problem that waits for your decision, without applying its remedy",
+	problem_dismiss, "$ problem dismiss disabled_by_restore")
 COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
 	"lists ORG's audit log, newest first; without ORG, lists your own (site "
 	"administrators get the registry's log)",

@@ -10,6 +10,7 @@
 #include "metadb/core/query.h"
 #include "metadb/keeper/bucket/watch.h"
 #include "proto/base/metrics.h"
+#include "proto/settings/deployment.h"
 #include "proto/settings/settings.h"
 #include "storage/bucket/config.h"
 
@@ -131,8 +132,15 @@ static int await_adopt(const struct invocation *in, bool take_over)
 	return await_writer_choose(db, true);
 }
 
+/* Counts the webhooks and push rules that a restore has disabled. */
+static int await_disabled(struct metadb *db)
+{
+	return await_db_count(db, DB_READ("SELECT count(*)::int FROM restore_disabled_list()"));
+}
+
 static int await_confirm(struct invocation *in)
 {
+	int disabled = await_disabled(in->db);
 	int rc = await_adopt(in, command_switch(in, "--take-over"));
 	bool pushes_fail = bucket_mode() == BUCKET_PRIMARY && !bucket_writable();
 
@@ -168,6 +176,17 @@ static int await_confirm(struct invocation *in)
 		puts("Pushes still fail, because bucket.mode is primary and "
 		     "bucket.read_only is set. If no other registry uses the bucket, unset "
 		     "bucket.read_only. In a copy of a registry, set bucket.mode=tier.");
+	if (disabled <= 0 || (rc = await_disabled(in->db)) < 0)
+		return EXIT_SUCCESS;
+	if (rc < disabled)
+		puts("Webhooks and push rules are enabled again, except any whose creator has "
+		     "lost the required permission.");
+	if (rc > 0)
+		printf("Webhooks and push rules that remain disabled, because this may be a "
+		       "copy: %d. If the original registry no longer runs, run `%s`.\n",
+		       rc,
+		       command_in_form(in->arena, deployment_form(),
+				       "problem fix disabled_by_restore"));
 	return EXIT_SUCCESS;
 }
 

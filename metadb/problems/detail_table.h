@@ -86,6 +86,8 @@
 {"backup_old", "the last backup is {days} days old"},
 {"backup_unencrypted", "the last backup in the bucket is not encrypted"},
 {"direct_url_missing", "a keeper has database.pooled{}"},
+{"disabled_by_restore_webhook", "the webhook {id} to {target} is disabled"},
+{"disabled_by_restore_rule", "the push rule {id} to {target} is disabled"},
 {"secrets_key_missing", "{program} lacks the active encryption key"},
 {"secrets_key_invalid", "{error}"},
 {"secrets_unreadable", "cannot decrypt the {error}"},

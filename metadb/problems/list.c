@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "metadb/core/metadb_private.h"
 #include "metadb/core/primary.h"
 #include "metadb/core/query.h"
 #include "metadb/core/standby.h"
@@ -265,4 +266,13 @@ int await_queue_heads(struct metadb *db, struct arena *a, json_t **rows)
 				DB_READ("SELECT queue_heads($1 * interval '1 ms') AS head",
 					settings()->keeper_trash_window),
 				rows);
+}
+
+int await_problem_end(struct metadb *db, struct arena *a, const struct actor *who,
+		      const char *code, bool fix, json_t **result)
+{
+	return await_db_object(
+		db, a,
+		DB_WRITE("SELECT * FROM problem_end(" ACTOR_SQL ", $5, $6)", who, code, fix),
+		result);
 }

@@ -75,6 +75,7 @@ PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more th
 PROBLEM(BACKUP_OLD, "backup_old", "info", "No backup or WAL archive of the database was recorded in the last two days", "Schedule a nightly backup (see backup.md in the manual). Other tools, and the full backup of Compose, are not recorded")
 PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, password hashes and any keys that they contain", "Encrypt them with an age public key, which the chart takes in `backup.recipients`. On a host, run `packhouse backup --bucket --recipient KEY`")
 PROBLEM(DIRECT_URL_MISSING, "direct_url_missing", "info", "The registry connects through a pooler, and backups have no direct connection to PostgreSQL", "Set `database.direct_url` (see postgresql.md in the manual)")
+PROBLEM(DISABLED_BY_RESTORE, "disabled_by_restore", "warning", "A restore has disabled webhooks or push rules, because this registry may be a copy", "If the original registry no longer runs, enable them with `packhouse problem fix disabled_by_restore`. To leave them disabled, run `packhouse problem dismiss disabled_by_restore`")
 
 /* Secrets */
 PROBLEM(SECRETS_KEY_MISSING, "secrets_key_missing", "critical", "A process lacks the key that decrypts the stored secrets", "Copy `cluster.secrets_key_file` from another host or a backup; see \"Missing or lost key\" in the manual (keys.md)")

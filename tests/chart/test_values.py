@@ -358,6 +358,7 @@ def test_rehearsal_has_its_own_database_and_no_writable_bucket(example):
     assert ("name: WRITABLE_BUCKET" in render(HELM, *original)) == (example in ("bucket", "production/values"))
     copy = render(HELM, *original, "--values", CHART / "rehearsal.yaml")
     assert "name: WRITABLE_BUCKET" not in copy and "kind: Ingress" not in copy
+    assert "name: REHEARSAL" in copy and "name: REHEARSAL" not in render(HELM, *original)
     assert find(objects_of(copy), "StatefulSet", "packhouse-database")
 
 

@@ -225,8 +225,8 @@ def test_dump_of_a_host_becomes_a_paused_copy_in_another_schema(cluster, other, 
         form.keys = secrets.token_hex(32)
         output = form.restore(dump, "--without-key")
         assert query(other, ACTIVE) == [(False,)]
-        assert "webhooks are disabled in this copy" in output and "push rules are inactive in this copy" in output
-        assert "(IDs: 1)" in output and "repeat the restore with --original" in output
+        assert "webhooks are disabled" in output and "push rules are inactive" in output
+        assert "(IDs: 1)" in output and "The adoption enables them if" in output
         assert query(other, "SELECT control FROM node") != cluster.query("SELECT control FROM node")
     assert query(other, "SELECT origin FROM hook") == [(TRICKY_TEXT,)]
     functions = ("SELECT proname, prosrc, replace(proconfig::text, '=' || current_schema(), '') FROM pg_proc"

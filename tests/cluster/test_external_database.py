@@ -12,7 +12,7 @@ from harness import nginx
 from harness.cluster import ROOT, free_ports
 from harness.manual import read_example
 from harness.problems import wait_for_no_problem, wait_for_problem
-from harness.production import PASSWORD, ExternalDatabase, database_url
+from harness.production import PASSWORD, POOL_SIZE, ExternalDatabase, database_url
 from harness.run import Failed, run, wait_for
 from harness.whole import check
 
@@ -50,7 +50,7 @@ def session_settings(cluster):
     """Returns the settings that clients have left in PgBouncer's server connections, of which it opens at least six."""
     found = set()
     with contextlib.ExitStack() as stack:
-        for _ in range(min(max(6, cluster.pooler.server_connections()), 20)):  # the size of the pool
+        for _ in range(min(max(6, cluster.pooler.server_connections()), POOL_SIZE)):
             connection = psycopg2.connect(database_url(cluster.pooler.listen))
             cursor = stack.enter_context(contextlib.closing(connection)).cursor()
             stack.callback(connection.rollback)

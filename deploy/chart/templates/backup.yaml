@@ -56,6 +56,10 @@ containers:
   {{- if and (include "packhouse.bucketUrl" $) (not (include "packhouse.bucketReadOnly" $)) }}
   - {name: WRITABLE_BUCKET, value: "yes"}
   {{- end }}
+  {{- /* These two values identify the rehearsal.yaml of every release. */}}
+  {{- if and (include "packhouse.bucketReadOnly" $) (eq .values.schedule "0 0 31 2 *") }}
+  - {name: REHEARSAL, value: "yes"}
+  {{- end }}
   - {name: KEY_PLACE, value: the Secret {{ include "packhouse.encryptionSecret" $ | default "in secrets.encryption" }}}
   {{- with include "packhouse.encryptionEnv" $ }}{{ . | nindent 2 }}{{ end }}
   {{- end }}

@@ -1,4 +1,5 @@
-/* Handlers of GET /api/v3/manage/v1/problems and …/status. */
+/* Handlers of /api/v3/manage/v1/problems and …/status. */
+#include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -24,4 +25,30 @@ int api_problem_list(struct request *rq)
 int api_status_get(struct request *rq)
 {
 	return await_reply(rq, await_registry_status);
+}
+
+static int await_end(struct request *rq, bool fix)
+{
+	struct actor who = auth_actor(rq);
+	json_t *result;
+	int rc = await_problem_end(rq->worker->metadb, rq->arena, &who,
+				   request_param(rq, "code"), fix, &result);
+
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(rq, 422,
+				       "[problem_needs_remedy] Only disabled_by_restore can be "
+				       "dismissed or fixed on request. Other problems end with "
+				       "their cause, so follow their remedy");
+	return rc < 0 ? reply_failure(rq, rc, "ending the problem")
+		      : api_json_reply(rq, 200, json_incref(result));
+}
+
+int api_problem_fix(struct request *rq)
+{
+	return await_end(rq, true);
+}
+
+int api_problem_dismiss(struct request *rq)
+{
+	return await_end(rq, false);
 }

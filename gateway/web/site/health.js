@@ -8,6 +8,14 @@ import {processSection, processTiles} from "./processes.js";
 
 /** @typedef {import("./capacity.js").Storage} Storage */
 
+/** @param {string} code @param {"fix" | "dismiss"} action */
+function decisionButton(code, action) {
+	const {label, question, why} = h.decisions[action],
+		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
+		click = () => showDialog(question, el("p", null, why), label, send).then(() => location.reload());
+	return el("button", {type: "button", click}, label);
+}
+
 /** @param {Api.RegistryProblem} problem */
 function problemItem(problem) {
 	const {code, severity, count: total, details} = problem,
@@ -31,6 +39,8 @@ function problemItem(problem) {
 				total > details.length && el("li", null, h.more(count(total - details.length))),
 			),
 			el("p", {class: "quiet"}, remedy, h.fullStop, " ", manualLink(`problems.md#${code}`)),
+			code === "disabled_by_restore" &&
+				el("p", null, decisionButton(code, "fix"), " ", decisionButton(code, "dismiss")),
 		),
 	);
 }

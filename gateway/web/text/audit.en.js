@@ -191,6 +191,8 @@ const log = {
 		"registry.read_only:off": "turned off read-only mode",
 		"registry.maintenance": "turned on maintenance mode",
 		"registry.maintenance:off": "turned off maintenance mode",
+		"registry.problem_fix": "fixed the problem {code}",
+		"registry.problem_dismiss": "dismissed the problem {code}",
 		"node.register": "registered the disk {name}",
 		"node.register:known": "reconnected to the disk {name}",
 		"node.replace": "replaced the disk {name}",

@@ -194,6 +194,8 @@ const log = {
 		"registry.read_only:off": "关闭了只读模式",
 		"registry.maintenance": "开启了维护模式",
 		"registry.maintenance:off": "关闭了维护模式",
+		"registry.problem_fix": "修复了问题 {code}",
+		"registry.problem_dismiss": "忽略了问题 {code}",
 		"node.register": "注册了磁盘 {name}",
 		"node.register:known": "重新连接了磁盘 {name}",
 		"node.replace": "更换了磁盘 {name}",

@@ -297,6 +297,7 @@ const messages = {
 	trusted_root_invalid: "请输入 cosign trusted-root create 生成的信任根，其中须有证书颁发机构，以及透明日志或时间戳机构。",
 	url_invalid: "请输入 https://example.org/acme/web 这样的 URL。",
 	user_active: "用户 {login} 仍处于启用状态。请先停用或重命名该用户。",
+	problem_needs_remedy: "只有 disabled_by_restore 可以直接忽略或修复。其他问题在原因消除后才会消失，请按其处理建议操作。",
 	user_not_found: "用户“{login}”不存在。",
 	user_unavailable: "请输入已存在且未被停用的账户的用户名。",
 	username_conflict: "目录已接受您的密码，但用户名 {login} 属于另一个账户。请站点管理员关联该账户或释放此用户名。",

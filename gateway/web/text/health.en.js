@@ -9,6 +9,18 @@ const h = {
 	severities: {critical: "Critical", warning: "Warning", info: "Recommendation"},
 	more: (/** @type {string} */ n) => `and ${n} more`,
 	fullStop: ".",
+	decisions: {
+		fix: {
+			label: "Enable",
+			question: "Enable the webhooks and push rules?",
+			why: "Do this only if the original registry no longer runs. Waiting events are sent, and push rules can overwrite tags at their targets. Those whose creator has lost the required permission stay disabled.",
+		},
+		dismiss: {
+			label: "Dismiss",
+			question: "Dismiss this problem?",
+			why: "The webhooks and push rules stay disabled. Their owners can activate them individually.",
+		},
+	},
 	checkedAt: "Checked at ",
 	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not reporting.`,
 	rebuild: "Rebuild and rebalancing",

@@ -8,6 +8,18 @@ const h = {
 	severities: {critical: "严重", warning: "警告", info: "建议"},
 	more: (/** @type {string} */ n) => `另有 ${n} 项`,
 	fullStop: "。",
+	decisions: {
+		fix: {
+			label: "启用",
+			question: "启用这些 Webhook 和推送规则？",
+			why: "请仅在原镜像仓库已不再运行时启用。等待中的事件将被发送，推送规则可能覆盖目标中的标签。创建者已失去所需权限的项目仍保持停用。",
+		},
+		dismiss: {
+			label: "忽略",
+			question: "忽略此问题？",
+			why: "这些 Webhook 和推送规则将保持停用，其所有者可以逐个启用。",
+		},
+	},
 	checkedAt: "检查时间：",
 	silent: (/** @type {number} */ n) => `${n} 个进程未上报。`,
 	rebuild: "重建与再平衡",

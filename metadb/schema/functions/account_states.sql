@@ -113,6 +113,9 @@ BEGIN
 		UPDATE hook SET active = false WHERE creator_id = p_account AND active;
 		UPDATE remote SET active = false, version = version + 1
 		WHERE creator_id = p_account AND active AND mode <> :REMOTE_CACHE;
+		DELETE FROM restore_disabled WHERE (kind, id) IN (
+			SELECT 'hook', h.id FROM hook h WHERE h.creator_id = p_account
+			UNION ALL SELECT 'remote', r.id FROM remote r WHERE r.creator_id = p_account);
 	END IF;
 	PERFORM record(who, 'user.credentials_revoke', p_account, NULL,
 		jsonb_build_object('reason', p_reason, 'tokens', revoked));

@@ -14,6 +14,53 @@ CREATE OR REPLACE FUNCTION backup_latest(OUT kind text, OUT made_at timestamptz)
 	ORDER BY 2 DESC LIMIT 1
 $$;
 
+-- What a restore has disabled, and nobody has changed or deleted since.
+CREATE OR REPLACE FUNCTION restore_disabled_list() RETURNS SETOF text LANGUAGE sql STABLE AS $$
+	SELECT format('the webhook %s to %s is disabled', id, h.receiver COLLATE "default")
+	FROM restore_disabled d JOIN hook h USING (id, updated_at) WHERE d.kind = 'hook' AND NOT h.active
+	UNION ALL
+	SELECT format('the push rule %s to %s is disabled', id, r.url)
+	FROM restore_disabled d JOIN remote r USING (id, updated_at) WHERE d.kind = 'remote' AND NOT r.active
+$$;
+
+-- Empties that list. With p_enable it enables the objects, but skips those whose creator has lost the permission.
+-- An adoption does so only if more than half of the dump's storage daemons have replaced the address that the restore
+-- gave them. The original registry has then lost them, whereas a copy has new disks, which are other nodes.
+CREATE OR REPLACE FUNCTION restore_disabled_end(p_who actor, p_enable boolean, p_adoption boolean,
+	OUT ended integer, OUT skipped integer) LANGUAGE plpgsql AS $$
+DECLARE
+	d restore_disabled;
+	h hook;
+	r remote;
+	enabled boolean;
+BEGIN
+	SELECT 0, 0 INTO ended, skipped;
+	FOR d IN DELETE FROM restore_disabled l WHERE NOT p_adoption OR cardinality(l.daemons)
+		< 2 * (SELECT count(*) FROM node n WHERE n.id = ANY (l.daemons) AND n.control <> '127.0.0.1:1')
+		RETURNING l.*
+	LOOP
+		IF d.kind = 'hook' THEN
+			UPDATE hook l SET active = p_enable AND hook_enabled(l)
+			WHERE l.id = d.id AND l.updated_at = d.updated_at AND NOT l.active RETURNING * INTO h;
+			enabled := h.active;
+			INSERT INTO hook_told SELECT h.id WHERE enabled;	-- resume its pending messages
+			PERFORM hook_record(p_who, 'hook.update', h) WHERE enabled;
+		ELSE
+			UPDATE remote l SET active = p_enable AND remote_permitted(l.creator_id, l.account_id, l.mode)
+			WHERE l.id = d.id AND l.updated_at = d.updated_at AND NOT l.active RETURNING * INTO r;
+			enabled := r.active;
+			PERFORM remote_record(p_who, 'remote.update', r, '{"active": true}') WHERE enabled;
+		END IF;
+		CONTINUE WHEN enabled IS NULL;
+		ended := ended + (enabled = p_enable)::integer;
+		skipped := skipped + (enabled <> p_enable)::integer;
+	END LOOP;
+	UPDATE restore_disabled SET daemons = NULL WHERE daemons IS NOT NULL;	-- only the first adoption decides
+	PERFORM record(p_who, CASE WHEN p_enable THEN 'registry.problem_fix' ELSE 'registry.problem_dismiss' END,
+		NULL, NULL, jsonb_build_object('code', 'disabled_by_restore', 'count', ended, 'skipped', skipped))
+	WHERE ended + skipped > 0;
+END $$;
+
 -- The advice to encrypt ends a week after the last backup to the bucket.
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
 	SELECT 'backup_old', CASE WHEN at IS NULL THEN 'there is no backup yet'
@@ -23,6 +70,8 @@ CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detai
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
+	UNION ALL
+	SELECT 'disabled_by_restore', restore_disabled_list()
 $$;
 
 -- Keepers in containers all bind to one wildcard address. They share a row, as they share their settings.

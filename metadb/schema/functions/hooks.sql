@@ -23,9 +23,13 @@ BEGIN
 			AND creator_role(h.creator_id, p) = :ROLE_ADMIN);
 END $$;
 
--- Whether new events are queued for a webhook.
+-- Whether new events are queued for a webhook. If a restore has disabled it, they wait until it is enabled.
 CREATE OR REPLACE FUNCTION hook_listens(h hook) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
+	IF NOT h.active THEN
+		h.active := EXISTS (SELECT FROM restore_disabled d
+			WHERE d.kind = 'hook' AND d.id = h.id AND d.updated_at = h.updated_at);
+	END IF;
 	RETURN h.active AND hook_enabled(h)
 		AND NOT EXISTS (SELECT FROM account a WHERE a.id = h.account_id AND a.suspended_at IS NOT NULL);
 END $$;

@@ -11,3 +11,13 @@ CREATE TABLE keeper_delay (
 	delay interval NOT NULL,
 	reported_at timestamptz NOT NULL
 );
+
+-- The webhooks and push rules that a restore has disabled. deploy/chart/backup.sh fills this table before the
+-- migration, and creates it if the dump is older.
+CREATE TABLE restore_disabled (
+	kind text,				-- the table: hook or remote
+	id bigint,
+	updated_at timestamptz NOT NULL,	-- the object's; this row is void once they differ
+	daemons integer[],			-- the dump's nodes, if the next adoption may enable the object
+	PRIMARY KEY (kind, id)
+);

@@ -79,6 +79,26 @@ await tests({
 		);
 	},
 
+	async "what a restore has disabled can be enabled or dismissed"() {
+		const problems = [{code: "disabled_by_restore", severity: "warning", summary: "Off", remedy: "Decide", count: 1, details: ["a"]}];
+		await open(
+			async page => {
+				await page.route(STATUS, route => route.fulfill({json: {stale: false, problems}}));
+				await go(page, "/admin");
+				for (const [label, action] of [["Enable", "fix"], ["Dismiss", "dismiss"]]) {
+					await page.click(`.problems button:text-is("${label}")`);
+					const [response] = await Promise.all([
+						page.waitForResponse(`**/problems/disabled_by_restore/${action}`),
+						page.waitForEvent("load"),
+						page.click(`dialog button:text-is("${label}")`),
+					]);
+					assert.equal(response.status(), 200);
+				}
+			},
+			{login: given.admin},
+		);
+	},
+
 	async "a translated remedy has the server's commands"() {
 		const commands = {"packhouse logs keeper": "`kubectl logs k`", "packhouse up": ""},
 			problems = [{code: "keeper_down", severity: "critical", count: 1, details: ["a"], commands}];
