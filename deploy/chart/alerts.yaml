@@ -89,7 +89,7 @@ groups:
     expr: >-
       max by (namespace, code, severity) (packhouse_keeper_problems{severity!="info",
       code!~"bucket_backlog|bucket_marker_wrong|bucket_unreachable|certificate_expiring|daemon_not_marked_out|daemon_unreachable|database_not_adopted",
-      code!~"disk_full|disk_write_failed|forge_removals_held|forge_sync_failing|layers_lost|replicas_missing",
+      code!~"disk_full|disk_write_failed|forge_list_missing|forge_removals_held|forge_sync_failing|layers_lost|replicas_missing",
       code!~"scan_backlog|scanner_database_stale|scanner_silent|transaction_stuck"}) > 0
     for: 5m
     annotations:

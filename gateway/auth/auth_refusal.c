@@ -149,9 +149,9 @@ int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 			enum caller_state state)
 {
 	/* GitHub's bare "Bad credentials" would suggest that a new token helps. */
-	bool explain =
-		state == CALLER_SIGN_IN_REQUIRED ||
-		(state == CALLER_SUSPENDED && request_header(rq, "Authorization") != NULL);
+	bool explain = state == CALLER_SIGN_IN_REQUIRED ||
+		       ((state == CALLER_SUSPENDED || state == CALLER_EXPIRED) &&
+			request_header(rq, "Authorization") != NULL);
 	int status;
 
 	if (rq->api_kind == API_REGISTRY || !explain)
@@ -160,6 +160,14 @@ int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 	if (status != 0)
 		return status;
 	reply_challenge_basic(rq);
+	if (state == CALLER_EXPIRED) /* clients compare the message */
+		return reply_api_errors(
+			rq, 401,
+			arena_printf(rq->arena,
+				     "[{\"resource\":\"Token\",\"field\":\"expires_at\","
+				     "\"code\":\"custom\",\"message\":\"%s\"}]",
+				     auth_wrong_state(rq, state)),
+			"Bad credentials");
 	return reply_api_error(rq, 401,
 			       state == CALLER_SUSPENDED
 				       ? "[token_suspended] Bad credentials: %s"

@@ -20,6 +20,7 @@
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/workload.h"
 #include "gateway/registry/handlers.h"
+#include "gateway/request/head.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -185,6 +186,7 @@ static int await_issue(struct request *rq, const struct credential *cred,
 	rq->token_id = who.token_id;
 	if (c->expires_at != 0)
 		who.expires_at = c->expires_at;
+	head_add_token_expiration(rq, &who);
 	c->subject = rq->subject;
 	c->login_error = rq->login_error;
 	c->audience = AUTH_AUDIENCE;

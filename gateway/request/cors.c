@@ -23,7 +23,7 @@ static const struct {
 		      "X-RateLimit-Remaining, X-RateLimit-Used, X-RateLimit-Resource, "
 		      "X-RateLimit-Reset, X-OAuth-Scopes, X-Accepted-OAuth-Scopes, "
 		      "X-GitHub-SSO, X-GitHub-Request-Id, X-GitHub-Api-Version-Selected, "
-		      "X-Request-Id"},
+		      "X-Request-Id, GitHub-Authentication-Token-Expiration"},
 	[API_REGISTRY] = {"GET, HEAD, POST, PATCH, PUT, DELETE",
 			  "Authorization, Content-Type, Accept, If-Match, If-None-Match, "
 			  "If-Range, Range, Content-Range, X-Requested-With",

@@ -2,6 +2,7 @@
 #include "gateway/request/head.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "gateway/request/reply.h"
 #include "gateway/text/etag.h"
@@ -29,6 +30,17 @@ static void say_scopes(struct request *rq)
 			route_scopes(access) |
 				(access->repository_role != REPOSITORY_NONE ? SCOPE_REPO : 0),
 			names, sizeof(names)));
+}
+
+void head_add_token_expiration(struct request *rq, const struct caller *c)
+{
+	char text[40];
+	struct tm tm;
+
+	if (c != NULL && c->expires_at != 0 && c->kind != TOKEN_SESSION &&
+	    gmtime_r(&(time_t){c->expires_at}, &tm) != NULL &&
+	    strftime(text, sizeof(text), "%F %T UTC", &tm) > 0)
+		reply_header(rq, "GitHub-Authentication-Token-Expiration", "%s", text);
 }
 
 void api_head_add(struct request *rq)

@@ -18,6 +18,8 @@
 
 /* For reply_add_common_headers(). */
 void api_head_add(struct request *rq);
+/* Tells the holder of a token when it expires, also on /v2. `c` may be NULL. */
+void head_add_token_expiration(struct request *rq, const struct caller *c);
 /*
  * To a GET of which the answer is 200 and that text; Link was set before. The header ETag, and
  * true when the caller has it already: the answer is 304.

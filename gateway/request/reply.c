@@ -150,6 +150,7 @@ void reply_add_common_headers(struct request *rq)
 		add_field(rq, "Docker-Distribution-Api-Version", "registry/2.0");
 	if (rq->api_kind == API_REST)
 		api_head_add(rq);
+	head_add_token_expiration(rq, rq->caller);
 	cors_add_headers(rq);
 	/* Browsers must not guess the type of stored bytes. */
 	add_field(rq, "X-Content-Type-Options", "nosniff");

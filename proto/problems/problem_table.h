@@ -24,6 +24,7 @@ PROBLEM(WRITES_DISABLED, "writes_disabled", "info", "The registry is in read-onl
 PROBLEM(CLUSTER_KEY_REVOKED, "cluster_key_revoked", "warning", "The cluster key of a gateway or storage daemon is revoked, so the other processes reject it", "To keep the process, give it a new key; see \"Revoking a key\" in the manual (keys.md)")
 PROBLEM(CERTIFICATE_EXPIRING, "certificate_expiring", "warning", "A TLS certificate has expired, or expires within 14 days", "Replace the certificate's files or Secret; the gateways reload them. On a host, `packhouse up` renews a certificate that `--tls` generated")
 PROBLEM(BUFFERS_EXHAUSTED, "buffers_exhausted", "warning", "Transfers keep waiting for a gateway's memory, so pushes and pulls are slow", "Look for a slow disk, or a slow link to a storage daemon. Otherwise raise `buffers.budget`, or add workers or gateways")
+PROBLEM(WEBHOOK_FAILING, "webhook_failing", "warning", "A webhook does not deliver its messages", "The page /admin/hooks shows the errors. Correct the cause and redeliver a message, or deactivate the webhook. If its creator has lost access, activate it again")
 PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
 PROBLEM(PROXY_HEADERS_CONFLICT, "proxy_headers_conflict", "info", "A proxy passes on `Forwarded` and `X-Forwarded-*` headers that disagree, so clients can falsify their address in the logs", "Set `gateway.proxy_headers` to the family that your proxy sets, usually `x-forwarded`")
 
@@ -51,7 +52,7 @@ PROBLEM(VERIFICATION_PENDING, "verification_pending", "info", "The keeper is ver
 PROBLEM(REBALANCING_PAUSED, "rebalancing_paused", "info", "An operator has paused rebalancing", "`packhouse nodes resume` ends the pause")
 PROBLEM(DISK_WRITE_FAILED, "disk_write_failed", "critical", "A write to a disk has failed, so its storage daemon rejects new data", "Check the kernel log, and restart the daemon. If the error recurs, replace the disk")
 PROBLEM(DISK_FULL, "disk_full", "critical", "A disk is full. Pushes fail if too few other disks have free space", "Add or enlarge a disk, or delete and purge unused images")
-PROBLEM(DISK_NEARLY_FULL, "disk_nearly_full", "info", "A disk is more than 85% full", "Add or enlarge a disk, or delete and purge unused images")
+PROBLEM(DISK_NEARLY_FULL, "disk_nearly_full", "warning", "A disk is more than 85% full", "Add or enlarge a disk, or delete and purge unused images")
 PROBLEM(DISK_ENLARGED, "disk_enlarged", "info", "A disk has grown, but its share of the data has not", "`packhouse nodes admit NAME` gives it a larger share")
 PROBLEM(DISKS_SHARED, "disks_shared", "info", "Several replicas are on the same disk, and would be lost together", "Give each storage daemon a disk or volume on its own device. On a host, use `packhouse up --disk DIR` for each")
 PROBLEM(HOST_HOLDS_ALL_REPLICAS, "host_holds_all_replicas", "warning", "The loss of one host or Kubernetes node would lose layers", "Keep that host running. The keeper separates the replicas if daemons on other hosts are less than 85% full; after a daemon has moved, it first waits for `keeper.host_settle_time`. `packhouse nodes` shows the hosts and the remaining moves")
@@ -73,6 +74,7 @@ PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more th
 
 /* Backups */
 PROBLEM(BACKUP_OLD, "backup_old", "info", "No backup or WAL archive of the database was recorded in the last two days", "Schedule a nightly backup (see backup.md in the manual). Other tools, and the full backup of Compose, are not recorded")
+PROBLEM(BACKUP_STOPPED, "backup_stopped", "warning", "Backups of the database have stopped: the last one was recorded more than eight days ago", "Check the log of the backup job, or schedule one (see backup.md in the manual). If another tool makes the backups now, run `packhouse problem dismiss backup_stopped`")
 PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, password hashes and any keys that they contain", "Encrypt them with an age public key, which the chart takes in `backup.recipients`. On a host, run `packhouse backup --bucket --recipient KEY`")
 PROBLEM(DIRECT_URL_MISSING, "direct_url_missing", "info", "The registry connects through a pooler, and backups have no direct connection to PostgreSQL", "Set `database.direct_url` (see postgresql.md in the manual)")
 PROBLEM(DISABLED_BY_RESTORE, "disabled_by_restore", "warning", "A restore has disabled webhooks or push rules, because this registry may be a copy", "If the original registry no longer runs, enable them with `packhouse problem fix disabled_by_restore`. To leave them disabled, run `packhouse problem dismiss disabled_by_restore`")
@@ -87,12 +89,12 @@ PROBLEM(SECRETS_UNENCRYPTED, "secrets_unencrypted", "info", "Secrets are stored 
 /* Group mappings */
 PROBLEM(GROUP_ROLE_RETAINED, "group_role_retained", "info", "A user who has left a group keeps its role, as the last active owner or site administrator", "Make another user an owner or a site administrator; that also ends the retained role")
 PROBLEM(GROUPS_OF_DISABLED_ISSUER, "groups_of_disabled_issuer", "warning", "The groups of a disabled identity provider or directory still grant roles, and nothing updates them", "Map the groups of the new provider, and delete the old mappings with the command `group unmap`. Otherwise each user keeps these roles until the next sign-in through another provider")
-PROBLEM(GROUPS_UNKNOWN, "groups_unknown", "info", "An identity provider withholds the groups of some users, so their roles are not updated", "In Entra ID, send only the groups that are assigned to the application. If renewals return no ID token, the next interactive sign-in updates the groups")
+PROBLEM(GROUPS_UNKNOWN, "groups_unknown", "warning", "An identity provider withholds the groups of some users, so their roles are not updated", "In Entra ID, send only the groups that are assigned to the application. If renewals return no ID token, the next interactive sign-in updates the groups")
 
 /* Renewal of sign-ins */
 PROBLEM(SIGN_IN_RENEWAL_FAILING, "sign_in_renewal_failing", "warning", "Sign-ins cannot be renewed, so disabled users keep access until a time limit ends it", "Check that the identity provider is reachable from the keeper, and that the issuer's client secret is valid")
 PROBLEM(USERS_OUTSIDE_CREATION_RULE, "users_outside_creation_rule", "info", "Some active users no longer satisfy their issuer's `creates.match`, but can still read internal packages", "Run `packhouse user suspend USERNAME`, or deny them the application at the provider. If they should stay, extend the rule; it is checked at their next sign-in")
-PROBLEM(REFRESH_TOKEN_MISSING, "refresh_token_missing", "info", "Some sign-ins have no refresh token and are not renewed", "Add the scope `offline_access` or set `renewal_consent` (see offboarding.md in the manual). Users get a refresh token at their next sign-in, also after a restore, a new `client_id` or turning renewal on")
+PROBLEM(REFRESH_TOKEN_MISSING, "refresh_token_missing", "warning", "Some sign-ins have no refresh token and are not renewed", "Add the scope `offline_access` or set `renewal_consent` (see offboarding.md in the manual). Users get a refresh token at their next sign-in, also after a restore, a new `client_id` or turning renewal on")
 PROBLEM(SIGN_INS_DUE, "sign_ins_due", "info", "Some users will be blocked unless they sign in through an identity provider", "Ask them to sign in to the web UI once. `packhouse user list --state sign_in_due` lists them")
 PROBLEM(ACCOUNTS_NOT_VERIFIED, "accounts_not_verified", "info", "No identity provider verifies some users who have tokens, so they keep access when they leave", "`packhouse user list --state not_verified` lists them. Link them to a directory or to a provider with renewal, suspend them, or make them emergency accounts")
 PROBLEM(OWNERS_INACTIVE, "owners_inactive", "info", "All owners of an organization are suspended or blocked", "As a site administrator, make another user an owner, who should then take over the organization's delegations")
@@ -100,7 +102,7 @@ PROBLEM(OWNERS_INACTIVE, "owners_inactive", "info", "All owners of an organizati
 /* Forge sync */
 PROBLEM(FORGE_SYNC_FAILING, "forge_sync_failing", "warning", "Forge sync fails, so users who lose access on the forge keep it here", "Check that the forge is up and that its token is valid; `packhouse sync --forges --dry-run` shows the details")
 PROBLEM(FORGE_REMOVALS_HELD, "forge_removals_held", "warning", "Forge sync is waiting for the confirmation of a mass removal", "`packhouse sync --forges --dry-run` lists the removals, and shows how to confirm them")
-PROBLEM(FORGE_LIST_MISSING, "forge_list_missing", "info", "Forge sync is not running, because its list of forges does not exist", "Create the file that `keeper.forges` names, or unset that setting")
+PROBLEM(FORGE_LIST_MISSING, "forge_list_missing", "warning", "Forge sync is not running, because its list of forges does not exist", "Create the file that `keeper.forges` names, or unset that setting")
 PROBLEM(FORGE_SYNC_INCOMPLETE, "forge_sync_incomplete", "info", "Forge sync has skipped or truncated some objects", "`packhouse sync --status` lists them; see \"Skipped and truncated objects\" in the manual (forge-sync.md)")
 
 /* LDAP directories */

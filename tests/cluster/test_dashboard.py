@@ -179,6 +179,21 @@ def test_only_owners_see_quotas_remotes_and_tokens(cluster, org):
     assert problems(org.owner)[1:] == (["unauthorized"], [(f"{org.login}+ci", "soon")])
     assert problems(member) == problems(narrow) == ([], [], [])
 
+    robot = "account_id = (SELECT account_id FROM token WHERE id = %s)"
+    cluster.query(f"UPDATE token SET last_used_at = now() - interval '1 day' WHERE {robot}", token["id"])
+    assert [(one["note"], one["expired"]) for one in org.owner.get("dashboard")["tokens"]] == [
+        ("expired", True), ("soon", False), ("short", False)]
+    org.owner.do("POST", f"{org.path}/robots/ci/tokens", {"note": "expired", "scopes": ["read:packages"]})
+    cluster.query(f"UPDATE token SET created_at = expires_at - interval '1 hour' WHERE note = 'short' AND {robot}",
+                  token["id"])
+    assert problems(org.owner)[2] == [(f"{org.login}+ci", "soon")]
+
+    hook = org.owner.do("POST", f"{org.package('app')}/hooks", {"config": {"url": f"{cluster.url()}/v2/secret"}})
+    cluster.query("UPDATE hook SET failures = 3 WHERE id = %s", hook["id"])
+    assert org.owner.get("dashboard")["webhooks"] == [{"id": hook["id"], "owner": org.login, "package": "app",
+                                                       "receiver": cluster.url().split("/")[2], "problem": "failing"}]
+    assert member.get("dashboard")["webhooks"] == narrow.get("dashboard")["webhooks"] == []
+
 
 def test_figures_and_rankings_span_several_statements(cluster, org):
     template = add_package(org, "app", "private", 1000, 0)

@@ -121,6 +121,10 @@ static const struct {
 	 "UPDATE object SET suspect = false"},
 	{"bucket_backlog", "2 hours ago", BUCKET("{\"oldest_waiting_seconds\": 7200}"),
 	 BUCKET("{\"oldest_waiting_seconds\": 3599}")},
+	{"webhook_failing", "to r is failing",
+	 "INSERT INTO hook (url, secret, events, format, form, insecure, active, origin, "
+	 "since, failures) VALUES ('https://r/x', '', '{}', 1, false, false, true, '', 0, 3)",
+	 "DELETE FROM hook"},
 	{"backup_old", "no backup", "DELETE FROM last_backup",
 	 "PERFORM backup_record(false, false, " AGO("47 hours") ")"},
 	{"backup_old", "3 days old", "PERFORM backup_record(false, false, " AGO("73 hours") ")",

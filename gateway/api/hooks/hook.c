@@ -165,7 +165,8 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 }
 
 static const char *const known_events[] = {
-	"*", "package", "registry_package", "package_change", "quota", "vulnerability"};
+	"*",	 "package",	  "registry_package", "package_change",
+	"quota", "vulnerability", "problem"};
 #define EVENTS (sizeof(known_events) / sizeof(known_events[0]))
 
 static bool event_known(const char *word)
@@ -191,7 +192,8 @@ static int reject_events(struct request *rq, const char *field)
 {
 	return api_json_wrong(rq, "Hook", field,
 			      "[hook_events_invalid] must contain only package, "
-			      "registry_package, package_change, quota, vulnerability or *");
+			      "registry_package, package_change, quota, vulnerability, "
+			      "problem or *");
 }
 
 /* Adds or removes the events that are listed in a field of the body. */
@@ -212,7 +214,8 @@ static int edit_events(struct request *rq, const json_t *body, const char *field
 		else if (!add && at >= 0)
 			json_array_remove(events, (size_t)at);
 	}
-	if (!add && i > 0 && find_event(events, "*") >= 0)
+	/* The event `problem` is not part of `*`. */
+	if (!add && i > (find_event(list, "problem") >= 0) && find_event(events, "*") >= 0)
 		return api_json_wrong(
 			rq, "Hook", field,
 			"has no effect while events contains *; set events instead");
@@ -248,6 +251,13 @@ static int await_store_hook(struct request *rq, struct subject *s)
 
 	if (status != 0)
 		return status;
+	if (find_event(json_object_get(s->hook, "events"), "problem") >= 0 &&
+	    (s->at.package_id != 0 ||
+	     strcmp(row_text(json_object_get(s->hook, "config"), "format"), "harbor") == 0))
+		return api_json_wrong(rq, "Hook", "events",
+				      "[hook_problem_event] cannot contain problem for a "
+				      "package or in the Harbor format; use a webhook of an "
+				      "account or the registry, in another format");
 	json_object_set_new(s->hook, "origin", json_string(request_base_url(rq)));
 	rc = await_hook_set(rq->worker->metadb, rq->arena, &who, &s->at, s->hook, s->secret,
 			    &s->id);

@@ -65,8 +65,13 @@ function securityProblems(security, base) {
 }
 
 /** @param {Api.Dashboard} activity @param {string} login the viewer @returns {Problem[]} */
-function accountProblems({quotas, remotes, tokens}, login) {
-	const settings = (/** @type {string} */ owner) => (owner === login ? "/settings" : `/organizations/${owner}/settings`);
+function accountProblems({quotas, remotes, tokens, webhooks = []}, login) {
+	/** @param {string} owner @param {string | null} name a package */
+	const settings = (owner, name = null) => {
+		if (name === null) return owner === login ? "/settings" : `/organizations/${owner}/settings`;
+		const path = `${/^package(\/|$)/.test(name) ? "package/" : ""}${encodeURIComponent(name)}`;
+		return `/${owner === login ? "users" : "orgs"}/${owner}/packages/container/${path}`;
+	};
 	/** @param {Api.DashboardQuota} quota @returns {Problem} */
 	const ofQuota = ({owner, package: name, size: limit, used_size: used}) => {
 		const full = used >= limit,
@@ -75,9 +80,7 @@ function accountProblems({quotas, remotes, tokens}, login) {
 			tone: full ? "danger" : "warning",
 			symbol: "box",
 			title: full ? texts.quotaFull(subject) : texts.quotaNear(subject),
-			href: name === null
-				? `${settings(owner)}/storage`
-				: `/${owner === login ? "users" : "orgs"}/${owner}/packages/container/${/^package(\/|$)/.test(name) ? "package/" : ""}${encodeURIComponent(name)}/storage`,
+			href: `${settings(owner, name)}/storage`,
 			detail: texts.quotaWhy(t.usedOf(size(used), size(limit)), full),
 		};
 	};
@@ -90,14 +93,22 @@ function accountProblems({quotas, remotes, tokens}, login) {
 		detail: [el("bdi", null, url), " · ", texts.remoteProblems[problem]],
 	});
 	/** @param {Api.DashboardToken} token @returns {Problem} */
-	const ofToken = ({owner, robot, note, expires_at}) => ({
-		tone: "warning",
+	const ofToken = ({owner, robot, note, expires_at, expired}) => ({
+		tone: expired ? "danger" : "warning",
 		symbol: "key",
-		title: robot === null ? texts.ownToken : texts.robotToken(robot),
+		title: robot === null ? texts.ownToken(expired) : texts.robotToken(robot, expired),
 		href: robot === null ? "/settings/tokens" : `${settings(owner)}/robots?robot=${robot.split("+")[1]}`,
-		detail: [note !== "" && [el("bdi", null, note), " · "], texts.expires, ago(expires_at)].flat(),
+		detail: [note !== "" && [el("bdi", null, note), " · "], expired ? texts.expired : texts.expires, ago(expires_at)].flat(),
 	});
-	return [...quotas.map(ofQuota), ...remotes.map(ofRemote), ...tokens.map(ofToken)];
+	/** @param {Api.DashboardWebhook} webhook @returns {Problem} */
+	const ofWebhook = ({id, owner, package: name, receiver, problem}) => ({
+		tone: "warning",
+		symbol: "hook",
+		title: texts.webhook(name === null ? owner : `${owner}/${name}`),
+		href: `${settings(owner, name)}/hooks?hook=${id}`,
+		detail: [el("bdi", null, receiver), problem === "disabled" && ` · ${texts.remoteProblems.disabled}`],
+	});
+	return [...quotas.map(ofQuota), ...remotes.map(ofRemote), ...tokens.map(ofToken), ...webhooks.map(ofWebhook)];
 }
 
 /** Why the absence of findings may prove little. @param {Security} security @param {string} base */
@@ -179,7 +190,7 @@ export function dashboard({org, registry, activity, security}, login, quota) {
 		findings = org === null ? "/security?affiliated=true&" : `${base}/security?`;
 	const problems = [...registry, ...securityProblems(security, findings), ...accountProblems(activity, login)]
 		.filter(one => one !== false);
-	const partial = [activity.quotas, activity.remotes, activity.tokens].some(rows => rows.length >= 10);
+	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks].some(rows => rows?.length >= 10);
 	const attention = attentionCard(problems, coverageCaveat(security, findings), partial);
 	if (activity.package_count === 0) return [problems.length > 0 && attention];
 	const figures = [

@@ -28,8 +28,11 @@ const texts = {
 		failing: "Some packages were not copied",
 		conflicts: "Some tags conflict",
 	},
-	ownToken: "One of your tokens expires soon",
-	robotToken: (/** @type {string} */ robot) => `A token of ${robot} expires soon`,
+	ownToken: (/** @type {boolean} */ expired) => `One of your tokens ${expired ? "has expired" : "expires soon"}`,
+	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>
+		`A token of ${robot} ${expired ? "has expired" : "expires soon"}`,
+	webhook: (/** @type {string} */ name) => `A webhook of ${name} is failing`,
+	expired: "Expired ",
 	expires: "Expires ",
 	pulls: "Pulls in 30 days",
 	pushes: "Pushes in 30 days",
@@ -45,5 +48,5 @@ const texts = {
 	registryUnknown: "The state of the registry could not be loaded",
 	ownVulnerabilities: "Vulnerabilities in your packages",
 	truncated: "The oldest images of very large packages are not counted.",
-	partial: "There may be more: this list shows at most 10 quotas, 10 remotes and 10 tokens.",
+	partial: "There may be more: this list shows at most 10 quotas, 10 remotes, 10 tokens and 10 webhooks.",
 };

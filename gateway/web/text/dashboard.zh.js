@@ -27,8 +27,11 @@ const texts = {
 		failing: "部分软件包未能复制",
 		conflicts: "部分标签存在冲突",
 	},
-	ownToken: "您的一个令牌即将过期",
-	robotToken: (/** @type {string} */ robot) => `${robot} 的一个令牌即将过期`,
+	ownToken: (/** @type {boolean} */ expired) => `您的一个令牌${expired ? "已" : "即将"}过期`,
+	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>
+		`${robot} 的一个令牌${expired ? "已" : "即将"}过期`,
+	webhook: (/** @type {string} */ name) => `${name} 的一个 Webhook 投递失败`,
+	expired: "过期时间：",
 	expires: "过期时间：",
 	pulls: "30 天拉取次数",
 	pushes: "30 天推送次数",
@@ -44,5 +47,5 @@ const texts = {
 	registryUnknown: "无法加载镜像仓库的状态",
 	ownVulnerabilities: "您的软件包中的漏洞",
 	truncated: "超大软件包中最早的镜像未计入。",
-	partial: "可能还有更多：配额、远程仓库和令牌各最多显示 10 项。",
+	partial: "可能还有更多：配额、远程仓库、令牌和 Webhook 各最多显示 10 项。",
 };

@@ -87,6 +87,7 @@ const messages = {
 	group_role_invalid: "选择团队时，角色必须是成员或维护者；否则必须是成员或所有者。",
 	hook_disabled: "此 Webhook 因创建者失去权限而被停用。请检查其 URL，然后启用以接管。",
 	hook_events_invalid: "请至少选择一种受支持的事件。",
+	hook_problem_event: "软件包的 Webhook 和 Harbor 格式不支持问题事件。请使用账户或整个镜像仓库的 Webhook，并选择其他格式。",
 	hook_has_no_ping: "Harbor 格式没有 ping 事件。请推送镜像或重新投递事件来测试。",
 	hook_limit: "每个账户或软件包最多 20 个 Webhook，账户及其软件包合计最多 200 个。请先删除一个。",
 	hook_secret_invalid: "密钥必须是一行文本，不超过 255 字节，且不含控制字符。",

@@ -1,10 +1,12 @@
-/* Reports the problems that no other job observes, and exports the whole list as a metric. */
+/* Reports the problems that no other job observes, and exports the whole list as a metric and
+ * as webhook events. */
 #include <string.h>
 
 #include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
 #include "metadb/core/query.h"
 #include "metadb/keeper/jobs/job.h"
+#include "metadb/problems/events.h"
 #include "metadb/problems/list.h"
 #include "metadb/remotes/gauges.h"
 #include "proto/base/metrics.h"
@@ -13,12 +15,14 @@
 #include "storage/client/admin.h"
 
 #define REMOTES_MS 45000
+#define NOTICES_MS 15000
 
 struct problems_job {
 	int64_t settled_ms; /* by then, a new keeper has heard from PostgreSQL and the daemons
 			     */
 	int64_t remotes_due_ms;
 	int64_t accounts_due_ms;
+	int64_t notices_due_ms, notices_cursor;
 	json_t *heads;	/* when each line of await_queue_heads() first appeared */
 	bool connected; /* PostgreSQL has been reachable */
 };
@@ -126,6 +130,18 @@ static int await_check(struct keeper *k, struct problems_job *j)
 	return rc;
 }
 
+static int await_announce(struct keeper *k, struct problems_job *j, const json_t *list)
+{
+	int rc = await_problems_announce(k->db, list);
+
+	if (rc < 0 || clock_now_ms() < j->notices_due_ms)
+		return rc;
+	rc = await_account_problems_announce(k->db, &j->notices_cursor);
+	if (j->notices_cursor == 0)
+		j->notices_due_ms = clock_now_ms() + NOTICES_MS;
+	return rc;
+}
+
 static int64_t count_of(const json_t *list, const char *code)
 {
 	const json_t *entry;
@@ -158,6 +174,8 @@ int await_problems_job(struct job *job)
 	if (listed < 0 ||
 	    count_of(list, problem_catalog[PROBLEM_DATABASE_WRITE_FAILED].code) > 0)
 		jobs_forget_failures(k->jobs);
+	else if (clock_now_ms() >= j->settled_ms)
+		job_record_failure(job, await_announce(k, j, list));
 	for (enum problem p = 0; p < PROBLEM_COUNT && listed == 0; p++)
 		metric_set((enum metric)(M_PROBLEM_DATABASE_UNAVAILABLE + p),
 			   count_of(list, problem_catalog[p].code));

@@ -63,10 +63,10 @@ END $$;
 
 -- The advice to encrypt ends a week after the last backup to the bucket.
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
-	SELECT 'backup_old', CASE WHEN at IS NULL THEN 'there is no backup yet'
+	SELECT code, CASE WHEN at IS NULL THEN 'there is no backup yet'
 		ELSE format('the last backup is %s days old', extract(day FROM now() - at)) END
-	FROM backup_latest() b (kind, at)
-	WHERE at IS NULL OR at < now() - interval '2 days'
+	FROM backup_latest() b (kind, at), LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
+		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'

@@ -96,20 +96,43 @@ BEGIN
 		ORDER BY r.id LIMIT p_limit));
 END $$;
 
--- The tokens of these accounts and of their robots that expire within a week, unless they never had longer to live.
+-- The tokens of these accounts and of their robots that expire within a week. One that has expired in the last week, or
+-- never had a week to live, counts only if it is in use and has no successor with the same note. Tokens for single jobs
+-- never count.
 CREATE OR REPLACE FUNCTION dashboard_tokens(p_accounts bigint[], p_limit integer) RETURNS jsonb
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	notice CONSTANT interval := '168 hours';
 BEGIN
 	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('id', t.id, 'note', t.note, 'owner', o.login,
-			'robot', nullif(a.login, o.login), 'expires_at', rfc3339(t.expires_at))
+			'robot', nullif(a.login, o.login), 'expires_at', rfc3339(t.expiry),
+			'expired', t.expiry <= now(), 'in_use', t.in_use)
 		FROM account o CROSS JOIN LATERAL (SELECT o.id, o.login UNION ALL SELECT l.id, l.login FROM account l
 			WHERE l.organization_id = o.id AND l.deleted_at IS NULL) a
-		CROSS JOIN LATERAL (SELECT * FROM token l WHERE l.account_id = a.id OFFSET 0) t
-		WHERE o.id = ANY (p_accounts) AND t.kind IN (:TOKEN_PERSONAL, :TOKEN_ROBOT) AND t.revoked_at IS NULL
-		AND t.expires_at BETWEEN now() AND now() + notice AND t.expires_at > t.created_at + notice
-		ORDER BY t.expires_at, t.id LIMIT p_limit));
+		CROSS JOIN LATERAL (SELECT l.id, l.note, l.created_at, token_expiry(l) AS expiry,
+				coalesce(l.last_used_at > now() - interval '40 days', false) AS in_use,
+				l.note <> '' AND l.id < max(l.id) OVER same_note
+					AND l.last_used_at < max(l.created_at) OVER same_note AS replaced
+			FROM token l WHERE l.account_id = a.id AND l.kind IN (:TOKEN_PERSONAL, :TOKEN_ROBOT)
+			AND l.revoked_at IS NULL AND l.issuer_id IS NULL
+			AND coalesce(l.expires_at > l.created_at + interval '12 hours', true)
+			WINDOW same_note AS (PARTITION BY l.note)) t
+		WHERE o.id = ANY (p_accounts) AND t.expiry BETWEEN now() - notice AND now() + notice
+		AND (t.in_use AND NOT t.replaced OR t.expiry > greatest(now(), t.created_at + notice))
+		ORDER BY t.in_use DESC, t.expiry, t.id LIMIT p_limit));
+END $$;
+
+-- The webhooks of these accounts and of their packages that do not work. Their URLs can contain secrets.
+CREATE OR REPLACE FUNCTION dashboard_webhooks(p_accounts bigint[], p_limit integer) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('id', h.id, 'receiver', h.receiver, 'package', p.name,
+			'owner', (SELECT a.login FROM account a WHERE a.id = h.account_id), 'problem', fault)
+		FROM hook h CROSS JOIN hook_fault(h) fault
+		LEFT JOIN LATERAL (SELECT * FROM package l WHERE l.id = h.package_id LIMIT 1) p ON true
+		WHERE h.account_id = ANY (p_accounts) AND fault IS NOT NULL
+		AND (p.id IS NULL OR p.deleted_at IS NULL AND p.namespace_id = h.account_id)
+		ORDER BY h.id LIMIT p_limit));
 END $$;
 
 -- p_manages: the caller's token may read the settings of the accounts that the caller owns.

@@ -34,6 +34,12 @@ BEGIN
 		AND NOT EXISTS (SELECT FROM account a WHERE a.id = h.account_id AND a.suspended_at IS NOT NULL);
 END $$;
 
+-- Why an active webhook does not deliver its messages, or NULL.
+CREATE OR REPLACE FUNCTION hook_fault(h hook) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN NOT h.active THEN NULL WHEN NOT hook_enabled(h) THEN 'disabled'
+		WHEN h.failures >= 3 THEN 'failing' END
+$$;
+
 -- A payload as an account may see it. An admin of a package need not have access to the linked repository, and a token
 -- that is limited to single packages (p_limited) sees only public repositories.
 CREATE OR REPLACE FUNCTION hook_payload(h hook, p_payload text, p_viewer bigint, p_limited boolean)

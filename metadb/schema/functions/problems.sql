@@ -111,6 +111,9 @@ BEGIN
 	RETURN QUERY SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
 		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
 	FROM registry_mode WHERE mode <> :MODE_NORMAL;
+	RETURN QUERY SELECT 'webhook_failing',
+		format('the webhook %s to %s is %s', h.id, h.receiver COLLATE "default", fault)
+	FROM hook h, hook_fault(h) fault WHERE h.account_id IS NULL AND fault IS NOT NULL;
 	IF pg_is_in_recovery() THEN	-- a standby can neither read unlogged tables nor evaluate adopted()
 		RETURN;
 	END IF;

@@ -33,6 +33,7 @@ CREATE INDEX hook_claimed ON hook (claimed_until) WHERE claimed_until > '-infini
 CREATE INDEX hook_queue ON hook (answers, rests_until) WHERE look_at = '-infinity';
 CREATE INDEX hook_queue_receiver ON hook (answers, receiver) WHERE look_at = '-infinity';
 CREATE INDEX hook_look ON hook (look_at) WHERE look_at > '-infinity';
+CREATE INDEX hook_for_problems ON hook (coalesce(account_id, 0)) WHERE events @> '{problem}';
 
 CREATE TABLE hook_delivery (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,

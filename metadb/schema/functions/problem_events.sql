@@ -1,0 +1,145 @@
+-- The webhook event `problem`. Keepers pass the current problems of the site (account 0), and of each account that has a
+-- subscribed webhook, through two steps:
+--
+--   current problems ──problems_track()──▶ problem_object ──hook_problems_tell()──▶ hook_problem, hook_delivery
+--
+-- The first ignores short appearances and gaps. The second compares the result with what a webhook was last told, so a
+-- new webhook learns of current problems, and neither a restart nor a second keeper repeats a message.
+
+-- p_found is an array with one element for each affected object. `path` is a page of the web UI.
+CREATE OR REPLACE FUNCTION problem_rows(p_found jsonb)
+RETURNS TABLE (code text, object text, severity text, summary text, detail text, path text) LANGUAGE sql IMMUTABLE AS $$
+	SELECT * FROM jsonb_to_recordset(p_found)
+		f (code text, object text, severity text, summary text, detail text, path text)
+$$;
+
+-- A problem is confirmed after one minute, or after five if a routine restart can cause it. It ends, as does its
+-- dismissal, after an absence of five minutes. Only a complete list proves an absence.
+CREATE OR REPLACE FUNCTION problems_track(p_account bigint, p_found jsonb, p_complete boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO problem_object (account_id, code, object)
+	SELECT p_account, f.code, f.object FROM problem_rows(p_found) f WHERE f.severity <> 'info'
+	ON CONFLICT DO NOTHING;
+	UPDATE problem_object o SET absent_since = CASE WHEN o.absent_since IS NULL THEN now() END
+	WHERE o.account_id = p_account
+	AND CASE WHEN (o.code, o.object) IN (SELECT f.code, f.object FROM problem_rows(p_found) f)
+		THEN o.absent_since IS NOT NULL ELSE o.absent_since IS NULL AND p_complete END;
+	DELETE FROM problem_object o WHERE o.account_id = p_account AND p_complete AND o.absent_since < now()
+		- CASE WHEN o.confirmed OR o.dismissed THEN interval '5 minutes' ELSE interval '8 seconds' END;
+	UPDATE problem_object o SET confirmed = true
+	WHERE o.account_id = p_account AND NOT o.confirmed AND o.absent_since IS NULL AND o.since < now()
+		- CASE WHEN o.code IN ('daemon_unreachable', 'replicas_missing', 'rebalancing_blocked',
+			'gateway_silent', 'standby_unusable', 'read_standby_unused', 'remote_failing')
+		THEN interval '5 minutes' ELSE interval '1 minute' END;
+END $$;
+
+-- Queues at most one message for each code. A new problem and a higher severity are sent at once. Further objects and
+-- the end wait for a pause that quadruples with each message, up to a day, and starts anew after two quiet days.
+CREATE OR REPLACE FUNCTION hook_problems_tell(h hook, p_found jsonb) RETURNS void LANGUAGE plpgsql
+SET enable_nestloop = off AS $$	-- both sides of a join can have thousands of rows
+DECLARE
+	p record;
+	body jsonb;
+	delivery bigint;
+BEGIN
+	-- A receiver that was down until the retries ended must still learn of the problem.
+	DELETE FROM hook_problem t WHERE t.hook_id = h.id AND t.sent_at < now() - interval '1 day'
+	AND (SELECT d.next_at IS NULL AND d.status / 100 <> 2 FROM hook_delivery d WHERE d.id = t.delivery_id);
+	FOR p IN WITH told AS (SELECT * FROM hook_problem t WHERE t.hook_id = h.id),
+		affected AS (SELECT *, f.severity <> 'info' AND NOT o.dismissed AS alarms,
+				(code, o.id) NOT IN (SELECT t.code, unnest(t.objects) FROM told t) AS untold
+			FROM problem_object o LEFT JOIN problem_rows(p_found) f USING (code, object)
+			WHERE o.account_id = coalesce(h.account_id, 0) AND o.confirmed
+			AND (code, object) <> ('webhook_failing', h.id::text)),
+		lasting AS (SELECT a.code, array_agg(a.id) FILTER (WHERE a.alarms OR NOT a.untold) AS objects,
+				bool_or(a.alarms AND a.untold) AS spread, jsonb_build_object('code', a.code,
+				'severity', min(a.severity), 'summary', min(a.summary),
+				'html_url', h.origin || min(a.path),
+				'details', (array_agg(a.detail ORDER BY a.severity, a.untold DESC, a.id)
+					FILTER (WHERE a.detail IS NOT NULL))[:10]) AS problem
+			FROM affected a GROUP BY a.code)
+		SELECT code, n.objects, coalesce(n.problem, t.problem) AS problem,
+			CASE WHEN t.sent_at > now() - interval '2 days' THEN t.messages + 1 ELSE 1 END AS messages,
+			CASE WHEN t.objects IS NULL THEN CASE WHEN n.spread THEN 'opened' END
+			WHEN (t.problem ->> 'severity', n.problem ->> 'severity') = ('warning', 'critical')
+			THEN 'escalated'
+			WHEN t.sent_at > now() - retry_delay('15 seconds', 2 * t.messages, '1 day') THEN NULL
+			WHEN n.code IS NULL THEN 'resolved' WHEN n.spread THEN 'escalated' END AS action
+		FROM lasting n FULL JOIN told t USING (code) ORDER BY code
+	LOOP
+		CONTINUE WHEN p.action IS NULL;
+		body := jsonb_build_object('action', p.action, 'problem', p.problem);
+		IF EXISTS (SELECT FROM account a WHERE a.id = h.account_id AND a.kind = :ACCOUNT_ORGANIZATION) THEN
+			body := body || jsonb_build_object('organization', hook_organization(h.origin, h.account_id));
+		END IF;
+		INSERT INTO hook_delivery (hook_id, package_id, event, action, payload)
+		VALUES (h.id, 0, 'problem', p.action, body) RETURNING id INTO delivery;
+		PERFORM hook_log_add(h, octet_length(body::text));
+		DELETE FROM hook_problem t WHERE t.hook_id = h.id AND t.code = p.code;
+		INSERT INTO hook_problem (hook_id, code, objects, problem, messages, delivery_id)
+		VALUES (h.id, p.code, p.objects, p.problem, p.messages, delivery);
+	END LOOP;
+END $$;
+
+-- Runs both steps, unless another keeper is doing so. It writes nothing while nothing changes.
+CREATE OR REPLACE FUNCTION problems_announce(p_account bigint, p_found jsonb, p_complete boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF pg_try_advisory_xact_lock(1885430671, hashint8(p_account)) THEN
+		PERFORM problems_track(p_account, p_found, p_complete);
+		PERFORM hook_problems_tell(h, p_found) FROM hook h
+		WHERE coalesce(h.account_id, 0) = p_account AND h.events @> '{problem}' AND h.package_id IS NULL
+		AND h.active AND NOT h.limited AND hook_listens(h);
+	END IF;
+END $$;
+
+-- The notices of an account's dashboard, for problem_rows(). The notes of personal tokens are omitted, because reading
+-- them needs another scope than reading a webhook's messages.
+CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT coalesce(jsonb_agg(jsonb_build_object('code', code, 'object', object, 'summary', summary,
+		'detail', detail, 'severity', CASE WHEN critical THEN 'critical' ELSE 'warning' END,
+		'path', CASE a.kind WHEN :ACCOUNT_ORGANIZATION THEN '/' || a.login ELSE '/' END)), '[]')
+	FROM (SELECT 'quota_low', coalesce(package, ''), used_size >= size,
+			'A storage quota is nearly or completely used', format('%s uses %s of %s',
+			concat_ws('/', a.login, package), pg_size_pretty(used_size), pg_size_pretty(size))
+		FROM jsonb_to_recordset(dashboard_quotas(ARRAY[a.id], 1000))
+			q (package text, size bigint, used_size bigint)
+		UNION ALL
+		SELECT 'remote_failing', id, false, 'A cache or replication rule does not work',
+			format('the remote %s of %s (%s, %s) is failing: %s', id, a.login, mode, url, problem)
+		FROM jsonb_to_recordset(dashboard_remotes(ARRAY[a.id], 1000))
+			r (id text, mode text, url text, problem text)
+		UNION ALL
+		SELECT 'token_expiring', id, expired, 'A token that is in use expires soon, or has expired',
+			format('the token %s%s of %s %s at %s', id,
+			CASE WHEN robot IS NOT NULL AND note <> '' THEN ' (' || note || ')' END,
+			coalesce(robot, a.login), CASE WHEN expired THEN 'expired' ELSE 'expires' END, expires_at)
+		FROM jsonb_to_recordset(dashboard_tokens(ARRAY[a.id], 1000))
+			t (id text, note text, robot text, expires_at text, expired boolean, in_use boolean)
+		WHERE in_use
+		UNION ALL
+		SELECT 'webhook_failing', id, false, 'A webhook does not deliver its messages',
+			format('the webhook %s to %s is %s', id, receiver, problem)
+		FROM jsonb_to_recordset(dashboard_webhooks(ARRAY[a.id], 1000)) w (id text, receiver text, problem text)
+	) notice (code, object, critical, summary, detail)
+$$;
+
+-- Announces the problems of the subscribed accounts after p_after, for about 100 ms. Returns the next call's p_after,
+-- which is 0 after the last account.
+CREATE OR REPLACE FUNCTION account_problems_announce(p_after bigint) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+	began timestamptz := clock_timestamp();
+BEGIN
+	FOR step IN 1..50 LOOP	-- each account takes a lock
+		p_after := least((SELECT min(o.account_id) FROM problem_object o WHERE o.account_id > p_after),
+			(SELECT min(coalesce(h.account_id, 0)) FROM hook h
+				WHERE coalesce(h.account_id, 0) > p_after AND h.events @> '{problem}'));
+		EXIT WHEN p_after IS NULL;
+		PERFORM problems_announce(p_after, (SELECT problems_of_account(a) FROM account a
+			WHERE a.id = p_after AND is_live(a.deleted_at)
+			AND EXISTS (SELECT FROM hook h WHERE h.account_id = a.id AND h.events @> '{problem}')), true);
+		EXIT WHEN clock_timestamp() > began + interval '100 milliseconds';
+	END LOOP;
+	RETURN coalesce(p_after, 0);
+END $$;

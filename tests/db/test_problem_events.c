@@ -1,0 +1,209 @@
+/* The webhook event `problem`: when it is queued, and for whom. */
+#include "metadb/core/query.h"
+#include "metadb/hooks/hooks.h"
+#include "metadb/problems/events.h"
+#include "metadb/problems/list.h"
+#include "tests/db/harness.h"
+
+#define FULL(disk, percent) "\"" disk " is " percent "% full\""
+
+static int64_t ada, site;
+
+static int64_t await_hook(int64_t account, const char *event)
+{
+	return await_h_hook(&(struct actor){.account_id = ada},
+			    &(struct hook_place){.account_id = account},
+			    "https://receiver.test/secret", event, false);
+}
+
+static void await_round(void *unused)
+{
+	int64_t cursor = 0;
+	json_t *list;
+
+	(void)unused;
+	assert_int_equal(await_problem_list_quickly(h_db, &list), 0);
+	assert_int_equal(await_problems_announce(h_db, list), 0);
+	json_decref(list);
+	do
+		assert_int_equal(await_account_problems_announce(h_db, &cursor), 0);
+	while (cursor != 0);
+}
+
+/* Simulates a period in which the problems stay the same. Three keepers run at its end. */
+static void await_pass(const char *time)
+{
+	await_h_sql("UPDATE problem_report SET reported_at = now()");
+	await_round(NULL);
+	assert_int_equal(
+		await_db_exec(
+			h_db,
+			DB_WRITE("WITH o AS (UPDATE problem_object SET since = since - "
+				 "$1::interval, absent_since = absent_since - $1::interval) "
+				 "UPDATE hook_problem SET sent_at = sent_at - $1::interval",
+				 time)),
+		0);
+	await_h_all(await_round, (char[3]){0}, 1, 3);
+}
+
+static void await_report(const char *code, const char *details, const char *time)
+{
+	assert_int_equal(
+		await_db_exec(h_db, DB_WRITE("SELECT problems_report('test', NULL, "
+					     "array_fill($1, ARRAY[cardinality(d)]), d) "
+					     "FROM CAST('{' || $2 || '}' AS text[]) d",
+					     code, details)),
+		0);
+	await_pass(time);
+}
+
+static void await_disks(const char *details, const char *time)
+{
+	await_report("disk_nearly_full", details, time);
+}
+
+/* Consumes a webhook's messages, and matches their actions and first details with LIKE. */
+static void await_expect(int64_t hook, const char *pattern)
+{
+	struct arena *a = arena_new();
+	const char *text;
+
+	assert_int_equal(
+		await_db_text(
+			h_db, a,
+			DB_WRITE("WITH d AS (DELETE FROM hook_delivery WHERE hook_id = $1 "
+				 "RETURNING *) SELECT CASE WHEN s LIKE $2 THEN $2 ELSE s END "
+				 "FROM (SELECT string_agg(action || ': ' || (payload::json #>> "
+				 "'{problem,details,0}'), '; ' ORDER BY id) s FROM d) l",
+				 hook, pattern),
+			&text),
+		0);
+	assert_string_equal(text, pattern);
+	arena_free(a);
+}
+
+H_TEST(a_problem_is_announced_once_to_subscribers)
+{
+	int64_t all, own, late;
+
+	ada = await_h_user("ada");
+	await_h_sql("UPDATE account SET site_admin = true");
+	await_h_sql("INSERT INTO keeper (incarnation, place, beat_at) "
+		    "VALUES (1, '', 'infinity')");
+	await_h_sql("INSERT INTO cluster_map VALUES (1, 2, '', '')");
+	site = await_hook(0, "problem");
+	all = await_hook(0, "*");
+	own = await_hook(ada, "problem");
+	await_pass("30 days"); /* with the hint that there is no backup */
+	await_report("daemon_unreachable", "a is unreachable", "2 min");
+	await_report("daemon_unreachable", "b is unreachable", "2 min");
+	await_report("daemon_unreachable", "a is unreachable", "2 min");
+	await_expect(site, "");
+	await_disks(FULL("a", "86"), "2 min");
+	await_expect(site, "opened: a is 86_ full");
+	await_disks("", "2 min");
+	await_disks(FULL("a", "87"), "3 days");
+	await_expect(site, "");
+	late = await_hook(0, "problem");
+	await_disks(FULL("a", "88") "," FULL("b", "86"), "2 min");
+	await_expect(site, "escalated: b is 86_ full");
+	await_expect(late, "opened: a is 88_ full; escalated: b is 86_ full");
+	await_h_sql("UPDATE keeper SET beat_at = 'epoch'"); /* the list is incomplete */
+	await_disks("", "1 hour");
+	await_expect(site, "opened: no keeper % unknown");
+	await_h_sql("UPDATE keeper SET beat_at = 'infinity'");
+	await_pass("3 days");
+	await_expect(site, "resolved: b is 86_ full; resolved: no keeper % unknown");
+	await_expect(all, "");
+	await_expect(own, "");
+	await_h_sql("DELETE FROM hook WHERE id > 1");
+}
+
+H_TEST(flapping_causes_few_messages)
+{
+	await_pass("3 days");
+	for (int i = 0; i < 24; i++) {
+		await_disks(FULL("a", "86"), "30 min");
+		await_disks("", "30 min");
+	}
+	await_pass("1 day");
+	assert_int_equal(await_h_int("SELECT count(*) FROM hook_delivery"), 8);
+	await_expect(site, "opened: %; resolved: a is 86_ full");
+}
+
+H_TEST(stopped_backups_are_announced_until_the_message_arrives)
+{
+	await_h_sql("SELECT backup_record(false, false, now() - interval '7.5 days')");
+	await_pass("3 days");
+	await_expect(site, "");
+	await_h_sql("SELECT backup_record(false, false, now() - interval '9 days')");
+	await_pass("2 min");
+	await_h_sql("UPDATE hook_delivery SET status = 503, next_at = NULL");
+	await_pass("25 hours");
+	assert_int_equal(
+		await_db_count(h_db, DB_READ("SELECT count(*)::int FROM hook_delivery "
+					     "WHERE payload::json #>> '{problem,code}' = $1",
+					     "backup_stopped")),
+		2);
+	await_h_sql("SELECT backup_record(false, false, now())");
+	await_pass("6 min");
+	await_expect(site, "opened: %; opened: %; resolved: the last backup is 9 days old");
+}
+
+H_TEST(a_failing_webhook_is_announced_only_to_the_others)
+{
+	for (int64_t account = 0; account <= ada; account += ada) {
+		int64_t working = account == 0 ? site : await_hook(account, "problem");
+		int64_t failing = await_hook(account, "problem");
+
+		await_h_sql(
+			"UPDATE hook SET failures = 3 WHERE id = (SELECT max(id) FROM hook)");
+		await_pass("2 min");
+		await_expect(working, "opened: the webhook _ to receiver.test is failing");
+		await_expect(failing, "");
+		await_expect(site, "");
+		await_h_sql("UPDATE hook SET active = false WHERE failures > 0");
+		await_pass("6 min");
+		await_expect(working, "resolved: the webhook %");
+	}
+}
+
+H_TEST(a_thousand_tokens_cause_one_message)
+{
+	int64_t own = await_hook(ada, "problem");
+
+	(void)await_h_user("bob");
+	await_h_sql(
+		"INSERT INTO token (account_id, kind, hash, hint, scopes, created_at, "
+		"expires_at, last_used_at) SELECT id, 1, sha256((login || n)::bytea), '', 1, "
+		"now() - interval '80 days', now() + interval '1 day', CASE login WHEN 'bob' "
+		"THEN now() END FROM account, generate_series(1, 1100) n");
+	await_pass("2 min");
+	await_expect(own, "");
+	await_h_sql("UPDATE token SET last_used_at = now()");
+	await_pass("2 min");
+	assert_int_equal(await_h_int("SELECT max(messages) FROM hook_problem "
+				     "WHERE code = 'token_expiring'"),
+			 1);
+	await_expect(own, "opened: the token % of ada expires at %");
+	await_h_sql("UPDATE token SET expires_at = now()");
+	await_pass("2 min");
+	await_expect(own, "escalated: the token % of ada expired at %");
+	await_expect(site, "");
+	await_h_sql("DELETE FROM hook WHERE account_id IS NOT NULL");
+	await_pass("6 min");
+	assert_int_equal(await_h_int("SELECT count(*) FROM problem_object"), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_problem_is_announced_once_to_subscribers),
+		cmocka_unit_test(flapping_causes_few_messages),
+		cmocka_unit_test(stopped_backups_are_announced_until_the_message_arrives),
+		cmocka_unit_test(a_failing_webhook_is_announced_only_to_the_others),
+		cmocka_unit_test(a_thousand_tokens_cause_one_message),
+	};
+
+	return cmocka_run_group_tests(tests, h_setup, h_teardown);
+}
