@@ -12,6 +12,7 @@
 #include "proto/base/pem.h"
 #include "proto/http/timeouts.h"
 #include "proto/http/transfer.h"
+#include "proto/settings/deployment.h"
 
 #define REQUEST_TIMEOUT_S 60L
 #define STREAM_TIMEOUT_S  3600L
@@ -410,6 +411,10 @@ void http_check(const struct response *r)
 	if (r->status / 100 == 3 && *r->location != '\0')
 		fail("the request was redirected to %s, and redirects are not followed (%ld)",
 		     r->location, r->status);
+	if (r->status == 401 && c->is_local_admin && !deployment_in_container())
+		set_hint(format("If the token in %s/packhouse.env was revoked, run `packhouse "
+				"up` to replace it.",
+				c->dir));
 	if (r->status == 401 && !c->is_local_admin && environment("PACKHOUSE_TOKEN") == NULL &&
 	    strstr(error_message(r), "same token") == NULL)
 		set_hint(format("Run `%s` to log in again.", login_command(c)));

@@ -31,6 +31,8 @@
 {"writes_disabled", "{} read-only mode"},
 {"cluster_key_revoked", "its key is revoked"},
 {"certificate_expiring", "its TLS certificate is valid until {time}"},
+{"restart_pending", "{process} on {host} needs a restart: {error}"},
+{"refresh_failed", "the refresh of {host} failed: {error}"},
 {"buffers_exhausted", "a worker has used up buffers.budget"},
 {"webhook_failing", "the webhook {id} to {target} is failing"},
 {"webhook_failing_disabled", "the webhook {id} to {target} is disabled"},

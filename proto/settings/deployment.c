@@ -36,6 +36,7 @@ static const struct server_command {
 	ROW("invite", RUNS_ON_HOST),
 	ROW("join", RUNS_ON_HOST),
 	ROW("leave", RUNS_ON_HOST),
+	ROW("refresh", RUNS_ON_HOST),
 	{"up", RUNS_ON_HOST, "docker compose up -d", NULL},
 	{"down", RUNS_ON_HOST, "docker compose stop", NULL},
 	{"logs keeper", RUNS_ON_HOST, "docker compose logs keeper",

@@ -112,6 +112,10 @@ static const struct {
 	{"bucket_shared", "has used", /* the other registry may outlive a takeover */
 	 "UPDATE bucket_state SET displaced = true; PERFORM bucket_writer_choose(true)",
 	 "UPDATE bucket_state SET rival_at = 'epoch'"},
+	{"refresh_failed", "a failed: it did not finish",
+	 "ASSERT host_refresh_begin(0, 'a'); ASSERT NOT host_refresh_begin(1, 'b');"
+	 "UPDATE host_refresh SET leased_at = 'epoch'; ASSERT host_refresh_begin(1, 'b')",
+	 "PERFORM host_refresh_end(0, 'renamed', '', NULL)"},
 	{"bucket_error", "bucket: 500", BUCKET("{\"error\": \"500\"}"),
 	 BUCKET("{\"error\": \"until you run `packhouse-metadb adopt`\"}")},
 	{"bucket_read_only", "s3://b is read-only", BUCKET("{\"read_only\": true}"),

@@ -199,7 +199,7 @@ backup() {
 	choose_protection
 	settle_account
 	settle_postgres
-	exec 8<"$dir" && flock -n 8 || die "another backup of $dir is in progress"
+	exec 8<"$dir" && flock -w 1 8 || die "another backup of $dir is in progress"
 	read_registry
 	use_primary "$(read_setting database.url)"
 	if [ $# = 0 ]; then

@@ -79,3 +79,10 @@ run_query() {
 	run_pg_program psql -XqAt1 -F $'\t' -v ON_ERROR_STOP=1 -c 'SET LOCAL client_min_messages = error' -c "$1" \
 		"$database_url"
 }
+
+# query_registry SQL: a short run_query on the database that the processes use, which waits for no standby
+query_registry() (
+	export PGCONNECT_TIMEOUT=5
+	use_primary "$(read_setting database.url)" &&
+		run_query "SET LOCAL statement_timeout = '20s'; SET LOCAL synchronous_commit = local; $1"
+)

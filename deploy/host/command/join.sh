@@ -393,6 +393,7 @@ remove_lost_host() {
 	fi
 	say "the secrets that $1 shared with other hosts remain valid: if it may have been stolen, follow" \
 		"\"Compromised host\" in deploy/docs/hosts.md"
+	query_registry "DELETE FROM host_refresh WHERE host = '$1'"
 	((${#disks[@]} > 0)) || return 0
 	said=$(run_nodes out "${disks[@]}") && said=$(run_nodes remove "${disks[@]}") ||
 		die "cannot remove the storage daemons of $1, because no other storage daemon can take their" \

@@ -17,10 +17,6 @@ read_environment() {
 	done <"$dir/packhouse.env"
 }
 
-read_setting() {
-	sed -n "s/^${1//./\\.} = //p" "$dir/packhouse.conf"
-}
-
 # public_url: prints the URL at which users reach the registry
 public_url() {
 	local url

@@ -77,10 +77,10 @@ inspect_process() {
 			"$name cannot use the primary database, and reads from the standby" \
 			"\`packhouse logs $name --problems\` shows why"
 	fi
-	[ "$name" = postgres ] || why=$(why_restart "$name")
+	why=$(why_restart "$name")
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
 		report_finding info restart_needed "$name needs a restart: $why" \
-			"run \`packhouse up\`, which performs a rolling restart"
+			"run \`packhouse up\`, which restarts one process at a time"
 	printf 'process\t%s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" "$(start_time "$pid")" \
 		"$(running_version "$pid")"
 }

@@ -21,6 +21,9 @@ down [--purge]
 status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem
 	$ status --jq '.findings[].code'
+refresh
+	renews the generated certificate, and restarts processes with replaced libraries if no request will fail
+	$ refresh
 logs [PROCESS]… [--follow] [--problems] [--lines N]
 	prints the latest log lines of the Packhouse processes, or of the named processes, in time order
 	--follow print new lines as they are written

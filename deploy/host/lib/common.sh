@@ -43,6 +43,8 @@ say() {
 }
 
 die() {
+	# shellcheck disable=SC2034 # for EXIT traps
+	fatal_error=$*
 	say "${program:-deploy/${0##*/}}: $*"
 	exit 1
 }

@@ -32,6 +32,10 @@ read_secrets() {
 	fi
 }
 
+read_setting() {
+	sed -n "s/^${1//./\\.} = //p" "$dir/packhouse.conf"
+}
+
 # gateway_addresses: what the gateways listen on
 gateway_addresses() {
 	local loopback=127.0.0.1 addresses=,${option[bind]:-localhost},
@@ -178,6 +182,23 @@ make_admin() {
 	is_joined || : >"$dir/.new"
 	admin_token=$(for_admin admin-token) || exit
 	write_environment
+}
+
+# replace_revoked_token: `admin-token` makes its account an administrator, so the account must still be one
+replace_revoked_token() {
+	local hash login usable
+	[ "$first" = no ] && [ -n "$admin_token" ] || return 0
+	hash=$(printf %s "$admin_token" | sha256sum)
+	read -r login usable < <(query_registry "SELECT * FROM revoked_operator_token('\\x${hash%% *}')" 2>/dev/null) ||
+		return 0
+	if [ "$usable" != t ]; then
+		say "warning: the revoked PACKHOUSE_ADMIN_TOKEN was not replaced, because $login is suspended," \
+			"demoted or deleted; see \"Lost administrator token\" in the manual (troubleshooting.md)"
+		return
+	fi
+	admin_token=$(admin_login=$login for_admin admin-token) || exit
+	write_environment
+	say "replaced the revoked PACKHOUSE_ADMIN_TOKEN in $dir/packhouse.env"
 }
 
 # print_password_link: creates a link at which the administrator sets a password

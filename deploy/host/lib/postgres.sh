@@ -141,6 +141,12 @@ pg_restrict_log() {
 	kill -s HUP "$(pid_of postgres)"
 }
 
+# pg_why_unprotected: releases up to 0.5.0 did not preload PL/pgSQL
+pg_why_unprotected() {
+	"${as_owner[@]}" grep -qs ^shared_preload_libraries "$dir/data/postgres/packhouse.conf"
+	(($? != 1)) || echo "it would fail after an update of its package"
+}
+
 pg_configure() {
 	local data=$1
 	install_owned "$data/packhouse.conf" <<-TEXT

@@ -37,6 +37,14 @@ start_one() {
 	[[ $name != storage-* ]] || allow_daemon_key "$name"
 }
 
+# restart_one NAME WHY
+restart_one() {
+	say "restarting $1: $2"
+	stop_processes TERM 60 "$1"
+	start_one "$1"
+	wait_until "$1" 600 process_ready "$1"
+}
+
 # process_ready NAME: it runs and says that it is ready
 process_ready() {
 	process_runs "$1" && probe "${ports[$1.private]}" /readyz
@@ -71,7 +79,7 @@ stop_old_release() {
 }
 
 bring_postgres() {
-	local has where
+	local has where why
 	runs_postgres || return 0
 	if ! process_runs postgres; then
 		pg_start
@@ -83,14 +91,20 @@ bring_postgres() {
 		"$dir/data/postgres/packhouse.conf")
 	where=$("${as_owner[@]}" sed -nE "s/^listen_addresses = '(.*)'$/\1/p" "$dir/data/postgres/packhouse.conf")
 	if [ "$where" != "$(pg_listen)" ] || pg_missed_address; then
-		say "restarting postgres to listen on $(pg_listen): requests may fail briefly"
-		stop_processes INT 60 postgres
-		pg_start
-		return
+		why="to listen on $(pg_listen)"
+	elif (($(pg_connections) > ${has:-0})); then
+		why="to raise max_connections (now $has; the registry needs $(pg_connections))"
+	else
+		why=$(why_restart postgres)
+		why=${why:+because $why}
+		# A rolling upgrade must not fail requests for a precaution.
+		if [[ -n $why && -z $(why_outdated postgres) && $(why_changed gateway-1) = "new program" ]]; then
+			say "warning: postgres needs a restart $why; run $up again when requests may fail briefly"
+			why=
+		fi
 	fi
-	if (($(pg_connections) > ${has:-0})); then
-		say "restarting postgres to raise max_connections (now $has; the registry needs $(pg_connections)):" \
-			"requests may fail briefly"
+	if [ -n "$why" ]; then
+		say "restarting postgres $why: requests may fail briefly"
 		stop_processes INT 60 postgres
 		pg_start
 	fi
@@ -175,10 +189,14 @@ await_whole() {
 	done
 }
 
+read_replica_count() {
+	run_nodes --json | sed -nE 's/.*"replicas":([0-9]+).*/\1/p'
+}
+
 # say_what_fails: where there are too few daemons to restart one unnoticed
 say_what_fails() {
 	local copies
-	copies=$(run_nodes --json | sed -nE 's/.*"replicas":([0-9]+).*/\1/p')
+	copies=$(read_replica_count)
 	if (($(list_nodes | wc -l) == 1)); then
 		say "there is only one storage daemon: pushes and pulls fail while it restarts"
 	elif ((copies == 1)); then
@@ -238,10 +256,7 @@ bring_daemons() {
 			done
 		fi
 		await_whole "$name"
-		say "restarting $name: $why"
-		stop_processes TERM 60 "$name"
-		start_one "$name"
-		wait_until "$name" 600 process_ready "$name"
+		restart_one "$name" "$why"
 	done
 }
 

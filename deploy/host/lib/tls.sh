@@ -3,6 +3,7 @@
 # --set gateway.tls_certificate=FILE --set gateway.tls_key=FILE instead.
 #
 # A certificate is made when there is none, when it is for other names than those wanted, and a month before its end.
+# It keeps the names of its predecessor, which clients may still use.
 
 tls_days=800 # clients refuse certificates that are good for longer than 825 days
 tls_ca_days=7300
@@ -40,14 +41,24 @@ certificate_excludes_local_host() {
 	[ -n "${setting[gateway.tls_certificate]-}" ] && ! grep -qxF "$(host_for_users)" <<<"$(list_certificate_hosts)"
 }
 
-# sign_certificate: stdin is a key, the current folder DIR/tls; prints a certificate for tls_names
+# list_signed_names: prints the names in server.crt, if ca.key signed it. The service account can write all other files
+# in DIR/tls, and must not obtain a certificate for names of its choice.
+list_signed_names() {
+	local certificate
+	certificate=$(openssl x509 -in server.crt) && openssl verify -no_check_time \
+		-trusted <(openssl x509 -in ca.crt -signkey ca.key) <<<"$certificate" >/dev/null &&
+		openssl x509 -noout -ext subjectAltName <<<"$certificate" |
+		sed -E '1d; s/ (Address)?//g; s/IP:(0:){7}1\b/IP:::1/'
+} 2>/dev/null
+
+# sign_certificate NAMES: stdin is a key, the current folder DIR/tls; prints a certificate
 sign_certificate() {
 	local key
 	key=$(cat)
 	openssl req -new -key <(echo "$key") -subj /CN=packhouse |
 		openssl x509 -req -CA ca.crt -CAkey ca.key -days "$tls_days" -set_serial "0x$(openssl rand -hex 16)" \
 			-extfile <(
-				echo "subjectAltName=$(tls_names)"
+				echo "subjectAltName=$1"
 				echo 'basicConstraints=CA:FALSE'
 				echo 'extendedKeyUsage=serverAuth'
 			)
@@ -68,8 +79,7 @@ make_ca() {
 }
 
 certificate_is_good() {
-	[ -s server.crt ] && [ -s server.key ] && [ "$(cat names 2>/dev/null)" = "$(tls_names)" ] &&
-		openssl x509 -in server.crt -noout -checkend "$tls_renew_seconds" >/dev/null 2>&1
+	[ -s server.key ] && openssl x509 -in server.crt -noout -checkend "$tls_renew_seconds" >/dev/null 2>&1
 }
 
 tls_failed() {
@@ -77,13 +87,15 @@ tls_failed() {
 	die "could not create the certificate"
 }
 
+# renew_certificate [NAMES]: for these and the earlier names, at most 100
 renew_certificate() {
-	local key certificate
-	say "creating a certificate for $(tls_names)"
-	key=$(new_key) && certificate=$(echo "$key" | sign_certificate 2>openssl.log) || tls_failed
-	echo "$key" | install_file server.key 0600 "$owner_file"
-	echo "$certificate" | install_file server.crt 0644 "$owner_file"
-	tls_names | install_file names 0644 "$owner_file"
+	local key certificate list
+	list=$(tr , '\n' <<<"${1-},$(list_signed_names)" | awk 'NF && !seen[$0]++ && n++ < 100' | paste -sd ,)
+	[ -n "$list" ] || die "$dir/tls/server.crt is missing, or ca.key did not sign it: run \`$up\`"
+	say "creating a certificate for $list"
+	key=$(new_key) && certificate=$(echo "$key" | sign_certificate "$list" 2>openssl.log) || tls_failed
+	install_file server.key 0600 "$owner_file" <<<"$key"
+	install_file server.crt 0644 "$owner_file" <<<"$certificate"
 }
 
 # settle_certificate: sees to it that DIR/tls holds a good one; gateways that run are told later of a new one
@@ -97,7 +109,10 @@ settle_certificate() {
 		# shellcheck disable=SC2034 # say_how_to_use reads it
 		new_ca=yes
 	fi
-	certificate_is_good || renew_certificate
+	if ! certificate_is_good || [ "$(cat names 2>/dev/null)" != "$(tls_names)" ]; then
+		renew_certificate "$(tls_names)"
+		tls_names | install_file names 0644 "$owner_file"
+	fi
 	cd "$root" || exit 1
 }
 

@@ -39,8 +39,9 @@ reads_setting() {
 settings_of() {
 	local line key flags=" ${command[*]}"
 	while IFS= read -r line; do
-		key=${line%% *}
-		if [[ $key = [a-z]* && $flags != *" --$key="* ]] && reads_setting "$1" "$key"; then
+		[[ $line =~ ^[[:blank:]]*([[:alpha:]][^ ]*) ]] || continue
+		key=${BASH_REMATCH[1]}
+		if [[ $flags != *" --$key="* ]] && reads_setting "$1" "$key"; then
 			printf '%s\n' "$line"
 		fi
 	done <"$dir/packhouse.conf"
@@ -82,8 +83,35 @@ list_changes() {
 	done | sort -u
 }
 
+# why_outdated NAME: names a replaced library or PostgreSQL program that the process or one of its children still uses.
+# Fails if it cannot read the mappings. Shared memory and data files can also be mapped as deleted, and do not count.
+why_outdated() {
+	local pid pids=() reader=()
+	find_pid "$1" || return 0
+	if ! read -r _ <"/proc/$pid/maps"; then # see why_changed
+		reader=("${as_owner[@]}")
+		"${reader[@]}" grep -q . "/proc/$pid/maps" || return 1
+	fi
+	read -ra pids <"/proc/$pid/task/$pid/children"
+	pids=("/proc/$pid" "${pids[@]/#//proc/}")
+	LC_ALL=C "${reader[@]}" sed -nE '/^\S+ ..xp .* \(deleted\)$/!d
+		s,.*/([[:alnum:]_.+-]+\.so|postgres)\b[^/]*$,\1 was replaced,p; T; q' "${pids[@]/%//maps}"
+	return 0 # a child may have exited
+} 2>/dev/null
+
 # why_restart NAME: nothing when it runs as it should, or does not run
 why_restart() {
+	local why
+	if [ "$1" = postgres ]; then
+		why_outdated postgres | grep . || pg_why_unprotected
+	else
+		why=$(why_changed "$1")
+		if [ -n "$why" ]; then echo "$why"; else why_outdated "$1"; fi
+	fi
+}
+
+# why_changed NAME: nothing if a restart would use the same program and settings
+why_changed() {
 	local name=$1 pid changes
 	find_pid "$name" || return 0
 	command_of "$name"

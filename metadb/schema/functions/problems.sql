@@ -403,6 +403,7 @@ BEGIN
 			'details', (array_agg(detail ORDER BY detail COLLATE "C"))[:10]) AS entry
 		FROM (SELECT * FROM problems_of_registry()
 			UNION SELECT * FROM problems_of_gateways()
+			UNION SELECT * FROM problems_of_refresh()
 			UNION SELECT * FROM problems_of_renewals()
 			UNION SELECT * FROM problems_of_storage(p_heartbeat)
 			UNION SELECT * FROM problems_of_bucket(p_bucket_url, p_bucket_mode)

@@ -52,6 +52,7 @@ BEGIN
 	DELETE FROM cluster_map;
 	DELETE FROM partition_owes;
 	DELETE FROM keeper;
+	DELETE FROM host_refresh;
 	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY;
 	DELETE FROM second_site WHERE name = p_site;
 	-- The margin keeps this registry ahead of a first site that returns and adopts a standby of its own.

@@ -54,6 +54,15 @@ CREATE OR REPLACE FUNCTION is_operator_token(t token) RETURNS boolean LANGUAGE s
 	SELECT t.kind = :TOKEN_PERSONAL AND t.creator_id IS NULL AND t.scopes & :SCOPE_SITE_ADMIN <> 0
 $$;
 
+-- Returns a row if that token is revoked. `up` replaces it only if this gives its account no role back.
+CREATE OR REPLACE FUNCTION revoked_operator_token(p_hash bytea) RETURNS TABLE (login text, replaceable boolean)
+LANGUAGE sql STABLE AS $$
+	SELECT a.login, a.site_admin AND a.suspended_at IS NULL AND a.deleted_at IS NULL
+		AND NOT EXISTS (SELECT FROM mapped_admin m WHERE m.account_id = a.id)
+	FROM token t JOIN account a ON a.id = t.account_id
+	WHERE t.hash = p_hash AND t.revoked_at IS NOT NULL AND is_operator_token(t)
+$$;
+
 -- When a maximum lifetime in seconds ends a token. NULL if it does not apply.
 CREATE OR REPLACE FUNCTION token_lifetime_end(t token, p_lifetime integer)
 RETURNS timestamptz LANGUAGE sql STABLE AS $$
