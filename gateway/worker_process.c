@@ -62,6 +62,7 @@
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
 #include "proto/problems/problems.h"
+#include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "storage/bucket/bucket.h"
 #include "storage/client/cache.h"
@@ -614,6 +615,7 @@ int worker_run(int index, const int *listeners, unsigned count, int channel,
 		fatal("cannot set the parent-death signal: %s", err_text(-errno));
 	set_up(&p, index, channel);
 	process_log_open(p.worker.name);
+	log_limit_start();
 	open_clients(&p);
 	store_client_use_cache(p.worker.store, &shared->cache);
 	p.worker.rates = shared->rates;

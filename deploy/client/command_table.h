@@ -565,6 +565,9 @@ COMMAND("sync [--forges] [--status] [--org LOGIN] [--dry-run] [--prune] [--remov
 	"$ sync --forges --dry-run")
 COMMAND("jobs", "lists the keeper's jobs, with their last success, last error and backlog",
 	command_jobs, "$ jobs")
+COMMAND("reclaim [--dry-run]",
+	"frees the disk space of purged images now, which makes earlier backups incomplete",
+	command_reclaim, "$ reclaim --dry-run")
 COMMAND("settings [PREFIX] [--differences]",
 	"lists the settings of the running processes, without secrets", command_settings,
 	"--differences lists only the settings on which processes disagree\n"

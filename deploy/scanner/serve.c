@@ -20,6 +20,7 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
+#include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
@@ -224,6 +225,7 @@ static int start_serving(struct arena *a)
 		log_warn("seccomp is not available, so the tools can use the network", NULL);
 	if ((rc = process_write_pidfile()) < 0)
 		return rc;
+	log_limit_start();
 	log_info("scanner started", "url=%s syft=%s grype=%s cosign=%s",
 		 settings()->scanner_url, tool_version(TOOL_SYFT), tool_version(TOOL_GRYPE),
 		 tool_version(TOOL_COSIGN));

@@ -24,6 +24,7 @@
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
 #include "proto/compute/compute.h"
+#include "storage/client/client.h"
 
 /* Warnings about wrong sizes in one answer. */
 #define WARNED_MAX 8
@@ -224,6 +225,8 @@ static int await_put(struct request *rq, void *arg)
 	struct actor who = auth_actor(rq);
 	int rc;
 
+	if (store_client_full(rq->worker->store)) /* the database may be on the same disk */
+		return ERR_FULL;
 	put->wanted->target = auth_target(rq);
 	put->wanted->pusher_role = rq->permissions.role;
 	rc = await_manifest_objects_check(rq->worker, rq->arena, put->wanted, &put->done);

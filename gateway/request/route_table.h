@@ -627,6 +627,7 @@ ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage
 ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)
 ROUTE(GET,    "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_get)
 ROUTE(POST,   "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_change)
+ROUTE(POST,   "/api/v3/manage/v1/storage/reclaim",  SITE_ADMIN,      api_storage_reclaim)
 ROUTE(GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list)
 ROUTE(GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch)

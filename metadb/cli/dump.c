@@ -18,10 +18,11 @@
 #include "metadb/migrate/session.h"
 #include "proto/settings/settings.h"
 
-/* pg_dump repeats this transaction mode, and its BEGIN would cause a warning. */
+/* pg_dump repeats this transaction mode, and its BEGIN would cause a warning. The name is
+ * for backup_running(). */
 #define BEGIN_SQL                                            \
 	"BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; " \
-	"SET LOCAL client_min_messages = error"
+	"SET LOCAL client_min_messages = error; SET LOCAL application_name = pg_dump"
 
 /* Unlike the registry's UUID, this differs on a standby and in a restored copy. */
 #define IDENTITY_SQL \

@@ -25,6 +25,7 @@
 #include "proto/base/plain_text.h"
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
+#include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
@@ -189,6 +190,7 @@ int keeper_serve(struct invocation *in __attribute__((unused)))
 	k.loop = loop_new();
 	k.pool = buf_pool_new(k.loop, (size_t)settings()->buffers_budget);
 	timer_init(&k.drain, k.loop, on_drain, &k);
+	log_limit_start();
 	split_daemons(&k);
 	rc = start(&k);
 	if (rc == 0)

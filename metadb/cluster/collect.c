@@ -10,6 +10,7 @@
 #include "metadb/pg/survey.h"
 
 #define COUNT_BATCH 500 /* manifests; a lock for each package that is large */
+#define RECLAIM_MAX 10000
 
 static void read_collected(void *element, struct pg_rows *r, int row)
 {
@@ -187,6 +188,27 @@ int await_purge_finish(struct metadb *db, const struct purge *p)
 					 db_int8s(p->gen, p->gens), &parts, &nodes));
 	arena_free(a);
 	return rc;
+}
+
+int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,
+		  const char *confirmation, json_t **out)
+{
+	int rc;
+
+	if (confirmation == NULL)
+		return await_db_object(
+			db, a, DB_WRITE("SELECT * FROM reclaim_preview($1)", RECLAIM_MAX), out);
+	rc = await_db_object(
+		db, a,
+		DB_WRITE("SELECT * FROM reclaim_collect($1, $2)", confirmation, RECLAIM_MAX),
+		out);
+	if (rc < 0 || json_is_string(json_object_get(*out, "refusal")))
+		return rc;
+	return await_db_object(db, a,
+			       DB_WRITE("SELECT * FROM reclaim_finish(" ACTOR_SQL
+					", $5, $6::bigint[])",
+					who, row_int(*out, "stamp"), row_text(*out, "gens")),
+			       out);
 }
 
 int await_rights_changes_prune(struct metadb *db)

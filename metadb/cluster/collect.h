@@ -9,6 +9,7 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
+#include "metadb/core/query.h"
 #include "proto/model/cluster.h"
 
 #define COLLECT_BATCH 200
@@ -99,3 +100,10 @@ int await_deletion_delay_report(struct metadb *db, const char *address,
 				int64_t delay_ms) MUST_CHECK;
 /* Sets *out_ms to the longest of `own_ms` and the keepers' deletion delays. */
 int await_deletion_delay(struct metadb *db, int64_t own_ms, int64_t *out_ms) MUST_CHECK;
+
+/*
+ * Frees purged data early (schema/functions/reclaiming.sql), or previews that if `confirmation`
+ * is NULL. *out has the member `refusal` or `result`.
+ */
+int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,
+		  const char *confirmation, json_t **out) MUST_CHECK;

@@ -38,6 +38,12 @@ const struct setting_row SETTING_ROWS[] = {
 #include "proto/settings/settings_table.h"
 };
 const size_t SETTING_ROW_COUNT = sizeof(SETTING_ROWS) / sizeof(SETTING_ROWS[0]);
+static bool row_given[sizeof(SETTING_ROWS) / sizeof(SETTING_ROWS[0])];
+
+bool settings_given(const char *key)
+{
+	return row_given[setting_row_find(key) - SETTING_ROWS];
+}
 
 int settings_time(const char *text, int64_t *ms)
 {
@@ -245,6 +251,7 @@ int settings_set(const char *key, const char *value, char *why, size_t why_size)
 		name_near(why, why_size, key);
 		return ERR_NOT_FOUND;
 	}
+	row_given[row - SETTING_ROWS] = true;
 	return setting_row_set(row, value, why, why_size);
 }
 

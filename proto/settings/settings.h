@@ -32,6 +32,8 @@ enum setting_readers {
 
 /* The defaults, until settings_load() or settings_set() changes them. */
 const struct settings *settings(void);
+/* Whether a value was configured, even if it equals the default. */
+bool settings_given(const char *key);
 
 /*
  * A timeout between Packhouse processes. It is `ms` at the default of cluster.peer_timeout, and

@@ -55,9 +55,10 @@ const char *wire_op_name(enum wire_op op); /* "put" */
 
 /* State of a daemon, as bits. */
 enum wire_state {
-	WIRE_READY = 1,	   /* recovered and serving */
-	WIRE_FULL = 2,	   /* no free space above storage.floor: refuses PUT and PULL */
-	WIRE_POISONED = 4, /* an fdatasync failed: read-only until it is restarted */
+	WIRE_READY = 1,	     /* recovered and serving */
+	WIRE_FULL = 2,	     /* no free space above storage.floor: refuses PUT and PULL */
+	WIRE_POISONED = 4,   /* an fdatasync failed: read-only until it is restarted */
+	WIRE_NO_RESERVE = 8, /* too full to reserve space for PostgreSQL */
 };
 
 /* Heartbeat of a client: the first message on a connection, then every second. */

@@ -223,7 +223,7 @@ int chunkstore_free_space(struct chunkstore *s, uint64_t *bytes)
 static uint64_t beyond_reserve(const struct chunkstore *s, uint64_t free_bytes)
 {
 	uint64_t segments = RESERVE_SEGMENTS * s->segment_size;
-	uint64_t reserve = s->floor > segments ? s->floor : segments;
+	uint64_t reserve = (s->floor > segments ? s->floor : segments) + s->reserve;
 
 	return free_bytes > reserve ? free_bytes - reserve : 0;
 }
@@ -231,6 +231,21 @@ static uint64_t beyond_reserve(const struct chunkstore *s, uint64_t free_bytes)
 bool chunkstore_has_space(const struct chunkstore *s, uint64_t size, uint64_t free_bytes)
 {
 	return beyond_reserve(s, free_bytes) >= size;
+}
+
+void chunkstore_reserve(struct chunkstore *s, uint64_t bytes)
+{
+	uint64_t free_bytes;
+	char text[2];
+	size_t len;
+	bool applies = bytes == 0 || s->reserve > 0 ||
+		       s->disk->ops->load(s->disk, "reserve", text, sizeof(text), &len) == 0;
+
+	if (!applies && chunkstore_free_space(s, &free_bytes) == 0 &&
+	    chunkstore_has_space(s, bytes + bytes / 2, free_bytes))
+		applies = s->disk->ops->save(s->disk, "reserve", "\n", 1) == 0;
+	s->reserve = applies ? bytes : 0;
+	s->reserve_missing = !applies;
 }
 
 uint32_t chunkstore_block_crcs(const struct iovec *parts, int part_count,
@@ -279,6 +294,7 @@ void chunkstore_stats(struct chunkstore *s, struct chunkstore_stats *out)
 	out->bad_chunks = s->bad;
 	out->groups = s->groups;
 	out->unsaved_bytes = s->unsaved;
+	out->reserve_missing = s->reserve_missing;
 	if (chunkstore_free_space(s, &out->free_bytes) < 0)
 		out->free_bytes = 0;
 	pthread_rwlock_rdlock(&s->segments.lock);

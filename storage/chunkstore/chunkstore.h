@@ -189,6 +189,7 @@ struct chunkstore_stats {
 	uint64_t free_bytes;	  /* of the disk */
 	uint64_t available_bytes; /* bytes available for new chunks, approximately */
 	bool full;		  /* a PUT of CHUNK_MAX bytes would fail with ERR_FULL */
+	bool reserve_missing;	  /* chunkstore_reserve() is waiting for free space */
 	uint64_t groups;	  /* committed since the start */
 	uint64_t unsaved_bytes;	  /* of the log, after the last checkpoint */
 	/* What recovery found when the store was opened. */
@@ -201,3 +202,8 @@ struct chunkstore_stats {
 };
 
 void chunkstore_stats(struct chunkstore *s, struct chunkstore_stats *out);
+/*
+ * Keeps PUTs from using `bytes` in addition to the floor. So that an upgrade stops no pushes,
+ * this has no effect until a call finds room to spare, which the file "reserve" then records.
+ */
+void chunkstore_reserve(struct chunkstore *s, uint64_t bytes);

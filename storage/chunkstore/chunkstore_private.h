@@ -28,6 +28,8 @@ struct chunkstore {
 	struct index *index;
 	struct segment_table segments;
 	uint64_t segment_size, floor, capacity, checkpoint_bytes, shared_max;
+	_Atomic uint64_t reserve; /* in addition to the floor: chunkstore_reserve() */
+	_Atomic bool reserve_missing;
 	/* Segment files that could not be used; they are neither read nor removed. */
 	uint64_t *strays;
 	size_t stray_count;

@@ -21,11 +21,13 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/uuid.h"
+#include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 #include "storage/chunkstore/state_files.h"
 #include "storage/daemon/announce.h"
 #include "storage/daemon/check_settings.h"
+#include "storage/daemon/database_reserve.h"
 #include "storage/daemon/keyring.h"
 #include "storage/daemon/list_chunks.h"
 #include "storage/daemon/local_reads.h"
@@ -89,6 +91,8 @@ static void open_store(void *arg)
 	};
 
 	o->rc = chunkstore_open_dir(settings()->storage_dir, &options, &o->store);
+	if (o->rc == 0)
+		database_reserve_update(o->store);
 }
 
 static int await_store(struct server *s)
@@ -134,6 +138,7 @@ static int start(struct daemon *d)
 	struct server *s = &d->server;
 	int rc;
 
+	log_limit_start();
 	s->peers = peers_new(s->loop, s->pool);
 	s->committer = committer_new(s->loop, s->store);
 	s->checkpointer = checkpointer_new(s->loop, s->store, on_stats, d);

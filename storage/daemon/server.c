@@ -76,6 +76,8 @@ unsigned server_state(const struct server *s)
 
 	if (s->stats.full)
 		state |= WIRE_FULL;
+	if (s->stats.reserve_missing)
+		state |= WIRE_NO_RESERVE;
 	if (chunkstore_poisoned(s->store))
 		state |= WIRE_POISONED;
 	return state;

@@ -376,6 +376,7 @@ ROUTES = {
     MODES + "settings": {"GET": ("site", 200)},
     MODES + "status": {"GET": ("site", 200)},
     MODES + "storage/layout": {"GET": ("site", 200), "POST": ("site", 422)},
+    MODES + "storage/reclaim": {"POST": ("site", 422)},
     MODES + "storage/nodes": {"GET": ("site", 200)},
     MODES + "storage/nodes/{node}": {"GET": ("site", 404), "PATCH": ("site", 404)},
     MODES + "storage/bucket/blobs": {"POST": ("site", 404)},  # no bucket; done in test_bucket_adoption.py

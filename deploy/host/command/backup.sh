@@ -28,7 +28,24 @@ unlock_registry() {
 }
 
 scratch=() # temporary paths, deleted on exit
-trap 'rm -rf "${scratch[@]}"' EXIT
+lease='' lease_pid=''
+trap 'rm -rf "${scratch[@]}"; [ -z "$lease_pid" ] || { kill "$lease_pid" 2>/dev/null; set_lease false; }' EXIT
+
+# set_lease RUNNING: the database of an older release has no leases
+set_lease() {
+	PGCONNECT_TIMEOUT=5 run_query "SELECT backup_lease_set($lease, $1)" &>/dev/null
+}
+
+# hold_lease: blocks `packhouse reclaim` until this command exits
+hold_lease() {
+	local tick=0
+	lease=$SRANDOM
+	set_lease true
+	while sleep 0.5 && kill -0 $$; do
+		((++tick % 40)) || set_lease true
+	done &>/dev/null 8<&- 9>&- &
+	lease_pid=$!
+}
 
 # raise_deletion_delay DAYS: keeps deleted layers for longer than backups, so that every backup finds its own
 raise_deletion_delay() {
@@ -213,6 +230,7 @@ backup() {
 	[ -z "${flag[disks]-}" ] || ! has_cold_blobs || die "--disks would miss the layers that are only in the" \
 		"bucket: omit it, or set bucket.mode=copy and run \`packhouse bucket wait\` first"
 	raise_deletion_delay "${keep:-$default_keep}"
+	hold_lease
 	umask 077
 	case ${1-} in
 	'') backup_to_bucket ;;

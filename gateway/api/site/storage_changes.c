@@ -13,6 +13,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/cluster/actions/node_action.h"
+#include "metadb/cluster/collect.h"
 #include "metadb/cluster/hosts.h"
 #include "metadb/cluster/mark_out.h"
 #include "metadb/cluster/replicas.h"
@@ -306,4 +307,34 @@ int api_storage_layout_change(struct request *rq)
 	r.out = json_is_true(json_object_get(body, "out"));
 	r.poll = json_is_true(json_object_get(body, "poll"));
 	return await_reply_action(rq, &r);
+}
+
+int api_storage_reclaim(struct request *rq)
+{
+	struct actor who = auth_actor(rq);
+	const char *confirmation, *refusal;
+	json_t *body, *row;
+	int rc = await_api_json(rq, &body);
+
+	if (rc != 0)
+		return rc;
+	confirmation = json_string_value(json_object_get(body, "confirmation"));
+	if (json_is_true(json_object_get(body, "dry_run")))
+		confirmation = NULL;
+	else if (confirmation == NULL)
+		return api_json_invalid(rq, "Reclaim", "confirmation", "missing_field");
+	rc = await_reclaim(rq->worker->metadb, rq->arena, &who, confirmation, &row);
+	if (rc < 0)
+		return reply_failure(rq, rc, "freeing purged data");
+	refusal = json_string_value(json_object_get(row, "refusal"));
+	if (refusal == NULL)
+		return api_json_reply(rq, 200, json_incref(json_object_get(row, "result")));
+	if (strcmp(refusal, "backup") == 0)
+		return reply_api_error(rq, 409,
+				       "[backup_running] A backup is running and may need this "
+				       "data. Try again when it has finished.");
+	return reply_api_error(
+		rq, 409,
+		"[reclaim_outdated] Nothing was freed, because the data or the "
+		"backups differ from the preview that you confirmed. Start again.");
 }

@@ -1,7 +1,8 @@
 // The storage section of /admin: growth, the date on which the disks will be full, replicas, and the largest accounts.
 import {quotaOf} from "./account_usage.js";
+import {admin} from "./admin.js";
 import {chartTile, tile} from "./chart.js";
-import {badge, card, count, el, progressBar, size, t, table} from "./core.js";
+import {badge, card, count, el, progressBar, showDialog, showToast, size, t, table} from "./core.js";
 
 /** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
 
@@ -37,6 +38,22 @@ function forecast({used_bytes, usable_bytes, bucket}, points) {
 	const reason = texts.growth(size(Math.ceil(rate)), span);
 	if (left > HORIZON) return [texts.farAway, reason];
 	return [new Date(Date.now() + left * DAY).toLocaleDateString(document.documentElement.lang, {dateStyle: "medium"}), reason, Math.ceil(left)];
+}
+
+/** Shows which purged data can be freed early, and frees it after a confirmation. */
+async function reclaim() {
+	const post = async (/** @type {object} */ body) => (await admin("manage/v1/storage/reclaim", {method: "POST", body})).data,
+		date = (/** @type {string} */ time) => new Date(time).toLocaleString(document.documentElement.lang);
+	const {layers, bytes, confirmation, ...preview} = await post({dry_run: true});
+	const content = [
+		layers > 0 ? texts.reclaimWarning(size(bytes), date(preview.backups_from), date(preview.backups_until)) : texts.reclaimNothing,
+		layers > 0 && preview.last_backup_at && texts.lastBackup(date(preview.last_backup_at)),
+		preview.lagging_standby && texts.reclaimStandby(preview.lagging_standby),
+		(preview.more || preview.collecting) && texts.reclaimMore,
+	].map(text => text && el("p", null, text));
+	if (layers === 0) return showDialog(texts.reclaim, content, t.close, async () => undefined);
+	const result = await showDialog(texts.reclaim, content, texts.reclaim, () => post({confirmation}), {danger: true});
+	showToast(texts.reclaimed(size(result.bytes)));
 }
 
 /** @param {Storage} storage @param {{value: number}[]} points */
@@ -112,6 +129,7 @@ export function storageSection(storage, {problems}) {
 			capacityTile(storage, points),
 			replicaTile(storage, new Set(problems.map(problem => problem.code))),
 		),
+		el("p", null, el("button", {type: "button", click: () => reclaim().catch(error => showToast(error.message))}, texts.reclaim)),
 		accountBars(storage.accounts),
 	);
 }

@@ -186,6 +186,7 @@ const log = {
 		"issuer.sign_in_unset": "turned off sign-in with {issuer}",
 		"issuer.verifies_email_set": "changed whether email addresses from {issuer} are trusted",
 		"registry.check": "started a consistency check",
+		"registry.reclaim": "freed the disk space of purged data",
 		"registry.sync": "requested a forge sync or its status",
 		"registry.read_only": "turned on read-only mode",
 		"registry.read_only:off": "turned off read-only mode",

@@ -189,6 +189,7 @@ const log = {
 		"issuer.sign_in_unset": "关闭了通过 {issuer} 登录",
 		"issuer.verifies_email_set": "更改了是否信任 {issuer} 的电子邮件地址",
 		"registry.check": "启动了一致性检查",
+		"registry.reclaim": "释放了已清除数据的磁盘空间",
 		"registry.sync": "请求了代码托管平台同步或其状态",
 		"registry.read_only": "开启了只读模式",
 		"registry.read_only:off": "关闭了只读模式",

@@ -113,6 +113,9 @@ static int await_check(struct keeper *k, struct problems_job *j)
 			    "a keeper has database.pooled, but no database.direct_url");
 	problem_set(PROBLEM_DISK_FULL,
 		    node_registry_describe(k->registry, a, WIRE_FULL, "has no space left"));
+	problem_set(PROBLEM_DISK_RESERVE_MISSING,
+		    node_registry_describe(k->registry, a, WIRE_NO_RESERVE,
+					   "can fill the database's disk"));
 	problem_set(PROBLEM_DISK_WRITE_FAILED,
 		    node_registry_describe(k->registry, a, WIRE_POISONED,
 					   "has failed to write to its disk"));

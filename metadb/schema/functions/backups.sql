@@ -6,6 +6,19 @@ RETURNS void LANGUAGE sql AS $$
 	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at
 $$;
 
+CREATE OR REPLACE FUNCTION backup_lease_set(p_id bigint, p_running boolean) RETURNS void LANGUAGE sql AS $$
+	DELETE FROM backup_lease WHERE id = p_id OR renewed_at < now() - interval '1 day';
+	INSERT INTO backup_lease (id, renewed_at) SELECT p_id, now() WHERE p_running
+$$;
+
+-- A host's backup holds a lease, because it copies the layers after the dump. Other backups are recognized by the
+-- name of their session.
+CREATE OR REPLACE FUNCTION backup_running() RETURNS boolean LANGUAGE sql AS $$
+	SELECT EXISTS (SELECT FROM backup_lease WHERE abs(extract(epoch FROM now() - renewed_at)) < 120)
+	OR EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'pg_basebackup'
+		OR application_name = 'pg_dump' AND datname = current_database())
+$$;
+
 -- Returns the most recent backup, or NULLs. WAL archiving counts as a backup.
 CREATE OR REPLACE FUNCTION backup_latest(OUT kind text, OUT made_at timestamptz) LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN b.in_bucket THEN 'bucket' ELSE 'files' END, b.made_at FROM last_backup b

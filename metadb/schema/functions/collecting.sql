@@ -66,7 +66,7 @@ BEGIN
 		AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id)
 		AND NOT EXISTS (SELECT FROM manifest_child c WHERE c.package_id = m.package_id
 			AND c.algorithm = m.algorithm AND c.digest = m.digest));
-	UPDATE package_blob l SET review_at = now() FROM manifest_blob r
+	UPDATE package_blob l SET review_at = now(), released_at = now() FROM manifest_blob r
 	WHERE r.manifest_id = ANY (ids) AND l.package_id = r.package_id
 	AND l.algorithm = r.algorithm AND l.digest = r.digest;
 	DELETE FROM manifest WHERE id = ANY (ids);
@@ -119,10 +119,8 @@ BEGIN
 		ON CONFLICT (algorithm, digest) DO UPDATE SET digest = excluded.digest
 	)
 	SELECT count(*) INTO gone FROM freed;
-	UPDATE package_blob l SET review_at = CASE WHEN NOT EXISTS (
-			SELECT FROM manifest_blob r WHERE r.package_id = k.package_id
-			AND r.algorithm = k.algorithm AND r.digest = k.digest)
-		THEN greatest(l.protect_until, now()) END
+	UPDATE package_blob l SET (review_at, released_at) =
+		(SELECT greatest(l.protect_until, now()), l.released_at WHERE NOT link_referenced(l))
 	FROM unnest(packages, algs, digs) AS k(package_id, algorithm, digest)
 	WHERE l.package_id = k.package_id AND l.algorithm = k.algorithm AND l.digest = k.digest;
 END $$;
@@ -221,6 +219,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
 	ids bigint[];
+	links integer;
 BEGIN
 	seen := 0;
 	gone := 0;
@@ -251,7 +250,14 @@ BEGIN
 		UPDATE manifest SET deferred_at = NULL, deleted_by = p.deleted_by, deleted_tags = '{}',
 			deleted_at = CASE WHEN p.purged_at IS NULL THEN p.deleted_at ELSE to_timestamp(0) END
 		WHERE id = ANY (ids);
-	ELSE
+		RETURN;
+	END IF;
+	-- No push to a purged package can finish, so its links need no protection.
+	UPDATE package_blob SET protect_until = now(), review_at = to_timestamp(0) WHERE ctid = ANY (ARRAY(
+		SELECT l.ctid FROM package_blob l WHERE p.purged_at IS NOT NULL AND l.package_id = p.id
+		AND l.protect_until > now() LIMIT most FOR NO KEY UPDATE SKIP LOCKED));
+	GET DIAGNOSTICS links = ROW_COUNT;
+	IF links < most THEN
 		UPDATE package SET collect_at = CASE WHEN p.deleted_at > now() - interval '10 minutes'
 			THEN CASE WHEN p.purged_at IS NULL THEN greatest(p.deleted_at, now() - trash)
 				ELSE now() - trash END + interval '10 minutes' END

@@ -195,7 +195,8 @@ BEGIN
 	SELECT 'cluster_key_revoked', name || ': its key is revoked'
 	FROM disk WHERE key_since = 'infinity' AND state <> :NODE_OUT
 	UNION ALL
-	SELECT 'disk_nearly_full', format('%s is %s%% full', name, floor(percent)) FROM disk WHERE percent > 85
+	SELECT 'disk_nearly_full', format('%s is %s%% full', name, floor(percent)) || (SELECT reclaimable_text())
+	FROM disk WHERE percent > 85
 	UNION ALL
 	SELECT 'disk_enlarged', format('the disk of %s has grown, but its share of the data has not', name)
 	FROM disk WHERE state = :NODE_ACTIVE AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5
@@ -415,7 +416,8 @@ BEGIN
 			UNION SELECT * FROM problems_of_holds()
 			UNION SELECT * FROM problems_of_directories()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
-			UNION SELECT * FROM problems_reported()) p
+			UNION SELECT r.code, concat(r.detail, CASE WHEN r.code = 'disk_full'
+				THEN (SELECT reclaimable_text()) END) FROM problems_reported() r) p
 		GROUP BY code) entries);
 END $$;
 

@@ -57,6 +57,7 @@ BEGIN
 	UNION ALL
 	SELECT p_id, p_name, nullif(p_site, ''), stored, CASE WHEN p_lost THEN now() END
 	ON CONFLICT (id) DO UPDATE SET reported_at = greatest(r.reported_at, stored), missed_at = NULL,
+		lag_ms = nullif(p_lag_ms, -1),
 		lost_at = CASE WHEN r.site IS NULL AND stored > r.reported_at + interval '1 minute' THEN now()
 			ELSE coalesce(excluded.lost_at, r.lost_at) END;
 	UPDATE pull_reporter SET reported_at = NULL WHERE id = p_id AND p_exiting;

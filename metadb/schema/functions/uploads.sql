@@ -81,6 +81,17 @@ BEGIN
 	END LOOP;
 END $$;
 
+CREATE OR REPLACE FUNCTION link_referenced(l package_blob) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM manifest_blob r
+		WHERE r.package_id = l.package_id AND r.algorithm = l.algorithm AND r.digest = l.digest);
+END $$;
+
+-- Must a push record that it uses an existing link? The interval keeps pushes from all writing their base layers' rows.
+CREATE OR REPLACE FUNCTION reuse_due(reused_at timestamptz) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT reused_at IS NULL OR reused_at < now() - interval '10 minutes'
+$$;
+
 -- Creates or renews the link for a client that has pushed the bytes, even known ones. Restores a deleted link.
 CREATE OR REPLACE FUNCTION link_protect(into_package bigint, alg smallint, dig bytea, protection interval)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -88,9 +99,9 @@ BEGIN
 	INSERT INTO package_blob AS l (package_id, algorithm, digest, protect_until, review_at)
 	VALUES (into_package, alg, dig, now() + protection * 2, now() + protection * 2)
 	ON CONFLICT (package_id, algorithm, digest)
-	DO UPDATE SET protect_until = excluded.protect_until,
+	DO UPDATE SET protect_until = excluded.protect_until, reused_at = now(),
 		review_at = coalesce(l.review_at, excluded.review_at), deleted_at = NULL
-	WHERE l.deleted_at IS NOT NULL OR promise_due(l.protect_until, protection);
+	WHERE l.deleted_at IS NOT NULL OR promise_due(l.protect_until, protection) OR reuse_due(l.reused_at);
 END $$;
 
 -- Commits an upload. The statement that deletes its row is the compare-and-set. A sealed upload takes no chunks.
@@ -270,9 +281,11 @@ CREATE OR REPLACE FUNCTION blob_promise(in_package bigint, alg smallint, dig byt
 	OUT gen bigint, OUT size bigint, OUT lost boolean)
 LANGUAGE plpgsql AS $$
 BEGIN
-	UPDATE package_blob l SET protect_until = now() + protection * 2
+	-- Clients also look up the blob that they have just uploaded, which is no reuse.
+	UPDATE package_blob l SET protect_until = now() + protection * 2, reused_at = now()
 	WHERE l.package_id = in_package AND l.algorithm = alg AND l.digest = dig
-	AND l.deleted_at IS NULL AND promise_due(l.protect_until, protection);
+	AND l.deleted_at IS NULL AND (promise_due(l.protect_until, protection) OR reuse_due(l.reused_at)
+		AND (l.created_at < now() - interval '10 seconds' OR l.released_at IS NOT NULL OR link_referenced(l)));
 	SELECT b.gen, b.size, b.lost_at IS NOT NULL INTO gen, size, lost
 	FROM package_blob l JOIN blob b USING (algorithm, digest)
 	WHERE l.package_id = in_package AND l.algorithm = alg AND l.digest = dig

@@ -21,3 +21,9 @@ CREATE TABLE restore_disabled (
 	daemons integer[],			-- the dump's nodes, if the next adoption may enable the object
 	PRIMARY KEY (kind, id)
 );
+
+-- Runs of `packhouse backup`. See backup_running().
+CREATE TABLE backup_lease (
+	id bigint PRIMARY KEY,
+	renewed_at timestamptz NOT NULL
+);

@@ -12,5 +12,6 @@ CREATE TABLE pull_reporter (
 	site text COLLATE "C",	-- NULL: the first site
 	reported_at timestamptz,	-- it has stored all counts up to this time; NULL: it has exited
 	missed_at timestamptz,	-- when a keeper found it silent
-	lost_at timestamptz	-- when it last reported that counts may be lost
+	lost_at timestamptz,	-- when it last reported that counts may be lost
+	lag_ms bigint	-- of its standby; NULL: unknown
 ) WITH (fillfactor = 50);

@@ -34,8 +34,11 @@ CREATE TABLE package_blob (
 	-- ones do). NULL: it is in no sum.
 	counted_in bigint,
 	counted_for bigint,
+	released_at timestamptz,		-- when a manifest that referenced it was removed
+	reused_at timestamptz,			-- when another push last asked for it; see reuse_due()
 	PRIMARY KEY (package_id, algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX package_blob_digest ON package_blob (algorithm, digest);
 -- A link is reviewed when its protection expires, and when a manifest that referenced it is removed.
 CREATE INDEX package_blob_review ON package_blob (review_at) WHERE review_at IS NOT NULL;
+CREATE INDEX package_blob_released ON package_blob (released_at) WHERE released_at IS NOT NULL;

@@ -11,6 +11,7 @@
 
 #include "proto/async/mailbox.h"
 #include "proto/base/log.h"
+#include "storage/daemon/database_reserve.h"
 
 #define ROUND_MS 1000
 
@@ -85,6 +86,7 @@ static void *checkpointer_main(void *arg)
 		    now - u->pg_position_saved_ms >= PG_POSITION_INTERVAL_MS)
 			save_pg_position(u);
 		if (!atomic_load(&u->posted)) {
+			database_reserve_update(u->store);
 			chunkstore_stats(u->store, &u->stats);
 			atomic_store(&u->posted, true);
 			mailbox_post(u->mailbox, &u->message);

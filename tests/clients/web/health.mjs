@@ -112,6 +112,26 @@ await tests({
 		);
 	},
 
+	async "purged data is freed after a confirmation"() {
+		await open(
+			async page => {
+				const preview = {layers: 1, bytes: 500, backups_from: "2020-06-01T00:00:00Z", backups_until: "2021-06-01T00:00:00Z", confirmation: "1-2-3"},
+					bodies = [];
+				await page.route("**/storage/reclaim", route => {
+					bodies.push(route.request().postDataJSON());
+					return route.fulfill({json: preview});
+				});
+				await go(page, "/admin");
+				await page.getByRole("button", {name: "Free purged data"}).click();
+				assert.match(await words(page, "dialog[open]"), /500\sB[^]*2020[^]*2021[^]*become incomplete/);
+				await page.locator("dialog[open]").getByRole("button", {name: "Free purged data"}).click();
+				await page.getByText("Make a new backup now").waitFor();
+				assert.deepEqual(bodies, [{dry_run: true}, {confirmation: "1-2-3"}]);
+			},
+			{login: given.admin},
+		);
+	},
+
 	async "the date on which the disks will be full is extrapolated"() {
 		await open(
 			async page => {

@@ -1,0 +1,96 @@
+/*
+ * A log that exceeds the limit is copied to NAME.old and truncated. Unlike a rename, this needs
+ * no help from the other writers, such as PostgreSQL, and it does not disturb logrotate. Lines
+ * that arrive between the end of the copy and the truncation are lost.
+ */
+#include "proto/settings/log_limit.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/param.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "proto/base/log.h"
+#include "proto/settings/settings.h"
+
+#define DISK_SHARE 512 /* by default, a log may use one part in this many of its file system \
+			*/
+
+static char own_log[PATH_MAX], postgres_log[PATH_MAX];
+static off_t limit;
+
+/* A failure is ignored, because the log must also be truncated on a full disk. */
+static void save_tail(int log, const char *path, const struct stat *st)
+{
+	off_t at = MAX(st->st_size - 2 * limit, 0);
+	char name[PATH_MAX + sizeof(".old")];
+	int old;
+
+	snprintf(name, sizeof(name), "%s.old", path);
+	unlink(name);
+	old = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, st->st_mode & 0640);
+	if (old < 0)
+		return;
+	while (at < st->st_size + limit && sendfile(old, log, &at, (size_t)limit) > 0)
+		;
+	close(old);
+}
+
+static void rotate(const char *path)
+{
+	struct stat st;
+	int log;
+
+	if (lstat(path, &st) < 0 || st.st_size <= limit ||
+	    (log = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC)) < 0)
+		return;
+	/* Several processes watch the same file. */
+	if (flock(log, LOCK_EX | LOCK_NB) == 0 && fstat(log, &st) == 0 && st.st_size > limit) {
+		save_tail(log, path, &st);
+		if (ftruncate(log, 0) < 0)
+			log_warn("cannot truncate a log", "path=%s why=\"%s\"", path,
+				 err_text(-errno));
+	}
+	flock(log, LOCK_UN); /* a child process may have inherited the descriptor */
+	close(log);
+}
+
+static void *watch_logs(void *arg)
+{
+	for (;; sleep(1)) {
+		rotate(own_log);
+		rotate(postgres_log);
+	}
+	return arg;
+}
+
+void log_limit_start(void)
+{
+	char copy[PATH_MAX];
+	sigset_t all, before;
+	struct statvfs fs;
+	pthread_t thread;
+
+	limit = settings()->log_max_size;
+	if (limit == 0 || !(fcntl(STDERR_FILENO, F_GETFL) & O_APPEND) ||
+	    readlink("/proc/self/fd/2", own_log, sizeof(own_log) - 1) < 0 || own_log[0] != '/')
+		return;
+	if (!settings_given("log.max_size") && statvfs(own_log, &fs) == 0 && fs.f_blocks > 0)
+		limit = MIN(limit, (off_t)(fs.f_blocks * fs.f_frsize / DISK_SHARE));
+	snprintf(copy, sizeof(copy), "%s", own_log);
+	snprintf(postgres_log, sizeof(postgres_log), "%s/postgres.log", dirname(copy));
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	if (pthread_create(&thread, NULL, watch_logs, NULL) != 0)
+		fatal("cannot start the thread that enforces log.max_size");
+	pthread_setname_np(thread, "log limit");
+	pthread_detach(thread);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
