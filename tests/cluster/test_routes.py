@@ -347,7 +347,7 @@ def fill(world, pattern, name="none", session=None):
                           login=world.owner.login, hash="none", language="en", file="none",
                           member=world.people["spare"].login, team_slug="none", alias="none", cluster="none",
                           hook_id=0, remote_id=0, host="none.example", delivery_id=0, index=0,
-                          signer="none", job_id="none", part=1,
+                          signer="none", job_id="none", part=1, code="none",
                           owner="nobody-here" if settings else world.namespaces["organization"],
                           repo="none" if settings else "record")
     if pattern.endswith("/security/components"):
