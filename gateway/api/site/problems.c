@@ -35,8 +35,8 @@ static int await_end(struct request *rq, bool fix)
 				   request_param(rq, "code"), fix, &result);
 
 	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 422,
-				       "[problem_needs_remedy] Only disabled_by_restore can be "
+		return api_json_refuse(rq, "Problem", "code", "invalid",
+				       "[problem_needs_remedy] only disabled_by_restore can be "
 				       "dismissed or fixed on request. Other problems end with "
 				       "their cause, so follow their remedy");
 	return rc < 0 ? reply_failure(rq, rc, "ending the problem")
