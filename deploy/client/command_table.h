@@ -288,20 +288,27 @@ COMMAND("quota set TARGET [--size SIZE] [--warn-size SIZE] [--versions COUNT]",
 	"--versions the maximum number of versions\n"
 	"$ quota set acme --size 50G --warn-size 40G")
 
+#define WEBHOOK_OPTIONS                                                                \
+	"--format github (default), harbor, slack, teams, feishu, dingtalk, wecom or " \
+	"heartbeat\n--language the language of chat messages: en (default) or zh\n"
 COMMAND("webhook list TARGET", "lists webhooks", webhook_list, "$ webhook list acme")
 COMMAND("webhook show TARGET ID", "shows a webhook's settings", webhook_show,
 	"$ webhook show acme 3")
-COMMAND("webhook add TARGET URL [--event EVENT]… [--secret-file FILE]",
-	"creates a JSON webhook (default event: package); FILE `-` reads the secret "
-	"from a prompt or standard input",
+COMMAND("webhook add TARGET URL [--event EVENT]… [--secret-file FILE] "
+	"[--format FORMAT] [--language LANGUAGE]",
+	"creates a webhook; TARGET `admin` is the whole registry, and `-` reads the URL or "
+	"the secret from a prompt or standard input",
 	webhook_add,
+	WEBHOOK_OPTIONS
 	"--event an event to deliver (default: package)\n"
 	"--secret-file the secret that signs each delivery, or `-` to be asked for it\n"
-	"$ webhook add acme https://ci.example.org/hook --secret-file -")
+	"$ webhook add acme https://ci.example.org/hook --secret-file -\n"
+	"$ webhook add admin - --format slack --event problem")
 COMMAND("webhook set TARGET ID [--url URL] [--event EVENT]… [--secret-file FILE] "
-	"[--active STATE]",
+	"[--active STATE] [--format FORMAT] [--language LANGUAGE]",
 	"changes the given settings of a webhook", webhook_set,
-	"--url the address that receives the deliveries\n"
+	WEBHOOK_OPTIONS
+	"--url the address that receives the deliveries, or `-` to be asked for it\n"
 	"--event an event to deliver; these replace the current events\n"
 	"--secret-file a file with the new secret, `-` to be asked for it, or `none`\n"
 	"--active on or off\n"

@@ -45,6 +45,9 @@ const char *package_path(const char *package);
 /* The path below which OWNER or OWNER/NAME has its settings; `user` for the caller. */
 const char *target_path(const char *target);
 
+/* Whether a webhook has a chat format or is a heartbeat. Its URL is then a secret. */
+bool is_service_hook(const json_t *hook);
+
 /* Fails if the tag is immutable. */
 void reject_immutable(const json_t *tag);
 

@@ -1,8 +1,11 @@
 /* Queries for webhook settings, the delivery history and the delivery queue. */
 #include "metadb/hooks/hooks.h"
 
+#include <string.h>
+
 #include "metadb/core/metadb_private.h"
 #include "metadb/secrets/secrets.h"
+#include "proto/json/json_arena.h"
 
 #define READ_MAX   5000
 #define FORGET_MAX 1000
@@ -35,18 +38,49 @@ int await_hook_get(struct metadb *db, struct arena *a, const struct hook_place *
 	return rc;
 }
 
+bool hook_is_service(const char *format)
+{
+	return strcmp(format, "github") != 0 && strcmp(format, "harbor") != 0;
+}
+
+bool hook_url_is_masked(const char *url)
+{
+	return strcmp(url + hook_url_origin_length(url), HOOK_URL_MASK) == 0;
+}
+
+/* Moves a service's new URL to the member `secret_url`. */
+static int await_encrypt_url(struct metadb *db, struct arena *a, json_t *hook)
+{
+	json_t *config = json_object_get(hook, "config");
+	const char *format = json_string_value(json_object_get(config, "format"));
+	const char *url = arena_strdup(a, row_text(config, "url"));
+	int rc;
+
+	if (format == NULL || !hook_is_service(format) || hook_url_is_masked(url))
+		return 0;
+	json_object_set_new(
+		config, "url",
+		json_sprintf("%.*s" HOOK_URL_MASK, hook_url_origin_length(url), url));
+	rc = await_secret_encrypt(db, a, SECRET_WEBHOOK_URL, &url);
+	json_object_set_new(hook, "secret_url", json_string(url));
+	return rc;
+}
+
 int await_hook_set(struct metadb *db, struct arena *a, const struct actor *who,
 		   const struct hook_place *at, const json_t *hook, const char *secret,
 		   int64_t *id)
 {
+	json_t *stored = arena_own_json(a, json_deep_copy(hook));
 	int rc = await_secret_encrypt(db, a, SECRET_WEBHOOK, &secret);
 
+	if (rc == 0)
+		rc = await_encrypt_url(db, a, stored);
 	if (rc < 0)
 		return rc;
 	return await_db_int64(
 		db,
 		DB_WRITE("SELECT hook_store(" ACTOR_SQL ", $5, $6, $7::jsonb, $8)", who,
-			 db_id(at->account_id), db_id(at->package_id), hook, secret),
+			 db_id(at->account_id), db_id(at->package_id), stored, secret),
 		id);
 }
 
@@ -98,6 +132,15 @@ int await_hooks_read(struct metadb *db)
 	return await_db_count(db, DB_WRITE("SELECT hooks_read($1)::int", READ_MAX));
 }
 
+int await_hooks_heartbeat(struct metadb *db, const json_t *problems)
+{
+	const json_t *worst = json_array_get(json_object_get(problems, "problems"), 0);
+	bool critical = worst != NULL && strcmp(row_text(worst, "severity"), "critical") == 0;
+
+	return await_db_exec(db, DB_WRITE("SELECT hooks_heartbeat($1)",
+					  critical ? row_text(worst, "code") : NULL));
+}
+
 int await_hooks_expire(struct metadb *db)
 {
 	int rc = await_db_count(db, DB_WRITE("SELECT hooks_forget($1)", FORGET_MAX));
@@ -122,6 +165,9 @@ static void read_message(void *out, struct pg_rows *r, int row)
 		.target_id = pg_int(r, row, 11),
 		.responsive = pg_bool(r, row, 12),
 		.own = pg_text(r, row, 13),
+		.service = *pg_text(r, row, 14) != '\0' ? pg_text(r, row, 14) : NULL,
+		.language = pg_text(r, row, 15),
+		.origin = pg_text(r, row, 16),
 	};
 }
 
@@ -130,8 +176,9 @@ int await_hook_claim(struct metadb *db, struct arena *a, bool soon, struct hook_
 	int rc = await_db_row(
 		db, a,
 		DB_WRITE("SELECT id, hook_id, guid, event, payload, url, secret, format, form, "
-			 "insecure, target_type, target_id, answers, registry_addresses() "
-			 "FROM hook_claim_next($1) WHERE id IS NOT NULL",
+			 "insecure, target_type, target_id, answers, registry_addresses(), "
+			 "service, language, origin "
+			 "FROM hook_claim_message($1, true) WHERE id IS NOT NULL",
 			 soon),
 		read_message, out);
 

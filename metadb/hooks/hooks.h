@@ -5,6 +5,8 @@
  */
 #pragma once
 
+#include <string.h>
+
 #include "metadb/core/query.h"
 
 /* The scope of a webhook: a package, all packages of an account, or (0, 0) the registry. */
@@ -14,6 +16,20 @@ struct hook_place {
 };
 
 enum hook_format { HOOK_GITHUB = 1, HOOK_HARBOR = 2 };
+
+/* Replaces the path and query of a service's URL, which are secret. */
+#define HOOK_URL_MASK "/********"
+
+/* Whether a `config.format` is that of a chat service or of a heartbeat. */
+bool hook_is_service(const char *format);
+bool hook_url_is_masked(const char *url);
+/* The length of the scheme, host and port of a valid URL. */
+static inline int hook_url_origin_length(const char *url)
+{
+	const char *host = strstr(url, "://") + 3;
+
+	return (int)(host + strcspn(host, "/?") - url);
+}
 
 /* Returns a page of webhooks. `base` is their URL without the ID. */
 int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place *at,
@@ -55,7 +71,9 @@ struct hook_message {
 	bool responsive; /* the receiver responded quickly last time */
 	const char *target_type;
 	int64_t target_id;
-	const char *own; /* the registry's own addresses, separated by spaces */
+	const char *own;     /* the registry's own addresses, separated by spaces */
+	const char *service; /* NULL: the payload is sent as it is */
+	const char *language, *origin;
 };
 struct hook_response {
 	int status; /* 0: no response, and `body` has the reason */
@@ -65,6 +83,8 @@ struct hook_response {
 };
 /* Turns new audit events into messages. Returns 1 if more may be waiting. */
 int await_hooks_read(struct metadb *db) MUST_CHECK;
+/* Queues the heartbeats that are due. `problems` is from await_problem_list(). */
+int await_hooks_heartbeat(struct metadb *db, const json_t *problems) MUST_CHECK;
 int await_hooks_expire(struct metadb *db) MUST_CHECK;
 /*
  * Claims a message. Returns 1, or 0 if none is due. With `soon`, considers only receivers that

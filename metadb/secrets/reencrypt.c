@@ -35,6 +35,7 @@ static const struct secret_column columns[] = {
 	COLUMN(SECRET_BIND_PASSWORD, "bind password of directory", "directory", "issuer_id",
 	       "bind_password"),
 	COLUMN(SECRET_WEBHOOK, "secret of webhook", "hook", "id", "secret"),
+	COLUMN(SECRET_WEBHOOK_URL, "URL of webhook", "hook", "id", "secret_url"),
 	COLUMN(SECRET_REMOTE_PASSWORD, "password of remote", "remote", "id", "password"),
 };
 

@@ -16,6 +16,7 @@
 #define SECRET_REFRESH_TOKEN   "identity_renewal.refresh_token"
 #define SECRET_BIND_PASSWORD   "directory.bind_password"
 #define SECRET_WEBHOOK	       "hook.secret"
+#define SECRET_WEBHOOK_URL     "hook.secret_url"
 #define SECRET_REMOTE_PASSWORD "remote.password"
 
 /* Reads cluster.secrets_key_file. Returns NULL, or the reason why the ring is empty. */

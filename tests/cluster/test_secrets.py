@@ -5,6 +5,7 @@ import hmac
 
 import pytest
 
+from harness.chat import Service
 from harness.cluster import ROOT
 from harness.issuer import Key
 from harness.problems import wait_for_no_problem, wait_for_problem
@@ -38,6 +39,8 @@ class Secrets:
         self.config = {"url": self.receiver.url, "content_type": "json", "secret": HOOK_SECRET}
         self.hook = ok(cluster.admin("POST", "admin/hooks", {"name": "web", "config": self.config}), 201).json()["id"]
         self.receiver.wait(1)
+        self.chat = Service("slack")
+        self.chat_hook = ok(cluster.admin("POST", "admin/hooks", {"config": self.chat.config}), 201).json()["id"]
         ok(self.put_client_secret(), 200)
 
     def put_client_secret(self):
@@ -51,7 +54,10 @@ class Secrets:
 
     def assert_usable(self):
         count = len(self.receiver.got)
+        self.chat.messages.clear()
+        ok(self.cluster.admin("POST", f"admin/hooks/{self.chat_hook}/pings"), 204)
         self.ping()
+        self.chat.wait("test message")
         headers, body = self.receiver.wait(count + 1)
         signature = hmac.new(HOOK_SECRET.encode(), body, hashlib.sha256).hexdigest()
         assert headers["X-Hub-Signature-256"] == f"sha256={signature}"
@@ -59,7 +65,7 @@ class Secrets:
 
     def stored(self):
         return [value for value, in self.cluster.query(
-            "SELECT secret FROM hook UNION ALL SELECT client_secret FROM issuer_sign_in"
+            "(SELECT secret || secret_url FROM hook ORDER BY id) UNION ALL SELECT client_secret FROM issuer_sign_in"
             " UNION ALL SELECT refresh_token FROM identity_renewal")]
 
     def wait_until_encrypted(self):
@@ -160,7 +166,8 @@ def test_rotation_waits_until_every_process_has_the_key(cluster, secrets, upstre
 def test_decrypt_lasts_until_encrypt(cluster, secrets):
     assert "paused" in packhouse(cluster, "secrets", "decrypt")
     wait_for_keeper(cluster)
-    assert secrets.stored() == [HOOK_SECRET, secrets.provider.client_secret, [*secrets.provider.refresh_tokens][-1]]
+    assert secrets.stored() == [HOOK_SECRET, secrets.chat.url, secrets.provider.client_secret,
+                                [*secrets.provider.refresh_tokens][-1]]
     assert active_key(cluster) == ""
     wait_for("no signing key is in plain text", lambda: not seeds(cluster)[0].startswith("packhouse:v1:"))
     plain = [seeds(cluster)[0], *secrets.stored()]
@@ -209,6 +216,8 @@ def test_a_lost_key_is_replaced_only_on_request(cluster, secrets):
     assert secrets.stored() == stored
     ok(secrets.put_client_secret(), 200)
     ok(cluster.admin("PATCH", f"admin/hooks/{secrets.hook}", {"config": secrets.config}), 200)
+    assert f"URL of webhook {secrets.chat_hook}:" in status
+    ok(cluster.admin("PATCH", f"admin/hooks/{secrets.chat_hook}", {"config": secrets.chat.config}), 200)
     secrets.assert_usable()  # the sign-in replaces the unreadable refresh token
     secrets.wait_until_encrypted()
     assert "problem:" not in packhouse(cluster, "secrets")

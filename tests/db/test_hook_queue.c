@@ -23,7 +23,7 @@ static void await_cheap_claim(struct pg_tx *tx, int64_t most)
 
 	do {
 		began = clock_now_ms();
-		await_h_cheap(tx, "SELECT id FROM hook_claim_next(false)", 1, most);
+		await_h_cheap(tx, "SELECT id FROM hook_claim_message(false, true)", 1, most);
 	} while (await_claimed(tx) == before && clock_now_ms() - began >= H_CLAIM_MS);
 	assert_int_equal(await_claimed(tx), before + 1);
 }

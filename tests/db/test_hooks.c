@@ -601,6 +601,54 @@ H_TEST(quota_warning_creates_an_event)
 	arena_free(a);
 }
 
+/* Runs two keepers' rounds a minute later, and checks that they record one such heartbeat. */
+static void await_heartbeat(struct arena *a, const char *severity, const char *condition)
+{
+	json_t *list =
+		json_pack("{s[{ss ss}]}", "problems", "code", "disk", "severity", severity);
+
+	await_h_sql("UPDATE hook_delivery SET created_at = now() - interval '1 minute'");
+	await_h_sql("UPDATE secret_process SET seen_at = now()");
+	assert_false(await_next(a, &(struct hook_message){0})); /* none is sent late */
+	await_h_sql("DELETE FROM hook_delivery WHERE next_at IS NULL");
+	for (int keeper = 0; keeper < 2; keeper++)
+		assert_int_equal(await_hooks_heartbeat(h_db, list), 0);
+	assert_int_equal(await_h_int(arena_printf(
+				 a, "SELECT count(*) FROM hook_delivery WHERE %s", condition)),
+			 1);
+	json_decref(list);
+}
+
+H_TEST(heartbeat_requires_a_healthy_original)
+{
+	struct arena *a = arena_new();
+	struct hook_message m;
+
+	await_h_sql("DELETE FROM hook");
+	await_h_sql("DELETE FROM secret_process");
+	await_hook(&(struct hook_place){0}, "https://a.test/", "package", HOOK_GITHUB);
+	await_h_sql("UPDATE hook SET service = 'heartbeat', creator_id = NULL, "
+		    "database_identity = database_identity()");
+	await_push("app", "{9}", "no-heartbeat");
+	await_read();
+	await_heartbeat(a, "warning", "answer ~ 'no gateway'");
+	await_h_sql("INSERT INTO secret_process (instance, name) VALUES (1, 'gateway')");
+	await_heartbeat(a, "critical", "answer ~ 'critical problem disk'");
+	await_heartbeat(a, "warning", "next_at IS NOT NULL");
+	await_heartbeat(a, "warning", "next_at IS NOT NULL");
+	assert_int_equal(await_h_int("SELECT count(id) FROM hook_claim_next(false)"),
+			 0); /* 0.5.0 */
+	assert_true(await_next(a, &m));
+	await_respond(&m, 503);
+	await_h_sql("UPDATE hook SET database_identity = 'the original'");
+	await_heartbeat(a, "warning", "answer ~ 'restored'");
+	assert_int_equal(await_hook_ping(h_db, &owner, m.hook_id, "url"), 0);
+	assert_true(await_next(a, &m));
+	await_respond(&m, 200);
+	await_heartbeat(a, "warning", "next_at IS NOT NULL");
+	arena_free(a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -625,6 +673,7 @@ int main(void)
 		cmocka_unit_test(server_errors_are_retried_longer_than_rejections),
 		cmocka_unit_test(package_change_events_and_harbor_format),
 		cmocka_unit_test(quota_warning_creates_an_event),
+		cmocka_unit_test(heartbeat_requires_a_healthy_original),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -52,6 +52,7 @@ packhouse_fuzz_target(policy_document fuzz_policy_document.c ../../gateway/api/t
 	LINK packhouse_gateway_text)
 packhouse_fuzz_target(retention_rules fuzz_retention_rules.c ../../metadb/retention/rules.c
 	LINK packhouse_model PkgConfig::JANSSON)
-packhouse_fuzz_target(problem_detail fuzz_problem_detail.c ../../metadb/problems/detail.c LINK packhouse_gateway_text)
+packhouse_fuzz_target(chat fuzz_chat.c LINK packhouse_chat)
+packhouse_fuzz_target(problem_detail fuzz_problem_detail.c LINK packhouse_detail)
 packhouse_fuzz_target(directory fuzz_directory.c LINK packhouse_directory)
 packhouse_fuzz_target(read_urls fuzz_read_urls.c ../../metadb/pg/url.c LINK packhouse_base PkgConfig::PQ)

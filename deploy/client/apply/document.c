@@ -353,8 +353,8 @@ void finish_declarations(void)
 			if (equal(field, "config.url") && !json_is_object(value)) {
 				if (string_at(o->fields, "config.url_name") != NULL)
 					reject(place_of(o, field),
-					       "with url_name, url must be "
-					       "{env: NAME} or {file: PATH}");
+					       "with url_name, a chat format or heartbeat, "
+					       "url must be {env: NAME} or {file: PATH}");
 				continue;
 			}
 			json_object_set(o->secrets, field,

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "deploy/client/resources.h"
 #include "proto/base/utf8.h"
 
 #define LOGIN_NAME                             \
@@ -108,6 +109,10 @@ static bool adjust_webhook(json_t *hook)
 {
 	json_t *config = member(hook, "config");
 
+	/* A literal URL is rejected later, and must not become the name in that message. */
+	if (is_service_hook(hook) && string_at(config, "url") != NULL)
+		json_object_update_missing(config,
+					   pack("{sO}", "url_name", member(config, "format")));
 	if (string_at(config, "url_name") == NULL)
 		set_text(config, "url_name",
 			 or_else(string_at(config, "url.env"), string_at(config, "url.file")));
@@ -115,6 +120,8 @@ static bool adjust_webhook(json_t *hook)
 		json_object_del(config, "url");
 	if (equal(string_at(hook, "config.insecure_ssl"), "0"))
 		json_object_del(config, "insecure_ssl");
+	if (is_service_hook(hook))
+		json_object_del(config, "content_type");
 	return true;
 }
 

@@ -1,11 +1,17 @@
 /* `packhouse webhook`. */
+#include <unistd.h>
+
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
+#define PING_WAIT_S 30
+
 static const char *hooks_path(void)
 {
+	if (equal(operand(0), "admin")) /* a reserved name */
+		return "admin/hooks";
 	return format("%s/hooks", target_path(operand(0)));
 }
 
@@ -28,13 +34,47 @@ void webhook_show(void)
 	show_fields(get(hook_path()),
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("URL", "config.url"),
 			    COLUMN("Events", "events"), COLUMN("Active", "active"),
+			    COLUMN("Format", "config.format"),
+			    COLUMN("Language", "config.language"),
 			    COLUMN("Content type", "config.content_type"),
 			    COLUMN("Secret", "config.secret"),
 			    COLUMN("Updated", "updated_at")));
 }
 
+/* Waits for the result of the newest ping, and fails unless it was delivered. */
+static void wait_for_ping(const json_t *hook)
+{
+	const char *path = format("%s/%s/deliveries", hooks_path(), text_at(hook, "id"));
+
+	for (int attempt = 0; attempt < PING_WAIT_S; attempt++, sleep(1)) {
+		json_t *deliveries = get(path), *one;
+		size_t i;
+
+		json_array_foreach(deliveries, i, one) {
+			const char *status = text_at(one, "status");
+
+			if (!equal(string_at(one, "event"), "ping"))
+				continue;
+			if (equal(status, "OK"))
+				return;
+			if (equal(status, "pending"))
+				break;
+			fail("the test message failed: %s",
+			     or_else(string_at(one, "error"), status));
+		}
+	}
+	fail("the test message is still pending; see `packhouse webhook deliveries %s %s`",
+	     operand(0), text_at(hook, "id"));
+}
+
+static const char *read_url(const char *argument)
+{
+	return equal(argument, "-") ? read_secret("-", "URL: ") : argument;
+}
+
 void webhook_add(void)
 {
+	const char *url = read_url(operand(1)), *created;
 	const char *file = option("--secret-file");
 	const char *secret = file != NULL ? read_secret(file, "Secret: ") : NULL;
 	const json_t *hook;
@@ -42,15 +82,24 @@ void webhook_add(void)
 	if (equal(secret, ""))
 		fail("the secret in %s is empty", file);
 	hook = request("POST", hooks_path(),
-		       pack("{sO* s{ss ss ss*}}", "events", option_list("--event"), "config",
-			    "url", operand(1), "content_type", "json", "secret", secret));
-	show_result(hook, "created the webhook %s of %s", text_at(hook, "id"), operand(0));
+		       pack("{sO* s{ss ss ss* ss* ss*}}", "events", option_list("--event"),
+			    "config", "url", url, "content_type", "json", "secret", secret,
+			    "format", option("--format"), "language", option("--language")));
+	created = format("created the webhook %s of %s", text_at(hook, "id"), operand(0));
+	if (is_service_hook(hook)) {
+		record_change(created);
+		wait_for_ping(hook);
+		created = format("%s, and delivered a test message", created);
+	}
+	show_result(hook, "%s", created);
 }
 
 void webhook_set(void)
 {
 	static const struct option_field settings[] = {
 		{"--url", "url", FIELD_TEXT},
+		{"--format", "format", FIELD_TEXT},
+		{"--language", "language", FIELD_TEXT},
 		{"--secret-file", "secret", FIELD_SECRET_OR_NONE},
 		{"--event", "events", FIELD_LIST},
 		{"--active", "active", FIELD_ON_OR_OFF},
@@ -63,10 +112,12 @@ void webhook_set(void)
 
 	if (equal(string_at(config, "secret"), ""))
 		fail("the secret in %s is empty", option("--secret-file"));
-	if (option("--url") != NULL && option("--secret-file") == NULL &&
-	    string_at(get(path), "config.secret") != NULL)
-		fail("a new URL removes the webhook's secret; "
+	if (or_else(option("--url"), option("--format")) != NULL &&
+	    option("--secret-file") == NULL && string_at(get(path), "config.secret") != NULL)
+		fail("a new URL or format removes the webhook's secret; "
 		     "add --secret-file FILE, or --secret-file none");
+	if (option("--url") != NULL)
+		json_object_set(config, "url", pack("s", read_url(option("--url"))));
 	if (json_is_null(member(config, "secret")))
 		json_object_set(config, "secret", pack("s", ""));
 	json_object_del(config, "events");
@@ -74,7 +125,7 @@ void webhook_set(void)
 	/* Only this route keeps the omitted members of the configuration. */
 	if (json_object_size(config) > 0) {
 		request("PATCH", format("%s/config", path), config);
-		record_change("changed the URL or the secret");
+		record_change("changed the configuration");
 	}
 	show_result(json_object_size(rest) > 0 ? request("PATCH", path, rest) : get(path),
 		    "updated the webhook %s of %s", operand(1), operand(0));
@@ -82,8 +133,13 @@ void webhook_set(void)
 
 void webhook_ping(void)
 {
-	show_result(request("POST", format("%s/pings", hook_path()), NULL),
-		    "queued a ping for the webhook %s", operand(1));
+	const json_t *result = request("POST", format("%s/pings", hook_path()), NULL);
+	const json_t *hook = get(hook_path());
+
+	if (is_service_hook(hook))
+		wait_for_ping(hook);
+	show_result(result, "%s a ping for the webhook %s",
+		    is_service_hook(hook) ? "delivered" : "queued", operand(1));
 }
 
 void webhook_deliveries(void)
@@ -91,7 +147,8 @@ void webhook_deliveries(void)
 	show_list(get_all(format("%s/deliveries", hook_path())),
 		  COLUMNS(COLUMN("ID", "id"), COLUMN("TIME", "delivered_at"),
 			  COLUMN("EVENT", "event"), COLUMN("ACTION", "action"),
-			  COLUMN("CODE", "status_code"), COLUMN("STATUS", "status")));
+			  COLUMN("CODE", "status_code"), COLUMN("STATUS", "status"),
+			  COLUMN("ERROR", "error")));
 }
 
 void webhook_remove(void)

@@ -90,9 +90,7 @@ int api_hooks_list(struct request *rq)
 /* An @ in the path is not a user name; some receivers use one there. */
 static bool has_user_name(const char *url)
 {
-	const char *host = strstr(url, "://") + 3;
-
-	return memchr(host, '@', strcspn(host, "/?")) != NULL;
+	return memchr(url, '@', (size_t)hook_url_origin_length(url)) != NULL;
 }
 
 static bool url_valid(const char *url)
@@ -129,6 +127,27 @@ static bool is_one(const json_t *value)
 	       (json_is_string(value) && strcmp(json_string_value(value), "1") == 0);
 }
 
+/* Checks the rules for chat services and heartbeats. `old` is the previous configuration. */
+static int check_service(struct request *rq, const json_t *old, const char *path,
+			 const struct subject *s)
+{
+	const json_t *config = json_object_get(s->hook, "config");
+	const char *format = row_text(config, "format"), *url = row_text(config, "url");
+
+	if (!hook_is_service(format) && !hook_is_service(row_text(old, "format")))
+		return 0;
+	if (hook_url_is_masked(url) && (strcmp(format, row_text(old, "format")) != 0 ||
+					strcmp(url, row_text(old, "url")) != 0))
+		return reject_config(rq, path, "url",
+				     "[hook_url_masked] is masked; enter the full URL when "
+				     "you change the format or the host");
+	if (strcmp(format, "heartbeat") == 0 && s->at.account_id != 0)
+		return reject_config(rq, path, "format",
+				     "[hook_heartbeat_site] can be heartbeat only for a "
+				     "webhook of the whole registry");
+	return 0;
+}
+
 /* Applies the fields of `config`; omitted ones are unchanged. */
 static int read_config(struct request *rq, const json_t *config, const char *path,
 		       struct subject *s)
@@ -137,6 +156,7 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 	const char *format = json_string_value(json_object_get(config, "format"));
 	const json_t *insecure = json_object_get(config, "insecure_ssl");
 	json_t *url = json_object_get(config, "url"), *to = json_object_get(s->hook, "config");
+	const json_t *old = arena_own_json(rq->arena, json_copy(to));
 
 	s->secret = json_string_value(json_object_get(config, "secret"));
 	if (s->secret != NULL && strcmp(s->secret, "********") == 0)
@@ -149,6 +169,8 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 		json_object_set(to, "url", url);
 	if (json_object_get(config, "url_name") != NULL)
 		json_object_set(to, "url_name", json_object_get(config, "url_name"));
+	if (json_object_get(config, "language") != NULL)
+		json_object_set(to, "language", json_object_get(config, "language"));
 	if (type != NULL)
 		json_object_set_new(to, "content_type", json_string(type));
 	if (format != NULL)
@@ -161,7 +183,7 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 				     "[hook_url_invalid] must be a URL such as "
 				     "https://example.org/path, without a user name or "
 				     "fragment");
-	return 0;
+	return check_service(rq, old, path, s);
 }
 
 static const char *const known_events[] = {
@@ -298,7 +320,7 @@ static int await_update_hook(struct request *rq, struct subject *s)
 
 static bool has_ping(const struct subject *s)
 {
-	return strcmp(row_text(json_object_get(s->hook, "config"), "format"), "github") == 0;
+	return strcmp(row_text(json_object_get(s->hook, "config"), "format"), "harbor") != 0;
 }
 
 static int await_send_ping(struct request *rq, const struct subject *s)

@@ -25,17 +25,37 @@ export async function loadHooks(place, call = api) {
 	return {hook: hook.data, told};
 }
 
-/** @param {string[]} events */
-function describeEvents(events) {
-	const all = events.includes("*");
-	return [
-		(all || events.some(one => one.endsWith("package"))) && texts.published,
-		(all || events.includes("package_change")) && texts.changed,
-		(all || events.includes("quota")) && texts.quota,
-		(all || events.includes("vulnerability")) && texts.vulnerability,
-	]
-		.filter(Boolean)
-		.join(", ");
+const EVENTS = {package: texts.published, package_change: texts.changed, quota: texts.quota, vulnerability: texts.vulnerability, problem: texts.problem};
+
+/** @param {string[]} events @param {string} event */
+function subscribes(events, event) {
+	return events.some(one => one.endsWith(event) || (one === "*" && event !== "problem"));
+}
+
+/** Whether this is a chat format or the heartbeat. @param {string} format */
+function isService(format) {
+	return !["github", "harbor"].includes(format);
+}
+
+/** @param {Hook} hook */
+function describeEvents({events, config}) {
+	if (config.format === "heartbeat") return texts.formats.heartbeat;
+	return Object.entries(EVENTS).flatMap(([event, text]) => (subscribes(events, event) ? text : [])).join(", ");
+}
+
+/** Waits up to 15 seconds for the result of a test message. @param {string} place @param {Hook} hook @param {Call} call */
+async function waitForPing(place, hook, call) {
+	for (let attempt = 0; attempt < 15 && isService(hook.config.format); attempt++) {
+		await new Promise(resolve => setTimeout(resolve, 1000));
+		/** @type {{data: Api.HookDelivery[]}} */
+		const {data} = await call(`${place}/hooks/${hook.id}/deliveries?after=&per_page=10`).catch(() => ({data: []}));
+		if (data.find(one => one.event === "ping")?.status !== "pending") return;
+	}
+}
+
+/** @param {string} id @param {[string, string | undefined][]} options @param {string} [current] */
+function select(id, options, current) {
+	return el("select", {id}, options.map(([value, text]) => el("option", {value, selected: value === current}, text)));
 }
 
 /** @param {string} text @param {boolean} checked */
@@ -64,39 +84,41 @@ function edit(place, old, call) {
 			maxlength: "255",
 			placeholder: old?.config.secret ? texts.secretStays : "",
 		}),
-		format = el(
-			"select",
-			{id: "format"},
-			Object.entries(texts.formats).map(([value, text]) =>
-				el("option", {value, selected: value === old?.config.format}, text),
-			),
-		);
+		formats = Object.entries(texts.formats).filter(([value]) => value !== "heartbeat" || place === "admin"),
+		format = select("format", formats, old?.config.format),
+		language = select("message-language", [["en", "English"], ["zh", "中文"]], old ? old.config.language : document.documentElement.lang.slice(0, 2));
 	for (const field of old?.config.secret ? [url, format] : [])
 		field.addEventListener("input", () => {
 			const kept = url.value.trim() === old?.config.url && format.value === old?.config.format;
 			Object.assign(secret, {placeholder: kept ? texts.secretStays : texts.secretDropped});
 		});
 	const all = old?.events.includes("*") ?? false,
-		published = box(texts.published, all || (old?.events.some(one => one.endsWith("package")) ?? true)),
-		changed = box(texts.changed, all || (old?.events.includes("package_change") ?? false)),
-		quota = box(texts.quota, all || (old?.events.includes("quota") ?? false)),
-		vulnerability = box(texts.vulnerability, all || (old?.events.includes("vulnerability") ?? false)),
+		events = Object.entries(EVENTS)
+			.filter(([event]) => event !== "problem" || !place.includes("/packages/"))
+			.map(([event, text]) => ({event, ...box(text, subscribes(old?.events ?? ["package"], event))})),
 		active = box(texts.active, old?.active ?? true),
 		insecure = box(texts.insecure, old?.config.insecure_ssl === "1");
-	const older = old?.events.includes("registry_package") && !all ? ["registry_package"] : [];
+	const older = old?.events.includes("registry_package") && !all,
+		formatHint = el("span", {class: "quiet"}),
+		languageField = el("div", {class: "field"}, el("label", {for: "message-language"}, texts.language), language),
+		secretField = el("div", {class: "field"}, el("label", {for: "secret"}, texts.secret), secret, el("span", {class: "quiet"}, texts.secretWhy)),
+		eventsField = el("fieldset", null, el("legend", null, texts.events), events.map(one => one.label));
+	const showFields = () => {
+		eventsField.hidden = format.value === "heartbeat";
+		languageField.hidden = eventsField.hidden || !isService(format.value);
+		secretField.hidden = isService(format.value) && !["feishu", "dingtalk"].includes(format.value);
+		formatHint.textContent = eventsField.hidden ? texts.heartbeatWhy : languageField.hidden ? "" : texts.chatWhy;
+	};
+	format.addEventListener("input", showFields);
+	showFields();
 	return showDialog(
 		old ? texts.change : texts.add,
 		[
 			el("div", {class: "field"}, el("label", {for: "url"}, texts.url), url),
-			el("div", {class: "field"}, el("label", {for: "format"}, texts.format), format),
-			el(
-				"div",
-				{class: "field"},
-				el("label", {for: "secret"}, texts.secret),
-				secret,
-				el("span", {class: "quiet"}, texts.secretWhy),
-			),
-			el("fieldset", null, el("legend", null, texts.events), published.label, changed.label, quota.label, vulnerability.label),
+			el("div", {class: "field"}, el("label", {for: "format"}, texts.format), format, formatHint),
+			languageField,
+			secretField,
+			eventsField,
 			insecure.label,
 			active.label,
 		],
@@ -106,31 +128,30 @@ function edit(place, old, call) {
 				method: old ? "PATCH" : "POST",
 				body: {
 					active: active.input.checked,
-					events: [
-						...(published.input.checked ? (older.length > 0 ? older : ["package"]) : []),
-						...(changed.input.checked ? ["package_change"] : []),
-						...(quota.input.checked ? ["quota"] : []),
-						...(vulnerability.input.checked ? ["vulnerability"] : []),
-					],
+					events: eventsField.hidden
+						? undefined
+						: events.filter(one => one.input.checked).map(({event}) => (older && event === "package" ? "registry_package" : event)),
 					config: {
 						url: url.value.trim(),
 						content_type: old?.config.content_type ?? "json",
 						insecure_ssl: insecure.input.checked ? "1" : "0",
 						format: format.value,
+						...(!languageField.hidden && {language: language.value}),
 						...(secret.value !== "" && {secret: secret.value}),
 					},
 				},
-			}),
+			}).then(saved => (old ? saved : waitForPing(place, saved.data, call).then(() => saved))),
 	);
 }
 
 /** @param {Api.HookDelivery} delivery */
 function result({status, status_code: code}) {
 	if (status === "pending") return badge(texts.waits);
+	if (status === "not sent") return badge(texts.notSent, "danger", "warning");
 	return status === "OK" ? badge(`${code} OK`, "good", "done") : badge(code === 0 ? texts.noResponse : `HTTP ${code}`, "danger", "warning");
 }
 
-/** Why the receiver did not respond. @param {Api.HookDelivery} [delivery] */
+/** Why a delivery failed. @param {Api.HookDelivery} [delivery] */
 function reason(delivery) {
 	return delivery?.error && el("p", {class: "reason"}, el("bdi", null, delivery.error));
 }
@@ -144,7 +165,7 @@ function row(hook) {
 			"td",
 			{class: "wide"},
 			el("a", {class: "name", href: `?hook=${hook.id}`}, el("bdi", null, hook.config.url)),
-			el("span", {class: "about"}, describeEvents(hook.events)),
+			el("span", {class: "about"}, describeEvents(hook)),
 			reason(hook.last),
 		),
 		el("td", null, hook.last && [result(hook.last), " ", ago(hook.last.delivered_at, "short")]),
@@ -203,7 +224,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 		{
 			type: "button",
 			click: () =>
-				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"})).then(
+				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"}).then(() => waitForPing(place, hook, call))).then(
 					() => location.reload(),
 					error => showToast(error.message),
 				),
@@ -218,7 +239,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 		mayChange &&
 			el("button", {type: "button", click: () => edit(place, hook, call).then(() => location.reload())}, texts.change),
 		el("p", {class: "lead"}, el("bdi", null, hook.config.url)),
-		el("p", {class: "quiet"}, describeEvents(hook.events), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
+		el("p", {class: "quiet"}, describeEvents(hook), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
 		hook.disabled && el("p", null, texts.disabledWhy),
 		told.data.length > 0
 			? table(
@@ -231,7 +252,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 			el(
 				"p",
 				{class: "last line"},
-				hook.config.format === "github" && ping,
+				hook.config.format !== "harbor" && ping,
 				el("button", {type: "button", class: "danger", click: remove}, texts.delete),
 			),
 	];

@@ -5,6 +5,7 @@
 #include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
 #include "metadb/core/query.h"
+#include "metadb/hooks/hooks.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/problems/events.h"
 #include "metadb/problems/list.h"
@@ -165,6 +166,7 @@ int await_problems_job(struct job *job)
 	struct problems_job *j = job_state(job, sizeof(*j));
 	json_t *list = NULL;
 	int listed, rc;
+	bool commits;
 
 	if (j->settled_ms == 0)
 		j->settled_ms = clock_now_ms() + settings()->keeper_heartbeat_timeout;
@@ -174,11 +176,14 @@ int await_problems_job(struct job *job)
 	rc = k->reachable ? await_check(k, j) : 0;
 	listed = metadb_up(k->db, NULL) && !k->stopping ? await_problem_list(k->db, &list)
 							: ERR_UNAVAILABLE;
-	if (listed < 0 ||
-	    count_of(list, problem_catalog[PROBLEM_DATABASE_WRITE_FAILED].code) > 0)
+	commits = listed >= 0 &&
+		  count_of(list, problem_catalog[PROBLEM_DATABASE_WRITE_FAILED].code) == 0;
+	if (!commits)
 		jobs_forget_failures(k->jobs);
 	else if (clock_now_ms() >= j->settled_ms)
 		job_record_failure(job, await_announce(k, j, list));
+	if (commits)
+		job_record_failure(job, await_hooks_heartbeat(k->db, list));
 	for (enum problem p = 0; p < PROBLEM_COUNT && listed == 0; p++)
 		metric_set((enum metric)(M_PROBLEM_DATABASE_UNAVAILABLE + p),
 			   count_of(list, problem_catalog[p].code));

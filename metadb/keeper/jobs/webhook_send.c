@@ -1,6 +1,6 @@
 /*
  * Sends a webhook request. GitHub's format has event and signature headers;
- * Harbor's sends the secret in Authorization.
+ * Harbor's sends the secret in Authorization. The other formats are in ../chat.
  */
 #include "metadb/keeper/jobs/webhook_send.h"
 
@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metadb/keeper/chat/chat.h"
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
@@ -70,6 +71,8 @@ static void add_headers(struct sending *s, const char *body)
 	add_header(s, "Content-Type",
 		   m->form ? "application/x-www-form-urlencoded" : "application/json");
 	add_header(s, "User-Agent", "GitHub-Hookshot/packhouse");
+	if (m->service != NULL)
+		return;
 	if (m->format == HOOK_GITHUB)
 		add_github(s, body);
 	else if (*m->secret != '\0')
@@ -112,12 +115,14 @@ static const char *headers_json(struct arena *a, const struct outgoing_response 
 int await_hook_send(struct outgoing *o, struct arena *a, const struct hook_message *m,
 		    struct hook_response *out)
 {
+	const char *url = m->url;
 	const char *payload =
-		m->form ? arena_printf(a, "payload=%s", outgoing_url_escape(a, m->payload))
-			: m->payload;
+		m->service != NULL ? chat_request(a, m, &url)
+		: m->form ? arena_printf(a, "payload=%s", outgoing_url_escape(a, m->payload))
+			  : m->payload;
 	struct sending s = {.arena = a, .message = m};
-	struct outgoing_request request = {.method = "POST",
-					   .url = m->url,
+	struct outgoing_request request = {.method = *payload != '\0' ? "POST" : "GET",
+					   .url = url,
 					   .headers = s.headers,
 					   .body = {payload, strlen(payload)},
 					   .networks = settings()->keeper_hook_networks,
@@ -144,5 +149,7 @@ int await_hook_send(struct outgoing *o, struct arena *a, const struct hook_messa
 				? r->reason
 				: sanitize_text(arena_memdup(a, body.data, body.len), body.len),
 	};
+	if (m->service != NULL)
+		chat_interpret(a, m, out);
 	return rc == -ECANCELED ? rc : 0;
 }

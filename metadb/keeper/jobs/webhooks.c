@@ -56,7 +56,9 @@ static void TASK_ENTRY hooks_send_task(void *arg)
 			"webhook; run `packhouse secrets` on the server"};
 	int rc = 0;
 
-	if (secret_decrypt(s->arena, SECRET_WEBHOOK, &s->message.secret) == 0)
+	if (secret_decrypt(s->arena, SECRET_WEBHOOK, &s->message.secret) == 0 &&
+	    (s->message.service == NULL ||
+	     secret_decrypt(s->arena, SECRET_WEBHOOK_URL, &s->message.url) == 0))
 		rc = await_hook_send(s->hooks->outgoing, s->arena, &s->message, &response);
 	if (rc == 0) { /* a canceled delivery is repeated when its claim expires */
 		metric_add(response.status / 100 == 2 ? M_KEEPER_HOOKS_SENT

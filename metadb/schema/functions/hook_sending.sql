@@ -90,6 +90,7 @@ BEGIN
 	END IF;
 	SELECT w.* INTO d FROM hook_delivery w WHERE w.hook_id = h.id AND w.next_at <= now()
 	AND (h.active OR w.package_id IS NULL)
+	AND (w.event <> 'heartbeat' OR w.created_at > now() - interval '30 seconds')
 	AND NOT EXISTS (SELECT FROM hook_delivery b WHERE b.hook_id = h.id AND b.package_id = w.package_id
 		AND b.id < w.id AND b.next_at IS NOT NULL OFFSET 0)	-- a join would read all of them
 	ORDER BY w.id LIMIT 1;
@@ -98,10 +99,11 @@ END $$;
 
 -- Claims a message for a keeper to send; id is NULL if none is ready. The claim excludes other senders from the webhook
 -- for two minutes, because DNS lookups can be slow. With `soon`, it considers only receivers that responded quickly
--- last time, so that slow ones do not occupy all senders.
-CREATE OR REPLACE FUNCTION hook_claim_next(soon boolean, OUT id bigint, OUT hook_id bigint, OUT guid text,
-	OUT event text, OUT payload text, OUT url text, OUT secret text, OUT format smallint, OUT form boolean,
-	OUT insecure boolean, OUT target_type text, OUT target_id bigint, OUT answers boolean)
+-- last time, so that slow ones do not occupy all senders. Without p_services, it skips chat messages and heartbeats.
+CREATE OR REPLACE FUNCTION hook_claim_message(soon boolean, p_services boolean, OUT id bigint, OUT hook_id bigint,
+	OUT guid text, OUT event text, OUT payload text, OUT url text, OUT secret text, OUT format smallint,
+	OUT form boolean, OUT insecure boolean, OUT target_type text, OUT target_id bigint, OUT answers boolean,
+	OUT service text, OUT language text, OUT origin text)
 LANGUAGE plpgsql AS $$
 #variable_conflict use_column
 DECLARE
@@ -120,6 +122,7 @@ BEGIN
 			RETURN;
 		END IF;
 		SELECT l.* INTO h FROM hook l WHERE l.id = tried[cardinality(tried)] AND l.look_at = '-infinity'
+		AND (p_services OR l.service IS NULL)
 		FOR NO KEY UPDATE SKIP LOCKED;	-- inserting a message takes a key share lock
 		CONTINUE WHEN NOT FOUND;
 		d := hook_message(h);
@@ -134,13 +137,13 @@ BEGIN
 	UPDATE hook l SET claimed_until = now() + interval '2 minutes', look_at = now() + interval '2 minutes'
 	WHERE l.id = h.id;
 	UPDATE hook_delivery w SET tries = w.tries + 1 WHERE w.id = d.id;
-	SELECT d.id, h.id, d.guid::text, d.event, hook_payload(h, d.payload, h.creator_id, h.limited), h.url, h.secret,
-		h.format, h.form, h.insecure,
+	SELECT d.id, h.id, d.guid::text, d.event, hook_payload(h, d.payload, h.creator_id, h.limited),
+		coalesce(nullif(h.secret_url, ''), h.url), h.secret, h.format, h.form, h.insecure,
 		CASE WHEN h.account_id IS NULL THEN 'business' WHEN h.package_id IS NULL THEN 'organization'
 			ELSE 'package' END,
-		coalesce(h.package_id, h.account_id, 0), h.answers
+		coalesce(h.package_id, h.account_id, 0), h.answers, h.service, coalesce(h.language, 'en'), h.origin
 	INTO id, hook_id, guid, event, payload, url, secret, format, form, insecure, target_type, target_id,
-		answers;
+		answers, service, language, origin;
 END $$;
 
 -- Records the result of an attempt. The webhook backs off if its receiver is unreachable or busy, and after any three
@@ -163,13 +166,16 @@ BEGIN	-- lock the webhook first, as claims and deletions do
 	SELECT * INTO d FROM hook_delivery w WHERE w.id = which FOR UPDATE;
 	pause := retry_delay('10 seconds', d.tries - 1, CASE WHEN away THEN interval '5 minutes' ELSE '1 hour' END);
 	UPDATE hook_delivery w SET sent_at = now(), status = its_status, duration_ms = took, answer_headers = headers,
-		answer = body, next_at = CASE WHEN arrived OR d.redelivery OR d.event = 'ping'
+		answer = body, next_at = CASE WHEN arrived OR h.service = 'heartbeat'
+			OR ((d.redelivery OR d.event = 'ping') AND (h.service IS NULL OR its_status <> 429))
 			OR d.created_at < now() - interval '1 day'
 			OR (NOT away AND d.tries >= CASE its_status WHEN 500 THEN 10 ELSE 4 END)
 			THEN NULL ELSE now() + pause END
 	WHERE w.id = which;
 	IF NOT arrived AND (away OR h.failures >= 2) THEN
 		rest := retry_delay('10 seconds', h.failures, '5 minutes');
+	ELSIF h.service IS NOT NULL THEN	-- DingTalk and WeCom allow 20 messages a minute, and Slack one a second
+		rest := CASE WHEN h.service IN ('dingtalk', 'wecom') THEN '3.1 seconds' ELSE '1 second' END::interval;
 	END IF;
 	UPDATE hook l SET failures = CASE WHEN arrived THEN 0 ELSE l.failures + 1 END, rests_until = now() + rest,
 		claimed_until = '-infinity', answers = its_status <> 0 AND took < 1000,
@@ -181,6 +187,44 @@ BEGIN	-- lock the webhook first, as claims and deletions do
 		UPDATE hook_delivery w SET next_at = now() WHERE w.hook_id = h.id AND w.next_at > now()
 		AND (w.status IN (0, 404, 408, 425, 429) OR w.status >= 500);
 	END IF;
+END $$;
+
+-- Changes with every restore, but not with a restart or a failover. A restore of files sets packhouse.restored.
+CREATE OR REPLACE FUNCTION database_identity() RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN concat_ws(' ', server_system(), current_database(), 'hook'::regclass::oid,
+		current_setting('packhouse.restored', true));
+END $$;
+
+-- With the delays of the keeper's jobs, this yields a call in every minute, also after a step of the clock.
+CREATE OR REPLACE FUNCTION hook_heartbeat_due(h hook) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT coalesce((SELECT abs(extract(epoch FROM now() - d.created_at)) >= 50 FROM hook_delivery d
+		WHERE d.hook_id = h.id ORDER BY d.id DESC LIMIT 1), true)
+$$;
+
+-- Queues the heartbeats that are due, or records why they are withheld. p_critical is the code of a critical problem.
+-- A heartbeat is neither retried nor sent late.
+CREATE OR REPLACE FUNCTION hooks_heartbeat(p_critical text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	h hook;
+	reason text;
+BEGIN
+	FOR h IN SELECT * FROM hook l WHERE l.account_id IS NULL AND l.service = 'heartbeat' AND l.active
+		AND hook_enabled(l) AND hook_heartbeat_due(l) FOR NO KEY UPDATE SKIP LOCKED LOOP
+		CONTINUE WHEN NOT hook_heartbeat_due(h);	-- another keeper has just committed one
+		reason := CASE WHEN h.database_identity <> database_identity()
+			THEN 'the database was restored or moved; unless this is a copy, ping the webhook to resume'
+			WHEN NOT EXISTS (SELECT FROM process_list('0', '0') p
+				WHERE p.kind = 'gateway' AND p.state = 'running') THEN 'no gateway is running'
+			ELSE 'the registry has the critical problem ' || p_critical END;
+		DELETE FROM hook_delivery d WHERE d.hook_id = h.id AND d.next_at IS NOT NULL
+		AND h.claimed_until < now();
+		INSERT INTO hook_delivery (hook_id, package_id, event, payload, next_at, status, answer)
+		VALUES (h.id, 0, 'heartbeat', '{}', CASE WHEN reason IS NULL THEN now() END,
+			CASE WHEN reason IS NOT NULL THEN 0 END, 'not sent: ' || reason);
+		UPDATE hook l SET rests_until = now() WHERE l.id = h.id;
+		PERFORM hook_log_add(h, 2);
+	END LOOP;
 END $$;
 
 -- Deletes messages after three days, and all but the last 1,000 finished ones of each webhook. Also deletes the

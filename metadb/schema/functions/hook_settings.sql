@@ -8,8 +8,9 @@ CREATE OR REPLACE FUNCTION hook_json(h hook, url text) RETURNS jsonb LANGUAGE sq
 		'events', h.events,
 		'config', jsonb_build_object('url', h.url, 'content_type', CASE WHEN h.form THEN 'form' ELSE 'json' END,
 			'insecure_ssl', CASE WHEN h.insecure THEN '1' ELSE '0' END,
-			'format', CASE h.format WHEN :HOOK_HARBOR THEN 'harbor' ELSE 'github' END)
-			|| jsonb_strip_nulls(jsonb_build_object('url_name', h.url_name))
+			'format', coalesce(h.service, CASE h.format WHEN :HOOK_HARBOR THEN 'harbor' ELSE 'github' END))
+			|| jsonb_strip_nulls(jsonb_build_object('language', h.language,
+				'url_name', coalesce(h.url_name, h.service || '-' || h.id)))
 			|| CASE h.secret WHEN '' THEN '{}' ELSE '{"secret": "********"}'::jsonb END,
 		'created_at', rfc3339(h.created_at), 'updated_at', rfc3339(h.updated_at), 'url', url,
 		'ping_url', url || '/pings', 'deliveries_url', url || '/deliveries')
@@ -41,7 +42,8 @@ BEGIN
 		ELSE jsonb_build_object('organization', hook_organization(h.origin, h.account_id)) END)
 	RETURNING octet_length(payload) INTO bytes;
 	PERFORM hook_log_add(h, bytes), hook_log_trim(coalesce(h.account_id, 0));
-	UPDATE hook l SET rests_until = least(l.rests_until, now()) WHERE l.id = which;
+	UPDATE hook l SET rests_until = least(l.rests_until, now()),
+		database_identity = CASE l.service WHEN 'heartbeat' THEN database_identity() END WHERE l.id = which;
 END $$;
 
 -- Stores a webhook in the form of hook_json(), with the extra member `origin`. Creates one if it has no ID, and
@@ -49,18 +51,33 @@ END $$;
 -- together with its packages (PH409). Deleted packages do not count, because their webhooks cannot be deleted. A NULL
 -- its_secret keeps the secret, unless the URL or the format changes: the caller could then read it. The caller becomes
 -- the creator by changing the URL, or by activating a webhook that is disabled. The Harbor format is always JSON.
+-- A service's new URL is in the extra member `secret_url`.
 CREATE OR REPLACE FUNCTION hook_store(who actor, account bigint, package bigint, p_hook jsonb, its_secret text)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	config jsonb := p_hook -> 'config';
 	n hook := jsonb_populate_record(NULL::hook, p_hook || jsonb_build_object('url', config -> 'url',
-		'url_name', config -> 'url_name',
+		'url_name', config -> 'url_name', 'language', config -> 'language',
+		'service', nullif(nullif(config ->> 'format', 'github'), 'harbor'),
+		'database_identity', CASE config ->> 'format' WHEN 'heartbeat' THEN database_identity() END,
 		'format', CASE config ->> 'format' WHEN 'harbor' THEN :HOOK_HARBOR ELSE :HOOK_GITHUB END,
 		'form', config @> '{"content_type": "form", "format": "github"}',
 		'insecure', config @> '{"insecure_ssl": "1"}'));
 	h hook;
 	by_limited boolean := NOT token_counts(who.token_id, account);
+	moved boolean;
 BEGIN
+	SELECT * INTO h FROM hook l WHERE l.id = n.id FOR NO KEY UPDATE;
+	moved := h.url <> n.url OR n.secret_url IS NOT NULL;
+	-- A gateway of 0.5.0 would store a service's new URL in plain text, or the mask as an ordinary URL.
+	IF n.secret_url IS NULL AND (CASE WHEN n.service IS NULL THEN h.service IS NOT NULL AND NOT moved
+			ELSE moved OR (FOUND AND h.service IS DISTINCT FROM n.service) END) THEN
+		RAISE EXCEPTION 'changing the URL or format of webhook % requires release 0.6.0', n.id;
+	END IF;
+	IF h.service IS DISTINCT FROM n.service THEN	-- old messages have another form, and pings contain the URL
+		DELETE FROM hook_delivery d WHERE d.hook_id = h.id;
+		its_secret := coalesce(its_secret, '');
+	END IF;
 	IF n.id IS NULL THEN
 		IF (SELECT count(*) FROM hooks_of(account, package)) >= 20
 		   OR (SELECT count(*) FROM hook l LEFT JOIN package p ON p.id = l.package_id
@@ -69,18 +86,21 @@ BEGIN
 				USING ERRCODE = 'PH409';
 		END IF;
 		INSERT INTO hook (account_id, package_id, url, secret, events, format, form, insecure, active, origin,
-			since, creator_id, limited, url_name)
+			since, creator_id, limited, url_name, service, secret_url, language, database_identity)
 		VALUES (account, package, n.url, coalesce(its_secret, ''), n.events, n.format, n.form,
 			n.insecure, n.active, n.origin, coalesce((SELECT max(a.id) FROM audit a), 0),
-			who.account_id, by_limited, n.url_name)
+			who.account_id, by_limited, n.url_name, n.service, coalesce(n.secret_url, ''), n.language,
+			n.database_identity)
 		RETURNING * INTO h;
 	ELSE
-		UPDATE hook l SET url = n.url, url_name = n.url_name, events = n.events,
+		UPDATE hook l SET url = n.url, url_name = n.url_name, events = n.events, service = n.service,
+			secret_url = CASE WHEN moved THEN coalesce(n.secret_url, '') ELSE l.secret_url END,
+			language = n.language, database_identity = coalesce(l.database_identity, n.database_identity),
 			secret = coalesce(its_secret,
 				CASE WHEN (l.url, l.format) = (n.url, n.format) THEN l.secret ELSE '' END),
-			creator_id = CASE WHEN l.url <> n.url OR (n.active AND NOT hook_enabled(l))
+			creator_id = CASE WHEN moved OR (n.active AND NOT hook_enabled(l))
 				THEN who.account_id ELSE l.creator_id END,
-			limited = CASE WHEN l.url <> n.url THEN by_limited ELSE l.limited END,
+			limited = CASE WHEN moved THEN by_limited ELSE l.limited END,
 			format = n.format, form = n.form, insecure = n.insecure, active = n.active,
 			origin = n.origin, updated_at = now(), rests_until = now()
 		WHERE l.id = n.id AND l.account_id IS NOT DISTINCT FROM account
@@ -121,10 +141,13 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 		'delivered_at', rfc3339(coalesce(d.sent_at, d.created_at)),
 		'redelivery', d.redelivery, 'duration', round(coalesce(d.duration_ms, 0) / 1000.0, 3),
 		'status', CASE WHEN d.status IS NULL THEN 'pending' WHEN d.status BETWEEN 200 AND 299 THEN 'OK'
+			WHEN d.event = 'heartbeat' AND d.tries = 0 THEN 'not sent'
 			WHEN d.status = 0 THEN 'failed to connect' ELSE 'Invalid HTTP Response: ' || d.status END,
 		'status_code', coalesce(d.status, 0), 'event', d.event, 'action', d.action, 'installation_id', NULL,
 		'repository_id', NULL, 'throttled_at', NULL, 'attempts', d.tries,
-		'next_attempt_at', rfc3339(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer END)
+		'next_attempt_at', rfc3339(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer
+			WHEN d.status >= 300 THEN (SELECT left(nullif(d.answer, ''), 300) FROM hook h
+				WHERE h.id = d.hook_id AND h.service IS NOT NULL) END)
 	|| hook_delivery_subject(d.payload::jsonb)
 	|| CASE WHEN whole THEN jsonb_build_object('url', (SELECT split_part(h.url, '?', 1) FROM hook h
 			WHERE h.id = d.hook_id),

@@ -1,6 +1,6 @@
 -- Creates webhook messages from the audit log. Keepers deliver them.
 --
---   audit ──hooks_notice()──▶ hook_unread ──hooks_tell()──▶ hook_delivery ──▶ hook_claim_next(), a keeper sends,
+--   audit ──hooks_notice()──▶ hook_unread ──hooks_tell()──▶ hook_delivery ──▶ hook_claim_message(), a keeper sends,
 --                                                                             hook_sent(): hook_sending.sql
 --
 -- A deleted or restored package causes an event for each version or tag. hook_backlog holds the position in the
@@ -30,7 +30,7 @@ BEGIN
 		h.active := EXISTS (SELECT FROM restore_disabled d
 			WHERE d.kind = 'hook' AND d.id = h.id AND d.updated_at = h.updated_at);
 	END IF;
-	RETURN h.active AND hook_enabled(h)
+	RETURN h.active AND h.service IS DISTINCT FROM 'heartbeat' AND hook_enabled(h)
 		AND NOT EXISTS (SELECT FROM account a WHERE a.id = h.account_id AND a.suspended_at IS NOT NULL);
 END $$;
 
@@ -231,6 +231,21 @@ BEGIN
 				CASE p.visibility WHEN :VISIBILITY_PUBLIC THEN 'public' ELSE 'private' END)));
 END $$;
 
+-- The key of an event's sentence in the web UI's audit log, the values for it, and a link. The IDs of other objects are
+-- omitted, which selects a general sentence. p_tag is set for the event `package`.
+CREATE OR REPLACE FUNCTION hook_chat_values(h hook, r audit, p_tag jsonb) RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT coalesce(r.detail, '{}') - '{account,repository,from,to}'::text[] || jsonb_build_object(
+		'sentence', CASE WHEN p_tag IS NOT NULL AND r.action = 'package.restore' THEN 'manifest.restore'
+			WHEN r.detail @> '{"mode": "off"}' OR r.detail @> '{"inherits": false}' THEN r.action || ':off'
+			ELSE r.action END,
+		'action', r.action, 'actor', (SELECT a.login FROM account a WHERE a.id = r.actor_id),
+		'package', o.login || '/' || p.name, 'target', concat_ws('/', o.login, p.name),
+		'version', coalesce(p_tag, nullif(r.detail -> 'tags', '[]'), to_jsonb(left(r.detail ->> 'digest', 19))),
+		'html_url', CASE WHEN p.namespace_id = o.id AND p.deleted_at IS NULL
+			THEN hook_package(h, r, '') ->> 'html_url' ELSE h.origin || '/' || o.login END)
+	FROM account o LEFT JOIN package p ON p.id = r.package_id WHERE o.id = r.namespace_id
+$$;
+
 -- Queues a message. Only the newest 2,000 stay pending for a receiver, because they describe the current state.
 CREATE OR REPLACE FUNCTION hook_tell(h hook, r audit, its_event text, its_action text, body jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -259,6 +274,10 @@ BEGIN
 		IF repository IS NOT NULL THEN
 			body := body || jsonb_build_object('repository', repository);
 		END IF;
+	END IF;
+	IF h.service IS NOT NULL AND r.id IS NOT NULL THEN
+		body := body || jsonb_build_object('chat',
+			hook_chat_values(h, r, body -> its_event #> '{package_version,container_metadata,tag,name}'));
 	END IF;
 	INSERT INTO hook_delivery (hook_id, package_id, event, action, payload)
 	VALUES (h.id, coalesce(r.package_id, 0), its_event, its_action, body);

@@ -42,7 +42,7 @@ BEGIN
 		RETURN EXISTS (SELECT FROM hook_unread) OR EXISTS (SELECT FROM hook_backlog)
 		OR NOT EXISTS (SELECT FROM hook_place p
 			WHERE p.done = p.upto AND p.upto >= coalesce((SELECT max(a.id) FROM audit a), 0));
-	WHEN :WORK_WEBHOOK_DELIVERIES THEN	-- hook_claim_next()
+	WHEN :WORK_WEBHOOK_DELIVERIES THEN	-- hook_claim_message()
 		RETURN EXISTS (SELECT FROM hook_told) OR EXISTS (SELECT FROM hook WHERE look_at = '-infinity')
 		OR EXISTS (SELECT FROM hook WHERE look_at > '-infinity' AND look_at <= now());
 	WHEN :WORK_RESTARTS THEN	-- node_resume()

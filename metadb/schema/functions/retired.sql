@@ -13,3 +13,11 @@ LANGUAGE sql AS $$
 	SELECT s.is_adopted, s.is_behind, s.adoption, s.place, s.gen, s.failed_over FROM server_examine(their_adoption,
 		their_place, their_gen, was_shut_down::integer, server_timeline(), 0, '{}', false) s
 $$;
+
+CREATE OR REPLACE FUNCTION hook_claim_next(soon boolean, OUT id bigint, OUT hook_id bigint, OUT guid text,
+	OUT event text, OUT payload text, OUT url text, OUT secret text, OUT format smallint, OUT form boolean,
+	OUT insecure boolean, OUT target_type text, OUT target_id bigint, OUT answers boolean)
+LANGUAGE sql AS $$
+	SELECT c.id, c.hook_id, c.guid, c.event, c.payload, c.url, c.secret, c.format, c.form, c.insecure,
+		c.target_type, c.target_id, c.answers FROM hook_claim_message(soon, false) c
+$$;

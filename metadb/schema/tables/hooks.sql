@@ -25,7 +25,11 @@ CREATE TABLE hook (
 	receiver text COLLATE "C" GENERATED ALWAYS AS (lower(substring(url FROM '^[a-z]+://([^/?#]*)'))) STORED,
 	creator_id bigint,			-- who set the URL or took it over (hook_enabled()); NULL: the owners
 	limited boolean NOT NULL DEFAULT false,	-- the URL was set with a token that is limited to single packages
-	url_name text				-- stands for a secret URL in plans and exports
+	url_name text,				-- stands for a secret URL in plans and exports
+	service text,				-- a chat service or 'heartbeat'; `format` is then GitHub's
+	secret_url text NOT NULL DEFAULT '',	-- a service's URL, whose path is masked in `url`
+	language text,				-- of chat messages; NULL: English
+	database_identity text			-- the only database that sends this heartbeat
 );
 CREATE INDEX hook_account ON hook (account_id, id);
 CREATE INDEX hook_package ON hook (package_id) WHERE package_id IS NOT NULL;

@@ -305,6 +305,15 @@ await tests({
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /New images, Deletions/);
+				await page.click("main >> text=Edit webhook");
+				assert.ok(await page.isHidden("#message-language"));
+				await page.selectOption("#format", "wecom");
+				await page.selectOption("#message-language", "zh");
+				assert.ok(await page.isHidden("#secret"));
+				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+				await Promise.all([page.waitForEvent("load"), page.click("text=Send ping")]);
+				await settled(page);
+				assert.match(await words(page), /\/\*{8}.*is a private address/s);
 				await page.click("text=Delete webhook");
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/settings\/hooks$/);

@@ -1,0 +1,125 @@
+"""Chat formats and heartbeats, against mock services."""
+
+import json
+import re
+
+import pytest
+
+from harness.chat import CHAT_FORMATS, Service
+from harness.registry import ok
+from harness.run import wait_for
+from test_apply import new_client  # noqa: F401
+from test_apply_settings import Organization
+
+SHARES_CLUSTER = "small"
+
+
+class Hook(Service):
+    """A service with its registry webhook."""
+
+    def __init__(self, cluster, kind, events=("quota",), limited=False, **config):
+        super().__init__(kind)
+        self.cluster, self.limited = cluster, limited
+        body = {"events": events, "config": self.config | config}
+        self.id = ok(cluster.admin("POST", "admin/hooks", body), 201).json()["id"]
+
+    def ask(self, method, path="", body=None, status=200):
+        response = ok(self.cluster.admin(method, f"admin/hooks/{self.id}{path}", body), status)
+        return response.json() if status != 204 else None
+
+    def result(self):
+        wait_for("nothing was sent", lambda: self.ask("GET", "/deliveries")[0]["status"] != "pending")
+        return self.ask("GET", "/deliveries")[0]
+
+
+@pytest.fixture(autouse=True)
+def delete_hooks(cluster):
+    yield
+    cluster.query("DELETE FROM hook WHERE service IS NOT NULL RETURNING id")
+
+
+def test_each_format_is_signed_and_retried_after_a_rate_limit(cluster):
+    hooks = [Hook(cluster, kind, limited=True) for kind in CHAT_FORMATS]
+    for hook in hooks:
+        assert hook.result()["status_code"] == 429
+        hook.limited = False
+    for hook in hooks:
+        assert hook.wait("test") == f"Packhouse: This is a test message.\n{cluster.url()}"
+
+
+def test_sentences(cluster):
+    english, chinese = (Hook(cluster, "slack", ["*"], language=language) for language in ("en", "zh"))
+    user = cluster.new_user()
+    name, page = f"{user.login}/app", f"users/{user.login}/packages/container"
+    user.registry().push_image(name, "1.2.3", [b"layer"])
+    assert english.wait("pushed") == (
+        f"Packhouse: {user.login} pushed 1.2.3 to {name}.\n{cluster.url()}/{page}/package/app")
+    chinese.wait(f"{user.login} 向 {name} 推送了 1.2.3。")
+    for action, detail in (("package.quota_warned", {}), ("package.policy_set", {"mode": "off"}),
+                           ("package.link", {"repository": 7}),
+                           ("package.vulnerable", {"vulnerabilities": [*"ABCDE"], "versions": 2})):
+        cluster.query("SELECT record(NULL::actor, %s, a.id, p.id, %s::jsonb) FROM account a JOIN package p"
+                      " ON p.namespace_id = a.id WHERE a.login = %s", action, json.dumps(detail), user.login)
+    for text in (f"System warned that {name} is near", "deleted the pull policy", f"changed {name} (package",
+                 "A, B, C, … (versions: 2)"):
+        english.wait(text)
+
+
+def test_problems_are_translated_and_user_text_is_inert(cluster):
+    hook = Hook(cluster, "feishu", language="zh")
+    markup = '@all <!here> <at user_id="all"> [a](http://b) example.org www.1a 192.0.2.1 #c ~d &lt;\n' + "长" * 3000
+    for detail in ("the last backup is 40 days old", markup):
+        problem = {"code": "backup_old", "severity": "warning", "summary": "x", "details": [detail], "html_url": "L"}
+        cluster.query("WITH d AS (INSERT INTO hook_delivery (hook_id, event, payload) VALUES (%s, 'problem', %s)"
+                      " RETURNING hook_id) INSERT INTO hook_told TABLE d RETURNING 1",
+                      hook.id, json.dumps({"action": "opened", "problem": problem}))
+    assert re.fullmatch("Packhouse：警告：[^a-z]*备份[^a-z]*40[^a-z]*\nL", hook.wait("40 "))
+    sentence, _ = hook.wait("＠all ＜!here＞").split("\n")
+    assert "～d" in sentence and not re.search(r"[@<\[#~&]|://|\.org|www\.|192\.0\.2\.1", sentence)
+
+
+def test_url_stays_secret(cluster):
+    hook = Hook(cluster, "feishu", format="github")
+    hook.result()
+    hook.ask("PATCH", "/config", {"format": "feishu", "secret": hook.secret})
+    shown = hook.ask("PATCH", body=hook.ask("GET"))
+    for change in ({"format": "github"}, {"format": "heartbeat"}, {"url": "http://127.0.0.1/********"}):
+        assert "enter the full URL" in str(hook.ask("PATCH", "/config", change, 422))
+    for change in ({"format": "github"}, {"url": "http://127.0.0.1/new"}):  # as a gateway of 0.5.0 stores it
+        with pytest.raises(Exception, match="requires release"):
+            cluster.query("SELECT hook_store(NULL, NULL, NULL, %s::jsonb, NULL)",
+                          json.dumps(shown | {"config": shown["config"] | change}))
+    hook.ask("POST", "/pings", status=204)
+    assert hook.result()["status"] == "OK"
+    token, hook.token = hook.token, "revoked"
+    hook.ask("POST", "/pings", status=204)
+    assert hook.result()["error"] == "no webhook " + "*" * 24
+    assert token not in str([shown, cluster.query(
+        "SELECT d::text FROM hook_delivery d UNION ALL SELECT a::text FROM audit a"
+        " UNION ALL SELECT (to_jsonb(h) - 'secret_url')::text FROM hook h")])
+    assert not any(token.encode() in log.read_bytes() for log in (cluster.dir / "log").glob("*.log"))
+
+
+def test_commands_and_apply(cluster, client):
+    org, service = Organization(cluster, client), Service("dingtalk")
+    assert "sign not match" in client("webhook", "add", org.name, service.url, "--format", "dingtalk", status=1)
+    assert "whole registry" in client("webhook", "add", org.name, service.url, "--format", "heartbeat", status=1)
+    assert "delivered a test" in client("webhook", "add", "admin", Service("heartbeat").url, "--format", "heartbeat")
+    assert "env: " in org.export() and service.token not in org.export()
+    error = org.error(webhooks=[{"config": {"url": service.url, "format": "dingtalk"}}])
+    assert "url must be {env" in error and service.token not in error
+    client.env.update(CHAT=service.url, KEY=service.secret)
+    config = {"url": {"env": "CHAT"}, "secret": {"env": "KEY"}, "format": "dingtalk"}
+    for hooks in ([{"config": config}], [{"config": config | {"language": "zh"}}]):
+        org.apply(webhooks=hooks)
+        assert client.apply(org.document(webhooks=hooks), "--name", org.name) == {}
+    hook = ok(cluster.admin("GET", f"orgs/{org.name}/hooks"), 200).json()[-1]
+    assert "delivered" in client("webhook", "ping", org.name, str(hook["id"]))
+    service.wait("测试消息")
+
+
+def test_keeper_sends_heartbeats(cluster):
+    hook = Hook(cluster, "heartbeat")
+    assert hook.result()["status"] == "OK"
+    cluster.query("DELETE FROM hook_delivery WHERE hook_id = %s RETURNING id", hook.id)
+    wait_for("no heartbeat arrived", lambda: len(hook.messages) >= 2)
