@@ -635,8 +635,11 @@ COMMAND("status",
 COMMAND("problem fix CODE", "applies the remedy of a problem that waits for your decision",
 	problem_fix, "$ problem fix disabled_by_restore")
 COMMAND("problem dismiss CODE",
-	"ends a problem that waits for your decision, without applying its remedy",
-	problem_dismiss, "$ problem dismiss disabled_by_restore")
+	"marks a problem as intended, so that it fails no status and causes no alert until "
+	"it recurs or gets worse",
+	problem_dismiss, "$ problem dismiss backup_stopped")
+COMMAND("problem undismiss CODE", "undoes the dismissal of a problem", problem_undismiss,
+	"$ problem undismiss backup_stopped")
 COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
 	"lists ORG's audit log, newest first; without ORG, lists your own (site "
 	"administrators get the registry's log)",

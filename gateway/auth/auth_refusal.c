@@ -164,7 +164,7 @@ int auth_refuse_invalid(struct request *rq, const struct route_access *access,
 		return reply_api_errors(
 			rq, 401,
 			arena_printf(rq->arena,
-				     "[{\"resource\":\"Token\",\"field\":\"expires_at\","
+				     "[{\"resource\":\"Token\",\"field\":\"token\","
 				     "\"code\":\"custom\",\"message\":\"%s\"}]",
 				     auth_wrong_state(rq, state)),
 			"Bad credentials");

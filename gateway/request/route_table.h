@@ -620,7 +620,8 @@ ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_t
 
 ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix)
-ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/dismiss", SITE_ADMIN, api_problem_dismiss)
+ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/dismiss", MODE_SWITCH, api_problem_dismiss)
+ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/undismiss", MODE_SWITCH, api_problem_undismiss)
 ROUTE(GET,    "/api/v3/manage/v1/status",           MODE_SWITCH,     api_status_get)
 ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)

@@ -8,6 +8,7 @@
 #include "metadb/core/query.h"
 #include "metadb/core/standby.h"
 #include "metadb/problems/detail.h"
+#include "metadb/problems/events.h"
 #include "metadb/problems/remedy.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
@@ -27,22 +28,35 @@ static bool in_gateway(void)
 	return strcmp(log_proc(), "metadb") != 0;
 }
 
-static void append(json_t *list, const struct problem_kind *kind, json_t *found)
+/* A dismissed problem becomes a hint, so that clients of all releases ignore it. */
+static void apply_dismissal(json_t *entry, const json_t *dismissed)
 {
-	json_t *entry =
-		json_pack("{s:s, s:s, s:s, s:s}", "code", kind->code, "severity",
-			  kind->severity, "summary", kind->summary, "remedy", kind->remedy);
+	json_t *objects = problem_objects(entry), *object;
+	bool all = dismissed != NULL;
+	size_t i;
+
+	json_array_foreach(objects, i, object)
+		all &= json_object_get(dismissed, json_string_value(object)) != NULL;
+	if (all)
+		json_object_update_new(
+			entry, json_pack("{ss sb}", "severity", "info", "dismissed", true));
+	json_decref(objects);
+}
+
+static void describe(json_t *entry, const struct problem_kind *kind)
+{
 	json_t *codes = json_array(), *detail;
 	size_t i;
 
-	json_array_foreach(json_object_get(found, "details"), i, detail)
+	json_array_foreach(json_object_get(entry, "details"), i, detail)
 		json_array_append_new(
 			codes,
 			problem_detail_parse(kind->code, json_string_value(detail) ?: ""));
-	json_object_update(entry, found);
+	json_object_update_new(entry, json_pack("{s:s, s:s, s:s, s:s}", "code", kind->code,
+						"severity", kind->severity, "summary",
+						kind->summary, "remedy", kind->remedy));
 	json_object_set_new(entry, "detail_codes", codes);
 	remedy_adapt(entry, in_gateway());
-	json_array_append_new(list, entry);
 }
 
 static struct problem_kind kind_of(const char *code)
@@ -60,7 +74,7 @@ static bool has(const json_t *found, enum problem p)
 }
 
 /* Consumes `found`, which maps each code to its `count` and `details`. */
-static json_t *list_json(json_t *found)
+static json_t *list_json(json_t *found, const json_t *dismissed)
 {
 	bool stale = has(found, PROBLEM_DATABASE_UNAVAILABLE) ||
 		     has(found, PROBLEM_DATABASE_WRITE_FAILED) ||
@@ -70,14 +84,16 @@ static json_t *list_json(json_t *found)
 	json_t *list = json_array(), *value;
 	const char *code;
 
-	for (size_t i = 0; i < sizeof(severities) / sizeof(*severities); i++) {
-		json_object_foreach(found, code, value) {
-			struct problem_kind kind = kind_of(code);
+	json_object_foreach(found, code, value) {
+		struct problem_kind kind = kind_of(code);
 
-			if (strcmp(kind.severity, severities[i]) == 0)
-				append(list, &kind, value);
-		}
+		describe(value, &kind);
+		apply_dismissal(value, json_object_get(dismissed, code));
 	}
+	for (size_t i = 0; i < sizeof(severities) / sizeof(*severities); i++)
+		json_object_foreach(found, code, value)
+			if (strcmp(row_text(value, "severity"), severities[i]) == 0)
+				json_array_append(list, value);
 	json_decref(found);
 	return json_pack("{s:b, s:o}", "stale", stale, "problems", list);
 }
@@ -146,7 +162,8 @@ static const char *await_write_error(struct metadb *db, struct arena *a)
 	return rc == 0 ? "" : arena_strdup(a, metadb_error_text(db, rc));
 }
 
-/* Sets the columns `found`, `obstacle`, `rebuild` and, if it is wanted and known, `status`. */
+/* Sets the columns `found`, `obstacle`, `dismissed`, `rebuild` and, if wanted and known,
+ * `status`. */
 static int await_query(struct metadb *db, struct arena *a, bool status, json_t **row)
 {
 	const struct settings *s = settings();
@@ -158,6 +175,7 @@ static int await_query(struct metadb *db, struct arena *a, bool status, json_t *
 			"$3 * interval '1 ms', $4, $5) AS found, CASE WHEN $6 THEN "
 			"registry_status($1 * interval '1 ms', $2 * interval '1 ms', $7) "
 			"END AS status, write_obstacle() AS obstacle, "
+			"problems_dismissed() AS dismissed, "
 			"rebuild_status($1 * interval '1 ms') AS rebuild",
 			s->keeper_heartbeat_timeout, s->gateway_scan_lease,
 			s->gateway_scan_stale, site ? NULL : s->bucket_url,
@@ -232,7 +250,7 @@ static int await_list(struct metadb *db, enum depth depth, json_t **out)
 	if (*metadb_former_primaries(db) != '\0')
 		add(found, PROBLEM_DATABASE_FORMER_PRIMARY, "", metadb_former_primaries(db));
 	add_own_symptoms(found, a);
-	*out = list_json(found);
+	*out = list_json(found, json_object_get(row, "dismissed"));
 	if (depth == WITH_PROCESSES)
 		json_object_update_new(*out,
 				       json_pack("{s:s, s:s}", "deployment", deployment_form(),
@@ -268,11 +286,43 @@ int await_queue_heads(struct metadb *db, struct arena *a, json_t **rows)
 				rows);
 }
 
-int await_problem_end(struct metadb *db, struct arena *a, const struct actor *who,
-		      const char *code, bool fix, json_t **result)
+json_t *problem_list_find(const json_t *list, const char *code)
+{
+	json_t *entry;
+	size_t i;
+
+	json_array_foreach(json_object_get(list, "problems"), i, entry)
+		if (strcmp(row_text(entry, "code"), code) == 0)
+			return entry;
+	return NULL;
+}
+
+int await_problem_fix(struct metadb *db, struct arena *a, const struct actor *who,
+		      const char *code, json_t **result)
 {
 	return await_db_object(
-		db, a,
-		DB_WRITE("SELECT * FROM problem_end(" ACTOR_SQL ", $5, $6)", who, code, fix),
+		db, a, DB_WRITE("SELECT * FROM problem_fix(" ACTOR_SQL ", $5)", who, code),
 		result);
+}
+
+int await_problem_dismiss(struct metadb *db, const struct actor *who, const char *code,
+			  bool dismiss)
+{
+	json_t *list, *entry, *objects;
+	int rc;
+
+	if (strcmp(kind_of(code).severity, "critical") == 0)
+		return ERR_DENIED;
+	rc = await_problem_list_quickly(db, &list);
+	entry = problem_list_find(list, code);
+	objects = dismiss && entry != NULL ? problem_objects(entry) : NULL;
+	if (rc == 0 && entry == NULL)
+		rc = ERR_NOT_FOUND;
+	if (rc == 0)
+		rc = await_db_exec(db, DB_WRITE("SELECT problem_dismiss(" ACTOR_SQL
+						", $5, $6::jsonb)",
+						who, code, objects));
+	json_decref(objects);
+	json_decref(list);
+	return rc;
 }

@@ -118,7 +118,9 @@ static void print_finding(struct arena *a, const json_t *finding)
 	json_t *detail;
 	size_t i;
 
-	printf("%s: %s (%s)\n", report_text(a, finding, "severity"),
+	printf("%s: %s (%s)\n",
+	       report_flag(finding, "dismissed") ? "dismissed"
+						 : report_text(a, finding, "severity"),
 	       report_text(a, finding, "summary"), report_text(a, finding, "code"));
 	json_array_foreach(json_object_get(finding, "details"), i, detail)
 		if (!json_equal(detail, json_object_get(finding, "summary")))

@@ -35,6 +35,21 @@ def scopes(answer):
         answer.headers.get("X-OAuth-Scopes"), answer.headers.get("X-Accepted-OAuth-Scopes")))
 
 
+def test_responses_state_the_expiry_of_the_token(cluster):
+    person, header = Person(cluster), "GitHub-Authentication-Token-Expiration"
+    person.registry().push_image(f"{person.login}/app", "1", [b"layer"])
+    account, expire = person.get("user")["id"], "UPDATE token SET expires_at = %s WHERE account_id = %s"
+    assert header not in person.ask("GET", "user").headers
+    cluster.query(expire, "2100-01-02 11:04:05+08", account)
+    for path in "api/v3/user", "token", *[f"v2/{person.login}/app/manifests/1"] * 2:
+        response = requests.get(f"{cluster.url()}/{path}", auth=(person.login, person.token), timeout=120)
+        assert ok(response, 200).headers[header] == "2100-01-02 03:04:05 UTC", path
+    cluster.query(expire, "2001-01-01", account)
+    error = person.get("user", 401)
+    assert (error["message"], error["message_code"]) == ("Bad credentials", "bad_credentials")
+    assert "has expired" in error["errors"][0]["message"]
+
+
 def test_scopes_of_the_token_and_of_the_route(cluster, owner):
     has = {"admin:org", "repo", "write:packages"}
     admins = {"admin:org"}

@@ -96,10 +96,9 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
     wait_for_no_problem(cluster, "disabled_by_restore")
 
     restore(cluster, tmp_path)
-    assert "(occurrences: 2)" in packhouse("problem", "dismiss", "disabled_by_restore")
-    assert "Webhooks" not in cluster.metadb("adopt")
-    assert ok(cluster.admin("POST", "manage/v1/problems/disabled_by_restore/fix"), 200).json()["count"] == 0
-    assert cluster.query(ACTIVE) == [(False,)] and "disabled_by_restore" not in list_problems(cluster)
+    packhouse("problem", "dismiss", "disabled_by_restore")
+    assert "enabled again" not in cluster.metadb("adopt")
+    assert cluster.query(ACTIVE) == [(False,)] and list_problems(cluster)["disabled_by_restore"]["dismissed"]
     assert cluster.query("SELECT action FROM audit WHERE action LIKE 'registry.problem%%' AND actor_id IS NOT NULL "
                          "ORDER BY id") == [("registry.problem_fix",), ("registry.problem_dismiss",)]
 

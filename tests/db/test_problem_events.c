@@ -131,6 +131,38 @@ H_TEST(flapping_causes_few_messages)
 	await_expect(site, "opened: %; resolved: a is 86_ full");
 }
 
+static void await_dismiss(bool dismiss)
+{
+	assert_int_equal(await_problem_dismiss(h_db, &(struct actor){.account_id = ada},
+					       "disk_nearly_full", dismiss),
+			 0);
+}
+
+H_TEST(a_dismissed_problem_returns_if_it_recurs_or_spreads)
+{
+	await_disks(FULL("a", "86"), "0");
+	await_dismiss(true);
+	await_disks("", "2 min");
+	await_disks(FULL("a", "90"), "3 days");
+	await_expect(site, "");
+	await_disks(FULL("a", "90") "," FULL("b", "86"), "2 min");
+	await_expect(site, "opened: %");
+	await_dismiss(true);
+	await_pass("3 days");
+	await_expect(site, "");
+	await_disks("", "6 min");
+	await_disks(FULL("a", "86"), "2 min");
+	await_disks("", "3 days");
+	await_expect(site, "resolved: %; opened: %; resolved: %");
+	await_disks(FULL("a", "86"), "0");
+	await_dismiss(true);
+	await_pass("2 min");
+	await_dismiss(false);
+	await_pass("0");
+	await_disks("", "3 days");
+	await_expect(site, "opened: %; resolved: %");
+}
+
 H_TEST(stopped_backups_are_announced_until_the_message_arrives)
 {
 	await_h_sql("SELECT backup_record(false, false, now() - interval '7.5 days')");
@@ -200,6 +232,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_problem_is_announced_once_to_subscribers),
 		cmocka_unit_test(flapping_causes_few_messages),
+		cmocka_unit_test(a_dismissed_problem_returns_if_it_recurs_or_spreads),
 		cmocka_unit_test(stopped_backups_are_announced_until_the_message_arrives),
 		cmocka_unit_test(a_failing_webhook_is_announced_only_to_the_others),
 		cmocka_unit_test(a_thousand_tokens_cause_one_message),

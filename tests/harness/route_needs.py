@@ -295,7 +295,8 @@ ROUTES = {
     "/api/v3/admin/sites": {"GET": ("site", 200)},
     "/api/v3/admin/sites/{name}": {"DELETE": ("site", 404)},
     "/api/v3/manage/v1/problems/{code}/fix": {"POST": ("site", 422)},
-    "/api/v3/manage/v1/problems/{code}/dismiss": {"POST": ("site", 422)},
+    "/api/v3/manage/v1/problems/{code}/dismiss": {"POST": ("site", 404)},
+    "/api/v3/manage/v1/problems/{code}/undismiss": {"POST": ("site", 404)},
     **{f"/api/v3/scanner/jobs{path}": {method: ("scanner", None) for method in methods.split()}  # test_trust_jobs.py
        for path, methods in (("", "POST"), ("/{job_id}/lease", "POST DELETE"), ("/{job_id}/manifests/{digest}", "GET"),
                              ("/{job_id}/blobs/{digest}", "GET"), ("/{job_id}/parts/{part}", "PUT"),

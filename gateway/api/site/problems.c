@@ -27,28 +27,46 @@ int api_status_get(struct request *rq)
 	return await_reply(rq, await_registry_status);
 }
 
-static int await_end(struct request *rq, bool fix)
+int api_problem_fix(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	json_t *result;
-	int rc = await_problem_end(rq->worker->metadb, rq->arena, &who,
-				   request_param(rq, "code"), fix, &result);
+	int rc = await_problem_fix(rq->worker->metadb, rq->arena, &who,
+				   request_param(rq, "code"), &result);
 
 	if (rc == ERR_NOT_FOUND)
 		return api_json_refuse(rq, "Problem", "code", "invalid",
 				       "[problem_needs_remedy] only disabled_by_restore can be "
-				       "dismissed or fixed on request. Other problems end with "
+				       "fixed on request. Other problems end with "
 				       "their cause, so follow their remedy");
-	return rc < 0 ? reply_failure(rq, rc, "ending the problem")
+	return rc < 0 ? reply_failure(rq, rc, "fixing the problem")
 		      : api_json_reply(rq, 200, json_incref(result));
 }
 
-int api_problem_fix(struct request *rq)
+static int await_set_dismissed(struct request *rq, bool dismiss)
 {
-	return await_end(rq, true);
+	struct actor who = auth_actor(rq);
+	int rc = await_problem_dismiss(rq->worker->metadb, &who, request_param(rq, "code"),
+				       dismiss);
+
+	if (rc == ERR_DENIED)
+		return api_json_refuse(rq, "Problem", "code", "invalid",
+				       "[problem_critical] critical problems cannot be "
+				       "dismissed, so follow their remedy");
+	if (rc == ERR_NOT_FOUND)
+		return reply_api_error(rq, 404,
+				       "[problem_absent] The registry has no problem with this "
+				       "code now. The checks that `status` makes on a host "
+				       "cannot be dismissed");
+	return rc < 0 ? reply_failure(rq, rc, "changing the dismissal") : reply(rq, 204);
 }
 
 int api_problem_dismiss(struct request *rq)
 {
-	return await_end(rq, false);
+	return await_set_dismissed(rq, true);
+}
+
+int api_problem_undismiss(struct request *rq)
+{
+	return await_set_dismissed(rq, false);
 }

@@ -114,6 +114,8 @@ static const char *summary_name(const json_t *problem)
 	const char *code = json_string_value(json_object_get(problem, "code"));
 	const char *severity = json_string_value(json_object_get(problem, "severity"));
 
+	if (json_is_true(json_object_get(problem, "dismissed")))
+		return NULL;
 	for (enum problem p = 0; p < PROBLEM_COUNT; p++)
 		if (names[p] != NULL && strcmp(problem_catalog[p].code, code) == 0)
 			return names[p];

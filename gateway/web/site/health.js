@@ -8,7 +8,7 @@ import {processSection, processTiles} from "./processes.js";
 
 /** @typedef {import("./capacity.js").Storage} Storage */
 
-/** @param {string} code @param {"fix" | "dismiss"} action */
+/** @param {string} code @param {"fix" | "dismiss" | "undismiss"} action */
 function decisionButton(code, action) {
 	const {label, question, why} = h.decisions[action],
 		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
@@ -18,14 +18,14 @@ function decisionButton(code, action) {
 
 /** @param {Api.RegistryProblem} problem */
 function problemItem(problem) {
-	const {code, severity, count: total, details} = problem,
+	const {code, severity, count: total, details, dismissed} = problem,
 		remedy = problemRemedy(problem)
 			.split("`")
 			.map((text, at) => (at % 2 ? el("code", null, text) : withManualLinks(text)));
 	return el(
 		"li",
 		{"data-code": code},
-		badge(h.severities[severity], severity === "critical" ? "danger" : severity === "warning" ? "warning" : ""),
+		badge(dismissed ? h.dismissed : h.severities[severity], severity === "critical" ? "danger" : severity === "warning" ? "warning" : ""),
 		el(
 			"div",
 			null,
@@ -39,8 +39,13 @@ function problemItem(problem) {
 				total > details.length && el("li", null, h.more(count(total - details.length))),
 			),
 			el("p", {class: "quiet"}, remedy, h.fullStop, " ", manualLink(`problems.md#${code}`)),
-			code === "disabled_by_restore" &&
-				el("p", null, decisionButton(code, "fix"), " ", decisionButton(code, "dismiss")),
+			(dismissed || severity === "warning") &&
+				el(
+					"p",
+					null,
+					code === "disabled_by_restore" && [decisionButton(code, "fix"), " "],
+					decisionButton(code, dismissed ? "undismiss" : "dismiss"),
+				),
 		),
 	);
 }
@@ -135,7 +140,7 @@ function dashboard(storage, status, modes) {
 /** Replaces the content, but keeps the open menus and the keyboard focus. @param {HTMLElement} place @param {any[]} content */
 function redraw(place, content) {
 	const controls = () => [.../** @type {NodeListOf<HTMLElement>} */ (place.querySelectorAll("a, button, summary"))],
-		key = (/** @type {HTMLElement} */ control) => `${control.closest("tr")?.firstChild?.textContent} ${control.getAttribute("href") ?? control.textContent}`,
+		key = (/** @type {HTMLElement} */ control) => `${control.closest("tr")?.firstChild?.textContent ?? control.closest("li")?.dataset.code} ${control.getAttribute("href") ?? control.textContent}`,
 		open = controls().filter(control => control.matches("[open] > summary")).map(key),
 		focused = controls().filter(control => control === document.activeElement).map(key);
 	fill(place, content);

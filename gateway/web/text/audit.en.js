@@ -194,6 +194,7 @@ const log = {
 		"registry.maintenance:off": "turned off maintenance mode",
 		"registry.problem_fix": "fixed the problem {code}",
 		"registry.problem_dismiss": "dismissed the problem {code}",
+		"registry.problem_undismiss": "undid the dismissal of the problem {code}",
 		"node.register": "registered the disk {name}",
 		"node.register:known": "reconnected to the disk {name}",
 		"node.replace": "replaced the disk {name}",

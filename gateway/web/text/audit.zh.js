@@ -197,6 +197,7 @@ const log = {
 		"registry.maintenance:off": "关闭了维护模式",
 		"registry.problem_fix": "修复了问题 {code}",
 		"registry.problem_dismiss": "忽略了问题 {code}",
+		"registry.problem_undismiss": "取消忽略了问题 {code}",
 		"node.register": "注册了磁盘 {name}",
 		"node.register:known": "重新连接了磁盘 {name}",
 		"node.replace": "更换了磁盘 {name}",

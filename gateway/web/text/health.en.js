@@ -18,9 +18,11 @@ const h = {
 		dismiss: {
 			label: "Dismiss",
 			question: "Dismiss this problem?",
-			why: "The webhooks and push rules stay disabled. Their owners can activate them individually.",
+			why: "It stays in this list, but causes no alert until it recurs or gets worse.",
 		},
+		undismiss: {label: "Undo dismissal", question: "Undo the dismissal?", why: "The problem causes alerts again."},
 	},
+	dismissed: "Dismissed",
 	checkedAt: "Checked at ",
 	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not reporting.`,
 	rebuild: "Rebuild and rebalancing",

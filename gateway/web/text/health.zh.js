@@ -17,9 +17,11 @@ const h = {
 		dismiss: {
 			label: "忽略",
 			question: "忽略此问题？",
-			why: "这些 Webhook 和推送规则将保持停用，其所有者可以逐个启用。",
+			why: "此问题仍会列出，但在再次发生或恶化之前不会触发告警。",
 		},
+		undismiss: {label: "取消忽略", question: "取消忽略此问题？", why: "此问题将重新触发告警。"},
 	},
+	dismissed: "已忽略",
 	checkedAt: "检查时间：",
 	silent: (/** @type {number} */ n) => `${n} 个进程未上报。`,
 	rebuild: "重建与再平衡",

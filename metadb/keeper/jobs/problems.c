@@ -148,14 +148,11 @@ static int await_announce(struct keeper *k, struct problems_job *j, const json_t
 
 static int64_t count_of(const json_t *list, const char *code)
 {
-	const json_t *entry;
-	size_t i;
+	const json_t *entry = problem_list_find(list, code);
 
-	json_array_foreach(json_object_get(list, "problems"), i, entry) {
-		if (strcmp(json_string_value(json_object_get(entry, "code")), code) == 0)
-			return json_integer_value(json_object_get(entry, "count"));
-	}
-	return 0;
+	return entry == NULL || json_is_true(json_object_get(entry, "dismissed"))
+		       ? 0
+		       : row_int(entry, "count");
 }
 
 /* While the database is unavailable, the other codes keep their values, and alerts their state.

@@ -36,10 +36,10 @@ CREATE OR REPLACE FUNCTION restore_disabled_list() RETURNS SETOF text LANGUAGE s
 	FROM restore_disabled d JOIN remote r USING (id, updated_at) WHERE d.kind = 'remote' AND NOT r.active
 $$;
 
--- Empties that list. With p_enable it enables the objects, but skips those whose creator has lost the permission.
+-- Empties that list and enables the objects, but skips those whose creator has lost the permission.
 -- An adoption does so only if more than half of the dump's storage daemons have replaced the address that the restore
 -- gave them. The original registry has then lost them, whereas a copy has new disks, which are other nodes.
-CREATE OR REPLACE FUNCTION restore_disabled_end(p_who actor, p_enable boolean, p_adoption boolean,
+CREATE OR REPLACE FUNCTION restore_disabled_end(p_who actor, p_adoption boolean,
 	OUT ended integer, OUT skipped integer) LANGUAGE plpgsql AS $$
 DECLARE
 	d restore_disabled;
@@ -53,24 +53,24 @@ BEGIN
 		RETURNING l.*
 	LOOP
 		IF d.kind = 'hook' THEN
-			UPDATE hook l SET active = p_enable AND hook_enabled(l)
+			UPDATE hook l SET active = hook_enabled(l)
 			WHERE l.id = d.id AND l.updated_at = d.updated_at AND NOT l.active RETURNING * INTO h;
 			enabled := h.active;
 			INSERT INTO hook_told SELECT h.id WHERE enabled;	-- resume its pending messages
 			PERFORM hook_record(p_who, 'hook.update', h) WHERE enabled;
 		ELSE
-			UPDATE remote l SET active = p_enable AND remote_permitted(l.creator_id, l.account_id, l.mode)
+			UPDATE remote l SET active = remote_permitted(l.creator_id, l.account_id, l.mode)
 			WHERE l.id = d.id AND l.updated_at = d.updated_at AND NOT l.active RETURNING * INTO r;
 			enabled := r.active;
 			PERFORM remote_record(p_who, 'remote.update', r, '{"active": true}') WHERE enabled;
 		END IF;
 		CONTINUE WHEN enabled IS NULL;
-		ended := ended + (enabled = p_enable)::integer;
-		skipped := skipped + (enabled <> p_enable)::integer;
+		ended := ended + enabled::integer;
+		skipped := skipped + (NOT enabled)::integer;
 	END LOOP;
 	UPDATE restore_disabled SET daemons = NULL WHERE daemons IS NOT NULL;	-- only the first adoption decides
-	PERFORM record(p_who, CASE WHEN p_enable THEN 'registry.problem_fix' ELSE 'registry.problem_dismiss' END,
-		NULL, NULL, jsonb_build_object('code', 'disabled_by_restore', 'count', ended, 'skipped', skipped))
+	PERFORM record(p_who, 'registry.problem_fix', NULL, NULL,
+		jsonb_build_object('code', 'disabled_by_restore', 'count', ended, 'skipped', skipped))
 	WHERE ended + skipped > 0;
 END $$;
 
@@ -78,7 +78,8 @@ END $$;
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
 	SELECT code, CASE WHEN at IS NULL THEN 'there is no backup yet'
 		ELSE format('the last backup is %s days old', extract(day FROM now() - at)) END
-	FROM backup_latest() b (kind, at), LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
+	FROM backup_latest() b (kind, at),
+	LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
 		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'

@@ -1,5 +1,5 @@
--- The webhook event `problem`. Keepers pass the current problems of the site (account 0), and of each account that has a
--- subscribed webhook, through two steps:
+-- The webhook event `problem`. Keepers pass the current problems of the site (account 0), and of each account that has
+-- a subscribed webhook, through two steps:
 --
 --   current problems ──problems_track()──▶ problem_object ──hook_problems_tell()──▶ hook_problem, hook_delivery
 --
@@ -43,8 +43,9 @@ DECLARE
 	body jsonb;
 	delivery bigint;
 BEGIN
-	-- A receiver that was down until the retries ended must still learn of the problem.
-	DELETE FROM hook_problem t WHERE t.hook_id = h.id AND t.sent_at < now() - interval '1 day'
+	-- A receiver that was down or misconfigured until the retries ended must still learn of the problem.
+	DELETE FROM hook_problem t WHERE t.hook_id = h.id
+	AND t.sent_at < greatest(now() - interval '1 day', h.updated_at)
 	AND (SELECT d.next_at IS NULL AND d.status / 100 <> 2 FROM hook_delivery d WHERE d.id = t.delivery_id);
 	FOR p IN WITH told AS (SELECT * FROM hook_problem t WHERE t.hook_id = h.id),
 		affected AS (SELECT *, f.severity <> 'info' AND NOT o.dismissed AS alarms,
@@ -65,7 +66,9 @@ BEGIN
 			WHEN (t.problem ->> 'severity', n.problem ->> 'severity') = ('warning', 'critical')
 			THEN 'escalated'
 			WHEN t.sent_at > now() - retry_delay('15 seconds', 2 * t.messages, '1 day') THEN NULL
-			WHEN n.code IS NULL THEN 'resolved' WHEN n.spread THEN 'escalated' END AS action
+			WHEN n.code IS NULL THEN 'resolved'
+			WHEN n.spread THEN CASE WHEN n.objects && t.objects THEN 'escalated' ELSE 'opened' END
+			END AS action
 		FROM lasting n FULL JOIN told t USING (code) ORDER BY code
 	LOOP
 		CONTINUE WHEN p.action IS NULL;
@@ -93,6 +96,30 @@ BEGIN
 		AND h.active AND NOT h.limited AND hook_listens(h);
 	END IF;
 END $$;
+
+-- Dismisses a problem of the site for the objects in a JSON array, or with NULL undoes that.
+CREATE OR REPLACE FUNCTION problem_dismiss(p_who actor, p_code text, p_objects jsonb)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM pg_advisory_xact_lock(1885430671, hashint8(0));
+	IF p_objects IS NULL THEN
+		UPDATE problem_object SET dismissed = false WHERE account_id = 0 AND code = p_code AND dismissed;
+	ELSE
+		-- An adoption must not overrule the operator.
+		UPDATE restore_disabled SET daemons = NULL WHERE p_code = 'disabled_by_restore';
+		INSERT INTO problem_object AS o (account_id, code, object, dismissed)
+		SELECT DISTINCT 0, p_code, jsonb_array_elements_text(p_objects), true
+		ON CONFLICT (account_id, code, object) DO UPDATE SET dismissed = true WHERE NOT o.dismissed;
+	END IF;
+	PERFORM record(p_who, CASE WHEN p_objects IS NULL THEN 'registry.problem_undismiss'
+		ELSE 'registry.problem_dismiss' END, NULL, NULL, jsonb_build_object('code', p_code)) WHERE FOUND;
+END $$;
+
+-- Returns {CODE: {OBJECT: true}}, or NULL.
+CREATE OR REPLACE FUNCTION problems_dismissed() RETURNS json LANGUAGE sql STABLE AS $$
+	SELECT json_object_agg(code, objects) FROM (SELECT code, json_object_agg(object, true) AS objects
+		FROM problem_object WHERE account_id = 0 AND dismissed GROUP BY code) d
+$$;
 
 -- The notices of an account's dashboard, for problem_rows(). The notes of personal tokens are omitted, because reading
 -- them needs another scope than reading a webhook's messages.

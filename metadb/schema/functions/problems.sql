@@ -421,11 +421,11 @@ BEGIN
 		GROUP BY code) entries);
 END $$;
 
--- Fixes or dismisses a problem that waits for an operator's decision. Returns no row for any other code.
-CREATE OR REPLACE FUNCTION problem_end(p_who actor, p_code text, p_fix boolean)
+-- Fixes a problem that waits for an operator's decision. Returns no row for any other code.
+CREATE OR REPLACE FUNCTION problem_fix(p_who actor, p_code text)
 RETURNS TABLE (count integer, skipped integer) LANGUAGE plpgsql AS $$
 BEGIN
 	IF p_code = 'disabled_by_restore' THEN
-		RETURN QUERY SELECT * FROM restore_disabled_end(p_who, p_fix, false);
+		RETURN QUERY SELECT * FROM restore_disabled_end(p_who, false);
 	END IF;
 END $$;

@@ -132,7 +132,7 @@ BEGIN
 	END IF;
 	PERFORM server_adopt(0, false);
 	PERFORM renewals_discard(NULL);	-- they may be outdated, or still in use by the original of this copy
-	PERFORM restore_disabled_end(NULL, p_enable => true, p_adoption => true);
+	PERFORM restore_disabled_end(NULL, p_adoption => true);
 	DELETE FROM partition_move;	-- their earlier comparisons are no longer valid
 	PERFORM partitions_due(ARRAY(SELECT generate_series(0, 16383)::smallint), 0, false);
 	RETURN true;

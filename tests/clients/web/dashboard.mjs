@@ -31,6 +31,21 @@ await tests({
 		);
 	},
 
+	async "failing webhooks and expired tokens need attention"() {
+		const webhooks = [{id: 7, owner: "acme", package: "shop", receiver: "ci.test", problem: "failing"}],
+			tokens = [{id: 1, owner: "acme", robot: "acme+ci", note: "", expires_at: "2020-01-01T00:00:00Z", expired: true}];
+		await open(
+			async page => {
+				const json = {package_count: 0, quotas: [], remotes: [], tokens, webhooks};
+				await page.route("**/api/v3/dashboard*", route => route.fulfill({json}));
+				await go(page, "/acme");
+				assert.match(await words(page, ".attention"), /acme\+ci has expired[^]*acme\/shop is failing\s+ci\.test/);
+				assert.equal(await page.getAttribute("text=A webhook of", "href"), "/orgs/acme/packages/container/shop/hooks?hook=7");
+			},
+			{login: owner},
+		);
+	},
+
 	async "an organization's figures agree with the lists behind them"() {
 		await open(
 			async page => {

@@ -84,8 +84,12 @@ await tests({
 		await open(
 			async page => {
 				await page.route(STATUS, route => route.fulfill({json: {stale: false, problems}}));
+				await page.route("**/disabled_by_restore/*dismiss", route => {
+					Object.assign(problems[0], {severity: "info", dismissed: true});
+					return route.fulfill({json: {}});
+				});
 				await go(page, "/admin");
-				for (const [label, action] of [["Enable", "fix"], ["Dismiss", "dismiss"]]) {
+				for (const [label, action] of [["Enable", "fix"], ["Dismiss", "dismiss"], ["Undo dismissal", "undismiss"]]) {
 					await page.click(`.problems button:text-is("${label}")`);
 					const [response] = await Promise.all([
 						page.waitForResponse(`**/problems/disabled_by_restore/${action}`),
