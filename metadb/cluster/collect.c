@@ -10,7 +10,7 @@
 #include "metadb/pg/survey.h"
 
 #define COUNT_BATCH 500 /* manifests; a lock for each package that is large */
-#define RECLAIM_MAX 10000
+#define RECLAIM_MAX 5000
 
 static void read_collected(void *element, struct pg_rows *r, int row)
 {
@@ -200,9 +200,17 @@ int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,
 			db, a, DB_WRITE("SELECT * FROM reclaim_preview($1)", RECLAIM_MAX), out);
 	rc = await_db_object(
 		db, a,
-		DB_WRITE("SELECT * FROM reclaim_collect($1, $2)", confirmation, RECLAIM_MAX),
+		DB_WRITE("SELECT * FROM reclaim_select($1, $2)", confirmation, RECLAIM_MAX),
 		out);
 	if (rc < 0 || json_is_string(json_object_get(*out, "refusal")))
+		return rc;
+	for (int at = 0; rc == 0 && at < row_int(*out, "layers"); at += COLLECT_BATCH)
+		rc = await_db_exec(db,
+				   DB_WRITE("SELECT true FROM reclaim_collect($1::timestamptz, "
+					    "($2::bigint[])[$3:$4])",
+					    row_text(*out, "cutoff"), row_text(*out, "gens"),
+					    at + 1, at + COLLECT_BATCH));
+	if (rc < 0)
 		return rc;
 	return await_db_object(db, a,
 			       DB_WRITE("SELECT * FROM reclaim_finish(" ACTOR_SQL

@@ -20,8 +20,7 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define DISK_SHARE 512 /* by default, a log may use one part in this many of its file system \
-			*/
+#define DISK_SHARE 512 /* divides the size of the file system, for the default limit */
 
 static char own_log[PATH_MAX], postgres_log[PATH_MAX];
 static off_t limit;

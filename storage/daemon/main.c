@@ -27,7 +27,6 @@
 #include "storage/chunkstore/state_files.h"
 #include "storage/daemon/announce.h"
 #include "storage/daemon/check_settings.h"
-#include "storage/daemon/database_reserve.h"
 #include "storage/daemon/keyring.h"
 #include "storage/daemon/list_chunks.h"
 #include "storage/daemon/local_reads.h"
@@ -36,6 +35,7 @@
 #include "storage/daemon/read_port.h"
 #include "storage/daemon/server.h"
 #include "storage/daemon/threads/checkpointer.h"
+#include "storage/daemon/threads/database_reserve.h"
 #include "storage/daemon/threads/maintenance_thread.h"
 #include "storage/daemon/write_port.h"
 

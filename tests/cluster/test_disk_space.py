@@ -135,8 +135,9 @@ def test_reclaim_respects_backups_and_standbys(cluster, user):
             assert reclaim(cluster, shown).json()["layers"] == 0
             cluster.query("DELETE FROM second_site; DELETE FROM pull_reporter")
 
-    # A dump starts between the two transactions.
-    (_, stamp, gens), = cluster.query("SELECT * FROM reclaim_collect(%s, 100)", shown["confirmation"])
+    # A dump starts before the last step.
+    (_, stamp, cutoff, gens, _), = cluster.query("SELECT * FROM reclaim_select(%s, 100)", shown["confirmation"])
+    cluster.query("SELECT reclaim_collect(%s, %s)", cutoff, gens)
     with closing(cluster.database()) as dump, dump.cursor() as cursor:
         cursor.execute("SET application_name = pg_dump")
         assert cluster.query("SELECT refusal FROM reclaim_finish(NULL, %s, %s)", stamp, gens) == [("backup",)]

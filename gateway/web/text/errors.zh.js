@@ -66,7 +66,7 @@ const messages = {
 	directory_unavailable: "LDAP 目录不可用，无法验证密码。如果您使用的是本地账户，则密码不正确。",
 	disk_has_last_replicas: "有 {count} 个层已报告丢失，此磁盘可能存有它们最后的副本。请让磁盘恢复在线，或通过命令行确认放弃。",
 	backup_running: "备份正在进行，可能需要这些数据。请在备份完成后重试。",
-	reclaim_outdated: "数据或备份与你确认的预览不一致，因此未释放任何空间。请重新开始。",
+	reclaim_outdated: "数据或备份与您确认的预览不一致，因此未释放任何空间。请重新开始。",
 	dn_invalid: "请输入完整的 DN，例如 ou=groups,dc=example,dc=org。",
 	duration_invalid: "请输入不超过 3650d 的时长，例如 30d 或 12h。",
 	duration_out_of_range: "请输入 {minimum} {unit}到 {maximum} {unit}之间的时长。可以带单位：s（秒）、m（分钟）、h（小时）或 d（天）。",

@@ -1,7 +1,8 @@
--- `packhouse reclaim` frees purged data without the two delays of collecting.sql. It uses three transactions:
+-- `packhouse reclaim` frees purged data without the two delays of collecting.sql. Each step is a transaction:
 --
---   reclaim_preview()   describes the data, and returns a confirmation that limits the other two steps
---   reclaim_collect()   ends the protection of the links that removed versions left behind, and collects them
+--   reclaim_preview()   describes the data, and returns a confirmation that limits the other steps
+--   reclaim_select()    checks the confirmation, and lists the instances
+--   reclaim_collect()   ends the protection of the links that removed versions left behind, and collects them in batches
 --   reclaim_finish()    ends the deletion delay of the dead instances, which the keeper then deletes
 --
 -- The instances are dead and committed before the last step looks for backups. A backup that it does not see therefore
@@ -80,7 +81,7 @@ BEGIN
 			OR EXISTS (SELECT FROM package_blob WHERE released_at > h.cutoff) THEN h.standby END,
 		'collecting', EXISTS (SELECT FROM package WHERE collect_at = to_timestamp(0))
 			OR EXISTS (SELECT FROM manifest WHERE deleted_at = to_timestamp(0))
-			OR EXISTS (SELECT FROM package_blob WHERE review_at <= now())
+			OR EXISTS (SELECT FROM package_blob WHERE review_at = to_timestamp(0))
 			OR EXISTS (SELECT FROM blob_review),
 		'confirmation', concat_ws('-', (extract(epoch FROM h.cutoff) * 1e6)::bigint, backup_stamp(),
 			coalesce(sum(r.size), 0)))
@@ -88,34 +89,35 @@ BEGIN
 	CROSS JOIN LATERAL (SELECT * FROM instance WHERE gen = r.gen LIMIT 1) i;
 END $$;
 
--- `gens` is the text of an array for reclaim_finish().
-CREATE OR REPLACE FUNCTION reclaim_collect(p_confirmation text, p_most integer, OUT refusal text, OUT stamp bigint,
-	OUT gens text) LANGUAGE plpgsql AS $$
+-- The later steps get `cutoff` and `gens` back as text.
+CREATE OR REPLACE FUNCTION reclaim_select(p_confirmation text, p_most integer, OUT refusal text, OUT stamp bigint,
+	OUT cutoff text, OUT gens text, OUT layers bigint) LANGUAGE plpgsql AS $$
 DECLARE
 	shown bigint[] := regexp_match(p_confirmation, '^([0-9]{1,17})-([0-9]{1,18})-([0-9]{1,18})$');
-	cutoff timestamptz := least(to_timestamp(shown[1] / 1e6), (reclaim_horizon()).cutoff);
-	chosen bigint[];
 	bytes bigint;
-	links tid[];
 BEGIN
 	stamp := shown[2];
-	SELECT coalesce(array_agg(gen), '{}'), sum(size) INTO chosen, bytes FROM reclaimable(cutoff, p_most);
+	cutoff := to_json(least(to_timestamp(shown[1] / 1e6), (reclaim_horizon()).cutoff)) #>> '{}';
+	SELECT coalesce(array_agg(gen), '{}'), count(*), sum(size) INTO gens, layers, bytes
+	FROM reclaimable(cutoff::timestamptz, p_most);
 	refusal := coalesce(reclaim_refusal(stamp), CASE WHEN shown IS NULL OR bytes > shown[3] THEN 'outdated' END);
-	IF refusal IS NOT NULL THEN
-		RETURN;
-	END IF;
-	links := ARRAY(SELECT l.ctid FROM blob b CROSS JOIN LATERAL (SELECT ctid FROM package_blob
+END $$;
+
+CREATE OR REPLACE FUNCTION reclaim_collect(p_cutoff timestamptz, p_gens bigint[]) RETURNS void LANGUAGE plpgsql
+SET plan_cache_mode = force_custom_plan AS $$
+DECLARE
+	links tid[] := ARRAY(SELECT l.ctid FROM blob b CROSS JOIN LATERAL (SELECT ctid FROM package_blob
 		WHERE (algorithm, digest) = (b.algorithm, b.digest) FOR UPDATE SKIP LOCKED) l
-		WHERE b.gen = ANY (chosen));
+		WHERE b.gen = ANY (p_gens));
+BEGIN
 	UPDATE package_blob l SET protect_until = now(), review_at = to_timestamp(0)
-	WHERE l.ctid = ANY (links) AND link_reclaimable(l, cutoff);
+	WHERE l.ctid = ANY (links) AND link_reclaimable(l, p_cutoff);
 	PERFORM links_collect(cardinality(links));
-	PERFORM blobs_collect(2 * p_most);
-	gens := chosen;
+	PERFORM blobs_collect(2 * cardinality(links));
 END $$;
 
 CREATE OR REPLACE FUNCTION reclaim_finish(p_who actor, p_stamp bigint, p_gens bigint[], OUT refusal text,
-	OUT result json) LANGUAGE plpgsql AS $$
+	OUT result json) LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
 DECLARE
 	dead bigint[] := ARRAY(SELECT gen FROM instance WHERE gen = ANY (p_gens) AND dead_at > to_timestamp(0)
 		ORDER BY gen FOR UPDATE SKIP LOCKED);

@@ -11,7 +11,7 @@
 
 #include "proto/async/mailbox.h"
 #include "proto/base/log.h"
-#include "storage/daemon/database_reserve.h"
+#include "storage/daemon/threads/database_reserve.h"
 
 #define ROUND_MS 1000
 

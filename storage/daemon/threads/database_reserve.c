@@ -2,7 +2,7 @@
  * The reserve applies if `postgres`, next to storage.dir, is on the daemon's file system. On a
  * host, that is the database's directory. Compose creates a file of that name.
  */
-#include "storage/daemon/database_reserve.h"
+#include "storage/daemon/threads/database_reserve.h"
 
 #include <libgen.h>
 #include <limits.h>
