@@ -67,7 +67,7 @@ def test_sentences(cluster):
 
 def test_problems_are_translated_and_user_text_is_inert(cluster):
     hook = Hook(cluster, "feishu", language="zh")
-    markup = '@all <!here> <at user_id="all"> [a](http://b) example.org www.1a 192.0.2.1 #c ~d &lt;\n' + "长" * 3000
+    markup = '@all <!here> <at user_id="all"> [a](http://b) a.org a。org www.1a 192.0.2.1 #c ~d &lt;\n' + "长" * 3000
     for detail in ("the last backup is 40 days old", markup):
         problem = {"code": "backup_old", "severity": "warning", "summary": "x", "details": [detail], "html_url": "L"}
         cluster.query("WITH d AS (INSERT INTO hook_delivery (hook_id, event, payload) VALUES (%s, 'problem', %s)"
@@ -75,7 +75,23 @@ def test_problems_are_translated_and_user_text_is_inert(cluster):
                       hook.id, json.dumps({"action": "opened", "problem": problem}))
     assert re.fullmatch("Packhouse：警告：[^a-z]*备份[^a-z]*40[^a-z]*\nL", hook.wait("40 "))
     sentence, _ = hook.wait("＠all ＜!here＞").split("\n")
-    assert "～d" in sentence and not re.search(r"[@<\[#~&]|://|\.org|www\.|192\.0\.2\.1", sentence)
+    assert "～d" in sentence and not re.search(r"[@<\[#~&]|://|[.。]org|www\.|192\.0\.2\.1", sentence)
+
+
+def test_expiring_token_is_announced_in_chinese(cluster):
+    user, hook = cluster.new_user(), Hook(cluster, "wecom", language="zh")
+    [(account,)] = cluster.query("UPDATE token t SET expires_at = now() + '1 day', last_used_at = now() FROM account a"
+                                 " WHERE a.id = t.account_id AND a.login = %s RETURNING a.id", user.login)
+    cluster.query("UPDATE hook SET account_id = %s, creator_id = NULL, events = '{problem}' WHERE id = %s RETURNING id",
+                  account, hook.id)
+
+    def is_announced():
+        cluster.query("UPDATE problem_object SET confirmed = true WHERE account_id = %s RETURNING id", account)
+        cluster.query("SELECT account_problems_announce(0)")
+        return len(hook.messages) > 1
+
+    wait_for("the token was not announced", is_announced)
+    assert f"即将过期或已过期（{user.login} 的令牌" in hook.messages[1]
 
 
 def test_url_stays_secret(cluster):

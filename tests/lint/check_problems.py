@@ -4,6 +4,7 @@ import re
 
 CATALOG = "proto/problems/problem_table.h"
 STATUS = "deploy/host/command/status.sh"
+ACCOUNTS = "metadb/schema/functions/problem_events.sql"
 TRANSLATIONS = "gateway/web/text/problem_text.zh.js"
 COMMAND = re.compile("`packhouse[^`]*`")
 # The suites in which a problem is caused, and not simulated.
@@ -21,7 +22,10 @@ def check(tree):
                 yield path, number, f"no test causes the problem {code}"
     for code in catalog.keys() - translated.keys():
         yield CATALOG, catalog[code], f"{TRANSLATIONS} has no text for {code}"
-    for code in translated.keys() - catalog.keys():
+    of_accounts = dict(find(tree, ACCOUNTS, r"SELECT '(\w+)', "))
+    for code in of_accounts.keys() - translated.keys():
+        yield ACCOUNTS, of_accounts[code], f"{TRANSLATIONS} has no text for {code}"
+    for code in translated.keys() - catalog.keys() - of_accounts.keys():
         yield TRANSLATIONS, translated[code], f"{code} is not in {CATALOG}"
     english, chinese = dict(tree.lines(CATALOG)), dict(tree.lines(TRANSLATIONS))
     for code in catalog.keys() & translated.keys():

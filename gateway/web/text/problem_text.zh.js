@@ -105,6 +105,9 @@ const problemTexts = {
 	scanner_silent: ["有扫描器不再发送请求", "请检查其日志。如果它已不存在，请运行 `packhouse scanner delete NAME`"],
 	scanner_database_stale: ["有扫描器没有最新的漏洞库", "其日志记录了失败的下载。在隔离网络中，请运行 `packhouse scanner database FILE`"],
 	scan_backlog: ["有已推送的镜像等待扫描超过 30 分钟", "`packhouse scanner list` 会显示队列。如果扫描器繁忙，请增加扫描器"],
+	// The problems of accounts, for chat messages.
+	quota_low: ["存储配额即将用尽或已用尽"],
+	token_expiring: ["正在使用的令牌即将过期或已过期"],
 };
 
 /** The text of each code in metadb/problems/detail_table.h. @type {Record<string, string>} */
@@ -246,5 +249,8 @@ const detailTexts = {
 	scanner_silent: "扫描器 {name} 自 {time} 起未上报",
 	scanner_database_stale_none: "扫描器 {name} 还没有漏洞库，无法扫描镜像",
 	scanner_database_stale: "扫描器 {name} 的漏洞库已过时，生成于 {time}",
+	quota_low: "{target} 已使用 {used}，配额为 {limit}",
+	token_expiring: "{owner} 的令牌 {token} 将于 {time} 过期",
+	token_expiring_expired: "{owner} 的令牌 {token} 已于 {time} 过期",
 	scan_backlog: "有镜像自 {time} 起一直在等待扫描",
 };

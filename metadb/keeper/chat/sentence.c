@@ -144,7 +144,8 @@ static const char *neutralize(struct arena *a, const char *text)
 		dots = *at == '.' ? dots + 1 : isdigit((unsigned char)*at) ? dots : 0;
 		if (*escape != '\0') {
 			*end++ = ' ';
-		} else if (*at == '.' && joins && (!in_number || dots > 2)) {
+		} else if ((*at == '.' && joins && (!in_number || dots > 2)) ||
+			   (strncmp(at, "。", 3) == 0 && isalnum((unsigned char)at[3]))) {
 			end = stpcpy(end, "\u2024");
 		} else if (strchr("@#<>[]{}&*~|\\", *at) ||
 			   (*at == ':' && joins && !in_number)) {
