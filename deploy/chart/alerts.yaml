@@ -81,7 +81,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The job {{ $labels.namespace }}/{{ $labels.cronjob }} has not placed holds for {{ $value | humanizeDuration }}"
-      runbook: "The logs of the job's pods show the error. Holds expire after 7 days, and retention rules can then delete running images"
+      runbook: "The logs of the job's pods show the error. Retention rules can delete the images that have started since its last success"
       manual: "alerts.md#packhouseholdsnotrenewed"
 
   # The remaining alerts are derived from the registry's list of problems. The first one covers every code that has no alert of its own.
@@ -90,7 +90,7 @@ groups:
       max by (namespace, code, severity) (packhouse_keeper_problems{severity!="info",
       code!~"bucket_backlog|bucket_marker_wrong|bucket_unreachable|certificate_expiring|daemon_not_marked_out|daemon_unreachable|database_not_adopted",
       code!~"disk_full|disk_write_failed|forge_list_missing|forge_removals_held|forge_sync_failing|layers_lost|replicas_missing",
-      code!~"scan_backlog|scanner_database_stale|scanner_silent|transaction_stuck"}) > 0
+      code!~"holds_not_renewed|scan_backlog|scanner_database_stale|scanner_silent|transaction_stuck"}) > 0
     for: 5m
     annotations:
       summary: "Packhouse in {{ $labels.namespace }} has the problem {{ $labels.code }}"

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "metadb/core/metadb_private.h"
+#include "proto/base/log.h"
 
 static void take_claim(void *element, struct pg_rows *r, int i)
 {
@@ -65,7 +66,10 @@ int await_keeper_heartbeat(struct metadb *db, int64_t incarnation, const char *e
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	struct pg_stmt *s;
+	int64_t step;
+	int rc;
 
+	pg_tx_add(tx, "SELECT clock_check()");
 	s = pg_tx_add(tx, "SELECT keeper_beat($1, $2, $3 * interval '1 millisecond')");
 	pg_bind_int8(s, incarnation);
 	pg_bind_text(s, endpoint);
@@ -79,7 +83,19 @@ int await_keeper_heartbeat(struct metadb *db, int64_t incarnation, const char *e
 				   "WHERE incarnation = $1 "
 				   "AND writer IS DISTINCT FROM w.number"),
 		     incarnation);
-	return await_number(tx, a);
+	rc = await_pg_tx(tx);
+	if (rc == 0) {
+		step = pg_int(pg_tx_rows(tx, 0), 0, 0);
+		rc = (int)pg_int(pg_tx_rows(tx, 1), 0, 0);
+		if (step > 0)
+			log_info("pausing deletion after a shutdown or a step of the clock",
+				 "seconds=%lld", (long long)step);
+		else if (step < 0)
+			log_warn("the database server's clock was set back", "seconds=%lld",
+				 (long long)-step);
+	}
+	arena_free(a);
+	return rc;
 }
 
 int await_partitions_finish(struct metadb *db, const struct partition_claim *claim,
@@ -235,7 +251,7 @@ static const char rows_sql[] =
 	"FROM partition_move WHERE part = ANY ($1)), "
 	"ARRAY(SELECT (id::bigint << 1) | (state - 2) FROM node "
 	"WHERE state >= 2 AND retired_at IS NULL), "
-	"coalesce(l.extras_kept_until > now(), false) "
+	"coalesce(l.extras_kept_until > deletion_time(), false) "
 	"FROM cluster l CROSS JOIN (SELECT $2::bigint AS number) n "
 	"ORDER BY 2 NULLS LAST, 3";
 

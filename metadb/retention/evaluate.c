@@ -125,6 +125,7 @@ static void add_image(struct pg_rows *r, int row, struct arena *a, struct retent
 		.kinds = (unsigned)pg_int(r, row, 4),
 		.tags = arena_strdup(a, pg_text(r, row, 5)),
 		.sequence = pg_int(r, row, 6),
+		.created = pg_int(r, row, 15),
 		.pushed_at = pg_int(r, row, 7),
 		.pulled_at = pg_int(r, row, 8),
 		.popular = pg_bool(r, row, 9),
@@ -148,7 +149,9 @@ static int await_load_step(struct metadb *db, struct arena *a,
 	struct pg_stmt *s = pg_tx_add(
 		tx,
 		"SELECT id, part, algorithm, digest, kinds, tags, sequence, pushed, pulled, "
-		"popular, held, unchecked, attached, accessory, holders "
+		"popular, held, unchecked, attached, accessory, holders, "
+		"coalesce((SELECT extract(epoch FROM m.created_at) * 1000000 FROM manifest m "
+		"WHERE m.id = image_versions.id), 0)::bigint "
 		"FROM image_versions($1, $2, greatest(now(), to_timestamp($3)), coalesce("
 		"timestamptz 'epoch' + nullif($4, 0) * interval '1 us', 'infinity'), $5)");
 	size_t end = ids->count - *at < PAGE ? ids->count : *at + PAGE;

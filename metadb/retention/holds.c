@@ -38,11 +38,11 @@ int await_retention_holds(struct metadb *db, struct arena *a, int64_t package_id
 			"since, c.renewed_at, hold_cluster_overdue(c) IS TRUE AS overdue "
 			"FROM retention_hold h LEFT JOIN hold_cluster c "
 			"ON c.account_id = h.creator_id AND c.name = h.cluster "
-			"WHERE package_id = $1 AND until > now() "
+			"WHERE package_id = $1 AND hold_in_force(h, now()) "
 			"ORDER BY h.algorithm, h.digest, h.cluster OFFSET $2 LIMIT $3",
 			package_id, skip, most),
-		DB_READ("SELECT count(*) FROM retention_hold "
-			"WHERE package_id = $1 AND until > now()",
+		DB_READ("SELECT count(*) FROM retention_hold h "
+			"WHERE package_id = $1 AND hold_in_force(h, now())",
 			package_id),
 		out);
 }

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "metadb/retention/series.h"
 #include "proto/model/tag_glob.h"
@@ -36,13 +37,16 @@ struct claim {
 	const char *tag;		   /* NULL: it has none */
 	const struct retention_rule *rule; /* NULL: no rule matches */
 	struct retention_series series;
-	bool newest;	/* it is among those that the rule keeps */
-	bool unordered; /* it may be among them */
+	bool newest;	   /* it is among those that the rule keeps */
+	bool unordered;	   /* it may be among them */
+	bool newest_by_id; /* see keep_newest_by_id() */
 	bool fixed, protected;
 };
 
 /* Claims that one step matches; with the most expensive rules, that takes about 30 ms. */
 #define STEP_CLAIMS 256
+/* Concurrent pushes can get their IDs and their times in different orders. */
+#define CONCURRENT_US 5000000
 
 struct retention_progress {
 	struct claim *claim;
@@ -231,6 +235,38 @@ static void keep_newest(struct arena *a, struct claim *claim, size_t count)
 	}
 }
 
+/*
+ * If an image is dated before one with a lower ID, the clock was set back between their pushes.
+ * This ranks it after that one instead, so that the newest images of both orders are kept.
+ */
+static void keep_newest_by_id(struct arena *a, struct retention_case *c, struct claim *claim,
+			      size_t count)
+{
+	int64_t *saved = arena_alloc(a, (c->count + 1) * sizeof(*saved)), latest = 0;
+	bool stepped = false;
+
+	for (size_t i = c->count; i-- > 0;) {
+		struct retention_image *image = &c->image[i];
+
+		saved[i] = image->sequence;
+		if ((image->kinds & RETENTION_COPIED) != 0)
+			continue;
+		stepped |= image->sequence < latest - CONCURRENT_US;
+		latest = MAX(latest, image->created);
+		if (stepped)
+			image->sequence = MAX(image->sequence, latest);
+	}
+	if (!stepped)
+		return;
+	keep_newest(a, claim, count);
+	for (size_t i = 0; i < count; i++)
+		claim[i].newest_by_id = claim[i].newest;
+	for (size_t i = 0; i < c->count; i++) {
+		c->image[i].sequence = saved[i];
+		c->image[i].series = 0;
+	}
+}
+
 static enum retention_why evaluate_claim(const struct retention_case *c,
 					 const struct claim *claim)
 {
@@ -245,7 +281,8 @@ static enum retention_why evaluate_claim(const struct retention_case *c,
 	if (r->pulled_within > 0 && (claim->image->pulled_at > c->at - r->pulled_within ||
 				     claim->image->pushed_at > c->at - r->pulled_within))
 		return RETENTION_PULLED;
-	return claim->unordered ? RETENTION_ORDER_UNKNOWN : RETENTION_DELETE;
+	return claim->unordered || claim->newest_by_id ? RETENTION_ORDER_UNKNOWN
+						       : RETENTION_DELETE;
 }
 
 /*
@@ -388,6 +425,7 @@ static void decide(struct arena *a, struct retention_case *c, struct claim *clai
 		c->image[i].group = group_of(&c->image[i]);
 		inherit(c, &c->image[i]);
 	}
+	keep_newest_by_id(a, c, claim, count);
 	keep_newest(a, claim, count);
 	for (size_t from = 0, to; from < count; from = to) {
 		for (to = from + 1; to < count && claim[to].image == claim[from].image; to++)

@@ -68,6 +68,7 @@ struct retention_image {
 	bool accessory;
 	const char *tags;  /* space-separated; "": none */
 	int64_t sequence;  /* orders by age: last pushed or tagged, in Unix microseconds */
+	int64_t created;   /* first pushed, in Unix microseconds */
 	int64_t pushed_at; /* last pushed, tagged or untagged, in Unix seconds */
 	int64_t pulled_at; /* it or a part, also by a HEAD request; 0: never */
 	const int64_t *holders;

@@ -39,6 +39,9 @@ PROBLEM(STANDBY_UNUSABLE, "standby_unusable", "warning", "A gateway cannot use i
 PROBLEM(STANDBY_LAGGING, "standby_lagging", "warning", "A standby is far behind the primary database", "The standby's log shows why replication has stopped. Check that replay is not paused, and that the primary still has the WAL that it needs")
 PROBLEM(SITE_SILENT, "site_silent", "warning", "A second site does not report its pulls, so retention by last pull and cache eviction are paused", "Check that its gateways are running and can reach the primary database. If the site no longer exists, run `packhouse site delete NAME`")
 PROBLEM(CLEANUP_PAUSED, "cleanup_paused", "info", "Pull counts may be incomplete, so retention by last pull and cache eviction are paused", "The pause ends by itself, at the latest at the time in the details. Watch the free disk space until then")
+PROBLEM(DELETION_PAUSED, "deletion_paused", "info", "Cleanup and garbage collection are paused after a shutdown, a restore or a step of the clock", "The pause ends by itself. To end it now, run `packhouse problem fix deletion_paused`")
+PROBLEM(CLOCK_JUMPED, "clock_jumped", "warning", "More than four days are missing after a step of the clock, a shutdown or a restore, so cleanup and garbage collection are paused", "Check the database server's clock, and restore any deleted packages that you need. To end the pause early, run `packhouse problem fix clock_jumped`")
+PROBLEM(CLOCK_SET_BACK, "clock_set_back", "warning", "The database server's clock was set back", "If the time is wrong, correct it within a day; after that, the lifetimes of tokens are adjusted to it. If it is right, run `packhouse problem fix clock_set_back`")
 
 /* Disks */
 PROBLEM(STORAGE_MISSING, "storage_missing", "critical", "The registry has no storage, because its storage daemons have not registered", "Start all daemons in `cluster.daemons`, and check that they can reach the keeper")
@@ -123,7 +126,7 @@ PROBLEM(REPLICATION_FAILING, "replication_failing", "info", "A replication rule 
 PROBLEM(REPLICATION_CONFLICTS, "replication_conflicts", "info", "A replication rule has conflicting tags", "`packhouse remote packages OWNER ID` lists them. Delete them at the target, exclude them, or let the rule replace them")
 
 /* Holds. Any account can report a cluster, so these are not faults of the registry either. */
-PROBLEM(HOLDS_NOT_RENEWED, "holds_not_renewed", "info", "A cluster has stopped renewing its holds. When they expire, retention rules and cache eviction can delete its running images", "The log of the cluster's `hold renew` job shows the error. If the cluster no longer exists, run `packhouse hold retire CLUSTER`")
+PROBLEM(HOLDS_NOT_RENEWED, "holds_not_renewed", "warning", "A cluster has stopped renewing its holds. Cleanup keeps the images that it last reported, but can delete those that it has started since", "The log of the cluster's `hold renew` job shows the error. If the cluster no longer exists, run `packhouse hold retire CLUSTER`")
 PROBLEM(HOLDS_INCOMPLETE, "holds_incomplete", "info", "A cluster runs images on which it could not place holds", "The log of the cluster's `hold renew` job names them. Its account needs a role on each package, also in a public cache")
 PROBLEM(REFERRERS_UNPROTECTED, "referrers_unprotected", "info", "Cleanup scripts can delete the signatures of tagged images", "An owner can prevent this with `packhouse retention set OWNER --protect-referrers on`, or accept it with `off` (see deleting.md in the manual)")
 

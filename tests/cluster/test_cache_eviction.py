@@ -179,12 +179,12 @@ def test_age_does_not_count_while_images_cannot_be_fetched_again(cluster, upstre
     cache.age("40 days")
     cache.expect(image)
     # After an outage of this registry, clients could not have pulled.
-    cluster.query("UPDATE cache_eviction SET keeper = NULL, claimed_until = '-infinity',"
-                  " scanned_at = now() - interval '2 days' WHERE remote_id = %s", cache.id)
-    cache.wait_for_scan()
-    cluster.query("UPDATE remote SET state = 0 WHERE id = %s", cache.id)
-    cache.expect(image)
-    cluster.query("UPDATE cache_eviction SET age_paused_until = now() WHERE remote_id = %s", cache.id)
+    cluster.query("UPDATE clock SET seen_at = now() - interval '2 days'")
+    try:
+        cluster.query("UPDATE remote SET state = 0 WHERE id = %s", cache.id)
+        cache.expect(image)
+    finally:
+        cluster.query("UPDATE clock SET seen_at = now(), paused_until = DEFAULT")
     cache.expect()
 
 

@@ -9,6 +9,7 @@ from harness.client import push, tags_of
 from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.manifests import Package
 from harness.mock import body_of, send
+from harness.problems import wait_for_problem
 from harness.retention import make_older, run_rules
 
 SHARES_CLUSTER = True
@@ -206,3 +207,16 @@ def test_exclusions_and_package_patterns_survive_export_and_apply(packhouse, own
         packhouse("apply", file)
         assert packhouse.json("retention", "show", owner.org) == document
         assert document["rules"][0]["packages"] == ["ci/*"]
+
+
+def test_operator_ends_the_pause_after_a_shutdown(cluster, packhouse):
+    packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    cluster.query("UPDATE clock SET seen_at = now() - interval '60 days'")
+    try:
+        wait_for_problem(cluster, "clock_jumped", "paused until")
+        packhouse("problem", "fix", "clock_set_back")
+        assert cluster.query("SELECT deletion_paused()") == [(True,)]
+    finally:
+        packhouse("problem", "fix", "clock_jumped")
+    assert cluster.query("SELECT deletion_paused()") == [(False,)]
+    assert "pausing deletion" in cluster.log("metadb")

@@ -515,9 +515,10 @@ H_TEST(a_clock_that_was_set_back_delays_no_repairs)
 	await_h_sql("INSERT INTO partition_move (part, from_node, to_node, why) "
 		    "VALUES (7, 1, 2, 0)");
 	await_h_sql("UPDATE partition_check SET checked_at = now() + interval '1 hour'");
-	await_h_sql("UPDATE keeper SET beat_at = now() + interval '1 hour'");
+	await_h_sql("UPDATE clock SET seen_at = now() + interval '1 hour'");
 	assert_int_equal(await_partitions_claim(h_db, a, NULL, 0, 4, 60000, 1, &claim), 0);
-	assert_int_equal(await_keeper_heartbeat(h_db, 1, "here", 60000), 0);
+	while (await_h_int("SELECT count(*) FROM partition_owes WHERE since > now()") > 0)
+		assert_int_equal(await_keeper_heartbeat(h_db, 1, "here", 60000), 0);
 	assert_int_equal(await_partitions_claim(h_db, a, NULL, 0, 4, 60000, 1, &claim), 1);
 	assert_int_equal(
 		await_h_int("SELECT (SELECT count(*) FROM partition_check "

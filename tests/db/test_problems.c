@@ -155,6 +155,15 @@ static const struct {
 	{"site_silent", "the site b has",
 	 "INSERT INTO second_site (name, reported_at) VALUES ('b', " AGO("61 seconds") ")",
 	 "PERFORM site_delete(NULL, 'b')"},
+	{"deletion_paused", "paused until",
+	 "UPDATE clock SET seen_at = " AGO("16 hours") "; PERFORM clock_check()",
+	 "PERFORM problem_fix(NULL, code) FROM problems_of_clock()"},
+	{"clock_jumped", "paused until",
+	 "UPDATE clock SET seen_at = " AGO("60 days") "; PERFORM clock_check()",
+	 "PERFORM problem_fix(NULL, code) FROM problems_of_clock()"},
+	{"clock_set_back", "went back from",
+	 "UPDATE clock SET seen_at = " AGO("-1 hour") "; PERFORM clock_check()",
+	 "PERFORM problem_fix(NULL, code) FROM problems_of_clock()"},
 	{"holds_not_renewed", "the cluster b of a deleted account last renewed",
 	 "INSERT INTO hold_cluster VALUES (-1, 'b', " AGO(
 		 "43 hours") ", 7, 1, 0);"

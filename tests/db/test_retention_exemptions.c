@@ -177,6 +177,25 @@ H_TEST(restored_package_gets_a_grace_period)
 	assert_true(await_survives(id));
 }
 
+H_TEST(holds_of_an_overdue_cluster_last_until_it_reports)
+{
+	int64_t stopped = await_push("{stopped}", "stopped", NULL);
+	int64_t running = await_push("{overdue}", "running", NULL);
+
+	await_days_go_by();
+	await_h_sql(
+		"INSERT INTO hold_cluster VALUES (-1, 'c', now() - interval '9d', 7, 1, 0)");
+	await_h_sql("INSERT INTO retention_hold SELECT m.package_id, algorithm, digest, 'c', "
+		    "now() - CASE name WHEN 'running' THEN interval '2d' ELSE '10d' END, -1 "
+		    "FROM tag JOIN manifest m ON m.id = manifest_id "
+		    "WHERE name IN ('running', 'stopped')");
+	await_h_sql("SELECT retention_holds_end(100)");
+	assert_true(await_survives(running));
+	assert_false(await_lives(stopped));
+	await_h_sql("SELECT hold_cluster_report(-1, 'c', 7, 0, 0)");
+	assert_false(await_survives(running));
+}
+
 #define HOUR_MS 3600000
 
 /* After an outage or a restore, clusters have not renewed their holds for as long. */
@@ -186,15 +205,11 @@ H_TEST(rules_wait_after_downtime)
 	struct retention_run run;
 
 	await_days_go_by();
-	await_h_sql("UPDATE retention_place SET keeper = 1, began_at = now() - interval '3 "
-		    "days', seen_at = now() - interval '3 days'");
+	await_h_sql("UPDATE clock SET seen_at = now() - interval '3 days'");
+	assert_true(await_survives(id));
+	await_h_sql("SELECT clock_check()");
 	assert_int_equal(await_retention_next(h_db, 2, HOUR_MS, &run), 0);
-	await_h_sql("UPDATE retention_place SET began_at = began_at - interval '70 hours', "
-		    "seen_at = seen_at - interval '70 hours'");
-	assert_int_equal(await_retention_next(h_db, 2, HOUR_MS, &run), 0);
-	assert_true(await_lives(id));
-	await_h_sql("UPDATE retention_place SET began_at = began_at - interval '2 hours', "
-		    "seen_at = seen_at - interval '2 hours'");
+	await_h_sql("UPDATE clock SET paused_until = now()");
 	assert_int_equal(await_retention_next(h_db, 2, HOUR_MS, &run), 1);
 	assert_false(await_lives(id));
 }
@@ -311,6 +326,25 @@ H_TEST(an_image_with_too_many_levels_of_referrers_stays)
 	assert_false(await_survives(id));
 }
 
+H_TEST(newest_images_of_both_orders_are_kept_after_a_step_back)
+{
+	static const char *const tags[] = {"b1", "b2", "b3", "b4"};
+	int64_t id[4];
+
+	await_h_sql("UPDATE package SET restored_at = NULL");
+	for (size_t i = 0; i < 4; i++)
+		id[i] = await_push(tags[i], tags[i], NULL);
+	await_days_go_by();
+	await_h_sql(
+		"WITH t AS (UPDATE tag SET updated_at = updated_at - interval '30 min' "
+		"WHERE name IN ('b3', 'b4') RETURNING *) "
+		"UPDATE manifest SET created_at = updated_at FROM t WHERE id = manifest_id");
+	await_h_sql("UPDATE account_retention SET more = '{\"rules\": [{\"name\": \"b\", "
+		    "\"tags\": [\"b*\"], \"keep\": {\"newest\": 1}}]}'");
+	for (size_t i = 0; i < 4; i++)
+		assert_int_equal(await_survives(id[i]), i == 1 || i == 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -320,6 +354,7 @@ int main(void)
 		cmocka_unit_test(repushed_image_is_not_deleted_with_its_old_index),
 		cmocka_unit_test(new_tag_resets_the_age),
 		cmocka_unit_test(signatures_of_external_images_are_kept),
+		cmocka_unit_test(holds_of_an_overdue_cluster_last_until_it_reports),
 		cmocka_unit_test(rules_wait_after_downtime),
 		cmocka_unit_test(packages_without_deletions_share_one_call),
 		cmocka_unit_test(slow_keeper_is_not_considered_dead),
@@ -327,6 +362,7 @@ int main(void)
 		cmocka_unit_test(clusters_per_package_are_limited),
 		cmocka_unit_test(an_image_with_too_many_levels_of_referrers_stays),
 		cmocka_unit_test(restored_package_gets_a_grace_period),
+		cmocka_unit_test(newest_images_of_both_orders_are_kept_after_a_step_back),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

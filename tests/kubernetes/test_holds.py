@@ -128,4 +128,6 @@ def test_running_images_survive_retention_and_eviction(registry):
     release.query("UPDATE hold_cluster SET renewed_at = now() - interval '8 days'; "
                   "UPDATE retention_hold SET until = now() - interval '1 day'")
     assert "the cluster kubernetes of ada last renewed" in ok(admin.call("GET", "/api/v3/manage/v1/problems")).text
+    assert remaining() == running
+    release.query("DELETE FROM hold_cluster")
     wait_for("the images survive without their holds", lambda: not remaining(), PATIENCE)

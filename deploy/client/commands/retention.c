@@ -124,8 +124,8 @@ static struct preview preview(const char *path, json_t *trial)
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
 	if (unordered > 0 && !explained)
-		notice("`newest` keeps %s whose push order is unknown, after an import "
-		       "or a pull rule. To delete such images, "
+		notice("`newest` keeps %s whose push order is unknown, after an import, "
+		       "a pull rule or a step of the clock. To delete such images, "
 		       "select them by age or version.",
 		       counted(unordered, "image"));
 	explained |= unordered > 0;

@@ -36,8 +36,8 @@ int api_problem_fix(struct request *rq)
 
 	if (rc == ERR_NOT_FOUND)
 		return api_json_refuse(rq, "Problem", "code", "invalid",
-				       "[problem_needs_remedy] only disabled_by_restore can be "
-				       "fixed on request. Other problems end with "
+				       "[problem_needs_remedy] this problem cannot be "
+				       "fixed on request. Most problems end with "
 				       "their cause, so follow their remedy");
 	return rc < 0 ? reply_failure(rq, rc, "fixing the problem")
 		      : api_json_reply(rq, 200, json_incref(result));

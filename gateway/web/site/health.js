@@ -9,8 +9,8 @@ import {processSection, processTiles} from "./processes.js";
 /** @typedef {import("./capacity.js").Storage} Storage */
 
 /** @param {string} code @param {"fix" | "dismiss" | "undismiss"} action */
-function decisionButton(code, action) {
-	const {label, question, why} = h.decisions[action],
+function decisionButton(code, action, texts = h.decisions[action]) {
+	const {label, question, why} = texts,
 		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
 		click = () => showDialog(question, el("p", null, why), label, send).then(() => location.reload());
 	return el("button", {type: "button", click}, label);
@@ -44,6 +44,7 @@ function problemItem(problem) {
 					"p",
 					null,
 					code === "disabled_by_restore" && [decisionButton(code, "fix"), " "],
+					code.startsWith("clock_") && [decisionButton(code, "fix", h.decisions.clock), " "],
 					decisionButton(code, dismissed ? "undismiss" : "dismiss"),
 				),
 		),

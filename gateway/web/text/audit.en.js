@@ -208,6 +208,7 @@ const log = {
 		"cluster.zone_copies": "set the number of replicas per zone to {copies}",
 		"cluster.pause": "paused rebalancing for {seconds} seconds",
 		"cluster.out_pause": "paused marking disks as out for {seconds} seconds",
+		"cluster.clock_confirm": "confirmed the clock, which ended the problem {code}",
 		"cluster.adopt": "adopted the database, accepting its contents as authoritative",
 		"site.promote": "promoted the second site {site}",
 		"cluster.behind": "found that the database is older than the stored data",

@@ -211,6 +211,7 @@ const log = {
 		"cluster.zone_copies": "将每个区域的副本数设为 {copies}",
 		"cluster.pause": "将再平衡暂停 {seconds} 秒",
 		"cluster.out_pause": "将磁盘失效标记暂停 {seconds} 秒",
+		"cluster.clock_confirm": "确认了时钟，问题 {code} 已结束",
 		"cluster.adopt": "确认了数据库",
 		"site.promote": "将第二站点 {site} 提升为主站点",
 		"cluster.behind": "发现数据库比存储的数据旧",

@@ -302,7 +302,7 @@ const messages = {
 	trusted_root_invalid: "请输入 cosign trusted-root create 生成的信任根，其中须有证书颁发机构，以及透明日志或时间戳机构。",
 	url_invalid: "请输入 https://example.org/acme/web 这样的 URL。",
 	user_active: "用户 {login} 仍处于启用状态。请先停用或重命名该用户。",
-	problem_needs_remedy: "只有 disabled_by_restore 可以直接修复。其他问题在原因消除后才会消失，请按其处理建议操作。",
+	problem_needs_remedy: "此问题不能直接修复。大多数问题在原因消除后才会消失，请按其处理建议操作。",
 	problem_absent: "镜像仓库当前没有此问题。status 在主机上执行的检查不能忽略。",
 	problem_critical: "严重问题不能忽略，请按其处理建议操作。",
 	user_not_found: "用户“{login}”不存在。",

@@ -10,6 +10,11 @@ const h = {
 	more: (/** @type {string} */ n) => `and ${n} more`,
 	fullStop: ".",
 	decisions: {
+		clock: {
+			label: "Confirm the time",
+			question: "Is the database server's clock right?",
+			why: "Cleanup and the lifetimes of tokens will follow this clock. What has expired according to it can be deleted permanently.",
+		},
 		fix: {
 			label: "Enable",
 			question: "Enable the webhooks and push rules?",

@@ -9,6 +9,11 @@ const h = {
 	more: (/** @type {string} */ n) => `另有 ${n} 项`,
 	fullStop: "。",
 	decisions: {
+		clock: {
+			label: "确认时间",
+			question: "数据库服务器的时钟是否正确？",
+			why: "清理和令牌的有效期将以该时钟为准。按该时钟已过期的内容可能被永久删除。",
+		},
 		fix: {
 			label: "启用",
 			question: "启用这些 Webhook 和推送规则？",

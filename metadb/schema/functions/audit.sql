@@ -33,7 +33,7 @@ BEGIN
 		RETURN;
 	END IF;
 	WITH old AS (
-		DELETE FROM audit a WHERE a.at < now() - kept * interval '24 hours'
+		DELETE FROM audit a WHERE a.at < deletion_time() - kept * interval '24 hours'
 		AND a.id = ANY (ARRAY(SELECT f.id FROM audit f WHERE f.id > past ORDER BY f.id LIMIT most))
 		RETURNING a.id, a.action, a.detail
 	)

@@ -60,15 +60,13 @@ END $$;
 -- was last used before unused_since (Unix seconds), and the least recently used until `excess` bytes are freed.
 --
 -- A scan reads the whole cache, so the pause after it grows with its duration: 200 times as long, or 10 times while the
--- cache is too large, and an hour at most. As with retention rules, eviction by age waits after an outage of the
--- registry for as long as the outage lasted, up to a week.
+-- cache is too large, and an hour at most.
 CREATE OR REPLACE FUNCTION cache_eviction_claim(p_keeper bigint, p_after bigint, p_interval interval,
 	OUT id bigint, OUT account_id bigint, OUT version bigint, OUT unused_since bigint, OUT excess bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
 	e cache_eviction;
-	missed interval;
 	spared bigint;
 	outdated boolean;
 BEGIN
@@ -94,25 +92,21 @@ BEGIN
 		CONTINUE WHEN e.draining AND outdated;
 		CONTINUE WHEN r.updated_at < e.scanned_at AND now() < e.scanned_at
 			+ least(e.scan_time * CASE WHEN e.draining THEN 10 ELSE 200 END, interval '1 hour');
-		missed := now() - e.scanned_at - p_interval - interval '1 hour';
-		IF missed > interval '1 hour' THEN
-			e.age_paused_until := greatest(e.age_paused_until, now() + least(missed, interval '7 days'));
-		END IF;
 		PERFORM set_config('synchronous_commit', 'off', true);
 		-- Matches nothing if another keeper has claimed or scanned the cache meanwhile.
 		UPDATE cache_eviction l SET keeper = p_keeper, claimed_until = now() + interval '2 minutes',
-			draining = e.draining, outage_size = e.outage_size, age_paused_until = e.age_paused_until
+			draining = e.draining, outage_size = e.outage_size
 		WHERE l.remote_id = r.id AND (l.claimed_until, l.scanned_at) = (e.claimed_until, e.scanned_at);
 		CONTINUE WHEN NOT FOUND;
 		PERFORM cache_refs_expire(r);
 		SELECT r.id, r.account_id, r.version INTO id, account_id, version;
-		IF cleanup_paused_until() IS NOT NULL THEN	-- the claim counts as a scan, not as an outage
+		IF cleanup_paused_until() IS NOT NULL OR deletion_paused() THEN
 			excess := 0;
 			RETURN;
 		ELSIF NOT e.draining THEN
 			excess := 0;
 		END IF;
-		IF e.age_paused_until < now() AND cache_can_refetch(r) THEN
+		IF cache_can_refetch(r) THEN
 			unused_since := extract(epoch FROM now()) - r.keep_days * 86400::bigint;
 		END IF;
 		RETURN;
@@ -153,7 +147,7 @@ BEGIN
 	END IF;
 	SELECT * INTO p FROM package l WHERE l.id = p_package_id AND l.deleted_at IS NULL FOR UPDATE SKIP LOCKED;
 	SELECT * INTO r FROM remote l WHERE l.account_id = p.namespace_id AND l.mode = :REMOTE_CACHE;
-	IF NOT FOUND OR p.created_at > now() - interval '10 minutes' OR p.repository_id IS NOT NULL
+	IF NOT FOUND OR p.created_at > deletion_time() - interval '10 minutes' OR p.repository_id IS NOT NULL
 	OR p.visibility <> (SELECT a.default_visibility FROM account a WHERE a.id = p.namespace_id)
 	OR EXISTS (SELECT FROM manifest m WHERE m.package_id = p.id AND m.deleted_at IS DISTINCT FROM to_timestamp(0))
 	OR EXISTS (SELECT FROM fill f WHERE f.package_id = p.id AND f.status = :FILL_RUNNING
@@ -165,7 +159,7 @@ BEGIN
 	OR EXISTS (SELECT FROM package_codespace l WHERE l.package_id = p.id)
 	OR EXISTS (SELECT FROM package_readme l WHERE l.package_id = p.id)
 	OR EXISTS (SELECT FROM package_retention l WHERE l.package_id = p.id)
-	OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p.id AND h.until > now())
+	OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p.id AND hold_in_force(h, now()))
 	OR EXISTS (SELECT FROM quota q WHERE q.kind = :USAGE_PACKAGE AND q.id = p.id) THEN
 		RETURN;
 	END IF;
@@ -185,7 +179,7 @@ DECLARE
 	gone bigint[];
 BEGIN
 	-- Without outage_size, the scan may have computed its excess before the outage.
-	IF NOT (SELECT cache_can_refetch(r) FROM remote r WHERE r.id = p_remote_id)
+	IF deletion_paused() OR NOT (SELECT cache_can_refetch(r) FROM remote r WHERE r.id = p_remote_id)
 	AND (p_by_age OR (SELECT e.outage_size IS NULL FROM cache_eviction e WHERE e.remote_id = p_remote_id)) THEN
 		gone := '{}';
 	ELSE

@@ -21,7 +21,7 @@ DECLARE
 	left_in smallint[];
 BEGIN
 	WITH late AS (
-		SELECT id FROM upload WHERE expires_at <= now()
+		SELECT id FROM upload WHERE expires_at <= deletion_time()
 		ORDER BY expires_at LIMIT most FOR UPDATE SKIP LOCKED
 	), gone AS (
 		DELETE FROM upload u USING late WHERE u.id = late.id
@@ -47,7 +47,7 @@ BEGIN
 	IF NOT adopted() THEN
 		RETURN 0;
 	END IF;
-	ids := ARRAY(SELECT m.id FROM manifest m WHERE m.deleted_at <= now() - trash
+	ids := ARRAY(SELECT m.id FROM manifest m WHERE m.deleted_at <= deletion_time() - trash
 		AND NOT EXISTS (SELECT FROM manifest_child c WHERE c.package_id = m.package_id
 			AND c.algorithm = m.algorithm AND c.digest = m.digest)
 		ORDER BY m.deleted_at LIMIT most);
@@ -62,7 +62,7 @@ BEGIN
 	ids := ARRAY(SELECT m.id FROM manifest m WHERE m.id = ANY (ids)
 		ORDER BY m.package_id, m.algorithm, m.digest FOR UPDATE SKIP LOCKED);
 	ids := ARRAY(SELECT m.id FROM manifest m
-		WHERE m.id = ANY (ids) AND m.deleted_at <= now() - trash
+		WHERE m.id = ANY (ids) AND m.deleted_at <= deletion_time() - trash
 		AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id)
 		AND NOT EXISTS (SELECT FROM manifest_child c WHERE c.package_id = m.package_id
 			AND c.algorithm = m.algorithm AND c.digest = m.digest));
@@ -88,7 +88,7 @@ BEGIN
 	END IF;
 	WITH due AS (
 		SELECT package_id, algorithm, digest FROM package_blob
-		WHERE review_at <= now() ORDER BY review_at LIMIT most
+		WHERE review_at <= deletion_time() ORDER BY review_at LIMIT most
 	), locked AS (
 		SELECT l.package_id, l.algorithm, l.digest FROM package_blob l
 		JOIN due USING (package_id, algorithm, digest)
@@ -181,7 +181,7 @@ RETURNS TABLE (gen bigint, part smallint, digest bytea) LANGUAGE sql STABLE AS $
 		SELECT s.gen, sum(s.chunks) OVER (ORDER BY s.dead_at, s.gen) - s.chunks AS before FROM (
 			SELECT i.gen, i.dead_at,
 				(SELECT count(*) FROM chunk c WHERE c.gen = i.gen) AS chunks
-			FROM instance i WHERE i.dead_at <= now() - (SELECT deletion_delay(trash))
+			FROM instance i WHERE i.dead_at <= deletion_time() - (SELECT deletion_delay(trash))
 			ORDER BY i.dead_at, i.gen LIMIT 200) s) t
 	LEFT JOIN chunk c ON c.gen = t.gen
 	WHERE t.before < most AND adopted()
@@ -226,7 +226,7 @@ BEGIN
 	IF NOT adopted() THEN
 		RETURN;
 	END IF;
-	SELECT * INTO p FROM package WHERE collect_at <= now() - trash AND NOT hooks_need_versions(package)
+	SELECT * INTO p FROM package WHERE collect_at <= deletion_time() - trash AND NOT hooks_need_versions(package)
 	ORDER BY collect_at LIMIT 1 FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND THEN
 		RETURN;

@@ -99,7 +99,7 @@ LANGUAGE sql STABLE AS $$
 		max(h.until), CASE WHEN h.creator_id IS NULL OR creator_role(h.creator_id, p) > :ROLE_NONE THEN 'active'
 			ELSE 'inherited' END
 	FROM package p JOIN retention_hold h ON h.package_id = p.id
-	WHERE p.namespace_id = p_owner AND p.deleted_at IS NULL AND h.until > now()
+	WHERE p.namespace_id = p_owner AND p.deleted_at IS NULL AND hold_in_force(h, now())
 	GROUP BY p.id, h.cluster, h.creator_id
 $$;
 

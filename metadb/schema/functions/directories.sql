@@ -224,7 +224,8 @@ BEGIN
 			a.suspended_at IS NULL AS active, directory_suspends(i, a, r.item ->> 'status') AS suspends,
 			directory_entry_groups(i, r.item) AS names
 		FROM account_identity i JOIN account a ON a.id = i.account_id
-		WHERE i.id = (r.item -> 'id')::bigint AND greatest(i.created_at, i.last_used_at) < started OFFSET 0) s
+		WHERE i.id = (r.item -> 'id')::bigint
+		AND greatest(i.created_at, i.last_used_at) NOT BETWEEN started AND clock_timestamp() OFFSET 0) s
 	CROSS JOIN LATERAL (SELECT bool_or(x.old_role > x.direct_role) AS mapped,
 			bool_or(x.new_role < x.old_role AND NOT x.retained) AS loses,
 			bool_or(x.new_role <> x.old_role) AS differs
@@ -248,7 +249,7 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO i FROM account_identity x WHERE x.id = (p_change -> 'id')::bigint
-	AND greatest(x.created_at, x.last_used_at) < started FOR NO KEY UPDATE;
+	AND greatest(x.created_at, x.last_used_at) NOT BETWEEN started AND clock_timestamp() FOR NO KEY UPDATE;
 	IF NOT FOUND THEN
 		RETURN NEXT '';
 		RETURN;

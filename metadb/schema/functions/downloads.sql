@@ -190,7 +190,7 @@ END $$;
 -- `most` rows per table, and returns the largest number deleted from one table.
 CREATE OR REPLACE FUNCTION downloads_expire(kept integer, most integer) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
-	beginning date := (now() AT TIME ZONE 'UTC')::date - kept + 1;
+	beginning date := (deletion_time() AT TIME ZONE 'UTC')::date - kept + 1;
 	old tid[];
 	highest bigint := 0;
 BEGIN

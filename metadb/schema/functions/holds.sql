@@ -12,14 +12,26 @@ BEGIN
 	ON CONFLICT (package_id, algorithm, digest, cluster) DO UPDATE SET until = greatest(h.until, excluded.until);
 END $$;
 
--- Does one of these versions have a hold that lasts beyond p_at?
+-- Whether the cluster still had this hold at its last report, and has been overdue since.
+CREATE OR REPLACE FUNCTION hold_overdue(h retention_hold) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM hold_cluster c WHERE c.account_id IN (h.creator_id, h.renewer_id)
+		AND c.name = h.cluster AND c.renewed_at < h.until AND hold_cluster_overdue(c));
+END $$;
+
+-- Whether cleanup respects a hold at p_at. An expired one counts while its cluster may have been unable to renew it.
+CREATE OR REPLACE FUNCTION hold_in_force(h retention_hold, p_at timestamptz) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT h.until > p_at OR hold_overdue(h) OR deletion_paused()
+$$;
+
+-- Does one of these versions have a hold that is in force at p_at?
 CREATE OR REPLACE FUNCTION versions_held(p_package bigint, p_versions bigint[], p_at timestamptz)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM unnest(p_versions) AS v(id)
 		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = v.id LIMIT 1) m
 		CROSS JOIN LATERAL (SELECT FROM retention_hold l WHERE l.package_id = p_package
-			AND l.algorithm = m.algorithm AND l.digest = m.digest AND l.until > p_at LIMIT 1) h);
+			AND l.algorithm = m.algorithm AND l.digest = m.digest AND hold_in_force(l, p_at) LIMIT 1) h);
 END $$;
 
 -- Does this version, or one that it lists at any depth, have a hold? An index with too many entries to check is kept.
@@ -35,7 +47,7 @@ END $$;
 CREATE OR REPLACE FUNCTION retention_holds_end(most integer) RETURNS integer LANGUAGE plpgsql SET enable_sort = off
 SET enable_bitmapscan = off AS $$
 DECLARE
-	old tid[] := ARRAY(SELECT h.ctid FROM retention_hold h WHERE h.until < now()
+	old tid[] := ARRAY(SELECT h.ctid FROM retention_hold h WHERE h.until < now() AND NOT hold_in_force(h, now())
 		ORDER BY h.until LIMIT most FOR UPDATE SKIP LOCKED);
 BEGIN
 	DELETE FROM retention_hold WHERE ctid = ANY (old);
@@ -58,7 +70,7 @@ DECLARE
 	changed bigint;
 BEGIN
 	PERFORM deletions_lock(p_package_id);
-	DELETE FROM retention_hold h WHERE h.package_id = p_package_id AND h.until < now();
+	DELETE FROM retention_hold h WHERE h.package_id = p_package_id AND NOT hold_in_force(h, now());
 	IF NOT p_admin AND (SELECT count(DISTINCT h.cluster) FROM retention_hold h WHERE h.package_id = p_package_id
 		AND h.creator_id IS NOT DISTINCT FROM p_who.account_id AND h.cluster <> p_cluster) >= 100 THEN
 		RAISE EXCEPTION 'too many holds on package %', p_package_id USING ERRCODE = 'PH409';
@@ -82,7 +94,8 @@ BEGIN
 			AND m.digest = d.dig AND m.deleted_at IS NULL LIMIT 1) m
 		ORDER BY d.alg, d.dig
 		ON CONFLICT (package_id, algorithm, digest, cluster)
-		DO UPDATE SET until = greatest(h.until, excluded.until), since = coalesce(h.since, excluded.since)
+		DO UPDATE SET until = greatest(h.until, excluded.until), renewer_id = p_who.account_id,
+			since = coalesce(CASE WHEN h.until >= now() THEN h.since END, excluded.since)
 		RETURNING h.algorithm, h.digest)
 	-- This query still sees the rows as they were before the INSERT.
 	SELECT count(*) INTO changed FROM held n WHERE NOT EXISTS (SELECT FROM retention_hold h
@@ -107,7 +120,7 @@ DECLARE
 BEGIN
 	PERFORM deletions_lock(p_package_id);
 	IF NOT p_any_creator AND EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package_id
-		AND h.cluster = p_cluster AND h.creator_id <> p_who.account_id AND h.until > now()) THEN
+		AND h.cluster = p_cluster AND h.creator_id <> p_who.account_id AND hold_in_force(h, now())) THEN
 		RETURN false;
 	END IF;
 	DELETE FROM retention_hold h WHERE h.package_id = p_package_id AND h.cluster = p_cluster;

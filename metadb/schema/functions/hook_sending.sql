@@ -235,7 +235,7 @@ DECLARE
 	m bigint;
 BEGIN
 	DELETE FROM hook_delivery w WHERE w.id = ANY (ARRAY(SELECT o.id FROM hook_delivery o
-		WHERE o.created_at < now() - interval '3 days' ORDER BY o.created_at LIMIT most));
+		WHERE o.created_at < deletion_time() - interval '3 days' ORDER BY o.created_at LIMIT most));
 	GET DIAGNOSTICS n = ROW_COUNT;
 	DELETE FROM hook_delivery w WHERE w.id = ANY (ARRAY(SELECT o.id FROM hook h
 		CROSS JOIN LATERAL (SELECT l.id FROM hook_delivery l WHERE l.hook_id = h.id ORDER BY l.id DESC

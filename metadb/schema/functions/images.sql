@@ -140,7 +140,7 @@ BEGIN
 	walk := versions_related(in_package, subjects, false, true, 'infinity', most);
 	RETURN (SELECT q.id FROM unnest(walk.ids) AS q(id) WHERE q.id <> ALL (p_without) AND (walk.cost > most
 		OR EXISTS (SELECT FROM tag t WHERE t.manifest_id = q.id AND NOT t.aside OFFSET 0)
-		OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND h.until > now())
+		OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND hold_in_force(h, now()))
 			AND version_held(in_package, q.id)) LIMIT 1);
 END $$;
 
@@ -178,7 +178,8 @@ DECLARE
 	most_parts CONSTANT integer := 25000;
 	most_holders CONSTANT integer := 50;
 	is_public boolean := (SELECT p.visibility = :VISIBILITY_PUBLIC FROM package p WHERE p.id = p_package);
-	any_hold boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package AND h.until > p_at);
+	any_hold boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p_package
+		AND hold_in_force(h, p_at));
 	restored boolean := EXISTS (SELECT FROM package p WHERE p.id = p_package
 		AND p.restored_at > p_at - interval '7 days');
 	any_attachment boolean := EXISTS (SELECT FROM versions_about(p_package, p_versions, 1));
@@ -252,7 +253,9 @@ BEGIN
 			SELECT * INTO v.pulled, v.untagged, v.popular FROM versions_used(tree);
 		END IF;
 		sequence := extract(epoch FROM v.pushed) * 1000000;
-		IF v.pushed <= v.copied_at THEN	-- RETENTION_UNORDERED or RETENTION_COPIED
+		IF v.pushed > clock_timestamp() + interval '1 minute' THEN	-- by a fast clock
+			kinds := kinds | 2048;
+		ELSIF v.pushed <= v.copied_at THEN	-- RETENTION_UNORDERED or RETENTION_COPIED
 			kinds := kinds | CASE WHEN v.ranked_at IS NULL THEN 2048 ELSE 1024 END;
 			sequence := coalesce(extract(epoch FROM v.ranked_at) * 1000000, sequence);
 			IF v.tagged_before > v.ranked_at THEN

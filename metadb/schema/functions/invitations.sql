@@ -50,7 +50,7 @@ BEGIN
 		RETURN;
 	END IF;
 	DELETE FROM invitation i WHERE i.id = ANY (ARRAY(SELECT o.id FROM invitation o
-		WHERE o.expires_at < now() ORDER BY o.expires_at LIMIT 20 FOR UPDATE SKIP LOCKED));
+		WHERE o.expires_at < deletion_time() ORDER BY o.expires_at LIMIT 20 FOR UPDATE SKIP LOCKED));
 	INSERT INTO invitation (organization_id, role, team_ids, email, hash, creator_id, expires_at)
 	VALUES (p_organization,
 		CASE p_fields ->> 'role' WHEN 'admin' THEN :MEMBERSHIP_OWNER ELSE :MEMBERSHIP_MEMBER END, teams,

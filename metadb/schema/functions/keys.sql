@@ -36,7 +36,7 @@ DECLARE
 BEGIN
 	SELECT * INTO k FROM peer_key WHERE public = its_key;
 	IF NOT FOUND THEN
-		DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND seen_at < now() - interval '30 days';
+		DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND seen_at < deletion_time() - interval '30 days';
 		PERFORM peer_key_add(its_key, :KEY_GATEWAY, its_name, in_place_of);
 		RETURN 1;
 	ELSIF k.kind <> :KEY_GATEWAY THEN
@@ -94,7 +94,7 @@ BEGIN
 	UPDATE cluster SET keys_told = its_number WHERE keys_told < its_number;
 	DELETE FROM peer_key WHERE kind = :KEY_GATEWAY AND replaced_at < now() - interval '10 minutes';
 	DELETE FROM peer_key WHERE kind <> :KEY_REVOKED AND name LIKE 'fallback key %'
-		AND name NOT IN (SELECT fallback_key_name(id) FROM signing_key WHERE expires_at > now());
+		AND name NOT IN (SELECT fallback_key_name(id) FROM signing_key WHERE expires_at > deletion_time());
 	RETURN (SELECT string_agg(key, '') FROM node WHERE key IS NOT NULL AND retired_at IS NULL
 		AND key_is_old(key_since));
 END $$;

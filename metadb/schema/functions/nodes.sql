@@ -402,26 +402,6 @@ BEGIN
 	RETURN old;
 END $$;
 
--- Moves future timestamps to the present after this server's clock was set back. Otherwise repairs would stall, and
--- dead nodes would count as reachable, until the clock caught up.
-CREATE OR REPLACE FUNCTION clock_went_back() RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-	PERFORM FROM keeper WHERE beat_at > now() ORDER BY incarnation FOR UPDATE;
-	UPDATE keeper SET beat_at = now() WHERE beat_at > now();
-	UPDATE downtime_clock SET counted_at = now() WHERE counted_at > now();
-	PERFORM FROM node WHERE seen_at > now() ORDER BY id FOR NO KEY UPDATE;
-	UPDATE node SET seen_at = now() WHERE seen_at > now();
-	UPDATE cluster SET grown_at = now() WHERE grown_at > now();
-	UPDATE cluster SET keys_from = now() WHERE keys_from > now();
-	UPDATE cluster_map SET created_at = now() WHERE created_at > now();
-	UPDATE partition_check SET checked_at = now() WHERE checked_at > now();
-	UPDATE partition_move SET progress_at = now() WHERE progress_at > now();
-	UPDATE partition_move SET filled_at = now() WHERE filled_at > now();
-	PERFORM FROM partition_owes WHERE greatest(since, not_before) > now() ORDER BY part, node FOR UPDATE;
-	UPDATE partition_owes SET since = least(since, now()), not_before = least(not_before, now())
-	WHERE greatest(since, not_before) > now();
-END $$;
-
 -- Records this keeper's heartbeat, releases the claims of dead keepers and returns their number. Locked rows are left
 -- for the next heartbeat. The commit waits for standbys like any other, from which the keeper infers what they have.
 CREATE OR REPLACE FUNCTION keeper_beat(its_incarnation bigint, its_place text, silence interval)
@@ -429,9 +409,8 @@ RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	ended integer;
 BEGIN
-	IF (SELECT max(beat_at) FROM keeper) > clock_timestamp() THEN
-		PERFORM clock_went_back();
-	END IF;
+	PERFORM clock_check();
+	PERFORM clock_repair();
 	IF adopted() AND server_tells_position() THEN
 		PERFORM setval('heartbeat_position', (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::bigint);
 	END IF;
@@ -475,5 +454,5 @@ BEGIN
 	INSERT INTO storage_day (day, used_bytes)
 	SELECT today, coalesce(sum(n.used_bytes), 0) FROM node n WHERE n.retired_at IS NULL
 	ON CONFLICT (day) DO UPDATE SET used_bytes = EXCLUDED.used_bytes;
-	DELETE FROM storage_day WHERE day < today - 366;
+	DELETE FROM storage_day WHERE day < today - 366 AND NOT deletion_paused();
 END $$;

@@ -79,7 +79,8 @@ BEGIN
 	p_delay := deletion_delay(p_delay);
 	RETURN QUERY UPDATE object o SET claimed_by = p_keeper, due_at = '-infinity'
 	WHERE o.id = ANY (ARRAY(SELECT d.id FROM object d
-		WHERE d.dead_at <= now() - p_delay AND NOT d.adopted AND (d.due_at IS NULL OR d.due_at <= now())
+		WHERE d.dead_at <= deletion_time() - p_delay AND NOT d.adopted
+		AND (d.due_at IS NULL OR d.due_at <= now())
 		AND object_claimable(d.id, d.claimed_by, p_keeper, p_running)
 		ORDER BY d.dead_at LIMIT p_most FOR NO KEY UPDATE SKIP LOCKED))
 	RETURNING o.*;

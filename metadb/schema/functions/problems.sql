@@ -410,6 +410,7 @@ BEGIN
 			UNION SELECT * FROM problems_of_bucket(p_bucket_url, p_bucket_mode)
 			UNION SELECT * FROM problems_of_backups()
 			UNION SELECT * FROM problems_of_sites()
+			UNION SELECT * FROM problems_of_clock()
 			UNION SELECT * FROM problems_of_groups()
 			UNION SELECT * FROM problems_of_remotes()
 			UNION SELECT * FROM problems_of_retention()
@@ -427,5 +428,7 @@ RETURNS TABLE (count integer, skipped integer) LANGUAGE plpgsql AS $$
 BEGIN
 	IF p_code = 'disabled_by_restore' THEN
 		RETURN QUERY SELECT * FROM restore_disabled_end(p_who, false);
+	ELSIF p_code IN ('deletion_paused', 'clock_jumped', 'clock_set_back') THEN
+		RETURN QUERY SELECT clock_confirm(p_who, p_code), 0;
 	END IF;
 END $$;

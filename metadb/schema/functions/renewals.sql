@@ -138,7 +138,7 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO s FROM issuer_sign_in WHERE issuer_id = i.issuer_id;
-	IF renewal_limit_at(i, s) <= now() THEN
+	IF renewal_limit_at(i, s) <= deletion_time() THEN
 		PERFORM identity_sign_in_end(i.id, 'renewal_limit');
 	ELSIF p_outcome = :RENEWAL_REFUSED THEN
 		PERFORM identity_sign_in_end(i.id, p_detail);
@@ -158,6 +158,8 @@ BEGIN
 		PERFORM identity_verified(i.id);
 		PERFORM identity_groups_set(i.id, p_groups);
 	END IF;
+	-- While deletion is paused, the limit may have passed only by a fast clock.
+	UPDATE identity_renewal SET due_at = now() + interval '5 minutes' WHERE id = p_id AND due_at <= now();
 END $$;
 
 -- One failure is not reported, because a retry follows within seconds.

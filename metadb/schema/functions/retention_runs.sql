@@ -18,7 +18,8 @@ END $$;
 CREATE OR REPLACE FUNCTION retention_along(in_package bigint, image bigint, roots bigint[], gone bigint[], most integer)
 RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	holds boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND h.until > now());
+	holds boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package
+		AND hold_in_force(h, now()));
 	pushed timestamptz := (SELECT greatest(m.created_at, m.pushed_again_at, now() - interval '1 day')
 		FROM manifest m WHERE m.id = image);
 	ahead integer := cardinality(gone) + 2 * most;
@@ -68,7 +69,7 @@ END $$;
 -- the package is deleted.
 CREATE OR REPLACE FUNCTION retention_stamp(in_package bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT concat_ws(' ', p.namespace_id, p.name, cleanup_paused_until() IS NOT NULL,
+	RETURN (SELECT concat_ws(' ', p.namespace_id, p.name, cleanup_paused_until() IS NOT NULL, deletion_paused(),
 			(SELECT extract(epoch FROM r.changed_at) FROM account_retention r
 				WHERE r.account_id = p.namespace_id),
 			(SELECT extract(epoch FROM r.changed_at) FROM package_retention r WHERE r.package_id = p.id))
@@ -94,7 +95,8 @@ BEGIN
 		ELSIF goes || waits <@ locked THEN
 			PERFORM FROM image_versions(p_package, ARRAY[p_image], now(), 'infinity', true) v
 			WHERE v.tags = p_tags AND v.pushed <= p_pushed AND v.pulled <= p_pulled AND NOT v.held
-			AND (p_rule IS NULL OR NOT (v.attached OR v.popular)) AND retention_stamp(p_package) = p_stamp;
+			AND (p_rule IS NULL OR NOT (v.attached OR v.popular OR deletion_paused()))
+			AND retention_stamp(p_package) = p_stamp;
 			EXIT WHEN NOT FOUND;
 			PERFORM versions_take(p_who, p_package, goes, waits,
 				jsonb_strip_nulls(jsonb_build_object('rule', p_rule)));
@@ -194,21 +196,6 @@ BEGIN
 	ORDER BY p.name LIMIT 1;
 END $$;
 
--- How long rules must wait after an outage, in which clusters could neither renew holds nor pull. The wait is as long
--- as the outage, up to a week. Outages of up to an hour are ignored.
-CREATE OR REPLACE FUNCTION retention_missed(place retention_place, me bigint, pause interval)
-RETURNS interval LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	missed interval := '0';
-BEGIN
-	IF isfinite(place.seen_at) AND place.account_id IS NULL THEN
-		missed := now() - place.seen_at - pause;
-	ELSIF isfinite(place.seen_at) AND place.keeper <> me THEN	-- the same keeper may just have been busy
-		missed := now() - place.seen_at;
-	END IF;
-	RETURN CASE WHEN missed > interval '1 hour' THEN least(missed, interval '7 days') ELSE '0' END;
-END $$;
-
 -- Renews a keeper's claim while it works on one package.
 CREATE OR REPLACE FUNCTION retention_goes_on(me bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
@@ -222,24 +209,18 @@ CREATE OR REPLACE FUNCTION retention_next(me bigint, pause bigint) RETURNS bigin
 DECLARE
 	place retention_place;
 	next retention_place;
-	missed interval;
 BEGIN
 	SELECT * INTO place FROM retention_place p WHERE (p.account_id IS NOT NULL
 		OR p.began_at <= now() - make_interval(secs => pause))
 	AND (p.keeper = me OR p.seen_at < now() - interval '10 minutes');
-	IF NOT FOUND THEN
+	IF NOT FOUND OR deletion_paused() THEN
 		RETURN NULL;
 	END IF;
 	SELECT * INTO place FROM retention_place FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND OR (place.keeper <> me AND place.seen_at >= now() - interval '10 minutes') THEN
 		RETURN NULL;
 	END IF;
-	missed := retention_missed(place, me, make_interval(secs => pause));
-	IF missed > interval '0' THEN
-		UPDATE retention_place SET account_id = NULL, keeper = me, seen_at = now() + missed,
-			began_at = now() + missed - make_interval(secs => pause);
-		RETURN NULL;
-	ELSIF place.account_id IS NULL THEN
+	IF place.account_id IS NULL THEN
 		IF retention_holds_end(2000) = 2000 THEN
 			RETURN NULL;
 		END IF;

@@ -21,3 +21,13 @@ LANGUAGE sql AS $$
 	SELECT c.id, c.hook_id, c.guid, c.event, c.payload, c.url, c.secret, c.format, c.form, c.insecure,
 		c.target_type, c.target_id, c.answers FROM hook_claim_message(soon, false) c
 $$;
+
+CREATE OR REPLACE FUNCTION clock_went_back() RETURNS void LANGUAGE sql AS $$
+	SELECT clock_check();
+	SELECT clock_repair()
+$$;
+
+CREATE OR REPLACE FUNCTION retention_missed(place retention_place, me bigint, pause interval)
+RETURNS interval LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN deletion_paused() THEN pause ELSE '0' END
+$$;

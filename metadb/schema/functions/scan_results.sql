@@ -361,7 +361,7 @@ BEGIN
 	WHERE component_id = ANY (page) AND (unused_since IS NULL) = (component_id = ANY (unused));
 	WITH deleted AS (
 		DELETE FROM component_match
-		WHERE component_id = ANY (unused) AND unused_since < now() - interval '7 days'
+		WHERE component_id = ANY (unused) AND unused_since < deletion_time() - interval '7 days'
 		RETURNING component_id, distro_id
 	)
 	SELECT array_agg(component_id), array_agg(DISTINCT distro_id) INTO expired, distros FROM deleted;

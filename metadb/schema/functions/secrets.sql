@@ -110,7 +110,8 @@ DECLARE
 BEGIN
 	PERFORM pg_advisory_xact_lock(1885430635, 3);
 	SELECT key_id INTO active FROM secret_state;
-	SELECT max(coalesce(encrypted_signs_from, signs_from)) INTO newest FROM signing_key
+	SELECT max(CASE WHEN expires_at > now() THEN coalesce(encrypted_signs_from, signs_from) ELSE 'epoch' END)
+	INTO newest FROM signing_key
 	WHERE encrypted_seed IS DISTINCT FROM '' AND secret_key_id(encrypted_seed) = active;
 	IF secret_key_id(p_seed) <> active OR (NOT p_replace AND newest > now() - p_period + p_lead) THEN
 		RETURN false;
@@ -125,7 +126,7 @@ BEGIN
 		UPDATE signing_key SET expires_at = least(expires_at, now() + interval '2 minutes');
 	END IF;
 	PERFORM signing_key_insert(p_seed, p_public, start, start + 2 * p_period);
-	DELETE FROM signing_key WHERE expires_at < now();
+	DELETE FROM signing_key WHERE expires_at < CASE WHEN p_replace THEN now() ELSE deletion_time() END;
 	PERFORM record(NULL, CASE WHEN p_replace THEN 'signing_key.replace' ELSE 'signing_key.create' END, NULL, NULL,
 		'{}');
 	RETURN true;
@@ -135,7 +136,7 @@ END $$;
 CREATE OR REPLACE FUNCTION signing_key_publish(p_public bytea) RETURNS void LANGUAGE plpgsql STRICT AS $$
 BEGIN
 	IF NOT EXISTS (SELECT FROM signing_key WHERE public = p_public) THEN
-		DELETE FROM signing_key WHERE expires_at < now() AND encrypted_seed = '';
+		DELETE FROM signing_key WHERE expires_at < deletion_time() AND encrypted_seed = '';
 		PERFORM signing_key_insert('', p_public, now(), now() + interval '2 days');
 		PERFORM record(NULL, 'signing_key.create', NULL, NULL, '{"temporary": true}');
 	END IF;

@@ -256,7 +256,7 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	old := ARRAY(SELECT t.id FROM token t WHERE t.account_id = owner AND t.kind = :TOKEN_SESSION
-		AND coalesce(t.revoked_at, t.expires_at) < now() - interval '1 day' ORDER BY t.id LIMIT 20
+		AND coalesce(t.revoked_at, t.expires_at) < deletion_time() - interval '1 day' ORDER BY t.id LIMIT 20
 		FOR UPDATE SKIP LOCKED);
 	DELETE FROM session WHERE token_id = ANY (old);
 	DELETE FROM token_sso WHERE token_id = ANY (old);
@@ -282,7 +282,7 @@ END $$;
 CREATE OR REPLACE FUNCTION sign_in_state_take(its_hash bytea, life interval) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM sign_in_state WHERE ctid = ANY (ARRAY(SELECT o.ctid FROM sign_in_state o
-		WHERE o.ends_at < now() ORDER BY o.ends_at LIMIT 20 FOR UPDATE SKIP LOCKED));
+		WHERE o.ends_at < deletion_time() ORDER BY o.ends_at LIMIT 20 FOR UPDATE SKIP LOCKED));
 	INSERT INTO sign_in_state (hash, ends_at) VALUES (its_hash, now() + life) ON CONFLICT DO NOTHING;
 	RETURN FOUND;
 END $$;

@@ -90,7 +90,7 @@ BEGIN
 			AND coalesce(token_expiry(t) > now(), true) LIMIT most) n);
 	END IF;
 	old := ARRAY(SELECT t.id FROM token t WHERE t.repository_id = of_repository
-		AND t.expires_at < now() - interval '1 day' ORDER BY t.expires_at LIMIT 20
+		AND t.expires_at < deletion_time() - interval '1 day' ORDER BY t.expires_at LIMIT 20
 		FOR UPDATE SKIP LOCKED);
 	IF cardinality(old) > 0 THEN
 		DELETE FROM token_limit WHERE token_id = ANY (old);
@@ -228,7 +228,7 @@ DECLARE
 	old bigint[];
 BEGIN
 	old := ARRAY(SELECT t.id FROM token t WHERE t.id = ANY (batch)
-		AND least(t.revoked_at, t.expires_at) < now() - p_days * interval '24 hours'
+		AND least(t.revoked_at, t.expires_at) < deletion_time() - p_days * interval '24 hours'
 		-- `admin-token --file` would register a deleted token again.
 		AND NOT (t.kind = :TOKEN_PERSONAL AND t.scopes & :SCOPE_SITE_ADMIN <> 0)
 		-- The token of a robot rule is expired only while its issuer is disabled.

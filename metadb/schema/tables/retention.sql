@@ -33,6 +33,7 @@ CREATE TABLE retention_hold (
 	until timestamptz NOT NULL,
 	creator_id bigint,	-- NULL: the namespace's owners
 	since timestamptz,	-- when a container first ran the image; NULL: none has started
+	renewer_id bigint,	-- the account that last extended it
 	PRIMARY KEY (package_id, algorithm, digest, cluster)
 );
 CREATE INDEX retention_hold_until ON retention_hold (until);

@@ -1,0 +1,14 @@
+-- What keepers have observed of this server's clock: see functions/clock.sql.
+CREATE TABLE clock (
+	one boolean PRIMARY KEY DEFAULT true CHECK (one),
+	seen_at timestamptz NOT NULL DEFAULT now(),	-- at most ten seconds before the last heartbeat
+	tolerance interval NOT NULL DEFAULT '1 hour',	-- a longer time without a heartbeat is a gap
+	gap_from timestamptz,		-- the gap that caused the last pause
+	gap_to timestamptz,
+	paused_until timestamptz NOT NULL DEFAULT 'epoch',
+	back_from timestamptz,		-- the last step back
+	back_to timestamptz,
+	accepted boolean NOT NULL DEFAULT false,	-- an operator has confirmed the time since that step
+	repair integer,			-- the next row of clock_repairs(); NULL: none remains
+	repair_page bigint NOT NULL DEFAULT 0
+) WITH (fillfactor = 50);
