@@ -176,6 +176,8 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
         load.await_more(pushed=3, pulled=3)
         assert load.counts()["refused"] == 0
 
+        three.packhouse("refresh")
+        assert cluster.query("SELECT host, error FROM host_refresh") == [("host-3", None)]
         three.lose()
         load.await_more(pushed=3, pulled=3)
         wait_for("it counts as there, or host-2 does not", lambda: [
@@ -183,6 +185,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
         with pytest.raises(Failed, match="host-2 is still reachable"):
             first(cluster, "leave", "host-2")
         first(cluster, "leave", "host-3")
+        assert not cluster.query("TABLE host_refresh")
         assert [line.split()[1] for line in cluster.metadb("key", "list").splitlines()
                 if "storage-301" in line] == ["revoked"]
         load.await_more(pushed=3, pulled=3)
