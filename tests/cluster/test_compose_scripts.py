@@ -111,7 +111,7 @@ def test_services_start_accept_a_push_and_restore_a_dump(project, tmp_path):
     project.exec("keeper", "packhouse", "user", "add", "ada")
     token = project.exec("keeper", "packhouse", "token", "add", "ada").decode().strip()
     Registry(URL, "ada", token).push_image("ada/app", "1", [b"layer"])
-    assert b"reserve" in project.exec("storage-1", "ls", "/data/storage")
+    assert (project.root / "volumes/storage-1/storage/reserve").exists()
 
     key = AgeKey(tmp_path / "key")
     dump = project.exec("database", "database", "dump", key.recipient)
