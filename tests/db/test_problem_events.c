@@ -5,7 +5,8 @@
 #include "metadb/problems/list.h"
 #include "tests/db/harness.h"
 
-#define FULL(disk, percent) "\"" disk " is " percent "% full\""
+#define FULL(disk, percent) \
+	"\"" disk " is " percent "% full; no deleted layers can be freed yet\""
 
 static int64_t ada, site;
 
@@ -100,20 +101,20 @@ H_TEST(a_problem_is_announced_once_to_subscribers)
 	await_report("daemon_unreachable", "a is unreachable", "2 min");
 	await_expect(site, "");
 	await_disks(FULL("a", "86"), "2 min");
-	await_expect(site, "opened: a is 86_ full");
+	await_expect(site, "opened: a is 86%");
 	await_disks("", "2 min");
 	await_disks(FULL("a", "87"), "3 days");
 	await_expect(site, "");
 	late = await_hook(0, "problem");
 	await_disks(FULL("a", "88") "," FULL("b", "86"), "2 min");
-	await_expect(site, "escalated: b is 86_ full");
-	await_expect(late, "opened: a is 88_ full; escalated: b is 86_ full");
+	await_expect(site, "escalated: b is 86%");
+	await_expect(late, "opened: a is 88%; escalated: b is 86%");
 	await_h_sql("UPDATE keeper SET beat_at = 'epoch'"); /* the list is incomplete */
 	await_disks("", "1 hour");
 	await_expect(site, "opened: no keeper % unknown");
 	await_h_sql("UPDATE keeper SET beat_at = 'infinity'");
 	await_pass("3 days");
-	await_expect(site, "resolved: b is 86_ full; resolved: no keeper % unknown");
+	await_expect(site, "resolved: b is 86%; resolved: no keeper % unknown");
 	await_expect(all, "");
 	await_expect(own, "");
 	await_h_sql("DELETE FROM hook WHERE id > 1");
@@ -128,7 +129,7 @@ H_TEST(flapping_causes_few_messages)
 	}
 	await_pass("1 day");
 	assert_int_equal(await_h_int("SELECT count(*) FROM hook_delivery"), 8);
-	await_expect(site, "opened: %; resolved: a is 86_ full");
+	await_expect(site, "opened: %; resolved: a is 86%");
 }
 
 static void await_dismiss(bool dismiss)
