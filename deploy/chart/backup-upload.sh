@@ -1,5 +1,5 @@
 # Uploads the newest dump in /backup to the bucket, and deletes the dumps there that are older than $DAYS days.
-# It runs in the registry's image, which has only BusyBox.
+# The newest three remain. It runs in the registry's image, which has only BusyBox.
 # shellcheck shell=sh
 set -eu
 cd "${1:-/backup}"
@@ -13,6 +13,6 @@ packhouse-metadb bucket put "$dump" "$dump" $record
 
 oldest=packhouse-$(date -u -d "@$(($(date +%s) - DAYS * 86400 + 3600))" +%Y-%m-%dT%H%M%SZ).dump
 names=$(packhouse-metadb bucket list)
-echo "$names" | awk -v oldest="$oldest" -v newest="$dump" \
-	'$1 ~ /^packhouse-2[0-9-]*T[0-9]*Z\.dump(\.age)?$/ && $1 < oldest && $1 != newest { print $1 }' |
+echo "$names" | sort -r | awk -v oldest="$oldest" -v newest="$dump" \
+	'$1 ~ /^packhouse-2[0-9-]*T[0-9]*Z\.dump(\.age)?$/ && ++n > 3 && $1 < oldest && $1 != newest { print $1 }' |
 	xargs -r -n 1 packhouse-metadb bucket delete

@@ -259,7 +259,7 @@ networkPolicy:
 backup: # scheduled database dumps, on a separate volume
   enabled: false
   schedule: "0 3 * * *"
-  keep: 7 # days to keep dumps; deleted layers stay on disk one day longer than this, so that every dump can be restored
+  keep: 7 # days to keep dumps, of which at least three remain; deleted layers stay on disk one day longer than this
   toBucket: false # also uploads each dump to the bucket; without recipients, it reveals metadata and password hashes
   recipients: [] # age public keys (age1…) to which dumps are encrypted
   size: 20Gi

@@ -83,10 +83,10 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
         packhouse(cluster, "backup", "--bucket")
     key = AgeKey(store.dir / "backup.key")
     assert "backup_old" in list_problems(cluster)
-    assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
+    assert "deleting" not in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
     assert UNCHECKED in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
     assert not {"backup_old", "backup_unencrypted"} & set(list_problems(cluster))
-    packhouse(cluster, "backup", "--bucket")
+    assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket")
     assert "backup_unencrypted" in list_problems(cluster)
     assert {recent, foreign} < set(store.list("backups/")) and store.read(old) is None
     with pytest.raises(Failed, match=f"{recent} is truncated, or is not a backup"):

@@ -73,8 +73,11 @@ def test_empty_database_is_not_dumped_and_old_dumps_stay(backup):
                    timeout=600, check=True)
     assert "the database is empty" in backup(backup.scratch, "dump", status=1)
     assert backup.dumps() == [OLD]
+    spared = [OLD.replace("2001", year) for year in ("2002", "2003")]
+    for name in spared:
+        os.link(backup.directory / OLD, backup.directory / name)
     output = backup(backup.source, "dump")
-    assert backup.dumps() == [output.split()[1]]
+    assert backup.dumps() == [*spared, output.split()[1]]
     assert f"removed './{OLD}'" in output
 
 

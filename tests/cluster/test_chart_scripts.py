@@ -142,7 +142,7 @@ def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(cluster, st
         pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
     assert not cluster.query("TABLE last_backup")
     pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
-    assert set(store.list("backups/")) == before - {f"backups/{old}", f"backups/{old}.age"} | {f"backups/{new}"}
+    assert set(store.list("backups/")) == before - {f"backups/{old}"} | {f"backups/{new}"}
     assert store.read(f"backups/{new}") == new.encode()
     assert cluster.query("SELECT in_bucket, encrypted FROM last_backup") == [(True, False)]
     (pod.directory / f"{new}.age").write_text("encrypted")

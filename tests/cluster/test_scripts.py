@@ -180,7 +180,8 @@ def test_disk_copy_does_not_start_without_free_space(folder):
 
 
 def test_expiry_deletes_only_backups(folder):
-    names = ["2020-01-02T030000Z", "2020-01-02T030001Z.part", "2020-01-03T030000Z", "2020-Zagreb", "notes"]
+    names = ["2020-01-02T030000Z", "2020-01-02T030001Z.part", *(f"2020-01-0{day}T030000Z" for day in (3, 4, 5)),
+             "2020-Zagreb", "notes"]
     for name in names:
         (folder / name).mkdir()
         os.utime(folder / name, (1e9, 1e9))

@@ -137,18 +137,18 @@ last_with_layers() {
 	done < <(list_backups "$1" -not -name '*.part' | tac)
 }
 
-# expire_backups DIRECTORY DAYS: deletes older backups, except the newest one and the newest one with layers. DAYS is
+# expire_backups DIRECTORY DAYS: deletes older backups, except the newest three and the newest one with layers. DAYS is
 # empty if no --keep is known. Backups of earlier releases are then kept, because their --keep could have been anything.
 expire_backups() {
 	local from newest with_layers days=${2:-$default_keep} unknown=0
-	newest=$(list_backups "$1" -not -name '*.part' | tail -n 1)
+	newest=$(list_backups "$1" -not -name '*.part' | tail -n 3)
 	with_layers=$(last_with_layers "$1")
 	while IFS= read -r from; do
 		if [ -z "$2" ] && [[ $(backup_field format) != [0-9]* ]]; then
 			unknown=$((unknown + 1))
 		elif [ "$from" = "$with_layers" ]; then
 			say "keeping $from: it is the last backup with layers"
-		elif [ "$from" != "$newest" ]; then
+		elif ! grep -qxF -- "$from" <<<"$newest"; then
 			delete_backup "$from" "backups are kept for $days days"
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")

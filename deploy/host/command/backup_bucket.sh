@@ -37,12 +37,12 @@ read_bucket_keep() {
 	echo "${days#null}"
 }
 
-# expire_bucket_backups NEWEST DAYS
+# expire_bucket_backups NEWEST DAYS: keeps at least three
 expire_bucket_backups() {
 	local names name oldest
 	names=$(list_bucket_backups metadb) || die "cannot list the backups in the bucket"
 	oldest=$(date -u -d "$(($2 * 24 - 1)) hours ago" +%Y-%m-%dT%H%M%SZ).tar
-	for name in $names; do
+	for name in $(head -n -3 <<<"$names"); do
 		[[ $name < $oldest && $name != "$1" ]] || continue
 		say "deleting backups/$name: backups are kept for $2 days"
 		metadb bucket delete "$name" >/dev/null || die "cannot delete backups/$name from the bucket"
