@@ -362,6 +362,19 @@ def test_expired_user_is_blocked_when_no_other_provider_verifies(cluster, provid
     ok(ada.pull(ada.login), 401)
 
 
+def test_renewal_limit_ends_no_sign_in_while_the_clock_is_in_doubt(cluster, providers):
+    ada = Employee(cluster, providers(**RENEWAL, renewal_limit=3600))
+    cluster.query("UPDATE clock SET paused_until = now() + interval '1 day'")
+    try:
+        ada.backdate(7200, ["last_used_at", "verified_at", "limit_from"])
+        ada.make_due()
+        wait_for("the renewal is not postponed", lambda: ada.renewal("due_at > now() + '3 minutes'") == (True,))
+    finally:
+        cluster.query("UPDATE clock SET paused_until = DEFAULT")
+    ada.make_due()
+    assert ada.wait_for_end() == "renewal_limit"
+
+
 def test_changing_the_renewal_limit_keeps_the_other_settings(cluster, providers):
     command = ("sign-in", "renewal", providers().url, "on")
     client(cluster, *command, "--consent", "--no-offline-scope")
