@@ -147,6 +147,16 @@ def test_reclaim_respects_backups_and_standbys(cluster, user):
     image.wait_until_freed()
 
 
+def test_reclaim_works_while_deletion_is_paused(cluster, user):
+    cluster.query("UPDATE clock SET paused_until = now() + interval '1 day'")
+    version, package = Image(user, "version").purge(), Image(user, "package")
+    package.purge(package.package)
+    reclaim(cluster)
+    version.wait_until_freed()
+    package.wait_until_freed()
+    cluster.query("UPDATE clock SET paused_until = DEFAULT")
+
+
 def test_logs_are_limited(cluster):
     logs = [cluster.dir / f"log/{name}.log" for name in ("gateway-1", "storage-1", "metadb", "postgres")]
     for log in logs:

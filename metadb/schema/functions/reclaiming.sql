@@ -2,7 +2,7 @@
 --
 --   reclaim_preview()   describes the data, and returns a confirmation that limits the other steps
 --   reclaim_select()    checks the confirmation, and lists the instances
---   reclaim_collect()   ends the protection of the links that removed versions left behind, and collects them in batches
+--   reclaim_collect()   ends the protection of links that removed versions left behind, and collects them in batches
 --   reclaim_finish()    ends the deletion delay of the dead instances, which the keeper then deletes
 --
 -- The instances are dead and committed before the last step looks for backups. A backup that it does not see therefore
