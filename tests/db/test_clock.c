@@ -22,9 +22,9 @@
 #define VALID_IN(time, notes)                                                  \
 	CHECK("ARRAY(SELECT note FROM token WHERE expires_at > now() + '" time \
 	      "' ORDER BY id) = '{" notes "}'")
-#define KEY(replace)                                                                            \
-	"PERFORM signing_key_create(repeat('0', 64), sha256(''), '30 days', '10 min', " replace \
-	");"
+#define KEY(replace)                                                          \
+	"PERFORM signing_key_create(repeat('0', 64), sha256(''), '30 days', " \
+	"'10 min', " replace ");"
 
 /* Runs PL/pgSQL statements, and rolls them back. */
 static void await_script(const char *script)

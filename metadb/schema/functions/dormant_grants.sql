@@ -116,6 +116,7 @@ END $$;
 -- Deletes one batch of expired grants, and returns their number.
 CREATE OR REPLACE FUNCTION dormant_grants_expire() RETURNS integer LANGUAGE sql AS $$
 	WITH deleted AS (DELETE FROM dormant_grant WHERE id = ANY (ARRAY(SELECT d.id FROM dormant_grant d
-		WHERE d.expires_at <= deletion_time() ORDER BY d.expires_at LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING id)
+		WHERE d.expires_at <= deletion_time()
+		ORDER BY d.expires_at LIMIT 1000 FOR UPDATE SKIP LOCKED)) RETURNING id)
 	SELECT count(*)::integer FROM deleted
 $$;
