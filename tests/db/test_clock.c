@@ -81,7 +81,8 @@ H_TEST(briefly_fast_clock_ends_nothing_and_extends_nothing)
 		STEP("-465 days") BEATS
 		VALID_IN("1 day", "old,new") VALID_IN("3 days", "old")
 		CHECK("(SELECT began_at <= clock_timestamp() FROM retention_place)")
-		CHECK("(SELECT count(*) = 2 FROM signing_key WHERE signs_from < now() + '1 hour' "
+		CHECK("(SELECT count(*) = 2 FROM signing_key "
+		      "WHERE signs_from < now() + '1 hour' "
 		      "AND expires_at BETWEEN now() + '59 days' AND now() + '61 days')")
 		PASS("1 hour") CHECK("NOT deletion_paused()"));
 }
@@ -107,7 +108,8 @@ H_TEST(replaced_signing_key_does_not_return)
 {
 	await_script(
 		KEY("false") STEP("8 hours") BEATS KEY("true") STEP("-8 hours") BEATS
-		CHECK("(SELECT count(*) = 1 FROM signing_key WHERE expires_at > now() + '1h')"));
+		CHECK("(SELECT count(*) = 1 FROM signing_key "
+		      "WHERE expires_at > now() + '1h')"));
 }
 
 H_TEST(ordinary_interruptions_do_not_stop_deletion)
