@@ -36,6 +36,10 @@ COMMAND(keeper_check, NEEDS_DATABASE, "check [--sample N] [--json]",
 	"Check the database and the stored replicas for consistency (read-only).\n"
 	"--sample compares the replicas of only N partitions. Exit status: 0 if\n"
 	"clean, 1 if there are findings, 2 if the check could not run.")
+COMMAND(await_check_daemons, IN_TASK, "check-daemons [DEPLOYED]",
+	"Fail if cluster.daemons omits a storage pod that holds partitions. If the\n"
+	"database is unavailable, fail if it omits a name in the comma-separated\n"
+	"list DEPLOYED. Used by the Helm chart before an upgrade or a rollback.")
 
 COMMAND(keeper_sync_command, NEEDS_DATABASE,
 	"sync --file FILE [--org LOGIN] [--dry-run] [--prune] [--create-users]", "")

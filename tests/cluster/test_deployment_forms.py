@@ -151,12 +151,38 @@ def test_invalid_actions_are_rejected(cluster, body):
     ok(cluster.admin("POST", "manage/v1/storage/layout", body), 422)
 
 
+def check_daemons(cluster, deployed, wanted, url=None):
+    done = subprocess.run(
+        [cluster.dir / "bin/packhouse-metadb", "check-daemons", *deployed.split(), f"--cluster.daemons={wanted}"],
+        capture_output=True, text=True, timeout=900, check=False, env={
+            "PACKHOUSE_DEPLOYMENT": KUBERNETES, "PACKHOUSE_DATABASE_URL": url or cluster.env["PACKHOUSE_DATABASE_URL"]})
+    return done.returncode, done.stdout + strip_asan_notice(done.stderr)
+
+
+def test_check_daemons_refuses_to_remove_a_daemon_with_partitions(cluster):
+    both = "storage-1,storage-2"
+    status, output = check_daemons(cluster, both, "storage-1,storage-20")
+    assert status == 1 and output.endswith(f"{KUBECTL} nodes remove storage-2 --wait\n")
+    assert check_daemons(cluster, f"{both},never-started", both) == (0, "")
+    assert check_daemons(cluster, "storage-1", "storage-1") == (0, "")  # the chart does not manage storage-2
+
+
+def test_check_daemons_without_a_database_refuses_only_a_removal(cluster, tmp_path):
+    url = f"host={tmp_path} dbname=absent"
+    status, output = check_daemons(cluster, "a-0,a-1", "a-0", url)
+    assert status == 1 and "would remove a-1" in output
+    for deployed in "", "a-0":
+        status, output = check_daemons(cluster, deployed, "a-0,a-1", url)
+        assert status == 0 and "were not compared" in output
+
+
 def test_a_token_suffices_to_drain_a_disk(cluster, packhouse):
     """faults/test_moves.py waits for a whole drain."""
     assert packhouse("laptop", "nodes", "pause", "1h") == (0, "")
     wait_for_problem(cluster, "rebalancing_paused")
     drain = "nodes", "drain", "storage-2", "--jq", ".nodes[1].state, .finished"
     assert packhouse("laptop", *drain) == (0, "draining\nfalse\n")
+    assert check_daemons(cluster, "storage-2", "storage-1")[0] == 1
     for program, place in ("client", f"--dir={cluster.dir}"), ("metadb", f"--config={cluster.dir}/packhouse.conf"):
         with subprocess.Popen(["timeout", "300", cluster.dir / f"bin/packhouse-{program}", *drain[:3], "--wait", place],
                               stderr=subprocess.PIPE, text=True) as waiting:

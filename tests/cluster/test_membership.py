@@ -383,6 +383,7 @@ def test_disks_join_and_leave_without_failed_requests(cluster, user):
         place = ok(registry.call("PATCH", registry.start_upload(name), data=begun), 202).headers["Location"]
         cluster.metadb("nodes", "remove", "storage-4")
         wait_for("its places do not move", lambda: places(cluster).get("storage-4", 0) == 0)
+        assert cluster.metadb("check-daemons", "storage-4") == ""
         ok(registry.finish_upload(place, b"", digest_of(begun)), 201)
         wait_for("it does not leave", lambda: set(places(cluster)) == set(DAEMONS))
         load.await_more(pushed=3, pulled=3)

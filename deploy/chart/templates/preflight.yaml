@@ -70,6 +70,42 @@ env:
 {{ include "packhouse.smallResources" . }}
 {{- end }}
 
+{{/* The container that refuses to remove storage daemons with data. (dict "root" $ "keeper" CONTAINER "list" CONFIGMAP) */}}
+{{- define "packhouse.preflightDaemons" -}}
+name: daemons
+command:
+- sh
+- -c
+- exec packhouse-metadb check-daemons ${DEPLOYED:+"$DEPLOYED"} "$@"
+- daemons
+{{- if not .root.Values.database.existingSecret }}
+- --database.url=postgresql://packhouse@{{ include "packhouse.databaseSecret" .root }}:5432/packhouse
+{{- end }}
+args: {{ toJson (without .keeper.args "--check") }}
+env:
+- {name: PACKHOUSE_DATABASE_COMMAND_CONNECT_TIMEOUT, value: 10s}
+- name: DEPLOYED
+  valueFrom: {configMapKeyRef: {name: {{ .list }}, key: daemons, optional: true}}
+{{- if not (or .root.Values.database.existingSecret (include "packhouse.standbyEnv" .root | contains "PGPASSWORD")) }}
+- name: PGPASSWORD
+  valueFrom: {secretKeyRef: {name: {{ include "packhouse.databaseSecret" .root }}, key: password, optional: true}}
+{{- end }}
+{{ toYaml .keeper.env }}
+{{- end }}
+
+{{- $list := printf "%s-deployed-daemons" (include "packhouse.instance" .) }}
+{{- if not (include "packhouse.site" .) }}
+# The checks before the next upgrade or rollback read this list. Its name does not depend on fullnameOverride.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $list }}
+  {{- include "packhouse.namespace" . }}
+  labels: {{- include "packhouse.labels" (dict "root" $ "component" "storage") | nindent 4 }}
+data:
+  daemons: {{ include "packhouse.daemons" . }}
+---
+{{- end }}
 {{- if dig "enabled" true (.Values.preflight | default dict) }}
 {{- $generated := ternary (list (include "packhouse.clusterSecret" .)) list .Values.secrets.create }}
 {{- $containers := list }}
@@ -105,6 +141,10 @@ env:
 {{- if hasKey $sources .name }}{{ $_ := set . "name" (printf "%s-%s" $component .name) }}{{ end }}
 {{- end }}
 {{- $containers = append $containers (merge $container (include "packhouse.smallResources" $ | fromYaml)) }}
+{{- if eq $component "keeper" }}
+{{- $daemons := include "packhouse.preflightDaemons" (dict "root" $ "keeper" $container "list" $list) | fromYaml }}
+{{- $containers = append $containers (merge $daemons $container) }}
+{{- end }}
 {{- /* A role cannot be tested here, because it is bound to a ServiceAccount that may not exist yet. */}}
 {{- if and (eq $component "keeper") (include "packhouse.bucketUrl" $) }}
 {{- if eq ($.Values.bucket.credentials | default "file") "file" }}
@@ -119,7 +159,7 @@ env:
 {{- $check := pick (first $containers) "image" "imagePullPolicy" "securityContext" "terminationMessagePolicy" "resources" }}
 {{- $containers = append $containers (merge (dict "name" "backup-recipients" "command" (append $command "/dev/null")) $check) }}
 {{- end }}
-{{- include "packhouse.preflightJob" (dict "root" $ "name" "preflight" "values" .Values.gateway "containers" $containers "volumes" $volumes "init" (include "packhouse.trustInit" .)) }}
+{{ include "packhouse.preflightJob" (dict "root" $ "name" "preflight" "values" .Values.gateway "containers" $containers "volumes" $volumes "init" (include "packhouse.trustInit" .)) }}
 {{- if not .Values.database.existingSecret }}
 ---
 {{- /* The database's node already has the image, unless the image changes. */}}
