@@ -422,6 +422,21 @@ data:
     exec postgres -D "$folder" --listen_addresses='*' --unix_socket_directories='' --wal_compression=lz4 \
     	--idle_in_transaction_session_timeout=60s --jit=off --huge_pages=off "$@"
 ---
+# Source: packhouse/templates/preflight.yaml
+# The checks before the next upgrade or rollback read this list. Its name does not depend on fullnameOverride.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: packhouse-deployed-daemons
+  labels:
+    app.kubernetes.io/name: packhouse
+    app.kubernetes.io/instance: packhouse
+    app.kubernetes.io/component: storage
+    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/managed-by: Helm
+data:
+  daemons: packhouse-storage-0,packhouse-storage-1,packhouse-storage-2
+---
 # Source: packhouse/templates/database.yaml
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -757,7 +772,7 @@ spec:
             - |
               says=$(curl -sS -m 1 localhost:9090/readyz 2>&1)
               echo "$says"
-              [ "$says" != ok ] || exit 0
+              echo "$says" | grep -qv -e '^ok$' -e 'was restored or replaced' || exit 0
               read -r now _ </proc/uptime
               began=$(cut -d ' ' -f 22 /proc/1/stat) # in hundredths of a second
               [ $((${now%.*} - began / 100)) -gt 60 ] && curl -fsS -m 1 -o /dev/null localhost:9090/readyz

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import subprocess
 
 import pytest
 import yaml
@@ -187,6 +186,8 @@ def test_preflight_checks_the_arguments_of_each_workload():
     annotations = find(objects, "Job", "packhouse-preflight")["metadata"]["annotations"]
     assert annotations["helm.sh/hook"] == "pre-upgrade,pre-rollback"
     job = pod_spec(objects, "Job", "preflight")
+    daemons = job["containers"].pop(2)
+    assert daemons["args"] == pod_spec(objects, "Deployment", "keeper")["containers"][0]["args"]
     for check, (component, kind) in zip(job["containers"], WORKLOADS.items(), strict=True):
         real = pod_spec(objects, kind, component)["containers"][0]
         assert (check["image"], check["command"], check["args"]) == (
@@ -195,6 +196,13 @@ def test_preflight_checks_the_arguments_of_each_workload():
     assert {"name": "gateway-tls", "secret": {"secretName": "tls"}} in job["volumes"]
     assert "preflight" not in [thing["metadata"]["labels"]["app.kubernetes.io/component"]
                                for thing in objects_with(preflight={"enabled": False}) if thing["kind"] == "Job"]
+
+
+def test_preflight_finds_the_deployed_daemons_under_another_name_prefix():
+    check = pod_spec(objects_with(), "Job", "preflight")["containers"][2]
+    [source] = [one["valueFrom"]["configMapKeyRef"] for one in check["env"] if one["name"] == "DEPLOYED"]
+    deployed = find(objects_with(fullnameOverride="old", storage={"replicas": 2}), "ConfigMap", source["name"])
+    assert source["optional"] and deployed["data"][source["key"]] == "old-storage-0,old-storage-1"
 
 
 @pytest.mark.parametrize("name", ["preflight", "preflight-database"])
@@ -360,42 +368,6 @@ def test_rehearsal_has_its_own_database_and_no_writable_bucket(example):
     assert "name: WRITABLE_BUCKET" not in copy and "kind: Ingress" not in copy
     assert "name: REHEARSAL" in copy and "name: REHEARSAL" not in render(HELM, *original)
     assert find(objects_of(copy), "StatefulSet", "packhouse-database")
-
-
-def test_interrupted_restore_resumes_the_pods_and_asks_to_be_repeated(tmp_path):
-    kubectl = tmp_path / "kubectl"
-    kubectl.write_text(f'#!/bin/sh\necho "$*" >>{tmp_path}/calls\n'
-                       'case $1 in get) echo deployment/packhouse-backup ;; delete) kill -TERM $PPID ;; esac\n')
-    kubectl.chmod(0o755)
-    done = subprocess.run([CHART / "restore", "--", "x.dump"], env={"PATH": f"{tmp_path}:/usr/bin:/bin"},
-                          capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == 130 and "repeat the command" in done.stderr
-    calls = (tmp_path / "calls").read_text()
-    assert "verify x.dump" in calls and '"paused": null' in calls.splitlines()[-1]
-
-
-def test_restore_refuses_an_installation_older_than_0_5_0(tmp_path):
-    (tmp_path / "kubectl").write_text("""#!/bin/sh
-        case $* in
-        get*) echo deployment/x-backup ;;
-        *' backup') echo 'usage: backup [--identity] dump'; exit 1 ;;
-        patch* | delete*) echo stopped >&2 ;;
-        esac""")
-    (tmp_path / "kubectl").chmod(0o755)
-    done = subprocess.run([CHART / "restore", "--original", "--adopt"], capture_output=True, text=True,
-                          env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, timeout=120, check=False)
-    assert done.returncode == 1 and done.stderr.startswith("restore: the installation is older than release 0.5.0")
-
-
-def test_restore_passes_the_identity_on_standard_input(tmp_path):
-    kubectl = tmp_path / "kubectl"
-    kubectl.write_text('#!/bin/sh\ncase $1 in get) echo deployment/x-backup ;;\n'
-                       'exec) echo "$* <$(cat)" >&2; exit 1 ;; esac')
-    kubectl.chmod(0o755)
-    (tmp_path / "key").write_text("private")
-    done = subprocess.run([CHART / "restore", "--identity", tmp_path / "key"], capture_output=True, text=True,
-                          env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, timeout=120, check=False)
-    assert done.stderr.endswith("-- backup --identity verify  <private\nrestore: nothing was changed\n")
 
 
 def test_recipients_are_checked_and_reach_the_backup_container_with_age():

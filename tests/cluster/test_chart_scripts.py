@@ -11,7 +11,7 @@ import yaml
 from chart import images, rules
 from harness.cluster import ROOT
 from harness.mock import Mock, body_of, send
-from harness.run import Failed, run
+from harness.run import Failed, run, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -163,3 +163,13 @@ def test_startup_probe_passes_only_when_the_gateway_is_ready(cluster, containers
     with pytest.raises(Failed) as failure:
         pod.run(probe.replace("localhost:9090", kubernetes.url))
     assert failure.value.output.strip() in ("", "curl: (22) The requested URL returned error: 401")
+
+
+def test_startup_probe_does_not_wait_for_adoption(cluster, containers, pod):
+    first_minute = containers["gateway"]["startupProbe"]["exec"]["command"][2].replace("-gt 60", "-lt -999999999")
+    probe = first_minute.replace("-m 1 ", "").replace("localhost:9090", cluster.private("gateway-1"))
+    cluster.query("UPDATE cluster SET behind = true RETURNING 0")
+    try:
+        wait_for("the gateway does not notice the restore", lambda: "adopt" in pod.run(probe))
+    finally:
+        cluster.query("SELECT cluster_adopt()")

@@ -29,7 +29,10 @@ def crc32c(data):
 
 def rows(cluster):
     """The newest map: for each partition the members, and behind them the spares."""
-    parts = bytes(number(cluster, "SELECT parts FROM cluster_map ORDER BY epoch DESC LIMIT 1"))
+    return decode(bytes(number(cluster, "SELECT parts FROM cluster_map ORDER BY epoch DESC LIMIT 1")))
+
+
+def decode(parts):
     width = parts[4] + SPARES
     cells = struct.unpack(f"<{PARTITIONS * width}H", parts[8:-4])
     return [list(cells[at:at + width]) for at in range(0, len(cells), width)]

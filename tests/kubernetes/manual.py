@@ -54,12 +54,20 @@ class Operator:
         assert {image.rsplit(":", 1)[0] for image in self.release.images()} == {self.repository}
         return output
 
-    def install(self, values):
-        """One `helm install` with one values file, which the manual's commands also use."""
+    def write_values(self, values):
         (self.directory / "values.yaml").write_text(
             yaml.safe_dump({**values, "image": {"repository": self.repository}}))
+
+    def install(self, values):
+        """One `helm install` with one values file, which the manual's commands also use."""
+        self.write_values(values)
         self.run(f"helm upgrade --install packhouse deploy/chart -n {self.release.namespace} -f values.yaml")
         self.release.await_ready()
+
+    def replace_volumes(self, *pods):
+        """Step 2 of "Losing a node", with these pods in place of the examples."""
+        self.run(re.sub(r"(data-|)packhouse-database-0 \S+", lambda match: " ".join(match[1] + pod for pod in pods),
+                        self.blocks("Losing a node")[2]))
 
     def lose_and_recover_namespace(self):
         self.run(self.blocks("Off-cluster backups")[0])

@@ -62,9 +62,8 @@ def test_upgrade_with_a_missing_postgresql_library_stops_no_pod(operator):
 
 
 def test_recover_a_lost_database_volume(operator):
-    [commands] = operator.blocks("Recovering a lost database volume")
-    *replace, restore = commands.splitlines()
-    operator.run("\n".join(replace))
+    restore = operator.blocks("Losing a node")[-1].splitlines()[-1].replace("--file standby.dump", "")
+    operator.replace_volumes("packhouse-database-0")
     dumps = operator.backup("list")
     wait_for("the empty database was not refused", lambda: "is empty" in operator.backup("dump"))
     assert operator.backup("list") == dumps

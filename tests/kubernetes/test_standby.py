@@ -4,7 +4,6 @@ import io
 import json
 import os
 import pathlib
-import re
 import secrets
 import tarfile
 
@@ -12,7 +11,7 @@ import pytest
 
 from harness.registry import Registry, ok
 from harness.run import wait_for
-from manual import PAGES, SMALL, Operator
+from manual import SMALL, Operator
 from release import PATIENCE, Load, Release, attempt
 
 STANDBY = "packhouse-standby-0"
@@ -168,17 +167,15 @@ def test_standby_can_be_turned_off(release):
 def test_lost_database_volume_is_recovered_from_the_standby(tmp_path):
     operator = Operator(tmp_path)
     release = operator.release
-    *replace, restore = operator.blocks("Recovering a lost database volume")[0].splitlines()
-    dump = re.search("`(kubectl .*>standby.dump)`", PAGES)[1].replace("-n packhouse", f"-n {release.namespace}")
     try:
         operator.install({**SMALL, "backup": {"enabled": True, "size": "1Gi"},
                           "database": {**SMALL["database"], "standby": {"enabled": True}}})
         with Load(release, pushes=False):
             wait_for_replay(release, "newest")
-            operator.run("\n".join(replace))
+            operator.replace_volumes("packhouse-database-0")
             wait_for("the standby does not notice the empty primary",
                      lambda: "its registry (empty) is not" in release.kubectl("logs", STANDBY), PATIENCE)
-        operator.run(f"{dump}\n{restore} --file standby.dump")
+        operator.run(operator.blocks("Losing a node")[-1])
         release.pull_images("newest")
         wait_for_replay(release, "recovered")
     finally:

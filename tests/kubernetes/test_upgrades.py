@@ -21,7 +21,7 @@ HOST = "registry.example.org"
 class ServiceCluster:
     """Presents a release to the harness as a Cluster, at the address of its Service."""
 
-    ca, admin = True, Cluster.admin
+    ca, admin, new_token = True, Cluster.admin, Cluster.new_token
 
     def __init__(self, release):
         self.release, self.env = release, {"PACKHOUSE_ADMIN_TOKEN": release.admin_token()}

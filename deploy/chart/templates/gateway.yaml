@@ -1,8 +1,11 @@
-{{/* The startup probe. It succeeds when pushes work, or after a minute if only pulls do. Its output appears in the pod's events. */}}
+{{/*
+The startup probe. It succeeds when pushes work or wait only for `adopt`, or after a minute if only pulls work. Its output
+appears in the pod's events.
+*/}}
 {{- define "packhouse.gatewayStarted" -}}
 says=$(curl -sS -m 1 localhost:9090/readyz 2>&1)
 echo "$says"
-[ "$says" != ok ] || exit 0
+echo "$says" | grep -qv -e '^ok$' -e 'was restored or replaced' || exit 0
 read -r now _ </proc/uptime
 began=$(cut -d ' ' -f 22 /proc/1/stat) # in hundredths of a second
 [ $((${now%.*} - began / 100)) -gt 60 ] && curl -fsS -m 1 -o /dev/null localhost:9090/readyz
