@@ -18,6 +18,7 @@
 	"INSERT INTO token (account_id, kind, hash, hint, scopes, note, expires_at) " \
 	"SELECT id, 1, sha256('" note "'), '', 1, '" note "', now() + '" life         \
 	"' FROM account;"
+#define DEAD_LAYER	 "INSERT INTO instance (dead_at) VALUES (now());"
 #define CHECK(condition) "ASSERT " condition ", $m$" condition "$m$;"
 #define VALID_IN(time, notes)                                                  \
 	CHECK("ARRAY(SELECT note FROM token WHERE expires_at > now() + '" time \
@@ -48,8 +49,8 @@ H_TEST(every_timestamp_column_declares_its_kind)
 		     "FROM (" DECLARED " EXCEPT " COLUMNS ") d;"
 		     "ASSERT names IS NULL, 'remove ' || names || ' from time_columns.sql';"
 		     "FOR names IN SELECT statement FROM clock_repairs() LOOP EXECUTE names "
-		     "USING now(), now(), interval '0', now(), now(), tid '(0,0)', tid '(0,0)';"
-		     "END LOOP;");
+		     "USING now(), now(), interval '0', now(), now(), tid '(0,0)', tid '(0,0)',"
+		     "now(); END LOOP;");
 }
 
 static void await_prepare(void *arg)
@@ -75,13 +76,13 @@ H_TEST(briefly_fast_clock_ends_nothing_and_extends_nothing)
 		"PERFORM tokens_expire(1, 0, 100);" KEY("false")
 		CHECK("ARRAY(SELECT gen FROM purge_list('1 day', 10)) = '{2}'")
 		CHECK("clock_check() > 0 AND clock_check() = 0 AND deletion_paused()")
-		STEP("100 days") BEATS KEY("false")
+		STEP("100 days") BEATS PASS("5 minutes") KEY("false")
 		TOKEN("new", "2 days") TOKEN("spent", "-1 second")
 		"UPDATE retention_place SET began_at = now();"
 		STEP("-465 days") BEATS
 		VALID_IN("1 day", "old,new") VALID_IN("3 days", "old")
 		CHECK("(SELECT began_at <= clock_timestamp() FROM retention_place)")
-		CHECK("(SELECT count(*) = 2 FROM signing_key "
+		CHECK("(SELECT count(*) = 3 FROM signing_key "
 		      "WHERE signs_from < now() + '1 hour' "
 		      "AND expires_at BETWEEN now() + '59 days' AND now() + '61 days')")
 		PASS("1 hour") CHECK("NOT deletion_paused()"));
@@ -132,6 +133,51 @@ H_TEST(small_correction_does_not_end_the_pause_after_a_shutdown)
 		PASS("6 days") CHECK("deletion_paused()")
 		PASS("2 days") CHECK("NOT deletion_paused()"));
 }
+
+H_TEST(correction_that_overshoots_ends_nothing_and_revives_nothing)
+{
+	await_script(
+		TOKEN("valid", "30 days") TOKEN("expired", "-1 minute") DEAD_LAYER
+		STEP("365 days") BEATS STEP("-365 days -2 hours") BEATS PASS("0")
+		VALID_IN("1 hour", "valid") VALID_IN("29 days", "valid")
+		CHECK("(SELECT dead_at > now() - interval '1 hour' FROM instance)"));
+}
+
+H_TEST(correction_of_two_steps_keeps_the_deletion_delay)
+{
+	await_script(
+		STEP("100 days") BEATS DEAD_LAYER STEP("100 days") BEATS STEP("-200 days") BEATS
+		CHECK("(SELECT abs(extract(epoch FROM dead_at - now())) < 3600 FROM instance)"));
+}
+
+H_TEST(second_step_back_keeps_the_tokens_issued_since_the_first)
+{
+	await_script(
+		TOKEN("old", "2 days") STEP("-365 days") BEATS TOKEN("new", "30 days")
+		PASS("2 hours") STEP("-5 minutes") BEATS PASS("25 hours") BEATS
+		VALID_IN("1 hour", "old,new") VALID_IN("2 days", "new"));
+}
+
+H_TEST(earlier_gap_does_not_make_a_slow_clock_credible)
+{
+#define SLOW_CLOCK(time)                                                       \
+	PASS("40 days") TOKEN("valid", "9 days") TOKEN("expired", "-1 minute") \
+	STEP("-" time) BEATS VALID_IN("1 hour", "valid")                       \
+	STEP(time) BEATS VALID_IN("8 days", "valid")
+
+	await_script(STEP("2 days") BEATS SLOW_CLOCK("41 days"));
+	await_script(STEP("365 days") BEATS STEP("-365 days") BEATS SLOW_CLOCK("20 days"));
+}
+
+H_TEST(repair_of_a_large_table_ends)
+{
+	await_script(
+		"INSERT INTO sign_in_try SELECT n, repeat('x', 1500), 1, now() + '1 day' "
+		"FROM generate_series(1, 400) n;"
+		STEP("-1 hour") BEATS
+		CHECK("(SELECT min(until) > now() + '22 hours' "
+		      "AND max(until) < now() + '24.5 hours' FROM sign_in_try)"));
+}
 /* clang-format on */
 
 static int setup(void **state)
@@ -153,6 +199,11 @@ int main(void)
 		cmocka_unit_test(replaced_signing_key_does_not_return),
 		cmocka_unit_test(ordinary_interruptions_do_not_stop_deletion),
 		cmocka_unit_test(small_correction_does_not_end_the_pause_after_a_shutdown),
+		cmocka_unit_test(correction_that_overshoots_ends_nothing_and_revives_nothing),
+		cmocka_unit_test(correction_of_two_steps_keeps_the_deletion_delay),
+		cmocka_unit_test(second_step_back_keeps_the_tokens_issued_since_the_first),
+		cmocka_unit_test(earlier_gap_does_not_make_a_slow_clock_credible),
+		cmocka_unit_test(repair_of_a_large_table_ends),
 	};
 
 	return cmocka_run_group_tests(tests, setup, h_teardown);

@@ -5,7 +5,7 @@
 --
 -- A step back leaves timestamps in the future, which are repaired according to their kinds in time_columns.sql.
 -- Schedules are repaired at once. Lifetimes wait until the new time is credible, because they would otherwise end when
--- a slow clock is corrected: the step returns into the last gap, an operator confirms it, or it has lasted for a day.
+-- a slow clock is corrected: the step undoes the last gap, an operator confirms it, or it has lasted for a day.
 
 CREATE OR REPLACE FUNCTION deletion_paused() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -23,9 +23,11 @@ CREATE OR REPLACE FUNCTION clock_gap_is_long(p_gap interval) RETURNS boolean LAN
 	SELECT coalesce(p_gap > interval '4 days', false)
 $$;
 
--- Whether the last step back has undone a step forward.
+-- Whether the last step back has undone a step forward. It may overshoot, as when the time is set by hand.
 CREATE OR REPLACE FUNCTION clock_corrected(c clock) RETURNS boolean LANGUAGE sql STABLE AS $$
-	SELECT coalesce(c.back_to BETWEEN c.gap_from - interval '1 minute' AND c.gap_to - interval '1 minute', false)
+	SELECT coalesce(c.gap_to BETWEEN c.back_to + interval '1 minute' AND c.back_from
+		AND c.back_from - c.back_to <= least(gap * 1.1, gap + interval '1 day'), false)
+	FROM (SELECT c.gap_to - c.gap_from) g (gap)
 $$;
 
 -- Records the time. The one caller that detects a gap or a step back gets its length in seconds, which is negative for
@@ -55,7 +57,9 @@ BEGIN
 		WHERE c.paused_until > l.paused_until;
 	ELSIF step < interval '-1 minute' THEN
 		UPDATE clock SET back_to = t, accepted = false, repair = 1, repair_page = 0, back_from =
-			greatest(seen_at + interval '10 seconds', CASE WHEN repair IS NOT NULL THEN back_from END)
+			greatest(seen_at + interval '10 seconds', CASE WHEN repair IS NOT NULL THEN back_from END),
+			latest_from = greatest(seen_at + interval '10 seconds',
+				(SELECT latest_from FROM clock_repairs() r WHERE r.number = repair AND NOT r.waits))
 		RETURNING * INTO c;
 		c.paused_until := least(greatest(c.paused_until + step, 'epoch'),
 			CASE WHEN clock_corrected(c) THEN t + (t - c.gap_from) END);
@@ -68,33 +72,39 @@ END $$;
 
 -- The repairs after a step back, in order. In a statement, $1 is the new time, $2 the old one, and $3 their difference.
 -- $4 is the end of the gap that the step has undone, or NULL. Times after $5 are in the future, and those after the
--- year 9000 mean "never". $6 and $7 limit the rows.
+-- year 9000 mean "never". $6 and $7 limit the rows. $8 is the latest time that may really have passed. A start before
+-- $4 was not off by the whole step, so it moves only to $1.
 CREATE OR REPLACE FUNCTION clock_repairs()
 RETURNS TABLE (number bigint, waits boolean, relation regclass, statement text) LANGUAGE sql STABLE AS $$
 	SELECT row_number() OVER (ORDER BY r.turn, t.table_name, t.column_name), r.waits, t.table_name::regclass,
 		format('UPDATE %I SET %s WHERE %s AND ctid >= $6 AND ctid < $7', t.table_name,
 			replace(r.change, '@', t.column_name), replace(r.condition, '@', t.column_name))
 	FROM time_columns() t JOIN (VALUES
-		(1, false, 'expiry', '@ = $1', '@ BETWEEN $5 AND $2 AND $4 IS NULL
+		(1, false, 'expiry', '@ = $1', '@ BETWEEN $5 AND $8
 			AND created_at NOT BETWEEN $1 - interval ''10 seconds'' AND $5'),
-		(2, false, 'timeout', '@ = $1', '@ BETWEEN $5 AND $2 AND $4 IS NULL'),
+		(2, false, 'timeout', '@ = $1', '@ BETWEEN $5 AND $8'),
 		(3, false, 'schedule', '@ = greatest(@ - $3, $1)', '@ BETWEEN $5 AND ''9000-01-01'''),
 		(4, false, 'cutoff', '@ = $1',
 			'@ BETWEEN greatest($5, $4 - interval ''1 hour'') AND $2 + interval ''2 minutes'''),
-		(5, true, 'expiry', '@ = @ - greatest($3, created_at - $1), created_at = least(created_at - $3, $1)',
+		(5, true, 'expiry', '@ = @ - greatest(created_at - $1, CASE WHEN created_at < $4 THEN NULL ELSE $3 END),
+			created_at = CASE WHEN created_at < $4 THEN $1 ELSE least(created_at - $3, $1) END',
 			'created_at > $5'),
 		(6, true, 'timeout', '@ = @ - $3', '@ > coalesce($4, $2) AND $2 > $5'),
-		(7, true, 'start', '@ = least(@ - $3, $1)', '@ BETWEEN $5 AND ''9000-01-01''')
+		(7, true, 'start', '@ = CASE WHEN @ < $4 THEN $1 ELSE least(@ - $3, $1) END',
+			'@ BETWEEN $5 AND ''9000-01-01''')
 	) r (turn, waits, kind, change, condition) USING (kind)
 $$;
 
 -- Continues the repairs for a fifth of a second, in batches of 64 pages. A locked row postpones them to the next call.
+-- Each table is read backward, because updated rows are appended to it and would be repaired again and again.
 CREATE OR REPLACE FUNCTION clock_repair() RETURNS void LANGUAGE plpgsql
 SET lock_timeout = '100ms' SET timezone = 'UTC' AS $$
 DECLARE
 	began timestamptz := clock_timestamp();
 	c clock;
 	r record;
+	old timestamptz;
+	page bigint;
 BEGIN
 	SELECT * INTO c FROM clock WHERE repair IS NOT NULL FOR UPDATE SKIP LOCKED;
 	IF NOT FOUND THEN
@@ -106,21 +116,26 @@ BEGIN
 			c.repair := r.number;
 			EXIT repairs WHEN r.waits AND NOT (clock_corrected(c) OR c.accepted
 				OR began > c.back_to + interval '1 day');
-			WHILE c.repair_page * current_setting('block_size')::bigint < pg_relation_size(r.relation) LOOP
+			old := CASE WHEN r.waits THEN c.back_from ELSE c.latest_from END;
+			c.repair_page := coalesce(nullif(c.repair_page, 0),
+				pg_relation_size(r.relation) / current_setting('block_size')::bigint);
+			WHILE c.repair_page > 0 LOOP
+				page := greatest(c.repair_page - 64, 0);
 				EXIT repairs WHEN clock_timestamp() NOT BETWEEN began AND began + interval '200 ms';
 				BEGIN
-					EXECUTE r.statement USING c.back_to, c.back_from, c.back_from - c.back_to,
+					EXECUTE r.statement USING c.back_to, old, old - c.back_to,
 						CASE WHEN clock_corrected(c) THEN c.gap_to END,
-						began + interval '30 seconds', format('(%s,0)', c.repair_page)::tid,
-						format('(%s,0)', c.repair_page + 64)::tid;
+						began + interval '30 seconds', format('(%s,0)', page)::tid,
+						format('(%s,0)', c.repair_page)::tid,
+						CASE WHEN clock_corrected(c) THEN c.gap_from ELSE old END;
 				EXCEPTION WHEN lock_not_available THEN
 					EXIT repairs;
 				END;
-				c.repair_page := c.repair_page + 64;
+				c.repair_page := page;
 			END LOOP;
-			c.repair_page := 0;
 		END LOOP;
 		c.repair := NULL;
+		UPDATE clock SET gap_to = gap_to - (back_from - back_to) WHERE clock_corrected(c);
 	END;
 	UPDATE clock SET repair = c.repair, repair_page = c.repair_page;
 END $$;
