@@ -446,8 +446,10 @@ static void take(struct node_registry *r, const struct zpeer *peer, const struct
 	}
 	if (m->cluster_uuid[0] != '\0' && strcmp(m->cluster_uuid, k->cluster_uuid) != 0) {
 		/* The primary may be the wrong one, so the daemon must keep serving the
-		 * standby's pulls. */
-		if (settings()->database_standby_url[0] != '\0') {
+		 * standby's pulls. But an empty disk may have joined the primary before it was
+		 * restored, and the restore clears that disk once it reports the mismatch. */
+		if (settings()->database_standby_url[0] != '\0' &&
+		    (m->used > 0 || k->figures.epoch == 0)) {
 			refuse_stranger(r, peer, req, ERR_UNAVAILABLE,
 					"its disk belongs to another cluster than the primary "
 					"database; if the database was lost, restore it");
