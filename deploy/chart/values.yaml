@@ -177,10 +177,11 @@ database:
   url: ""
   userKey: "" # the key of the user name, unless `url` contains it
   passwordKey: password # the key of the password for `url` and standby.url
-  directKey: "" # if that URL leads to a connection pooler, the key of a URL that bypasses it; backups and restores require it
+  directKey: "" # if that URL leads to a connection pooler, the key of a URL that bypasses it; backups and restores use it
   readKey: "" # the key of the URLs of external standbys that share the lookups of pulls, separated by spaces
   readFromStandby: false # true: the server in `standby` shares the lookups of pulls instead
   caSecret: "" # a Secret whose ca.crt signed the external server's certificate
+  caKey: "" # mount only this key of that Secret, as ca.crt; set it if the Secret also holds the CA's private key
   evictable: true # false: a node drain waits until you delete the bundled PostgreSQL's pod, so that you choose the time of the outage
   standby: # gateways serve pulls from a standby while the primary is down; set one of these values
     enabled: false # adds a standby to the bundled PostgreSQL, with the values of `embedded`; a change restarts the primary

@@ -19,7 +19,7 @@ ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes"
          "ephemeral", "toBucket", "recipients", "scanner", "standby", "site", "apply", "commonLabels", "extraObjects",
          "topologySpreadConstraints", "clusterIP", "externalTrafficPolicy", "evictable", "directKey", "readKey",
          "readFromStandby", "instanceOverride", "jobs", "extraCAs", "url", "userKey", "passwordKey", "parameters",
-         "shmSize", "extraHosts", "loadBalancerClass", "loadBalancerSourceRanges"}
+         "shmSize", "extraHosts", "loadBalancerClass", "loadBalancerSourceRanges", "caKey"}
 
 
 def objects_with(**values):
@@ -387,3 +387,9 @@ def test_recipients_are_checked_and_reach_the_backup_container_with_age():
 def test_numeric_variable_is_rejected_and_a_missing_certificate_is_mentioned(tmp_path):
     assert "/gateway/extraEnv/0/value" in render_error("gateway.extraEnv[0].name=A", "gateway.extraEnv[0].value=1")
     assert "has no TLS Secret" in notes(tmp_path, *INGRESS)
+
+
+def test_ca_key_keeps_the_rest_of_the_secret_out_of_the_pods():
+    objects = objects_with(database={"existingSecret": "db", "caSecret": "ca", "caKey": "tls.crt"})
+    secret = {"secretName": "ca", "items": [{"key": "tls.crt", "path": "ca.crt"}]}
+    assert {"name": "database-ca", "secret": secret} in pod_spec(objects, "Deployment", "gateway")["volumes"]

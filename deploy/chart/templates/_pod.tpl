@@ -163,7 +163,7 @@ resources:
 {{- define "packhouse.databaseVolume" -}}
 {{- with .Values.database.caSecret -}}
 - name: database-ca
-  secret: {secretName: {{ . }}}
+  secret: {secretName: {{ . }}{{ with $.Values.database.caKey }}, items: [{key: {{ quote . }}, path: ca.crt}]{{ end }}}
 {{- end }}
 {{- end }}
 

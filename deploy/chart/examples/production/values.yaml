@@ -35,6 +35,7 @@ storage:
 database: # CloudNativePG creates these Secrets and Services
   existingSecret: packhouse-db-app # for the password; its `uri` would not verify the server's name
   caSecret: packhouse-db-ca
+  caKey: ca.crt
   url: postgresql://packhouse@packhouse-db-rw:5432/packhouse?sslmode=verify-full
   standby:
     url: postgresql://packhouse@packhouse-db-ro:5432/packhouse?sslmode=verify-full
