@@ -182,11 +182,6 @@ const char *target_path(const char *target)
 	return !is_site_admin() && is_caller(target) ? "user" : owner_path(target);
 }
 
-bool is_service_hook(const json_t *hook)
-{
-	return !has_word("github harbor", or_else(string_at(hook, "config.format"), "github"));
-}
-
 void reject_immutable(const json_t *tag)
 {
 	if (string_at(tag, "fixed_by") != NULL)

@@ -46,7 +46,10 @@ const char *package_path(const char *package);
 const char *target_path(const char *target);
 
 /* Whether a webhook has a chat format or is a heartbeat. Its URL is then a secret. */
-bool is_service_hook(const json_t *hook);
+static inline bool is_service_hook(const json_t *hook)
+{
+	return !has_word("github harbor", or_else(string_at(hook, "config.format"), "github"));
+}
 
 /* Fails if the tag is immutable. */
 void reject_immutable(const json_t *tag);
