@@ -58,7 +58,7 @@ static int await_daemons_in_use(const struct invocation *in, const char *deploye
 	if (rc >= 0)
 		rc = await_db_objects(
 			in->db, in->arena,
-			DB_READ("SELECT id, name, (to_jsonb(n) ->> 'state')::int = $1 AS active "
+			DB_READ("SELECT id, name, (to_jsonb(n) ->> 'state')::int = $1 active "
 				"FROM node n WHERE retired_at IS NULL ORDER BY name",
 				(int)NODE_ACTIVE),
 			&rows);

@@ -27,7 +27,7 @@ def values_with(**storage):
     """Without the gateways' cache, every pull reads from a storage daemon."""
     return {"gateway": {**REQUESTS, "workers": 1}, "keeper": REQUESTS, "storage": {**VOLUME, **storage},
             "database": {"embedded": VOLUME, "standby": {"enabled": True}}, "backup": {**VOLUME, "enabled": True},
-            "settings": {"gateway.cache_size": 0, "keeper.reconcile_rate": 2000, "keeper.reconcile_tasks": 16}}
+            "settings": {"gateway.cache_size": 0, "keeper.reconcile_rate": 10000, "keeper.reconcile_tasks": 16}}
 
 
 def usable_nodes():
@@ -82,6 +82,12 @@ def powered_off(release, node):
         wait_for(f"{node} did not return", lambda: node in usable_nodes())
 
 
+class Client(Registry):
+    def call(self, method, path, **options):
+        """A connection attempt that was routed to a deleted pod would otherwise outlast the outage."""
+        return super().call(method, path, timeout=(3, PATIENCE), **options)
+
+
 class Images:
     """Private images, which this machine pulls through the Service without retrying."""
 
@@ -91,13 +97,13 @@ class Images:
         self.account = cluster.url(), "nodes", cluster.new_token("nodes", ["write:packages"])
         self.layers = {str(number): [generator.randbytes(100_000)] for number in range(count)}
         for tag, layers in self.layers.items():
-            Registry(*self.account).push_image("nodes/app", tag, layers)
+            Client(*self.account).push_image("nodes/app", tag, layers)
         wait_for_replay(release, "last")
         wait_for_fallback_key(release)
 
     def pull(self, *tags):
         for tag in tags or self.layers:
-            assert Registry(*self.account).pull_image("nodes/app", tag)[1] == self.layers[tag]
+            assert Client(*self.account).pull_image("nodes/app", tag)[1] == self.layers[tag]
 
     @contextlib.contextmanager
     def pulling(self):
@@ -222,7 +228,6 @@ def test_node_of_the_database_is_lost_permanently(tmp_path, replicas, spread):
             print(operator.run(restore))
             images.pull()
             release.push_images("recovered")
-        print([(round(a - failures[0][0], 1), round(b - a, 1), str(e)[-90:]) for a, b, e in failures])
         print(f"pulls paused for {failures[-1][1] - failures[0][0]:.0f} seconds")
         release.await_ready()
         wait_for_replay(release, "cloned")
