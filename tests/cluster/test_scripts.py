@@ -292,7 +292,38 @@ def test_settings_check_has_no_password_in_its_arguments(folder):
                                  "database.url = postgresql://a:secret@db/x"]
 
 
-@pytest.mark.parametrize("url", ["host=db password=secret", "postgresql://db/packhouse?password=secret"])
+@pytest.mark.parametrize("url, rest, password", [
+    ("host=db password=a%40 user=u", "host=db user=u", "a%40"),
+    (r"password = 'a \'b\\' host=db", " host=db", "a 'b\\"),
+    ("postgresql://u@db:1/x?password=a%26@b", "postgresql://u@db:1/x", "a&@b"),
+    ("postgresql://u:old@db/x?password=a&port=1", "postgresql://u@db/x?port=1", "a"),
+    (r"postgresql://u:a\n%40@db/x", "postgresql://u@db/x", r"a\n@")])
+def test_password_moves_to_the_environment(folder, url, rest, password):
+    output = call(folder, f'use_database {shlex.quote(url)}; echo "<$database_url>"; printenv PGPASSWORD')
+    assert output.splitlines() == [f"<{rest}>", password]
+
+
+def test_gateway_replacement_follows_no_link(folder):
+    call(folder, """cd "$dir"; mkdir -m 777 run other; ln -s ../other run/gateway-1.started
+        touch run/gateway-1.started.new
+        for step in note_start command_of start_process wait_until await_end; do eval "$step() { :; }"; done
+        replace_gateway gateway-1 test""")
+    assert (folder / "run/gateway-1.started").is_file() and not list((folder / "other").iterdir())
+
+
+def test_refresh_does_not_evaluate_a_programs_output(folder):
+    output = call(folder, """run_metadb_as_owner() { echo 'gateway.drain_timeout = 300+300s'; }
+        metric_of() { echo 1; }; deadline=0; why_gateway_needed gateway-1""")
+    assert "never idle" in output
+
+
+def test_refresh_restarts_nothing_after_a_failed_check(folder):
+    output = call(folder, """process_runs() { :; }; take_refresh_lease() { :; }; why_outdated() { echo old; }
+        why_restart_unsafe() { exit 1; }; restart_one() { echo restarted; }; refresh_process metadb""")
+    assert "needs a restart" in output and "restarted" not in output
+
+
+@pytest.mark.parametrize("url", ["host=db sslpassword=secret", "postgresql://db/x?password=secret&password=secret"])
 def test_no_password_becomes_an_argument(folder, url):
     with pytest.raises(Failed, match="would be visible to all users of this machine") as failed:
         call(folder, f"use_database {shlex.quote(url)}")

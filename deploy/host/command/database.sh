@@ -3,21 +3,31 @@
 
 database_url=
 
+# export_url_password TEXT: decodes it as a part of a URL
+export_url_password() {
+	local text=${1//\\/%5C}
+	printf -v PGPASSWORD %b "${text//%/\\x}"
+	export PGPASSWORD
+}
+
 # use_database URL: sets `database_url`, and moves its password to PGPASSWORD to keep it off command lines
 use_database() {
-	local who password
+	local keyword="(^| )password *= *('(\\\\.|[^\\'])*'|(\\\\.|[^\\ ])+)"
 	database_url=$1
-	case $database_url in
-	'') die "database.url is not configured yet: start the registry with \`$up\`" ;;
-	postgres*://*:*@*)
-		who=${database_url#*://}
-		password=${who%%@*}
-		password=${password#*:}
-		printf -v PGPASSWORD %b "${password//%/\\x}"
+	[ -n "$1" ] || die "database.url is not configured yet: start the registry with \`$up\`"
+	if [[ $1 =~ ^(postgres(ql)?://[^:@/]*):([^@/]*)(@.*) ]]; then
+		database_url=${BASH_REMATCH[1]}${BASH_REMATCH[4]}
+		export_url_password "${BASH_REMATCH[3]}"
+	fi
+	if [[ $database_url =~ ^(postgres.*[?\&])password=([^\&]*)\&?(.*) ]]; then
+		database_url=${BASH_REMATCH[1]}${BASH_REMATCH[3]}
+		database_url=${database_url%[?&]}
+		export_url_password "${BASH_REMATCH[2]}"
+	elif [[ $database_url =~ $keyword ]]; then
+		database_url=${database_url/"${BASH_REMATCH[0]}"/}
+		PGPASSWORD=$(sed -E "s/^'(.*)'$/\1/"'; s/\\(.)/\1/g' <<<"${BASH_REMATCH[2]}")
 		export PGPASSWORD
-		database_url=${database_url%%://*}://${who%%:*}@${database_url#*@}
-		;;
-	esac
+	fi
 	[[ ! $database_url =~ password[[:blank:]]*= ]] ||
 		die "database.url: a password= parameter would be visible to all users of this machine; use the" \
 			"form postgresql://USER:PASSWORD@HOST/DATABASE"

@@ -77,7 +77,9 @@ why_daemon_needed() {
 # this waits for a moment without requests.
 why_gateway_needed() {
 	local timeout
-	timeout=$(seconds_of "$(run_metadb_as_owner --dump | sed -n 's/^gateway\.drain_timeout = //p')")
+	# The service account controls this output, and (( )) would run commands in anything but a number.
+	timeout=$(run_metadb_as_owner --dump | sed -nE 's/^gateway\.drain_timeout = ([0-9]+[a-z]+)$/\1/p')
+	timeout=$(seconds_of "$timeout")
 	until ((timeout >= 600)) || [ "$(metric_of "$1" packhouse_gateway_requests_running)" = 0 ]; do
 		((SECONDS < deadline)) ||
 			{ echo "it is never idle, and gateway.drain_timeout is less than 10m" && return; }
@@ -112,7 +114,7 @@ refresh_process() {
 	[[ $name != postgres || -n $why ]] || why=$(pg_why_unprotected)
 	[ -n "$why" ] || return 0
 	take_refresh_lease || obstacle="another host is restarting its processes"
-	: "${obstacle:=$("$@" why_restart_unsafe "$name")}"
+	[ -n "$obstacle" ] || obstacle=$("$@" why_restart_unsafe "$name") || obstacle="the safety checks failed"
 	if [ -n "$obstacle" ]; then
 		pending_restarts+=("$name on $(host_name) needs a restart: $why; $obstacle")
 		say "${pending_restarts[-1]}"
@@ -141,7 +143,8 @@ refresh() {
 	fi
 	read_registry
 	refresh_certificate
-	for name in $(list_process_names gateway- storage- metadb postgres); do
+	# The service account can create pid files with any name.
+	for name in $(list_process_names gateway- storage- | grep -xE '[a-z]+-[0-9]+') metadb postgres; do
 		refresh_process "$name"
 	done
 	[ ! -d "$dir/scanner" ] || refresh_process scanner-1 as_scanner
