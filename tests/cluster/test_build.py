@@ -126,3 +126,11 @@ def test_postgresql_is_found_on_the_path(tmp_path):
     assert call(*arguments, PATH=f"{tmp_path}/{version}/bin:/usr/bin:/bin") == f"{tmp_path}/{version}/bin\n"
     with pytest.raises(Failed, match="put the directory of its initdb on the PATH"):
         call(*arguments, PATH="/usr/bin:/bin")
+
+
+def test_a_misnamed_schema_script_fails_the_build(tmp_path):
+    (tmp_path / "order").touch()
+    (tmp_path / "changes").mkdir()
+    (tmp_path / "changes/0.sql").touch()
+    with pytest.raises(Failed, match="misnamed"):
+        run("cmake", f"-DDIR={tmp_path}", f"-DOUT={tmp_path}/out.c", "-P", ROOT / "metadb/schema/embed.cmake")
