@@ -228,6 +228,32 @@ H_TEST(a_thousand_tokens_cause_one_message)
 	assert_int_equal(await_h_int("SELECT count(*) FROM problem_object"), 0);
 }
 
+H_TEST(a_problem_survives_and_overtakes_a_burst_of_events)
+{
+	const char *burst = "INSERT INTO hook_delivery (hook_id, package_id, event, payload) "
+			    "SELECT 1, 1, 'package', '{}' FROM generate_series(1, 2000)";
+	const char *is_next = "SELECT count(*) FROM hook h, hook_message(h) d "
+			      "WHERE d.event = 'problem'";
+
+	await_h_sql(burst);
+	await_disks(FULL("a", "86"), "2 min");
+	assert_int_equal(await_h_int(is_next), 1);
+	await_h_sql(burst);
+	await_h_sql("SELECT hook_tell(h, NULL, 'quota', '', '{}') FROM hook h WHERE id = 1");
+	assert_int_equal(await_h_int(is_next), 1);
+}
+
+/* The change deletes the message that the previous test left pending. */
+H_TEST(a_problem_is_announced_again_in_a_new_format)
+{
+	await_h_sql("SELECT hook_store(NULL, NULL, NULL, "
+		    "jsonb_set(hook_json(h, ''), '{config,format}', '\"slack\"') || "
+		    "jsonb_build_object('origin', origin, 'secret_url', url), NULL) "
+		    "FROM hook h WHERE id = 1");
+	await_pass("0");
+	await_expect(site, "opened: a is 86%");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -237,6 +263,8 @@ int main(void)
 		cmocka_unit_test(stopped_backups_are_announced_until_the_message_arrives),
 		cmocka_unit_test(a_failing_webhook_is_announced_only_to_the_others),
 		cmocka_unit_test(a_thousand_tokens_cause_one_message),
+		cmocka_unit_test(a_problem_survives_and_overtakes_a_burst_of_events),
+		cmocka_unit_test(a_problem_is_announced_again_in_a_new_format),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -88,6 +88,14 @@ BEGIN
 	IF NOT hook_enabled(h) THEN
 		RETURN NULL;
 	END IF;
+	-- Problems overtake the events of packages, which can occupy a chat service for more than an hour.
+	IF h.active AND h.events @> '{problem}' THEN
+		SELECT w.* INTO d FROM hook_delivery w WHERE w.hook_id = h.id AND w.package_id = 0
+		AND w.next_at IS NOT NULL ORDER BY w.id LIMIT 1;
+		IF d.next_at <= now() AND d.event <> 'heartbeat' THEN
+			RETURN d;
+		END IF;
+	END IF;
 	SELECT w.* INTO d FROM hook_delivery w WHERE w.hook_id = h.id AND w.next_at <= now()
 	AND (h.active OR w.package_id IS NULL)
 	AND (w.event <> 'heartbeat' OR w.created_at > now() - interval '30 seconds')

@@ -76,6 +76,7 @@ BEGIN
 	END IF;
 	IF h.service IS DISTINCT FROM n.service THEN	-- old messages have another form, and pings contain the URL
 		DELETE FROM hook_delivery d WHERE d.hook_id = h.id;
+		DELETE FROM hook_problem t WHERE t.hook_id = h.id;
 		its_secret := coalesce(its_secret, '');
 	END IF;
 	IF n.id IS NULL THEN

@@ -247,6 +247,7 @@ CREATE OR REPLACE FUNCTION hook_chat_values(h hook, r audit, p_tag jsonb) RETURN
 $$;
 
 -- Queues a message. Only the newest 2,000 stay pending for a receiver, because they describe the current state.
+-- No later event replaces one about a problem, and hook_problems_tell() limits their number.
 CREATE OR REPLACE FUNCTION hook_tell(h hook, r audit, its_event text, its_action text, body jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -261,7 +262,7 @@ BEGIN
 		UPDATE hook_delivery w SET next_at = NULL, status = 0,
 			answer = 'not sent: 2,000 newer deliveries are waiting'
 		WHERE w.id IN (SELECT l.id FROM hook_delivery l WHERE l.hook_id = h.id AND l.id <= oldest
-			AND l.next_at IS NOT NULL FOR UPDATE SKIP LOCKED);
+			AND l.next_at IS NOT NULL AND (l.event <> 'problem' OR l.redelivery) FOR UPDATE SKIP LOCKED);
 	END IF;
 	IF h.format = :HOOK_GITHUB THEN
 		SELECT l.login, l.kind INTO owner FROM account l WHERE l.id = r.namespace_id;
