@@ -198,9 +198,9 @@ static int await_issue(struct request *rq, const struct credential *cred,
 			who.expires_at > c->issued_at ? who.expires_at : c->issued_at + 1;
 	c->credential_id = who.token_id;
 	c->account_id = cred->form == CREDENTIAL_ID ? cred->account_id : who.account_id;
-	k = key_watch_signer(rq->worker->keys, c->issued_at);
-	if (k == NULL)
-		return reply_failure(rq, ERR_UNAVAILABLE, "waiting for the first signing key");
+	rc = await_key_watch_signer(rq->worker->keys, c->issued_at, &k);
+	if (rc < 0)
+		return reply_failure(rq, rc, "waiting for a signing key");
 	key = bearer_key_signing(k->id, k->seed);
 	token = key == NULL ? NULL : bearer_sign(rq->arena, key, c);
 	bearer_key_free(key);

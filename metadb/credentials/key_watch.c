@@ -23,13 +23,16 @@ struct key_watch {
 	struct signing_key *key;
 	size_t count;
 	struct signing_key temporary; /* in use if it has a seed */
+	bool had_keys;
 };
 
 static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
 {
 	struct key_watch *w = arg;
 
-	pg_stmt_init(&stmt[0], a, "SELECT signing_key_publish($1)");
+	pg_stmt_init(&stmt[0], a,
+		     "SELECT extract(epoch FROM now())::bigint, signing_key_publish($1) "
+		     "WHERE NOT current_setting('transaction_read_only')::boolean");
 	if (w->temporary.has_seed)
 		pg_bind_bytes(&stmt[0], w->temporary.public, SIGNING_KEY_BYTES);
 	else
@@ -37,8 +40,7 @@ static void bind(void *arg, struct arena *a, struct pg_stmt *stmt)
 	pg_stmt_init(&stmt[1], a,
 		     "SELECT id, coalesce(encrypted_seed, encode(seed, 'hex')), public, "
 		     "extract(epoch FROM coalesce(encrypted_signs_from, signs_from))::bigint "
-		     "AS start, extract(epoch FROM expires_at)::bigint, "
-		     "encrypted_seed IS NOT NULL, extract(epoch FROM now())::bigint "
+		     "AS start, extract(epoch FROM expires_at)::bigint "
 		     "FROM signing_key WHERE expires_at > now() "
 		     "ORDER BY encrypted_seed IS NOT DISTINCT FROM '', start DESC, id DESC "
 		     "LIMIT 4096");
@@ -90,17 +92,21 @@ static const struct signing_key *lend_seed(struct signing_key *key, size_t count
 }
 
 /* If the temporary key is missing or would expire before its tokens, the next poll publishes a
- * new one. The previous signer continues until then. */
+ * new one. The previous signer continues until then. `published` is empty if the server is
+ * read-only. */
 static void use_temporary_key(struct key_watch *w, struct signing_key *key, size_t count,
-			      int64_t database_now)
+			      struct pg_rows *published)
 {
 	const struct signing_key *row = lend_seed(key, count, &w->temporary);
 
-	if (row != NULL && row->expires_at > database_now + TOKEN_LIFE_MAX)
+	if (row == NULL)
+		lend_seed(key, count, key_watch_signer(w, time(NULL)));
+	if (pg_rows_count(published) == 0 ||
+	    (row != NULL && row->expires_at > pg_int(published, 0, 0) + TOKEN_LIFE_MAX))
 		return;
-	log_warn("cannot decrypt the signing key; signing bearer tokens with a temporary key",
+	log_warn("no signing key is valid and can be decrypted; signing bearer tokens with a "
+		 "temporary key",
 		 NULL);
-	lend_seed(key, count, key_watch_signer(w, time(NULL)));
 	signing_key_generate(&w->temporary);
 	poller_now(w->poller);
 }
@@ -117,19 +123,17 @@ static int take(void *arg, struct pg_rows *rows)
 	struct key_watch *w = arg;
 	size_t count = (size_t)pg_rows_count(&rows[1]);
 	struct signing_key *key = xcalloc(count + 1, sizeof(*key));
-	bool encrypted = false;
 	int rc = 0;
 
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < count && rc == 0; i++)
 		rc = read_key(&rows[1], (int)i, &key[i]);
-		encrypted |= pg_bool(&rows[1], (int)i, 5);
-	}
 	if (rc < 0) {
 		free_keys(key, count);
 		return rc;
 	}
-	if (encrypted && find_signer(key, count, time(NULL)) == NULL)
-		use_temporary_key(w, key, count, pg_int(&rows[1], 0, 6));
+	w->had_keys |= count > 0;
+	if (w->had_keys && find_signer(key, count, time(NULL)) == NULL)
+		use_temporary_key(w, key, count, &rows[0]);
 	else
 		explicit_bzero(&w->temporary, sizeof(w->temporary));
 	free_keys(w->key, w->count);
@@ -186,4 +190,16 @@ const struct signing_key *key_watch_find(const struct key_watch *w, int64_t id, 
 int await_key_watch_refresh(struct key_watch *w)
 {
 	return await_poller(w->poller);
+}
+
+int await_key_watch_signer(struct key_watch *w, int64_t now, const struct signing_key **out)
+{
+	/* If the first poll finds no key, the second publishes a temporary one. */
+	for (int polls = 0; (*out = key_watch_signer(w, now)) == NULL; polls++) {
+		int rc = polls < 2 ? await_poller(w->poller) : ERR_UNAVAILABLE;
+
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
 }

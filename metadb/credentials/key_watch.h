@@ -6,7 +6,8 @@
  * gateway that meets an unknown key id polls at once. Loop thread only.
  *
  * A worker that cannot decrypt the seed generates a temporary key and publishes only its public
- * half, so a missing encryption key does not stop pulls.
+ * half, so a missing encryption key does not stop pulls. It does the same if a step of the
+ * clock or a long shutdown has left no valid key.
  */
 #pragma once
 
@@ -21,6 +22,9 @@ void key_watch_free(struct key_watch *w); /* before metadb_close() */
 /* The key to sign with at `now`; NULL: there is none yet (answer 503). Not valid after a
  * wait. */
 const struct signing_key *key_watch_signer(const struct key_watch *w, int64_t now);
+/* The same, but polls if there is none. 0 or a code of metadb.h. */
+int await_key_watch_signer(struct key_watch *w, int64_t now,
+			   const struct signing_key **out) MUST_CHECK;
 /* The key with that id; NULL: unknown or expired. Not valid after a wait. */
 const struct signing_key *key_watch_find(const struct key_watch *w, int64_t id, int64_t now);
 /* Polls now, at most ten times a second: for an id that key_watch_find() does not know. 0 or a

@@ -456,6 +456,21 @@ H_TEST(keys_that_somebody_has_read_are_replaced_at_once)
 	key_watch_free(watch);
 }
 
+H_TEST(signing_continues_after_all_keys_have_expired)
+{
+	struct key_watch *watch = key_watch_new(h_db);
+	int64_t last = await_h_int("SELECT max(id) FROM signing_key");
+	int64_t now = await_h_int("SELECT extract(epoch FROM now())::bigint");
+	const struct signing_key *key;
+
+	assert_int_equal(await_key_watch_signer(watch, now, &key), 0);
+	await_h_sql("UPDATE signing_key SET expires_at = now()");
+	assert_int_equal(await_key_watch_refresh(watch), 0);
+	assert_int_equal(await_key_watch_signer(watch, now, &key), 0);
+	assert_true(key->id > last);
+	key_watch_free(watch);
+}
+
 static void await_expiry_pass(void)
 {
 	int64_t past = 0;
@@ -522,6 +537,7 @@ int main(void)
 		cmocka_unit_test(owners_see_and_withdraw_authorizations),
 		cmocka_unit_test(keys_come_in_two_generations),
 		cmocka_unit_test(keys_that_somebody_has_read_are_replaced_at_once),
+		cmocka_unit_test(signing_continues_after_all_keys_have_expired),
 		cmocka_unit_test(expiry_deletes_only_tokens_that_nothing_needs),
 	};
 
