@@ -178,6 +178,15 @@ H_TEST(repair_of_a_large_table_ends)
 		CHECK("(SELECT min(until) > now() + '22 hours' "
 		      "AND max(until) < now() + '24.5 hours' FROM sign_in_try)"));
 }
+
+H_TEST(paused_deletion_is_not_a_stalled_job)
+{
+	await_script(
+		DEAD_LAYER STEP("60 days") BEATS
+		CHECK("NOT EXISTS (SELECT FROM queue_heads('1 day') h WHERE h ~ 'gc')")
+		PASS("8 days")
+		CHECK("EXISTS (SELECT FROM queue_heads('1 day') h WHERE h ~ 'gc')"));
+}
 /* clang-format on */
 
 static int setup(void **state)
@@ -204,6 +213,7 @@ int main(void)
 		cmocka_unit_test(second_step_back_keeps_the_tokens_issued_since_the_first),
 		cmocka_unit_test(earlier_gap_does_not_make_a_slow_clock_credible),
 		cmocka_unit_test(repair_of_a_large_table_ends),
+		cmocka_unit_test(paused_deletion_is_not_a_stalled_job),
 	};
 
 	return cmocka_run_group_tests(tests, setup, h_teardown);

@@ -71,10 +71,10 @@ CREATE OR REPLACE FUNCTION queue_heads(p_deletion_delay interval) RETURNS SETOF 
 BEGIN
 	p_deletion_delay := deletion_delay(p_deletion_delay);
 	RETURN QUERY (SELECT format('the job "gc" has not removed the expired upload of generation %s', gen)
-		FROM upload WHERE expires_at <= now() ORDER BY expires_at LIMIT 1)
+		FROM upload WHERE expires_at <= deletion_time() ORDER BY expires_at LIMIT 1)
 	UNION ALL
 	(SELECT format('the job "gc" has not purged the deleted blob of generation %s', gen)
-		FROM instance WHERE dead_at <= now() - p_deletion_delay ORDER BY dead_at LIMIT 1)
+		FROM instance WHERE dead_at <= deletion_time() - p_deletion_delay ORDER BY dead_at LIMIT 1)
 	UNION ALL
 	(SELECT format('the job "usage totals" has not counted the version %s', manifest_id)
 		FROM usage_due WHERE manifest_id IS NOT NULL LIMIT 1)
