@@ -44,7 +44,8 @@ class SmallDisk:
     def mount(self, size):
         """Moves the folder there, and leaves the daemon killed."""
         before = self.folder.with_name(f"{self.name}.before")
-        self.cluster.kill(self.name)
+        if self.name in self.cluster.pids():
+            self.cluster.kill(self.name)
         self.folder.rename(before)
         self.folder.mkdir()
         run("mount", "-t", "tmpfs", "-o", f"size={size}", "packhouse-test", self.folder)

@@ -60,7 +60,8 @@ def group(dn, *members):
 def make_certificate(folder, name, host="127.0.0.1"):
     """Self-signed, for that address only."""
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-            "-addext", f"subjectAltName=IP:{host}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
+            "-days", "3650", "-addext", f"subjectAltName=IP:{host}",
+            "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
     return (folder / f"{name}.crt").read_text()
 
 
