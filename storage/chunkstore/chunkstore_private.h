@@ -85,7 +85,7 @@ int chunkstore_recover(struct chunkstore *s, struct index_base *base,
 /* commit.c: truncate the segment to what was written. */
 int chunkstore_seal(struct chunkstore *s, struct segment *segment);
 
-/* compact.c: is the newest segment large, and without any live data? */
-bool chunkstore_newest_is_dead(struct chunkstore *s);
+/* compact.c: is the newest segment large and all dead, or partly dead on a nearly full disk? */
+bool chunkstore_should_seal(struct chunkstore *s);
 /* scrub.c */
 void chunkstore_scrub_free(struct chunkstore *s);

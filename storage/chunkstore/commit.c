@@ -72,9 +72,10 @@ static int write_batch(struct chunkstore *s)
 {
 	struct batch *b = s->batch;
 	struct segment *open = s->open;
+	uint64_t padding = -b->bytes % LOG_PAGE;
 	int rc;
 
-	add_part(b, zeros, -b->bytes % LOG_PAGE);
+	add_part(b, zeros, padding);
 	rc = failpoint(FP_BATCH_BEFORE);
 	if (rc == 0)
 		rc = s->disk->ops->write(open->file, b->parts, b->part_count, open->end);
@@ -94,6 +95,9 @@ static int write_batch(struct chunkstore *s)
 		chunkstore_poison(s, "fdatasync of a batch", rc);
 		return ERR_POISONED;
 	}
+	if (b->pending[0].op->kind == CHUNKSTORE_MOVE ||
+	    b->pending[0].op->kind == CHUNKSTORE_KEEP)
+		open->padding += padding;
 	return 0;
 }
 
@@ -261,7 +265,7 @@ static int ensure_space(struct chunkstore *s, const struct chunkstore_op *op)
 	return roll(s, need, op->kind != CHUNKSTORE_PUT);
 }
 
-/* Begin a new segment if the newest one holds no live data. */
+/* Begin a new segment if the newest one should be compacted. */
 static int seal_dead(struct chunkstore *s)
 {
 	flush(s);
@@ -270,7 +274,7 @@ static int seal_dead(struct chunkstore *s)
 	/* A write has just failed: the next group begins a new segment anyway. */
 	if (s->cut.segment != 0)
 		return ERR_CONFLICT;
-	return chunkstore_newest_is_dead(s) ? roll(s, 0, true) : ERR_CONFLICT;
+	return chunkstore_should_seal(s) ? roll(s, 0, true) : ERR_CONFLICT;
 }
 
 /* Add an operation to the batch: 0, or the reason why not. */

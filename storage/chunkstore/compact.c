@@ -28,7 +28,8 @@
 #define READ_AHEAD	((size_t)1 << 20)
 #define DELETES_PERCENT 10 /* of all records; with more, the oldest segment is compacted */
 #define TIGHT_PERCENT	80 /* of the disk; above it, dead data is needed soon */
-#define PERCENT_MAX	95
+#define TIGHT_SEGMENTS	4  /* likewise with less space than this for new data */
+#define PERCENT_MAX	95 /* the threshold for compaction on such a disk */
 #define SEARCH_WINDOW	4096 /* segments */
 
 struct compaction {
@@ -88,7 +89,7 @@ static uint64_t kept_bytes(const struct chunkstore *s, const struct segment *seg
 
 	if (deletes == SEGMENT_UNKNOWN || is_oldest(s, segment))
 		deletes = 0;
-	return segment->live + deletes;
+	return segment->live + deletes + (segment->live > 0 ? segment->padding : 0);
 }
 
 /* Does the log have so many DEL records that the oldest segment must be compacted? */
@@ -178,18 +179,31 @@ static bool choose(struct compaction *c, unsigned percent)
 	return c->victim != NULL;
 }
 
-bool chunkstore_newest_is_dead(struct chunkstore *s)
+static bool is_nearly_full(struct chunkstore *s)
 {
-	bool dead = false;
+	struct chunkstore_stats now;
+	uint64_t stored;
+
+	chunkstore_stats(s, &now);
+	stored = now.live_bytes + now.dead_bytes;
+	return now.available_bytes < TIGHT_SEGMENTS * s->segment_size ||
+	       stored * 100 >= (stored + now.available_bytes) * TIGHT_PERCENT;
+}
+
+bool chunkstore_should_seal(struct chunkstore *s)
+{
+	uint64_t tolerated = s->segment_size * (100 - PERCENT_MAX) / 100;
+	bool dead = false, partly_dead = false;
 
 	pthread_rwlock_rdlock(&s->segments.lock);
 	if (s->segments.count > 0) {
 		const struct segment *newest = s->segments.all[s->segments.count - 1];
 
 		dead = newest->live == 0 && segment_used(newest) >= s->segment_size / 2;
+		partly_dead = segment_used(newest) > kept_bytes(s, newest) + tolerated;
 	}
 	pthread_rwlock_unlock(&s->segments.lock);
-	return dead;
+	return dead || (partly_dead && is_nearly_full(s));
 }
 
 /* --- copying -------------------------------------------------------------------------- */
@@ -392,7 +406,7 @@ static int seal_newest(struct compaction *c)
 {
 	struct chunkstore_op op = {.kind = CHUNKSTORE_SEAL}, *order = &op;
 
-	if (!chunkstore_newest_is_dead(c->s))
+	if (!chunkstore_should_seal(c->s))
 		return 0;
 	c->hooks->commit(c->hooks->arg, &order, 1);
 	return op.result == ERR_CONFLICT ? 0 : op.result;
@@ -416,26 +430,11 @@ static int empty(struct compaction *c, unsigned percent)
 	return rc < 0 ? rc : retire(c);
 }
 
-/* On a disk that fills up, no more of a segment may be dead than is free of the disk: it would
- * be full, and part of it of no use to anybody. */
-static unsigned percent_now(struct chunkstore *s, unsigned percent)
-{
-	struct chunkstore_stats now;
-	uint64_t stored, fill;
-
-	chunkstore_stats(s, &now);
-	stored = now.live_bytes + now.dead_bytes;
-	fill = stored * 100 / (stored + now.available_bytes + 1);
-	if (fill < TIGHT_PERCENT || fill <= percent)
-		return percent;
-	return fill < PERCENT_MAX ? (unsigned)fill : PERCENT_MAX;
-}
-
 int chunkstore_compact(struct chunkstore *s, const struct maintenance_hooks *hooks,
 		       unsigned least, struct maintenance_report *out)
 {
 	struct compaction *c = xcalloc(1, sizeof(*c));
-	unsigned percent = percent_now(s, least);
+	unsigned percent = is_nearly_full(s) ? PERCENT_MAX : least;
 	uint64_t removed = out->segments;
 	bool found = false;
 	int rc, left;
@@ -445,7 +444,8 @@ int chunkstore_compact(struct chunkstore *s, const struct maintenance_hooks *hoo
 	c->out = out;
 	left = remove_retired(s, out);
 	rc = s->poisoned ? ERR_POISONED : seal_newest(c);
-	if (rc == 0 && choose(c, percent)) {
+	/* Without space for a new segment, removing an old one may still succeed. */
+	if ((rc == 0 || rc == ERR_FULL) && choose(c, percent)) {
 		found = true;
 		failpoint(FP_COMPACT_CHOSEN);
 		rc = empty(c, percent);

@@ -9,7 +9,7 @@
  *
  *   CHUNKSTORE_MOVE  a PUT that is written only if the index still points at op.from
  *   CHUNKSTORE_KEEP  a DEL that is written only if the index has no good copy of the key
- *   CHUNKSTORE_SEAL  begin a new segment if the newest one is large and all dead
+ *   CHUNKSTORE_SEAL  begin a new segment if the newest one should be compacted
  *
  * Their result is ERR_CONFLICT when another operation came first or when they are not needed
  * any more. That is as good as 0.

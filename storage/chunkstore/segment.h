@@ -31,6 +31,8 @@ struct segment {
 	_Atomic uint64_t live;
 	/* Bytes of DEL records; SEGMENT_UNKNOWN until they are counted. */
 	_Atomic uint64_t deletes;
+	/* Of compaction's batches since startup. Another compaction would not free it. */
+	_Atomic uint64_t padding;
 	_Atomic unsigned holders; /* reference count: the table and current users */
 	bool postponed;		  /* compaction failed here: try others first */
 	bool retired; /* to be removed, no new users; protected by the table's lock */

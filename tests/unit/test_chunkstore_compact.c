@@ -93,6 +93,70 @@ static void a_full_disk_gets_the_dead_data_of_fuller_segments(void **state)
 	assert_int_equal(scenario_get(w, MIDDLE + 1), 0);
 }
 
+static void leave_free(uint64_t bytes)
+{
+	vdisk_occupy(w->v, vdisk_capacity(w->v) - vdisk_used(w->v) - bytes);
+}
+
+static void a_full_disk_compacts_its_open_segment_once(void **state)
+{
+	(void)state;
+	scenario_put(w, MIDDLE);
+	scenario_put(w, MIDDLE + 1);
+	scenario_put(w, KEY(13));
+	scenario_delete(w, KEY(13));
+	leave_free(2 * WORLD_SEGMENT);
+	assert_int_equal(scenario_compact(&h, PERCENT), 0);
+	assert_int_equal(h.report.moved, 2);
+	assert_true(scenario_stats(w).dead_bytes < LOG_PAGE);
+	scenario_crash(w, true);
+	assert_int_equal(scenario_get(w, MIDDLE), 0);
+	assert_int_equal(scenario_get(w, KEY(13)), ERR_NOT_FOUND);
+}
+
+static void dead_segments_are_removed_without_space_for_a_new_one(void **state)
+{
+	(void)state;
+	scenario_put(w, LARGE);
+	for (int n = KEY(13); n < KEY(15); n++) {
+		scenario_put(w, n);
+		scenario_delete(w, n);
+	}
+	scenario_delete(w, LARGE);
+	leave_free(0);
+	assert_int_equal(scenario_compact(&h, PERCENT), 0);
+	assert_int_equal(scenario_stats(w).dead_bytes, 0);
+}
+
+/* With such small records, much of what compaction writes is padding. */
+static void padding_is_not_rewritten_endlessly(void **state)
+{
+	enum { GROUPS = 30, GROUP = CHUNKSTORE_GROUP_MAX };
+	static struct chunkstore_op ops[GROUP], *order[GROUP];
+	struct iovec parts[GROUP];
+	(void)state;
+
+	for (int n = 0; n < GROUPS * GROUP; n++) {
+		int i = n % GROUP, digest = n % 64 == 0 ? 6 : 1;
+
+		parts[i] = (struct iovec){(void *)world_bytes(digest), world_len(digest)};
+		ops[i] = (struct chunkstore_op){.kind = CHUNKSTORE_PUT,
+						.key = w->keys[KEY(digest)].key,
+						.parts = &parts[i],
+						.part_count = 1,
+						.len = world_len(digest),
+						.crcs = world_crcs(digest)};
+		ops[i].key.gen = (uint64_t)n + 1;
+		order[i] = &ops[i];
+		if (i == GROUP - 1)
+			chunkstore_commit(w->s, order, GROUP);
+	}
+	leave_free(4 * WORLD_SEGMENT);
+	for (int calls = 0; scenario_compact_once(&h, PERCENT) != 0; calls++)
+		assert_true(calls < 10);
+	assert_true(h.report.moved > 0);
+}
+
 static void delete_first(struct scenario_hooks *hand)
 {
 	hand->before_commit = NULL;
@@ -434,6 +498,9 @@ int main(void)
 		on_world(what_counts_moves_and_the_room_comes_back),
 		on_world(a_segment_that_is_full_enough_stays),
 		on_world(a_full_disk_gets_the_dead_data_of_fuller_segments),
+		on_world(a_full_disk_compacts_its_open_segment_once),
+		on_world(dead_segments_are_removed_without_space_for_a_new_one),
+		on_world(padding_is_not_rewritten_endlessly),
 		on_world(a_delete_between_read_and_append_wins),
 		on_world(a_newer_put_between_read_and_append_wins),
 		on_world(operations_of_one_group_agree),

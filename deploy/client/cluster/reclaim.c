@@ -32,7 +32,10 @@ void command_reclaim(void)
 
 	if (json_integer_value(member(preview, "layers")) == 0) {
 		show_result(preview,
-			    "Nothing can be freed now. Deleted images must be purged first. "
+			    "Nothing can be freed now. Deleted images must be purged first: "
+			    "`packhouse api orgs/ORG/packages/container/NAME/purge "
+			    "--method POST` purges a deleted package (for a personal one, "
+			    "write users/USER instead of orgs/ORG). "
 			    "Layers that a push has reused are kept for about an hour, and "
 			    "while their package has an unfinished upload.");
 		return;
@@ -48,6 +51,9 @@ void command_reclaim(void)
 			: "none recorded");
 	result = request("POST", ROUTE,
 			 pack("{ss}", "confirmation", text_at(preview, "confirmation")));
-	show_result(result, "The keeper is freeing %s. Make a new backup now.",
+	show_result(result,
+		    "The keeper is freeing up to %s. Make a new backup now. Disks with plenty "
+		    "of space may keep some of the data until they need the space. If another "
+		    "program has filled a disk completely, free 256 MiB there for compaction.",
 		    as_size(member(result, "bytes")));
 }

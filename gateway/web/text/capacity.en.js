@@ -13,7 +13,8 @@ const texts = {
 	lastBackup: (/** @type {string} */ time) => `Last backup: ${time}.`,
 	reclaimStandby: (/** @type {string} */ name) => `Data that the standby of ${name} may still serve is kept.`,
 	reclaimMore: "There may be more data to free. Repeat this afterward.",
-	reclaimed: (/** @type {string} */ bytes) => `Freeing ${bytes}. Make a new backup now.`,
+	reclaimed: (/** @type {string} */ bytes) =>
+		`Freeing up to ${bytes}. Make a new backup now. Disks with plenty of space may keep some of the data until they need the space. If another program has filled a disk completely, free 256 MiB there for compaction.`,
 	now: "Now",
 	notExpected: "Not expected",
 	farAway: "In over 10 years",

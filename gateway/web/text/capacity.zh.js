@@ -11,7 +11,8 @@ const texts = {
 	lastBackup: (/** @type {string} */ time) => `上次备份：${time}。`,
 	reclaimStandby: (/** @type {string} */ name) => `${name} 的备库可能仍在提供的数据会被保留。`,
 	reclaimMore: "可能还有更多数据可以释放，请稍后再次执行。",
-	reclaimed: (/** @type {string} */ bytes) => `正在释放 ${bytes}。请立即创建新的备份。`,
+	reclaimed: (/** @type {string} */ bytes) =>
+		`正在释放最多 ${bytes}。请立即创建新的备份。空间充足的磁盘可能会保留部分数据，直到需要空间时才释放。如果磁盘已被其他程序完全占满，请腾出 256 MiB 供整理数据使用。`,
 	now: "已写满",
 	notExpected: "预计不会写满",
 	farAway: "10 年以后",
