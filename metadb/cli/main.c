@@ -54,7 +54,7 @@ static const char *describe(const char *name)
 
 static struct syntax *group_syntax(const struct command *group)
 {
-	struct syntax *all = syntax_read(in.arena, "[--help]");
+	struct syntax *all = syntax_read(in.arena, "[--help] [--yes]");
 
 	all->take_setting = args_take_setting;
 	for (const struct command *c = group; is_in_group(c, in.name); c++) {

@@ -111,12 +111,18 @@ def test_up_replaces_a_revoked_token_of_an_administrator(cluster):
     refresh(cluster)
     with pytest.raises(Failed, match="`packhouse up` to replace it"):
         run(*command(cluster, "user", "list"))
+    assert "admin_token_revoked" in run_status(cluster.dir)
     for state in "suspended_at = now()", "suspended_at = NULL, site_admin = false":
         cluster.query(f"UPDATE account SET {state} WHERE login = 'site-admin'")
         assert "was not replaced" in cluster.up() and cluster.env["PACKHOUSE_ADMIN_TOKEN"] == old
     cluster.query("UPDATE account SET site_admin = true, login = 'renamed' WHERE login = 'site-admin'")
     assert "replaced the revoked" in cluster.up()
     assert cluster.admin("GET", "user").json()["login"] == "renamed"
+    assert "admin_token_revoked" not in run_status(cluster.dir)
+
+
+def test_commands_of_the_keeper_accept_yes(cluster):
+    assert "nothing" in run(*command(cluster, "adopt", "--yes"))
 
 
 def test_a_sole_daemon_and_a_stopped_registry_are_left_alone(start_cluster):

@@ -92,6 +92,15 @@ inspect_keeper_key() {
 		"run \`packhouse up\`; with several hosts, see \"Keeper key rotation\" in the manual (keys.md)"
 }
 
+# Only a hint if the account was disabled, which may be intended and which `up` does not undo.
+inspect_admin_token() {
+	local login usable severity=warning help="run \`packhouse up\` to replace it"
+	find_revoked_token "${environment[PACKHOUSE_ADMIN_TOKEN]-}" || return 0
+	[ "$usable" = t ] || severity=info help='see "Lost administrator token" in the manual (troubleshooting.md)'
+	report_finding "$severity" admin_token_revoked \
+		"PACKHOUSE_ADMIN_TOKEN of $login is revoked, so this host's commands cannot use the API" "$help"
+}
+
 inspect_processes() {
 	local i name names=()
 	runs_postgres && names+=(postgres)
@@ -182,6 +191,7 @@ inspect_registry() {
 		settle_postgres
 		inspect_processes
 		start_check inspect_keeper_key
+		start_check inspect_admin_token
 		start_check read_registry_status
 	else
 		start_check report_finding critical registry_stopped "the registry is not running" \

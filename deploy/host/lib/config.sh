@@ -184,13 +184,17 @@ make_admin() {
 	write_environment
 }
 
+# find_revoked_token TOKEN: succeeds if it is revoked, and sets `login` and `usable`, which describe its account
+find_revoked_token() {
+	local hash
+	[ -n "$1" ] && hash=$(printf %s "$1" | sha256sum) || return
+	read -r login usable < <(query_registry "SELECT * FROM revoked_operator_token('\\x${hash%% *}')" 2>/dev/null)
+}
+
 # replace_revoked_token: `admin-token` makes its account an administrator, so the account must still be one
 replace_revoked_token() {
-	local hash login usable
-	[ "$first" = no ] && [ -n "$admin_token" ] || return 0
-	hash=$(printf %s "$admin_token" | sha256sum)
-	read -r login usable < <(query_registry "SELECT * FROM revoked_operator_token('\\x${hash%% *}')" 2>/dev/null) ||
-		return 0
+	local login usable
+	[ "$first" = no ] && find_revoked_token "$admin_token" || return 0
 	if [ "$usable" != t ]; then
 		say "warning: the revoked PACKHOUSE_ADMIN_TOKEN was not replaced, because $login is suspended," \
 			"demoted or deleted; see \"Lost administrator token\" in the manual (troubleshooting.md)"
