@@ -41,7 +41,7 @@ def delete_hooks(cluster):
 def test_each_format_is_signed_and_retried_after_a_rate_limit(cluster):
     hooks = [Hook(cluster, kind, limited=True) for kind in CHAT_FORMATS]
     for hook in hooks:
-        assert hook.result()["status_code"] == 429
+        assert hook.result()["status_code"] == 429 or hook.result()["error"].startswith("rate limit in")
         hook.limited = False
     for hook in hooks:
         assert hook.wait("test") == f"Packhouse: This is a test message.\n{cluster.url()}"
@@ -68,18 +68,20 @@ def test_sentences(cluster):
 def test_problems_are_translated_and_user_text_is_inert(cluster):
     hook = Hook(cluster, "feishu", language="zh")
     markup = '@all <!here> <at user_id="all"> [a](http://b) a.org a。org www.1a 192.0.2.1 #c ~d &lt;\n' + "长" * 3000
-    for detail in ("the last backup is 40 days old", markup):
+    for action, detail in ("opened", "the last backup is 40 days old"), ("opened", markup), ("resolved", "outdated"):
         problem = {"code": "backup_old", "severity": "warning", "summary": "x", "details": [detail], "html_url": "L"}
         cluster.query("WITH d AS (INSERT INTO hook_delivery (hook_id, event, payload) VALUES (%s, 'problem', %s)"
                       " RETURNING hook_id) INSERT INTO hook_told TABLE d RETURNING 1",
-                      hook.id, json.dumps({"action": "opened", "problem": problem}))
+                      hook.id, json.dumps({"action": action, "problem": problem}))
     assert re.fullmatch("Packhouse：警告：[^a-z]*备份[^a-z]*40[^a-z]*\nL", hook.wait("40 "))
+    assert "outdated" not in hook.wait("已解决")
     sentence, _ = hook.wait("＠all ＜!here＞").split("\n")
     assert "～d" in sentence and not re.search(r"[@<\[#~&]|://|[.。]org|www\.|192\.0\.2\.1", sentence)
 
 
 def test_expiring_token_is_announced_in_chinese(cluster):
     user, hook = cluster.new_user(), Hook(cluster, "wecom", language="zh")
+    hook.result()  # a problem would overtake the test message
     [(account,)] = cluster.query("UPDATE token t SET expires_at = now() + '1 day', last_used_at = now() FROM account a"
                                  " WHERE a.id = t.account_id AND a.login = %s RETURNING a.id", user.login)
     cluster.query("UPDATE hook SET account_id = %s, creator_id = NULL, events = '{problem}' WHERE id = %s RETURNING id",
@@ -120,7 +122,9 @@ def test_commands_and_apply(cluster, client):
     org, service = Organization(cluster, client), Service("dingtalk")
     assert "sign not match" in client("webhook", "add", org.name, service.url, "--format", "dingtalk", status=1)
     assert "whole registry" in client("webhook", "add", org.name, service.url, "--format", "heartbeat", status=1)
-    assert "delivered a test" in client("webhook", "add", "admin", Service("heartbeat").url, "--format", "heartbeat")
+    assert re.search(r"package,problem\s.*rejected by the service", client("webhook", "list", org.name))
+    assert "(events: heartbeat), and delivered a test" in client(
+        "webhook", "add", "admin", Service("heartbeat").url, "--format", "heartbeat")
     assert "env: " in org.export() and service.token not in org.export()
     error = org.error(webhooks=[{"config": {"url": service.url, "format": "dingtalk"}}])
     assert "url must be {env" in error and service.token not in error
@@ -132,6 +136,20 @@ def test_commands_and_apply(cluster, client):
     hook = ok(cluster.admin("GET", f"orgs/{org.name}/hooks"), 200).json()[-1]
     assert "delivered" in client("webhook", "ping", org.name, str(hook["id"]))
     service.wait("测试消息")
+
+
+def test_sizes_match_the_web_ui(cluster):
+    for size, text in (0, "0 B"), (999_500, "1 MB"), (120_400_000, "120 MB"), (5 << 30, "5.37 GB"):
+        assert cluster.query("SELECT size_text(%s)", size) == [(text,)]
+
+
+def test_problem_fix_resumes_a_heartbeat_after_a_restore(cluster):
+    hook = Hook(cluster, "heartbeat")
+    cluster.query("UPDATE hook SET database_identity = 'the original' WHERE id = %s RETURNING id", hook.id)
+    assert cluster.query("SELECT ended FROM restore_disabled_end(NULL, true)") == [(0,)]  # an adoption
+    assert f"the webhook {hook.id} to" in str(cluster.query("SELECT restore_disabled_list()"))
+    assert cluster.query("SELECT count FROM problem_fix(NULL, 'disabled_by_restore')") == [(1,)]
+    assert not cluster.query("SELECT restore_disabled_list()")
 
 
 def test_keeper_sends_heartbeats(cluster):

@@ -203,6 +203,6 @@ def test_reserve(cluster, user, small_disk):
     wait_for("manifests are accepted", lambda: "no space" in registry.put_manifest(image.name, "v2", manifest).text)
     registry.pull_image(image.name, "other")
     image.purge()
-    wait_for_problem(cluster, "disk_full", "51 MB of deleted layers will be freed by 2")
+    wait_for_problem(cluster, "disk_full", "50.3 MB of deleted layers will be freed by 2")
     reclaim(cluster)
     wait_for("no space is freed", lambda: registry.put_manifest(image.name, "v2", manifest).status_code == 201)

@@ -254,6 +254,20 @@ H_TEST(a_problem_is_announced_again_in_a_new_format)
 	await_expect(site, "opened: a is 86%");
 }
 
+H_TEST(a_full_disk_is_not_also_nearly_full)
+{
+	await_disks("", "3 days");
+	await_expect(site, "resolved: %");
+	await_h_sql("SELECT problems_report('test', NULL, '{disk_full,disk_nearly_full}', "
+		    "'{a has no space left," FULL("a", "99") "}')");
+	await_pass("2 min");
+	assert_int_equal(await_h_int("SELECT count(*) FROM hook_delivery WHERE hook_id = 1"),
+			 1);
+	await_expect(site, "opened: a has no space left%");
+	await_disks(FULL("a", "90"), "1 hour");
+	await_expect(site, "opened: a is 90%; resolved: a has no space left%");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -265,6 +279,7 @@ int main(void)
 		cmocka_unit_test(a_thousand_tokens_cause_one_message),
 		cmocka_unit_test(a_problem_survives_and_overtakes_a_burst_of_events),
 		cmocka_unit_test(a_problem_is_announced_again_in_a_new_format),
+		cmocka_unit_test(a_full_disk_is_not_also_nearly_full),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -22,23 +22,44 @@ static const char *hook_path(void)
 	return depends_on(path, format("the webhook %s of %s", operand(1), operand(0)));
 }
 
+static const char *as_events(const json_t *hook)
+{
+	return equal(string_at(hook, "config.format"), "heartbeat") ? "heartbeat"
+								    : text_at(hook, "events");
+}
+
+/* Fetches the result of the newest attempt. Some tokens can list only the webhooks. */
+static const char *as_last_delivery(const json_t *id)
+{
+	json_t *recent =
+		try_get(format("%s/%s/deliveries?per_page=100", hooks_path(), as_text(id)));
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(recent, i, one)
+		if (!equal(string_at(one, "status"), "pending"))
+			return text_at(one, "status");
+	return i > 0 ? "pending" : "";
+}
+
 void webhook_list(void)
 {
 	show_list(get_all(hooks_path()),
 		  COLUMNS(COLUMN("ID", "id"), COLUMN("URL", "config.url"),
-			  COLUMN("EVENTS", "events"), COLUMN("ACTIVE", "active")));
+			  {"EVENTS", "", as_events}, COLUMN("ACTIVE", "active"),
+			  {"LAST DELIVERY", "id", as_last_delivery}));
 }
 
 void webhook_show(void)
 {
 	show_fields(get(hook_path()),
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("URL", "config.url"),
-			    COLUMN("Events", "events"), COLUMN("Active", "active"),
+			    {"Events", "", as_events}, COLUMN("Active", "active"),
 			    COLUMN("Format", "config.format"),
 			    COLUMN("Language", "config.language"),
 			    COLUMN("Content type", "config.content_type"),
-			    COLUMN("Secret", "config.secret"),
-			    COLUMN("Updated", "updated_at")));
+			    COLUMN("Secret", "config.secret"), COLUMN("Updated", "updated_at"),
+			    {"Last delivery", "id", as_last_delivery}));
 }
 
 /* Waits for the result of the newest ping, and fails unless it was delivered. */
@@ -77,15 +98,20 @@ void webhook_add(void)
 	const char *url = read_url(operand(1)), *created;
 	const char *file = option("--secret-file");
 	const char *secret = file != NULL ? read_secret(file, "Secret: ") : NULL;
-	const json_t *hook;
+	const json_t *hook, *events = option_list("--event");
 
 	if (equal(secret, ""))
 		fail("the secret in %s is empty", file);
+	/* A package has no event `problem`. */
+	if (events == NULL && strchr(operand(0), '/') == NULL &&
+	    !has_word("github harbor heartbeat", or_else(option("--format"), "github")))
+		events = pack("[ss]", "package", "problem");
 	hook = request("POST", hooks_path(),
-		       pack("{sO* s{ss ss ss* ss* ss*}}", "events", option_list("--event"),
-			    "config", "url", url, "content_type", "json", "secret", secret,
-			    "format", option("--format"), "language", option("--language")));
-	created = format("created the webhook %s of %s", text_at(hook, "id"), operand(0));
+		       pack("{sO* s{ss ss ss* ss* ss*}}", "events", events, "config", "url",
+			    url, "content_type", "json", "secret", secret, "format",
+			    option("--format"), "language", option("--language")));
+	created = format("created the webhook %s of %s (events: %s)", text_at(hook, "id"),
+			 operand(0), as_events(hook));
 	if (is_service_hook(hook)) {
 		record_change(created);
 		wait_for_ping(hook);

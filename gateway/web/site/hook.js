@@ -103,7 +103,11 @@ function edit(place, old, call) {
 		languageField = el("div", {class: "field"}, el("label", {for: "message-language"}, texts.language), language),
 		secretField = el("div", {class: "field"}, el("label", {for: "secret"}, texts.secret), secret, el("span", {class: "quiet"}, texts.secretWhy)),
 		eventsField = el("fieldset", null, el("legend", null, texts.events), events.map(one => one.label));
+	// The default of a new webhook follows its format, until the user changes that checkbox.
+	let problem = old ? undefined : events.find(one => one.event === "problem")?.input;
+	problem?.addEventListener("input", () => (problem = undefined));
 	const showFields = () => {
+		if (problem) problem.checked = isService(format.value);
 		eventsField.hidden = format.value === "heartbeat";
 		languageField.hidden = eventsField.hidden || !isService(format.value);
 		secretField.hidden = isService(format.value) && !["feishu", "dingtalk"].includes(format.value);

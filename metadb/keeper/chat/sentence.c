@@ -117,6 +117,8 @@ static const char *describe_problem(const struct event *e, const json_t *problem
 		summary = ui_text(a, ui_problem_text_zh, code, "[") ?: summary;
 		detail = fill(a, template, json_object_get(parsed, "message_params")) ?: detail;
 	}
+	if (is(e->payload, "action", "resolved")) /* the details no longer apply */
+		detail = "";
 	if (*detail != '\0')
 		detail = arena_printf(a, e->chinese ? "（%s%s）" : " (%s%s)", detail,
 				      json_array_size(details) > 1 ? "; …" : "");

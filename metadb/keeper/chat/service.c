@@ -125,6 +125,7 @@ void chat_interpret(struct arena *a, const struct hook_message *m, struct hook_r
 	r->headers = "{}";
 	r->body = mask_url(arena_strdup(a, r->body), m->url);
 	if (r->status / 100 == 2 ? refused : r->status == 400 && limited) {
+		/* hook_delivery_json() reads the original status from this text. */
 		r->body = arena_printf(a, "%s in a %d response: %s",
 				       limited ? "rate limit" : "error", r->status, r->body);
 		r->status = limited ? 429 : 400;

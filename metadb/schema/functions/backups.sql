@@ -27,10 +27,18 @@ CREATE OR REPLACE FUNCTION backup_latest(OUT kind text, OUT made_at timestamptz)
 	ORDER BY 2 DESC LIMIT 1
 $$;
 
+-- The heartbeats that belong to another database. A standby cannot tell, because it has its own settings.
+CREATE OR REPLACE FUNCTION heartbeats_stopped() RETURNS SETOF hook LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT * FROM hook h WHERE h.account_id IS NULL AND h.service = 'heartbeat' AND h.active
+	AND h.database_identity <> database_identity() AND NOT pg_is_in_recovery();
+END $$;
+
 -- What a restore has disabled, and nobody has changed or deleted since.
 CREATE OR REPLACE FUNCTION restore_disabled_list() RETURNS SETOF text LANGUAGE sql STABLE AS $$
 	SELECT format('the webhook %s to %s is disabled', id, h.receiver COLLATE "default")
-	FROM restore_disabled d JOIN hook h USING (id, updated_at) WHERE d.kind = 'hook' AND NOT h.active
+	FROM (SELECT l.* FROM restore_disabled d JOIN hook l USING (id, updated_at)
+		WHERE d.kind = 'hook' AND NOT l.active UNION ALL SELECT * FROM heartbeats_stopped()) h
 	UNION ALL
 	SELECT format('the push rule %s to %s is disabled', id, r.url)
 	FROM restore_disabled d JOIN remote r USING (id, updated_at) WHERE d.kind = 'remote' AND NOT r.active
@@ -47,7 +55,7 @@ DECLARE
 	r remote;
 	enabled boolean;
 BEGIN
-	SELECT 0, 0 INTO ended, skipped;
+	SELECT count(*), 0 INTO ended, skipped FROM heartbeats_stopped() WHERE NOT p_adoption;
 	FOR d IN DELETE FROM restore_disabled l WHERE NOT p_adoption OR cardinality(l.daemons)
 		< 2 * (SELECT count(*) FROM node n WHERE n.id = ANY (l.daemons) AND n.control <> '127.0.0.1:1')
 		RETURNING l.*
@@ -68,6 +76,9 @@ BEGIN
 		ended := ended + enabled::integer;
 		skipped := skipped + (NOT enabled)::integer;
 	END LOOP;
+	-- Only an operator resumes heartbeats, because those of a copy would hide the original's failure.
+	UPDATE hook l SET database_identity = database_identity() FROM heartbeats_stopped() s
+	WHERE l.id = s.id AND NOT p_adoption;
 	UPDATE restore_disabled SET daemons = NULL WHERE daemons IS NOT NULL;	-- only the first adoption decides
 	PERFORM record(p_who, 'registry.problem_fix', NULL, NULL,
 		jsonb_build_object('code', 'disabled_by_restore', 'count', ended, 'skipped', skipped))

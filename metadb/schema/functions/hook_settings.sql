@@ -143,9 +143,10 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 		'redelivery', d.redelivery, 'duration', round(coalesce(d.duration_ms, 0) / 1000.0, 3),
 		'status', CASE WHEN d.status IS NULL THEN 'pending' WHEN d.status BETWEEN 200 AND 299 THEN 'OK'
 			WHEN d.event = 'heartbeat' AND d.tries = 0 THEN 'not sent'
+			WHEN original_status IS NOT NULL THEN 'rejected by the service'
 			WHEN d.status = 0 THEN 'failed to connect' ELSE 'Invalid HTTP Response: ' || d.status END,
-		'status_code', coalesce(d.status, 0), 'event', d.event, 'action', d.action, 'installation_id', NULL,
-		'repository_id', NULL, 'throttled_at', NULL, 'attempts', d.tries,
+		'status_code', coalesce(original_status, d.status, 0), 'event', d.event, 'action', d.action,
+		'installation_id', NULL, 'repository_id', NULL, 'throttled_at', NULL, 'attempts', d.tries,
 		'next_attempt_at', rfc3339(d.next_at), 'error', CASE WHEN d.status = 0 THEN d.answer
 			WHEN d.status >= 300 THEN (SELECT left(nullif(d.answer, ''), 300) FROM hook h
 				WHERE h.id = d.hook_id AND h.service IS NOT NULL) END)
@@ -156,6 +157,9 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 			'X-GitHub-Delivery', d.guid), 'payload', d.payload::jsonb),
 		'response', jsonb_build_object('headers', coalesce(d.answer_headers, '{}')::jsonb, 'payload',
 			coalesce(d.answer, ''))) ELSE '{}' END
+	-- chat_interpret() stores a service's error under the status that selects the retries.
+	FROM CAST(CASE WHEN d.status IN (400, 429) THEN substring(d.answer
+		FROM '^(?:error|rate limit) in a ([0-9]{3}) response') END AS integer) original_status
 $$;
 
 -- Queues a message again with the same guid. Returns false if there is no such message.

@@ -48,7 +48,9 @@ BEGIN
 	AND t.sent_at < greatest(now() - interval '1 day', h.updated_at)
 	AND (SELECT d.next_at IS NULL AND d.status / 100 <> 2 FROM hook_delivery d WHERE d.id = t.delivery_id);
 	FOR p IN WITH told AS (SELECT * FROM hook_problem t WHERE t.hook_id = h.id),
-		affected AS (SELECT *, f.severity <> 'info' AND NOT o.dismissed AS alarms,
+		affected AS (SELECT *, f.severity <> 'info' AND NOT o.dismissed
+				AND (code <> 'disk_nearly_full' OR object NOT IN (SELECT l.object
+					FROM problem_rows(p_found) l WHERE l.code = 'disk_full')) AS alarms,
 				(code, o.id) NOT IN (SELECT t.code, unnest(t.objects) FROM told t) AS untold
 			FROM problem_object o LEFT JOIN problem_rows(p_found) f USING (code, object)
 			WHERE o.account_id = coalesce(h.account_id, 0) AND o.confirmed
@@ -121,6 +123,14 @@ CREATE OR REPLACE FUNCTION problems_dismissed() RETURNS json LANGUAGE sql STABLE
 		FROM problem_object WHERE account_id = 0 AND dismissed GROUP BY code) d
 $$;
 
+-- A size as the web UI shows it: in decimal units, with at most three digits.
+CREATE OR REPLACE FUNCTION size_text(p_bytes numeric) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT trim_scale(round(n, 3 - length(trunc(n)::text))) || ' ' || unit
+	FROM unnest('{B,kB,MB,GB,TB,PB,EB}'::text[]) WITH ORDINALITY u (unit, i),
+		CAST(p_bytes / 1000.0 ^ (i - 1) AS numeric) n
+	WHERE n < 999.5 ORDER BY i LIMIT 1
+$$;
+
 -- The notices of an account's dashboard, for problem_rows(). The notes of personal tokens are omitted, because reading
 -- them needs another scope than reading a webhook's messages.
 CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE sql STABLE AS $$
@@ -129,7 +139,7 @@ CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE
 		'path', CASE a.kind WHEN :ACCOUNT_ORGANIZATION THEN '/' || a.login ELSE '/' END)), '[]')
 	FROM (SELECT 'quota_low', coalesce(package, ''), used_size >= size,
 			'A storage quota is nearly or completely used', format('%s uses %s of %s',
-			concat_ws('/', a.login, package), pg_size_pretty(used_size), pg_size_pretty(size))
+			concat_ws('/', a.login, package), size_text(used_size), size_text(size))
 		FROM jsonb_to_recordset(dashboard_quotas(ARRAY[a.id], 1000))
 			q (package text, size bigint, used_size bigint)
 		UNION ALL

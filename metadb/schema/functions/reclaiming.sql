@@ -36,8 +36,8 @@ $$;
 
 -- The end of the details of disk_full and disk_nearly_full.
 CREATE OR REPLACE FUNCTION reclaimable_text() RETURNS text LANGUAGE sql STABLE AS $$
-	SELECT CASE WHEN sum(size) > 0 THEN format('; %s%s MB of deleted layers will be freed by %s',
-			CASE WHEN count(*) >= 1000 THEN 'at least ' END, ceil(sum(size) / 1e6),
+	SELECT CASE WHEN sum(size) > 0 THEN format('; %s%s of deleted layers will be freed by %s',
+			CASE WHEN count(*) >= 1000 THEN 'at least ' END, size_text(sum(size)),
 			rfc3339(greatest(max(dead_at) + deletion_delay('0'), (SELECT paused_until FROM clock))))
 		ELSE '; no deleted layers can be freed yet' END
 	FROM reclaimable(now(), 1000)

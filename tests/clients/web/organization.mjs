@@ -289,6 +289,10 @@ await tests({
 				await go(page, `${SETTINGS}/hooks`);
 				assert.match(await words(page), /No webhooks/);
 				await page.click("text=Add webhook");
+				for (const format of ["slack", "github"]) {
+					await page.selectOption("#format", format);
+					assert.equal(await page.isChecked("label:has-text('Problems') input"), format === "slack");
+				}
 				await page.fill("#url", `${given.url}/hook`); // private addresses are refused
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/hook=\d+$/);
