@@ -26,10 +26,10 @@
 
 #define GROUP_OPS	64
 #define READ_AHEAD	((size_t)1 << 20)
-#define DELETES_PERCENT 10 /* of all records; with more, the oldest segment is compacted */
-#define TIGHT_PERCENT	80 /* of the disk; above it, dead data is needed soon */
-#define TIGHT_SEGMENTS	4  /* likewise with less space than this for new data */
-#define PERCENT_MAX	95 /* the threshold for compaction on such a disk */
+#define DELETES_PERCENT 10   /* of all records; with more, the oldest segment is compacted */
+#define TIGHT_PERCENT	80   /* of the disk; above it, dead data is needed soon */
+#define TIGHT_SEGMENTS	4    /* likewise with less space than this for new data */
+#define PERCENT_MAX	95   /* the highest threshold for compaction */
 #define SEARCH_WINDOW	4096 /* segments */
 
 struct compaction {
@@ -179,15 +179,19 @@ static bool choose(struct compaction *c, unsigned percent)
 	return c->victim != NULL;
 }
 
-static bool is_nearly_full(struct chunkstore *s)
+/* The threshold rises gradually as the disk fills up, because a high one multiplies the writes.
+ */
+static unsigned percent_now(struct chunkstore *s, unsigned percent)
 {
 	struct chunkstore_stats now;
-	uint64_t stored;
+	uint64_t stored, fill;
 
 	chunkstore_stats(s, &now);
 	stored = now.live_bytes + now.dead_bytes;
-	return now.available_bytes < TIGHT_SEGMENTS * s->segment_size ||
-	       stored * 100 >= (stored + now.available_bytes) * TIGHT_PERCENT;
+	fill = stored * 100 / (stored + now.available_bytes + 1);
+	if (fill >= PERCENT_MAX || now.available_bytes < TIGHT_SEGMENTS * s->segment_size)
+		return PERCENT_MAX;
+	return fill < TIGHT_PERCENT || fill <= percent ? percent : (unsigned)fill;
 }
 
 bool chunkstore_should_seal(struct chunkstore *s)
@@ -203,7 +207,7 @@ bool chunkstore_should_seal(struct chunkstore *s)
 		partly_dead = segment_used(newest) > kept_bytes(s, newest) + tolerated;
 	}
 	pthread_rwlock_unlock(&s->segments.lock);
-	return dead || (partly_dead && is_nearly_full(s));
+	return dead || (partly_dead && percent_now(s, 0) == PERCENT_MAX);
 }
 
 /* --- copying -------------------------------------------------------------------------- */
@@ -434,7 +438,7 @@ int chunkstore_compact(struct chunkstore *s, const struct maintenance_hooks *hoo
 		       unsigned least, struct maintenance_report *out)
 {
 	struct compaction *c = xcalloc(1, sizeof(*c));
-	unsigned percent = is_nearly_full(s) ? PERCENT_MAX : least;
+	unsigned percent = percent_now(s, least);
 	uint64_t removed = out->segments;
 	bool found = false;
 	int rc, left;
