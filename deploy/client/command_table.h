@@ -300,7 +300,7 @@ COMMAND("webhook add TARGET URL [--event EVENT]… [--secret-file FILE] "
 	"the secret from a prompt or standard input",
 	webhook_add,
 	WEBHOOK_OPTIONS
-	"--event an event to deliver (default: package)\n"
+	"--event an event to deliver (default: package; for chats, also problem)\n"
 	"--secret-file the secret that signs each delivery, or `-` to be asked for it\n"
 	"$ webhook add acme https://ci.example.org/hook --secret-file -\n"
 	"$ webhook add admin - --format slack --event problem")
