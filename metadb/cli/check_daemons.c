@@ -105,9 +105,11 @@ int await_check_daemons(struct invocation *in)
 		return EXIT_SUCCESS;
 	return command_fail(
 		in, EXIT_FAILURE,
-		"this change would remove storage daemons that still hold partitions. Keep the "
-		"current storage.replicas, storage.zones and fullnameOverride, or move the "
-		"data to the other daemons first:\n  %s",
+		"this change would remove storage daemons that hold or are receiving data. "
+		"Keep the current storage.replicas, storage.zones and fullnameOverride, or "
+		"move the data to the other daemons first:\n  %s\n"
+		"If this was a rollback, Helm now blocks upgrades until you roll back to the "
+		"revision that `helm history` lists as deployed.",
 		command_in_form(in->arena, deployment_form(),
 				arena_printf(in->arena, "nodes remove%s --wait", names)));
 }

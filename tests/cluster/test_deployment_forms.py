@@ -162,7 +162,7 @@ def check_daemons(cluster, deployed, wanted, url=None):
 def test_check_daemons_refuses_to_remove_a_daemon_with_partitions(cluster):
     both = "storage-1,storage-2"
     status, output = check_daemons(cluster, both, "storage-1,storage-20")
-    assert status == 1 and output.endswith(f"{KUBECTL} nodes remove storage-2 --wait\n")
+    assert status == 1 and f"{KUBECTL} nodes remove storage-2 --wait\n" in output
     assert check_daemons(cluster, f"{both},never-started", both) == (0, "")
     assert check_daemons(cluster, "storage-1", "storage-1") == (0, "")  # the chart does not manage storage-2
 

@@ -137,6 +137,7 @@ def test_draining_storage_pods_while_the_primary_is_down_fails_no_pull(release):
                 "kubectl", "-n", release.namespace, "exec", "deployment/packhouse-keeper", "--", "packhouse-metadb",
                 "status").stdout)
             release.kubectl("delete", "pod", "-l", "app.kubernetes.io/component=keeper")
+            assert "no keeper is ready" in attempt(*release.helm("--no-hooks", "--set=storage.replicas=2")).stdout
             for number in range(3):
                 release.evict(f"packhouse-storage-{number}")  # waits until the previous pod is ready
             load.await_more()

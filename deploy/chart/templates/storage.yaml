@@ -10,6 +10,12 @@
 {{- if and (hasKey (include "packhouse.storageSets" $ | fromJson) .metadata.name) (ne (empty .spec.volumeClaimTemplates) ($.Values.storage.ephemeral | default false)) }}
 {{- fail (printf "storage.ephemeral cannot change while the StatefulSet %s exists: run `packhouse-metadb bucket wait` in mode primary, then delete that StatefulSet with --cascade=orphan" .metadata.name) }}
 {{- end }}
+{{- /* The procedures for an outage of the database use --no-hooks, which skips the check in preflight.yaml. */}}
+{{- if and (hasKey (include "packhouse.storageSets" $ | fromJson) .metadata.name) (gt (int .spec.replicas) (int $.Values.storage.replicas)) }}
+{{- if not (lookup "apps/v1" "Deployment" $.Release.Namespace (print $name "-keeper") | dig "status" "readyReplicas" 0) }}
+{{- fail (printf "storage daemons cannot be removed safely while no keeper is ready: keep storage.replicas at %v. If the registry has never stored a layer, delete the StatefulSet %s and use --no-hooks" .spec.replicas .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if not (include "packhouse.site" .) }}
 # Gives each pod a DNS name, by which gateways find it while the primary database is down. It becomes ready only after that.
