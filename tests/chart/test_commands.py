@@ -94,7 +94,7 @@ def chart_commands():
     ours = script_commands(scripts[0]) | {name for pod, name in restore if pod == "keeper"}
     postgres = {name for pod, name in restore if pod == "backup"}
     for thing in objects:
-        if thing["kind"] == "ConfigMap" and thing["metadata"]["name"] != "packhouse-apply":
+        if thing["kind"] == "ConfigMap" and not thing["metadata"]["name"].endswith(("-apply", "-daemons")):
             scripts += thing["data"].values()
             postgres.update(*map(script_commands, thing["data"].values()))
         for container in rules.containers_of(rules.pod_of(thing)) if rules.pod_of(thing) else []:

@@ -303,6 +303,7 @@ def test_storage_affinity_keeps_the_rules_for_zones_and_spread():
 
 def test_fullname_override_renames_every_object():
     objects = objects_with(fullnameOverride="registry", backup={"enabled": True})
+    objects.remove(find(objects, "ConfigMap", "packhouse-deployed-daemons"))  # the checks must find it after a renaming
     assert all(thing["metadata"]["name"].startswith(("registry-", "data-registry-")) for thing in objects)
     assert "more than 36 characters" in render_error("fullnameOverride=" + "a" * 37)
 

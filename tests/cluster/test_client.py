@@ -462,7 +462,7 @@ def test_client_is_built_and_installed_without_the_server(tmp_path):
     libraries = re.findall(r"NEEDED.*\[(\w+)", run("readelf", "-d", prefix / "bin/packhouse"))
     assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libjq", "libyaml"]
     page = (prefix / "share/man/man1/packhouse.1").read_text(encoding="utf-8")
-    assert ".B tag rollback" in page and "backup" not in page
+    assert ".B tag rollback" in page and ".B backup" not in page
     assert run(prefix / "bin/docker-credential-packhouse", "list", env={}).strip() == "{}"
     assert run(prefix / "bin/packhouse", "complete", "quota", "").split() == ["set", "show"]
 

@@ -142,7 +142,7 @@ class Asker:
         data = answer.read()
         openapi.check(method, path, answer.status, answer.headers, data)
         said = json.loads(data) if answer.status >= 400 else {}
-        code = said["errors"][0]["code"] if action not in REST and "errors" in said else None
+        code = said["errors"][0]["code"] if not path.startswith("/api/") and "errors" in said else None
         return answer.status, code, f"{method} {path}: {answer.status} {data[:200]}"
 
 
