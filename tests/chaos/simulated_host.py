@@ -53,6 +53,9 @@ class ProblemChecks:
 
     def __init__(self, cluster):
         self.query = cluster.query
+        self.attach()
+
+    def attach(self):
         self.query("""
             CREATE SCHEMA soak;
             CREATE TABLE soak.checks AS SELECT 0 AS count;
@@ -61,7 +64,8 @@ class ProblemChecks:
             CREATE TRIGGER count_check AFTER INSERT ON problem_object
                 WHEN (current_query() ~ 'SELECT problems_announce') EXECUTE FUNCTION soak.count_check()""")
 
-    def close(self):
+    def detach(self):
+        """`up` and `check` would notice the trigger as a change of the schema."""
         self.query("DROP SCHEMA soak CASCADE")
 
     def wait_for_next(self):

@@ -22,11 +22,13 @@ from .unattended import APP, NEWEST, PACKAGES, Unattended
 
 DAYS = 400
 SETTINGS = {"keeper.hook_networks": "127.0.0.1", "gateway.remote_networks": "127.0.0.1", "keeper.trash_window": "8d",
-            "database.outage_wait": None, "keeper.stall_timeout": "20s"}  # that timeout counts real time
+            "database.outage_wait": None,
+            "keeper.stall_timeout": "20s",  # of real time
+            "keeper.out_after": 0}  # each step of the clock would exceed it
 
 
 def quiet_month(site):
-    site.pass_days(32)
+    site.pass_days(33)
     assert not site.messages and read_status(site.cluster.dir)["well"]
 
 
@@ -46,13 +48,11 @@ def clock_ahead(site):
     """The clock is months ahead, until the operator reads the message."""
     error = site.rng.randrange(90, 366) * DAY
     with deleting_nothing(site):
-        site.advance(error)
-        site.clock_error = error
+        site.set_clock(error)
         site.allowed.add("backup_stopped")
         site.pull([site.push("build")])
         site.expect("Warning", "clock_jumped")
-        site.advance(-error)
-        site.clock_error = 0
+        site.set_clock(-error)
         site.pull([site.push("build")])
         site.expect("Warning", "clock_set_back")
 
@@ -61,7 +61,7 @@ def clock_back(site):
     """The clock goes back by hours and stays there, so the newest builds have earlier times than their predecessors."""
     for _ in range(NEWEST):
         site.push("build")
-    site.advance(-site.rng.randrange(6, 13) * HOUR)
+    site.set_clock(-site.rng.randrange(6, 13) * HOUR)
     site.pull([site.push("build") for _ in range(NEWEST)])
     site.expect("Warning", "clock_set_back")
     site.check_schedules()
@@ -70,9 +70,11 @@ def clock_back(site):
 def shutdown(site):
     with deleting_nothing(site):
         with site.power:
+            site.checks.detach()
             site.cluster.stop()
             site.host.step(60 * DAY)
             site.cluster.up()
+            site.checks.attach()
         site.pull([site.push("build")])
         site.allowed.add("backup_stopped")
         site.expect("Warning", "clock_jumped")
@@ -95,7 +97,9 @@ def replaced_libraries(site):
     assert outdated_processes(site) == {"postgres"}
     site.expect("Warning", "restart_pending")
     site.pass_days(site.rng.randrange(2, 8))
+    site.checks.detach()
     site.cluster.up()
+    site.checks.attach()
     assert not outdated_processes(site)
 
 
@@ -124,7 +128,7 @@ def full_disk(site):
 def stopped_backups(site):
     site.backups_work = False
     while site.now() - site.backed_up < 8 * DAY:
-        site.pass_days(2)
+        site.pass_days(3)
     site.expect("Warning", "backup_stopped")
     site.pass_days(site.rng.randrange(10, 30))
     site.backups_work = True
@@ -132,12 +136,12 @@ def stopped_backups(site):
 
 def expiring_token(site):
     """The owner ignores the warning, and replaces the token after it has expired."""
-    site.replace_robot_token(expires_at=time.strftime("%FT%TZ", time.gmtime(site.now() + 15.5 * DAY)))
-    site.pass_days(10)
+    site.replace_robot_token(expires_at=time.strftime("%FT%TZ", time.gmtime(site.host.now() + 16.5 * DAY)))
+    site.pass_days(12)
     site.expect("Warning", "token_expiring")
-    site.pass_days(4)
+    site.pass_days(3)
     site.pushes_work = False
-    site.pass_days(2)
+    site.pass_days(3)
     ok(site.robot.call("GET", "/v2/"), 401)
     site.expect("Getting worse", "token_expiring")
     site.replace_robot_token()
@@ -170,10 +174,10 @@ def site(start_cluster, upstream, monkeypatch, seed):
 
 def check_cleanup(site):
     """After a year, the cache and the disks must have dropped old data."""
-    [(cached,)] = site.cluster.query(
-        "SELECT count(*) FROM manifest m JOIN package p ON p.id = m.package_id "
+    [(age,)] = site.cluster.query(
+        "SELECT now() - min(m.created_at) FROM manifest m JOIN package p ON p.id = m.package_id "
         "WHERE p.name = 'tool' AND m.deleted_at IS NULL")
-    assert cached < len(site.former_employees) / 2  # there was one new image for each
+    assert age.days < 150  # an image can be in use for 100 days, and is then kept for 30
     assert not site.cluster.query("SELECT id FROM manifest WHERE deleted_at < now() - interval '35 days'")
     assert not site.cluster.query("SELECT gen FROM instance WHERE dead_at < now() - interval '13 days'")
 
@@ -182,7 +186,7 @@ def test_year(site):
     chosen = os.environ.get("PACKHOUSE_TEST_FAULTS", "").split()
     with site.pulling():
         for name in chosen or site.rng.sample(list(EVENTS), len(EVENTS)):
-            site.pass_days(2 if chosen else site.rng.randrange(10, 26))
+            site.pass_days(3 if chosen else site.rng.randrange(10, 22))
             site.log(name)
             EVENTS[name](site)
             site.recover()
@@ -194,7 +198,7 @@ def test_year(site):
         site.advance(0)
     assert chosen or site.day >= DAYS
     assert read_status(site.cluster.dir)["well"]
-    site.checks.close()
+    site.checks.detach()
     assert_clean(site.cluster)
     with pytest.raises(Failed, match="ended with 2 "):  # intact, but made without layers
         site.packhouse("backup", "verify", site.backups)

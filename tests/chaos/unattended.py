@@ -19,6 +19,7 @@ from harness.upstream import Cache
 
 from .simulated_host import DAY, MINUTE, ProblemChecks
 
+STEP_DAYS = 3
 APP, PACKAGES = "acme/app", "orgs/acme/packages/container"
 NEWEST, PUSHED_DAYS, PULLED_DAYS = 5, 15, 21
 RULES = {"protect": ["v*"], "rules": [
@@ -38,9 +39,9 @@ class Unattended:
         self.rng, self.counts, self.images = rng, collections.Counter(), {}
         self.began, self.clock_error = host.now(), 0
         self.backups, self.backups_work, self.pushes_work = host.dir / "backups", True, True
-        self.messages, self.open, self.allowed = [], set(), set()
+        self.messages, self.open, self.allowed = {}, set(), set()
         self.power = threading.Lock()  # held while the host is switched off
-        cluster.query("UPDATE clock SET tolerance = '3 days'")
+        cluster.query("UPDATE clock SET tolerance = '3.5 days'")
         self.checks = ProblemChecks(cluster)
 
         self.owner = Person(cluster)
@@ -64,7 +65,6 @@ class Unattended:
         self.cache = Cache(cluster, upstream)
         self.latest = upstream.put_image("tool", "latest")
         self.back_up()
-        self.refresh()
 
     def now(self):
         return self.host.now() - self.clock_error
@@ -134,7 +134,6 @@ class Unattended:
 
     def refresh(self):
         self.packhouse("refresh")
-        self.refreshed = self.now()
         self.counts["refreshes"] += 1
 
     # time
@@ -146,9 +145,14 @@ class Unattended:
             self.puller.result()
         self.host.step(seconds)
 
+    def set_clock(self, seconds):
+        """Changes the host's time, but not the true time."""
+        self.advance(seconds)
+        self.clock_error += seconds
+
     def pass_days(self, days):
-        for _ in range(0, days, 2):
-            self.advance(2 * DAY)
+        for _ in range(0, days, STEP_DAYS):
+            self.advance(STEP_DAYS * DAY)
             if self.pushes_work:
                 self.push(self.rng.choices(["build", "pr", "v"], [5, 4, 1])[0])
             self.check_kept()
@@ -156,7 +160,7 @@ class Unattended:
             self.pull_cached()
             if self.backups_work and self.now() - self.backed_up > 5 * DAY:
                 self.back_up()
-            elif self.now() - self.refreshed > 5 * DAY:
+            else:
                 self.refresh()
 
     # messages
@@ -169,8 +173,9 @@ class Unattended:
                 label = text.split(": ")[1]
                 code = next((code for code, summary in SUMMARIES.items() if summary in text), None)
                 assert code in self.allowed and (name == "acme") == (code == "token_expiring"), f"false alarm: {text}"
-                assert (label, code) not in self.messages, f"repeated message: {text}"
-                self.messages.append((label, code))
+                earlier = self.messages.get((label, code))  # a problem gets worse with each further disk
+                assert not earlier or label == "Getting worse" and text != earlier, f"repeated message: {text}"
+                self.messages[label, code] = text
                 (self.open.remove if label == "Resolved" else self.open.add)(code)
                 self.counts["messages"] += 1
 
@@ -191,8 +196,10 @@ class Unattended:
     def kept(self):
         """The tags that the rules keep at the true time."""
         days = {"v": float("inf"), "pr": PUSHED_DAYS, "base": PULLED_DAYS, "build": 1}
-        builds = [tag for tag in self.images if tag.startswith("build")]
-        return {self.base, *builds[-NEWEST:], *(tag for tag, image in self.images.items()
+        # The order of an image that is dated in the future is unknown, so it is kept without being counted.
+        future = {tag for tag, image in self.images.items() if image.dated > self.host.now() + DAY}
+        builds = [tag for tag in self.images if tag.startswith("build") and tag not in future]
+        return {self.base, *future, *builds[-NEWEST:], *(tag for tag, image in self.images.items()
                 if tag != self.unused_base and self.now() - image.pushed < days[tag.split("-")[0]] * DAY)}
 
     def check_kept(self):
@@ -200,8 +207,10 @@ class Unattended:
         assert self.kept() <= tags, f"wrongly deleted: {self.kept() - tags}"
 
     def overdue(self):
-        """The tags that cleanup must have deleted. It may keep those that a fast clock has dated in the future."""
-        return {tag for tag in self.tags() - self.kept() - {"v1"} if self.host.now() - self.images[tag].dated
+        """The tags that cleanup must have deleted. It also keeps the builds that are newest by the host's time."""
+        builds = sorted((tag for tag in self.images if tag.startswith("build")), key=lambda tag: self.images[tag].dated)
+        return {tag for tag in self.tags() - self.kept() - {"v1", *builds[-NEWEST:]}
+                if self.host.now() - self.images[tag].dated
                 > (PULLED_DAYS if tag.startswith("base") else PUSHED_DAYS) * DAY + DAY}
 
     def check_schedules(self):
@@ -223,9 +232,9 @@ class Unattended:
 
     def recover(self):
         """Every reported problem must be reported as resolved. Any later message is a false alarm."""
-        deadline = self.day + 24
+        deadline = self.day + 30
         while self.open:
             assert self.day < deadline, f"not resolved: {self.open}"
-            self.pass_days(2)
-        self.messages, self.allowed = [], set()
+            self.pass_days(STEP_DAYS)
+        self.messages, self.allowed = {}, set()
         self.check_schedules()
