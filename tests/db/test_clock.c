@@ -88,6 +88,13 @@ H_TEST(briefly_fast_clock_ends_nothing_and_extends_nothing)
 		PASS("1 hour") CHECK("NOT deletion_paused()"));
 }
 
+H_TEST(expiry_from_a_correct_clock_is_kept)
+{
+	await_script(
+		STEP("365 days") BEATS TOKEN("t", "-363 days") STEP("-365 days") BEATS
+		VALID_IN("1 day", "t") VALID_IN("3 days", ""));
+}
+
 H_TEST(briefly_slow_clock_ends_nothing_and_revives_nothing)
 {
 	await_script(
@@ -204,6 +211,7 @@ int main(void)
 		cmocka_unit_test(every_timestamp_column_declares_its_kind),
 		cmocka_unit_test(briefly_fast_clock_ends_nothing_and_extends_nothing),
 		cmocka_unit_test(briefly_slow_clock_ends_nothing_and_revives_nothing),
+		cmocka_unit_test(expiry_from_a_correct_clock_is_kept),
 		cmocka_unit_test(lifetimes_follow_a_step_back_that_lasts),
 		cmocka_unit_test(replaced_signing_key_does_not_return),
 		cmocka_unit_test(ordinary_interruptions_do_not_stop_deletion),

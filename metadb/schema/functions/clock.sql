@@ -73,7 +73,7 @@ END $$;
 -- The repairs after a step back, in order. In a statement, $1 is the new time, $2 the old one, and $3 their difference.
 -- $4 is the end of the gap that the step has undone, or NULL. Times after $5 are in the future, and those after the
 -- year 9000 mean "never". $6 and $7 limit the rows. $8 is the latest time that may really have passed. A start before
--- $4 was not off by the whole step, so it moves only to $1.
+-- $4 was not off by the whole step, so it moves only to $1. An expiry long before the creation came from another clock.
 CREATE OR REPLACE FUNCTION clock_repairs()
 RETURNS TABLE (number bigint, waits boolean, relation regclass, statement text) LANGUAGE sql STABLE AS $$
 	SELECT row_number() OVER (ORDER BY r.turn, t.table_name, t.column_name), r.waits, t.table_name::regclass,
@@ -86,7 +86,8 @@ RETURNS TABLE (number bigint, waits boolean, relation regclass, statement text) 
 		(3, false, 'schedule', '@ = greatest(@ - $3, $1)', '@ BETWEEN $5 AND ''9000-01-01'''),
 		(4, false, 'cutoff', '@ = $1',
 			'@ BETWEEN greatest($5, $4 - interval ''1 hour'') AND $2 + interval ''2 minutes'''),
-		(5, true, 'expiry', '@ = @ - greatest(created_at - $1, CASE WHEN created_at < $4 THEN NULL ELSE $3 END),
+		(5, true, 'expiry', '@ = CASE WHEN @ < created_at - interval ''1 day'' THEN @
+			ELSE @ - greatest(created_at - $1, CASE WHEN created_at < $4 THEN NULL ELSE $3 END) END,
 			created_at = CASE WHEN created_at < $4 THEN $1 ELSE least(created_at - $3, $1) END',
 			'created_at > $5'),
 		(6, true, 'timeout', '@ = @ - $3', '@ > coalesce($4, $2) AND $2 > $5'),
