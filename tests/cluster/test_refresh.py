@@ -62,6 +62,16 @@ def test_refresh_waits_for_a_backup_and_fails_no_request(cluster, user):
     assert not {"restart_needed", "restart_pending", "refresh_failed"} & set(run_status(cluster.dir))
 
 
+def test_interrupted_refresh_finishes_its_restart(cluster):
+    replace_library(cluster, "metadb")
+    before = cluster.pids()
+    with subprocess.Popen(command(cluster, "refresh"), stderr=subprocess.PIPE, text=True) as process:
+        assert any("stopping metadb" in line for line in process.stderr)
+        process.terminate()
+        process.communicate()
+    assert changed(cluster, before) == {"metadb"} and cluster.is_ready("metadb")
+
+
 def test_unsafe_restarts_are_reported_until_up(cluster):
     replace_library(cluster, "storage-1", "gateway-1")
     cluster.kill("storage-3")

@@ -107,7 +107,7 @@ why_restart_unsafe() {
 
 # refresh_process NAME [as_scanner]
 refresh_process() {
-	local name=$1 why obstacle=
+	local name=$1 why obstacle='' interrupted=''
 	shift
 	"$@" process_runs "$name" || return 0
 	why=$("$@" why_outdated "$name") || why="its libraries may be outdated" obstacle="cannot read /proc/PID/maps"
@@ -121,11 +121,14 @@ refresh_process() {
 		return
 	fi
 	"$@" process_runs "$name" || return 0 # it may have been stopped during the wait
+	trap 'interrupted=yes' INT TERM HUP   # the next run would not start a process that this one has stopped
 	case $name in
 	gateway-*) replace_gateway "$name" "$why" ;;
 	scanner-*) as_scanner restart_scanner "$why" || die "$name did not restart" ;;
 	*) restart_one "$name" "$why" ;;
 	esac
+	trap - INT TERM HUP
+	[ -z "$interrupted" ] || die "interrupted after the restart of $name; repeat the command"
 }
 
 refresh() {
