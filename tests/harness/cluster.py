@@ -86,6 +86,9 @@ class Cluster:
         """Starts what does not run; deploy/up's words."""
         said = run(ROOT / "deploy/up", *self.common, *self.first, timeout=900)
         self.idle.clear()  # PostgreSQL may be another one now
+        forges = self.dir / "forges.json"
+        if f"keeper.forges={forges}" in self.first and not forges.exists():  # a missing list is a warning
+            forges.write_text('{"forges": []}', encoding="ascii")
         self.first = []  # from now on the cluster knows them
         self.read_environment()
         return said
