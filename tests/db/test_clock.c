@@ -118,6 +118,11 @@ H_TEST(replaced_signing_key_does_not_return)
 		KEY("false") STEP("8 hours") BEATS KEY("true") STEP("-8 hours") BEATS
 		CHECK("(SELECT count(*) = 1 FROM signing_key "
 		      "WHERE expires_at > now() + '1h')"));
+	await_script(
+		KEY("false") STEP("8 hours") BEATS KEY("true") STEP("8 hours") BEATS
+		STEP("-16 hours") BEATS
+		CHECK("(SELECT count(*) = 1 FROM signing_key "
+		      "WHERE expires_at > now() + '1h')"));
 }
 
 H_TEST(ordinary_interruptions_do_not_stop_deletion)

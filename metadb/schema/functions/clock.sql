@@ -56,6 +56,7 @@ BEGIN
 			CASE WHEN l.repair IS NOT NULL AND NOT clock_corrected(l) THEN l.back_from END, l.seen_at)
 		WHERE c.paused_until > l.paused_until;
 	ELSIF step < interval '-1 minute' THEN
+		DELETE FROM signing_key WHERE replaced;
 		UPDATE clock SET back_to = t, accepted = false, repair = 1, repair_page = 0, back_from =
 			greatest(seen_at + interval '10 seconds', CASE WHEN repair IS NOT NULL THEN back_from END),
 			latest_from = greatest(seen_at + interval '10 seconds',

@@ -123,7 +123,7 @@ BEGIN
 			expires_at = least(expires_at, now() + interval '25 hours');
 	END IF;
 	IF p_replace THEN
-		UPDATE signing_key SET expires_at = least(expires_at, now() + interval '2 minutes');
+		UPDATE signing_key SET replaced = true, expires_at = least(expires_at, now() + interval '2 minutes');
 	END IF;
 	PERFORM signing_key_insert(p_seed, p_public, start, start + 2 * p_period);
 	DELETE FROM signing_key WHERE expires_at < CASE WHEN p_replace THEN now() ELSE deletion_time() END;

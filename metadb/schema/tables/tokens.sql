@@ -79,5 +79,6 @@ CREATE TABLE signing_key (
 	signs_from timestamptz NOT NULL,
 	expires_at timestamptz NOT NULL,
 	encrypted_seed text,	-- '': no seed is stored
-	encrypted_signs_from timestamptz
+	encrypted_signs_from timestamptz,
+	replaced boolean NOT NULL DEFAULT false	-- by `key rotate tokens`
 );
