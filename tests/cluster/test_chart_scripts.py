@@ -131,12 +131,14 @@ def test_on_delete_sets_the_strategy_and_releases_the_field(kubernetes, pod):
 def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(cluster, store, pod):
     new, recent, old = (time.strftime("packhouse-%Y-%m-%dT%H%M%SZ.dump", time.gmtime(time.time() - days * 86400))
                         for days in (0, 6, 7))
+    settings = {f"PACKHOUSE_{key.upper().replace('.', '_')}": value for key, value in store.settings("primary").items()}
+    for key in list(store.list("backups/")):  # an earlier test's dumps would count among the newest three
+        pod.run('packhouse-metadb bucket delete "$1"', key.removeprefix("backups/"), **settings)
     for name in (new, recent):
         (pod.directory / name).write_text(name)
     for name in (recent, old, f"{old}.age"):
         store.write(f"backups/{name}", b"earlier")
     before = set(store.list("backups/"))
-    settings = {f"PACKHOUSE_{key.upper().replace('.', '_')}": value for key, value in store.settings("primary").items()}
     cluster.query("DELETE FROM last_backup")
     with store.refuse(403, "AccessDenied", op="put", key="backups/"), pytest.raises(Failed, match="AccessDenied"):
         pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
