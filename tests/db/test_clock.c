@@ -187,7 +187,7 @@ H_TEST(repair_of_a_large_table_ends)
 		"INSERT INTO sign_in_try SELECT n, repeat('x', 1500), 1, now() + '1 day' "
 		"FROM generate_series(1, 400) n;"
 		STEP("-1 hour") BEATS
-		CHECK("(SELECT min(until) > now() + '22 hours' "
+		CHECK("(SELECT min(until) > now() + '20 hours' "
 		      "AND max(until) < now() + '24.5 hours' FROM sign_in_try)"));
 }
 

@@ -469,7 +469,7 @@ static void every_text_setting_is_secret_or_known_to_be_public(void **state)
 		" log.level log.format database.serving_role site.name site.primary_url "
 		"cluster.daemons cluster.keeper_keys keeper.hook_networks "
 		"keeper.forge_networks keeper.bind keeper.announce keeper.open_bind "
-		"keeper.storage_pods keeper.private storage.name storage.zone "
+		"keeper.storage_pods keeper.private storage.name storage.zone storage.host "
 		"storage.bind storage.advertise storage.private bucket.url bucket.mode "
 		"bucket.endpoint bucket.region bucket.addressing bucket.credentials "
 		"bucket.credentials_url bucket.role bucket.redirect "
