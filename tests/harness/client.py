@@ -66,7 +66,8 @@ class Shell:
             os.write(terminal, f"{reply}\n".encode())
             process.wait(300)
         os.write(child, b"\0")
-        while not screen.endswith(b"\0"):
+        while b"\0" not in screen:  # the echo of a reply that nobody read can follow it
+            assert select.select([terminal], [], [], 300)[0], screen
             screen += os.read(terminal, 4096)
         os.close(child)
         os.close(terminal)
