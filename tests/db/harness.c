@@ -73,10 +73,11 @@ static void open_db(const char *url)
 	h_db = metadb_open(h_loop, &options);
 }
 
-/* Runs one statement on the server's own database. Returns whether it succeeded. */
-static bool __attribute__((format(printf, 1, 2))) on_server(const char *format, ...)
+/* Runs one statement on a connection of its own. Returns whether it succeeded. */
+static bool __attribute__((format(printf, 2, 3)))
+execute(const char *url, const char *format, ...)
 {
-	PGconn *conn = PQconnectdb(getenv("PACKHOUSE_TEST_DATABASE_URL"));
+	PGconn *conn = PQconnectdb(url);
 	PGresult *result;
 	char sql[256];
 	va_list args;
@@ -103,7 +104,7 @@ static bool create_database(const char *template)
 	if (url == NULL)
 		fatal("no PACKHOUSE_TEST_DATABASE_URL: run it through tests/db/with_postgres");
 	snprintf(database, sizeof(database), "packhouse_test_%d", (int)getpid());
-	if (!on_server("CREATE DATABASE %s TEMPLATE %s", database, template))
+	if (!execute(url, "CREATE DATABASE %s TEMPLATE %s", database, template))
 		return false;
 	log_open("test", getenv("PACKHOUSE_TEST_LOG") == NULL ? LOG_ERROR : LOG_DEBUG);
 	h_loop = loop_new();
@@ -126,7 +127,11 @@ int h_setup(void **state)
 	if ((!cloned && h_setup_empty(state) < 0) || schema_migrate(h_url, "") < 0)
 		return -1;
 	if (!cloned)
-		on_server("CREATE DATABASE packhouse_template TEMPLATE %s", database);
+		execute(getenv("PACKHOUSE_TEST_DATABASE_URL"),
+			"CREATE DATABASE packhouse_template TEMPLATE %s", database);
+	/* The template's age would otherwise count as a shutdown, which pauses deletion. */
+	if (!execute(h_url, "UPDATE clock SET seen_at = now()"))
+		return -1;
 	open_db(h_url);
 	return 0;
 }

@@ -33,7 +33,8 @@ static void await_script(const char *script)
 	struct arena *a = arena_new();
 
 	await_h_sql(arena_printf(a,
-				 "DO $$ DECLARE names text; BEGIN %s RAISE SQLSTATE 'PH000'; "
+				 "DO $$ DECLARE names text; BEGIN "
+				 "UPDATE clock SET seen_at = now(); %s RAISE SQLSTATE 'PH000'; "
 				 "EXCEPTION WHEN SQLSTATE 'PH000' THEN END $$",
 				 script));
 	arena_free(a);
@@ -187,7 +188,7 @@ H_TEST(repair_of_a_large_table_ends)
 		"INSERT INTO sign_in_try SELECT n, repeat('x', 1500), 1, now() + '1 day' "
 		"FROM generate_series(1, 400) n;"
 		STEP("-1 hour") BEATS
-		CHECK("(SELECT min(until) > now() + '20 hours' "
+		CHECK("(SELECT min(until) > now() + '22 hours' "
 		      "AND max(until) < now() + '24.5 hours' FROM sign_in_try)"));
 }
 

@@ -1,12 +1,14 @@
-"""A migrated PostgreSQL data directory that clusters start from. It is created once per build, as deploy/up would."""
+"""A migrated PostgreSQL data directory that clusters start from. It is created as deploy/up would."""
 
 import fcntl
 import os
 import pathlib
+import time
 
 from .run import run
 
 PASSWORD = "7f3a9c1e5b2d8046a1c7e93b5d20f8647ce1a3b95d7f0286"  # the servers listen on loopback only
+MAX_AGE = 2400  # seconds; after an hour, a clone would pause deletion as after a shutdown
 CREATE = r"""set -uo pipefail
 root=$1 build_dir=$2 archive=$3 database_password=$4
 for part in common account process postgres; do . "$root/deploy/host/lib/$part.sh"; done
@@ -24,12 +26,13 @@ pg_ctl stop && [ $status = 0 ] && tar -C "$dir" -cf "$archive" data/postgres
 
 
 def extract(build_dir, name, sources, create, directory):
-    """Extracts a template. If it is older than the keeper or one of `sources`, create(archive) first writes it."""
+    """Extracts a template. If it is older than MAX_AGE, the keeper or a source, create(archive) first writes it."""
     archive = build_dir / f"template-{os.geteuid()}-{name}.tar"
     sources = [build_dir / "metadb/packhouse-metadb", pathlib.Path(__file__), *sources]
     with open(f"{archive}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not archive.exists() or any(archive.stat().st_mtime < source.stat().st_mtime for source in sources):
+        oldest = max(time.time() - MAX_AGE, *(source.stat().st_mtime for source in sources))
+        if not archive.exists() or archive.stat().st_mtime < oldest:
             create(f"{archive}.new")
             os.replace(f"{archive}.new", archive)
     run("tar", "-C", directory, "-xf", archive)
