@@ -649,11 +649,13 @@ COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
 
 COMMAND("sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign-in show")
 COMMAND("sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "
+	"[--strong-passwords STATE] "
 	"[--device-login STATE] [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	"changes the given settings; STATE is on or off, --emergency replaces the list of "
 	"accounts, and `none` removes a limit or the list",
 	sign_in_set,
 	"--passwords whether users can sign in with a password\n"
+	"--strong-passwords whether the API refuses guessable new passwords\n"
 	"--emergency accounts that can always use their password\n"
 	"--device-login whether users can approve `packhouse login` in a browser\n"
 	"--invitations whether an invitation can create an account\n" LIMIT_OPTIONS

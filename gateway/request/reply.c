@@ -144,6 +144,12 @@ static void add_standby_header(struct request *rq)
 
 void reply_add_common_headers(struct request *rq)
 {
+	long long hsts_seconds = rq->worker->set->gateway_hsts_max_age / 1000;
+
+	/* Any proxy may have terminated TLS, and browsers ignore the header over plain HTTP. */
+	if (hsts_seconds > 0)
+		add_field(rq, "Strict-Transport-Security",
+			  arena_printf(rq->arena, "max-age=%lld", hsts_seconds));
 	if (task_self() != NULL && task_caller()->used_standby)
 		add_standby_header(rq);
 	if (rq->api_kind == API_REGISTRY)

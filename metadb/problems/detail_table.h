@@ -113,6 +113,8 @@
 {"groups_unknown", "{url} has not reported the groups of {login}; users affected: {count}"},
 {"sign_in_renewal_failing", "{url}: {error}; affected users: {count}"},
 {"users_outside_creation_rule", "{url}: affected users: {count}, including {usernames}"},
+{"claim_exclusion_ignored_issuer", "the issuer {url} has the pattern {pattern}"},
+{"claim_exclusion_ignored_policy", "the pull policy of {name} has the pattern {pattern}"},
 {"refresh_token_missing", "{url}: no refresh token; affected users: {count}"},
 {"sign_ins_due", "{}: {count}, such as {login}; the first deadline is {time}"},
 {"accounts_not_verified_due", "{}: {count}, such as {login}; the first deadline is {time}"},

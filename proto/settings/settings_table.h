@@ -167,6 +167,7 @@ SETTING_FORM(gateway_handover, "gateway.handover", (), BY_GATEWAY, DEPLOYMENT, "
 SETTING_SECTION("tls")
 SETTING_FORM(gateway_tls_certificate, "gateway.tls_certificate", (), BY_GATEWAY, COMMON, "", form_path, "/etc/packhouse/tls.crt", "PEM file with the certificate and its chain up to the CA. If it is set, the gateway serves HTTPS instead of HTTP. SIGHUP reloads the file.")
 SETTING_FORM(gateway_tls_key, "gateway.tls_key", (), BY_GATEWAY, COMMON, "", form_path, "/etc/packhouse/tls.key", "PEM file with the certificate's private key, without a passphrase.")
+SETTING_TIME(gateway_hsts_max_age, "gateway.hsts_max_age", (), BY_GATEWAY, ADVANCED, 0, 0, 730 * 86400000LL, "365d", "How long browsers must use only HTTPS for the registry's host name, on all ports (HSTS). Responses then have `Strict-Transport-Security`, also behind a proxy that terminates TLS. 0 omits the header; to make browsers forget an earlier value, use `1s`.")
 SETTING_BOOL(gateway_http2, "gateway.http2", (), BY_GATEWAY, ADVANCED, true, "off", "Lets clients use HTTP/2 over TLS.")
 SETTING_FORM(gateway_public_url, "gateway.public_url", (), BY_GATEWAY, COMMON, "", form_url, "https://registry.example.org", "URL at which users reach the registry. By default, it is taken from the headers of a trusted proxy or from the request's `Host` header.")
 SETTING_FORM(gateway_trusted_proxies, "gateway.trusted_proxies", (), BY_GATEWAY, COMMON, "", form_networks, "10.0.0.0/8", "List of the addresses and networks of proxies whose `Forwarded` and `X-Forwarded-*` headers are trusted.")

@@ -28,6 +28,7 @@ static void show_policy(const json_t *policy)
 {
 	show_fields(policy,
 		    COLUMNS({"Passwords", "password_sign_in", as_state},
+			    {"Strong passwords", "strong_passwords", as_state},
 			    COLUMN("Emergency accounts", "emergency_accounts"),
 			    {"Invitations", "owner_invitations", as_state},
 			    {"Device login", "device_login", as_state},
@@ -44,6 +45,7 @@ void sign_in_set(void)
 {
 	static const struct option_field settings[] = {
 		{"--passwords", "password_sign_in", FIELD_ON_OR_OFF},
+		{"--strong-passwords", "strong_passwords", FIELD_ON_OR_OFF},
 		{"--emergency", "emergency_accounts", FIELD_LIST},
 		{"--invitations", "owner_invitations", FIELD_ON_OR_OFF},
 		{"--device-login", "device_login", FIELD_ON_OR_OFF},

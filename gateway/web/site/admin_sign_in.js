@@ -14,10 +14,11 @@ function duration(seconds) {
 adminPage(async ({read_only}) => {
 	/** @type {Api.SignInPolicy} */
 	const policy = (await admin(PATH)).data;
-	const box = (/** @type {"password_sign_in" | "owner_invitations" | "device_login"} */ id) =>
+	const box = (/** @type {keyof Api.SignInPolicy} */ id) =>
 		el("input", {id, type: "checkbox", checked: policy[id]});
 	const text = (/** @type {string} */ id, /** @type {string} */ value) => el("input", {id, value, autocapitalize: "none", spellcheck: "false"});
 	const passwords = box("password_sign_in"),
+		strong = box("strong_passwords"),
 		invitations = box("owner_invitations"),
 		devices = box("device_login"),
 		emergency = text("emergency_accounts", policy.emergency_accounts.join(", ")),
@@ -27,6 +28,7 @@ adminPage(async ({read_only}) => {
 	/** @returns {Record<string, any>} */
 	const values = () => ({
 		password_sign_in: passwords.checked,
+		strong_passwords: strong.checked,
 		owner_invitations: invitations.checked,
 		device_login: devices.checked,
 		emergency_accounts: splitList(emergency.value),
@@ -47,6 +49,7 @@ adminPage(async ({read_only}) => {
 		"form",
 		{class: "content"},
 		labeled(passwords, texts.passwords, texts.passwordsWhy),
+		labeled(strong, texts.strong, texts.strongWhy),
 		field(texts.emergency, emergency, texts.emergencyWhy),
 		field(texts.age, age, texts.ageWhy),
 		field(texts.lifetime, lifetime, texts.lifetimeWhy),

@@ -3,6 +3,8 @@ const texts = {
 	title: "Sign-in policy",
 	passwords: "Allow password sign-in",
 	passwordsWhy: "If you turn this off, everyone who signed in with a local password is signed out, except for emergency accounts. Tokens keep working.",
+	strong: "Refuse guessable passwords in the API",
+	strongWhy: "The web UI always refuses them. Existing passwords remain valid.",
 	emergency: "Emergency accounts",
 	emergencyWhy: "Usernames, separated by commas. They can always use their password, and are exempt from the maximum sign-in age.",
 	age: "Maximum sign-in age",

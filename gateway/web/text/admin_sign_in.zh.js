@@ -3,6 +3,8 @@ const texts = {
 	title: "登录规则",
 	passwords: "允许使用密码登录",
 	passwordsWhy: "关闭后，除应急账户外，所有使用本地密码登录的用户都将退出。令牌继续有效。",
+	strong: "在 API 中拒绝容易猜到的密码",
+	strongWhy: "网页界面始终会拒绝此类密码。已有的密码继续有效。",
 	emergency: "应急账户",
 	emergencyWhy: "用户名，以逗号分隔。这些账户始终可以使用密码，且不受登录有效期的限制。",
 	age: "登录有效期",

@@ -53,6 +53,7 @@ BEGIN
 	END IF;
 	UPDATE sign_in_policy SET max_sign_in_age = p.max_sign_in_age, max_token_lifetime = p.max_token_lifetime,
 		password_sign_in = p.password_sign_in, emergency_accounts = p.emergency_accounts,
+		strong_passwords = p.strong_passwords,
 		owner_invitations = p.owner_invitations, device_login = p.device_login;
 	DELETE FROM device_login WHERE NOT p.device_login;
 	IF NOT p.password_sign_in THEN

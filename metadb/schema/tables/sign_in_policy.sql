@@ -10,7 +10,8 @@ CREATE TABLE sign_in_policy (
 	owner_invitations boolean NOT NULL DEFAULT false,
 	-- set by the first account_block_add(); until then, authorization need not look for blocks
 	sign_ins_end boolean NOT NULL DEFAULT false,
-	device_login boolean NOT NULL DEFAULT true
+	device_login boolean NOT NULL DEFAULT true,
+	strong_passwords boolean NOT NULL DEFAULT false
 );
 
 -- Pending invitations to an organization. A row is deleted when it is accepted or revoked.
