@@ -700,9 +700,13 @@ COMMAND("user suspend USERNAME [--reason TEXT]",
 	"--reason why the user is suspended\n"
 	"$ user suspend bob --reason 'left the company'")
 COMMAND("user resume USERNAME", "lifts a user's suspension", user_resume, "$ user resume bob")
-COMMAND("user promote USERNAME", "grants a user the site administrator role", user_promote,
+COMMAND("user promote USERNAME [--auditor]", "grants a user the site administrator role",
+	user_promote,
+	"--auditor grant the read-only auditor role instead\n"
 	"$ user promote ada")
-COMMAND("user demote USERNAME", "removes the site administrator role from a user", user_demote,
+COMMAND("user demote USERNAME [--auditor]", "removes the site administrator role from a user",
+	user_demote,
+	"--auditor remove the auditor role instead\n"
 	"$ user demote ada")
 COMMAND("user delete USERNAME [--dry-run]",
 	"permanently deletes a user and the user's packages", user_remove,
@@ -781,23 +785,26 @@ COMMAND("team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave
 COMMAND("team delete ORG/TEAM [--dry-run]", "deletes a team", team_remove,
 	"$ team delete acme/frontend")
 
-COMMAND("group list [ORG|ORG/TEAM] [--site-admin]",
+COMMAND("group list [ORG|ORG/TEAM] [--site-admin] [--auditor]",
 	"lists the groups of identity providers that are mapped to an organization, a team or "
 	"the site administrator role",
 	group_list,
 	"--site-admin list the groups of site administrators\n"
+	"--auditor list the groups of auditors\n"
 	"$ group list acme")
-COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--issuer URL]",
+COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--auditor] [--issuer URL]",
 	"grants the users in a group a role in ORG (member or owner) or ORG/TEAM (member or "
 	"maintainer), or makes them site administrators",
 	group_map,
 	"--role member (default), owner or maintainer\n"
 	"--site-admin make the group's users site administrators\n"
+	"--auditor make the group's users auditors\n"
 	"--issuer the identity provider, if there are several\n"
 	"$ group map web-developers acme/frontend")
-COMMAND("group unmap GROUP [ORG|ORG/TEAM] [--site-admin] [--issuer URL] [--dry-run]",
+COMMAND("group unmap GROUP [ORG|ORG/TEAM] [--site-admin] [--auditor] [--issuer URL] [--dry-run]",
 	"deletes a mapping, and the roles that users had only through it", group_unmap,
 	"--site-admin the mapping to the site administrator role\n"
+	"--auditor the mapping to the auditor role\n"
 	"--issuer the identity provider, if there are several\n"
 	"$ group unmap web-developers acme/frontend")
 COMMAND("group show [USERNAME]",

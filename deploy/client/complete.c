@@ -101,7 +101,7 @@ static void print_tags(const char *package, const char *prefix, const char *type
 /* Completes OWNER/NAME, and with `has_version` also OWNER/NAME:TAG. */
 static void print_references(const char *typed, bool has_version)
 {
-	const char *path = is_site_admin() ? "admin/packages" : "packages";
+	const char *path = reads_site() ? "admin/packages" : "packages";
 	char *name = format("%s", typed), *tag = strchr(name, ':'), *owner;
 
 	if (tag != NULL) {

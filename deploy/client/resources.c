@@ -114,6 +114,16 @@ bool is_site_admin(void)
 		(has_scope("site_admin") || has_scope("read:site_config")));
 }
 
+bool is_auditor(void)
+{
+	return json_is_true(member(caller(), "auditor")) && has_scope("read:site_config");
+}
+
+bool reads_site(void)
+{
+	return is_site_admin() || is_auditor();
+}
+
 const char *user_segment(const char *login)
 {
 	depends_on(format("users/%s", encoded(login)), format("the user %s", login));

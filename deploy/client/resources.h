@@ -31,6 +31,9 @@ bool has_scope(const char *scope);
 bool has_read_only_token(void);
 /* May the token use the routes below admin/? */
 bool is_site_admin(void);
+bool is_auditor(void);
+/* May it read them, as either of the two? */
+bool reads_site(void);
 
 /* Returns the percent-encoded username. */
 const char *user_segment(const char *login);

@@ -31,7 +31,7 @@ static int await_own_account(struct request *rq, unsigned scopes)
 static void note_org(struct request *rq, const struct account *org, enum membership role)
 {
 	rq->org = arena_alloc(rq->arena, sizeof(*rq->org));
-	*rq->org = (struct org_access){*org, role, auth_site_admin(rq)};
+	*rq->org = (struct org_access){*org, role, auth_reads_site(rq)};
 }
 
 /*
@@ -74,7 +74,7 @@ static int await_named(struct request *rq, struct account *out)
 	return await_account_by_id(rq->worker->metadb, rq->arena, id, out);
 }
 
-/* Site admins may do everything; others need the role in the organization, and the scopes. */
+/* All but site admins and auditors need the role in the organization, and the scopes. */
 static int await_organization(struct request *rq, enum membership needed, unsigned scopes)
 {
 	struct account org;
@@ -84,7 +84,7 @@ static int await_organization(struct request *rq, enum membership needed, unsign
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the organization");
-	if (!auth_site_admin(rq))
+	if (!auth_reads_site(rq))
 		return await_member(rq, &org, needed, scopes);
 	note_org(rq, &org, MEMBERSHIP_OWNER);
 	return 0;
@@ -127,7 +127,7 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 		return auth_refuse_401(rq, access, false);
 	if (excludes_repository_token(rq, access))
 		return reply_api_error(rq, 403, "Resource not accessible by integration");
-	if (need == NEED_SITE_ADMIN && !auth_site_admin(rq))
+	if (need == NEED_SITE_ADMIN && !auth_reads_site(rq))
 		return reply_api_error(rq, 403,
 				       "[site_admin_required] Must be a site administrator "
 				       "and use a token with the site_admin scope");

@@ -29,8 +29,8 @@ struct presented_credential {
 /* The caller's role in the organization {org}, for routes with NEED_ORG_…: rq->org. */
 struct org_access {
 	struct account account;
-	enum membership role; /* MEMBERSHIP_OWNER for site admins, too */
-	bool site;	      /* the caller acts as a site admin */
+	enum membership role; /* MEMBERSHIP_OWNER for site admins and auditors, too */
+	bool site;	      /* auth_reads_site() */
 };
 
 /*
@@ -127,7 +127,8 @@ struct package_target auth_target(const struct request *rq);
 /* Does the credential have all these scopes, implied ones included? For a known caller. */
 bool auth_has_scopes(const struct request *rq, unsigned scopes);
 /* Does the caller have a role on the request's package, and the scope to use it? A token
- * without that scope can still read a public package, but only as an anonymous caller would. */
+ * without that scope can still read a public package, but only as an anonymous caller would.
+ * auth_audits() counts as a role. */
 bool auth_has_package_role(const struct request *rq);
 
 /* REST: returns 0 if it has, or if auth_site_admin() holds; otherwise responds with 403. */
@@ -145,3 +146,11 @@ bool auth_site_admin(const struct request *rq);
 
 /* The caller, for the audit log. */
 struct actor auth_actor(const struct request *rq);
+
+/*
+ * Does the route admit auditors, and is the caller one, with a session or an unrestricted token
+ * that has the scope read:site_config? rq->permissions still holds only the caller's own role.
+ */
+bool auth_audits(const struct request *rq);
+/* May the response cover the whole site, as for a site admin or an auditor? */
+bool auth_reads_site(const struct request *rq);

@@ -77,7 +77,7 @@ int auth_set_caller(struct request *rq, const struct caller *c)
 	if (rq->match.route->access.free_when_authenticated)
 		rq->rate_counted = true; /* exempt from rate limits */
 	status = rate_limit(rq, c->account_id);
-	if (rq->inspects_config)
+	if (rq->inspects_config || auth_audits(rq))
 		lend_scopes(rq);
 	/* A few changes need no scope, such as accepting an invitation. */
 	else if (status == 0 && (c->scopes & SCOPES_READ_ONLY) != 0 &&
@@ -108,13 +108,29 @@ bool auth_has_scopes(const struct request *rq, unsigned scopes)
 
 bool auth_has_package_role(const struct request *rq)
 {
-	return rq->permissions.role != ROLE_NONE && auth_has_scopes(rq, SCOPE_READ_PACKAGES);
+	return auth_audits(rq) ||
+	       (rq->permissions.role != ROLE_NONE && auth_has_scopes(rq, SCOPE_READ_PACKAGES));
 }
 
 bool auth_site_admin(const struct request *rq)
 {
 	return rq->caller->site_admin && auth_has_scopes(rq, SCOPE_SITE_ADMIN) &&
 	       !rq->caller->limited;
+}
+
+bool auth_audits(const struct request *rq)
+{
+	const struct caller *c = rq->caller;
+
+	return c != NULL && c->auditor && !c->limited &&
+	       (rq->match.route->flags & AUDITORS) != 0 &&
+	       rq->match.route->methods == METHOD_GET &&
+	       (c->kind == TOKEN_SESSION || auth_has_scopes(rq, SCOPE_READ_SITE_CONFIG));
+}
+
+bool auth_reads_site(const struct request *rq)
+{
+	return auth_site_admin(rq) || auth_audits(rq);
 }
 
 int auth_require_scopes(struct request *rq, unsigned scopes)

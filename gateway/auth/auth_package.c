@@ -107,6 +107,8 @@ static int decide(struct request *rq, const struct package_check *c)
 		return c->found.moved_to[0] == '\0' ? 0 : reply_package_not_found(rq);
 	if (access->allow_site_admins && auth_site_admin(rq) && rq->permissions.published)
 		return 0;
+	if (auth_audits(rq) && rq->permissions.published)
+		verdict = VERDICT_ALLOWED;
 	if (verdict != VERDICT_ALLOWED && !(verdict == VERDICT_ABSENT && access->allow_missing))
 		return auth_refuse_package(rq, verdict, c);
 	/* Workflows push, delete and restore, and change no settings. */

@@ -75,7 +75,7 @@ int await_auth_repository(struct request *rq, const struct route_access *access)
 	read = access->repository_role <= REPOSITORY_READ;
 	rq->repository = r;
 	r->role = scoped && restriction == RESTRICTION_NONE ? role : REPOSITORY_NONE;
-	if (public && read)
+	if ((public && read) || auth_audits(rq))
 		return 0;
 	if (r->visibility == VISIBILITY_PRIVATE && role == REPOSITORY_NONE)
 		return refuse_absent(rq);

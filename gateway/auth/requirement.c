@@ -10,8 +10,10 @@
 static const struct {
 	const char *method, *pattern;
 	struct route_access access;
+	unsigned flags;
 } rows[] = {
-#define ROUTE(method, pattern, access, handler, ...) {#method, pattern, ACCESS_##access},
+#define ROUTE(method, pattern, need, handler, ...) \
+	{#method, pattern, .access = ACCESS_##need, __VA_ARGS__},
 #include "gateway/request/route_table.h"
 };
 
@@ -72,10 +74,17 @@ const char *route_requirement(struct arena *a, const char *method, const char *p
 
 	if (own != NULL && strstr(own, "Requires ") != NULL)
 		return "";
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-		if (strcasecmp(rows[i].method, method) == 0 &&
-		    strcmp(rows[i].pattern, pattern) == 0)
-			return access_words(a, &rows[i].access);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const char *words;
+
+		if (strcasecmp(rows[i].method, method) != 0 ||
+		    strcmp(rows[i].pattern, pattern) != 0)
+			continue;
+		words = access_words(a, &rows[i].access);
+		if ((rows[i].flags & AUDITORS) == 0 || rows[i].access.need == NEED_CALLER)
+			return words;
+		return arena_printf(a, "%s, or the auditor role", words);
+	}
 	return "";
 }
 

@@ -104,6 +104,9 @@ enum route_flag {
 	/* Also served below /api/v3/dry-run/, where each write is rolled back at once. The
 	 * handler must change only the database, and must not depend on its earlier writes. */
 	HAS_DRY_RUN = 1 << 2,
+	/* Auditors may GET it for any owner, whatever the row's access requires. The handler
+	 * must show them no secret and no image content; see auth_reads_site(). */
+	AUDITORS = 1 << 3,
 };
 
 struct route {

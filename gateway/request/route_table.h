@@ -85,88 +85,89 @@
 
 /* Routes of a package, below an organization, a user, and the caller. */
 #define ROUTES_PACKAGE(P) \
-	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get, READS_CONFIG) \
+	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get, READS_CONFIG | AUDITORS) \
 	ROUTE(DELETE, P,                                  DELETE,          api_package_delete, HAS_DRY_RUN) \
 	ROUTE(PATCH,  P "/settings",                      SETTINGS,        api_package_update, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/restore",                       PACKAGE_RESTORE, api_package_restore) \
-	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads) \
-	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads) \
-	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage) \
-	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG) \
+	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads, AUDITORS) \
+	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads, AUDITORS) \
+	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage, AUDITORS) \
+	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview, READS_CONFIG) \
 	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview, READS_CONFIG) \
-	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list) \
+	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list, AUDITORS) \
 	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put) \
 	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete) \
-	ROUTE(GET,    P "/quota",                         SETTINGS,        api_package_quota_get, READS_CONFIG) \
+	ROUTE(GET,    P "/quota",                         SETTINGS,    api_package_quota_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
-	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list) \
+	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list, AUDITORS) \
 	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get) \
+	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get, AUDITORS) \
 	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN) \
 	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \
-	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads) \
-	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage) \
+	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads, AUDITORS) \
+	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/contents", PACKAGE_READ, api_version_contents) \
 	ROUTE(GET,    P "/versions/{package_version_id}/manifest", PACKAGE_READ, api_version_manifest) \
 	ROUTE(GET,    P "/blobs/{digest}",                PACKAGE_READ,    api_blob_download) \
 	ROUTE(GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files) \
 	ROUTE(GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file) \
 	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge) \
-	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get, READS_CONFIG) \
+	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations) \
-	ROUTE(GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get) \
+	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations, AUDITORS) \
+	ROUTE(GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get, AUDITORS) \
 	ROUTE(DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get) \
-	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get) \
-	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities) \
-	ROUTE(GET,    P "/versions/{package_version_id}/upgrades", PACKAGE_READ, api_trust_upgrades) \
+	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get, AUDITORS) \
+	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get, AUDITORS) \
+	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities, \
+	      AUDITORS) \
+	ROUTE(GET,    P "/versions/{package_version_id}/upgrades", PACKAGE_READ, api_trust_upgrades, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/comparison", PACKAGE_READ, api_trust_comparison) \
 	ROUTE(GET,    P "/versions/{package_version_id}/file-changes", PACKAGE_READ, api_version_file_changes) \
-	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components) \
+	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom) \
 	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request) \
 	ROUTE(POST,   P "/versions/{package_version_id}/copy", PULL, api_version_copy) \
-	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list) \
-	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history) \
-	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get) \
+	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list, AUDITORS) \
+	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history, AUDITORS) \
+	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get, AUDITORS) \
 	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put, HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get, READS_CONFIG) \
-	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain) \
+	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get, READS_CONFIG | AUDITORS) \
+	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain, AUDITORS) \
 	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG) \
+	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(GET,    P "/access/roles",                  SETTINGS,        api_access_roles) \
-	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams, READS_CONFIG) \
+	ROUTE(GET,    P "/access/roles",                  SETTINGS,        api_access_roles, AUDITORS) \
+	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(GET,    P "/access/actions",                SETTINGS,        api_access_actions, READS_CONFIG) \
+	ROUTE(GET,    P "/access/actions",                SETTINGS,       api_access_actions, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
 	      CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
 	      CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(GET,    P "/access/codespaces",             SETTINGS,        api_access_codespaces, READS_CONFIG) \
+	ROUTE(GET,    P "/access/codespaces",             SETTINGS,    api_access_codespaces, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
 	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/repository",                    PACKAGE_READ,    api_package_link_get, READS_CONFIG) \
+	ROUTE(GET,    P "/repository",                    PACKAGE_READ, api_package_link_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put) \
 	ROUTE(DELETE, P "/repository",                    SETTINGS,        api_package_link_delete) \
 	ROUTE(GET,    P "/readme",                        PACKAGE_READ,    api_package_readme_get) \
 	ROUTE(PUT,    P "/readme",                        SETTINGS,        api_package_readme_put) \
 	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/aliases",                       SETTINGS,        api_package_aliases) \
+	ROUTE(GET,    P "/aliases",                       SETTINGS,        api_package_aliases, AUDITORS) \
 	ROUTE(DELETE, P "/aliases/{owner}/{alias}",       SETTINGS,        api_package_alias_delete)
 
 #define ROUTES_HOOKS(P, RIGHT) \
-	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list, READS_CONFIG) \
+	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list, READS_CONFIG | AUDITORS) \
 	ROUTE(POST,   P "/hooks",                         RIGHT,           api_hooks_post, CHANGES_CONFIG) \
 	ROUTE(GET,    P "/hooks/{hook_id}",               RIGHT,           api_hook_get) \
 	ROUTE(PATCH,  P "/hooks/{hook_id}",               RIGHT,           api_hook_patch, CHANGES_CONFIG) \
@@ -179,38 +180,38 @@
 	ROUTE(POST,   P "/hooks/{hook_id}/deliveries/{delivery_id}/attempts", RIGHT, api_hook_attempt)
 
 #define ROUTES_REMOTES(P, READ, WRITE) \
-	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list, READS_CONFIG) \
+	ROUTE(GET,    P "/remotes",                       READ,            api_remote_list, READS_CONFIG | AUDITORS) \
 	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/remotes/test",                  WRITE,           api_remote_test_draft) \
-	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get) \
+	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get, AUDITORS) \
 	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,      api_remote_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(POST,   P "/remotes/{remote_id}/test",      WRITE,           api_remote_test) \
 	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
 	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export) \
 	ROUTE(GET,    P "/remotes/{remote_id}/export",    READ,            api_remote_export_get) \
-	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages)
+	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages, AUDITORS)
 
 #define ROUTES_TRUST(P, READ, WRITE, SEARCH, REVIEW) \
-	ROUTE(GET,    P "/policy",                        READ,            api_policy_get, READS_CONFIG) \
+	ROUTE(GET,    P "/policy",                        READ,            api_policy_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations) \
-	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get) \
+	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations, AUDITORS) \
+	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get, AUDITORS) \
 	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete, HAS_DRY_RUN) \
-	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get) \
-	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG) \
-	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get) \
+	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \
+	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG | AUDITORS) \
+	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get, AUDITORS) \
 	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/signers/{signer}",              WRITE,        api_signer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
-	ROUTE(GET,    P "/group-mappings",                RIGHT,           api_group_mapping_list, READS_CONFIG) \
+	ROUTE(GET,    P "/group-mappings",                RIGHT,      api_group_mapping_list, READS_CONFIG | AUDITORS) \
 	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 
 #define ROUTES_DELEGATIONS(P, RIGHT) \
-	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list) \
+	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list, AUDITORS) \
 	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke, HAS_DRY_RUN) \
 	ROUTE(POST,   P "/delegations/take-over",         RIGHT,           api_delegation_take_over)
 
@@ -232,18 +233,18 @@
 
 /* A team, by its name or, as some clients remember it, by its number. */
 #define ROUTES_TEAM(P) \
-	ROUTE(GET,    P,                                  ORG_MEMBER,      api_team_get) \
+	ROUTE(GET,    P,                                  ORG_MEMBER,      api_team_get, AUDITORS) \
 	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch, CHANGES_CONFIG) \
 	ROUTE(DELETE, P,                                  ORG_CHANGE,   api_team_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(GET,    P "/teams",                         ORG_MEMBER,      api_team_child_list) \
-	ROUTE(GET,    P "/members",                       ORG_MEMBER,      api_team_member_list, READS_CONFIG) \
+	ROUTE(GET,    P "/teams",                         ORG_MEMBER,      api_team_child_list, AUDITORS) \
+	ROUTE(GET,    P "/members",                       ORG_MEMBER,   api_team_member_list, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/invitations",                   ORG_MEMBER,      api_team_invitation_list) \
-	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get) \
+	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get, AUDITORS) \
 	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG) \
-	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list) \
-	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list) \
-	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get) \
+	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list, AUDITORS) \
+	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list, AUDITORS) \
+	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get, AUDITORS) \
 	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put, CHANGES_CONFIG) \
 	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG)
 
@@ -374,53 +375,56 @@ ROUTE(PUT,    "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_to
 ROUTE(DELETE, "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_token_sso_delete)
 ROUTE(GET,    "/api/v3/users",                      CALLER,          api_user_list)
 ROUTE(GET,    "/api/v3/users/{username}",           PROFILE,         api_user_get)
-ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list)
+ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list, AUDITORS)
 ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend, CHANGES_CONFIG)
 ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG)
+ROUTE(PUT,    "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG)
 
 ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list, READS_CONFIG)
-ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get, READS_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get, READS_CONFIG | AUDITORS)
+ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get, READS_CONFIG | AUDITORS)
 ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete, HAS_DRY_RUN)
-ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list, READS_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get)
+ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list, READS_CONFIG | AUDITORS)
+ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get, AUDITORS)
 ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list, AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put)
 ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list, AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_create)
 ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete)
 ROUTE(POST,   "/api/v3/invitation/check",           EXCHANGE,        api_invitation_check)
 ROUTE(POST,   "/api/v3/invitation/sign-up",         EXCHANGE,        api_invitation_sign_up)
 ROUTE(POST,   "/api/v3/invitation/accept",          CALLER,          api_invitation_accept)
 
-ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list,
+      READS_CONFIG | AUDITORS)
 ROUTE(DELETE, "/api/v3/orgs/{org}/credential-authorizations/{credential_id}", ORG_ADMIN, api_org_credential_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_delete, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN)
-ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
 ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create)
-ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_repo_list)
-ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_repo_list, AUDITORS)
+ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get, READS_CONFIG | AUDITORS)
 ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/transfer", REPO_ADMIN, api_repo_transfer)
@@ -431,26 +435,27 @@ ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/topics", REPO_ADMIN, api_repo_topics
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/invitations", REPO_ADMIN, api_invitation_list)
 ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_ADMIN, api_invitation_none)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list, READS_CONFIG)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list, READS_CONFIG)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list, READS_CONFIG | AUDITORS)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list, READS_CONFIG | AUDITORS)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get, AUDITORS)
 ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete,
       CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission)
-ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission,
+      AUDITORS)
+ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete)
 ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete)
-ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list, READS_CONFIG)
-ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list, READS_CONFIG | AUDITORS)
+ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list, AUDITORS)
 ROUTE(GET,    "/api/v3/user/packages",              CALLER,          api_own_package_list)
 ROUTE(GET,    "/api/v3/dashboard",                  CALLER,          api_dashboard_get)
-ROUTE(GET,    "/api/v3/packages",                   PACKAGE_SEARCH,  api_package_search)
-ROUTE(GET,    "/api/v3/search",                     PACKAGE_SEARCH,  api_search)
-ROUTE(GET,    "/api/v3/admin/packages",             SITE_ADMIN,      api_admin_package_list)
-ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/packages", REPO_READ, api_repo_package_list)
+ROUTE(GET,    "/api/v3/packages",                   PACKAGE_SEARCH,  api_package_search, AUDITORS)
+ROUTE(GET,    "/api/v3/search",                     PACKAGE_SEARCH,  api_search, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/packages",             SITE_ADMIN,      api_admin_package_list, AUDITORS)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/packages", REPO_READ, api_repo_package_list, AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/deleted-packages", CALLER, api_org_deleted_list)
 ROUTE(GET,    "/api/v3/users/{username}/deleted-packages", CALLER, api_user_deleted_list)
 ROUTE(GET,    "/api/v3/user/deleted-packages",      CALLER,          api_own_deleted_list)
@@ -460,12 +465,12 @@ ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/restore", CALLER, api_
 ROUTE(POST,   "/api/v3/orgs/{org}/deleted-packages/{package_id}/purge", CALLER, api_org_deleted_purge)
 ROUTE(POST,   "/api/v3/users/{username}/deleted-packages/{package_id}/purge", CALLER, api_user_deleted_purge)
 ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/purge", CALLER, api_own_deleted_purge)
-ROUTE(GET,    "/api/v3/holds",                      CALLER,          api_hold_cluster_list)
+ROUTE(GET,    "/api/v3/holds",                      CALLER,          api_hold_cluster_list, AUDITORS)
 ROUTE(PUT,    "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_put)
 ROUTE(DELETE, "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_retire)
-ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
-ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get, READS_CONFIG)
 ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
@@ -475,13 +480,13 @@ ROUTE(POST,   "/api/v3/users/{username}/retention/preview", SITE_TRIAL, api_rete
 ROUTE(POST,   "/api/v3/users/{username}/policy/preview",    SITE_TRIAL, api_policy_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/user/retention/preview",     OWN_TRIAL,       api_retention_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/user/policy/preview",        OWN_TRIAL,       api_policy_preview, READS_CONFIG)
-ROUTE(GET,    "/api/v3/orgs/{org}/quota",           ORG_ADMIN,       api_org_quota_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/quota",           ORG_ADMIN,       api_org_quota_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/quota",           SITE_ADMIN,      api_org_quota_put, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/users/{username}/quota",     SITE_ADMIN,      api_user_quota_put, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/user/quota",                 OWN_PACKAGES,    api_own_quota_get)
-ROUTE(GET,    "/api/v3/orgs/{org}/storage",         ORG_ADMIN,       api_org_usage)
-ROUTE(GET,    "/api/v3/users/{username}/storage",   SITE_ADMIN,      api_user_usage)
+ROUTE(GET,    "/api/v3/orgs/{org}/storage",         ORG_ADMIN,       api_org_usage, AUDITORS)
+ROUTE(GET,    "/api/v3/users/{username}/storage",   SITE_ADMIN,      api_user_usage, AUDITORS)
 ROUTE(GET,    "/api/v3/user/storage",               OWN_PACKAGES,    api_own_usage)
 ROUTE(GET,    "/api/v3/orgs/{org}/docker/conflicts", CALLER, api_org_docker_conflicts)
 ROUTE(GET,    "/api/v3/users/{username}/docker/conflicts", CALLER, api_user_docker_conflicts)
@@ -498,7 +503,7 @@ ROUTES_REMOTES("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN)
 ROUTES_REMOTES("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS)
 ROUTE(POST,   "/api/v3/admin/import/state",         SITE_ADMIN,      api_import_state)
 ROUTE(POST,   "/api/v3/admin/import/user",          SITE_ADMIN,      api_import_user)
-ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_create, CHANGES_CONFIG)
 ROUTE(POST,   "/api/v3/admin/remotes/test",         SITE_ADMIN,      api_remote_test_draft)
 ROUTE(GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get)
@@ -508,20 +513,20 @@ ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/comparison", SITE_ADMIN,
 ROUTES_TRUST("/api/v3/orgs/{org}", ORG_MEMBER, ORG_ADMIN, ORG_SEARCH, ORG_PACKAGES)
 ROUTES_TRUST("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN, SITE_ADMIN, SITE_ADMIN)
 ROUTES_TRUST("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS, OWN_PACKAGES, OWN_PACKAGES)
-ROUTE(GET,    "/api/v3/inventory",                  CALLER,          api_inventory_search)
-ROUTE(GET,    "/api/v3/security",                   CALLER,          api_security_get)
-ROUTE(GET,    "/api/v3/security/images",            CALLER,          api_security_images)
-ROUTE(GET,    "/api/v3/security/vulnerabilities",   CALLER,          api_security_vulnerabilities)
-ROUTE(GET,    "/api/v3/security/components",        CALLER,          api_security_components)
-ROUTE(GET,    "/api/v3/admin/inventory",            SITE_ADMIN,      api_inventory_search)
-ROUTE(GET,    "/api/v3/admin/security",             SITE_ADMIN,      api_security_get)
-ROUTE(GET,    "/api/v3/admin/security/images",      SITE_ADMIN,      api_security_images)
-ROUTE(GET,    "/api/v3/admin/security/vulnerabilities", SITE_ADMIN,      api_security_vulnerabilities)
-ROUTE(GET,    "/api/v3/admin/security/components",  SITE_ADMIN,      api_security_components)
-ROUTE(GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list)
+ROUTE(GET,    "/api/v3/inventory",                  CALLER,          api_inventory_search, AUDITORS)
+ROUTE(GET,    "/api/v3/security",                   CALLER,          api_security_get, AUDITORS)
+ROUTE(GET,    "/api/v3/security/images",            CALLER,          api_security_images, AUDITORS)
+ROUTE(GET,    "/api/v3/security/vulnerabilities",   CALLER,          api_security_vulnerabilities, AUDITORS)
+ROUTE(GET,    "/api/v3/security/components",        CALLER,          api_security_components, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/inventory",            SITE_ADMIN,      api_inventory_search, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/security",             SITE_ADMIN,      api_security_get, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/security/images",      SITE_ADMIN,      api_security_images, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/security/vulnerabilities", SITE_ADMIN,      api_security_vulnerabilities, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/security/components",  SITE_ADMIN,      api_security_components, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_list, AUDITORS)
 ROUTE(POST,   "/api/v3/admin/scanners",             SITE_ADMIN,      api_scanner_create)
 ROUTE(DELETE, "/api/v3/admin/scanners/{id}",        SITE_ADMIN,      api_scanner_delete, HAS_DRY_RUN)
-ROUTE(GET,    "/api/v3/admin/sites",                SITE_ADMIN,      api_site_list)
+ROUTE(GET,    "/api/v3/admin/sites",                SITE_ADMIN,      api_site_list, AUDITORS)
 ROUTE(DELETE, "/api/v3/admin/sites/{name}",         SITE_ADMIN,      api_site_delete, HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/scanner/jobs",               SCANNER,         api_scan_job_take)
 ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/lease", SCANNER,         api_scan_job_renew)
@@ -532,7 +537,7 @@ ROUTE(PUT,    "/api/v3/scanner/jobs/{job_id}/parts/{part}", SCANNER,         api
 ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/finish", SCANNER,         api_scan_job_finish)
 ROUTES_GROUP_MAPPINGS("/api/v3/orgs/{org}", ORG_ADMIN)
 ROUTES_GROUP_MAPPINGS("/api/v3/admin", SITE_ADMIN)
-ROUTE(GET,    "/api/v3/orgs/{org}/dormant-grants",  ORG_ADMIN,       api_dormant_grant_list)
+ROUTE(GET,    "/api/v3/orgs/{org}/dormant-grants",  ORG_ADMIN,       api_dormant_grant_list, AUDITORS)
 ROUTE(DELETE, "/api/v3/orgs/{org}/dormant-grants/{id}", ORG_ADMIN,   api_dormant_grant_delete)
 ROUTES_DELEGATIONS("/api/v3/orgs/{org}", ORG_PACKAGES)
 ROUTES_DELEGATIONS("/api/v3/users/{username}", SITE_ADMIN)
@@ -541,11 +546,11 @@ ROUTES_DELEGATIONS("/api/v3/admin", SITE_ADMIN)
 ROUTES_PACKAGE("/api/v3/orgs/{org}/packages/{package_type}/{package_name}")
 ROUTES_PACKAGE("/api/v3/users/{username}/packages/{package_type}/{package_name}")
 ROUTES_PACKAGE("/api/v3/user/packages/{package_type}/{package_name}")
-ROUTE(GET,    "/api/v3/orgs/{org}/audit-log",       ORG_AUDIT,       api_org_audit_log)
+ROUTE(GET,    "/api/v3/orgs/{org}/audit-log",       ORG_AUDIT,       api_org_audit_log, AUDITORS)
 ROUTE(GET,    "/api/v3/user/audit-log",             OWN_AUDIT,       api_user_audit_log)
-ROUTE(GET,    "/api/v3/admin/audit-log",            SITE_ADMIN,      api_admin_audit_log)
+ROUTE(GET,    "/api/v3/admin/audit-log",            SITE_ADMIN,      api_admin_audit_log, AUDITORS)
 
-ROUTE(GET,    "/api/v3/orgs/{org}/teams",           ORG_MEMBER,      api_team_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/teams",           ORG_MEMBER,      api_team_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/teams",           ORG_CHANGE,      api_team_create, CHANGES_CONFIG)
 ROUTES_TEAM("/api/v3/orgs/{org}/teams/{team_slug}")
 ROUTES_TEAM("/api/v3/organizations/{org_id}/team/{team_id}")
@@ -563,7 +568,7 @@ ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session
 ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_login_review)
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
 ROUTE(POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm)
-ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get, READS_CONFIG | AUDITORS)
 ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_patch, CHANGES_CONFIG)
 ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
 ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
@@ -574,7 +579,7 @@ ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_pa
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", SITE_ADMIN, api_admin_sessions_delete)
 
-ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/admin/managed-objects", SITE_ADMIN, api_managed_object_list, READS_CONFIG)
@@ -584,52 +589,52 @@ ROUTE(GET,    "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_objec
 ROUTE(PATCH,  "/api/v3/orgs/{org}/managed-objects", ORG_ADMIN, api_managed_object_patch, CHANGES_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/managed-objects/comparison", ORG_TRIAL, api_managed_object_compare)
 
-ROUTE(GET,    "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/directories",          SITE_ADMIN,      api_directory_create, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_get)
+ROUTE(GET,    "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_patch, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/directories/{id}",     SITE_ADMIN,      api_directory_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/admin/directories/{id}/test", SITE_ADMIN,      api_directory_test)
 ROUTE(POST,   "/api/v3/admin/directories/{id}/sync", SITE_ADMIN,      api_directory_sync)
-ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get)
+ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
-ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_delete, CHANGES_CONFIG)
 ROUTE(PATCH,  "/api/v3/admin/issuers/{id}/sign-in/settings", SITE_ADMIN, api_issuer_sign_in_patch)
-ROUTE(GET,    "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_list)
+ROUTE(GET,    "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_list, AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_identity_create)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/identities/{id}", SITE_ADMIN, api_identity_delete)
 
-ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_account_list)
+ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_account_list, AUDITORS)
 ROUTE(DELETE, "/api/v3/admin/usernames/{login}",    SITE_ADMIN,      api_username_release)
-ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list, READS_CONFIG)
+ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create, CHANGES_CONFIG)
 ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete, HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/admin/organizations",        SITE_ADMIN,      api_admin_org_create, CHANGES_CONFIG)
 ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename, CHANGES_CONFIG)
-ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_user_token_list)
+ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_user_token_list, AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
-ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list)
-ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get)
+ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list, AUDITORS)
+ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get, AUDITORS)
 ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
 
-ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list)
+ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list, AUDITORS)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/dismiss", MODE_SWITCH, api_problem_dismiss)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/undismiss", MODE_SWITCH, api_problem_undismiss)
-ROUTE(GET,    "/api/v3/manage/v1/status",           MODE_SWITCH,     api_status_get)
-ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get)
+ROUTE(GET,    "/api/v3/manage/v1/status",           MODE_SWITCH,     api_status_get, AUDITORS)
+ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)
 ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)
 ROUTE(GET,    "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_get)
 ROUTE(POST,   "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_change)
 ROUTE(POST,   "/api/v3/manage/v1/storage/reclaim",  SITE_ADMIN,      api_storage_reclaim)
-ROUTE(GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list)
+ROUTE(GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list, AUDITORS)
 ROUTE(GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get)
 ROUTE(PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch)
 ROUTE(POST,   "/api/v3/manage/v1/storage/bucket/blobs", SITE_ADMIN,  api_bucket_blob_adopt)
@@ -639,11 +644,11 @@ ROUTE(GET,    "/api/v3/manage/v1/checks/{id}",      MODE_SWITCH,     api_operati
 ROUTE(GET,    "/api/v3/manage/v1/syncs",            MODE_SWITCH,     api_operation_list)
 ROUTE(POST,   "/api/v3/manage/v1/syncs",            SITE_ADMIN,      api_operation_start)
 ROUTE(GET,    "/api/v3/manage/v1/syncs/{id}",       MODE_SWITCH,     api_operation_get)
-ROUTE(GET,    "/api/v3/manage/v1/jobs",             MODE_SWITCH,     api_job_list)
-ROUTE(GET,    "/api/v3/manage/v1/settings",         MODE_SWITCH,     api_settings_list)
-ROUTE(GET,    "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_get)
+ROUTE(GET,    "/api/v3/manage/v1/jobs",             MODE_SWITCH,     api_job_list, AUDITORS)
+ROUTE(GET,    "/api/v3/manage/v1/settings",         MODE_SWITCH,     api_settings_list, AUDITORS)
+ROUTE(GET,    "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_get, AUDITORS)
 ROUTE(POST,   "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_set)
-ROUTE(GET,    "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_get)
+ROUTE(GET,    "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_get, AUDITORS)
 ROUTE(POST,   "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_set)
 
 /* The last one: whatever else is one word long. */

@@ -21,6 +21,15 @@ int await_site_admin_set(struct metadb *db, const struct actor *who, int64_t use
 		results, 3);
 }
 
+int await_auditor_set(struct metadb *db, const struct actor *who, int64_t user, bool wanted,
+		      bool direct)
+{
+	return await_db_status(db,
+			       DB_WRITE("SELECT auditor_set(" ACTOR_SQL ", $5, $6, $7)", who,
+					user, wanted, direct),
+			       results, 3);
+}
+
 int await_organization_delete(struct metadb *db, const struct actor *who, int64_t organization)
 {
 	return await_db_status(

@@ -48,3 +48,7 @@ int await_organization_delete(struct metadb *db, const struct actor *who,
  * single sign-on. */
 int await_organization_set(struct metadb *db, const struct actor *who, int64_t organization,
 			   const json_t *changes) MUST_CHECK;
+
+/* With `direct`, a removal leaves what mappings give. ERR_NOT_FOUND; ERR_DENIED. */
+int await_auditor_set(struct metadb *db, const struct actor *who, int64_t user, bool wanted,
+		      bool direct) MUST_CHECK;

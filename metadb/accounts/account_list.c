@@ -109,6 +109,7 @@ int await_account_ranking(struct metadb *db, struct arena *a, const struct accou
 			"nullif(a.email, '') AS email, a.site_admin, "
 			"a.site_admin AND EXISTS (SELECT FROM mapped_admin d "
 			"WHERE d.account_id = a.id OFFSET 0) AS site_admin_mapped, "
+			"a.auditor, a.auditor_mapped, "
 			"a.created_at, a.suspended_at, l.size, f.bytes AS quota_size, "
 			"f.warn_bytes AS quota_warn_size, f.used AS quota_used, " PACKAGE_COUNT
 			" AS packages, " MEMBER_COUNT " AS members, " REVIEWED

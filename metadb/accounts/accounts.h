@@ -45,6 +45,7 @@ struct account account_of(const json_t *value);
 	"nullif(a.email, '') AS email, a.created_at, a.updated_at, a.suspended_at, " \
 	"a.site_admin AND EXISTS (SELECT FROM mapped_admin d "                       \
 	"WHERE d.account_id = a.id OFFSET 0) AS _mapped, "                           \
+	"a.auditor AS _auditor, a.auditor_mapped AS _auditor_mapped, "               \
 	"a.base_role AS \"rules.default_repository_permission:role_name\", "         \
 	"a.creators <> 0 AS \"rules.members_can_create_packages\", "                 \
 	"a.visibilities AS \"rules.package_visibilities:visibilities\", "            \

@@ -1,6 +1,6 @@
 /*
  * Group mappings, which grant roles to the members of an identity provider's groups
- * (schema/functions/groups.sql). Organization 0 is the site, whose mappings make site admins.
+ * (schema/functions/groups.sql). Organization 0 is the site.
  */
 #pragma once
 
@@ -16,7 +16,7 @@ struct group_mapping {
 	const char *issuer; /* its URL */
 	const char *group;
 	const char *team; /* its slug; NULL: the organization itself */
-	bool manages;	  /* the role is maintainer, owner or site admin instead of member */
+	bool manages;	  /* maintainer, owner or site admin instead of member or auditor */
 };
 
 enum group_mapping_status {

@@ -74,6 +74,7 @@ int await_repository_counts(struct metadb *db, struct arena *a, int64_t owner,
 
 /* How a person got the role on a repository. */
 enum { AFFILIATION_OWNER = 1, AFFILIATION_COLLABORATOR = 2, AFFILIATION_MEMBER = 4 };
+enum { AFFILIATION_AUDITOR = 8 }; /* all of one owner's repositories */
 enum repository_order { ORDER_CREATED = 1, ORDER_UPDATED = 2, ORDER_NAME = 3 };
 
 struct repository_filter {

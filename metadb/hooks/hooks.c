@@ -16,7 +16,8 @@ int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place 
 	struct db_param account = db_id(at->account_id), package = db_id(at->package_id);
 
 	return await_db_page(db, a,
-			     DB_READ("SELECT hook_json(h, $3 || '/' || h.id) AS \":json\" "
+			     DB_READ("SELECT hook_json(h, $3 || '/' || h.id) AS \":json\", "
+				     "hook_url_declared(h) AS _declared "
 				     "FROM hooks_of($1, $2) h ORDER BY h.id OFFSET $4 LIMIT $5",
 				     account, package, base, skip, most),
 			     DB_READ("SELECT count(*) FROM hooks_of($1, $2)", account, package),

@@ -171,7 +171,7 @@ static int restrict_to_public(struct authorization *a)
 	struct permissions *p = &a->permissions;
 
 	p->role = ROLE_NONE;
-	p->may_create = a->caller.site_admin = false;
+	p->may_create = a->caller.site_admin = a->caller.auditor = false;
 	if (p->visibility == VISIBILITY_PUBLIC)
 		return 0;
 	p->visibility = VISIBILITY_PRIVATE;

@@ -41,7 +41,8 @@ void caller_from_row(struct metadb *db, struct pg_rows *r, int row, struct calle
 	out->account_id = pg_int(r, row, 3);
 	snprintf(out->login, sizeof(out->login), "%s", pg_text(r, row, 4));
 	out->kind = (enum token_kind)pg_int(r, row, 5);
-	out->scopes = (unsigned)pg_int(r, row, 6);
+	out->scopes = (unsigned)(pg_int(r, row, 6) & ~CALLER_AUDITOR_BIT);
+	out->auditor = (pg_int(r, row, 6) & CALLER_AUDITOR_BIT) != 0;
 	out->site_admin = pg_bool(r, row, 7);
 	out->expires_at = pg_int(r, row, 8);
 	if (pg_bool(r, row, 9))

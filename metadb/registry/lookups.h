@@ -45,6 +45,8 @@ enum caller_state {
 	CALLER_SIGN_IN_REQUIRED =
 		7, /* the user's last sign-in exceeds the site's maximum age */
 };
+/* Marks an auditor in the column `scopes` of a lookup. No token stores it. */
+enum { CALLER_AUDITOR_BIT = 1 << 30 };
 struct caller {
 	enum caller_state state;
 	int64_t account_id; /* this and the rest: only with CALLER_ACTIVE, else 0 */
@@ -55,7 +57,7 @@ struct caller {
 	int64_t repository_id; /* a workflow's or codespace's repository, else 0 */
 	bool limited;	       /* the token works only in some places: struct token_limit */
 	unsigned scopes;
-	bool site_admin;
+	bool site_admin, auditor;
 	/* Of the token, 0: never. await_authorize() also considers token_next_deadline(). */
 	int64_t expires_at;
 	/* The registry's mode, also for anonymous callers: as of this lookup, or as last seen

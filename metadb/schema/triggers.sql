@@ -153,10 +153,10 @@ EXECUTE FUNCTION package_rights_changed();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON account FOR EACH ROW
 WHEN ((OLD.kind, OLD.login, OLD.site_admin, OLD.suspended_at, OLD.organization_id, OLD.sso_required, OLD.creators,
 	OLD.base_role, OLD.deleted_at, OLD.cache_id, OLD.default_visibility, OLD.max_sign_in_age,
-	OLD.max_token_lifetime)
+	OLD.max_token_lifetime, OLD.auditor)
 	IS DISTINCT FROM (NEW.kind, NEW.login, NEW.site_admin, NEW.suspended_at, NEW.organization_id, NEW.sso_required,
 	NEW.creators, NEW.base_role, NEW.deleted_at, NEW.cache_id, NEW.default_visibility, NEW.max_sign_in_age,
-	NEW.max_token_lifetime))
+	NEW.max_token_lifetime, NEW.auditor))
 EXECUTE FUNCTION subject_rights_changed('id');
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE ON remote FOR EACH ROW
 WHEN (NEW.mode = :REMOTE_CACHE AND (OLD.version, OLD.default_path, OLD.team_id)

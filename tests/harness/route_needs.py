@@ -192,6 +192,7 @@ ROUTES = {
     "/api/v3/users/{username}": {"GET": ("account", 200)},
     "/api/v3/users/{username}/orgs": {"GET": ("own orgs", 200)},
     "/api/v3/users/{username}/suspended": {"PUT": ("site", 204), "DELETE": ("site", 204)},
+    "/api/v3/users/{username}/auditor": {"PUT": ("site", 204), "DELETE": ("site", 204)},
     "/api/v3/users/{username}/site_admin": {"PUT": ("site", 204), "DELETE": ("site", 204)},
     "/api/v3/organizations": {"GET": ("account", 200)},
     "/api/v3/organizations/{org_id}": {"GET": ("account", 200)},

@@ -12,7 +12,7 @@
 #define SECRET_MAX	    (256 << 10)
 #define DIRECTORY_DEPTH_MAX 8
 
-bool is_authoritative, declares_site_admins;
+bool is_authoritative, declares_site_admins, declares_auditors;
 
 static void read_section(const struct kind *kind, struct object *parent, const struct item *i);
 
@@ -198,6 +198,7 @@ static void read_top_level(const struct item *i)
 	const json_t *schema = schema_of_key(schema_of_object(NULL), i->key), *value;
 
 	declares_site_admins |= equal(i->key->text, "site_admins");
+	declares_auditors |= equal(i->key->text, "auditors");
 	if (schema != NULL && !equal(i->key->text, "authoritative")) {
 		read_section(section_named(NULL, i->key->text), NULL, i);
 	} else if (schema != NULL &&
@@ -338,6 +339,11 @@ static void require_no_inheritance(const struct object *role)
 		json_object_set(package->fields, "inherits", json_false());
 }
 
+bool has_masked_url(const json_t *fields)
+{
+	return equal(strrchr(or_else(string_at(fields, "config.url"), ""), '/'), "/********");
+}
+
 void finish_declarations(void)
 {
 	FOR_EACH_OBJECT(o) {
@@ -351,6 +357,9 @@ void finish_declarations(void)
 			json_t *value = member(o->fields, field);
 
 			if (equal(field, "config.url") && !json_is_object(value)) {
+				if (has_masked_url(o->fields))
+					reject(place_of(o, field),
+					       "url is masked, because a read-only token exported it; enter the full URL");
 				if (string_at(o->fields, "config.url_name") != NULL)
 					reject(place_of(o, field),
 					       "with url_name, a chat format or heartbeat, "

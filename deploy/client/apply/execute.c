@@ -35,7 +35,8 @@ static json_t *send_change(const struct object *o, const char *method, const cha
 
 	if (sets_direct_roles() &&
 	    (o->kind->group != NULL ||
-	     (kind_is(o->kind, "site_admins") && equal(method, "DELETE"))))
+	     ((kind_is(o->kind, "site_admins") || kind_is(o->kind, "auditors")) &&
+	      equal(method, "DELETE"))))
 		path = format("%s?direct=true", path);
 	if (is_rehearsal)
 		return validate_later(o, method, path, body);

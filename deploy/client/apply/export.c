@@ -58,6 +58,9 @@ static json_t *export_object(struct object *o)
 	if (kind->scalar != NULL)
 		return member(o->live, kind->scalar);
 	fields = live_fields(o);
+	if (has_masked_url(fields))
+		notice("packhouse: warning: this token cannot read the full URL of %s; complete it before you apply the file",
+		       o->id);
 	if (equal(update_method(kind), "PATCH"))
 		add_defaults(o, fields);
 	if (kind_is(kind, "packages") && member(fields, "inherits") != NULL)
@@ -75,7 +78,7 @@ static json_t *names_to_export(const struct kind *kind, struct object *parent)
 	json_t *names = pack("[]"), *own, *value;
 	const char *name;
 
-	if (kind_is(kind, "organizations") && (operand(0) != NULL || !is_site_admin())) {
+	if (kind_is(kind, "organizations") && (operand(0) != NULL || !reads_site())) {
 		for (size_t i = 0; operand(i) != NULL; i++)
 			json_array_append(names, member(get(org_path(operand(i))), "login"));
 		own = operand(0) == NULL ? own_organizations() : NULL;
@@ -85,9 +88,9 @@ static json_t *names_to_export(const struct kind *kind, struct object *parent)
 	}
 	if (kind_is(kind, "tokens") || (kind_is(kind, "packages") && !option("--packages")) ||
 	    (parent == NULL && operand(0) != NULL) ||
-	    ((parent == NULL || kind->needs_admin) && !is_site_admin()))
+	    ((parent == NULL || kind->needs_admin) && !reads_site()))
 		return names;
-	if (!kind->needs_owner || acts_as_owner(parent))
+	if (!kind->needs_owner || is_auditor() || acts_as_owner(parent))
 		return live_names(kind, parent);
 	json_object_set(incomplete, parent->name, json_true());
 	return names;

@@ -33,6 +33,12 @@ static bool adjust_administrator(json_t *user)
 	       member(user, "site_admin_mapped") == NULL;
 }
 
+static bool adjust_auditor(json_t *user)
+{
+	return member(user, "login") == NULL ||
+	       (member(user, "auditor") != NULL && member(user, "auditor_mapped") == NULL);
+}
+
 static bool adjust_team(json_t *team)
 {
 	set_text(team, "parent_team_slug", string_at(team, "parent.slug"));
@@ -196,6 +202,9 @@ const struct kind kinds[] = {
 	{.key = "site_admins", .shape = SHAPE_NAMES, .list = "admin/users",
 	 .item = "users/{name}/site_admin", .name_at = "login", .references = {{"", "users"}},
 	 .adjust = adjust_administrator},
+	{.key = "auditors", .shape = SHAPE_NAMES, .list = "admin/users",
+	 .item = "users/{name}/auditor", .name_at = "login", .references = {{"", "users"}},
+	 .adjust = adjust_auditor},
 	{.key = "organizations", .list = "organizations", .item = "orgs/{name}",
 	 .create = "admin/organizations", .name_at = "login", LOGIN_NAME,
 	 .rename = "admin/organizations/{name}",

@@ -45,8 +45,10 @@ struct object {
 	struct object *next;
 };
 
-/* Whether a document has `authoritative: true`, and whether one has `site_admins`. */
-extern bool is_authoritative, declares_site_admins;
+/* Whether a document has `authoritative: true`, `site_admins` or `auditors`. */
+extern bool is_authoritative, declares_site_admins, declares_auditors;
+/* Whether these fields of a webhook have the URL that a read-only token is shown. */
+bool has_masked_url(const json_t *fields);
 
 /* The one object with this name, which is added if necessary. */
 struct object *object_at(const struct kind *kind, struct object *parent, const char *name);

@@ -238,6 +238,8 @@ static bool maps_caller(const struct object *mapping)
 	if (mapping->parent != NULL &&
 	    (is_site_admin() || !equal(string_at(mapping->live, "role"), "admin")))
 		return false;
+	if (equal(string_at(mapping->live, "role"), "auditor"))
+		return false;
 	read_object(role);
 	if (mapping->parent != NULL ? is_owner(role) : role->live != NULL)
 		return false;
@@ -400,6 +402,8 @@ json_t *plan_removals(void)
 			search_dormant(o);
 	if (is_authoritative && declares_site_admins && is_site_admin())
 		search_unmanaged(kind_named("site_admins"), NULL);
+	if (is_authoritative && declares_auditors && is_site_admin())
+		search_unmanaged(kind_named("auditors"), NULL);
 	for (struct object *o = objects_of(kind_named("organizations")); o != NULL; o = o->next)
 		if (is_authoritative && o->at != NULL && o->live != NULL)
 			search_unmanaged(kind_named("owners"), o);

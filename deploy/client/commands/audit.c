@@ -33,7 +33,7 @@ static const char *as_details(const json_t *entry)
 
 void audit_list(void)
 {
-	const char *scope = is_site_admin() ? "admin" : "user";
+	const char *scope = reads_site() ? "admin" : "user";
 	const char *path =
 		format("%s/audit-log", operand(0) != NULL ? org_path(operand(0)) : scope);
 

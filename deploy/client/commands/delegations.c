@@ -17,7 +17,7 @@ static const char *delegations_path(void)
 			format("the delegation list of the organization %s (only its owners "
 			       "can read the list)",
 			       org));
-	if (!is_site_admin() && (user == NULL || is_caller(user)))
+	if (!reads_site() && (user == NULL || is_caller(user)))
 		return "user/delegations";
 	return user != NULL ? format("users/%s/delegations", user_segment(user))
 			    : "admin/delegations";
@@ -61,7 +61,7 @@ NORETURN static void fail_not_found(const char *id)
 
 	if (owner == NULL) {
 		set_hint("For a delegation of an organization, add --org ORG.");
-		owner = is_site_admin() ? "the registry" : text_at(caller(), "login");
+		owner = reads_site() ? "the registry" : text_at(caller(), "login");
 	}
 	fail("the delegation %s was not found in the delegation list of %s; "
 	     "nothing was revoked",

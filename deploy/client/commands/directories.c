@@ -109,7 +109,8 @@ static const char *as_role(const json_t *role)
 		   *team = string_at(role, "team");
 
 	if (organization == NULL)
-		return "site administrator";
+		return equal(string_at(role, "role"), "auditor") ? "auditor"
+								 : "site administrator";
 	return format("%s of %s%s%s",
 		      equal(string_at(role, "role"), "admin") ? "owner" : text_at(role, "role"),
 		      organization, team != NULL ? "/" : "", or_else(team, ""));

@@ -10,8 +10,10 @@ static struct full_name named_target(size_t index)
 {
 	const char *target = operand(index);
 
-	if ((target == NULL) == (option("--site-admin") == NULL))
-		usage_error("give either ORG, ORG/TEAM or --site-admin");
+	if ((target != NULL) + (option("--site-admin") != NULL) +
+		    (option("--auditor") != NULL) !=
+	    1)
+		usage_error("give either ORG, ORG/TEAM, --site-admin or --auditor");
 	if (target == NULL || strchr(target, '/') == NULL)
 		return (struct full_name){target, NULL};
 	return split_name(target, "ORG or ORG/TEAM, such as acme/core");
@@ -26,11 +28,22 @@ static const char *mappings_path(struct full_name target)
 	return format("%s/group-mappings", org_path(target.owner));
 }
 
+static json_t *mappings_of(struct full_name target)
+{
+	json_t *all = get_all(with_query(mappings_path(target), "team", target.name));
+
+	for (size_t i = json_array_size(all); i-- > 0;)
+		if (equal(string_at(json_array_get(all, i), "role"), "auditor") !=
+		    (option("--auditor") != NULL))
+			json_array_remove(all, i);
+	return all;
+}
+
 void group_list(void)
 {
 	struct full_name target = named_target(0);
 
-	show_list(get_all(with_query(mappings_path(target), "team", target.name)),
+	show_list(mappings_of(target),
 		  COLUMNS(COLUMN("GROUP", "group"), COLUMN("TEAM", "team"),
 			  {"ROLE", "role", as_member_role}, COLUMN("USERS", "users_count"),
 			  COLUMN("ISSUER", "issuer")));
@@ -57,7 +70,9 @@ void group_map(void)
 	const json_t *mapping;
 
 	if (role != NULL && target.owner == NULL)
-		usage_error("--role and --site-admin cannot be combined");
+		usage_error("--role cannot be combined with --site-admin or --auditor");
+	if (option("--auditor") != NULL)
+		role = "auditor";
 	label_field("issuer", "--issuer");
 	mapping = request("POST", mappings_path(target),
 			  pack("{ss ss ss* ss*}", "issuer", chosen_issuer(), "group",
@@ -73,7 +88,7 @@ void group_unmap(void)
 {
 	struct full_name target = named_target(1);
 	const char *path = mappings_path(target), *issuer = option("--issuer");
-	json_t *mappings = get_all(with_query(path, "team", target.name)), *one, *found = NULL;
+	json_t *mappings = mappings_of(target), *one, *found = NULL;
 	size_t i;
 
 	json_array_foreach(mappings, i, one) {
@@ -88,7 +103,7 @@ void group_unmap(void)
 	}
 	if (found == NULL)
 		fail("the group %s is not mapped to %s; see `packhouse group list`", operand(0),
-		     or_else(operand(1), "the site administrator role"));
+		     or_else(operand(1), "this role"));
 	path = format("%s/%s", path, text_at(found, "id"));
 	rehearse("DELETE", path, NULL);
 	confirm(found,

@@ -127,7 +127,7 @@ static bool is_vulnerability_id(const char *text)
 /* A site administrator's token covers the whole registry. */
 static const char *readable_path(const char *resource)
 {
-	return format("%s%s", is_site_admin() ? "admin/" : "", resource);
+	return format("%s%s", reads_site() ? "admin/" : "", resource);
 }
 
 static const char *inventory_path(void)

@@ -26,7 +26,7 @@ static void list_deleted_packages(const char *owner)
 
 static json_t *packages_matching(const char *owner, const char *words)
 {
-	const char *path = is_site_admin() ? "admin/packages" : "packages";
+	const char *path = reads_site() ? "admin/packages" : "packages";
 	struct response r;
 
 	path = with_query(with_query(path, "owner", owner), "visibility",

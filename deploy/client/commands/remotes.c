@@ -139,7 +139,7 @@ static void show_remote(const json_t *remote)
 
 void remote_list(void)
 {
-	const char *all = is_site_admin() ? "admin/remotes" : "user/remotes";
+	const char *all = reads_site() ? "admin/remotes" : "user/remotes";
 
 	show_list(get_all(operand(0) != NULL ? remotes_path() : all),
 		  COLUMNS(COLUMN("OWNER", "owner.login"), COLUMN("ID", "id"),

@@ -11,7 +11,7 @@
 
 static bool is_own(const char *login)
 {
-	return !is_site_admin() && (login == NULL || is_caller(login));
+	return !reads_site() && (login == NULL || is_caller(login));
 }
 
 static const char *tokens_path(const char *login)

@@ -10,6 +10,8 @@ static const char *user_state(const json_t *user)
 {
 	const char *state = as_account_state(user);
 
+	if (json_is_true(member(user, "auditor")))
+		state = format("%s%sauditor", state, *state != '\0' ? ", " : "");
 	if (!json_is_true(member(user, "site_admin")))
 		return state;
 	return format("%s%ssite admin", state, *state != '\0' ? ", " : "");
@@ -132,16 +134,23 @@ void user_resume(void)
 	show_result(result, "%s is no longer suspended%s", operand(0), rest);
 }
 
+static void change_site_role(const char *method, const char *verb)
+{
+	bool auditor = option("--auditor") != NULL;
+
+	show_result(user_request(method, "users", auditor ? "/auditor" : "/site_admin", NULL),
+		    "%s %s %s", operand(0), verb,
+		    auditor ? "an auditor" : "a site administrator");
+}
+
 void user_promote(void)
 {
-	show_result(user_request("PUT", "users", "/site_admin", NULL),
-		    "%s is a site administrator", operand(0));
+	change_site_role("PUT", "is");
 }
 
 void user_demote(void)
 {
-	show_result(user_request("DELETE", "users", "/site_admin", NULL),
-		    "%s is no longer a site administrator", operand(0));
+	change_site_role("DELETE", "is no longer");
 }
 
 void user_remove(void)

@@ -21,8 +21,13 @@ json_t *api_account_json(struct request *rq, const json_t *row, bool private)
 			json_object_update(json, json_object_get(json, "rules"));
 	} else if (!private) {
 		json_object_set_new(json, "email", json_null());
-	} else if (json_is_true(json_object_get(row, "_mapped"))) {
-		json_object_set_new(json, "site_admin_mapped", json_true());
+	} else {
+		if (json_is_true(json_object_get(row, "_mapped")))
+			json_object_set_new(json, "site_admin_mapped", json_true());
+		if (json_is_true(json_object_get(row, "_auditor")))
+			json_object_set_new(json, "auditor", json_true());
+		if (json_is_true(json_object_get(row, "_auditor_mapped")))
+			json_object_set_new(json, "auditor_mapped", json_true());
 	}
 	json_object_del(json, "rules");
 	return json;
@@ -43,7 +48,7 @@ static void add_user(json_t *json, const struct account *a, bool private, int64_
 /* A token that covers only packages does not learn how many private repositories exist. */
 static bool counts_private(struct request *rq)
 {
-	return auth_site_admin(rq) ||
+	return auth_reads_site(rq) ||
 	       (!rq->caller->limited &&
 		(auth_has_scopes(rq, SCOPE_REPO) || auth_has_scopes(rq, SCOPE_USER)));
 }

@@ -59,7 +59,7 @@ int api_org_list(struct request *rq)
 static int check_org_scope(struct request *rq)
 {
 	if (auth_has_scopes(rq, SCOPE_READ_ORG) || auth_has_scopes(rq, SCOPE_READ_USER) ||
-	    auth_site_admin(rq))
+	    auth_reads_site(rq))
 		return 0;
 	return reply_api_error(rq, 403, "The token provided does not have the scope read:org");
 }
@@ -105,7 +105,7 @@ int api_user_public_org_list(struct request *rq)
 	if (rc != 0)
 		return rc;
 	rc = await_organizations_of(rq->worker->metadb, rq->arena, user.id,
-				    auth_site_admin(rq) ? 0 : rq->caller->account_id,
+				    auth_reads_site(rq) ? 0 : rq->caller->account_id,
 				    rq->caller->token_id, page.offset, page.size, &list);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing organizations");

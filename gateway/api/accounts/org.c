@@ -74,7 +74,7 @@ static int await_standing(struct request *rq, const struct account *a, struct st
 /* A member or a site admin, with a token that may be used there. */
 static bool is_inside(const struct request *rq, const struct standing *s)
 {
-	return auth_site_admin(rq) ||
+	return auth_reads_site(rq) ||
 	       (s->role != MEMBERSHIP_NONE && s->restriction == RESTRICTION_NONE &&
 		auth_has_scopes(rq, SCOPE_READ_ORG));
 }
@@ -109,8 +109,10 @@ static int await_viewer(struct request *rq, const struct account *a, const struc
 	api_viewer_add(rq, actions, "manage", mode != NULL ? mode : manage, NULL);
 	api_viewer_add(rq, actions, "invite", mode != NULL ? mode : invite, NULL);
 	api_viewer_add(rq, actions, "read_audit_log",
-		       auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
-						SCOPE_READ_AUDIT_LOG),
+		       auth_audits(rq)
+			       ? NULL
+			       : auth_owner_denial_reason(rq, a->login, s->role, s->restriction,
+							  SCOPE_READ_AUDIT_LOG),
 		       NULL);
 	json_object_set_new(
 		json, "viewer",
@@ -124,7 +126,7 @@ static int await_add_cache(struct request *rq, const struct account *a, json_t *
 	struct actor viewer = auth_actor(rq);
 	const char *cache;
 	int rc = await_remote_cache_json(rq->worker->metadb, rq->arena, a->id, &viewer,
-					 auth_site_admin(rq), &cache);
+					 auth_reads_site(rq), &cache);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the organization's cache");

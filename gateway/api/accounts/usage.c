@@ -104,7 +104,7 @@ static int await_sharing_visible(struct request *rq, const struct usage *u, bool
 	if (u->owned)
 		rc = await_token_restriction(rq->worker->metadb, rq->caller->token_id,
 					     rq->namespace_id, &restriction);
-	*visible = auth_site_admin(rq) || (u->owned && restriction == RESTRICTION_NONE);
+	*visible = auth_reads_site(rq) || (u->owned && restriction == RESTRICTION_NONE);
 	return rc;
 }
 

@@ -59,13 +59,40 @@ static int await_find_hook(struct request *rq, struct subject *s)
 	return rc < 0 ? api_failure(rq, rc, "looking up a webhook") : 0;
 }
 
-static void mask_secret_url(const struct request *rq, json_t *hook)
+/* The path or query of a URL is often a credential, unless a configuration file declares it. */
+static void mask_url(json_t *hook, bool declared)
 {
 	json_t *config = json_object_get(hook, "config");
+	const char *url = row_text(config, "url");
 
-	if ((rq->caller->scopes & SCOPES_READ_ONLY) != 0 &&
-	    json_object_get(config, "url_name") != NULL)
+	if (json_object_get(config, "url_name") != NULL)
 		json_object_set_new(config, "url", json_string("********"));
+	else if (!declared)
+		json_object_set_new(
+			config, "url",
+			json_sprintf("%.*s" HOOK_URL_MASK, hook_url_origin_length(url), url));
+}
+
+/* Returns 1 if only the auditor role admits the caller, 0 if another role does, or an error. */
+static int await_only_audits(struct request *rq, const struct hook_place *at)
+{
+	enum token_restriction restriction;
+	enum membership role;
+	int rc;
+
+	if (!auth_audits(rq))
+		return 0;
+	if (at->package_id != 0)
+		return !auth_may(rq, ACTION_SETTINGS);
+	if (auth_site_admin(rq) || at->account_id == rq->caller->account_id)
+		return 0;
+	rc = await_membership_get(rq->worker->metadb, at->account_id, rq->caller->account_id,
+				  &role);
+	if (rc < 0 || role != MEMBERSHIP_OWNER)
+		return rc < 0 ? rc : 1;
+	rc = await_token_restriction(rq->worker->metadb, rq->caller->token_id, at->account_id,
+				     &restriction);
+	return rc < 0 ? rc : restriction != RESTRICTION_NONE;
 }
 
 int api_hooks_list(struct request *rq)
@@ -73,16 +100,24 @@ int api_hooks_list(struct request *rq)
 	struct api_page page;
 	struct db_page found;
 	struct subject s;
-	int rc, status = await_find_owner(rq, &s);
+	int rc, audits, status = await_find_owner(rq, &s);
 
 	if (status == 0)
 		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
+	audits = await_only_audits(rq, &s.at);
+	if (audits < 0)
+		return reply_failure(rq, audits, "looking up the membership");
 	rc = await_hook_list(rq->worker->metadb, rq->arena, &s.at, s.base, page.offset,
 			     page.size, &found);
-	for (size_t i = 0; rc >= 0 && i < json_array_size(found.rows); i++)
-		mask_secret_url(rq, json_object_get(json_array_get(found.rows, i), ":json"));
+	for (size_t i = 0; rc >= 0 && i < json_array_size(found.rows); i++) {
+		const json_t *row = json_array_get(found.rows, i);
+
+		if (audits || (rq->caller->scopes & SCOPES_READ_ONLY) != 0)
+			mask_url(json_object_get(row, ":json"),
+				 !audits && row_bool(row, "_declared"));
+	}
 	return rc < 0 ? reply_failure(rq, rc, "listing webhooks")
 		      : api_objects_reply(rq, &page, &found);
 }
@@ -127,20 +162,18 @@ static bool is_one(const json_t *value)
 	       (json_is_string(value) && strcmp(json_string_value(value), "1") == 0);
 }
 
-/* Checks the rules for chat services and heartbeats. `old` is the previous configuration. */
+/* Checks the rules for masked URLs and heartbeats. `old` is the previous configuration. */
 static int check_service(struct request *rq, const json_t *old, const char *path,
 			 const struct subject *s)
 {
 	const json_t *config = json_object_get(s->hook, "config");
 	const char *format = row_text(config, "format"), *url = row_text(config, "url");
 
-	if (!hook_is_service(format) && !hook_is_service(row_text(old, "format")))
-		return 0;
-	if (hook_url_is_masked(url) && (strcmp(format, row_text(old, "format")) != 0 ||
-					strcmp(url, row_text(old, "url")) != 0))
+	if (hook_url_is_masked(url) &&
+	    (strcmp(format, row_text(old, "format")) != 0 ||
+	     !json_equal(json_object_get(config, "url"), json_object_get(old, "url"))))
 		return reject_config(rq, path, "url",
-				     "[hook_url_masked] is masked; enter the full URL when "
-				     "you change the format or the host");
+				     "[hook_url_masked] is masked; enter the full URL");
 	if (strcmp(format, "heartbeat") == 0 && s->at.account_id != 0)
 		return reject_config(rq, path, "format",
 				     "[hook_heartbeat_site] can be heartbeat only for a "
@@ -292,7 +325,8 @@ static int await_store_hook(struct request *rq, struct subject *s)
 	if (rc == 0)
 		rc = await_hook_get(rq->worker->metadb, rq->arena, &s->at, s->id, s->base,
 				    &s->hook);
-	mask_secret_url(rq, s->hook); /* a dry run also returns the webhook */
+	if (rc == 0 && (rq->caller->scopes & SCOPES_READ_ONLY) != 0)
+		mask_url(s->hook, false); /* a dry run also returns the webhook */
 	return rc < 0 ? api_failure(rq, rc, "storing a webhook") : 0;
 }
 

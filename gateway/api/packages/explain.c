@@ -40,7 +40,7 @@ static json_t *person_json(struct request *rq, const struct explanation *e, bool
 /* May the caller ask about everybody? */
 static bool asks_about_others(struct request *rq)
 {
-	return auth_may(rq, ACTION_SETTINGS) || auth_site_admin(rq);
+	return auth_may(rq, ACTION_SETTINGS) || auth_reads_site(rq);
 }
 
 static int await_person(struct request *rq, const char *login)
@@ -97,7 +97,7 @@ static json_t *token_json(struct request *rq, const struct token_explanation *t)
 /* A token of a person or robot is explained together with the access of its account. */
 static int await_token(struct request *rq, int64_t id)
 {
-	struct token_asker asker = {rq->caller->account_id, auth_site_admin(rq)};
+	struct token_asker asker = {rq->caller->account_id, auth_reads_site(rq)};
 	struct token_explanation t;
 	struct explanation e;
 	json_t *json;

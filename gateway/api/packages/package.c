@@ -74,7 +74,14 @@ json_t *api_package_json(struct request *rq, const json_t *row)
 struct package_viewer api_package_viewer(const struct request *rq)
 {
 	return (struct package_viewer){rq->caller->account_id, rq->caller->token_id,
-				       auth_site_admin(rq)};
+				       auth_reads_site(rq)};
+}
+
+struct package_reader api_package_reader(const struct request *rq, int64_t owner)
+{
+	if (auth_audits(rq))
+		return (struct package_reader){.person = owner, .whole = true};
+	return (struct package_reader){rq->caller->account_id, rq->caller->token_id, false};
 }
 
 int await_api_package(struct request *rq, json_t **out)

@@ -40,3 +40,6 @@ const char *api_purge_words(struct request *rq, const char *owner);
 /* As GET …/access and the first page of GET …/aliases: 0, or the status of an error answer. */
 int await_api_access(struct request *rq, const json_t *d, json_t **out) MUST_CHECK;
 int await_api_aliases(struct request *rq, json_t **out) MUST_CHECK;
+
+/* Whose access limits a list of this owner's objects. An auditor lists what the owner would. */
+struct package_reader api_package_reader(const struct request *rq, int64_t owner);

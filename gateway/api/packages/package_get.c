@@ -197,7 +197,10 @@ static const char *const part_names[] = {"viewer", "tags",    "readme",	     "do
 static int await_load_included_part(struct request *rq, int part, const json_t *d, json_t **out)
 {
 	*out = json_null();
-	if ((part == ACCESS || part == ALIASES) && !auth_may(rq, ACTION_SETTINGS))
+	if ((part == ACCESS || part == ALIASES) && !auth_may(rq, ACTION_SETTINGS) &&
+	    !auth_audits(rq))
+		return 0;
+	if ((part == README || part == SOURCE) && !auth_may(rq, ACTION_PULL))
 		return 0;
 	switch (part) {
 	case VIEWER:

@@ -27,7 +27,8 @@ static int await_note_sso(struct request *rq, const struct account *owner)
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the limits of the token");
-	if (restriction == RESTRICTION_SSO || restriction == RESTRICTION_SIGN_IN)
+	if ((restriction == RESTRICTION_SSO || restriction == RESTRICTION_SIGN_IN) &&
+	    !auth_audits(rq))
 		reply_header(rq, "X-GitHub-SSO", "partial-results; organizations=%lld",
 			     (long long)owner->id);
 	return 0;
@@ -35,8 +36,7 @@ static int await_note_sso(struct request *rq, const struct account *owner)
 
 static int await_numbered(struct request *rq, const struct account *owner, bool none)
 {
-	struct package_reader who = {.person = rq->caller->account_id,
-				     .token = rq->caller->token_id};
+	struct package_reader who = api_package_reader(rq, owner->id);
 	struct db_page found;
 	unsigned visibilities = 0;
 	struct api_page page;
@@ -70,7 +70,7 @@ static int await_list(struct request *rq, const struct account *owner)
 	if (none || !api_package_query_wanted(rq))
 		return await_numbered(rq, owner, none);
 	status = await_note_sso(rq, owner);
-	return status != 0 ? status : await_api_package_query(rq, &q, false);
+	return status != 0 ? status : await_api_package_query(rq, &q, auth_audits(rq));
 }
 
 int api_org_package_list(struct request *rq)

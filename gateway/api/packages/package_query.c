@@ -241,7 +241,7 @@ int api_package_search(struct request *rq)
 {
 	int status = api_package_filter_scope(rq);
 
-	return status != 0 ? status : await_everywhere(rq, false);
+	return status != 0 ? status : await_everywhere(rq, auth_audits(rq));
 }
 
 /* Accounts are on the first page, and only for those who have one. */
@@ -265,7 +265,7 @@ int api_search(struct request *rq)
 	if (status == 0 && rq->caller->account_id != 0 && after.cursor.id == 0)
 		status = await_api_account_search(rq, q.text, ACCOUNTS_MAX, accounts);
 	if (status == 0 && !none)
-		status = await_page(rq, &q, false, &after, packages, &next);
+		status = await_page(rq, &q, auth_audits(rq), &after, packages, &next);
 	if (status != 0) {
 		json_decref(packages);
 		json_decref(accounts);
@@ -292,5 +292,5 @@ int api_repo_package_list(struct request *rq)
 	if (status != 0)
 		return status;
 	return none ? api_json_reply(rq, 200, json_array())
-		    : await_api_package_query(rq, &q, false);
+		    : await_api_package_query(rq, &q, auth_audits(rq));
 }

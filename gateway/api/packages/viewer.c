@@ -98,9 +98,11 @@ static int await_explain_role(struct request *rq, json_t **out)
 	return 0;
 }
 
-/* A caller who can see the package has at least the read role. */
+/* A caller who can pull the package has at least the read role. */
 static const char *caller_role_name(const struct request *rq)
 {
+	if (auth_audits(rq) && !auth_may(rq, ACTION_PULL))
+		return "auditor";
 	return role_name(rq->permissions.role == ROLE_NONE ? ROLE_READ : rq->permissions.role);
 }
 

@@ -105,7 +105,7 @@ int api_collaborator_permission(struct request *rq)
 
 	if (status != 0)
 		return status;
-	if (a.id != rq->caller->account_id && r->role < REPOSITORY_WRITE)
+	if (a.id != rq->caller->account_id && r->role < REPOSITORY_WRITE && !auth_audits(rq))
 		return reply_api_error(rq, 403,
 				       "[repository_write_required] You must have the write "
 				       "role on the repository %s/%s",

@@ -113,6 +113,10 @@ static int await_reply_list(struct request *rq, struct repository_filter *f)
 	f->person = rq->caller->account_id;
 	f->token = rq->caller->token_id;
 	f->scoped = auth_has_scopes(rq, SCOPE_REPO);
+	if (auth_audits(rq)) {
+		f->affiliations = AFFILIATION_AUDITOR;
+		f->token = 0;
+	}
 	if (part != NULL)
 		return await_reply_search(rq, f, part);
 	status = api_page_read(rq, &page);

@@ -191,7 +191,7 @@ static int require_account_access(struct request *rq)
 /* The account whose clusters the caller manages; 0 for all. */
 static int64_t managed_account(const struct request *rq)
 {
-	return auth_site_admin(rq) ? 0 : rq->caller->account_id;
+	return auth_reads_site(rq) ? 0 : rq->caller->account_id;
 }
 
 int api_hold_cluster_list(struct request *rq)

@@ -87,7 +87,8 @@ int api_admin_token_create(struct request *rq)
 		status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 	if (status == 0)
 		status = api_token_read(
-			rq, body, user.site_admin ? API_TOKEN_SCOPES : API_TOKEN_SCOPES_PERSON,
+			rq, body,
+			api_token_scopes(user.site_admin, row_bool(user.row, "_auditor")),
 			&wanted);
 	if (status != 0)
 		return status;

@@ -254,3 +254,18 @@ int api_user_demote(struct request *rq)
 {
 	return await_promote(rq, false);
 }
+
+int api_user_auditor_set(struct request *rq)
+{
+	struct actor who = auth_actor(rq);
+	bool wanted = request_is(rq, METHOD_PUT), direct = false;
+	struct account user;
+	int rc, status = await_api_account(rq, "username", ACCOUNT_USER, &user);
+
+	if (status == 0 && !wanted)
+		status = api_query_flag(rq, "User", "direct", &direct);
+	if (status != 0)
+		return status;
+	rc = await_auditor_set(rq->worker->metadb, &who, user.id, wanted, direct);
+	return reply_changed(rq, rc, "changing a user's auditor role");
+}

@@ -15,7 +15,7 @@
 int await_api_team_packages(struct request *rq, int64_t team, const struct api_page *page,
 			    json_t **json, int64_t *total)
 {
-	struct package_reader who = {rq->caller->account_id, rq->caller->token_id, false};
+	struct package_reader who = api_package_reader(rq, rq->org->account.id);
 	struct list_part part = {page->offset, page->size};
 	struct db_page found = {0};
 	json_t *row;

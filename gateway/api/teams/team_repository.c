@@ -23,7 +23,8 @@ int await_api_team_repositories(struct request *rq, int64_t team, const struct a
 {
 	struct db_page list;
 	int rc = await_team_repository_list(
-		rq->worker->metadb, rq->arena, rq->caller->account_id,
+		rq->worker->metadb, rq->arena,
+		auth_audits(rq) ? rq->org->account.id : rq->caller->account_id,
 		auth_has_scopes(rq, SCOPE_REPO), team,
 		&(struct list_part){page->offset, page->size}, &list);
 
@@ -89,7 +90,7 @@ int api_team_repo_delete(struct request *rq)
 
 int api_repo_team_list(struct request *rq)
 {
-	struct team_actor who = {.actor = auth_actor(rq)};
+	struct team_actor who = {.actor = auth_actor(rq), .site = auth_audits(rq)};
 	struct db_page list;
 	struct api_page page;
 	int rc, status = api_page_read(rq, &page);

@@ -58,7 +58,8 @@ static int read_mapping(struct request *rq, const json_t *body, struct group_map
 	m->issuer = api_json_text(rq, body, RESOURCE, "issuer", true, &status);
 	m->group = api_json_text(rq, body, RESOURCE, "group", true, &status);
 	m->team = fold_slug(rq, strict_json_text(body, "team"));
-	m->manages = m->organization == 0 || (role != NULL && strcmp(role, "member") != 0);
+	m->manages = role == NULL ? m->organization == 0
+				  : strcmp(role, "member") != 0 && strcmp(role, "auditor") != 0;
 	if (status != 0)
 		return status;
 	if (is_directory_url(m->issuer))

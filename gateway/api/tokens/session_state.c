@@ -191,6 +191,8 @@ static int await_reply_session(struct request *rq, bool with_storage)
 	if (rc == 0 && c != NULL) {
 		user = json_pack("{s:I, s:s, s:b, s:n}", "id", (json_int_t)c->account_id,
 				 "login", c->login, "site_admin", c->site_admin, "elevation");
+		if (c->auditor)
+			json_object_set_new(user, "auditor", json_true());
 		rc = await_add_elevation(rq, user);
 	}
 	if (rc == 0 && with_storage && c != NULL && c->site_admin && c->kind == TOKEN_SESSION)

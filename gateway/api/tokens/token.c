@@ -174,6 +174,12 @@ static int refuse_verdict(struct request *rq, enum token_verdict v)
 	}
 }
 
+unsigned api_token_scopes(bool site_admin, bool auditor)
+{
+	return site_admin ? API_TOKEN_SCOPES
+			  : API_TOKEN_SCOPES_PERSON | (auditor ? SCOPE_READ_SITE_CONFIG : 0);
+}
+
 int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 			  char text[TOKEN_TEXT_LEN + 1], int64_t *id)
 {
@@ -188,6 +194,8 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 
 	if (auth_has_scopes(rq, SCOPES_CONFIG))
 		bounds.scopes |= SCOPE_READ_CONFIG;
+	if (rq->caller->auditor && rq->caller->kind == TOKEN_SESSION)
+		bounds.scopes |= SCOPE_READ_SITE_CONFIG;
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &who, &bounds, wanted, text, id);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");

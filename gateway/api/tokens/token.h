@@ -69,3 +69,6 @@ int api_token_manager(struct request *rq) MUST_CHECK;
  * that require single sign-on. 0, or the status of an error answer.
  */
 int await_api_sso_add(struct request *rq, json_t *tokens) MUST_CHECK;
+
+/* The scopes that a personal token of such a user can have. */
+unsigned api_token_scopes(bool site_admin, bool auditor);

@@ -43,10 +43,9 @@ int api_user_token_create(struct request *rq)
 	if (status == 0)
 		status = await_api_json(rq, &body);
 	if (status == 0)
-		status = api_token_read(rq, body,
-					rq->caller->site_admin ? API_TOKEN_SCOPES
-							       : API_TOKEN_SCOPES_PERSON,
-					&wanted);
+		status = api_token_read(
+			rq, body, api_token_scopes(rq->caller->site_admin, rq->caller->auditor),
+			&wanted);
 	return status != 0 ? status : await_api_token_make(rq, &wanted);
 }
 

@@ -264,7 +264,7 @@ static int await_owner_scope(struct request *rq, json_t *search, struct inventor
 		q->reader = (struct package_reader){0};
 		return await_api_reports_require(rq);
 	}
-	q->reader.whole = auth_site_admin(rq);
+	q->reader.whole = auth_reads_site(rq);
 	return q->reader.whole
 		       ? 0
 		       : await_auth_check_restriction(rq, q->namespace_id,

@@ -13,9 +13,11 @@
 #include "gateway/request/worker.h"
 #include "metadb/trust/policies.h"
 
+/* An auditor sees the policy as its owner does. */
 static int await_reply_policy(struct request *rq, const struct retention_owner *of)
 {
-	const struct actor who = auth_actor(rq);
+	const struct actor who =
+		auth_audits(rq) ? (struct actor){.account_id = of->account_id} : auth_actor(rq);
 	const struct policy_reader reader = {
 		.who = &who,
 		.member = rq->org != NULL && rq->org->role != MEMBERSHIP_OWNER,

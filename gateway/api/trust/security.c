@@ -39,7 +39,7 @@ static int await_owner(struct request *rq, const char *login, struct security_sc
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up an account");
 	scope->namespace_id = owner.id;
-	scope->reader.whole = auth_site_admin(rq);
+	scope->reader.whole = auth_reads_site(rq);
 	return scope->reader.whole ? 0 : await_auth_check_restriction(rq, owner.id, login);
 }
 
@@ -51,7 +51,7 @@ int await_api_security_scope(struct request *rq, struct security_scope *out)
 
 	*out = (struct security_scope){
 		.reader = {rq->caller->account_id, rq->caller->token_id,
-			   api_is_admin_route(rq)},
+			   api_is_admin_route(rq) || (auth_audits(rq) && !affiliated)},
 		.public_reports = rq->worker->set->gateway_public_reports && !affiliated,
 		.stale_ms = rq->worker->set->gateway_scan_stale,
 	};

@@ -130,6 +130,8 @@ const log = {
 		"user.unsuspend": "unsuspended {owner}",
 		"user.site_admin": "made {owner} a site admin",
 		"user.promote": "made {owner} a site admin",
+		"user.auditor_add": "made {owner} an auditor",
+		"user.auditor_remove": "removed the auditor role from {owner}",
 		"user.demote": "removed the site admin role from {owner}",
 		"user.sign_in": "signed in",
 		"user.credentials_revoke": "revoked the tokens, sessions and password of {owner}",

@@ -38,7 +38,7 @@ const log = {
 	account: (/** @type {string} */ login) => ` ${login} `,
 	other: "执行了 {action}",
 	nothing: "没有符合条件的记录。",
-	values: words({read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理", member: "成员", maintainer: "维护者", owner: "所有者", site_admin: "站点管理员", private: "私有", internal: "内部", public: "公开"}),
+	values: words({read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理", member: "成员", maintainer: "维护者", owner: "所有者", auditor: "审计员", site_admin: "站点管理员", private: "私有", internal: "内部", public: "公开"}),
 	// Each sentence follows the actor's name. site/audit.js explains the keys and fills in the braces.
 	sentences: words({
 		"manifest.push": "向 {package} 推送了 {version}",
@@ -133,6 +133,8 @@ const log = {
 		"user.unsuspend": "恢复了 {owner}",
 		"user.site_admin": "将 {owner} 设为站点管理员",
 		"user.promote": "将 {owner} 设为站点管理员",
+		"user.auditor_add": "将 {owner} 设为审计员",
+		"user.auditor_remove": "移除了 {owner} 的审计员角色",
 		"user.demote": "移除了 {owner} 的站点管理员角色",
 		"user.sign_in": "已登录",
 		"user.credentials_revoke": "撤销了 {owner} 的令牌、会话和密码",

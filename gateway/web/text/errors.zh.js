@@ -94,7 +94,7 @@ const messages = {
 	hook_heartbeat_site: "只有整个镜像仓库的 Webhook 才能使用心跳格式。",
 	hook_limit: "每个账户或软件包最多 20 个 Webhook，账户及其软件包合计最多 200 个。请先删除一个。",
 	hook_secret_invalid: "密钥必须是一行文本，不超过 255 字节，且不含控制字符。",
-	hook_url_masked: "更改格式或主机时，请重新输入完整的 URL。",
+	hook_url_masked: "此 URL 已被遮盖，请输入完整的 URL。",
 	hook_url_invalid: "请输入 https://example.org/path 这样的 URL，不含用户名和 # 片段。",
 	host_invalid: "请输入主机名或地址，可带端口，不含协议和路径，例如 {example}。",
 	https_required: "请输入以 https:// 开头的 URL。",

@@ -243,6 +243,39 @@ BEGIN
 	PERFORM groups_apply(who, ARRAY[d.account_id], '{0}', false) FROM mapped_admin d WHERE d.retained AND p_admin;
 END $$;
 
+-- Writes and audits the auditor role. The caller holds logins_lock().
+CREATE OR REPLACE FUNCTION auditor_store(who actor, p_account bigint, p_auditor boolean, p_mapped boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM record(who, CASE WHEN p_auditor THEN 'user.auditor_add' ELSE 'user.auditor_remove' END, p_account, NULL,
+		CASE WHEN p_mapped THEN '{"by": "group_mapping"}' ELSE '{}' END::jsonb)
+	FROM account a WHERE a.id = p_account AND (a.auditor, a.auditor_mapped) <> (p_auditor, p_auditor AND p_mapped);
+	IF FOUND THEN
+		UPDATE account SET auditor = p_auditor, auditor_mapped = p_auditor AND p_mapped, updated_at = now()
+		WHERE id = p_account;
+	END IF;
+END $$;
+
+-- With p_direct, a removal leaves the role to a user whose groups give it. 0 done, 1 no such user, 2 denied
+CREATE OR REPLACE FUNCTION auditor_set(who actor, p_account bigint, p_wanted boolean, p_direct boolean)
+RETURNS smallint LANGUAGE plpgsql AS $$
+DECLARE
+	mapped boolean;
+BEGIN
+	PERFORM logins_lock();
+	IF NOT is_site_admin(who) THEN
+		RETURN 2;
+	END IF;
+	SELECT p_direct AND a.auditor AND EXISTS (SELECT FROM account_identity i, group_roles(i.issuer_id, i.groups) r
+		WHERE i.account_id = a.id AND i.ended_at IS NULL AND r.team_id = :AUDITORS_TEAM) INTO mapped
+	FROM account a WHERE a.id = p_account AND a.kind = :ACCOUNT_USER AND a.deleted_at IS NULL FOR NO KEY UPDATE;
+	IF NOT FOUND THEN
+		RETURN 1;
+	END IF;
+	PERFORM auditor_store(who, p_account, p_wanted OR mapped, mapped);
+	RETURN 0;
+END $$;
+
 -- Deletes an account with its identities and everything that it owns. The caller has locked its row FOR UPDATE.
 -- accounts_collect() deletes whatever exceeds the first batch.
 CREATE OR REPLACE FUNCTION account_close(who actor, which bigint) RETURNS void LANGUAGE plpgsql AS $$
@@ -261,7 +294,7 @@ BEGIN
 	UPDATE account SET deleted_at = now() WHERE organization_id = which AND deleted_at IS NULL;
 	DELETE FROM package_role WHERE organization_id = which
 		OR robot_id = ANY (ARRAY(SELECT a.id FROM account a WHERE a.organization_id = which));
-	UPDATE account SET deleted_at = now(), site_admin = false, closing = n >= 500 WHERE id = which;
+	UPDATE account SET deleted_at = now(), site_admin = false, auditor = false, closing = n >= 500 WHERE id = which;
 END $$;
 
 -- status: 0 done, 1 no such user, 2 denied, 3 an organization (`sole`) would be left without an owner

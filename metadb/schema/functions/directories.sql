@@ -86,7 +86,8 @@ BEGIN
 			WHEN login_taken(p_login, NULL) THEN 'username_taken' ELSE 'creates_account' END;
 	END IF;
 	SELECT coalesce(json_agg(json_build_object('organization', o.login, 'team', t.slug, 'team_name', t.name, 'role',
-		CASE WHEN r.role = 1 THEN 'member' WHEN r.team_id <> 0 THEN 'maintainer' ELSE 'admin' END)
+		CASE WHEN r.team_id = :AUDITORS_TEAM THEN 'auditor' WHEN r.role = 1 THEN 'member'
+			WHEN r.team_id <> 0 THEN 'maintainer' ELSE 'admin' END)
 		ORDER BY o.login NULLS FIRST, t.slug NULLS FIRST), '[]') INTO roles
 	FROM group_roles(p_id, directory_groups(p_groups)) r
 	LEFT JOIN account o ON o.id = r.organization_id LEFT JOIN team t ON t.id = r.team_id;

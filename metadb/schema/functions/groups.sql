@@ -8,6 +8,7 @@
 -- with changes of mappings. A sign-in that changes nothing does not take it.
 --
 -- In these functions, team 0 means the organization itself, and organization 0 the site, where role 2 is site admin.
+-- Auditors count as the members of the site's only team, AUDITORS_TEAM, so that the two roles are independent.
 
 -- The roles that these groups of an issuer give. A role in a team includes membership of its organization.
 CREATE OR REPLACE FUNCTION group_roles(p_issuer bigint, p_groups text[])
@@ -16,8 +17,9 @@ RETURNS TABLE (organization_id bigint, team_id bigint, role smallint) LANGUAGE s
 	FROM unnest(p_groups) n (name)
 	CROSS JOIN LATERAL (SELECT * FROM group_mapping m
 		WHERE m.issuer_id = p_issuer AND m.group_name = n.name COLLATE "C" OFFSET 0) g
-	CROSS JOIN LATERAL (VALUES (coalesce(g.team_id, 0), g.role), (0, :MEMBERSHIP_MEMBER::smallint))
-		r (team_id, role)
+	CROSS JOIN LATERAL (SELECT CASE WHEN g.organization_id IS NULL AND g.role = :MEMBERSHIP_MEMBER
+			THEN :AUDITORS_TEAM ELSE coalesce(g.team_id, 0) END, g.role
+		UNION ALL SELECT 0, :MEMBERSHIP_MEMBER::smallint WHERE g.team_id IS NOT NULL) r (team_id, role)
 	GROUP BY 1, 2
 $$;
 
@@ -93,8 +95,8 @@ BEGIN
 END $$;
 
 -- Every role that a user has or that the user's groups give: the current one, the one that is due, and the direct one.
--- With p_identity, the result is what it would be if that identity had p_groups. An ended sign-in gives no site admin
--- role, because no organization's single sign-on restricts that role.
+-- With p_identity, the result is what it would be if that identity had p_groups. An ended sign-in gives no role in
+-- the site, because no organization's single sign-on restricts those roles.
 CREATE OR REPLACE FUNCTION group_changes(p_account bigint, p_identity bigint, p_groups text[])
 RETURNS TABLE (organization_id bigint, team_id bigint, old_role smallint, new_role smallint, direct_role smallint,
 	retained boolean)
@@ -115,6 +117,9 @@ LANGUAGE sql STABLE AS $$
 		SELECT 0, 0, 2::smallint, (CASE WHEN d.account_id IS NULL THEN 2 ELSE 0 END)::smallint, NULL,
 			d.retained IS TRUE
 		FROM account a LEFT JOIN mapped_admin d ON d.account_id = a.id WHERE a.id = p_account AND a.site_admin
+		UNION ALL
+		SELECT 0, :AUDITORS_TEAM, 1::smallint, (NOT a.auditor_mapped)::integer::smallint, NULL, false
+		FROM account a WHERE a.id = p_account AND a.auditor
 	) r (organization_id, team_id, held, direct, mapped, retained) GROUP BY 1, 2
 $$;
 
@@ -155,7 +160,9 @@ BEGIN
 		AND (g.new_role < g.old_role OR (p_raise AND g.new_role > g.old_role) OR g.retained)
 		ORDER BY g.new_role < g.old_role, a.id = who.account_id, a.id, g.organization_id, g.team_id DESC
 	LOOP
-		IF c.team_id <> 0 THEN
+		IF c.team_id = :AUDITORS_TEAM THEN
+			PERFORM auditor_store(who, c.id, c.new_role > 0, true);
+		ELSIF c.team_id <> 0 THEN
 			PERFORM team_member_store(who, c.team_id, c.id, c.old_role, c.new_role, c.direct_role, cause);
 		ELSIF c.old_role = :MEMBERSHIP_OWNER AND c.new_role < c.old_role
 			AND group_role_retain(who, c.id, c.organization_id) THEN
@@ -271,8 +278,8 @@ END $$;
 
 -- The name of a mapping's role in the REST API.
 CREATE OR REPLACE FUNCTION group_mapping_role(g group_mapping) RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT CASE WHEN g.organization_id IS NULL THEN 'site_admin' WHEN g.role = :MEMBERSHIP_MEMBER THEN 'member'
-		WHEN g.team_id IS NULL THEN 'admin' ELSE 'maintainer' END
+	SELECT CASE WHEN g.organization_id IS NULL THEN (ARRAY['auditor', 'site_admin'])[g.role]
+		WHEN g.role = :MEMBERSHIP_MEMBER THEN 'member' WHEN g.team_id IS NULL THEN 'admin' ELSE 'maintainer' END
 $$;
 
 -- Locks the mappings of an organization or (0) of the site, and returns whether the actor may change them.

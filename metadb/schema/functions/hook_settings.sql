@@ -23,6 +23,12 @@ BEGIN
 	AND h.package_id IS NOT DISTINCT FROM package ORDER BY h.id;
 END $$;
 
+-- Whether a configuration of `packhouse apply` contains the URL, which then ends the name of its record.
+CREATE OR REPLACE FUNCTION hook_url_declared(h hook) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM managed_object m WHERE m.scope = coalesce(h.account_id, 0)
+		AND right(m.name, length('webhooks/' || h.url)) = 'webhooks/' || h.url COLLATE "C")
+$$;
+
 -- Audits a change without the path and query of the URL, which often contain secrets.
 CREATE OR REPLACE FUNCTION hook_record(who actor, what text, h hook) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

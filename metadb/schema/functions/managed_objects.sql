@@ -21,7 +21,8 @@ BEGIN
 		AND (p.name = p_name OR p.id = coalesce(p_id, (SELECT l.package_id FROM package_alias l
 			WHERE l.namespace_id = p_scope AND l.name = p_name AND l.created_at > p_since)))
 		ORDER BY p.id = p_id DESC;
-	ELSIF p_section IN ('users', 'site_admins', 'suspended_users', 'organizations', 'members', 'collaborators') THEN
+	ELSIF p_section IN ('users', 'site_admins', 'auditors', 'suspended_users', 'organizations', 'members',
+			'collaborators') THEN
 		SELECT a.id, a.login INTO id, name FROM account a WHERE a.deleted_at IS NULL
 		AND (a.login = p_name OR a.id = coalesce(p_id, (SELECT l.account_id FROM account_alias l
 			WHERE l.login = p_name AND l.created_at > p_since)))

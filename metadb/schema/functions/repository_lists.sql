@@ -50,7 +50,8 @@ RETURNS TABLE (id bigint, role smallint) LANGUAGE plpgsql STABLE AS $$
 #variable_conflict use_column
 DECLARE
 	seeing boolean := scoped AND (of_owner IS NULL OR token_counts(token, of_owner));
-	least smallint := CASE WHEN of_owner IS NULL THEN 1 ELSE repository_role_floor(person, of_owner) END;
+	least smallint := CASE WHEN of_owner IS NULL OR how = :AFFILIATION_AUDITOR THEN 1
+		ELSE repository_role_floor(person, of_owner) END;
 BEGIN
 	RETURN QUERY
 	SELECT s.id, CASE WHEN most IS NOT NULL THEN repository_role(person, s.id) END FROM (

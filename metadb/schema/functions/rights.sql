@@ -286,6 +286,13 @@ BEGIN
 	END IF;
 END $$;
 
+-- A token's scopes, with the elevation of a session and the mark of an auditor. Gateways of 0.5.0 ignore that mark.
+CREATE OR REPLACE FUNCTION caller_scopes(p_scopes integer, p_elevated_until timestamptz, p_auditor boolean)
+RETURNS integer LANGUAGE sql STABLE AS $$
+	SELECT p_scopes | CASE WHEN p_elevated_until > now() THEN :SCOPE_SITE_ADMIN ELSE 0 END
+		| CASE WHEN p_auditor THEN :CALLER_AUDITOR_BIT ELSE 0 END
+$$;
+
 CREATE OR REPLACE FUNCTION find_callers(hashes bytea[], token_ids bigint[], account_ids bigint[])
 RETURNS SETOF caller LANGUAGE plpgsql STABLE ROWS 10 AS $$
 #variable_conflict use_column
@@ -294,7 +301,7 @@ DECLARE
 BEGIN
 	RETURN QUERY
 	SELECT q.ord, s.state, t.id * s.good, t.account_id * s.good, a.login, t.kind,
-		t.scopes | CASE WHEN t.elevated_until > now() THEN 8 ELSE 0 END,	-- SCOPE_SITE_ADMIN
+		caller_scopes(t.scopes, t.elevated_until, a.auditor),
 		a.site_admin, extract(epoch FROM CASE WHEN site_limits AND t.id IS NOT NULL
 			THEN (caller_limited(t.id)).expires_at ELSE t.expires_at END)::bigint,
 		coalesce(t.last_used_at < now() - interval '1 hour', true),
@@ -367,8 +374,8 @@ BEGIN
 			(SELECT site_has_limits(s) FROM sign_in_policy s) AS site_limits INTO t
 		FROM token l WHERE l.hash = its_hash;
 	END IF;
-	SELECT l.id, l.kind, l.login, l.site_admin, l.suspended_at, l.organization_id, l.sso_required, l.creators,
-		l.cache_id, l.max_sign_in_age, l.max_token_lifetime
+	SELECT l.id, l.kind, l.login, l.site_admin, l.auditor, l.suspended_at, l.organization_id, l.sso_required,
+		l.creators, l.cache_id, l.max_sign_in_age, l.max_token_lifetime
 	INTO a FROM account l WHERE l.id = t.account_id AND is_live(l.deleted_at);
 	state := caller_state(a.id, a.suspended_at, t.revoked_at, t.expires_at);
 	IF state = :CALLER_ACTIVE AND NOT token_enabled(t.kind, t.account_id, t.creator_id, t.repository_id) THEN
@@ -382,7 +389,7 @@ BEGIN
 	IF namespace = a.login THEN	-- usually the caller's own namespace
 		n := a;
 	ELSE
-		SELECT l.id, l.kind, l.login, l.site_admin, l.suspended_at, l.organization_id, l.sso_required,
+		SELECT l.id, l.kind, l.login, l.site_admin, l.auditor, l.suspended_at, l.organization_id, l.sso_required,
 			l.creators, l.cache_id, l.max_sign_in_age, l.max_token_lifetime INTO n
 		FROM account l WHERE l.login = namespace AND l.deleted_at IS NULL;
 	END IF;
@@ -391,7 +398,7 @@ BEGIN
 	IF p.id IS NULL THEN
 		SELECT * INTO former FROM package_moved(namespace, n.id, its_name);
 		IF former.namespace_id IS NOT NULL THEN
-			SELECT l.id, l.kind, l.login, l.site_admin, l.suspended_at, l.organization_id,
+			SELECT l.id, l.kind, l.login, l.site_admin, l.auditor, l.suspended_at, l.organization_id,
 				l.sso_required, l.creators, l.cache_id, l.max_sign_in_age, l.max_token_lifetime INTO n
 			FROM account l WHERE l.id = former.namespace_id;
 			SELECT l.id, l.name, l.visibility, l.published_at, l.inherits, l.repository_id INTO p
@@ -458,7 +465,7 @@ BEGIN
 				ELSE greatest(assigned, cache_role(caller, n.id, cache.team_id)) END;
 		END IF;
 		RETURN (1, state, CASE WHEN state = :CALLER_ACTIVE THEN t.id END, caller, a.login, t.kind,
-			t.scopes | CASE WHEN t.elevated_until > now() THEN 8 ELSE 0 END, a.site_admin,
+			caller_scopes(t.scopes, t.elevated_until, a.auditor), a.site_admin,
 			extract(epoch FROM t.expires_at)::bigint,
 			coalesce(t.last_used_at < now() - interval '1 hour', true),
 			a.kind, t.repository_id, t.limited, n.id, p.id, p.published_at IS NOT NULL,
@@ -475,7 +482,7 @@ BEGIN
 		END IF;
 	END IF;
 	RETURN (1, state, CASE WHEN state = :CALLER_ACTIVE THEN t.id END, caller, a.login, t.kind,
-		t.scopes | CASE WHEN t.elevated_until > now() THEN 8 ELSE 0 END, a.site_admin,
+		caller_scopes(t.scopes, t.elevated_until, a.auditor), a.site_admin,
 		extract(epoch FROM t.expires_at)::bigint,
 		coalesce(t.last_used_at < now() - interval '1 hour', true),
 		a.kind, t.repository_id, t.limited, n.id, p.id, p.published_at IS NOT NULL, p.visibility,

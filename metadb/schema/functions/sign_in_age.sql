@@ -126,7 +126,8 @@ BEGIN
 	AND id IN (SELECT s.token_id FROM session s WHERE s.identity_id = p_identity);
 	PERFORM record(NULL, 'user.sign_in_end', i.account_id, NULL,
 		jsonb_build_object('identity', i.id, 'issuer', i.issuer_id, 'reason', p_reason));
-	IF EXISTS (SELECT FROM mapped_admin WHERE account_id = i.account_id) THEN
+	IF EXISTS (SELECT FROM mapped_admin WHERE account_id = i.account_id)
+		OR (SELECT a.auditor_mapped FROM account a WHERE a.id = i.account_id) THEN
 		PERFORM groups_reconcile(NULL, i.account_id, false);
 	END IF;
 END $$;

@@ -23,8 +23,10 @@ BEGIN
 	WHERE m.organization_id = t.organization_id AND m.account_id = who.account_id;
 	SELECT m.role INTO mine FROM team_member m
 	WHERE m.team_id = which AND m.account_id = who.account_id;
-	RETURN CASE WHEN member = :MEMBERSHIP_OWNER THEN :TEAM_OWNS WHEN member IS NULL THEN :TEAM_UNSEEN
-		WHEN mine = :TEAM_MAINTAINER THEN :TEAM_MAINTAINS
+	RETURN CASE WHEN member = :MEMBERSHIP_OWNER THEN :TEAM_OWNS
+		WHEN member IS NOT NULL AND mine = :TEAM_MAINTAINER THEN :TEAM_MAINTAINS
+		WHEN site AND (SELECT a.auditor FROM account a WHERE a.id = who.account_id) THEN :TEAM_SEES
+		WHEN member IS NULL THEN :TEAM_UNSEEN
 		WHEN mine = :TEAM_MEMBER OR t.privacy = :PRIVACY_CLOSED THEN :TEAM_SEES ELSE :TEAM_UNSEEN END;
 END $$;
 

@@ -44,6 +44,8 @@ CREATE TABLE account (
 	max_token_lifetime integer,
 	-- the last sign-in of a deleted identity
 	unlinked_verified_at timestamptz,
+	auditor boolean NOT NULL DEFAULT false,
+	auditor_mapped boolean NOT NULL DEFAULT false,	-- only a group mapping grants that role
 	CONSTRAINT account_login_check CHECK (CASE WHEN kind = 3
 		THEN login ~ '^[a-z0-9](-?[a-z0-9])*\+[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 79
 		ELSE login ~ '^[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 39 END),

@@ -1,12 +1,12 @@
 -- Group mappings grant a role to everyone whom an issuer reports in a group (account_identity.groups). The role is in
--- a team, in an organization if there is no team, or that of a site admin if there is no organization either.
+-- a team, in an organization if there is no team, or in the site if there is no organization either.
 CREATE TABLE group_mapping (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	issuer_id bigint NOT NULL REFERENCES issuer,
 	group_name text COLLATE "C" NOT NULL CHECK (octet_length(group_name) BETWEEN 1 AND 1024),
 	organization_id bigint REFERENCES account,
 	team_id bigint REFERENCES team ON DELETE CASCADE,
-	role smallint NOT NULL CHECK (role IN (1, 2)),	-- as in membership or team_member; 2 for a site admin
+	role smallint NOT NULL CHECK (role IN (1, 2)),	-- as in membership or team_member; 1 auditor, 2 site admin
 	creator_id bigint,
 	created_at timestamptz NOT NULL DEFAULT now()
 );
