@@ -170,10 +170,13 @@ COMMAND("tag rollback OWNER/NAME:TAG [--dry-run]",
 	"$ tag rollback acme/web:stable")
 COMMAND("tag delete OWNER/NAME:TAG… [--dry-run]", "deletes tags and keeps their versions",
 	tag_delete, "$ tag delete acme/web:pr-17 acme/web:pr-18")
-COMMAND("copy OWNER/NAME:VERSION OTHER",
+COMMAND("copy OWNER/NAME:VERSION OTHER [--check-policy]",
 	"copies a version with its platforms, signatures and SBOMs to another package of the "
 	"registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag",
-	copy_version, "$ copy acme/staging/web:1.2 acme/web:1.2")
+	copy_version,
+	"--check-policy wait up to 10 minutes for the target's pull policy, and fail without "
+	"setting the tag unless it accepts the copy\n"
+	"$ copy acme/staging/web:1.2 acme/web:1.2")
 
 COMMAND("access list OWNER/NAME",
 	"lists the roles of users, teams and repositories' workflows (Actions access) on a "

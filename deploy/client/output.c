@@ -240,9 +240,17 @@ void show_result(const json_t *result, const char *fmt, ...)
 	va_end(args);
 }
 
-void confirm(const json_t *affected, const char *fmt, ...)
+bool user_types_yes(const char *warning)
 {
 	char answer[16] = "";
+
+	fflush(stdout);
+	fprintf(stderr, "%s Type yes to continue: ", escaped(warning));
+	return fgets(answer, sizeof(answer), stdin) != NULL && equal(answer, "yes\n");
+}
+
+void confirm(const json_t *affected, const char *fmt, ...)
+{
 	const char *warning;
 	va_list args;
 
@@ -257,8 +265,6 @@ void confirm(const json_t *affected, const char *fmt, ...)
 		return;
 	if (!isatty(STDIN_FILENO))
 		fail("%s Confirm with --yes", warning);
-	fflush(stdout);
-	fprintf(stderr, "%s Type yes to continue: ", escaped(warning));
-	if (fgets(answer, sizeof(answer), stdin) == NULL || !equal(answer, "yes\n"))
+	if (!user_types_yes(warning))
 		fail("canceled; nothing was changed");
 }

@@ -64,3 +64,5 @@ void show_result(const json_t *result, const char *fmt, ...) PRINTF_LIKE(2, 3);
  * warning, or `affected` as JSON, and exits with status 0.
  */
 void confirm(const json_t *affected, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Asks on the terminal, regardless of --yes. */
+bool user_types_yes(const char *warning);

@@ -23,6 +23,7 @@
 #include "metadb/registry/manifests.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
+#include "proto/base/prefix.h"
 #include "proto/compute/compute.h"
 #include "storage/client/client.h"
 
@@ -304,6 +305,19 @@ static void warn(struct request *rq, const struct manifest *m, const struct mani
 	}
 }
 
+static void await_warn_of_link(struct request *rq, int64_t linked_id)
+{
+	const char *name;
+
+	if (await_linked_name(rq->worker->metadb, rq->arena, linked_id, &name) < 0)
+		name = "that it names";
+	reply_warning(rq,
+		      "the label org.opencontainers.image.source has linked this package to "
+		      "the repository %s, whose workflows now have access to it; to undo "
+		      "that, run `packhouse package unlink %s`",
+		      name, rq->repo.full);
+}
+
 static int await_record(struct request *rq, const struct manifest_body *body,
 			struct manifest_new *wanted, int64_t *id)
 {
@@ -359,6 +373,8 @@ static int await_record(struct request *rq, const struct manifest_body *body,
 					       rc == ERR_STALE_RIGHTS ? ERR_UNAVAILABLE : rc,
 					       "recording the manifest");
 	*id = put.done.manifest_id;
+	if (put.done.linked_id != 0)
+		await_warn_of_link(rq, put.done.linked_id);
 	warn(rq, m, &put.done);
 	await_quota_warn(rq);
 	reply_header(rq, "Location", "%s/v2/%s/manifests/%s", request_origin(rq), rq->repo.full,
@@ -430,6 +446,8 @@ int v2_manifest_put(struct request *rq)
 		rc = await_body(rq, &ref, &body);
 	if (rc != 0)
 		return rc;
+	/* A push rule of another Packhouse registry sends all images with one login. */
+	wanted.foreign = has_prefix(request_header(rq, "User-Agent"), "packhouse/");
 	wanted.tags = tags.name;
 	wanted.tags_count = tags.count;
 	rc = await_v2_manifest_store(rq, &body, &wanted, &id);

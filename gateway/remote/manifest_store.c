@@ -213,6 +213,7 @@ int await_manifest_store(struct manifest_source *s, const struct manifest_body *
 		.precondition = target->precondition,
 		.remote_id = s->remote->id,
 		.sparse_blobs = target->sparse,
+		.foreign = true,
 	};
 	int rc = 0;
 
@@ -221,13 +222,16 @@ int await_manifest_store(struct manifest_source *s, const struct manifest_body *
 		rc = await_remote_package(s, false, &record.target.package_id);
 	if (rc == 0)
 		rc = await_check_version_quota(s, record.target.package_id, &m->digest);
+	if (rc == 0 && target->publisher_id != 0) { /* an import links only new packages */
+		rc = await_package_predates_remote(s->worker->metadb, record.target.package_id,
+						   s->remote->id);
+		record.foreign = rc != 0;
+	}
 	if (rc < 0)
 		return rc;
 	await_manifest_describe(s->worker, s->arena, m, &record);
 	if (target->publisher_id != 0)
 		record.pusher_role = ROLE_ADMIN;
-	else /* another registry's labels must not link a repository here */
-		record.source = NULL;
 	/* A later run of the rule downloads the blobs that the keeper has then marked as lost.
 	 */
 	if (!target->sparse &&

@@ -38,6 +38,7 @@
 	"nullif(v.description, '') AS description, nullif(v.licenses, '') AS licenses, "       \
 	"p.inherits AND (SELECT NOT l.releasing FROM repository l "                            \
 	"WHERE l.id = p.repository_id) IS NOT FALSE AS inherits, "                             \
+	"r.id IS NOT NULL AND link_unconfirmed(p) AS link_unconfirmed, "                       \
 	"newest.tag AS newest_tag, package_kind(p.id, newest.tag) AS kind, "                   \
 	"CASE WHEN p.deleted_at > 'epoch' THEN ROW(extract(epoch FROM p.deleted_at)::bigint, " \
 	"deleter.id, deleter.login) END AS \":deletion\", " DOWNLOAD_COLUMNS ", "              \

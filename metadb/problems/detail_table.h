@@ -134,6 +134,7 @@
 {"quota_low", "{target} uses {used} of {limit}"},
 {"token_expiring", "the token {token} of {owner} expires at {time}"},
 {"token_expiring_expired", "the token {token} of {owner} expired at {time}"},
+{"link_unconfirmed", "a copy linked {package} to the repository {repository}"},
 {"remote_failing", "the remote {id} of {owner} ({mode}, {url}) is failing: {error}"},
 {"remote_rate_limited", "the remote {id} of {owner} ({mode}, {url}) is failing: {error}"},
 {"remote_disabled", "the remote {id} of {owner} ({mode}, {url}) is disabled{}"},

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "metadb/core/metadb_private.h"
+#include "metadb/core/query.h"
 #include "metadb/registry/auth_cache.h"
 #include "metadb/registry/registry_private.h"
 
@@ -135,7 +136,7 @@ static void bind_put(struct pg_stmt *s, const struct actor *who, const struct ma
 	bind_sized(s, children);
 	pg_bind_texts(s, m->tags_count == 0 ? none : m->tags, m->tags_count);
 	pg_bind_text(s, m->labels);
-	pg_bind_text(s, m->source);
+	pg_bind_text(s, m->foreign ? "" : m->source);
 	pg_bind_text(s, m->own_source);
 	pg_bind_int2(s, (int)m->pusher_role);
 	bind_set(s, images->digest, images->count);
@@ -273,13 +274,15 @@ static size_t pick(struct pg_rows *r, int column, struct arena *a, const struct 
 	return count;
 }
 
-/* Reads pairs of position and true size. */
+/* Reads pairs of position and true size, and the linked repository that may follow them. */
 static void pick_odd(struct pg_rows *r, int column, struct arena *a,
 		     const struct digest_set *set, struct manifest_put *out)
 {
 	int64_t *pair;
 	size_t count = pg_int8s(r, 0, column, a, &pair);
 
+	if (count % 2 == 1)
+		out->linked_id = pair[count - 1];
 	for (size_t i = 0; i + 1 < count; i += 2) {
 		if (pair[i] < 1 || pair[i] > (int64_t)set->count) {
 			r->error = ERR_PROTOCOL;
@@ -347,6 +350,20 @@ int await_manifest_put(struct metadb *db, struct arena *a, const struct actor *w
 	if (r.error < 0)
 		return r.error;
 	return status == 0 ? 0 : ERR_NOT_FOUND;
+}
+
+int await_linked_name(struct metadb *db, struct arena *a, int64_t linked_id, const char **out)
+{
+	return await_db_text(
+		db, a, DB_READ("SELECT name FROM repository WHERE id = $1", linked_id), out);
+}
+
+int await_package_predates_remote(struct metadb *db, int64_t package_id, int64_t remote_id)
+{
+	return await_db_bool(
+		db, DB_READ("SELECT EXISTS (SELECT FROM package p, remote r WHERE p.id = $1 "
+			    "AND r.id = $2 AND p.published_at < r.created_at)",
+			    package_id, remote_id));
 }
 
 int await_tags_list(struct metadb *db, struct arena *a, int64_t package_id, const char *last,

@@ -80,6 +80,7 @@ struct manifest_new {
 	/* For a copy from another package, the JSON for copy_finish() in SQL; otherwise NULL.
 	 */
 	const char *copy;
+	bool foreign; /* someone else's content, whose label must never link the package */
 };
 
 /* A blob or child whose size differs from what the manifest says. */
@@ -100,6 +101,8 @@ struct manifest_put {
 	size_t missing_children_count;
 	struct size_mismatch *size_mismatches; /* on success */
 	size_t size_mismatches_count;
+	int64_t linked_id; /* the repository to which a label linked an existing package, or 0
+			    */
 };
 
 /*
@@ -112,6 +115,13 @@ struct manifest_put {
  */
 int await_manifest_put(struct metadb *db, struct arena *a, const struct actor *who,
 		       const struct manifest_new *m, struct manifest_put *out) MUST_CHECK;
+
+/* The name of the repository manifest_put.linked_id. */
+int await_linked_name(struct metadb *db, struct arena *a, int64_t linked_id,
+		      const char **out) MUST_CHECK;
+/* Returns 1 if the package was published before the remote was created, otherwise 0. */
+int await_package_predates_remote(struct metadb *db, int64_t package_id,
+				  int64_t remote_id) MUST_CHECK;
 
 /*
  * Tags in byte order: at most `limit` (≥ 0) after `last` (NULL or "": from the start).

@@ -1,7 +1,9 @@
 """The dialog that copies a version to another package, in a real browser."""
 
+from harness.copied_links import source_label, treat_as_earlier_copies
 from harness.manifests import Package
 from harness.registry import Registry, digest_of, ok
+from harness.rules import Side
 
 SHARES_CLUSTER = True
 
@@ -16,6 +18,8 @@ def test_copy_dialog(cluster, web_program):
     developer = Registry(cluster.url(), source.owner.login, cluster.new_token(source.owner.login, ["repo"]))
     ok(developer.call("POST", "/api/v3/user/repos", json={"name": "source"}), 201)
     source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release/*"], "workflows": workflows})
+    labels = source_label(f"{cluster.url()}/{source.owner.login}/source")
+    treat_as_earlier_copies(cluster, Side(source.registry, source.owner.login).put_image("linked", "v1", labels=labels))
     web_program("copy", source.owner, version=version, replaced=replaced)
     for locale in "en", "zh":
         assert source.registry.tags(f"{source.owner.login}/release/{locale}") == ["latest"]

@@ -1,5 +1,6 @@
 """Copying a version to another package. test_permissions.py covers the roles and scopes on both sides."""
 
+import concurrent.futures
 import json
 import time
 
@@ -8,10 +9,12 @@ import pytest
 from harness.client import new_shell  # noqa: F401
 from harness.layers import push_version, tar_of
 from harness.manifests import COSIGN, Package
-from harness.people import Person, enroll, invalid, refused
-from harness.policy import Jobs, Project, denied
-from harness.registry import CONFIG, INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok
+from harness.people import Person, invalid, refused
+from harness.policy import Jobs, Project, denied, new_signer
+from harness.registry import CONFIG, INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
+from harness.scanner import SIGNATURE, Scanner, component
+from harness.signing import Key, attach, simple_signing
 from harness.upstream import Cache
 
 SHARES_CLUSTER = True
@@ -123,6 +126,17 @@ def test_revoked_attachments_stay_revoked(cluster, source, packhouse):
     assert source.target_tags()[signature_tag(image)] == replacement
 
 
+def test_rollback_after_a_cleanup_has_its_attachments(source):
+    image = source.image()
+    attachments = {source.signature(image, "ci"), source.refer(image)["digest"]}
+    for release in image, source.image():
+        ok(source.copy(release, tag="stable"), 201)
+    for digest in image["digest"], *attachments:
+        delete_copy(source, digest, "defer")
+    assert ok(source.copy(image, tag="stable"), 201).json()["revoked"] == []
+    assert attachments < {version["name"] for version in source.owner.get(f"{TARGET}/versions")}
+
+
 def test_client_asks_before_it_moves_a_tag(cluster, source, packhouse):
     first, second, third = (source.image(tag) for tag in "123")
     login = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": source.owner.token}
@@ -223,10 +237,47 @@ def test_copy_warns_if_the_target_refuses_pulls(cluster, project, packhouse):
     project.owner.do("PUT", project.policy_path, {"mode": "enforce", **policy})
     project.push("built")
     assert refusal()["rule"] == "workflows"
-    project.push("built")
-    status, screen = packhouse.on_terminal("copy", f"{project.name}:built", target, prompt="Type yes", reply="yes",
-                                           **login)
-    assert status == 0 and "not pushed by" in screen and f"tag rollback {target}:built" in screen
+    command = "copy", f"{project.name}:built", target
+
+    def tagged():
+        return project.owner.get(f"{project.package_path('release')}/tags/built")["digest"]
+
+    old, new = tagged(), project.push("built")
+    assert "not pushed by" in packhouse.error(*command, "--yes", "--check-policy", **login)
+    status, screen = packhouse.on_terminal(*command, prompt="Type yes", reply="yes\nno", **login)
+    assert status == 1 and "its pulls will fail" in screen and tagged() == old
+    status, screen = packhouse.on_terminal(*command, prompt="Type yes", reply="yes\nyes", **login)
+    assert status == 0 and f"tag rollback {target}:built" in screen and tagged() == new
+    new = project.push("built")
+    assert packhouse.attempt(*command, "--yes", **login).returncode == 0 and tagged() == new
+
+
+def test_check_policy_waits_for_the_verdict(start_cluster, packhouse):
+    cluster = start_cluster(storage=1, workers=1)  # a scanner would affect the shared cluster
+    source, scanner = Source(cluster), Scanner(cluster)
+    scanner.poll()
+    ok(source.owner.ask("PUT", "user/signers/ci", new_signer()), 201)
+    source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release"], "signers": ["ci"],
+                                           "vulnerabilities": {"severity": "high", "unscanned": "refuse"}})
+    digest = digest_of(source.registry.push_image(source.name, "v1", [tar_of(("file", b""))]))
+    attach(source.registry, source.name, digest, [Key().sig_layer(simple_signing(digest))], "sig")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        copy = pool.submit(packhouse, "copy", f"{source.name}:v1", source.target, "--check-policy",
+                           PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=source.owner.token)
+        wait_for("the copy is not stored",
+                 lambda: copy.done() or digest in source.owner.ask("GET", f"{TARGET}/versions").text)
+        assert "v1" not in source.target_tags()
+
+        def scan():
+            for job in scanner.jobs("read"):
+                job.complete([component("libc")])
+            for job in scanner.jobs("verify"):
+                job.finish(signers=[one["id"] for one in job["signers"]], predicate_type=SIGNATURE)
+            return copy.done()
+
+        wait_for("the copy is still waiting", scan)
+    assert "copied" in copy.result() and source.target_tags()["v1"] == digest
+    cluster.stop()
 
 
 def test_copying_job_is_not_the_builder(cluster, project):
@@ -244,18 +295,10 @@ def test_copying_job_is_not_the_builder(cluster, project):
     ok(project.reader.manifest(target, "own"), 200)
 
 
-def test_label_links_only_what_the_copier_can_write(cluster, project):
-    member = Person(cluster)
-    enroll(cluster, project.org, member.login)
-    url = f"{cluster.url()}/{project.repository}"
-    config = json.dumps({"config": {"Labels": {"org.opencontainers.image.source": url}}}).encode()
-    for person, linked in (member, 404), (project.owner, 200):
-        registry, name = person.registry(), f"{person.login}/app"
-        registry.push_blob(name, config)
-        ok(registry.put_manifest(name, "v1", manifest_of(config, [])), 201)
-        result = ok(copy_tag(registry, "user/packages/container/app", "v1", f"{project.org}/{person.login}"), 201)
-        project.owner.get(f"{project.package_path(person.login)}/repository", linked)
-        assert name not in str(events(cluster, result.json()["version_id"]))
+def test_audit_event_hides_the_source_of_another_owner(cluster, project):
+    target = f"{project.owner.login}/app"
+    result = ok(copy_tag(project.registry, project.path, "built", target), 201).json()
+    assert project.name not in str(events(cluster, result["version_id"]))
 
 
 def test_cache_is_a_source_once_it_has_everything_and_never_a_target(cluster, upstream):

@@ -83,13 +83,15 @@ def test_steps_reach_no_private_address_without_the_permission_of_the_rule(clust
     ok(owner.ask("DELETE", f"orgs/{owner.org}/remotes/{rule['id']}"), 204)
 
 
-def test_labels_link_a_repository_and_shared_layers_are_downloaded_once(cluster, upstream, owner):
+def test_labels_link_only_new_packages_and_shared_layers_are_downloaded_once(cluster, upstream, owner):
     url, layer = f"https://git.example.org/{owner.org}/app", random_bytes(1000)
     ok(owner.ask("POST", f"orgs/{owner.org}/repos", {"name": "app", "source_url": url}), 201)
     image = upstream.put_image("acme/app", "v1", [layer], labels={"org.opencontainers.image.source": url})
-    upstream.put_image("acme/web", "v1", [layer])
+    upstream.put_image("acme/web", "v1", [layer], labels={"org.opencontainers.image.source": url})
+    owner.registry().push_image(f"{owner.org}/web", "old", [b"old"])
     run(*import_command(cluster, upstream, owner.org), env=environment(upstream))
     assert owner.get(f"orgs/{owner.org}/packages/container/app")["repository"]["name"] == "app"
+    assert owner.get(f"orgs/{owner.org}/packages/container/web")["repository"] is None
     assert upstream.count("GET", image.layer_digests[0]) == 1
 
 

@@ -11,6 +11,18 @@ static const char *package_name(const json_t *package)
 	return format("%s/%s", text_at(package, "owner.login"), text_at(package, "name"));
 }
 
+static void warn_of_link(const json_t *package)
+{
+	const char *name = package_name(package),
+		   *repository = text_at(package, "repository.name");
+
+	if (json_is_true(member(package, "link_unconfirmed")))
+		notice("packhouse: warning: the label of a copied image gave the repository %s "
+		       "access to %s. Keep the link with `packhouse package link %s %s`, or "
+		       "remove it with `packhouse package unlink %s`",
+		       repository, name, name, repository, name);
+}
+
 static void list_deleted_packages(const char *owner)
 {
 	if (option("--search") != NULL || option("--visibility") != NULL ||
@@ -97,6 +109,8 @@ void package_list(void)
 		owner_path(owner); /* an unknown owner is an error, not an empty list */
 	found = text != NULL ? search_packages(owner, trimmed(text))
 			     : packages_matching(owner, NULL);
+	for (size_t i = 0; i < json_array_size(found); i++)
+		warn_of_link(json_array_get(found, i));
 	if (equal(option("--sort"), "tag_severity")) {
 		show_list(found,
 			  COLUMNS({"PACKAGE", "", package_name}, COLUMN("TAGS", "summary.tags"),
@@ -127,8 +141,11 @@ void package_list(void)
 
 void package_view(void)
 {
+	const json_t *package = get(package_path(operand(0)));
+
+	warn_of_link(package);
 	show_fields(
-		get(package_path(operand(0))),
+		package,
 		COLUMNS({"Package", "", package_name}, COLUMN("Description", "description"),
 			COLUMN("Visibility", "visibility"), COLUMN("Cached from", "remote.url"),
 			COLUMN("Repository", "repository.full_name"),

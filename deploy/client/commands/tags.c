@@ -1,9 +1,13 @@
 /* `packhouse tag` and `packhouse copy`. */
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
+
+#define VERDICT_WAIT_S 600
 
 void tag_list(void)
 {
@@ -85,6 +89,41 @@ void tag_set(void)
 	move_tag(path, current_tag(path), version, option("--yes") == NULL);
 }
 
+static bool has_code(const struct response *r, const char *code)
+{
+	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
+
+	return equal(string_at(body, "message_code"), code);
+}
+
+/* With `asks`, the user decides whether a tag moves to a copy that the target refuses. */
+static json_t *send_copy(const char *path, json_t *body, bool asks)
+{
+	const bool strict = option("--check-policy") != NULL;
+	const time_t deadline = time(NULL) + VERDICT_WAIT_S;
+	json_t *checked = pack("{sb}", "check_policy", true);
+	struct response r;
+
+	if (!strict && !asks)
+		return request("POST", path, body);
+	json_object_update(checked, body);
+	r = http_send("POST", path, as_json(checked), NULL);
+	while (strict && has_code(&r, "copy_unchecked") && time(NULL) < deadline) {
+		sleep(2);
+		r = http_send("POST", path, as_json(checked), NULL);
+	}
+	if (strict)
+		return http_result(&r);
+	if (has_code(&r, "copy_target_refused") || has_code(&r, "copy_unchecked")) {
+		if (!user_types_yes(format("%s If you move the tag now, its pulls will fail.",
+					   error_message(&r))))
+			fail("canceled; the tag was not moved");
+	} else if (r.status != 422) { /* release 0.5.0 rejects check_policy */
+		return http_result(&r);
+	}
+	return request("POST", path, body);
+}
+
 void copy_version(void)
 {
 	const char *package = operand(2), *tag = split_version(&package);
@@ -114,9 +153,10 @@ void copy_version(void)
 	if (tag != NULL && option("--yes") == NULL)
 		base = or_else(from, "");
 	path = format("%s/versions/%s/copy", package_path(operand(0)), text_at(version, "id"));
-	result = request("POST", path,
-			 pack("{ss ss* ss*}", "package", without_host(package), "tag", tag,
-			      "base_digest", base));
+	result = send_copy(path,
+			   pack("{ss ss* ss*}", "package", without_host(package), "tag", tag,
+				"base_digest", base),
+			   base != NULL && *replaced != '\0');
 	json_array_foreach(member(result, "revoked"), i, item)
 		notice("packhouse: warning: the attachment %s was not copied, because %s has "
 		       "revoked it or a signature in it; "

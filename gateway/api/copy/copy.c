@@ -21,10 +21,14 @@
 #include "metadb/registry/mounts.h"
 #include "metadb/retention/stored.h"
 #include "metadb/trust/policies.h"
+#include "proto/async/loop.h"
+#include "proto/async/task.h"
 #include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 
-#define WARNINGS_MAX 10
+#define WARNINGS_MAX	10
+#define VERDICT_WAIT_MS 10000
+#define VERDICT_POLL_MS 250
 
 struct copy {
 	struct request *rq; /* its package is the source */
@@ -33,6 +37,7 @@ struct copy {
 	const char *base; /* the digest that the tag must have; "": none; NULL: any */
 	json_t *plan;	  /* metadb/packages/copies.h */
 	json_t *warnings;
+	bool withhold_tag;     /* until the target's policy has accepted the copy */
 	size_t current, count; /* of the plan's manifests */
 	int64_t version_id;    /* of the manifest that was stored last */
 };
@@ -167,7 +172,8 @@ static int await_mount_blobs(struct copy *c, struct request *sub)
 static int await_store_manifest(struct copy *c, struct request *sub)
 {
 	const bool last = c->current == c->count - 1;
-	struct manifest_new wanted = {.tags = &c->tag, .tags_count = last && c->tag != NULL};
+	const bool tagged = last && c->tag != NULL && !c->withhold_tag;
+	struct manifest_new wanted = {.tags = &c->tag, .tags_count = tagged, .foreign = true};
 	struct reference ref = planned(c, "manifests", c->current);
 	struct metadb *db = sub->worker->metadb;
 	struct manifest_precondition unchanged = {
@@ -186,7 +192,7 @@ static int await_store_manifest(struct copy *c, struct request *sub)
 	arena_own_json(sub->arena, copy);
 	wanted.copy = json_print(sub->arena, copy);
 	assert(wanted.copy != NULL);
-	if (last && c->base != NULL)
+	if (tagged && c->base != NULL)
 		wanted.precondition = *c->base != '\0' ? &unchanged : &absent;
 	if (rc == 0)
 		rc = await_manifest_bytes(db, sub->arena, &m, &body.bytes);
@@ -287,6 +293,7 @@ static int await_read_target(struct request *rq, struct copy *c)
 		return api_json_invalid(rq, "Copy", "package", "invalid");
 	if (status == 0 && c->tag != NULL && !tag_valid(c->tag, strlen(c->tag)))
 		return api_json_invalid(rq, "Copy", "tag", "invalid");
+	c->withhold_tag = json_is_true(json_object_get(body, "check_policy"));
 	c->base = json_string_value(json_object_get(body, "base_digest"));
 	if (status == 0 && c->base != NULL && *c->base != '\0' &&
 	    digest_parse(c->base, strlen(c->base), &(struct digest){0}) < 0)
@@ -296,20 +303,58 @@ static int await_read_target(struct request *rq, struct copy *c)
 	return status;
 }
 
-/* Why the target refuses a reader without exemptions, or NULL. The copy is already stored, so a
- * failure is only a warning. */
-static json_t *await_target_refusal(struct copy *c)
+/* Why the target refuses a reader without exemptions. ERR_NOT_FOUND: it does not. */
+static int await_find_refusal(struct copy *c, struct pull_refusal *out)
 {
 	struct pull pull = {.manifest_id = c->version_id,
 			    .as_attachment = c->tag == NULL || has_prefix(c->tag, "sha256-"),
 			    .silence_ms = c->rq->worker->set->gateway_scan_lease};
+	int rc = await_pull_refusal(c->rq->worker->metadb, c->rq->arena, &pull, out);
+
+	return rc == 0 && !out->enforced ? ERR_NOT_FOUND : rc;
+}
+
+/* Waits for the verdict on the stored copy, and sets its tag if it can be pulled. */
+static int await_tag_if_accepted(struct copy *c)
+{
+	const int64_t deadline = clock_now_ms() + VERDICT_WAIT_MS;
 	struct pull_refusal refusal;
-	int rc = await_pull_refusal(c->rq->worker->metadb, c->rq->arena, &pull, &refusal);
+	int rc = await_find_refusal(c, &refusal);
+
+	while (rc == 0 && refusal.pending && clock_now_ms() < deadline) {
+		rc = await_sleep(VERDICT_POLL_MS);
+		if (rc == 0)
+			rc = await_find_refusal(c, &refusal);
+	}
+	if (rc == 0 && refusal.pending)
+		return reply_api_error(c->rq, 409,
+				       "[copy_unchecked package] "
+				       "The policy of %s refuses pulls until the copy has been "
+				       "checked. The tag was not set; try again shortly.",
+				       c->target.full);
+	if (rc == 0)
+		return reply_api_error(c->rq, 409,
+				       "[copy_target_refused package detail] "
+				       "The policy of %s refuses pulls of the copy: %s. "
+				       "The copy is stored, but the tag was not set.",
+				       c->target.full, refusal.message);
+	if (rc != ERR_NOT_FOUND)
+		return reply_failure(c->rq, rc, "checking the target's pull policy");
+	c->withhold_tag = false;
+	c->current = c->count - 1;
+	return await_subrequest(c, &target_route, await_store_manifest);
+}
+
+/* The response's pull_refusal. The tag is already set, so a failure is only a warning. */
+static json_t *await_target_refusal(struct copy *c)
+{
+	struct pull_refusal refusal;
+	int rc = await_find_refusal(c, &refusal);
 
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		json_array_append_new(c->warnings,
 				      json_string("could not check the target's pull policy"));
-	if (rc < 0 || !refusal.enforced)
+	if (rc < 0)
 		return NULL;
 	return json_pack("{s:s, s:s}", "rule", refusal.rule, "message", refusal.message);
 }
@@ -333,6 +378,8 @@ int api_version_copy(struct request *rq)
 		status = await_subrequest(&c, &target_route, await_mount_blobs);
 	for (c.current = 0; status == 0 && c.current < c.count; c.current++)
 		status = await_subrequest(&c, &target_route, await_store_manifest);
+	if (status == 0 && c.withhold_tag)
+		status = await_tag_if_accepted(&c);
 	if (status != 0)
 		return status;
 	return api_json_reply(

@@ -18,6 +18,9 @@ async function showResult(copy) {
 	showInfo(texts.copied, [el("p", null, link), ...warnings.map(text => notice("warning", text))]);
 }
 
+/** @param {any} result a response, or `confirm`, which opens the next dialog */
+const confirmed = result => result.confirm?.() ?? result;
+
 /** @param {string} path of the version in the API @param {string} owner @param {string} [tag] */
 export function copyDialog(path, owner, tag = "") {
 	const target = el("input", {id: "copy-package", name: "package", required: true, value: `${owner}/`});
@@ -31,16 +34,23 @@ export function copyDialog(path, owner, tag = "") {
 		const body = {package: target.value.trim(), tag: newTag.value.trim() || undefined};
 		const current = body.tag && (await api(`${packagePath(body.package)}/tags/${encodeURIComponent(body.tag)}`).catch(() => null));
 		const base = current ? current.data.digest : "";
-		const send = (expected = base) => api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && expected}});
+		const send = (more = {}) =>
+			api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && base, ...more}});
 		if (!base || base === (await api(path)).data.name) return send();
 		// The server explains the rule. The empty base prevents an unconfirmed move if the rule was just removed.
-		if (current && current.data.fixed_by) return send("");
+		if (current && current.data.fixed_by) return send({base_digest: ""});
 		const warning = el("p", null, texts.moveWhy(`${body.package}:${body.tag}`, base.slice(0, 19)));
-		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, () => send())};
+		const move = () =>
+			send({check_policy: true}).catch(error => {
+				if (!["copy_target_refused", "copy_unchecked"].includes(error.code)) throw error;
+				const reasons = [notice("warning", error.message), el("p", null, texts.forceWhy)];
+				return {confirm: () => confirmDialog(texts.forceTitle, reasons, texts.force, () => send())};
+			});
+		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, move).then(confirmed)};
 	};
 	const errors = {package: texts.invalidPackage, tag: texts.invalidTag};
 	showDialog(texts.title, content, texts.copy, submit, {errors})
-		.then(result => result.confirm?.() ?? result)
+		.then(confirmed)
 		.then(response => showResult(response.data));
 	target.setSelectionRange(target.value.length, target.value.length);
 }

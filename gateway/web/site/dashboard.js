@@ -65,7 +65,7 @@ function securityProblems(security, base) {
 }
 
 /** @param {Api.Dashboard} activity @param {string} login the viewer @returns {Problem[]} */
-function accountProblems({quotas, remotes, tokens, webhooks = []}, login) {
+function accountProblems({quotas, remotes, tokens, webhooks = [], links = []}, login) {
 	/** @param {string} owner @param {string | null} name a package */
 	const settings = (owner, name = null) => {
 		if (name === null) return owner === login ? "/settings" : `/organizations/${owner}/settings`;
@@ -108,7 +108,16 @@ function accountProblems({quotas, remotes, tokens, webhooks = []}, login) {
 		href: `${settings(owner, name)}/hooks?hook=${id}`,
 		detail: [el("bdi", null, receiver), problem === "disabled" && ` · ${texts.remoteProblems.disabled}`],
 	});
-	return [...quotas.map(ofQuota), ...remotes.map(ofRemote), ...tokens.map(ofToken), ...webhooks.map(ofWebhook)];
+	/** @param {Api.DashboardLink} link @returns {Problem} */
+	const ofLink = ({owner, package: name, repository}) => ({
+		tone: "warning",
+		symbol: "lock",
+		title: texts.link(`${owner}/${name}`),
+		href: `${settings(owner, name)}/settings#source`,
+		detail: texts.linkWhy(repository),
+	});
+	return [links.map(ofLink), quotas.map(ofQuota), remotes.map(ofRemote), tokens.map(ofToken), webhooks.map(ofWebhook)]
+		.flat();
 }
 
 /** Why the absence of findings may prove little. @param {Security} security @param {string} base */
@@ -190,7 +199,8 @@ export function dashboard({org, registry, activity, security}, login, quota) {
 		findings = org === null ? "/security?affiliated=true&" : `${base}/security?`;
 	const problems = [...registry, ...securityProblems(security, findings), ...accountProblems(activity, login)]
 		.filter(one => one !== false);
-	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks].some(rows => rows?.length >= 10);
+	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks, activity.links ?? []]
+		.some(rows => rows?.length >= 10);
 	const attention = attentionCard(problems, coverageCaveat(security, findings), partial);
 	if (activity.package_count === 0) return [problems.length > 0 && attention];
 	const figures = [

@@ -125,15 +125,21 @@ function source() {
 			() => api(`${path}/repository`, {method: "DELETE"}),
 			{danger: true},
 		).then(() => save());
-	return el(
+	const keep = () =>
+		showDialog(`${s.keepLink}?`, el("p", null, s.keepLinkWhy), s.keepLink, () =>
+			api(`${path}/repository`, {method: "PUT", body: {repository: repository.full_name}}),
+		).then(() => save());
+	const line = el(
 		"div",
 		{class: "line"},
 		repository === null
 			? el("span", {class: "quiet"}, s.noSource)
 			: el("strong", null, el("bdi", null, repository.full_name)),
+		about.link_unconfirmed && el("button", {type: "button", click: keep}, s.keepLink),
 		el("button", {type: "button", click: connect}, repository === null ? s.connect : s.change),
 		repository !== null && el("button", {type: "button", click: disconnect}, s.disconnect),
 	);
+	return [about.link_unconfirmed && notice("warning", s.copiedLink), line];
 }
 
 function names() {

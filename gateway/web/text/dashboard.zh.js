@@ -31,6 +31,8 @@ const texts = {
 	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>
 		`${robot} 的一个令牌${expired ? "已" : "即将"}过期`,
 	webhook: (/** @type {string} */ name) => `${name} 的一个 Webhook 投递失败`,
+	link: (/** @type {string} */ name) => `请检查 ${name} 关联的代码仓库`,
+	linkWhy: (/** @type {string} */ name) => `复制的镜像中的标注使代码仓库 ${name} 获得了访问权限。`,
 	expired: "过期时间：",
 	expires: "过期时间：",
 	pulls: "30 天拉取次数",
@@ -47,5 +49,5 @@ const texts = {
 	registryUnknown: "无法加载镜像仓库的状态",
 	ownVulnerabilities: "您的软件包中的漏洞",
 	truncated: "超大软件包中最早的镜像未计入。",
-	partial: "可能还有更多：配额、远程仓库、令牌和 Webhook 各最多显示 10 项。",
+	partial: "可能还有更多：关联、配额、远程仓库、令牌和 Webhook 各最多显示 10 项。",
 };

@@ -47,6 +47,8 @@ const messages = {
 	copy_failed: "无法复制此版本：{detail}",
 	copy_incomplete: "源软件包尚未存储此版本所需的 {digest}。请先拉取（缓存）或推送所有平台和附件。",
 	copy_interrupted: "复制期间软件包发生了变化，或源软件包的某个层已丢失。请重试。",
+	copy_target_refused: "{package} 的拉取策略拒绝拉取此副本：{detail}。副本已保存，但未设置标签。",
+	copy_unchecked: "检查完成前，{package} 的拉取策略将拒绝拉取此副本。未设置标签，请稍后重试。",
 	copy_source_refused: "源软件包的拉取策略拒绝了此版本，或其某个平台或附件：{detail}",
 	copy_target_denied: "您无权推送到目标软件包，或者其所有者不存在。",
 	copy_too_large: "此版本连同附件的清单或层过多，或嵌套过深。请改用 oras cp -r 等客户端命令。",

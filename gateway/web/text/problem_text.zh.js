@@ -112,6 +112,7 @@ const problemTexts = {
 	// The problems of accounts, for chat messages.
 	quota_low: ["存储配额即将用尽或已用尽"],
 	token_expiring: ["正在使用的令牌即将过期或已过期"],
+	link_unconfirmed: ["复制的镜像使某个代码仓库获得了软件包的访问权限"],
 };
 
 /** The text of each code in metadb/problems/detail_table.h. @type {Record<string, string>} */
@@ -261,5 +262,6 @@ const detailTexts = {
 	quota_low: "{target} 已使用 {used}，配额为 {limit}",
 	token_expiring: "{owner} 的令牌 {token} 将于 {time} 过期",
 	token_expiring_expired: "{owner} 的令牌 {token} 已于 {time} 过期",
+	link_unconfirmed: "一次复制将 {package} 关联到了代码仓库 {repository}",
 	scan_backlog: "有镜像自 {time} 起一直在等待扫描",
 };

@@ -11,6 +11,9 @@ const s = {
 
 	source: "Source repository",
 	noSource: "No repository is linked.",
+	copiedLink: "The label of a copied image created this link, which gave the repository access to the package.",
+	keepLink: "Keep link",
+	keepLinkWhy: "The repository keeps its current access.",
 	connect: "Link repository…",
 	disconnect: "Unlink repository",
 	disconnectWhy: (/** @type {string} */ repository) =>

@@ -10,6 +10,9 @@ const s = {
 
 	source: "源代码仓库",
 	noSource: "没有关联代码仓库。",
+	copiedLink: "此关联由复制的镜像中的标注创建，该代码仓库因此获得了软件包的访问权限。",
+	keepLink: "保留关联",
+	keepLinkWhy: "该代码仓库将保留现有的访问权限。",
 	connect: "关联…",
 	disconnect: "取消关联",
 	disconnectWhy: (/** @type {string} */ repository) =>

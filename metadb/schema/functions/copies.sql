@@ -9,14 +9,6 @@ CREATE OR REPLACE FUNCTION copy_attachment_tags(p_versions bigint[]) RETURNS SET
 		AND l.name = replace(digest_text(m.algorithm, m.digest), ':', '-') || s.suffix LIMIT 1) t
 $$;
 
--- Was this attachment revoked? Every deletion counts, except one together with its subject, which was deleted at
--- p_subject_deleted. The keeper can take several transactions for that.
-CREATE OR REPLACE FUNCTION attachment_revoked(a manifest, p_subject_deleted timestamptz)
-RETURNS boolean LANGUAGE sql STABLE AS $$
-	SELECT a.deleted_at IS NOT NULL AND (p_subject_deleted > to_timestamp(0) AND (a.deleted_at = p_subject_deleted
-		OR a.deleted_at > p_subject_deleted AND a.deleted_by IS NULL)) IS NOT TRUE
-$$;
-
 -- Would a copy of this attachment of p_subject undo a revocation in p_target? p_tag is its cosign tag, or NULL. cosign
 -- adds a signature by repeating the earlier ones in a new manifest, so the layers are compared too.
 CREATE OR REPLACE FUNCTION copy_is_revoked(p_attachment bigint, p_tag text, p_subject bigint, p_target bigint)
@@ -161,6 +153,8 @@ BEGIN
 			RAISE EXCEPTION 'the version of the tag % was deleted', t.name USING ERRCODE = 'PH412';
 		END IF;
 	END LOOP;
+	UPDATE manifest m SET source = ''	-- gateways of release 0.5.0 pass the label
+	WHERE m.id = p_pushed.manifest_id AND m.created_at = now() AND m.source IS DISTINCT FROM '';
 	UPDATE audit SET detail = detail || '{"copied": true}' || (p_copy - 'tags')
 	WHERE package_id = p_pushed.package_id AND id > p_mark AND action = 'manifest.push'
 	AND xmin = pg_current_xact_id()::xid;

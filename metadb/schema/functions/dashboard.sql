@@ -135,6 +135,19 @@ BEGIN
 		ORDER BY h.id LIMIT p_limit));
 END $$;
 
+-- The packages of these accounts with a link that a copy has created.
+CREATE OR REPLACE FUNCTION dashboard_links(p_accounts bigint[], p_limit integer) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('package', p.name, 'repository', r.name,
+			'owner', (SELECT a.login FROM account a WHERE a.id = p.namespace_id))
+		FROM copied_link c
+		CROSS JOIN LATERAL (SELECT * FROM package l WHERE l.id = c.package_id AND link_unconfirmed(l) LIMIT 1) p
+		CROSS JOIN LATERAL (SELECT * FROM repository l WHERE l.id = p.repository_id LIMIT 1) r
+		WHERE p.namespace_id = ANY (p_accounts) AND p.deleted_at IS NULL AND r.deleted_at IS NULL
+		ORDER BY c.package_id LIMIT p_limit));
+END $$;
+
 -- p_manages: the caller's token may read the settings of the accounts that the caller owns.
 CREATE OR REPLACE FUNCTION dashboard_result(p_scope read_scope, p_manages boolean, p_state jsonb,
 	OUT package_count bigint, OUT days jsonb, OUT recent_pushes jsonb, OUT quotas jsonb, OUT remotes jsonb,

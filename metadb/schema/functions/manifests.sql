@@ -305,7 +305,8 @@ END $$;
 -- and the manifest is still stored. Missing ones are reported in the same way, and nothing is stored.
 -- image_…: the children whose labels an index inherits. its_source: normalized. pusher_role: the pusher's role on the
 -- package before this push. layer_type: as in version_variety(). told_…: the arguments of children_describe().
--- type_said: the push declared the media type.
+-- type_said: the push declared the media type. If a label links an existing package, the repository's ID follows the
+-- pairs in odd_children, where the gateways of release 0.5.0 ignore it.
 --
 -- Separate parameters make a push a tenth cheaper than a composite one would. Arrays other than `tags` may be NULL
 -- instead of empty. The package is read in a new statement after everything is stored. That statement also sees the
@@ -367,7 +368,11 @@ BEGIN
 			its_package := (package_make(who, in_namespace, its_name)).id;
 		END IF;
 		IF cardinality(image_digs) > 0 THEN
-			SELECT labels_joined(a.labels, its_labels), coalesce(its_source, a.source)
+			SELECT labels_joined(a.labels, its_labels), coalesce(its_source, (SELECT a.source
+				WHERE a.source IS NOT NULL AND who.account_id = ALL (
+					SELECT (SELECT l.pushed_by FROM manifest l WHERE l.package_id = its_package
+						AND l.algorithm = c.alg AND l.digest = c.dig)
+					FROM unnest(image_algs, image_digs) AS c(alg, dig))))
 			INTO its_labels, its_source FROM labels_agreed(its_package, image_algs, image_digs) a;
 		END IF;
 	END IF;
@@ -414,7 +419,7 @@ BEGIN
 	SELECT l.namespace_id, l.name, l.published_at, l.description, l.guarded,
 		l.deleted_at IS NULL AND (was_published OR l.publisher_id = who.account_id)
 		AND l.published_at IS NOT NULL AND l.tagged_at IS NOT NULL AND NOT l.guarded
-		AND (its_source IS NULL OR l.repository_id IS NOT NULL OR l.unlinked_at IS NOT NULL)
+		AND (coalesce(its_source, '') = '' OR l.repository_id IS NOT NULL OR l.unlinked_at IS NOT NULL)
 		AND its_labels ->> 'org.opencontainers.image.description' IS NOT DISTINCT FROM l.description
 		AND coalesce(child_digs, told_digs) IS NULL
 		AND NOT EXISTS (SELECT FROM manifest_absent a WHERE a.package_id = its_package
@@ -453,9 +458,20 @@ BEGIN
 				PERFORM package_of_workflow(who, whole);
 			END IF;
 		END IF;
-		IF cardinality(tags) > 0 AND (whole.tagged_at IS NULL OR (its_source IS NOT NULL
+		IF cardinality(tags) > 0 AND (whole.tagged_at IS NULL OR (its_source <> ''
 			AND whole.repository_id IS NULL AND whole.unlinked_at IS NULL)) THEN
+			IF NOT is_new AND its_source <> '' THEN
+				its_source := (SELECT m.source FROM manifest m
+					WHERE m.id = its_id AND m.pushed_by = who.account_id);
+			END IF;
 			PERFORM package_settle(who, whole, its_source, own, pusher_role);
+			-- The children of a new package's first index have already published it.
+			IF whole.tagged_at IS NOT NULL OR p.published_at IS NOT NULL AND whole.repository_id IS NULL
+			   AND (its_kind = :MANIFEST_IMAGE OR whole.publisher_id <> who.account_id) THEN
+				odd_children := odd_children || ARRAY(SELECT l.repository_id FROM package l
+					WHERE l.id = its_package AND l.linked_by = :LINKED_BY_LABEL
+					AND l.linked_at = now());
+			END IF;
 		END IF;
 	END IF;
 	IF created OR corrected OR cardinality(moved) > 0 THEN

@@ -5,6 +5,9 @@
 -- and turns inheritance on, if that is the organization's default. The repository's roles then apply, and the package's
 -- grants are removed. A later manifest links without inheritance. A label never relinks a package that is linked or was
 -- unlinked.
+--
+-- A label applies only for the account that first pushed the manifest to the package. A copy or a remote stores someone
+-- else's content, and passes the source '', which manifest.source keeps so that no later tag applies the label either.
 
 -- Checks that the linked repository exists and has the same owner. The row lock serializes this with a deletion or
 -- transfer of the repository, which then sees the link.
@@ -36,8 +39,18 @@ BEGIN
 	RETURN p;
 END $$;
 
+-- Did the label of a copied image create the package's link, which no admin has confirmed since?
+CREATE OR REPLACE FUNCTION link_unconfirmed(p package) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p.linked_by IS DISTINCT FROM :LINKED_BY_LABEL THEN
+		RETURN false;
+	END IF;
+	RETURN EXISTS (SELECT FROM copied_link c WHERE c.package_id = p.id);
+END $$;
+
 -- Links a package on request. The actor must be an admin of the package and, as for a label, have the write role on the
 -- repository. Its workflows get the admin role. Inheritance is turned on separately. An existing link is replaced.
+-- Confirming a link that a copy created changes no role.
 CREATE OR REPLACE FUNCTION package_link(who actor, which bigint, its_owner text, its_name text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -56,7 +69,8 @@ BEGIN
 	IF p.linked_by IS DISTINCT FROM :LINKED_BY_WORD THEN
 		UPDATE package SET repository_id = repo, linked_by = :LINKED_BY_WORD, linked_at = now()
 		WHERE id = which;
-		INSERT INTO package_actions (package_id, repository_id, role) VALUES (which, repo, 3)
+		INSERT INTO package_actions (package_id, repository_id, role)
+		SELECT which, repo, :ROLE_ADMIN WHERE NOT link_unconfirmed(p)
 		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = :ROLE_ADMIN;
 		PERFORM record(who, 'package.link', p.namespace_id, which, jsonb_build_object(
 			'name', p.name, 'repository', repo, 'by', 'word'));
@@ -143,7 +157,8 @@ BEGIN
 END $$;
 
 -- Returns the repository to which this push would link the package, the reason (as package.linked_by) and the role for
--- its workflows. A workflow links only its own repository, and a user only one with the write role.
+-- its workflows. A workflow links only its own repository, and a user only one with the write role. A workflow's
+-- copy links only a package that the same token has published.
 CREATE OR REPLACE FUNCTION link_wanted(who actor, p package, source text, own text, pusher_role smallint,
 	OUT repo bigint, OUT by_what smallint, OUT role smallint)
 LANGUAGE plpgsql STABLE AS $$
@@ -154,9 +169,11 @@ BEGIN
 	SELECT t.repository_id INTO workflow FROM token t WHERE t.id = who.token_id AND t.kind = :TOKEN_WORKFLOW;
 	IF workflow IS NOT NULL AND p.tagged_at IS NULL THEN
 		SELECT l.repository_id, 2, l.role INTO repo, by_what, role FROM package_actions l
-		WHERE l.package_id = p.id AND l.repository_id = workflow AND l.role = :ROLE_ADMIN;
+		WHERE l.package_id = p.id AND l.repository_id = workflow AND l.role = :ROLE_ADMIN
+		AND (source IS DISTINCT FROM '' OR who.token_id = (SELECT a.token_id FROM audit a
+			WHERE a.package_id = p.id AND a.action = 'package.publish' LIMIT 1));
 	END IF;
-	IF repo IS NULL AND source IS NOT NULL THEN
+	IF repo IS NULL AND source <> '' THEN
 		repo := repository_of_source(p.namespace_id, source, own);
 		by_what := :LINKED_BY_LABEL;
 		there := CASE WHEN repo = workflow THEN :REPOSITORY_WRITE WHEN workflow IS NULL AND repo IS NOT NULL
@@ -178,6 +195,10 @@ DECLARE
 	w record;
 	is_on boolean;
 BEGIN
+	-- Gateways of release 0.5.0 pass the label of a copy. Only their statement distinguishes it from a push.
+	IF starts_with(current_query(), 'SELECT p, copy_finish(') THEN
+		source := '';
+	END IF;
 	SELECT * INTO w FROM link_wanted(who, p, source, own, pusher_role);
 	IF w.repo IS NULL AND p.tagged_at IS NOT NULL THEN
 		RETURN;

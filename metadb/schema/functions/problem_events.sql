@@ -159,6 +159,10 @@ CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE
 		SELECT 'webhook_failing', id, false, 'A webhook does not deliver its messages',
 			format('the webhook %s to %s is %s', id, receiver, problem)
 		FROM jsonb_to_recordset(dashboard_webhooks(ARRAY[a.id], 1000)) w (id text, receiver text, problem text)
+		UNION ALL
+		SELECT 'link_unconfirmed', package, false, 'A copied image has given a repository access to a package',
+			format('a copy linked %s/%s to the repository %s', a.login, package, repository)
+		FROM jsonb_to_recordset(dashboard_links(ARRAY[a.id], 1000)) l (package text, repository text)
 	) notice (code, object, critical, summary, detail)
 $$;
 

@@ -275,8 +275,8 @@ BEGIN
 	IF cardinality(moved) > 0 AND tag_counts(its_name) AND m.description IS DISTINCT FROM p.description THEN
 		PERFORM package_description_refresh(p.id);
 	END IF;
-	IF p.tagged_at IS NULL
-	   OR (m.source IS NOT NULL AND p.repository_id IS NULL AND p.unlinked_at IS NULL) THEN
+	IF p.tagged_at IS NULL AND (pusher_role > :ROLE_NONE OR tag_counts(its_name))	-- not for a copy's attachments
+	   OR (m.source <> '' AND p.repository_id IS NULL AND p.unlinked_at IS NULL) THEN
 		PERFORM package_settle(who, p, m.source, own, pusher_role);
 	END IF;
 	IF cardinality(moved) > 0 THEN

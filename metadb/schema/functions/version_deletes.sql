@@ -9,9 +9,16 @@
 -- results of the others. Pushes do not take that lock. A deletion locks versions FOR UPDATE, children before their
 -- indexes as pushes do, and then plans again in a NEW statement, which accounts for an index that was pushed meanwhile.
 
--- The versions that versions_about() would find for p_version had they not been deleted: with it, after it, or in the
--- transaction that began at p_together. At most 3,000, signatures first. Retention deletes attachments in later
--- transactions than their image, and an earlier deletion was a separate decision, so the times tell them apart.
+-- An attachment is revoked if it was deleted while its subject was live. Retention and cleanup scripts delete the
+-- attachments after their image, which revokes nothing. A purge erases the subject's time, so every deletion counts.
+CREATE OR REPLACE FUNCTION attachment_revoked(a manifest, p_subject_deleted timestamptz)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT a.deleted_at IS NOT NULL
+		AND (p_subject_deleted > to_timestamp(0) AND a.deleted_at >= p_subject_deleted) IS NOT TRUE
+$$;
+
+-- The deleted versions that versions_about() would find for p_version, except those that were revoked before its
+-- deletion was requested. The transaction that began at p_together revoked nothing. At most 3,000, signatures first.
 CREATE OR REPLACE FUNCTION version_deleted_attachments(p_version bigint, p_together timestamptz)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off AS $$
 DECLARE
@@ -21,7 +28,8 @@ BEGIN
 		replace(digest_text(l.algorithm, l.digest), ':', '-') AS prefix
 	INTO m FROM manifest l WHERE l.id = p_version;
 	RETURN QUERY WITH deleted AS NOT MATERIALIZED (
-		SELECT l.id, l.variety, l.deleted_at, l.subject_digest, l.deleted_tags AS tags FROM manifest l
+		SELECT l.id, l.variety, l.deleted_at, l.subject_digest, l.deleted_tags AS tags,
+			attachment_revoked(l, m.since) AS revoked FROM manifest l
 		WHERE l.package_id = m.package_id AND l.deleted_at IS NOT NULL)
 	SELECT a.id FROM (
 		SELECT * FROM deleted d WHERE d.subject_digest = m.digest
@@ -32,7 +40,7 @@ BEGIN
 			AND d.tags[2] >= 'sha'
 			AND EXISTS (SELECT FROM unnest(d.tags) AS t(name) WHERE starts_with(t.name, m.prefix))
 		OFFSET 0) a
-	WHERE (a.deleted_at >= m.since OR a.deleted_at = p_together)
+	WHERE (NOT a.revoked OR a.deleted_at = p_together)
 	AND (a.subject_digest IS NOT NULL
 		OR NOT EXISTS (SELECT FROM unnest(a.tags) AS t(name) WHERE tag_counts(t.name))
 		AND NOT version_standalone(a.id))

@@ -27,7 +27,7 @@ CREATE TABLE manifest (
 	bytes bytea NOT NULL,
 	deleted_by bigint,			-- with deleted_at
 	deleted_tags text[] COLLATE "C",	-- the tags that pointed at it
-	source text COLLATE "C",		-- the source label, normalized
+	source text COLLATE "C",		-- the source label, normalized; '': a copy, whose label never links
 	deferred_at timestamptz,		-- with deleted_by and deleted_tags
 	variety smallint,			-- version_variety(); NULL: not classified yet (versions_describe())
 	platform text COLLATE "C",		-- os/architecture[/variant]; of an image, by its config or its index

@@ -154,3 +154,8 @@ CREATE TABLE package_codespace (
 	PRIMARY KEY (package_id, repository_id)
 );
 CREATE INDEX package_codespace_repository ON package_codespace (repository_id, package_id);
+
+-- The packages that release 0.5.0 has linked by the label of a copied image. See link_unconfirmed().
+CREATE TABLE copied_link (
+	package_id bigint PRIMARY KEY
+);

@@ -24,6 +24,11 @@ function copy(locale, button, denial) {
 			await page.waitForSelector(`dialog >> text=instead of ${replaced.slice(0, 19)}`);
 			assert.deepEqual(await layoutFaults(page), []);
 			await page.click("text=Copy and move tag");
+			await page.waitForSelector("dialog >> text=its pulls will fail");
+			assert.deepEqual(await layoutFaults(page), []);
+			const tag = "/api/v3/user/packages/container/release%252Fen/tags/latest";
+			assert.equal(await page.evaluate(async url => (await (await fetch(url)).json()).digest, tag), replaced);
+			await page.click("text=Move tag anyway");
 		}
 		await page.waitForSelector("dialog >> text=not pushed by");
 		await page.click(`dialog a >> text=${login}/release/${locale}:latest`);
@@ -37,7 +42,19 @@ function copy(locale, button, denial) {
 	return open(run, {login, locale, refused: response => /[/](copy|tags[/]latest)$/.test(response.url())});
 }
 
+async function keepLink(page) {
+	await go(page, "/");
+	await page.click(`text=Review the repository link of ${login}/linked`);
+	await page.waitForSelector("#source >> text=copied image");
+	assert.deepEqual(await layoutFaults(page), []);
+	await page.click("text=Keep link");
+	await page.click("dialog [type=submit]");
+	await page.waitForSelector("#source >> text=copied image", {state: "detached"});
+	await page.waitForSelector(`#source >> text=${login}/source`);
+}
+
 await tests({
+	"the dashboard leads to the link of an earlier copy": () => open(keepLink, {login}),
 	"the dialog explains refusals and links to the copy": () => copy("en", "Copy to…", "no user or organization"),
 	"refusals are translated": () => copy("zh", "复制到…", "无权推送"),
 });
