@@ -128,13 +128,15 @@ def test_revoked_attachments_stay_revoked(cluster, source, packhouse):
 
 def test_rollback_after_a_cleanup_has_its_attachments(source):
     image = source.image()
-    attachments = {source.signature(image, "ci"), source.refer(image)["digest"]}
+    earlier, revoked, later = (source.refer(image)["digest"] for _ in range(3))
+    signature = source.signature(image, "ci")
     for release in image, source.image():
         ok(source.copy(release, tag="stable"), 201)
-    for digest in image["digest"], *attachments:
+    delete_copy(source, revoked, "revoke")
+    for digest in earlier, image["digest"], later, signature:
         delete_copy(source, digest, "defer")
-    assert ok(source.copy(image, tag="stable"), 201).json()["revoked"] == []
-    assert attachments < {version["name"] for version in source.owner.get(f"{TARGET}/versions")}
+    assert ok(source.copy(image, tag="stable"), 201).json()["revoked"] == [revoked]
+    assert {earlier, later, signature} < {version["name"] for version in source.owner.get(f"{TARGET}/versions")}
 
 
 def test_client_asks_before_it_moves_a_tag(cluster, source, packhouse):

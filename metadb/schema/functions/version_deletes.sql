@@ -9,12 +9,15 @@
 -- results of the others. Pushes do not take that lock. A deletion locks versions FOR UPDATE, children before their
 -- indexes as pushes do, and then plans again in a NEW statement, which accounts for an index that was pushed meanwhile.
 
--- An attachment is revoked if it was deleted while its subject was live. Retention and cleanup scripts delete the
--- attachments after their image, which revokes nothing. A purge erases the subject's time, so every deletion counts.
+-- An attachment is revoked if it was deleted while its subject was live. Cleanup scripts delete an untagged image and
+-- its referrers in any order. Under protect_referrers, a referrer that was deleted without VERSION_REVOKE
+-- (deleted_unused) therefore counts as deleted with its subject, once that is deleted too. A purge erases the subject's
+-- time, so every other deletion then counts as a revocation.
 CREATE OR REPLACE FUNCTION attachment_revoked(a manifest, p_subject_deleted timestamptz)
 RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT a.deleted_at IS NOT NULL
-		AND (p_subject_deleted > to_timestamp(0) AND a.deleted_at >= p_subject_deleted) IS NOT TRUE
+		AND (a.deleted_unused AND a.deleted_at > to_timestamp(0) AND p_subject_deleted IS NOT NULL
+			OR p_subject_deleted > to_timestamp(0) AND a.deleted_at >= p_subject_deleted) IS NOT TRUE
 $$;
 
 -- The deleted versions that versions_about() would find for p_version, except those that were revoked before its
@@ -318,7 +321,7 @@ BEGIN
 		END IF;
 		UPDATE manifest l SET deleted_at = CASE WHEN NOT m.waiting THEN now() END,
 			deferred_at = CASE WHEN m.waiting THEN now() END, deleted_by = m.deleted_by,
-			deleted_tags = m.names
+			deleted_tags = m.names, deleted_unused = NULL
 		WHERE l.id = m.id;
 		PERFORM record(who, CASE WHEN m.waiting THEN 'manifest.defer' ELSE 'manifest.delete' END, namespace,
 			       in_package, why || jsonb_build_object('tags', m.names, 'digest',
@@ -347,6 +350,9 @@ BEGIN
 			RETURN;
 		ELSIF goes || waits <@ locked THEN
 			PERFORM versions_take(who, in_package, goes, waits);
+			UPDATE manifest m SET deleted_unused = true
+			WHERE m.id = which AND mode = :VERSION_DEFER AND waits = '{}' AND m.subject_digest IS NOT NULL
+			AND referrers_protected((SELECT p.namespace_id FROM package p WHERE p.id = in_package));
 			PERFORM vex_withdraw(in_package, which)
 			WHERE waits = '{}' OR referrer_protected_by(which, '{}') IS NULL;
 			RETURN;

@@ -36,6 +36,7 @@ CREATE TABLE manifest (
 	pushed_again_at timestamptz,		-- the last push that found it already stored
 	refused_from timestamptz,		-- the earliest start of a policy violation; NULL: none
 	compressed_size bigint,			-- of version_blobs(); NULL: not measured yet, or too many blobs
+	deleted_unused boolean,			-- with deleted_at: see attachment_revoked()
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;
