@@ -79,11 +79,11 @@ void erase_progress(void)
 	invocation.shows_progress = false;
 }
 
-static void print_message(const char *prefix, const char *text)
+static void print_message(FILE *to, const char *prefix, const char *text)
 {
 	erase_progress();
 	fflush(stdout);
-	fprintf(stderr, "%s%s\n", prefix, escaped(text));
+	fprintf(to, "%s%s\n", prefix, escaped(text));
 }
 
 void notice(const char *fmt, ...)
@@ -91,7 +91,7 @@ void notice(const char *fmt, ...)
 	va_list args;
 
 	va_start(args, fmt);
-	print_message("", arena_vprintf(invocation.arena, fmt, args));
+	print_message(stderr, "", arena_vprintf(invocation.arena, fmt, args));
 	va_end(args);
 }
 
@@ -123,14 +123,15 @@ void fail(const char *fmt, ...)
 	va_list args;
 
 	va_start(args, fmt);
-	print_message(error_context != NULL ? format("packhouse: %s: ", escaped(error_context))
+	print_message(invocation.is_credential_helper ? stdout : stderr,
+		      error_context != NULL ? format("packhouse: %s: ", escaped(error_context))
 					    : "packhouse: ",
 		      arena_vprintf(invocation.arena, fmt, args));
 	va_end(args);
 	if (error_hint != NULL)
-		print_message("", error_hint);
+		print_message(stderr, "", error_hint);
 	for (size_t i = 0; i < json_array_size(applied_changes); i++)
-		print_message("Applied before the error: ",
+		print_message(stderr, "Applied before the error: ",
 			      json_string_value(json_array_get(applied_changes, i)));
 	error_cleanup = NULL;
 	error_hint = NULL;

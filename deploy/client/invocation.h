@@ -16,8 +16,9 @@ struct invocation {
 	struct arena *arena;
 	const char *synopsis;
 	struct arguments args;
-	bool may_have_changed; /* it has sent a request other than GET, and is no dry run */
-	bool shows_progress;   /* the current line of standard error has a progress bar */
+	bool may_have_changed;	   /* it has sent a request other than GET, and is no dry run */
+	bool shows_progress;	   /* the current line of standard error has a progress bar */
+	bool is_credential_helper; /* its caller reads errors from standard output */
 };
 
 extern struct invocation invocation;

@@ -119,9 +119,11 @@ const char *auth_wrong_state(struct request *rq, enum caller_state state)
 {
 	switch (state) {
 	case CALLER_EXPIRED:
-		return "the token provided has expired: create a new token and log in again";
+		return "the token provided has expired: create a new token and log in again, "
+		       "or run `packhouse login`";
 	case CALLER_REVOKED:
-		return "the token provided was revoked: create a new token and log in again";
+		return "the token provided was revoked: create a new token and log in again, "
+		       "or run `packhouse login`";
 	case CALLER_SUSPENDED:
 		return "the account that owns this token is suspended: ask a site "
 		       "administrator to resume it";
@@ -228,7 +230,8 @@ static const char *time_limit_words(struct request *rq, enum token_restriction r
 		return arena_printf(
 			rq->arena,
 			"%s limits the lifetime of personal tokens, and this one is too "
-			"old: create a new token at %s/settings/tokens",
+			"old: create a new token at %s/settings/tokens or run "
+			"`packhouse login`",
 			organization, base);
 	return reply_message(rq,
 			     "[sso_expired organization] %s requires a recent single sign-on: "
@@ -339,7 +342,8 @@ const char *auth_restriction_words(enum token_restriction restriction)
 	if (restriction == RESTRICTION_SIGN_IN)
 		return "The organization requires a recent single sign-on: sign in again";
 	if (restriction == RESTRICTION_LIFETIME)
-		return "The token is older than the organization allows: create a new token";
+		return "The token is older than the organization allows: create a new token, "
+		       "or run `packhouse login`";
 	return "Resource protected by organization SAML enforcement. You must grant your "
 	       "Personal Access token access to this organization.";
 }

@@ -41,9 +41,10 @@ int await_device_login_review(struct metadb *db, struct arena *a, const struct a
 		db, a,
 		DB_WRITE("SELECT status AS _status, scopes AS \"scopes:scopes\", "
 			 "to_json(string_to_array(addresses, ' ')) AS addresses, "
-			 "device_token_lifetime() AS token_lifetime "
+			 "device_token_lifetime() AS token_lifetime, "
+			 "device_organization_lifetimes($7) AS organization_lifetimes "
 			 "FROM device_login_review(" ACTOR_SQL ", $5, $6 = 'approve')",
-			 who, hashed(a, user_code), decision),
+			 who, hashed(a, user_code), decision, who->account_id),
 		out);
 }
 

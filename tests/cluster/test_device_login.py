@@ -70,9 +70,12 @@ def approved(cluster, browser):
 
 
 def test_approved_code_gives_one_expiring_token(cluster, browser):
+    cluster.new_organization("weekly", browser.user.login)
+    cluster.query("UPDATE account SET max_token_lifetime = 7 * 86400 WHERE login = 'weekly'")
     codes = ok(start(cluster, "write:packages,read:org gist"), 200).json()
     assert ok(review(browser, codes["user_code"].lower().replace("-", " ")), 200).json() == {
-        "scopes": ["write:packages", "read:org"], "addresses": ["192.0.2.1"], "token_lifetime": 30 * 86400}
+        "scopes": ["write:packages", "read:org"], "addresses": ["192.0.2.1"], "token_lifetime": 30 * 86400,
+        "organization_lifetimes": {"weekly": 7 * 86400}}
     assert poll(cluster, codes)["error"] == "authorization_pending"
     cluster.query("UPDATE device_login SET polled_at = 'infinity' WHERE device_hash = sha256(%s)",
                   codes["device_code"].encode())
@@ -90,6 +93,20 @@ def test_approved_code_gives_one_expiring_token(cluster, browser):
     assert ok(rest(cluster, "GET", "user", grant["access_token"]), 200).json()["login"] == browser.user.login
     ok(browser.call("DELETE", f"user/tokens/{token['id']}"), 204)
     ok(rest(cluster, "GET", "user", grant["access_token"]), 401)
+
+
+def test_json_is_accepted_and_the_code_belongs_to_its_client(cluster, browser):
+    def post(path, status, **body):
+        return ok(requests.post(f"{cluster.url()}/login/{path}", json=body, timeout=120), status).json()
+
+    assert post("device/code", 400) == post("device/code", 400, client_id=1)
+    codes = post("device/code", 200, client_id="a", scope="read:packages")
+    ok(review(browser, codes["user_code"], decision="approve"), 200)
+    grant = {"device_code": codes["device_code"], "grant_type": GRANT}
+    assert post("oauth/access_token", 400, client_id="b", **grant)["error"] == "invalid_grant"
+    token = post("oauth/access_token", 200, client_id="a", **grant)["access_token"]
+    post("oauth/revoke", 200, token=token)
+    assert "packhouse login" in requests.get(f"{cluster.url()}/token", auth=("x", token), timeout=120).text
 
 
 def test_only_a_session_decides_and_only_within_its_scopes(cluster, browser):
@@ -218,10 +235,28 @@ def test_login_asks_before_it_edits(packhouse, helper, server, reply):
     server.responses["/login/oauth/access_token"] = (200, {"access_token": "t", "expires_in": 0}, {})
     server.responses["/login/oauth/revoke"] = (503, b"", {})
     assert packhouse.on_terminal("login", server.url, prompt="[Y/n]", reply=reply, typed_ahead="\n",
-                                 PATH=packhouse.home)[0] == 0
+                                 PATH=packhouse.home, XDG_RUNTIME_DIR=packhouse.home)[0] == 0
     assert (packhouse.home / ".docker/config.json").exists() == (reply == "")
     assert helper("get", server.url) == NOT_FOUND  # an expired token would prevent anonymous pulls
     assert "its token is still valid" in packhouse.error("logout")
+    assert not (packhouse.home / ".docker").exists()
+
+
+@pytest.mark.parametrize("docker_was_used", [False, True])
+def test_login_does_not_hide_the_logins_of_podman(packhouse, helper, server, docker_was_used):
+    home = packhouse.home
+    before = {write(packhouse, name, {}) for name in ["containers/auth.json"] + [".docker/x.json"] * docker_was_used}
+    packhouse("login", server.url, "--yes", stdin="token", PATH=home, XDG_RUNTIME_DIR=home)
+    assert {str(one.relative_to(home)) for one in home.rglob("*.json") if "credHelpers" in one.read_text()} == (
+        {".docker/config.json"} if docker_was_used else
+        {"containers/auth.json", ".config/containers/auth.json", ".config/helm/registry/config.json"})
+    packhouse("logout")
+    assert set(home.rglob("*.json")) == before
+
+
+def test_helper_prints_its_version_and_errors_on_standard_output(helper):
+    assert helper("version").startswith("docker-credential-packhouse ")
+    assert "expected a JSON object" in helper("store", "{}")
 
 
 def test_each_host_has_its_own_login(cluster, browser, packhouse, helper, server):

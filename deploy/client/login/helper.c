@@ -60,6 +60,7 @@ static json_t *list_usernames(void)
 
 void helper_run(const char *action)
 {
+	invocation.is_credential_helper = true;
 	if (equal(action, "get")) {
 		json_t *found = find_credentials(host_of(read_secret("-", "Registry: ")));
 
@@ -84,7 +85,9 @@ void helper_run(const char *action)
 		set_override(host, login_find(host) != NULL ? json_null() : NULL);
 	} else if (equal(action, "list")) {
 		print_json(list_usernames());
+	} else if (equal(action, "version")) {
+		print_line(HELPER_PROGRAM " " PACKHOUSE_VERSION);
 	} else {
-		fail("usage: " HELPER_PROGRAM " get|store|erase|list");
+		fail("usage: " HELPER_PROGRAM " get|store|erase|list|version");
 	}
 }

@@ -12,10 +12,12 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/credentials/device_logins.h"
+#include "metadb/credentials/token_text.h"
 #include "proto/json/strict_json.h"
 
 #define FORM_MAX	4096
 #define DEVICE_CODE_LEN 40
+#define SUFFIX_LEN	7
 #define USER_CODE_LEN	8
 #define GRANT_TYPE	"urn:ietf:params:oauth:grant-type:device_code"
 
@@ -55,6 +57,32 @@ static int refuse_login(struct request *rq, int rc)
 				 errors[rc][1]);
 }
 
+/* Like GitHub, this also accepts a JSON object, which Octokit sends. */
+static int parse_form(struct arena *a, struct slice body, struct uri_query *form)
+{
+	const char *name, *why;
+	json_t *object, *value;
+
+	if (strict_json_object(a, body.data, body.len, URI_QUERY_MAX, &object, &why) < 0)
+		return uri_query_parse(a, body, form);
+	form->count = 0;
+	form->pairs = arena_alloc(a, json_object_size(object) * sizeof(*form->pairs));
+	json_object_foreach(object, name, value)
+		if (json_is_string(value))
+			form->pairs[form->count++] =
+				(struct uri_pair){name, json_string_value(value)};
+	return 0;
+}
+
+/* The end of a device code, which binds the code to the client that has requested it. */
+static const char *client_suffix(struct arena *a, const char *client_id)
+{
+	unsigned char hash[TOKEN_HASH_BYTES];
+
+	token_hash(client_id, strlen(client_id), hash);
+	return arena_printf(a, "-%02x%02x%02x", hash[0], hash[1], hash[2]);
+}
+
 /* Reads a form that must have the parameter `required`. Returns 0, or the status of an error
  * response. */
 static int await_form(struct request *rq, const char *required, struct uri_query *form)
@@ -67,12 +95,13 @@ static int await_form(struct request *rq, const char *required, struct uri_query
 	rc = await_body_all(rq, FORM_MAX, &body);
 	if (rc < 0 && rc != ERR_LIMIT)
 		return reply_failure(rq, rc, "reading the form");
-	if (rc == 0 && uri_query_parse(rq->arena, body, form) == 0 &&
+	if (rc == 0 && parse_form(rq->arena, body, form) == 0 &&
 	    uri_query_get(form, required, 0) != NULL)
 		return 0;
 	return reply_oauth_error(
 		rq, 400, "invalid_request",
-		arena_printf(rq->arena, "the body must be a form of at most %d bytes with %s",
+		arena_printf(rq->arena,
+			     "the body must be a form or JSON of at most %d bytes with %s",
 			     FORM_MAX, required));
 }
 
@@ -135,6 +164,8 @@ int login_device_code(struct request *rq)
 				     "and those that they include",
 				     scope_names(session.scopes, names, sizeof(names))));
 	session_random(device, DEVICE_CODE_LEN);
+	memcpy(device + DEVICE_CODE_LEN - SUFFIX_LEN,
+	       client_suffix(rq->arena, uri_query_get(&form, "client_id", 0)), SUFFIX_LEN);
 	make_user_code(user);
 	rc = await_device_login_start(rq->worker->metadb, rq->arena, device, user, scopes,
 				      session.address);
@@ -153,7 +184,7 @@ int login_device_token(struct request *rq)
 	char token[TOKEN_TEXT_LEN + 1], names[SCOPE_NAMES_MAX];
 	struct actor who = {.remote = rq->client.remote};
 	struct uri_query form;
-	const char *grant;
+	const char *grant, *code, *client, *suffix;
 	json_t *row;
 	int rc, status = await_form(rq, "device_code", &form);
 
@@ -163,8 +194,15 @@ int login_device_token(struct request *rq)
 	if (grant == NULL || strcmp(grant, GRANT_TYPE) != 0)
 		return reply_oauth_error(rq, 400, "unsupported_grant_type",
 					 "grant_type must be " GRANT_TYPE);
-	rc = await_device_login_redeem(rq->worker->metadb, rq->arena, &who,
-				       uri_query_get(&form, "device_code", 0), token, &row);
+	code = uri_query_get(&form, "device_code", 0);
+	client = uri_query_get(&form, "client_id", 0);
+	suffix = strchr(code, '-');
+	/* Release 0.5.0 neither requires client_id here nor adds the suffix. */
+	if (client != NULL && suffix != NULL &&
+	    strcmp(suffix, client_suffix(rq->arena, client)) != 0)
+		return reply_oauth_error(rq, 400, "invalid_grant",
+					 "the code was requested with another client_id");
+	rc = await_device_login_redeem(rq->worker->metadb, rq->arena, &who, code, token, &row);
 	if (rc != DEVICE_OK)
 		return refuse_login(rq, rc);
 	scope_names((unsigned)row_int(row, "scopes"), names, sizeof(names));

@@ -22,14 +22,16 @@ function show(title, content, submit) {
 
 /** @param {string} login @param {string} code */
 async function showRequest(login, code) {
-	const {scopes, addresses, token_lifetime} = await review(code);
+	const {scopes, addresses, token_lifetime, organization_lifetimes = {}} = await review(code);
+	const after = (/** @type {number} */ seconds) => ago(new Date(Date.now() + seconds * 1000).toISOString());
 	/** @type {Api.TokenSso[]} */
 	const organizations = (await api("user/sso")).data;
 	const rows = [
 		[t.login, login],
 		[texts.address, addresses.join(", ")],
 		[texts.scopes, scopes.map(name => el("div", null, el("code", null, name), " ", texts.scope[name]))],
-		[t.end, ago(new Date(Date.now() + token_lifetime * 1000).toISOString())],
+		[t.end, after(token_lifetime)],
+		...Object.entries(organization_lifetimes).map(([org, seconds]) => [texts.expiresFor(org), after(seconds)]),
 		[texts.authorized, organizations.flatMap(one => (one.signed_in ? one.organization : [])).join(", ")],
 	].filter(([, value]) => value.length !== 0);
 	const click = () => sessionStorage.setItem(SAVED_CODE, code);

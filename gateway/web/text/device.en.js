@@ -18,6 +18,7 @@ const texts = {
 		user: "Manage your tokens, sessions and profile",
 	},
 	authorized: "Authorized for single sign-on to",
+	expiresFor: (/** @type {string} */ org) => `Expires for ${org}`,
 	needsSignOn: (/** @type {string} */ org) => `${org} requires single sign-on. To use its packages, sign in first.`,
 	signOn: (/** @type {string} */ org) => `Sign in to ${org}`,
 	warning: "The device will act as you. If someone else gave you this code, deny the login.",

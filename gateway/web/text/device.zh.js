@@ -18,6 +18,7 @@ const texts = {
 		user: "管理您的令牌、会话和个人资料",
 	},
 	authorized: "已通过单点登录授权的组织",
+	expiresFor: (/** @type {string} */ org) => `在 ${org} 的到期时间`,
 	needsSignOn: (/** @type {string} */ org) => `${org} 要求单点登录。如需使用其软件包，请先登录。`,
 	signOn: (/** @type {string} */ org) => `登录 ${org}`,
 	warning: "该设备将以您的身份操作。如果验证码是别人发给您的，请拒绝此次登录。",

@@ -5,6 +5,14 @@ CREATE OR REPLACE FUNCTION device_token_lifetime() RETURNS integer LANGUAGE sql 
 	SELECT least(max_token_lifetime, 30 * 86400) FROM sign_in_policy
 $$;
 
+-- The user's organizations that accept the token for a shorter time, with their limits in seconds.
+CREATE OR REPLACE FUNCTION device_organization_lifetimes(p_account bigint) RETURNS json LANGUAGE sql STABLE AS $$
+	SELECT coalesce(json_object_agg(l.login, l.max_token_lifetime), '{}') FROM (
+		SELECT o.login, o.max_token_lifetime FROM membership m JOIN account o ON o.id = m.organization_id
+		WHERE m.account_id = p_account AND o.deleted_at IS NULL
+		AND o.max_token_lifetime < (SELECT device_token_lifetime()) ORDER BY 2, 1 LIMIT 20) l
+$$;
+
 CREATE OR REPLACE FUNCTION device_login_start(p_device bytea, p_user bytea, p_scopes integer, p_addresses text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 BEGIN
