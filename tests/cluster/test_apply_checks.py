@@ -85,4 +85,8 @@ def test_changes_are_unchecked_if_the_gateway_cannot_try_them(cluster, client):
         proxy.last, proxy.is_busy = -1, False
         plan = client("apply", "-", "--dry-run", "--name", "old", text="users: {old}", status=2,
                       PACKHOUSE_URL=proxy.url)
+        client("apply", "-", "--require-validation", "--name", "old", text="users: {old}", status=1,
+               PACKHOUSE_URL=proxy.url)
+    assert cluster.admin("GET", "users/old").status_code == 404
+    client("apply", "-", "--require-validation", "--name", "old", text="users: {old}")
     assert "unchecked users/old (not validated: the registry is older" in plan

@@ -127,7 +127,12 @@ void validate_plan(void)
 			check_result(c, json_array_get(results, i), failed);
 		else
 			mark_unchecked(c->object, format("not validated: %s", why));
-	if (i > json_array_size(results) && !is_dry_run())
-		notice("packhouse: warning: %s could not be validated in advance: %s",
-		       counted(i - json_array_size(results), "request"), why);
+	if (i <= json_array_size(results))
+		return;
+	why = format("%s could not be validated in advance: %s",
+		     counted(i - json_array_size(results), "request"), why);
+	if (option("--require-validation") != NULL)
+		reject(NULL, "%s; try again, or omit --require-validation", why);
+	else if (!is_dry_run())
+		notice("packhouse: warning: %s (--require-validation would stop here)", why);
 }
