@@ -144,7 +144,11 @@ def test_only_another_subject_revokes_credentials_after_an_unlink(cluster, issue
         ok(cluster.admin("PUT", f"{provider.path}/sign-in", {
             "client_id": provider.client_id, "client_secret": provider.client_secret, **settings}), 200)
     unlink(user)
-    if way == "admin":
+    if way != "admin" and subject == "other":
+        namesake = attempt(cluster, provider, name, sub=subject, email=f"{name}@example.org").browser
+        ok(namesake.call("GET", "user"), 401)
+        ok(namesake.call("GET", "session/identity-request"), 200)
+    if way == "admin" or subject == "other":
         link(cluster, name, provider, subject)
     assert sign_in(cluster, provider, name, sub=subject, email=f"{name}@example.org").login == name
     assert works(user) == (subject == "same")
@@ -154,6 +158,8 @@ def test_another_provider_revokes_credentials_only_of_a_blocked_account(cluster,
     old, new = issuer(), issuer(links="subject")
     users = [sign_in(cluster, old, name) for name in ("stays", "left")]
     block(users[1])
+    told(attempt(cluster, new, "left", sub="left"), 403, "already taken")
+    link(cluster, "left", new, "left")
     for user in users:
         assert sign_in(cluster, new, user.login, sub=user.login).login == user.login
     assert [works(user) for user in users] == [True, False]
@@ -259,6 +265,9 @@ def test_directory_users_get_accounts_and_inherit_no_tokens(cluster, request):
             sync(cluster, path)
         else:
             unlink(leaver)
+            assert preview("fiance")["sign_in"] == "username_taken"
+            enter("fiance", 403)
+            link(cluster, "fiance", slapd, preview("fiance")["subject"])
         browser = Browser(cluster)
         assert enter("fiance")["login"] == "fiance" and not works(leaver)
 
@@ -293,3 +302,29 @@ def test_users_who_no_longer_match_the_rule_are_reported(cluster, issuer):
     sign_in(cluster, provider, "moved", sub="moved", hd="example.org", **roles)
     ok(cluster.admin("PUT", "users/regrouped/suspended"), 204)
     wait_for_no_problem(cluster, "users_outside_creation_rule")
+
+
+@pytest.mark.parametrize("table, column", [("issuer", "rules"), ("issuer_sign_in", "creates"), ("policy", "document")])
+def test_new_claim_exclusions_are_refused_and_stored_ones_reported(cluster, issuer, table, column):
+    provider, org = issuer(), f"excluding-{column}"
+    cluster.new_organization(org, cluster.new_user().login)
+
+    def store(*patterns):
+        rule = {"match": {"ref": patterns}}
+        return cluster.admin(*{
+            "rules": ("PATCH", provider.path, {"rules": [{**rule, "repository": "a/b", "packages": "read"}]}),
+            "creates": ("PUT", f"{provider.path}/sign-in", {"client_id": "c", "creates": {**rule, "login": "{sub}"}}),
+            "document": ("PUT", f"orgs/{org}/policy",
+                         {"mode": "audit", "workflows": [{**rule, "repository": "linked"}]})}[column])
+
+    for patterns in (("refs/*", "!refs/pull/*"), ("!guests", "*"), ("v*", "!*-rc")):
+        assert "cannot exclude" in ok(store(*patterns), 422).text
+    for patterns in (("!staff",), ("staff", "!staff", "dev-*", "!s*"), ("*", "NOT-guests")):
+        ok(store(*patterns), 200)
+    cast = "jsonb" if table == "policy" else "text"
+    cluster.query(f"UPDATE {table} SET {column} = replace({column}::text, 'NOT-', '!')::{cast}")
+    wait_for_problem(cluster, "claim_exclusion_ignored", f"{org if table == 'policy' else provider.url} has the")
+    ok(store("*", "!guests", "more"), 200)
+    ok(store("*", "!guests", "!more"), 422)
+    ok(store("staff"), 200)
+    wait_for_no_problem(cluster, "claim_exclusion_ignored")

@@ -2,6 +2,8 @@
  * /api/v3/admin/issuers: the OpenID Connect issuers whose tokens are accepted, and for which
  * repositories and robots. For site admins; GitHub has no such route.
  */
+#include "gateway/api/tokens/issuer.h"
+
 #include <string.h>
 
 #include "gateway/api/tokens/token.h"
@@ -109,6 +111,27 @@ static int await_robot_rule(struct request *rq, const json_t *rule, size_t index
 	return 0;
 }
 
+int await_refuse_claim_exclusions(struct request *rq, const json_t *body, const char *resource,
+				  const char *field, struct claim_rules_owner of)
+{
+	const json_t *rules = json_object_get(body, field);
+	const char *pattern;
+	int rc;
+
+	if (rules == NULL || json_is_null(rules))
+		return 0;
+	rc = await_claim_exclusion_added(rq->worker->metadb, rq->arena, rules, of, &pattern);
+	if (rc < 0)
+		return reply_failure(rq, rc, "checking claim patterns");
+	if (*pattern == '\0')
+		return 0;
+	return api_json_wrong(
+		rq, resource, field,
+		"[claim_exclusion pattern] has the pattern \"%s\", but claim patterns "
+		"cannot exclude values: list only those that should have access",
+		pattern);
+}
+
 /* The two kinds of rules are stored separately. */
 static int await_read_rules(struct request *rq, const json_t *rules, json_t *fields)
 {
@@ -169,6 +192,8 @@ static int check_pod_audience(struct request *rq, const json_t *body, const json
 static int await_read_issuer(struct request *rq, const json_t *body, const json_t *current,
 			     json_t **fields)
 {
+	struct claim_rules_owner of = {.issuer_id =
+					       current != NULL ? row_int(current, "id") : 0};
 	int status = 0;
 	const char *audience =
 		api_json_text(rq, body, RESOURCE, "audience", current == NULL, &status);
@@ -182,8 +207,10 @@ static int await_read_issuer(struct request *rq, const json_t *body, const json_
 		status = read_algorithms(rq, json_object_get(body, "algorithms"), *fields);
 	if (status == 0)
 		status = read_keys(rq, body, *fields);
+	if (status == 0)
+		status = await_read_rules(rq, json_object_get(body, "rules"), *fields);
 	return status != 0 ? status
-			   : await_read_rules(rq, json_object_get(body, "rules"), *fields);
+			   : await_refuse_claim_exclusions(rq, body, RESOURCE, "rules", of);
 }
 
 static int await_reply_issuer(struct request *rq, int status, int64_t id)

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/tokens/issuer.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/oidc/oidc_accounts.h"
@@ -163,6 +164,10 @@ static int await_store(struct request *rq, bool partial)
 		status = await_api_json(rq, &body);
 	if (status == 0)
 		status = read_body(rq, body, partial, &fields, &secret);
+	if (status == 0)
+		status = await_refuse_claim_exclusions(
+			rq, body, RESOURCE, "creates",
+			(struct claim_rules_owner){.issuer_id = id});
 	if (status != 0)
 		return status;
 	rc = await_issuer_sign_in_set(rq->worker->metadb, rq->arena, &who, id, fields, secret,

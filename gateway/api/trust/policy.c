@@ -5,6 +5,7 @@
 
 #include "gateway/api/owner.h"
 #include "gateway/api/packages/settings.h"
+#include "gateway/api/tokens/issuer.h"
 #include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -97,7 +98,12 @@ int api_policy_put(struct request *rq)
 	if (policy_document_read(rq->arena, body, of.package_id != 0, &document, &fault) < 0)
 		return api_json_wrong(rq, "Policy", fault.field, "%s",
 				      reply_constant(rq, fault.message));
-	status = await_replace(rq, &of, document);
+	status = await_refuse_claim_exclusions(
+		rq, body, "Policy", "workflows",
+		(struct claim_rules_owner){.account_id = of.account_id,
+					   .package_id = of.package_id});
+	if (status == 0)
+		status = await_replace(rq, &of, document);
 	return status != 0 ? status : await_reply_policy(rq, &of);
 }
 

@@ -92,7 +92,10 @@ static int await_check_jobs(struct keeper *k, struct problems_job *j)
 static int await_check_accounts(struct keeper *k, struct problems_job *j, struct arena *a)
 {
 	json_t *row;
-	int rc = await_db_object(k->db, a, DB_READ("SELECT * FROM account_problems()"), &row);
+	int rc = await_db_object(k->db, a,
+				 DB_READ("SELECT *, claim_exclusions_stored() AS exclusions "
+					 "FROM account_problems()"),
+				 &row);
 
 	if (rc < 0)
 		return rc;
@@ -100,6 +103,7 @@ static int await_check_accounts(struct keeper *k, struct problems_job *j, struct
 	problem_set(PROBLEM_ACCOUNTS_NOT_VERIFIED, row_text(row, "unverified"));
 	problem_set(PROBLEM_OWNERS_INACTIVE, row_text(row, "ownerless"));
 	problem_set(PROBLEM_USERS_OUTSIDE_CREATION_RULE, row_text(row, "unmatched"));
+	problem_set(PROBLEM_CLAIM_EXCLUSION_IGNORED, row_text(row, "exclusions"));
 	j->accounts_due_ms = clock_now_ms() + row_int(row, "pause_ms");
 	return 0;
 }

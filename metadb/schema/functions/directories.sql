@@ -82,7 +82,9 @@ BEGIN
 	WHERE i.issuer_id = p_id AND i.subject = p_subject;
 	IF NOT FOUND THEN
 		account := p_login;
-		sign_in := CASE WHEN p_login IS NULL THEN 'username_invalid' WHEN m.status = 0 THEN 'links_account'
+		sign_in := CASE WHEN p_login IS NULL THEN 'username_invalid'
+			WHEN m.status = 0 AND NOT identity_may_be_namesake(m.other, p_id, p_subject)
+				THEN 'links_account'
 			WHEN login_taken(p_login, NULL) THEN 'username_taken' ELSE 'creates_account' END;
 	END IF;
 	SELECT coalesce(json_agg(json_build_object('organization', o.login, 'team', t.slug, 'team_name', t.name, 'role',

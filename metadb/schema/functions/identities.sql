@@ -98,15 +98,21 @@ RETURNS boolean LANGUAGE sql STABLE AS $$
 	) o (same, subject) WHERE NOT (o.same AND o.subject = p_subject)
 $$;
 
+-- Whether a link may pass the account to someone else: to another subject of the same provider, or to any new identity
+-- after the account has lost its access. Such a link is never made automatically.
+CREATE OR REPLACE FUNCTION identity_may_be_namesake(p_account bigint, p_issuer bigint, p_subject text)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT succeeds IS NOT NULL AND (succeeds OR (account_state(p_account)).state <> 'active')
+	FROM identity_succeeds(p_account, p_issuer, p_subject) succeeds
+$$;
+
 -- Links a subject to an account. Returns NULLs if the subject is already linked. The caller holds logins_lock().
 --
--- Credentials belong to a person, so they are revoked if the account may be passing to someone else: to another subject
--- of the same provider, or to any new identity after the account has lost its access.
+-- Credentials belong to a person, so they are revoked if the account may be passing to someone else.
 CREATE OR REPLACE FUNCTION identity_link(who actor, p_account bigint, p_issuer bigint, p_subject text, p_by text)
 RETURNS account_identity LANGUAGE plpgsql AS $$
 DECLARE
-	succeeds boolean := identity_succeeds(p_account, p_issuer, p_subject);
-	active boolean := (account_state(p_account)).state = 'active';
+	namesake boolean := identity_may_be_namesake(p_account, p_issuer, p_subject);
 	i account_identity;
 BEGIN
 	INSERT INTO account_identity (issuer_id, subject, account_id) VALUES (p_issuer, p_subject, p_account)
@@ -116,7 +122,7 @@ BEGIN
 	END IF;
 	PERFORM record(who, 'user.identity_add', p_account, NULL, jsonb_strip_nulls(jsonb_build_object(
 		'identity', i.id, 'issuer', p_issuer, 'subject', p_subject, 'by', p_by)));
-	IF succeeds IS NOT NULL AND (succeeds OR NOT active) THEN
+	IF namesake THEN
 		PERFORM credentials_revoke(who, p_account, 'new_identity')
 		WHERE who.account_id IS DISTINCT FROM p_account;
 		DELETE FROM former_identity WHERE account_id = p_account;
@@ -406,6 +412,10 @@ BEGIN
 	IF i.id IS NULL THEN
 		m := identity_meant(which, subject_login, address);
 		i.account_id := m.other;
+		IF m.status = 0 AND identity_may_be_namesake(m.other, which, its_subject) THEN
+			-- The user can confirm only an email match. Any other needs a site admin.
+			m.status := CASE WHEN m.how = 'email' THEN 7 ELSE :IDENTITY_LOGIN_TAKEN END;
+		END IF;
 		IF m.status = 7 THEN
 			status := :IDENTITY_UNKNOWN;
 			linked := m.how;
