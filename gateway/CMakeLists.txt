@@ -25,7 +25,8 @@ packhouse_library(packhouse_gateway_text
 	request/forwarded.c request/route.c request/secret_words.c request/time.c
 	text/archive_head.c text/etag.c text/gzip.c text/host.c text/json_print.c text/platform.c
 	text/traceparent.c
-	LINK packhouse_http packhouse_json packhouse_model packhouse_oidc PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB)
+	LINK packhouse_http packhouse_json packhouse_model packhouse_oidc PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::ZLIB
+		${ZXCVBN_LIBRARY})
 
 # The description of /api/v3, with its fragments as a C array of the build folder.
 set(openapi_c ${CMAKE_CURRENT_BINARY_DIR}/openapi_fragments.c)

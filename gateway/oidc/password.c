@@ -10,15 +10,21 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <zxcvbn.h>
 
+#include "proto/base/utf8.h"
 #include "proto/model/base64.h"
 
-#define SALT_BYTES 16
-#define KEY_BYTES  32
-#define LOG_N	   15
-#define BLOCK	   8
-#define LANES	   1
-#define MEMORY_MAX (160ULL * 1024 * 1024)
+#define SALT_BYTES   16
+#define KEY_BYTES    32
+#define LOG_N	     15
+#define BLOCK	     8
+#define LANES	     1
+#define MEMORY_MAX   (160ULL * 1024 * 1024)
+
+#define ENTROPY_MIN  33 /* bits: about 10^10 guesses */
+#define DISTINCT_MIN 5
+#define RATED_BYTES  48 /* zxcvbn can take more than a second for PASSWORD_MAX bytes */
 
 struct parameters {
 	unsigned log_n, r, p;
@@ -99,4 +105,25 @@ bool password_matches(const char *password, const char *secret)
 	right = derive(password, &x, key) && CRYPTO_memcmp(key, x.key, KEY_BYTES) == 0;
 	OPENSSL_cleanse(key, sizeof(key));
 	return known && right;
+}
+
+/* zxcvbn overrates repetitions of characters that have several bytes. */
+static size_t count_distinct_characters(const char *text)
+{
+	size_t count = 0, len;
+
+	for (const char *c = text; *c != '\0' && (len = utf8_length(c)) > 0; c += len)
+		count += memmem(text, (size_t)(c - text), c, len) == NULL;
+	return count;
+}
+
+bool password_guessable(const char *password, const char *login)
+{
+	const char *words[] = {login, "packhouse", "registry", NULL};
+	char start[RATED_BYTES + 1];
+
+	snprintf(start, sizeof(start), "%.*s", RATED_BYTES, password);
+	return utf8_count(password) < PASSWORD_MIN ||
+	       count_distinct_characters(password) < DISTINCT_MIN ||
+	       ZxcvbnMatch(start, words, NULL) < ENTROPY_MIN;
 }

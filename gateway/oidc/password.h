@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define PASSWORD_MIN	    10 /* bytes */
+#define PASSWORD_MIN	    10 /* bytes; characters in password_guessable() */
 #define PASSWORD_MAX	    256
 #define PASSWORD_SECRET_MAX 128
 
@@ -19,3 +19,8 @@ bool password_hash(const char *password, char secret[PASSWORD_SECRET_MAX]);
  * the same time, so that nobody learns which accounts have a password.
  */
 bool password_matches(const char *password, const char *secret);
+/*
+ * Is the password short, or made of the login, common words, dates, sequences or repetitions?
+ * It must be UTF-8 of at most PASSWORD_MAX bytes.
+ */
+bool password_guessable(const char *password, const char *login);

@@ -36,6 +36,11 @@ int await_password_allowed(struct metadb *db, int64_t account_id)
 	return await_db_bool(db, DB_READ("SELECT password_allowed($1)", account_id));
 }
 
+int await_strong_passwords_required(struct metadb *db)
+{
+	return await_db_bool(db, DB_READ("SELECT strong_passwords FROM sign_in_policy"));
+}
+
 int await_invitations_allowed(struct metadb *db)
 {
 	return await_db_bool(db, DB_READ("SELECT owner_invitations FROM sign_in_policy"));

@@ -21,6 +21,8 @@ int await_emergency_account_add(struct metadb *db, const char *login) MUST_CHECK
 
 /* Returns 1 if this account may use a password (0: any account may), and otherwise 0. */
 int await_password_allowed(struct metadb *db, int64_t account_id) MUST_CHECK;
+/* Returns 1 if the API refuses guessable new passwords, and otherwise 0. */
+int await_strong_passwords_required(struct metadb *db) MUST_CHECK;
 /* Returns 1 if owners may create invitations, and otherwise 0. */
 int await_invitations_allowed(struct metadb *db) MUST_CHECK;
 

@@ -18,9 +18,15 @@ RATE = 30
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     made = start_cluster(storage=1, workers=1, tls=True, settings={
-        "gateway.trusted_proxies": "127.0.0.1, 10.0.0.0/8", "gateway.rate_per_address": RATE})
+        "gateway.trusted_proxies": "127.0.0.1, 10.0.0.0/8", "gateway.rate_per_address": RATE,
+        "gateway.hsts_max_age": "365d"})
     yield made
     made.stop()
+
+
+def test_hsts_is_sent_on_all_surfaces(cluster):
+    for path in ("/login", "/v2/", "/api/v3/missing"):
+        assert cluster.anonymous().call("GET", path).headers["Strict-Transport-Security"] == "max-age=31536000"
 
 
 def both(x_for, forwarded):

@@ -61,6 +61,27 @@ def test_policy_is_validated(cluster):
         assert words in ok(cluster.admin("PATCH", POLICY, body), 422).text
 
 
+def test_guessable_passwords_are_refused_on_request_or_by_policy(cluster):
+    login = "xq7-vzk3-jw9p"
+    ok(cluster.admin("POST", "admin/users", {"login": login}), 201)
+    set_up(cluster, login, login)
+    link = {"setup_token": ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]}
+    ok(rest(cluster, "PUT", "password", json={**link, "password": login, "require_strong": True}), 422)
+    set_policy(cluster, strong_passwords=True)
+    for weak in (login, f"{login.upper()}1", "1234567890", "password1234", "P@ssw0rd2027", "Packhouse123", "a" * 256,
+                 "密码" * 5, "春眠不觉晓处闻啼鸟"):
+        body = {**link, "password": weak, "require_strong": False}
+        assert "too easy to guess" in ok(rest(cluster, "PUT", "password", json=body), 422).text
+    browser = Browser(cluster)
+    ok(sign_in(browser, login, login), 201)
+    ok(browser.call("PUT", "user/password", {"old_password": login, "password": f"{login}!"}), 422)
+    ok(rest(cluster, "PUT", "password", json={**link, "password": "茶壶骑着蓝色的火车头"}), 204)
+
+
+def test_hsts_is_off_by_default(cluster):
+    assert "Strict-Transport-Security" not in cluster.admin("GET", POLICY).headers
+
+
 def test_robot_tokens_do_not_inherit_the_maximum_lifetime(cluster):
     scopes = ["admin:org", "user", "read:packages"]
     owner, late = cluster.new_user(scopes), "2100-01-01T00:00:00Z"

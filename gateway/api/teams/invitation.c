@@ -206,7 +206,7 @@ int api_invitation_sign_up(struct request *rq)
 	if (status == 0 && identity && !login_oidc_browser(rq, browser))
 		return refuse(rq, INVITATION_NO_IDENTITY);
 	if (status == 0 && !identity)
-		status = await_password_new(rq, in.body, RESOURCE, secret);
+		status = await_password_new(rq, in.body, RESOURCE, login, secret);
 	if (status != 0)
 		return status;
 	json_object_del(fields, "password");

@@ -11,6 +11,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/credentials/sign_in_policy.h"
 #include "proto/async/thread_pool.h"
 
 #define SLOTS		 32 /* requests that a worker queues for its hashing thread */
@@ -23,7 +24,8 @@ struct hash_job {
 	const char *password;
 	const char *secret; /* to compare with; may be NULL */
 	char *out;	    /* if set, receives a new hash instead */
-	bool ok;
+	const char *login;  /* if set, a password that is guessable for it is not hashed */
+	bool ok, guessable;
 };
 
 /* An IPv4 address, or an IPv6 /48: one site usually controls that many addresses. */
@@ -74,6 +76,9 @@ static void hash_job_run(void *arg)
 {
 	struct hash_job *job = arg;
 
+	job->guessable = job->login != NULL && password_guessable(job->password, job->login);
+	if (job->guessable)
+		return;
 	job->ok = job->out != NULL ? password_hash(job->password, job->out)
 				   : password_matches(job->password, job->secret);
 }
@@ -136,7 +141,7 @@ int password_refuse_throttled(struct request *rq, int seconds)
 }
 
 int await_password_new(struct request *rq, const json_t *body, const char *resource,
-		       char secret[PASSWORD_SECRET_MAX])
+		       const char *login, char secret[PASSWORD_SECRET_MAX])
 {
 	struct hash_job job = {.out = secret};
 	int rc, status = 0;
@@ -149,10 +154,23 @@ int await_password_new(struct request *rq, const json_t *body, const char *resou
 			rq, resource, "password",
 			"[password_length minimum maximum] must be %d to %d bytes long",
 			PASSWORD_MIN, PASSWORD_MAX);
+	rc = json_is_true(json_object_get(body, "require_strong"))
+		     ? 1
+		     : await_strong_passwords_required(rq->worker->metadb);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the sign-in policy");
+	job.login = rc > 0 ? login : NULL;
 	status = slot_acquire(rq);
 	if (status != 0)
 		return status;
 	rc = await_hash_job(rq->worker, &job);
 	slot_release(rq);
+	if (job.guessable)
+		return api_json_wrong(
+			rq, resource, "password",
+			"[password_guessable minimum] is too easy to guess: use at least %d "
+			"characters, such as several unrelated words, and avoid the username, "
+			"common passwords, sequences and repetitions",
+			PASSWORD_MIN);
 	return rc == 0 && job.ok ? 0 : reply_failure(rq, ERR_UNAVAILABLE, "hashing a password");
 }

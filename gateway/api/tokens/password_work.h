@@ -29,6 +29,6 @@ struct password_attempt {
 int await_password_verify(struct request *rq, struct password_attempt *attempt) MUST_CHECK;
 /* Responds that the client must wait after too many attempts. */
 int password_refuse_throttled(struct request *rq, int seconds);
-/* Validates and hashes the `password` of a request's body. */
+/* Validates and hashes the `password` of a request's body, for the account `login`. */
 int await_password_new(struct request *rq, const json_t *body, const char *resource,
-		       char secret[PASSWORD_SECRET_MAX]) MUST_CHECK;
+		       const char *login, char secret[PASSWORD_SECRET_MAX]) MUST_CHECK;

@@ -276,7 +276,7 @@ int api_user_password_put(struct request *rq)
 	if (!old.correct)
 		return await_refuse_password(rq, "[old_password_wrong] The old password is "
 						 "incorrect, or the account has no password");
-	status = await_password_new(rq, body, RESOURCE, secret);
+	status = await_password_new(rq, body, RESOURCE, old.login, secret);
 	if (status != 0)
 		return status;
 	change.secret = secret;
@@ -298,9 +298,10 @@ static int refuse_setup_token(struct request *rq)
 
 /* Reads the request body, and finds the account of its setup_token. */
 static int await_setup_token(struct request *rq, json_t **body,
-			     unsigned char hash[TOKEN_HASH_BYTES], int64_t *account_id)
+			     unsigned char hash[TOKEN_HASH_BYTES], struct account *user)
 {
 	const char *text;
+	int64_t id;
 	int rc, status = await_session_admit_form(rq);
 
 	if (status == 0)
@@ -311,7 +312,9 @@ static int await_setup_token(struct request *rq, json_t **body,
 	if (status != 0)
 		return status;
 	token_hash(text, strlen(text), hash);
-	rc = await_password_setup_find(rq->worker->metadb, hash, account_id);
+	rc = await_password_setup_find(rq->worker->metadb, hash, &id);
+	if (rc >= 0)
+		rc = await_account_by_id(rq->worker->metadb, rq->arena, id, user);
 	if (rc == ERR_NOT_FOUND)
 		return refuse_setup_token(rq);
 	return rc < 0 ? reply_failure(rq, rc, "looking up a password setup token") : 0;
@@ -320,18 +323,12 @@ static int await_setup_token(struct request *rq, json_t **body,
 int api_password_check(struct request *rq)
 {
 	unsigned char hash[TOKEN_HASH_BYTES];
-	struct account user;
-	int64_t id = 0;
+	struct account user = {0};
 	json_t *body = NULL;
-	int rc, status = await_setup_token(rq, &body, hash, &id);
+	int status = await_setup_token(rq, &body, hash, &user);
 
 	if (status != 0)
 		return status;
-	rc = await_account_by_id(rq->worker->metadb, rq->arena, id, &user);
-	if (rc == ERR_NOT_FOUND)
-		return refuse_setup_token(rq);
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up a password setup token");
 	return api_json_reply(rq, 200, json_pack("{s:s}", "login", user.login));
 }
 
@@ -342,12 +339,14 @@ int api_password_put(struct request *rq)
 	struct password_change change = {.setup = hash};
 	char secret[PASSWORD_SECRET_MAX];
 	json_t *body = NULL;
-	int rc, status = await_setup_token(rq, &body, hash, &change.account_id);
+	struct account user = {0};
+	int rc, status = await_setup_token(rq, &body, hash, &user);
 
 	if (status == 0)
-		status = await_password_new(rq, body, RESOURCE, secret);
+		status = await_password_new(rq, body, RESOURCE, user.login, secret);
 	if (status != 0)
 		return status;
+	change.account_id = user.id;
 	change.secret = secret;
 	rc = await_password_store(rq->worker->metadb, &nobody, &change);
 	if (rc == ERR_CONFLICT)

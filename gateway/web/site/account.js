@@ -75,7 +75,7 @@ function password() {
 		s.changePassword,
 		async said => {
 			if (said.get("new") !== said.get("again")) throw fieldError("again", t.passwordsDiffer);
-			const body = {old_password: said.get("old"), password: said.get("new")};
+			const body = {old_password: said.get("old"), password: said.get("new"), require_strong: true};
 			await api("user/password", {method: "PUT", body});
 			made.reset();
 			showToast(s.passwordChanged);

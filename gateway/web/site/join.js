@@ -45,7 +45,7 @@ function profile(username, address) {
 		email = input("email", {type: "email", maxlength: "254", value: address});
 	return {
 		fields: [field(t.login, login), field(t.fullName, name), field(texts.email, email)],
-		create: (/** @type {Record<string, string>} */ more) =>
+		create: (/** @type {Record<string, string | boolean>} */ more) =>
 			send("sign-up", {login: login.value.trim(), name: name.value.trim(), email: email.value.trim(), ...more}),
 	};
 }
@@ -57,7 +57,7 @@ function withPassword({organization, email}) {
 		again = input("again", {type: "password", required: true, autocomplete: "new-password"});
 	return form([fields, field(t.password, first, texts.passwordRule), field(t.passwordAgain, again)], texts.create, async () => {
 		if (first.value !== again.value) throw fieldError("again", t.passwordsDiffer);
-		const {login} = (await create({password: first.value})).data;
+		const {login} = (await create({password: first.value, require_strong: true})).data;
 		// The invitation is used up now, so a failed sign-in continues on the sign-in page.
 		return api("session", {method: "POST", anonymous: true, body: {login, password: first.value}}).then(
 			() => `/${organization}`,

@@ -114,7 +114,8 @@ async function setUp(secret) {
 	const again = input("again", {type: "password", autocomplete: "new-password"});
 	const save = async () => {
 		if (first.value !== again.value) throw fieldError("again", t.passwordsDiffer);
-		await api("password", {method: "PUT", anonymous: true, body: {setup_token: secret, password: first.value}});
+		const body = {setup_token: secret, password: first.value, require_strong: true};
+		await api("password", {method: "PUT", anonymous: true, body});
 		// The link is used up now, so a failed sign-in continues on the sign-in page.
 		const opening = api("session", {method: "POST", anonymous: true, body: {login, password: first.value}});
 		return redirectTo(await opening.then(() => "/", () => `/login?login=${login}#password-set`));

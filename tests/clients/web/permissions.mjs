@@ -12,6 +12,9 @@ await tests({
 		await open(async page => {
 			await go(page, `/setup#${given.setup}`);
 			assert.equal(await page.inputValue("#login"), given.newcomer);
+			for (const id of ["#new", "#again"]) await page.fill(id, "password1234");
+			await page.click("form.card button");
+			await page.waitForSelector("#new ~ .wrong >> text=too easy to guess");
 			await page.fill("#new", PASSWORD);
 			await page.fill("#again", `${PASSWORD}!`);
 			await page.click("form.card button");
