@@ -202,6 +202,17 @@ COMMAND("access inherit OWNER/NAME STATE [--dry-run]",
 COMMAND("access check OWNER/NAME [USERNAME]",
 	"shows your role on a package, or that of another user, and the reason for it",
 	access_check, "$ access check acme/web bob")
+COMMAND("access review [TARGET] [--user USERNAME] [--robot USERNAME] [--team TEAM] "
+	"[--repository REPOSITORY] [--limit N]",
+	"lists who can access which package, and why; TARGET is OWNER or OWNER/NAME, and "
+	"defaults to the whole site",
+	access_review,
+	"--user only the access of this user\n"
+	"--robot only that of this robot, as ORG+NAME\n"
+	"--team only that of this team\n"
+	"--repository only that of this repository's workflows and codespaces\n"
+	"--limit lists at most N entries\n"
+	"$ access review acme --team backend")
 
 COMMAND("role list ORG",
 	"lists the roles of teams and robots on all packages of an "

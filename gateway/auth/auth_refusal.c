@@ -273,6 +273,14 @@ static const char *denial(struct request *rq, enum verdict verdict,
 				    "requested access to the resource is denied: no user or "
 				    "organization named %s exists",
 				    rq->repo.namespace);
+	if (c->found.caller.kind == TOKEN_ROBOT && c->access->action == ACTION_PUSH)
+		return arena_printf(
+			rq->arena,
+			"requested access to the resource is denied: this robot needs the "
+			"write role on %s. An owner of %s can grant it with `packhouse access "
+			"grant`, or for an organization's new packages with `packhouse role "
+			"grant`",
+			rq->repo.full, rq->repo.namespace);
 	return "requested access to the resource is denied";
 }
 

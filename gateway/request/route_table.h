@@ -139,6 +139,7 @@
 	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain, AUDITORS) \
+	ROUTE(GET,    P "/access/effective",              SETTINGS,        api_effective_access, AUDITORS) \
 	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
@@ -305,6 +306,7 @@ ROUTE(GET,    "/admin/settings",                    ADMIN_PAGE,      web_admin_s
 ROUTE(GET,    "/admin/sites",                       ADMIN_PAGE,      web_admin_sites_get)
 ROUTE(GET,    "/admin/hooks",                       ADMIN_PAGE,      web_admin_hooks_get)
 ROUTE(GET,    "/admin/remotes",                     ADMIN_PAGE,      web_admin_remotes_get)
+ROUTE(GET,    "/admin/access",                      ADMIN_PAGE,      web_admin_access_get)
 ROUTE(GET,    "/admin/delegations",                 ADMIN_PAGE,      web_admin_delegations_get)
 ROUTE(GET,    "/admin/audit-log",                   ADMIN_PAGE,      web_admin_log_get)
 ROUTE(GET,    "/settings/tokens",                   PAGE,            web_tokens_get)
@@ -328,6 +330,7 @@ ROUTE(GET,    "/settings/inventory",                PAGE,            web_securit
 ROUTE(GET,    "/settings/policy",                   PAGE,            web_own_policy_get)
 ROUTE(GET,    "/settings/hooks",                    PAGE,            web_own_hooks_get)
 ROUTE(GET,    "/settings/remotes",                  PAGE,            web_own_remotes_get)
+ROUTE(GET,    "/settings/access",                   PAGE,            web_access_review_get)
 ROUTE(GET,    "/settings/delegations",              PAGE,            web_own_delegations_get)
 ROUTE(GET,    "/organizations/{org}/settings/profile", PAGE,         web_general_get)
 ROUTE(GET,    "/organizations/{org}/settings/packages", PAGE,        web_rules_get)
@@ -339,6 +342,7 @@ ROUTE(GET,    "/organizations/{org}/settings/retention", PAGE,       web_storage
 ROUTE(GET,    "/organizations/{org}/settings/policy", PAGE,          web_policy_get)
 ROUTE(GET,    "/organizations/{org}/settings/hooks", PAGE,           web_hooks_get)
 ROUTE(GET,    "/organizations/{org}/settings/remotes", PAGE,         web_remotes_get)
+ROUTE(GET,    "/organizations/{org}/settings/access", PAGE,          web_access_review_get)
 ROUTE(GET,    "/organizations/{org}/settings/delegations", PAGE,     web_delegations_get)
 ROUTE(GET,    "/organizations/{org}/settings/groups", PAGE,          web_groups_get)
 ROUTE(GET,    "/organizations/{org}/settings/sso",  PAGE,            web_sso_get)
@@ -543,6 +547,11 @@ ROUTES_DELEGATIONS("/api/v3/orgs/{org}", ORG_PACKAGES)
 ROUTES_DELEGATIONS("/api/v3/users/{username}", SITE_ADMIN)
 ROUTES_DELEGATIONS("/api/v3/user", OWN_SETTINGS)
 ROUTES_DELEGATIONS("/api/v3/admin", SITE_ADMIN)
+
+ROUTE(GET,    "/api/v3/orgs/{org}/effective-access", ORG_PACKAGES,   api_effective_access, AUDITORS)
+ROUTE(GET,    "/api/v3/users/{username}/effective-access", SITE_ADMIN, api_effective_access, AUDITORS)
+ROUTE(GET,    "/api/v3/user/effective-access",      OWN_SETTINGS,    api_effective_access)
+ROUTE(GET,    "/api/v3/admin/effective-access",     SITE_ADMIN,      api_effective_access, AUDITORS)
 ROUTES_PACKAGE("/api/v3/orgs/{org}/packages/{package_type}/{package_name}")
 ROUTES_PACKAGE("/api/v3/users/{username}/packages/{package_type}/{package_name}")
 ROUTES_PACKAGE("/api/v3/user/packages/{package_type}/{package_name}")

@@ -272,6 +272,16 @@ int web_own_hooks_get(struct request *rq)
 	return reply_page(rq, "hooks", "user/hooks?per_page=100");
 }
 
+int web_access_review_get(struct request *rq)
+{
+	return reply_page(rq, "access_review", "");
+}
+
+int web_admin_access_get(struct request *rq)
+{
+	return reply_page(rq, "admin_access", "");
+}
+
 int web_own_delegations_get(struct request *rq)
 {
 	return reply_page(rq, "delegations", "user/delegations?per_page=100");
@@ -582,8 +592,10 @@ int web_team_get(struct request *rq)
 
 	return reply_organization_page(
 		rq, "team",
-		arena_printf(rq->arena,
-			     "/teams/%s?include=viewer,members,repositories,packages", slug));
+		arena_printf(
+			rq->arena,
+			"/teams/%s?include=viewer,members,repositories,packages,package_roles",
+			slug));
 }
 
 int web_rules_get(struct request *rq)

@@ -6,19 +6,52 @@
 #include "metadb/packages/package_rows.h"
 
 #define ACCOUNTS USER_ROW("n") " AS account, " USER_ROW("o") " AS namespace"
-#define SELECT_PERSON                                                                        \
-	"SELECT " ACCOUNTS ", p.name, p.visibility, p.inherits, "                            \
-	"(SELECT CASE WHEN " VISIBLE_TO_VIEWER " THEN w.login || '/' || r.name "             \
-	"ELSE '(hidden)' END FROM repository r JOIN account w ON w.id = r.owner_id "         \
-	"WHERE r.id = p.repository_id AND r.deleted_at IS NULL) AS repository, "             \
-	"grant_counts(o.id, 0::smallint, n.id) AS insider, "                                 \
-	"CASE WHEN s.state = 'active' THEN person_role(n.id, p) END AS role, "               \
-	"s.reason AS inactive, o.sso_required, n.organization_id <> o.id AS foreign_robot, " \
-	"(SELECT json_agg(w) FROM role_reasons(n.id, p) w) AS reasons "                      \
-	"FROM package p JOIN account o ON o.id = p.namespace_id "                            \
-	"JOIN account n ON n.login = $5 AND n.kind <> 2 AND n.deleted_at IS NULL "           \
-	"CROSS JOIN account_state(n.id) s "                                                  \
+/* Of the package p, its namespace o, and the account n with its state s. */
+#define EXPLANATION                                                                           \
+	ACCOUNTS ", p.name, p.visibility, p.inherits, "                                       \
+		 "(SELECT CASE WHEN " VISIBLE_TO_VIEWER " THEN w.login || '/' || r.name "     \
+		 "ELSE '(hidden)' END FROM repository r JOIN account w ON w.id = r.owner_id " \
+		 "WHERE r.id = p.repository_id AND is_live(r.deleted_at)) AS repository, "    \
+		 "grant_counts(o.id, 0::smallint, n.id) AS insider, s.reason AS inactive, "   \
+		 "o.sso_required, n.organization_id <> o.id AS foreign_robot, "
+#define SELECT_PERSON                                                              \
+	"SELECT " EXPLANATION                                                      \
+	"CASE WHEN s.state = 'active' THEN account_role(n, p) END AS role, "       \
+	"(SELECT json_agg(w) FROM role_reasons(n.id, p) w) AS reasons "            \
+	"FROM package p JOIN account o ON o.id = p.namespace_id "                  \
+	"JOIN account n ON n.login = $5 AND n.kind <> 2 AND n.deleted_at IS NULL " \
+	"CROSS JOIN account_state(n.id) s "                                        \
 	"WHERE p.id = $1 AND p.deleted_at IS NULL AND p.published_at IS NOT NULL"
+#define VIEWER "CASE WHEN NOT $2 THEN $3 END, $4"
+#define SELECT_ENTRIES                                                                        \
+	"SELECT " EXPLANATION "CASE WHEN s.reason IS NULL THEN e.role END AS role, "          \
+	"h.reasons, e.holder, e.at_key, e.at_namespace || '/' || e.at_name AS place, "        \
+	"json_build_object('owner', o.login, 'package', p.name, 'pattern', h.pattern, "       \
+	"'type', h.type, 'name', h.name, 'activity', h.activity) AS entry "                   \
+	"FROM access_entries($1, nullif($5, ''), nullif($6, '')::bigint[], $7, $8, $9, $10) " \
+	"WITH ORDINALITY e "                                                                  \
+	"LEFT JOIN LATERAL (SELECT l AS whole, l.* FROM package l "                           \
+	"WHERE l.id = e.package_id LIMIT 1) p ON true "                                       \
+	"CROSS JOIN access_holder(e.holder, e.holder_id, p.whole, e.at_namespace, " VIEWER    \
+	", (SELECT issuer_repositories())) h "                                                \
+	"LEFT JOIN LATERAL (SELECT * FROM account WHERE id = e.at_namespace LIMIT 1) o "      \
+	"ON true LEFT JOIN LATERAL (SELECT * FROM account WHERE id = e.holder_id "            \
+	"AND h.type IN ('user', 'robot', 'site_admin') AND h.pattern IS NULL LIMIT 1) n "     \
+	"ON true CROSS JOIN account_state(n.id) s ORDER BY e.ordinality"
+/* The parts of a parameter that is OWNER/NAME. */
+#define OWNER_IN(p)                                                            \
+	"(SELECT id FROM account WHERE login = substring(" p ", '^([^/]*)/') " \
+	"AND deleted_at IS NULL)"
+#define NAME_IN(p) "substr(" p ", strpos(" p ", '/') + 1)"
+/* clang-format off */
+#define SELECT_FILTERS \
+	"SELECT n.id, coalesce((SELECT name FROM package WHERE id = $5), " \
+	"(SELECT name FROM package WHERE namespace_id = n.id AND deleted_at IS NULL " \
+	"AND name = CASE WHEN $1 IS NULL THEN " NAME_IN("$6") " ELSE $6 END)) AS package, " \
+	"access_filter($7, CASE WHEN $8 LIKE '%/%' THEN " OWNER_IN("$8") " ELSE n.id END, " \
+	NAME_IN("$8") ", " VIEWER ")::text AS keys " \
+	"FROM (SELECT coalesce($1, " OWNER_IN("$6") ") AS id) n"
+/* clang-format on */
 
 static struct reason reason_of(const json_t *row)
 {
@@ -35,17 +68,9 @@ static struct reason reason_of(const json_t *row)
 	};
 }
 
-int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
-			 const char *login, struct package_viewer viewer,
-			 struct explanation *out)
+struct explanation explanation_of(struct arena *a, const json_t *row)
 {
-	json_t *row;
-	int rc = await_db_object(
-		db, a, DB_READ(SELECT_PERSON, package_id, VIEWER_PARAMS(viewer), login), &row);
-
-	if (rc < 0)
-		return rc;
-	*out = (struct explanation){
+	struct explanation e = {
 		.account = account_of(json_object_get(row, "account")),
 		.namespace = account_of(json_object_get(row, "namespace")),
 		.package = row_text(row, "name"),
@@ -59,10 +84,52 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 		.role = (enum role)row_int(row, "role"),
 		.count = json_array_size(json_object_get(row, "reasons")),
 	};
-	out->reason = arena_alloc(a, (out->count + 1) * sizeof(*out->reason));
-	for (size_t i = 0; i < out->count; i++)
-		out->reason[i] = reason_of(json_array_get(json_object_get(row, "reasons"), i));
-	return 0;
+
+	e.reason = arena_alloc(a, (e.count + 1) * sizeof(*e.reason));
+	for (size_t i = 0; i < e.count; i++)
+		e.reason[i] = reason_of(json_array_get(json_object_get(row, "reasons"), i));
+	return e;
+}
+
+int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
+			 const char *login, struct package_viewer viewer,
+			 struct explanation *out)
+{
+	json_t *row;
+	int rc = await_db_object(
+		db, a, DB_READ(SELECT_PERSON, package_id, VIEWER_PARAMS(viewer), login), &row);
+
+	if (rc == 0)
+		*out = explanation_of(a, row);
+	return rc;
+}
+
+int await_effective_access(struct metadb *db, struct arena *a, const struct access_query *q,
+			   json_t **rows, const char **unknown)
+{
+	const char *package, *keys;
+	json_t *found;
+	int rc = await_db_object(db, a,
+				 DB_READ(SELECT_FILTERS, db_id(q->namespace_id),
+					 VIEWER_PARAMS(q->viewer), q->package_id, q->package,
+					 q->filter, q->name),
+				 &found);
+
+	if (rc < 0)
+		return rc;
+	package = row_text(found, "package");
+	keys = row_text(found, "keys");
+	*unknown = *keys == '\0' ? q->filter : NULL;
+	if (*package == '\0' && (q->package != NULL || q->package_id != 0))
+		*unknown = "package";
+	if (*unknown != NULL)
+		return ERR_NOT_FOUND;
+	return await_db_objects(db, a,
+				DB_READ(SELECT_ENTRIES, db_id(row_int(found, "id")),
+					VIEWER_PARAMS(q->viewer), package, keys,
+					q->after_namespace, q->after_name, q->after_key,
+					q->limit),
+				rows);
 }
 
 /* The permissions are those that permissions_all() answers for any request with the token. */

@@ -53,6 +53,37 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 			 const char *login, struct package_viewer viewer,
 			 struct explanation *out) MUST_CHECK;
 
+/* What an entry of the list of effective access is about, in the order of the list. */
+enum access_holder {
+	HOLDER_SITE_ADMIN = 1,
+	HOLDER_PATTERN,	 /* the role of a team or robot on a pattern */
+	HOLDER_EVERYONE, /* those whom the visibility admits */
+	HOLDER_TEAM,
+	HOLDER_WORKFLOW,
+	HOLDER_CODESPACE,
+	HOLDER_ACCOUNT,
+};
+
+struct access_query {
+	struct package_viewer viewer;
+	int64_t namespace_id, package_id; /* 0: all */
+	const char *package;		  /* NAME, or OWNER/NAME without a namespace; or NULL */
+	const char *filter;		  /* "user", "robot", "team", "repository" or NULL */
+	const char *name;		  /* the filter's value, folded */
+	int64_t after_namespace, after_key;
+	const char *after_name;
+	int32_t limit;
+};
+
+/*
+ * Reads a page of access_entries() (schema/functions/effective_access.sql). If a filter names
+ * nothing, it returns ERR_NOT_FOUND and sets *unknown to the filter's name.
+ */
+int await_effective_access(struct metadb *db, struct arena *a, const struct access_query *q,
+			   json_t **rows, const char **unknown) MUST_CHECK;
+/* Reads one of those rows. */
+struct explanation explanation_of(struct arena *a, const json_t *row);
+
 struct token_explanation {
 	const json_t *row; /* the response's `token` */
 	enum caller_state state;

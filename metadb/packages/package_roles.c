@@ -57,3 +57,17 @@ int await_package_roles_matching(struct metadb *db, struct arena *a, int64_t pac
 		DB_READ(SELECT_ROLES OF_PACKAGE PAGE, package_id, part.limit, part.offset),
 		DB_READ("SELECT count(*)" OF_PACKAGE, package_id), out);
 }
+
+int await_package_roles_of_team(struct metadb *db, struct arena *a, int64_t team,
+				int64_t viewer, json_t **rows)
+{
+	return await_db_objects(
+		db, a,
+		DB_READ(SELECT_ROLES
+			" FROM team_path w JOIN package_role r "
+			"ON r.team_id = w.ancestor_id WHERE w.team_id = $1 AND ($2 = 0 "
+			"OR r.team_id IN (SELECT h.team_id FROM held_roles($2) h)) "
+			"ORDER BY r.id",
+			team, viewer),
+		rows);
+}

@@ -38,3 +38,7 @@ int await_package_role_list(struct metadb *db, struct arena *a, int64_t organiza
 			    struct package_part part, struct db_page *out) MUST_CHECK;
 int await_package_roles_matching(struct metadb *db, struct arena *a, int64_t package_id,
 				 struct package_part part, struct db_page *out) MUST_CHECK;
+/* The roles of a team and its ancestors. A pattern can name a private package, so there are
+ * none unless `viewer` is 0 or has these roles as a member of the team. */
+int await_package_roles_of_team(struct metadb *db, struct arena *a, int64_t team,
+				int64_t viewer, json_t **rows) MUST_CHECK;

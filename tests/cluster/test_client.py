@@ -54,6 +54,10 @@ def test_journey_from_another_account(cluster, packhouse):
     packhouse("access", "grant", package, "read", "--actions", "ci")
     access = packhouse("access", "list", package)
     assert "inherits access from the repository cli-acme/web" in access
+    assert f"packhouse access review {package}" in access
+    for target in [], ["cli-acme"], [package]:
+        assert re.search(rf"^{package} +user +cli-bob .* write: ", packhouse(
+            "access", "review", *target, "--user", "cli-bob"), flags=re.M)
     assert re.search(r"^actions +cli-acme/ci +read$", access, flags=re.M)
 
     assert "anyone will be able to pull it. Confirm with --yes" in packhouse.error(

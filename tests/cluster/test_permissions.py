@@ -315,5 +315,70 @@ def test_single_sign_on(cluster):
     world.database.close()
 
 
+def listed_roles(cluster, query):
+    """{(owner, package, type, name): role} of all pages."""
+    found, path = [], f"{query}&per_page=23"
+    while path:
+        response = cluster.admin("GET", path)
+        assert response.status_code == 200, response.text
+        found += [((one["owner"], one["package"], one["type"], one["name"]), ROLES.get(one["role"], NONE))
+                  for one in response.json() if one["package"]]
+        path = response.links.get("next", {"url": ""})["url"].partition("/api/v3/")[2]
+    assert len(dict(found)) == len(found)
+    return dict(found)
+
+
+def every_holder(world):
+    """Yields type, name, its strongest credential, and whether it belongs to another organization."""
+    for person in world.people.values():
+        login, home = world.row("SELECT login, organization_id FROM account WHERE id = %s", person)
+        header = world.token(person)
+        world.row("INSERT INTO token_sso SELECT max(id), %s FROM token WHERE account_id = %s RETURNING 1", world.org,
+                  person)
+        yield "robot" if home else "user", login, header, home == world.home
+    for name, repository in world.repositories.items():
+        foreign = name == "foreign"
+        for kind, number in ("workflow", 3), ("codespace", 4):
+            yield (kind, f"{world.prefix}-{'home' if foreign else 'org'}/{name}", world.token(
+                world.home if foreign else world.org, kind=number, repository_id=repository), foreign)
+
+
+@pytest.mark.parametrize("variant", ["plain", "sso", "teams"])
+def test_the_access_list_equals_what_requests_allow(cluster, variant):
+    world = PermissionWorld(cluster, f"list-{variant}")
+    world.row("UPDATE account SET sso_required = %s, base_role = %s WHERE id = %s RETURNING 1", variant == "sso",
+              int(variant == "plain"), world.org)
+    world.people["site admin"] = world.account(1, "site-admin", site_admin=True)
+    for name, role, owner in ("reads", READ, None), ("manages", ADMIN, None), ("foreign", WRITE, world.home):
+        repository = world.repository(name, owner)
+        for package in list(world.packages.values())[role % 2::2]:
+            world.insert("package_actions", package_id=package, repository_id=repository, role=role)
+            world.insert("package_codespace", package_id=package, repository_id=repository)
+    if variant == "teams":  # too many to merge their members
+        world.team_grant("wide", WRITE, world.people["robot"], False)
+        [wide] = world.row("SELECT max(id) FROM team WHERE organization_id = %s", world.org)
+        below = [world.team(f"wide-{i}", wide) for i in range(110)]
+        world.insert("team_member", team_id=below[-1], account_id=world.people["member"])
+    path = f"orgs/{world.org_login}/effective-access?"
+    listed = listed_roles(cluster, path) | listed_roles(cluster, f"users/{world.user_login}/effective-access?")
+    asker = Asker(cluster.url(), ("", 0))
+    for kind, name, header, foreign in [*every_holder(world), ("anyone", None, None, False)]:
+        for package in world.packages:
+            holders = [(kind, name), ("anyone", None)]
+            if header and not (foreign and variant == "sso"):
+                holders.append(("all_accounts", None))
+            role = max(listed.get(package + holder, NONE) for holder in holders)
+            for needed, action in enumerate(("pull", "push", "delete"), READ):
+                if needed in (role, role + 1):
+                    status, code, asked = asker.ask(action, Credential(header), *package, True)
+                    assert ((status, code) == DONE[action]) == (needed == role), (kind, name, role, asked)
+        if name:
+            query = f"{kind if kind in ('user', 'robot') else 'repository'}={quote(name)}"
+            assert listed_roles(cluster, path + query) == {
+                key: role for key, role in listed.items() if key[0] == world.org_login and key[3] in (name, None)}
+    world.row("UPDATE account SET site_admin = false WHERE id = %s RETURNING 1", world.people["site admin"])
+    world.database.close()
+
+
 def test_a_repository_role_is_worth_what_the_table_says():
     assert set(THROUGH_REPOSITORY) == set(REPOSITORY_ROLES)

@@ -16,6 +16,7 @@ PACKAGE = {
     "/restore": {"POST": ("account", 404)},
     "/purge": {"POST": ("account", 404)},
     "/access": {"GET": ("settings", 200)},
+    "/access/effective": {"GET": ("settings", 200)},
     "/access/explain": {"GET": ("explain", 200)},
     "/access/inherit": {"PUT": ("settings", 422)},
     "/access/users": {"GET": ("settings", 200)},
@@ -143,7 +144,7 @@ ROUTES = {
     "/search": {"GET": ("page", 200)},
     **{f"/admin{section}": {"GET": ("page", 200)} for section in (
         "", "/users", "/organizations", "/issuers", "/directories",
-        "/groups", "/packages", "/hooks", "/remotes", "/delegations",
+        "/groups", "/packages", "/hooks", "/remotes", "/delegations", "/access",
         "/audit-log", "/inventory", "/security", "/scanners", "/sites", "/jobs", "/settings")},
     "/settings/tokens": {"GET": ("page", 200)},
     "/settings/tokens/new": {"GET": ("page", 200)},
@@ -156,6 +157,7 @@ ROUTES = {
     "/settings/repositories/{repo}": {"GET": ("page", 200)},
     "/settings/hooks": {"GET": ("page", 200)},
     "/settings/remotes": {"GET": ("page", 200)},
+    "/settings/access": {"GET": ("page", 200)},
     "/settings/delegations": {"GET": ("page", 200)},
     "/security": {"GET": ("page", 200)},
     "/orgs/{org}/security": {"GET": ("page", 200)},
@@ -166,7 +168,7 @@ ROUTES = {
         "people", "teams", "teams/{team_slug}", "repositories", "repositories/{repo}", "inventory")},
     **{f"/organizations/{{org}}/settings/{path}": {"GET": ("page", 200)}
        for path in ("profile", "packages", "roles", "robots", "deleted", "storage", "hooks", "remotes", "delegations",
-                    "sso", "audit-log", "policy", "groups", "retention")},
+                    "sso", "audit-log", "policy", "groups", "retention", "access")},
     **{f"/{owner}/packages/container/{path}": {"GET": ("page", 200)} for owner in ("orgs/{org}", "users/{username}")
        for path in ("package/{name}/versions", "package/{name}/settings", "package/{name}/storage",
                     "package/{name}/hooks", "package/{name}/policy", "package/{name}/{id}", "package/{name}",
@@ -309,8 +311,9 @@ ROUTES = {
     "/api/v3/admin/remotes/{remote_id}/import": {"GET": ("site", 404), "PUT": ("site", 404)},
     "/api/v3/admin/remotes/{remote_id}/import/listing": {"POST": ("site", 404)},
     "/api/v3/admin/remotes/{remote_id}/import/comparison": {"POST": ("site", 404)},
-    **{f"/api/v3/{owner}/delegations{path}": {method: (need, status)}
-       for path, method, status in (("", "GET", 200), ("/revoke", "POST", 422), ("/take-over", "POST", 422))
+    **{f"/api/v3/{owner}/{path}": {method: (need, status)}
+       for path, method, status in (("delegations", "GET", 200), ("delegations/revoke", "POST", 422),
+                                    ("delegations/take-over", "POST", 422), ("effective-access", "GET", 200))
        for owner, need in (("orgs/{org}", "owner"), ("users/{username}", "site"), ("user", "write:packages"),
                            ("admin", "site"))},
     "/api/v3/orgs/{org}/retention": {"GET": ("member", 200), "PUT": ("owner", 200)},

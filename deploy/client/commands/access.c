@@ -71,8 +71,60 @@ void access_list(void)
 			    ? format(" and inherits access from the repository %s",
 				     text_at(access, "repository.full_name"))
 			    : "");
-	if (option("--json") == NULL)
-		print_roles(rows);
+	if (option("--json") != NULL)
+		return;
+	print_roles(rows);
+	if (json_is_true(member(access, "inherits")))
+		print_line(
+			"Everyone with a role on that repository has access, by default all "
+			"members of its organization. `packhouse access review %s` lists them.",
+			operand(0));
+}
+
+static const char *entry_packages(const json_t *entry)
+{
+	const char *name = or_else(string_at(entry, "package"), string_at(entry, "pattern"));
+
+	return name != NULL ? format("%s/%s", text_at(entry, "owner"), name) : "*";
+}
+
+static const char *with_review_filters(const char *path)
+{
+	static const char *const filters[] = {"--user", "--robot", "--team", "--repository"};
+
+	for (size_t i = 0; i < sizeof(filters) / sizeof(filters[0]); i++)
+		path = with_query(path, filters[i] + strlen("--"), option(filters[i]));
+	return path;
+}
+
+static const char *review_path(const char *target)
+{
+	struct full_name p = {target, NULL};
+
+	if (target == NULL)
+		return depends_on(
+			"admin/effective-access",
+			"the access list of the whole site (name an owner or a package, "
+			"unless you are a site administrator or auditor)");
+	if (strchr(target, '/') != NULL)
+		p = split_package(target);
+	/* Only this route admits package admins who are not owners. It has no filters. */
+	if (p.name != NULL && !is_site_admin() && equal(with_review_filters(""), ""))
+		return format("%s/access/effective", package_path(target));
+	return with_query(format("%s/effective-access",
+				 is_caller(p.owner) ? "user" : owner_path(p.owner)),
+			  "package", p.name);
+}
+
+void access_review(void)
+{
+	show_list(get_all(with_review_filters(review_path(operand(0)))),
+		  COLUMNS({"PACKAGE", "", entry_packages}, COLUMN("TYPE", "type"),
+			  COLUMN("NAME", "name"),
+			  COLUMN("SIGNED IN", "activity.last_sign_in_at"),
+			  COLUMN("TOKEN USED", "activity.last_token_use_at"),
+			  COLUMN("ISSUERS", "activity.issuers"),
+			  COLUMN("ROLE AND REASON", "explanation")));
 }
 
 /* A user, a team or a repository whose role changes. */

@@ -33,7 +33,9 @@ void user_list(void)
 		    equal(state, text_at(user, "account_state_reason")))
 			json_array_append(users, user);
 	show_list(users, COLUMNS(COLUMN("USERNAME", "login"), COLUMN("NAME", "name"),
-				 COLUMN("EMAIL", "email"), {"STATE", "", user_state}));
+				 COLUMN("EMAIL", "email"), {"STATE", "", user_state},
+				 COLUMN("SIGNED IN", "last_sign_in_at"),
+				 COLUMN("TOKEN USED", "last_token_use_at")));
 }
 
 void user_show(void)

@@ -24,7 +24,7 @@ static const struct area {
 	 "Packages and versions",
 	 {"packages.json", "versions.json", "contents.json"}},
 	{"tags", "Tags", {"tags.json", "copies.json"}},
-	{"access", "Package access", {"package_access.json"}},
+	{"access", "Package access", {"package_access.json", "effective_access.json"}},
 	{"retention", "Retention rules and holds", {"retention.json", "hold_clusters.json"}},
 	{"trust",
 	 "Vulnerability reports and inventory",

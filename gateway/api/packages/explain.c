@@ -22,19 +22,13 @@
 
 static json_t *person_json(struct request *rq, const struct explanation *e, bool names)
 {
-	json_t *lines = json_array();
+	json_t *json = json_pack("{s:o, s:b}", "user", api_account_brief(rq, &e->account),
+				 "inherits", e->inherits);
 	struct explain_text text;
 
 	explain_person(rq->arena, e, names, &text);
-	for (size_t i = 0; i < text.count; i++)
-		json_array_append_new(lines, json_pack("{s:s, s:b, s:s}", "role",
-						       role_name(text.line[i].role),
-						       "effective", text.line[i].effective,
-						       "text", text.line[i].text));
-	return json_pack("{s:o, s:s, s:s, s:b, s:o}", "user",
-			 api_account_brief(rq, &e->account), "role", role_name(text.role),
-			 "explanation", text.sentence, "inherits", e->inherits, "reasons",
-			 lines);
+	json_object_update_new(json, explain_json(&text));
+	return json;
 }
 
 /* May the caller ask about everybody? */

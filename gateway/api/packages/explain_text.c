@@ -95,7 +95,8 @@ void explain_person(struct arena *a, const struct explanation *e, bool names,
 	for (size_t i = 0; i < e->count; i++) {
 		const struct reason *r = &e->reason[i];
 		const char *text = reason_text(a, e, r);
-		bool fine = active && r->effective;
+		bool excluded = e->foreign_robot && e->sso_required && r->role > e->role;
+		bool fine = active && r->effective && !excluded;
 
 		if (strcmp(r->pattern, "*") == 0)
 			text = arena_printf(a, "%s, on all packages", text);
@@ -104,6 +105,9 @@ void explain_person(struct arena *a, const struct explanation *e, bool names,
 					    r->pattern);
 		if (!active)
 			text = arena_printf(a, "%s, but %s", text, inactive_text(e));
+		else if (excluded && r->effective)
+			text = arena_printf(a, "%s, but %s requires single sign-on", text,
+					    e->namespace.login);
 		else if (!fine)
 			text = arena_printf(
 				a, "%s, but not a member of %s, and the package is %s", text,
@@ -128,10 +132,58 @@ void explain_person(struct arena *a, const struct explanation *e, bool names,
 	if (out->sentence == NULL)
 		out->sentence = arena_printf(a, "%s: %s", role_name(out->role),
 					     nothing_text(a, e, names));
-	else if (e->sso_required && e->account.kind == ACCOUNT_USER &&
+	else if (e->sso_required && e->account.kind != ACCOUNT_ROBOT &&
 		 (e->visibility != VISIBILITY_PUBLIC || out->role > ROLE_READ))
 		out->sentence = arena_printf(a, "%s; only with single sign-on to %s",
 					     out->sentence, e->namespace.login);
+}
+
+/* Returns NULL if explain_person() has the reasons. */
+static const char *holder_text(const struct explanation *e, enum access_holder holder)
+{
+	switch (holder) {
+	case HOLDER_SITE_ADMIN:
+		return *e->inactive != '\0'
+			       ? inactive_text(e)
+			       : "site administrators can create a token for any user";
+	case HOLDER_PATTERN:
+		return "granted on all present and future packages that match";
+	case HOLDER_WORKFLOW:
+		return "the package's Actions access lists the repository";
+	case HOLDER_CODESPACE:
+		return "the package lists the repository for codespaces or inherits from it";
+	default:
+		return NULL;
+	}
+}
+
+void explain_holder(struct arena *a, const struct explanation *e, enum access_holder holder,
+		    struct explain_text *out)
+{
+	const char *text = holder_text(e, holder);
+
+	if (text == NULL) {
+		explain_person(a, e, true, out);
+		return;
+	}
+	*out = (struct explain_text){
+		.role = e->role,
+		.sentence = arena_printf(a, "%s: %s", role_name(e->role), text),
+		.line = arena_alloc(a, sizeof(*out->line)),
+	};
+	add(out, e->role, *e->inactive == '\0', text);
+}
+
+json_t *explain_json(const struct explain_text *text)
+{
+	json_t *lines = json_array();
+
+	for (const struct explain_line *l = text->line; l < text->line + text->count; l++)
+		json_array_append_new(lines,
+				      json_pack("{s:s, s:b, s:s}", "role", role_name(l->role),
+						"effective", l->effective, "text", l->text));
+	return json_pack("{s:s, s:s, s:o}", "role", role_name(text->role), "explanation",
+			 text->sentence, "reasons", lines);
 }
 
 static const char *state_text(enum caller_state state)

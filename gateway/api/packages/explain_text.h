@@ -22,6 +22,13 @@ struct explain_text {
 void explain_person(struct arena *a, const struct explanation *e, bool names,
 		    struct explain_text *out);
 
+/* The same for an entry of the list of effective access. */
+void explain_holder(struct arena *a, const struct explanation *e, enum access_holder holder,
+		    struct explain_text *out);
+
+/* Returns a new object with role, explanation and reasons. */
+json_t *explain_json(const struct explain_text *text);
+
 /* Why a token may do something or not; *allowed says which. */
 const char *explain_action(struct arena *a, const struct token_explanation *t,
 			   enum action action, const char *namespace, bool *allowed);

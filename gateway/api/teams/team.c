@@ -16,6 +16,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/packages/package_roles.h"
 #include "metadb/registry/lookups.h"
 
 /* Adds `viewer`: 0, or the status of an error answer. */
@@ -97,8 +98,25 @@ int api_team_child_list(struct request *rq)
 
 static const struct api_page first = {1, API_PAGE_MAX, 0};
 
-enum { VIEWER, MEMBERS, REPOSITORIES, PACKAGES, PARTS };
-static const char *const part_names[] = {"viewer", "members", "repositories", "packages"};
+enum { VIEWER, MEMBERS, REPOSITORIES, PACKAGES, PACKAGE_ROLES, PARTS };
+static const char *const part_names[] = {"viewer", "members", "repositories", "packages",
+					 "package_roles"};
+
+/* Returns 0, or the status of an error response. */
+static int await_package_roles(struct request *rq, int64_t team, json_t **list)
+{
+	int64_t viewer = rq->org->role == MEMBERSHIP_OWNER ? 0 : rq->caller->account_id;
+	json_t *rows = NULL;
+	int rc = 0;
+
+	if (rq->org->site || auth_has_scopes(rq, SCOPE_READ_PACKAGES))
+		rc = await_package_roles_of_team(rq->worker->metadb, rq->arena, team, viewer,
+						 &rows);
+	if (rc < 0)
+		return reply_failure(rq, rc, "listing a team's package roles");
+	*list = api_objects(rq, rows);
+	return 0;
+}
 
 /* Adds the first of its members, repositories or packages: 0, or the status of an error
  * answer. */
@@ -110,6 +128,8 @@ static int await_add_part(struct request *rq, int part, int64_t team, json_t *js
 
 	if (part == MEMBERS)
 		status = await_api_team_members(rq, team, TEAM_NONE, &first, &list, &total);
+	else if (part == PACKAGE_ROLES)
+		status = await_package_roles(rq, team, &list);
 	else if (part == REPOSITORIES)
 		status = await_api_team_repositories(rq, team, &first, &list, &total);
 	else

@@ -190,6 +190,8 @@ function why() {
 		);
 	};
 	const form = el("form", {class: "line"}, input, found, el("button", {type: "submit"}, s.explain));
+	const listAll = async () => fill(answer, (await import("./effective_access.js")).accessList(`${path}/access/effective`));
+	form.append(button(s.everyone, listAll));
 	return [el("p", {class: "quiet"}, s.whyWhat), onSubmit(form, wrong, check, {"explained.404": t.noSuchUser}), wrong, answer];
 }
 

@@ -1,4 +1,4 @@
-// Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text.
+// Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text, or as JSON.
 import {el, icon, showToast, whileBusy} from "./core.js";
 
 const MOST_ROWS = 10000;
@@ -27,7 +27,17 @@ function cell(value) {
 	return `"${text.replace(/(^|[;\t\r\n])(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`;
 }
 
-/** A button that reads all pages and saves them. @param {string} name @param {Columns} columns @param {PageReader} read */
+/** @param {any[]} items @param {Columns} columns */
+function csvFile(items, columns) {
+	const rows = [Object.keys(columns), ...items.map(item => Object.values(columns).map(value => value(item)))];
+	// The byte order mark tells Excel that the file is UTF-8.
+	return new Blob(["\ufeff", ...rows.map(row => `${row.map(cell).join(",")}\r\n`)], {type: "text/csv"});
+}
+
+/**
+ * A button that reads all pages and saves them. Without columns, it saves JSON.
+ * @param {string} name @param {Columns | null} columns @param {PageReader} read
+ */
 export function exportButton(name, columns, read) {
 	const save = async () => {
 		const items = [];
@@ -41,13 +51,12 @@ export function exportButton(name, columns, read) {
 			if (cursor === null) break;
 		}
 		if (cursor !== null) gap = texts.incomplete(items.length);
-		const rows = [Object.keys(columns), ...items.map(item => Object.values(columns).map(value => value(item)))];
-		// The byte order mark tells Excel that the file is UTF-8.
-		const href = URL.createObjectURL(new Blob(["\ufeff", ...rows.map(row => `${row.map(cell).join(",")}\r\n`)], {type: "text/csv"}));
-		el("a", {href, download: `${name}${gap && "-incomplete"}.csv`}).click();
+		const href = URL.createObjectURL(columns ? csvFile(items, columns) : new Blob([JSON.stringify(items)]));
+		el("a", {href, download: `${name}${gap && "-incomplete"}.${columns ? "csv" : "json"}`}).click();
 		setTimeout(() => URL.revokeObjectURL(href), 60000);
 		if (gap) showToast(gap);
 	};
-	const button = el("button", {type: "button", click: () => whileBusy(button, save).catch(error => showToast(error.message))}, icon("download"), texts.export);
+	const button = el("button", {type: "button", click: () => whileBusy(button, save).catch(error => showToast(error.message))},
+		icon("download"), columns ? texts.export : texts.exportJson);
 	return button;
 }

@@ -97,7 +97,7 @@ export function accountHeader(now) {
 		masthead(el("h1", null, t.settings)),
 		sideMenu(t.settings, `/settings/${now}`, [
 			[t.menuGroups.account, entries("profile", "security", "tokens")],
-			[t.packages, entries("repositories", "policy", "storage", "retention", "deleted")],
+			[t.packages, entries("repositories", "access", "policy", "storage", "retention", "deleted")],
 			[t.menuGroups.integrations, entries("hooks", "remotes", "delegations")],
 		]),
 	];
@@ -115,6 +115,7 @@ export function withManualLinks(text) {
 
 /** @type {Record<string, string>} the manual's section for each page, by the last one or two segments of its path */
 const GUIDES = {
+	access: "access.md#reviewing-access",
 	admin: "problems.md",
 	"admin/packages": "packages.md",
 	"admin/settings": "configuration.md",

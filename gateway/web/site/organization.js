@@ -7,8 +7,8 @@ import {newLoginOf} from "./renamed.js";
 /** @typedef {keyof typeof texts.places} Place */
 /**
  * The context for drawing a page: the viewer's login, whether the registry accepts changes, whether the viewer can
- * make them as an owner, and a function that reloads and redraws the page.
- * @typedef {{mine: string, mayChange: boolean, manages: boolean, again: () => Promise<void>}} Scene
+ * read what owners can and make changes as one, and a function that reloads and redraws the page.
+ * @typedef {{mine: string, mayChange: boolean, reviews?: boolean, manages: boolean, again: () => Promise<void>}} Scene
  */
 
 const segments = location.pathname.split("/");
@@ -25,6 +25,7 @@ const ADDRESSES = {
 	security: `/orgs/${org}/security`,
 	general: `/organizations/${org}/settings/profile`,
 	rules: `/organizations/${org}/settings/packages`,
+	access: `/organizations/${org}/settings/access`,
 	roles: `/organizations/${org}/settings/roles`,
 	robots: `/organizations/${org}/settings/robots`,
 	sso: `/organizations/${org}/settings/sso`,
@@ -43,6 +44,7 @@ const ADDRESSES = {
 const OWNERS = {
 	general: "manage",
 	rules: "manage",
+	access: "manage",
 	roles: "manage",
 	robots: "manage",
 	sso: "manage",
@@ -96,7 +98,7 @@ const TABS = {overview: "info", packages: "box", repositories: "book", people: "
 /** The pages under Settings, in groups. @type {[string, Place[]][]} */
 const SETTINGS = [
 	[t.menuGroups.account, ["general", "audit"]],
-	[t.menuGroups.access, ["roles", "robots", "sso", "groups", "delegations"]],
+	[t.menuGroups.access, ["access", "roles", "robots", "sso", "groups", "delegations"]],
 	[t.packages, ["rules", "policy", "storage", "retention", "deleted"]],
 	[t.menuGroups.integrations, ["remotes", "hooks"]],
 ];
@@ -156,7 +158,8 @@ export function organizationPage(here, load, draw, nameOf) {
 				const loading = begun ?? load();
 				begun = null;
 				const data = await loading;
-				const [first, ...rest] = draw(data, {mine, mayChange, manages: owner && mayChange, again});
+				const reviews = owner || state.user?.auditor === true;
+				const [first, ...rest] = draw(data, {mine, mayChange, reviews, manages: owner && mayChange, again});
 				fill(action, first);
 				if (nameOf) fill(name, nameOf(data));
 				return rest;

@@ -77,6 +77,8 @@ function row(person, scene) {
 		el(
 			"td",
 			{class: "act"},
+			scene.reviews &&
+				[el("a", {href: `/organizations/${org}/settings/access?user=${person.login}`}, t.accountPages.access), " "],
 			(manages || own) &&
 				el(
 					"button",

@@ -1,7 +1,9 @@
-// /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows one robot and its tokens.
+// /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {ago, api, dangerZone, el, field, icon, savedChoice, settingRow, showDialog, t, table} from "./core.js";
 import {allPages} from "./paging.js";
 import {numbered, org, organizationPage, pages} from "./organization.js";
+import {accessSection} from "./effective_access.js";
+import {rolesSection} from "./pattern_roles.js";
 import {tokenManager} from "./token.js";
 
 const name = new URLSearchParams(location.search).get("robot");
@@ -96,9 +98,11 @@ else
 		async () => {
 			const found = await api(`${own}?include=tokens`);
 			if (found.data.tokens.length === 100) found.data.tokens = await allPages(`${own}/tokens?per_page=100`);
-			return found;
+			const roles = await allPages(`orgs/${org}/package-roles?per_page=100`);
+			return {data: found.data, roles: roles.filter(one => one.robot === found.data.login)};
 		},
-		({data: robot}, {mayChange}) => {
+		({data: robot, roles}, scene) => {
+			const {mayChange} = scene;
 			const holder = {path: `${own}/tokens`, login: robot.login, others: []};
 			const [button, place, rows] = tokenManager(holder, robot.tokens, {empty: texts.noTokens});
 			return [
@@ -106,6 +110,8 @@ else
 				robot.description && el("p", {class: "lead"}, el("bdi", null, robot.description)),
 				place,
 				rows,
+				rolesSection(roles, scene, {robot: robot.login}),
+				accessSection(org, {robot: robot.login}),
 				mayChange &&
 					dangerZone(
 						settingRow(

@@ -2,6 +2,8 @@
 import {stateBadge} from "./account_state.js";
 import {api, ApiError, autocompleteField, badge, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
 import {editedValues} from "./edits.js";
+import {accessSection} from "./effective_access.js";
+import {rolesSection} from "./pattern_roles.js";
 import {numbered, org, organizationPage, pages, personField} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -16,7 +18,7 @@ const PERMISSIONS = /** @type {[string, string][]} */ (Object.entries(texts.perm
 /** The first page of members is included with the team. */
 const load = async () => {
 	const [{data: team}, later] = await Promise.all([
-		api(`${path}?include=viewer,members,repositories,packages`),
+		api(`${path}?include=viewer,members,repositories,packages,package_roles`),
 		new URLSearchParams(location.search).has("page") ? numbered(`${path}/members`, 100) : null,
 	]);
 	return {team, members: later?.data ?? team.members};
@@ -266,7 +268,8 @@ organizationPage(
 						el("button", {type: "button", click: () => addRepository(scene)}, texts.addRepository),
 					),
 			),
-			el(
+			rolesSection(team.package_roles, scene, {team: slug}),
+			scene.reviews ? accessSection(org, {team: slug}) : el(
 				"section",
 				{class: "part"},
 				el("h2", null, t.packages),

@@ -166,6 +166,8 @@ function row(user, self) {
 			user.suspended_at !== null && el("div", {class: "quiet"}, ago(user.suspended_at, "short")),
 		),
 		usageCells(user),
+		el("td", {class: "time", "data-label": u.lastSignIn}, user.last_sign_in_at && ago(user.last_sign_in_at, "short"),
+			el("div", null, el("a", {href: `/admin/access?user=${user.login}`}, u.accessAndTokens))),
 		el("td", {class: "time"}, ago(user.created_at, "short")),
 		el("td", {class: "act"}, menu(user, self)),
 	);
@@ -173,7 +175,8 @@ function row(user, self) {
 
 adminPage(async ({user: mine}) => {
 	const {accounts, pager} = await accountPage("user"),
-		headings = [sortHeading("name", t.login), sortHeading("state", a.state), ...usageHeadings(), sortHeading("created", u.since, "time"), ["", "act"]];
+		headings = [sortHeading("name", t.login), sortHeading("state", a.state), ...usageHeadings(), [u.lastSignIn, "time"],
+			sortHeading("created", u.since, "time"), ["", "act"]];
 	return [
 		el(
 			"div",

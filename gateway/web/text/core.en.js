@@ -29,7 +29,7 @@ const t = {
 	security: "Security",
 	sections: "Main sections",
 	menuGroups: words({account: "Account", access: "Access", integrations: "Integrations", operations: "Operations", signIn: "Sign-in", activity: "Activity"}),
-	accountPages: words({profile: "Profile", security: "Password and sessions", tokens: "Tokens", repositories: "Repositories", storage: "Storage", retention: "Retention", policy: "Pull policy", hooks: "Webhooks", remotes: "Caches and replication", delegations: "Delegated access", deleted: "Deleted packages"}),
+	accountPages: words({profile: "Profile", security: "Password and sessions", tokens: "Tokens", repositories: "Repositories", storage: "Storage", retention: "Retention", policy: "Pull policy", hooks: "Webhooks", remotes: "Caches and replication", access: "Effective access", delegations: "Delegated access", deleted: "Deleted packages"}),
 	close: "Close",
 	now: "just now",
 	pages: "Pages",

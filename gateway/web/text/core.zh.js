@@ -26,7 +26,7 @@ const t = {
 	security: "安全",
 	sections: "主要栏目",
 	menuGroups: words({account: "账户", access: "访问权限", integrations: "集成", operations: "运维", signIn: "登录", activity: "活动"}),
-	accountPages: words({profile: "个人资料", security: "密码和登录会话", tokens: "令牌", repositories: "代码仓库", storage: "存储", retention: "保留策略", policy: "拉取策略", hooks: "Webhook", remotes: "缓存与复制", delegations: "委托的访问权限", deleted: "已删除的软件包"}),
+	accountPages: words({profile: "个人资料", security: "密码和登录会话", tokens: "令牌", repositories: "代码仓库", storage: "存储", retention: "保留策略", policy: "拉取策略", hooks: "Webhook", remotes: "缓存与复制", access: "有效访问权限", delegations: "委托的访问权限", deleted: "已删除的软件包"}),
 	close: "关闭",
 	now: "刚刚",
 	pages: "分页",

@@ -3,5 +3,6 @@ import {count} from "./core.js";
 
 const texts = {
 	export: "Export CSV",
+	exportJson: "Export JSON",
 	incomplete: (/** @type {number} */ n) => `The file has only the first ${count(n)} rows. Use filters to export the others.`,
 };

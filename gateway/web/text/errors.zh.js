@@ -279,6 +279,8 @@ const messages = {
 	team_name_invalid: "名称必须包含文字或数字，否则请填写标识符。",
 	team_name_taken: "已有团队使用此名称，或由此名称生成的标识符。",
 	team_not_found: "此组织中没有该团队。",
+	access_filter_conflict: "不能与 {other} 同时使用，请只填写其中一项。",
+	access_filter_unknown: "未找到筛选的对象。机器人应写作“组织+名称”。在全站列表中，软件包、团队和代码仓库应写作“所有者/名称”。",
 	team_or_robot: "请填写团队或机器人，且只能填写其中一项。",
 	team_outsider: "{login} 不是 {organization} 的成员，只有所有者可以将其加入团队。",
 	team_slug_invalid: "只能使用 a-z、0-9 和下划线，中间可以有句点或单个连字符。",

@@ -17,6 +17,7 @@ const texts = {
 		policy: "Pull policy",
 		hooks: "Webhooks",
 		remotes: t.accountPages.remotes,
+		access: t.accountPages.access,
 		delegations: t.accountPages.delegations,
 		deleted: "Deleted packages",
 		groups: "Group mappings",

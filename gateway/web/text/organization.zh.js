@@ -17,6 +17,7 @@ const texts = {
 		policy: "拉取策略",
 		hooks: "Webhook",
 		remotes: t.accountPages.remotes,
+		access: t.accountPages.access,
 		delegations: t.accountPages.delegations,
 		deleted: "已删除的软件包",
 		groups: "用户组映射",

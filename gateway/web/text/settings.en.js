@@ -19,7 +19,7 @@ const s = {
 
 	access: "Manage access",
 	asIn: (/** @type {string} */ repository) => `Inherit access from ${repository}`,
-	asInWhy: "Users and teams have the same role on this package as on the repository.",
+	asInWhy: "Users and teams have the same role on this package as on the repository. By default, all members of an organization can read its repositories.",
 	ownList: "Manage access separately",
 	inheritWhy: (/** @type {string} */ repository) =>
 		`Users and teams will have the same role on this package as on ${repository}, including any base permission that an organization gives all its members. The package's own access list will be deleted.`,
@@ -37,6 +37,7 @@ const s = {
 	removeFrom: (/** @type {string} */ name) => `Remove ${name}`,
 
 	why: "Check access",
+	everyone: "List everyone with access",
 	whyWhat: "See what a user can do with this package, and why.",
 	explain: "Check",
 

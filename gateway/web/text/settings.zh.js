@@ -18,7 +18,7 @@ const s = {
 
 	access: "访问权限",
 	asIn: (/** @type {string} */ repository) => `继承 ${repository} 的访问权限`,
-	asInWhy: "人员和团队在此处的角色与在该仓库中相同。",
+	asInWhy: "人员和团队在此处的角色与在该仓库中相同。默认情况下，组织的所有成员都可以读取其代码仓库。",
 	ownList: "单独设置权限",
 	inheritWhy: (/** @type {string} */ repository) =>
 		`在 ${repository} 中拥有角色的人在此处拥有相同角色，包括组织授予所有成员的基础权限。此软件包的列表将被删除。`,
@@ -36,6 +36,7 @@ const s = {
 	removeFrom: (/** @type {string} */ name) => `移除 ${name}`,
 
 	why: "权限检查",
+	everyone: "列出所有访问者",
 	whyWhat: "某人可以做什么，依据是什么？",
 	explain: "检查",
 

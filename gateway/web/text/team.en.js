@@ -24,7 +24,7 @@ const texts = {
 	repositoriesWhy: "The team has the same role on packages that inherit access from these repositories.",
 	noRepositories: "This team has no access to any repositories.",
 	packagesWhy: "To change the team's access to a package, open that package's settings.",
-	noPackages: "This team has not been given direct access to any packages.",
+	noPackages: "No package that you can read names this team. Package roles and repositories can also give it access.",
 	addRepository: "Add repository…",
 	permissions: {pull: "Read", push: "Write", admin: "Admin"},
 	permission: {read: "Read", triage: "Read", write: "Write", maintain: "Write", admin: "Admin"},

@@ -24,7 +24,7 @@ const texts = {
 	repositoriesWhy: "继承仓库访问权限的软件包，团队也以相同角色访问。",
 	noRepositories: "团队没有获得任何仓库。",
 	packagesWhy: "软件包的访问权限在其设置中更改。",
-	noPackages: "没有软件包在其单独的访问列表中列出此团队。",
+	noPackages: "可读取的软件包均未直接授权此团队。团队还可能通过软件包角色和代码仓库获得访问权限。",
 	addRepository: "添加仓库…",
 	permissions: {pull: "读取", push: "写入", admin: "管理"},
 	permission: {read: "读取", triage: "读取", write: "写入", maintain: "写入", admin: "管理"},

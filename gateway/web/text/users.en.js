@@ -13,6 +13,8 @@ const u = {
 	linkFor: (/** @type {string} */ login) => `Password link for ${login}`,
 	linkWhy: (/** @type {number} */ days) =>
 		`Send this link to the user. Anyone who has it can set the account's password. The link works once and expires in ${days} days.`,
+	lastSignIn: "Last sign-in",
+	accessAndTokens: "Tokens and access",
 	identities: "Identities",
 	identitiesOf: (/** @type {string} */ login) => `Identities of ${login}`,
 	noIdentity: "No identity is linked.",

@@ -13,6 +13,8 @@ const u = {
 	linkFor: (/** @type {string} */ login) => `${login} 的链接`,
 	linkWhy: (/** @type {number} */ days) =>
 		`请发送给本人。打开链接的人可以设置此账户的密码：仅一次，${days} 天内有效。`,
+	lastSignIn: "上次登录",
+	accessAndTokens: "令牌和访问权限",
 	identities: "身份",
 	identitiesOf: (/** @type {string} */ login) => `${login} 的身份`,
 	noIdentity: "未关联任何身份。",

@@ -46,7 +46,8 @@ LANGUAGE sql STABLE AS $$
 	AND NOT EXISTS (SELECT FROM account_block b WHERE b.account_id = a.id AND b.starts_at <= now())
 $$;
 
--- The members of a user's row in a list. With p_notices, an active account may have a reason too.
+-- The members of a user's row in a list. p_notices is for administrators: it adds the account's activity, and an
+-- active account may have a reason too.
 CREATE OR REPLACE FUNCTION account_state_json(p_account bigint, p_notices boolean)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -55,7 +56,8 @@ BEGIN
 	IF p_notices AND s.state = 'active' THEN
 		SELECT max(n.notice) INTO s.reason FROM account_notices() n WHERE n.account_id = p_account;
 	END IF;
-	RETURN jsonb_build_object('account_state', s.state, 'account_state_reason', s.reason);
+	RETURN jsonb_build_object('account_state', s.state, 'account_state_reason', s.reason)
+		|| CASE WHEN p_notices THEN account_activity(p_account) ELSE '{}' END;
 END $$;
 
 CREATE OR REPLACE FUNCTION problems_of_accounts() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$

@@ -166,7 +166,40 @@ BEGIN
 	RETURN role;
 END $$;
 
--- The sources of that role, highest first. kind: enum reason_kind (metadb/packages/explain.h). slug: the team that has
+-- The highest role that any credential of an account can have. Single sign-on leaves another organization's robot only
+-- its assigned role.
+CREATE OR REPLACE FUNCTION account_role(a account, p package) RETURNS smallint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN CASE WHEN a.organization_id <> p.namespace_id
+			AND (SELECT n.sso_required FROM account n WHERE n.id = p.namespace_id)
+		THEN assigned_role(a.id, p.namespace_id, p.name, CASE WHEN NOT p.inherits THEN p.id END)
+		ELSE person_role(a.id, p) END;
+END $$;
+
+-- The grants to teams that apply to a package. The columns are those of role_reasons(). The function is inlined.
+CREATE OR REPLACE FUNCTION team_grants(p package)
+RETURNS TABLE (team_id bigint, kind integer, role smallint, given integer, pattern text) LANGUAGE sql STABLE AS $$
+	SELECT g.team_id, :REASON_TEAM, g.role, 0, '' FROM package_team g WHERE g.package_id = p.id AND NOT p.inherits
+	UNION ALL
+	SELECT g.team_id, :REASON_TEAM, g.role, 0, g.pattern FROM package_role g
+	WHERE g.organization_id = p.namespace_id AND g.team_id IS NOT NULL AND p.name LIKE glob_like(g.pattern)
+	UNION ALL
+	SELECT g.team_id, :REASON_REPOSITORY_TEAM, role_through(g.role), g.role::integer, '' FROM repository_team g
+	WHERE g.repository_id = p.repository_id AND p.inherits
+	AND (SELECT is_live(r.deleted_at) FROM repository r WHERE r.id = p.repository_id)
+$$;
+
+-- The rows that membership in a team adds to role_reasons().
+CREATE OR REPLACE FUNCTION team_reasons(p_team bigint, p package)
+RETURNS TABLE (kind integer, role smallint, slug text, own text, given integer, pattern text, effective boolean)
+LANGUAGE sql STABLE AS $$
+	SELECT g.kind, g.role, (SELECT t.slug FROM team t WHERE t.id = w.ancestor_id),
+		(SELECT t.slug FROM team t WHERE t.id = p_team), g.given, g.pattern, true
+	FROM team_path w CROSS JOIN LATERAL (SELECT * FROM team_grants(p) l WHERE l.team_id = w.ancestor_id OFFSET 0) g
+	WHERE w.team_id = p_team OFFSET 0
+$$;
+
+-- The sources of a role, highest first. kind: enum reason_kind (metadb/packages/explain.h). slug: the team that has
 -- the grant. own: the user's team, which may be below it. given: the role on the package's repository.
 -- pattern: of a role on many packages, or ''. effective: false for a dormant grant.
 CREATE OR REPLACE FUNCTION role_reasons(person bigint, p package)
@@ -178,27 +211,18 @@ DECLARE
 BEGIN
 	SELECT r.id, a.base_role, a.id AS owner INTO o FROM repository r JOIN account a ON a.id = r.owner_id
 	WHERE p.inherits AND r.id = p.repository_id AND r.deleted_at IS NULL;
-	RETURN QUERY WITH teams AS (SELECT t.id, t.slug, own.slug AS own FROM team_member m
-			JOIN team own ON own.id = m.team_id JOIN team_path w ON w.team_id = own.id
-			JOIN team t ON t.id = w.ancestor_id WHERE m.account_id = person)
-	SELECT w.* FROM (
+	RETURN QUERY SELECT w.* FROM (
 		SELECT :REASON_OWNER, :ROLE_ADMIN::smallint, '', '', 0, '', true
 			WHERE namespace_owned(p.namespace_id, person)
 		UNION ALL SELECT :REASON_GRANT, g.role, '', '', 0, '',
 				g.approved OR grant_counts(p.namespace_id, p.visibility, person)
 			FROM package_grant g WHERE g.package_id = p.id AND g.account_id = person AND NOT p.inherits
-		UNION ALL SELECT CASE WHEN h.team_id IS NULL THEN :REASON_GRANT ELSE :REASON_TEAM END, h.role,
-				coalesce(t.slug, ''), coalesce(own.slug, ''), 0, h.pattern, true
-			FROM held_roles(person) h LEFT JOIN team t ON t.id = h.team_id
-			LEFT JOIN team own ON own.id = h.own_team
-			WHERE h.organization_id = p.namespace_id AND p.name LIKE glob_like(h.pattern)
-		UNION ALL SELECT :REASON_TEAM, g.role, t.slug, t.own, 0, '', true
-			FROM teams t JOIN package_team g ON g.team_id = t.id
-			WHERE g.package_id = p.id AND NOT p.inherits
+		UNION ALL SELECT :REASON_GRANT, g.role, '', '', 0, g.pattern, true FROM package_role g
+			WHERE g.robot_id = person AND g.organization_id = p.namespace_id
+			AND p.name LIKE glob_like(g.pattern)
+		UNION ALL SELECT t.* FROM team_member m, team_reasons(m.team_id, p) t WHERE m.account_id = person
 		UNION ALL SELECT :REASON_REPOSITORY, role_through(g.role), '', '', g.role, '', true
 			FROM repository_grant g WHERE g.repository_id = o.id AND g.account_id = person
-		UNION ALL SELECT :REASON_REPOSITORY_TEAM, role_through(g.role), t.slug, t.own, g.role, '', true
-			FROM teams t JOIN repository_team g ON g.team_id = t.id WHERE g.repository_id = o.id
 		UNION ALL SELECT :REASON_BASE, role_through(o.base_role), '', '', o.base_role, '', true
 			FROM membership m
 			WHERE m.organization_id = o.owner AND m.account_id = person AND o.base_role > :REPOSITORY_NONE

@@ -62,7 +62,7 @@ LANGUAGE sql IMMUTABLE AS $$
 		distro(checked_with) download(last_at) download_check(last_at) download_package(last_at)
 		download_source(at) download_version(last_at) event(at) finding(since reached_at)
 		forge_link(unlinked_at) group_mapping(created_at) hook(created_at updated_at) instance(created_at)
-		invitation(created_at) issuer(created_at updated_at) issuer_sign_in(updated_at)
+		invitation(created_at) issuer(created_at updated_at) issuer_sign_in(updated_at) last_sign_in(at)
 		managed_object(updated_at) manifest(created_at pushed_again_at) membership(since) node(retired_at)
 		object(stored_at verified_at used_at) package(created_at published_at linked_at tagged_at
 		unlinked_at purged_at moved_at) package_actions(created_at) package_alias(created_at)

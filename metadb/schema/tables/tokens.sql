@@ -82,3 +82,9 @@ CREATE TABLE signing_key (
 	encrypted_signs_from timestamptz,
 	replaced boolean NOT NULL DEFAULT false	-- by `key rotate tokens`
 );
+
+-- When a user last opened a session. The session itself is deleted some time after it ends.
+CREATE TABLE last_sign_in (
+	account_id bigint PRIMARY KEY REFERENCES account ON DELETE CASCADE,
+	at timestamptz NOT NULL
+);

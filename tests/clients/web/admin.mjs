@@ -71,6 +71,11 @@ await tests({
 				await page.click("tbody summary");
 				assert.match(await words(page, "tbody .menu"), /Rename/);
 				assert.doesNotMatch(await words(page, "tbody .menu"), /Suspend|Remove site admin|Delete/);
+				await page.waitForSelector("td[data-label='Last sign-in'] time");
+				await page.click("tbody summary");
+				await page.click("text=Tokens and access");
+				await page.waitForSelector("fieldset tbody button:enabled");
+				await page.waitForSelector(`table.access a:text-is('${admin}/own')`);
 
 				await go(page, "/admin/organizations");
 				await Promise.all([page.waitForEvent("load"), page.click("th >> text=Packages")]);

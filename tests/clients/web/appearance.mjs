@@ -36,6 +36,8 @@ const PAGES = {
 	"/settings/storage": login,
 	"/settings/hooks": login,
 	"/settings/remotes": login,
+	"/settings/access": login,
+	[`/organizations/${house}/settings/access`]: login,
 	"/settings/delegations": login,
 	[`/organizations/${house}/settings/profile`]: login,
 	[`/organizations/${house}/settings/delegations`]: login,
@@ -66,6 +68,7 @@ const PAGES = {
 	"/admin/directories": given.admin,
 	"/admin/hooks": given.admin,
 	"/admin/remotes": given.admin,
+	"/admin/access": given.admin,
 	"/admin/delegations": given.admin,
 	"/admin/audit-log": given.admin,
 };

@@ -15,6 +15,36 @@ async function andAgain(page, act) {
 	await settled(page);
 }
 
+/** Grants roles on the pages of the robot ci and of a team, and exports the robot's access. */
+async function reviewAccess(page) {
+	for (const [path, pattern] of [[`${SETTINGS}/robots?robot=ci`, "*"], [`${TEAMS}/${given.team}`, "future/*"]]) {
+		await go(page, path);
+		await page.click("text=Add role");
+		await page.fill("#pattern", pattern);
+		await andAgain(page, () => page.click("dialog button[type=submit]"));
+		await page.waitForSelector(`table.access code:text-is('${house}/${pattern}')`);
+	}
+	await page.click("tr:has-text('future/*') button");
+	await andAgain(page, () => page.click("dialog button[type=submit]"));
+	await go(page, PEOPLE);
+	await page.click(`tr a[href$='access?user=${login}']`);
+	await page.waitForSelector(`table.access :text('admin: owner of ${house}')`);
+	await page.fill("[name=user]", "");
+	await page.fill("[name=robot]", `${house}+ci`);
+	await Promise.all([page.waitForEvent("load"), page.click("button:text-is('Filter')")]);
+	const exported = async format => {
+		const [file] = await Promise.all([page.waitForEvent("download"), page.click(`text=Export ${format}`)]);
+		return readFile(await file.path(), "utf8");
+	};
+	const lines = (await exported("CSV")).trim().split("\r\n"),
+		entries = JSON.parse(await exported("JSON"));
+	assert.ok(lines[1].startsWith(`"${house}","","*","robot","${house}+ci","read"`), lines[1]);
+	assert.equal(lines.length, entries.length + 1);
+	await go(page, `/orgs/${house}/packages/container/${encodeURIComponent(entries[1].package)}/settings`);
+	await page.click("text=List everyone with access");
+	await page.waitForSelector(`table.access :text-is('${house}+ci')`);
+}
+
 /** Adds, changes and removes the role of the robot ci on all packages. */
 async function managePackageRole(page) {
 	await go(page, `${SETTINGS}/roles`);
@@ -144,6 +174,7 @@ await tests({
 				assert.match(await words(page, ".made"), new RegExp(`docker login .* -u ${house}\\+ci`));
 				await page.click(".made .copy");
 				await managePackageRole(page);
+				await reviewAccess(page);
 				await go(page, `${SETTINGS}/robots?robot=ci`);
 				await page.click("text=Delete robot");
 				await page.click("dialog button[type=submit]");

@@ -1,5 +1,6 @@
-// The English texts of site/package_roles.js.
+// The English texts of site/pattern_roles.js.
 const texts = {
+	title: "Package roles",
 	add: "Add role",
 	grantee: "Team or robot",
 	team: "Team",

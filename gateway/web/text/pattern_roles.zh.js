@@ -1,5 +1,6 @@
-// The Chinese texts of site/package_roles.js.
+// The Chinese texts of site/pattern_roles.js.
 const texts = {
+	title: "软件包角色",
 	add: "添加角色",
 	grantee: "团队或机器人",
 	team: "团队",

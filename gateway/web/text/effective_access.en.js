@@ -1,0 +1,17 @@
+// The English texts of site/effective_access.js.
+const texts = {
+	about: "Everyone who can access each package, and why. A token's scopes and limits can allow less than its role.",
+	filters: {package: "Package", user: "User", robot: "Robot", team: "Team", repository: "Repository"},
+	filter: "Filter",
+	who: "Who",
+	why: "Role and reason",
+	lastSignIn: "Last sign-in",
+	lastTokenUse: "Last token use",
+	types: {
+		user: "User", robot: "Robot", team: "Team", workflow: "Workflows", codespace: "Codespaces",
+		site_admin: "Site administrator", anyone: "Anyone", all_accounts: "All accounts",
+	},
+	issuer: (/** @type {string} */ url) => `Workloads can log in through the rules of ${url}`,
+	more: "Show more",
+	none: "No access to any package.",
+};
