@@ -205,6 +205,17 @@ COMMAND("access inherit OWNER/NAME STATE [--dry-run]",
 COMMAND("access check OWNER/NAME [USERNAME]",
 	"shows your role on a package, or that of another user, and the reason for it",
 	access_check, "$ access check acme/web bob")
+COMMAND("access review [TARGET] [--user USERNAME] [--robot USERNAME] [--team TEAM] "
+	"[--repository REPOSITORY] [--limit N]",
+	"lists who can access which package, and why; TARGET is OWNER or OWNER/NAME, and "
+	"defaults to the whole site",
+	access_review,
+	"--user only the access of this user\n"
+	"--robot only that of this robot, as ORG+NAME\n"
+	"--team only that of this team\n"
+	"--repository only that of this repository's workflows and codespaces\n"
+	"--limit lists at most N entries\n"
+	"$ access review acme --team backend")
 
 COMMAND("role list ORG",
 	"lists the roles of teams and robots on all packages of an "
@@ -888,7 +899,8 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"--untagged also copy the untagged images of GitHub or Harbor\n"
 	"$ import ghcr.io/acme --login login.txt --dry-run")
 
-COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip-secrets]",
+COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip-secrets] "
+	"[--require-validation]",
 	"configures the registry from YAML or JSON files, directories or `-`; --prune deletes "
 	"what the configuration NAME no longer declares; --dry-run exits with 2 if there are "
 	"changes",
@@ -897,6 +909,7 @@ COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip
 	"--prune delete the objects that this configuration no longer declares\n"
 	"--take-over change or prune objects that another configuration manages or needs\n"
 	"--skip-secrets in a dry run, neither read nor compare secrets\n"
+	"--require-validation change nothing if the registry's trial run does not finish\n"
 	"$ apply registry.yaml --dry-run")
 COMMAND("export [ORG]… [--packages] [--schema]",
 	"prints the configuration as a file for `apply`; --packages adds the settings of "
