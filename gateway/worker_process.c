@@ -33,6 +33,7 @@
 #include "gateway/oidc/issuer_description.h"
 #include "gateway/oidc/issuer_keys.h"
 #include "gateway/registry/download_counter.h"
+#include "gateway/registry/pull_recorder.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule.h"
@@ -353,9 +354,11 @@ static void on_drain_time(void *arg)
 /* The database has all counted pulls and knows of the shutdown, or COUNT_MS have passed. */
 static bool last_reports_sent(struct worker_process *p)
 {
+	bool recorded = pull_recorder_drained(p->worker.pulls);
+
 	if (p->empty_ms == 0)
 		p->empty_ms = clock_now_ms();
-	return (download_counter_drained(p->worker.downloads) &&
+	return (download_counter_drained(p->worker.downloads) && recorded &&
 		secret_watch_stop_reported(p->secrets)) ||
 	       clock_now_ms() - p->empty_ms > COUNT_MS;
 }
@@ -478,6 +481,7 @@ static void open_clients(struct worker_process *p)
 	w->issuer_keys = issuer_keys_new();
 	w->issuer_places = issuer_places_new();
 	w->bad_copies = bad_copy_reports_new(w->loop, w->metadb);
+	w->pulls = pull_recorder_new(w->loop, w->metadb, w->set->gateway_pull_records);
 	w->downloads = download_counter_new(
 		w->loop, w->metadb, w->set->database_standby_url[0] != '\0' ? w->name : NULL);
 	if (w->set->cluster_key_file[0] != '\0' && !at_second_site(w)) {
@@ -571,6 +575,7 @@ static void tear_down(struct worker_process *p)
 	end_threads(w);
 	http_server_free(w->server);
 	download_counter_free(w->downloads);
+	pull_recorder_free(w->pulls);
 	bad_copy_reports_free(w->bad_copies);
 	w->bad_copies = NULL;
 	object_usage_free(w->object_usage);

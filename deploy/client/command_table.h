@@ -116,6 +116,9 @@ COMMAND("package export URL [OWNER]… [--login FILE] [--replace] [--auth METHOD
 	package_export,
 	"--replace overwrite tags that differ at the target\n" CONNECTION_OPTIONS
 	"$ package export https://new.example.org --login -")
+COMMAND("package pulls OWNER/NAME",
+	"lists who pulled any version of a package, even if deleted", package_pulls,
+	"$ package pulls acme/web")
 COMMAND("package delete OWNER/NAME [--dry-run]", "deletes a package with all of its versions",
 	package_delete, "$ package delete acme/web")
 COMMAND("package restore OWNER/NAME", "restores the most recently deleted package of that name",
@@ -134,6 +137,9 @@ COMMAND("version list OWNER/NAME [--untagged] [--deleted] [--sort ORDER] [--reve
 COMMAND("version show OWNER/NAME[:VERSION]", "shows the details of a version", version_view,
 	"$ version show acme/web:1.4\n"
 	"$ version show acme/web --jq .name")
+COMMAND("version pulls OWNER/NAME[:VERSION]",
+	"lists who pulled a version; name a deleted one by its full digest", version_pulls,
+	"$ version pulls acme/web:1.4 --jq '.records[].last_address'")
 COMMAND("version delete OWNER/NAME:VERSION… [--force] [--revoke] [--dry-run]",
 	"deletes versions with all of their tags; --force also deletes the last tagged "
 	"version",

@@ -13,6 +13,7 @@
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/manifest_record.h"
 #include "gateway/registry/precondition.h"
+#include "gateway/registry/pull_recorder.h"
 #include "gateway/registry/quota.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
@@ -59,7 +60,10 @@ static int refuse_reference(struct request *rq, const char *text, bool writing)
 static void count(struct request *rq, const struct manifest_info *m,
 		  const struct reference *ref, bool sent)
 {
-	download_counter_add(rq->worker->downloads, m, ref->is_digest ? NULL : ref->tag, sent);
+	const char *tag = ref->is_digest ? NULL : ref->tag;
+
+	download_counter_add(rq->worker->downloads, m, tag, sent);
+	pull_recorder_add(rq->worker->pulls, rq, m->package_id, &m->digest, tag, sent);
 }
 
 static bool client_has(struct request *rq, const struct digest *d)
@@ -140,13 +144,13 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
 			    bool has_policy)
 {
-	int rc = has_policy && sends_body(rq, &body->digest)
-			 ? await_policy_check_relayed(rq, &body->digest)
-			 : 0;
+	bool send = sends_body(rq, &body->digest);
+	int rc = has_policy && send ? await_policy_check_relayed(rq, &body->digest) : 0;
 
-	return rc != 0 ? rc
-		       : reply_manifest(rq, &body->digest, body->parsed.media_type,
-					body->bytes);
+	if (rc != 0)
+		return rc;
+	pull_recorder_add(rq->worker->pulls, rq, rq->package_id, &body->digest, NULL, send);
+	return reply_manifest(rq, &body->digest, body->parsed.media_type, body->bytes);
 }
 
 int v2_manifest_reference(struct request *rq, struct reference *out)

@@ -91,6 +91,7 @@
 	ROUTE(POST,   P "/restore",                       PACKAGE_RESTORE, api_package_restore) \
 	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads, AUDITORS) \
 	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads, AUDITORS) \
+	ROUTE(GET,    P "/pull-records",                  SETTINGS,        api_pull_records, AUDITORS) \
 	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage, AUDITORS) \
 	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN) \
@@ -198,6 +199,7 @@
 	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations, AUDITORS) \
+	ROUTE(GET,    P "/pull-records",                  REVIEW,          api_pull_records, AUDITORS) \
 	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get, AUDITORS) \
 	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \

@@ -53,6 +53,7 @@ struct worker {
 	struct bad_copy_reports
 		*bad_copies; /* bad and missing copies, to be reported to the keeper */
 	struct download_counter *downloads;
+	struct pull_recorder *pulls;
 	struct cache *blobs;		 /* small ones: gateway/transfer/blob_cache.h */
 	struct http_server *server;	 /* listeners and connections */
 	const struct cidr_list *proxies; /* gateway.trusted_proxies; NULL: none */

@@ -36,11 +36,14 @@ def test_trust_pages(cluster, web_program):
         job = project.job_with(workflow_ref=f"{project.repository}/.github/workflows/release.yml@refs/heads/main",
                                sha="1a2b3c4d" * 5)
         digests = {"vulnerable": project.push("1.0", job), "failed": project.built, "waiting": project.push("new")}
+        ok(project.pull("1.0", job), 200)
     owner, member, key = project.owner, Person(cluster), Key()
     digests["stale"] = project.push("old")
     ok(cluster.admin("PUT", f"users/{owner.login}/site_admin"), 204)
     enroll(cluster, project.org, member.login)
     ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}), 200)
+    for client in member.registry(), cluster.anonymous():
+        ok(client.manifest(project.name, "1.0"), 200)
     given = {"org": project.org, "token": owner.token, "publicKey": key.public_pem, "privateKey": key.private_pem,
              "ids": {name: project.version_id(digest) for name, digest in digests.items()}}
     web_program("trust", owner, stage="without a scanner", **given)
@@ -60,6 +63,9 @@ def test_trust_pages(cluster, web_program):
     project.hold(digests["stale"])
     report = f"{project.path}/versions/{given['ids']['vulnerable']}/trust"
     wait_for("the signature does not count", lambda: owner.get(report)["signed_by"] == ["release"])
+    records = f"{project.path}/pull-records?digest={digests['vulnerable']}"
+    wait_for("the pulls are not recorded", lambda: None in [one["account"] for one in owner.get(records)["records"]])
+    cluster.query("SELECT pull_gap_add(0, 'restore', now() - interval '1 hour', now())")
     web_program("trust", owner, stage="as an owner", **given)
     web_program("trust", member, stage="as a member", **given)
 

@@ -35,6 +35,7 @@ PACKAGE = {
     "/transfer": {"POST": ("settings", 422)},
     "/aliases": {"GET": ("settings", 200)},
     "/downloads": {"GET": ("read", 200)},
+    "/pull-records": {"GET": ("settings", 200)},
     "/storage": {"GET": ("settings", 200)},
     "/retention": {"GET": ("settings", 200), "PUT": ("settings", 200)},
     "/retention/preview": {"POST": ("settings", 200)},
@@ -283,7 +284,8 @@ ROUTES = {
        for path, methods in TRUST.items() for owner, read, write in (
            ("orgs/{org}", "member", "owner"), ("users/{username}", "site", "site"),
            ("user", "read:packages", "write:packages"))},
-    **{f"/api/v3/{owner}/policy/violations": {"GET": (need, 200)}
+    **{f"/api/v3/{owner}/{path}": {"GET": (need, status)}
+       for path, status in (("policy/violations", 200), ("pull-records", 422))
        for owner, need in (("orgs/{org}", "owner"), ("users/{username}", "site"), ("user", "read:packages"))},
     **{f"/api/v3/{owner}/inventory": {"GET": (need, 422)} for owner, need in (
         ("orgs/{org}", "member's packages"), ("users/{username}", "site"), ("user", "read:packages"),

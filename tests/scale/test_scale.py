@@ -29,6 +29,7 @@ JOBS = {  # the jobs that get work, with their functions
            "versions_count", "audit_expire", "tokens_expire"),
     "permission changes": ("rights_changes_prune",), "retention": ("retention_next", "image_versions", "image_delete"),
     "download totals": ("downloads_aggregate",), "usage totals": ("usage_step",), "quota totals": ("quota_step",),
+    "pull records": ("pull_records_aggregate",),
     "webhooks": ("hooks_read",), "verdicts": ("trust_run_turn",), "security summaries": ("security_summarize",),
     "problems": ("problem_list", "account_problems")}
 

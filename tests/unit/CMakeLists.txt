@@ -49,6 +49,8 @@ packhouse_unit_test(password test_password.c LINK packhouse_gateway_text)
 packhouse_unit_test(rate_table test_rate_table.c LINK packhouse_gateway_text)
 packhouse_unit_test(download_table test_download_table.c LINK packhouse_gateway_text)
 packhouse_unit_test(download_counter test_download_counter.c ../../gateway/registry/download_counter.c LINK packhouse_gateway_text)
+packhouse_unit_test(pull_recorder test_pull_recorder.c ../../gateway/registry/pull_recorder.c
+	LINK packhouse_gateway_text)
 packhouse_unit_test(conn_counts test_conn_counts.c LINK packhouse_gateway_text)
 packhouse_unit_test(bearer_cache test_bearer_cache.c LINK packhouse_gateway_text)
 packhouse_unit_test(manifest test_manifest.c LINK packhouse_gateway_text)

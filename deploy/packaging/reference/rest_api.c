@@ -54,7 +54,7 @@ static const struct area {
 	{"delegations", "Delegations", {"delegations.json"}},
 	{"managed-objects", "Managed objects", {"managed_objects.json"}},
 	{"dry-runs", "Dry runs", {"dry_runs.json"}},
-	{"audit-log", "Audit log", {"audit.json"}},
+	{"audit-log", "Audit log", {"audit.json", "pull_records.json"}},
 	{"cluster",
 	 "Problems, storage cluster, sites and maintenance mode",
 	 {"problems.json", "operations.json", "storage.json", "sites.json", "modes.json"}},

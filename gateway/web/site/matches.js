@@ -186,8 +186,9 @@ function searchExport(request) {
  * The results of the search in the URL.
  * @param {(query: Record<string, any>) => Promise<import("./core.js").Answer>} call @param {string} scope names the packages
  * @param {() => Promise<HTMLElement[]>} similar links to components with a similar name
+ * @param {typeof api} read for pull records
  */
-export function searchResults(call, scope, similar) {
+export function searchResults(call, scope, similar, read) {
 	const filters = [...(byId ? [] : ["below", "type"]), "pulled_within", "running", "in_use", "tagged"];
 	const query = {[byId ? "vulnerability" : "component"]: subject, ...Object.fromEntries(filters.map(name => [name, asked.get(name)?.trim()]))};
 	const request = (/** @type {Record<string, string>} */ page) => call({...query, ...page});
@@ -204,8 +205,14 @@ export function searchResults(call, scope, similar) {
 	// `unscanned` is a running total.
 	const above = (/** @type {Api.Inventory} */ {unscanned, cursor}, /** @type {Api.InventoryMatch[]} */ matches) => {
 		const hidden = matches.some(match => match.running === null);
+		const records = el("div");
+		const load = async () => (await import("./pull_records.js")).pullRecords([...matches], read, cursor !== null);
+		const whoPulled = el("button", {type: "button", click: () => loadInto(records, load)}, texts.whoPulled);
 		return [
-			matches.length > 0 && el("div", {class: "tools"}, el("h2", null, texts.found(matches.length, matches.filter(isRunning).length, cursor !== null, hidden)), searchExport(request)),
+			records,
+			matches.length > 0 && el("div", {class: "tools"},
+				el("h2", null, texts.found(matches.length, matches.filter(isRunning).length, cursor !== null, hidden)),
+				whoPulled, searchExport(request)),
 			(hidden || onlyRunning) && el("p", {class: "hint"}, texts.hiddenWhy),
 			!!unscanned && notice("warning", texts.unscanned(unscanned, unscanned >= UNSCANNED_MAX)),
 		];

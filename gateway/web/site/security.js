@@ -20,7 +20,8 @@ const section = location.pathname.split("/")[1];
 const owner = section === "orgs" ? org : (asked.get("owner") ?? "");
 const affiliated = section === "security" && asked.get("affiliated") === "true";
 const subject = (asked.get("q") ?? "").trim();
-const view = subject !== "" ? "search" : (["vulnerabilities", "images", "violations", ...(section === "security" ? ["policies"] : [])].find(one => one === asked.get("view")) ?? "overview");
+const view = subject !== "" ? "search" : (["vulnerabilities", "images", "violations", "pulls",
+	...(section === "security" ? ["policies"] : [])].find(one => one === asked.get("view")) ?? "overview");
 let call = api;
 
 /** @param {Record<string, any>} members those without a value are omitted */
@@ -248,8 +249,12 @@ async function search() {
 		const names = (await call(apiPath("security/components", {q: [...subject.split(" ")[0]].slice(0, 128).join("")}))).data;
 		return names.filter(name => name !== subject.toLowerCase()).map(name => el("a", {class: "chip", href: address({q: name})}, name));
 	};
-	return {controls: searchFilters(), content: searchResults(query => call(apiPath("inventory", query)), scope, similar)};
+	const content = searchResults(query => call(apiPath("inventory", query)), scope, similar, call);
+	return {controls: searchFilters(), content};
 }
+
+/** @returns {Promise<View>} */
+const pulls = async () => ({content: (await import("./pull_records.js")).pullSearch(call)});
 
 /** The accounts whose policies the user can open. @param {Session} [state] @returns {Promise<View>} */
 async function policies(state) {
@@ -277,10 +282,10 @@ async function formerNames() {
 }
 
 /** @type {Record<string, (state?: Session) => Promise<View>>} */
-const VIEWS = {overview, vulnerabilities, images, violations: images, search, policies};
+const VIEWS = {overview, vulnerabilities, images, violations: images, search, policies, pulls};
 
 /** @param {View} drawn @param {Session} [state] */
-const body = ({controls, content}, state) => [view !== "policies" && searchForm(controls, state), content];
+const body = ({controls, content}, state) => [!["policies", "pulls"].includes(view) && searchForm(controls, state), content];
 
 if (section === "orgs")
 	organizationPage("security", VIEWS[view], (drawn, {manages}) => {

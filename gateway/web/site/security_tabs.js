@@ -7,7 +7,8 @@ import {tabs} from "./core.js";
  * @param {Record<string, string>} more the keys and addresses of the tabs after the lists
  */
 export function securityTabs(now, base, more) {
-	const lists = ["vulnerabilities", "images", "violations"].map(view => [view, `${base}${base.includes("?") ? "&" : "?"}view=${view}`]);
+	const lists = ["vulnerabilities", "images", "violations", "pulls"]
+		.map(view => [view, `${base}${base.includes("?") ? "&" : "?"}view=${view}`]);
 	const all = [["overview", base], ...lists, ...Object.entries(more)];
 	return tabs(texts.label, now, all.map(([key, href]) => [key, href, texts.views[key]]));
 }

@@ -44,7 +44,7 @@ const {full, path, below} = here;
 const reference = `${registry}/${full}`;
 const id = location.pathname.replace(/.*\//, "");
 const asked = new URLSearchParams(location.search);
-const TABS = ["overview", "vulnerabilities", "layers", "files", "attachments"];
+const TABS = ["overview", "vulnerabilities", "layers", "files", "attachments", "pulls"];
 const tab = TABS.find(one => one === asked.get("tab")) ?? (asked.has("files") ? "files" : "overview");
 const needsImage = tab === "layers" || tab === "files";
 const STEPS_MAX = 500;
@@ -391,6 +391,7 @@ function tabBar({contents, image}) {
 		layers: image?.kind === "image",
 		files: image?.kind === "image" || image?.layers.some(layer => /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "")),
 		attachments: true,
+		pulls: version.viewer.role === "admin",
 	};
 	const label = (/** @type {string} */ key) =>
 		texts.tabs[key] + (key === "attachments" && attached > 0 ? ` (${count(attached)}${more ? "+" : ""})` : "");
@@ -457,6 +458,8 @@ page(full, async state => {
 		layers: () => (image ? layersTab(image) : noImage()),
 		files: async () => (image ? (await import("./files.js")).filesTab(path, image) : noImage()),
 		attachments: () => attachmentsTab(view, report),
+		pulls: async () => (await import("./pull_records.js"))
+			.pullRecords([{package: full, digest: view.selected && image ? image.name : version.name}]),
 	};
 	drawMarks(marks, version);
 	document.title = `${full}:${title} · Packhouse`;

@@ -9,6 +9,7 @@ const JOBS = {
 	"permission changes": "清理权限变更记录",
 	"retention": "执行保留规则",
 	"download totals": "下载量汇总",
+	"pull records": "拉取记录",
 	"usage totals": "用量汇总",
 	"cache eviction": "缓存淘汰",
 	"quota totals": "配额汇总",

@@ -10,6 +10,7 @@ const texts = {
 	hidden: "Hidden",
 	hiddenWhy: "You can see which images are running only in packages on which you have a role.",
 	searching: "Searching…",
+	whoPulled: "Who pulled these images?",
 	more: "Search for more",
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
 	upgradeGrace: "New since the upgrade; takes effect ",

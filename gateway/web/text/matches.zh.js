@@ -10,6 +10,7 @@ const texts = {
 	hidden: "不可见",
 	hiddenWhy: "只有在您拥有角色的软件包中，您才能看到哪些镜像正在运行。",
 	searching: "正在搜索…",
+	whoPulled: "谁拉取过这些镜像？",
 	more: "继续搜索",
 	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
 	upgradeGrace: "升级后新增；生效时间：",

@@ -1,6 +1,6 @@
 /*
- * The job that aggregates download counts and deletes expired daily totals. It also runs in
- * read-only and maintenance mode, because it changes no user data.
+ * The jobs that aggregate download counts and pull records, and delete the expired ones. They
+ * also run in read-only and maintenance mode, because they change no user data.
  */
 #include "metadb/packages/downloads.h"
 
@@ -9,6 +9,7 @@
 
 #include "metadb/core/query.h"
 #include "metadb/keeper/jobs/job.h"
+#include "metadb/packages/pull_records.h"
 #include "metadb/retention/sites.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
@@ -76,4 +77,18 @@ int await_download_totals_job(struct job *job)
 	if (rc >= 0)
 		rc = await_pull_reporters_check(job->keeper->db);
 	return rc < 0 ? rc : 0;
+}
+
+int await_pull_records_job(struct job *job)
+{
+	int64_t *next_expiry_ms = job_state(job, sizeof(*next_expiry_ms));
+	int more = await_pull_records_aggregate(job->keeper->db), rc;
+
+	if (more < 0 || clock_now_ms() < *next_expiry_ms)
+		return more;
+	rc = await_pull_records_expire(job->keeper->db,
+				       (int)settings()->keeper_pull_record_days);
+	if (rc == 0)
+		*next_expiry_ms = clock_now_ms() + OLD_MS;
+	return rc != 0 ? rc : more;
 }

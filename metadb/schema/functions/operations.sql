@@ -63,6 +63,7 @@ DECLARE
 			UNION ALL SELECT FROM package_blob WHERE review_at <= now()
 			UNION ALL SELECT FROM instance WHERE dead_at <= $1'
 		WHEN 'download totals' THEN 'download'
+		WHEN 'pull records' THEN 'pull_batch'
 		WHEN 'usage totals' THEN 'usage_due'
 		WHEN 'quota totals' THEN 'quota_change WHERE bytes IS NOT NULL'
 		WHEN 'group mappings' THEN 'group_backlog'

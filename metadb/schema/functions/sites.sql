@@ -52,6 +52,8 @@ BEGIN
 	ELSIF NOT p_lost THEN
 		PERFORM set_config('synchronous_commit', 'off', true);
 	END IF;
+	INSERT INTO pull_batch (since, until, gap) SELECT r.reported_at, stored, 'outage' FROM pull_reporter r
+	WHERE r.id = CASE p_site WHEN '' THEN 0 ELSE p_id END AND stored > r.reported_at + interval '15 seconds';
 	INSERT INTO pull_reporter AS r (id, name, site, reported_at, lost_at)
 	SELECT 0, 'the gateways', NULL, stored, NULL WHERE p_site = ''
 	UNION ALL

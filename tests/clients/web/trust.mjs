@@ -215,6 +215,30 @@ const asOwner = {
 			assert.match(await words(page, "tbody:has(tr)"), /busybox[^]*production/);
 		}),
 
+	"two clicks lead from a vulnerability to those who pulled the affected images": () =>
+		signedIn(async page => {
+			const check = async () => {
+				await page.waitForSelector("#pull-records tbody");
+				const text = await words(page, "#pull-records");
+				for (const part of [/Workflow of /, /Token …\w{8}/, /Anonymous/, /127\.0\.0\.1/, /incomplete[^]*was restored/])
+					assert.match(text, part);
+			};
+			await reloadUntil(page, SECURITY, /CVE-2021-44228/);
+			await page.click("tbody a:text-is('CVE-2021-44228')");
+			await press(page, "Who pulled these images?");
+			await check();
+			const [download] = await Promise.all([page.waitForEvent("download"), page.click("#pull-records button")]);
+			assert.equal(download.suggestedFilename(), "pull-records-incomplete.csv");
+			assert.match(await readFile(await download.path(), "utf8"), /"last_address"[^]*"127\.0\.0\.1"/);
+			await go(page, versionPage("vulnerable"));
+			await page.click("a:text-is('Pulled by')");
+			await check();
+			await go(page, `${SECURITY}?view=pulls`);
+			await page.fill("[name=image]", `${org}/app`);
+			await press(page, "Show pulls");
+			await check();
+		}),
+
 	"the overview leads to the affected images, and exports are safe for a spreadsheet": () =>
 		signedIn(async page => {
 			await reloadUntil(page, "/security", /CVE-2021-44228/);

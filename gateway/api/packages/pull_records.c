@@ -1,0 +1,71 @@
+/* GET …/pull-records of a package. The owner's route also finds deleted packages. */
+#include "metadb/packages/pull_records.h"
+
+#include <string.h>
+
+#include "gateway/api/cursor.h"
+#include "gateway/api/object.h"
+#include "gateway/api/owner.h"
+#include "gateway/api/query.h"
+#include "gateway/auth/auth.h"
+#include "gateway/request/handlers.h"
+#include "gateway/request/json.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+
+#define RESOURCE "PullRecords"
+
+static int read_query(struct request *rq, struct pull_query *q, struct digest *digest)
+{
+	const char *version = request_query(rq, "digest"), *after = request_query(rq, "cursor");
+	struct cursor cursor = {0};
+	int64_t size = 0;
+	int status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
+
+	if (status != 0)
+		return status;
+	if (version != NULL && digest_parse(version, strlen(version), digest) < 0)
+		return api_json_wrong(
+			rq, RESOURCE, "digest",
+			"[digest_invalid] must be a digest such as sha256:9f86d08…");
+	if (after != NULL && *after != '\0' && cursor_read(rq->arena, after, &cursor) < 0)
+		return api_json_wrong(rq, RESOURCE, "cursor",
+				      "must be the cursor of the previous page");
+	q->name = request_query(rq, "package");
+	if (q->name == NULL && rq->package_id == 0)
+		return api_json_wrong(rq, RESOURCE, "package", "[value_required] is required");
+	q->digest = version != NULL ? digest : NULL;
+	q->at = cursor.id;
+	q->word = cursor.word;
+	q->limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;
+	return 0;
+}
+
+int api_pull_records(struct request *rq)
+{
+	struct retention_owner owner;
+	int rc = await_api_owner(rq, &owner);
+	struct pull_query q = {.namespace_id = owner.account_id,
+			       .package_id = owner.package_id};
+	struct digest digest;
+	struct cursor next;
+	json_t *row, *page;
+
+	if (rc == 0 && q.package_id == 0 && !auth_reads_site(rq))
+		rc = await_auth_check_restriction(rq, q.namespace_id,
+						  rq->org != NULL ? rq->org->account.login
+								  : rq->caller->login);
+	if (rc == 0)
+		rc = read_query(rq, &q, &digest);
+	if (rc != 0)
+		return rc;
+	rc = await_pull_records_page(rq->worker->metadb, rq->arena, &q, &row);
+	if (rc < 0)
+		return api_failure(rq, rc, "reading pull records");
+	next = (struct cursor){row_int(row, "_at"), row_text(row, "_word")};
+	page = api_object(rq, row);
+	json_object_set_new(page, "cursor",
+			    next.id != 0 ? json_string(cursor_print(rq->arena, &next))
+					 : json_null());
+	return api_json_reply(rq, 200, page);
+}

@@ -1,0 +1,38 @@
+// The English texts of site/pull_records.js.
+import {words} from "./core.js";
+
+const texts = {
+	client: "Pulled by",
+	image: "Image",
+	address: "Last address",
+	first: "First request",
+	last: "Last request",
+	pulls: "Pulls",
+	anonymous: "Anonymous",
+	deleted: "Deleted account",
+	merged: "Several tokens or addresses",
+	workflow: (/** @type {string} */ name) => `Workflow of ${name}`,
+	token: (/** @type {string} */ end) => `Token …${end}`,
+	checks: (/** @type {string} */ n) => `Checks without a download: ${n}`,
+	found: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
+		`${orMore ? "At least " : ""}${n} pull ${n === 1 ? "record" : "records"}`,
+	none: "No pulls were recorded",
+	more: "Load more",
+	show: "Show pulls",
+	searchWhy: "Find out who pulled a package or one of its versions, even after it was deleted.",
+	period: (/** @type {string} */ from, /** @type {string} */ to) =>
+		`The records cover ${from} to ${to}. Earlier and later pulls may be missing.`,
+	incomplete: "This list may be incomplete.",
+	partial: "It covers only the images that the search has found so far.",
+	refused: (/** @type {string} */ name) => `You are not an admin of ${name}, or it does not exist.`,
+	gap: (/** @type {string} */ from, /** @type {string} */ to, /** @type {string} */ why) =>
+		`${from} to ${to}: ${why}.`,
+	gaps: words({
+		disabled: "recording was turned off",
+		gateway_lost: "a gateway was killed or lost its database connection",
+		old_gateway: "a gateway of an earlier release was running",
+		outage: "the database, the keeper or a second site was unavailable",
+		overflow: "an account, or anonymous clients, exceeded the limit on records",
+		restore: "the database was restored or failed over",
+	}),
+};

@@ -1,0 +1,38 @@
+// The Chinese texts of site/pull_records.js.
+import {words} from "./core.js";
+
+const texts = {
+	client: "拉取者",
+	image: "镜像",
+	address: "最近的地址",
+	first: "首次请求",
+	last: "最近请求",
+	pulls: "拉取次数",
+	anonymous: "匿名",
+	deleted: "已删除的账户",
+	merged: "多个令牌或地址",
+	workflow: (/** @type {string} */ name) => `${name} 的工作流`,
+	token: (/** @type {string} */ end) => `令牌 …${end}`,
+	checks: (/** @type {string} */ n) => `仅检查未下载：${n}`,
+	found: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>
+		`${orMore ? "至少 " : ""}${n} 条拉取记录`,
+	none: "没有拉取记录",
+	more: "加载更多",
+	show: "查看拉取记录",
+	searchWhy: "查看谁拉取过某个软件包或其中的某个版本，删除之后也可以查看。",
+	period: (/** @type {string} */ from, /** @type {string} */ to) =>
+		`记录涵盖 ${from} 至 ${to}。此前和此后的拉取可能未列出。`,
+	incomplete: "此列表可能不完整。",
+	partial: "其中只包含目前已搜索到的镜像。",
+	refused: (/** @type {string} */ name) => `您不是 ${name} 的管理员，或者它不存在。`,
+	gap: (/** @type {string} */ from, /** @type {string} */ to, /** @type {string} */ why) =>
+		`${from} 至 ${to}：${why}。`,
+	gaps: words({
+		disabled: "记录功能已关闭",
+		gateway_lost: "某个网关被强制终止或与数据库断开",
+		old_gateway: "仍有旧版本的网关在运行",
+		outage: "数据库、keeper 或第二站点不可用",
+		overflow: "某个账户或匿名客户端的记录数超出上限",
+		restore: "数据库经过恢复或故障转移",
+	}),
+};

@@ -1,0 +1,239 @@
+-- Pull records: who pulled which version, and the periods for which that is not fully known.
+--
+--   pull ──▶ a worker's memory ──every five seconds──▶ pull_batch ──one keeper at a time──▶ pull_record, pull_gap
+--
+-- A worker also reports when it is idle. One that dies or loses the database cannot report a loss, so its gap follows
+-- from its silence, and disappears if it delivers its records after all.
+
+-- Stores a worker's report for the period between two ages. p_number rises with each report that has records or a gap.
+-- Returns false if the worker must keep the report, which also bounds the queue while no keeper runs.
+CREATE OR REPLACE FUNCTION pull_records_append(p_source bigint, p_number bigint, p_since_ms bigint, p_until_ms bigint,
+	p_records json, p_gap text, p_has_standby boolean, p_exiting boolean) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	ended timestamptz := now() - p_until_ms * interval '1 millisecond';
+	has_batch boolean := p_records IS NOT NULL OR p_gap IS NOT NULL;
+	known pull_source;
+BEGIN
+	IF current_setting('transaction_read_only')::boolean OR has_batch AND NOT p_exiting
+		AND (SELECT max(b.id) - min(b.id) FROM pull_batch b) >= 10000 THEN
+		RETURN false;
+	ELSIF p_records IS NULL THEN
+		PERFORM set_config('synchronous_commit', 'off', true);
+	END IF;
+	SELECT * INTO known FROM pull_source WHERE id = p_source FOR UPDATE;
+	IF FOUND THEN
+		UPDATE pull_source SET number = p_number, reported_at = ended, exited = p_exiting, missed_at = NULL
+		WHERE id = p_source AND number <= p_number;
+	ELSE
+		INSERT INTO pull_source (id, number, reported_at, has_standby, exited)
+		VALUES (p_source, p_number, ended, p_has_standby, p_exiting);
+	END IF;
+	IF p_number > known.number + has_batch::integer THEN
+		INSERT INTO pull_batch (since, until, gap) VALUES (known.reported_at, ended, 'restore');
+	END IF;
+	IF has_batch AND p_number > coalesce(known.number, 0) THEN
+		INSERT INTO pull_batch (since, until, gap, records)
+		VALUES (now() - p_since_ms * interval '1 millisecond', ended, p_gap, p_records);
+	END IF;
+	RETURN true;
+END $$;
+
+-- Extends a gap that ended shortly before, or adds one.
+CREATE OR REPLACE FUNCTION pull_gap_add(p_package_id bigint, p_reason text, p_since timestamptz, p_until timestamptz)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO pull_gap AS g (package_id, reason, since, until)
+	VALUES (p_package_id, p_reason, coalesce((SELECT CASE WHEN l.until > p_since - interval '1 hour'
+			THEN l.since END FROM pull_gap l WHERE l.package_id = p_package_id AND l.reason = p_reason
+		AND l.since <= p_since ORDER BY l.since DESC LIMIT 1), date_trunc('minute', p_since)), p_until)
+	ON CONFLICT (package_id, reason, since) DO UPDATE SET until = p_until WHERE g.until < p_until;
+END $$;
+
+-- Finds the gaps that no worker reports. Processes are remembered for an hour, so after a longer time without a check,
+-- an older release may have served pulls unnoticed.
+CREATE OR REPLACE FUNCTION pull_gaps_detect(p_state pull_state) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF NOT adopted() OR p_state.adoption <> (SELECT c.adoption FROM cluster c) THEN
+		PERFORM pull_gap_add(0, 'restore', p_state.checked_at, now());
+	ELSIF p_state.checked_at < now() - interval '1 hour' THEN
+		PERFORM pull_gap_add(0, 'outage', p_state.checked_at, now());
+	END IF;
+	PERFORM pull_gap_add(0, 'outage', s.reported_at, now()) FROM second_site s WHERE site_silent(s);
+	PERFORM pull_gap_add(0, 'old_gateway', p_state.checked_at, now()) FROM process_reports() r
+	WHERE NOT r.keeper AND r.version LIKE '0.5.%' AND r.seen_at > p_state.checked_at - interval '15 seconds'
+	LIMIT 1;
+	UPDATE pull_source SET missed_at = now() WHERE id = ANY (ARRAY(SELECT s.id FROM pull_source s
+		WHERE s.missed_at IS NULL AND s.reported_at < now() - interval '1 minute' FOR UPDATE SKIP LOCKED));
+	UPDATE pull_state SET checked_at = now(), adoption = (SELECT c.adoption FROM cluster c);
+END $$;
+
+-- The key of a client. In descending order, anonymous clients come last.
+CREATE OR REPLACE FUNCTION pull_client(p_account_id bigint, p_repository_id bigint, p_detail text) RETURNS text
+LANGUAGE sql STABLE AS $$
+	SELECT least(p_account_id, 1)::text || left(encode(sha256(convert_to(
+		concat_ws(' ', p_account_id, p_repository_id, p_detail), 'UTF8')), 'hex'), 24)
+$$;
+
+-- Adds a batch to the records. Each account, and all anonymous clients together, may add p_allowance records a day, and
+-- then as many merged ones. Beyond that, the package gets a gap. Existing records are always updated.
+CREATE OR REPLACE FUNCTION pull_records_add(p_records json, p_allowance integer) RETURNS void LANGUAGE plpgsql
+SET timezone = 'UTC' AS $$
+DECLARE
+	r record;
+BEGIN
+	FOR r IN SELECT j.*, least(to_timestamp(j.first), now()) AS first_at,
+			least(to_timestamp(j.last), now()) AS last_at
+		FROM json_to_recordset(p_records) j (package bigint, digest text, account bigint, repository bigint,
+			token bigint, subject text, network text, address text, tag text, first bigint, last bigint,
+			pulls bigint, checks bigint)
+	LOOP
+		LOOP	-- without a token, the record is a merged one
+			DECLARE
+				key text := pull_client(r.account, r.repository,
+					r.token || ' ' || r.subject || ' ' || r.network);
+				most integer := p_allowance * (1 + (r.token IS NULL)::integer);
+			BEGIN
+				UPDATE pull_record SET pulls = pulls + r.pulls, checks = checks + r.checks,
+					first_at = least(first_at, r.first_at), last_at = greatest(last_at, r.last_at),
+					day = greatest(day, r.last_at::date), tag = coalesce(nullif(r.tag, ''), tag),
+					address = CASE WHEN r.last_at >= last_at THEN r.address ELSE address END
+				WHERE package_id = r.package AND digest = r.digest AND client = key;
+				EXIT WHEN FOUND;
+				WITH allowed AS (INSERT INTO pull_allowance AS a (account_id, day, used)
+					SELECT r.account, current_date, 1 WHERE most > 0
+					ON CONFLICT (account_id) DO UPDATE SET day = current_date,
+						used = CASE a.day WHEN current_date THEN a.used + 1 ELSE 1 END
+					WHERE a.day <> current_date OR a.used < most RETURNING true)
+				INSERT INTO pull_record (package_id, digest, client, account_id, repository_id, merged,
+					token_id, token_hint, subject, address, tag, first_at, last_at, day, pulls,
+					checks)
+				SELECT r.package, r.digest, key, r.account, r.repository, r.token IS NULL,
+					nullif(r.token, 0), (SELECT t.hint FROM token t WHERE t.id = r.token),
+					nullif(r.subject, ''), r.address, nullif(r.tag, ''), r.first_at, r.last_at,
+					r.last_at::date, r.pulls, r.checks FROM allowed;
+				EXIT WHEN FOUND;
+			END;
+			IF r.token IS NULL THEN
+				PERFORM pull_gap_add(r.package, 'overflow', r.first_at, r.last_at);
+				EXIT;
+			END IF;
+			r.token := NULL;
+			r.subject := NULL;
+		END LOOP;
+	END LOOP;
+END $$;
+
+-- Aggregates batches for a tenth of a second. Returns true if more may be waiting. The allowance shrinks to zero as the
+-- table grows from 10 to 20 million rows.
+CREATE OR REPLACE FUNCTION pull_records_aggregate() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+	state pull_state;
+	batch pull_batch;
+	allowance integer;
+BEGIN
+	IF NOT pg_try_advisory_xact_lock(1885430650, -1) THEN
+		RETURN false;
+	END IF;
+	SELECT * INTO state FROM pull_state;
+	IF state.checked_at NOT BETWEEN now() - interval '20 seconds' AND now() THEN
+		PERFORM pull_gaps_detect(state);
+	END IF;
+	FOR batch IN SELECT * FROM pull_batch ORDER BY id LOOP
+		allowance := coalesce(allowance, (SELECT least(10000, (20000000 - c.reltuples) / 1000)::integer
+			FROM pg_class c WHERE c.oid = 'pull_record'::regclass));
+		PERFORM pull_records_add(batch.records, allowance);
+		IF batch.gap IS NOT NULL THEN
+			PERFORM pull_gap_add(0, batch.gap, batch.since, batch.until);
+		END IF;
+		DELETE FROM pull_batch WHERE id = batch.id;
+		IF clock_timestamp() > now() + interval '100 ms' THEN
+			RETURN true;
+		END IF;
+	END LOOP;
+	RETURN false;
+END $$;
+
+-- Deletes records whose last pull was more than p_days ago. Returns true if there may be more.
+CREATE OR REPLACE FUNCTION pull_records_expire(p_days integer) RETURNS boolean LANGUAGE plpgsql
+SET timezone = 'UTC' AS $$
+DECLARE
+	beginning date := deletion_time()::date - p_days;
+BEGIN
+	PERFORM pg_advisory_xact_lock(1885430650, -1);
+	UPDATE pull_state SET since = beginning WHERE since < beginning;
+	DELETE FROM pull_record WHERE ctid = ANY (ARRAY(SELECT r.ctid FROM pull_record r WHERE r.day < beginning
+		ORDER BY r.day LIMIT 1000));
+	IF FOUND THEN
+		RETURN true;
+	END IF;
+	DELETE FROM pull_source WHERE missed_at < deletion_time() - interval '1 day'
+	AND (exited OR missed_at < beginning - 1);
+	DELETE FROM pull_gap WHERE ctid = ANY (ARRAY(SELECT g.ctid FROM pull_gap g
+		WHERE g.since < beginning AND g.until < beginning LIMIT 1000));
+	RETURN FOUND;
+END $$;
+
+-- The gaps of these packages, newest first. For each reason, all but the last nine are combined. A silent worker that
+-- has a standby may still be serving pulls.
+CREATE OR REPLACE FUNCTION pull_gaps(p_packages bigint[]) RETURNS json LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN to_json(ARRAY(WITH gap AS (
+			SELECT g.reason, g.since, g.until FROM pull_gap g
+			WHERE g.package_id = ANY (p_packages || 0::bigint)
+			UNION ALL
+			SELECT 'gateway_lost', min(s.reported_at), least(now(), s.missed_at
+				+ CASE WHEN bool_or(s.has_standby) THEN cleanup_pause_length() ELSE '1 minute' END)
+			FROM pull_source s WHERE s.missed_at IS NOT NULL AND NOT s.exited GROUP BY s.missed_at)
+		SELECT json_build_object('reason', g.reason, 'from', rfc3339(min(g.since)), 'to', rfc3339(max(g.until)))
+		FROM (SELECT *, row_number() OVER (PARTITION BY reason ORDER BY until DESC) AS n FROM gap) g
+		GROUP BY g.reason, least(g.n, 10) ORDER BY max(g.until) DESC));
+END $$;
+
+CREATE OR REPLACE FUNCTION pull_record_json(r pull_record) RETURNS json LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN json_build_object('digest', r.digest, 'tag', r.tag,
+		'account', (SELECT json_build_object('id', a.id, 'login', a.login, 'deleted', a.deleted_at IS NOT NULL)
+			FROM account a WHERE a.id = r.account_id),
+		'repository', (SELECT a.login || '/' || l.name FROM repository l JOIN account a ON a.id = l.owner_id
+			WHERE l.id = r.repository_id),
+		'subject', coalesce(r.subject, token_claims(r.token_id) ->> 'sub'),
+		'token_id', r.token_id, 'token_last_eight', nullif(r.token_hint, ''), 'merged', r.merged,
+		'last_address', r.address, 'first_at', rfc3339(r.first_at), 'last_at', rfc3339(r.last_at),
+		'pull_count', r.pulls, 'check_count', r.checks);
+END $$;
+
+-- A page of the records of p_package_id, or else of all packages, also deleted ones, that have the name p_name. There
+-- is no row if there is no such package. p_digest selects a version and all that it lists. The page continues below the
+-- position (p_at, p_word), unless p_at is NULL.
+CREATE OR REPLACE FUNCTION pull_records_page(p_namespace_id bigint, p_package_id bigint, p_name text,
+	p_algorithm smallint, p_digest bytea, p_at bigint, p_word text, p_limit integer)
+RETURNS TABLE (records json, since timestamptz, until timestamptz, gaps json, _at bigint, _word text)
+LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
+DECLARE
+	packages bigint[] := CASE WHEN p_package_id IS NOT NULL THEN ARRAY[p_package_id] ELSE ARRAY(
+		SELECT p.id FROM package p WHERE p.namespace_id = p_namespace_id AND p.name = p_name) END;
+	page pull_record[] := '{}';
+	part record;
+	below text[] COLLATE "C";
+BEGIN
+	FOR part IN SELECT q.id, d.digest COLLATE "C" AS digest FROM unnest(packages) q(id), LATERAL (
+			SELECT digest_text(p_algorithm, p_digest) UNION
+			SELECT digest_text(c.algorithm, c.digest) FROM manifest c WHERE c.id = ANY (versions_below(
+				ARRAY(SELECT m.id FROM manifest m WHERE m.package_id = q.id
+					AND m.algorithm = p_algorithm AND m.digest = p_digest), 1000000))) d (digest)
+		WHERE q.id <= coalesce(p_at, q.id) ORDER BY 1 DESC, 2 DESC
+	LOOP
+		below := least(ARRAY[coalesce(part.digest, '~'), '~'] COLLATE "C",
+			CASE part.id WHEN p_at THEN string_to_array(p_word, '.') END);
+		page := page || ARRAY(SELECT r FROM pull_record r WHERE r.package_id = part.id
+			AND r.digest >= coalesce(part.digest, '') AND (r.digest, r.client) < (below[1], below[2])
+			ORDER BY r.digest DESC, r.client DESC LIMIT p_limit + 1 - cardinality(page));
+		EXIT WHEN cardinality(page) > p_limit;
+	END LOOP;
+	RETURN QUERY SELECT to_json(ARRAY(SELECT pull_record_json(r) FROM unnest(page[:p_limit]) r)), s.since,
+		greatest(s.since, least(s.checked_at, (SELECT min(b.since) FROM pull_batch b),
+			(SELECT min(w.reported_at) FROM pull_source w WHERE w.missed_at IS NULL AND NOT w.exited))),
+		pull_gaps(packages), CASE WHEN cardinality(page) > p_limit THEN (page[p_limit]).package_id END,
+		((page[p_limit]).digest || '.' || (page[p_limit]).client) COLLATE "default"
+	FROM pull_state s WHERE packages <> '{}';
+END $$;

@@ -1,0 +1,183 @@
+"""Pull records name each client, outlive what they refer to, stay bounded, and show their gaps."""
+
+import contextlib
+import json
+import re
+import signal
+import time
+
+import pytest
+
+from harness.client import new_shell  # noqa: F401
+from harness.cluster import is_alive
+from harness.issuer import KubernetesCluster, pod_session, robot_rule
+from harness.people import Person, enroll, invalid
+from harness.policy import Jobs, Project
+from harness.registry import ok
+from harness.run import wait_for
+
+DETECT = "SELECT pull_gaps_detect(s) FROM pull_state s"
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    return start_cluster(storage=1, workers=1, settings={
+        "keeper.downloads_interval": "200ms", "keeper.pull_record_days": 30, "gateway.trusted_proxies": "127.0.0.1"})
+
+
+@pytest.fixture
+def project(cluster):
+    with contextlib.closing(Jobs(cluster)) as jobs:
+        yield Project(cluster, jobs)
+
+
+@pytest.fixture
+def sql(cluster):
+    """Runs statements in a transaction that excludes the keeper and is rolled back."""
+    def run(statement, *values):
+        cursor.execute(statement, values)
+        return cursor.fetchall() if cursor.description else None
+
+    with contextlib.closing(cluster.database()) as connection, connection.cursor() as cursor:
+        run("BEGIN; SELECT pg_advisory_xact_lock(1885430650, -1); LOCK pull_source IN EXCLUSIVE MODE")
+        for table in "batch", "gap", "record", "allowance", "source":
+            run(f"DELETE FROM pull_{table}")
+        yield run
+
+
+def records(project, query=""):
+    found, cursor = [], ""
+    while cursor is not None:
+        page = project.owner.get(f"orgs/{project.org}/pull-records?package=app&per_page=2&cursor={cursor}&{query}")
+        found, cursor = found + page["records"], page["cursor"]
+    return found
+
+
+def batch(*changes):
+    now = int(time.time())
+    return json.dumps([{"package": 1, "digest": "d", "account": 0, "repository": 0, "token": 0, "subject": "",
+                        "network": "", "address": "::1", "first": now, "last": now, "pulls": 1, "checks": 0, **change}
+                       for change in changes])
+
+
+def reasons(sql, package=1):
+    return {gap["reason"] for gap in sql("SELECT pull_gaps(ARRAY[%s])", package)[0][0]}
+
+
+def aggregate(sql):
+    while sql("SELECT pull_records_aggregate()") == [(True,)]:
+        pass
+
+
+def test_records_name_each_client_and_outlive_it(cluster, project, packhouse):
+    owner, user, robot = project.owner, Person(cluster), f"{project.org}+nodes"
+    index, other = project.push_index("all", [project.built]), project.push("other")
+    ok(project.pull("all", user.registry()), 403)
+    ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}))
+    ok(owner.ask("POST", f"orgs/{project.org}/robots", {"name": "nodes"}))
+    kubernetes = KubernetesCluster("production")
+    kubernetes.register(cluster, robot_rule(robot, "shop"))
+    pod = pod_session(cluster.url(), kubernetes.pod_token("shop", "web"), project.name)
+    ok(pod.call("HEAD", f"/v2/{project.name}/manifests/all"))
+    ok(owner.ask("POST", f"{project.path}/rename", {"name": "former"}))
+    ok(owner.ask("POST", f"{project.package_path('former')}/rename", {"name": "app"}))
+    for name, address in ("app", 'fe80::1%"'), ("former", "2001:db8::1"), ("app", "2001:db8::2"):
+        for client, tag in (user.registry(), "all"), (cluster.anonymous(), "other"):
+            ok(client.call("GET", f"/v2/{project.org}/{name}/manifests/{tag}", headers={"X-Forwarded-For": address}))
+    wait_for("pulls are missing", lambda: sum(one["pull_count"] for one in records(project)) == 7)
+
+    found = {one["repository"] or one["account"]["login"]: one for one in records(project, f"digest={index}")}
+    assert set(found) == {user.login, robot, project.repository}
+    assert found[user.login].items() >= {"pull_count": 3, "check_count": 0, "last_address": "2001:db8::2",
+                                         "tag": "all", "token_last_eight": user.token[-8:]}.items()
+    assert found[robot].items() >= {"check_count": 1, "subject": "system:serviceaccount:shop:web"}.items()
+    assert found[project.repository]["digest"] == project.built and found[project.repository]["subject"]
+    assert {(one["account"], one["last_address"], one["pull_count"]) for one in records(project, f"digest={other}")
+            } == {(None, "127.0.0.1", 1), (None, "2001:db8::2", 2)}
+
+    enroll(cluster, project.org, user.login)
+    packhouse("login", cluster.url(), stdin=user.token)
+    assert "admin" in packhouse.error("package", "pulls", project.name)
+    ok(owner.ask("PUT", f"repos/{project.repository}/collaborators/{user.login}", {"permission": "admin"}))
+    assert len(packhouse.json("version", "pulls", f"{project.name}:all")["records"]) == 3
+
+    ok(cluster.admin("DELETE", f"admin/users/{user.login}"))
+    package = owner.get(project.path)["id"]
+    ok(owner.ask("DELETE", project.path))
+    ok(owner.ask("POST", f"orgs/{project.org}/deleted-packages/{package}/purge"))
+    wait_for("the versions remain", lambda: not cluster.query("SELECT FROM manifest WHERE package_id = %s", package))
+    project.push("again")
+    assert len(records(project)) == 5
+    auditor = Person(cluster)
+    ok(cluster.admin("PUT", f"users/{auditor.login}/auditor"))
+    auditing = cluster.new_token(auditor.login, ["read:site_config"])
+    for token in owner.token, auditing, cluster.env["PACKHOUSE_ADMIN_TOKEN"]:
+        packhouse("login", cluster.url(), stdin=token)
+        assert re.search(rf"{user.login} \(deleted\) +{user.token[-8:]} +2001:db8::2",
+                         packhouse("version", "pulls", f"{project.name}@{index}"))
+    for field in "digest", "cursor":
+        invalid(owner.ask("GET", f"{project.path}/pull-records?{field}=x"), field, "invalid")
+
+
+def test_floods_are_merged_and_then_reported_without_hiding_other_accounts(sql):
+    flood = batch(*({"network": str(n)} for n in range(10)),
+                  *({"account": 1, "package": 2, "digest": str(n)} for n in range(10)), {"account": 2, "package": 2})
+    for _ in range(2):
+        sql("SELECT pull_records_add(%s, 3)", flood)
+    assert sql("SELECT account_id, merged, count(*), sum(pulls) FROM pull_record GROUP BY 1, 2 ORDER BY 1, 2") == [
+        (0, False, 3, 6), (0, True, 1, 14), (1, False, 3, 6), (1, True, 3, 6), (2, False, 1, 2)]
+    assert (reasons(sql, 1), reasons(sql, 2)) == (set(), {"overflow"})
+    sql("UPDATE pull_allowance SET day = day - 1; SELECT pull_records_add(%s, 3)", flood)
+    assert sql("SELECT count(*) FROM pull_record WHERE account_id = 0") == [(7,)]
+
+
+def test_a_late_batch_counts_once_and_closes_its_gap(sql):
+    append = "SELECT pull_records_append(1, %s, 600000, %s, %s, NULL, false, false)"
+    sql(f"{append}; {DETECT}", 0, 600000, None)
+    assert reasons(sql) == {"gateway_lost"}
+    for _ in range(2):
+        sql(append, 1, 0, batch({}))
+    aggregate(sql)
+    assert sql("SELECT pulls FROM pull_record") == [(1,)] and not reasons(sql)
+    sql(append, 2, 0, None)  # the database has lost batch 2
+    aggregate(sql)
+    assert reasons(sql) == {"restore"}
+
+
+@pytest.mark.parametrize("reason, event", [
+    ("old_gateway", "SELECT process_report(1, '0.5.0', '{}', false, 'old', 'host', now())"),
+    ("restore", "UPDATE pull_state SET adoption = 0"),
+    ("outage", "UPDATE pull_state SET checked_at = now() - interval '2 hours'"),
+    ("outage", "SELECT pulls_report(1, 'gateway', 'far', 0, 1000, false, false)"),
+    ("outage", "SELECT pulls_report(1, 'gateway', '', 0, at, false, false) FROM unnest(ARRAY[1000, 0]) at")])
+def test_gaps_that_no_worker_reports(sql, reason, event):
+    sql(f"{event}; {DETECT}")
+    aggregate(sql)
+    assert reasons(sql) == {reason}
+
+
+def test_records_expire_after_their_last_pull(cluster):
+    cluster.query("SELECT pull_records_add(%s, 10); UPDATE pull_state SET since = '2020-01-01'", batch(*(
+        {"package": -1, "account": -1, "digest": str(days), "first": 0, "last": int(time.time()) - days * 86400}
+        for days in (28, 32))))
+    cluster.restart("metadb")
+    wait_for("nothing expires",
+             lambda: cluster.query("SELECT digest FROM pull_record WHERE package_id < 0") == [("28",)])
+    assert cluster.query("SELECT since > now() - interval '32 days' FROM pull_state") == [(True,)]
+
+
+def test_a_stopping_gateway_stores_its_records_unless_recording_is_off(cluster, project):
+    prefix, command = cluster.command("gateway-1")
+    path = f"{project.path}/pull-records"
+    for flags in ["--gateway.pull_records=off"], []:
+        ok(project.pull("built", project.owner.registry()))
+        pid = cluster.pid("gateway-1")
+        cluster.kill("gateway-1", signal.SIGTERM)
+        wait_for("the gateway does not exit", lambda pid=pid: not is_alive(pid))
+        timed_out = cluster.query("SELECT FROM pull_source WHERE NOT exited")  # which becomes a gap
+        cluster.launch("gateway-1", [*prefix, *command, *flags])
+        wait_for("the gateway is not ready", lambda: cluster.is_ready("gateway-1"))
+        wait_for("no gap is shown", lambda: "disabled" in [gap["reason"] for gap in project.owner.get(path)["gaps"]])
+    wait_for("batches are waiting", lambda: not cluster.query("SELECT FROM pull_batch"))
+    counts = [one["pull_count"] for one in records(project)]
+    assert counts == [1] or timed_out and not counts
