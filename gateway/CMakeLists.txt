@@ -20,7 +20,7 @@ packhouse_library(packhouse_gateway_text
 	auth/auth_header.c auth/bearer.c auth/bearer_cache.c auth/rate_table.c auth/requirement.c
 	net/client_net.c net/conn_counts.c
 	oidc/jwks.c oidc/oidc_accounts.c oidc/oidc_job.c oidc/oidc_rules.c oidc/password.c oidc/sign_in_flow.c
-	oidc/username.c
+	oidc/totp.c oidc/username.c
 	registry/descriptor.c registry/download_table.c registry/labels.c registry/manifest.c registry/range.c
 	request/forwarded.c request/route.c request/secret_words.c request/time.c
 	text/archive_head.c text/etag.c text/gzip.c text/host.c text/json_print.c text/platform.c
@@ -48,4 +48,4 @@ packhouse_library(packhouse_requests
 
 packhouse_program(packhouse-gateway . ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
-		packhouse_directory packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::ZSTD)
+		packhouse_directory packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::QRENCODE PkgConfig::ZSTD)

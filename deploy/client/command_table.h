@@ -670,6 +670,7 @@ COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
 COMMAND("sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign-in show")
 COMMAND("sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "
 	"[--strong-passwords STATE] "
+	"[--two-factor WHO] "
 	"[--device-login STATE] [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	"changes the given settings; STATE is on or off, --emergency replaces the list of "
 	"accounts, and `none` removes a limit or the list",
@@ -677,6 +678,7 @@ COMMAND("sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitation
 	"--passwords whether users can sign in with a password\n"
 	"--strong-passwords whether the API refuses guessable new passwords\n"
 	"--emergency accounts that can always use their password\n"
+	"--two-factor who must use two-factor sign-in: optional, administrators or everyone\n"
 	"--device-login whether users can approve `packhouse login` in a browser\n"
 	"--invitations whether an invitation can create an account\n" LIMIT_OPTIONS
 	"$ sign-in set --passwords off --emergency admin")
@@ -707,6 +709,9 @@ COMMAND("user add USERNAME [--email ADDRESS] [--name NAME] [--admin]",
 	"$ user add ada --email ada@example.org")
 COMMAND("user password USERNAME", "prints a new one-time link for setting a user's password",
 	user_password, "$ user password ada")
+COMMAND("user reset-two-factor USERNAME",
+	"removes a user's authenticator and recovery codes (2FA), and ends the user's sessions",
+	user_reset_two_factor, "$ user reset-two-factor ada")
 COMMAND("user logout USERNAME", "ends all browser sessions of a user; tokens stay valid",
 	user_logout, "$ user logout ada")
 COMMAND("user rename USERNAME NEW", "changes a username; the old name redirects to the new one",

@@ -587,6 +587,12 @@ ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_se
 ROUTE(DELETE, "/api/v3/user/sessions",              CALLER,          api_user_sessions_delete)
 ROUTE(DELETE, "/api/v3/user/sessions/{id}",         CALLER,          api_user_session_delete)
 ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_password_put)
+ROUTE(POST,   "/api/v3/session/two-factor-secret",  SIGN_IN,         api_two_factor_secret_create)
+ROUTE(GET,    "/api/v3/user/two-factor",            CALLER,          api_two_factor_get)
+ROUTE(PUT,    "/api/v3/user/two-factor",            CALLER,          api_two_factor_put)
+ROUTE(DELETE, "/api/v3/user/two-factor",            CALLER,          api_two_factor_delete)
+ROUTE(POST,   "/api/v3/user/two-factor/recovery-codes", CALLER,      api_two_factor_codes_create)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/two-factor", SITE_ADMIN, api_admin_two_factor_delete)
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", SITE_ADMIN, api_admin_sessions_delete)
 

@@ -6,9 +6,11 @@
 	"SELECT " columns " FROM l CROSS JOIN LATERAL (SELECT * FROM account " \
 	"WHERE account.id = l.account_id LIMIT 1) a ORDER BY a.id"
 /* The short form, with the name, by which it can be searched. */
-#define BRIEF	 ACCOUNT_ROW("a") " AS \":account\", nullif(a.name, '') AS name"
-#define REVIEWED "account_state_json(a.id, true)::json AS \":json\""
-#define FULL	 ACCOUNT_COLUMNS ", " REVIEWED
+#define BRIEF ACCOUNT_ROW("a") " AS \":account\", nullif(a.name, '') AS name"
+#define REVIEWED                                                   \
+	"two_factor_enrolled(a.id) AS two_factor_authentication, " \
+	"account_state_json(a.id, true)::json AS \":json\""
+#define FULL ACCOUNT_COLUMNS ", " REVIEWED
 #define MEMBER                                                                        \
 	BRIEF ", CASE l.role WHEN 2 THEN 'admin' ELSE 'member' END AS role, " MAPPED( \
 		"membership", "organization_id", "admin")

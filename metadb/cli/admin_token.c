@@ -3,6 +3,8 @@
  * or a text with which somebody chooses the account's password at /setup#TEXT. Only that is
  * printed on stdout. A token may also come out of a file: who keeps it there first loses none,
  * wherever he is interrupted.
+ *
+ * reset-two-factor completes the recovery of an account.
  */
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
@@ -16,6 +18,7 @@
 #include "metadb/credentials/sign_in_policy.h"
 #include "metadb/credentials/token_text.h"
 #include "metadb/credentials/tokens.h"
+#include "metadb/credentials/two_factor.h"
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
 #include "proto/model/access.h"
@@ -163,4 +166,26 @@ int keeper_new_token(struct invocation *in __attribute__((unused)))
 int await_admin_password(struct invocation *in)
 {
 	return await_run(&(struct job){.in = in, .password = true});
+}
+
+int await_reset_two_factor(struct invocation *in)
+{
+	const char *login = command_option(in, "--login");
+	struct account user;
+	int rc;
+
+	if (login == NULL)
+		return command_usage_error("%s requires --login NAME", in->name);
+	login = login_fold(in->arena, login, strlen(login));
+	rc = await_account_by_login(in->db, in->arena, login, &user);
+	if (rc == 0)
+		rc = await_two_factor_remove(in->db, NULL, user.id);
+	if (rc < 0) {
+		fprintf(stderr, "packhouse-metadb: %s for %s: %s\n", in->name, login,
+			rc == ERR_NOT_FOUND ? "no user of this name has two-factor sign-in"
+					    : metadb_error_text(in->db, rc));
+		return EXIT_FAILURE;
+	}
+	printf("reset two-factor sign-in for %s\n", login);
+	return EXIT_SUCCESS;
 }

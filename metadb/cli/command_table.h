@@ -24,6 +24,9 @@ COMMAND(await_admin_password, IN_TASK, "admin-password --login NAME [--emergency
 	"Print a code for setting the password of the site administrator NAME.\n"
 	"To use it, open /setup#CODE on the registry in a browser. --emergency\n"
 	"makes NAME an emergency account, which works while password sign-in is off.")
+COMMAND(await_reset_two_factor, IN_TASK, "reset-two-factor --login NAME",
+	"Remove the authenticator and the recovery codes of the user NAME, and end\n"
+	"the user's sessions. The password stays the same.")
 COMMAND(await_scanner_token, IN_TASK, "scanner-token --name NAME [--file FILE] [--remove]",
 	"Register the scanner NAME and print a new token. Any previous token stops\n"
 	"working. If FILE contains the scanner's current token, print that token\n"

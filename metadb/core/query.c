@@ -9,7 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 
-static void bind_json(struct pg_stmt *s, const json_t *json)
+void pg_bind_json(struct pg_stmt *s, const json_t *json)
 {
 	char *text = json_dumps(json, JSON_COMPACT | JSON_ENCODE_ANY);
 
@@ -74,7 +74,7 @@ static void bind_param(struct pg_stmt *s, const struct db_param *p)
 		pg_bind_texts(s, p->data, (size_t)p->number);
 		break;
 	case DB_PARAM_JSON:
-		bind_json(s, p->data);
+		pg_bind_json(s, p->data);
 		break;
 	}
 }

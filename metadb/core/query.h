@@ -134,6 +134,9 @@ int64_t row_int(const json_t *row, const char *column);
 bool row_bool(const json_t *row, const char *column);
 const char *row_text(const json_t *row, const char *column);
 
+/* Binds JSON as text, for a statement of pg_tx_add(). NULL is NULL. */
+void pg_bind_json(struct pg_stmt *s, const json_t *json);
+
 /* Parameters that the C type alone cannot select. */
 /* clang-format off */
 static inline struct db_param db_int2(int v) { return (struct db_param){DB_PARAM_INT2, v, NULL}; }

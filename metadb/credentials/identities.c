@@ -241,6 +241,8 @@ static int await_enter(struct metadb *db, struct arena *a, const struct actor *w
 	if (rc < 0)
 		return rc;
 	tx = pg_tx_new(db, a, PG_WRITE);
+	s = pg_tx_add(tx, "SELECT two_factor_present($1::jsonb)");
+	pg_bind_json(s, wanted->proof);
 	s = pg_tx_add(tx, "SELECT status, login, linked FROM identity_enter(" ACTOR_SQL
 			  ", $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, "
 			  "$15 * interval '1 ms', $16 * interval '1 ms', $17, $18)");
@@ -269,14 +271,18 @@ static int await_enter(struct metadb *db, struct arena *a, const struct actor *w
 	pg_bind_bytes(s, hash, TOKEN_HASH_BYTES);
 	pg_bind_bool(s, claims->groups != NULL);
 	pg_bind_texts(s, claims->groups, claims->group_count);
+	/* The groups may have made the user an administrator, who must enroll. */
+	s = pg_tx_add(tx, "SELECT two_factor_enforce(t.account_id) FROM token t JOIN session s "
+			  "ON s.token_id = t.id WHERE t.hash = $1 AND session_by_password(s)");
+	pg_bind_bytes(s, hash, TOKEN_HASH_BYTES);
 	if (renewal.refresh_token != NULL)
 		add_renewal(tx, hash, &renewal);
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
-	out->login = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 1));
-	out->linked = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 2));
-	status = pg_int(pg_tx_rows(tx, 0), 0, 0);
+	out->login = arena_strdup(a, pg_text(pg_tx_rows(tx, 1), 0, 1));
+	out->linked = arena_strdup(a, pg_text(pg_tx_rows(tx, 1), 0, 2));
+	status = pg_int(pg_tx_rows(tx, 1), 0, 0);
 	return status < 0 || status > IDENTITY_OTHER_SUBJECT ? ERR_PROTOCOL : (int)status;
 }
 

@@ -95,10 +95,12 @@ int await_session_open(struct metadb *db, const struct actor *who,
 				     ", $5, NULL, $6, $7, $8 * interval '1 ms', "
 				     "$9 * interval '1 ms', $10, $11, $12) IS NOT NULL "
 				     "FROM (SELECT FROM account_password "
-				     "WHERE account_id = $5 AND secret = $13 FOR SHARE) p",
+				     "WHERE account_id = $5 AND secret = $13 FOR SHARE) p, "
+				     "two_factor_present($14::jsonb)",
 				     who, wanted->account_id, db_bytes(hash, TOKEN_HASH_BYTES),
 				     (int32_t)wanted->scopes, wanted->idle_ms, wanted->life_ms,
-				     wanted->login, wanted->address, wanted->agent, secret),
+				     wanted->login, wanted->address, wanted->agent, secret,
+				     wanted->proof),
 			    ERR_NOT_FOUND);
 }
 
@@ -128,13 +130,14 @@ int await_session_elevation(struct metadb *db, struct arena *a, int64_t token_id
 }
 
 int await_session_elevate(struct metadb *db, const struct actor *who, int64_t life_ms,
-			  int64_t lately_ms, int64_t *until)
+			  int64_t lately_ms, const json_t *proof, int64_t *until)
 {
 	int rc = await_db_int64(
 		db,
 		DB_WRITE("SELECT extract(epoch FROM session_elevate(" ACTOR_SQL
-			 ", $5 * interval '1 ms', $6 * interval '1 ms'))::bigint",
-			 who, life_ms, db_id(lately_ms)),
+			 ", $5 * interval '1 ms', $6 * interval '1 ms'))::bigint "
+			 "FROM two_factor_present($7::jsonb)",
+			 who, life_ms, db_id(lately_ms), proof),
 		until);
 
 	return rc == 0 && *until == 0 ? ERR_DENIED : rc;

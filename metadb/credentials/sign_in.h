@@ -60,6 +60,7 @@ struct session_new {
 	unsigned scopes;
 	int64_t idle_ms;
 	int64_t life_ms;
+	const json_t *proof; /* of a second factor, or NULL. If one is missing: ERR_DENIED */
 };
 /* `secret` is the password hash that was verified. ERR_NOT_FOUND: no such active user, or the
  * password has changed since. */
@@ -81,6 +82,6 @@ struct session_elevation {
 int await_session_elevation(struct metadb *db, struct arena *a, int64_t token_id,
 			    int64_t lately_ms, struct session_elevation *out) MUST_CHECK;
 /* Elevates the actor's session for `life_ms`; lately_ms: only if authenticated so lately, 0:
- * whenever. ERR_DENIED: it is no site admin's, or too old. */
+ * whenever. ERR_DENIED: it is no site admin's, is too old, or lacks a second factor. */
 int await_session_elevate(struct metadb *db, const struct actor *who, int64_t life_ms,
-			  int64_t lately_ms, int64_t *until) MUST_CHECK;
+			  int64_t lately_ms, const json_t *proof, int64_t *until) MUST_CHECK;

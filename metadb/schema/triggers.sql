@@ -119,6 +119,15 @@ FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_USER AND (OLD.site_admin, OLD.suspended_a
 	IS DISTINCT FROM (NEW.site_admin, NEW.suspended_at, NEW.deleted_at))
 EXECUTE FUNCTION account_status_changed();
 
+-- Two-factor sign-in.
+CREATE OR REPLACE TRIGGER two_factor AFTER INSERT ON session
+FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION two_factor_check_session();
+CREATE OR REPLACE TRIGGER two_factor AFTER UPDATE OF elevated_until ON token
+FOR EACH ROW WHEN (NEW.elevated_until > greatest(OLD.elevated_until, now()))
+EXECUTE FUNCTION two_factor_check_elevation();
+CREATE OR REPLACE TRIGGER two_factor AFTER UPDATE OF site_admin, auditor, deleted_at ON account
+FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_USER) EXECUTE FUNCTION two_factor_account_changed();
+
 -- Gateways cache the logins of the organizations that serve mirrors.
 CREATE OR REPLACE TRIGGER mirror_account_changed AFTER UPDATE OF login, deleted_at ON account
 FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_ORGANIZATION) EXECUTE FUNCTION mirror_account_changed();

@@ -37,6 +37,8 @@ static const struct secret_column columns[] = {
 	COLUMN(SECRET_WEBHOOK, "secret of webhook", "hook", "id", "secret"),
 	COLUMN(SECRET_WEBHOOK_URL, "URL of webhook", "hook", "id", "secret_url"),
 	COLUMN(SECRET_REMOTE_PASSWORD, "password of remote", "remote", "id", "password"),
+	COLUMN(SECRET_TWO_FACTOR, "two-factor secret of account", "two_factor", "account_id",
+	       "secret"),
 };
 
 struct scan {

@@ -18,6 +18,7 @@
 #define SECRET_WEBHOOK	       "hook.secret"
 #define SECRET_WEBHOOK_URL     "hook.secret_url"
 #define SECRET_REMOTE_PASSWORD "remote.password"
+#define SECRET_TWO_FACTOR      "two_factor.secret"
 
 /* Reads cluster.secrets_key_file. Returns NULL, or the reason why the ring is empty. */
 const char *secrets_load_keys(struct arena *a, struct keyring *out);

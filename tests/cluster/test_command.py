@@ -38,7 +38,7 @@ def test_new_user_and_token_can_push(cluster, packhouse):
     assert token["scopes"] == ["write:packages"] and token["expires_at"]
     bob = User(cluster, "cmd-bob", token["token"])
     bob.registry().push_image("cmd-acme/hello", "1", [random_bytes(1000)])
-    assert re.search(r"^cmd-ada +Ada of the tests +cmd-ada@example.org$", packhouse("user", "list"), flags=re.M)
+    assert re.search(r"^cmd-ada +Ada of the tests +cmd-ada@example.org +no$", packhouse("user", "list"), flags=re.M)
     assert re.search(r"^cmd-bob +member$", packhouse("org", "members", "cmd-acme"), flags=re.M)
 
     assert "cmd-bob is signed out everywhere" in packhouse("user", "logout", "cmd-bob")

@@ -39,7 +39,7 @@ NO_DELEGATION = {
         r"|admin/(issuers.*|mirrors/.*|organizations.*|users(/\{username\}(/identities)?)?)",
     "belongs to the caller's own account, and stops with it":
         rf"{OWN}/(hooks.*|holds/\S+|rename|transfer|delegations/take-over)"
-        r"|user(/(repos|password|memberships/.*|tokens.*))?|session.*|password(/check)?",
+        r"|user(/(repos|password|two-factor.*|memberships/.*|tokens.*))?|session.*|password(/check)?",
     "the site's policy, and the use of an invitation": r"admin/sign-in-policy|invitation/\S+",
     "an ordinary personal token; see test_device_login.py": r"/login/(device|oauth)/\S+",
     "an issuer is its source; see test_workflow_tokens.py": r"oidc/token",

@@ -22,6 +22,7 @@ from harness.registry import ok
 from harness.run import Failed, run
 from test_pgbouncer import wait_ready
 from test_secrets import assert_accepted, bearer
+from test_two_factor import Account
 
 TAKES_LONG = True
 
@@ -141,3 +142,30 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
         configuration.assert_in_force(release[1])
+
+
+def test_the_previous_release_cannot_bypass_a_second_factor(cluster, previous, current):
+    migrate(cluster, current)
+    root, ada = Account(cluster, admin=True), Account(cluster)
+    with extra_gateway(cluster, current) as root.browser.base:
+        ok(root.sign_in(), 201)
+        ok(root.browser.call("POST", "session/elevation", {}), 201)
+        policy = ("PATCH", "admin/sign-in-policy", {"two_factor": "everyone"})
+        for request in (policy, ("POST", "session/two-factor-secret", {"login": root.login})):
+            cluster.query("UPDATE secret_process SET seen_at = now()")
+            assert "older than release" in ok(root.browser.call(*request), 409).text
+        cluster.query("UPDATE secret_process SET stopping = true")
+        ok(root.enroll().browser.call("POST", "session/elevation", {}), 201)
+        ok(root.browser.call(*policy), 200)
+        session = root.browser.session.cookies["packhouse"]
+    root.browser.base = cluster.url()
+    root.browser.session.cookies.set("packhouse", session)
+    root.age_sessions()
+    migrate(cluster, previous)
+    assert root.signed_in()
+    ok(root.confirm("POST", "session/elevation"), 403)
+    for account in (root, ada):
+        response = account.sign_in()
+        assert not response.ok and "Set-Cookie" not in response.headers
+    cluster.query("UPDATE sign_in_policy SET two_factor = 'optional'")
+    ok(ada.sign_in(), 201)

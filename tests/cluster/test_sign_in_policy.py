@@ -18,7 +18,7 @@ from test_sign_in import PASSWORD, set_up
 
 POLICY = "admin/sign-in-policy"
 DEFAULTS = {"password_sign_in": True, "emergency_accounts": [], "owner_invitations": False, "max_sign_in_age": None,
-            "max_token_lifetime": None, "device_login": True, "strong_passwords": False}
+            "max_token_lifetime": None, "device_login": True, "two_factor": "optional", "strong_passwords": False}
 serial = itertools.count()
 
 key, providers, new_shell = test_oidc_sign_in.key, test_oidc_sign_in.providers, client.new_shell

@@ -349,6 +349,10 @@ ROUTES = {
     "/api/v3/admin/users/{username}/sessions": {"DELETE": ("site", 204)},
     "/api/v3/user/sessions": {"GET": ("manager", 200), "DELETE": ("manager", 204)},
     "/api/v3/user/sessions/{id}": {"DELETE": ("manager", 404)},
+    "/api/v3/session/two-factor-secret": {"POST": ("nothing", 422)},
+    "/api/v3/user/two-factor": {"GET": ("manager", 200), "PUT": ("manager", 422), "DELETE": ("manager", 409)},
+    "/api/v3/user/two-factor/recovery-codes": {"POST": ("manager", 409)},
+    "/api/v3/admin/users/{username}/two-factor": {"DELETE": ("site", 409)},
     "/api/v3/user/password": {"PUT": ("manager", 422)},
     "/api/v3/admin/users/{username}/password-setup": {"POST": ("site", 201)},
     "/api/v3/installation/token": {"DELETE": ("valid", 403)},  # done in test_workflow_tokens.py

@@ -137,6 +137,7 @@ FOREIGN = [
     (r"ldap\.h|lber\.h|openldap\.h", r"metadb/directory/(session|syntax)\.c"),
     (r"expat\.h", r"storage/bucket/xml\.c"),
     (r"cmark-gfm.*", r"gateway/(text/markdown|manual/compile)\.c|tests/fuzz/fuzz_markdown\.c"),
+    (r"qrencode\.h", r"gateway/api/tokens/two_factor\.c"),
     (r"cmocka\.h", r"tests/.*"),
     (r"zlib\.h|zstd\w*\.h", r"gateway/text/(gzip|decompress)\.c|tests/.*"),
     (r"archive\w*\.h", r"gateway/transfer/layer_read\.c"),

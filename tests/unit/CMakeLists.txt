@@ -45,6 +45,7 @@ packhouse_unit_test(markdown_limit test_markdown_limit.c ../../gateway/api/site/
 packhouse_unit_test(bearer test_bearer.c LINK packhouse_gateway_text)
 packhouse_unit_test(jwt test_jwt.c LINK packhouse_gateway_text)
 packhouse_unit_test(sign_in_flow test_sign_in_flow.c LINK packhouse_gateway_text)
+packhouse_unit_test(totp test_totp.c LINK packhouse_gateway_text)
 packhouse_unit_test(password test_password.c LINK packhouse_gateway_text)
 packhouse_unit_test(rate_table test_rate_table.c LINK packhouse_gateway_text)
 packhouse_unit_test(download_table test_download_table.c LINK packhouse_gateway_text)

@@ -35,7 +35,8 @@ void user_list(void)
 	show_list(users, COLUMNS(COLUMN("USERNAME", "login"), COLUMN("NAME", "name"),
 				 COLUMN("EMAIL", "email"), {"STATE", "", user_state},
 				 COLUMN("SIGNED IN", "last_sign_in_at"),
-				 COLUMN("TOKEN USED", "last_token_use_at")));
+				 COLUMN("TOKEN USED", "last_token_use_at"),
+				 COLUMN("2FA", "two_factor_authentication")));
 }
 
 void user_show(void)
@@ -43,7 +44,8 @@ void user_show(void)
 	show_fields(find_user(operand(0)),
 		    COLUMNS(COLUMN("Username", "login"), COLUMN("Type", "type"),
 			    COLUMN("Name", "name"), COLUMN("Email", "email"),
-			    {"State", "", user_state}, COLUMN("Created", "created_at")));
+			    {"State", "", user_state}, COLUMN("Created", "created_at"),
+			    COLUMN("2FA", "two_factor_authentication")));
 }
 
 /* Sends a request to PREFIX/USERNAME/SUFFIX. */
@@ -96,6 +98,12 @@ void user_logout(void)
 {
 	show_result(user_request("DELETE", "admin/users", "/sessions", NULL),
 		    "%s is signed out everywhere", operand(0));
+}
+
+void user_reset_two_factor(void)
+{
+	show_result(user_request("DELETE", "admin/users", "/two-factor", NULL),
+		    "reset two-factor sign-in for %s", operand(0));
 }
 
 void user_rename(void)

@@ -47,7 +47,7 @@ static const struct area {
 	{"ci", "CI tokens and trusted issuers", {"workloads.json"}},
 	{"sessions",
 	 "Sessions and passwords",
-	 {"sign_in.json", "sign_in_policy.json", "device_login.json"}},
+	 {"sign_in.json", "sign_in_policy.json", "device_login.json", "two_factor.json"}},
 	{"single-sign-on",
 	 "Single sign-on",
 	 {"single_sign_on.json", "groups.json", "directories.json"}},

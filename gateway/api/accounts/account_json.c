@@ -10,6 +10,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/repositories.h"
+#include "metadb/credentials/two_factor.h"
 
 json_t *api_account_json(struct request *rq, const json_t *row, bool private)
 {
@@ -38,11 +39,10 @@ static void add_user(json_t *json, const struct account *a, bool private, int64_
 	api_kept_add(json, "UserProfile", a->row);
 	if (!private)
 		return;
-	json_object_update_new(
-		json, json_pack("{s:i, s:I, s:I, s:i, s:i, s:b}", "private_gists", 0,
-				"total_private_repos", (json_int_t)others,
-				"owned_private_repos", (json_int_t)others, "disk_usage", 0,
-				"collaborators", 0, "two_factor_authentication", false));
+	json_object_update_new(json, json_pack("{s:i, s:I, s:I, s:i, s:i}", "private_gists", 0,
+					       "total_private_repos", (json_int_t)others,
+					       "owned_private_repos", (json_int_t)others,
+					       "disk_usage", 0, "collaborators", 0));
 }
 
 /* A token that covers only packages does not learn how many private repositories exist. */
@@ -55,12 +55,19 @@ static bool counts_private(struct request *rq)
 
 int await_api_profile(struct request *rq, const struct account *a, bool private, json_t **json)
 {
-	json_t *counts;
+	json_t *counts, *factor = NULL;
 	int rc = await_repository_counts(rq->worker->metadb, rq->arena, a->id, &counts);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "counting repositories");
+	if ((private || auth_site_admin(rq)) && a->kind != ACCOUNT_ORGANIZATION)
+		rc = await_two_factor_get(rq->worker->metadb, rq->arena, a->id, &factor);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up a second factor");
 	*json = api_account_json(rq, a->row, private);
+	if (factor != NULL)
+		json_object_set(*json, "two_factor_authentication",
+				json_object_get(factor, "enabled"));
 	json_object_update_new(*json,
 			       json_pack("{s:I, s:i, s:i, s:i}", "public_repos",
 					 (json_int_t)row_int(counts, "public"), "public_gists",

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "gateway/api/slots.h"
+#include "gateway/api/tokens/two_factor.h"
 #include "gateway/auth/session.h"
 #include "gateway/oidc/username.h"
 #include "gateway/request/json.h"
@@ -17,6 +18,7 @@
 #include "metadb/credentials/directories.h"
 #include "metadb/credentials/identities.h"
 #include "metadb/credentials/sign_in_policy.h"
+#include "metadb/credentials/two_factor.h"
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 
@@ -79,7 +81,8 @@ static int await_count(struct login *l, const char *counter)
 	return rc > 0 ? ERR_LIMIT : rc;
 }
 
-/* Uncounts an attempt that no directory could check, unless it was also a wrong local password.
+/* Uncounts an attempt that was not a wrong directory password, unless it was also a wrong local
+ * password.
  */
 static void await_uncount(const struct login *l)
 {
@@ -266,6 +269,21 @@ static int await_refuse_entry(const struct login *l, int result,
 	return reply_api_error(l->rq, 403, "%s", message);
 }
 
+/* Comes before the sign-in, which would also link, resume or unblock the account. */
+static int await_check_code(const struct login *l, const struct identity_claims *claims,
+			    struct second_factor *factor)
+{
+	int64_t id;
+	int status, rc = await_two_factor_account(l->rq->worker->metadb, l->issuer_id,
+						  claims->subject, claims->subject_login, &id);
+
+	status = rc < 0 ? reply_failure(l->rq, rc, "looking up an identity")
+			: await_second_factor(l->rq, l->attempt->body, id, factor);
+	if (status != 0)
+		await_uncount(l);
+	return status;
+}
+
 static int await_open(const struct login *l)
 {
 	struct request *rq = l->rq;
@@ -275,14 +293,22 @@ static int await_open(const struct login *l)
 	unsigned char hash[TOKEN_HASH_BYTES];
 	char text[SESSION_TEXT_LEN + 1];
 	struct identity_entered entered;
-	int rc;
+	struct second_factor factor = {0};
+	int rc, status = await_check_code(l, &claims, &factor);
 
+	if (status != 0)
+		return status;
+	wanted.proof = factor.proof;
 	session_text_make(text);
 	token_hash(text, SESSION_TEXT_LEN, hash);
 	rc = await_directory_authenticated(rq->worker->metadb, l->issuer_id, claims.subject);
 	if (rc == 0)
 		rc = await_identity_sign_in(rq->worker->metadb, rq->arena, &who, &claims,
 					    &wanted, hash, &entered);
+	if (rc == ERR_DENIED) {
+		await_uncount(l);
+		return two_factor_refuse_unenrolled(rq);
+	}
 	if (rc > 0)
 		return await_refuse_entry(l, rc, &entered);
 	/* The failed attempts on a local namesake's password are not this user's to clear. */
@@ -293,7 +319,9 @@ static int await_open(const struct login *l)
 	if (rc < 0)
 		return reply_failure(rq, rc, "opening a session");
 	session_cookie(rq, text);
-	return api_json_reply(rq, 201, json_pack("{s:s}", "login", entered.login));
+	return api_json_reply(rq, 201,
+			      json_pack("{s:s, s:O*}", "login", entered.login, "recovery_codes",
+					factor.recovery_codes));
 }
 
 int await_directory_sign_in(struct request *rq, struct password_attempt *attempt)

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
 #include "gateway/net/client_net.h"
 #include "gateway/request/json.h"
@@ -130,6 +131,19 @@ int await_password_verify(struct request *rq, struct password_attempt *attempt)
 	if (rc <= 0)
 		return rc == 0 ? 0 : reply_failure(rq, rc, "checking a password");
 	return password_refuse_throttled(rq, rc);
+}
+
+int await_refuse_password(struct request *rq, const char *message)
+{
+	struct actor who = auth_actor(rq);
+
+	await_password_failed(rq->worker->metadb, &who, rq->caller->login);
+	if (await_password_allowed(rq->worker->metadb, rq->caller->account_id) != 0)
+		return reply_api_error(rq, 403, "%s", reply_constant(rq, message));
+	return reply_api_error(rq, 403,
+			       "[emergency_accounts_only] The password was not accepted. "
+			       "Only emergency accounts can use a local password; use your "
+			       "identity provider");
 }
 
 int password_refuse_throttled(struct request *rq, int seconds)

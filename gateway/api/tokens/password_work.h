@@ -18,7 +18,8 @@ struct password_attempt {
 	/* The caller is authenticated as `login` already. Such attempts have counters of their
 	 * own, which anonymous guesses cannot exhaust. */
 	bool signed_in;
-	bool new_account; /* as in struct identity_claims */
+	bool new_account;   /* as in struct identity_claims */
+	const json_t *body; /* of a sign-in, for the second factor */
 
 	bool correct;
 	struct password_row row;
@@ -27,6 +28,8 @@ struct password_attempt {
 
 /* Sets `correct` and `row`. An unknown login takes as long as a wrong password. */
 int await_password_verify(struct request *rq, struct password_attempt *attempt) MUST_CHECK;
+/* Audits and refuses the password of a user who is signed in. */
+int await_refuse_password(struct request *rq, const char *message);
 /* Responds that the client must wait after too many attempts. */
 int password_refuse_throttled(struct request *rq, int seconds);
 /* Validates and hashes the `password` of a request's body, for the account `login`. */

@@ -14,6 +14,7 @@
 #include "gateway/api/tokens/directory_sign_in.h"
 #include "gateway/api/tokens/password_work.h"
 #include "gateway/api/tokens/token.h"
+#include "gateway/api/tokens/two_factor.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"
 #include "gateway/request/handlers.h"
@@ -45,27 +46,16 @@ static int await_refuse_sign_in(struct request *rq, const char *login)
 			       "use your identity provider");
 }
 
-/* Refuses the password of a user who is signed in. */
-static int await_refuse_password(struct request *rq, const char *message)
+static int await_open(struct request *rq, const struct password_attempt *attempt)
 {
-	struct actor who = auth_actor(rq);
-
-	await_password_failed(rq->worker->metadb, &who, rq->caller->login);
-	if (await_password_allowed(rq->worker->metadb, rq->caller->account_id) != 0)
-		return reply_api_error(rq, 403, "%s", reply_constant(rq, message));
-	return reply_api_error(rq, 403,
-			       "[emergency_accounts_only] The password was not accepted. "
-			       "Only emergency accounts can use a local password; use your "
-			       "identity provider");
-}
-
-static int await_open(struct request *rq, const char *login, const struct password_row *row)
-{
+	const struct password_row *row = &attempt->row;
+	const char *login = attempt->login;
+	struct second_factor factor;
 	struct actor who = {.account_id = row->account_id, .remote = rq->client.remote};
 	struct session_new wanted = session_wanted(rq);
 	unsigned char hash[TOKEN_HASH_BYTES];
 	char text[SESSION_TEXT_LEN + 1];
-	int rc = await_sign_in_expired(rq->worker->metadb, row->account_id);
+	int status, rc = await_sign_in_expired(rq->worker->metadb, row->account_id);
 
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the last sign-in");
@@ -78,13 +68,24 @@ static int await_open(struct request *rq, const char *login, const struct passwo
 	wanted.login = login;
 	session_text_make(text);
 	token_hash(text, SESSION_TEXT_LEN, hash);
-	rc = await_session_open(rq->worker->metadb, &who, &wanted, row->secret, hash);
+	status = await_second_factor(rq, attempt->body, row->account_id, &factor);
+	wanted.proof = factor.proof;
+	if (status == 0)
+		rc = await_session_open(rq->worker->metadb, &who, &wanted, row->secret, hash);
+	if (rc == ERR_DENIED)
+		status = two_factor_refuse_unenrolled(rq);
+	if (status != 0) {
+		await_sign_in_try_cancel(rq->worker->metadb, login, wanted.address);
+		return status;
+	}
 	if (rc == ERR_NOT_FOUND)
 		return await_refuse_sign_in(rq, login);
 	if (rc < 0)
 		return reply_failure(rq, rc, "opening a session");
 	session_cookie(rq, text);
-	return api_json_reply(rq, 201, json_pack("{s:s}", "login", login));
+	return api_json_reply(rq, 201,
+			      json_pack("{s:s, s:O*}", "login", login, "recovery_codes",
+					factor.recovery_codes));
 }
 
 int api_session_create(struct request *rq)
@@ -102,6 +103,7 @@ int api_session_create(struct request *rq)
 	attempt.password = api_json_text(rq, body, RESOURCE, "password", true, &status);
 	if (status != 0)
 		return status;
+	attempt.body = body;
 	attempt.new_account = json_is_true(json_object_get(body, "new_account"));
 	attempt.login = login = login_fold(rq->arena, login, strlen(login));
 	if (login_valid(login, strlen(login)))
@@ -112,8 +114,7 @@ int api_session_create(struct request *rq)
 		return status;
 	if (attempt.audited)
 		return await_refuse_sign_in(rq, NULL);
-	return attempt.correct ? await_open(rq, login, &attempt.row)
-			       : await_refuse_sign_in(rq, login);
+	return attempt.correct ? await_open(rq, &attempt) : await_refuse_sign_in(rq, login);
 }
 
 int api_session_delete(struct request *rq)
@@ -131,20 +132,6 @@ int api_session_delete(struct request *rq)
 		return reply_failure(rq, rc, "ending a session");
 	session_cookie(rq, NULL);
 	return reply(rq, 204);
-}
-
-/* The body's password, if there is one: 0, or the status of an error answer. */
-static int await_confirmed(struct request *rq, const char *password)
-{
-	struct password_attempt attempt = {
-		.login = rq->caller->login, .password = password, .signed_in = true};
-	int status = await_password_verify(rq, &attempt);
-
-	if (status == 0 && !attempt.correct)
-		status = await_directory_confirm(rq, &attempt);
-	return status != 0 || attempt.correct
-		       ? status
-		       : await_refuse_password(rq, "[password_wrong] Incorrect password");
 }
 
 /* Explains why the session cannot be elevated without a password. */
@@ -175,6 +162,7 @@ int api_session_elevate(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	const char *password;
+	struct second_factor factor = {0};
 	int64_t until;
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
@@ -187,11 +175,18 @@ int api_session_elevate(struct request *rq)
 				       "administrator's browser session");
 	password = strict_json_text(body, "password");
 	if (password != NULL)
-		status = await_confirmed(rq, password);
+		status = await_reauthenticate(rq, body, &factor);
 	if (status != 0)
 		return status;
 	rc = await_session_elevate(rq->worker->metadb, &who, ELEVATION_MS,
-				   password == NULL ? SESSION_LATELY_MS : 0, &until);
+				   password == NULL ? SESSION_LATELY_MS : 0, factor.proof,
+				   &until);
+	if (rc == ERR_DENIED && password != NULL)
+		return reply_api_error(
+			rq, 403,
+			"[two_factor_elevation] A password alone cannot elevate this "
+			"session. Set up two-factor sign-in at /settings/security, or "
+			"sign in again through your identity provider");
 	if (rc == ERR_DENIED)
 		return await_refuse_elevation(rq);
 	if (rc < 0)

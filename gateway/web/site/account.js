@@ -1,4 +1,4 @@
-// /settings/profile (name and email address) and /settings/security (password and sessions).
+// /settings/profile (name and email address) and /settings/security (password, second factor and sessions).
 import {
 	accountHeader,
 	ago,
@@ -22,6 +22,7 @@ import {
 import {allPages} from "./paging.js";
 import {patchEdited} from "./edits.js";
 import {groupsOf} from "./identity_groups.js";
+import {twoFactorCard} from "./two_factor.js";
 
 /** @param {string} id @param {string} label @param {Record<string, any>} attributes */
 const input = (id, label, attributes) => field(label, el("input", {id, name: id, ...attributes}));
@@ -211,10 +212,11 @@ page(t.accountPages[here], async ({user, sign_in: ways}) => {
 	if (user === null) return redirectTo(signInAddress());
 	const title = accountHeader(here);
 	if (here === "profile") return [title, await profile()];
-	await drawSessions();
+	const [twoFactor] = await Promise.all([twoFactorCard(user.login, drawSessions), drawSessions()]);
 	return [
 		title,
 		card(t.password, [el("p", {class: "quiet"}, ways.password ? s.passwordWhy : s.passwordsOff), password()]),
+		twoFactor,
 		card(s.sessions, [el("p", {class: "quiet"}, s.sessionsWhy), sessions]),
 		card(s.groups, ownGroups()),
 	];

@@ -195,6 +195,7 @@ export async function errorFromResponse(answer, body) {
 
 /**
  * Requests /api/v3/PATH. If the session has expired, it shows a sign-in dialog and retries, unless `anonymous` is set.
+ * It also asks for a two-factor code if the request needs one.
  * @param {string} path
  * @param {{method?: string, body?: any, anonymous?: boolean}} [options]
  * @returns {Promise<Answer>}
@@ -220,7 +221,11 @@ export async function api(path, options = {}) {
 		await signInAgain();
 		return api(path, options);
 	}
-	if (!answer.ok) throw await errorFromResponse(answer, data);
+	if (!answer.ok) {
+		const error = await errorFromResponse(answer, data);
+		if (!/^two_factor_(enrollment_)?required$/.test(error.code) || "code" in body) throw error;
+		return (await import("./two_factor.js")).retryWithCode(error, path, options);
+	}
 	const links = answer.headers.get("Link") ?? "";
 	return {
 		status: answer.status,

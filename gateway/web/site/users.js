@@ -50,6 +50,13 @@ async function deleteUser(login) {
 	location.reload();
 }
 
+/** @param {string} login */
+async function resetTwoFactor(login) {
+	const reset = () => admin(`admin/users/${login}/two-factor`, {method: "DELETE"});
+	await confirmDialog(u.resetTwoFactor, u.resetTwoFactorWhy(login), u.resetTwoFactor, reset);
+	location.reload();
+}
+
 /** The name is editable, so that a former name can be released too. @param {string} login */
 async function releaseUsername(login) {
 	const name = el("input", {id: "released", required: true, maxlength: "39", spellcheck: "false", value: login});
@@ -124,6 +131,7 @@ function menu(user, self) {
 	return changeMenu(
 		login,
 		user.suspended_at === null && menuItem(u.passwordLink, () => showLink(login)),
+		!self && user.two_factor_authentication && menuItem(u.resetTwoFactor, () => resetTwoFactor(login)),
 		menuItem(a.quota, () => askQuota(`users/${login}`, admin).then(() => location.reload())),
 		menuItem(u.identities, () => editIdentities(login)),
 		menuItem(a.rename, () => renameAccount("users", login)),
@@ -162,6 +170,7 @@ function row(user, self) {
 			null,
 			user.site_admin && badge(u.siteAdmin, "good", "shield"),
 			user.site_admin_mapped && [" ", badge(t.byGroup, "", undefined, t.byGroupWhy)],
+			user.two_factor_authentication && [" ", badge("2FA", "good", "key", u.twoFactor)],
 			stateBadge(user),
 			user.suspended_at !== null && el("div", {class: "quiet"}, ago(user.suspended_at, "short")),
 		),

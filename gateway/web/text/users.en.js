@@ -28,6 +28,9 @@ const u = {
 	release: "Release username",
 	releaseWhy:
 		"Frees a former username, or that of a suspended or blocked user, whose account is then suspended and renamed to NAME-former, and loses its tokens and password. Pulls by the released name no longer reach the account's packages.",
+	twoFactor: "Uses two-factor sign-in",
+	resetTwoFactor: "Reset two-factor sign-in",
+	resetTwoFactorWhy: (/** @type {string} */ login) => `This signs ${login} out, and lets anyone with the password sign in. First verify who is asking.`,
 	signOut: "Sign out everywhere",
 	signOutQuestion: (/** @type {string} */ login) => `Sign ${login} out everywhere?`,
 	signOutWhy: "All their sessions are signed out. Their tokens remain valid.",

@@ -373,6 +373,9 @@ BEGIN
 		WHEN EXISTS (SELECT FROM directory d WHERE d.issuer_id = which) AND EXISTS (
 			SELECT FROM account_identity i JOIN directory d ON d.issuer_id = i.issuer_id
 			JOIN issuer s ON s.id = i.issuer_id AND s.enabled WHERE i.account_id = a.id) THEN 6
+		-- An OpenID Connect sign-in asks for no code, so an automatic link would bypass the second factor.
+		WHEN two_factor_enrolled(a.id) AND NOT EXISTS (SELECT FROM directory d WHERE d.issuer_id = which)
+			THEN CASE how WHEN 'email' THEN 7 ELSE 5 END
 		WHEN how = 'email' AND NOT verifies THEN 7 ELSE 0 END;
 END $$;
 

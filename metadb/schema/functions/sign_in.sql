@@ -255,6 +255,7 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;
+	PERFORM two_factor_store(who, owner);
 	old := ARRAY(SELECT t.id FROM token t WHERE t.account_id = owner AND t.kind = :TOKEN_SESSION
 		AND coalesce(t.revoked_at, t.expires_at) < deletion_time() - interval '1 day' ORDER BY t.id LIMIT 20
 		FOR UPDATE SKIP LOCKED);

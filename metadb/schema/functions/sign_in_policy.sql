@@ -45,6 +45,8 @@ BEGIN
 	END IF;
 	-- A change that takes no password away is always allowed, so that it can repair a lockout.
 	status := CASE WHEN unknown IS NOT NULL THEN :SIGN_IN_POLICY_NO_USER
+		WHEN p.two_factor NOT IN ('optional', was.two_factor) AND was.two_factor <> 'everyone'
+			AND NOT two_factor_available() THEN :SIGN_IN_POLICY_OLD_GATEWAYS
 		WHEN p.password_sign_in OR (NOT was.password_sign_in AND p.emergency_accounts @> was.emergency_accounts)
 			OR site_admin_can_sign_in(p.emergency_accounts) THEN :SIGN_IN_POLICY_SET
 		ELSE :SIGN_IN_POLICY_LOCKOUT END;
@@ -53,8 +55,10 @@ BEGIN
 	END IF;
 	UPDATE sign_in_policy SET max_sign_in_age = p.max_sign_in_age, max_token_lifetime = p.max_token_lifetime,
 		password_sign_in = p.password_sign_in, emergency_accounts = p.emergency_accounts,
+		two_factor = p.two_factor,
 		strong_passwords = p.strong_passwords,
 		owner_invitations = p.owner_invitations, device_login = p.device_login;
+	PERFORM two_factor_sign_out_unenrolled(NULL) WHERE p.two_factor <> was.two_factor;
 	DELETE FROM device_login WHERE NOT p.device_login;
 	IF NOT p.password_sign_in THEN
 		DELETE FROM password_setup WHERE account_id <> ALL (p.emergency_accounts);

@@ -11,7 +11,8 @@ CREATE TABLE sign_in_policy (
 	-- set by the first account_block_add(); until then, authorization need not look for blocks
 	sign_ins_end boolean NOT NULL DEFAULT false,
 	device_login boolean NOT NULL DEFAULT true,
-	strong_passwords boolean NOT NULL DEFAULT false
+	strong_passwords boolean NOT NULL DEFAULT false,
+	two_factor text NOT NULL DEFAULT 'optional' CHECK (two_factor IN ('optional', 'administrators', 'everyone'))
 );
 
 -- Pending invitations to an organization. A row is deleted when it is accepted or revoked.

@@ -15,6 +15,7 @@ await tests({
 				for (const [query, target] of [
 					["gateway.web_folder", /^gateway.web_folder/],
 					["Immutable TAGS", /^Immutable tags/],
+					["2FA", /^Two-factor sign-in/],
 					["许可证", /用标记描述镜像/],
 				]) {
 					await page.fill(".manual input", query);

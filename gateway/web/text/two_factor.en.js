@@ -1,0 +1,23 @@
+// The English texts of site/two_factor.js.
+const texts = {
+	title: "Two-factor sign-in",
+	why: "Asks for a code from an authenticator app after your local or LDAP password. Tokens are not affected.",
+	on: "On",
+	left: (/** @type {number} */ n) => `Unused recovery codes: ${n}`,
+	setUp: "Set up two-factor sign-in",
+	replace: "Replace authenticator",
+	newCodes: "Replace recovery codes",
+	turnOff: "Turn off two-factor sign-in",
+	required: "This site requires two-factor sign-in. Set it up to continue.",
+	scan: "Scan the QR code with an authenticator app, or enter the secret below it.",
+	qrCode: "QR code of the secret",
+	copySecret: "Copy the secret",
+	newCode: "Six-digit code for this secret",
+	code: "Code from your current authenticator",
+	codeHint: "Lost your device? Enter a recovery code, or ask a site admin for a reset.",
+	verify: "Verify",
+	canceled: "You need a two-factor code to continue.",
+	codes: "Recovery codes",
+	saveCodes: "Save these codes now; they are not shown again. If you lose your device, each works once in its place.",
+	copyCodes: "Copy the recovery codes",
+};

@@ -1,0 +1,23 @@
+// The Chinese texts of site/two_factor.js.
+const texts = {
+	title: "双因素登录",
+	why: "输入本地或 LDAP 密码后，还需输入身份验证器应用中的验证码。令牌不受影响。",
+	on: "已开启",
+	left: (/** @type {number} */ n) => `未使用的恢复码：${n} 个`,
+	setUp: "设置双因素登录",
+	replace: "更换身份验证器",
+	newCodes: "更换恢复码",
+	turnOff: "关闭双因素登录",
+	required: "此站点要求使用双因素登录。请先完成设置。",
+	scan: "请用身份验证器应用扫描二维码，或输入其下方的密钥。",
+	qrCode: "密钥的二维码",
+	copySecret: "复制密钥",
+	newCode: "此密钥的六位验证码",
+	code: "当前身份验证器中的验证码",
+	codeHint: "设备丢失了？请输入恢复码，或请站点管理员重置。",
+	verify: "验证",
+	canceled: "需要双因素验证码才能继续。",
+	codes: "恢复码",
+	saveCodes: "请立即保存这些恢复码，它们不会再次显示。设备丢失时，每个恢复码可代替验证码使用一次。",
+	copyCodes: "复制恢复码",
+};

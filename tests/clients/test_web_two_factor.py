@@ -1,0 +1,22 @@
+"""Two-factor sign-in in a real browser, with oathtool as the authenticator and zbarimg as its camera."""
+
+import pytest
+
+from harness.registry import ok
+
+TAKES_LONG = True
+
+
+@pytest.fixture(scope="module")
+def cluster(start_cluster):
+    """The scenario changes the sign-in policy."""
+    made = start_cluster(storage=1, workers=1)
+    yield made
+    made.stop()
+
+
+def test_an_administrator_enrolls_and_recovers(cluster, web_program, tmp_path):
+    admin, colleague = cluster.new_user(), cluster.new_user()
+    ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
+    setup = ok(cluster.admin("POST", f"admin/users/{colleague.login}/password-setup"), 201).json()["setup_token"]
+    web_program("two_factor", admin, colleague=colleague.login, setup=setup, directory=str(tmp_path))
