@@ -817,7 +817,8 @@ COMMAND("group list [ORG|ORG/TEAM] [--site-admin] [--auditor]",
 	"--site-admin list the groups of site administrators\n"
 	"--auditor list the groups of auditors\n"
 	"$ group list acme")
-COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--auditor] [--issuer URL]",
+COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--auditor] "
+	"[--issuer URL]",
 	"grants the users in a group a role in ORG (member or owner) or ORG/TEAM (member or "
 	"maintainer), or makes them site administrators",
 	group_map,
@@ -826,7 +827,8 @@ COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--auditor]
 	"--auditor make the group's users auditors\n"
 	"--issuer the identity provider, if there are several\n"
 	"$ group map web-developers acme/frontend")
-COMMAND("group unmap GROUP [ORG|ORG/TEAM] [--site-admin] [--auditor] [--issuer URL] [--dry-run]",
+COMMAND("group unmap GROUP [ORG|ORG/TEAM] [--site-admin] [--auditor] "
+	"[--issuer URL] [--dry-run]",
 	"deletes a mapping, and the roles that users had only through it", group_unmap,
 	"--site-admin the mapping to the site administrator role\n"
 	"--auditor the mapping to the auditor role\n"

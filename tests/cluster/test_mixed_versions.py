@@ -117,6 +117,24 @@ def test_migration_fails_no_request(cluster, previous, current, pooled_url, conf
     configuration.assert_in_force(previous[1])
 
 
+def test_previous_gateway_grants_an_auditor_nothing(cluster, current):
+    user = Person(cluster)
+    with extra_gateway(cluster, current) as url:
+        def call(method, path, token, body=None):
+            return requests.request(method, f"{url}/api/v3/{path}", json=body, timeout=120,
+                                    headers={"Authorization": f"Bearer {token}"})
+
+        admin = cluster.env["PACKHOUSE_ADMIN_TOKEN"]
+        ok(call("PUT", f"users/{user.login}/auditor", admin), 204)
+        user.registry().push_image(f"{user.login}/own", "1", [b"own"])
+        user.token = ok(call("POST", f"admin/users/{user.login}/authorizations", admin,
+                             {"scopes": ["read:site_config"]}), 201).json()["token"]
+        for path in "admin/hooks", "admin/audit-log":
+            ok(call("GET", path, user.token), 200)
+            ok(user.ask("GET", path), 403)
+        ok(call("DELETE", f"users/{user.login}/auditor", admin), 204)
+
+
 @pytest.mark.parametrize("dry_run", [True, False])
 def test_bulk_deletion_pages_alternate_between_releases(cluster, current, dry_run):
     owner = Person(cluster)

@@ -35,7 +35,8 @@ def test_it_states_the_required_access(cluster):
     paths = ok(cluster.anonymous().call("GET", PATH), 200).json()["paths"]
     for path, method, words in (
             ("/user/remotes", "get", "the `read:packages` scope"),
-            ("/users/{username}/remotes", "get", "a site administrator and the `site_admin` scope"),
+            ("/users/{username}/remotes", "get",
+             "a site administrator and the `site_admin` scope, or the auditor role"),
             ("/repos/{owner}/{repo}", "delete", "the admin role on the repository and the `repo` scope"),
             ("/user/packages/{package_type}/{package_name}", "delete",
              "the admin role on the package and the `read:packages` and `delete:packages` scopes"),

@@ -359,7 +359,8 @@ void finish_declarations(void)
 			if (equal(field, "config.url") && !json_is_object(value)) {
 				if (has_masked_url(o->fields))
 					reject(place_of(o, field),
-					       "url is masked, because a read-only token exported it; enter the full URL");
+					       "url is masked, because a read-only token "
+					       "exported it; enter the full URL");
 				if (string_at(o->fields, "config.url_name") != NULL)
 					reject(place_of(o, field),
 					       "with url_name, a chat format or heartbeat, "

@@ -59,7 +59,8 @@ static json_t *export_object(struct object *o)
 		return member(o->live, kind->scalar);
 	fields = live_fields(o);
 	if (has_masked_url(fields))
-		notice("packhouse: warning: this token cannot read the full URL of %s; complete it before you apply the file",
+		notice("packhouse: warning: this token cannot read the full URL of %s; "
+		       "complete it before you apply the file",
 		       o->id);
 	if (equal(update_method(kind), "PATCH"))
 		add_defaults(o, fields);

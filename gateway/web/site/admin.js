@@ -1,10 +1,24 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
-// permissions for a limited time.
-import {api, ApiError, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
+// permissions for a limited time. An auditor gets the same pages without their actions.
+import {api, ApiError, badge, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
 
 export {a};
 
 const asked = new URLSearchParams(location.search);
+
+// This is kept in the document, because a page can contain several copies of this module.
+const auditing = () => document.body.classList.contains("auditing");
+
+/** Omits an action that site admins have even in read-only mode. @param {any} action */
+export function unlessAuditor(action) {
+	return auditing() ? null : action;
+}
+
+/** Shows an auditor the settings that site admins see in a form. @param {string} title @param {() => any} load */
+export function auditorDetails(title, load) {
+	const show = async () => showInfo(title, el("pre", {tabindex: "0"}, JSON.stringify(await load(), null, 2)));
+	return auditing() && menuItem(t.details, show);
+}
 
 /** The pages below /admin and their titles, in groups. @type {[string, [string, string][]][]} */
 const MENU = [
@@ -109,6 +123,7 @@ export function findField(label) {
  * @param {string} name @param {...(import("./core.js").Child | import("./core.js").Child[])} choices
  */
 export function changeMenu(name, ...choices) {
+	if (auditing()) return null;
 	return el(
 		"details",
 		{class: "menu"},
@@ -170,6 +185,7 @@ export function elevationForm(state) {
 
 /** Clicks a button if the URL has this fragment, so that other pages can link to its dialog. @param {string} hash @param {HTMLElement} button */
 export function openedBy(hash, button) {
+	if (auditing()) return null;
 	if (location.hash === hash) {
 		history.replaceState(null, "", location.pathname + location.search);
 		button.click();
@@ -179,16 +195,21 @@ export function openedBy(hash, button) {
 
 /**
  * Draws the administration page for the current URL.
- * @param {(state: import("./core.js").Session) => Promise<any>} draw
+ * @param {(state: import("./core.js").Session, mayChange: boolean) => Promise<any>} draw
  */
 export function adminPage(draw) {
 	const name = new Map(MENU.flatMap(([, entries]) => entries)).get(location.pathname);
 	page(`${name} · ${a.title}`, async state => {
 		const {user} = state;
 		if (user === null) return redirectTo(signInAddress());
-		if (!user.elevation) return notFoundPage();
-		if (user.elevation.expires_at === null && user.elevation.needs_password) return elevationForm(state);
-		if (user.elevation.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
-		return [masthead(el("h1", null, a.title)), sideMenu(a.title, location.pathname, MENU), await draw(state)];
+		if (!user.elevation && !user.auditor) return notFoundPage();
+		document.body.classList.toggle("auditing", !user.elevation);
+		if (user.elevation?.expires_at === null && user.elevation.needs_password) return elevationForm(state);
+		if (user.elevation?.expires_at === null) await api("session/elevation", {method: "POST", body: {}});
+		return [
+			masthead(el("h1", null, a.title, auditing() && [" ", badge(a.auditing)])),
+			sideMenu(a.title, location.pathname, MENU),
+			await draw(state, !auditing() && state.read_only === null),
+		];
 	});
 }

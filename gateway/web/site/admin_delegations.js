@@ -2,4 +2,4 @@
 import {admin, adminPage} from "./admin.js";
 import {drawDelegations, loadDelegations} from "./delegation.js";
 
-adminPage(async ({read_only}) => drawDelegations("admin", await loadDelegations("admin", admin), read_only === null, admin));
+adminPage(async (_, mayChange) => drawDelegations("admin", await loadDelegations("admin", admin), mayChange, admin));

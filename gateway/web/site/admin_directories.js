@@ -3,7 +3,7 @@ import {
 	ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, normalizeDuration, notice,
 	showDialog, showInfo, t,
 } from "./core.js";
-import {admin, adminPage, menuItem} from "./admin.js";
+import {admin, adminPage, auditorDetails, menuItem} from "./admin.js";
 
 const PATH = "admin/directories";
 const REQUIRED = ["url", "base_dn"];
@@ -65,7 +65,8 @@ const facts = rows => el("dl", {class: "config"}, rows.map(([label, value]) => [
 /** @param {Api.DirectoryUser} user */
 function preview({dn, subject, account, sign_in, username_reused, groups, roles}) {
 	const roleNames = roles.map(({organization, team, team_name, role}) =>
-		organization === null ? texts.siteAdmin : `${organization}${team ? `/${team_name ?? team}` : ""}: ${texts.roleNames[role]}`,
+		role === "auditor" ? texts.auditor
+		: organization === null ? texts.siteAdmin : `${organization}${team ? `/${team_name ?? team}` : ""}: ${texts.roleNames[role]}`,
 	);
 	return facts([
 		["DN", el("bdi", null, dn)],
@@ -124,6 +125,7 @@ function draw(place, d, mayChange) {
 				[texts.lastSync, [completed_at ? ago(completed_at) : texts.nothing, " ", state]],
 			]),
 			mayChange && el("p", null, actions.map(button => [button, " "])),
+			auditorDetails(d.url, () => d),
 		]),
 	);
 	/** @returns {Promise<any>} */
@@ -135,13 +137,13 @@ function draw(place, d, mayChange) {
 	return place;
 }
 
-adminPage(async ({read_only}) => {
+adminPage(async (_, mayChange) => {
 	/** @type {Api.Directory[]} */
 	const directories = (await admin(PATH)).data;
 	return [
-		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), read_only === null && el("button", {type: "button", class: "main", click: () => edit(null)}, texts.add)),
+		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), mayChange && el("button", {type: "button", class: "main", click: () => edit(null)}, texts.add)),
 		directories.length > 0
-			? directories.map(one => draw(el("div"), one, read_only === null))
+			? directories.map(one => draw(el("div"), one, mayChange))
 			: el("div", {class: "empty"}, icon("key"), el("h2", null, texts.none)),
 	];
 });

@@ -1,11 +1,11 @@
-// /admin/groups: the groups of identity providers whose users are site admins.
+// /admin/groups: the groups of identity providers whose users are site admins or auditors.
 import {admin, adminPage} from "./admin.js";
 import {el} from "./core.js";
 import {drawMappings} from "./group_mapping.js";
 import {numbered} from "./organization.js";
 
-adminPage(async ({read_only}) => {
-	const place = {org: null, call: admin, mayChange: read_only === null, again: () => location.reload()},
+adminPage(async (_, mayChange) => {
+	const place = {org: null, call: admin, mayChange, again: () => location.reload()},
 		[action, about, ...rest] = drawMappings(await numbered("admin/group-mappings", 100), place);
 	return [el("div", {class: "tools"}, about, action), ...rest];
 });

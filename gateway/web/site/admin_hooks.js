@@ -3,7 +3,7 @@ import {admin, adminPage} from "./admin.js";
 import {el} from "./core.js";
 import {drawHooks, loadHooks} from "./hook.js";
 
-adminPage(async ({read_only}) => {
-	const [action, ...content] = drawHooks("admin", await loadHooks("admin", admin), read_only === null, admin);
+adminPage(async (_, mayChange) => {
+	const [action, ...content] = drawHooks("admin", await loadHooks("admin", admin), mayChange, admin);
 	return [el("div", {class: "tools"}, action), content];
 });

@@ -93,10 +93,10 @@ async function jobList() {
 	]);
 }
 
-adminPage(({read_only}) =>
+adminPage(({user}, mayChange) =>
 	Promise.all([
-		operationCard("checks", [[texts.check, {}]]),
-		operationCard("syncs", read_only === null ? [[texts.preview, {dry_run: true}], [texts.sync, {}]] : []),
+		user?.site_admin && operationCard("checks", [[texts.check, {}]]),
+		user?.site_admin && operationCard("syncs", mayChange ? [[texts.preview, {dry_run: true}], [texts.sync, {}]] : []),
 		jobList(),
 	]),
 );

@@ -84,11 +84,10 @@ function mirrorRow({host, organization, organization_deleted, server_name}, edit
 
 const newCache = async () => (await import("./remote_form.js")).createCache();
 
-adminPage(async ({read_only}) => {
+adminPage(async (_, mayChange) => {
 	const [remotes, found] = await Promise.all([allRemotes(), admin("admin/mirrors?per_page=100")]);
 	/** @type {Api.Mirror[]} */
 	const mirrors = found.data;
-	const mayChange = read_only === null;
 	const button = (/** @type {string} */ text, /** @type {() => any} */ click) => el("button", {type: "button", click}, text);
 	return [
 		el("div", {class: "tools"}, el("h2", null, texts.mirrors), mayChange && button(texts.addMirror, () => editMirror(null, remotes))),

@@ -37,7 +37,7 @@ function row(scanner, mayChange) {
 	);
 }
 
-adminPage(async ({read_only}) => {
+adminPage(async (_, mayChange) => {
 	/** @type {Api.ScannerList} */
 	const {scanners, queue, required_by, stale} = (await admin(PATH)).data;
 	const oldest = new Date(Date.now() - queue.oldest_seconds * 1000).toISOString();
@@ -47,11 +47,11 @@ adminPage(async ({read_only}) => {
 	]);
 	if (queue.oldest_seconds > 0) figures.push([el("dt", null, texts.oldest), el("dd", null, ago(oldest))]);
 	return [
-		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), read_only === null && el("button", {type: "button", class: "main", click: register}, texts.add)),
+		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), mayChange && el("button", {type: "button", class: "main", click: register}, texts.add)),
 		scanners.length === 0 && required_by.length > 0 && notice("warning", texts.required(required_by.join(", "))),
 		stale && notice("warning", texts.allStale),
 		scanners.length > 0
-			? table([t.name, [texts.seen, "time"], [texts.database, "time"], ["", "act"]], scanners.map(one => row(one, read_only === null)))
+			? table([t.name, [texts.seen, "time"], [texts.database, "time"], ["", "act"]], scanners.map(one => row(one, mayChange)))
 			: el("div", {class: "empty"}, icon("shield"), el("h2", null, texts.none), el("p", null, texts.noneWhy)),
 		scanners.length > 0 && card(texts.queue, el("dl", {class: "config"}, figures)),
 	];

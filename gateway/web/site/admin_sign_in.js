@@ -11,7 +11,7 @@ function duration(seconds) {
 	return seconds % 3600 === 0 ? `${seconds / 3600}h` : `${seconds}s`;
 }
 
-adminPage(async ({read_only}) => {
+adminPage(async (_, mayChange) => {
 	/** @type {Api.SignInPolicy} */
 	const policy = (await admin(PATH)).data;
 	const box = (/** @type {keyof Api.SignInPolicy} */ id) =>
@@ -60,7 +60,8 @@ adminPage(async ({read_only}) => {
 		labeled(devices, texts.devices, texts.devicesWhy),
 		labeled(invitations, texts.invitations, texts.invitationsWhy),
 		wrong,
-		el("p", null, el("button", {type: "submit", class: "main", disabled: read_only !== null}, t.save)),
+		el("p", null, el("button", {type: "submit", class: "main"}, t.save)),
 	);
+	if (!mayChange) for (const control of form.elements) control.disabled = true;
 	return card(texts.title, onSubmit(form, wrong, save));
 });

@@ -9,7 +9,7 @@ async function remove(name) {
 	location.reload();
 }
 
-adminPage(async ({read_only}) => {
+adminPage(async (_, mayChange) => {
 	/** @type {Api.SiteList} */
 	const {sites} = (await admin("admin/sites")).data;
 	const row = (/** @type {Api.Site} */ {name, reported_at, silent, lag_seconds}) =>
@@ -19,7 +19,7 @@ adminPage(async ({read_only}) => {
 			el("td", {class: "wide"}, el("bdi", {class: "name"}, name)),
 			el("td", {class: "time", "data-label": texts.reported}, ago(reported_at), silent && [" ", badge(texts.silent, "warning")]),
 			el("td", {class: "time", "data-label": texts.lag}, lag_seconds === null ? texts.unknown : texts.seconds(count(lag_seconds))),
-			el("td", {class: "act"}, read_only === null && el("button", {type: "button", class: "danger", click: () => remove(name)}, t.remove)),
+			el("td", {class: "act"}, mayChange && el("button", {type: "button", class: "danger", click: () => remove(name)}, t.remove)),
 		);
 	const columns = [t.name, [texts.reported, "time"], [texts.lag, "time"], ["", "act"]];
 	return [el("p", {class: "quiet"}, sites.length > 0 ? texts.why : texts.none), sites.length > 0 && table(columns, sites.map(row))];

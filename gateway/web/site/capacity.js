@@ -1,6 +1,6 @@
 // The storage section of /admin: growth, the date on which the disks will be full, replicas, and the largest accounts.
 import {quotaOf} from "./account_usage.js";
-import {admin} from "./admin.js";
+import {admin, unlessAuditor} from "./admin.js";
 import {chartTile, tile} from "./chart.js";
 import {badge, card, count, el, progressBar, showDialog, showToast, size, t, table} from "./core.js";
 
@@ -129,7 +129,7 @@ export function storageSection(storage, {problems}) {
 			capacityTile(storage, points),
 			replicaTile(storage, new Set(problems.map(problem => problem.code))),
 		),
-		el("p", null, el("button", {type: "button", click: () => reclaim().catch(error => showToast(error.message))}, texts.reclaim)),
+		el("p", null, unlessAuditor(el("button", {type: "button", click: () => reclaim().catch(error => showToast(error.message))}, texts.reclaim))),
 		accountBars(storage.accounts),
 	);
 }

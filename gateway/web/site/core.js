@@ -5,7 +5,7 @@ export {t};
 
 /** @typedef {any} Child an element, a text or a list of them; null, undefined and false are skipped */
 /** @typedef {{expires_at: string | null, needs_password: boolean, auth_time_missing?: true}} Elevation */
-/** @typedef {{login: string, id: number, site_admin: boolean, elevation: Elevation | null}} Person */
+/** @typedef {{login: string, id: number, site_admin: boolean, auditor?: true, elevation: Elevation | null}} Person */
 /** @typedef {{message_code?: string, message_params?: Record<string, string>}} Coded */
 /** @typedef {Coded & {field?: string, code: string, message?: string, text?: string}} FieldError */
 /** @typedef {{status: number, data: any, links: string, next: string | null, last: number, role: string | null, counts: string}} Answer */

@@ -184,7 +184,7 @@ function sections({user}) {
 		{class: "sections", "aria-label": t.sections},
 		link("/packages", t.packages),
 		user && link("/security", t.security),
-		user?.site_admin && link("/admin", t.administration),
+		(user?.site_admin || user?.auditor) && link("/admin", t.administration),
 		link("/help", t.help),
 		link("/docs", t.manual),
 	);

@@ -15,24 +15,29 @@ const pathOf = ({org}) => `${org === null ? "admin" : `orgs/${org}`}/group-mappi
 
 /** @param {Place} place */
 async function addMapping(place) {
+	/** @type {[string, string][]} */
+	const roles = place.org === null
+		? [["site_admin", texts.roles.site_admin], ["auditor", texts.roles.auditor]]
+		: [["member", texts.roles.member], ["maintainer", texts.maintainerOfTeam], ["admin", texts.ownerOfAll]];
 	const issuers = providersOf((await session).sign_in),
 		issuer = el("input", {id: "issuer", required: true, list: "issuers", spellcheck: "false", value: issuers[0]?.issuer}),
 		known = el("datalist", {id: "issuers"}, issuers.map(one => el("option", {value: one.issuer}))),
 		group = el("input", {id: "group", required: true, maxlength: "1024", spellcheck: "false", autocomplete: "off", autofocus: true}),
 		[team, found] = teamField("team"),
-		role = Object.assign(choice(texts.role, [["member", texts.roles.member], ["maintainer", texts.maintainerOfTeam], ["admin", texts.ownerOfAll]], "member", () => null), {id: "role"});
+		role = Object.assign(choice(texts.role, roles, roles[0][0], () => null), {id: "role"});
 	team.value = onlyTeam;
-	const target = async () => (place.org === null ? {} : {team: (await teamSlug(team.value)) || null, role: role.value});
+	const target = async () => (place.org === null ? {} : {team: (await teamSlug(team.value)) || null});
 	await showDialog(
 		texts.add,
 		[
 			field(texts.issuer, issuer, known),
 			field(texts.group, group, texts.groupHint),
-			place.org === null ? el("p", null, texts.adminWarning) : [field(texts.teamOptional, team, found), field(texts.role, role)],
+			place.org === null ? el("p", null, texts.adminWarning) : field(texts.teamOptional, team, found),
+			field(texts.role, role),
 		],
 		t.save,
 		async () => {
-			const body = {issuer: issuer.value.trim(), group: group.value.trim(), ...(await target())};
+			const body = {issuer: issuer.value.trim(), group: group.value.trim(), role: role.value, ...(await target())};
 			return place.call(pathOf(place), {method: "POST", body});
 		},
 	);

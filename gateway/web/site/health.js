@@ -1,5 +1,5 @@
 // /admin: the operations dashboard, with the list of problems, the disks, and the switches for read-only and maintenance mode.
-import {a, admin, adminPage, changeMenu} from "./admin.js";
+import {a, admin, adminPage, changeMenu, unlessAuditor} from "./admin.js";
 import {bucketSection} from "./bucket.js";
 import {storageSection} from "./capacity.js";
 import {ago, api, badge, count, el, fill, icon, manualLink, notice, progressBar, showDialog, size, t, table, withManualLinks} from "./core.js";
@@ -13,7 +13,7 @@ function decisionButton(code, action, texts = h.decisions[action]) {
 	const {label, question, why} = texts,
 		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
 		click = () => showDialog(question, el("p", null, why), label, send).then(() => location.reload());
-	return el("button", {type: "button", click}, label);
+	return unlessAuditor(el("button", {type: "button", click}, label));
 }
 
 /** @param {Api.RegistryProblem} problem */
@@ -117,7 +117,7 @@ function modeRow(name, message) {
 			on ? el("span", {class: "soon"}, h.isOn) : el("span", {class: "quiet"}, h.isOff),
 			el("p", {class: "quiet"}, on && message !== "" ? el("bdi", null, message) : words.why),
 		),
-		el("button", {type: "button", click: on ? end : begin}, on ? h.end : words.begin),
+		unlessAuditor(el("button", {type: "button", click: on ? end : begin}, on ? h.end : words.begin)),
 	);
 }
 

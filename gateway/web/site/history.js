@@ -29,11 +29,12 @@ async function rollBack(path, tag, current, digest) {
  * The history is loaded when it is opened. `#history` in the URL opens it.
  * @param {string} path of the package @param {string} tag
  * @param {string | undefined} current the digest that the tag points to @param {boolean} mayMove
+ * @param {boolean} mayCompare
  */
-export function tagHistory(path, tag, current, mayMove) {
+export function tagHistory(path, tag, current, mayMove, mayCompare) {
 	/** @param {Api.TagChange} one @param {number} at @param {Api.TagChange[]} all newest first */
 	const row = ({change, digest, changed_by, changed_at}, at, all) => {
-		const previous = change === "set" && all.slice(at + 1).find(one => one.digest !== digest);
+		const previous = mayCompare && change === "set" && all.slice(at + 1).find(one => one.digest !== digest);
 		const link = el("a", {href: `?q=${digest}`, title: digest}, el("code", null, short(digest)));
 		return el(
 			"tr",

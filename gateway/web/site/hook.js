@@ -1,5 +1,5 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
-import {ago, api, badge, count, el, icon, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
+import {ago, api, badge, count, el, icon, session, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
 import {firstPageNote} from "./paging.js";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
@@ -14,8 +14,12 @@ const chosen = new URLSearchParams(location.search).get("hook");
 export async function loadHooks(place, call = api) {
 	if (chosen === null) {
 		const withResult = async (/** @type {Hook} */ hook) => {
+			const found = await call(`${place}/hooks/${hook.id}/deliveries?after=&per_page=10`).catch(async error => {
+				if (![403, 404].includes(error.status) || !(await session).user?.auditor) throw error;
+			});
+			if (!found) return {...hook, closed: true};
 			/** @type {Api.HookDelivery[]} */
-			const recent = (await call(`${place}/hooks/${hook.id}/deliveries?after=&per_page=10`)).data;
+			const recent = found.data;
 			return {...hook, last: recent.find(one => one.status !== "pending") ?? recent[0]};
 		};
 		return {hooks: await Promise.all((await call(`${place}/hooks?per_page=100`)).data.map(withResult))};
@@ -160,7 +164,7 @@ function reason(delivery) {
 	return delivery?.error && el("p", {class: "reason"}, el("bdi", null, delivery.error));
 }
 
-/** @param {Hook & {last?: Api.HookDelivery}} hook */
+/** @param {Hook & {last?: Api.HookDelivery, closed?: true}} hook `closed`: an auditor cannot open it */
 function row(hook) {
 	return el(
 		"tr",
@@ -168,7 +172,7 @@ function row(hook) {
 		el(
 			"td",
 			{class: "wide"},
-			el("a", {class: "name", href: `?hook=${hook.id}`}, el("bdi", null, hook.config.url)),
+			el(hook.closed ? "span" : "a", {class: "name", href: !hook.closed && `?hook=${hook.id}`}, el("bdi", null, hook.config.url)),
 			el("span", {class: "about"}, describeEvents(hook)),
 			reason(hook.last),
 		),
@@ -269,7 +273,7 @@ export function drawHooks(place, {hooks, hook, told}, mayChange, call = api) {
 	return [
 		mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),
 		hooks.length > 0
-			? table([texts.url, texts.lastDelivery, ""], hooks.map(row))
+			? table([texts.url, hooks[0].closed ? "" : texts.lastDelivery, ""], hooks.map(row))
 			: el("div", {class: "empty"}, icon("open"), el("h2", null, texts.none), el("p", null, texts.noneWhy)),
 	];
 }

@@ -1,6 +1,6 @@
 // The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
 import {accountHeader, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
-import {packageHeader, packageHere} from "./listing.js";
+import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
 import {drawHooks, loadHooks} from "./hook.js";
 import {org, organizationPage} from "./organization.js";
 
@@ -16,13 +16,14 @@ if (!OWN && here === null)
 		(found, {manages}) => drawHooks(place, found, manages),
 	);
 else
-	page(here ? `${here.full} · ${title}` : title, async ({user, read_only}) => {
+	page(here ? `${here.full} · ${title}` : title, async ({user}) => {
 		if (user === null) return redirectTo(signInAddress());
+		const mayChange = await mayChangeSettings(here);
 		const action = el("div"),
 			content = el("div"),
 			top = here ? packageHeader(here, "hooks") : accountHeader("hooks");
 		const draw = (/** @type {any} */ found) => {
-			const [first, ...rest] = drawHooks(place, found, read_only === null);
+			const [first, ...rest] = drawHooks(place, found, mayChange);
 			fill(action, first);
 			return rest;
 		};

@@ -1,8 +1,8 @@
 // /admin/issuers: configures OIDC identity providers for user sign-in and for CI jobs.
-import {a, admin, adminPage, openedBy} from "./admin.js";
+import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor} from "./admin.js";
 import {setUpCi} from "./ci.js";
 import {
-	api, ApiError, choice, command, el, icon, normalizeDuration, nullIfNotFound, showDialog, showToast, splitList,
+	api, ApiError, choice, command, el, normalizeDuration, nullIfNotFound, showDialog, showToast, splitList,
 	table,
 } from "./core.js";
 import {allPages} from "./paging.js";
@@ -266,16 +266,11 @@ function menu(issuer, signsIn) {
 				],
 		[i.deleteIssuer, sure(i.deleteIssuer, i.deleteWhy, () => admin(path, {method: "DELETE"}), true)],
 	];
-	return el(
-		"details",
-		{class: "menu"},
-		el("summary", {"aria-label": a.manage(issuer.issuer)}, a.change, icon("down")),
-		el(
-			"div",
-			null,
-			choices.map(([text, click]) => el("button", {type: "button", click}, text)),
-		),
-	);
+	const settings = async () => ({...issuer, sign_in: (await admin(`${path}/sign-in`).catch(nullIfNotFound))?.data});
+	return [
+		changeMenu(issuer.issuer, choices.map(([text, click]) => el("button", {type: "button", click}, text))),
+		auditorDetails(issuer.issuer, settings),
+	];
 }
 
 /** @param {string} label @param {number} count */
@@ -312,8 +307,8 @@ adminPage(async ({sign_in: ways}) => {
 			"div",
 			{class: "tools"},
 			el("p", {class: "quiet"}, i.issuersWhy),
-			el("button", {type: "button", click: () => edit()}, i.newIssuer),
-			el("button", {type: "button", click: addCluster}, i.addCluster),
+			unlessAuditor(el("button", {type: "button", click: () => edit()}, i.newIssuer)),
+			unlessAuditor(el("button", {type: "button", click: addCluster}, i.addCluster)),
 			openedBy("#ci", el("button", {type: "button", class: "main", click: setUp}, i.setUpCi)),
 		),
 		data.length > 0 &&

@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {api, badge, chip, el, kindIcon, masthead, size, t, tabs} from "./core.js";
+import {api, badge, chip, el, kindIcon, masthead, nullIfNotFound, session, size, t, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -44,7 +44,7 @@ export function visibilityMark(visibility) {
 export async function packageHeader({owner, name, path, home, below}, tab, loaded) {
 	const about = loaded ?? (await api(`${path}?include=viewer`).catch(() => null))?.data;
 	if (!about) return null;
-	const admin = about.viewer.role === "admin";
+	const admin = about.viewer.role === "admin" || (await session).user?.auditor === true;
 	/** @param {string} key @param {Parameters<typeof import("./core.js").icon>[0]} symbol @returns {any} */
 	const link = (key, symbol) => [key, key === "overview" ? home : below(key), t.packageTabs[key], symbol];
 	return masthead(
@@ -62,6 +62,13 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 			(admin || tab === "settings") && link("settings", "settings"),
 		]),
 	);
+}
+
+/** Whether the viewer of a package's or their own settings can change them. @param {{path: string} | null} here */
+export async function mayChangeSettings(here) {
+	const {user, read_only} = await session;
+	if (here === null || !user?.auditor) return read_only === null;
+	return (await api(`${here.path}?include=viewer`).catch(nullIfNotFound))?.data.viewer.actions.settings.allowed === true;
 }
 
 /**

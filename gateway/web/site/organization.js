@@ -120,9 +120,11 @@ export function organizationHeader(owner, here) {
 }
 
 /** The pages under Settings that the viewer can open. @param {boolean} owner @param {Place} here */
-function settingsMenu(owner, here) {
+function settingsMenu(owner, here, member = true) {
 	/** @param {Place[]} places @returns {[string, string][]} */
-	const entries = places => places.filter(place => owner || !(place in OWNERS)).map(place => [ADDRESSES[place], texts.places[place]]);
+	const entries = places => places
+		.filter(place => (place === "deleted" ? member : owner || !(place in OWNERS)))
+		.map(place => [ADDRESSES[place], texts.places[place]]);
 	return sideMenu(t.settings, ADDRESSES[here], SETTINGS.map(([heading, places]) => [heading, entries(places)]));
 }
 
@@ -136,7 +138,7 @@ export function organizationPage(here, load, draw, nameOf) {
 	page(`${texts.places[here]} · ${org}`, async state => {
 		if (state.user === null) return redirectTo(signInAddress());
 		const mine = state.user.login,
-			mayChange = state.read_only === null;
+			audits = state.user.auditor === true;
 		/** @type {Promise<any> | null} */
 		let begun = load();
 		begun.catch(() => null);
@@ -149,7 +151,8 @@ export function organizationPage(here, load, draw, nameOf) {
 		if (renamed) return redirectTo(segments.with(2, renamed).join("/") + location.search);
 		// A site admin can manage every organization, but only in an elevated session.
 		if (!member && here in OWNERS && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
-		if (!member || absent) return notFoundPage();
+		if (!(member || audits) || absent) return notFoundPage();
+		const mayChange = state.read_only === null && (here in OWNERS && audits ? owner : member);
 		const action = el("div"),
 			content = el("div"),
 			name = el("bdi");
@@ -158,13 +161,14 @@ export function organizationPage(here, load, draw, nameOf) {
 				const loading = begun ?? load();
 				begun = null;
 				const data = await loading;
-				const reviews = owner || state.user?.auditor === true;
+				const reviews = owner || audits;
 				const [first, ...rest] = draw(data, {mine, mayChange, reviews, manages: owner && mayChange, again});
 				fill(action, first);
 				if (nameOf) fill(name, nameOf(data));
-				return rest;
+				const locked = !owner && audits && ["general", "rules", "sso"].includes(here);
+				return locked ? el("fieldset", {class: "tidy", disabled: true}, rest) : rest;
 			});
-		const why = here in OWNERS && !owner && !state.sign_on_needed.includes(org) && (await viewer())?.actions[OWNERS[here]];
+		const why = here in OWNERS && !owner && !audits && !state.sign_on_needed.includes(org) && (await viewer())?.actions[OWNERS[here]];
 		if (!why) await again();
 		else
 			fill(
@@ -175,7 +179,7 @@ export function organizationPage(here, load, draw, nameOf) {
 		const place = texts.places[here];
 		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
 		const body = [el("div", {class: "title"}, heading, action), content];
-		return [organizationHeader(owner, here), !(here in TABS) && settingsMenu(owner, here), body];
+		return [organizationHeader(owner || audits, here), !(here in TABS) && settingsMenu(owner || audits, here, member), body];
 	});
 }
 

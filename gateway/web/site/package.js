@@ -136,9 +136,9 @@ function usageAndTags(about, login) {
 		refused =
 			tag.trust?.policy === "refused" &&
 			notice("danger", overview.refused(tag.name), " ", el("a", {href: `${below(version.id)}?tag=${tag.name}`}, overview.why));
-	const artifact = artifactView(here, version, tag.name);
+	const artifact = about.viewer.role !== "auditor" && artifactView(here, version, tag.name);
 	return [
-		artifact ? [refused, artifact] : useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login, refused),
+		about.viewer.role === "auditor" ? refused : artifact ? [refused, artifact] : useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login, refused),
 		el("h2", null, t.tags),
 		tagTable(about),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),
@@ -215,7 +215,7 @@ page(full, async ({user}) => {
 		el(
 			"div",
 			{class: "columns overview"},
-			el("div", null, usageAndTags(about, user?.login), readmeCard(path, about, source)),
+			el("div", null, usageAndTags(about, user?.login), about.viewer.role !== "auditor" && readmeCard(path, about, source)),
 			details(about),
 		),
 	];

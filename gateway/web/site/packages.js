@@ -286,7 +286,8 @@ page(owner ?? (overview ? "" : t.packages), async state => {
 	// A site admin gets an organization's dashboard under its former name too.
 	const renamed = summarized && owner !== null && (await newLoginOf(owner, state));
 	if (renamed) return redirectTo(`/${renamed}`);
-	const header = role?.member === true && organizationHeader(role.owner, summarized ? "overview" : "packages");
+	const audits = role !== null && user?.auditor === true && (await loadOrganization()) !== null;
+	const header = (role?.member === true || audits) && organizationHeader(role.owner || audits, summarized ? "overview" : "packages");
 	// Without its query, this URL would be a dashboard.
 	if (asked.size > 0 && (header || (user && owner === null)))
 		history.replaceState(null, "", `${header ? `/orgs/${owner}` : ""}/packages${location.search}`);

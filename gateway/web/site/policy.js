@@ -1,7 +1,7 @@
 // The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers
 // and violations are loaded on demand.
 import {accountHeader, ago, api, confirmDialog, el, icon, notFoundPage, notice, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
-import {packageHeader, packageHere} from "./listing.js";
+import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
 import {policyForm} from "./policy_form.js";
 import {organizationSecurityTabs} from "./security_tabs.js";
@@ -46,8 +46,9 @@ function frame(content, more) {
 if (!OWN && here === null)
 	organizationPage("security", load, (draw, {manages}) => [null, organizationSecurityTabs(view, org), view === "rules" && purpose(), draw(manages, `${path}/signers`)]);
 else
-	page(here ? `${here.full} · ${t.packageTabs.policy}` : t.accountPages.policy, async ({user, read_only, organizations}) => {
+	page(here ? `${here.full} · ${t.packageTabs.policy}` : t.accountPages.policy, async ({user, organizations}) => {
 		if (user === null) return redirectTo(signInAddress());
+		const mayChange = await mayChangeSettings(here);
 		const header = here ? packageHeader(here, "policy") : accountHeader("policy");
 		const draw = await load().catch(error => (error.status === 403 && !error.signOn ? error.message : nullIfNotFound(error)));
 		if (draw === null) return notFoundPage();
@@ -57,5 +58,5 @@ else
 		const href = own ? "/settings/policy" : `/organizations/${owner}/settings/policy`;
 		// The text is the same whether or not the owner has a policy, because a package's admins may be unable to read it.
 		const inherited = here && [" ", texts.inherited(owner), " ", (own || organizations.includes(owner)) && el("a", {href}, texts.ownerPolicy)];
-		return [await header, frame(draw(read_only === null, `${own ? "user" : `orgs/${owner}`}/signers`), inherited)];
+		return [await header, frame(draw(mayChange, `${own ? "user" : `orgs/${owner}`}/signers`), inherited)];
 	});

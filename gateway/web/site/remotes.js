@@ -70,7 +70,7 @@ else
 	page(t.accountPages.remotes, async state => {
 		if (state.user === null) return redirectTo(signInAddress());
 		if (user && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
-		const [action, ...content] = (await load())(state.read_only === null);
+		const [action, ...content] = (await load())(state.read_only === null && (state.user.site_admin || (await isOwner())));
 		return [
 			user ? el("div", {class: "title"}, el("h1", null, el("bdi", null, user))) : accountHeader("remotes"),
 			el("div", {class: "title"}, el("h2", null, t.accountPages.remotes), action),

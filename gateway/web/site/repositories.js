@@ -34,7 +34,7 @@ async function load() {
 	const {data: repository} = await api(`repos/${owner}/${chosen}`),
 		path = `repos/${repository.full_name}`;
 	const [users, teams, packages] = await Promise.all([
-		repository.permissions.push ? numbered(`${path}/collaborators?affiliation=direct`, 100) : null,
+		repository.permissions.push || (await session).user?.auditor ? numbered(`${path}/collaborators?affiliation=direct`, 100) : null,
 		PERSONAL ? null : numbered(`${path}/teams`, 100),
 		api(`${path}/packages?per_page=100`),
 	]);

@@ -109,7 +109,7 @@ else
 				mayChange && button,
 				robot.description && el("p", {class: "lead"}, el("bdi", null, robot.description)),
 				place,
-				rows,
+				el("fieldset", {class: "tidy", disabled: !mayChange}, rows),
 				rolesSection(roles, scene, {robot: robot.login}),
 				accessSection(org, {robot: robot.login}),
 				mayChange &&

@@ -36,7 +36,7 @@ import {
 	whileBusy,
 	words,
 } from "./core.js";
-import {packageHeader, packageHere, tagChips} from "./listing.js";
+import {mayChangeSettings, packageHeader, packageHere, tagChips} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
 import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
 
@@ -581,7 +581,7 @@ function inheritedRules(owner, owned) {
 
 /** @param {any} used @param {boolean} mayChange @param {HTMLElement} [inherited] */
 function draw(used, mayChange, inherited) {
-	const usage = card(texts.storage, usageSummary(used), quota(used));
+	const usage = card(texts.storage, usageSummary(used), mayChange && quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
 		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
 	const form = editor(used.retention, mayChange, used.protect_referrers);
@@ -590,8 +590,9 @@ function draw(used, mayChange, inherited) {
 }
 
 if (OWN || here !== null)
-	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages[PLACE], async ({user, read_only, owned_organizations}) => {
+	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages[PLACE], async ({user, owned_organizations}) => {
 		if (user === null) return redirectTo(signInAddress());
+		const mayChange = await mayChangeSettings(here);
 		mine = user.login;
 		const content = el("div");
 		if (here !== null) {
@@ -601,11 +602,11 @@ if (OWN || here !== null)
 				content,
 				typeof found === "string"
 					? el("div", {class: "empty"}, icon("lock"), el("p", null, found))
-					: draw(found, read_only === null, inheritedRules(here.owner, owned_organizations)),
+					: draw(found, mayChange, inheritedRules(here.owner, owned_organizations)),
 			);
 			return [await header, content];
 		}
-		await loadInto(content, async () => draw(await load(), read_only === null));
+		await loadInto(content, async () => draw(await load(), mayChange));
 		return [accountHeader(PLACE), content];
 	});
 else organizationPage(PLACE, load, (found, {manages}) => [null, ...draw(found, manages)]);

@@ -113,7 +113,7 @@ async function editIdentities(login) {
 }
 
 /** @param {Api.AccountUsage} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
-function userActions({login, suspended_at, site_admin}) {
+function userActions({login, suspended_at, site_admin, auditor}) {
 	return [
 		[u.signOut, u.signOutQuestion(login), u.signOutWhy, "DELETE", `admin/users/${login}/sessions`],
 		suspended_at === null
@@ -122,6 +122,9 @@ function userActions({login, suspended_at, site_admin}) {
 		site_admin
 			? [u.demote, u.demoteQuestion(login), u.demoteWhy, "DELETE", `users/${login}/site_admin`]
 			: [u.promote, u.promoteQuestion(login), u.promoteWhy, "PUT", `users/${login}/site_admin`],
+		auditor
+			? [u.removeAuditor, u.removeAuditorQuestion(login), u.demoteWhy, "DELETE", `users/${login}/auditor`]
+			: [u.addAuditor, u.addAuditorQuestion(login), u.addAuditorWhy, "PUT", `users/${login}/auditor`],
 	];
 }
 
@@ -171,6 +174,8 @@ function row(user, self) {
 			user.site_admin && badge(u.siteAdmin, "good", "shield"),
 			user.site_admin_mapped && [" ", badge(t.byGroup, "", undefined, t.byGroupWhy)],
 			user.two_factor_authentication && [" ", badge("2FA", "good", "key", u.twoFactor)],
+			user.auditor && [" ", badge(u.auditor, "", "find")],
+			user.auditor_mapped && [" ", badge(t.byGroup, "", undefined, t.byGroupWhy)],
 			stateBadge(user),
 			user.suspended_at !== null && el("div", {class: "quiet"}, ago(user.suspended_at, "short")),
 		),

@@ -380,7 +380,7 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 }
 
 /** @param {View} view */
-function tabBar({contents, image}) {
+function tabBar({contents, image, state}) {
 	const {version} = contents,
 		attached = contents.attached.length + listedAttachments(contents).length,
 		more = contents.attached.length >= ATTACHED_MAX || contents.manifest_count > contents.manifests.length;
@@ -391,7 +391,7 @@ function tabBar({contents, image}) {
 		layers: image?.kind === "image",
 		files: image?.kind === "image" || image?.layers.some(layer => /tar[+.](gzip|zstd)$/.test(layer.media_type ?? "")),
 		attachments: true,
-		pulls: version.viewer.role === "admin",
+		pulls: version.viewer.role === "admin" || state.user?.auditor,
 	};
 	const label = (/** @type {string} */ key) =>
 		texts.tabs[key] + (key === "attachments" && attached > 0 ? ` (${count(attached)}${more ? "+" : ""})` : "");
@@ -438,9 +438,29 @@ function loadReport({contents: {version}, image, platform, selected, state}, mar
 	return place;
 }
 
+/** The reports of a version whose content the viewer cannot read. @param {import("./core.js").Session} state */
+async function auditorPage(state) {
+	const version = (await api(`${path}/versions/${id}?include=viewer`).catch(nullIfNotFound))?.data;
+	if (!version) return notFoundPage();
+	const offered = ["overview", "vulnerabilities", "pulls"],
+		marks = el("span", {class: "tags"}),
+		verdict = el("div", {id: "verdict"});
+	return [
+		await header,
+		el("div", {class: "title version-title"}, el("h2", null, tagsOf(version)[0] ?? version.name.slice(7, 19)), marks),
+		tabs(texts.tabs.label, tab, offered.map(key => [key, withParameters({tab: key}), texts.tabs[key]])),
+		verdict,
+		tab === "overview" && notice("", texts.auditing, el("p", null, el("code", null, version.name))),
+		tab === "pulls"
+			? (await import("./pull_records.js")).pullRecords([{package: full, digest: version.name}])
+			: loadReport(/** @type {View} */ ({contents: {version}, image: null, state}), marks, verdict),
+	];
+}
+
 page(full, async state => {
-	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads,trust`).catch(nullIfNotFound);
-	if (found === null) return notFoundPage();
+	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads,trust`)
+		.catch(error => (state.user?.auditor && error.signOn ? null : nullIfNotFound(error)));
+	if (found === null) return state.user?.auditor ? auditorPage(state) : notFoundPage();
 	const {version} = found.data;
 	const [view, {notices, parentTag}] = await Promise.all([viewOf(found.data, state), relativesOf(version)]);
 	const {image, tag} = view,

@@ -360,7 +360,7 @@ page(`${full} · ${t.versions}`, async state => {
 					value => location.assign(here({sort: value === "created" ? "" : value})),
 				),
 			searchForm(),
-			view !== "deleted" && el("a", {class: "button", href: compareAddress(data)}, texts.compare),
+			view !== "deleted" && found.role !== "auditor" && el("a", {class: "button", href: compareAddress(data)}, texts.compare),
 			admin &&
 				view !== "deleted" &&
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
@@ -368,6 +368,6 @@ page(`${full} · ${t.versions}`, async state => {
 		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) :
 			versionTable(data, admin && view !== "deleted"),
 		pages(found.next),
-		tag !== "" && tagHistory(path, tag, data[0]?.name, mayMove),
+		tag !== "" && tagHistory(path, tag, data[0]?.name, mayMove, found.role !== "auditor"),
 	];
 });

@@ -14,6 +14,7 @@ const a = {
 	effectiveSettings: "Effective settings",
 	sites: "Second sites",
 	auditLog: "Audit log",
+	auditing: "Auditor: read-only",
 	confirm: "Confirm access",
 	confirmWhy: "After you confirm, you can administer the registry for 15 minutes.",
 	confirmIt: "Confirm",

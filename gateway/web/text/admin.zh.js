@@ -14,6 +14,7 @@ const a = {
 	effectiveSettings: "生效的设置",
 	sites: "第二站点",
 	auditLog: "审计日志",
+	auditing: "审计员：只读",
 	confirm: "确认您的身份",
 	confirmWhy: "确认后 15 分钟内可以管理整个镜像仓库。",
 	confirmIt: "确认",

@@ -47,6 +47,7 @@ const texts = {
 	tooManyGroups: "More than 2,000",
 	roles: "Roles",
 	nothing: "None",
+	auditor: "Auditor",
 	siteAdmin: "Site administrator",
 	roleNames: {
 		member: "member",

@@ -47,6 +47,7 @@ const texts = {
 	tooManyGroups: "超过 2,000 个",
 	roles: "角色",
 	nothing: "无",
+	auditor: "审计员",
 	siteAdmin: "站点管理员",
 	roleNames: {
 		member: "成员",

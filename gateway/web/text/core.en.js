@@ -163,7 +163,7 @@ const t = {
 	source: "Source",
 	licence: "License",
 	youMay: "Your role",
-	roles: words({none: "None (pull only)", read: "Read", write: "Write", admin: "Admin"}),
+	roles: words({none: "None (pull only)", auditor: "Auditor", read: "Read", write: "Write", admin: "Admin"}),
 	noReadme: "This package has no README.",
 	writeReadme: "Add a README",
 	editReadme: "Edit",

@@ -146,7 +146,7 @@ const t = {
 	source: "源代码",
 	licence: "许可证",
 	youMay: "您的权限",
-	roles: words({none: "拉取", read: "拉取", write: "拉取和推送", admin: "管理"}),
+	roles: words({none: "拉取", auditor: "审计员", read: "拉取", write: "拉取和推送", admin: "管理"}),
 	noReadme: "此软件包没有 README。",
 	writeReadme: "撰写",
 	editReadme: "编辑",

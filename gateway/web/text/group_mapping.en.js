@@ -1,15 +1,15 @@
 // The English texts of site/group_mapping.js.
 const texts = {
 	about: "Users in a mapped group of an identity provider get its role when they sign in, and lose it after they leave the group. Direct roles remain, but lie dormant for 30 days if the membership ends.",
-	aboutSite: "Users in these groups of an identity provider are site admins. Owners map groups to teams in their organization's settings.",
+	aboutSite: "Users in these groups of an identity provider are site admins or auditors. Owners map groups to teams in their organization's settings.",
 	add: "Map a group",
 	issuer: "Identity provider or directory (URL)",
 	group: "Group",
 	groupHint: "Enter the group exactly as the provider reports it. Your own groups are listed under Settings → Security.",
-	adminWarning: "Everyone in this group, and anyone who can change it at the provider, can manage the whole registry.",
+	adminWarning: "Everyone in this group, and anyone who can change it at the provider, gets this role for the whole registry.",
 	teamOptional: "Team (optional)",
 	role: "Role",
-	roles: {member: "Member", maintainer: "Maintainer", admin: "Owner", site_admin: "Site admin"},
+	roles: {member: "Member", maintainer: "Maintainer", admin: "Owner", auditor: "Auditor", site_admin: "Site admin"},
 	maintainerOfTeam: "Maintainer of the team",
 	ownerOfAll: "Owner of the organization (without a team)",
 	users: "Known users",

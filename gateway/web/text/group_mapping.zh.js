@@ -1,15 +1,15 @@
 // The Chinese texts of site/group_mapping.js.
 const texts = {
 	about: "身份提供商中已映射用户组的用户在登录时获得相应角色，离开该用户组后失去该角色。直接设置的角色会保留；如果成员身份结束，这些角色将休眠 30 天。",
-	aboutSite: "身份提供商中这些用户组的用户是站点管理员。所有者可以在组织设置中将用户组映射到团队。",
+	aboutSite: "身份提供商中这些用户组的用户是站点管理员或审计员。所有者可以在组织设置中将用户组映射到团队。",
 	add: "映射用户组",
 	issuer: "身份提供商或目录（URL）",
 	group: "用户组",
 	groupHint: "请按身份提供商报告的原样输入用户组。您自己的用户组列在“设置 → 安全”中。",
-	adminWarning: "该用户组中的所有人，以及能在身份提供商处修改该用户组的人，都可以管理整个镜像仓库。",
+	adminWarning: "该用户组中的所有人，以及能在身份提供商处修改该用户组的人，都将在整个镜像仓库中获得此角色。",
 	teamOptional: "团队（可选）",
 	role: "角色",
-	roles: {member: "成员", maintainer: "维护者", admin: "所有者", site_admin: "站点管理员"},
+	roles: {member: "成员", maintainer: "维护者", admin: "所有者", auditor: "审计员", site_admin: "站点管理员"},
 	maintainerOfTeam: "团队的维护者",
 	ownerOfAll: "组织的所有者（不指定团队）",
 	users: "已知用户",

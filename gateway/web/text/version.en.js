@@ -23,6 +23,7 @@ const texts = {
 	platformDigest: "Digest of this platform",
 	platformSignatures: "Signatures of this platform",
 	noPlatform: (/** @type {string} */ name) => `This version has no stored image for ${name}.`,
+	auditing: "As an auditor, you can read the reports of this version, but not its content.",
 	noImage: "This index lists no image that is stored here.",
 	layerFiles: (/** @type {number} */ number) => `Files of layer ${number}`,
 	layerTotal: (/** @type {number} */ n, /** @type {string} */ bytes) => `${n} ${n === 1 ? "layer" : "layers"}, ${bytes} to download`,

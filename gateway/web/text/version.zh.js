@@ -23,6 +23,7 @@ const texts = {
 	platformDigest: "此平台的摘要",
 	platformSignatures: "此平台的签名",
 	noPlatform: (/** @type {string} */ name) => `此版本没有存储 ${name} 的镜像。`,
+	auditing: "作为审计员，您可以查看此版本的报告，但不能查看其内容。",
 	noImage: "此索引列出的镜像均未存储在这里。",
 	layerFiles: (/** @type {number} */ number) => `第 ${number} 层的文件`,
 	layerTotal: (/** @type {number} */ n, /** @type {string} */ bytes) => `共 ${n} 层，下载大小 ${bytes}`,

@@ -413,8 +413,8 @@ BEGIN
 	IF namespace = a.login THEN	-- usually the caller's own namespace
 		n := a;
 	ELSE
-		SELECT l.id, l.kind, l.login, l.site_admin, l.auditor, l.suspended_at, l.organization_id, l.sso_required,
-			l.creators, l.cache_id, l.max_sign_in_age, l.max_token_lifetime INTO n
+		SELECT l.id, l.kind, l.login, l.site_admin, l.auditor, l.suspended_at, l.organization_id,
+			l.sso_required, l.creators, l.cache_id, l.max_sign_in_age, l.max_token_lifetime INTO n
 		FROM account l WHERE l.login = namespace AND l.deleted_at IS NULL;
 	END IF;
 	SELECT l.id, l.name, l.visibility, l.published_at, l.inherits, l.repository_id INTO p
