@@ -60,6 +60,7 @@ def test_new_employee_pushes_until_offboarded(production_site, issuer, org, lapt
     tools = (["/usr/bin/docker", "-H", docker.socket],
              ["podman", "--root", work / "podman/root", "--runroot", work / "podman/run", "--storage-driver", "vfs",
               "--cgroup-manager", "cgroupfs", "--events-backend", "none"])
+    (tmp_path / ".docker").mkdir()  # both tools have been used
     (tmp_path / "containers").mkdir()
     stale = {"auths": {host: {"auth": base64.b64encode(b"old:password").decode()}}}
     (tmp_path / "containers/auth.json").write_text(json.dumps(stale))

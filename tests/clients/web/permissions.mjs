@@ -23,7 +23,7 @@ await tests({
 			await page.click("form.card button");
 			await page.waitForSelector(".commands");
 			assert.match(await words(page), new RegExp(`docker login .* -u ${given.newcomer}`));
-		});
+		}, {refused: answer => answer.status() === 422});
 	},
 
 	async "a used link is rejected before a password is typed"() {
