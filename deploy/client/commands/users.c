@@ -34,8 +34,6 @@ void user_list(void)
 			json_array_append(users, user);
 	show_list(users, COLUMNS(COLUMN("USERNAME", "login"), COLUMN("NAME", "name"),
 				 COLUMN("EMAIL", "email"), {"STATE", "", user_state},
-				 COLUMN("SIGNED IN", "last_sign_in_at"),
-				 COLUMN("TOKEN USED", "last_token_use_at"),
 				 COLUMN("2FA", "two_factor_authentication")));
 }
 

@@ -22,6 +22,7 @@ import {
 	savedChoice,
 	settingRow,
 	showDialog,
+	showInfo,
 	showToast,
 	signInAddress,
 	t,
