@@ -22,6 +22,7 @@ def test_journey_from_another_account(cluster, packhouse):
         assert "cannot read" in packhouse.error("--dir", cluster.dir, "user", "list")
     assert "you are not logged in" in packhouse.error("user", "list")
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    assert [one["type"] for one in packhouse.json("access", "review", "--limit", "1")] == ["site_admin"]
     assert "/setup#" in packhouse("user", "add", "cli-ada")
     assert "login: already_exists: this value is in use" in packhouse.error("user", "add", "cli-ada")
     packhouse("user", "add", "cli-bob")
@@ -55,9 +56,9 @@ def test_journey_from_another_account(cluster, packhouse):
     access = packhouse("access", "list", package)
     assert "inherits access from the repository cli-acme/web" in access
     assert f"packhouse access review {package}" in access
-    for target in [], ["cli-acme"], [package]:
+    for target in "cli-acme", package:
         assert re.search(rf"^{package} +user +cli-bob .* write: ", packhouse(
-            "access", "review", *target, "--user", "cli-bob"), flags=re.M)
+            "access", "review", target, "--user", "cli-bob"), flags=re.M)
     assert re.search(r"^actions +cli-acme/ci +read$", access, flags=re.M)
 
     assert "anyone will be able to pull it. Confirm with --yes" in packhouse.error(

@@ -102,10 +102,7 @@ static const char *review_path(const char *target)
 	struct full_name p = {target, NULL};
 
 	if (target == NULL)
-		return depends_on(
-			"admin/effective-access",
-			"the access list of the whole site (name an owner or a package, "
-			"unless you are a site administrator or auditor)");
+		return "admin/effective-access";
 	if (strchr(target, '/') != NULL)
 		p = split_package(target);
 	/* Only this route admits package admins who are not owners. It has no filters. */
