@@ -166,6 +166,7 @@ function row(user, self) {
 				user.login,
 				el("a", {class: "name", href: `/${user.login}`}, user.login),
 				about.length > 0 && el("span", {class: "about"}, about),
+				el("div", null, el("a", {href: `/admin/access?user=${user.login}`}, u.accessAndTokens)),
 			),
 		),
 		el(
@@ -180,8 +181,7 @@ function row(user, self) {
 			user.suspended_at !== null && el("div", {class: "quiet"}, ago(user.suspended_at, "short")),
 		),
 		usageCells(user),
-		el("td", {class: "time", "data-label": u.lastSignIn}, user.last_sign_in_at && ago(user.last_sign_in_at, "short"),
-			el("div", null, el("a", {href: `/admin/access?user=${user.login}`}, u.accessAndTokens))),
+		el("td", {class: "time", "data-label": u.lastSignIn}, user.last_sign_in_at && ago(user.last_sign_in_at, "short")),
 		el("td", {class: "time"}, ago(user.created_at, "short")),
 		el("td", {class: "act"}, menu(user, self)),
 	);
