@@ -30,6 +30,7 @@ SECRET = "classified"  # occurs in every name that the narrow credentials must n
 TOKEN_TEXT = re.compile(r"ph_[0-9A-Za-z]{40}|eyJ[\w-]+\.[\w-]+\.[\w-]+")
 
 REPOSITORY = "/api/v3/repos/{owner}/{repo}"
+NOT_STORED = {("POST", "/api/v3/session/two-factor-secret")}
 PASSWORD_LINK = ("POST", "/api/v3/admin/users/{username}/password-setup")
 
 
@@ -189,7 +190,7 @@ def test_every_documented_credential_is_covered():
         if any(credential_fields(document, successes, frozenset())) and not MASKED.match(" ".join(route)):
             found.add(route)
     derived = {route for route in ISSUERS if route[1].startswith("/api/v3")}
-    assert found == derived | WITHOUT_PARENT | OF_THE_REGISTRY | INVITATION
+    assert found == derived | WITHOUT_PARENT | OF_THE_REGISTRY | INVITATION | NOT_STORED
 
 
 def test_every_route_that_creates_a_credential_is_covered(world):

@@ -170,7 +170,6 @@ def test_the_previous_release_cannot_bypass_a_second_factor(cluster, previous, c
         ok(root.browser.call("POST", "session/elevation", {}), 201)
         policy = ("PATCH", "admin/sign-in-policy", {"two_factor": "everyone"})
         for request in (policy, ("POST", "session/two-factor-secret", {"login": root.login})):
-            cluster.query("UPDATE secret_process SET seen_at = now()")
             assert "older than release" in ok(root.browser.call(*request), 409).text
         cluster.query("UPDATE secret_process SET stopping = true")
         ok(root.enroll().browser.call("POST", "session/elevation", {}), 201)

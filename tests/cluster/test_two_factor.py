@@ -201,6 +201,16 @@ def test_a_provider_is_not_linked_automatically(cluster, providers):
     ok(browser.call("GET", "user"), 200)
 
 
+def test_a_provider_session_needs_no_code_unless_it_uses_a_password(cluster, providers):
+    root, provider = Account(cluster, admin=True), providers()
+    identity = {"issuer": provider.url, "subject": provider.person["sub"]}
+    ok(cluster.admin("POST", f"admin/users/{root.login}/identities", identity), 201)
+    set_policy(cluster, two_factor="everyone")
+    root.browser.sign_in(provider)
+    cluster.query("UPDATE session SET auth_time = NULL RETURNING 1")
+    assert refusal(root.confirm("POST", "session/elevation", **root.new_secret())) == "elevation"
+
+
 def test_secrets_follow_the_key_and_recovery_codes_need_none(cluster):
     ada = Account(cluster).enroll()
 
