@@ -22,7 +22,8 @@ CLOSED = re.compile(r"^/(v2|token|login|orgs)|^/api/v3/(user|session)/|/hooks/|/
 QUERIES = {"{org}/packages": "package_type=container", "{username}/packages": "package_type=container",
            "/search": "q=app", "/inventory": "vulnerability=CVE-2024-1", "/explain": "user=olga",
            "{package_name}": "include=viewer,tags,readme,access,aliases,default_tag,source,trust",
-           "/components": "q=openssl", "/audit-log": "per_page=100", "/contents": "include=version"}
+           "/components": "q=openssl", "/audit-log": "per_page=100", "/contents": "include=version",
+           "{org}/pull-records": "package=app", "{username}/pull-records": "package=app"}
 
 
 @pytest.fixture(scope="module")
@@ -76,10 +77,11 @@ def test_role_opens_only_the_expected_reads(site, credential):
     for route, response in with_role.items():
         is_open = route[0] == "GET" and not CLOSED.search(route[1])
         expected = (of_owner if is_open else without_role)[route]
+        is_stable_list = expected.text[:1] == "[" and not re.search("/audit-log|/manage/", route[1])
         if SECRET in response.text or CONTENT in response.text or TOKEN_TEXT.search(response.text):
             wrong.append(f"{route} leaks: {response.text}")
         if response.status_code != expected.status_code or (
-                is_open and expected.text[:1] == "[" and len(response.json()) != len(expected.json())):
+                is_open and is_stable_list and len(response.json()) != len(expected.json())):
             wrong.append(f"{route}: {response} {response.text[:100]} instead of {expected} {expected.text[:100]}")
         if ROUTES[route[1]][route[0]][0] in ("site", "settings") and without_role[route].ok:
             wrong.append(f"{route} outlasts the role")
