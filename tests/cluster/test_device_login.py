@@ -254,6 +254,17 @@ def test_login_does_not_hide_the_logins_of_podman(packhouse, helper, server, doc
     assert set(home.rglob("*.json")) == before
 
 
+@pytest.mark.parametrize("first, second", [("", "y"), ("", ""), ("y" * 20, "n")])
+def test_login_asks_a_podman_user_before_it_creates_the_file_of_docker(packhouse, helper, server, first, second):
+    home = packhouse.home
+    write(packhouse, "containers/auth.json", {})
+    assert packhouse.on_terminal("login", server.url, "--with-token", earlier=[("Token: ", "t"), ("[Y/n]", first)],
+                                 prompt="[y/N]", reply=second, PATH=home, XDG_RUNTIME_DIR=home)[0] == 0
+    assert (home / ".docker/config.json").exists() == (second == "y")
+    packhouse("logout")
+    assert not (home / ".docker").exists()
+
+
 def test_helper_prints_its_version_and_errors_on_standard_output(helper):
     assert helper("version").startswith("docker-credential-packhouse ")
     assert "expected a JSON object" in helper("store", "{}")

@@ -51,19 +51,22 @@ class Shell:
         assert done.returncode == 1, (words, done.stdout, done.stderr)
         return done.stderr
 
-    def on_terminal(self, *words, prompt, reply, meanwhile=lambda: None, columns=0, typed_ahead="", **variables):
-        """Waits for the prompt, calls `meanwhile` and types the reply. Returns the exit status and the screen."""
+    def on_terminal(self, *words, prompt, reply, meanwhile=lambda: None, columns=0, typed_ahead="", earlier=(),
+                    **variables):
+        """Waits for the prompt, calls `meanwhile` and types the reply, after the same for the `earlier` pairs of a
+        prompt and a reply. Returns the exit status and the screen."""
         terminal, child = pty.openpty()
         termios.tcsetwinsize(child, (24, columns))
         os.write(terminal, typed_ahead.encode())
         with subprocess.Popen([self.program, *words], stdin=child, stdout=child, stderr=child, start_new_session=True,
                               env={"HOME": self.home, **variables}, **self.options) as process:
             screen = b""
-            while prompt.encode() not in screen:
-                assert select.select([terminal], [], [], 300)[0], screen
-                screen += os.read(terminal, 4096)
-            meanwhile()
-            os.write(terminal, f"{reply}\n".encode())
+            for expected, typed in (*earlier, (prompt, reply)):
+                while expected.encode() not in screen:
+                    assert select.select([terminal], [], [], 300)[0], screen
+                    screen += os.read(terminal, 4096)
+                meanwhile()
+                os.write(terminal, f"{typed}\n".encode())
             process.wait(300)
         os.write(child, b"\0")
         while b"\0" not in screen:  # the echo of a reply that nobody read can follow it

@@ -96,15 +96,17 @@ static bool helper_is_installed(void)
 /* --yes selects the default. */
 static bool user_agrees(const char *question, bool by_default)
 {
-	char answer[16];
+	int first;
 
 	if (option("--yes") != NULL)
 		return by_default;
 	tcflush(STDIN_FILENO, TCIFLUSH); /* keys that were pressed during the wait */
 	fflush(stdout);
 	fprintf(stderr, "%s %s ", escaped(question), by_default ? "[Y/n]" : "[y/N]");
-	return fgets(answer, sizeof(answer), stdin) != NULL &&
-	       strspn(answer, by_default ? "yY\n" : "yY") > 0;
+	first = getchar();
+	for (int c = first; c != '\n' && c != EOF;) /* discard the rest of the line */
+		c = getchar();
+	return first == 'y' || first == 'Y' || (first == '\n' && by_default);
 }
 
 /* Sets the host's helper in a file, or removes it (JSON's null). Returns the previous one in
