@@ -29,7 +29,8 @@ int await_two_factor_account(struct metadb *db, int64_t issuer_id, const char *s
 		db,
 		DB_WRITE("SELECT coalesce((SELECT account_id FROM account_identity "
 			 "WHERE issuer_id = $1 AND subject = $2), "
-			 "(SELECT other FROM identity_meant($1, $3, NULL) WHERE status = 0))",
+			 "(SELECT other FROM identity_meant($1, $3, NULL) WHERE status = 0 "
+			 "AND NOT identity_may_be_namesake(other, $1, $2)))",
 			 issuer_id, subject, login),
 		account_id);
 }

@@ -61,13 +61,14 @@ def test_policy_is_validated(cluster):
         assert words in ok(cluster.admin("PATCH", POLICY, body), 422).text
 
 
-def test_guessable_passwords_are_refused_on_request_or_by_policy(cluster):
+def test_guessable_passwords_are_refused_on_request_or_by_policy(cluster, packhouse):
     login = "xq7-vzk3-jw9p"
     ok(cluster.admin("POST", "admin/users", {"login": login}), 201)
     set_up(cluster, login, login)
     link = {"setup_token": ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]}
     ok(rest(cluster, "PUT", "password", json={**link, "password": login, "require_strong": True}), 422)
-    set_policy(cluster, strong_passwords=True)
+    packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+    packhouse("apply", "-", "--yes", stdin="sign_in_policy: {strong_passwords: true}")
     for weak in (login, f"{login.upper()}1", "1234567890", "password1234", "P@ssw0rd2027", "Packhouse123", "a" * 256,
                  "密码" * 5, "春眠不觉晓处闻啼鸟"):
         body = {**link, "password": weak, "require_strong": False}

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import time
+import urllib.parse
 
 import pytest
 
@@ -12,8 +13,10 @@ from harness.provider import Browser
 from harness.registry import ok
 from harness.run import Failed, run, wait_for
 from harness.slapd import BASE, Slapd, group, password_of, person, user_dn
+from test_identity_confirmation import REQUEST, claim_address_of
 from test_sign_in import PASSWORD, set_up
 from test_sign_in_policy import set_policy
+from test_usernames import unlink
 
 OWN = "user/two-factor"
 key, providers, new_shell = test_oidc_sign_in.key, test_oidc_sign_in.providers, client.new_shell
@@ -143,6 +146,23 @@ def test_only_the_password_holder_can_exhaust_the_limits(cluster):
     ok(ada.sign_in(code=ada.code()), 201)
 
 
+def test_a_stolen_password_cannot_block_recovery_from_another_address(cluster):
+    ada = Account(cluster).enroll()
+
+    def is_throttled(remote):
+        return cluster.query("SELECT wait_seconds IS NOT NULL FROM account, two_factor_use("
+                             "(NULL, NULL, NULL, %s)::actor, id, NULL, '') WHERE login = %s", remote, ada.login)[0][0]
+
+    for remote in ("192.0.2.1:{}", "[2001:db8::{}]:0", "[2001:db8:1::1]:{}"):
+        assert [is_throttled(remote.format(n)) for n in range(6)] == [False] * 5 + [True]
+    ok(ada.sign_in(code=ada.recovery[0]), 201)
+
+
+def test_only_the_issuer_of_the_label_ends_with_a_colon(cluster):
+    uri = ok(Browser(cluster).call("POST", "session/two-factor-secret", {"login": "ada"}), 200).json()["uri"]
+    assert urllib.parse.unquote(urllib.parse.urlsplit(uri).path).count(":") == 1
+
+
 def test_the_policy_gives_no_session_before_enrollment(cluster, packhouse):
     root, ada = Account(cluster, admin=True), Account(cluster)
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
@@ -182,6 +202,12 @@ def test_directory_passwords(cluster):
         assert refusal(namesake.sign_in()) == "required"
         assert cluster.admin("GET", f"admin/users/{local.login}/identities").json() == []
         ok(namesake.sign_in(code=local.code()), 201)
+        # A new entry with this name is not linked, so the account's code is of no use to it.
+        unlink(local.user)
+        slapd.delete(user_dn(local.login))
+        slapd.change(person(local.login))
+        assert refusal(namesake.sign_in()) == "username_offered"
+        assert ok(namesake.sign_in(new_account=True), 201).json()["login"] != local.login
 
         set_policy(cluster, two_factor="administrators")
         assert refusal(boss.sign_in()) == "enrollment_required"
@@ -209,6 +235,17 @@ def test_a_provider_session_needs_no_code_unless_it_uses_a_password(cluster, pro
     root.browser.sign_in(provider)
     cluster.query("UPDATE session SET auth_time = NULL RETURNING 1")
     assert refusal(root.confirm("POST", "session/elevation", **root.new_secret())) == "elevation"
+
+
+def test_a_verified_email_address_links_only_after_a_code(cluster, providers):
+    ada, provider, browser = Account(cluster).enroll(), providers(links="email", verifies_email=True), Browser(cluster)
+    identity = claim_address_of(ada.user, provider)
+    ok(browser.sign_in(provider), 403)
+    assert refusal(ada.sign_in(browser)) == "required"
+    ok(browser.call("POST", REQUEST, identity), 401)
+    ok(ada.sign_in(browser, code=ada.code()), 201)
+    ok(browser.call("POST", REQUEST, identity), 204)
+    ok(Browser(cluster).sign_in(provider), 303)
 
 
 def test_secrets_follow_the_key_and_recovery_codes_need_none(cluster):

@@ -237,7 +237,7 @@ static json_t *qr_rows(const char *text)
 
 int api_two_factor_secret_create(struct request *rq)
 {
-	char secret[TOTP_SECRET_LEN + 1];
+	char secret[TOTP_SECRET_LEN + 1], *label;
 	const char *login = NULL, *uri;
 	json_t *body;
 	int status = await_session_admit_form(rq);
@@ -252,9 +252,12 @@ int api_two_factor_secret_create(struct request *rq)
 		return status;
 	totp_secret_make(secret);
 	/* A short label bounds the work of the QR code. */
-	login = arena_printf(rq->arena, "%.39s@%.64s", login, request_host(rq));
+	label = arena_printf(rq->arena, "%.39s@%.64s", login, request_host(rq));
+	/* The URI format reserves the colon, even if escaped, for the end of the issuer. */
+	for (char *colon = strchr(label, ':'); colon != NULL; colon = strchr(colon, ':'))
+		*colon = '_';
 	uri = arena_printf(rq->arena, "otpauth://totp/Packhouse:%s?secret=%s&issuer=Packhouse",
-			   uri_escape(rq->arena, login, "@"), secret);
+			   uri_escape(rq->arena, label, "@"), secret);
 	return api_json_reply(rq, 200,
 			      json_pack("{s:s, s:s, s:o}", "secret", secret, "uri", uri,
 					"qr_code", qr_rows(uri)));

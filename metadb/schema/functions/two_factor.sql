@@ -99,13 +99,14 @@ $$;
 
 -- Uses up the recovery code with p_hash or, if that is NULL, the time step in which the gateway found the code (NULL:
 -- in none). Call it only after a correct password, so that nobody else can exhaust the limits. Recovery codes have
--- their own limit, so they work after a wrong clock has exhausted the others.
+-- a limit for each address, so they work after a wrong clock or a thief of the password has exhausted the others.
 CREATE OR REPLACE FUNCTION two_factor_use(who actor, p_account bigint, p_step bigint, p_hash text,
 	OUT accepted boolean, OUT wait_seconds integer)
 LANGUAGE plpgsql AS $$
 DECLARE
 	counter text := '# two-factor ' || p_account;
-	kinds text[] := CASE WHEN p_hash IS NULL THEN '{code,day}'::text[] ELSE '{recovery}' END;
+	address text := btrim(regexp_replace(who.remote, ':\d+$', ''), '[]');
+	kinds text[] := CASE WHEN p_hash IS NULL THEN '{code,day}' ELSE (sign_in_sources(address))[:1] END;
 	f two_factor;
 BEGIN
 	SELECT * INTO f FROM two_factor WHERE account_id = p_account FOR UPDATE;
