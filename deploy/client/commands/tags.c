@@ -61,6 +61,16 @@ void tag_history(void)
 				   COLUMN("BY", "changed_by.login")));
 }
 
+static void warn_if_refused(const json_t *version)
+{
+	const json_t *report = try_get(format("%s/versions/%s/trust", package_path(operand(0)),
+					      text_at(version, "id")));
+
+	if (equal(string_at(report, "policy.state"), "refused"))
+		notice("packhouse: warning: a pull policy refuses this version, so pulls of the tag will fail. For the reason, run `packhouse image report %s@%s`",
+		       operand(0), text_at(version, "name"));
+}
+
 /* With `if_unchanged`, fails if the tag has changed since `tag` was read. */
 static void move_tag(const char *path, const json_t *tag, const json_t *version,
 		     bool if_unchanged)
@@ -71,6 +81,7 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version,
 			    if_unchanged ? or_else(from, "") : NULL);
 
 	rehearse("PUT", path, body);
+	warn_if_refused(version);
 	if (is_dry_run() && from != NULL && !moves)
 		confirm(version, "The tag %s:%s already points to %s.", operand(0), operand(1),
 			to);
@@ -146,8 +157,12 @@ void copy_version(void)
 	from = string_at(current, "digest");
 	if (from != NULL && !equal(from, text_at(version, "name"))) {
 		reject_immutable(current);
+		if (option("--check-policy") == NULL && !isatty(STDIN_FILENO))
+			set_hint(
+				"Add --check-policy to keep the tag unless the target's pull policy accepts the copy.");
 		confirm(version, "The tag %s:%s will point to %s instead of %s.", package, tag,
 			text_at(version, "name"), from);
+		set_hint(NULL);
 		replaced = format(", replacing %s", from);
 	}
 	if (tag != NULL && option("--yes") == NULL)

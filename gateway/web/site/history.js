@@ -1,5 +1,5 @@
 // The history of a tag, with links that compare its versions and a button that rolls the tag back.
-import {ago, api, ApiError, confirmDialog, el, list, loadInto, t} from "./core.js";
+import {ago, api, ApiError, confirmDialog, el, list, loadInto, notice, t} from "./core.js";
 import {firstPageNote} from "./paging.js";
 
 const ROWS = 30;
@@ -12,8 +12,11 @@ const compareAddress = (base, head) => `${location.pathname}?${new URLSearchPara
 
 /** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {string} digest */
 async function rollBack(path, tag, current, digest) {
+	const found = await api(`${path}/versions?digest=${digest}&include=trust`).catch(() => null);
 	const content = [
-		el("p", null, texts.rollBackWhy(tag, short(digest))),
+		found?.data[0]?.trust?.policy === "refused"
+			? notice("danger", texts.rollBackRefused(tag, short(digest)))
+			: el("p", null, texts.rollBackWhy(tag, short(digest))),
 		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),
 	];
 	await confirmDialog(texts.rollBackTitle(tag), content, texts.rollBack, () =>

@@ -53,8 +53,15 @@ async function keepLink(page) {
 	await page.waitForSelector(`#source >> text=${login}/source`);
 }
 
+async function rollBack(page) {
+	await go(page, `/users/${login}/packages/container/release%2Fen/versions?tag=latest#history`);
+	await page.click("button:text-is('Roll back')");
+	await page.waitForSelector("dialog >> text=pulls of latest will fail");
+}
+
 await tests({
 	"the dashboard leads to the link of an earlier copy": () => open(keepLink, {login}),
 	"the dialog explains refusals and links to the copy": () => copy("en", "Copy to…", "no user or organization"),
+	"a rollback to a refused version warns": () => open(rollBack, {login}),
 	"refusals are translated": () => copy("zh", "复制到…", "无权推送"),
 });
