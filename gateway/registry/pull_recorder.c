@@ -22,7 +22,7 @@
 #define REPORT_MS     5000
 #define IDLE_MS	      30000 /* pull_gaps_detect() waits twice as long */
 #define EARLY_ENTRIES 512   /* are reported at the next tick */
-#define KEY_MAX	      768
+#define KEY_MAX	      896
 
 struct pull_entry {
 	long long first, last, pulls, checks;
@@ -74,9 +74,11 @@ void pull_recorder_add(struct pull_recorder *r, const struct request *rq, int64_
 		return;
 	merged_length = snprintf(
 		key, sizeof(key),
-		"\"package\":%lld,\"digest\":\"%s\",\"account\":%lld,\"repository\":%lld",
+		"\"package\":%lld,\"digest\":\"%s\",\"account\":%lld,\"repository\":%lld,"
+		"\"namespace\":%lld,\"has_role\":%d",
 		(long long)package_id, digest_text(d, digest), (long long)who->account_id,
-		(long long)who->repository_id);
+		(long long)who->repository_id, (long long)rq->namespace_id,
+		rq->permissions.role != ROLE_NONE);
 	snprintf(key + merged_length, sizeof(key) - (size_t)merged_length,
 		 ",\"token\":%lld,\"subject\":\"%.350s\",\"network\":\"%s\"",
 		 (long long)MAX(who->token_id, 0), rq->subject != NULL ? rq->subject : "",

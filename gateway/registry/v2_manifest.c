@@ -144,13 +144,13 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body,
 			    bool has_policy)
 {
-	bool send = sends_body(rq, &body->digest);
-	int rc = has_policy && send ? await_policy_check_relayed(rq, &body->digest) : 0;
+	int rc = has_policy && sends_body(rq, &body->digest)
+			 ? await_policy_check_relayed(rq, &body->digest)
+			 : 0;
 
-	if (rc != 0)
-		return rc;
-	pull_recorder_add(rq->worker->pulls, rq, rq->package_id, &body->digest, NULL, send);
-	return reply_manifest(rq, &body->digest, body->parsed.media_type, body->bytes);
+	return rc != 0 ? rc
+		       : reply_manifest(rq, &body->digest, body->parsed.media_type,
+					body->bytes);
 }
 
 int v2_manifest_reference(struct request *rq, struct reference *out)

@@ -29,6 +29,7 @@ struct pull_query {
 	int64_t at;
 	const char *word;
 	int32_t limit;
+	int64_t viewer_id, token_id; /* viewer 0: nothing is redacted */
 };
 
 int await_pull_records_page(struct metadb *db, struct arena *a, const struct pull_query *q,

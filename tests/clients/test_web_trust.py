@@ -42,7 +42,7 @@ def test_trust_pages(cluster, web_program):
     ok(cluster.admin("PUT", f"users/{owner.login}/site_admin"), 204)
     enroll(cluster, project.org, member.login)
     ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}), 200)
-    for client in member.registry(), cluster.anonymous():
+    for client in member.registry(), Person(cluster).registry(), cluster.anonymous():
         ok(client.manifest(project.name, "1.0"), 200)
     given = {"org": project.org, "token": owner.token, "publicKey": key.public_pem, "privateKey": key.private_pem,
              "ids": {name: project.version_id(digest) for name, digest in digests.items()}}
@@ -68,6 +68,8 @@ def test_trust_pages(cluster, web_program):
     cluster.query("SELECT pull_gap_add(0, 'restore', now() - interval '1 hour', now())")
     web_program("trust", owner, stage="as an owner", **given)
     web_program("trust", member, stage="as a member", **given)
+    ok(owner.ask("PUT", f"repos/{project.repository}/collaborators/{member.login}", {"permission": "admin"}))
+    web_program("trust", member, stage="as a package admin", **given)
 
     ok(owner.ask("POST", f"{project.path}/rename", {"name": "moved"}))
     project.set_policy(workflows=None, signers=["release"], packages=["app"])

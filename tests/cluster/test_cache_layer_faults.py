@@ -201,6 +201,8 @@ def test_manifest_is_relayed_if_its_config_hangs(cluster, upstream):
     with concurrent.futures.ThreadPoolExecutor(2) as pool, upstream.fault("/blobs/", "GET", hang=True):
         assert list(pool.map(pull, (1, 2))) == ["relayed"] * 2
     assert pull(1) == "miss"
+    wait_for("relayed pulls are not recorded", lambda: [
+        one["pull_count"] for one in cache.owner.get(f"orgs/{cache.org}/pull-records?package=app")["records"]] == [3])
 
 
 def test_download_outlasts_a_restart_of_upstream_and_pauses_nothing(cluster, upstream):

@@ -5,6 +5,7 @@ The tests run in order.
 
 import re
 import signal
+import time
 
 import pytest
 
@@ -72,6 +73,7 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     pid = primary.pid()
     primary.control("stop", "--mode=fast")
     wait_for("the primary still runs", lambda: not is_alive(pid))
+    pulled_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     ok(user.registry().manifest(name, "v1"), 200)
     listed = ok(cluster.admin("GET", "manage/v1/problems"), 200).json()
     assert listed["stale"] and [problem["code"] for problem in listed["problems"]] == ["database_fallback"]
@@ -104,6 +106,17 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     wait_for_problem(cluster, "cleanup_paused", "gateway-1/1 may have lost pull counts")
     assert list_problems(cluster)["cleanup_paused"]["count"] == 1
     wait_for("no keeper starts the pause", lambda: cluster.query("SELECT FROM pull_reporter WHERE missed_at <= now()"))
+
+    def pull_records():
+        page = ok(user.registry().call("GET", "/api/v3/user/pull-records?package=app"), 200).json()
+        return page["until"], [gap["reason"] for gap in page["gaps"] if gap["from"] <= pulled_at <= gap["to"]]
+
+    until, gaps = pull_records()
+    assert until <= pulled_at or gaps, "the list claims to cover the lost pull"
+    cluster.query("SELECT pg_advisory_xact_lock(1885430650, -1); UPDATE pull_source SET reported_at = reported_at - "
+                  "interval '1 minute' WHERE date_trunc('second', reported_at) <= %s; "
+                  "SELECT pull_gaps_detect(s) FROM pull_state s", pulled_at)
+    assert "gateway_lost" in pull_records()[1]
 
 
 def test_a_faulty_standby_is_reported(cluster):

@@ -15,6 +15,7 @@ from harness.people import Person, enroll, invalid
 from harness.policy import Jobs, Project
 from harness.registry import ok
 from harness.run import wait_for
+from harness.upstream import Cache
 
 DETECT = "SELECT pull_gaps_detect(s) FROM pull_state s"
 
@@ -22,7 +23,8 @@ DETECT = "SELECT pull_gaps_detect(s) FROM pull_state s"
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     return start_cluster(storage=1, workers=1, settings={
-        "keeper.downloads_interval": "200ms", "keeper.pull_record_days": 30, "gateway.trusted_proxies": "127.0.0.1"})
+        "keeper.downloads_interval": "200ms", "keeper.pull_record_days": 30, "gateway.trusted_proxies": "127.0.0.1",
+        "gateway.remote_networks": "127.0.0.1"})
 
 
 @pytest.fixture
@@ -56,8 +58,8 @@ def records(project, query=""):
 def batch(*changes):
     now = int(time.time())
     return json.dumps([{"package": 1, "digest": "d", "account": 0, "repository": 0, "token": 0, "subject": "",
-                        "network": "", "address": "::1", "first": now, "last": now, "pulls": 1, "checks": 0, **change}
-                       for change in changes])
+                        "network": "", "address": "::1", "first": now, "last": now, "pulls": 1, "checks": 0,
+                        "namespace": 1, "has_role": 1, **change} for change in changes])
 
 
 def reasons(sql, package=1):
@@ -73,6 +75,7 @@ def test_records_name_each_client_and_outlive_it(cluster, project, packhouse):
     owner, user, robot = project.owner, Person(cluster), f"{project.org}+nodes"
     index, other = project.push_index("all", [project.built]), project.push("other")
     ok(project.pull("all", user.registry()), 403)
+    enroll(cluster, project.org, user.login)
     ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}))
     ok(owner.ask("POST", f"orgs/{project.org}/robots", {"name": "nodes"}))
     kubernetes = KubernetesCluster("production")
@@ -95,7 +98,6 @@ def test_records_name_each_client_and_outlive_it(cluster, project, packhouse):
     assert {(one["account"], one["last_address"], one["pull_count"]) for one in records(project, f"digest={other}")
             } == {(None, "127.0.0.1", 1), (None, "2001:db8::2", 2)}
 
-    enroll(cluster, project.org, user.login)
     packhouse("login", cluster.url(), stdin=user.token)
     assert "admin" in packhouse.error("package", "pulls", project.name)
     ok(owner.ask("PUT", f"repos/{project.repository}/collaborators/{user.login}", {"permission": "admin"}))
@@ -117,6 +119,58 @@ def test_records_name_each_client_and_outlive_it(cluster, project, packhouse):
                          packhouse("version", "pulls", f"{project.name}@{index}"))
     for field in "digest", "cursor":
         invalid(owner.ask("GET", f"{project.path}/pull-records?{field}=x"), field, "invalid")
+
+
+def test_admins_see_only_what_they_may_know(cluster, project):
+    owner, member, other = project.owner, Person(cluster), Project(cluster, project.jobs)
+    robot = f"{other.org}+secret"
+    ok(owner.ask("PUT", f"{project.path}/visibility", {"visibility": "public"}))
+    ok(other.owner.ask("POST", f"orgs/{other.org}/robots", {"name": "secret"}))
+    kubernetes = KubernetesCluster("outside")
+    kubernetes.register(cluster, robot_rule(robot, "shop"))
+    pod = pod_session(cluster.url(), kubernetes.pod_token("shop", "web"), project.name)
+    enroll(cluster, project.org, member.login)
+    for client in pod, other.job, project.job, member.registry():
+        ok(client.call("GET", f"/v2/{project.name}/manifests/built"))
+    ok(other.owner.ask("POST", f"{project.path}/versions/{project.version_id(project.built)}/copy",
+                       {"package": other.name, "tag": "copy", "check_policy": True}))
+    wait_for("pulls are missing", lambda: [one["pull_count"] for one in records(project)] == [1] * 5)
+
+    def shown(found):
+        fields = "repository", "subject", "token_id", "token_last_eight", "last_address"
+        return {(one["account"]["login"], one["redacted"], *(key for key in fields if one[key])) for one in found}
+
+    token = "token_id", "token_last_eight", "last_address"
+    limited = cluster.new_token(owner.login, ["write:packages"])
+    cluster.query("WITH t AS (UPDATE token SET limited = true WHERE hash = sha256(%s) RETURNING id) INSERT INTO "
+                  "token_limit SELECT t.id, a.id, 'app' FROM t, account a WHERE login = %s",
+                  limited.encode(), project.org)
+    assert (project.org, True, *token) in shown(
+        ok(cluster.anonymous().call("GET", f"/api/v3/{project.path}/pull-records",
+                                    headers={"Authorization": f"Bearer {limited}"})).json()["records"])
+    ok(owner.ask("DELETE", f"orgs/{project.org}/members/{member.login}"))
+    ok(owner.ask("DELETE", f"repos/{project.repository}"))
+    enroll(cluster, project.org, other.owner.login)
+    assert shown(records(project)) == {(other.org, True), (other.owner.login, True), (member.login, False, *token),
+                                       (project.org, False, "repository", "subject", *token)}
+    everything = ok(cluster.admin("GET", f"orgs/{project.org}/pull-records?package=app"))
+    assert robot in everything.text and other.repository in everything.text
+    assert not any(one["redacted"] for one in everything.json()["records"])
+    ok(owner.ask("POST", f"{project.path}/transfer", {"new_owner": owner.login}))
+    assert {one[1:] for one in shown(owner.get("user/pull-records?package=app")["records"])} == {(True,)}
+
+
+def test_pulls_through_a_cache(cluster, upstream):
+    index = upstream.put_index("app", "v1")
+    cache, image = Cache(cluster, upstream), index.children[0].digest
+    for reference in "v1", "v1", image:
+        ok(cache.owner.registry().manifest(f"{cache.org}/app", reference))
+    expected = {(index.digest, "v1", 2, False), (image, None, 1, False)}
+    wait_for("pulls are missing", lambda: expected == {(one["digest"], one["tag"], one["pull_count"], one["redacted"])
+                                                       for one in records(cache, f"digest={index.digest}")})
+    package, unstored = cache.owner.get(f"orgs/{cache.org}/packages/container/app")["id"], index.children[1].digest
+    cluster.query("SELECT pull_records_add(%s, 1000)", batch({"package": package, "digest": unstored}))
+    assert unstored in [one["digest"] for one in records(cache, f"digest={index.digest}")]
 
 
 def test_floods_are_merged_and_then_reported_without_hiding_other_accounts(sql):

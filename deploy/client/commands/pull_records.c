@@ -15,6 +15,8 @@ static const char *as_client(const json_t *record)
 
 static const char *as_token(const json_t *record)
 {
+	if (string_at(record, "last_address") == NULL)
+		return "(hidden)";
 	return json_is_true(member(record, "merged")) ? "(merged)"
 						      : text_at(record, "token_last_eight");
 }
@@ -32,17 +34,20 @@ static const char *records_path(const char *package)
 static void list_records(const char *package, const char *digest)
 {
 	const char *path;
-	json_t *records = pack("[]"), *page = NULL, *gap;
+	json_t *records = pack("[]"), *page = NULL, *until = NULL, *gap;
 	size_t pages = 0, i;
 
 	path = with_query(with_query(records_path(package), "digest", digest), "per_page",
 			  "100");
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
+		if (until == NULL) /* the first page is the least current */
+			until = member(page, "until");
 		json_array_extend(records, member(page, "records"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
 	json_object_set(page, "records", records);
+	json_object_set(page, "until", until);
 	show_list(option("--json") != NULL ? page : records,
 		  COLUMNS({"DIGEST", "digest", as_short_digest}, COLUMN("TAG", "tag"),
 			  {"CLIENT", "", as_client}, {"TOKEN", "", as_token},

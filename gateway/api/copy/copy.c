@@ -11,6 +11,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/manifest_record.h"
+#include "gateway/registry/pull_recorder.h"
 #include "gateway/registry/quota.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
@@ -376,8 +377,14 @@ int api_version_copy(struct request *rq)
 		status = await_subrequest(&c, &source_route, await_check_policy);
 	if (status == 0)
 		status = await_subrequest(&c, &target_route, await_mount_blobs);
-	for (c.current = 0; status == 0 && c.current < c.count; c.current++)
+	for (c.current = 0; status == 0 && c.current < c.count; c.current++) {
+		struct digest digest = planned(&c, "manifests", c.current).digest;
+
 		status = await_subrequest(&c, &target_route, await_store_manifest);
+		if (status == 0)
+			pull_recorder_add(rq->worker->pulls, rq, rq->package_id, &digest, NULL,
+					  true);
+	}
 	if (status == 0 && c.withhold_tag)
 		status = await_tag_if_accepted(&c);
 	if (status != 0)

@@ -35,6 +35,8 @@ static int read_query(struct request *rq, struct pull_query *q, struct digest *d
 	if (q->name == NULL && rq->package_id == 0)
 		return api_json_wrong(rq, RESOURCE, "package", "[value_required] is required");
 	q->digest = version != NULL ? digest : NULL;
+	q->viewer_id = auth_reads_site(rq) ? 0 : rq->caller->account_id;
+	q->token_id = rq->caller->token_id;
 	q->at = cursor.id;
 	q->word = cursor.word;
 	q->limit = size > 0 ? (int32_t)size : API_PAGE_SIZE;

@@ -7,6 +7,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/registry/handlers.h"
+#include "gateway/registry/pull_recorder.h"
 #include "gateway/remote/cache/previous.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/deletes.h"
@@ -209,10 +210,17 @@ static int await_relay(struct request *rq, const struct reference *ref,
 	int rc =
 		result->has_policy ? await_find(rq, rq->package_id, &found, &m) : ERR_NOT_FOUND;
 
-	if (rc == 0)
+	if (rc == 0) {
 		rc = await_v2_manifest_send(rq, ref, &m, &cache_steps);
-	else if (rc == ERR_NOT_FOUND)
+	} else if (rc == ERR_NOT_FOUND) {
 		rc = await_v2_manifest_relay(rq, &result->manifest, result->has_policy);
+		if (rc == 200 || rc == 304) /* the lookup may have created the package */
+			pull_recorder_add(rq->worker->pulls, rq,
+					  rq->package_id != 0 ? rq->package_id
+							      : result->package_id,
+					  &found.digest, ref->is_digest ? NULL : ref->tag,
+					  rc == 200 && request_is(rq, METHOD_GET));
+	}
 	if (rc > 0)
 		cache_report(rq, CACHE_RELAYED);
 	return rc;

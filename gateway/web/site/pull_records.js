@@ -11,7 +11,7 @@ const REQUESTS = 50;
 const columns = {
 	...columnsOf(["package", "digest", "tag"]),
 	...columnsOf(["login", "deleted"], row => row.account),
-	...columnsOf(["repository", "subject", "token_id", "token_last_eight", "merged", "last_address"]),
+	...columnsOf(["repository", "subject", "token_id", "token_last_eight", "merged", "redacted", "last_address"]),
 	...columnsOf(["first_at", "last_at", "pull_count", "check_count"]),
 };
 
@@ -30,10 +30,10 @@ function recordRow(one) {
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wraps"}, el("strong", null, name), " ", one.account?.deleted && badge(texts.deleted, ""),
-			detail(one.subject), detail(one.merged ? texts.merged : token)),
+			detail(one.subject), detail(one.merged ? texts.merged : token), detail(one.redacted && texts.redacted)),
 		cell(texts.image, one.package, " ", one.tag && chip(one.tag),
 			detail(el("code", {title: one.digest}, one.digest.slice(7, 19)))),
-		cell(texts.address, one.last_address),
+		cell(texts.address, one.last_address ?? "—"),
 		cell(texts.first, exact(one.first_at)),
 		cell(texts.last, exact(one.last_at)),
 		cell(texts.pulls, count(one.pull_count), detail(one.check_count > 0 && texts.checks(count(one.check_count)))),
@@ -65,14 +65,12 @@ export function pullRecords(targets, call = api, partial = false) {
 		const {queue: [target, ...queue], seen} = position ?? {queue: targets, seen: new Set()};
 		/** @type {Api.PullRecords | undefined} */
 		const page = (await request(target))?.data;
-		if (page) period = texts.period(exact(page.since), exact(page.until));
+		if (page) period ||= texts.period(exact(page.since), exact(page.until));
 		else warnings.add(texts.refused(target.package));
 		for (const gap of page?.gaps ?? []) warnings.add(texts.gap(exact(gap.from), exact(gap.to), texts.gaps[gap.reason]));
 		if (page?.cursor) queue.push({...target, cursor: page.cursor});
-		const items = (page?.records ?? []).map(one => ({...one, package: target.package})).filter(one => {
-			const key = JSON.stringify(one);
-			return !seen.has(key) && seen.add(key);
-		});
+		const items = (page?.records ?? []).filter(one => !seen.has(one.id) && seen.add(one.id))
+			.map(one => ({...one, package: target.package}));
 		return {items, next: queue.length > 0 ? {queue, seen} : null, gap: warnings.size > 0 && texts.incomplete};
 	};
 

@@ -11,6 +11,7 @@ const texts = {
 	anonymous: "Anonymous",
 	deleted: "Deleted account",
 	merged: "Several tokens or addresses",
+	redacted: "Ask a site administrator for details",
 	workflow: (/** @type {string} */ name) => `Workflow of ${name}`,
 	token: (/** @type {string} */ end) => `Token …${end}`,
 	checks: (/** @type {string} */ n) => `Checks without a download: ${n}`,

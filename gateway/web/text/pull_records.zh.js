@@ -11,6 +11,7 @@ const texts = {
 	anonymous: "匿名",
 	deleted: "已删除的账户",
 	merged: "多个令牌或地址",
+	redacted: "详情请咨询站点管理员",
 	workflow: (/** @type {string} */ name) => `${name} 的工作流`,
 	token: (/** @type {string} */ end) => `令牌 …${end}`,
 	checks: (/** @type {string} */ n) => `仅检查未下载：${n}`,

@@ -3,6 +3,7 @@ CREATE TABLE pull_record (
 	package_id bigint NOT NULL,
 	account_id bigint NOT NULL,
 	repository_id bigint NOT NULL,
+	namespace_id bigint NOT NULL,
 	token_id bigint,
 	pulls bigint NOT NULL,
 	checks bigint NOT NULL,
@@ -56,6 +57,7 @@ CREATE TABLE pull_state (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	since timestamptz NOT NULL DEFAULT now(),
 	checked_at timestamptz NOT NULL DEFAULT now(),
+	salt uuid NOT NULL DEFAULT gen_random_uuid(),
 	adoption bigint NOT NULL
 );
 INSERT INTO pull_state (adoption) SELECT adoption FROM cluster;

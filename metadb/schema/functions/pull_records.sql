@@ -4,6 +4,9 @@
 --
 -- A worker also reports when it is idle. One that dies or loses the database cannot report a loss, so its gap follows
 -- from its silence, and disappears if it delivers its records after all.
+--
+-- An outsider is a client that neither belongs to the package's owner nor has a role on the package. That is decided
+-- when the pull is recorded, so a later grant or transfer reveals nothing, and leaving the organization hides nothing.
 
 -- Stores a worker's report for the period between two ages. p_number rises with each report that has records or a gap.
 -- Returns false if the worker must keep the report, which also bounds the queue while no keeper runs.
@@ -67,30 +70,31 @@ BEGIN
 	UPDATE pull_state SET checked_at = now(), adoption = (SELECT c.adoption FROM cluster c);
 END $$;
 
--- The key of a client. In descending order, anonymous clients come last.
-CREATE OR REPLACE FUNCTION pull_client(p_account_id bigint, p_repository_id bigint, p_detail text) RETURNS text
-LANGUAGE sql STABLE AS $$
-	SELECT least(p_account_id, 1)::text || left(encode(sha256(convert_to(
-		concat_ws(' ', p_account_id, p_repository_id, p_detail), 'UTF8')), 'hex'), 24)
-$$;
-
 -- Adds a batch to the records. Each account, and all anonymous clients together, may add p_allowance records a day, and
 -- then as many merged ones. Beyond that, the package gets a gap. Existing records are always updated.
 CREATE OR REPLACE FUNCTION pull_records_add(p_records json, p_allowance integer) RETURNS void LANGUAGE plpgsql
 SET timezone = 'UTC' AS $$
 DECLARE
+	salt uuid := (SELECT s.salt FROM pull_state s);
 	r record;
 BEGIN
 	FOR r IN SELECT j.*, least(to_timestamp(j.first), now()) AS first_at,
 			least(to_timestamp(j.last), now()) AS last_at
 		FROM json_to_recordset(p_records) j (package bigint, digest text, account bigint, repository bigint,
 			token bigint, subject text, network text, address text, tag text, first bigint, last bigint,
-			pulls bigint, checks bigint)
+			pulls bigint, checks bigint, namespace bigint, has_role boolean)
 	LOOP
+		IF NOT r.has_role AND r.account NOT IN (0, r.namespace) THEN
+			r.namespace := coalesce((SELECT m.organization_id FROM membership m
+					WHERE m.organization_id = r.namespace AND m.account_id = r.account),
+				(SELECT CASE a.organization_id WHEN r.namespace THEN r.namespace END
+					FROM account a WHERE a.id = r.account), 0);
+		END IF;
 		LOOP	-- without a token, the record is a merged one
 			DECLARE
-				key text := pull_client(r.account, r.repository,
-					r.token || ' ' || r.subject || ' ' || r.network);
+				key text := least(r.account, 1) || left(encode(sha256(convert_to(concat_ws(' ', salt,
+					r.package, r.digest, r.namespace, r.account, r.repository,
+					r.token || ' ' || r.subject || ' ' || r.network), 'UTF8')), 'hex'), 24);
 				most integer := p_allowance * (1 + (r.token IS NULL)::integer);
 			BEGIN
 				UPDATE pull_record SET pulls = pulls + r.pulls, checks = checks + r.checks,
@@ -106,11 +110,11 @@ BEGIN
 					WHERE a.day <> current_date OR a.used < most RETURNING true)
 				INSERT INTO pull_record (package_id, digest, client, account_id, repository_id, merged,
 					token_id, token_hint, subject, address, tag, first_at, last_at, day, pulls,
-					checks)
+					checks, namespace_id)
 				SELECT r.package, r.digest, key, r.account, r.repository, r.token IS NULL,
 					nullif(r.token, 0), (SELECT t.hint FROM token t WHERE t.id = r.token),
 					nullif(r.subject, ''), r.address, nullif(r.tag, ''), r.first_at, r.last_at,
-					r.last_at::date, r.pulls, r.checks FROM allowed;
+					r.last_at::date, r.pulls, r.checks, r.namespace FROM allowed;
 				EXIT WHEN FOUND;
 			END;
 			IF r.token IS NULL THEN
@@ -189,24 +193,52 @@ BEGIN
 		GROUP BY g.reason, least(g.n, 10) ORDER BY max(g.until) DESC));
 END $$;
 
-CREATE OR REPLACE FUNCTION pull_record_json(r pull_record) RETURNS json LANGUAGE plpgsql STABLE AS $$
+-- A record as an admin of its package, which p_namespace_id owns, may see it. A NULL p_viewer sees everything. An
+-- outsider's robot appears as its organization. A workflow's subject usually contains the name of its repository.
+CREATE OR REPLACE FUNCTION pull_record_json(r pull_record, p_namespace_id bigint, p_viewer bigint, p_token bigint)
+RETURNS json LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	outsider boolean := p_viewer IS NOT NULL AND r.namespace_id <> p_namespace_id;
+	repository_name text := (SELECT a.login || '/' || l.name FROM repository l JOIN account a ON a.id = l.owner_id
+		WHERE l.id = r.repository_id AND (p_viewer IS NULL OR repository_visible(p_viewer, p_token, l.id)
+			OR l.deleted_at IS NOT NULL AND l.owner_id = p_namespace_id
+			AND namespace_owned(l.owner_id, p_viewer) AND token_counts(p_token, l.owner_id)));
+	redacted boolean := outsider OR r.repository_id <> 0 AND repository_name IS NULL;
 BEGIN
-	RETURN json_build_object('digest', r.digest, 'tag', r.tag,
+	IF outsider THEN
+		SELECT coalesce(a.organization_id, a.id), NULL, NULL, NULL
+		INTO r.account_id, r.token_id, r.token_hint, r.address FROM account a WHERE a.id = r.account_id;
+	END IF;
+	RETURN json_build_object('id', r.client, 'digest', r.digest, 'tag', r.tag,
 		'account', (SELECT json_build_object('id', a.id, 'login', a.login, 'deleted', a.deleted_at IS NOT NULL)
 			FROM account a WHERE a.id = r.account_id),
-		'repository', (SELECT a.login || '/' || l.name FROM repository l JOIN account a ON a.id = l.owner_id
-			WHERE l.id = r.repository_id),
-		'subject', coalesce(r.subject, token_claims(r.token_id) ->> 'sub'),
+		'repository', repository_name, 'redacted', redacted,
+		'subject', CASE WHEN NOT redacted THEN coalesce(r.subject, token_claims(r.token_id) ->> 'sub') END,
 		'token_id', r.token_id, 'token_last_eight', nullif(r.token_hint, ''), 'merged', r.merged,
 		'last_address', r.address, 'first_at', rfc3339(r.first_at), 'last_at', rfc3339(r.last_at),
 		'pull_count', r.pulls, 'check_count', r.checks);
 END $$;
 
+-- A digest and all that it lists, including images that a cache has relayed or evicted. {NULL} selects the whole
+-- package, if there is no digest or there are too many.
+CREATE OR REPLACE FUNCTION pull_digests(p_package_id bigint, p_algorithm smallint, p_digest bytea) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	tree bigint[] := versions_below(ARRAY(SELECT m.id FROM manifest m WHERE m.package_id = p_package_id
+		AND m.algorithm = p_algorithm AND m.digest = p_digest), 25000);
+	absent text[] := ARRAY(SELECT digest_text(a.algorithm, a.digest) FROM manifest_absent a
+		WHERE a.manifest_id = ANY (tree) LIMIT 25001);
+BEGIN
+	RETURN CASE WHEN tree IS NULL OR cardinality(absent) > 25000 THEN '{NULL}' ELSE ARRAY(
+		SELECT unnest(absent || digest_text(p_algorithm, p_digest)) UNION
+		SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = ANY (tree)) END;
+END $$;
+
 -- A page of the records of p_package_id, or else of all packages, also deleted ones, that have the name p_name. There
--- is no row if there is no such package. p_digest selects a version and all that it lists. The page continues below the
--- position (p_at, p_word), unless p_at is NULL.
+-- is no row if there is no such package. The page continues below the position (p_at, p_word), unless p_at is NULL.
 CREATE OR REPLACE FUNCTION pull_records_page(p_namespace_id bigint, p_package_id bigint, p_name text,
-	p_algorithm smallint, p_digest bytea, p_at bigint, p_word text, p_limit integer)
+	p_algorithm smallint, p_digest bytea, p_at bigint, p_word text, p_limit integer, p_viewer bigint,
+	p_token bigint)
 RETURNS TABLE (records json, since timestamptz, until timestamptz, gaps json, _at bigint, _word text)
 LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
 DECLARE
@@ -216,11 +248,8 @@ DECLARE
 	part record;
 	below text[] COLLATE "C";
 BEGIN
-	FOR part IN SELECT q.id, d.digest COLLATE "C" AS digest FROM unnest(packages) q(id), LATERAL (
-			SELECT digest_text(p_algorithm, p_digest) UNION
-			SELECT digest_text(c.algorithm, c.digest) FROM manifest c WHERE c.id = ANY (versions_below(
-				ARRAY(SELECT m.id FROM manifest m WHERE m.package_id = q.id
-					AND m.algorithm = p_algorithm AND m.digest = p_digest), 1000000))) d (digest)
+	FOR part IN SELECT q.id, d.digest COLLATE "C" AS digest FROM unnest(packages) q(id),
+		unnest(pull_digests(q.id, p_algorithm, p_digest)) d (digest)
 		WHERE q.id <= coalesce(p_at, q.id) ORDER BY 1 DESC, 2 DESC
 	LOOP
 		below := least(ARRAY[coalesce(part.digest, '~'), '~'] COLLATE "C",
@@ -230,7 +259,8 @@ BEGIN
 			ORDER BY r.digest DESC, r.client DESC LIMIT p_limit + 1 - cardinality(page));
 		EXIT WHEN cardinality(page) > p_limit;
 	END LOOP;
-	RETURN QUERY SELECT to_json(ARRAY(SELECT pull_record_json(r) FROM unnest(page[:p_limit]) r)), s.since,
+	RETURN QUERY SELECT to_json(ARRAY(SELECT pull_record_json(r, p_namespace_id, p_viewer, p_token)
+			FROM unnest(page[:p_limit]) r)), s.since,
 		greatest(s.since, least(s.checked_at, (SELECT min(b.since) FROM pull_batch b),
 			(SELECT min(w.reported_at) FROM pull_source w WHERE w.missed_at IS NULL AND NOT w.exited))),
 		pull_gaps(packages), CASE WHEN cardinality(page) > p_limit THEN (page[p_limit]).package_id END,

@@ -6,6 +6,7 @@ CREATE TABLE pull_record (
 	package_id bigint NOT NULL,
 	account_id bigint NOT NULL,	-- 0: anonymous
 	repository_id bigint NOT NULL,	-- of a workflow or codespace; otherwise 0
+	namespace_id bigint NOT NULL,	-- the package's owner at the time; 0 if the client was an outsider
 	token_id bigint,
 	pulls bigint NOT NULL,
 	checks bigint NOT NULL,
@@ -14,7 +15,7 @@ CREATE TABLE pull_record (
 	day date NOT NULL,		-- of last_at, in UTC
 	merged boolean NOT NULL,	-- it stands for any number of tokens, subjects or anonymous addresses
 	digest text COLLATE "C" NOT NULL,
-	client text COLLATE "C" NOT NULL,	-- pull_client()
+	client text COLLATE "C" NOT NULL,	-- a hash; in descending order, anonymous clients come last
 	token_hint text,
 	subject text,
 	address text NOT NULL,
@@ -62,5 +63,6 @@ CREATE TABLE pull_state (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	since timestamptz NOT NULL DEFAULT now(),	-- earlier pulls were not recorded, or have expired
 	checked_at timestamptz NOT NULL DEFAULT now(),	-- by pull_gaps_detect()
+	salt uuid NOT NULL DEFAULT gen_random_uuid(),	-- of pull_record.client, which responses contain
 	adoption bigint NOT NULL			-- cluster.adoption at that time
 );

@@ -343,6 +343,22 @@ const asMember = {
 		}),
 };
 
+const asPackageAdmin = {
+	"an admin who is not an owner reads pull records, without the details of outsiders": () =>
+		signedIn(async page => {
+			for (const [address, control] of [
+				[versionPage("vulnerable"), "a:text-is('Pulled by')"],
+				[`${SECURITY}?q=CVE-2021-44228`, "button:text-is('Who pulled these images?')"],
+			]) {
+				await go(page, address);
+				await page.click(control);
+				await page.waitForSelector("#pull-records tbody");
+				assert.match(await words(page, "#pull-records tr:has-text('Workflow of')"), /127\.0\.0\.1/);
+				assert.doesNotMatch(await words(page, "#pull-records tr:has-text('Ask a site')"), /127\.0|Token|null/);
+			}
+		}, refusing(403)),
+};
+
 const afterUpgrade = {
 	"an owner sees violations under a former name, and ends the grace period": () =>
 		signedIn(async page => {
@@ -361,4 +377,5 @@ const afterUpgrade = {
 		}),
 };
 
-await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember, "after an upgrade": afterUpgrade}[given.stage]);
+await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember,
+	"as a package admin": asPackageAdmin, "after an upgrade": afterUpgrade}[given.stage]);
