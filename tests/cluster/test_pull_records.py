@@ -117,6 +117,8 @@ def test_records_name_each_client_and_outlive_it(cluster, project, packhouse):
         packhouse("login", cluster.url(), stdin=token)
         assert re.search(rf"{user.login} \(deleted\) +{user.token[-8:]} +2001:db8::2",
                          packhouse("version", "pulls", f"{project.name}@{index}"))
+    assert "the digest is wrong" in packhouse.attempt("version", "pulls", f"{project.name}@sha256:{'0' * 64}").stderr
+    assert owner.get(f"{project.path}/pull-records")["since"] >= found[user.login]["last_at"]
     for field in "digest", "cursor":
         invalid(owner.ask("GET", f"{project.path}/pull-records?{field}=x"), field, "invalid")
 

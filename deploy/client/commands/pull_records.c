@@ -55,6 +55,9 @@ static void list_records(const char *package, const char *digest)
 			  COLUMN("LAST", "last_at"), COLUMN("PULLS", "pull_count"),
 			  COLUMN("CHECKS", "check_count"), COLUMN("SUBJECT", "subject")));
 	notice("The records cover %s to %s.", text_at(page, "since"), text_at(page, "until"));
+	if (json_is_true(member(page, "digest_unknown")))
+		notice("packhouse: warning: %s has no version with this digest; unless it was purged, the digest is wrong",
+		       package);
 	json_array_foreach(member(page, "gaps"), i, gap)
 		notice("packhouse: warning: pulls from %s to %s may be missing (reason: %s)",
 		       text_at(gap, "from"), text_at(gap, "to"), text_at(gap, "reason"));

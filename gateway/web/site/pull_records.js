@@ -12,7 +12,7 @@ const columns = {
 	...columnsOf(["package", "digest", "tag"]),
 	...columnsOf(["login", "deleted"], row => row.account),
 	...columnsOf(["repository", "subject", "token_id", "token_last_eight", "merged", "redacted", "last_address"]),
-	...columnsOf(["first_at", "last_at", "pull_count", "check_count"]),
+	...columnsOf(["first_at", "last_at", "pull_count", "check_count", "covered_since", "covered_until"]),
 };
 
 /** @param {string} time */
@@ -67,10 +67,11 @@ export function pullRecords(targets, call = api, partial = false) {
 		const page = (await request(target))?.data;
 		if (page) period ||= texts.period(exact(page.since), exact(page.until));
 		else warnings.add(texts.refused(target.package));
+		if (page?.digest_unknown) warnings.add(texts.unknownDigest(target.package));
 		for (const gap of page?.gaps ?? []) warnings.add(texts.gap(exact(gap.from), exact(gap.to), texts.gaps[gap.reason]));
 		if (page?.cursor) queue.push({...target, cursor: page.cursor});
 		const items = (page?.records ?? []).filter(one => !seen.has(one.id) && seen.add(one.id))
-			.map(one => ({...one, package: target.package}));
+			.map(one => ({...one, package: target.package, covered_since: page?.since, covered_until: page?.until}));
 		return {items, next: queue.length > 0 ? {queue, seen} : null, gap: warnings.size > 0 && texts.incomplete};
 	};
 

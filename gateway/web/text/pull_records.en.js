@@ -20,12 +20,14 @@ const texts = {
 	none: "No pulls were recorded",
 	more: "Load more",
 	show: "Show pulls",
-	searchWhy: "Find out who pulled a package or one of its versions, even after it was deleted.",
+	searchWhy: "Find out who pulled a package or one of its versions, even after it was deleted. Enter the full digest.",
 	period: (/** @type {string} */ from, /** @type {string} */ to) =>
 		`The records cover ${from} to ${to}. Earlier and later pulls may be missing.`,
 	incomplete: "This list may be incomplete.",
 	partial: "It covers only the images that the search has found so far.",
 	refused: (/** @type {string} */ name) => `You are not an admin of ${name}, or it does not exist.`,
+	unknownDigest: (/** @type {string} */ name) =>
+		`${name} has no version with this digest. Unless it was purged, the digest is wrong.`,
 	gap: (/** @type {string} */ from, /** @type {string} */ to, /** @type {string} */ why) =>
 		`${from} to ${to}: ${why}.`,
 	gaps: words({

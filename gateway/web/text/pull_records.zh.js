@@ -20,12 +20,13 @@ const texts = {
 	none: "没有拉取记录",
 	more: "加载更多",
 	show: "查看拉取记录",
-	searchWhy: "查看谁拉取过某个软件包或其中的某个版本，删除之后也可以查看。",
+	searchWhy: "查看谁拉取过某个软件包或其中的某个版本，删除之后也可以查看。请输入完整的摘要。",
 	period: (/** @type {string} */ from, /** @type {string} */ to) =>
 		`记录涵盖 ${from} 至 ${to}。此前和此后的拉取可能未列出。`,
 	incomplete: "此列表可能不完整。",
 	partial: "其中只包含目前已搜索到的镜像。",
 	refused: (/** @type {string} */ name) => `您不是 ${name} 的管理员，或者它不存在。`,
+	unknownDigest: (/** @type {string} */ name) => `${name} 中没有此摘要对应的版本。除非该版本已被彻底删除，否则摘要有误。`,
 	gap: (/** @type {string} */ from, /** @type {string} */ to, /** @type {string} */ why) =>
 		`${from} 至 ${to}：${why}。`,
 	gaps: words({

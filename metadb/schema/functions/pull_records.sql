@@ -239,7 +239,8 @@ END $$;
 CREATE OR REPLACE FUNCTION pull_records_page(p_namespace_id bigint, p_package_id bigint, p_name text,
 	p_algorithm smallint, p_digest bytea, p_at bigint, p_word text, p_limit integer, p_viewer bigint,
 	p_token bigint)
-RETURNS TABLE (records json, since timestamptz, until timestamptz, gaps json, _at bigint, _word text)
+RETURNS TABLE (records json, since timestamptz, until timestamptz, gaps json, digest_unknown boolean, _at bigint,
+	_word text)
 LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
 DECLARE
 	packages bigint[] := CASE WHEN p_package_id IS NOT NULL THEN ARRAY[p_package_id] ELSE ARRAY(
@@ -260,10 +261,16 @@ BEGIN
 		EXIT WHEN cardinality(page) > p_limit;
 	END LOOP;
 	RETURN QUERY SELECT to_json(ARRAY(SELECT pull_record_json(r, p_namespace_id, p_viewer, p_token)
-			FROM unnest(page[:p_limit]) r)), s.since,
-		greatest(s.since, least(s.checked_at, (SELECT min(b.since) FROM pull_batch b),
+			FROM unnest(page[:p_limit]) r)), b.since,
+		greatest(b.since, least(s.checked_at, (SELECT min(l.since) FROM pull_batch l),
 			(SELECT min(w.reported_at) FROM pull_source w WHERE w.missed_at IS NULL AND NOT w.exited))),
-		pull_gaps(packages), CASE WHEN cardinality(page) > p_limit THEN (page[p_limit]).package_id END,
+		pull_gaps(packages), p_digest IS NOT NULL AND p_at IS NULL AND page = '{}' AND NOT EXISTS (
+			SELECT FROM manifest m WHERE m.package_id = ANY (packages) AND m.algorithm = p_algorithm
+			AND m.digest = p_digest),
+		CASE WHEN cardinality(page) > p_limit THEN (page[p_limit]).package_id END,
 		((page[p_limit]).digest || '.' || (page[p_limit]).client) COLLATE "default"
-	FROM pull_state s WHERE packages <> '{}';
+	-- Before the oldest of these packages was created, another one may have had the name.
+	FROM pull_state s, greatest(s.since, (SELECT min(p.created_at) FROM package p WHERE p.id = ANY (packages)))
+		AS b (since)
+	WHERE packages <> '{}';
 END $$;
