@@ -1,8 +1,8 @@
 // Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text, or as JSON.
-import {el, icon, showToast, whileBusy} from "./core.js";
+import {count, el, icon, showToast, whileBusy} from "./core.js";
 
-const MOST_ROWS = 10000;
-const MOST_PAGES = 500;
+const MOST_ROWS = 1000000; // about as many as a spreadsheet opens
+const MOST_PAGES = 20000;
 
 /** @typedef {Record<string, (item: any) => unknown>} Columns the value of each column, by its heading */
 /**
@@ -27,36 +27,38 @@ function cell(value) {
 	return `"${text.replace(/(^|[;\t\r\n])(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`;
 }
 
-/** @param {any[]} items @param {Columns} columns */
-function csvFile(items, columns) {
-	const rows = [Object.keys(columns), ...items.map(item => Object.values(columns).map(value => value(item)))];
-	// The byte order mark tells Excel that the file is UTF-8.
-	return new Blob(["\ufeff", ...rows.map(row => `${row.map(cell).join(",")}\r\n`)], {type: "text/csv"});
-}
+/** @param {unknown[]} values */
+const line = values => `${values.map(cell).join(",")}\r\n`;
 
 /**
  * A button that reads all pages and saves them. Without columns, it saves JSON.
  * @param {string} name @param {Columns | null} columns @param {PageReader} read
  */
 export function exportButton(name, columns, read) {
+	const progress = el("span", {class: "quiet", hidden: true});
+	const format = (/** @type {any} */ item, /** @type {number} */ index) =>
+		columns ? line(Object.values(columns).map(value => value(item))) : (index ? "," : "") + JSON.stringify(item);
 	const save = async () => {
-		const items = [];
+		// The byte order mark tells Excel that the file is UTF-8. Browsers can move blobs from memory to disk.
+		const parts = [new Blob([columns ? `\ufeff${line(Object.keys(columns))}` : "["])];
 		let cursor = null,
+			rows = 0,
 			gap = "";
-		for (let pages = 0; pages < MOST_PAGES && items.length < MOST_ROWS; pages++) {
-			const page = await read(cursor);
-			items.push(...page.items);
+		for (let pages = 0; pages < MOST_PAGES && rows < MOST_ROWS; pages++) {
+			Object.assign(progress, {textContent: count(rows), hidden: rows === 0});
+			const page = await read(cursor).finally(() => (progress.hidden = true));
+			parts.push(new Blob(page.items.map(item => format(item, rows++))));
 			gap = page.gap || gap;
 			cursor = page.next;
 			if (cursor === null) break;
 		}
-		if (cursor !== null) gap = texts.incomplete(items.length);
-		const href = URL.createObjectURL(columns ? csvFile(items, columns) : new Blob([JSON.stringify(items)]));
+		if (cursor !== null) gap = texts.incomplete(rows);
+		const href = URL.createObjectURL(columns ? new Blob(parts, {type: "text/csv"}) : new Blob([...parts, "]"]));
 		el("a", {href, download: `${name}${gap && "-incomplete"}.${columns ? "csv" : "json"}`}).click();
 		setTimeout(() => URL.revokeObjectURL(href), 60000);
 		if (gap) showToast(gap);
 	};
 	const button = el("button", {type: "button", click: () => whileBusy(button, save).catch(error => showToast(error.message))},
-		icon("download"), columns ? texts.export : texts.exportJson);
+		icon("download"), columns ? texts.export : texts.exportJson, progress);
 	return button;
 }

@@ -40,6 +40,12 @@ async function reviewAccess(page) {
 		entries = JSON.parse(await exported("JSON"));
 	assert.ok(lines[1].startsWith(`"${house}","","*","robot","${house}+ci","read"`), lines[1]);
 	assert.equal(lines.length, entries.length + 1);
+	let pagesLeft = 4;
+	await page.route(/effective-access/, route => route.fulfill({
+		json: Array(4000).fill(entries[0]),
+		headers: --pagesLeft > 0 ? {Link: '<?after=more>; rel="next"'} : {},
+	}), {times: pagesLeft});
+	assert.equal((await exported("CSV")).trim().split("\r\n").length, 16001);
 	await go(page, `/orgs/${house}/packages/container/${encodeURIComponent(entries[1].package)}/settings`);
 	await page.click("text=List everyone with access");
 	await page.waitForSelector(`table.access :text-is('${house}+ci')`);
