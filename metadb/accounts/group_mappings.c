@@ -11,8 +11,9 @@
 	"(SELECT count(*) FROM group_accounts(g.issuer_id, g.group_name)) AS users_count, " \
 	"g.created_at FROM group_mapping g JOIN issuer i ON i.id = g.issuer_id "            \
 	"LEFT JOIN team t ON t.id = g.team_id WHERE " condition " ORDER BY g.id"
-#define LISTED                                                                               \
-	"FROM group_mapping m WHERE coalesce(m.organization_id, 0) = $1 AND ($2 IS NULL OR " \
+#define LISTED                                                                   \
+	"FROM group_mapping m WHERE coalesce(m.organization_id, 0) IN ($1, $3) " \
+	"AND ($2 IS NULL OR "                                                    \
 	"m.team_id = (SELECT id FROM team WHERE organization_id = $1 AND slug = $2))"
 /* As in a package's Actions access, users' repositories are listed only if the caller sees
  * them. */
@@ -52,14 +53,16 @@ int await_group_mapping_delete(struct metadb *db, const struct actor *who, int64
 }
 
 int await_group_mapping_list(struct metadb *db, struct arena *a, int64_t organization,
-			     const char *team, int64_t offset, int64_t limit,
+			     bool auditors, const char *team, int64_t offset, int64_t limit,
 			     struct db_page *out)
 {
+	int64_t also = auditors && organization == 0 ? AUDITORS_ORGANIZATION : organization;
+
 	return await_db_page(db, a,
 			     DB_READ(MAPPINGS("g.id = ANY (ARRAY(SELECT m.id " LISTED
-					      " ORDER BY m.id LIMIT $3 OFFSET $4))"),
-				     organization, team, limit, offset),
-			     DB_READ("SELECT count(*) " LISTED, organization, team), out);
+					      " ORDER BY m.id LIMIT $4 OFFSET $5))"),
+				     organization, team, also, limit, offset),
+			     DB_READ("SELECT count(*) " LISTED, organization, team, also), out);
 }
 
 int await_dormant_grant_list(struct metadb *db, struct arena *a, const struct actor *who,

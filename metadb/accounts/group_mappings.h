@@ -11,6 +11,8 @@
 #define GROUP_NAME_MAX	   1024
 #define GROUP_MAPPINGS_MAX 10000 /* of one organization */
 
+enum { AUDITORS_ORGANIZATION = -1 }; /* see schema/tables/groups.sql */
+
 struct group_mapping {
 	int64_t organization;
 	const char *issuer; /* its URL */
@@ -34,9 +36,9 @@ int await_group_mapping_set(struct metadb *db, struct arena *a, const struct act
 /* ERR_NOT_FOUND; ERR_DENIED. */
 int await_group_mapping_delete(struct metadb *db, const struct actor *who, int64_t organization,
 			       int64_t id) MUST_CHECK;
-/* With `team`, a slug, only the mappings of that team. */
+/* With `team`, a slug, only the mappings of that team. `auditors` adds to the site's list. */
 int await_group_mapping_list(struct metadb *db, struct arena *a, int64_t organization,
-			     const char *team, int64_t offset, int64_t limit,
+			     bool auditors, const char *team, int64_t offset, int64_t limit,
 			     struct db_page *out) MUST_CHECK;
 /*
  * Like await_team_member_set(), await_membership_set() (team 0) or a site admin's demotion

@@ -36,7 +36,8 @@
 	", (SELECT issuer_repositories())) h "                                                \
 	"LEFT JOIN LATERAL (SELECT * FROM account WHERE id = e.at_namespace LIMIT 1) o "      \
 	"ON true LEFT JOIN LATERAL (SELECT * FROM account WHERE id = e.holder_id "            \
-	"AND h.type IN ('user', 'robot', 'site_admin') AND h.pattern IS NULL LIMIT 1) n "     \
+	"AND h.type IN ('user', 'robot', 'site_admin', 'auditor') "                           \
+	"AND h.pattern IS NULL LIMIT 1) n "                                                   \
 	"ON true CROSS JOIN account_state(n.id) s ORDER BY e.ordinality"
 /* The parts of a parameter that is OWNER/NAME. */
 #define OWNER_IN(p)                                                            \

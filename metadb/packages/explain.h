@@ -56,6 +56,7 @@ int await_explain_person(struct metadb *db, struct arena *a, int64_t package_id,
 /* What an entry of the list of effective access is about, in the order of the list. */
 enum access_holder {
 	HOLDER_SITE_ADMIN = 1,
+	HOLDER_AUDITOR,
 	HOLDER_PATTERN,	 /* the role of a team or robot on a pattern */
 	HOLDER_EVERYONE, /* those whom the visibility admits */
 	HOLDER_TEAM,

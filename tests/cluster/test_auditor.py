@@ -105,6 +105,12 @@ def test_other_tokens_and_indirect_requests_gain_nothing(cluster, site):
                                 headers={"Authorization": f"Bearer {pusher}"}), 202)
 
 
+def test_role_does_not_replace_the_elevation_of_a_site_admin(site):
+    browser = new_auditor(site, "unelevated")
+    site.call("PUT", "users/unelevated/site_admin")
+    ok(browser.call("POST", "user/tokens", {"scopes": ["read:site_config"]}), 403)
+
+
 def test_role_adds_to_those_of_an_owner(cluster, site):
     browser = new_auditor(site, "both")
     for role in "member", "admin":
@@ -132,6 +138,8 @@ def test_groups_grant_the_two_site_roles_independently(site, packhouse):
 
     for group, role in ("audit", "--auditor"), ("ops", "--site-admin"):
         packhouse("group", "map", group, role, "--issuer", site.provider.url, **site.environment())
+    assert [one["group"] for one in site.call("GET", "admin/group-mappings")] == ["ops"]
+    assert len(site.call("GET", "admin/delegations?kind=group_mapping")) == 2
     assert roles("audit") == {"auditor", "auditor_mapped"}
     assert roles("audit", "ops") == {"auditor", "auditor_mapped", "site_admin"}
     assert roles("ops") == {"site_admin"}

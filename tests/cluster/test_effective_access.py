@@ -75,12 +75,18 @@ def test_activity_outlasts_sessions_and_is_only_for_owners(cluster, world):
     assert not any("last_sign_in_at" in one for one in bob.get("users") + bob.get(f"orgs/{world.org}/members"))
 
 
-def test_an_auditor_reads_the_lists(cluster, world):
+def test_an_auditor_reads_the_lists_and_is_in_them(cluster, world):
     auditor = Person(cluster)
     ok(cluster.admin("PUT", f"users/{auditor.login}/auditor"), 204)
     auditor.token = cluster.new_token(auditor.login, ["read:site_config"])
     for path in "admin/effective-access", f"orgs/{world.org}/effective-access", f"{world.app}/access/effective":
         assert any(one["name"] == world.ann.login and one["activity"] for one in walk(auditor, path))
+    key = None, "auditor", auditor.login
+    assert list(entries(world, f"user={auditor.login}")) == [key]
+    entry = entries(world)[key]
+    assert entry["explanation"].startswith("none: auditors can read") and entry["activity"] is None
+    ok(cluster.admin("PUT", f"users/{auditor.login}/suspended", {}), 204)
+    assert entries(world)[key]["explanation"] == "none: the account is suspended"
 
 
 def test_a_suspended_user_is_listed_without_a_role(cluster, world):

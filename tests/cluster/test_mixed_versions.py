@@ -5,6 +5,7 @@ The tests run in order: the registry starts with the previous release's programs
 
 import contextlib
 import itertools
+import os
 import shutil
 
 import pytest
@@ -14,10 +15,12 @@ import harness.cluster
 from harness import openapi, releases
 from harness.cluster import ROOT, free_ports
 from harness.configured import configured
+from harness.issuer import Key
 from harness.load import Load, Resting
 from harness.old_process import old_process
 from harness.people import Person
 from harness.pgbouncer import Pooler
+from harness.provider import Provider
 from harness.registry import ok
 from harness.run import Failed, run
 from test_pgbouncer import wait_ready
@@ -117,9 +120,9 @@ def test_migration_fails_no_request(cluster, previous, current, pooled_url, conf
     configuration.assert_in_force(previous[1])
 
 
-def test_previous_gateway_grants_an_auditor_nothing(cluster, current):
+def test_previous_release_grants_an_auditor_nothing(cluster, previous, current, tmp_path):
     user = Person(cluster)
-    with extra_gateway(cluster, current) as url:
+    with extra_gateway(cluster, current) as url, contextlib.closing(Provider([Key("ES256", "key")])) as provider:
         def call(method, path, token, body=None):
             return requests.request(method, f"{url}/api/v3/{path}", json=body, timeout=120,
                                     headers={"Authorization": f"Bearer {token}"})
@@ -133,6 +136,18 @@ def test_previous_gateway_grants_an_auditor_nothing(cluster, current):
             ok(call("GET", path, user.token), 200)
             ok(user.ask("GET", path), 403)
         ok(call("DELETE", f"users/{user.login}/auditor", admin), 204)
+
+        # The previous release would export the mapping without its role, and so as one to site admins.
+        issuer = ok(call("POST", "admin/issuers", admin, {"issuer": provider.url, "audience": "jobs"}), 201).json()
+        ok(call("PUT", f"admin/issuers/{issuer['id']}/sign-in", admin, {"client_id": provider.client_id}), 200, 201)
+        mapping = {"issuer": provider.url, "group": "inspectors", "role": "auditor"}
+        ok(cluster.admin("POST", "admin/group-mappings", mapping), 422)
+        ok(call("POST", "admin/group-mappings", admin, mapping), 201)
+        for client, server in itertools.product((previous, current), (cluster.url(), url)):
+            exported = run(client[1] / releases.CLIENT, "export", env={
+                **os.environ, "HOME": str(tmp_path), "PACKHOUSE_URL": server, "PACKHOUSE_TOKEN": admin})
+            assert ("inspectors" in exported) == ("role: auditor" in exported) == ((client, server) == (current, url))
+        ok(call("DELETE", f"admin/issuers/{issuer['id']}", admin), 204)
 
 
 @pytest.mark.parametrize("dry_run", [True, False])

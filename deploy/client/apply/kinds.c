@@ -161,9 +161,9 @@ static bool adjust_rule(json_t *remote)
 	.list = "{..}/members", .item = "{..}/memberships/{name}", .name_at = "login", \
 	.fixed = "{\"role\": \"" ROLE "\"}", .references = {{"", "users"}}, \
 	.adjust = adjust_member
-#define GROUP_MAPPINGS(PARENT, PATH) \
+#define GROUP_MAPPINGS(PARENT, PATH, QUERY) \
 	.key = "group_mappings", .parent = (PARENT), .shape = SHAPE_LIST, \
-	.list = PATH "/group-mappings", .item = PATH "/group-mappings/{id}", \
+	.list = PATH "/group-mappings" QUERY, .item = PATH "/group-mappings/{id}", \
 	.create = PATH "/group-mappings", .identity = "issuer group team", \
 	.references = {{"issuer", "issuers"}, {"team", "teams"}}, .adjust = adjust_mapping
 #define PACKAGE_ROLE(KEY, NAME_AT) \
@@ -248,8 +248,8 @@ const struct kind kinds[] = {
 	 .secrets = {{"bind_password", "has_bind_password"}}},
 	{.key = "sso", .parent = "organizations", .shape = SHAPE_SINGLE, .item = "{..}/sso",
 	 .references = {{"issuer", "issuers"}}},
-	{GROUP_MAPPINGS(NULL, "admin")},
-	{GROUP_MAPPINGS("organizations", "{..}")},
+	{GROUP_MAPPINGS(NULL, "admin", "?auditors=true")},
+	{GROUP_MAPPINGS("organizations", "{..}", "")},
 	{REMOTE("cache"), .shape = SHAPE_SINGLE, .fixed = "{\"mode\": \"cache\"}",
 	 .omit = "tags interval replace", .references = {{"team", "teams"}},
 	 .adjust = adjust_remote},

@@ -30,11 +30,12 @@ static const char *mappings_path(struct full_name target)
 
 static json_t *mappings_of(struct full_name target)
 {
-	json_t *all = get_all(with_query(mappings_path(target), "team", target.name));
+	bool auditors = option("--auditor") != NULL;
+	const char *path = with_query(mappings_path(target), "team", target.name);
+	json_t *all = get_all(with_query(path, "auditors", auditors ? "true" : NULL));
 
 	for (size_t i = json_array_size(all); i-- > 0;)
-		if (equal(string_at(json_array_get(all, i), "role"), "auditor") !=
-		    (option("--auditor") != NULL))
+		if (equal(string_at(json_array_get(all, i), "role"), "auditor") != auditors)
 			json_array_remove(all, i);
 	return all;
 }

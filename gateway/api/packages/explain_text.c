@@ -139,13 +139,13 @@ void explain_person(struct arena *a, const struct explanation *e, bool names,
 }
 
 /* Returns NULL if explain_person() has the reasons. */
-static const char *holder_text(const struct explanation *e, enum access_holder holder)
+static const char *holder_text(enum access_holder holder)
 {
 	switch (holder) {
 	case HOLDER_SITE_ADMIN:
-		return *e->inactive != '\0'
-			       ? inactive_text(e)
-			       : "site administrators can create a token for any user";
+		return "site administrators can create a token for any user";
+	case HOLDER_AUDITOR:
+		return "auditors can read settings and reports, but no image content";
 	case HOLDER_PATTERN:
 		return "granted on all present and future packages that match";
 	case HOLDER_WORKFLOW:
@@ -160,12 +160,14 @@ static const char *holder_text(const struct explanation *e, enum access_holder h
 void explain_holder(struct arena *a, const struct explanation *e, enum access_holder holder,
 		    struct explain_text *out)
 {
-	const char *text = holder_text(e, holder);
+	const char *text = holder_text(holder);
 
 	if (text == NULL) {
 		explain_person(a, e, true, out);
 		return;
 	}
+	if (*e->inactive != '\0')
+		text = inactive_text(e);
 	*out = (struct explain_text){
 		.role = e->role,
 		.sentence = arena_printf(a, "%s: %s", role_name(e->role), text),

@@ -7,6 +7,7 @@
 #include "gateway/api/accounts/org.h"
 #include "gateway/api/object.h"
 #include "gateway/api/owner.h"
+#include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -36,13 +37,16 @@ int api_group_mapping_list(struct request *rq)
 	struct retention_owner of;
 	struct db_page found;
 	struct api_page page;
+	bool auditors = false;
 	int rc, status = await_api_owner(rq, &of);
 
+	if (status == 0 && of.account_id == 0)
+		status = api_query_flag(rq, RESOURCE, "auditors", &auditors);
 	if (status == 0)
 		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
-	rc = await_group_mapping_list(rq->worker->metadb, rq->arena, of.account_id,
+	rc = await_group_mapping_list(rq->worker->metadb, rq->arena, of.account_id, auditors,
 				      fold_slug(rq, request_query(rq, "team")), page.offset,
 				      page.size, &found);
 	return rc < 0 ? reply_failure(rq, rc, "listing group mappings")

@@ -194,7 +194,8 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 
 	if (auth_has_scopes(rq, SCOPES_CONFIG))
 		bounds.scopes |= SCOPE_READ_CONFIG;
-	if (rq->caller->auditor && rq->caller->kind == TOKEN_SESSION)
+	/* The scope allows a site admin more, so that session must be elevated. */
+	if (rq->caller->auditor && !rq->caller->site_admin && rq->caller->kind == TOKEN_SESSION)
 		bounds.scopes |= SCOPE_READ_SITE_CONFIG;
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &who, &bounds, wanted, text, id);
 	if (rc < 0)

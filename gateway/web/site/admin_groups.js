@@ -6,6 +6,6 @@ import {numbered} from "./organization.js";
 
 adminPage(async (_, mayChange) => {
 	const place = {org: null, call: admin, mayChange, again: () => location.reload()},
-		[action, about, ...rest] = drawMappings(await numbered("admin/group-mappings", 100), place);
+		[action, about, ...rest] = drawMappings(await numbered("admin/group-mappings?auditors=true", 100), place);
 	return [el("div", {class: "tools"}, about, action), ...rest];
 });

@@ -53,7 +53,7 @@ function newTokenAuthorizations(token) {
 page(t.tokens, async ({user}) => {
 	if (user === null) return redirectTo(signInAddress());
 	const data = await allPages("user/tokens?per_page=100&include=sso");
-	const others = user.auditor ? [...OTHERS, "read:site_config"] : OTHERS;
+	const others = user.auditor && !user.site_admin ? [...OTHERS, "read:site_config"] : OTHERS;
 	const [button, place, rows] = tokenManager({path: "user/tokens", login: user.login, others}, data, {
 		empty: t.needToken,
 		open: data.length === 0 || location.pathname.endsWith("/new"),

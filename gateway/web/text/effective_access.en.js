@@ -9,7 +9,7 @@ const texts = {
 	lastTokenUse: "Last token use",
 	types: {
 		user: "User", robot: "Robot", team: "Team", workflow: "Workflows", codespace: "Codespaces",
-		site_admin: "Site administrator", anyone: "Anyone", all_accounts: "All accounts",
+		site_admin: "Site administrator", auditor: "Auditor", anyone: "Anyone", all_accounts: "All accounts",
 	},
 	issuer: (/** @type {string} */ url) => `Workloads can log in through the rules of ${url}`,
 	more: "Show more",

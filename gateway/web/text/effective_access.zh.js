@@ -9,7 +9,7 @@ const texts = {
 	lastTokenUse: "上次使用令牌",
 	types: {
 		user: "用户", robot: "机器人", team: "团队", workflow: "工作流", codespace: "Codespaces",
-		site_admin: "站点管理员", anyone: "任何人", all_accounts: "所有账户",
+		site_admin: "站点管理员", auditor: "审计员", anyone: "任何人", all_accounts: "所有账户",
 	},
 	issuer: (/** @type {string} */ url) => `工作负载可以通过 ${url} 的规则登录`,
 	more: "显示更多",

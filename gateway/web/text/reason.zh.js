@@ -9,6 +9,7 @@ const phrases = [
 	[/the package is in the account's own namespace/, "软件包位于该账户自己的命名空间"],
 	[/owner of ([\w-]+)/, "$1 的所有者"],
 	[/site administrators can create a token for any user/, "站点管理员可以为任何用户创建令牌"],
+	[/auditors can read settings and reports, but no image content/, "审计员可以读取设置和报告，但不能读取镜像内容"],
 	[/granted on all present and future packages that match/, "适用于所有匹配的现有及将来的软件包"],
 	[/the package's Actions access lists the repository/, "软件包的 Actions 访问权限中列出了该代码仓库"],
 	[/the package lists the repository for codespaces or inherits from it/, "软件包向该代码仓库的 Codespaces 授权，或继承其权限"],

@@ -80,7 +80,8 @@ LANGUAGE sql STABLE AS $$
 			COLLATE "default", g.created_at, NULL,
 		CASE WHEN g.creator_id IS NULL OR creator_manages(g.creator_id, p_owner) THEN 'active'
 			ELSE 'inherited' END
-	FROM group_mapping g WHERE coalesce(g.organization_id, 0) = p_owner
+	FROM group_mapping g
+	WHERE coalesce(g.organization_id, 0) IN (p_owner, CASE p_owner WHEN 0 THEN :AUDITORS_ORGANIZATION END)
 	UNION ALL
 	SELECT 'alias-' || l.name COLLATE "default", 'alias', p.id, l.name COLLATE "default", l.creator_id,
 		l.name COLLATE "default", (SELECT a.login FROM account a WHERE a.id = p.namespace_id) || '/'

@@ -1,7 +1,7 @@
 -- The list of who can access which package. This file only finds the candidates; rights.sql decides their roles.
 --
 -- The list is ordered by namespace ID, package name and key. A key is an enum access_holder followed by an ID. The
--- empty name holds a namespace's roles on patterns, and namespace 0 holds the site administrators.
+-- empty name holds a namespace's roles on patterns, and namespace 0 holds the site administrators and auditors.
 
 CREATE OR REPLACE FUNCTION access_key(p_holder integer, p_id bigint) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
 	SELECT (p_holder::bigint << 52) + p_id
@@ -80,9 +80,13 @@ DECLARE
 	only_team bigint := p_only[1] - access_key(:HOLDER_TEAM, 0);
 BEGIN
 	IF p_namespace = 0 THEN
-		RETURN ARRAY(SELECT access_key(:HOLDER_SITE_ADMIN, id) FROM account
+		RETURN ARRAY((SELECT access_key(:HOLDER_SITE_ADMIN, id) FROM account
 			WHERE site_admin AND deleted_at IS NULL AND id > p_after - access_key(:HOLDER_SITE_ADMIN, 0)
-			AND (p_only IS NULL OR id = only_account) ORDER BY id LIMIT p_limit);
+			AND (p_only IS NULL OR id = only_account) ORDER BY id LIMIT p_limit)
+			UNION ALL (SELECT access_key(:HOLDER_AUDITOR, id) FROM account
+			WHERE auditor AND id > p_after - access_key(:HOLDER_AUDITOR, 0)
+			AND (p_only IS NULL OR id = only_account) ORDER BY id LIMIT p_limit)
+			ORDER BY 1 LIMIT p_limit);
 	ELSIF p.id IS NULL THEN
 		RETURN ARRAY(SELECT access_key(:HOLDER_PATTERN, id) FROM package_role
 			WHERE organization_id = p_namespace AND id > p_after - access_key(:HOLDER_PATTERN, 0)
@@ -130,7 +134,7 @@ BEGIN
 			holder := keys[i] >> 52;
 			holder_id := keys[i] - access_key(holder, 0);
 			role := access_role(p, holder, holder_id);
-			IF role > :ROLE_NONE OR holder = :HOLDER_SITE_ADMIN THEN
+			IF role > :ROLE_NONE OR at_namespace = 0 THEN
 				EXIT walk WHEN p_limit = 0;
 				p_limit := p_limit - 1;
 				RETURN NEXT;
@@ -221,8 +225,9 @@ BEGIN
 		SELECT 'team', t.slug, (SELECT json_agg(w ORDER BY w.role DESC, w.kind, w.slug, w.pattern)
 			FROM (SELECT * FROM team_reasons(p_id, p) r ORDER BY r.role DESC LIMIT 100) w)
 		INTO type, name, reasons FROM team t WHERE t.id = p_id;
-	ELSIF p_holder IN (:HOLDER_ACCOUNT, :HOLDER_SITE_ADMIN) THEN
+	ELSIF p_holder IN (:HOLDER_ACCOUNT, :HOLDER_SITE_ADMIN, :HOLDER_AUDITOR) THEN
 		SELECT CASE WHEN p_holder = :HOLDER_SITE_ADMIN THEN 'site_admin'
+				WHEN p_holder = :HOLDER_AUDITOR THEN 'auditor'
 				WHEN a.kind = :ACCOUNT_ROBOT THEN 'robot' ELSE 'user' END, a.login,
 			(SELECT json_agg(w) FROM role_reasons(p_id, p) w),
 			CASE WHEN p_viewer IS NULL OR owns AND (p_namespace IN (a.id, a.organization_id) OR EXISTS (

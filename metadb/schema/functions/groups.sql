@@ -9,15 +9,16 @@
 --
 -- In these functions, team 0 means the organization itself, and organization 0 the site, where role 2 is site admin.
 -- Auditors count as the members of the site's only team, AUDITORS_TEAM, so that the two roles are independent.
+-- greatest(organization_id, 0) is 0 for the mappings to both roles.
 
 -- The roles that these groups of an issuer give. A role in a team includes membership of its organization.
 CREATE OR REPLACE FUNCTION group_roles(p_issuer bigint, p_groups text[])
 RETURNS TABLE (organization_id bigint, team_id bigint, role smallint) LANGUAGE sql STABLE AS $$
-	SELECT coalesce(g.organization_id, 0), r.team_id, max(r.role)
+	SELECT greatest(g.organization_id, 0), r.team_id, max(r.role)
 	FROM unnest(p_groups) n (name)
 	CROSS JOIN LATERAL (SELECT * FROM group_mapping m
 		WHERE m.issuer_id = p_issuer AND m.group_name = n.name COLLATE "C" OFFSET 0) g
-	CROSS JOIN LATERAL (SELECT CASE WHEN g.organization_id IS NULL AND g.role = :MEMBERSHIP_MEMBER
+	CROSS JOIN LATERAL (SELECT CASE WHEN g.organization_id = :AUDITORS_ORGANIZATION
 			THEN :AUDITORS_TEAM ELSE coalesce(g.team_id, 0) END, g.role
 		UNION ALL SELECT 0, :MEMBERSHIP_MEMBER::smallint WHERE g.team_id IS NOT NULL) r (team_id, role)
 	GROUP BY 1, 2
@@ -238,7 +239,7 @@ $$;
 CREATE OR REPLACE FUNCTION group_backlog_add(g group_mapping, p_raise boolean) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO group_backlog AS b
-	SELECT coalesce(g.organization_id, 0), a.id, p_raise FROM group_accounts(g.issuer_id, g.group_name) a (id)
+	SELECT greatest(g.organization_id, 0), a.id, p_raise FROM group_accounts(g.issuer_id, g.group_name) a (id)
 	ON CONFLICT (organization_id, account_id) DO UPDATE SET raises = true WHERE p_raise AND NOT b.raises;
 END $$;
 
@@ -269,16 +270,18 @@ CREATE OR REPLACE FUNCTION group_mapping_changed(who actor, g group_mapping, p_e
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM record(who, CASE WHEN p_exists THEN 'group_mapping.set' ELSE 'group_mapping.delete' END,
-		g.organization_id, NULL, jsonb_build_object('mapping', g.id, 'issuer', g.issuer_id,
+		nullif(g.organization_id, :AUDITORS_ORGANIZATION), NULL,
+		jsonb_build_object('mapping', g.id, 'issuer', g.issuer_id,
 			'group', g.group_name, 'role', group_mapping_role(g),
 			'team', g.team_id, 'slug', (SELECT t.slug FROM team t WHERE t.id = g.team_id)));
 	PERFORM group_backlog_add(g, p_exists);
-	PERFORM group_backlog_apply(who, coalesce(g.organization_id, 0));
+	PERFORM group_backlog_apply(who, greatest(g.organization_id, 0));
 END $$;
 
 -- The name of a mapping's role in the REST API.
 CREATE OR REPLACE FUNCTION group_mapping_role(g group_mapping) RETURNS text LANGUAGE sql IMMUTABLE AS $$
-	SELECT CASE WHEN g.organization_id IS NULL THEN (ARRAY['auditor', 'site_admin'])[g.role]
+	SELECT CASE WHEN g.organization_id IS NULL THEN 'site_admin'
+		WHEN g.organization_id = :AUDITORS_ORGANIZATION THEN 'auditor'
 		WHEN g.role = :MEMBERSHIP_MEMBER THEN 'member' WHEN g.team_id IS NULL THEN 'admin' ELSE 'maintainer' END
 $$;
 
@@ -296,6 +299,8 @@ CREATE OR REPLACE FUNCTION group_mapping_set(who actor, p_organization bigint, p
 LANGUAGE plpgsql AS $$
 DECLARE
 	g group_mapping;
+	place bigint := CASE WHEN p_organization <> 0 THEN p_organization
+		WHEN p_role = :MEMBERSHIP_MEMBER THEN :AUDITORS_ORGANIZATION END;
 BEGIN
 	SELECT i.id INTO g.issuer_id FROM issuer i WHERE i.id = sign_in_issuer(p_issuer) FOR SHARE;
 	IF NOT group_mappings_lock(who, p_organization) THEN
@@ -305,21 +310,21 @@ BEGIN
 	SELECT t.id INTO g.team_id FROM team t WHERE t.organization_id = p_organization AND t.slug = p_team;
 	SELECT m.id, m.role INTO id, g.role FROM group_mapping m
 	WHERE m.issuer_id = g.issuer_id AND m.group_name = p_group
-	AND coalesce(m.organization_id, 0) = p_organization AND coalesce(m.team_id, 0) = coalesce(g.team_id, 0);
+	AND greatest(m.organization_id, 0) = p_organization AND coalesce(m.team_id, 0) = coalesce(g.team_id, 0);
 	status := CASE WHEN g.issuer_id IS NULL THEN :MAPPING_NO_ISSUER
 		WHEN g.team_id IS NULL AND p_team IS NOT NULL THEN :MAPPING_NO_TEAM
 		WHEN id IS NOT NULL THEN :MAPPING_EXISTED
-		WHEN (SELECT count(*) FROM group_mapping m WHERE coalesce(m.organization_id, 0) = p_organization)
+		WHEN (SELECT count(*) FROM group_mapping m WHERE coalesce(m.organization_id, 0) = coalesce(place, 0))
 			>= p_limit THEN :MAPPING_TOO_MANY
 		ELSE :MAPPING_CREATED END;
 	IF status = :MAPPING_CREATED THEN
 		INSERT INTO group_mapping (issuer_id, group_name, organization_id, team_id, role, creator_id)
-		VALUES (g.issuer_id, p_group, nullif(p_organization, 0), g.team_id, p_role, who.account_id)
+		VALUES (g.issuer_id, p_group, place, g.team_id, p_role, who.account_id)
 		RETURNING * INTO g;
 		id := g.id;
 	ELSIF status = :MAPPING_EXISTED AND g.role <> p_role THEN
-		UPDATE group_mapping m SET role = p_role, creator_id = who.account_id WHERE m.id = group_mapping_set.id
-		RETURNING * INTO g;
+		UPDATE group_mapping m SET role = p_role, organization_id = place, creator_id = who.account_id
+		WHERE m.id = group_mapping_set.id RETURNING * INTO g;
 	ELSE
 		RETURN;
 	END IF;
@@ -343,7 +348,7 @@ BEGIN
 	IF NOT group_mappings_lock(who, p_organization) THEN
 		RETURN 2;
 	ELSIF NOT EXISTS (SELECT FROM group_mapping WHERE id = p_id
-			AND coalesce(organization_id, 0) = p_organization) THEN
+			AND greatest(organization_id, 0) = p_organization) THEN
 		RETURN 1;
 	END IF;
 	PERFORM group_mapping_drop(who, p_id);

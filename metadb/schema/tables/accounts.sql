@@ -59,6 +59,7 @@ CREATE INDEX account_robots ON account (organization_id) WHERE organization_id I
 CREATE INDEX account_list ON account (id) WHERE kind <> 3 AND deleted_at IS NULL;
 CREATE INDEX account_organizations ON account (id) WHERE kind = 2 AND deleted_at IS NULL;
 CREATE INDEX account_site_admins ON account (id) WHERE site_admin AND deleted_at IS NULL;
+CREATE INDEX account_auditors ON account (id) WHERE auditor;
 CREATE INDEX account_closing ON account (id) WHERE closing;
 CREATE INDEX account_opened ON account ((login || '/')) WHERE opened AND deleted_at IS NULL;
 -- A user's email address is unique, ignoring case. Duplicates from before that check existed remain.

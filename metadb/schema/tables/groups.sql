@@ -1,10 +1,13 @@
 -- Group mappings grant a role to everyone whom an issuer reports in a group (account_identity.groups). The role is in
--- a team, in an organization if there is no team, or in the site if there is no organization either.
+-- a team, in an organization if there is no team, or that of a site admin if there is no organization either.
+--
+-- A mapping to the auditor role has the organization AUDITORS_ORGANIZATION, which is no account. That hides it from
+-- release 0.5.0, which would export it as a mapping to site admins.
 CREATE TABLE group_mapping (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	issuer_id bigint NOT NULL REFERENCES issuer,
 	group_name text COLLATE "C" NOT NULL CHECK (octet_length(group_name) BETWEEN 1 AND 1024),
-	organization_id bigint REFERENCES account,
+	organization_id bigint,
 	team_id bigint REFERENCES team ON DELETE CASCADE,
 	role smallint NOT NULL CHECK (role IN (1, 2)),	-- as in membership or team_member; 1 auditor, 2 site admin
 	creator_id bigint,
