@@ -1,5 +1,5 @@
 // Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text, or as JSON.
-import {count, el, icon, showToast, whileBusy} from "./core.js";
+import {el, icon, showToast, whileBusy} from "./core.js";
 
 const MOST_ROWS = 1000000; // about as many as a spreadsheet opens
 const MOST_PAGES = 20000;
@@ -45,7 +45,7 @@ export function exportButton(name, columns, read) {
 			rows = 0,
 			gap = "";
 		for (let pages = 0; pages < MOST_PAGES && rows < MOST_ROWS; pages++) {
-			Object.assign(progress, {textContent: count(rows), hidden: rows === 0});
+			Object.assign(progress, {textContent: texts.rows(rows), hidden: rows === 0});
 			const page = await read(cursor).finally(() => (progress.hidden = true));
 			parts.push(new Blob(page.items.map(item => format(item, rows++))));
 			gap = page.gap || gap;

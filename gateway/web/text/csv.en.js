@@ -4,5 +4,6 @@ import {count} from "./core.js";
 const texts = {
 	export: "Export CSV",
 	exportJson: "Export JSON",
+	rows: (/** @type {number} */ n) => `${count(n)} rows`,
 	incomplete: (/** @type {number} */ n) => `The file has only the first ${count(n)} rows. Use filters to export the others.`,
 };

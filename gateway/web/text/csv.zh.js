@@ -4,5 +4,6 @@ import {count} from "./core.js";
 const texts = {
 	export: "导出 CSV",
 	exportJson: "导出 JSON",
+	rows: (/** @type {number} */ n) => `${count(n)} 行`,
 	incomplete: (/** @type {number} */ n) => `文件只包含前 ${count(n)} 行。请使用筛选条件导出其余内容。`,
 };
