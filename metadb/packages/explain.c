@@ -48,7 +48,9 @@
 #define SELECT_FILTERS \
 	"SELECT n.id, coalesce((SELECT name FROM package WHERE id = $5), " \
 	"(SELECT name FROM package WHERE namespace_id = n.id AND deleted_at IS NULL " \
-	"AND name = CASE WHEN $1 IS NULL THEN " NAME_IN("$6") " ELSE $6 END)) AS package, " \
+	"AND name IN (CASE WHEN $1 IS NOT NULL THEN $6 END, " \
+	"CASE WHEN n.id = " OWNER_IN("$6") " THEN " NAME_IN("$6") " END) " \
+	"ORDER BY length(name) DESC LIMIT 1)) AS package, " \
 	"access_filter($7, CASE WHEN $8 LIKE '%/%' THEN " OWNER_IN("$8") " ELSE n.id END, " \
 	NAME_IN("$8") ", " VIEWER ")::text AS keys " \
 	"FROM (SELECT coalesce($1, " OWNER_IN("$6") ") AS id) n"

@@ -33,6 +33,7 @@ def test_patterns_are_shown_without_a_matching_package(world):
     [entry] = entries(world, "team=frontend&package=web/shop").values()
     assert entry["explanation"] == (f"write: team web of {world.org}, a parent of the team frontend, "
                                     "on packages that match web/*")
+    assert [*entries(world, f"team=frontend&package={world.org}/web/shop").values()] == [entry]
     site = f"admin/effective-access?package={world.org}/web/shop&team={world.org}/frontend"
     assert ok(world.cluster.admin("GET", site), 200).json() == [entry]
 
@@ -41,6 +42,13 @@ def test_patterns_are_shown_without_a_matching_package(world):
     ann.do("DELETE", f"{team}/memberships/{bob.login}")
     assert bob.get(f"{team}?include=package_roles")["package_roles"] == []
     assert ann.get(f"{team}?include=package_roles")["package_roles"] == [role]
+
+
+@pytest.mark.parametrize("scope", ["write:packages", "admin:org"])
+def test_client_uses_the_route_that_its_token_allows(cluster, world, packhouse, scope):
+    world.ann.registry().push_image(f"{world.org}/reviewed", "v1", [b"layer"])
+    packhouse("login", cluster.url(), stdin=cluster.new_token(world.ann.login, ["read:packages", scope]))
+    assert world.ann.login in {one["name"] for one in packhouse.json("access", "review", f"{world.org}/reviewed")}
 
 
 def test_filters_and_cursors_stay_within_the_range(world):

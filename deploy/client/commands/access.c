@@ -100,17 +100,19 @@ static const char *with_review_filters(const char *path)
 static const char *review_path(const char *target)
 {
 	struct full_name p = {target, NULL};
+	const char *path;
 
 	if (target == NULL)
 		return "admin/effective-access";
 	if (strchr(target, '/') != NULL)
 		p = split_package(target);
-	/* Only this route admits package admins who are not owners. It has no filters. */
-	if (p.name != NULL && !is_site_admin() && equal(with_review_filters(""), ""))
-		return format("%s/access/effective", package_path(target));
-	return with_query(format("%s/effective-access",
+	path = with_query(format("%s/effective-access",
 				 is_caller(p.owner) ? "user" : owner_path(p.owner)),
 			  "package", p.name);
+	/* Only this route admits package admins who are not owners. It has no filters. */
+	if (p.name != NULL && equal(with_review_filters(""), "") && try_get(path) == NULL)
+		return format("%s/access/effective", package_path(target));
+	return path;
 }
 
 void access_review(void)
