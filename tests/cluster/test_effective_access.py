@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from harness.client import new_shell  # noqa: F401
 from harness.issuer import Key
 from harness.people import Person, refused, walk
 from harness.registry import ok
