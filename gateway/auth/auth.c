@@ -98,6 +98,18 @@ static bool excludes_repository_token(const struct request *rq,
 	       !access->allow_repository_tokens;
 }
 
+static int refuse_site_access(struct request *rq)
+{
+	bool needs_scope = rq->caller->auditor && (rq->match.route->flags & AUDITORS) != 0;
+
+	return reply_api_error(rq, 403,
+			       "[site_admin_required] Must be a site administrator "
+			       "and use a token with the site_admin scope%s",
+			       needs_scope ? ". As an auditor, use a token with the "
+					     "read:site_config scope and no limits"
+					   : "");
+}
+
 /* All routes without a package: looks the caller up, then checks what the route needs. */
 static int await_caller_access(struct request *rq, const struct route_access *access,
 			       const struct presented_credential *p)
@@ -128,9 +140,7 @@ static int await_caller_access(struct request *rq, const struct route_access *ac
 	if (excludes_repository_token(rq, access))
 		return reply_api_error(rq, 403, "Resource not accessible by integration");
 	if (need == NEED_SITE_ADMIN && !auth_reads_site(rq))
-		return reply_api_error(rq, 403,
-				       "[site_admin_required] Must be a site administrator "
-				       "and use a token with the site_admin scope");
+		return refuse_site_access(rq);
 	if (need == NEED_ORG_ADMIN)
 		return await_organization(rq, MEMBERSHIP_OWNER, route_scopes(access));
 	if (need == NEED_ORG_MEMBER)

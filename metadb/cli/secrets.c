@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "metadb/accounts/accounts.h"
 #include "metadb/cli/commands.h"
 #include "metadb/credentials/signing_keys.h"
 #include "metadb/secrets/reencrypt.h"
@@ -131,10 +132,20 @@ static int await_print_rows(struct secrets_command *c, bool active)
 		printf(active ? "note: secrets that are not re-encrypted yet: %lld\n"
 			      : "note: secrets that are still encrypted: %lld\n",
 		       (long long)scan.pending);
-	for (int i = 0; i < scan.unreadable && i < SECRETS_LISTED_MAX; i++)
-		printf("problem: cannot decrypt the %s: restore its key, or enter the secret "
-		       "again\n",
-		       scan.listed[i]);
+	for (int i = 0; i < scan.unreadable && i < SECRETS_LISTED_MAX; i++) {
+		const char *what = scan.listed[i], *remedy = "enter the secret again";
+		struct account user;
+
+		if (scan.accounts[i] != 0 &&
+		    await_account_by_id(c->db, c->arena, scan.accounts[i], &user) == 0) {
+			what = arena_printf(c->arena, "two-factor secret of %s", user.login);
+			remedy = arena_printf(c->arena,
+					      "run `packhouse user reset-two-factor %s`",
+					      user.login);
+		}
+		printf("problem: cannot decrypt the %s: restore its key, or %s\n", what,
+		       remedy);
+	}
 	if (scan.unreadable > SECRETS_LISTED_MAX)
 		printf("problem: cannot decrypt %lld more secrets\n",
 		       (long long)scan.unreadable - SECRETS_LISTED_MAX);

@@ -22,6 +22,11 @@ int await_two_factor_available(struct metadb *db)
 	return await_db_bool(db, DB_WRITE("SELECT two_factor_available()"));
 }
 
+int await_two_factor_replaceable(struct metadb *db, int64_t token_id)
+{
+	return await_db_bool(db, DB_READ("SELECT two_factor_replaceable($1)", token_id));
+}
+
 int await_two_factor_account(struct metadb *db, int64_t issuer_id, const char *subject,
 			     const char *login, int64_t *account_id)
 {

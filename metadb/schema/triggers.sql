@@ -114,9 +114,10 @@ FOR EACH ROW WHEN (NEW.manifest_id <> OLD.manifest_id) EXECUTE FUNCTION tag_stay
 CREATE OR REPLACE TRIGGER tag_is_there BEFORE DELETE ON tag FOR EACH ROW EXECUTE FUNCTION tag_stays();
 
 -- Password links, sessions and elevation end when the status of an account changes.
-CREATE OR REPLACE TRIGGER account_status_changed AFTER UPDATE OF site_admin, suspended_at, deleted_at ON account
-FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_USER AND (OLD.site_admin, OLD.suspended_at, OLD.deleted_at)
-	IS DISTINCT FROM (NEW.site_admin, NEW.suspended_at, NEW.deleted_at))
+CREATE OR REPLACE TRIGGER account_status_changed
+AFTER UPDATE OF site_admin, auditor, suspended_at, deleted_at ON account
+FOR EACH ROW WHEN (NEW.kind = :ACCOUNT_USER AND (OLD.site_admin, OLD.auditor, OLD.suspended_at, OLD.deleted_at)
+	IS DISTINCT FROM (NEW.site_admin, NEW.auditor, NEW.suspended_at, NEW.deleted_at))
 EXECUTE FUNCTION account_status_changed();
 
 -- Two-factor sign-in.

@@ -4,6 +4,8 @@
  */
 #include "metadb/secrets/reencrypt.h"
 
+#include <string.h>
+
 #include "metadb/core/query.h"
 #include "metadb/secrets/secrets.h"
 
@@ -66,9 +68,12 @@ static int await_convert(const struct scan *s, struct arena *a, const struct sec
 	const char *secret;
 
 	if (secret_decode(a, &s->ring, c->purpose, row->stored, &secret) < 0) {
-		if (result->unreadable < SECRETS_LISTED_MAX)
+		if (result->unreadable < SECRETS_LISTED_MAX) {
 			snprintf(result->listed[result->unreadable], sizeof(result->listed[0]),
 				 "%s %lld", c->label, (long long)row->id);
+			if (strcmp(c->purpose, SECRET_TWO_FACTOR) == 0)
+				result->accounts[result->unreadable] = row->id;
+		}
 		result->unreadable++;
 		return 0;
 	}

@@ -11,6 +11,8 @@ struct secrets_scan {
 	int64_t unreadable; /* it cannot decrypt them */
 	/* The first of the unreadable ones, such as "secret of webhook 7". */
 	char listed[SECRETS_LISTED_MAX][64];
+	/* For each of those that is a two-factor secret, its account; otherwise 0. */
+	int64_t accounts[SECRETS_LISTED_MAX];
 };
 
 enum secrets_action {

@@ -19,4 +19,8 @@ def test_an_administrator_enrolls_and_recovers(cluster, web_program, tmp_path):
     admin, colleague = cluster.new_user(), cluster.new_user()
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
     setup = ok(cluster.admin("POST", f"admin/users/{colleague.login}/password-setup"), 201).json()["setup_token"]
-    web_program("two_factor", admin, colleague=colleague.login, setup=setup, directory=str(tmp_path))
+    ok(cluster.admin("POST", "admin/organizations", {"login": "acme", "admin": admin.login}), 201)
+    ok(cluster.admin("PATCH", "admin/sign-in-policy", {"owner_invitations": True}), 200)
+    invitation = ok(cluster.admin("POST", "orgs/acme/invitations", {}), 201).json()["invitation_token"]
+    web_program("two_factor", admin, colleague=colleague.login, setup=setup, directory=str(tmp_path),
+                invitation=invitation)

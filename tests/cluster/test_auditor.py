@@ -93,7 +93,7 @@ def test_other_tokens_and_indirect_requests_gain_nothing(cluster, site):
     personal, pusher = new_token(browser, "user"), new_token(browser, "write:packages")
     for token in personal, pusher, new_token(browser, "read:config"), new_token(
             browser, limits=[{"namespace": "indirect"}]):
-        ok(rest(cluster, "GET", "admin/audit-log", token), 403)
+        assert "read:site_config" in ok(rest(cluster, "GET", "admin/audit-log", token), 403).text
     ok(rest(cluster, "POST", "user/tokens", personal, json={"scopes": ["read:site_config"]}), 403)
     ok(browser.call("POST", "user/tokens", {"scopes": ["site_admin"]}), 422)
     ok(browser.call("POST", "session/elevation", {}), 403)
@@ -171,6 +171,17 @@ def test_apply_assigns_and_removes_the_role(site, packhouse):
         for browser in direct, mapped:
             ok(browser.call("GET", "admin/users"), status)
         assert not site.call("GET", "users/reviewer")["site_admin"]
+
+
+def test_commands_explain_the_role(site, packhouse):
+    admin, own = site.environment(), site.environment(new_token(new_auditor(site, "aud")))
+    assert "`packhouse user demote aud --auditor`" in packhouse("user", "demote", "aud", **admin)
+    for environment in admin, own:
+        assert "auditor" in packhouse("user", "show", "aud", **environment)
+    assert "auditor role" in apply(packhouse, own, {"auditors": ["aud"]}, "--dry-run", "--skip-secrets").stderr
+    assert apply(packhouse, admin, {"auditors": ["aud"]}, "--name", "last").returncode == 0
+    done = apply(packhouse, admin, {"authoritative": True, "auditors": []}, "--name", "last", "--prune")
+    assert "auditor" not in packhouse("user", "show", "aud", **own), done
 
 
 def test_export_is_complete_and_its_masks_cannot_be_applied(cluster, site, packhouse):

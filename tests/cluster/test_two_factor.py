@@ -123,6 +123,33 @@ def test_enrollment_ends_other_sessions_and_changes_need_a_code(cluster):
     assert ada.audit() == ["enroll", "recover", "codes", "recover", "disable"]
 
 
+def test_the_last_recovery_code_allows_one_replacement(cluster, providers):
+    ada, provider, external, recent = Account(cluster).enroll(), providers(), Browser(cluster), Browser(cluster)
+    cluster.query("UPDATE two_factor SET recovery_hashes = recovery_hashes[:1] RETURNING 1")
+    ada.age_sessions()
+    identity = {"issuer": provider.url, "subject": provider.person["sub"]}
+    ok(cluster.admin("POST", f"admin/users/{ada.login}/identities", identity), 201)
+    external.sign_in(provider)
+    ok(ada.sign_in(recent, code=ada.recovery[0]), 201)
+    body = {"password": PASSWORD, **ada.new_secret()}
+    for browser in ada.browser, external:
+        assert refusal(browser.call("PUT", OWN, body)) == "required"
+    for method, path in ("DELETE", OWN), ("POST", f"{OWN}/recovery-codes"):
+        assert refusal(recent.call(method, path, {"password": PASSWORD})) == "required"
+    assert refusal(recent.call("PUT", OWN, {**body, "password": "wrong"})) == "password_wrong"
+    ok(recent.call("PUT", OWN, body), 200)
+    assert refusal(recent.call("PUT", OWN, body)) == "required"
+
+
+def test_promotion_to_auditor_ends_password_links_and_automatic_linking(cluster, providers):
+    login, provider = cluster.new_user().login, providers(links="subject")
+    link = ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
+    ok(cluster.admin("PUT", f"users/{login}/auditor"), 204)
+    ok(Browser(cluster).call("POST", "password/check", {"setup_token": link}), 403)
+    provider.person["sub"] = login
+    assert "auditor" in ok(Browser(cluster).sign_in(provider), 403).text
+
+
 def test_a_code_works_once_across_gateways(cluster):
     ada = Account(cluster).enroll()
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -141,7 +168,7 @@ def test_only_the_password_holder_can_exhaust_the_limits(cluster):
     cluster.query("UPDATE sign_in_try SET until = now() WHERE remote = 'code' RETURNING 1")
     ok(ada.sign_in(code=ada.code()), 201)
     cluster.query("UPDATE sign_in_try SET tries = 30 WHERE remote = 'day' RETURNING 1")
-    ok(ada.sign_in(code=ada.code()), 429)
+    assert "Wait" in ok(ada.sign_in(code=ada.code()), 429).text
     ok(ada.sign_in(code=ada.recovery[0]), 201)
     ok(ada.sign_in(code=ada.code()), 201)
 
@@ -183,7 +210,8 @@ def test_the_policy_gives_no_session_before_enrollment(cluster, packhouse):
     assert root.signed_in()
     ada.enroll()
     assert [packhouse("user", verb, ada.login).split()[-1] for verb in ("show", "list")] == ["yes", "yes"]
-    packhouse("user", "reset-two-factor", ada.login)
+    assert "Confirm with --yes" in packhouse.error("user", "reset-two-factor", ada.login)
+    packhouse("user", "reset-two-factor", ada.login, "--yes")
     cluster.metadb("reset-two-factor", "--login", root.login)
     for account in (root, ada):
         assert (account.signed_in(), account.audit()) == (False, ["enroll", "reset"])
@@ -265,6 +293,8 @@ def test_secrets_follow_the_key_and_recovery_codes_need_none(cluster):
     ok(ada.sign_in(code=ada.code()), 201)
     cluster.query("UPDATE two_factor SET secret = replace(secret, secret_key_id(secret), 'lost') RETURNING 1")
     assert refusal(ada.sign_in(code=ada.code())) == "unreadable"
+    with pytest.raises(Failed, match=f"secret of {ada.login}: .* reset-two-factor {ada.login}`"):
+        cluster.metadb("secrets", "status")
     ok(ada.sign_in(code=ada.recovery[0]), 201)
     ok(cluster.admin("DELETE", f"admin/users/{ada.login}"), 204)
     assert cluster.query("SELECT id FROM two_factor JOIN account ON id = account_id WHERE deleted_at IS NOT NULL") == []

@@ -11,7 +11,7 @@
 
 #define EXIT_DRIFT 2
 
-static void stop_if_rejected(void)
+static void stop_with(const char *reason)
 {
 	json_t *line;
 	size_t i;
@@ -21,7 +21,12 @@ static void stop_if_rejected(void)
 		return;
 	json_array_foreach(rejections, i, line)
 		notice("%s", json_string_value(line));
-	fail("the configuration is invalid; nothing was changed");
+	fail("%s; nothing was changed", reason);
+}
+
+static void stop_if_rejected(void)
+{
+	stop_with("the configuration is invalid");
 }
 
 static void plan(void)
@@ -59,7 +64,7 @@ static void confirm_removals(void)
 void command_apply(void)
 {
 	const char *name = or_else(option("--name"), DEFAULT_CONFIGURATION);
-	bool is_empty = true, differs;
+	bool is_empty, differs;
 	json_t *vanished;
 
 	if (option("--prune") != NULL && option("--name") == NULL) {
@@ -77,6 +82,7 @@ void command_apply(void)
 		declare_path(operand(i));
 	finish_declarations();
 	stop_if_rejected();
+	is_empty = !is_authoritative || !(declares_site_admins || declares_auditors);
 	FOR_EACH_OBJECT(o)
 		is_empty = false;
 	if (is_empty && option("--prune") != NULL) {
@@ -88,7 +94,13 @@ void command_apply(void)
 	plan_renames();
 	stop_if_rejected();
 	check_caller();
-	stop_if_rejected();
+	if (rejections != NULL && is_auditor() && !is_site_admin()) {
+		blame(NULL);
+		set_hint("Use a token of the account that applies the files, "
+			 "or read the configuration with `packhouse export`.");
+		fail("the auditor role does not allow `apply`, even with --dry-run");
+	}
+	stop_with("you lack the permissions for this configuration");
 	plan();
 	check_plan();
 	stop_if_rejected();

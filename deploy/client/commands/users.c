@@ -37,9 +37,28 @@ void user_list(void)
 				 COLUMN("2FA", "two_factor_authentication")));
 }
 
+static bool has_login(const json_t *user, const void *login)
+{
+	return strcasecmp(text_at(user, "login"), login) == 0;
+}
+
+/* A public profile omits the auditor role, so it comes from the list, if that is readable. */
+static json_t *find_user_with_roles(const char *name)
+{
+	json_t *user = find_user(name);
+	const char *login = text_at(user, "login"),
+		   *list = with_query("admin/users", "q", login);
+	const json_t *listed =
+		try_get(list) != NULL ? find_first(list, has_login, login) : NULL;
+
+	if (json_is_true(member(listed, "auditor")))
+		json_object_set(user, "auditor", json_true());
+	return user;
+}
+
 void user_show(void)
 {
-	show_fields(find_user(operand(0)),
+	show_fields(find_user_with_roles(operand(0)),
 		    COLUMNS(COLUMN("Username", "login"), COLUMN("Type", "type"),
 			    COLUMN("Name", "name"), COLUMN("Email", "email"),
 			    {"State", "", user_state}, COLUMN("Created", "created_at"),
@@ -100,6 +119,10 @@ void user_logout(void)
 
 void user_reset_two_factor(void)
 {
+	confirm(find_user(operand(0)),
+		"The authenticator and recovery codes of %s will be deleted, "
+		"and the user will be signed out.",
+		operand(0));
 	show_result(user_request("DELETE", "admin/users", "/two-factor", NULL),
 		    "reset two-factor sign-in for %s", operand(0));
 }
@@ -127,8 +150,7 @@ void user_suspend(void)
 
 static bool is_blocked(const json_t *user, const void *login)
 {
-	return strcasecmp(text_at(user, "login"), login) == 0 &&
-	       equal(text_at(user, "account_state"), "blocked");
+	return has_login(user, login) && equal(text_at(user, "account_state"), "blocked");
 }
 
 void user_resume(void)
@@ -142,23 +164,33 @@ void user_resume(void)
 	show_result(result, "%s is no longer suspended%s", operand(0), rest);
 }
 
-static void change_site_role(const char *method, const char *verb)
+static void change_site_role(const char *method, const char *verb, const char *rest)
 {
 	bool auditor = option("--auditor") != NULL;
 
 	show_result(user_request(method, "users", auditor ? "/auditor" : "/site_admin", NULL),
-		    "%s %s %s", operand(0), verb,
-		    auditor ? "an auditor" : "a site administrator");
+		    "%s %s %s%s", operand(0), verb,
+		    auditor ? "an auditor" : "a site administrator", rest);
 }
 
 void user_promote(void)
 {
-	change_site_role("PUT", "is");
+	change_site_role("PUT", "is", "");
 }
 
 void user_demote(void)
 {
-	change_site_role("DELETE", "is no longer");
+	bool auditor = option("--auditor") != NULL;
+	const json_t *user = find_user_with_roles(operand(0));
+	bool had_role = json_is_true(member(user, auditor ? "auditor" : "site_admin"));
+	const char *rest = "";
+
+	if (json_is_true(member(user, auditor ? "site_admin" : "auditor")))
+		rest = format(", but is still %s; to remove that role, run "
+			      "`packhouse user demote %s%s`",
+			      auditor ? "a site administrator" : "an auditor", operand(0),
+			      auditor ? "" : " --auditor");
+	change_site_role("DELETE", had_role ? "is no longer" : "is not", rest);
 }
 
 void user_remove(void)

@@ -389,8 +389,9 @@ static const char *describe_conflict(struct arena *a, int result, const char *na
 				     const char *holder)
 {
 	if (result == IDENTITY_SITE_ADMIN)
-		return "the matching account belongs to a site administrator or uses "
-		       "two-factor sign-in, and such accounts are never linked automatically";
+		return "the matching account belongs to a site administrator or auditor, "
+		       "or uses two-factor sign-in, and such accounts are never linked "
+		       "automatically";
 	if (result != IDENTITY_LOGIN_TAKEN)
 		return "the matching account is already linked to another user of this "
 		       "identity provider";

@@ -176,8 +176,8 @@ static int await_use_code(struct request *rq, int64_t account_id, const json_t *
 	reply_header(rq, "Retry-After", "%d", rc);
 	return reply_api_error(
 		rq, 429,
-		"[two_factor_throttled] Too many incorrect codes. If you did not "
-		"enter them, sign in with a recovery code and change your password");
+		"[two_factor_throttled] Too many incorrect codes. Wait before you try again, "
+		"or use a recovery code. If you did not enter them, change your password");
 }
 
 int await_second_factor(struct request *rq, const json_t *body, int64_t account_id,
@@ -198,7 +198,7 @@ int await_second_factor(struct request *rq, const json_t *body, int64_t account_
 	return status;
 }
 
-int await_reauthenticate(struct request *rq, const json_t *body, struct second_factor *out)
+static int await_own_password(struct request *rq, const json_t *body)
 {
 	struct password_attempt attempt = {.login = rq->caller->login,
 					   .signed_in = true,
@@ -210,11 +210,17 @@ int await_reauthenticate(struct request *rq, const json_t *body, struct second_f
 	status = await_password_verify(rq, &attempt);
 	if (status == 0 && !attempt.correct)
 		status = await_directory_confirm(rq, &attempt);
-	if (status != 0)
+	if (status != 0 || attempt.correct)
 		return status;
-	return attempt.correct
-		       ? await_second_factor(rq, body, rq->caller->account_id, out)
-		       : await_refuse_password(rq, "[password_wrong] Incorrect password");
+	return await_refuse_password(rq, "[password_wrong] Incorrect password");
+}
+
+int await_reauthenticate(struct request *rq, const json_t *body, struct second_factor *out)
+{
+	int status = await_own_password(rq, body);
+
+	return status != 0 ? status
+			   : await_second_factor(rq, body, rq->caller->account_id, out);
 }
 
 /* One string per row, with 1 for a dark module. */
@@ -263,13 +269,25 @@ int api_two_factor_secret_create(struct request *rq)
 					"qr_code", qr_rows(uri)));
 }
 
+static int await_own_state(struct request *rq, json_t **state)
+{
+	int rc, status = await_state(rq, rq->caller->account_id, state);
+
+	if (status != 0)
+		return status;
+	rc = await_two_factor_replaceable(rq->worker->metadb, auth_actor(rq).token_id);
+	if (rc > 0)
+		json_object_set_new(*state, "replaceable", json_true());
+	return rc < 0 ? reply_failure(rq, rc, "looking up the session") : 0;
+}
+
 int api_two_factor_get(struct request *rq)
 {
 	json_t *state;
 	int status = api_token_manager(rq);
 
 	if (status == 0)
-		status = await_state(rq, rq->caller->account_id, &state);
+		status = await_own_state(rq, &state);
 	return status != 0 ? status : api_json_reply(rq, 200, api_object(rq, state));
 }
 
@@ -280,14 +298,31 @@ static int await_change(struct request *rq, json_t **body, json_t **state)
 
 	if (status == 0)
 		status = await_api_json(rq, body);
-	return status != 0 ? status : await_state(rq, rq->caller->account_id, state);
+	return status != 0 ? status : await_own_state(rq, state);
 }
 
-static int await_store(struct request *rq, const json_t *body)
+/* Like await_reauthenticate(), but the code of the sign-in may count for a new secret. */
+static int await_store_proof(struct request *rq, const json_t *body, const json_t *state,
+			     struct second_factor *out)
+{
+	int status;
+
+	if (json_object_get(state, "replaceable") == NULL ||
+	    strict_json_text(body, "new_secret") == NULL)
+		return await_reauthenticate(rq, body, out);
+	status = await_own_password(rq, body);
+	if (status != 0)
+		return status;
+	out->proof = arena_own_json(
+		rq->arena, json_pack("{s:I}", "account", (json_int_t)rq->caller->account_id));
+	return await_new_secret(rq, body, row_int(state, "_now"), out);
+}
+
+static int await_store(struct request *rq, const json_t *body, const json_t *state)
 {
 	struct actor who = auth_actor(rq);
 	struct second_factor f = {0};
-	int rc, status = await_reauthenticate(rq, body, &f);
+	int rc, status = await_store_proof(rq, body, state, &f);
 
 	if (status != 0)
 		return status;
@@ -308,7 +343,7 @@ int api_two_factor_put(struct request *rq)
 
 	if (status == 0)
 		api_json_text(rq, body, RESOURCE, "new_secret", true, &status);
-	return status != 0 ? status : await_store(rq, body);
+	return status != 0 ? status : await_store(rq, body, state);
 }
 
 int api_two_factor_codes_create(struct request *rq)
@@ -318,7 +353,8 @@ int api_two_factor_codes_create(struct request *rq)
 
 	if (status != 0)
 		return status;
-	return row_bool(state, "enabled") ? await_store(rq, body) : refuse_not_enrolled(rq);
+	return row_bool(state, "enabled") ? await_store(rq, body, state)
+					  : refuse_not_enrolled(rq);
 }
 
 static int await_remove(struct request *rq, int64_t account_id)
@@ -362,7 +398,8 @@ int api_admin_two_factor_delete(struct request *rq)
 			rq, 403,
 			"[two_factor_own login] You cannot reset your own second "
 			"factor. Ask another site administrator, or run "
-			"`packhouse-metadb reset-two-factor --login %s` on the server",
+			"`packhouse-metadb reset-two-factor --config FILE --login %s` "
+			"on the server",
 			user.login);
 	return await_remove(rq, user.id);
 }

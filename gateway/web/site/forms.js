@@ -110,7 +110,7 @@ export function showErrors(form, error, texts = {}) {
 		const control = name === "" ? null : controlAt(form, name);
 		const own = texts[`${name}.${code}`] ?? texts[name];
 		const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
-		const detail = message && code !== "missing_field" ? `${general.slice(0, -1)}: ${message}` : general;
+		const detail = message && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), message) : general;
 		let text = code === "local" ? (message ?? "") : (translated ?? detail);
 		if (own && code !== "local") text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
 		if (control) markInvalid(control, [text, help()]);

@@ -58,10 +58,12 @@ function withPassword({organization, email}) {
 	return form([fields, field(t.password, first, texts.passwordRule), field(t.passwordAgain, again)], texts.create, async () => {
 		if (first.value !== again.value) throw fieldError("again", t.passwordsDiffer);
 		const {login} = (await create({password: first.value, require_strong: true})).data;
-		// The invitation is used up now, so a failed sign-in continues on the sign-in page.
+		// The invitation is used up now, so a failed sign-in or a reload continues on the sign-in page.
+		const signIn = `/login?login=${login}&return_to=/${organization}`;
+		history.replaceState(null, "", signIn);
 		return api("session", {method: "POST", anonymous: true, body: {login, password: first.value}}).then(
 			() => `/${organization}`,
-			() => `/login?login=${login}&return_to=/${organization}`,
+			() => signIn,
 		);
 	});
 }
@@ -98,7 +100,9 @@ page(texts.title, async state => {
 	const offer = sessionStorage.getItem(STORED)
 		? (await send("check").catch(error => (error.status === 403 ? null : Promise.reject(error))))?.data
 		: undefined;
-	if (!offer) return el("div", {class: "empty"}, icon("key"), el("h1", null, texts.invalid), el("p", null, texts.invalidWhy));
+	if (!offer)
+		return el("div", {class: "empty"}, icon("key"), el("h1", null, texts.invalid), el("p", null, texts.invalidWhy),
+			state.user === null && el("a", {class: "button", href: "/login"}, texts.existing));
 	return el(
 		"div",
 		{class: "narrow"},

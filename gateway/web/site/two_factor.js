@@ -55,6 +55,13 @@ async function askAndSend(title, content, path, options) {
 	return new Promise(closed => void showDialog(texts.codes, list, t.close, async () => null, {cancelled: () => closed(response)}));
 }
 
+/** Follows a sign-in, which may have used the last recovery code. @param {{login: string, password: string}} user */
+async function offerReplacement({login, password}) {
+	if (!(await api(PATH, {anonymous: true})).data.replaceable) return;
+	const content = [el("p", null, texts.noneLeft), ...(await enrollmentFields(login))];
+	await askAndSend(texts.replace, content, PATH, {method: "PUT", body: {password}});
+}
+
 /**
  * Repeats a request that was refused for lack of a second factor.
  * @param {import("./core.js").ApiError} error @param {string} path @param {Parameters<typeof api>[1]} options
@@ -63,7 +70,10 @@ export async function retryWithCode(error, path, options) {
 	const content = error.code === "two_factor_required"
 		? [codeField("code", texts.code, texts.codeHint)]
 		: [el("p", null, texts.required), ...(await enrollmentFields(options?.body.login))];
-	return (await askAndSend(texts.title, content, path, options)) ?? Promise.reject(Object.assign(error, {message: texts.canceled}));
+	const response = await askAndSend(texts.title, content, path, options);
+	if (!response) throw Object.assign(error, {message: texts.canceled});
+	if (path === "session") await offerReplacement(options?.body).catch(failure => showToast(failure.message));
+	return response;
 }
 
 /** @param {string} login @param {() => any} changed called after a change, which may end other sessions */
@@ -71,11 +81,11 @@ export async function twoFactorCard(login, changed) {
 	const place = el("div");
 	const draw = async () => {
 		/** @type {Api.TwoFactor} */
-		const {enabled, required, recovery_codes_left: left} = (await api(PATH)).data;
+		const {enabled, required, recovery_codes_left: left, replaceable} = (await api(PATH)).data;
 		const change = async (/** @type {string} */ title, /** @type {string} */ method, /** @type {string} */ path) => {
 			const password = {id: "factor-password", name: "password", type: "password", required: true, autocomplete: "current-password"};
 			const content = [field(t.password, el("input", password))];
-			if (enabled) content.push(codeField("code", texts.code, texts.codeHint));
+			if (enabled && !(replaceable && method === "PUT")) content.push(codeField("code", texts.code, texts.codeHint));
 			if (method === "PUT") content.push(...(await enrollmentFields(login)));
 			if (await askAndSend(title, content, path, {method})) await Promise.all([loadInto(place, draw), changed()]);
 		};

@@ -62,6 +62,8 @@ const t = {
 
 	// forms and components
 	listItem: (/** @type {string} */ list, /** @type {number} */ n) => `${list} ${n}: `,
+	fieldDetail: (/** @type {string} */ fault, /** @type {string} */ why) =>
+		/^(is|has|must|cannot|does|contains) /.test(why) ? `This value ${why}` : `${fault}: ${why}`,
 	fieldErrors: words({
 		missing_field: "This field is required.",
 		already_exists: "This value is already in use.",

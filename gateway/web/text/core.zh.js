@@ -60,6 +60,7 @@ const t = {
 	// forms and components
 	listItem: (/** @type {string} */ list, /** @type {number} */ n) =>
 		`第 ${n} ${{rules: "条规则", exceptions: "个例外", workflows: "个工作流"}[list] ?? "项"}：`,
+	fieldDetail: (/** @type {string} */ fault, /** @type {string} */ why) => `${fault}: ${why}`,
 	fieldErrors: words({missing_field: "此项为必填项。", already_exists: "此值已被使用。", invalid: "此值无效。"}),
 	// By message_code, without loading errors.js
 	messages: words({

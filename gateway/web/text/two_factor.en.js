@@ -9,6 +9,7 @@ const texts = {
 	newCodes: "Replace recovery codes",
 	turnOff: "Turn off two-factor sign-in",
 	required: "This site requires two-factor sign-in. Set it up to continue.",
+	noneLeft: "You have no recovery codes left. If you lost your device, replace the authenticator now.",
 	scan: "Scan the QR code with an authenticator app, or enter the secret below it.",
 	qrCode: "QR code of the secret",
 	copySecret: "Copy the secret",

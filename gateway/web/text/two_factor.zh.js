@@ -9,6 +9,7 @@ const texts = {
 	newCodes: "更换恢复码",
 	turnOff: "关闭双因素登录",
 	required: "此站点要求使用双因素登录。请先完成设置。",
+	noneLeft: "您的恢复码已用完。如果设备已丢失，请立即更换身份验证器。",
 	scan: "请用身份验证器应用扫描二维码，或输入其下方的密钥。",
 	qrCode: "密钥的二维码",
 	copySecret: "复制密钥",

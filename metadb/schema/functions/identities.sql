@@ -366,7 +366,7 @@ BEGIN
 	END IF;
 	SELECT * INTO a FROM account l WHERE l.id = found[1] FOR NO KEY UPDATE;
 	other := a.id;
-	status := CASE WHEN a.site_admin THEN 5 WHEN a.suspended_at IS NOT NULL THEN 4
+	status := CASE WHEN a.site_admin OR a.auditor THEN 5 WHEN a.suspended_at IS NOT NULL THEN 4
 		WHEN (account_state(a.id)).reason = 'provider_refused' THEN 4
 		WHEN EXISTS (SELECT FROM account_identity i WHERE i.issuer_id = which AND i.account_id = a.id) THEN 6
 		-- Two domains can give the same username to different people.

@@ -179,7 +179,11 @@ CREATE OR REPLACE FUNCTION account_status_changed() RETURNS trigger LANGUAGE plp
 DECLARE
 	only_role boolean := (OLD.suspended_at, OLD.deleted_at) IS NOT DISTINCT FROM (NEW.suspended_at, NEW.deleted_at);
 BEGIN
-	DELETE FROM password_setup WHERE account_id = NEW.id AND (NEW.site_admin OR NOT only_role);
+	DELETE FROM password_setup WHERE account_id = NEW.id
+	AND (NEW.site_admin > OLD.site_admin OR NEW.auditor > OLD.auditor OR NOT only_role);
+	IF only_role AND OLD.site_admin = NEW.site_admin THEN	-- an auditor neither creates links nor elevates
+		RETURN NULL;
+	END IF;
 	IF OLD.site_admin OR NEW.site_admin THEN
 		DELETE FROM password_setup WHERE creator_id = NEW.id;
 	END IF;

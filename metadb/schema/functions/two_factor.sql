@@ -46,6 +46,14 @@ CREATE OR REPLACE FUNCTION session_by_password(s session) RETURNS boolean LANGUA
 		WHERE i.id = s.identity_id)
 $$;
 
+-- May this session replace the authenticator without a code? Its sign-in needed one, which may have been the user's
+-- last. The replacement creates recovery codes, and so ends the exception.
+CREATE OR REPLACE FUNCTION two_factor_replaceable(p_token bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM token t JOIN session s ON s.token_id = t.id JOIN two_factor f USING (account_id)
+		WHERE t.id = p_token AND t.revoked_at IS NULL AND session_by_password(s) AND f.recovery_hashes = '{}'
+		AND t.created_at BETWEEN now() - interval '15 minutes' AND now())
+$$;
+
 -- Waits for the sign-ins in progress, so that the caller can revoke their sessions.
 CREATE OR REPLACE FUNCTION two_factor_lock() RETURNS void LANGUAGE sql AS $$
 	SELECT pg_advisory_xact_lock(1885430635, 62)

@@ -14,7 +14,7 @@ await tests({
 			assert.equal(await page.inputValue("#login"), given.newcomer);
 			for (const id of ["#new", "#again"]) await page.fill(id, "password1234");
 			await page.click("form.card button");
-			await page.waitForSelector("#new ~ .wrong >> text=too easy to guess");
+			await page.waitForSelector("#new ~ .wrong >> text=This value is too easy to guess");
 			await page.fill("#new", PASSWORD);
 			await page.fill("#again", `${PASSWORD}!`);
 			await page.click("form.card button");

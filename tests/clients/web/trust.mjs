@@ -77,7 +77,7 @@ const withoutScanner = {
 			assert.equal(requests.filter(one => one.method() === "PUT").length, 0);
 			await page.fill("#public_key", "no key");
 			await page.click("dialog [type=submit]");
-			assert.match(await words(page, "#public_key-error"), /not valid/);
+			assert.match(await words(page, "#public_key-error"), /This value/);
 			await page.fill("#public_key", given.publicKey);
 			await submitDialog(page);
 			assert.match(await words(page, "tbody"), /release\s+Public key/);

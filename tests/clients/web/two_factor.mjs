@@ -42,6 +42,21 @@ async function enrollFromPasswordLink(page) {
 	await page.waitForURL(`${given.url}/`);
 }
 
+async function post(page, path, body) {
+	const options = {method: "POST", body: JSON.stringify(body), headers: {"Content-Type": "application/json"}};
+	assert.ok(await page.evaluate(async request => (await fetch(...request)).ok, [`/api/v3/${path}`, options]));
+}
+
+async function reloadWhileJoining(page) {
+	await go(page, `/join#${given.invitation}`);
+	await page.fill("#login", "invited");
+	await page.fill("#password", PASSWORD);
+	await enter(page, "#again", PASSWORD);
+	await page.waitForSelector("dialog img");
+	await page.reload();
+	assert.equal(await page.inputValue("#login"), "invited");
+}
+
 async function administer(page) {
 	await go(page, "/settings/security");
 	await page.click("text=Set up two-factor sign-in");
@@ -61,13 +76,21 @@ async function administer(page) {
 	await page.click("text=Replace authenticator");
 	await page.fill("#factor-password", PASSWORD);
 	await page.fill("#code", codes[1]);
-	assert.notEqual((await enroll(page, "replaced")).secret, secret);
+	const replaced = await enroll(page, "replaced");
+	assert.notEqual(replaced.secret, secret);
+	await page.waitForSelector("text=Unused recovery codes: 10");
+
+	for (const code of replaced.codes.slice(1)) await post(page, "session", {login, password: PASSWORD, code});
+	await enterPassword(page);
+	await enter(page, "#code", replaced.codes[0]);
+	await enroll(page, "last");
 	await page.waitForSelector("text=Unused recovery codes: 10");
 
 	await go(page, "/admin/sign-in");
 	await page.selectOption("#two_factor", "everyone");
 	await Promise.all([page.waitForResponse("**/sign-in-policy"), page.click("main button.main")]);
 	await open(enrollFromPasswordLink, {refused, colorScheme: "dark"});
+	await open(reloadWhileJoining, {refused});
 	await go(page, `/admin/users?q=${colleague}`);
 	assert.match(await words(page, "tbody"), /2FA/);
 	await page.click("tbody summary");
