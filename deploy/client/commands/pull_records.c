@@ -56,7 +56,8 @@ static void list_records(const char *package, const char *digest)
 			  COLUMN("CHECKS", "check_count"), COLUMN("SUBJECT", "subject")));
 	notice("The records cover %s to %s.", text_at(page, "since"), text_at(page, "until"));
 	if (json_is_true(member(page, "digest_unknown")))
-		notice("packhouse: warning: %s has no version with this digest; unless it was purged, the digest is wrong",
+		notice("packhouse: warning: %s has no version with this digest; unless it "
+		       "was purged, the digest is wrong",
 		       package);
 	json_array_foreach(member(page, "gaps"), i, gap)
 		notice("packhouse: warning: pulls from %s to %s may be missing (reason: %s)",

@@ -67,7 +67,8 @@ static void warn_if_refused(const json_t *version)
 					      text_at(version, "id")));
 
 	if (equal(string_at(report, "policy.state"), "refused"))
-		notice("packhouse: warning: a pull policy refuses this version, so pulls of the tag will fail. For the reason, run `packhouse image report %s@%s`",
+		notice("packhouse: warning: a pull policy refuses this version, so pulls of "
+		       "the tag will fail. For the reason, run `packhouse image report %s@%s`",
 		       operand(0), text_at(version, "name"));
 }
 
@@ -158,8 +159,8 @@ void copy_version(void)
 	if (from != NULL && !equal(from, text_at(version, "name"))) {
 		reject_immutable(current);
 		if (option("--check-policy") == NULL && !isatty(STDIN_FILENO))
-			set_hint(
-				"Add --check-policy to keep the tag unless the target's pull policy accepts the copy.");
+			set_hint("Add --check-policy to keep the tag unless the target's "
+				 "pull policy accepts the copy.");
 		confirm(version, "The tag %s:%s will point to %s instead of %s.", package, tag,
 			text_at(version, "name"), from);
 		set_hint(NULL);
