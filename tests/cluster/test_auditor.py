@@ -181,7 +181,7 @@ def test_commands_explain_the_role(site, packhouse):
     assert "auditor role" in apply(packhouse, own, {"auditors": ["aud"]}, "--dry-run", "--skip-secrets").stderr
     assert apply(packhouse, admin, {"auditors": ["aud"]}, "--name", "last").returncode == 0
     done = apply(packhouse, admin, {"authoritative": True, "auditors": []}, "--name", "last", "--prune")
-    assert "auditor" not in packhouse("user", "show", "aud", **own), done
+    assert "declare nothing" in done.stderr and "auditor" in packhouse("user", "show", "aud", **own)
 
 
 def test_export_is_complete_and_its_masks_cannot_be_applied(cluster, site, packhouse):

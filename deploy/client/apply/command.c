@@ -64,7 +64,7 @@ static void confirm_removals(void)
 void command_apply(void)
 {
 	const char *name = or_else(option("--name"), DEFAULT_CONFIGURATION);
-	bool is_empty, differs;
+	bool is_empty = true, differs;
 	json_t *vanished;
 
 	if (option("--prune") != NULL && option("--name") == NULL) {
@@ -82,7 +82,6 @@ void command_apply(void)
 		declare_path(operand(i));
 	finish_declarations();
 	stop_if_rejected();
-	is_empty = !is_authoritative || !(declares_site_admins || declares_auditors);
 	FOR_EACH_OBJECT(o)
 		is_empty = false;
 	if (is_empty && option("--prune") != NULL) {
