@@ -227,7 +227,8 @@ WHEN (NEW.issuer_id IS NOT NULL) EXECUTE FUNCTION identity_linking();
 CREATE OR REPLACE TRIGGER identity_started AFTER INSERT OR UPDATE OF last_used_at ON account_identity FOR EACH ROW
 WHEN (NEW.issuer_id IS NOT NULL AND coalesce(NEW.last_used_at, NEW.created_at) = now())
 EXECUTE FUNCTION identity_started();
-CREATE OR REPLACE TRIGGER sign_in_note AFTER INSERT ON session FOR EACH ROW EXECUTE FUNCTION sign_in_note();
+CREATE OR REPLACE TRIGGER sign_in_note AFTER INSERT ON session
+FOR EACH ROW WHEN (current_setting('search_path') <> '') EXECUTE FUNCTION sign_in_note();
 CREATE OR REPLACE TRIGGER identity_unlinked AFTER DELETE ON account_identity FOR EACH ROW
 WHEN (OLD.issuer_id IS NOT NULL) EXECUTE FUNCTION identity_unlinked();
 CREATE OR REPLACE TRIGGER rights_changed AFTER UPDATE OF token_id, identity_id OR DELETE ON session FOR EACH ROW
