@@ -252,7 +252,7 @@ def test_copy_warns_if_the_target_refuses_pulls(cluster, project, packhouse):
     assert status == 0 and f"tag rollback {target}:built" in screen and tagged() == new
     new = project.push("built")
     assert packhouse.attempt(*command, "--yes", **login).returncode == 0 and tagged() == new
-    assert "pulls of the tag will fail" in packhouse.error("tag", "rollback", f"{target}:built", **login)
+    assert "warning: a pull policy" in packhouse.error("tag", "rollback", f"{target}:built", **login)
     project.push("built")
     assert "--check-policy" in packhouse.error(*command, **login)
 

@@ -65,10 +65,14 @@ static void warn_if_refused(const json_t *version)
 {
 	const json_t *report = try_get(format("%s/versions/%s/trust", package_path(operand(0)),
 					      text_at(version, "id")));
+	const char *state = string_at(report, "policy.state");
 
-	if (equal(string_at(report, "policy.state"), "refused"))
-		notice("packhouse: warning: a pull policy refuses this version, so pulls of "
-		       "the tag will fail. For the reason, run `packhouse image report %s@%s`",
+	if (equal(state, "refused") || equal(state, "waiting"))
+		notice("packhouse: warning: a pull policy %s fail. "
+		       "For details, run `packhouse image report %s@%s --wait`",
+		       equal(state, "refused")
+			       ? "refuses this version, so pulls of the tag will"
+			       : "has not checked this version yet, so pulls of the tag may",
 		       operand(0), text_at(version, "name"));
 }
 

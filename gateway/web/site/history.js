@@ -13,8 +13,10 @@ const compareAddress = (base, head) => `${location.pathname}?${new URLSearchPara
 /** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {string} digest */
 async function rollBack(path, tag, current, digest) {
 	const found = await api(`${path}/versions?digest=${digest}&include=trust`).catch(() => null);
+	const policy = found?.data[0]?.trust?.policy;
 	const content = [
-		found?.data[0]?.trust?.policy === "refused"
+		policy === "waiting" && notice("warning", texts.rollBackUnchecked(tag)),
+		policy === "refused"
 			? notice("danger", texts.rollBackRefused(tag, short(digest)))
 			: el("p", null, texts.rollBackWhy(tag, short(digest))),
 		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),

@@ -56,7 +56,7 @@ async function keepLink(page) {
 async function rollBack(page) {
 	await go(page, `/users/${login}/packages/container/release%2Fen/versions?tag=latest#history`);
 	await page.click("button:text-is('Roll back')");
-	await page.waitForSelector("dialog >> text=pulls of latest will fail");
+	await page.waitForSelector("dialog >> text=/pulls of latest (will|may) fail/");
 }
 
 await tests({
