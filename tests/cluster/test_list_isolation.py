@@ -134,7 +134,10 @@ def read_pages(connection, target, token):
         connection.request("GET", target, headers={"Authorization": f"Bearer {token}"} if token else {})
         response = connection.getresponse()
         headers = {name: value for name, value in response.getheaders() if not VOLATILE_HEADERS.fullmatch(name)}
-        pages.append((response.status, headers, response.read()))
+        body = response.read()
+        if "/pull-records" in target:  # the covered period ends at the present time
+            body, headers["ETag"] = re.sub(rb'"until":"[^"]*"', b"", body), None
+        pages.append((response.status, headers, body))
         assert response.status < 500 and len(pages) < 100, target
         link = re.search(r'<(?:https?://[^/]*)?([^>]*)>; rel="next"', headers.get("Link", ""))
         target = link and link[1]

@@ -317,7 +317,8 @@ def test_a_body_without_a_required_field_is_rejected(site):
                "base_dn": "dc=example", "path": "/user", "started_at": "2026-01-01T00:00:00Z"}
     wrong = []
     for pattern, method, operation, _item in openapi_document.operations(DOCUMENT):
-        if pattern.startswith(("/scanner/", "/oidc/", "/session/")) or pattern.endswith(("/bucket/blobs", "/export")):
+        if (pattern.startswith(("/scanner/", "/oidc/", "/session/", "/user/two-factor"))
+                or pattern.endswith(("/bucket/blobs", "/export"))):
             continue  # these need another credential, a bucket or a push rule
         body = openapi_document.resolved(DOCUMENT, operation.get("requestBody", {}))
         for field, value in incomplete(body.get("content", {}).get("application/json", {}).get("schema", {}), samples):

@@ -130,7 +130,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/security?q=libc6");
-				assert.match(await words(page), /\d+ images\s+Export CSV\s+You can see which images are running only[^]*Hidden/);
+				assert.match(await words(page), /\d+ images\s+Who pulled these images\?\s+Export CSV\s+You can see which images are running only[^]*Hidden/);
 				await go(page, "/security?q=libc6&running=true");
 				assert.match(await words(page), /running only in packages[^]*No scanned image matches/);
 				await page.goto("/security?view=images&page=9", {waitUntil: "commit"});
