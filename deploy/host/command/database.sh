@@ -93,6 +93,7 @@ run_query() {
 # query_registry SQL: a short run_query on the database that the processes use, which waits for no standby
 query_registry() (
 	export PGCONNECT_TIMEOUT=5
+	as_owner+=(timeout --foreground 30) # a frozen server behind a pooler never enforces statement_timeout
 	use_primary "$(read_setting database.url)" &&
 		run_query "SET LOCAL statement_timeout = '20s'; SET LOCAL synchronous_commit = local; $1"
 )
