@@ -118,7 +118,7 @@ int await_node_replace(struct metadb *db, const struct node_announcement *n, int
 
 	if (rc > 0)
 		rc = await_take_place(tx, a, (uint16_t)old, (uint16_t)id, heard_epoch);
-	if (rc >= 0 && id > 0)
+	if (old == 0 || (rc >= 0 && id > 0)) /* a rollback would close the connection */
 		rc = await_pg_commit(tx);
 	if (rc >= 0 && id > 0) {
 		log_warn("a new disk replaced a lost disk", "name=%s node=%d was=%d uuid=%s",

@@ -104,18 +104,23 @@ H_TEST(empty_disk_replaces_an_unreachable_one)
 	struct arena *a = arena_new();
 	struct partition_claim *claim;
 	uint16_t old, id;
+	const char *still_connected;
 	bool changed;
 
 	old = (uint16_t)await_h_int("SELECT id FROM node WHERE name = 'storage-2'");
 	snprintf(fresh.uuid, sizeof(fresh.uuid), "11111111-0000-4000-8000-000000000002");
 	assert_int_equal(await_partition_due(h_db, 9, old), 0);
 	assert_int_equal(await_node_register(h_db, &fresh, &id, &changed), ERR_CONFLICT);
+	still_connected =
+		arena_printf(a, "SELECT count(*) FROM pg_stat_activity WHERE pid = %d",
+			     (int)await_h_int("SELECT pg_backend_pid()"));
 	assert_int_equal(await_node_replace(h_db, &fresh, 1800000, 0), 0); /* it is alive */
 	await_h_sql("UPDATE node SET seen_at = now() - interval '1 hour' "
 		    "WHERE name = 'storage-2'");
 	assert_int_equal(await_node_replace(h_db, &fresh, 60000, 0), 1);
 	assert_int_equal(await_node_replace(h_db, &fresh, 60000, 0), 0);
 	assert_int_equal(await_node_register(h_db, &fresh, &id, &changed), 0);
+	assert_int_equal(await_h_int(still_connected), 1);
 	assert_int_not_equal(id, old);
 	assert_int_equal(await_h_int("SELECT max(epoch) FROM cluster_map"), 2);
 	assert_int_equal(await_h_int("SELECT count(*) FROM partition_owes WHERE urgent"),
