@@ -126,10 +126,10 @@ int await_remote_job_finish(struct metadb *db, const struct remote_job *job,
 			    const struct remote_job_result *result)
 {
 	return await_db_exec(
-		db, DB_WRITE("SELECT remote_job_finish($1, $2::uuid, $3, $4, $5, $6, $7, $8)",
-			     job->remote_id, job->lease, result->interrupted,
-			     result->compared ? job->stamp : (int64_t)-1, result->failure,
-			     result->report, result->copied_tags, result->copied_size));
+		db, DB_WRITE("SELECT remote_job_end($1, $2::uuid, $3, $4, $5, $6, $7, $8, $9)",
+			     job->remote_id, job->lease, result->interrupted, job->stamp,
+			     result->compared, result->failure, result->report,
+			     result->copied_tags, result->copied_size));
 }
 
 static void read_missing(void *arg, struct pg_rows *r, int row)

@@ -1,5 +1,6 @@
 """Push and pull rules, with docker-registry as the other registry."""
 
+import contextlib
 import json
 import re
 
@@ -381,6 +382,26 @@ def test_pull_rule_prunes_only_after_a_complete_list(cluster, upstream, fault):
     with upstream.fault("/app/tags/list", **fault), upstream.fault("/manifests/", status=404):
         rule.run()
     assert rule.here.tags("app") == {"v1"}
+
+
+def test_run_requested_during_a_failing_run_does_not_back_off(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", packages=["app"], interval=0)
+    rule.there.put_image("app", "v1")
+    with upstream.fault("/app/tags/list", hang=True, status=404, times=1) as fault:
+        rule.start(packages=["app"])
+        wait_for("the rule does not list the tags", lambda: fault.times == 0)
+        rule.start(packages=["app"])
+    assert rule.wait()["app"]["state"] == "done"
+    assert rule.here.tags("app") == {"v1"}
+
+
+def test_job_queued_during_a_status_query_counts_as_waiting(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", packages=["app"], interval=0, active=False)
+    with contextlib.closing(cluster.database()) as connection, connection.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cluster.query("SELECT rule_compare(%s, '{app}', false)", rule.id)
+        cursor.execute("SELECT waiting FROM remote_job_counts(%s)", [rule.id])
+        assert cursor.fetchall() == [(1,)]
 
 
 def test_endless_tag_list_is_cut_off(cluster, upstream):

@@ -12,8 +12,9 @@ CREATE OR REPLACE FUNCTION remote_retry_at(p_tries integer) RETURNS timestamptz 
 	SELECT now() + retry_delay('10 seconds', p_tries, '10 minutes')
 $$;
 
-CREATE OR REPLACE FUNCTION remote_job_state(j remote_job) RETURNS text LANGUAGE sql STABLE AS $$
-	SELECT CASE WHEN j.lease IS NOT NULL AND j.due_at > now() THEN 'running' WHEN j.due_at <= now() THEN 'waiting'
+-- A statement can see a job that was queued after its transaction began, and now() would report that job as done.
+CREATE OR REPLACE FUNCTION remote_job_state(j remote_job) RETURNS text LANGUAGE sql AS $$
+	SELECT CASE WHEN j.due_at <= clock_timestamp() THEN 'waiting' WHEN j.lease IS NOT NULL THEN 'running'
 		WHEN j.message IS NOT NULL THEN 'failing' ELSE 'done' END
 $$;
 
@@ -22,9 +23,9 @@ CREATE OR REPLACE FUNCTION remote_job_counts(p_remote_id bigint, OUT waiting big
 	OUT conflicts bigint)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	SELECT count(*) FILTER (WHERE remote_job_state(j) IN ('waiting', 'running')),
-		count(*) FILTER (WHERE remote_job_state(j) = 'failing')
-	INTO waiting, failing FROM remote_job j WHERE j.remote_id = p_remote_id AND j.due_at IS NOT NULL;
+	SELECT count(*) FILTER (WHERE state IN ('waiting', 'running')), count(*) FILTER (WHERE state = 'failing')
+	INTO waiting, failing FROM (SELECT remote_job_state(j) AS state FROM remote_job j
+		WHERE j.remote_id = p_remote_id AND j.due_at IS NOT NULL) s;
 	conflicts := (SELECT count(*) FROM rule_tag t WHERE t.remote_id = p_remote_id AND t.conflict);
 END $$;
 
@@ -306,11 +307,12 @@ BEGIN
 			AND p.published_at IS NOT NULL));
 END $$;
 
--- Ends a run and schedules the next one. p_stamp: the job's stamp when the run began, if it has completed a comparison.
--- p_failure: why the run failed as a whole. An interrupted job is due again at once. A cache abandons an image after
--- five failures, since a client's request fetches a missing layer anyway.
-CREATE OR REPLACE FUNCTION remote_job_finish(p_remote_id bigint, p_lease uuid, p_interrupted boolean, p_stamp bigint,
-	p_failure text, p_report text, p_tags bigint, p_size bigint)
+-- Ends a run and schedules the next one. p_stamp: the job's stamp when the run began. p_compared: it has completed a
+-- comparison. p_failure: why the run failed as a whole. A job is due again at once if it was interrupted, or if a
+-- comparison was requested during the run. A cache abandons an image after five failures, since a client's request
+-- fetches a missing layer anyway.
+CREATE OR REPLACE FUNCTION remote_job_end(p_remote_id bigint, p_lease uuid, p_interrupted boolean, p_stamp bigint,
+	p_compared boolean, p_failure text, p_report text, p_tags bigint, p_size bigint)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	j remote_job;
@@ -323,12 +325,12 @@ BEGIN
 		DELETE FROM remote_job l WHERE l.remote_id = p_remote_id AND l.lease = p_lease;
 		RETURN;
 	END IF;
-	IF j.stamp = p_stamp THEN
+	IF p_compared AND j.stamp = p_stamp THEN
 		j.again := false;
 		j.compare_at := (SELECT now() + nullif(r.interval_seconds, 0) * interval '1 second' FROM remote r
 			WHERE r.id = p_remote_id);
 	END IF;
-	IF p_stamp < 0 AND (p_interrupted OR p_failure IS NOT NULL) AND j.compare_at <= now() THEN
+	IF NOT p_compared AND (p_interrupted OR p_failure IS NOT NULL) AND j.compare_at <= now() THEN
 		-- The comparison will be repeated. Otherwise, lists that never end could add new tags without limit.
 		DELETE FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name AND t.listed_by = p_lease
 		AND t.digest IS NULL AND t.attempted IS NULL AND t.message IS NULL AND NOT t.conflict;
@@ -336,12 +338,12 @@ BEGIN
 	IF p_interrupted THEN
 		j.due_at := now();
 	ELSIF p_failure IS NOT NULL THEN
-		j.due_at := remote_retry_at(j.tries);
+		j.due_at := CASE WHEN j.stamp <> p_stamp THEN now() ELSE remote_retry_at(j.tries) END;
 		j.tries := j.tries + 1;
 		j.message := left(p_failure, 500);
 	ELSE
 		next_tag := (SELECT min(t.due_at) FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name);
-		IF next_tag IS NULL AND j.stamp = p_stamp AND rule_job_obsolete(j) THEN
+		IF next_tag IS NULL AND p_compared AND j.stamp = p_stamp AND rule_job_obsolete(j) THEN
 			DELETE FROM rule_tag t WHERE t.remote_id = j.remote_id AND t.name = j.name;
 			DELETE FROM rule_referrer f WHERE f.remote_id = j.remote_id AND f.name = j.name;
 			DELETE FROM remote_job l WHERE l.remote_id = p_remote_id AND l.lease = p_lease;

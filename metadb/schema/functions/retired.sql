@@ -31,3 +31,10 @@ CREATE OR REPLACE FUNCTION retention_missed(place retention_place, me bigint, pa
 RETURNS interval LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN deletion_paused() THEN pause ELSE '0' END
 $$;
+
+CREATE OR REPLACE FUNCTION remote_job_finish(p_remote_id bigint, p_lease uuid, p_interrupted boolean, p_stamp bigint,
+	p_failure text, p_report text, p_tags bigint, p_size bigint)
+RETURNS void LANGUAGE sql AS $$
+	SELECT remote_job_end(p_remote_id, p_lease, p_interrupted, nullif(p_stamp, -1), p_stamp >= 0, p_failure,
+		p_report, p_tags, p_size)
+$$;
