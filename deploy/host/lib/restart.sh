@@ -150,12 +150,8 @@ metric_of() {
 	read_private "$1" /metrics | awk -v metric="$2" '$1 == metric && $2 ~ /^-?[0-9]+$/ { print $2 }'
 }
 
-# copies_are_whole: every daemon is ready, each gateway's worker reaches all of them, and no copy is known to be missing
-copies_are_whole() {
-	local i name pid reached workers=()
-	for name in "${known[@]}"; do
-		process_ready "$name" || return 1
-	done
+gateways_reach_daemons() {
+	local i pid reached workers=()
 	for ((i = 1; i <= option[gateways]; i++)); do
 		find_pid "gateway-$i" || continue
 		reached=$(metric_of "gateway-$i" packhouse_process_store_nodes_up)
@@ -163,7 +159,27 @@ copies_are_whole() {
 		read -ra workers <"/proc/$pid/task/$pid/children"
 		[ -z "$reached" ] || ((reached >= ${#known[@]} * ${#workers[@]})) || return 1
 	done
-	is_fully_replicated
+}
+
+# await_connections: a ready gateway may not have reconnected to a restarted daemon yet, which a push may need
+await_connections() {
+	local begin=$SECONDS
+	until gateways_reach_daemons; do
+		if ((SECONDS - begin >= 10)); then
+			say "warning: a gateway cannot reach all storage daemons; see \`packhouse$(dir_option) status\`"
+			return
+		fi
+		sleep 0.2
+	done
+}
+
+# copies_are_whole: every daemon is ready, each gateway's worker reaches all of them, and no copy is known to be missing
+copies_are_whole() {
+	local name
+	for name in "${known[@]}"; do
+		process_ready "$name" || return 1
+	done
+	gateways_reach_daemons && is_fully_replicated
 }
 
 # Looks twice: what was written without a daemon is noted some seconds later, and so does the keeper count. A daemon
