@@ -196,7 +196,8 @@ def test_standby_that_missed_a_revocation_is_not_adopted(cluster):
         second.control("promote")
         wait_for_problem(cluster, "database_not_adopted")
     wait_for("no operator is requested", lambda: "adopt" in ok(upload(cluster), 503).text, 120)
-    assert third.sql("SELECT superseded_by FROM cluster") == f"127.0.0.1:{second.port}"
+    successor = wait_for("the former primary is not marked", lambda: third.sql("SELECT superseded_by FROM cluster"))
+    assert successor == f"127.0.0.1:{second.port}"
     crash(first)
     crash(third)
     wait_for_keeper_rounds(cluster, 10)

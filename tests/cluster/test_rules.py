@@ -35,6 +35,7 @@ def test_push_and_pull_keep_platforms_referrers_and_digests(cluster, upstream):
     expected = {"v1", fallback_tag(index), fallback_tag(index) + ".sig", fallback_tag(sbom),
                 fallback_tag(index.children[1])}
     wait_for("the referrers follow", lambda: push.there.tags("tools/app") == expected)
+    push.wait()  # docker-registry lists a tag before it can serve it
 
     pull = Rule(cluster, upstream, "pull", path=push.org, tags=["v1"])
     assert pull.run()["tools/app"]["state"] == "done"
@@ -180,6 +181,7 @@ def test_push_rule_catches_up_after_an_outage(cluster, upstream):
         return rule.there.tags("app") == {"kept", *images}
 
     wait_for("the rule retries", caught_up)
+    rule.wait()  # docker-registry lists a tag before it can serve it
     assert {tag: rule.there.digest("app", tag) for tag in images} == images
     assert rule.there.digest("app", "kept") == shared.digest
     wait_for("the failure is cleared", lambda: rule.packages()["app"]["message"] is None)
