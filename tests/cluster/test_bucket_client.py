@@ -240,7 +240,8 @@ def test_credentials_are_renewed_without_a_rejection(store, connect, source):
     s3 = connect(source)
     s3.call("presign", "k")
     wait_for("a renewal", lambda: s3.call("presign", "k") and len(source.issued) > 1)
-    assert source.issued[-1].access_key in s3.call("presign", "k") and store.requests == []
+    url = s3.call("presign", "k")  # may renew them again
+    assert source.issued[-1].access_key in url and store.requests == []
 
 
 def test_presigned_url_ends_with_its_credentials(store, connect, source):

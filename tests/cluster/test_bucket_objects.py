@@ -29,7 +29,7 @@ def store_fixture(start_store):
 
 @pytest.fixture(scope="module", name="cluster")
 def cluster_fixture(start_cluster, store):
-    return start_cluster(storage=1, workers=1, settings={**SETTINGS, **store.settings("copy", timeout="1s")})
+    return start_cluster(storage=1, workers=1, settings={**SETTINGS, **store.settings("copy", timeout="10s")})
 
 
 @pytest.fixture(name="blobs")

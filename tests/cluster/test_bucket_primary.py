@@ -12,6 +12,7 @@ from harness.registry import INDEX, MANIFEST, digest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
 from harness.upstream import Cache
+from harness.whole import wait_for_gateways
 
 TAKES_LONG = True
 MIB = 1 << 20
@@ -386,6 +387,7 @@ def test_unreachable_or_overloaded_bucket_fails_pushes_but_not_hot_pulls(cluster
     data, push = random_bytes(100), Push(user)
     digest = user.registry().push_blob(push.name, hot := random_bytes(100))
     cluster.restart("gateway-2", flags=["--bucket.timeout=1s"])
+    wait_for_gateways(cluster)
     with store.stopped():
         assert_unavailable(push.close(digest_of(data), data, gateway=2))
         assert ok(user.registry(2).blob(push.name, digest), 200).content == hot
@@ -402,6 +404,7 @@ def test_unreachable_or_overloaded_bucket_fails_pushes_but_not_hot_pulls(cluster
 def test_read_only_bucket_rejects_pushes(cluster, store, user):
     data, push, reuse = random_bytes(1000), Push(user), Reuse(user)
     cluster.restart("gateway-2", flags=["--bucket.read_only=true"])
+    wait_for_gateways(cluster)
     reuse.registry = user.registry(2)
     ok(reuse.manifest(), 201)
     store.delete(object_key(cluster, reuse.digest))

@@ -17,6 +17,7 @@ from harness.layers import gzip_of, tar_of
 from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
+from harness.whole import wait_for_gateways
 
 MIB = 1 << 20
 CONFIG = json.dumps({"architecture": "arm64", "os": "linux", "config": {"Labels": {"from": "bucket"}}}).encode()
@@ -116,7 +117,7 @@ class Site:
 @pytest.fixture(scope="module")
 def shared_site(start_cluster, start_store):
     store = start_store("mock")
-    settings = store.settings("tier", timeout="2s", public_endpoint=f"http://localhost:{store.port}")
+    settings = store.settings("tier", timeout="10s", public_endpoint=f"http://localhost:{store.port}")
     settings.update({"buffers.budget": "16M", "gateway.remote_networks": "127.0.0.1"})
     cluster = start_cluster(storage=1, gateways=2, workers=1, settings=settings)
     yield Site(cluster, store)
@@ -260,6 +261,7 @@ def redirecting(site):
     def restart(mode):
         if f"PACKHOUSE_BUCKET_REDIRECT={mode}" not in site.cluster.command("gateway-2")[0]:
             site.cluster.restart("gateway-2", environment=[f"PACKHOUSE_BUCKET_REDIRECT={mode}"])
+            wait_for_gateways(site.cluster)
     return restart
 
 
@@ -295,6 +297,7 @@ def test_redirect_all_needs_a_stored_object_and_a_reachable_bucket(site, redirec
         site.assert_served("hot", gateway=2)
     with site.replaced("hot", None):
         site.cluster.restart("gateway-2", environment=["PACKHOUSE_BUCKET_REDIRECT=all"])  # forgets the last check
+        wait_for_gateways(site.cluster)
         site.assert_served("hot", gateway=2)
     site.assert_reported("hot")
 

@@ -106,8 +106,10 @@ def test_first_eviction_reads_the_object_back_and_a_pull_warms_the_blob(site):
 
     site.pull(data)
     wait_until_hot(site.cluster, digest_of(data))
+    site.update_object(data, "used_at = now() - interval '2 hours'")
     site.pull(data)
     assert site.requests(data) == ["put", "get", "get", "get"]
+    site.wait(data, "o.used_at > now() - interval '1 hour'")  # a later report of the pull would undo the eviction
     site.evict(data)
     assert site.requests(data)[4:] == ["head"]
 

@@ -11,6 +11,7 @@ from harness.manifests import Package
 from harness.mock import body_of, send
 from harness.problems import wait_for_problem
 from harness.retention import make_older, run_rules
+from harness.run import wait_for
 
 SHARES_CLUSTER = True
 
@@ -219,4 +220,4 @@ def test_operator_ends_the_pause_after_a_shutdown(cluster, packhouse):
     finally:
         packhouse("problem", "fix", "clock_jumped")
     assert cluster.query("SELECT deletion_paused()") == [(False,)]
-    assert "pausing deletion" in cluster.log("metadb")
+    wait_for("the pause is not logged", lambda: "pausing deletion" in cluster.log("metadb"))
