@@ -1,5 +1,6 @@
 """The reserve for PostgreSQL, the size limit of logs, and `packhouse reclaim`."""
 
+import fcntl
 import os
 import signal
 import subprocess
@@ -161,6 +162,7 @@ def test_logs_are_limited(cluster):
     logs = [cluster.dir / f"log/{name}.log" for name in ("gateway-1", "storage-1", "metadb", "postgres")]
     for log in logs:
         with open(log, "ab", buffering=0) as file:
+            fcntl.flock(file, fcntl.LOCK_EX)  # a rotation during the write would lose its end
             file.write(b"filler\n" * 600_000 + b"last\n")
     wait_for("a log keeps its size", lambda: all(log.stat().st_size < 1 << 20 for log in logs))
     for log in logs:
