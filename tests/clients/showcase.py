@@ -260,6 +260,7 @@ class Showcase:
         wait_for("the pulls are not counted", lambda: not query("SELECT FROM download"))
         wait_for("a policy is pending",
                  lambda: not any("pending" in self.ask("GET", f"orgs/{org}/policy") for org in ("acme", "labs")))
+        wait_for("the keeper has not summarized the scans", lambda: not self.ask("GET", "security")["pending"])
 
 
 # Moves a version, its platforms and its tags back by some hours, and gives it pulls per day, most of them on weekdays.

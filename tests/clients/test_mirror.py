@@ -5,6 +5,7 @@ import os
 import socket
 
 import pytest
+import requests
 
 from harness.containerd import Containerd
 from harness.dockerd import Dockerd
@@ -22,7 +23,7 @@ PLATFORM = "linux/arm64"
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     """Not shared, because a mirror changes how the whole registry treats `ns`."""
-    return start_cluster(storage=1, gateways=2, settings={"gateway.remote_networks": "127.0.0.1"})
+    return start_cluster(storage=1, gateways=2, workers=1, settings={"gateway.remote_networks": "127.0.0.1"})
 
 
 @pytest.fixture(scope="module")
@@ -62,10 +63,16 @@ def server_name(cluster):
 
 
 def set_mirror(cluster, host, organization, **fields):
+    """Adds a mirror, and waits until the only worker of each gateway knows it."""
+    def is_refused(port, ns):
+        return "is not a mirror of" in requests.get(
+            f"http://127.0.0.1:{port}/v2/probe/manifests/v1", params={"ns": ns}, timeout=300).text
+
     ok(cluster.admin("PUT", f"admin/mirrors/{host}", {"organization": organization, **fields}), 200)
-    (changed,), = cluster.query("SELECT now()")
-    wait_for("the workers have not polled", lambda: cluster.query(
-        "SELECT now() > %s + interval '2.5 seconds'", changed) == [(True,)])
+    # A worker that knows no mirror at all refuses nothing.
+    wait_for("a gateway does not know the mirror", lambda: all(
+        is_refused(port, "unknown.example") and not is_refused(port, host)
+        for port in range(cluster.port, cluster.port + cluster.gateways)))
 
 
 def hosts_directory(directory, url, token=None, fallback=False):
@@ -138,8 +145,8 @@ def test_podman_and_dockerd_use_a_mirror_of_docker_hub(cluster, upstream, podman
         dockerd("rmi", "app:docker")
         upstream.stop()
     # dockerd sends its login only after a challenge.
-    requests = [line for line in cluster.log("gateway-2").splitlines() if "agent=\"docker/" in line]
-    assert requests and not [line for line in requests if "status=401" in line or "path=/token" in line]
+    lines = [line for line in cluster.log("gateway-2").splitlines() if "agent=\"docker/" in line]
+    assert lines and not [line for line in lines if "status=401" in line or "path=/token" in line]
 
 
 def test_containerd_uses_one_file_for_all_mirrors(cluster, upstream, containerd, tmp_path):

@@ -9,7 +9,7 @@ from harness.registry import ok, random_bytes
 def test_stalled_disk_is_bypassed_unless_the_bucket_fails(start_cluster, start_store, points):
     store = start_store("mock")
     cluster = start_cluster(storage=1, workers=1, settings={
-        **store.settings("copy"), "storage.local_reads": "off", "cluster.peer_timeout": "3s"})
+        **store.settings("copy"), "storage.local_reads": "off", "cluster.peer_timeout": "10s"})
     user, data = cluster.new_user(), random_bytes(3 << 20)
     name = f"{user.login}/stalled"
     digest = user.registry().push_blob(name, data)

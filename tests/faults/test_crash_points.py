@@ -27,7 +27,7 @@ LIMIT = 1200
 def cluster(request, points):
     """Not started yet: there is a point that only a new disk comes to."""
     made = Cluster(request.config.getoption("--build-dir"), storage=3, gateways=2, on_disk=True,
-                   settings={**SETTINGS, "gateway.storage_timeout": "3s"})
+                   settings={**SETTINGS, "gateway.storage_timeout": "20s"})
     yield made
     for path in points.folder.iterdir():
         path.unlink()

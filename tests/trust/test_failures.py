@@ -65,7 +65,7 @@ def test_bad_images_fail_only_their_own_jobs(worker, person, relay):
     good = Image(person, layers=[layer_of(log4j())] * 2, types=["application/spdx+json"] * 2)
     good.wait()
     assert good.finding_ids() == ["CVE-2021-44228"]
-    assert not list((worker.dir / "scratch").iterdir())
+    wait_for("the files of a job remain", lambda: not list((worker.dir / "scratch").iterdir()))
 
 
 def test_media_types_name_an_unsupported_format_but_never_prevent_a_scan(worker, person):

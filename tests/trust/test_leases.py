@@ -58,6 +58,7 @@ def test_job_is_repeated_after_kill(cluster, worker, relay, step):
 
 
 def test_lease_is_renewed_while_a_tool_runs_and_its_loss_ends_the_tool(cluster, worker, relay):
+    cluster.restart("gateway-1", flags=["--gateway.scan_lease=15s"])  # a stall must not end this lease
     replace_tool(worker, "syft", BLOCK)
     worker.start()
     image = Image(Person(cluster), log4j())
