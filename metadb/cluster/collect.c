@@ -9,8 +9,10 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/pg/survey.h"
 
-#define COUNT_BATCH 500 /* manifests; a lock for each package that is large */
-#define RECLAIM_MAX 5000
+#define COUNT_BATCH	 500 /* manifests; a lock for each package that is large */
+#define RECLAIM_MAX	 5000
+#define RECLAIM_WAIT_MS	 10000
+#define RECLAIM_RETRY_MS 500
 
 static void read_collected(void *element, struct pg_rows *r, int row)
 {
@@ -190,9 +192,29 @@ int await_purge_finish(struct metadb *db, const struct purge *p)
 	return rc;
 }
 
+/* Returns 1 if a selected layer remains, for example because the keeper has locked its rows. */
+static int await_reclaim_collect(struct metadb *db, const json_t *selection)
+{
+	const char *gens = row_text(selection, "gens");
+	int rc = 0;
+
+	for (int at = 0; rc == 0 && at < row_int(selection, "layers"); at += COLLECT_BATCH)
+		rc = await_db_exec(db,
+				   DB_WRITE("SELECT true FROM reclaim_collect($1::timestamptz, "
+					    "($2::bigint[])[$3:$4])",
+					    row_text(selection, "cutoff"), gens, at + 1,
+					    at + COLLECT_BATCH));
+	if (rc < 0)
+		return rc;
+	return await_db_bool(db, DB_READ("SELECT EXISTS (SELECT FROM blob "
+					 "WHERE gen = ANY ($1::bigint[]))",
+					 gens));
+}
+
 int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,
 		  const char *confirmation, json_t **out)
 {
+	int64_t deadline_ms;
 	int rc;
 
 	if (confirmation == NULL)
@@ -204,12 +226,11 @@ int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,
 		out);
 	if (rc < 0 || json_is_string(json_object_get(*out, "refusal")))
 		return rc;
-	for (int at = 0; rc == 0 && at < row_int(*out, "layers"); at += COLLECT_BATCH)
-		rc = await_db_exec(db,
-				   DB_WRITE("SELECT true FROM reclaim_collect($1::timestamptz, "
-					    "($2::bigint[])[$3:$4])",
-					    row_text(*out, "cutoff"), row_text(*out, "gens"),
-					    at + 1, at + COLLECT_BATCH));
+	deadline_ms = clock_now_ms() + RECLAIM_WAIT_MS;
+	do
+		rc = await_reclaim_collect(db, *out);
+	while (rc > 0 && clock_now_ms() < deadline_ms &&
+	       (rc = await_sleep(RECLAIM_RETRY_MS)) == 0);
 	if (rc < 0)
 		return rc;
 	return await_db_object(db, a,

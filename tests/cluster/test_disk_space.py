@@ -4,6 +4,7 @@ import fcntl
 import os
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -110,6 +111,18 @@ def test_reclaim_takes_only_purged_data_that_was_shown(cluster, user):
     assert before.is_kept() and not after.is_kept()
     ok(registry.finish_upload(upload, b"slow", digest_of(b"slow")), 201)
     assert len(cluster.query("SELECT 1 FROM audit WHERE action = 'registry.reclaim'")) == 2
+
+
+def test_reclaim_waits_for_layers_that_the_keeper_has_locked(cluster, user):
+    locked, other = Image(user, "locked").purge(), Image(user, "other").purge()
+    shown = preview(cluster)
+    with ThreadPoolExecutor() as pool, closing(cluster.database()) as keeper, keeper.cursor() as cursor:
+        cursor.execute("BEGIN; SELECT FROM package_blob l JOIN blob USING (algorithm, digest) WHERE gen = %s "
+                       "FOR UPDATE OF l", [locked.gen])
+        request = pool.submit(reclaim, cluster, shown)
+        wait_for("nothing is collected", lambda: not cluster.query("SELECT 1 FROM blob WHERE gen = %s", other.gen))
+    assert request.result().json()["bytes"] == shown["bytes"]
+    assert not locked.is_kept()
 
 
 def test_reclaim_respects_backups_and_standbys(cluster, user):
