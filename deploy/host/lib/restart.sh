@@ -155,6 +155,7 @@ gateways_reach_daemons() {
 	for ((i = 1; i <= option[gateways]; i++)); do
 		find_pid "gateway-$i" || continue
 		reached=$(metric_of "gateway-$i" packhouse_process_store_nodes_up)
+		[ $? != 124 ] || return 1 # the gateway did not respond in time
 		# daemons on other machines are more
 		read -ra workers <"/proc/$pid/task/$pid/children"
 		[ -z "$reached" ] || ((reached >= ${#known[@]} * ${#workers[@]})) || return 1
