@@ -7,7 +7,7 @@ import pytest
 from harness.chunk_cache import MIB, CachedBlobs
 from harness.restarts import killed
 from harness.run import wait_for
-from harness.whole import wait_for_copies, wait_for_gateways
+from harness.whole import wait_for_copies
 
 DAEMONS = ("storage-1", "storage-2", "storage-3")
 
@@ -23,7 +23,6 @@ def test_pushes_pulls_and_repairs_use_zeromq(start_cluster):
     with killed(cluster, "storage-3"):
         digest = blobs.push(5 * MIB)
     wait_for_copies(cluster, *DAEMONS)
-    wait_for_gateways(cluster)
     assert other_reads() == other_reads() == [0, 0]
     for name in DAEMONS:
         with pytest.raises(ConnectionRefusedError):

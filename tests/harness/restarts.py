@@ -11,6 +11,7 @@ import requests
 
 from .cluster import is_alive
 from .run import Failed, wait_for
+from .whole import wait_for_gateways
 
 READY = re.compile(r"(^ok|no space left.*|packhouse-metadb adopt.*)\n\Z")  # the responses that deploy/up accepts
 
@@ -59,3 +60,4 @@ def killed(cluster, *names):
         yield
     finally:
         launcher.up()
+    wait_for_gateways(cluster)

@@ -72,8 +72,16 @@ class Rule(Remote):
         ok(self.owner.ask("POST", self.path + "/runs", fields), 202)
 
     def wait(self):
-        wait_for("the rule has finished", lambda: self.status()["waiting"] == 0)
-        return self.packages()
+        def is_finished():
+            nonlocal jobs
+            if self.status()["waiting"] > 0:
+                return False
+            jobs = self.packages()  # a retry may have become due meanwhile
+            return all(job["state"] in ("done", "failing") for job in jobs.values())
+
+        jobs = None
+        wait_for("the rule has finished", is_finished)
+        return jobs
 
     def run(self, **fields):
         """Compares now, and returns {package: its state}."""

@@ -298,6 +298,7 @@ class Front:
                 fault.ended.wait(LONGEST_HANG)
                 piece = piece[head:]
             if fault.rate:
+                started = max(started, time.monotonic() - request.sent / fault.rate - 0.1)  # no burst after a stall
                 fault.ended.wait(started + request.sent / fault.rate - time.monotonic())
             request.sent += len(piece)
             handler.wfile.write(piece)
