@@ -54,7 +54,8 @@ def start_site(first, store, relay):
     wait_for("the bucket has no marker", lambda: store.read("packhouse.json"))
     replicate(store)
     settings = {"bucket.url": f"s3://{store.bucket}/replica", "bucket.endpoint": relay.endpoint,
-                "bucket.public_endpoint": store.endpoint, "bucket.redirect": "cold", **PATIENT}
+                "bucket.public_endpoint": store.endpoint, "bucket.redirect": "cold", **PATIENT,
+                "keeper.reconcile_rate": 10000}  # after the promotion, `check` waits for all partitions
     with SecondSite(first, settings=settings) as site:
         yield site
 
