@@ -58,6 +58,10 @@ is_host_command() {
 	esac
 }
 
+exec_client() {
+	PACKHOUSE_HOST_COMMANDS=$(list_commands) PACKHOUSE_DEFAULT_DIR=$dir exec "$client" "$@"
+}
+
 run_client() {
 	local build_dir=$root/build/client configure_options=(-DPACKHOUSE_CLIENT_ONLY=ON) program_paths=("$client_path")
 	if ! find_client; then
@@ -66,7 +70,7 @@ run_client() {
 		mkdir -p "$build_dir" && (flock 9 && build_programs) 9<"$build_dir" </dev/null || exit 1
 		client=$build_dir/$client_path
 	fi
-	PACKHOUSE_HOST_COMMANDS=$(list_commands) PACKHOUSE_DEFAULT_DIR=$dir exec "$client" "$@"
+	exec_client "$@"
 }
 
 # run_metadb COMMAND ARGUMENT…: packhouse-metadb parses all arguments except --dir
