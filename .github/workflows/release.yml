@@ -18,7 +18,7 @@ jobs:
   pre-release-tests:
     uses: ./.github/workflows/tests.yml
     with:
-      suites: '["sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba"]'
+      suites: '["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba"]'
 
   build:
     runs-on: ubuntu-24.04

@@ -34,16 +34,19 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
 # Tests with large or released databases are left to the full run. The basic run also omits those that take long.
 NOT_QUICK = r"db_(\w+_scale|readable|released)"
 NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
+# The suite large. These tests spend minutes on creating data, for features that other tests cover at a smaller size.
+LARGE = r"clients_large_layer|cluster_rule_limits|db_\w+_scale"
 FILES_PER_CLUSTER = 16
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust"]
-RELEASE = ["sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba"]
+RELEASE = ["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket",
+           "samba"]
 GROUPS = {"all": ALL, "release": RELEASE}
 BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond those that package_lists() adds
     **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
-                     "production", "arm64", *SOAKS], ["clients"]),
+                     "production", "large", "arm64", *SOAKS], ["clients"]),
     **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
     "reproducible": ["chart", "release", "cross-amd64" if platform.machine() == "aarch64" else "cross-arm64"],
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
@@ -92,10 +95,11 @@ def share_clusters(jobs: list[Job], prefix: str) -> list[Job]:
     return merged
 
 
-def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None):
+def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None, omit=""):
     """The tests with this label in build/PRESET, after the download of their tools.
 
     needs_file(path) is false for a pytest file whose tests would all be deselected, which then starts no process.
+    `omit` is a regular expression for the names of other tests to leave out.
     """
     listing = subprocess.run(["ctest", "--show-only=json-v1", "-L", f"^{label}$"], cwd=ROOT / "build" / preset,
                              stdout=subprocess.PIPE, check=True, timeout=300).stdout
@@ -106,7 +110,7 @@ def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, ne
                   known.get("TIMEOUT", 900))
         if "FIXTURES_SETUP" in known:
             setup = job
-        elif not needs_file or all(map(needs_file, job.test_files)):
+        elif not re.fullmatch(omit, job.name) and (not needs_file or all(map(needs_file, job.test_files))):
             tests.append(job)
     tests = share_clusters(tests, prefix + label)
     if setup is None or not tools:
@@ -187,9 +191,8 @@ def arm64_jobs():
 
 def plan(suite, suites):
     """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
-    def labels(preset, *names, omit="", **options):
-        return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)
-                                if not re.fullmatch(omit, job.name)]
+    def labels(preset, *names, **options):
+        return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)]
 
     def script(preset, *command):
         return preset, lambda: [Job(suite, suite.replace(":", "_"), [ROOT / command[0], *command[1:]],
@@ -217,11 +220,13 @@ def plan(suite, suites):
         case "cluster":
             return labels("release", "cluster", "net")
         case "unit" | "clients" | "chart" | "extended" | "trust":
-            return labels("release", suite)
+            return labels("release", suite, omit=LARGE)
+        case "large":
+            return labels("dev", "db", "extended", omit=f"(?!{LARGE}).*", tools=False)
         case "fuzz":
             return labels("fuzz", suite)
         case "asan":
-            return labels("asan", "unit", "db", "cluster", needs_file=is_sanitized,
+            return labels("asan", "unit", "db", "cluster", omit=LARGE, needs_file=is_sanitized,
                           environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release'"})
         case "sanitized":
             return labels("asan", "cluster", "extended", "net", "trust", environment=ASAN)
