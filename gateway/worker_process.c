@@ -230,7 +230,8 @@ static void report_problems(struct worker_process *p)
 {
 	struct worker *w = &p->worker;
 	bool no_quorum = p->listening && !at_second_site(w) && map_watch_view(w->map) != NULL &&
-			 store_client_reach(w->store) != STORE_REACH_WRITES;
+			 (!store_client_quorum_up(w->store) ||
+			  store_client_reach(w->store) == STORE_REACH_READS);
 	time_t end = p->tls != NULL ? tls_end(p->tls) : 0;
 	char expiry[64] = "";
 	struct tm tm;
