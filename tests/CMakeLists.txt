@@ -26,7 +26,7 @@ add_pytest_suite(bucket)
 add_pytest_suite(clients)
 add_pytest_suite(trust)
 set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_import_limits cluster_import_rule
-	cluster_membership cluster_mixed_versions cluster_rule_limits cluster_rules_peers clients_large_layer
+	cluster_membership cluster_mixed_versions cluster_rules_peers clients_large_layer
 	PROPERTIES LABELS extended FIXTURES_REQUIRED cluster)
 if(PACKHOUSE_FAILPOINTS)
 	add_pytest_suite(faults)

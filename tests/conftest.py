@@ -45,6 +45,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "basic: part of the default run")
     config.addinivalue_line("markers", "quick: part of the quick run, although its file is not")
     config.addinivalue_line("markers", "slow: not part of the quick run, although its file is")
+    config.addinivalue_line("markers", "large: takes minutes, and runs in the suite large instead of the full run")
     config.addinivalue_line("markers", "release: the full run uses the release build, where it asserts more")
 
 

@@ -4,6 +4,8 @@ import gzip
 import hashlib
 import json
 
+import pytest
+
 from harness.image import LAYER_GZIP, Layout
 from harness.registry import CONFIG, MANIFEST, random_bytes
 
@@ -29,6 +31,7 @@ def add_large_layer(layout):
     return {"mediaType": LAYER_GZIP, "size": SIZE, "digest": "sha256:" + sha.hexdigest()}
 
 
+@pytest.mark.large
 def test_large_layer(start_cluster, skopeo, work):
     cluster, layout = start_cluster(storage=1, on_disk=True), Layout(work / "large")
     user = cluster.new_user()

@@ -332,6 +332,7 @@ def test_a_backup_with_a_stopped_daemon_saves_the_database(site, folder):
     assert earlier["state"] == "complete"
 
 
+@pytest.mark.large
 def test_a_backup_that_is_killed_at_any_step_leaves_the_last_one_complete(site, folder):
     complete = newest(folder)
     for step in STEPS:

@@ -167,3 +167,16 @@ def test_cache_completes_an_image_of_which_one_layer_was_pulled(registries, upst
     wait_for("the job has ended", lambda: upstream.count("GET", "/blobs/") == 7 and not cache.status()["waiting"])
     upstream.stop()
     assert client.pull_image(f"{cache.org}/app", image.digest) == (image.manifest, image.layers)
+
+
+@pytest.mark.slow
+@pytest.mark.large
+def test_tags_of_a_pull_rule_are_limited(registries, upstream):
+    rule = Rule(registries[0], upstream, "pull", interval=0)
+    rule.there.put_image("app", "v1")
+    rule.cluster.query("INSERT INTO rule_tag (remote_id, name, reference) "
+                       "SELECT %s, 'other', n FROM generate_series(1000001, 1999999) n", rule.id)
+    assert rule.run()["app"]["message"] is None
+    rule.there.put_image("app", "v2")
+    assert "more than 1,000,000 tags" in rule.run()["app"]["message"]
+    assert rule.here.tags("app") == {"v1"}

@@ -34,8 +34,9 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
 # Tests with large or released databases are left to the full run. The basic run also omits those that take long.
 NOT_QUICK = r"db_(\w+_scale|readable|released)"
 NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
-# The suite large. These tests spend minutes on creating data, for features that other tests cover at a smaller size.
-LARGE = r"clients_large_layer|cluster_rule_limits|db_\w+_scale"
+# The full run leaves these tests to the suite large.
+LARGE_DB = r"db_\w+_scale"
+NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
 FILES_PER_CLUSTER = 16
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust"]
@@ -95,11 +96,10 @@ def share_clusters(jobs: list[Job], prefix: str) -> list[Job]:
     return merged
 
 
-def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None, omit=""):
+def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, needs_file=None):
     """The tests with this label in build/PRESET, after the download of their tools.
 
     needs_file(path) is false for a pytest file whose tests would all be deselected, which then starts no process.
-    `omit` is a regular expression for the names of other tests to leave out.
     """
     listing = subprocess.run(["ctest", "--show-only=json-v1", "-L", f"^{label}$"], cwd=ROOT / "build" / preset,
                              stdout=subprocess.PIPE, check=True, timeout=300).stdout
@@ -110,7 +110,7 @@ def ctest_jobs(suite, preset, label, environment=None, prefix="", tools=True, ne
                   known.get("TIMEOUT", 900))
         if "FIXTURES_SETUP" in known:
             setup = job
-        elif not re.fullmatch(omit, job.name) and (not needs_file or all(map(needs_file, job.test_files))):
+        elif not needs_file or all(map(needs_file, job.test_files)):
             tests.append(job)
     tests = share_clusters(tests, prefix + label)
     if setup is None or not tools:
@@ -124,10 +124,18 @@ def unsanitized_cluster_jobs():
     def has_release_tests(path):
         return is_sanitized(path) and "mark.release" in path.read_text(encoding="utf-8")
 
-    return [*ctest_jobs("cluster", "release", "cluster", needs_file=lambda path: not is_sanitized(path)),
+    return [*ctest_jobs("cluster", "release", "cluster", NOT_LARGE, needs_file=lambda path: not is_sanitized(path)),
             *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m release"}, "release_",
                         needs_file=has_release_tests),
             *ctest_jobs("cluster", "release", "net")]
+
+
+def large_jobs() -> list[Job]:
+    jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(LARGE_DB, job.name)]
+    for label in "cluster", "extended", "faults", "trust":
+        jobs += ctest_jobs("large", "dev", label, {"PYTEST_ADDOPTS": "-m large"}, tools=label == "trust",
+                           needs_file=lambda path: "mark.large" in path.read_text(encoding="utf-8"))
+    return jobs
 
 
 def postgres_jobs():
@@ -191,8 +199,9 @@ def arm64_jobs():
 
 def plan(suite, suites):
     """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
-    def labels(preset, *names, **options):
-        return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)]
+    def labels(preset, *names, omit="", **options):
+        return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)
+                                if not re.fullmatch(omit, job.name)]
 
     def script(preset, *command):
         return preset, lambda: [Job(suite, suite.replace(":", "_"), [ROOT / command[0], *command[1:]],
@@ -211,25 +220,25 @@ def plan(suite, suites):
         case "db":
             return labels("dev", suite)
         case "faults":
-            return labels("asan", suite, environment=ASAN)
+            return labels("asan", suite, environment=ASAN | NOT_LARGE)
         case "unit" if "asan" in suites:
             preset, jobs = labels("release", suite)
             return preset, lambda: [job for job in jobs() if job.name in RANDOM_UNIT_TESTS]
         case "cluster" if "asan" in suites:
             return "release", unsanitized_cluster_jobs
         case "cluster":
-            return labels("release", "cluster", "net")
+            return labels("release", "cluster", "net", environment=NOT_LARGE)
         case "unit" | "clients" | "chart" | "extended" | "trust":
-            return labels("release", suite, omit=LARGE)
+            return labels("release", suite, environment=NOT_LARGE)
         case "large":
-            return labels("dev", "db", "extended", omit=f"(?!{LARGE}).*", tools=False)
+            return "dev", large_jobs
         case "fuzz":
             return labels("fuzz", suite)
         case "asan":
-            return labels("asan", "unit", "db", "cluster", omit=LARGE, needs_file=is_sanitized,
+            return labels("asan", "unit", "db", "cluster", omit=LARGE_DB, needs_file=is_sanitized,
                           environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release'"})
         case "sanitized":
-            return labels("asan", "cluster", "extended", "net", "trust", environment=ASAN)
+            return labels("asan", "cluster", "extended", "faults", "net", "trust", environment=ASAN)
         case "production":
             return labels("release", "cluster", environment={"PYTEST_ADDOPTS": "--production"})
         case "postgres":

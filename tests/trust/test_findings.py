@@ -89,6 +89,7 @@ def wait_for_database(image, built_at):
     wait_for("the components are not matched again", lambda: image.scan()["database_built_at"] == built_at)
 
 
+@pytest.mark.large
 def test_findings_equal_those_of_grype(cluster, tmp_path):
     person, times = Person(cluster), [hours_ago(hours) for hours in (9, 8, 7)]
     database, expected = make_database(ADVISORIES, times[0]), {}
