@@ -36,6 +36,7 @@
 #define LINGER_MS	  5000
 #define LINGER_DRAIN_MS	  1000
 #define IDLE_DRAIN_MS	  2000
+#define NEW_DRAIN_MS	  10000
 #define LINGER_TURN_BYTES ((size_t)512 * 1024)
 
 static void on_ready(void *arg, int ready);
@@ -424,12 +425,16 @@ static void on_timer(void *arg)
 		conn_free(c);
 }
 
+/* A new connection gets more time: its TLS handshake can need retransmissions, and clients
+ * repeat a request only if it fails on a reused connection. */
 void conn_begin_drain(struct http_conn *c)
 {
-	if (c->state == CONN_IDLE)
-		conn_set_deadline(c, idle_ms(c->server));
-	else if (c->state == CONN_HTTP2)
+	if (c->state == CONN_HTTP2)
 		http2_begin_drain(c->http2);
+	else if (c->state == CONN_IDLE && c->head_sent)
+		conn_set_deadline(c, idle_ms(c->server));
+	else if (c->state == CONN_IDLE && c->deadline > clock_now_ms() + NEW_DRAIN_MS)
+		conn_set_deadline(c, NEW_DRAIN_MS);
 }
 
 void conn_lost(struct http_conn *c)

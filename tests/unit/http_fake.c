@@ -162,12 +162,16 @@ int clock_gettime(clockid_t clock, struct timespec *now)
 	return rc;
 }
 
+void fake_pump_after(int seconds)
+{
+	ahead_s += seconds;
+	fake_pump();
+}
+
 void fake_pump_long(void)
 {
-	for (int i = 0; i < 4; i++) {
-		ahead_s += SHORT_MS / 2000;
-		fake_pump();
-	}
+	for (int i = 0; i < 4; i++)
+		fake_pump_after(SHORT_MS / 2000);
 }
 
 void fake_sends_bytes(const char *data, size_t len)

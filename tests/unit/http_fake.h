@@ -57,6 +57,8 @@ void fake_on_empty(void *arg);
 
 /* Let everything happen that can. */
 void fake_pump(void);
+/* The same after advancing the clock. */
+void fake_pump_after(int seconds);
 /* The same while two times SHORT_MS pass, for which nobody has to wait. */
 void fake_pump_long(void);
 void fake_sends_bytes(const char *data, size_t len);

@@ -415,6 +415,21 @@ static void draining_answers_what_is_on_its_way(void **state)
 	assert_true(empty);
 }
 
+static void draining_waits_longer_for_a_first_request(void **state)
+{
+	bool empty = false;
+
+	(void)state;
+	http_server_drain(server, fake_on_empty, &empty);
+	fake_pump_after(3);
+	assert_false(fake.fin);
+	fake_pump_after(10);
+	assert_true(fake.fin);
+	fake.end = true;
+	fake_pump();
+	assert_true(empty);
+}
+
 static void draining_lets_requests_finish(void **state)
 {
 	bool empty = false;
@@ -564,6 +579,7 @@ int main(void)
 		CASE(no_task_left),
 		CASE(draining_ends_idle_connections),
 		CASE(draining_answers_what_is_on_its_way),
+		CASE(draining_waits_longer_for_a_first_request),
 		CASE(draining_lets_requests_finish),
 		CASE(aborting_cancels),
 		CASE(waiting_for_the_body),
