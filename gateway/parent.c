@@ -234,10 +234,11 @@ void parent_end(struct parent *p)
 static void drain(void *arg)
 {
 	struct parent *p = arg;
+	bool alone = p->predecessor.channel < 0 && p->successor.channel < 0;
 
-	if (p->predecessor.channel < 0) /* otherwise the sockets are still the predecessor's */
+	if (alone) /* otherwise the other gateway serves the sockets */
 		listen_reject_new(&p->listeners);
-	p->last_key_user = p->predecessor.channel < 0 && p->successor.channel < 0;
+	p->last_key_user = alone;
 	parent_tell_workers(p, SIGTERM);
 	parent_end(p);
 }

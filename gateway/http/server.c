@@ -330,7 +330,6 @@ static void accept_backlog(struct http_server *s)
 			;
 }
 
-/* Some kernels deny listen_reject_new(), so connections may still be arriving. */
 static void on_late_over(void *arg)
 {
 	accept_backlog(arg);

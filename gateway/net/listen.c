@@ -141,8 +141,13 @@ int listen_open(const char *addresses, int port, struct listen_set *given,
 	return out->count > 0 ? 0 : last;
 }
 
+/*
+ * No SYN matches a socket that is bound to a nonexistent interface. Linux before 5.7 denies
+ * that binding to unprivileged processes, and recent versions deny them the filter.
+ */
 void listen_reject_new(const struct listen_set *s)
 {
+	static const int no_interface = INT32_MAX;
 	enum { FLAGS_AT = 13, SYN = 0x02, ACK = 0x10 }; /* in a TCP header */
 	static struct sock_filter drop_syn[] = {
 		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FLAGS_AT),
@@ -157,7 +162,9 @@ void listen_reject_new(const struct listen_set *s)
 	};
 
 	for (unsigned i = 0; i < s->count; i++)
-		if (setsockopt(s->fd[i], SOL_SOCKET, SO_ATTACH_FILTER, &program,
+		if (setsockopt(s->fd[i], SOL_SOCKET, SO_BINDTOIFINDEX, &no_interface,
+			       sizeof(no_interface)) < 0 &&
+		    setsockopt(s->fd[i], SOL_SOCKET, SO_ATTACH_FILTER, &program,
 			       sizeof(program)) < 0)
 			log_warn("cannot reject new connections", "why=\"%s\"",
 				 err_text(-errno));

@@ -26,12 +26,11 @@ int listen_open(const char *addresses, int port, struct listen_set *given,
 /* Likewise one socket on "HOST:PORT"; its file, or −errno. Nothing is logged. */
 int listen_open_one(const char *address, struct listen_set *given) MUST_CHECK;
 /*
- * Reject new connections, for all processes that share the sockets: the kernel drops a SYN, so
- * the client tries again later and is refused then. Connections on their way still arrive and
- * wait to be accepted; closing a socket would reset them.
+ * Rejects new connections permanently, for all processes that share the sockets. Connections
+ * whose handshake has begun can still be accepted; closing a socket would reset them.
  */
 void listen_reject_new(const struct listen_set *s);
-/* Accept new connections again, whichever process has stopped that. */
+/* Removes the filter that a stopping gateway of 0.5.0 or earlier leaves on its sockets. */
 void listen_accept_new(const struct listen_set *s);
 /* Skips files that are −1. */
 void listen_close(struct listen_set *s);

@@ -123,6 +123,35 @@ def test_running_upload_is_finished_when_the_gateway_stops(cluster, user):
         connect(cluster)
 
 
+def test_no_connection_is_reset_when_the_gateway_stops(cluster):
+    """The stopped workers keep the socket open. A connection that reached it just before they close it would be reset.
+    """
+    parent, stopped = cluster.pid("gateway-1"), workers(cluster)
+    queued = []
+
+    def is_refused():
+        try:
+            queued.append(connect(cluster))
+        except ConnectionRefusedError:
+            return True
+        queued[-1].sendall(PING)
+        return False
+
+    for pid in stopped:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        assert not is_refused()
+        os.kill(parent, signal.SIGTERM)
+        wait_for("the socket still queues connections", is_refused)
+    finally:
+        for pid in stopped:
+            os.kill(pid, signal.SIGCONT)
+    for connection in queued:
+        with connection:
+            assert connection.recv(65536).startswith(b"HTTP/1.1 401 ")
+    wait_for("the gateway is still running", lambda: not is_alive(parent))
+
+
 def test_no_pull_is_lost_to_a_count_when_the_gateway_stops(cluster, user):
     """However late before the end it was answered; but for those that PostgreSQL takes too long for, which are told."""
     name, old_log = f"{user.login}/counted", len(cluster.log("gateway-1"))

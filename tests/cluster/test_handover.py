@@ -2,6 +2,7 @@
 
 import base64
 import os
+import signal
 import socket
 from urllib.parse import urlsplit
 
@@ -94,11 +95,12 @@ def test_the_later_of_two_successors_takes_over(cluster):
     assert is_served(cluster)
 
 
-def test_a_successor_serves_alone_when_the_predecessor_dies(cluster):
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
+def test_a_successor_serves_alone_when_the_predecessor_dies(cluster, number):
     since = len(cluster.log(NAME))
     successor = start_successor(cluster, *NOWHERE)
     await_words(cluster, "getting ready to take over", since)
-    cluster.kill(NAME)
+    cluster.kill(NAME, number)
     wait_for("it does not take over", lambda: cluster.pid(NAME) == successor.pid)
     replace(cluster, "--database.url=" + cluster.env["PACKHOUSE_DATABASE_URL"])
     wait_for("it is not ready", lambda: cluster.is_ready(NAME))

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <linux/filter.h>
 #include <poll.h>
 
 #include "gateway/net/listen.h"
@@ -104,7 +105,8 @@ static void turned_away_are_those_that_begin(void **state)
 	wait_until_ready(set.fd[0], POLLIN);
 	listen_reject_new(&set);
 	after = client();
-	assert_false(is_ready(after, POLLOUT));
+	wait_until_ready(after, POLLOUT);
+	assert_true(is_refused(after));
 	fd = accept4(set.fd[0], NULL, NULL, SOCK_CLOEXEC);
 	assert_true(fd >= 0);
 	assert_int_equal(accept4(set.fd[0], NULL, NULL, SOCK_CLOEXEC), -1);
@@ -120,13 +122,16 @@ static void turned_away_are_those_that_begin(void **state)
 	close(fd);
 }
 
-static void let_in_again_is_who_was_turned_away(void **state)
+static void filter_of_an_older_gateway_is_removed(void **state)
 {
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	struct sock_fprog program = {.len = 1, .filter = &drop};
 	int64_t end = clock_now_ms() + PATIENCE_MS;
 	int fd;
 
 	(void)state;
-	listen_reject_new(&set);
+	if (setsockopt(set.fd[0], SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0)
+		skip(); /* this kernel requires a privilege */
 	fd = client();
 	assert_false(is_ready(fd, POLLOUT));
 	listen_accept_new(&set);
@@ -291,7 +296,7 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		CASE(turned_away_are_those_that_begin),
-		CASE(let_in_again_is_who_was_turned_away),
+		CASE(filter_of_an_older_gateway_is_removed),
 		CASE(sockets_of_another_are_taken_where_they_fit),
 		CASE(a_wider_address_is_bound_beside_the_old_one),
 		CASE(a_busy_worker_leaves_no_crowd_in_the_backlog),
