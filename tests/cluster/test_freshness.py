@@ -31,8 +31,7 @@ class Servers:
 
     def __init__(self, cluster, cleanup):
         self.primary, url = first_server(cluster), cluster.env["PACKHOUSE_DATABASE_URL"]
-        self.primary.configure("wal_retrieve_retry_interval", "100ms")  # the standbys inherit both settings
-        self.primary.configure("wal_keep_size", "256MB")
+        self.primary.configure("wal_retrieve_retry_interval", "100ms")  # the standbys inherit it
 
         def start_standby(port):
             standby = self.primary.standby(port)

@@ -186,7 +186,11 @@ def test_standby_that_missed_a_revocation_is_not_adopted(cluster):
     first, *others = cluster.servers
     for server in others:
         shutil.rmtree(server.data)
-    second, third = (first.standby(server.port) for server in others)
+    second = first.standby(others[0].port)
+    os.kill(sender := first.wal_sender(second), signal.SIGSTOP)  # it lags during the next base backup's checkpoint
+    cluster.new_user()
+    third = first.standby(others[1].port)
+    os.kill(sender, signal.SIGCONT)
     first.configure("synchronous_standby_names", "*")
     wait_for("the keeper misses the standbys", lambda: second.sql("SELECT several_standbys FROM cluster") == "t")
     with Stopped(cluster, "metadb"):

@@ -58,8 +58,6 @@ class ExternalDatabase:
         """Returns a running server with the role and the database of the manual."""
         run(f"/usr/lib/postgresql/{version}/bin/initdb", "--no-sync", "--username=postgres", "--locale=C.UTF-8",
             "--auth-local=trust", "--auth-host=scram-sha-256", data, user=owner, cwd="/")
-        with open(data / "postgresql.conf", "a", encoding="utf-8") as file:
-            file.write("wal_keep_size = 256MB\n")
         server = Server(self, data, port)
         server.start()
         setup = substitute(read_example("postgresql.md", "CREATE ROLE packhouse LOGIN"),

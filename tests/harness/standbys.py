@@ -55,7 +55,8 @@ class Server:
         made = Server(self.cluster, self.cluster.dir / f"data/postgres-{port}", port)
         with (self.data / "pg_hba.conf").open("a", encoding="utf-8") as file:
             file.write("local replication all peer map=operators\n")
-        self.sql("SELECT pg_reload_conf()")
+        # The checkpoint of a base backup would remove the WAL that an earlier standby has not received.
+        self.configure("wal_keep_size", "256MB")
         self.run("pg_basebackup", "--pgdata", made.data, "--write-recovery-conf", "--checkpoint=fast",
                  "--host", self.socket, "--port", self.port, "--username=postgres")
         made.start()
