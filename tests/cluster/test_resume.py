@@ -155,6 +155,7 @@ def test_client_lost_while_storage_is_slow(cluster, user, whole, reset):
     with slow_storage(cluster):
         slow = Slow(user, place, sent if whole else len(data))
         slow.send(data[:sent])
+        slow.wait_until_read()
         time.sleep(0.5)
         slow.break_off(reset)
         time.sleep(0.3)
@@ -177,6 +178,7 @@ def test_gateway_stopped_while_storage_is_slow(cluster, user):
         with slow_storage(cluster):
             slow = Slow(user, place, len(data), gateway=1)
             slow.send(data[:8 * MIB])
+            slow.wait_until_read()
             time.sleep(0.5)
             parent = cluster.pid("gateway-1")
             os.kill(parent, signal.SIGTERM)

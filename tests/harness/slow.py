@@ -5,6 +5,7 @@ import socket
 import struct
 
 from .registry import open_connection
+from .run import wait_for
 
 
 class Slow:
@@ -34,3 +35,15 @@ class Slow:
         if reset:
             self.connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.connection.close()
+
+    def wait_until_read(self):
+        """Waits until the server has read all that was sent. A reset discards what is still in a socket buffer."""
+        client, server = self.connection.sock.getsockname()[1], self.connection.sock.getpeername()[1]
+
+        def is_read():
+            with open("/proc/net/tcp", encoding="ascii") as file:
+                rows = [line.split()[1:5] for line in file.readlines()[1:]]
+            queues = {(int(near[-4:], 16), int(far[-4:], 16)): sizes for near, far, _, sizes in rows}  # send:receive
+            return queues.get((client, server), "")[:8] == queues.get((server, client), "")[9:] == "00000000"
+
+        wait_for("the server does not read the body", is_read)
