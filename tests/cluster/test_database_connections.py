@@ -27,7 +27,8 @@ BIG = 900_000  # bytes of a manifest
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=1, gateways=1, workers=1, settings={"database.stall_timeout": "5s"})
+    made = start_cluster(storage=1, gateways=1, workers=1, settings={
+        "database.stall_timeout": "5s", "database.outage_wait": None})
     made.restart("gateway-1", flags=[f"--database.url={made.env['PACKHOUSE_DATABASE_URL']}"])  # not by a socket
     yield made
     made.stop()
