@@ -1,5 +1,6 @@
 """Everything deleted, all windows at 0: no row stays, no copy, and the disks are given back."""
 
+import contextlib
 import json
 
 import pytest
@@ -35,6 +36,15 @@ def disk_use(cluster):
             for n in range(cluster.storage)}
 
 
+@contextlib.contextmanager
+def postponed_purges(cluster):
+    """A push does not wait for the last replica. If a purge overtakes it, it stays until a periodic comparison."""
+    cluster.restart("metadb", flags=["--keeper.trash_window=1h"])
+    yield
+    wait_until_whole(cluster)
+    cluster.restart("metadb", flags=["--keeper.trash_window=0ms"])
+
+
 def push(registry, name, common, sizes):
     """Images of a common layer and one more each, under an index, and a half-done upload that is given up; their
     manifests, parents first, and the blobs' digests."""
@@ -64,9 +74,9 @@ def rows(cluster):
 def test_room(cluster, user):
     registry, common = user.registry(), random_bytes(5 << 20)
     many, few = f"{user.login}/many-small", f"{user.login}/few-large"
-    pushed = {many: push(registry, many, common, [3000 + 100 * n for n in range(60)]),
-              few: push(registry, few, common, [20 << 20, 30 << 20, (4 << 20) + 1])}
-    wait_until_whole(cluster)  # a push does not wait for the last copy
+    with postponed_purges(cluster):
+        pushed = {many: push(registry, many, common, [3000 + 100 * n for n in range(60)]),
+                  few: push(registry, few, common, [20 << 20, 30 << 20, (4 << 20) + 1])}
     peak = disk_use(cluster)
     for name, what in pushed.items():
         delete(registry, name, *what)
@@ -86,7 +96,8 @@ def test_room_of_a_deleted_account(cluster):
     """One row is marked when it goes; the keeper takes apart what it had, tags and indexes as well."""
     gone = cluster.new_user()
     name = f"{gone.login}/left-behind"
-    push(gone.registry(), name, random_bytes(2 << 20), [3000 + 100 * n for n in range(20)])
+    with postponed_purges(cluster):
+        push(gone.registry(), name, random_bytes(2 << 20), [3000 + 100 * n for n in range(20)])
     ok(cluster.admin("DELETE", f"admin/users/{gone.login}"), 204)
     cluster.query("UPDATE package_blob SET protect_until = now(), review_at = now() RETURNING 1")
     wait_for("rows stay", lambda: rows(cluster) == {})
