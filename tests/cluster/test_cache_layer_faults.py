@@ -110,18 +110,19 @@ def test_gateway_that_has_lost_its_lease_follows_the_new_holder(cluster, upstrea
 
 @pytest.mark.parametrize("corrupt", [False, True])
 def test_failure_to_store_turns_running_responses_into_verified_relays(cluster, upstream, points, corrupt):
-    layer = CachedLayer(cluster, upstream, 14 * MIB)
-    with layer.fault(times=1, rate=8 * MIB, stall_after=13 * MIB, corrupt=corrupt):
-        downloads = [layer.open(1).read(13 * MIB - 1), layer.open(2).read(MIB)]
-        wait_for("the middle is not recorded", lambda: layer.recorded() > 7 * MIB)
+    """A stalled fill may not have recorded its last four chunks, so the corrupt byte must precede them."""
+    layer = CachedLayer(cluster, upstream, 34 * MIB)
+    with layer.fault(times=1, rate=8 * MIB, stall_after=33 * MIB, corrupt=corrupt):
+        downloads = [layer.open(1).read(33 * MIB - 1), layer.open(2).read(MIB)]
+        wait_for("the middle is not recorded", lambda: layer.recorded() > 17 * MIB)
         points.set("gateway.append.before", f"error {ERR_UNAVAILABLE}")
     try:
         received = [download.finish() for download in downloads]
     finally:
         points.release("gateway.append.before")
     # A response is complete only if it is correct.
-    assert len(received[0]) < 14 * MIB if corrupt else received == [layer.data] * 2
-    assert len(received[1]) < 14 * MIB or received[1] == layer.data
+    assert len(received[0]) < 34 * MIB if corrupt else received == [layer.data] * 2
+    assert len(received[1]) < 34 * MIB or received[1] == layer.data
     layer.assert_nothing_stored()
     assert layer.pull() == "miss"
 
