@@ -90,12 +90,14 @@ execute(const char *url, const char *format, ...)
 		fatal("%s", PQerrorMessage(conn));
 	result = PQexec(conn, sql);
 	done = PQresultStatus(result) == PGRES_COMMAND_OK;
+	if (!done)
+		fprintf(stderr, "%s: %s", sql, PQerrorMessage(conn));
 	PQclear(result);
 	PQfinish(conn);
 	return done;
 }
 
-static char database[32];
+static char database[64];
 
 static bool create_database(const char *template)
 {
@@ -103,7 +105,9 @@ static bool create_database(const char *template)
 
 	if (url == NULL)
 		fatal("no PACKHOUSE_TEST_DATABASE_URL: run it through tests/db/with_postgres");
-	snprintf(database, sizeof(database), "packhouse_test_%d", (int)getpid());
+	/* The databases remain until the server stops, and a long run reuses process IDs. */
+	snprintf(database, sizeof(database), "packhouse_test_%d_%lld", (int)getpid(),
+		 (long long)clock_now_us());
 	if (!execute(url, "CREATE DATABASE %s TEMPLATE %s", database, template))
 		return false;
 	log_open("test", getenv("PACKHOUSE_TEST_LOG") == NULL ? LOG_ERROR : LOG_DEBUG);
