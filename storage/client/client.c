@@ -17,30 +17,16 @@
 #define PROBLEM_LOG_MS 1000
 #define TICK_MS	       250
 #define STALE_TELL_MS  1000
-#define RENEW_MS       3000
 #define FEW_NODES      4
 
-static bool is_renewing(const struct store_client *c, int64_t now)
-{
-	const struct node *last = client_node(c, c->renewed);
-
-	return last != NULL && !last->up && now - c->renewed_ms < RENEW_MS;
-}
-
-/* This process has another key: one node after the other, so that the others can be reached. */
+/* After a key rotation, one node reconnects in each tick, which spreads out the handshakes. */
 static void renew_one(struct store_client *c, int64_t now)
 {
 	struct node *n;
 
-	if (is_renewing(c, now))
-		return;
-	TAILQ_FOREACH(n, &c->nodes, link) {
-		if (node_renew(n, now)) {
-			c->renewed = n->self.id;
-			c->renewed_ms = now;
+	TAILQ_FOREACH(n, &c->nodes, link)
+		if (node_renew(n, now))
 			return;
-		}
-	}
 }
 
 /* Pings the idle nodes, in turn unless they are few, so that their number hardly affects the
@@ -309,7 +295,7 @@ bool store_client_writable(const struct store_client *c)
 
 	TAILQ_FOREACH(n, &c->nodes, link)
 		writable += node_writable(n) || node_awaited(n, now);
-	return is_quorum(c, writable + is_renewing(c, now));
+	return is_quorum(c, writable);
 }
 
 bool store_client_awaits_key(const struct store_client *c)
@@ -319,7 +305,7 @@ bool store_client_awaits_key(const struct store_client *c)
 	TAILQ_FOREACH(n, &c->nodes, link)
 		if (n->up && n->read_only)
 			return true;
-	return is_renewing(c, clock_now_ms());
+	return false;
 }
 
 bool store_client_full(const struct store_client *c)

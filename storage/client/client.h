@@ -80,7 +80,7 @@ bool store_node_up(const struct store_client *c, uint16_t node);
 uint64_t store_node_gains(const struct store_client *c, uint16_t node);
 /* Are enough nodes for a write up and writable, or may they be at any moment? */
 bool store_client_writable(const struct store_client *c);
-/* Must writes wait, because connections use a read-only key or are switching to a new key? */
+/* Must writes wait, because connections use a read-only key? */
 bool store_client_awaits_key(const struct store_client *c);
 /* Are they not writable only because disks are full? */
 bool store_client_full(const struct store_client *c);

@@ -21,9 +21,7 @@ struct store_client {
 	struct node **node_by_id;
 	uint64_t *gains; /* store_node_gains() */
 	struct timer tick;
-	int64_t tick_ms;  /* time of the last tick */
-	uint16_t renewed; /* the node that was connected anew last, with another key */
-	int64_t renewed_ms;
+	int64_t tick_ms; /* time of the last tick */
 	struct deferred stale;
 	int64_t newest_epoch;	/* highest epoch that a daemon sent */
 	int64_t stale_told_ms;	/* last call of on_stale() */

@@ -57,6 +57,7 @@ static void set_up(struct node *n, bool up, const char *why)
 		return;
 	end_idle(n);
 	n->up = up;
+	n->rekeying = false;
 	n->client->reach_known = false;
 	/* What it answers later counts only when it is up again: it may be another daemon. */
 	n->awaited_ms = !up && clock_now_ms() - n->pong_ms > 2 * ping_interval_ms(n)
@@ -83,7 +84,7 @@ static bool known_daemon(const struct node *n, const struct wire_pong *pong)
 
 static bool is_connected(const struct node *n)
 {
-	return n->control != NULL && link_up(n->control) &&
+	return n->control != NULL && (link_up(n->control) || n->rekeying) &&
 	       (n->bulk == NULL || link_up(n->bulk) || n->bulk_late_ms > 0);
 }
 
@@ -181,6 +182,8 @@ static void on_change(void *arg, bool up)
 
 	if (up)
 		node_ping(n, now);
+	if (n->control != NULL && link_up(n->control))
+		n->rekeying = false;
 	if (n->bulk != NULL && link_up(n->bulk))
 		n->bulk_late_ms = 0;
 	/* Whether it is silent only a tick can tell, which knows if this process stood still.
@@ -382,8 +385,15 @@ bool node_renew(struct node *n, int64_t now_ms)
 	if (!TAILQ_EMPTY(&n->rpcs) && now_ms - n->outdated_ms < NODE_RENEW_MS)
 		return false;
 	n->outdated_ms = 0;
-	set_up(n, false, "reconnecting with this process's new key");
+	n->rekeying = n->up;
+	n->read_link.port = 0; /* the offer was for the old key */
+	end_idle(n);
+	rpc_requeue_all(n);
+	if (n->up)
+		close_payload_links(n);
 	renew_links(n);
+	update_state(n, now_ms);
+	rpc_pump(n);
 	return true;
 }
 

@@ -63,6 +63,7 @@ struct node {
 	int64_t awaited_ms;   /* it went down because it did not answer: until then it may only
 				 stand still */
 	bool up;
+	bool rekeying;	   /* up, while the control link reconnects with a new key */
 	bool idle;	   /* up and unused, with no ping outstanding; it needs no ticks */
 	bool responded;	   /* to the last ping */
 	bool counted;	   /* writable, and among the client's gains */
@@ -103,8 +104,9 @@ void node_mark_used(struct node *n);
 void node_ping(struct node *n, int64_t now_ms);
 /* Tells the daemon that the payload for a reservation will not come. */
 void node_release_ticket(struct node *n, uint64_t ticket);
-/* Connects anew if this process has another key now, when no request is in flight, or after a
- * while. True: it did. */
+/* Reconnects if this process has a new key, when no request is in flight or after 30 seconds,
+ * and then returns true. The node stays up and queues its requests, because another node may be
+ * down at the same time. */
 bool node_renew(struct node *n, int64_t now_ms);
 /* Can payload be sent? Makes the link for it if there is none: rpc_pump() follows when it is
  * up. */

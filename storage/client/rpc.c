@@ -63,6 +63,13 @@ static void exit_lane(struct rpc *a)
 	lane->rpcs--;
 }
 
+static void requeue(struct rpc *a)
+{
+	exit_lane(a);
+	a->state = RPC_QUEUED;
+	TAILQ_INSERT_HEAD(&a->node->lane[a->lane].queue, a, queue);
+}
+
 /* Remove it from its lane and its node. */
 static void leave(struct rpc *a)
 {
@@ -129,13 +136,10 @@ static void on_reserved(struct call *c, int rc, const struct wire_reply *reply,
 		return;
 	}
 	a->req.put.ticket = reply->reserved.ticket;
-	if (send_payload(a, left) < 0) {
-		exit_lane(a);
-		a->state = RPC_QUEUED;
-		TAILQ_INSERT_HEAD(&a->node->lane[a->lane].queue, a, queue);
-	} else {
+	if (send_payload(a, left) < 0)
+		requeue(a);
+	else
 		a->state = RPC_SENT;
-	}
 }
 
 static void on_interim_reply(struct call *c, int rc, const struct wire_reply *reply,
@@ -314,6 +318,19 @@ void rpc_cancel(struct rpc *a)
 bool rpc_unsent(const struct rpc *a)
 {
 	return a->state == RPC_QUEUED || a->state == RPC_RESERVING;
+}
+
+void rpc_requeue_all(struct node *n)
+{
+	struct rpc *a;
+
+	TAILQ_FOREACH(a, &n->rpcs, link) {
+		cancel_call(a);
+		if (a->state != RPC_QUEUED)
+			requeue(a);
+		if (a->req.op == WIRE_PUT)
+			a->req.put.ticket = 0;
+	}
 }
 
 void rpc_fail_encrypted(struct node *n)

@@ -72,5 +72,7 @@ bool rpc_unsent(const struct rpc *a);
 /* For the node: send what is queued; fail all requests. */
 void rpc_pump(struct node *n);
 void rpc_fail_all(struct node *n, int rc);
+/* Before a reconnection: queues the requests in flight again, without their reservations. */
+void rpc_requeue_all(struct node *n);
 /* The write link has broken: ends the encrypted PUTs with -ECONNRESET. */
 void rpc_fail_encrypted(struct node *n);

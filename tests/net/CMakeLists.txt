@@ -1,6 +1,6 @@
 # The storage network against real daemons: one ctest a case, named net_CASE.
 add_executable(test_net test_net.c net.c connections.c copies.c fences.c files.c lazy_connect.c local.c map_change.c spares.c
-	verifying.c encrypted.c idle.c)
+	verifying.c encrypted.c idle.c key_rotation.c)
 target_link_libraries(test_net PRIVATE packhouse_storage_client)
 target_compile_definitions(test_net PRIVATE
 	PACKHOUSE_STORAGE="$<TARGET_FILE:packhouse-storage>")
@@ -23,7 +23,8 @@ foreach(case round_trip kill_one stop_one bit_flip cut_short)
 endforeach()
 
 # Remote daemons with cluster keys: reads use TLS, and large writes use the write ports.
-foreach(case round_trip cut_short flipped_bit tampering replay revoked_key fallback idle_links idle_failures)
+foreach(case round_trip cut_short flipped_bit tampering replay revoked_key fallback idle_links idle_failures
+		key_rotation)
 	add_test(NAME net_keyed_${case} COMMAND test_net ${case} keyed)
 	set_tests_properties(net_keyed_${case} PROPERTIES TIMEOUT 900)
 endforeach()

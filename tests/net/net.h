@@ -137,11 +137,12 @@ void await_net_flipped_bit(struct net *net);
 void await_net_idle_links(struct net *net);
 void await_net_idle_failures(struct net *net);
 
-/* encrypted.c: cases that need net_keyed. */
+/* encrypted.c, key_rotation.c: cases that need net_keyed. */
 void await_net_tampering(struct net *net);
 void await_net_replay(struct net *net);
 void await_net_revoked_key(struct net *net);
 void await_net_fallback(struct net *net);
+void await_net_key_rotation(struct net *net);
 
 /* copies.c: flip a bit in the middle of the payload, wherever that lies in the daemon's
  * segments. */

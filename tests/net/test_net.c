@@ -544,6 +544,7 @@ static const struct {
 	{"replay", await_net_replay, NULL},
 	{"revoked_key", await_net_revoked_key, NULL},
 	{"fallback", await_net_fallback, NULL},
+	{"key_rotation", await_net_key_rotation, NULL},
 };
 
 int main(int argc, char **argv)
