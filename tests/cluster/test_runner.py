@@ -54,9 +54,10 @@ def test_shards_run_each_job_once_and_balance_the_recorded_costs(runner):
 
 
 def test_rerun_repeats_only_failed_jobs_and_still_reports_skips(runner, tmp_path):
-    (tmp_path / "job2").write_text("exit 1")
+    (tmp_path / "job2").write_text("echo ERROR: the cause; seq 9; exit 1")
     (tmp_path / "job4").write_text("echo SKIPPED needs root")
     assert sorted(runner("postgres", status=1)) == NAMES
+    assert "job2.log\n    ERROR: the cause\nto repeat" in runner.output
     assert runner("--rerun", status=1) == ["job2"]
     (tmp_path / "job2").unlink()
     runner("unit")

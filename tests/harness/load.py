@@ -77,6 +77,8 @@ class Client(threading.Thread):
             raise Interrupted("broken")
         if answer.status_code == 503:
             assert answer.headers["Retry-After"]
+            if self.counts["refused"] == 0:  # pytest shows it if the test fails
+                print(f"{self.name}: first 503: {method} {path}: {answer.text[:300]}")
             raise Interrupted("refused")
         if self.loses_uploads and answer.status_code == 404 and "BLOB_UPLOAD_UNKNOWN" in answer.text:
             raise Interrupted("broken")

@@ -76,6 +76,12 @@ class Job:
     def signal(self, number):
         os.killpg(self.process.pid, number)
 
+    def error_lines(self) -> list[str]:
+        """The first lines of the log that describe a failure, or else its last lines."""
+        lines = self.log.read_text(encoding="utf-8", errors="replace").splitlines()
+        errors = [line for line in lines if re.search(r"^E  |^\S+\.py:\d+: |ERROR|FAILED|error:", line)]
+        return [line[:200] for line in errors[:6] or lines[-3:]]
+
     def report(self, on_end):
         """Counts the tests and calls on_end(self). Then prints one line, after the end of the log if the job failed."""
         output = self.log.read_text(encoding="utf-8", errors="replace")

@@ -109,7 +109,8 @@ def print_summary(selection: history.Selection, jobs: list[Job], seconds: float)
             print(f"jobs that did not run because they {reason}: {len(omitted)}")
     for job in jobs:
         if job.failed:
-            print(f"FAILED: {job.log}")
+            # A CI server may show only the end of this output.
+            print(f"FAILED: {job.log}", *job.error_lines(), sep="\n    ")
     if failed:
         print("to repeat only the jobs that failed: tests/run --rerun")
     print(f"elapsed: {seconds // 60:.0f} min {seconds % 60:.0f} s\n{passed} passed, {failed} failed")
