@@ -1,6 +1,7 @@
 """A cluster started by deploy/up in a folder of its own."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import random
@@ -32,12 +33,15 @@ SHARED_SETTINGS = {  # of a cluster that many tests use
     "gateway.remote_networks": "127.0.0.1"}
 # For soaks: all data crosses encrypted connections and a small chunk cache.
 DEPLOYED = os.environ.get("PACKHOUSE_TEST_DEPLOYED") and {"storage.local_reads": "off", "gateway.cache_size": "128M"}
+PORT_OFFSETS = itertools.count(random.randrange(7000))
 
 
 def free_ports(count):
-    """The first of `count` ports in a row that nobody listens on."""
+    """The first of `count` consecutive unused ports. They are assigned in order, because an earlier caller's server
+    may not be listening now, and with gaps for gateways that a test adds later."""
     while True:
-        first = random.randrange(12000, 19000)
+        offset, *_ = itertools.islice(PORT_OFFSETS, count + 8)
+        first = 12000 + offset % 7000
         sockets = []
         try:
             for port in range(first, first + count):
