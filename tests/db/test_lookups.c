@@ -327,8 +327,17 @@ static void await_fill(void)
 	await_h_sql("INSERT INTO token (account_id, kind, hash, hint, scopes) "
 		    "SELECT id, 1, sha256(login::bytea), 'x', 3 FROM account "
 		    "WHERE login LIKE 'u%'");
-	await_h_sql("INSERT INTO package (namespace_id, name, publisher_id, published_at) "
-		    "SELECT id, 'p', id, now() FROM account WHERE login LIKE 'u%'");
+	/* Each owner takes an entry in the lock table that other tests share. */
+	for (int batch = 0; batch < 10; batch++) {
+		char sql[200];
+
+		snprintf(sql, sizeof(sql),
+			 "INSERT INTO package (namespace_id, name, publisher_id, published_at) "
+			 "SELECT id, 'p', id, now() FROM account WHERE login LIKE 'u%%' "
+			 "AND id %% 10 = %d",
+			 batch);
+		await_h_sql(sql);
+	}
 	await_h_sql("INSERT INTO membership (organization_id, account_id, role) "
 		    "SELECT (SELECT id FROM account WHERE login = 'acme'), id, 1 "
 		    "FROM account WHERE login LIKE 'u%'");

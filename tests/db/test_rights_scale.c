@@ -19,6 +19,8 @@ static const char *const unchecked[] = {
 	"FROM pg_constraint WHERE contype = 'f' LOOP "
 	"EXECUTE format('ALTER TABLE %s DROP CONSTRAINT %I', c.t, c.conname); END LOOP; END $$",
 	"ALTER TABLE package DISABLE TRIGGER package_name_free_new",
+	/* It locks each owner, which would fill the lock table that other tests share. */
+	"ALTER TABLE package DISABLE TRIGGER package_guard",
 };
 
 /* The first people: enough to make every plan. Then there are 100,000 of them, and the plans
