@@ -894,7 +894,8 @@ COMMAND("repo delete OWNER/NAME [--dry-run]",
 
 COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] "
 	"[--api-prefix PATH] [--in-place ROOT] [--create-users] [--issuer URL] "
-	"[--robot-tokens FILE] [--replace] [--untagged] [--dry-run]",
+	"[--write-config FILE] [--robot-secrets FILE] [--robot-tokens FILE] [--replace] "
+	"[--untagged] [--prune] [--keep-access] [--former-host HOST] [--verify] [--dry-run]",
 	"copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; "
 	"reruns copy only what is new",
 	command_import,
@@ -907,9 +908,15 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"--in-place use the source's layers where they are, below this path in the bucket\n"
 	"--create-users create the accounts of users who do not exist here\n"
 	"--issuer map the groups of Harbor projects, which this identity provider reports\n"
+	"--write-config copy no images, but write Harbor's configuration as a file for `apply`\n"
+	"--robot-secrets let robots keep their Harbor logins, with this export of their hashes\n"
 	"--robot-tokens write the new tokens of imported robots to this file\n"
 	"--replace overwrite tags that differ here\n"
 	"--untagged also copy the untagged images of GitHub or Harbor\n"
+	"--prune remove the access that the source has revoked; no image is deleted\n"
+	"--keep-access keep that access, and stop reporting it\n"
+	"--former-host the host that earlier imports named, if the source has moved\n"
+	"--verify change nothing, and fail if anything is missing, unchecked or more visible here\n"
 	"$ import ghcr.io/acme --login login.txt --dry-run")
 
 COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip-secrets] "

@@ -168,7 +168,7 @@ const char *option(const char *name)
 
 bool is_dry_run(void)
 {
-	return option("--dry-run") != NULL;
+	return invocation.is_dry_run || option("--dry-run") != NULL;
 }
 
 const char *environment(const char *name)

@@ -17,6 +17,7 @@ struct invocation {
 	const char *synopsis;
 	struct arguments args;
 	bool may_have_changed;	   /* it has sent a request other than GET, and is no dry run */
+	bool is_dry_run;	   /* even without --dry-run */
 	bool shows_progress;	   /* the current line of standard error has a progress bar */
 	bool is_credential_helper; /* its caller reads errors from standard output */
 };

@@ -28,21 +28,31 @@ int await_manifest_has_lost_blob(struct metadb *db, int64_t package_id, const st
 					  package_id, d));
 }
 
-static void read_subject(void *out, struct pg_rows *r, int row)
+static void read_child(void *out, struct pg_rows *r, int row)
 {
 	pg_digest(r, row, 0, out);
 }
 
-int await_subjects_of_lost_referrers(struct metadb *db, struct arena *a, int64_t package_id,
-				     const struct digest *d, struct digest **out)
+int await_manifest_children(struct metadb *db, struct arena *a, int64_t package_id,
+			    const struct digest *d, struct digest **out)
 {
 	int rc;
 
 	*out = await_db_rows(
 		db, a,
-		DB_READ("SELECT * FROM subjects_of_lost_referrers($1, $2, $3)", package_id, d),
-		read_subject, sizeof(**out), &rc);
+		DB_READ("SELECT c.algorithm, c.digest FROM manifest m "
+			"JOIN manifest_child c ON c.manifest_id = m.id "
+			"WHERE m.package_id = $1 AND m.algorithm = $2 AND m.digest = $3",
+			package_id, d),
+		read_child, sizeof(**out), &rc);
 	return rc;
+}
+
+int await_rule_package_visibility(struct metadb *db, int64_t package_id)
+{
+	return await_db_count(
+		db,
+		DB_READ("SELECT visibility::integer FROM package WHERE id = $1", package_id));
 }
 
 int await_rule_add_packages(struct metadb *db, int64_t remote_id, const char *const *names,

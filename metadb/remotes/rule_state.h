@@ -28,9 +28,11 @@ int await_rule_package(struct metadb *db, const struct remote_job *job, int64_t 
 /* Returns 1 if the manifest or one of its descendants uses a lost blob, otherwise 0. */
 int await_manifest_has_lost_blob(struct metadb *db, int64_t package_id,
 				 const struct digest *d) MUST_CHECK;
-/* Lists those of these manifests that have a referrer with a lost blob. Returns the count. */
-int await_subjects_of_lost_referrers(struct metadb *db, struct arena *a, int64_t package_id,
-				     const struct digest *d, struct digest **out) MUST_CHECK;
+/* Lists the manifests of an index that the package has. Returns the count. */
+int await_manifest_children(struct metadb *db, struct arena *a, int64_t package_id,
+			    const struct digest *d, struct digest **out) MUST_CHECK;
+/* Returns an enum visibility. */
+int await_rule_package_visibility(struct metadb *db, int64_t package_id) MUST_CHECK;
 
 /* Creates jobs for the names that match the rule. ERR_LIMIT: a pull rule has too many. */
 int await_rule_add_packages(struct metadb *db, int64_t remote_id, const char *const *names,

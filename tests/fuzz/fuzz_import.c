@@ -1,4 +1,5 @@
-/* The import's parsers: sources, paging links, rate limits, and old progress files. */
+/* The import's parsers: sources, paging links, rate limits, old progress files, and Harbor's
+ * patterns and robots. */
 #include <assert.h>
 #include <string.h>
 
@@ -26,6 +27,7 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 	const char *url = resolve_link(a, ORIGIN "api", link != NULL ? link : text);
 	int delay = parse_delay(text, 1800000000);
 	struct source_address address;
+	json_t *rows = json_object();
 
 	assert(url == NULL || strncmp(url, ORIGIN, strlen(ORIGIN)) == 0);
 	assert(delay >= -1 && delay <= PAUSE_MAX_S);
@@ -34,6 +36,16 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 		       strpbrk(address.path, "@:?# ") == NULL);
 	check_record(parse_tag_record(text), text);
 	check_record(parse_change_record(text), text);
+	for (int is_path = 0; is_path < 2; is_path++) {
+		json_t *patterns = parse_doublestar(a, text, is_path);
+
+		for (size_t i = 0; i < json_array_size(patterns); i++)
+			assert(strpbrk(json_string_value(json_array_get(patterns, i)),
+				       "!:{[,\\") == NULL);
+		json_decref(patterns);
+	}
+	parse_robot_rows(a, text, rows);
+	json_decref(rows);
 	arena_free(a);
 	return 0;
 }

@@ -13,6 +13,7 @@
 static jmp_buf after_failure;
 static size_t failures;
 static bool is_rehearsal;
+static json_t *collected; /* see list_requests() */
 
 static bool writes(const struct object *o)
 {
@@ -38,6 +39,11 @@ static json_t *send_change(const struct object *o, const char *method, const cha
 	     ((kind_is(o->kind, "site_admins") || kind_is(o->kind, "auditors")) &&
 	      equal(method, "DELETE"))))
 		path = format("%s?direct=true", path);
+	if (collected != NULL) {
+		json_array_append(collected, pack("{ss ss sO*}", "method", method, "path", path,
+						  "body", body));
+		return NULL;
+	}
 	if (is_rehearsal)
 		return validate_later(o, method, path, body);
 	act_for(o);
@@ -471,6 +477,20 @@ static void run_late_steps(void)
 		if (o->kind->late != NULL && writes(o) &&
 		    json_object_size(body_of(o, false, true)) > 0)
 			attempt(write_late_fields, o);
+}
+
+json_t *list_requests(struct object *o)
+{
+	json_t *requests = collected = pack("[]");
+
+	if (o->action == ACTION_DELETE)
+		remove_step(o);
+	else if (o->action == ACTION_CREATE && kind_is(o->kind, "organizations"))
+		create_organization(o);
+	else
+		write_object(o);
+	collected = NULL;
+	return requests;
 }
 
 void rehearse_plan(void)

@@ -55,6 +55,8 @@ bool report_summary(void);
 bool is_pruned(const struct object *o);
 /* Passes the requests that execute() would send to validate_later(). */
 void rehearse_plan(void);
+/* Returns the requests that carry out the object's action, as [{method, path, body}]. */
+json_t *list_requests(struct object *o);
 void execute(json_t *vanished);
 
 /* Makes errors start with the object's place in its file; NULL ends that. */

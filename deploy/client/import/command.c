@@ -10,30 +10,31 @@ static bool claim_package(const struct repository *r, json_t *targets)
 	const char *other = json_string_value(json_object_get(targets, r->package));
 
 	if (strchr(r->package, '/') == NULL)
-		report_skipped(r->name,
-			       "a package needs an owner: import %s/%s with `--to OWNER`",
-			       source.address.origin, r->name);
+		report_unchecked(r->name,
+				 "a package needs an owner: import %s/%s with `--to OWNER`",
+				 source.address.origin, r->name);
 	else if (!repository_valid(r->package, strlen(r->package)))
-		report_skipped(r->name,
-			       "%s is not a valid package name: copy it to another name with "
-			       "`skopeo copy --all`",
-			       r->package);
+		report_unchecked(r->name,
+				 "%s is not a valid package name: copy it to another name with "
+				 "`skopeo copy --all`",
+				 r->package);
 	else if (other != NULL)
-		report_skipped(r->name,
-			       "%s is already the target of %s: use a different --to for %s",
-			       r->package, other, r->name);
+		report_unchecked(r->name,
+				 "%s is already the target of %s: use a different --to for %s",
+				 r->package, other, r->name);
 	else
 		return json_object_set(targets, r->package, member(r->listed, "name")) == 0;
 	return false;
 }
 
-static void import_repository(const json_t *listed, json_t *targets)
+static void import_repository(json_t *listed, json_t *targets)
 {
 	struct repository r = {.listed = listed,
 			       .name = text_at(listed, "name"),
 			       .package = text_at(listed, "package"),
 			       .push_times = pack("{}"),
 			       .update_times = pack("{}"),
+			       .sizes = pack("{}"),
 			       .untagged = pack("[]"),
 			       .wanted = pack("[]"),
 			       .unordered = pack("[]"),
@@ -45,19 +46,47 @@ static void import_repository(const json_t *listed, json_t *targets)
 	r.owner = find_owner(first_segment(r.package));
 	if ((error = string_at(r.owner, "error")) != NULL) {
 		report_result(RESULT_FAILED, r.package, error);
-		if (!is_dry_run())
+		if (!is_dry_run() || is_verification())
 			return;
 	}
 	r.target = pack("{ss ss* ss*}", "source", r.name, "package",
 			member(r.owner, "path") != NULL ? after_first_segment(r.package) : NULL,
 			"in_place", option("--in-place"));
-	if ((error = compare_repository(&r)) != NULL ||
-	    (error = check_new_package(&r)) != NULL) {
+	if ((error = compare_repository(&r)) == NULL)
+		error = check_visibility(&r);
+	if (error != NULL)
 		report_result(RESULT_FAILED, r.package, error);
-		return;
+	if (is_verification()) {
+		report_missing(&r);
+	} else if (error == NULL) {
+		copy_repository(&r);
+		count_skipped_untagged(&r);
 	}
-	copy_repository(&r);
-	count_skipped_untagged(&r);
+	save_records();
+}
+
+static void reject_combinations(void)
+{
+	static const struct {
+		const char *option, *others[6];
+	} conflicts[] = {
+		{"--prune", {"--keep-access"}},
+		{"--verify",
+		 {"--prune", "--keep-access", "--create-users", "--robot-tokens",
+		  "--robot-secrets", "--replace"}},
+		{"--write-config",
+		 {"--prune", "--keep-access", "--verify", "--robot-tokens", "--robot-secrets",
+		  "--dry-run"}},
+	};
+
+	for (size_t i = 0; i < sizeof(conflicts) / sizeof(*conflicts); i++)
+		for (size_t k = 0; k < sizeof(conflicts[i].others) / sizeof(char *) &&
+				   conflicts[i].others[k] != NULL;
+		     k++)
+			if (option(conflicts[i].option) != NULL &&
+			    option(conflicts[i].others[k]) != NULL)
+				usage_error("%s cannot be combined with %s",
+					    conflicts[i].option, conflicts[i].others[k]);
 }
 
 static void delete_credentials(void)
@@ -77,6 +106,8 @@ void command_import(void)
 {
 	json_t *repositories, *listed, *targets = pack("{}");
 
+	reject_combinations();
+	invocation.is_dry_run = is_verification();
 	select_source();
 	begin_report();
 	begin_session(delete_credentials);
@@ -84,7 +115,8 @@ void command_import(void)
 	delete_abandoned_rules();
 	check_harbor_options();
 	repositories = list_sources();
-	import_harbor_access();
+	if (source.kind == KIND_HARBOR)
+		import_harbor_configuration();
 	totals.repositories = json_array_size(repositories);
 	json_array_foreach(repositories, totals.finished, listed) {
 		struct arena *outer = begin_scope();
@@ -93,7 +125,11 @@ void command_import(void)
 		import_repository(listed, targets);
 		end_scope(outer);
 	}
-	import_harbor_quotas(); /* after the images, which may exceed them */
+	if (source.kind == KIND_HARBOR && !writes_config())
+		finish_harbor_configuration();
+	if (is_verification() && !source_lists_untagged() && option("--in-place") == NULL)
+		report_unchecked(source.address.host,
+				 "does not list its untagged images, so they were not checked");
 	end_session();
 	if (!print_report())
 		exit(1);

@@ -13,7 +13,7 @@ struct comparison {
 
 static const char *full_source_name(const struct repository *r)
 {
-	return format("%s/%s", lowercase(source.address.host), r->name);
+	return format("%s/%s", lowercase(source.name), r->name);
 }
 
 void record_tag(const struct repository *r, const json_t *image)
@@ -57,6 +57,9 @@ static bool should_overwrite(const struct comparison *c, json_t *image)
 		unchanged = true_at(image, "source_has_current");
 	if (replace || (unchanged && !foreign))
 		return true;
+	if (wants_untagged())
+		json_array_append(c->r->untagged,
+				  pack("{sO}", "digest", member(image, "digest")));
 	report_skipped(name, "the tag was %s; use --replace to overwrite it",
 		       unchanged ? format("imported from %s", from)
 				 : "pushed to this registry after the last import");
@@ -75,6 +78,8 @@ static void select_image(struct comparison *c, json_t *image)
 
 	r->tags += tagged;
 	r->present += exists;
+	if (tagged && message == NULL)
+		r->some_tag = string_at(image, "tag");
 	if (exists && c->records == NULL)
 		c->records = load_records(r->package);
 	if (exists && message != NULL)
@@ -82,7 +87,8 @@ static void select_image(struct comparison *c, json_t *image)
 	if (!exists && message != NULL) {
 		report_result(RESULT_FAILED, image_name(r, image), message);
 	} else if (!tagged) {
-		want_digest(c, digest);
+		if (!exists)
+			want_digest(c, digest);
 	} else if (!intact || should_overwrite(c, image)) {
 		json_array_append(r->wanted, image);
 		r->wanted_tags++;
@@ -99,14 +105,32 @@ static const char *compare_images(struct comparison *c, json_t *images)
 	json_t *entry;
 	size_t i;
 
-	json_array_foreach(step.reports, i, entry)
+	json_array_foreach(step.reports, i, entry) {
+		c->r->visibility = or_else(string_at(entry, "visibility"), c->r->visibility);
 		if (string_at(entry, "skipped") != NULL)
-			report_result(RESULT_SKIPPED, c->r->package,
-				      string_at(entry, "skipped"));
+			report_unchecked(c->r->package, "%s", string_at(entry, "skipped"));
+		if (true_at(entry, "referrers_refused"))
+			report_unchecked(c->r->package,
+					 "the login may not list the referrers at %s",
+					 source.address.host);
+	}
 	json_array_foreach(step.images, i, entry)
 		select_image(c, entry);
 	save_records();
 	return step.error;
+}
+
+static void read_versions(struct repository *r)
+{
+	const char *error = list_versions(r);
+
+	if (error == NULL)
+		return;
+	error = format("cannot list the push times%s: %s",
+		       source_lists_untagged() ? " and the untagged images" : "", error);
+	report_result(wants_untagged() ? RESULT_FAILED : RESULT_SKIPPED, r->package, error);
+	json_array_clear(r->unordered);
+	totals.has_unlisted = true;
 }
 
 const char *compare_repository(struct repository *r)
@@ -116,20 +140,14 @@ const char *compare_repository(struct repository *r)
 	bool needs_times =
 		json_array_size(r->wanted) + json_array_size(r->unordered) > 0 && !is_dry_run();
 
+	if (error == NULL && source.kind != KIND_REGISTRY &&
+	    (source_lists_untagged() || needs_times))
+		read_versions(r);
+	if (error == NULL && wants_untagged())
+		error = compare_images(&c, r->untagged);
+	totals.untagged_compared += (json_int_t)json_array_size(r->untagged);
 	report_unlisted(r, json_object_size(c.unlisted));
-	if (error != NULL || source.kind == KIND_REGISTRY ||
-	    (!source_lists_untagged() && !needs_times))
-		return error;
-	if ((error = list_versions(r)) != NULL) {
-		error = format("cannot list the push times%s: %s",
-			       source_lists_untagged() ? " and the untagged images" : "",
-			       error);
-		report_result(option("--untagged") != NULL ? RESULT_FAILED : RESULT_SKIPPED,
-			      r->package, error);
-		json_array_clear(r->unordered);
-		totals.has_unlisted = true;
-	}
-	return option("--untagged") != NULL ? compare_images(&c, r->untagged) : NULL;
+	return error;
 }
 
 /* This follows the copy, because GitHub also lists the platforms of tagged images. */

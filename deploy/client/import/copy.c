@@ -115,11 +115,38 @@ static void record_results(const struct repository *r, const json_t *results)
 	save_records();
 }
 
+/* Plans the copy without reading a manifest. Layers that images share count for each. */
+static void estimate_copy(struct repository *r)
+{
+	json_t *quota = NULL, *image;
+	size_t i;
+
+	json_array_foreach(r->wanted, i, image) {
+		const char *digest = text_at(image, "digest");
+
+		json_object_set(r->blobs, digest, json_object_get(r->sizes, digest));
+		totals.untagged += string_at(image, "tag") == NULL;
+	}
+	if (member(r->owner, "path") != NULL)
+		quota = call_registry("GET", format("%s/quota", text_at(r->owner, "path")),
+				      NULL)
+				.body;
+	if (json_is_integer(member(quota, "size")))
+		r->quota_left =
+			MAX(integer_at(quota, "size") - integer_at(quota, "used_size"), 1);
+	report_plan(r);
+}
+
 void copy_repository(struct repository *r)
 {
 	size_t count = json_array_size(r->wanted), i;
 	json_t *repaired = run_batch(r, without_tags(r, r->unordered)), *image;
 
+	if (estimates_sizes()) {
+		if (count > 0)
+			estimate_copy(r);
+		return;
+	}
 	json_array_foreach(repaired, i, image)
 		if (!true_at(image, "copied"))
 			report_skipped(r->package, "cannot record a push time: %s",

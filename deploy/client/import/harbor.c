@@ -1,27 +1,28 @@
 /*
- * Lists Harbor's projects, and imports the access and the quota of each. It acts as the site
- * administrator, because a robot's token cannot outlive the token that creates it.
- *
- * Every change that succeeds is recorded. A later import therefore completes an interrupted
- * one, but does not restore what an owner has removed since. The key of a record is the text
- * of its request, so that text must stay the same in all releases.
+ * Lists Harbor's projects, and has the configuration of each translated and applied. It acts as
+ * the site administrator, because a robot's token cannot outlive the token that creates it.
  */
 #include "deploy/client/import/harbor.h"
 
-static json_t *projects; /* by name: Harbor's object, with `target` and `has_pattern` */
-static json_t *applied;
+#define KNOWN_PROJECTS "harbor projects" /* the scope of records that identify a Harbor */
+
+static json_t *projects; /* to import, by name: Harbor's object, with members of our own */
+static json_t *names;	 /* the set of all that Harbor has listed */
+static bool lists_whole_site, is_administrator;
 
 void check_harbor_options(void)
 {
+	static const char *const harbor_only[] = {"--issuer", "--robot-tokens",
+						  "--robot-secrets", "--write-config"};
 	const char *issuer = option("--issuer");
 	bool found = issuer == NULL;
 	json_t *known = NULL, *entry;
 	size_t i;
 
-	if (source.kind != KIND_HARBOR && (issuer != NULL || option("--robot-tokens") != NULL))
-		usage_error("--issuer and --robot-tokens apply only to Harbor, "
-			    "and %s is not Harbor",
-			    source.address.host);
+	for (i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++)
+		if (source.kind != KIND_HARBOR && option(harbor_only[i]) != NULL)
+			usage_error("%s applies only to Harbor, and %s is not Harbor",
+				    harbor_only[i], source.address.host);
 	if (issuer != NULL)
 		known = list_registry(strstr(issuer, "ldap") == issuer ? "admin/directories"
 								       : "admin/issuers");
@@ -31,8 +32,9 @@ void check_harbor_options(void)
 	if (!found)
 		fail("--issuer %s is not the URL of an identity provider or directory here",
 		     issuer);
-	if (option("--robot-tokens") != NULL && !is_dry_run())
-		open_token_file();
+	if (writes_config())
+		check_config_file();
+	open_robot_files();
 }
 
 static json_t *require_list(const char *path, const char *fields)
@@ -44,20 +46,15 @@ static json_t *require_list(const char *path, const char *fields)
 	return reply.body;
 }
 
-static void add_project(json_t *list, json_t *project)
+static void list_repositories(json_t *list, json_t *project)
 {
-	const char *name = text_at(project, "name"), *target = or_else(option("--to"), name);
-	const char *base = format("projects/%s/repositories", name);
-	bool is_public = equal(text_at(project, "metadata.public"), "true");
+	const char *base = format("projects/%s/repositories", text_at(project, "name"));
 	json_t *repositories =
 		       require_list(format("%s?page_size=100", base), "name description"),
 	       *entry;
 	size_t i;
 
-	if (*source.address.path == '\0' && option("--to") != NULL)
-		target = format("%s/%s", target, name);
-	json_object_set(project, "target", pack("s", target));
-	json_object_set(projects, name, project);
+	json_object_set(project, "is_empty", json_boolean(json_array_size(repositories) == 0));
 	json_array_foreach(repositories, i, entry) {
 		/* Harbor decodes a repository's name twice. */
 		const char *segment =
@@ -66,8 +63,30 @@ static void add_project(json_t *list, json_t *project)
 		json_array_append(list, pack("{ss ss++ ss* ss}", "name", text_at(entry, "name"),
 					     "api_path", base, "/", segment, "readme",
 					     string_at(entry, "description"), "visibility",
-					     is_public ? "public" : "private"));
+					     visibility_of(project)));
 	}
+}
+
+static void add_project(json_t *list, json_t *project)
+{
+	const char *name = text_at(project, "name"), *target = or_else(option("--to"), name);
+	bool is_named = *source.address.path != '\0';
+	/* A cache lists every upstream tag, so they are copied only on request. */
+	bool is_cache =
+		integer_at(project, "registry_id") != 0 && (!is_named || writes_config());
+	const json_t *owner;
+
+	if (!is_named && option("--to") != NULL)
+		target = format("%s/%s", target, name);
+	owner = find_owner(first_segment(target));
+	json_object_update(project,
+			   pack("{ss sb sb}", "target", target, "is_cache", is_cache,
+				"has_namesake",
+				option("--to") == NULL && member(owner, "path") != NULL &&
+					!is_organization(owner)));
+	json_object_set(projects, name, project);
+	if (!is_cache && !writes_config() && !true_at(project, "has_namesake"))
+		list_repositories(list, project);
 }
 
 json_t *list_harbor(void)
@@ -79,31 +98,90 @@ json_t *list_harbor(void)
 	json_t *list = pack("[]"), *project;
 	size_t i;
 
-	if (projects == NULL)
+	if (projects == NULL) {
 		projects = json_object();
+		names = json_object();
+	}
+	lists_whole_site |= wanted == NULL;
 	json_array_foreach(found, i, project) {
 		const char *name = text_at(project, "name");
 
+		json_object_set(names, name, json_true());
 		if (wanted != NULL && !equal(name, wanted))
 			continue;
 		if (!repository_valid(name, strlen(name)) || strchr(name, '/') != NULL)
-			report_skipped(name, "is not a valid project name");
-		else if (wanted == NULL && integer_at(project, "registry_id") != 0)
-			report_skipped(
-				name,
-				"is a proxy cache; importing %s/%s copies every upstream tag",
-				source.address.host, name);
+			report_unchecked(name, "is not a valid project name");
 		else
 			add_project(list, project);
 	}
 	return list;
 }
 
+bool harbor_has_path(void)
+{
+	const char *path = source.address.path;
+
+	return *path != '\0' ? json_object_get(projects, path) != NULL
+			     : json_object_size(projects) > 0;
+}
+
+bool is_harbor_project(const char *name)
+{
+	return json_object_get(names, name) != NULL;
+}
+
+/* Harbor's API has no identifier of the installation, but a project's creation time is one. */
+void recognize_harbor(void)
+{
+	json_t *known = load_records(KNOWN_PROJECTS), *unknown = pack("[]"), *project, *key;
+	const char *name;
+	size_t i;
+
+	json_object_foreach(projects, name, project) {
+		const char *host;
+
+		if (string_at(project, "creation_time") == NULL)
+			continue;
+		key = pack("s", format("%lld %.255s %.40s", integer_at(project, "project_id"),
+				       name, text_at(project, "creation_time")));
+		if ((host = json_string_value(json_object_get(known, as_text(key)))) == NULL)
+			json_array_append(unknown, key);
+		else if (option("--former-host") == NULL)
+			source.name = host;
+	}
+	if (option("--former-host") == NULL && !equal(source.name, source.address.host))
+		notice("%s is the Harbor that was imported from %s", source.address.host,
+		       source.name);
+	json_array_foreach(unknown, i, key)
+		add_record(KNOWN_PROJECTS, as_text(key), source.name);
+}
+
+static void note_result(const struct project *p, enum result result, const char *text)
+{
+	if (writes_config())
+		add_comment(p->owner, format("%s: %s", p->name, text));
+	if (!writes_config() || result == RESULT_FAILED)
+		report_result(result, p->name, text);
+}
+
+void note(const struct project *p, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	note_result(p, RESULT_SKIPPED, arena_vprintf(invocation.arena, fmt, args));
+	va_end(args);
+}
+
 json_t *read_harbor(const struct project *p, const char *what, struct reply reply)
 {
 	if (reply.error == NULL)
 		return reply.body;
-	report_skipped(p->name, "cannot read %s: %s", what, reply.error);
+	/* Without the list, --prune would leave revoked grants in place. */
+	note_result(p,
+		    is_verification() || option("--prune") != NULL ? RESULT_FAILED
+								   : RESULT_SKIPPED,
+		    format("cannot read %s: %s", what, reply.error));
 	return NULL;
 }
 
@@ -114,42 +192,15 @@ json_t *list_project(const struct project *p, const char *what, const char *list
 		fetch_list(format("projects/%s/%s?page_size=100", p->name, list), NULL));
 }
 
-const char *find_applied(const char *key)
+const char *list_name(const struct project *p, const char *what)
 {
-	if (applied == NULL)
-		applied = json_incref(load_records(source.address.host));
-	return json_string_value(json_object_get(applied, key));
+	return format("%s of %s in %s", what, p->name, p->target);
 }
 
-void record_applied(const char *key, const char *result)
+const char *former_key(const struct project *p, const char *method, const char *suffix,
+		       const json_t *body)
 {
-	json_object_set(applied, key, pack("s", result));
-	add_record(source.address.host, key, result);
-	save_records();
-}
-
-void apply_once(const struct project *p, const char *description, const char *method,
-		const char *suffix, const char *body)
-{
-	const char *path = format("%s%s", p->owner_path, suffix);
-	const char *key = format("%s %s %s", method, path, body);
-
-	if (find_applied(key) != NULL)
-		return;
-	if (!is_dry_run() &&
-	    !check_reply(format("%s: %s", p->name, description),
-			 call_registry(method, path, parse_json(body, "the request"))))
-		return;
-	record_applied(key, "");
-	notice("%s", description);
-}
-
-void grant_role(const struct project *p, const char *kind, const char *name, const char *role)
-{
-	apply_once(
-		p, format("grant %s on %s/%s to %s", role, p->owner, p->pattern, name), "POST",
-		"/package-roles",
-		as_json(pack("{ss ss ss}", kind, name, "role", role, "pattern", p->pattern)));
+	return format("%s orgs/%s%s %s", method, p->owner, suffix, as_json(body));
 }
 
 /* A role on all packages below the target must not reach another project's packages, or change
@@ -157,98 +208,126 @@ void grant_role(const struct project *p, const char *kind, const char *name, con
 static void choose_pattern(struct project *p)
 {
 	const char *key = format("project %s", p->target), *slash = strrchr(p->target, '/');
+	const char *holder = find_source_record(key);
+	bool is_requested = option("--issuer") != NULL || option("--robot-tokens") != NULL ||
+			    option("--robot-secrets") != NULL || writes_config();
 
-	if (!equal(with_dashes(slash != NULL ? slash + 1 : p->target), p->prefix))
+	if (!equal(with_dashes(slash != NULL ? slash + 1 : p->target), with_dashes(p->name)))
 		p->obstacle =
 			format("%s is not named after the project: import with --to %s/%s",
 			       p->target, p->target, p->name);
-	else if (find_applied(key) == NULL && option("--issuer") == NULL &&
-		 option("--robot-tokens") == NULL && has_records_below(p->target))
+	else if (holder != NULL && *holder != '\0' && !equal(holder, p->name))
+		p->obstacle = format("%s has the project %s", p->target, holder);
+	else if (holder == NULL && !is_requested && has_records_below(p->target))
 		p->obstacle = format("%s has earlier imports: pass --issuer or --robot-tokens",
 				     p->target);
 	else
 		p->pattern = after_first_segment(format("%s/*", p->target));
-	if (p->pattern != NULL && find_applied(key) == NULL)
-		record_applied(key, "");
+	if (p->pattern != NULL)
+		set_source_record(key, p->name);
 }
 
-static void visit_projects(void (*visit)(const struct project *p))
+/* Returns whether the project's configuration can be translated. */
+static bool find_organization(struct project *p)
 {
-	const char *name;
-	json_t *listed;
+	const json_t *owner = find_owner(p->owner);
+	enum result lack = is_verification() ? RESULT_FAILED : RESULT_SKIPPED;
 
-	json_object_foreach(projects, name, listed) {
-		struct arena *outer = begin_scope();
-		const char *target = text_at(listed, "target");
-		const json_t *owner = find_owner(first_segment(target));
-		struct project p = {.listed = listed,
-				    .name = name,
-				    .prefix = with_dashes(name),
-				    .target = target,
-				    .owner = text_at(owner, "name"),
-				    .owner_path = text_at(owner, "path")};
+	p->organization = find_object(NULL, "organizations", p->owner, NULL);
+	if (true_at(p->listed, "has_namesake"))
+		note_result(
+			p, RESULT_FAILED,
+			format("%s is a user here. Rename the user to keep the image names, or "
+			       "import the project separately with --to",
+			       p->owner));
+	else if (member(owner, "path") != NULL && !is_organization(owner))
+		note(p, "members and robots were not imported: only organizations have teams");
+	else if (p->is_cache && !writes_config() &&
+		 find_object(p->organization, "cache", "", NULL)->live == NULL)
+		note_result(p, lack,
+			    format("is a proxy cache: create it with --write-config. Importing "
+				   "%s/%s copies every upstream tag",
+				   source.address.host, p->name));
+	else if (writes_config() || member(owner, "error") == NULL)
+		return true;
+	else if (true_at(p->listed,
+			 "is_empty")) /* otherwise its repositories report the error */
+		note_result(p, lack, text_at(owner, "error"));
+	return false;
+}
 
-		if (member(owner, "error") == NULL) { /* its repositories report the error */
-			choose_pattern(&p);
-			json_object_set(listed, "has_pattern", json_boolean(p.pattern != NULL));
-			visit(&p);
-		}
-		end_scope(outer);
+static void translate_project(json_t *listed)
+{
+	struct project p = {.listed = listed,
+			    .name = text_at(listed, "name"),
+			    .target = text_at(listed, "target"),
+			    .owner = first_segment(text_at(listed, "target")),
+			    .is_cache = true_at(listed, "is_cache")};
+
+	if (find_organization(&p)) {
+		choose_teams(&p);
+		choose_pattern(&p);
+		if (p.pattern == NULL)
+			json_object_set(listed, "package_roles", team_roles(p.prefix));
+		add_organization(p.name, p.organization, AFTER_REVIEW);
+		translate_members(&p);
+		translate_robots(&p);
+		translate_settings(&p);
 	}
+	if (!p.is_cache)
+		translate_rules(&p);
 }
 
 json_t *harbor_package_roles(const char *project)
 {
-	return true_at(json_object_get(projects, project), "has_pattern")
-		       ? NULL
-		       : team_roles(with_dashes(project));
+	return member(json_object_get(projects, project), "package_roles");
 }
 
-static void import_access(const struct project *p)
+static bool is_deleted_project(const char *name)
 {
-	report_untranslated_rules(p);
-	if (is_organization(find_owner(p->owner))) {
-		import_members(p);
-		import_robots(p);
+	return is_administrator && *name != '\0' && !is_harbor_project(name);
+}
+
+static void report_people(void)
+{
+	struct reply reply = fetch_list("users?page_size=100", "username");
+	json_t *user;
+	size_t i;
+
+	if (reply.error != NULL)
+		report_unchecked(source.address.host, "cannot list the users: %s", reply.error);
+	json_array_foreach(reply.body, i, user)
+		report_login(text_at(user, "username"), "needs `packhouse login` or a token");
+}
+
+void import_harbor_configuration(void)
+{
+	const char *name;
+	json_t *listed;
+
+	begin_entries();
+	is_administrator = lists_whole_site &&
+			   true_at(fetch_object("users/current").body, "sysadmin_flag");
+	if (lists_whole_site && !is_administrator && (is_verification() || writes_config()))
+		report_result(RESULT_FAILED, source.address.host,
+			      "the login is not an administrator of Harbor, so projects may be "
+			      "missing; use one, or name the projects");
+	json_object_foreach(projects, name, listed)
+		translate_project(listed);
+	if (is_verification() && is_administrator)
+		report_people();
+	apply_entries(BEFORE_IMAGES);
+	if (writes_config()) {
+		apply_entries(AFTER_IMAGES);
+		if (lists_whole_site)
+			describe_site();
+		write_config_file();
 	} else {
-		report_skipped(
-			p->name,
-			"members and robots were not imported: only organizations have teams");
+		check_revocations(is_deleted_project);
 	}
 }
 
-void import_harbor_access(void)
+void finish_harbor_configuration(void)
 {
-	visit_projects(import_access);
-}
-
-/* A quota applies to a whole account, and one that is already set here is kept. */
-static void import_quota(const struct project *p)
-{
-	json_t *summary = read_harbor(p, "the quota",
-				      fetch_object(format("projects/%s/summary", p->name)));
-	json_t *size = member(summary, "quota.hard.storage"), *body;
-	struct reply current;
-
-	if (json_integer_value(size) <= 0)
-		return;
-	if (!equal(p->pattern, "*")) {
-		report_skipped(p->name,
-			       "the quota of %s was not set. It would apply to all of %s: use "
-			       "`packhouse quota set %s`",
-			       as_size(size), p->owner, p->owner);
-		return;
-	}
-	current = call_registry("GET", format("%s/quota", p->owner_path), NULL);
-	body = pack("{sO sO? sO?}", "size", size, "warn_size",
-		    member(current.body, "warn_size"), "versions",
-		    member(current.body, "versions"));
-	if (check_reply(p->name, current) && json_is_null(member(current.body, "size")))
-		apply_once(p, format("set the quota of %s to %s", p->owner, as_size(size)),
-			   "PUT", "/quota", as_json(body));
-}
-
-void import_harbor_quotas(void)
-{
-	visit_projects(import_quota);
+	apply_entries(AFTER_IMAGES);
 }

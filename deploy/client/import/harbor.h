@@ -1,37 +1,76 @@
-/* What the files that import a Harbor project share. */
+/* What the files that translate a Harbor project share. */
 #pragma once
 
-#include "deploy/client/import/import.h"
+#include "deploy/client/import/entries.h"
+
+#define NOT_TRANSLATED "not translated: "
 
 struct project {
 	const json_t *listed; /* Harbor's object */
 	const char *name;
-	const char *prefix; /* of its teams */
 	const char *target; /* the prefix of its packages here */
-	const char *owner, *owner_path;
+	const char *owner;
+	struct object *organization;
+	const char *prefix;   /* of its teams */
 	const char *pattern;  /* matches exactly its packages within the owner, or NULL */
 	const char *obstacle; /* why there is no pattern */
+	bool is_cache;
+	bool needs_adoption; /* a release that kept no records of members has imported it */
 };
 
-/* Returns the body. After an error, it reports that `what` cannot be read, and returns NULL. */
+/* Whether the organization has no other packages, so that its settings can be the project's. */
+static inline bool has_own_organization(const struct project *p)
+{
+	return equal(p->pattern, "*");
+}
+
+/* harbor.c */
+
+/* Adds a comment to the configuration file, or else a line to the report. */
+void note(const struct project *p, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Returns the body. After an error, it notes that `what` cannot be read, and returns NULL. */
 json_t *read_harbor(const struct project *p, const char *what, struct reply reply);
 /* The same for a list below the project's path. */
 json_t *list_project(const struct project *p, const char *what, const char *list);
+/* The `list` of an entry. */
+const char *list_name(const struct project *p, const char *what);
+/* The `former_key` of an entry. */
+const char *former_key(const struct project *p, const char *method, const char *suffix,
+		       const json_t *body);
+bool is_harbor_project(const char *name);
 
-/* The recorded result of a change that an import has made, or NULL. */
-const char *find_applied(const char *key);
-void record_applied(const char *key, const char *result);
-/* Sends a request below the owner's path, unless an import has already done so. A dry run only
- * prints the description. */
-void apply_once(const struct project *p, const char *description, const char *method,
-		const char *suffix, const char *body);
-/* Gives a "team" or "robot" a role on p->pattern. */
-void grant_role(const struct project *p, const char *kind, const char *name, const char *role);
+/* harbor_access.c */
 
-void import_members(const struct project *p);
+/* Adds an organization that the importing administrator owns, unless it exists. */
+void add_organization(const char *project, struct object *organization, enum timing timing);
+/* Sets p->prefix and p->needs_adoption. */
+void choose_teams(struct project *p);
+void translate_members(const struct project *p);
+/* The project's team with this role. */
+struct object *find_team(const struct project *p, const char *role);
 /* Returns {team: role}. */
 json_t *team_roles(const char *prefix);
-void import_robots(const struct project *p);
-/* Opens the file of --robot-tokens. */
-void open_token_file(void);
-void report_untranslated_rules(const struct project *p);
+/* Returns an entry that gives a "team" or "robot" a role on p->pattern. */
+struct entry role_entry(const struct project *p, const char *kind, const char *name,
+			const char *role);
+struct entry team_member_entry(const struct project *p, struct object *team, const char *login,
+			       const char *list);
+
+/* harbor_robots.c */
+
+/* Opens the files of --robot-tokens and --robot-secrets. */
+void open_robot_files(void);
+void translate_robots(const struct project *p);
+
+/* harbor_rules.c */
+
+void translate_rules(const struct project *p);
+
+/* harbor_settings.c */
+
+/* Adds one field of the organization's only object in `section`. A value that is set here
+ * stays. */
+void add_single_setting(const struct project *p, struct entry e, const char *section);
+void translate_settings(const struct project *p);
+/* Lists the settings of the whole site in the configuration file. */
+void describe_site(void);

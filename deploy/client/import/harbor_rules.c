@@ -1,73 +1,208 @@
 /*
- * Lists the rules of a Harbor project in the report. They select what to keep, so an inexact
- * translation could delete images.
+ * Translates the immutability and retention rules of a Harbor project. A rule whose meaning
+ * would change is only described, because it could then block pushes or delete images.
  */
 #include "deploy/client/import/harbor.h"
 
-#define PREFIX "not translated: "
+#define PATTERNS_MAX 20 /* in a list of the retention document */
+#define DAYS_MAX     3650
 
-/* Joins one field of all entries, and marks the selectors that exclude. */
-static const char *join_field(const json_t *list, const char *field)
+static bool excludes(const json_t *selector)
 {
-	json_t *parts = pack("[]"), *entry;
+	return strstr(lowercase(text_at(selector, "decoration")), "excludes") != NULL;
+}
+
+static const char *describe_selectors(const json_t *selectors)
+{
+	json_t *parts = pack("[]"), *selector;
 	size_t i;
 
-	json_array_foreach(list, i, entry) {
-		bool excludes =
-			strstr(lowercase(text_at(entry, "decoration")), "excludes") != NULL;
-
-		json_array_append(parts,
-				  pack("s+", excludes ? "except " : "", text_at(entry, field)));
-	}
+	json_array_foreach(selectors, i, selector)
+		json_array_append(parts, pack("s+", excludes(selector) ? "except " : "",
+					      text_at(selector, "pattern")));
 	return as_enumeration(parts);
 }
 
 static const char *describe_scope(const json_t *rule)
 {
-	return format("tags %s in %s", join_field(member(rule, "tag_selectors"), "pattern"),
-		      join_field(member(rule, "scope_selectors.repository"), "pattern"));
+	return format("tags %s in %s", describe_selectors(member(rule, "tag_selectors")),
+		      describe_selectors(member(rule, "scope_selectors.repository")));
 }
 
-static void report_retention(const struct project *p, const char *id)
+/* Returns patterns that match exactly what the only selector's pattern does, or NULL. */
+static json_t *translate_selector(const json_t *selectors, bool is_path)
+{
+	const json_t *selector = json_array_get(selectors, 0);
+
+	if (json_array_size(selectors) != 1 ||
+	    !has_word("doublestar", or_else(string_at(selector, "kind"), "doublestar")))
+		return NULL;
+	return owned(parse_doublestar(invocation.arena, text_at(selector, "pattern"), is_path));
+}
+
+/* Appends the rule's tags in the syntax of `fixed_tags`. An exclusion would affect the whole
+ * list. */
+static bool append_tags(json_t *list, const json_t *rule, bool may_exclude)
+{
+	const json_t *by_tag = member(rule, "tag_selectors"),
+		     *by_name = member(rule, "scope_selectors.repository");
+	json_t *tags = translate_selector(by_tag, false),
+	       *packages = translate_selector(by_name, true), *added = pack("[]"), *package,
+	       *tag;
+	bool is_exclusion = excludes(json_array_get(by_tag, 0));
+	size_t i, k;
+
+	if (tags == NULL || packages == NULL || excludes(json_array_get(by_name, 0)) ||
+	    (is_exclusion && !may_exclude) ||
+	    json_array_size(packages) * (json_array_size(tags) + is_exclusion) +
+			    json_array_size(list) >
+		    PATTERNS_MAX)
+		return false;
+	json_array_foreach(packages, i, package) {
+		const char *prefix =
+			equal(as_text(package), "*") ? "" : format("%s:", as_text(package));
+
+		if (is_exclusion)
+			json_array_append(added, pack("s+", prefix, "*"));
+		json_array_foreach(tags, k, tag)
+			json_array_append(added, pack("s++", is_exclusion ? "!" : "", prefix,
+						      as_text(tag)));
+	}
+	return json_array_extend(list, added) == 0;
+}
+
+static json_t *enabled_rules(const json_t *rules)
+{
+	json_t *enabled = pack("[]"), *rule;
+	size_t i;
+
+	json_array_foreach(rules, i, rule)
+		if (!true_at(rule, "disabled"))
+			json_array_append(enabled, rule);
+	return enabled;
+}
+
+static void translate_immutability(const struct project *p)
+{
+	json_t *rules =
+		enabled_rules(list_project(p, "the immutability rules", "immutabletagrules"));
+	json_t *tags = pack("[]"), *rule;
+	size_t i;
+
+	json_array_foreach(rules, i, rule)
+		if (!has_own_organization(p))
+			note(p,
+			     NOT_TRANSLATED
+			     "immutable %s, because the project has no organization of its own",
+			     describe_scope(rule));
+		else if (!append_tags(tags, rule, json_array_size(rules) == 1))
+			note(p,
+			     NOT_TRANSLATED
+			     "immutable %s, because no patterns here match exactly these tags",
+			     describe_scope(rule));
+	if (json_array_size(tags) > 0)
+		add_single_setting(
+			p,
+			(struct entry){.description = format("the immutable tags %s in %s",
+							     as_enumeration(tags), p->owner),
+				       .timing = AFTER_REVIEW,
+				       .fields = pack("{sO}", "fixed_tags", tags),
+				       .field = "fixed_tags"},
+			"retention");
+}
+
+static bool uses_pull_times(const json_t *rule)
+{
+	return has_word("nDaysSinceLastPull latestPulledN latestActiveK",
+			text_at(rule, "template"));
+}
+
+/*
+ * Harbor keeps what any rule selects, whereas only the first matching rule counts here. The
+ * rules that count images must therefore select the same tags, so that they merge into one.
+ * Returns why they cannot be translated, or NULL.
+ */
+static const char *merge_rule(json_t *document, const json_t *rule)
+{
+	const char *template = text_at(rule, "template");
+	const char *condition = equal(template, "latestPushedK") ? "newest" : "pushed_within";
+	const json_t *by_tag = member(rule, "tag_selectors"),
+		     *by_name = member(rule, "scope_selectors.repository");
+	json_t *tags = translate_selector(by_tag, false),
+	       *packages = translate_selector(by_name, true);
+	json_t *merged = json_array_get(member(document, "rules"), 0),
+	       *count = json_object_get(member(rule, "params"), template);
+
+	if (uses_pull_times(rule))
+		return "the import does not copy pull times";
+	if (equal(template, "always"))
+		return append_tags(member(document, "protect"), rule, false)
+			       ? NULL
+			       : "no patterns here match exactly these tags";
+	if (!has_word("latestPushedK nDaysSinceLastPush", template) ||
+	    !json_is_integer(count) || json_integer_value(count) < 0 ||
+	    json_integer_value(count) > DAYS_MAX)
+		return "no condition here is equivalent";
+	if (tags == NULL || packages == NULL || excludes(json_array_get(by_tag, 0)) ||
+	    excludes(json_array_get(by_name, 0)))
+		return "no patterns here match exactly these tags";
+	if (merged == NULL)
+		json_array_append(member(document, "rules"),
+				  merged = pack("{ss sO sO s{}}", "name", "from Harbor", "tags",
+						tags, "packages", packages, "keep"));
+	if (!json_equal(tags, member(merged, "tags")) ||
+	    !json_equal(packages, member(merged, "packages")) ||
+	    member(member(merged, "keep"), condition) != NULL)
+		return "rules that overlap are combined differently here";
+	json_object_set(member(merged, "keep"), condition,
+			equal(condition, "newest") ? count : pack("s+", as_text(count), "d"));
+	return NULL;
+}
+
+static void translate_retention(const struct project *p, const char *id)
 {
 	json_t *policy = read_harbor(p, "the retention rules",
 				     fetch_object(format("retentions/%s", encoded(id))));
-	json_t *rule, *value;
+	json_t *rules = enabled_rules(member(policy, "rules")),
+	       *document = pack("{s[] s[]}", "protect", "rules"), *rule, *value;
+	const char *obstacle = has_own_organization(p)
+				       ? NULL
+				       : "the project has no organization of its own",
+		   *key;
+	bool needs_pull_times = false;
 	size_t i;
 
-	json_array_foreach(member(policy, "rules"), i, rule) {
-		const char *kept = text_at(rule, "template"), *key;
+	json_array_foreach(rules, i, rule) {
+		needs_pull_times |= uses_pull_times(rule);
+		obstacle = or_else(obstacle, merge_rule(document, rule));
+	}
+	if (needs_pull_times && !is_verification())
+		notice("warning: a retention rule of %s depends on pull times, which Harbor resets for every image that an "
+		       "import copies. Turn off the schedule of that rule, or Harbor may delete images that are in use",
+		       p->name);
+	if (obstacle == NULL && json_array_size(member(document, "rules")) > 0) {
+		note(p,
+		     "inactive retention rules; after the final import, preview them and add them to `retention`: %s",
+		     as_json(document));
+		return;
+	}
+	json_array_foreach(rules, i, rule) {
+		const char *kept = text_at(rule, "template");
 
 		json_object_foreach(member(rule, "params"), key, value)
 			kept = format("%s %s", kept, as_text(value));
-		if (!true_at(rule, "disabled"))
-			report_skipped(p->name, PREFIX "retention rule: keep %s of %s", kept,
-				       describe_scope(rule));
+		note(p, NOT_TRANSLATED "retention rule: keep %s of %s, because %s", kept,
+		     describe_scope(rule),
+		     or_else(obstacle, "images that match no rule are kept here"));
 	}
 }
 
-void report_untranslated_rules(const struct project *p)
+void translate_rules(const struct project *p)
 {
-	const json_t *metadata = member(p->listed, "metadata");
-	const char *allowed = join_field(member(p->listed, "cve_allowlist.items"), "cve_id");
-	json_t *immutable = list_project(p, "the immutability rules", "immutabletagrules");
-	json_t *webhooks = list_project(p, "the webhooks", "webhook/policies"), *entry;
-	size_t i;
+	const char *id = text_at(p->listed, "metadata.retention_id");
 
-	if (*text_at(metadata, "retention_id") != '\0')
-		report_retention(p, text_at(metadata, "retention_id"));
-	json_array_foreach(immutable, i, entry)
-		if (!true_at(entry, "disabled"))
-			report_skipped(p->name, PREFIX "immutable %s", describe_scope(entry));
-	json_array_foreach(webhooks, i, entry)
-		if (true_at(entry, "enabled"))
-			report_skipped(p->name, PREFIX "webhook %s", text_at(entry, "name"));
-	if (equal(text_at(metadata, "prevent_vul"), "true"))
-		report_skipped(p->name, PREFIX "pull policy: severity %s",
-			       text_at(metadata, "severity"));
-	if (equal(text_at(metadata, "enable_content_trust"), "true") ||
-	    equal(text_at(metadata, "enable_content_trust_cosign"), "true"))
-		report_skipped(p->name, PREFIX "pull policy: signatures required");
-	if (*allowed != '\0')
-		report_skipped(p->name, PREFIX "allowed vulnerabilities: %s", allowed);
+	if (*id != '\0')
+		translate_retention(p, id);
+	if (p->prefix != NULL)
+		translate_immutability(p);
 }

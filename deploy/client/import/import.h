@@ -12,6 +12,8 @@ enum source_kind { KIND_GITHUB, KIND_HUB, KIND_HARBOR, KIND_REGISTRY };
 
 extern struct source {
 	struct source_address address; /* of the operand that is being listed */
+	const char
+		*name; /* the host under which imports are recorded, even after it has moved */
 	enum source_kind kind;
 	const char *api;		 /* the URL of the management API */
 	const char *api_name;		 /* the same without credentials, for messages */
@@ -28,24 +30,51 @@ struct reply {
 
 /* A source repository while it is being imported. */
 struct repository {
-	const json_t *listed; /* an element of list_sources() */
+	json_t *listed; /* an element of list_sources() */
 	const char *name, *package;
 	json_t *owner;
 	json_t *target;	      /* the fields that all its steps have */
 	json_t *push_times;   /* by tag or digest */
 	json_t *untagged;     /* [{digest}], as the source's API lists them */
 	json_t *update_times; /* GitHub's updated_at, by digest */
+	json_t *sizes;	      /* Harbor's size of each image, by digest */
 	json_t *wanted;	      /* [{tag, digest, pushed_at}] to copy */
 	json_t *unordered;    /* the same for images that are here, but lack their push time */
 	int tags, present, wanted_tags, moved;
-	bool is_new;   /* the package has yet to get its settings */
-	json_t *blobs; /* in a dry run, the size of each missing blob */
+	const char *some_tag;	/* of the source, or NULL */
+	const char *visibility; /* of the package, or NULL if it does not exist */
+	bool is_new;		/* the package has yet to get its settings */
+	json_t *blobs;		/* in a dry run, the size of each missing blob */
 	json_int_t quota_left, versions_left;
 };
 
+/* is_dry_run() is then true as well. */
+static inline bool is_verification(void)
+{
+	return option("--verify") != NULL;
+}
+
+static inline bool writes_config(void)
+{
+	return option("--write-config") != NULL;
+}
+
+/* Whether the untagged images that the source's API lists are included. */
+static inline bool wants_untagged(void)
+{
+	return option("--untagged") != NULL || is_verification();
+}
+
 static inline bool copies_untagged(void)
 {
-	return option("--untagged") != NULL || option("--in-place") != NULL;
+	return wants_untagged() || option("--in-place") != NULL;
+}
+
+/* Harbor counts each request for a manifest as a pull, so a dry run takes the sizes from its
+ * API. */
+static inline bool estimates_sizes(void)
+{
+	return is_dry_run() && source.kind == KIND_HARBOR && option("--in-place") == NULL;
 }
 
 /* session.c */
@@ -77,6 +106,10 @@ bool has_records_below(const char *scope);
 void add_record(const char *scope, const char *key, const char *value);
 void save_records(void);
 void migrate_records(void);
+/* The records whose scope is the source: {key: value}. They include those of a dry run. */
+json_t *source_records(void);
+const char *find_source_record(const char *key);
+void set_source_record(const char *key, const char *value);
 
 /* owners.c */
 
@@ -109,6 +142,8 @@ struct step_result {
 /* Runs a step, and repeats it for whatever failed temporarily. `images` may be NULL. */
 struct step_result run_step(enum step_kind kind, const json_t *owner, json_t *fields,
 			    json_t *images);
+/* Decides whether the next steps send the source's login. */
+void use_login(bool on);
 void delete_rule(void);
 void delete_abandoned_rules(void);
 
@@ -131,7 +166,9 @@ void select_source(void);
 /* Returns [{name, package, visibility, readme, repository, api_path}] for all operands. */
 json_t *list_sources(void);
 bool source_lists_untagged(void);
-/* Fills r->push_times and r->untagged. Returns an error message, or NULL. */
+/* The visibility of a package, repository or project in the source's API, or NULL. */
+const char *visibility_of(const json_t *object);
+/* Fills r->push_times, r->sizes and r->untagged. Returns an error message, or NULL. */
 const char *list_versions(struct repository *r);
 
 /* compare.c */
@@ -147,16 +184,30 @@ void copy_repository(struct repository *r);
 
 /* settings.c */
 
-/* Sets r->is_new. Returns an error message if the package must not be created. */
-const char *check_new_package(struct repository *r);
+/* A request below the package's path, as its publisher. */
+struct reply call_package(const struct repository *r, const char *method, const char *suffix,
+			  const json_t *body);
 void apply_package_settings(const struct repository *r);
+
+/* visibility.c */
+
+/* Sets r->is_new. Returns an error message if the package must not get the wanted images. */
+const char *check_visibility(struct repository *r);
+/* Call this when a new package has its settings. */
+void record_visibility(const struct repository *r);
 
 /* harbor.c */
 
 void check_harbor_options(void);
 json_t *list_harbor(void);
-void import_harbor_access(void);
-void import_harbor_quotas(void);
+/* Whether the current operand is a project or a site that exists, although it may be empty. */
+bool harbor_has_path(void);
+/* Sets source.name if this Harbor was imported from another address. */
+void recognize_harbor(void);
+/* Applies or writes the configuration. The second function applies what must follow the images.
+ */
+void import_harbor_configuration(void);
+void finish_harbor_configuration(void);
 /* Returns {team: role} for a new package, or NULL if the teams have roles on all packages. */
 json_t *harbor_package_roles(const char *project);
 
@@ -165,7 +216,7 @@ json_t *harbor_package_roles(const char *project);
 enum result { RESULT_COPIED, RESULT_SAME, RESULT_FAILED, RESULT_SKIPPED };
 
 extern struct totals {
-	json_int_t untagged, untagged_skipped;
+	json_int_t untagged, untagged_skipped, untagged_compared;
 	bool has_unlisted;	       /* a list of versions could not be read */
 	size_t repositories, finished; /* for the progress bar */
 } totals;
@@ -176,6 +227,16 @@ const char *image_name(const struct repository *r, const json_t *image);
 void report_unlisted(const struct repository *r, size_t images);
 void report_result(enum result result, const char *subject, const char *reason);
 void report_skipped(const char *subject, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* The same, but a verification fails. */
+void report_unchecked(const char *subject, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* A grant that the source has revoked, but that this registry still had. */
+void report_revoked(const char *subject, const char *grantee, const char *grant,
+		    bool is_removed);
+/* Makes a verification name a login of the source that will not work here. The first reason
+ * counts. */
+void report_login(const char *name, const char *reason);
+/* Reports the wanted images of a verification. */
+void report_missing(const struct repository *r);
 /* Reports a failed request as skipped. */
 bool check_reply(const char *subject, struct reply reply);
 void report_batch(struct repository *r, const json_t *report);

@@ -32,6 +32,19 @@ json_t *find_active_user(const json_t *users)
 	return NULL;
 }
 
+/* A publisher stays an admin of the package, even if the source revokes the role of an owner.
+ */
+static json_t *choose_publisher(const json_t *users)
+{
+	json_t *user;
+	size_t i;
+
+	json_array_foreach(users, i, user)
+		if (json_equal(member(user, "id"), member(administrator(), "id")))
+			return user;
+	return find_active_user(users);
+}
+
 /* Returns an error message, or NULL. */
 static const char *look_up_owner(json_t *owner, const char *name)
 {
@@ -39,19 +52,17 @@ static const char *look_up_owner(json_t *owner, const char *name)
 	struct reply reply;
 	json_t *user;
 
-	if (strpbrk(name, "._") != NULL)
-		return format(
-			"%s is not a valid owner name: import it separately, with --to %s",
-			name, with_dashes(name));
 	if (*name == '\0' || (reply = call_registry("GET", path, NULL)).status == 404 ||
 	    reply.status == 301)
-		return format("there is no user or organization %s: run "
-			      "`packhouse org add %s --owner USERNAME`, or use --to",
-			      name, name);
+		return format(
+			"there is no user or organization %s: %s, or use --to", name,
+			source.kind == KIND_HARBOR
+				? "apply the file of --write-config"
+				: format("run `packhouse org add %s --owner USERNAME`", name));
 	user = require_reply(reply);
 	if (equal(string_at(user, "type"), "Organization")) {
 		path = format("orgs/%s", encoded(name));
-		user = find_active_user(list_registry(format("%s/members?role=admin", path)));
+		user = choose_publisher(list_registry(format("%s/members?role=admin", path)));
 	}
 	json_object_update(owner,
 			   pack("{ss sO* sO*}", "path", path, "publisher",

@@ -8,10 +8,14 @@
 #include "deploy/client/url.h"
 #include "proto/model/name.h"
 
-#define DIGITS	      "0123456789"
-#define ALNUM	      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
-#define UNIX_TIME_MIN 1000000000
-#define RECORD_MAX    2000
+#define DIGITS		 "0123456789"
+#define ALNUM		 "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
+#define UNIX_TIME_MIN	 1000000000
+#define RECORD_MAX	 2000
+#define WILDCARDS_MAX	 8
+#define PATTERN_MAX	 128
+#define ALTERNATIVES_MAX 20
+#define HASH_DIGITS	 32
 
 static bool is_number(const char *text)
 {
@@ -103,4 +107,103 @@ json_t *parse_tag_record(const char *line)
 json_t *parse_change_record(const char *line)
 {
 	return split_record(line, ' ', '\t');
+}
+
+/* A single wildcard of Harbor does not match a slash, but every wildcard here does. */
+static bool convert_pattern(char *pattern, bool is_path)
+{
+	size_t len = strlen(pattern), wildcards = 0;
+	char *end = pattern;
+
+	if (is_path &&
+	    (strcmp(pattern, "**") == 0 || (len > 3 && strcmp(pattern + len - 3, "/**") == 0)))
+		len -= 2;
+	if (*pattern == '\0' || len > PATTERN_MAX ||
+	    strspn(pattern,
+		   is_path ? "abcdefghijklmnopqrstuvwxyz" DIGITS "._-/" : ALNUM "._-*?") < len)
+		return false;
+	for (const char *c = pattern; *c != '\0'; c++)
+		if (*c != '*' || end == pattern || end[-1] != '*') {
+			wildcards += *c == '*' || *c == '?';
+			*end++ = *c;
+		}
+	*end = '\0';
+	return wildcards < WILDCARDS_MAX;
+}
+
+json_t *parse_doublestar(struct arena *a, const char *text, bool is_path)
+{
+	size_t len = strlen(text);
+	bool is_list = len > 2 && *text == '{' && text[len - 1] == '}';
+	char *rest = is_list ? arena_memdup(a, text + 1, len - 2)
+			     : arena_strdup(a, len > 0 ? text : "**");
+	json_t *patterns = json_array();
+
+	while (rest != NULL) {
+		char *pattern = strsep(&rest, is_list ? "," : "");
+
+		if (!convert_pattern(pattern, is_path) ||
+		    json_array_size(patterns) == ALTERNATIVES_MAX) {
+			json_decref(patterns);
+			return NULL;
+		}
+		json_array_append_new(patterns, json_string(pattern));
+	}
+	return patterns;
+}
+
+/* Splits a line into exactly `count` values. None of Harbor's has a separator or a quote. */
+static bool split_row(char *line, const char **values, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		char *value = strsep(&line, ",;\t");
+
+		if (value == NULL)
+			return false;
+		values[i] = value += strspn(value, " \"");
+		for (char *end = value + strlen(value);
+		     end > value && strchr(" \"", end[-1]) != NULL;)
+			*--end = '\0';
+	}
+	return line == NULL || line[strspn(line, ",;\t ")] == '\0';
+}
+
+const char *parse_robot_rows(struct arena *a, const char *text, json_t *rows)
+{
+	enum { ID, NAME, SALT, SECRET, COLUMNS };
+	char *rest = arena_strdup(a, text), *line;
+	bool has_header = false;
+
+	for (size_t number = 1; (line = strsep(&rest, "\n")) != NULL; number++) {
+		const char *v[COLUMNS];
+
+		line[strcspn(line, "\r")] = '\0';
+		if (line[strspn(line, ",;\t ")] == '\0')
+			continue;
+		if (!split_row(line, v, COLUMNS))
+			return arena_printf(
+				a,
+				"line %zu does not have the four columns id, name, salt and secret",
+				number);
+		if (!has_header) {
+			if (strcasecmp(arena_printf(a, "%s,%s,%s,%s", v[ID], v[NAME], v[SALT],
+						    v[SECRET]),
+				       "id,name,salt,secret") != 0)
+				return arena_printf(a, "line %zu must be id,name,salt,secret",
+						    number);
+			has_header = true;
+		} else if (!is_number(v[ID]) || *v[NAME] == '\0' ||
+			   (*v[SECRET] != '\0' &&
+			    (*v[SALT] == '\0' || strlen(v[SECRET]) != HASH_DIGITS ||
+			     strspn(v[SECRET], DIGITS "abcdef") != HASH_DIGITS)) ||
+			   json_object_set_new(rows, v[ID],
+					       json_pack("{ss ss ss}", "name", v[NAME], "salt",
+							 v[SALT], "secret", v[SECRET])) < 0) {
+			return arena_printf(
+				a,
+				"line %zu needs a number, a name, a salt and a hash of %d hexadecimal digits",
+				number, HASH_DIGITS);
+		}
+	}
+	return has_header ? NULL : "the file is empty";
 }

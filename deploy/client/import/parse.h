@@ -1,4 +1,5 @@
-/* Parses the import's operands, a source's paging and rate limits, and old progress files. */
+/* Parses the import's operands, a source's paging and rate limits, old progress files, and
+ * Harbor's patterns and robots. */
 #pragma once
 
 #include <jansson.h>
@@ -28,3 +29,11 @@ int parse_delay(const char *text, time_t now);
  */
 json_t *parse_tag_record(const char *line);    /* PACKAGE:TAG DIGEST [HOST/REPOSITORY] */
 json_t *parse_change_record(const char *line); /* HOST KEY<tab>RESULT */
+
+/* Returns patterns of Packhouse that match exactly the same tags or, with `is_path`, package
+ * names as a doublestar pattern of Harbor. The caller owns the array. NULL: there are none. */
+json_t *parse_doublestar(struct arena *a, const char *text, bool is_path);
+
+/* Adds {ID: {name, salt, secret}} from a CSV export of Harbor's table `robot` to `rows`.
+ * Returns an error message, or NULL. */
+const char *parse_robot_rows(struct arena *a, const char *text, json_t *rows);

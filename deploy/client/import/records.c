@@ -3,7 +3,10 @@
  *
  *   scope     key                         value
  *   PACKAGE   TAG                         DIGEST HOST/REPOSITORY; old records lack the source
- *   HOST      a change made for Harbor    its result, if any
+ *   HOST      visibility PACKAGE          the source's visibility; see visibility.c
+ *   HOST      an entry's object and field JSON; see entries.c
+ *   HOST      robot ID, teams of …        the names that Harbor's objects have here
+ *   HOST      METHOD PATH BODY            nothing; releases up to 0.5.0 read only this form
  *
  * Releases up to 0.4.0 kept the same records in DIR/import/led and DIR/import/applied. Those
  * files stay for a downgrade. The scope MIGRATED_FILES has the size and time of each that was
@@ -55,7 +58,8 @@ static void buffer_record(json_t *record, bool overwrite)
 {
 	if (unsaved == NULL)
 		unsaved = json_array();
-	json_array_append(unsaved, record);
+	json_array_insert(unsaved, overwrite ? 0 : json_array_size(unsaved),
+			  record); /* the first for a key counts */
 	if (json_array_size(unsaved) == RECORDS_PER_REQUEST)
 		flush_records(overwrite);
 }
@@ -70,6 +74,31 @@ void add_record(const char *scope, const char *key, const char *value)
 void save_records(void)
 {
 	flush_records(true);
+}
+
+json_t *source_records(void)
+{
+	static json_t *records;
+
+	if (records == NULL)
+		records = json_incref(load_records(source.name));
+	return records;
+}
+
+const char *find_source_record(const char *key)
+{
+	return json_string_value(json_object_get(source_records(), key));
+}
+
+void set_source_record(const char *key, const char *value)
+{
+	json_t *old = json_object_get(source_records(), key);
+
+	if (equal(json_string_value(old), value))
+		return;
+	owned(json_incref(old)); /* callers may still use it */
+	json_object_set(source_records(), key, pack("s", value));
+	add_record(source.name, key, value);
 }
 
 /* The registry's records are newer than the file, whose last line for a key counts. This

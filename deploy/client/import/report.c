@@ -15,6 +15,7 @@ static size_t counts[RESULT_SKIPPED + 1];
 static json_t *results[RESULT_SKIPPED + 1];
 static json_int_t adopted_layers, copied_layers, copied_bytes;
 static json_t *plan;
+static json_t *revoked, *logins;
 static json_t *planned_blobs, *adoptable_blobs; /* sizes by digest */
 
 void begin_report(void)
@@ -22,6 +23,8 @@ void begin_report(void)
 	for (int result = 0; result <= RESULT_SKIPPED; result++)
 		results[result] = pack("[]");
 	plan = pack("[]");
+	revoked = pack("[]");
+	logins = pack("{}");
 	planned_blobs = pack("{}");
 	adoptable_blobs = pack("{}");
 }
@@ -39,7 +42,9 @@ void report_result(enum result result, const char *subject, const char *reason)
 	counts[result]++;
 	if (reason != NULL)
 		json_array_append(results[result],
-				  pack("{ss ss}", "image", subject, "reason", reason));
+				  pack("{ss ss}", "image",
+				       *subject != '\0' ? subject : source.address.host,
+				       "reason", reason));
 	else if (option("--json") != NULL && !is_dry_run())
 		json_array_append(results[result], pack("s", subject));
 }
@@ -51,6 +56,44 @@ void report_skipped(const char *subject, const char *fmt, ...)
 	va_start(args, fmt);
 	report_result(RESULT_SKIPPED, subject, arena_vprintf(invocation.arena, fmt, args));
 	va_end(args);
+}
+
+void report_unchecked(const char *subject, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	report_result(is_verification() ? RESULT_FAILED : RESULT_SKIPPED, subject,
+		      arena_vprintf(invocation.arena, fmt, args));
+	va_end(args);
+}
+
+void report_revoked(const char *subject, const char *grantee, const char *grant,
+		    bool is_removed)
+{
+	json_array_append(revoked,
+			  pack("{ss ss ss sb}", "image",
+			       *subject != '\0' ? subject : source.address.host, "grantee",
+			       grantee, "reason", grant, "removed", is_removed));
+}
+
+void report_login(const char *name, const char *reason)
+{
+	if (is_verification())
+		json_object_update_missing(
+			logins, pack("{s{ss ss}}", name, "image", name, "reason", reason));
+}
+
+void report_missing(const struct repository *r)
+{
+	json_t *image;
+	size_t i;
+
+	json_array_foreach(r->wanted, i, image)
+		report_result(RESULT_FAILED, image_name(r, image),
+			      true_at(image, "lost_layers")	 ? "has lost layers here"
+			      : member(image, "current") != NULL ? "has moved at the source"
+								 : "is missing here");
 }
 
 void report_unlisted(const struct repository *r, size_t images)
@@ -145,12 +188,12 @@ static int compare_notes(const void *left, const void *right)
 	return order != 0 ? order : strcmp(text_at(a, "reason"), text_at(b, "reason"));
 }
 
-static void print_notes(enum result result, const char *heading)
+static void print_notes(const json_t *unsorted, const char *heading)
 {
-	json_t *notes = sorted_array(results[result], compare_notes), *note;
+	json_t *notes = sorted_array(unsorted, compare_notes), *note;
 	size_t width = 0, i;
 
-	if (counts[result] > 0)
+	if (json_array_size(notes) > 0)
 		printf("\n%s\n", heading);
 	json_array_foreach(notes, i, note)
 		width = MAX(width, strlen(text_at(note, "image")));
@@ -158,6 +201,22 @@ static void print_notes(enum result result, const char *heading)
 		if (i == 0 || !json_equal(note, json_array_get(notes, i - 1)))
 			print_line("  %-*s  %s", (int)width, text_at(note, "image"),
 				   text_at(note, "reason"));
+}
+
+static void print_revoked(void)
+{
+	json_t *removed = pack("[]"), *remaining = pack("[]"), *grant;
+	size_t i;
+
+	json_array_foreach(revoked, i, grant)
+		json_array_append(true_at(grant, "removed") ? removed : remaining, grant);
+	print_notes(removed, "Revoked at the source, and removed here:");
+	print_notes(
+		remaining,
+		option("--prune") == NULL
+			? "Revoked at the source, but still granted here (pass --prune or --keep-access):"
+		: is_dry_run() ? "Revoked at the source, and would be removed here:"
+			       : "Revoked at the source, but still granted here:");
 }
 
 static void print_untagged(void)
@@ -184,7 +243,9 @@ static void print_plan(void)
 					  COLUMN("TAGS", "tags"), COLUMN("NEW", "added"),
 					  COLUMN("MOVED", "moved"), {"SIZE", "size", as_size},
 					  COLUMN("VISIBILITY", "visibility")));
-		printf("\n%s would be copied; shared layers are counted once.\n",
+		printf(estimates_sizes()
+			       ? "\nUp to %s would be copied; shared layers are counted for each image.\n"
+			       : "\n%s would be copied; shared layers are counted once.\n",
 		       size_text(sum_values(planned_blobs)));
 		if (option("--in-place") != NULL)
 			print_line("Layers that would be imported in place: %zu (%s). SIZE "
@@ -195,8 +256,9 @@ static void print_plan(void)
 	if (counts[RESULT_SAME] > 0)
 		print_line("Tags that are already imported: %zu.", counts[RESULT_SAME]);
 	print_untagged();
-	print_notes(RESULT_FAILED, "Cannot be imported:");
-	print_notes(RESULT_SKIPPED, "Would be skipped:");
+	print_notes(results[RESULT_FAILED], "Cannot be imported:");
+	print_notes(results[RESULT_SKIPPED], "Would be skipped:");
+	print_revoked();
 }
 
 static void print_summary(void)
@@ -209,8 +271,9 @@ static void print_summary(void)
 			   copied_layers);
 	if (copies_untagged())
 		print_untagged();
-	print_notes(RESULT_FAILED, "Failed (run the command again to retry):");
-	print_notes(RESULT_SKIPPED, "Skipped:");
+	print_notes(results[RESULT_FAILED], "Failed (run the command again to retry):");
+	print_notes(results[RESULT_SKIPPED], "Skipped:");
+	print_revoked();
 	printf("\nNot imported: %s.\n", NOT_IMPORTED[source.kind]);
 	if (!copies_untagged())
 		print_untagged();
@@ -220,9 +283,10 @@ static json_t *summary_json(void)
 {
 	json_t *layers = pack("{sI sI}", "adopted", adopted_layers, "copied", copied_layers);
 
-	return pack("{sO sO sO sO ss sO* sO? sO?}", "copied", results[RESULT_COPIED], "same",
-		    results[RESULT_SAME], "failed", results[RESULT_FAILED], "left",
-		    results[RESULT_SKIPPED], "not_told", NOT_IMPORTED[source.kind], "layers",
+	return pack("{sO sO sO sO sO ss sO* sO? sO?}", "copied", results[RESULT_COPIED],
+		    "revoked", revoked, "same", results[RESULT_SAME], "failed",
+		    results[RESULT_FAILED], "left", results[RESULT_SKIPPED], "not_told",
+		    NOT_IMPORTED[source.kind], "layers",
 		    option("--in-place") != NULL ? layers : NULL, "untagged",
 		    copies_untagged() ? pack("I", totals.untagged) : NULL, "untagged_skipped",
 		    source_lists_untagged() && !totals.has_unlisted
@@ -230,14 +294,63 @@ static json_t *summary_json(void)
 			    : NULL);
 }
 
+static bool print_verification(void)
+{
+	size_t problems = counts[RESULT_FAILED] + json_array_size(revoked);
+	json_t *stopping = pack("[]"), *login;
+	const char *name;
+
+	json_object_foreach(logins, name, login)
+		json_array_append(stopping, login);
+	if (option("--json") != NULL) {
+		print_json(pack("{sb sI sI sO sO sO sO}", "passed", problems == 0, "tags",
+				(json_int_t)counts[RESULT_SAME], "untagged",
+				totals.untagged_compared, "failed", results[RESULT_FAILED],
+				"revoked", revoked, "left", results[RESULT_SKIPPED], "logins",
+				stopping));
+		return problems == 0;
+	}
+	print_line("Compared %s with %s: %s the same, and %s checked.",
+		   counted(totals.repositories, "package"), source.address.host,
+		   format("%s %s", counted(counts[RESULT_SAME], "tag"),
+			  counts[RESULT_SAME] == 1 ? "is" : "are"),
+		   format("%s %s", counted((size_t)totals.untagged_compared, "untagged image"),
+			  totals.untagged_compared == 1 ? "was" : "were"));
+	print_notes(results[RESULT_SKIPPED], "Different here:");
+	print_notes(stopping, "These logins will stop working:");
+	if (source.kind != KIND_HARBOR)
+		puts("\nNo login of the source works here. Its users and permissions were not compared.");
+	print_notes(results[RESULT_FAILED], "Missing or not checked:");
+	print_revoked();
+	if (problems > 0)
+		print_line("\nDo not turn off the source: %s.", counted(problems, "problem"));
+	else
+		puts("\nNo image is missing, and none is more visible than at the source without a decision here.");
+	return problems == 0;
+}
+
 bool print_report(void)
 {
-	if (option("--json") != NULL)
+	bool passed = counts[RESULT_FAILED] == 0;
+
+	if (is_verification())
+		passed = print_verification();
+	else if (writes_config() && option("--json") != NULL)
+		for (size_t i = 0; i < json_array_size(results[RESULT_FAILED]); i++)
+			notice("packhouse: %s",
+			       as_json(json_array_get(results[RESULT_FAILED], i)));
+	else if (writes_config())
+		print_notes(results[RESULT_FAILED], "The file is incomplete:");
+	else if (option("--json") != NULL)
 		print_json(is_dry_run() ? plan : summary_json());
 	else if (is_dry_run())
 		print_plan();
 	else
 		print_summary();
+	if (option("--json") != NULL && is_dry_run() && !is_verification() &&
+	    json_array_size(revoked) > 0)
+		notice("revoked at the source: %s",
+		       as_json(revoked)); /* the plan is an array */
 	flush_output();
-	return counts[RESULT_FAILED] == 0;
+	return passed;
 }

@@ -5,8 +5,8 @@
 #include "deploy/client/import/import.h"
 #include "proto/model/base64.h"
 
-static struct reply call_package(const struct repository *r, const char *method,
-				 const char *suffix, const json_t *body)
+struct reply call_package(const struct repository *r, const char *method, const char *suffix,
+			  const json_t *body)
 {
 	const char *path = format("%s/packages/container/%s%s", text_at(r->owner, "path"),
 				  encoded(after_first_segment(r->package)), suffix);
@@ -17,33 +17,6 @@ static struct reply call_package(const struct repository *r, const char *method,
 static void put_setting(const struct repository *r, const char *suffix, const json_t *body)
 {
 	check_reply(r->package, call_package(r, "PUT", suffix, body));
-}
-
-static int audience_of(const char *visibility)
-{
-	return equal(visibility, "public") ? 2 : equal(visibility, "internal");
-}
-
-/* The owner's default visibility must not expose a private image, even briefly. */
-const char *check_new_package(struct repository *r)
-{
-	const char *visibility = or_else(string_at(r->listed, "visibility"), "public"),
-		   *initial;
-	struct reply reply;
-
-	if (source.kind == KIND_REGISTRY || r->present > 0 || json_array_size(r->wanted) == 0 ||
-	    member(r->owner, "error") != NULL)
-		return NULL;
-	reply = call_package(r, "GET", "?include=tags", NULL);
-	if (reply.status == 0 || reply.status >= 429)
-		return reply.error;
-	r->is_new = json_array_size(member(reply.body, "tags")) == 0;
-	initial = text_at(r->owner, "settings.default_package_visibility");
-	if (!r->is_new || audience_of(initial) <= audience_of(visibility))
-		return NULL;
-	return format("the source is %s, but new packages of %s are %s by default: change that "
-		      "default before the import",
-		      visibility, text_at(r->owner, "name"), initial);
 }
 
 /* Docker Hub's list of repositories has only the short description. */
@@ -93,4 +66,5 @@ void apply_package_settings(const struct repository *r)
 		roles = harbor_package_roles(first_segment(r->name));
 	json_object_foreach(roles, team, role)
 		put_setting(r, format("/access/teams/%s", team), pack("{sO}", "role", role));
+	record_visibility(r);
 }

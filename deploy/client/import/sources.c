@@ -71,12 +71,29 @@ bool source_lists_untagged(void)
 	return source.kind == KIND_GITHUB || source.kind == KIND_HARBOR;
 }
 
+const char *visibility_of(const json_t *object)
+{
+	if (source.kind == KIND_HARBOR)
+		return equal(text_at(object, "metadata.public"), "true") ? "public" : "private";
+	if (source.kind == KIND_HUB)
+		return true_at(object, "is_private") ? "private" : "public";
+	return string_at(object, "visibility");
+}
+
 void select_source(void)
 {
+	struct source_address former;
 	const char *api, *at;
 
 	for (size_t i = 0; operand(i) != NULL; i++)
 		select_operand(i);
+	former = source.address;
+	if (option("--former-host") != NULL &&
+	    parse_source(invocation.arena, option("--former-host"), &former) != NULL)
+		usage_error(
+			"--former-host %s: expected the host that earlier imports named, such as harbor.example.org",
+			option("--former-host"));
+	source.name = former.host;
 	if (equal(arguments_find(&invocation.args, "--in-place"), ""))
 		usage_error(
 			"--in-place needs the source's rootdirectory; use / if it has none");
@@ -224,11 +241,11 @@ static json_t *list_hub(void)
 	json_array_foreach(reply.body, i, entry) {
 		const char *name = text_at(entry, "name");
 
-		json_array_append(
-			list, pack("{ss++ ss++ ss* ss}", "name", text_at(entry, "namespace"),
-				   "/", name, "api_path", base, "/", encoded(name), "readme",
-				   string_at(entry, "description"), "visibility",
-				   true_at(entry, "is_private") ? "private" : "public"));
+		json_array_append(list, pack("{ss++ ss++ ss* ss}", "name",
+					     text_at(entry, "namespace"), "/", name, "api_path",
+					     base, "/", encoded(name), "readme",
+					     string_at(entry, "description"), "visibility",
+					     visibility_of(entry)));
 	}
 	return list;
 }
@@ -257,10 +274,10 @@ json_t *list_sources(void)
 {
 	json_t *chosen = pack("[]");
 
-	if (source.kind != KIND_REGISTRY) {
+	if (source.kind != KIND_REGISTRY)
 		log_in_to_source();
+	if (source.kind != KIND_REGISTRY && source.kind != KIND_HARBOR)
 		run_listing(NULL);
-	}
 	for (size_t i = 0; operand(i) != NULL; i++) {
 		const char *hint = "not found, or the credentials have no access to it";
 		size_t before = json_array_size(chosen);
@@ -274,9 +291,14 @@ json_t *list_sources(void)
 					    : source.kind == KIND_HUB	 ? list_hub()
 					    : source.kind == KIND_HARBOR ? list_harbor()
 									 : list_catalog(&hint));
-		if (json_array_size(chosen) == before)
+		if (json_array_size(chosen) == before &&
+		    (source.kind != KIND_HARBOR || !harbor_has_path()))
 			report_result(RESULT_FAILED, operand(i), hint);
 		end_scope(outer);
+	}
+	if (source.kind == KIND_HARBOR) { /* its API treats a wrong login as anonymous */
+		recognize_harbor();
+		run_listing(NULL);
 	}
 	return chosen;
 }
@@ -294,7 +316,7 @@ const char *list_versions(struct repository *r)
 	const struct version_list *list = &lists[source.kind];
 	struct reply reply = fetch_list(
 		format("%s/%s", text_at(r->listed, "api_path"), list->path),
-		format("%s %s metadata tags updated_at", list->reference, list->time));
+		format("%s %s metadata tags updated_at size", list->reference, list->time));
 	json_t *version, *tag;
 	size_t i, k;
 
@@ -305,6 +327,7 @@ const char *list_versions(struct repository *r)
 
 		json_object_set(r->push_times, reference, member(version, list->time));
 		json_object_set(r->update_times, reference, member(version, "updated_at"));
+		json_object_set(r->sizes, reference, member(version, "size"));
 		json_array_foreach(tags, k, tag) /* only Harbor's have a time */
 			json_object_set(r->push_times, text_at(tag, "name"),
 					member(tag, list->time));

@@ -12,6 +12,7 @@
 
 static json_t *rule; /* as the API returns it */
 static json_t *token_service;
+static bool is_anonymous;
 
 struct backoff {
 	int tries, waited;
@@ -39,6 +40,12 @@ void delete_rule(void)
 		delete_remote(rule);
 	json_decref(rule);
 	rule = NULL;
+}
+
+void use_login(bool on)
+{
+	is_anonymous = !on;
+	delete_rule();
 }
 
 void delete_abandoned_rules(void)
@@ -77,7 +84,8 @@ static struct reply prepare_rule(const json_t *owner)
 				   "interval", 0, "allow_private_network", true,
 				   "ca_certificate", ca, "token_url", token_service,
 				   "api_prefix", option("--api-prefix"), "username",
-				   source.username, "password", source.password));
+				   is_anonymous ? NULL : source.username, "password",
+				   is_anonymous ? NULL : source.password));
 	if (reply.error == NULL)
 		rule = json_incref(reply.body);
 	return reply;
@@ -143,6 +151,10 @@ static void trust_token_service(json_t *origin)
 	if (uses_tls(source.address.origin) && !uses_tls(as_text(origin)))
 		fail("refusing to send the credentials for %s to %s, which does not use HTTPS",
 		     source.address.host, as_text(origin));
+	if (!equal(source.name, source.address.host) &&
+	    equal(strstr(as_text(origin), "//"), format("//%s", source.name)))
+		fail("%s still sends logins to its former address %s: set its external URL to %s",
+		     source.address.host, source.name, source.address.origin);
 	token_service = json_incref(origin);
 	delete_rule();
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "deploy/client/invocation.h"
+#include "deploy/client/apply/kinds.h"
 #include "proto/model/name.h"
 
 static inline json_int_t integer_at(const json_t *json, const char *path)
@@ -31,12 +31,7 @@ static inline const char *after_first_segment(const char *path)
 	return slash != NULL ? slash + 1 : path;
 }
 
-static inline const char *lowercase(const char *text)
-{
-	return login_fold(invocation.arena, text, strlen(text));
-}
-
-/* Replaces the dots and underscores, which the names of accounts and teams cannot have. */
+/* Replaces the dots and underscores, which the names of users and robots cannot have. */
 static inline const char *with_dashes(const char *name)
 {
 	return login_from_outside(invocation.arena, name, strlen(name));

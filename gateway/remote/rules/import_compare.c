@@ -1,13 +1,14 @@
 /*
  * Compares a repository of an import's source with its package. An unchanged tag costs one HEAD
- * request, and one list of referrers for each image. The command decides which tags it may
- * overwrite, because it keeps the record of earlier imports.
+ * request, and one list of referrers for each of its manifests. The command decides which tags
+ * it may overwrite, because it keeps the record of earlier imports.
  */
 #include <string.h>
 
 #include "gateway/remote/rules/import.h"
 #include "gateway/transfer/adopt.h"
 #include "proto/json/strict_json.h"
+#include "proto/model/access.h"
 
 #define REFERRERS_MAX 100000
 
@@ -139,8 +140,9 @@ static int await_package_has(struct rule *r, struct arena *a, const struct refer
 	return rc == ERR_NOT_FOUND ? 0 : rc < 0 ? rc : rc == 0;
 }
 
-static int await_new_referrers(struct comparison *c, struct rule *r, struct arena *a,
-			       const struct digest *subject, json_t *missing)
+/* Appends each referrer of `subject` to `missing`, or to `parts` if the package has it. */
+static int await_sort_referrers(struct comparison *c, struct rule *r, struct arena *a,
+				const struct digest *subject, json_t *missing, json_t *parts)
 {
 	json_t *listed = arena_own_json(a, json_object()), *value;
 	struct reference ref = {.is_digest = true};
@@ -150,36 +152,54 @@ static int await_new_referrers(struct comparison *c, struct rule *r, struct aren
 
 	rc = peer_side.await_referrers(r, a, subject, listed);
 	c->step->rule->no_referrers_api |= r->no_referrers_api;
+	if (r->referrers_refused)
+		json_object_set_new(c->step->report, "referrers_refused", json_true());
 	json_object_foreach(listed, key, value) {
 		if (rc < 0 || digest_parse(key, strlen(key), &ref.digest) < 0)
 			continue;
 		rc = await_package_has(r, a, &ref, &found);
 		if (rc == 0 && ++c->referrers > REFERRERS_MAX)
 			rc = ERR_LIMIT;
-		if (rc == 0)
-			json_array_append_new(missing, json_string(key));
+		if (rc >= 0)
+			json_array_append_new(rc == 0 ? missing : parts, json_string(key));
 	}
 	return rc < 0 ? rc : 0;
 }
 
-/* To save requests, the referrers of an index's child are listed only if one has lost a blob.
- */
+static int await_compare_part(struct comparison *c, struct rule *r, const char *text,
+			      json_t *missing, json_t *parts)
+{
+	struct arena *a = arena_new();
+	struct digest subject, *children = NULL;
+	int rc = digest_parse(text, strlen(text), &subject);
+
+	json_object_set_new(c->subjects, text, json_null());
+	if (rc == 0)
+		rc = await_sort_referrers(c, r, a, &subject, missing, parts);
+	if (rc == 0)
+		rc = await_manifest_children(r->db, a, r->package_id, &subject, &children);
+	for (int i = 0; i < rc; i++)
+		json_array_append_new(parts, json_string(digest_str(a, &children[i])));
+	arena_free(a);
+	return rc < 0 ? rc : 0;
+}
+
+/* Finds the missing referrers of an image, of its platforms and of its other referrers. */
 static int await_compare_referrers(struct comparison *c, struct rule *r, struct arena *a,
 				   const struct digest *subject, json_t *image)
 {
-	struct digest *parts;
-	json_t *missing;
-	int count, rc;
+	json_t *parts = arena_own_json(a, json_pack("[s]", digest_str(a, subject))), *missing;
+	int rc = 0;
 
 	if (json_object_get(c->subjects, digest_str(a, subject)) != NULL)
 		return 0;
-	json_object_set_new(c->subjects, digest_str(a, subject), json_null());
 	json_object_set_new(image, "referrers", missing = json_array());
-	count = await_subjects_of_lost_referrers(r->db, a, r->package_id, subject, &parts);
-	rc = count < 0 ? count : await_new_referrers(c, r, a, subject, missing);
-	for (int i = 0; i < count && rc == 0; i++)
-		if (!digest_equal(&parts[i], subject))
-			rc = await_new_referrers(c, r, a, &parts[i], missing);
+	for (size_t i = 0; i < json_array_size(parts) && rc == 0 && !r->no_referrers_api; i++) {
+		const char *part = json_string_value(json_array_get(parts, i));
+
+		if (json_object_get(c->subjects, part) == NULL)
+			rc = await_compare_part(c, r, part, missing, parts);
+	}
 	return rc;
 }
 
@@ -230,19 +250,31 @@ static int await_compare_tag(struct comparison *c, struct rule *r, struct arena 
 	return 0;
 }
 
+static bool lacks_referrers(const json_t *image)
+{
+	return json_array_size(json_object_get(image, "referrers")) > 0;
+}
+
 /* Harbor keeps the objects of a deleted image until its next garbage collection. */
-static int await_compare_revision(const struct comparison *c, struct rule *r, struct arena *a,
+static int await_compare_revision(struct comparison *c, struct rule *r, struct arena *a,
 				  json_t *image)
 {
 	const char *text = strict_json_text(image, "digest");
+	bool asks_source = !json_is_true(json_object_get(c->step->request, "local_only"));
 	struct reference ref = {.is_digest = true};
 	struct digest found;
 	int rc = digest_parse(text, strlen(text), &ref.digest);
 
 	if (rc == 0)
 		rc = await_package_has(r, a, &ref, &found);
-	if (rc == 0 && !json_is_true(json_object_get(c->step->request, "local_only")))
+	if (rc == 1 && asks_source) {
+		json_object_set_new(image, "current", json_string(text));
+		rc = await_compare_referrers(c, r, a, &ref.digest, image);
+		if (rc == 0 && !lacks_referrers(image))
+			rc = 1;
+	} else if (rc == 0 && asks_source) {
 		rc = await_source_digest(r, a, &ref, &found);
+	}
 	if (rc == 1 || rc == 404)
 		json_object_set_new(image, "absent", json_true());
 	return rc < 0 ? rc : 0;
@@ -272,7 +304,7 @@ static int await_compare_image(void *arg, struct arena *a, size_t i)
 }
 
 /* Keeps an entry that is marked as absent only if the source still lists its tag, and one
- * without a tag only if no tag has its digest. */
+ * without a tag only if it adds to what the tags report. */
 static int await_report_images(struct comparison *c)
 {
 	struct rule *r = c->step->rule;
@@ -291,7 +323,8 @@ static int await_report_images(struct comparison *c)
 		if (tag != NULL && digest != NULL)
 			json_object_set_new(tagged, digest, json_null());
 		if (tag != NULL ? !absent || rc < 0 || json_object_get(listed, tag) != NULL
-				: !absent && json_object_get(tagged, digest) == NULL)
+				: !absent && (json_object_get(tagged, digest) == NULL ||
+					      json_object_get(image, "current") != NULL))
 			json_array_append(kept, image);
 	}
 	return rc == -ECANCELED ? rc : 0;
@@ -307,5 +340,11 @@ int await_import_comparison(struct import_step *step)
 
 	if (rc == 0)
 		rc = await_job_items(run, json_array_size(c.images), await_compare_image, &c);
+	if (rc >= 0 && step->rule->package_id > 0) {
+		rc = await_rule_package_visibility(step->rule->db, step->rule->package_id);
+		if (rc >= 0)
+			json_object_set_new(step->report, "visibility",
+					    json_string(visibility_name((enum visibility)rc)));
+	}
 	return rc < 0 ? rc : await_report_images(&c);
 }

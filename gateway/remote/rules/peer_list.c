@@ -152,6 +152,7 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 		return rule_fail(r, ERR_UPSTREAM, "cannot list the referrers of %s: %s",
 				 digest_str(a, subject), list.refusal);
 	r->no_referrers_api = true;
+	r->referrers_refused |= rc == 401 || rc == 403;
 	if (r->source == &peer_side)
 		return 0;
 	rc = await_read_fallback(r, a, subject, &index);

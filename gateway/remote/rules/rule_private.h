@@ -27,18 +27,19 @@ struct rule {
 	struct job_run *run;
 	struct metadb *db;
 	const struct side *source, *target;
-	const char *peer_name; /* the name to request from the peer */
-	int64_t package_id;    /* 0: it does not exist here */
-	int64_t publisher_id;  /* the user who pushes an import; 0: the account itself */
-	bool no_referrers_api; /* at the peer */
-	bool updating;	       /* the tag exists at the source, and is being copied */
-	bool exporting;	       /* pull policies apply to what is read here */
-	uint64_t body_max;     /* of a request, after the peer's 413; 0: no limit is known */
-	int downloads;	       /* of manifests from the peer */
-	json_t *planned_blobs; /* {digest: size}; if set, this is a dry run */
-	bool quota_full;       /* in a dry run: the real run could store nothing */
-	const char *in_place;  /* an import adopts the objects below this root; or NULL */
-	json_t *adoptable;     /* {digest: size} of those that a dry run has found */
+	const char *peer_name;	/* the name to request from the peer */
+	int64_t package_id;	/* 0: it does not exist here */
+	int64_t publisher_id;	/* the user who pushes an import; 0: the account itself */
+	bool no_referrers_api;	/* at the peer */
+	bool referrers_refused; /* that API exists, but the login may not use it */
+	bool updating;		/* the tag exists at the source, and is being copied */
+	bool exporting;		/* pull policies apply to what is read here */
+	uint64_t body_max;	/* of a request, after the peer's 413; 0: no limit is known */
+	int downloads;		/* of manifests from the peer */
+	json_t *planned_blobs;	/* {digest: size}; if set, this is a dry run */
+	bool quota_full;	/* in a dry run: the real run could store nothing */
+	const char *in_place;	/* an import adopts the objects below this root; or NULL */
+	json_t *adoptable;	/* {digest: size} of those that a dry run has found */
 	int64_t admin_id; /* who queued the import; 0: an older release did not record it */
 	int adopted_blobs, copied_blobs;
 	struct rule_tag tag; /* the one that is being checked */

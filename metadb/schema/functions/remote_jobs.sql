@@ -479,19 +479,6 @@ BEGIN
 		WHERE b.lost_at IS NOT NULL);
 END $$;
 
--- The manifests of an image, at any depth, that have a referrer with a lost blob.
-CREATE OR REPLACE FUNCTION subjects_of_lost_referrers(p_package bigint, p_algorithm smallint, p_digest bytea)
-RETURNS TABLE (algorithm smallint, digest bytea) LANGUAGE sql STABLE AS $$
-	WITH RECURSIVE tree (algorithm, digest) AS (
-		SELECT p_algorithm, p_digest WHERE EXISTS (SELECT FROM blob WHERE lost_at IS NOT NULL)
-		UNION SELECT c.algorithm, c.digest FROM tree t JOIN manifest m USING (algorithm, digest)
-		JOIN manifest_child c ON c.manifest_id = m.id WHERE m.package_id = p_package)
-	SELECT * FROM tree t WHERE (SELECT bool_or(manifest_has_lost_blob(p_package, r.algorithm, r.digest))
-		FROM manifest r WHERE r.package_id = p_package AND r.subject_algorithm = t.algorithm
-		AND r.subject_digest = t.digest AND r.deleted_at IS NULL)
-	LIMIT 1000
-$$;
-
 -- Reserves a blob for a run, so that packages that share it do not upload it at the same time. Returns no row while
 -- another run has it. The reservation ends with the run's lease.
 CREATE OR REPLACE FUNCTION rule_blob_claim(p_remote_id bigint, p_lease uuid, p_name text, p_url text, p_digest text)

@@ -38,3 +38,15 @@ RETURNS void LANGUAGE sql AS $$
 	SELECT remote_job_end(p_remote_id, p_lease, p_interrupted, nullif(p_stamp, -1), p_stamp >= 0, p_failure,
 		p_report, p_tags, p_size)
 $$;
+
+CREATE OR REPLACE FUNCTION subjects_of_lost_referrers(p_package bigint, p_algorithm smallint, p_digest bytea)
+RETURNS TABLE (algorithm smallint, digest bytea) LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE tree (algorithm, digest) AS (
+		SELECT p_algorithm, p_digest WHERE EXISTS (SELECT FROM blob WHERE lost_at IS NOT NULL)
+		UNION SELECT c.algorithm, c.digest FROM tree t JOIN manifest m USING (algorithm, digest)
+		JOIN manifest_child c ON c.manifest_id = m.id WHERE m.package_id = p_package)
+	SELECT * FROM tree t WHERE (SELECT bool_or(manifest_has_lost_blob(p_package, r.algorithm, r.digest))
+		FROM manifest r WHERE r.package_id = p_package AND r.subject_algorithm = t.algorithm
+		AND r.subject_digest = t.digest AND r.deleted_at IS NULL)
+	LIMIT 1000
+$$;
