@@ -547,7 +547,7 @@ def test_harbor_groups_robots_and_quotas_are_imported_once(cluster, docker_regis
     lines = (tmp_path / "tokens").read_text(encoding="ascii")
     assert stat.S_IMODE((tmp_path / "tokens").stat().st_mode) == 0o600
     tokens = dict(line.split("\t")[1:] for line in lines.splitlines())
-    assert list(tokens) == ["docks+ci-1", "docks+taken-14", "docks+cluster"]
+    assert list(tokens) == ["docks+ci-1", "docks+taken-14", "harbor-robots+cluster"]
     assert not any(token in said for token in tokens.values())
     assert docks.get("orgs/docks/robots/ci-1/tokens")[0]["expires_at"] == "2100-01-01T00:00:00Z"
     pusher, _, puller = (Registry(cluster.url(), login, token) for login, token in tokens.items())
