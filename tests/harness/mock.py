@@ -10,11 +10,12 @@ import threading
 class Mock:
     """At 127.0.0.1 or another address. Subclasses have answer(request), a http.server.BaseHTTPRequestHandler."""
 
-    def __init__(self, host="127.0.0.1"):
+    def __init__(self, host="127.0.0.1", port=0):
         answer = {f"do_{method}": lambda request: self.answer(request) for method in ("GET", "HEAD", "POST", "PUT")}
         handler = type("Handler", (http.server.BaseHTTPRequestHandler,), {**answer, "log_message": lambda *_: None})
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
-        self.server = type("Server", (http.server.ThreadingHTTPServer,), {"address_family": family})((host, 0), handler)
+        server = type("Server", (http.server.ThreadingHTTPServer,), {"address_family": family})
+        self.server = server((host, port), handler)
         self.address = f"{f'[{host}]' if ':' in host else host}:{self.server.server_port}"
         self.url = f"http://{self.address}"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
