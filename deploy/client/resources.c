@@ -37,13 +37,41 @@ static const char *without_scheme(const char *url)
 	return separator != NULL ? separator + strlen("://") : url;
 }
 
-const char *without_host(const char *reference)
+/* Skips a scheme, and a first component that has the form of a host. */
+static const char *after_host_form(const char *reference)
 {
 	const char *host = without_scheme(reference);
 	size_t len = strcspn(host, "/");
 
-	/* An owner's name contains neither a dot nor a colon. */
 	return host[len] == '/' && strcspn(host, ".:") < len ? host + len + 1 : reference;
+}
+
+/* Only the registry knows whether team.web is an organization. Its own host is never one. */
+static bool is_organization(const char *name)
+{
+	static json_t *known;
+
+	if (strchr(name, ':') != NULL ||
+	    strcasecmp(name, without_scheme(credentials()->origin)) == 0)
+		return false;
+	if (known == NULL)
+		known = pack("{}");
+	if (json_object_get(known, name) == NULL) {
+		struct response r =
+			http_send("GET", format("users/%s", encoded(name)), NULL, NULL);
+
+		/* After any other failure, the command's own request reports the cause. */
+		json_object_set_new(known, name, json_boolean(r.status != 404));
+	}
+	return json_is_true(json_object_get(known, name));
+}
+
+const char *without_host(const char *reference)
+{
+	const char *rest = after_host_form(reference);
+	const char *first = format("%.*s", (int)strcspn(reference, "/"), reference);
+
+	return rest != reference && is_organization(first) ? reference : rest;
 }
 
 struct full_name split_package(const char *text)
@@ -54,15 +82,16 @@ struct full_name split_package(const char *text)
 	if (name != text &&
 	    strcasecmp(without_scheme(text),
 		       format("%s/%s", without_scheme(credentials()->origin), name)) != 0)
-		fail("%s is not in the registry %s; give OWNER/NAME without a host", text,
-		     credentials()->origin);
+		fail("%s is not in the registry %s; give OWNER/NAME without a host, "
+		     "and check the owner's name",
+		     text, credentials()->origin);
 	return split_at_slash(name, "OWNER/NAME without a tag or digest, such as acme/web",
 			      ":@");
 }
 
 const char *split_version(const char **reference)
 {
-	const char *name = without_host(*reference), *end = strpbrk(name, ":@"), *version;
+	const char *name = after_host_form(*reference), *end = strpbrk(name, ":@"), *version;
 
 	if (end == NULL)
 		return NULL;

@@ -9,7 +9,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
 
-#define CURSOR_WORD_MAX 300 /* bytes; enough for a login and a package name */
+#define CURSOR_WORD_MAX 520 /* bytes; enough for a login and a package name */
 
 struct cursor {
 	int64_t id;

@@ -36,15 +36,15 @@ json_t *api_account_brief(struct request *rq, const struct account *a)
 {
 	const char *base = request_base_url(rq);
 	const char *kind = a->kind == ACCOUNT_ORGANIZATION ? "orgs" : "users";
-	json_t *json =
-		json_pack("{s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "login", a->login,
-			  "id", (json_int_t)a->id, "node_id", node_id(rq, a), "avatar_url",
-			  arena_printf(rq->arena, "%s/assets/avatars/%lld?v=" AVATAR_VERSION,
-				       base, (long long)a->id),
-			  "gravatar_id", "", "url",
-			  arena_printf(rq->arena, "%s/api/v3/%s/%s", base, kind, a->login),
-			  "html_url", arena_printf(rq->arena, "%s/%s", base, a->login), "type",
-			  type_name(a), "site_admin", a->site_admin);
+	json_t *json = json_pack(
+		"{s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "login", a->login, "id",
+		(json_int_t)a->id, "node_id", node_id(rq, a), "avatar_url",
+		arena_printf(rq->arena, "%s/assets/avatars/%lld?v=" AVATAR_VERSION, base,
+			     (long long)a->id),
+		"gravatar_id", "", "url",
+		arena_printf(rq->arena, "%s/api/v3/%s/%s", base, kind, a->login), "html_url",
+		arena_printf(rq->arena, "%s%s", base, account_page_path(rq->arena, a->login)),
+		"type", type_name(a), "site_admin", a->site_admin);
 
 	api_urls_account(json, arena_printf(rq->arena, "%s/api/v3/users/%s", base, a->login));
 	return json;

@@ -26,7 +26,8 @@ static int await_find(struct request *rq, struct repository *out)
 	int rc;
 
 	owner = login_fold(rq->arena, owner, strlen(owner));
-	if (!login_valid(owner, strlen(owner)) || !source_repository_valid(name, strlen(name)))
+	if (!organization_name_valid(owner, strlen(owner)) ||
+	    !source_repository_valid(name, strlen(name)))
 		return refuse_absent(rq);
 	rc = await_repository_find(rq->worker->metadb, rq->arena, rq->caller->account_id, owner,
 				   name, out);

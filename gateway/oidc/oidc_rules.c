@@ -119,7 +119,7 @@ static int read_repository(struct arena *a, const char *text, struct oidc_grant 
 		return ERR_SYNTAX;
 	out->owner = login_fold(a, text, (size_t)(slash - text));
 	out->repository = slash + 1;
-	return login_valid(out->owner, strlen(out->owner)) &&
+	return organization_name_valid(out->owner, strlen(out->owner)) &&
 			       repository_name_fine(out->repository)
 		       ? 0
 		       : ERR_SYNTAX;

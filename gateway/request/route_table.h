@@ -315,6 +315,7 @@ ROUTE(GET,    "/settings/tokens",                   PAGE,            web_tokens_
 ROUTE(GET,    "/settings/tokens/new",               PAGE,            web_tokens_get)
 ROUTE(GET,    "/settings/repositories",             PAGE,            web_own_repositories_get)
 ROUTE(GET,    "/settings/repositories/{repo}",      PAGE,            web_own_repositories_get)
+ROUTE(GET,    "/orgs/{org}",                        PAGE,            web_org_get)
 ROUTE(GET,    "/orgs/{org}/packages",               PAGE,            web_org_packages_get)
 ROUTE(GET,    "/orgs/{org}/repositories",           PAGE,            web_repositories_get)
 ROUTE(GET,    "/orgs/{org}/repositories/{repo}",    PAGE,            web_repositories_get)

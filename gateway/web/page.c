@@ -352,12 +352,22 @@ int web_owner_get(struct request *rq)
 	return web_home_get(rq);
 }
 
+/* Like /{login}, also for the names that are reserved or look like files there. */
+int web_org_get(struct request *rq)
+{
+	const char *org = request_param(rq, "org");
+
+	org = login_fold(rq->arena, org, strlen(org));
+	return organization_name_valid(org, strlen(org)) ? web_home_get(rq)
+							 : reply_not_found(rq);
+}
+
 int web_org_packages_get(struct request *rq)
 {
 	const char *org = request_param(rq, "org");
 
 	org = login_fold(rq->arena, org, strlen(org));
-	if (!login_valid(org, strlen(org)))
+	if (!organization_name_valid(org, strlen(org)))
 		return reply_not_found(rq);
 	return reply_page(rq, "packages",
 			  arena_printf(rq->arena, PACKAGE_LIST "&amp;owner=%s", org));
@@ -373,7 +383,8 @@ static const char *package_path(struct request *rq, const char *name, const char
 	const char *login = org != NULL ? org : request_param(rq, "username");
 
 	login = login_fold(rq->arena, login, strlen(login));
-	if (!login_valid(login, strlen(login)) || !repository_valid(name, strlen(name)))
+	if (!organization_name_valid(login, strlen(login)) ||
+	    !repository_valid(name, strlen(name)))
 		return "";
 	return arena_printf(rq->arena, "%s/%s/packages/container/%s%s",
 			    org != NULL ? "orgs" : "users", login,
@@ -516,7 +527,8 @@ int web_github_get(struct request *rq)
 		version = arena_printf(rq->arena, "/%s", id);
 	else if (id != NULL)
 		name = arena_printf(rq->arena, "%s/%s", name, id);
-	if (!login_valid(owner, strlen(owner)) || !repository_valid(name, strlen(name)))
+	if (!organization_name_valid(owner, strlen(owner)) ||
+	    !repository_valid(name, strlen(name)))
 		return reply_not_found(rq);
 	reply_header(rq, "Location", "/users/%s/packages/container/%s%s%s", owner,
 		     *version == '\0' || package_address_is_long(name) ? "package/" : "",
@@ -538,12 +550,12 @@ int web_reference_get(struct request *rq)
 	const char *version = strchr(name, '@') != NULL ? strchr(name, '@') : name + len;
 	const char *package = login_fold(rq->arena, name, len); /* tags keep their case */
 
-	if (!login_valid(owner, owner_len) || login_reserved(owner) ||
+	if (!organization_name_valid(owner, owner_len) || login_reserved(owner) ||
 	    (*name != '\0' && !repository_valid(package, len)) ||
 	    strlen(version) > REFERENCE_MAX)
 		return reply_not_found(rq);
 	if (*name == '\0')
-		reply_header(rq, "Location", "/%s", owner);
+		reply_header(rq, "Location", "%s", account_page_path(rq->arena, owner));
 	else
 		reply_header(rq, "Location", "/users/%s/packages/container/package/%s%s%s",
 			     owner, uri_escape(rq->arena, package, ""),
@@ -558,7 +570,7 @@ static int reply_organization_page(struct request *rq, const char *script, const
 	const char *org = request_param(rq, "org");
 
 	org = login_fold(rq->arena, org, strlen(org));
-	if (!login_valid(org, strlen(org)))
+	if (!organization_name_valid(org, strlen(org)))
 		return reply_not_found(rq);
 	return reply_page(rq, script, arena_printf(rq->arena, "orgs/%s%s", org, data));
 }

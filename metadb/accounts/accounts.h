@@ -2,8 +2,8 @@
  * Users and organizations. Logins are lower case and unique among all accounts; ids are never
  * reused.
  *
- * Logins given here must be folded (login_fold) and, for new accounts, valid and not reserved
- * (login_valid, login_reserved); the database checks that again. Texts returned live in the
+ * Logins given here must be folded (login_fold) and, for new accounts, valid for their kind
+ * (proto/model/name.h); the database checks the syntax again. Texts returned live in the
  * arena. Result codes common to all functions: metadb/core/metadb.h.
  */
 #pragma once

@@ -117,7 +117,7 @@ static void read_entry(struct reading *r, size_t i, const json_t *entry, struct 
 	check_keys(r, i, entry);
 	login = text_of(r, i, entry, "organization");
 	out->organization = login_fold(r->arena, login, strlen(login));
-	if (!login_valid(out->organization, strlen(out->organization)))
+	if (!organization_name_valid(out->organization, strlen(out->organization)))
 		record_error(r, i, "organization",
 			     "must be the name of an organization in this registry");
 	out->kind = kind_of(r, i, entry);

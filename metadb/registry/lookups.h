@@ -33,7 +33,7 @@ struct credential {
 };
 
 /* Any state but anonymous and active is answered 401, on every route. */
-#define CALLER_LOGIN_MAX 79 /* a robot's is ORGANIZATION+NAME */
+#define CALLER_LOGIN_MAX (ORGANIZATION_NAME_MAX + 1 + LOGIN_MAX) /* a robot's: ORG+NAME */
 enum caller_state {
 	CALLER_ANONYMOUS = 0,
 	CALLER_ACTIVE = 1,  /* from here on as caller_state() answers */
@@ -95,8 +95,9 @@ struct authorization {
 	int64_t namespace_id; /* 0: no such account */
 	enum account_kind namespace_kind;
 	/* The package's full name now, if it was asked for by a former one, else "". Reads may
-	 * follow it, changes may not. */
-	char moved_to[REPOSITORY_MAX + 1];
+	 * follow it, changes may not. An owner's rename can make it too long; the extra byte
+	 * keeps the slash, and keeps the truncated name from being another package's. */
+	char moved_to[REPOSITORY_MAX + 2];
 	int64_t package_id; /* 0: no such package; unpublished ones have an id */
 	/* The namespace is a cache. For a name that is not stored, `permissions` has the role
 	 * and visibility that the new package would have. */

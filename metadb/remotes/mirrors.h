@@ -51,6 +51,8 @@ enum mirror_result {
 	MIRROR_NO_ORGANIZATION,
 	MIRROR_SERVER_NAME_TAKEN,
 	MIRROR_TOO_MANY,
+	MIRROR_HOST_IS_ORGANIZATION,
+	MIRROR_SERVER_NAME_IS_ORGANIZATION,
 };
 
 /* Creates or replaces a mirror. Returns an enum mirror_result, or an error. */

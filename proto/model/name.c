@@ -129,6 +129,20 @@ bool login_reserved(const char *login)
 	return false;
 }
 
+bool organization_name_valid(const char *text, size_t len)
+{
+	return len <= ORGANIZATION_NAME_MAX && segment_valid(text, len);
+}
+
+const char *account_page_path(struct arena *a, const char *login)
+{
+	size_t len = strlen(login);
+	bool below_orgs = organization_name_valid(login, len) &&
+			  (!login_valid(login, len) || login_reserved(login));
+
+	return arena_printf(a, "%s/%s", below_orgs ? "/orgs" : "", login);
+}
+
 char *login_fold(struct arena *a, const char *text, size_t len)
 {
 	char *folded = arena_memdup(a, text, len);

@@ -15,6 +15,7 @@
 
 #define LOGIN_MAX      39
 #define REPOSITORY_MAX 255
+#define ORGANIZATION_NAME_MAX 255
 #define TAG_MAX	       128
 
 /* [a-z0-9]+ parts joined by . _ __ or dashes, segments joined by /; ≤ REPOSITORY_MAX. */
@@ -28,13 +29,22 @@ bool tag_valid(const char *text, size_t len);
 bool package_address_is_long(const char *name);
 
 /*
- * A login: 1–39 of [a-z0-9-], no dash at the ends or twice in a row (GitHub's rule), which is a
+ * A user's login: 1–39 of [a-z0-9-], no dash at the ends or twice in a row (GitHub's rule), a
  * subset of a repository segment. Case-fold the input with login_fold() first.
  */
 bool login_valid(const char *text, size_t len);
-/* Words that the registry's own paths use, e.g. "v2", "api", "orgs": never an account's
- * login. */
+/* Words that the registry's own paths use, e.g. "v2", "api", "orgs": never a user's login. */
 bool login_reserved(const char *login);
+/*
+ * An organization's login: any first component of an image name, including reserved words.
+ * Every user's login passes too, so this is also the check for a name of either kind.
+ */
+bool organization_name_valid(const char *text, size_t len);
+/*
+ * The path of an account's web page: /LOGIN, or /orgs/LOGIN if no user could have that login.
+ * account_page_path() in SQL and accountAddress() in the web UI apply the same rule.
+ */
+const char *account_page_path(struct arena *a, const char *login);
 /* A lower-case copy (ASCII). */
 char *login_fold(struct arena *a, const char *text, size_t len);
 /*

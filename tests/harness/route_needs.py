@@ -165,6 +165,7 @@ ROUTES = {
     "/settings/inventory": {"GET": ("page", 200)},
     "/settings/policy": {"GET": ("page", 200)},
     "/{login}": {"GET": ("page", 200)},
+    "/orgs/{org}": {"GET": ("page", 200)},
     **{f"/orgs/{{org}}/{path}": {"GET": ("page", 200)} for path in (
         "people", "teams", "teams/{team_slug}", "repositories", "repositories/{repo}", "inventory")},
     **{f"/organizations/{{org}}/settings/{path}": {"GET": ("page", 200)}

@@ -377,6 +377,12 @@ static void logins(void **state)
 	assert_true(login_reserved("v2"));
 	assert_true(login_reserved("readyz"));
 	assert_false(login_reserved("acme"));
+	assert_true(organization_name_valid("a__b.c--d", 9));
+	assert_false(organization_name_valid("a/b", 3));
+	assert_false(organization_name_valid("", 0));
+	assert_string_equal(account_page_path(a, "acme"), "/acme");
+	assert_string_equal(account_page_path(a, "v2"), "/orgs/v2");
+	assert_string_equal(account_page_path(a, "team.web"), "/orgs/team.web");
 	arena_free(a);
 }
 

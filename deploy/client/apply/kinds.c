@@ -9,6 +9,9 @@
 #define LOGIN_NAME                             \
 	.pattern = "^[a-z0-9]+(-[a-z0-9]+)*$", \
 	.name_rule = "a-z and 0-9, with single hyphens between them"
+#define ORGANIZATION_NAME                                 \
+	.pattern = "^[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*$", \
+	.name_rule = "a-z and 0-9, with . _ __ or hyphens between them"
 #define SLUG_NAME                                         \
 	.pattern = "^[a-z0-9_]([a-z0-9._-]*[a-z0-9_])?$", \
 	.name_rule = "a-z, 0-9 and _, with . or - between them"
@@ -206,7 +209,7 @@ const struct kind kinds[] = {
 	 .item = "users/{name}/auditor", .name_at = "login", .references = {{"", "users"}},
 	 .adjust = adjust_auditor},
 	{.key = "organizations", .list = "organizations", .item = "orgs/{name}",
-	 .create = "admin/organizations", .name_at = "login", LOGIN_NAME,
+	 .create = "admin/organizations", .name_at = "login", ORGANIZATION_NAME,
 	 .rename = "admin/organizations/{name}",
 	 .late = "sso_required max_sign_in_age max_token_lifetime",
 	 .is_permanent = true, .is_shared = true, .is_brief = true},

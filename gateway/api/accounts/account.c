@@ -32,7 +32,7 @@ int api_user_self(struct request *rq)
 }
 
 const char *api_account_login(struct request *rq, const json_t *body, const char *resource,
-			      int *status)
+			      enum account_kind kind, int *status)
 {
 	const char *text = api_json_text(rq, body, resource, "login", true, status);
 	const char *login;
@@ -40,10 +40,22 @@ const char *api_account_login(struct request *rq, const json_t *body, const char
 	if (*status != 0)
 		return NULL;
 	login = login_fold(rq->arena, text, strlen(text));
-	if (login_valid(login, strlen(login)) && !login_reserved(login))
+	if (kind == ACCOUNT_ORGANIZATION
+		    ? organization_name_valid(login, strlen(login))
+		    : login_valid(login, strlen(login)) && !login_reserved(login))
 		return login;
 	*status = api_json_invalid(rq, resource, "login", "invalid");
 	return NULL;
+}
+
+int api_account_login_taken(struct request *rq, const char *resource, const char *login)
+{
+	if (strchr(login, '.') == NULL)
+		return api_json_invalid(rq, resource, "login", "already_exists");
+	return api_json_refuse(
+		rq, resource, "login", "already_exists",
+		"[value_taken] is the current or former name of an organization, or "
+		"the host name of a mirror; choose another name");
 }
 
 /* PATCH /user: the caller changes their own profile. */

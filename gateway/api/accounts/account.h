@@ -7,8 +7,10 @@
 #include "metadb/accounts/accounts.h"
 
 /*
- * The `login` of a body: folded, valid and not reserved. Otherwise *status is that of a
- * refusal.
+ * The `login` of a body: folded, and valid for an account of this kind. Otherwise *status is
+ * that of a refusal.
  */
 const char *api_account_login(struct request *rq, const json_t *body, const char *resource,
-			      int *status);
+			      enum account_kind kind, int *status);
+/* Responds that an account cannot have the `login` of the body, because it is in use. */
+int api_account_login_taken(struct request *rq, const char *resource, const char *login);

@@ -103,7 +103,7 @@ static int await_account(struct request *rq, const char *field, int64_t *id, boo
 	if (login == NULL)
 		return 0;
 	login = login_fold(rq->arena, login, strlen(login));
-	if (!login_valid(login, strlen(login)))
+	if (!organization_name_valid(login, strlen(login)))
 		return invalid(rq, field);
 	rc = await_account_by_login(rq->worker->metadb, rq->arena, login, &found);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
@@ -127,7 +127,7 @@ static int await_repository(struct request *rq, struct package_query *q, bool *n
 	if (slash == NULL || !source_repository_valid(slash + 1, strlen(slash + 1)))
 		return invalid(rq, "repository");
 	owner = login_fold(rq->arena, text, (size_t)(slash - text));
-	if (!login_valid(owner, strlen(owner)))
+	if (!organization_name_valid(owner, strlen(owner)))
 		return invalid(rq, "repository");
 	rc = await_repository_find(rq->worker->metadb, rq->arena, rq->caller->account_id, owner,
 				   slash + 1, &found);

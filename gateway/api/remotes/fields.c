@@ -104,8 +104,8 @@ static int read_organization(struct form *f)
 			      "applies only to a new cache; for an existing one, set the "
 			      "organization's default_package_visibility");
 	if (creates_organization(f))
-		f->change->organization =
-			api_account_login(f->rq, f->body, REMOTE_RESOURCE, &status);
+		f->change->organization = api_account_login(f->rq, f->body, REMOTE_RESOURCE,
+							    ACCOUNT_ORGANIZATION, &status);
 	else if (given(f, "login"))
 		return REJECT(f, "login", "applies only to /admin/remotes");
 	if (visibility != NULL)

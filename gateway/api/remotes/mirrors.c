@@ -99,6 +99,15 @@ int api_mirror_set(struct request *rq)
 		return api_json_refuse(
 			rq, RESOURCE, "server_name", "already_exists",
 			"[value_taken] is already the server name of another mirror");
+	case MIRROR_HOST_IS_ORGANIZATION:
+	case MIRROR_SERVER_NAME_IS_ORGANIZATION:
+		return api_json_refuse(
+			rq, RESOURCE,
+			rc == MIRROR_HOST_IS_ORGANIZATION ? "host" : "server_name",
+			"already_exists",
+			"[value_taken] is the current or former name of another organization, so "
+			"image names that begin with it would be ambiguous; use that organization "
+			"for the mirror");
 	case MIRROR_TOO_MANY:
 		return reply_api_error(rq, 409,
 				       "[limit_reached limit] The registry already has %d "

@@ -30,7 +30,8 @@ const char *api_repository_html_url(struct request *rq, const char *url, const c
 {
 	if (is_web_address(url))
 		return url;
-	return arena_printf(rq->arena, "%s/%s", request_base_url(rq), owner);
+	return arena_printf(rq->arena, "%s%s", request_base_url(rq),
+			    account_page_path(rq->arena, owner));
 }
 
 const char *api_repository_node_id(struct request *rq, int64_t id)

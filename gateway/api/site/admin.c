@@ -28,7 +28,7 @@ int api_admin_user_create(struct request *rq)
 	status = await_api_json(rq, &body);
 	if (status != 0)
 		return status;
-	wanted.login = api_account_login(rq, body, "User", &status);
+	wanted.login = api_account_login(rq, body, "User", ACCOUNT_USER, &status);
 	wanted.email = strict_json_text(body, "email");
 	wanted.name = strict_json_text(body, "name");
 	wanted.suspended = json_is_true(json_object_get(body, "suspended"));
@@ -55,7 +55,7 @@ int api_admin_org_create(struct request *rq)
 	status = await_api_json(rq, &body);
 	if (status != 0)
 		return status;
-	login = api_account_login(rq, body, "Organization", &status);
+	login = api_account_login(rq, body, "Organization", ACCOUNT_ORGANIZATION, &status);
 	admin = api_json_text(rq, body, "Organization", "admin", true, &status);
 	name = strict_json_text(body, "profile_name");
 	if (status != 0)
@@ -63,7 +63,7 @@ int api_admin_org_create(struct request *rq)
 	rc = await_organization_create(rq->worker->metadb, rq->arena, &who, login, name,
 				       login_fold(rq->arena, admin, strlen(admin)), &a);
 	if (rc == ERR_CONFLICT)
-		return api_json_invalid(rq, "Organization", "login", "already_exists");
+		return api_account_login_taken(rq, "Organization", login);
 	if (rc == ERR_NOT_FOUND)
 		return api_json_wrong(rq, "Organization", "admin",
 				      "[user_unavailable] must be the username of an "

@@ -141,7 +141,7 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 		return status;
 	if (kind != ACCOUNT_USER || json_object_get(body, "login") != NULL ||
 	    json_object_get(body, "email") == NULL)
-		login = api_account_login(rq, body, resource, &status);
+		login = api_account_login(rq, body, resource, kind, &status);
 	if (status == 0 && kind == ACCOUNT_USER)
 		status = await_address(rq, body, &a);
 	if (status != 0)
@@ -151,7 +151,7 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 				      "The account's email address was changed");
 	rc = await_account_rename(rq->worker->metadb, &who, a.id, login);
 	if (rc == ERR_CONFLICT)
-		return api_json_invalid(rq, resource, "login", "already_exists");
+		return api_account_login_taken(rq, resource, login);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)

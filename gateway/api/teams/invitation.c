@@ -200,7 +200,7 @@ int api_invitation_sign_up(struct request *rq)
 		status = await_invited(rq, &in);
 	if (status != 0)
 		return status;
-	login = api_account_login(rq, in.body, RESOURCE, &status);
+	login = api_account_login(rq, in.body, RESOURCE, ACCOUNT_USER, &status);
 	fields = api_fields(rq, in.body);
 	identity = json_object_get(fields, "issuer") != NULL;
 	if (status == 0 && identity && !login_oidc_browser(rq, browser))

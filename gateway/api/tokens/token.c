@@ -85,7 +85,7 @@ static bool read_limit(struct request *rq, const json_t *json, struct token_limi
 		return false;
 	out->namespace =
 		login_fold(rq->arena, json_string_value(space), json_string_length(space));
-	if (!login_valid(out->namespace, strlen(out->namespace)))
+	if (!organization_name_valid(out->namespace, strlen(out->namespace)))
 		return false;
 	if (package == NULL || json_is_null(package))
 		return true;

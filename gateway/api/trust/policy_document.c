@@ -214,7 +214,7 @@ static const char *as_signer(struct arena *a, const char *text)
 
 static const char *as_login(struct arena *a, const char *text)
 {
-	return consists_of(text, ALNUM "+-", CALLER_LOGIN_MAX)
+	return consists_of(text, ALNUM "+._-", CALLER_LOGIN_MAX)
 		       ? login_fold(a, text, strlen(text))
 		       : NULL;
 }

@@ -30,7 +30,7 @@ static int await_owner(struct request *rq, const char *login, struct security_sc
 	int rc = ERR_NOT_FOUND;
 
 	login = login_fold(rq->arena, login, strlen(login));
-	if (login_valid(login, strlen(login)))
+	if (organization_name_valid(login, strlen(login)))
 		rc = await_account_by_login(rq->worker->metadb, rq->arena, login, &owner);
 	if (rc == ERR_NOT_FOUND)
 		return api_json_wrong(rq, RESOURCE, "owner",

@@ -139,13 +139,14 @@ export function menuItem(text, work) {
 
 /** @param {"users" | "organizations"} kind @param {string} login */
 export async function renameAccount(kind, login) {
-	const input = el("input", {id: "new-login", name: "login", required: true, maxlength: "39", spellcheck: "false", value: login});
+	const [maxlength, rule] = kind === "users" ? ["39", t.loginRule] : ["255", t.organizationRule];
+	const input = el("input", {id: "new-login", name: "login", required: true, maxlength, spellcheck: "false", value: login});
 	await showDialog(
 		a.renameTitle(login),
 		[el("p", null, a.renameWhy), field(a.newName, input)],
 		t.save,
 		() => admin(`admin/${kind}/${login}`, {method: "PATCH", body: {login: input.value.trim()}}),
-		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule}},
+		{errors: {"login.already_exists": t.nameTaken, login: rule}},
 	);
 	location.assign(address({q: input.value.trim()}));
 }

@@ -1,6 +1,6 @@
 // /admin/remotes: the mirrors, and the remotes of all accounts with the failing ones first.
 import {a, admin, adminPage, changeMenu, menuItem, openedBy} from "./admin.js";
-import {autocompleteField, badge, confirmDialog, el, field, fieldError, showDialog, t, table} from "./core.js";
+import {accountAddress, autocompleteField, badge, confirmDialog, el, field, fieldError, showDialog, t, table} from "./core.js";
 import {allPages} from "./paging.js";
 import {isFailing, remoteTable} from "./remote.js";
 
@@ -71,7 +71,7 @@ function mirrorRow({host, organization, organization_deleted, server_name}, edit
 		confirmDialog(texts.removeTitle(host), texts.removeWhy, t.remove, () => admin(mirrorPath(host), {method: "DELETE"})).then(() =>
 			location.reload(),
 		);
-	const target = organization === null ? texts.ownPackages : el("a", {href: `/${organization}`}, organization);
+	const target = organization === null ? texts.ownPackages : el("a", {href: accountAddress(organization)}, organization);
 	return el(
 		"tr",
 		null,

@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {ago, api, choice, el, icon, list, pager, showToast, size, table, whileBusy} from "./core.js";
+import {accountAddress, ago, api, choice, el, icon, list, pager, showToast, size, table, whileBusy} from "./core.js";
 
 const asked = new URLSearchParams(location.search);
 
@@ -64,7 +64,7 @@ function sentence(entry) {
 function pageOf({org, user}, key, name) {
 	if (key === "package") return `${org ? `/orgs/${org}` : `/users/${user}`}/packages/container/package/${encodeURIComponent(name)}`;
 	if (key === "team") return org && `/orgs/${org}/teams/${encodeURIComponent(name)}`;
-	return ["owner", "account"].includes(key) && !name.includes("+") && `/${encodeURIComponent(name)}`; // robots have no page
+	return ["owner", "account"].includes(key) && !name.includes("+") && accountAddress(name); // robots have no page
 }
 
 const VISIBILITIES = ["private", "internal", "public"];

@@ -1,5 +1,5 @@
 // The first-run checklist on a site admin's home page. It is shown until its steps are done or it is dismissed.
-import {api, badge, card, el, settingRow} from "./core.js";
+import {accountAddress, api, badge, card, el, settingRow} from "./core.js";
 
 /** Resolves to undefined on failure, so that the step counts as not done. @param {string} path */
 const read = async path => (await api(path).catch(() => null))?.data;
@@ -44,7 +44,7 @@ export async function checklist({user, owned_organizations: [org]}) {
 		texts.title,
 		[
 			row(texts.organization, "/admin/organizations#new", organizations?.length),
-			row(texts.push, `/${org ?? user.login}`, pushed),
+			row(texts.push, accountAddress(org ?? user.login), pushed),
 			row(texts.colleague, org ? `/orgs/${org}/people#invite` : "/admin/users#new", colleague),
 			row(texts.share, pushed?.settings, pushed?.shared),
 			row(texts.ci, "/admin/issuers#ci", issuers?.length),

@@ -302,6 +302,19 @@ export function signOnAddress(address) {
 	return `${new URL(address, location.origin).pathname}?return_to=${encodeURIComponent(location.pathname)}`;
 }
 
+/** The source of a regular expression for the name of a user or an organization. */
+export const OWNER = "[a-z\\d]+(?:(?:[._]|__|-+)[a-z\\d]+)*";
+
+const RESERVED = `about admin api apps assets auth blog catalog dashboard debug docs enterprise explore favicon health
+	healthz help internal join livez login logout metrics new none oauth oidc org organizations orgs
+	packages public readyz repos robots root search security sessions settings setup signin signup site
+	sso static status system team teams token tokens user users v1 v2 v3 webhooks well-known www`.split(/\s+/);
+
+/** The URL of an account's page, like account_page_path() in proto/model/name.c. @param {string} login */
+export function accountAddress(login) {
+	return `${/[._]|--|.{40}/.test(login) || RESERVED.includes(login) ? "/orgs" : ""}/${encodeURIComponent(login)}`;
+}
+
 /** The URL of the sign-in page, which returns to this page. */
 export function signInAddress() {
 	return `/login?return_to=${encodeURIComponent(location.pathname + location.search)}`;

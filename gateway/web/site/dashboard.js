@@ -1,5 +1,5 @@
 // The dashboard of the home page and of an organization: what needs attention, activity, and recent pushes.
-import {ago, api, avatar, card, count, el, icon, kindIcon, quotaBar, size, t, table} from "./core.js";
+import {accountAddress, ago, api, avatar, card, count, el, icon, kindIcon, quotaBar, size, t, table} from "./core.js";
 import {chartTile, tile} from "./chart.js";
 import {tagChips} from "./listing.js";
 import {severityBar} from "./trust_marks.js";
@@ -184,7 +184,7 @@ function recentPushes(pushes, named, list) {
 
 /** Links to the user's own packages and organizations. @param {import("./core.js").Session} state */
 export function ownerLinks({user, organizations}) {
-	const link = (/** @type {string} */ login) => el("a", {href: `/${login}`}, avatar(login, login !== user?.login), login);
+	const link = (/** @type {string} */ login) => el("a", {href: accountAddress(login)}, avatar(login, login !== user?.login), login);
 	return user && el("nav", {class: "places", "aria-label": t.owners}, [user.login, ...organizations].map(link));
 }
 

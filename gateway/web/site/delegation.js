@@ -24,7 +24,7 @@ function filters() {
 			type: "search",
 			name: "creator",
 			value: asked.get("creator") ?? "",
-			maxlength: "79",
+			maxlength: "295",
 			placeholder: texts.creatorLogin,
 			"aria-label": texts.creatorLogin,
 		}),

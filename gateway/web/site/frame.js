@@ -158,7 +158,7 @@ function guideLink() {
 	const path = location.pathname.replace(/^(.organizations.*)profile$/, "$1organizations").split("/");
 	const key = [path.slice(-2).join("/"), path[path.length - 1]].find(one => Object.hasOwn(GUIDES, one));
 	// In these paths, the last segment is a name that a user chose.
-	const named = /^\/(?!admin$|security$)[^/]*$|\/(container\/package|teams|repositories)\/[^/]*$/;
+	const named = /^\/(?!admin$|security$)(orgs\/)?[^/]*$|\/(container\/package|teams|repositories)\/[^/]*$/;
 	return key && !named.test(location.pathname) && manualLink(GUIDES[key]);
 }
 
@@ -205,7 +205,7 @@ function accountMenu({user, organizations}) {
 			null,
 			user && [
 				el("a", {href: `/${user.login}`}, t.ownPackages),
-				organizations.slice(0, 8).map(login => el("a", {href: `/${login}`}, login)),
+				organizations.slice(0, 8).map(login => el("a", {href: accountAddress(login)}, login)),
 				el("hr"),
 				el("a", {href: "/settings/tokens"}, t.tokens),
 				el("a", {href: "/settings/profile"}, t.settings),
@@ -222,7 +222,8 @@ function accountMenu({user, organizations}) {
  * @param {string} words @param {(path: string) => Promise<any>} read @returns {Promise<[string, string][]>}
  */
 async function suggestPackages(words, read) {
-	const [, owner, name] = /^(?:([a-z\d-]+)\/)?([a-z\d][\w./-]*)?$/.exec(decodeURIComponent(words).toLowerCase()) ?? [];
+	const [, owner, name] =
+		new RegExp(`^(?:(${OWNER})/)?([a-z\\d][\\w./-]*)?$`).exec(decodeURIComponent(words).toLowerCase()) ?? [];
 	if (!owner && !name) return [];
 	const query = new URLSearchParams({per_page: "10", ...(owner && {owner}), ...(name && {q: name})});
 	return (await read(`packages?${query}`)).map((/** @type {Api.Package} */ one) => [

@@ -1,6 +1,6 @@
 // /join#TOKEN: accepts an invitation with a new or an existing account. The token moves from the URL fragment to the
 // tab's session storage, so that it survives a sign-in without appearing in any URL.
-import {api, el, field, fieldError, icon, nullIfNotFound, onSubmit, page, redirectTo, t} from "./core.js";
+import {accountAddress, api, el, field, fieldError, icon, nullIfNotFound, onSubmit, page, redirectTo, t} from "./core.js";
 
 const STORED = "packhouse-invitation";
 const RETURN = "?return_to=/join";
@@ -62,7 +62,7 @@ function withPassword({organization, email}) {
 		const signIn = `/login?login=${login}&return_to=/${organization}`;
 		history.replaceState(null, "", signIn);
 		return api("session", {method: "POST", anonymous: true, body: {login, password: first.value}}).then(
-			() => `/${organization}`,
+			() => accountAddress(organization),
 			() => signIn,
 		);
 	});
@@ -79,7 +79,7 @@ function withIdentity({organization, email}, {issuer, subject, username}, provid
 
 /** @param {Api.InvitationOffer} offer @param {import("./core.js").Session} state */
 async function choices(offer, {user, sign_in: ways}) {
-	if (user !== null) return form([], texts.accept(user.login), () => send("accept").then(() => `/${offer.organization}`));
+	if (user !== null) return form([], texts.accept(user.login), () => send("accept").then(() => accountAddress(offer.organization)));
 	const providers = ways.issuers.filter(({issuer}) => issuer === (offer.required_issuer ?? issuer));
 	/** @type {Api.IdentityRequest | undefined} */
 	const identity = providers.length > 0 ? (await api("session/identity-request", {anonymous: true}).catch(nullIfNotFound))?.data : undefined;

@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {api, badge, chip, el, kindIcon, masthead, nullIfNotFound, session, size, t, tabs} from "./core.js";
+import {accountAddress, api, badge, chip, el, kindIcon, masthead, nullIfNotFound, session, size, t, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -50,7 +50,7 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 	return masthead(
 		[
 			kindIcon(about.kind),
-			el("h1", null, el("a", {href: `/${owner}`}, owner), " / ", el("bdi", null, name)),
+			el("h1", null, el("a", {href: accountAddress(owner)}, owner), " / ", el("bdi", null, name)),
 			visibilityMark(about.visibility),
 		],
 		tabs(t.packageTabs.label, tab, [

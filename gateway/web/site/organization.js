@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
+import {accountAddress, api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
 import {allPages} from "./paging.js";
 import {newLoginOf} from "./renamed.js";
 
@@ -17,7 +17,7 @@ export const org = decodeURIComponent(segments[segments.length > 2 ? 2 : 1]).toL
 
 /** @type {Record<Place, string>} */
 const ADDRESSES = {
-	overview: `/${org}`,
+	overview: accountAddress(org),
 	packages: `/orgs/${org}/packages`,
 	repositories: `/orgs/${org}/repositories`,
 	people: `/orgs/${org}/people`,
@@ -253,7 +253,7 @@ export function teamField(id) {
  * @param {string} id @param {string} among a list of the API
  */
 export function personField(id, among = "users") {
-	return autocompleteField({id, name: id, required: true, maxlength: "80"}, async (words, read) => {
+	return autocompleteField({id, name: id, required: true, maxlength: "295"}, async (words, read) => {
 		if (words === "") return [];
 		const people = await read(`${among}?per_page=8&q=${words}`);
 		return people

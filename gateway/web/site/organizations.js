@@ -1,7 +1,7 @@
 // /admin/organizations: lists, creates, renames and deletes organizations, and sets their quotas.
 import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
 import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
-import {avatar, count, el, field, icon, showDialog, t, table} from "./core.js";
+import {accountAddress, avatar, count, el, field, icon, showDialog, t, table} from "./core.js";
 import {deleteOrganization, personField} from "./organization.js";
 import {askQuota} from "./quota.js";
 
@@ -9,7 +9,7 @@ const asked = new URLSearchParams(location.search);
 
 /** @param {string} mine the default owner */
 async function create(mine) {
-	const login = el("input", {id: "org-login", name: "login", required: true, maxlength: "39", spellcheck: "false"}),
+	const login = el("input", {id: "org-login", name: "login", required: true, maxlength: "255", spellcheck: "false"}),
 		name = el("input", {id: "profile_name", maxlength: "255"}),
 		[owner, found] = personField("admin");
 	owner.value = mine;
@@ -26,7 +26,7 @@ async function create(mine) {
 				method: "POST",
 				body: {login: login.value.trim(), admin: owner.value.trim(), profile_name: name.value.trim() || null},
 			}),
-		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule, admin: t.noSuchUser}},
+		{errors: {"login.already_exists": t.nameTaken, login: t.organizationRule, admin: t.noSuchUser}},
 	);
 	location.assign(`/orgs/${data.login}/people`);
 }
@@ -35,7 +35,7 @@ async function create(mine) {
 function row(organization) {
 	const {login, name, description, members} = organization;
 	const about = name || description;
-	const link = el("a", {class: "name", href: `/${login}`}, login);
+	const link = el("a", {class: "name", href: accountAddress(login)}, login);
 	const note = about && el("span", {class: "about"}, el("bdi", null, about));
 	return el(
 		"tr",

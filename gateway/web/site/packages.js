@@ -1,6 +1,7 @@
 // /packages, /orgs/ORG/packages and /OWNER: package lists. The filters, the order and the page cursor are kept in the URL.
 // Without a query, / is the dashboard of a user who is signed in, and /ORG is that of an organization for its members.
 import {
+	accountAddress,
 	api,
 	autocompleteField,
 	avatar,
@@ -30,7 +31,8 @@ import {newLoginOf} from "./renamed.js";
 const ROWS = 30;
 const owner = ["/", "/packages"].includes(location.pathname) ? null : org;
 const asked = new URLSearchParams(location.search);
-const overview = asked.size === 0 && !location.pathname.endsWith("/packages");
+const listed = /^(\/orgs\/[^/]+)?\/packages$/.test(location.pathname);
+const overview = asked.size === 0 && !listed;
 const FILTERS = ["q", "visibility", "repository", "creator"];
 
 /**
@@ -63,7 +65,7 @@ function filters(mine) {
 		{
 			id: "repository",
 			name: "repository",
-			maxlength: "140",
+			maxlength: "356",
 			pattern: "([^\\s\\/]+\\/)?[\\w.\\-]+",
 			title: texts.repositoryLike,
 		},
@@ -245,7 +247,7 @@ async function listPage(state, header) {
 	const [found, top, quota] = await Promise.all([loading, header || plainHeading(state), loadQuota(state)]);
 	const {data, next} = found;
 	const renamed = owner !== null && data.length === 0 && (await newLoginOf(owner, state));
-	if (renamed) return redirectTo(`${location.pathname.startsWith("/orgs/") ? `/orgs/${renamed}/packages` : `/${renamed}`}${location.search}`);
+	if (renamed) return redirectTo((listed ? `/orgs/${renamed}/packages` : accountAddress(renamed)) + location.search);
 	return [
 		top,
 		quotaUsage(quota, owner === state.user?.login),
@@ -285,7 +287,7 @@ page(owner ?? (overview ? "" : t.packages), async state => {
 	const summarized = overview && user !== null && (owner === null || (role?.member && !state.sign_on_needed.includes(owner)));
 	// A site admin gets an organization's dashboard under its former name too.
 	const renamed = summarized && owner !== null && (await newLoginOf(owner, state));
-	if (renamed) return redirectTo(`/${renamed}`);
+	if (renamed) return redirectTo(accountAddress(renamed));
 	const audits = role !== null && user?.auditor === true && (await loadOrganization()) !== null;
 	const header = (role?.member === true || audits) && organizationHeader(role.owner || audits, summarized ? "overview" : "packages");
 	// Without its query, this URL would be a dashboard.

@@ -31,7 +31,7 @@ function row({id, team, team_name, robot, role, pattern}, {manages, again}) {
 function add(grantee) {
 	const [team, suggestions] = teamField("team"),
 		plain = {autocapitalize: "none", autocomplete: "off"},
-		robot = el("input", {id: "robot", maxlength: "79", placeholder: `${org}+ci`, ...plain}),
+		robot = el("input", {id: "robot", maxlength: "295", placeholder: `${org}+ci`, ...plain}),
 		pattern = el("input", {id: "pattern", required: true, maxlength: "255", value: "*", ...plain}),
 		role = el("select", {id: "role"}, Object.entries(texts.roles).map(([value, name]) => el("option", {value}, name)));
 	const body = async () => ({

@@ -215,7 +215,7 @@ export async function editRemote(path, mode, old) {
 		{class: "content", input: () => test && test.clear()},
 		el("p", {class: "quiet"}, texts.about[mode], " ", !user?.site_admin && old === null && texts.publicOnly),
 		old === null &&
-			el("div", {class: "pair"}, withOrganization && text("login", {required: true, maxlength: "39", placeholder: "dockerhub"}), presetField(inputs)),
+			el("div", {class: "pair"}, withOrganization && text("login", {required: true, maxlength: "255", placeholder: "dockerhub"}), presetField(inputs)),
 		basic,
 		!audience && selection,
 		advanced,

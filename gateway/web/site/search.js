@@ -1,6 +1,6 @@
 // /search?q=…: searches packages, users and organizations. A query with a slash, such as acme/w, searches the packages
 // of one owner. An image reference opens its version, and a digest finds the packages that have it.
-import {api, avatar, el, icon, list, page, pager, redirectTo, t} from "./core.js";
+import {accountAddress, api, avatar, el, icon, list, OWNER, page, pager, redirectTo, t} from "./core.js";
 import {packageTable} from "./package_table.js";
 import {newLoginOf} from "./renamed.js";
 
@@ -8,9 +8,10 @@ const ROWS = 30;
 const asked = new URLSearchParams(location.search);
 const words = (asked.get("q") ?? "").trim();
 // Also accepts a pasted pull command, and a reference with a scheme and host.
-const reference = words.replace(/^(\w+ (image )?pull |FROM )?(\w+:\/\/)?(([^/\s]*[.:][^/\s]*|localhost)\/)?/, "");
+const pasted = words.replace(/^(\w+ (image )?pull |FROM )?(\w+:\/\/)?/, "");
+const reference = (await beginsWithOwner(pasted)) ? pasted : pasted.replace(/^([^/\s]*[.:][^/\s]*|localhost)\//, "");
 const digest = /^(sha(256|512):[\da-f]{7,128}|[\da-f]{64})$/i.test(words) && words.toLowerCase().replace(/^(?!sha)/, "sha256:");
-const [, owner, name, version] = /^([a-z\d-]+)\/([^\s:@]*)(?:(?::[^\s@]*)?@|:)?(\S*)$/i.exec(reference) ?? [
+const [, owner, name, version] = new RegExp(`^(${OWNER})/([^\\s:@]*)(?:(?::[^\\s@]*)?@|:)?(\\S*)$`, "i").exec(reference) ?? [
 	null,
 	null,
 	digest || words,
@@ -18,6 +19,13 @@ const [, owner, name, version] = /^([a-z\d-]+)\/([^\s:@]*)(?:(?::[^\s@]*)?@|:)?(
 ];
 // The query as a package name without its owner, such as team/web or app:1.0.
 const [, bareName, bareVersion] = /^(?!sha\d+:)([\w.-]+(?:\/[\w.-]+)*)(?:(?:(?::[^\s@]*)?@|:)(\S+))?$/.exec(reference) ?? [];
+
+/** A first component with a dot is a host, unless it owns packages that the viewer can read. @param {string} text */
+async function beginsWithOwner(text) {
+	const first = new RegExp(`^(${OWNER})/`, "i").exec(text)?.[1] ?? "";
+	if (!first.includes(".") || first === location.host) return false;
+	return list(`packages?after=&per_page=1&owner=${first}`, 1).then(({data}) => data.length > 0, () => false);
+}
 
 /** @param {string} [after] */
 function address(after) {
@@ -59,7 +67,7 @@ async function searchWithFallback() {
 
 /** The newest packages of the account that the query names. @returns {Promise<Api.Package[]>} */
 async function ownerPackages() {
-	if (asked.get("after") || !/^(?=.{1,39}$)[a-z\d]+(-[a-z\d]+)*$/i.test(words)) return [];
+	if (asked.get("after") || !new RegExp(`^(?=.{1,255}$)${OWNER}$`, "i").test(words)) return [];
 	return (await list(`packages?after=&per_page=${ROWS}&include=summary&owner=${words.toLowerCase()}`, ROWS)).data;
 }
 
@@ -70,7 +78,7 @@ function account(one) {
 		null,
 		avatar(one.login, one.type === "Organization"),
 		" ",
-		el("a", {class: "name", href: `/${one.login}`}, one.login),
+		el("a", {class: "name", href: accountAddress(one.login)}, one.login),
 		one.type === "Organization" && el("span", {class: "quiet"}, search.organization),
 	);
 }
@@ -115,7 +123,7 @@ page(words === "" ? search.title : words, async state => {
 			el("h2", null, t.packages),
 		],
 		data.length > 0 ? packageTable(data, true) : el("p", {class: "quiet"}, t.noPackageFits),
-		owned.length >= ROWS && el("p", {class: "more"}, el("a", {href: `/${words}`}, search.allOf(words))),
+		owned.length >= ROWS && el("p", {class: "more"}, el("a", {href: accountAddress(words.toLowerCase())}, search.allOf(words))),
 		pager(asked.get("after") ? address() : null, next === null ? null : address(decodeURIComponent(next))),
 	];
 });

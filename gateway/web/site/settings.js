@@ -1,5 +1,6 @@
 // PKG/NAME/settings: the settings of a package. Each section saves its own changes and reports the result.
 import {
+	accountAddress,
 	ago,
 	api,
 	autocompleteField,
@@ -277,7 +278,7 @@ async function gone() {
 			icon("box"),
 			el("h1", null, s.deleted(full)),
 			until && el("p", null, s.restorableUntil, ago(until)),
-			el("div", {class: "line"}, restore, el("a", {class: "button", href: `/${owner}`}, t.toPackages)),
+			el("div", {class: "line"}, restore, el("a", {class: "button", href: accountAddress(owner)}, t.toPackages)),
 		),
 	);
 }

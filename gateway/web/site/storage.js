@@ -1,6 +1,7 @@
 // Storage usage and retention rules. An account has a page for each, and a package has one for both (PKG/NAME/storage).
 // Edited rules are a draft, which can be previewed, until they are saved.
 import {
+	accountAddress,
 	accountHeader,
 	api,
 	ApiError,
@@ -155,7 +156,7 @@ function largestPackages(packages) {
 
 /** The API lists at most 30 packages. @param {number} listed */
 function linkToAll(listed) {
-	return listed >= 30 && el("p", {class: "more"}, texts.largestOnly(listed), el("a", {href: `/${OWN ? mine : org}?sort=size`}, texts.allBySize));
+	return listed >= 30 && el("p", {class: "more"}, texts.largestOnly(listed), el("a", {href: `${accountAddress(OWN ? mine : org)}?sort=size`}, texts.allBySize));
 }
 
 // Rules

@@ -83,6 +83,7 @@ const t = {
 	noSuchTeam: (/** @type {string} */ name) => `There is no team named “${name}”.`,
 	noSuchRepository: (/** @type {string} */ name) => `The repository “${name}” is not registered, or you do not have access to it.`,
 	loginRule: "Use 1 to 39 letters, digits and single hyphens. Names such as admin and api are reserved.",
+	organizationRule: "Use letters and digits, with one period, one or two underscores, or hyphens between them.",
 	nameTaken: (/** @type {string} */ name) => `The name “${name}” is already taken.`,
 	discardTitle: "Discard unsaved changes?",
 	discardWhy: "Your changes have not been saved.",

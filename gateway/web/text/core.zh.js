@@ -73,6 +73,7 @@ const t = {
 	noSuchTeam: (/** @type {string} */ name) => `团队“${name}”不存在。`,
 	noSuchRepository: (/** @type {string} */ name) => `代码仓库“${name}”尚未注册，或者您无权访问。`,
 	loginRule: "请使用 1 到 39 个字母、数字或不连续的连字符。admin、api 等名称为系统保留。",
+	organizationRule: "请使用字母和数字，中间可用一个句点、一到两个下划线或连字符分隔。",
 	nameTaken: (/** @type {string} */ name) => `名称“${name}”已被占用。`,
 	discardTitle: "放弃未保存的更改？",
 	discardWhy: "您的更改尚未保存。",

@@ -78,7 +78,7 @@ const texts = {
 		allow_private_network: "Only site admins can turn this on.",
 	}),
 	errors: {
-		login: t.loginRule,
+		login: t.organizationRule,
 		"login.already_exists": t.nameTaken,
 		visibility: "The organization's package settings do not allow this visibility.",
 		max_age: DURATION,

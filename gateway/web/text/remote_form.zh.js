@@ -78,7 +78,7 @@ const texts = {
 		allow_private_network: "只有站点管理员可以开启。",
 	}),
 	errors: {
-		login: t.loginRule,
+		login: t.organizationRule,
 		"login.already_exists": t.nameTaken,
 		visibility: "该组织的软件包设置不允许此可见性。",
 		max_age: DURATION,

@@ -469,7 +469,8 @@ static void read_organizations(struct reading *r, const json_t *document, struct
 		struct wanted_organization *o = &out->organization[i];
 		const char *place = place_of(r, element(r, "", "organizations", i),
 					     "organization", json_object_get(each, "login"));
-		const char *login = required_text(r, place, each, "login", LOGIN_MAX);
+		const char *login =
+			required_text(r, place, each, "login", ORGANIZATION_NAME_MAX);
 
 		o->login = login_fold(r->arena, login, strlen(login));
 		if (r->api) {

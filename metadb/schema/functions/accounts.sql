@@ -91,7 +91,8 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Does or did this login resolve to another account? by_account is NULL for an account that does not exist yet.
+-- Does or did this login resolve to another account, or is it the host name of another account's mirror (see
+-- mirror_name_conflicts())? by_account is NULL for an account that does not exist yet.
 CREATE OR REPLACE FUNCTION login_taken(its_login text, by_account bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM account a WHERE a.login = its_login AND a.deleted_at IS NULL
@@ -99,8 +100,21 @@ BEGIN
 		OR EXISTS (SELECT FROM account_alias l WHERE l.login = its_login
 			AND l.account_id IS DISTINCT FROM by_account)
 		OR EXISTS (SELECT FROM public_login l WHERE l.login = its_login
-			AND l.account_id IS DISTINCT FROM by_account);
+			AND l.account_id IS DISTINCT FROM by_account)
+		OR EXISTS (SELECT FROM mirror m WHERE its_login LIKE '%.%' AND its_login IN (m.host, m.server_name)
+			AND (m.account_id = by_account) IS NOT TRUE);
 END $$;
+
+-- The path of an account's web page, like account_page_path() in proto/model/name.c.
+CREATE OR REPLACE FUNCTION account_page_path(p_login text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT CASE WHEN (p_login ~ '[._]|--|.{40}' AND p_login NOT LIKE '%+%') OR p_login = ANY ('{
+		about, admin, api, apps, assets, auth, blog, catalog, dashboard, debug, docs, enterprise, explore,
+		favicon, health, healthz, help, internal, join, livez, login, logout, metrics, new, none, oauth, oidc,
+		org, organizations, orgs, packages, public, readyz, repos, robots, root, search, security, sessions,
+		settings, setup, signin, signup, site, sso, static, status, system, team, teams, token, tokens, user,
+		users, v1, v2, v3, webhooks, well-known, www
+	}') THEN '/orgs/' ELSE '/' END || p_login
+$$;
 
 -- Renames an account and its robots. 0 done, 1 no such user or organization, 2 the login is taken.
 CREATE OR REPLACE FUNCTION account_rename(who actor, which bigint, new_login text)

@@ -73,7 +73,7 @@ BEGIN
 	RETURN jsonb_build_object('login', a.login, 'id', a.id, 'node_id',
 		encode(convert_to(format('0%s:%s%s', length(word), word, a.id), 'UTF8'), 'base64'),
 		'avatar_url', format('%s/assets/avatars/%s', origin, a.id), 'gravatar_id', '', 'url', url,
-		'html_url', format('%s/%s', origin, a.login), 'followers_url', url || '/followers',
+		'html_url', origin || account_page_path(a.login), 'followers_url', url || '/followers',
 		'following_url', url || '/following{/other_user}', 'gists_url', url || '/gists{/gist_id}',
 		'starred_url', url || '/starred{/owner}{/repo}', 'subscriptions_url', url || '/subscriptions',
 		'organizations_url', url || '/orgs', 'repos_url', url || '/repos', 'events_url',
@@ -167,7 +167,7 @@ DECLARE
 		AND l.id = (SELECT p.repository_id FROM package p WHERE p.id = of_package));
 	owner text := (SELECT a.login FROM account a WHERE a.id = r.owner_id);
 	url text := format('%s/api/v3/repos/%s/%s', origin, owner, r.name);
-	page text := CASE WHEN r.url ~* '^https?://' THEN r.url ELSE format('%s/%s', origin, owner) END;
+	page text := CASE WHEN r.url ~* '^https?://' THEN r.url ELSE origin || account_page_path(owner) END;
 	source text := coalesce(nullif(r.url, ''), page);
 BEGIN
 	IF r.id IS NULL THEN
@@ -242,7 +242,7 @@ CREATE OR REPLACE FUNCTION hook_chat_values(h hook, r audit, p_tag jsonb) RETURN
 		'package', o.login || '/' || p.name, 'target', concat_ws('/', o.login, p.name),
 		'version', coalesce(p_tag, nullif(r.detail -> 'tags', '[]'), to_jsonb(left(r.detail ->> 'digest', 19))),
 		'html_url', CASE WHEN p.namespace_id = o.id AND p.deleted_at IS NULL
-			THEN hook_package(h, r, '') ->> 'html_url' ELSE h.origin || '/' || o.login END)
+			THEN hook_package(h, r, '') ->> 'html_url' ELSE h.origin || account_page_path(o.login) END)
 	FROM account o LEFT JOIN package p ON p.id = r.package_id WHERE o.id = r.namespace_id
 $$;
 

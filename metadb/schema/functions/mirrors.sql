@@ -16,12 +16,21 @@ BEGIN
 	RETURN NULL;
 END $$;
 
+-- Clients read a first component with a dot as a host, so such a name must not mean both a mirror and an organization
+-- other than the mirror's own. login_taken() makes the same check when the mirror exists first.
+CREATE OR REPLACE FUNCTION mirror_name_conflicts(p_name text, p_organization bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN p_name LIKE '%.%' AND nullif((namespace_find(p_name)).id, p_organization) IS NOT NULL;
+END $$;
+
 -- Creates or replaces a mirror. Returns an enum mirror_result of metadb/remotes/mirrors.h.
 CREATE OR REPLACE FUNCTION mirror_set(p_who actor, p_host text, p_organization text, p_server_name text, p_max integer)
 RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	organization_id bigint;
 BEGIN
+	PERFORM logins_lock();
 	IF p_organization IS NOT NULL THEN
 		SELECT a.id INTO organization_id FROM account a
 		WHERE a.login = p_organization AND a.kind = :ACCOUNT_ORGANIZATION AND a.deleted_at IS NULL FOR SHARE;
@@ -32,6 +41,10 @@ BEGIN
 	PERFORM FROM registry_mode WHERE one FOR UPDATE;	-- serializes the checks below
 	IF EXISTS (SELECT FROM mirror m WHERE m.server_name = p_server_name AND m.host <> p_host) THEN
 		RETURN :MIRROR_SERVER_NAME_TAKEN;
+	ELSIF mirror_name_conflicts(p_host, organization_id) THEN
+		RETURN :MIRROR_HOST_IS_ORGANIZATION;
+	ELSIF mirror_name_conflicts(p_server_name, organization_id) THEN
+		RETURN :MIRROR_SERVER_NAME_IS_ORGANIZATION;
 	ELSIF (SELECT count(*) FROM mirror m WHERE m.host <> p_host) >= p_max THEN
 		RETURN :MIRROR_TOO_MANY;
 	END IF;

@@ -136,7 +136,7 @@ $$;
 CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT coalesce(jsonb_agg(jsonb_build_object('code', code, 'object', object, 'summary', summary,
 		'detail', detail, 'severity', CASE WHEN critical THEN 'critical' ELSE 'warning' END,
-		'path', CASE a.kind WHEN :ACCOUNT_ORGANIZATION THEN '/' || a.login ELSE '/' END)), '[]')
+		'path', CASE a.kind WHEN :ACCOUNT_ORGANIZATION THEN account_page_path(a.login) ELSE '/' END)), '[]')
 	FROM (SELECT 'quota_low', coalesce(package, ''), used_size >= size,
 			'A storage quota is nearly or completely used', format('%s uses %s of %s',
 			concat_ws('/', a.login, package), size_text(used_size), size_text(size))

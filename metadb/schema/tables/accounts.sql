@@ -46,9 +46,10 @@ CREATE TABLE account (
 	unlinked_verified_at timestamptz,
 	auditor boolean NOT NULL DEFAULT false,
 	auditor_mapped boolean NOT NULL DEFAULT false,	-- only a group mapping grants that role
-	CONSTRAINT account_login_check CHECK (CASE WHEN kind = 3
-		THEN login ~ '^[a-z0-9](-?[a-z0-9])*\+[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 79
-		ELSE login ~ '^[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 39 END),
+	CONSTRAINT account_login_check CHECK (CASE kind
+		WHEN 1 THEN login ~ '^[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 39
+		WHEN 2 THEN login ~ '^[a-z0-9](([._]|__|-*)[a-z0-9])*$' AND length(login) <= 255
+		ELSE login ~ '^[a-z0-9](([._]|__|-*)[a-z0-9])*\+[a-z0-9](-?[a-z0-9])*$' AND length(login) <= 295 END),
 	CONSTRAINT account_robot_check CHECK ((kind = 3) = (organization_id IS NOT NULL)),
 	CONSTRAINT account_default_visibility_check
 		CHECK ((visibilities >> default_visibility) & 1 = 1)
