@@ -44,7 +44,11 @@ static enum api_kind api_kind_of(struct slice path)
 		{"/api/v3", API_REST},
 		{"/api/graphql", API_REST},
 	};
+	static const char harbor_token[] = "/service/token";
 
+	/* Longer paths are pages of an account named "service". */
+	if (path.len == strlen(harbor_token) && memcmp(path.data, harbor_token, path.len) == 0)
+		return API_REGISTRY;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		size_t len = strlen(rows[i].prefix);
 

@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "gateway/auth/imported_secret.h"
 #include "gateway/auth/rate_table.h"
 #include "gateway/health.h"
 #include "gateway/net/conn_counts.h"
@@ -319,6 +320,7 @@ static void serve(struct parent *p)
 	symptoms_setup();
 	health_setup(p->count);
 	auth_cache_setup((size_t)p->set->gateway_auth_cache);
+	imported_secret_setup();
 	p->position_fd = p->set->database_read_urls[0] != '\0' ? read_standbys_setup() : -1;
 	p->shared.alive_ms = shared_memory_new((p->count + 1) * sizeof(*p->shared.alive_ms));
 	if (p->set->gateway_connections_per_address > 0)

@@ -97,6 +97,7 @@ struct metadb *metadb_open(struct loop *l, const struct metadb_options *o)
 	db->protection_ms = o->protection_ms;
 	open_pools(db, o);
 	db->caller = batch_new(l, &db->router, &lookup_caller_kind);
+	db->imported_secret = batch_new(l, &db->router, &lookup_imported_secret_kind);
 	db->lookups = lookups_new();
 	db->manifest_bytes = batch_new(l, &db->router, &lookup_manifest_bytes_kind);
 	db->chunks = batch_new(l, &db->router, &lookup_chunks_kind);
@@ -117,6 +118,7 @@ void metadb_close(struct metadb *db)
 	if (db == NULL)
 		return;
 	batch_free(db->caller);
+	batch_free(db->imported_secret);
 	lookups_free(db->lookups);
 	batch_free(db->manifest_bytes);
 	batch_free(db->chunks);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "gateway/auth/auth_header.h"
+#include "gateway/auth/imported_secret.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -228,7 +229,7 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 	if (rc == ERR_DENIED)
 		return auth_refuse_invalid(rq, access, CALLER_UNKNOWN);
 	if (rc < 0)
-		return reply_failure(rq, rc, "checking the credential");
+		return auth_reply_unchecked(rq, rc);
 	if (access->need == NEED_PACKAGE)
 		return await_auth_package(rq, access, &p);
 	/*

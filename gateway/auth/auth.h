@@ -54,7 +54,7 @@ int await_request_refuse_name(struct request *rq, const char *name);
 
 /*
  * The credential of the request, verified as far as that needs no lookup. ERR_DENIED: it is
- * malformed or not signed by us; codes of metadb.h.
+ * malformed or not signed by us; codes of await_imported_secret_login().
  */
 int await_auth_credential(struct request *rq, struct presented_credential *out) MUST_CHECK;
 

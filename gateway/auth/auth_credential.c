@@ -9,6 +9,7 @@
 #include "gateway/auth/auth_header.h"
 #include "gateway/auth/auth_private.h"
 #include "gateway/auth/bearer_cache.h"
+#include "gateway/auth/imported_secret.h"
 #include "gateway/auth/session.h"
 #include "gateway/request/worker.h"
 #include "metadb/credentials/key_watch.h"
@@ -85,10 +86,17 @@ static int await_parse_credential(struct request *rq, struct presented_credentia
 		return 0;
 	}
 	len = strlen(h.secret);
-	if (auth_looks_compact(h.secret, len))
-		rq->login_error = "an issuer's token is a valid password only at /token";
-	if (!token_shaped(h.secret, len))
-		return ERR_DENIED;
+	if (!token_shaped(h.secret, len)) {
+		int rc = rq->api_kind == API_REGISTRY
+				 ? await_imported_secret_login(rq, h.user, h.secret,
+							       &out->credential)
+				 : ERR_DENIED;
+
+		if (rc == ERR_DENIED && auth_looks_compact(h.secret, len))
+			rq->login_error =
+				"an issuer's token is a valid password only at /token";
+		return rc;
+	}
 	rq->token_hint = h.secret + len - TOKEN_HINT_LEN;
 	out->credential.form = CREDENTIAL_HASH;
 	token_hash(h.secret, len, out->credential.hash);

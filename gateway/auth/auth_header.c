@@ -59,9 +59,12 @@ static int take_basic(struct arena *a, struct slice pair, struct auth_header *ou
 	user_len = (size_t)(colon - pair.data);
 	if (pair.len == 1)
 		return 0;
-	if (!visible(colon + 1, pair.len - user_len - 1))
+	if (visible(colon + 1, pair.len - user_len - 1))
+		out->kind = AUTH_KIND_CREDENTIAL;
+	else if (user_len + 1 < pair.len && memchr(pair.data, '\0', pair.len) == NULL)
+		out->kind = AUTH_KIND_PASSWORD;
+	else
 		return ERR_SYNTAX;
-	out->kind = AUTH_KIND_CREDENTIAL;
 	out->user = arena_memdup(a, pair.data, user_len);
 	out->secret = arena_memdup(a, colon + 1, pair.len - user_len - 1);
 	return 0;

@@ -17,7 +17,7 @@
 
 struct rate_table;
 
-enum rate_kind { RATE_CALLER = 1, RATE_ADDRESS = 2, RATE_FORGERIES = 3 };
+enum rate_kind { RATE_CALLER = 1, RATE_ADDRESS = 2, RATE_FORGERIES = 3, RATE_GUESSES = 4 };
 
 struct rate_client {
 	enum rate_kind kind;

@@ -8,6 +8,9 @@
  *
  * The password can also be a workload's token from a registered issuer. The bearer token then
  * has the credential of await_workload_login(), and expires no later than the workload's token.
+ * An imported secret can look like such a token, so it is tried first.
+ *
+ * /service/token is the same endpoint under Harbor's path. The parameter `service` is ignored.
  */
 #include <jansson.h>
 #include <stdlib.h>
@@ -17,6 +20,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/auth_header.h"
+#include "gateway/auth/imported_secret.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/workload.h"
 #include "gateway/registry/handlers.h"
@@ -261,6 +265,17 @@ static int await_header_credential(struct request *rq, struct credential *out)
 	return rc;
 }
 
+/* Responds after the check of a credential has returned `rc`. */
+static int await_respond(struct request *rq, int rc, const char *password,
+			 const struct credential *cred, struct bearer_claims *c)
+{
+	if (rc == ERR_DENIED && is_workload_token(password))
+		return await_issue_to_workload(rq, password, c);
+	if (rc == ERR_DENIED)
+		return auth_refuse_basic(rq, CALLER_UNKNOWN);
+	return rc < 0 ? auth_reply_unchecked(rq, rc) : await_issue(rq, cred, c);
+}
+
 int v2_token_get(struct request *rq)
 {
 	struct bearer_claims claims = {0};
@@ -270,25 +285,24 @@ int v2_token_get(struct request *rq)
 
 	for (unsigned i = 0; (scope = uri_query_get(&rq->query, "scope", i)) != NULL; i++)
 		scopes_read(rq->arena, scope, &claims);
-	if (is_workload_token(password))
-		return await_issue_to_workload(rq, password, &claims);
 	rc = await_header_credential(rq, &cred);
-	if (rc == ERR_DENIED)
-		return auth_refuse_basic(rq, CALLER_UNKNOWN);
-	if (rc < 0)
-		return reply_failure(rq, rc, "checking the credential");
-	return await_issue(rq, &cred, &claims);
+	return await_respond(rq, rc, password, &cred, &claims);
 }
 
 /* The form's password is a credential as in Basic. */
-static bool form_credential(struct request *rq, const char *password, struct credential *out)
+static int await_form_credential(struct request *rq, const char *username, const char *password,
+				 struct credential *out)
 {
-	if (password == NULL || !token_shaped(password, strlen(password)))
-		return false;
+	if (password == NULL)
+		return ERR_DENIED;
+	if (!token_shaped(password, strlen(password)))
+		return username != NULL
+			       ? await_imported_secret_login(rq, username, password, out)
+			       : ERR_DENIED;
 	rq->token_hint = password + strlen(password) - TOKEN_HINT_LEN;
 	out->form = CREDENTIAL_HASH;
 	token_hash(password, strlen(password), out->hash);
-	return true;
+	return 0;
 }
 
 int v2_token_post(struct request *rq)
@@ -316,9 +330,6 @@ int v2_token_post(struct request *rq)
 	for (unsigned i = 0; (text = uri_query_get(&form, "scope", i)) != NULL; i++)
 		scopes_read(rq->arena, text, &claims);
 	text = uri_query_get(&form, "password", 0);
-	if (is_workload_token(text))
-		return await_issue_to_workload(rq, text, &claims);
-	if (!form_credential(rq, text, &cred))
-		return auth_refuse_basic(rq, CALLER_UNKNOWN);
-	return await_issue(rq, &cred, &claims);
+	rc = await_form_credential(rq, uri_query_get(&form, "username", 0), text, &cred);
+	return await_respond(rq, rc, text, &cred, &claims);
 }

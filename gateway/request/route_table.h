@@ -254,6 +254,8 @@
 ROUTE(GET,    "/v2/",                               PING,            v2_base_get)
 ROUTE(GET,    "/token",                             NOTHING,         v2_token_get)
 ROUTE(POST,   "/token",                             NOTHING,         v2_token_post)
+ROUTE(GET,    "/service/token",                     NOTHING,         v2_token_get)
+ROUTE(POST,   "/service/token",                     NOTHING,         v2_token_post)
 
 ROUTE(GET,    "/v2/_catalog",                       CATALOG,         v2_catalog_list)
 ROUTE(POST,   "/v2/{name}/blobs/uploads/",          UPLOAD_START,    v2_upload_start)
@@ -425,6 +427,7 @@ ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_d
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/imported-secrets", SITE_ADMIN, api_robot_secret_import)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
 ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create)

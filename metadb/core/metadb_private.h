@@ -26,6 +26,7 @@ struct metadb {
 	int64_t protection_ms;
 	/* A batch for each kind of lookup. */
 	struct batch *caller;
+	struct batch *imported_secret;
 	struct lookups *lookups;
 	struct batch *manifest_bytes;
 	struct batch *chunks;

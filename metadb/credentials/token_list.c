@@ -13,7 +13,8 @@
 	"'package', nullif(l.name, '')) ORDER BY n.login, l.name), '[]') FROM token_limit l " \
 	"JOIN account n ON n.id = l.namespace_id WHERE l.token_id = t.id) AS limits, " \
 	"t.hint AS token_last_eight, t.created_at, token_expiry(t) AS expires_at, " \
-	"t.last_used_at"
+	"t.last_used_at, (SELECT i.username FROM imported_secret i WHERE i.token_id = t.id) " \
+	"AS imported_username"
 
 /* For its user, or the owners of its robot. */
 #define OWNER_COLUMNS \
@@ -63,6 +64,15 @@ int await_token_find(struct metadb *db, struct arena *a, int64_t account_id,
 			       DB_READ("SELECT " OWNER_COLUMNS " FROM (SELECT * " UNREVOKED
 				       " AND id = $3) t " WITH_ACCOUNT,
 				       account_id, db_int2(kind), id),
+			       out);
+}
+
+int await_token_by_id(struct metadb *db, struct arena *a, int64_t id, json_t **out)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT " OWNER_COLUMNS " FROM token t " WITH_ACCOUNT
+				       "WHERE t.id = $1",
+				       id),
 			       out);
 }
 

@@ -148,6 +148,20 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : (int)verdict;
 }
 
+int await_token_import(struct metadb *db, struct arena *a, const struct actor *who,
+		       const struct token_new *wanted, const char *username,
+		       const struct imported_secret *secret, json_t **out)
+{
+	return await_db_object(db, a,
+			       DB_WRITE("SELECT status, id, holder FROM token_import(" ACTOR_SQL
+					", $5, $6, $7, $8, $9, $10, to_timestamp($11), $12)",
+					who, wanted->account_id, username, secret->salt,
+					db_bytes(secret->hash, sizeof(secret->hash)),
+					(int32_t)wanted->scopes, wanted->note,
+					db_id(wanted->expires_at), TOKENS_MAX),
+			       out);
+}
+
 int await_token_revoke_valid(struct metadb *db, const struct actor *who, int64_t account_id,
 			     enum token_kind kind, int64_t token_id)
 {

@@ -46,6 +46,17 @@ struct token_new {
 	size_t limit_count;		  /* at most TOKEN_LIMITS_MAX */
 };
 
+#define IMPORTED_USERNAME_MAX 255
+#define IMPORTED_SALT_MAX     64
+#define IMPORTED_HASH_BYTES   16
+
+/* A robot's secret from Harbor, and the token that it stands for. */
+struct imported_secret {
+	int64_t token_id, account_id;
+	char salt[IMPORTED_SALT_MAX + 1];
+	unsigned char hash[IMPORTED_HASH_BYTES];
+};
+
 /* Bounds for a token that is made with another one, that of the actor. */
 struct token_bounds {
 	unsigned scopes; /* including implied ones */
@@ -62,9 +73,10 @@ enum token_verdict {
 	TOKEN_BEYOND_LIMITS = 4,
 	TOKEN_NO_NAMESPACE = 5, /* a limit names none */
 	TOKEN_TOO_MANY = 6,
-	TOKEN_MAKER_INVALID = 7,  /* revoked or expired meanwhile */
-	TOKEN_NO_ISSUER = 8,	  /* deleted or disabled meanwhile */
-	TOKEN_BEYOND_MAXIMUM = 9, /* of the site; the ID is then that lifetime in seconds */
+	TOKEN_MAKER_INVALID = 7,   /* revoked or expired meanwhile */
+	TOKEN_NO_ISSUER = 8,	   /* deleted or disabled meanwhile */
+	TOKEN_BEYOND_MAXIMUM = 9,  /* of the site; the ID is then that lifetime in seconds */
+	TOKEN_USERNAME_TAKEN = 10, /* by another robot's imported secret */
 };
 
 /* "personal", "robot", "workflow", "codespace" or "session". */
@@ -92,6 +104,14 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 		      const struct token_bounds *bounds, const struct token_new *wanted,
 		      char text[TOKEN_TEXT_LEN + 1], int64_t *id) MUST_CHECK;
 /*
+ * Creates a robot's token for the salt and hash of `secret`, and revokes the one that had the
+ * username. *out has `status` (an enum token_verdict), `id`, and for TOKEN_USERNAME_TAKEN the
+ * other robot's login in `holder`.
+ */
+int await_token_import(struct metadb *db, struct arena *a, const struct actor *who,
+		       const struct token_new *wanted, const char *username,
+		       const struct imported_secret *secret, json_t **out) MUST_CHECK;
+/*
  * Is an active token treated as anonymous in an organization, and why? A limited one is, unless
  * the whole organization is among its limits.
  */
@@ -109,6 +129,8 @@ int await_token_list(struct metadb *db, struct arena *a, int64_t account_id,
 /* One of them, or ERR_NOT_FOUND. */
 int await_token_find(struct metadb *db, struct arena *a, int64_t account_id,
 		     enum token_kind kind, int64_t id, json_t **out) MUST_CHECK;
+/* The same for a token of any account, even if it was revoked. */
+int await_token_by_id(struct metadb *db, struct arena *a, int64_t id, json_t **out) MUST_CHECK;
 /* The expiry that was set on a token (0: none), without the site's maximum lifetime. */
 int await_token_own_expiry(struct metadb *db, int64_t id, int64_t *out) MUST_CHECK;
 /* An account's sessions. `current` is the ID of the caller's token. */

@@ -23,7 +23,7 @@
 enum credential_form {
 	CREDENTIAL_NONE, /* anonymous, also an anonymous bearer token */
 	CREDENTIAL_HASH, /* a token itself, by its SHA-256 */
-	CREDENTIAL_ID,	 /* ids from a bearer token whose signature was verified */
+	CREDENTIAL_ID,	 /* ids from a verified bearer token or imported secret */
 };
 struct credential {
 	enum credential_form form;
@@ -68,6 +68,13 @@ struct caller {
 
 /* Who is this? For routes without a package. */
 int await_caller(struct metadb *db, const struct credential *c, struct caller *out) MUST_CHECK;
+
+/*
+ * The newest imported secret of a username, which must be valid UTF-8, whatever the state of
+ * its token. ERR_NOT_FOUND: there is none.
+ */
+int await_imported_secret(struct metadb *db, const char *username,
+			  struct imported_secret *out) MUST_CHECK;
 
 /* The last decimal digit of rights_change.subject. The preceding digits are the ID. */
 enum subject_kind {

@@ -6,6 +6,7 @@
 
 /* The kinds of lookup, each in its file. */
 extern const struct batch_kind lookup_caller_kind;
+extern const struct batch_kind lookup_imported_secret_kind;
 extern const struct batch_kind lookup_manifest_bytes_kind;
 extern const struct batch_kind lookup_chunks_kind;
 extern const struct batch_kind lookup_quota_kind;

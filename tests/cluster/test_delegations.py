@@ -3,6 +3,7 @@
 Every route that can store something is either in DELEGATIONS, where it is tried, or in NO_DELEGATION, with the reason.
 """
 
+import hashlib
 import itertools
 import re
 
@@ -27,7 +28,7 @@ serial = itertools.count()
 NO_DELEGATION = {
     "policies and signers belong to their owner or package": r"\S+/(policy|signers/\{signer\})",
     "scanners and their jobs belong to the registry": r"admin/scanners|scanner/\S+|\S+/scan",
-    "stores nothing": r"/token|/api/graphql|markdown/html|.*/preview|.*_?invitations/\S+|credentials/revoke"
+    "stores nothing": r"(/service)?/token|/api/graphql|markdown/html|.*/preview|.*_?invitations/\S+|credentials/revoke"
                       r"|\S+/managed-objects/comparison|admin/directories/\{id\}/test|dry-runs",
     "stores content, or acts at once": r"/v2/.*|.*/(restore|purge|copy|readme|topics|versions/delete|tags/\{tag\})"
                                        r"|.*/delegations/revoke|admin/import/.*|manage/v1/.*",
@@ -134,6 +135,14 @@ def robot_token(w, pattern):
     return f"orgs/{w.org}", f"token-{made['id']}", lambda: w.authenticates(made["token"])
 
 
+def imported_secret(w, pattern):
+    username, digest = f"robot${w.org}+ci", hashlib.pbkdf2_hmac("sha256", b"Secret123", b"salt", 4096, 16)
+    made = w.create("POST", pattern.format(org=w.org, robot="ci"),
+                    {"username": username, "salt": "salt", "hash": digest.hex(), "scopes": ["read:packages"]})
+    return (f"orgs/{w.org}", f"token-{made['id']}",
+            lambda: Registry(w.cluster.url(), username, "Secret123").call("GET", "/v2/").ok)
+
+
 def personal_token(w, pattern):
     made = w.create("POST", pattern.format(username=w.owner.login), {"scopes": ["read:packages"]})
     return "admin", f"token-{made['id']}", lambda: w.authenticates(made["token"])
@@ -197,6 +206,7 @@ def group_mapping(w, pattern):
 DELEGATIONS = {
     r"repos/\S+/(workflow|codespace)-tokens": (repository_token, "disabled"),
     r"orgs/\{org\}/robots/\{robot\}/tokens": (robot_token, "inherited"),
+    r"orgs/\{org\}/robots/\{robot\}/imported-secrets": (imported_secret, "inherited"),
     r"admin/users/\{username\}/authorizations": (personal_token, "disabled"),
     r"admin/users/\{username\}/password-setup": (password_link, None),
     r"orgs/\{org\}/invitations": (invitation, "disabled"),

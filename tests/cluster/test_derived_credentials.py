@@ -45,6 +45,7 @@ def token_requests(scopes):
                           {**least, "expires_at": timestamp(86400)}, {**least, "limits": [{"namespace": world.login}]}]
 
 
+TOKEN_ENDPOINTS = ("/token", "/service/token")
 # The routes that derive a credential from the caller's, with the request bodies to try.
 ISSUERS = {
     ("POST", "/api/v3/user/tokens"): token_requests(ALL_SCOPES),
@@ -54,8 +55,7 @@ ISSUERS = {
         {}, {"expires_in": 86400}, {"permissions": {"packages": "write"}}],
     ("POST", f"{REPOSITORY}/codespace-tokens"): lambda _: [{}, {"expires_in": 86400}],
     PASSWORD_LINK: lambda _: [{}],
-    ("GET", "/token"): lambda _: [None],
-    ("POST", "/token"): lambda _: [None],
+    **{(method, path): lambda _: [None] for path in TOKEN_ENDPOINTS for method in ("GET", "POST")},
 }
 # These accept a password or a statement of an identity provider, and none of the registry's tokens.
 WITHOUT_PARENT = {("POST", "/api/v3/session"), ("POST", "/api/v3/oidc/token")}
@@ -119,7 +119,7 @@ class World:
     def send(self, token, method, pattern, body=None, **values):
         path = pattern.format_map(collections.ChainMap(values, self.values) if values else self.values)
         headers = {"Authorization": f"Bearer {token}"}
-        if pattern == "/token":
+        if pattern in TOKEN_ENDPOINTS:
             form = urlencode({"scope": f"repository:{self.org}/{SECRET}:*", "offline_token": "true",
                               "access_type": "offline"})
             if method == "GET":
@@ -141,7 +141,7 @@ class World:
             [(expiry,)] = self.cluster.query("SELECT extract(epoch FROM ends_at)::float FROM password_setup"
                                              " WHERE hash = sha256(%s)", body["setup_token"].encode())
             return Bounds(-1, None, expiry)
-        if route[1] == "/token":  # carries the parent's id and no permissions of its own
+        if route[1] in TOKEN_ENDPOINTS:  # carries the parent's id and no permissions of its own
             claims = opened(body["token"].split(".")[1])
             assert "refresh_token" not in body and body["expires_in"] == claims["exp"] - claims["iat"]
             return parent._replace(expiry=claims["exp"])
@@ -311,7 +311,7 @@ def test_narrow_credential_reads_nothing_outside_its_bounds(world, name):
              "{org}/storage": "?include=packages", "{package_name}": "?include=viewer,readme,access",
              "/explain": f"?token={world.values['id']}"}
     for method, pattern, right in api_routes():
-        if (method != "GET" and "TRIAL" not in right) or pattern == "/token" or (
+        if (method != "GET" and "TRIAL" not in right) or pattern in TOKEN_ENDPOINTS or (
                 name == "admin:org" and right in ("ORG_AUDIT", "OWN_AUDIT")):  # which this scope includes
             continue
         pattern += next((text for end, text in query.items() if pattern.endswith(end)), "")

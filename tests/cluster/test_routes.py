@@ -358,7 +358,7 @@ def fill(world, pattern, name="none", session=None):
 def request_of(world, caller, method, pattern):
     """Headers and body that do what the route is for."""
     headers = {"Authorization": caller.header} if caller.header else {}
-    if (method, pattern) == ("POST", "/token"):
+    if method == "POST" and pattern in ("/token", "/service/token"):
         return ({"Content-Type": "application/x-www-form-urlencoded"},
                 urlencode({"grant_type": "password", "username": caller.login or "", "password": caller.secret}))
     if (method, pattern) == ("PUT", MANIFESTS):
@@ -492,7 +492,7 @@ def test_packages(world, name, where):
 def test_registry_without_a_package(world, name):
     caller, url = world.callers[name], world.cluster.url()
     wire = Wire(url)
-    for pattern in ("/v2/", "/v2/_catalog", "/token"):
+    for pattern in ("/v2/", "/v2/_catalog", "/token", "/service/token"):
         for method in methods_for(name, pattern):
             headers, body = request_of(world, caller, method, pattern)
             answer = wire.ask(method, pattern, headers, body)
@@ -512,7 +512,7 @@ def test_registry_without_a_package(world, name):
 def test_pages(world, name):
     """Who is signed in elsewhere is nobody here: they are answered alike."""
     wire = Wire(world.cluster.url())
-    for pattern in [pattern for pattern in ROUTES if not pattern.startswith(("/api", "/v2", "/token"))]:
+    for pattern in [pattern for pattern in ROUTES if not pattern.startswith(("/api", "/v2", "/token", "/service/"))]:
         for method in methods_for(name, pattern):
             need, done = ROUTES[pattern].get(method, ("nothing", 405))
             headers, body = request_of(world, world.callers[name], method, pattern)

@@ -1,6 +1,7 @@
 """Requests during an outage of the primary: they wait for a restart, and pulls fall back to a standby."""
 
 import contextlib
+import hashlib
 import os
 import signal
 import socket
@@ -14,7 +15,7 @@ from harness.cluster import free_ports, is_alive
 from harness.issuer import admit_pods, pod_session
 from harness.load import Load, Puller, Pusher
 from harness.policy import Jobs, Project
-from harness.registry import digest_of, manifest_of, ok, random_bytes
+from harness.registry import Registry, digest_of, manifest_of, ok, random_bytes
 from harness.run import Failed
 from harness.standbys import first_server, pause_replay, wait_for_replay
 from harness.whole import wait_for
@@ -182,6 +183,22 @@ def test_no_pull_fails_while_the_primary_is_down(cluster, user, standby, how):
     registry.push_image(name, "v2", [b"another"])
     print(f"{load.counts()}; a push succeeded {time.monotonic() - returned:.1f} s after the outage")
     assert LAG not in ok(registry.manifest(name, "v2"), 200).headers
+
+
+def test_imported_secret_logs_in_while_the_primary_is_down(cluster, user, standby):
+    restart_gateway(cluster, f"--database.standby_url={standby.url}", "--database.outage_wait=0")
+    cluster.new_organization("imported", user.login)
+    ok(cluster.admin("POST", "orgs/imported/robots", {"name": "ci"}), 201)
+    ok(cluster.admin("POST", "orgs/imported/robots/ci/imported-secrets", {
+        "username": "robot$ci", "salt": "salt", "scopes": ["read:packages"],
+        "hash": hashlib.pbkdf2_hmac("sha256", b"Secret123", b"salt", 4096, 16).hex()}), 201)
+    wait_for_replay(cluster, standby)
+    with outage(cluster):
+        wait_for("the fallback does not start", lambda: metric(cluster, "database_fallback") == 1)
+        for path in "/v2/", "/service/token":
+            assert LAG in ok(Registry(cluster.url(), "robot$ci", "Secret123").call("GET", path), 200).headers
+            ok(Registry(cluster.url(), "robot$ci", "Wrong123").call("GET", path), 401)
+    wait_for_primary(cluster)
 
 
 def test_staleness_is_bounded(cluster, user, standby):

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (auth_header_parse(a, (const char *)data, size, &h) == 0) {
 		for (const char *c = h.secret; *c != '\0'; c++)
-			assert(*c > ' ' && *c <= '~');
+			assert(h.kind == AUTH_KIND_PASSWORD || (*c > ' ' && *c <= '~'));
 		assert(h.kind == AUTH_KIND_NONE || *h.secret != '\0');
 	}
 	arena_free(a);

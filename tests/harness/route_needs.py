@@ -119,6 +119,7 @@ ROUTES = {
     "/v2/": {"GET": ("account", 200)},
     "/v2/_catalog": {"GET": ("catalog", 200)},
     "/token": {"GET": ("token", 200), "POST": ("token", 200)},
+    "/service/token": {"GET": ("token", 200), "POST": ("token", 200)},
 
     "/login/oidc/{id}": {"GET": ("nothing", 404)},  # done in test_oidc_sign_in.py
     "/login/oidc/{id}/callback": {"GET": ("nothing", 404)},
@@ -243,6 +244,7 @@ ROUTES = {
     ROBOTS: {"GET": ("owner", 200), "POST": ("owner", 422)},
     ROBOTS + "/{robot}": {"GET": ("owner", 404), "PATCH": ("owner", 404), "DELETE": ("owner", 404)},
     ROBOTS + "/{robot}/tokens": {"GET": ("owner", 404), "POST": ("owner", 404)},
+    ROBOTS + "/{robot}/imported-secrets": {"POST": ("site", 404)},
     ROBOTS + "/{robot}/tokens/{id}": {"DELETE": ("owner", 404)},
     "/api/v3/user/repos": {"GET": ("account", 200), "POST": ("own repo", 422)},
     "/api/v3/users/{username}/repos": {"GET": ("account", 200)},

@@ -54,6 +54,7 @@ static void forms(void **state)
 	expect(encoded("Basic", ":"), AUTH_KIND_NONE, "", "");
 	expect(encoded("Basic", "ada:" TOKEN), AUTH_KIND_CREDENTIAL, "ada", TOKEN);
 	expect(encoded("basic", "ada:a:b"), AUTH_KIND_CREDENTIAL, "ada", "a:b");
+	expect(encoded("Basic", "robot$ci:a b"), AUTH_KIND_PASSWORD, "robot$ci", "a b");
 	expect("Bearer " TOKEN, AUTH_KIND_CREDENTIAL, "", TOKEN);
 	expect("token " TOKEN, AUTH_KIND_CREDENTIAL, "", TOKEN);
 	expect(encoded("Bearer", TOKEN), AUTH_KIND_CREDENTIAL, "", TOKEN);

@@ -222,7 +222,7 @@ static void replace_token(struct object *o)
 	    close(fd) < 0 || rename(temporary, file) < 0)
 		fail("cannot write the token to %s: %s", file, strerror(errno));
 	json_array_foreach(older, i, one)
-		if (strcasecmp(text_at(one, "note"), o->name) == 0)
+		if (o->kind->adjust(one) && strcasecmp(text_at(one, "note"), o->name) == 0)
 			send_change(
 				o, "DELETE",
 				format("%s/%s", path_of(o, o->kind->list), text_at(one, "id")),

@@ -42,6 +42,13 @@ static bool adjust_auditor(json_t *user)
 	       (member(user, "auditor") != NULL && member(user, "auditor_mapped") == NULL);
 }
 
+/* A file cannot declare an imported secret, so a token with the same note must not replace it.
+ */
+static bool adjust_token(json_t *token)
+{
+	return string_at(token, "imported_username") == NULL;
+}
+
 static bool adjust_team(json_t *team)
 {
 	set_text(team, "parent_team_slug", string_at(team, "parent.slug"));
@@ -289,7 +296,7 @@ const struct kind kinds[] = {
 	{WEBHOOKS("organizations", "{..}")},
 	{WEBHOOKS("packages", "{..}")},
 	{.key = "tokens", .parent = "robots", .list = "{..}/tokens", .item = "{..}/tokens/{id}",
-	 .create = "{..}/tokens", .name_at = "note"},
+	 .create = "{..}/tokens", .name_at = "note", .adjust = adjust_token},
 	{.key = "suspended_users", .shape = SHAPE_NAMES, .list = "admin/users",
 	 .item = "users/{name}/suspended", .name_at = "login", .references = {{"", "users"}},
 	 .adjust = adjust_suspension},

@@ -38,12 +38,21 @@ static const char *token_state(const json_t *token)
 	return or_else(string_at(token, "state"), expired ? "expired" : "active");
 }
 
+/* The last characters of an imported secret are unknown. */
+static const char *token_suffix(const json_t *token)
+{
+	const char *username = string_at(token, "imported_username");
+
+	return username != NULL ? format("(imported: %s)", username)
+				: text_at(token, "token_last_eight");
+}
+
 void token_list(void)
 {
 	show_list(get_all(tokens_path(operand(0))),
 		  COLUMNS(COLUMN("ID", "id"), {"USERNAME", "user.login", token_owner},
 			  COLUMN("NOTE", "note"), COLUMN("SCOPES", "scopes"),
-			  COLUMN("ENDS-WITH", "token_last_eight"),
+			  {"ENDS-WITH", "", token_suffix},
 			  {"LAST-USED", "last_used_at", as_time_or_never},
 			  {"EXPIRES", "expires_at", as_time_or_never},
 			  {"STATE", "", token_state}));
@@ -138,7 +147,9 @@ void robot_show(void)
 	print_table(member(robot, "tokens"),
 		    COLUMNS(COLUMN("TOKEN", "id"), COLUMN("NOTE", "note"),
 			    COLUMN("SCOPES", "scopes"),
-			    {"EXPIRES", "expires_at", as_time_or_never}));
+			    {"EXPIRES", "expires_at", as_time_or_never},
+			    {"LAST-USED", "last_used_at", as_time_or_never},
+			    {"ENDS-WITH", "", token_suffix}));
 }
 
 void robot_add(void)

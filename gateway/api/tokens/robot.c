@@ -11,12 +11,15 @@
 #include "gateway/api/query.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/imported_secret.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/robots.h"
+#include "proto/base/hex.h"
+#include "proto/json/strict_json.h"
 
 #define RESOURCE "Robot"
 #define SCOPES	 (SCOPE_READ_PACKAGES | SCOPE_WRITE_PACKAGES | SCOPE_DELETE_PACKAGES)
@@ -196,6 +199,69 @@ int api_robot_token_create(struct request *rq)
 		return status;
 	wanted.account_id = row_int(robot, "id");
 	return await_api_token_make(rq, &wanted);
+}
+
+static int read_imported_secret(struct request *rq, const json_t *body, const char **username,
+				struct imported_secret *out)
+{
+	const char *salt, *hash;
+	int status = 0;
+
+	*username = api_json_text(rq, body, API_TOKEN_RESOURCE, "username", true, &status);
+	salt = api_json_text(rq, body, API_TOKEN_RESOURCE, "salt", true, &status);
+	hash = api_json_text(rq, body, API_TOKEN_RESOURCE, "hash", true, &status);
+	if (status != 0)
+		return status;
+	if (!imported_username_valid(*username))
+		return api_json_invalid(rq, API_TOKEN_RESOURCE, "username", "invalid");
+	if (strlen(salt) > IMPORTED_SALT_MAX)
+		return api_json_invalid(rq, API_TOKEN_RESOURCE, "salt", "invalid");
+	if (strlen(hash) != 2 * sizeof(out->hash) ||
+	    !hex_decode(hash, sizeof(out->hash), out->hash))
+		return api_json_invalid(rq, API_TOKEN_RESOURCE, "hash", "invalid");
+	snprintf(out->salt, sizeof(out->salt), "%s", salt);
+	return 0;
+}
+
+int api_robot_secret_import(struct request *rq)
+{
+	struct actor who = auth_actor(rq);
+	struct imported_secret secret = {0};
+	struct token_new wanted = {0};
+	json_t *body, *robot, *row;
+	const char *username;
+	struct account org;
+	int rc, status = await_api_json(rq, &body);
+
+	if (status == 0)
+		status = await_both(rq, &org, &robot);
+	if (status == 0)
+		status = read_imported_secret(rq, body, &username, &secret);
+	if (status == 0)
+		status = api_token_read(rq, body, SCOPES, &wanted);
+	if (status == 0 && wanted.scopes == 0)
+		status = api_token_refuse_scopes(rq, SCOPES);
+	if (status != 0)
+		return status;
+	wanted.account_id = row_int(robot, "id");
+	/* The secret keeps Harbor's expiry instead of inheriting that of the caller's token. */
+	if (strict_json_text(body, "expires_at") == NULL)
+		wanted.expires_at = 0;
+	rc = await_token_import(rq->worker->metadb, rq->arena, &who, &wanted, username, &secret,
+				&row);
+	if (rc < 0)
+		return reply_failure(rq, rc, "importing a secret");
+	if (row_int(row, "status") == TOKEN_USERNAME_TAKEN)
+		return reply_api_error(rq, 409,
+				       "The username %s belongs to an imported secret of the "
+				       "robot %s. Revoke that token first",
+				       username, row_text(row, "holder"));
+	if (row_int(row, "status") != TOKEN_MADE)
+		return api_token_refuse_verdict(rq, (enum token_verdict)row_int(row, "status"));
+	/* A concurrent import may have revoked the token already. */
+	rc = await_token_by_id(rq->worker->metadb, rq->arena, row_int(row, "id"), &row);
+	return rc < 0 ? api_failure(rq, rc, "importing a secret")
+		      : api_json_reply(rq, 201, api_object(rq, row));
 }
 
 int api_robot_token_delete(struct request *rq)

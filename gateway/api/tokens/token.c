@@ -139,7 +139,7 @@ int64_t api_token_expiry(const struct request *rq, int64_t fallback)
 	return parent != 0 && (fallback == 0 || parent < fallback) ? parent : fallback;
 }
 
-static int refuse_verdict(struct request *rq, enum token_verdict v)
+int api_token_refuse_verdict(struct request *rq, enum token_verdict v)
 {
 	switch (v) {
 	case TOKEN_BEYOND_SCOPES:
@@ -206,7 +206,7 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 				      "because the site limits the lifetime of personal "
 				      "tokens. Omit it to get the longest lifetime",
 				      api_json_time(rq->arena, (int64_t)time(NULL) + *id));
-	return rc == TOKEN_MADE ? 0 : refuse_verdict(rq, (enum token_verdict)rc);
+	return rc == TOKEN_MADE ? 0 : api_token_refuse_verdict(rq, (enum token_verdict)rc);
 }
 
 int api_token_reply(struct request *rq, const json_t *row, const char *text)

@@ -33,6 +33,8 @@ int api_token_read(struct request *rq, const json_t *body, unsigned allowed,
 int64_t api_token_expiry(const struct request *rq, int64_t fallback);
 /* 422: `scopes` must be a list of some of these. */
 int api_token_refuse_scopes(struct request *rq, unsigned allowed);
+/* Responds with the reason why the database did not create a token. */
+int api_token_refuse_verdict(struct request *rq, enum token_verdict v);
 
 /*
  * Creates a token and responds with 201. The token cannot exceed the caller's credential in

@@ -40,10 +40,11 @@ function lastUseOf(token) {
 
 /** @param {Api.Token} token @param {Holder} holder @param {any} [more] shown below its name */
 function tokenRow(token, holder, more) {
+	const label = token.imported_username ?? `…${token.token_last_eight}`;
 	const revoke = () =>
 		showDialog(
 			t.revokeTitle,
-			el("p", null, t.revokeWhy(token.note || `…${token.token_last_eight}`)),
+			el("p", null, t.revokeWhy(token.note || label)),
 			t.revoke,
 			() => api(`${holder.path}/${token.id}`, {method: "DELETE"}),
 			{danger: true},
@@ -61,7 +62,7 @@ function tokenRow(token, holder, more) {
 			"td",
 			{class: "wide"},
 			el("span", {class: "name"}, el("bdi", null, token.note || t.noNote)),
-			el("span", {class: "about"}, el("code", null, `…${token.token_last_eight}`)),
+			el("span", {class: "about"}, token.imported_username && t.importedSecret, el("code", null, label)),
 			more,
 		),
 		el(

@@ -264,6 +264,7 @@ const t = {
 	whatFor: "Name",
 	noteLike: "e.g. laptop or ci-build-3",
 	noNote: "Unnamed token",
+	importedSecret: "Imported secret for the username ",
 	may: "Permissions",
 	rights: words({pull: "Pull", push: "Pull and push", delete: "Pull, push and delete"}),
 	noScopes: "No scopes (authentication only)",

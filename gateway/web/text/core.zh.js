@@ -246,6 +246,7 @@ const t = {
 	whatFor: "用途",
 	noteLike: "笔记本电脑，或 build-3 上的 CI",
 	noNote: "未命名",
+	importedSecret: "导入的密钥，用户名为 ",
 	may: "权限",
 	rights: words({pull: "拉取", push: "拉取和推送", delete: "拉取、推送和删除"}),
 	noScopes: "只能表明您的身份",

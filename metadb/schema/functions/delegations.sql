@@ -40,7 +40,8 @@ LANGUAGE sql STABLE AS $$
 	SELECT 'token-' || t.id, CASE WHEN t.issuer_id IS NULL THEN 'robot_token' ELSE 'issuer_rule' END, t.id, '',
 		t.creator_id, a.login COLLATE "default",
 		coalesce((SELECT (i.url || ' ' || i.audience) COLLATE "default" FROM issuer i WHERE i.id = t.issuer_id),
-			concat_ws(' ', t.hint, nullif(t.note, ''))), t.created_at, t.expires_at,
+			concat_ws(' ', coalesce((SELECT s.username COLLATE "default" FROM imported_secret s
+				WHERE s.token_id = t.id), t.hint), nullif(t.note, ''))), t.created_at, t.expires_at,
 		CASE WHEN t.creator_id IS NULL OR creator_manages(t.creator_id, p_owner) THEN 'active'
 			ELSE 'inherited' END
 	FROM account a JOIN token t ON t.account_id = a.id

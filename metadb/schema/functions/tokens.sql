@@ -210,6 +210,38 @@ BEGIN
 	UPDATE token SET issuer_id = of_issuer WHERE token.id = token_exchange_for.id;
 END $$;
 
+-- Creates a robot's token for an imported secret, and revokes the earlier ones with that username. The actor's token
+-- does not bound it. Returns a status of token_issue(), or 10 if another robot, `holder`, has an active token with
+-- that username.
+CREATE OR REPLACE FUNCTION token_import(who actor, p_robot bigint, p_username text, p_salt text, p_hash bytea,
+	p_scopes integer, p_note text, p_expires_at timestamptz, p_most integer, OUT status smallint, OUT id bigint,
+	OUT holder text)
+LANGUAGE plpgsql AS $$
+DECLARE
+	earlier token;
+	active boolean;
+BEGIN
+	PERFORM pg_advisory_xact_lock(1885430683, hashtext(p_username));
+	-- The lock serializes this with the robot's deletion, which revokes its tokens.
+	PERFORM 1 FROM account a WHERE a.id = p_robot FOR SHARE;
+	SELECT t.* INTO earlier FROM imported_secret s JOIN token t ON t.id = s.token_id
+	WHERE s.username = p_username AND t.revoked_at IS NULL;
+	active := FOUND AND coalesce(earlier.expires_at > now(), true);
+	IF active AND earlier.account_id <> p_robot THEN
+		status := :TOKEN_USERNAME_TAKEN;
+		holder := (SELECT a.login FROM account a WHERE a.id = earlier.account_id);
+		RETURN;
+	END IF;
+	SELECT m.status, m.id INTO status, id
+	FROM token_make(who, ROW(-1, false, false)::token_bounds, p_robot, :TOKEN_ROBOT::smallint, NULL,
+		uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()), '', p_scopes, p_note, p_expires_at,
+		'{}', '{}', p_most + active::integer, jsonb_build_object('imported_username', p_username)) m;
+	IF status = :TOKEN_MADE THEN
+		PERFORM token_take_back(who, NULL, NULL, earlier.id);
+		INSERT INTO imported_secret (token_id, username, salt, hash) VALUES (id, p_username, p_salt, p_hash);
+	END IF;
+END $$;
+
 -- The issuer's claims about the job for which a token was created, or NULL if there are none.
 CREATE OR REPLACE FUNCTION token_claims(which bigint)
 RETURNS jsonb LANGUAGE plpgsql STABLE SET enable_seqscan = off AS $$

@@ -57,6 +57,17 @@ CREATE TABLE token_sso (
 );
 CREATE INDEX token_sso_organization ON token_sso (organization_id, token_id);
 
+-- The secret that a robot had in Harbor, as PBKDF2-HMAC-SHA256 with 4,096 iterations. It may be a weak password, so no
+-- faster hash of it is stored. Its token has a random `hash` and no hint, and older releases therefore never accept the
+-- secret. Only the newest row of a username can be used.
+CREATE TABLE imported_secret (
+	token_id bigint PRIMARY KEY REFERENCES token ON DELETE CASCADE,
+	username text COLLATE "C" NOT NULL,
+	salt text NOT NULL,
+	hash bytea NOT NULL CHECK (length(hash) = 16)
+);
+CREATE INDEX imported_secret_username ON imported_secret (username, token_id);
+
 -- The audit event of each token's creation, which outlives repository tokens: their rows are deleted a day after they
 -- expire. This is not an index on the log, because building one would block pushes while it reads the whole log.
 CREATE TABLE token_made (
