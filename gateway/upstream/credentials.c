@@ -247,10 +247,22 @@ static bool rejects_method(const struct call *c)
 	return c->response.status == 404 || c->response.status == 405;
 }
 
+/* A Harbor that has moved can still name its former address. `token_url` then corrects it. */
+static const char *realm_of(const struct call *c)
+{
+	const char *path = strstr(c->challenge.realm, "/service/token"),
+		   *token_url = c->remote->token_url;
+
+	return path != NULL && !c->foreign_realm && token_url != NULL &&
+			       outgoing_same_origin(token_url, c->origin)
+		       ? path
+		       : c->challenge.realm;
+}
+
 /* `base` is the URL that sent the challenge. */
 static int await_request_token(struct call *c, const char *base, const char *scope)
 {
-	const char *why, *url = call_resolve(c, base, c->challenge.realm, &why);
+	const char *why, *url = call_resolve(c, base, realm_of(c), &why);
 	/* With `auth` set to aws, c->password is a signing key, which is never sent. */
 	bool may_post = c->login && c->remote->auth != REMOTE_AUTH_AWS;
 	int rc;
@@ -414,7 +426,7 @@ static void suspend_login(struct call *c)
 static void check_realm(struct call *c)
 {
 	const char *why, *token_url = c->remote->token_url;
-	const char *realm = call_resolve(c, c->origin, c->challenge.realm, &why);
+	const char *realm = call_resolve(c, c->origin, realm_of(c), &why);
 
 	if (realm == NULL || outgoing_same_origin(realm, c->origin) ||
 	    (token_url != NULL && outgoing_same_origin(realm, token_url)))

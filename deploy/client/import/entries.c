@@ -37,6 +37,19 @@ static const struct kind *find_kind(const struct object *parent, const char *sec
 	     section);
 }
 
+/* `apply` ignores imported secrets, so read_object() would not find them. */
+static void read_credential(struct object *o)
+{
+	json_t *tokens = o->parent->live != NULL ? list_registry(path_of(o, o->kind->list))
+						 : NULL,
+	       *token;
+	size_t i;
+
+	json_array_foreach(tokens, i, token)
+		if (o->live == NULL && strcasecmp(text_at(token, "note"), o->name) == 0)
+			o->live = token;
+}
+
 struct object *find_object(struct object *parent, const char *section, const char *name,
 			   json_t *fields)
 {
@@ -48,9 +61,10 @@ struct object *find_object(struct object *parent, const char *section, const cha
 	o = object_at(kind, parent,
 		      name != NULL ? name : identity_of(kind, fields, pack("{}")));
 	keep_session();
-	/* Reading a renamed organization is an error, and find_owner() has reported it. */
-	if (o->live == NULL && (parent != NULL || is_organization(find_owner(name))))
-		read_object(o);
+	if (o->live == NULL && kind_is(kind, "tokens"))
+		read_credential(o);
+	else if (o->live == NULL && (parent != NULL || is_organization(find_owner(name))))
+		read_object(o); /* it would fail for a renamed organization */
 	return o;
 }
 

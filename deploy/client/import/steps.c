@@ -76,6 +76,10 @@ static struct reply prepare_rule(const json_t *owner)
 	if (rule != NULL && strcasecmp(account, account_path(member(rule, "owner"))) == 0)
 		return reply;
 	delete_rule();
+	if (source.kind == KIND_HARBOR && !equal(source.name, source.address.host) &&
+	    token_service == NULL)
+		token_service = json_string(
+			source.address.origin); /* its former address may be ours now */
 	if (uses_tls(source.address.origin) && source_ca_file() != NULL)
 		ca = read_input(source_ca_file());
 	reply = call_registry("POST", format("%s/remotes", account),
@@ -151,10 +155,6 @@ static void trust_token_service(json_t *origin)
 	if (uses_tls(source.address.origin) && !uses_tls(as_text(origin)))
 		fail("refusing to send the credentials for %s to %s, which does not use HTTPS",
 		     source.address.host, as_text(origin));
-	if (!equal(source.name, source.address.host) &&
-	    equal(strstr(as_text(origin), "//"), format("//%s", source.name)))
-		fail("%s still sends logins to its former address %s: set its external URL to %s",
-		     source.address.host, source.name, source.address.origin);
 	token_service = json_incref(origin);
 	delete_rule();
 }

@@ -1,0 +1,407 @@
+"""`packhouse import` translates Harbor's configuration, never widens access, and verifies the result."""
+
+import hashlib
+import json
+import os
+import re
+import stat
+
+import pytest
+import yaml
+
+from harness.harbor import PASSWORD, Harbor
+from harness.registry import Registry, ok
+from harness.run import Failed, run
+from harness.source_registry import virtual_sleep
+
+SHARES_CLUSTER = True
+
+
+class Site:
+    """A Harbor with the project `.name`, and a client that imports from it."""
+
+    def __init__(self, cluster, folder):
+        self.cluster, self.folder, self.harbor = cluster, folder, Harbor()
+        self.harbor.external_url = None
+        self.name = "h" + hashlib.sha256(str(folder).encode()).hexdigest()[:8]
+        self.project, self.app = self.harbor.add_project(self.name), f"{self.name}/app"
+        self.file, self.login = folder / "harbor.yaml", Harbor.LOGIN
+        self.owner = cluster.new_user(("write:packages", "admin:org"))
+
+    def client(self, *words):
+        cluster = self.cluster
+        return run(cluster.build_dir / "deploy/client/packhouse-client", *words, env={
+            **os.environ, **virtual_sleep(cluster, self.folder / "pauses"), "PACKHOUSE_URL": cluster.url(),
+            "PACKHOUSE_IMPORT_LOGIN": self.login, "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", ""),
+            "PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]})
+
+    def run(self, *options, path=""):
+        return self.client("import", self.harbor.url + path, *options)
+
+    def fail(self, *options, path=""):
+        with pytest.raises(Failed) as failed:
+            self.run(*options, path=path)
+        return failed.value.output
+
+    def create(self, name=None):
+        self.cluster.new_organization(name or self.name, self.owner.login)
+
+    def translate(self, *options):
+        """Returns the file's comments and organizations."""
+        self.file.unlink(missing_ok=True)
+        self.run("--write-config", self.file, *options)
+        text = self.file.read_text(encoding="utf-8")
+        return "\n".join(re.findall("^#.*", text, re.MULTILINE)), {
+            name: fields for document in yaml.safe_load_all(text) if document
+            for name, fields in document["organizations"].items()}
+
+    def secrets(self):
+        (self.folder / "robots.csv").write_text(self.harbor.robots_csv(), encoding="ascii")
+        return "--robot-secrets", self.folder / "robots.csv"
+
+    def call(self, method, path, body=None):
+        return self.owner.registry().call(method, f"/api/v3/orgs/{self.name}{path}", json=body)
+
+    def set_visibility(self, visibility):
+        assert self.call("PUT", "/packages/container/app/visibility", {"visibility": visibility}).ok
+
+    def status(self, reference, *login):
+        return Registry(self.cluster.url(), *login).manifest(self.app, reference).status_code
+
+
+@pytest.fixture(name="site")
+def opened(cluster, tmp_path):
+    site = Site(cluster, tmp_path)
+    yield site
+    site.harbor.close()
+
+
+def test_file_has_the_configuration_and_comments_on_the_rest(cluster, site):
+    harbor, name, boss = site.harbor, site.name, cluster.new_user().login
+    site.project.public, site.project.quota = True, 1 << 30
+    site.project.metadata |= {"auto_scan": "true"}
+    harbor.set_member(name, boss, "projectAdmin")
+    harbor.set_member(name, f"{name}-absent", "guest")
+    harbor.add_robot(f"{name}+ci", {name: "pull push artifact:delete"})
+    harbor.add_robot(name, {"*": "pull"})
+    harbor.add_immutable_rule(name, "{v*,stable}", "prod/**")
+    harbor.add_immutable_rule(name, "rc", "web-*")
+    harbor.add_webhook(name, "deploy\u2028site_admins: [x]\n\uffff", "https://ci.example.org/a",
+                       auth_header="Bearer s3", events=("PUSH_ARTIFACT", "PULL_ARTIFACT"))
+    harbor.add_webhook(name, "chat", "https://chat.example.org/t0ken", type="slack")
+    upstream = harbor.add_registry("hub", "https://hub.docker.com", "docker-hub", username="puller")["id"]
+    harbor.add_project(f"{name}_cache", registry_id=upstream)
+    harbor.add_replication("offsite", upstream)
+    harbor.add_image(site.app, "1")
+
+    comments, organizations = site.translate()
+    for expected in ("auto_scan: true", "immutable tags rc in web-*, because", "PULL_ARTIFACT", "artifact:delete",
+                     "replication rule", "login puller", f"user {name}-absent: no such user"):
+        assert expected in comments
+    assert "user admin" not in comments and not re.search("s3|t0ken", site.file.read_text(encoding="utf-8"))
+    assert stat.S_IMODE(site.file.stat().st_mode) == 0o600 and not harbor.pulls
+    assert "already exists" in site.fail("--write-config", site.file)
+    assert organizations[name]["owners"] == [cluster.env["PACKHOUSE_ADMIN_LOGIN"], boss]
+    assert organizations[f"{name}_cache"]["cache"] == {"url": "https://docker.io"}
+    assert name in organizations["harbor-robots"]["robots"]
+    ok(cluster.admin("GET", f"orgs/{name}"), 404)
+
+    site.client("apply", site.file)
+    exported = yaml.safe_load(site.client("export", name))["organizations"][name]
+    assert exported["default_package_visibility"] == "public" and exported["quota"]["size"] == 1 << 30
+    assert exported["retention"]["fixed_tags"] == ["prod/*:v*", "prod/*:stable"]
+    assert {hook["config"]["format"]: hook["active"] for hook in exported["webhooks"]} == {
+        "slack": False, "harbor": False}
+    assert {"robot": f"{name}+ci", "role": "write"} in exported["package_roles"]
+    output = site.run(*site.secrets())
+    assert "--write-config" not in output and "not applied" not in output
+    assert site.status("1", f"robot${name}", PASSWORD) == 200
+    site.run("--verify")
+
+
+def test_import_adds_nothing_that_was_deleted_from_the_file(cluster, site):
+    kept, dropped, later = (cluster.new_user() for _ in range(3))
+    for user in (kept, dropped):
+        site.harbor.set_member(site.name, user.login, "guest")
+    site.harbor.add_image(site.app, "1")
+    _, organizations = site.translate()
+    organizations[site.name]["teams"][f"{site.name}-guests"]["members"].remove(dropped.login)
+    site.file.write_text(json.dumps({"organizations": organizations}), encoding="ascii")
+    site.client("apply", site.file)
+    site.harbor.set_member(site.name, later.login, "guest")
+    site.harbor.set_member(site.name, dropped.login, "developer")
+    assert re.search(f"not applied: {dropped.login}", site.run())
+    assert [site.status("1", user.login, user.token) for user in (kept, dropped, later)] == [200, 403, 200]
+
+    ok(cluster.admin("DELETE", f"orgs/{site.name}/members/{kept.login}"), 204)
+    comments, organizations = site.translate()
+    assert f"removed here: {kept.login}" in comments and kept.login not in json.dumps(organizations)
+
+
+@pytest.mark.parametrize("rules, expected", [
+    ([("latestPushedK", 5, "pr-*"), ("nDaysSinceLastPush", 7, "pr-*"), ("always", None, "{v*,stable}")],
+     {"protect": ["v*", "stable"], "rules": [{"name": "from Harbor", "tags": ["pr-*"], "packages": ["*"],
+                                              "keep": {"newest": 5, "pushed_within": "7d"}}]}),
+    ([("latestPushedK", 5), ("latestPushedK", 50, "v*")], "overlap"),
+    ([("latestPushedK", 5, "**", "web*")], "no patterns"),
+    ([("latestPushedK", 5), ("always", None, "!dev")], "no patterns"),
+    ([("latestPushedK", 5), ("nDaysSinceLastPull", 30)], "pull times"),
+])
+def test_retention_is_translated_only_if_it_deletes_no_more(site, rules, expected):
+    for rule in rules:
+        site.harbor.add_retention_rule(site.name, *rule)
+    comments, organizations = site.translate()
+    assert "retention" not in organizations[site.name]
+    if isinstance(expected, str):
+        assert "inactive retention" not in comments and comments.count(expected) == len(rules)
+    else:
+        assert json.loads(re.search("inactive retention.*?({.*)", comments)[1]) == expected
+        site.create()
+        owner = site.cluster.new_user(("write:packages", "delete:packages", "admin:org"))
+        ok(site.cluster.admin("PUT", f"orgs/{site.name}/memberships/{owner.login}", {"role": "admin"}), 200)
+        ok(owner.registry().call("PUT", f"/api/v3/orgs/{site.name}/retention", json=expected), 200)
+
+
+def test_dry_run_and_verification_pull_nothing(site):
+    site.create()
+    site.harbor.add_retention_rule(site.name, "latestPulledN", 3)
+    site.harbor.add_index(site.app, "1")
+    plan, = json.loads(site.run("--dry-run", "--json").splitlines()[-1])
+    assert plan["new"] == 1 and plan["size"] > 0
+    assert "depends on pull times" in site.run("--dry-run")
+    assert re.search(f"{site.app}:1 +is missing", site.fail("--verify"))
+    assert not site.harbor.pulls and ok(site.call("GET", "/teams"), 200).json() == []
+
+
+@pytest.mark.parametrize("option, status", [("--prune", 401), ("--keep-access", 200)])
+def test_project_that_turns_private_publishes_nothing(site, option, status):
+    site.create()
+    site.project.public = True
+    site.harbor.add_image(site.app, "1")
+    assert "needs a review with --write-config: the visibility public" in site.run()
+    site.project.public = False
+    assert re.search("(?s)still granted here.*the visibility public", site.run())
+    assert "still granted here" in site.fail("--verify")
+    secret = site.harbor.add_image(site.app, "2").digest
+    assert "the source is private, but the package is public" in site.fail()
+    site.run(option, "--dry-run")
+    assert site.status(secret) == 404
+    site.run(option)
+    assert site.status(secret) == status and site.status(secret, site.owner.login, site.owner.token) == 200
+    site.run("--verify")
+
+
+def test_owner_can_publish_a_private_project(site):
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    site.run()
+    site.set_visibility("public")
+    site.harbor.add_image(site.app, "2")
+    assert "Revoked" not in site.run("--prune") and site.status("2") == 200
+
+
+def test_project_that_turns_private_during_the_import_publishes_nothing(site):
+    site.create()
+    site.project.public = True
+    site.harbor.add_image(site.app, "1")
+
+    def turn_private(_, path):
+        if "/tags/list" in path:
+            site.project.public = False
+
+    site.harbor.refuse = turn_private
+    site.run()
+    assert site.status("1") == 401 and site.status("1", site.owner.login, site.owner.token) == 200
+
+
+def test_plain_registry_is_probed_anonymously(site):
+    site.create()
+    ok(site.call("PATCH", "", {"default_package_visibility": "public"}), 200)
+    site.harbor.add_image(site.app, "1")
+    assert "the source is private, but new packages" in site.fail("--kind", "registry")
+    site.project.public = True
+    site.run("--kind", "registry")
+    site.project.public = False
+    site.harbor.add_image(site.app, "2")
+    assert "the source is private, but the package is public" in site.fail("--kind", "registry")
+    assert (site.status("1"), site.status("2")) == (200, 404)
+    site.run("--kind", "registry", "--keep-access")
+    assert "does not list its untagged images" in site.fail("--kind", "registry", "--verify")
+
+
+def test_revoked_grants_are_named_and_removed_on_request(cluster, site):
+    harbor, name = site.harbor, site.name
+    boss, gone, helper = (cluster.new_user() for _ in range(3))
+    for user, role in ((boss, "projectAdmin"), (gone, "developer"), (helper, "developer")):
+        harbor.set_member(name, user.login, role)
+    harbor.add_robot(f"{name}+off", {name: "pull"})
+    harbor.add_robot(f"{name}+demoted", {name: "pull push"})
+    harbor.add_image(site.app, "1")
+    site.translate()
+    site.client("apply", site.file)
+    site.run(*site.secrets())
+    ok(boss.registry().call("PUT", f"/api/v3/orgs/{name}/packages/container/app/access/users/{helper.login}",
+                            json={"role": "read"}), 200, 201, 204)
+    harbor.set_member(name, boss.login, "guest")
+    for user in (gone, helper):
+        harbor.set_member(name, user.login, None)
+    harbor.robots[f"{name}+off"]["disable"] = True
+    harbor.set_permissions(f"{name}+demoted", {name: "pull"})
+    logins = [(user.login, user.token) for user in (boss, gone, helper)] + [
+        (f"robot${name}+{robot}", PASSWORD) for robot in ("off", "demoted")]
+
+    def pushes():
+        return [Registry(cluster.url(), *login).call("POST", f"/v2/{site.app}/blobs/uploads/").status_code == 202
+                for login in logins if "+off" not in login[0]]
+
+    revoked = json.loads(site.run(*site.secrets(), "--jq", ".revoked").splitlines()[-1])
+    assert {one["grantee"] for one in revoked} == {boss.login, gone.login, helper.login, f"{name}+off",
+                                                   f"robot${name}+off", f"{name}+demoted"}
+    harbor.refuse = lambda method, path: (403, {}) if re.search("/members|/robots", path) else None
+    assert "Revoked" not in site.fail("--prune")
+    harbor.refuse = lambda method, path: None
+    assert all(pushes()) and "Do not turn off the source" in site.fail("--verify")
+
+    assert f"{helper.login} stays in {name}" in site.run(*site.secrets(), "--prune")
+    assert [site.status("1", *login) for login in logins] == [200, 403, 200, 401, 200] and not any(pushes())
+    ok(cluster.admin("GET", f"orgs/{name}/memberships/{gone.login}"), 404)
+    site.run("--verify")
+    harbor.set_member(name, gone.login, "guest")
+    harbor.robots[f"{name}+off"]["disable"] = False
+    site.run(*site.secrets())
+    assert [site.status("1", *login) for login in logins] == [200] * 5
+
+
+def test_members_that_release_0_5_imported_are_not_restored(cluster, site):
+    """It recorded the project, the roles and the robots, but no members."""
+    name, team = site.name, f"{site.name}-developers"
+    removed, revoked = cluster.new_user(), cluster.new_user()
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    site.harbor.set_member(name, removed.login, "developer")
+    roles = [{"team": team, "role": "write", "pattern": "*"}, {"robot": f"{name}+old", "role": "write", "pattern": "*"}]
+    for method, path, body in [("POST", "/teams", {"name": team}), ("POST", "/robots", {"name": "old"}),
+                               ("PUT", f"/teams/{team}/memberships/{revoked.login}", {}),
+                               ("POST", "/robots/old/tokens", {"note": f"imported from {site.harbor.address}",
+                                                               "scopes": ["write:packages"]}),
+                               *(("POST", "/package-roles", role) for role in roles)]:
+        assert cluster.admin(method, f"orgs/{name}{path}", body).ok
+    records = {f"project {name}": "", "robot 7": f"{name}+old", "token 7": "", **{
+        f"POST orgs/{name}/package-roles {json.dumps(role, separators=(',', ':'))}": "" for role in roles}}
+    for key, value in records.items():
+        cluster.query("INSERT INTO import_record VALUES (%s, %s, %s) RETURNING 1", site.harbor.address, key, value)
+    assert f"team join {name}/{team} {removed.login}" in site.run()
+    site.run("--prune")
+    assert [site.status("1", user.login, user.token) for user in (removed, revoked)] == [403, 403]
+    assert cluster.admin("GET", f"orgs/{name}/robots/old/tokens").json() == []
+    assert not any(role["robot"] for role in cluster.admin("GET", f"orgs/{name}/package-roles").json())
+
+
+def test_teams_are_never_shared(cluster, site):
+    """Neither with a project whose name differs only in punctuation, nor with an owner's team."""
+    first, second, local = (cluster.new_user() for _ in range(3))
+    site.create()
+    assert site.call("POST", "/teams", {"name": f"{site.name}-guests"}).ok
+    assert cluster.admin("PUT", f"orgs/{site.name}/teams/{site.name}-guests/memberships/{local.login}", {}).ok
+    for project, user in (("a.b", first), ("a_b", second)):
+        site.harbor.add_project(project)
+        site.harbor.set_member(project, user.login, "guest")
+    for project in site.harbor.projects:
+        site.harbor.add_image(f"{project}/app", "1")
+    for _ in range(2):
+        site.run("--to", site.name)
+        assert [[project for project in site.harbor.projects if user.registry().manifest(
+            f"{site.name}/{project}/app", "1").ok] for user in (first, second, local)] == [["a.b"], ["a_b"], []]
+
+
+def test_project_never_lands_in_a_namesakes_account(cluster, site):
+    user = site.owner.login
+    site.harbor.add_project(user)
+    site.harbor.add_image(f"{user}/app", "1")
+    site.harbor.set_member(site.name, site.name, "guest")
+    assert f"{user} is a user here" in site.fail("--write-config", site.file, "--create-users")
+    ok(cluster.admin("GET", f"users/{site.name}"), 404)
+    assert f"{user} is a user here" in site.fail(path=f"/{user}")
+    ok(site.owner.registry().manifest(f"{user}/app", "1"), 404)
+    site.run("--to", user, path=f"/{user}")
+    ok(site.owner.registry().manifest(f"{user}/app", "1"), 200)
+
+
+def test_secret_follows_harbor_unless_an_owner_revokes_it(cluster, site):
+    robot, tokens = f"{site.name}+ci", f"orgs/{site.name}/robots/ci/tokens"
+    site.create()
+    site.harbor.add_robot(robot, {site.name: "pull"}, expires_at=4102444800)
+    site.harbor.add_image(site.app, "1")
+    site.run(*site.secrets())
+    token, = cluster.admin("GET", tokens).json()
+    assert token["expires_at"] == "2100-01-01T00:00:00Z"
+    site.harbor.set_secret(robot, "Second12345")
+    assert "export it again" in site.run()
+    site.run(*site.secrets())
+    assert [site.status("1", f"robot${robot}", secret) for secret in (PASSWORD, "Second12345")] == [401, 200]
+    ok(cluster.admin("DELETE", f"{tokens}/{cluster.admin('GET', tokens).json()[0]['id']}"), 204)
+    site.harbor.set_permissions(robot, {site.name: "pull push"})
+    site.run(*site.secrets())
+    assert cluster.admin("GET", tokens).json() == []
+    assert re.search(rf"(?s)stop working:.*robot\${site.name}\+ci +has no secret", site.run("--verify"))
+
+
+@pytest.mark.parametrize("text, message", [
+    ("", "is empty"), (" id | name | salt | secret\n", "four columns"), ("1,a,b,c\n", "line 1 must be id,name"),
+    ("id,name,salt,secret\n1,a,salt,tooshort\n", "line 2 needs"), ("id,name,salt,secret\n1,other,s," + "0" * 32, None)])
+def test_wrong_export_of_secrets_is_explained(site, text, message):
+    (site.folder / "wrong.csv").write_text(text, encoding="ascii")
+    if message is not None:
+        assert message in site.fail("--robot-secrets", site.folder / "wrong.csv")
+        return
+    site.create()
+    site.harbor.add_robot(f"{site.name}+ci", {site.name: "pull"})
+    assert "must come from this Harbor" in site.run("--robot-secrets", site.folder / "wrong.csv")
+
+
+def test_late_referrers_of_every_part_are_found(site):
+    harbor = site.harbor
+    site.create()
+    index, untagged = harbor.add_index(site.app, "1"), harbor.add_image(site.app)
+    sbom = harbor.add_referrer(site.app, index.digest)
+    site.run("--untagged")
+    site.run("--verify")
+    late = [harbor.add_referrer(site.app, digest).digest
+            for digest in (index.children[0]["digest"], untagged.digest, sbom.digest)]
+    assert sorted(re.findall(r"@(\S+) +is missing", site.fail("--verify"))) == sorted(late)
+    site.run("--untagged")
+    assert [site.status(digest, site.owner.login, site.owner.token) for digest in late] == [200] * 3
+    site.run("--verify")
+    for refused in ("/referrers/", "/artifacts", "/manifests/", "/users"):
+        harbor.refuse = lambda method, path, refused=refused: (403, {}) if refused in path else None
+        assert "Missing or not checked" in site.fail("--verify")
+
+
+def test_image_whose_tag_was_pushed_here_is_kept_by_digest(site):
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    site.run()
+    site.owner.registry().push_image(site.app, "1", [b"local"])
+    theirs = site.harbor.add_image(site.app, "1").digest
+    assert re.search(f"{theirs} +is missing", site.fail("--verify"))
+    site.run("--untagged")
+    assert re.search("(?s)Different here:.*pushed to this registry", site.run("--verify"))
+
+
+def test_moved_source_keeps_its_records(cluster, site):
+    harbor, user, former = site.harbor, cluster.new_user(), site.harbor.address
+    site.create()
+    harbor.set_member(site.name, user.login, "guest")
+    harbor.add_robot(f"{site.name}+ci", {site.name: "pull"})
+    harbor.add_image(site.app, "1")
+    site.run(*site.secrets())
+    ok(site.call("DELETE", f"/members/{user.login}"), 204)
+    harbor.external_url = harbor.url
+    harbor.move()
+    moved = harbor.add_image(site.app, "1").digest
+    assert "Copied 1 tag." in site.run(*site.secrets())
+    assert site.status(moved, f"robot${site.name}+ci", PASSWORD) == 200
+    assert site.status("1", user.login, user.token) == 403 and len(site.call("GET", "/robots").json()) == 1
+    harbor.add_image(site.app, "1")
+    harbor.external_url = None
+    assert "Copied 1 tag." in site.run("--kind", "registry", "--former-host", former)
