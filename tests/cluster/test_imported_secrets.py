@@ -4,6 +4,7 @@ import base64
 import hashlib
 import itertools
 import json
+import resource
 import secrets
 from concurrent.futures import ThreadPoolExecutor
 
@@ -90,6 +91,8 @@ def bearer_statuses(cluster, token):
 
 def log_in_at_once(cluster, logins):
     """Sends every request before it reads a response, and returns the statuses."""
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     connections = [open_connection(cluster.url()) for _ in logins]
     try:
         for connection, (username, secret) in zip(connections, logins):
@@ -245,8 +248,8 @@ def test_read_only_mode_allows_pulls(cluster, robot):
 def test_rollout_to_1000_nodes_with_some_outdated_ones(cluster, robot):
     """All nodes have one address, and no worker has seen any of the secrets."""
     robot.import_secret()
-    logins = [(robot.username, f"Outdated{n % 3}") for n in range(30)] + [(robot.username, SECRET)] * 970
-    assert log_in_at_once(cluster, logins) == [401] * 30 + [200] * 970
+    logins = [(robot.username, f"Outdated{n % 3}") for n in range(30)] + [(robot.username, SECRET)] * 1000
+    assert log_in_at_once(cluster, logins) == [401] * 30 + [200] * 1000
     assert log_in_at_once(cluster, logins[:60]) == [401] * 30 + [200] * 30
 
 

@@ -314,7 +314,7 @@ UNCHECKED = {("/invitation/sign-up", "login"), ("/password", "password"), ("/use
 def test_a_body_without_a_required_field_is_rejected(site):
     """The handlers check this, not the validator."""
     samples = {"digest": "sha256:" + "0" * 64, "package": f"{site.org}/app", "url": "ldaps://127.0.0.1:1",
-               "base_dn": "dc=example", "path": "/user", "started_at": "2026-01-01T00:00:00Z"}
+               "base_dn": "dc=example", "path": "/user", "started_at": "2026-01-01T00:00:00Z", "hash": "0" * 32}
     wrong = []
     for pattern, method, operation, _item in openapi_document.operations(DOCUMENT):
         if (pattern.startswith(("/scanner/", "/oidc/", "/session/", "/user/two-factor"))
