@@ -4,6 +4,7 @@ The tests run in order: the registry starts with the previous release's programs
 """
 
 import contextlib
+import hashlib
 import itertools
 import os
 import shutil
@@ -21,7 +22,7 @@ from harness.old_process import old_process
 from harness.people import Person
 from harness.pgbouncer import Pooler
 from harness.provider import Provider
-from harness.registry import ok
+from harness.registry import Registry, ok
 from harness.run import Failed, run
 from test_pgbouncer import wait_ready
 from test_secrets import assert_accepted, bearer
@@ -148,6 +149,22 @@ def test_previous_release_grants_an_auditor_nothing(cluster, previous, current, 
                 **os.environ, "HOME": str(tmp_path), "PACKHOUSE_URL": server, "PACKHOUSE_TOKEN": admin})
             assert ("inspectors" in exported) == ("role: auditor" in exported) == ((client, server) == (current, url))
         ok(call("DELETE", f"admin/issuers/{issuer['id']}", admin), 204)
+
+
+def test_previous_release_refuses_an_imported_secret_and_can_revoke_it(cluster, current):
+    robot, login = "orgs/imported/robots/ci", ("robot$ci", "Secret123")
+    cluster.new_organization("imported", cluster.new_user().login)
+    ok(cluster.admin("POST", "orgs/imported/robots", {"name": "ci"}), 201)
+    with extra_gateway(cluster, current) as url:
+        admin = Registry(url, "admin", cluster.env["PACKHOUSE_ADMIN_TOKEN"])
+        ok(admin.call("POST", f"/api/v3/{robot}/imported-secrets", json={
+            "username": login[0], "salt": "salt", "scopes": ["read:packages"],
+            "hash": hashlib.pbkdf2_hmac("sha256", login[1].encode(), b"salt", 4096, 16).hex()}), 201)
+        ok(Registry(url, *login).call("GET", "/v2/"), 200)
+        ok(Registry(cluster.url(), *login).call("GET", "/v2/"), 401)
+        [token] = ok(cluster.admin("GET", f"{robot}/tokens"), 200).json()
+        ok(cluster.admin("DELETE", f"{robot}/tokens/{token['id']}"), 204)
+        ok(Registry(url, *login).call("GET", "/v2/"), 401)
 
 
 @pytest.mark.parametrize("dry_run", [True, False])
