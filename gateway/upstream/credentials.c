@@ -254,7 +254,9 @@ static const char *realm_of(const struct call *c)
 		   *token_url = c->remote->token_url;
 
 	return path != NULL && !c->foreign_realm && token_url != NULL &&
-			       outgoing_same_origin(token_url, c->origin)
+			       outgoing_same_origin(token_url, c->origin) &&
+			       *c->challenge.realm != '/' &&
+			       !outgoing_same_origin(c->challenge.realm, c->origin)
 		       ? path
 		       : c->challenge.realm;
 }

@@ -705,6 +705,7 @@ def test_push_order_and_untagged_images(cluster, docker_registry, front, move, k
             {"digest": digest, "push_time": at, "tags": [{"name": tag, "push_time": at} for tag in tags] or None}
             for digest, tags, at in versions],
         f"{hub}?page_size=100": {"results": [{"namespace": house.login, "name": name}]},
+        f"{hub}/app": {"namespace": house.login, "name": name},
         f"{hub}/app/tags?page_size=100": {
             "results": [{"name": tags[0], "tag_last_pushed": at} for _, tags, at in versions[1:]]}}
     arguments = (f"{front.url}/{house.login}", "--kind", kind, "--api", front.url + "/api/v2.0" * (kind != "hub"))

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import stat
+import subprocess
 
 import pytest
 import yaml
@@ -25,15 +26,16 @@ class Site:
         self.harbor.external_url = None
         self.name = "h" + hashlib.sha256(str(folder).encode()).hexdigest()[:8]
         self.project, self.app = self.harbor.add_project(self.name), f"{self.name}/app"
-        self.file, self.login = folder / "harbor.yaml", Harbor.LOGIN
+        self.file = folder / "harbor.yaml"
         self.owner = cluster.new_user(("write:packages", "admin:org"))
+        self.program = cluster.build_dir / "deploy/client/packhouse-client"
+        self.environment = {
+            **os.environ, **virtual_sleep(cluster, folder / "pauses"), "PACKHOUSE_URL": cluster.url(),
+            "PACKHOUSE_IMPORT_LOGIN": Harbor.LOGIN, "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", ""),
+            "PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
 
     def client(self, *words):
-        cluster = self.cluster
-        return run(cluster.build_dir / "deploy/client/packhouse-client", *words, env={
-            **os.environ, **virtual_sleep(cluster, self.folder / "pauses"), "PACKHOUSE_URL": cluster.url(),
-            "PACKHOUSE_IMPORT_LOGIN": self.login, "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", ""),
-            "PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]})
+        return run(self.program, *words, env=self.environment)
 
     def run(self, *options, path=""):
         return self.client("import", self.harbor.url + path, *options)
@@ -145,11 +147,14 @@ def test_import_adds_nothing_that_was_deleted_from_the_file(cluster, site):
     ([("latestPushedK", 5), ("latestPushedK", 50, "v*")], "overlap"),
     ([("latestPushedK", 5, "**", "web*")], "no patterns"),
     ([("latestPushedK", 5), ("always", None, "!dev")], "no patterns"),
+    ([("latestPushedK", 5)], "would not spare"),
     ([("latestPushedK", 5), ("nDaysSinceLastPull", 30)], "pull times"),
 ])
 def test_retention_is_translated_only_if_it_deletes_no_more(site, rules, expected):
     for rule in rules:
         site.harbor.add_retention_rule(site.name, *rule)
+    if expected == "would not spare":
+        site.harbor.add_immutable_rule(site.name, "v[0-9]*")
     comments, organizations = site.translate()
     assert "retention" not in organizations[site.name]
     if isinstance(expected, str):
@@ -326,6 +331,21 @@ def test_project_never_lands_in_a_namesakes_account(cluster, site):
     site.run("--to", user, path=f"/{user}")
     ok(site.owner.registry().manifest(f"{user}/app", "1"), 200)
 
+    site.file.unlink()
+    site.run("--to", f"{user}-images", "--write-config", site.file, path=f"/{user}")
+    site.client("apply", site.file)
+    assert len(cluster.admin("GET", f"orgs/{user}-images/package-roles").json()) == 3
+    assert f"{user}-images/app:1" in site.run("--json")
+
+
+def test_renamed_organization_is_refused(cluster, site):
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    site.run()
+    assert cluster.admin("PATCH", f"admin/organizations/{site.name}", {"login": f"{site.name}-new"}).ok
+    assert "has been renamed" in site.fail()
+    assert f"was imported as {site.name}" in site.fail("--to", f"{site.name}-new", "--verify", path=f"/{site.name}")
+
 
 def test_secret_follows_harbor_unless_an_owner_revokes_it(cluster, site):
     robot, tokens = f"{site.name}+ci", f"orgs/{site.name}/robots/ci/tokens"
@@ -335,15 +355,29 @@ def test_secret_follows_harbor_unless_an_owner_revokes_it(cluster, site):
     site.run(*site.secrets())
     token, = cluster.admin("GET", tokens).json()
     assert token["expires_at"] == "2100-01-01T00:00:00Z"
-    site.harbor.set_secret(robot, "Second12345")
-    assert "export it again" in site.run()
+    old = site.harbor.robots_csv()
+    assert "pass it as --robot-secrets" in site.fail("--robot-tokens", site.secrets()[1])
+    site.harbor.robots[robot]["update_time"] = "2001-01-01T00:00:00.000Z"
     site.run(*site.secrets())
+    assert [one["id"] for one in cluster.admin("GET", tokens).json()] == [token["id"]]
+    site.harbor.set_secret(robot, "Second12345")
+    assert "export it again" in site.run() and "export it again" in site.fail("--verify")
+    site.run(*site.secrets())
+    (site.folder / "old.csv").write_text(old, encoding="ascii")
+    assert "export it again" in site.run("--robot-secrets", site.folder / "old.csv")
     assert [site.status("1", f"robot${robot}", secret) for secret in (PASSWORD, "Second12345")] == [401, 200]
+    site.harbor.robot_prefix = "bot-"
+    site.run(*site.secrets())
+    assert [site.status("1", prefix + robot, "Second12345") for prefix in ("robot$", "bot-")] == [401, 200]
     ok(cluster.admin("DELETE", f"{tokens}/{cluster.admin('GET', tokens).json()[0]['id']}"), 204)
     site.harbor.set_permissions(robot, {site.name: "pull push"})
     site.run(*site.secrets())
     assert cluster.admin("GET", tokens).json() == []
-    assert re.search(rf"(?s)stop working:.*robot\${site.name}\+ci +has no secret", site.run("--verify"))
+    assert re.search(rf"(?s)stop working:.*bot-{site.name}\+ci +has no secret", site.run("--verify"))
+    for secret in ("Third12345", "Fourth12345"):  # a robot that is created again has a new ID
+        site.harbor.add_robot(robot, {site.name: "pull"}, secret)
+        site.run(*site.secrets(), "--prune")
+        assert site.status("1", f"bot-{robot}", secret) == 200
 
 
 @pytest.mark.parametrize("text, message", [
@@ -405,3 +439,81 @@ def test_moved_source_keeps_its_records(cluster, site):
     harbor.add_image(site.app, "1")
     harbor.external_url = None
     assert "Copied 1 tag." in site.run("--kind", "registry", "--former-host", former)
+
+
+def test_new_project_does_not_take_over_what_exists(cluster, site):
+    """It can have the name of an organization or of a deleted project."""
+    harbor, user = site.harbor, cluster.new_user()
+    site.create()
+    site.owner.registry().push_image(site.app, "1", [b"local"])
+    for _ in range(2):
+        harbor.add_project(site.name, creation_time="2100-01-01T00:00:00.000Z")
+        harbor.set_member(site.name, user.login, "guest")
+        digest = harbor.add_image(site.app).digest
+        assert "is older than this project" in site.fail("--untagged")
+        assert site.status("1", user.login, user.token) == 403
+        assert site.status(digest, site.owner.login, site.owner.token) == 404
+        site.run(path=f"/{site.name}")
+        site.run()
+        assert site.status("1", user.login, user.token) == 200
+        user = cluster.new_user()
+    harbor.add_project("other")
+    harbor.add_image("other/secret", "1")
+    assert "members of another project can read" in site.fail("--to", site.name, path="/other")
+
+
+def test_robot_survives_an_interruption_but_not_an_owners_removal(site):
+    robot, login = f"{site.name}+ci", (f"robot${site.name}+ci", PASSWORD)
+    site.create()
+    site.harbor.add_robot(robot, {site.name: "pull"})
+    site.harbor.add_robot(f"{site.name}-denied", {"*": "pull"})["permissions"].append({
+        "kind": "project", "namespace": site.name,
+        "access": [{"resource": "repository", "action": "pull", "effect": "deny"}]})
+    site.harbor.add_image(site.app, "1")
+    with subprocess.Popen([site.program, "import", site.harbor.url, *site.secrets()], env=site.environment,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as first:
+        assert b"add the team" in first.stderr.readline()
+        first.terminate()
+    assert "gets no role" in site.run(*site.secrets()) and site.status("1", *login) == 200
+    role, = (one for one in site.call("GET", "/package-roles").json() if one["robot"])
+    ok(site.call("DELETE", f"/package-roles/{role['id']}"), 204)
+    for disable in (True, False):
+        site.harbor.robots[robot]["disable"] = disable
+        site.run(*site.secrets())
+    assert site.status("1", *login) == 403
+
+
+def test_revocation_follows_a_renamed_user(cluster, site):
+    user = cluster.new_user()
+    site.create()
+    site.harbor.set_member(site.name, user.login, "guest")
+    site.harbor.add_image(site.app, "1")
+    site.run()
+    assert cluster.admin("PATCH", f"admin/users/{user.login}", {"login": f"{user.login}-new"}).ok
+    site.harbor.set_member(site.name, user.login, None)
+    assert f"{user.login}-new as a member" in site.run("--prune")
+    assert site.status("1", user.login, user.token) == 403
+
+
+def test_move_can_be_repeated_after_a_rehearsal(cluster, site):
+    user = cluster.new_user()
+    site.harbor.set_member(site.name, user.login, "guest")
+    site.harbor.add_robot(f"{site.name}+ci", {site.name: "pull"})
+    site.harbor.add_image(site.app, "1")
+    for attempt in range(2):
+        site.translate()
+        site.client("apply", site.file)
+        site.run(*site.secrets())
+        assert site.status("1", user.login, user.token) == site.status("1", f"robot${site.name}+ci", PASSWORD) == 200
+        if attempt == 0:
+            site.client("org", "delete", site.name, "--yes")
+
+
+def test_error_at_the_source_does_not_lower_the_visibility(site):
+    site.create()
+    site.project.public = True
+    site.harbor.add_image(site.app, "1")
+    site.run()
+    site.harbor.add_image(site.app, "2")
+    site.harbor.refuse = lambda method, path: (400, {}) if path.endswith(f"/projects/{site.name}") else None
+    assert "did not report whether" in site.fail("--prune") and site.status("1") == 200

@@ -31,7 +31,9 @@ static void import_repository(json_t *listed, json_t *targets)
 {
 	struct repository r = {.listed = listed,
 			       .name = text_at(listed, "name"),
-			       .package = text_at(listed, "package"),
+			       .package = source.kind == KIND_HARBOR
+						  ? harbor_package(text_at(listed, "name"))
+						  : text_at(listed, "package"),
 			       .push_times = pack("{}"),
 			       .update_times = pack("{}"),
 			       .sizes = pack("{}"),
@@ -41,7 +43,7 @@ static void import_repository(json_t *listed, json_t *targets)
 			       .blobs = pack("{}")};
 	const char *error;
 
-	if (!claim_package(&r, targets))
+	if (r.package == NULL || !claim_package(&r, targets))
 		return;
 	r.owner = find_owner(first_segment(r.package));
 	if ((error = string_at(r.owner, "error")) != NULL) {

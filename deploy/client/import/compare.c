@@ -145,6 +145,10 @@ const char *compare_repository(struct repository *r)
 		read_versions(r);
 	if (error == NULL && wants_untagged())
 		error = compare_images(&c, r->untagged);
+	if (error == NULL && is_verification() && r->listed_tags > r->tags)
+		report_unchecked(r->package,
+				 "the source's API lists %d tags, but its registry only %d",
+				 r->listed_tags, r->tags);
 	totals.untagged_compared += (json_int_t)json_array_size(r->untagged);
 	report_unlisted(r, json_object_size(c.unlisted));
 	return error;

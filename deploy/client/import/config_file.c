@@ -56,7 +56,10 @@ void add_to_file(const struct entry *e)
 		return;
 	section = child_of(place_in_file(o->parent), kind->key,
 			   kind->shape == SHAPE_SINGLE ? "{}" : "[]");
-	if (kind->shape == SHAPE_SINGLE)
+	if (e->exists && kind_is(kind, "package_roles") &&
+	    e->field == NULL) /* an owner may have lowered it */
+		json_array_append(section, live_fields(o));
+	else if (kind->shape == SHAPE_SINGLE)
 		json_object_update(section, e->fields);
 	else if (kind->shape == SHAPE_NAMES)
 		json_array_append(section, pack("s", o->name));
@@ -69,7 +72,8 @@ void add_to_file(const struct entry *e)
 NORETURN static void fail_to_write(const char *path)
 {
 	if (errno == EEXIST)
-		fail("%s already exists, and may have your changes: remove it, or choose another name",
+		fail("%s already exists, and may have your changes: remove it, or "
+		     "choose another name",
 		     path);
 	fail("cannot write %s: %s", path, strerror(errno));
 }

@@ -12,7 +12,7 @@
 #define OFFERED	   "offered"  /* a configuration file has it; the administrator decides */
 #define IMPORTED   "imported" /* it has existed here because of an import or a file */
 #define KEPT	   "kept"     /* it existed before, or --keep-access has accepted it */
-#define REMOVED	   "removed"  /* both registries lack it, so the source can grant it again */
+#define REMOVED	   "removed"  /* --prune has removed it, so the source can grant it again */
 
 #define RECORD_MAX 2000 /* bytes of a value in admin/import/state */
 
@@ -103,11 +103,18 @@ static json_t *read_record(const char *key)
 	return text != NULL && *text == '{' ? owned(json_loads(text, 0, NULL)) : NULL;
 }
 
+/* NULL if the organization is yet to be created. */
+static json_t *organization_id(const struct entry *e)
+{
+	return member(enclosing(e->object, "organizations")->live, "id");
+}
+
 static const char *record_text(const struct entry *e, const char *state)
 {
-	return as_json(pack("{ss ss ss ss* ss* ss* sO* sO* ss* ss*}", "state", state, "project",
-			    e->project, "description", e->description, "grantee", e->grantee,
-			    "list", e->list, "field", e->field, "fields",
+	return as_json(pack("{ss sO* ss ss ss* ss* ss* sO* sO* ss* ss*}", "state", state,
+			    "organization", organization_id(e), "project", e->project,
+			    "description", e->description, "grantee", e->grantee, "list",
+			    e->list, "field", e->field, "fields",
 			    e->undo != NULL ? e->fields : NULL, "undo", e->undo, "version",
 			    e->version, "terms", e->terms));
 }
@@ -131,6 +138,11 @@ static const char *state_of(const struct entry *e)
 		return e->former_key != NULL && find_source_record(e->former_key) != NULL
 			       ? IMPORTED
 			       : NULL;
+	/* The records of a deleted organization do not apply to a new one with its name. */
+	if (member(record, "organization") != NULL &&
+	    (organization_id(e) != NULL || writes_config()) &&
+	    !json_equal(member(record, "organization"), organization_id(e)))
+		return NULL;
 	return equal(state, REMOVED) ? NULL : state;
 }
 
@@ -145,7 +157,9 @@ static bool fits_record(const struct entry *e)
 
 void add_entry(struct entry e)
 {
-	if (!fits_record(&e))
+	/* Several projects can call for one membership. */
+	if (!fits_record(&e) ||
+	    (e.object->kind->group != NULL && json_object_get(wanted, key_of(&e)) != NULL))
 		return;
 	e.exists = exists(&e);
 	json_object_set(wanted, key_of(&e), json_true());
@@ -158,6 +172,39 @@ void adopt_entry(struct entry e)
 {
 	if (fits_record(&e) && read_record(key_of(&e)) == NULL)
 		set_state(&e, IMPORTED);
+}
+
+void announce_entry(const struct entry *e)
+{
+	set_state(e, PENDING);
+}
+
+void rename_grantees(json_t *names)
+{
+	json_t *moved = pack("{}"), *vacated = pack("{}"), *value;
+	const char *key;
+
+	json_object_foreach(json_object_size(names) > 0 ? source_records() : NULL, key, value) {
+		json_t *record = strstr(key, "/members/") != NULL ? read_record(key) : NULL;
+		const char *former = format("%s", text_at(record, "grantee")),
+			   *login = json_string_value(json_object_get(names, former));
+		const char *end = key + strcspn(key, "\t");
+
+		if (login == NULL ||
+		    !equal(strrchr(format("%.*s", (int)(end - key), key), '/') + 1, former))
+			continue;
+		json_object_update(
+			record, pack("{ss ss+}", "grantee", login, "description", login,
+				     or_else(strchr(text_at(record, "description"), ' '), "")));
+		json_object_set(moved,
+				format("%.*s%s%s", (int)(end - key - (long)strlen(former)), key,
+				       login, end),
+				pack("s", as_json(record)));
+		json_object_set(vacated, key, pack("s", ""));
+	}
+	json_object_update(vacated, moved);
+	json_object_foreach(vacated, key, value)
+		set_source_record(key, as_text(value));
 }
 
 bool has_new_terms(const struct entry *e)
@@ -227,16 +274,14 @@ static bool has_prerequisites(const struct entry *e)
 static void apply_credential(const struct entry *e, const char *state)
 {
 	const json_t *record = read_record(key_of(e));
-	bool is_changed =
-		e->version != NULL &&
-		(equal(state, PENDING) || !equal(e->version, string_at(record, "version")) ||
-		 has_new_terms(e));
+	bool is_refreshed =
+		e->version != NULL && !equal(e->version, string_at(record, "version"));
+	bool is_due = is_refreshed || e->needs_update || equal(state, PENDING) ||
+		      (state == NULL && !e->exists);
 
-	if (e->send != NULL && has_prerequisites(e) &&
-	    (is_changed ||
-	     (e->exists ? equal(state, PENDING) : state == NULL || equal(state, PENDING))))
+	if (e->send != NULL && is_due && has_prerequisites(e))
 		create(e);
-	else if (e->exists && record == NULL)
+	else if (e->exists && (record == NULL || (e->version != NULL && !is_due)))
 		set_state(e, IMPORTED);
 }
 
@@ -251,8 +296,7 @@ static bool apply_missing(const struct entry *e, const char *state)
 	}
 	if (writes_config())
 		add_comment(enclosing(e->object, "organizations")->name,
-			    format("%s: omitted, because it was removed here: %s", e->project,
-				   e->description));
+			    format("omitted, because it was removed here: %s", e->description));
 	else if (is_new && e->timing == AFTER_REVIEW)
 		report_skipped(e->project, "needs a review with --write-config: %s",
 			       e->description);
@@ -321,10 +365,15 @@ static void revoke_grant(const struct entry *e)
 {
 	const char *error;
 
-	if (!exists(e) || option("--keep-access") != NULL) {
-		set_state(e, exists(e) ? KEPT : REMOVED);
+	if (!exists(e)) /* its record stays, because an owner's removal outlasts the source's */
+		return;
+	if (option("--keep-access") != NULL) {
+		set_state(e, KEPT);
 	} else if (option("--prune") == NULL || is_dry_run()) {
 		report_revoked(e->project, e->grantee, e->description, false);
+		if (option("--prune") != NULL && e->object->parent == NULL)
+			json_object_set(find_owner(e->object->name), "planned_settings",
+					e->undo);
 	} else if (e->undo == NULL && is_membership(e) && has_other_roles(e->object)) {
 		report_skipped(e->project,
 			       "%s stays in %s because of roles that were granted here",

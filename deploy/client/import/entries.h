@@ -30,7 +30,8 @@ struct entry {
 	/* These are set for a credential. */
 	struct reply (*send)(const struct entry *e); /* NULL: this run cannot create it */
 	const char *version;			     /* changes with the secret */
-	const char *terms;			     /* changes with its other properties */
+	const char *terms; /* changes whenever the secret may have changed */
+	bool needs_update; /* it exists with other fields */
 
 	bool exists;
 	struct entry *next;
@@ -46,6 +47,10 @@ struct object *find_object(struct object *parent, const char *section, const cha
 void add_entry(struct entry e);
 /* Records that an earlier release has imported the entry. */
 void adopt_entry(struct entry e);
+/* Records that the entry is yet to be imported, whatever its `former_key` says. */
+void announce_entry(const struct entry *e);
+/* Moves the records of memberships. `names` is {former username: current one}. */
+void rename_grantees(json_t *names);
 /* Whether the entry's `terms` differ from those with which it was imported. */
 bool has_new_terms(const struct entry *e);
 void apply_entries(enum timing timing);

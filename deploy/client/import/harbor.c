@@ -74,18 +74,13 @@ static void add_project(json_t *list, json_t *project)
 	/* A cache lists every upstream tag, so they are copied only on request. */
 	bool is_cache =
 		integer_at(project, "registry_id") != 0 && (!is_named || writes_config());
-	const json_t *owner;
 
 	if (!is_named && option("--to") != NULL)
 		target = format("%s/%s", target, name);
-	owner = find_owner(first_segment(target));
-	json_object_update(project,
-			   pack("{ss sb sb}", "target", target, "is_cache", is_cache,
-				"has_namesake",
-				option("--to") == NULL && member(owner, "path") != NULL &&
-					!is_organization(owner)));
+	json_object_update(project, pack("{ss sb sb}", "target", target, "is_cache", is_cache,
+					 "is_named", is_named));
 	json_object_set(projects, name, project);
-	if (!is_cache && !writes_config() && !true_at(project, "has_namesake"))
+	if (!is_cache && !writes_config())
 		list_repositories(list, project);
 }
 
@@ -156,7 +151,7 @@ void recognize_harbor(void)
 		add_record(KNOWN_PROJECTS, as_text(key), source.name);
 }
 
-static void note_result(const struct project *p, enum result result, const char *text)
+void note_result(const struct project *p, enum result result, const char *text)
 {
 	if (writes_config())
 		add_comment(p->owner, format("%s: %s", p->name, text));
@@ -177,10 +172,7 @@ json_t *read_harbor(const struct project *p, const char *what, struct reply repl
 {
 	if (reply.error == NULL)
 		return reply.body;
-	/* Without the list, --prune would leave revoked grants in place. */
-	note_result(p,
-		    is_verification() || option("--prune") != NULL ? RESULT_FAILED
-								   : RESULT_SKIPPED,
+	note_result(p, needs_complete_check() ? RESULT_FAILED : RESULT_SKIPPED,
 		    format("cannot read %s: %s", what, reply.error));
 	return NULL;
 }
@@ -203,79 +195,32 @@ const char *former_key(const struct project *p, const char *method, const char *
 	return format("%s orgs/%s%s %s", method, p->owner, suffix, as_json(body));
 }
 
-/* A role on all packages below the target must not reach another project's packages, or change
- * the result of a nightly import that an older release began. */
-static void choose_pattern(struct project *p)
-{
-	const char *key = format("project %s", p->target), *slash = strrchr(p->target, '/');
-	const char *holder = find_source_record(key);
-	bool is_requested = option("--issuer") != NULL || option("--robot-tokens") != NULL ||
-			    option("--robot-secrets") != NULL || writes_config();
-
-	if (!equal(with_dashes(slash != NULL ? slash + 1 : p->target), with_dashes(p->name)))
-		p->obstacle =
-			format("%s is not named after the project: import with --to %s/%s",
-			       p->target, p->target, p->name);
-	else if (holder != NULL && *holder != '\0' && !equal(holder, p->name))
-		p->obstacle = format("%s has the project %s", p->target, holder);
-	else if (holder == NULL && !is_requested && has_records_below(p->target))
-		p->obstacle = format("%s has earlier imports: pass --issuer or --robot-tokens",
-				     p->target);
-	else
-		p->pattern = after_first_segment(format("%s/*", p->target));
-	if (p->pattern != NULL)
-		set_source_record(key, p->name);
-}
-
-/* Returns whether the project's configuration can be translated. */
-static bool find_organization(struct project *p)
-{
-	const json_t *owner = find_owner(p->owner);
-	enum result lack = is_verification() ? RESULT_FAILED : RESULT_SKIPPED;
-
-	p->organization = find_object(NULL, "organizations", p->owner, NULL);
-	if (true_at(p->listed, "has_namesake"))
-		note_result(
-			p, RESULT_FAILED,
-			format("%s is a user here. Rename the user to keep the image names, or "
-			       "import the project separately with --to",
-			       p->owner));
-	else if (member(owner, "path") != NULL && !is_organization(owner))
-		note(p, "members and robots were not imported: only organizations have teams");
-	else if (p->is_cache && !writes_config() &&
-		 find_object(p->organization, "cache", "", NULL)->live == NULL)
-		note_result(p, lack,
-			    format("is a proxy cache: create it with --write-config. Importing "
-				   "%s/%s copies every upstream tag",
-				   source.address.host, p->name));
-	else if (writes_config() || member(owner, "error") == NULL)
-		return true;
-	else if (true_at(p->listed,
-			 "is_empty")) /* otherwise its repositories report the error */
-		note_result(p, lack, text_at(owner, "error"));
-	return false;
-}
-
 static void translate_project(json_t *listed)
 {
 	struct project p = {.listed = listed,
 			    .name = text_at(listed, "name"),
-			    .target = text_at(listed, "target"),
-			    .owner = first_segment(text_at(listed, "target")),
+			    .target = format("%s", text_at(listed, "target")),
 			    .is_cache = true_at(listed, "is_cache")};
+	bool has_all_users;
 
-	if (find_organization(&p)) {
-		choose_teams(&p);
-		choose_pattern(&p);
-		if (p.pattern == NULL)
-			json_object_set(listed, "package_roles", team_roles(p.prefix));
+	if (choose_target(&p)) {
 		add_organization(p.name, p.organization, AFTER_REVIEW);
-		translate_members(&p);
+		has_all_users = translate_members(&p);
 		translate_robots(&p);
+		if (has_all_users || !p.needs_adoption)
+			set_source_record(teams_key(&p), p.prefix);
 		translate_settings(&p);
 	}
 	if (!p.is_cache)
 		translate_rules(&p);
+}
+
+const char *harbor_package(const char *repository)
+{
+	const char *target =
+		string_at(json_object_get(projects, first_segment(repository)), "target");
+
+	return target != NULL ? format("%s/%s", target, after_first_segment(repository)) : NULL;
 }
 
 json_t *harbor_package_roles(const char *project)
@@ -306,6 +251,7 @@ void import_harbor_configuration(void)
 	json_t *listed;
 
 	begin_entries();
+	follow_renamed_users();
 	is_administrator = lists_whole_site &&
 			   true_at(fetch_object("users/current").body, "sysadmin_flag");
 	if (lists_whole_site && !is_administrator && (is_verification() || writes_config()))
@@ -316,15 +262,16 @@ void import_harbor_configuration(void)
 		translate_project(listed);
 	if (is_verification() && is_administrator)
 		report_people();
-	apply_entries(BEFORE_IMAGES);
-	if (writes_config()) {
-		apply_entries(AFTER_IMAGES);
-		if (lists_whole_site)
-			describe_site();
-		write_config_file();
-	} else {
+	if (!writes_config()) /* first, because a new robot may need the username of a deleted
+				 one */
 		check_revocations(is_deleted_project);
-	}
+	apply_entries(BEFORE_IMAGES);
+	if (!writes_config())
+		return;
+	apply_entries(AFTER_IMAGES);
+	if (lists_whole_site)
+		describe_site();
+	write_config_file();
 }
 
 void finish_harbor_configuration(void)

@@ -4,9 +4,10 @@
 #include "deploy/client/import/entries.h"
 
 #define NOT_TRANSLATED "not translated: "
+#define SHARED	       "the project has no organization of its own"
 
 struct project {
-	const json_t *listed; /* Harbor's object */
+	json_t *listed; /* Harbor's object */
 	const char *name;
 	const char *target; /* the prefix of its packages here */
 	const char *owner;
@@ -24,10 +25,18 @@ static inline bool has_own_organization(const struct project *p)
 	return equal(p->pattern, "*");
 }
 
+/* Whether the command must fail if it cannot tell what Harbor has revoked. */
+static inline bool needs_complete_check(void)
+{
+	return is_verification() || option("--prune") != NULL;
+}
+
 /* harbor.c */
 
 /* Adds a comment to the configuration file, or else a line to the report. */
 void note(const struct project *p, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* The same for any result. A failure is always reported. */
+void note_result(const struct project *p, enum result result, const char *text);
 /* Returns the body. After an error, it notes that `what` cannot be read, and returns NULL. */
 json_t *read_harbor(const struct project *p, const char *what, struct reply reply);
 /* The same for a list below the project's path. */
@@ -39,13 +48,23 @@ const char *former_key(const struct project *p, const char *method, const char *
 		       const json_t *body);
 bool is_harbor_project(const char *name);
 
+/* harbor_target.c */
+
+/* Fills in the rest of `p`. Returns false if the project's configuration has no place here. */
+bool choose_target(struct project *p);
+/* The key of the record that has p->prefix once all grants are recorded. */
+const char *teams_key(const struct project *p);
+
 /* harbor_access.c */
 
 /* Adds an organization that the importing administrator owns, unless it exists. */
 void add_organization(const char *project, struct object *organization, enum timing timing);
-/* Sets p->prefix and p->needs_adoption. */
-void choose_teams(struct project *p);
-void translate_members(const struct project *p);
+/* Moves the records of members whose username has changed here. */
+void follow_renamed_users(void);
+/* Returns whether all users could be read. */
+bool translate_members(const struct project *p);
+/* The usernames of a team's members and robots here, or NULL. */
+json_t *list_team(struct object *team);
 /* The project's team with this role. */
 struct object *find_team(const struct project *p, const char *role);
 /* Returns {team: role}. */
@@ -58,9 +77,30 @@ struct entry team_member_entry(const struct project *p, struct object *team, con
 
 /* harbor_robots.c */
 
+struct robot {
+	const json_t *listed;
+	const char *name;
+	json_int_t id, expires_at;
+	bool is_system;
+	json_t *lost; /* its permissions in this project that have no equivalent */
+	bool has_access, pulls, pushes, is_denied; /* in this project */
+	bool pushes_anywhere;
+};
+
+#define SYSTEM_LIST "system robots"
+
+/* Whether an earlier release has put a system robot into the project's organization. */
+bool has_system_robot(const struct project *p);
+void translate_robots(const struct project *p);
+
+/* harbor_credentials.c */
+
 /* Opens the files of --robot-tokens and --robot-secrets. */
 void open_robot_files(void);
-void translate_robots(const struct project *p);
+struct entry token_entry(const struct project *p, const struct robot *robot, struct object *o);
+/* `o` is the robot here. */
+void translate_credentials(const struct project *p, const struct robot *robot,
+			   struct object *o);
 
 /* harbor_rules.c */
 

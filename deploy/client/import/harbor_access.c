@@ -4,7 +4,6 @@
 
 #define PROJECT_ADMIN 1
 #define LIMITED_GUEST 5
-#define PREFIX_MAX    89 /* a slug has at most 100 characters */
 
 enum { ADMINS, DEVELOPERS, GUESTS, TEAM_COUNT };
 
@@ -12,6 +11,8 @@ static const struct {
 	const char *name, *role, *harbor_role_ids;
 } TEAMS[TEAM_COUNT] = {
 	{"admins", "admin", "1 4"}, {"developers", "write", "2"}, {"guests", "read", "3 5"}};
+
+static json_t *user_ids; /* by username */
 
 static const char *team_slug(const char *prefix, int team)
 {
@@ -27,6 +28,13 @@ json_t *team_roles(const char *prefix)
 	return roles;
 }
 
+json_t *list_team(struct object *team)
+{
+	return team->live != NULL
+		       ? live_names(find_object(team, "members", "", NULL)->kind, team)
+		       : NULL;
+}
+
 struct object *find_team(const struct project *p, const char *role)
 {
 	int team = ADMINS;
@@ -36,35 +44,38 @@ struct object *find_team(const struct project *p, const char *role)
 	return find_object(p->organization, "teams", team_slug(p->prefix, team), NULL);
 }
 
-static const char *teams_key(const struct project *p)
+/* Records are kept by username, so follow_renamed_users() needs the ID. */
+static void remember_user(const char *login)
 {
-	return list_name(p, "teams");
+	const json_t *id = json_object_get(user_ids, login);
+
+	if (id == NULL && !is_dry_run()) /* it was just created */
+		id = member(require_reply(call_registry(
+				    "GET", format("users/%s", encoded(login)), NULL)),
+			    "id");
+	if (id != NULL)
+		set_source_record(format("user %s", as_text(id)), login);
 }
 
-/* The teams get roles, so they must not be an owner's, or those of a project with a similar
- * name. */
-void choose_teams(struct project *p)
+void follow_renamed_users(void)
 {
-	const char *recorded = find_source_record(teams_key(p)), *claim;
-	bool exist = false;
+	json_t *users = list_registry("admin/users"), *renamed = pack("{}"), *user;
+	const char *name;
+	size_t i;
 
-	p->prefix = or_else(recorded,
-			    strlen(p->name) <= PREFIX_MAX ? with_dashes(p->name) : "project");
-	if (recorded != NULL)
-		return;
-	for (int team = 0; team < TEAM_COUNT; team++)
-		exist |= find_team(p, TEAMS[team].role)->live != NULL;
-	claim = format("teams %s/%s", p->owner, p->prefix);
-	p->needs_adoption =
-		exist && (find_source_record(format("project %s", p->target)) != NULL ||
-			  has_records_below(p->target));
-	if (find_source_record(claim) != NULL ? !equal(find_source_record(claim), p->name)
-					      : exist && !p->needs_adoption) {
-		p->prefix = format("%s-%lld", p->prefix, integer_at(p->listed, "project_id"));
-		p->needs_adoption = false;
-	} else {
-		set_source_record(claim, p->name);
+	user_ids = pack("{}");
+	json_array_foreach(users, i, user) {
+		const char *key = format("user %s", text_at(user, "id")),
+			   *login = text_at(user, "login");
+		const char *former = find_source_record(key);
+
+		json_object_set(user_ids, login, member(user, "id"));
+		if (former != NULL && !equal(former, login))
+			json_object_set(renamed, former, member(user, "login"));
 	}
+	rename_grantees(renamed);
+	json_object_foreach(renamed, name, user)
+		remember_user(as_text(user));
 }
 
 static struct entry owner_entry(const char *project, struct object *organization,
@@ -164,7 +175,8 @@ static void restrict_members(const struct project *p, bool has_guests)
 		add_entry((struct entry){
 			.project = p->name,
 			.description = format(
-				"the setting members_can_create_packages: false in %s, so that guests cannot push",
+				"the setting members_can_create_packages: false in %s, so that "
+				"guests cannot push",
 				p->owner),
 			.object = p->organization,
 			.fields = fields,
@@ -197,7 +209,8 @@ static json_t *find_account(const struct project *p, const char *name, bool *is_
 		return reply.body;
 	} else if (equal(state, "conflict") || (is_project && equal(state, "missing"))) {
 		note(p,
-		     "user %s: maps to %s %s, which is not linked to this user. A site administrator can link "
+		     "user %s: maps to %s %s, which is not linked to this user. A "
+		     "site administrator can link "
 		     "the person's account with POST admin/users/USERNAME/identities "
 		     "{\"issuer\": null, \"subject\": \"%s\"}",
 		     name, is_project ? "the project" : "the existing account", login,
@@ -228,13 +241,15 @@ static void translate_user(const struct project *p, struct object *team, const j
 		return;
 	login = text_at(account, "login");
 	report_login(name, format("needs `packhouse login` or a token, as %s", login));
+	remember_user(login);
 	membership = membership_entry(p, login);
 	member_of_team = team_member_entry(p, team, login, membership.list);
 	member_of_team.needs = membership.object;
 	if (p->needs_adoption && member_of_team.object->live == NULL &&
 	    equal(text_at(account, "state"), "found")) {
 		note(p,
-		     "%s was not added, because an owner may have removed this member after an import by an "
+		     "%s was not added, because an owner may have removed this "
+		     "member after an import by an "
 		     "earlier release. If not, run `packhouse team join %s/%s %s`",
 		     login, p->owner, team->name, login);
 		adopt_entry(member_of_team);
@@ -248,11 +263,12 @@ static void translate_user(const struct project *p, struct object *team, const j
 	if (integer_at(entity, "role_id") != PROJECT_ADMIN ||
 	    equal(login, text_at(administrator(), "login")))
 		return;
-	if (!has_own_organization(p)) {
+	if (!has_own_organization(p) || has_system_robot(p)) {
 		note(p,
-		     "the project administrator %s cannot manage robots, teams and rules, "
-		     "because an owner of %s would also control its other packages",
-		     login, p->owner);
+		     "the project administrator %s cannot manage robots, teams and "
+		     "rules, because an owner of %s would also control %s",
+		     login, p->owner,
+		     has_own_organization(p) ? "a system robot" : "its other packages");
 		return;
 	}
 	owner = owner_entry(p->name, p->organization, login, AFTER_REVIEW);
@@ -297,7 +313,7 @@ static void translate_group(const struct project *p, const struct object *team,
  * imported. */
 static void adopt_team(const struct project *p, struct object *team)
 {
-	json_t *logins = live_names(find_object(team, "members", "", NULL)->kind, team), *value;
+	json_t *logins = list_team(team), *value;
 	json_t *mappings = list_registry(format("orgs/%s/group-mappings", p->owner));
 	size_t i;
 
@@ -307,17 +323,22 @@ static void adopt_team(const struct project *p, struct object *team)
 
 		if (strchr(login, '+') != NULL)
 			continue;
+		remember_user(login);
 		adopt_entry(team_member_entry(p, team, login, membership.list));
 		if (equal(string_at(membership.object->live, "role"), "member"))
 			adopt_entry(membership);
 	}
-	json_array_foreach(mappings, i, value)
-		if (equal(string_at(value, "team"), team->name))
-			adopt_entry(mapping_entry(p, team, text_at(value, "issuer"),
-						  text_at(value, "group")));
+	json_array_foreach(mappings, i, value) {
+		if (!equal(string_at(value, "team"), team->name))
+			continue;
+		adopt_entry(mapping_entry(p, team, text_at(value, "issuer"),
+					  text_at(value, "group")));
+		if (find_source_record("issuer") == NULL)
+			set_source_record("issuer", text_at(value, "issuer"));
+	}
 }
 
-void translate_members(const struct project *p)
+bool translate_members(const struct project *p)
 {
 	json_t *members = list_project(p, "the project members", "members"), *entity;
 	bool has_guests = false, has_all_users = members != NULL,
@@ -332,6 +353,8 @@ void translate_members(const struct project *p)
 	restrict_members(p, has_guests);
 	if (p->pattern == NULL)
 		note(p, "the teams get no role on future packages, because %s", p->obstacle);
+	for (int index = 0; index < TEAM_COUNT && p->needs_adoption; index++)
+		adopt_team(p, find_team(p, TEAMS[index].role));
 	for (int index = 0; index < TEAM_COUNT; index++) {
 		struct object *team = find_team(p, TEAMS[index].role);
 
@@ -347,8 +370,6 @@ void translate_members(const struct project *p)
 			role.needs = team;
 			add_entry(role);
 		}
-		if (p->needs_adoption && team->live != NULL)
-			adopt_team(p, team);
 		json_array_foreach(members, i, entity) {
 			if (!has_word(TEAMS[index].harbor_role_ids, text_at(entity, "role_id")))
 				continue;
@@ -362,6 +383,5 @@ void translate_members(const struct project *p)
 		complete_list(list_name(p, "members"));
 	if (has_all_groups)
 		complete_list(list_name(p, "groups"));
-	if (has_all_users || !p->needs_adoption)
-		set_source_record(teams_key(p), p->prefix);
+	return has_all_users;
 }

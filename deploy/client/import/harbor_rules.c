@@ -5,6 +5,7 @@
 #include "deploy/client/import/harbor.h"
 
 #define PATTERNS_MAX 20 /* in a list of the retention document */
+#define INEXACT	     "no patterns here match exactly these tags"
 #define DAYS_MAX     3650
 
 static bool excludes(const json_t *selector)
@@ -82,24 +83,22 @@ static json_t *enabled_rules(const json_t *rules)
 	return enabled;
 }
 
-static void translate_immutability(const struct project *p)
+/* Returns the patterns, or NULL unless they cover all immutable tags. */
+static json_t *translate_immutability(const struct project *p)
 {
-	json_t *rules =
-		enabled_rules(list_project(p, "the immutability rules", "immutabletagrules"));
-	json_t *tags = pack("[]"), *rule;
+	json_t *listed = list_project(p, "the immutability rules", "immutabletagrules");
+	json_t *rules = enabled_rules(listed), *tags = pack("[]"), *rule;
+	bool is_complete = listed != NULL;
 	size_t i;
 
-	json_array_foreach(rules, i, rule)
-		if (!has_own_organization(p))
-			note(p,
-			     NOT_TRANSLATED
-			     "immutable %s, because the project has no organization of its own",
-			     describe_scope(rule));
-		else if (!append_tags(tags, rule, json_array_size(rules) == 1))
-			note(p,
-			     NOT_TRANSLATED
-			     "immutable %s, because no patterns here match exactly these tags",
-			     describe_scope(rule));
+	json_array_foreach(rules, i, rule) {
+		if (has_own_organization(p) &&
+		    append_tags(tags, rule, json_array_size(rules) == 1))
+			continue;
+		note(p, NOT_TRANSLATED "immutable %s, because %s", describe_scope(rule),
+		     has_own_organization(p) ? INEXACT : SHARED);
+		is_complete = false;
+	}
 	if (json_array_size(tags) > 0)
 		add_single_setting(
 			p,
@@ -109,6 +108,7 @@ static void translate_immutability(const struct project *p)
 				       .fields = pack("{sO}", "fixed_tags", tags),
 				       .field = "fixed_tags"},
 			"retention");
+	return is_complete ? tags : NULL;
 }
 
 static bool uses_pull_times(const json_t *rule)
@@ -136,16 +136,14 @@ static const char *merge_rule(json_t *document, const json_t *rule)
 	if (uses_pull_times(rule))
 		return "the import does not copy pull times";
 	if (equal(template, "always"))
-		return append_tags(member(document, "protect"), rule, false)
-			       ? NULL
-			       : "no patterns here match exactly these tags";
+		return append_tags(member(document, "protect"), rule, false) ? NULL : INEXACT;
 	if (!has_word("latestPushedK nDaysSinceLastPush", template) ||
 	    !json_is_integer(count) || json_integer_value(count) < 0 ||
 	    json_integer_value(count) > DAYS_MAX)
 		return "no condition here is equivalent";
 	if (tags == NULL || packages == NULL || excludes(json_array_get(by_tag, 0)) ||
 	    excludes(json_array_get(by_name, 0)))
-		return "no patterns here match exactly these tags";
+		return INEXACT;
 	if (merged == NULL)
 		json_array_append(member(document, "rules"),
 				  merged = pack("{ss sO sO s{}}", "name", "from Harbor", "tags",
@@ -159,16 +157,14 @@ static const char *merge_rule(json_t *document, const json_t *rule)
 	return NULL;
 }
 
-static void translate_retention(const struct project *p, const char *id)
+/* Harbor never deletes an image with one of the `immutable` tags. */
+static void translate_retention(const struct project *p, const char *id, json_t *immutable)
 {
 	json_t *policy = read_harbor(p, "the retention rules",
 				     fetch_object(format("retentions/%s", encoded(id))));
 	json_t *rules = enabled_rules(member(policy, "rules")),
 	       *document = pack("{s[] s[]}", "protect", "rules"), *rule, *value;
-	const char *obstacle = has_own_organization(p)
-				       ? NULL
-				       : "the project has no organization of its own",
-		   *key;
+	const char *obstacle = has_own_organization(p) ? NULL : SHARED, *key;
 	bool needs_pull_times = false;
 	size_t i;
 
@@ -176,13 +172,23 @@ static void translate_retention(const struct project *p, const char *id)
 		needs_pull_times |= uses_pull_times(rule);
 		obstacle = or_else(obstacle, merge_rule(document, rule));
 	}
+	json_array_extend(member(document, "protect"), immutable);
+	if (obstacle == NULL &&
+	    (immutable == NULL || json_array_size(member(document, "protect")) > PATTERNS_MAX ||
+	     strstr(as_json(immutable), "\"!") != NULL))
+		obstacle = "it would not spare all immutable tags";
 	if (needs_pull_times && !is_verification())
-		notice("warning: a retention rule of %s depends on pull times, which Harbor resets for every image that an "
-		       "import copies. Turn off the schedule of that rule, or Harbor may delete images that are in use",
+		notice("warning: a retention rule of %s depends on pull times, which "
+		       "Harbor resets for every image that an "
+		       "import copies. Turn off the schedule of that rule, or Harbor "
+		       "may delete images that are in use",
 		       p->name);
+	if (p->prefix == NULL) /* the project has no organization, and only needs the warning */
+		return;
 	if (obstacle == NULL && json_array_size(member(document, "rules")) > 0) {
 		note(p,
-		     "inactive retention rules; after the final import, preview them and add them to `retention`: %s",
+		     "inactive retention rules; after the final import, preview "
+		     "them and add them to `retention`: %s",
 		     as_json(document));
 		return;
 	}
@@ -200,9 +206,8 @@ static void translate_retention(const struct project *p, const char *id)
 void translate_rules(const struct project *p)
 {
 	const char *id = text_at(p->listed, "metadata.retention_id");
+	json_t *immutable = p->prefix != NULL ? translate_immutability(p) : NULL;
 
 	if (*id != '\0')
-		translate_retention(p, id);
-	if (p->prefix != NULL)
-		translate_immutability(p);
+		translate_retention(p, id, immutable);
 }

@@ -2,8 +2,6 @@
  * settings that have no translation. */
 #include "deploy/client/import/harbor.h"
 
-#define SHARED ", because the project has no organization of its own"
-
 void add_single_setting(const struct project *p, struct entry e, const char *section)
 {
 	json_t *live, *value;
@@ -16,8 +14,7 @@ void add_single_setting(const struct project *p, struct entry e, const char *sec
 	json_object_foreach(live, key, value) {
 		if (json_is_array(value) && json_array_size(value) == 0)
 			continue;
-		if (writes_config() && equal(key, e.field) &&
-		    !same_value(value, member(e.fields, key)))
+		if (equal(key, e.field) && !same_value(value, member(e.fields, key)))
 			note(p, NOT_TRANSLATED "%s, because %s is already set here",
 			     e.description, key);
 		json_object_set(e.fields, key, value);
@@ -25,12 +22,32 @@ void add_single_setting(const struct project *p, struct entry e, const char *sec
 	add_entry(e);
 }
 
+/* A cache's packages are not imported, and keep the visibility of their first pull. */
+static void check_cached_packages(const struct project *p)
+{
+	struct reply reply = call_registry(
+		"GET",
+		format("orgs/%s/packages?package_type=container&visibility=public&per_page=1",
+		       p->owner),
+		NULL);
+
+	if (json_array_size(reply.body) > 0)
+		report_unchecked(p->name,
+				 "is private, but its cache here has public packages, such as "
+				 "%s: make them private or delete them",
+				 text_at(json_array_get(reply.body, 0), "name"));
+}
+
 static void translate_visibility(const struct project *p)
 {
-	if (!equal(visibility_of(p->listed), "public"))
+	if (!equal(visibility_of(p->listed), "public")) {
+		if (p->is_cache && p->organization->live != NULL)
+			check_cached_packages(p);
 		return;
+	}
 	if (!has_own_organization(p)) {
-		note(p, "packages that are first pushed here do not become public" SHARED);
+		note(p,
+		     "packages that are first pushed here do not become public, because " SHARED);
 		return;
 	}
 	add_entry((struct entry){
@@ -55,7 +72,8 @@ static void translate_quota(const struct project *p)
 		return;
 	if (!has_own_organization(p))
 		note(p,
-		     "the quota of %s was not set. It would apply to all of %s: use `packhouse quota set %s`",
+		     "the quota of %s was not set. It would apply to all of %s: use "
+		     "`packhouse quota set %s`",
 		     as_size(size), p->owner, p->owner);
 	else if (writes_config() &&
 		 integer_at(summary, "quota.used.storage") >= json_integer_value(size))
@@ -107,10 +125,9 @@ static void translate_target(const struct project *p, const json_t *policy,
 	}
 	if (!has_own_organization(p) ||
 	    equal(text_at(target, "payload_format"), "CloudEvents")) {
-		note(p, NOT_TRANSLATED "webhook %s for %s%s", shown,
+		note(p, NOT_TRANSLATED "webhook %s for %s, because %s", shown,
 		     as_enumeration(member(policy, "event_types")),
-		     has_own_organization(p) ? ", because Packhouse does not send CloudEvents"
-					     : SHARED);
+		     has_own_organization(p) ? "Packhouse does not send CloudEvents" : SHARED);
 		return;
 	}
 	if (json_array_size(lost) > 0)
@@ -173,13 +190,16 @@ static void translate_cache(const struct project *p)
 	if (upstream == NULL)
 		return;
 	if (!has_own_organization(p)) {
-		note(p, NOT_TRANSLATED "proxy cache of %s" SHARED, url);
+		note(p, NOT_TRANSLATED "proxy cache of %s, because " SHARED, url);
 		return;
 	}
 	fields = pack("{ss}", "url", url);
 	if (has_word("docker-registry harbor gitlab jfrog-artifactory", type) ||
-	    strstr(url, "http:") == url)
+	    strstr(url, "http:") == url) {
 		json_object_set(fields, "allow_private_network", json_true());
+		if (writes_config())
+			note(p, "remove allow_private_network if %s has a public address", url);
+	}
 	if (*user != '\0' &&
 	    !true_at(find_object(p->organization, "cache", "", NULL)->live, "has_password"))
 		note(p,
@@ -189,11 +209,12 @@ static void translate_cache(const struct project *p)
 		     user, url);
 	if (true_at(upstream, "insecure") && strstr(url, "http:") != url)
 		note(p,
-		     "Harbor does not verify the certificate of %s; the cache may need `ca_certificate`",
+		     "Harbor does not verify the certificate of %s; the cache may "
+		     "need `ca_certificate`",
 		     url);
 	if (*text_at(p->listed, "metadata.retention_id") != '\0' && writes_config())
-		note(p, NOT_TRANSLATED
-		     "the cache's retention rules, because a cache evicts by `keep_days` and `max_size`");
+		note(p, NOT_TRANSLATED "the cache's retention rules, because a cache evicts by "
+				       "`keep_days` and `max_size`");
 	add_entry((struct entry){.project = p->name,
 				 .description = format("the cache of %s", url),
 				 .timing = AFTER_REVIEW,
@@ -223,9 +244,9 @@ static void describe_policies(const struct project *p)
 		     as_enumeration(allowed));
 	json_object_foreach(metadata, key, value)
 		if (writes_config() && !has_word("false -1", as_text(value)) &&
-		    !has_word(
-			    "public retention_id prevent_vul severity enable_content_trust enable_content_trust_cosign",
-			    key))
+		    !has_word("public retention_id prevent_vul severity enable_content_trust "
+			      "enable_content_trust_cosign",
+			      key))
 			note(p,
 			     NOT_TRANSLATED
 			     "%s: %s, because an organization has no such setting",
@@ -255,10 +276,10 @@ static void describe_list(const char *owner, const char *what, const char *path,
 
 void describe_site(void)
 {
-	describe_list(
-		"", "replication rule", "replication/policies?page_size=100",
-		"name enabled src_registry dest_registry dest_namespace filters trigger replicate_deletion override",
-		"Harbor does not reveal the passwords; see `packhouse remote add`");
+	describe_list("", "replication rule", "replication/policies?page_size=100",
+		      "name enabled src_registry dest_registry dest_namespace "
+		      "filters trigger replicate_deletion override",
+		      "Harbor does not reveal the passwords; see `packhouse remote add`");
 	describe_list("", "label", "labels?scope=g&page_size=100", "name description",
 		      "Packhouse has no labels");
 }

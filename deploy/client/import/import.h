@@ -40,6 +40,7 @@ struct repository {
 	json_t *sizes;	      /* Harbor's size of each image, by digest */
 	json_t *wanted;	      /* [{tag, digest, pushed_at}] to copy */
 	json_t *unordered;    /* the same for images that are here, but lack their push time */
+	int listed_tags;      /* in the source's API */
 	int tags, present, wanted_tags, moved;
 	const char *some_tag;	/* of the source, or NULL */
 	const char *visibility; /* of the package, or NULL if it does not exist */
@@ -208,6 +209,8 @@ void recognize_harbor(void);
  */
 void import_harbor_configuration(void);
 void finish_harbor_configuration(void);
+/* The package for a repository, or NULL if its project is refused. */
+const char *harbor_package(const char *repository);
 /* Returns {team: role} for a new package, or NULL if the teams have roles on all packages. */
 json_t *harbor_package_roles(const char *project);
 

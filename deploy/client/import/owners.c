@@ -52,13 +52,14 @@ static const char *look_up_owner(json_t *owner, const char *name)
 	struct reply reply;
 	json_t *user;
 
-	if (*name == '\0' || (reply = call_registry("GET", path, NULL)).status == 404 ||
-	    reply.status == 301)
+	if (*name == '\0' || (reply = call_registry("GET", path, NULL)).status == 404)
 		return format(
 			"there is no user or organization %s: %s, or use --to", name,
 			source.kind == KIND_HARBOR
 				? "apply the file of --write-config"
 				: format("run `packhouse org add %s --owner USERNAME`", name));
+	if (reply.status == 301)
+		return format("%s has been renamed: restore that name, or use --to", name);
 	user = require_reply(reply);
 	if (equal(string_at(user, "type"), "Organization")) {
 		path = format("orgs/%s", encoded(name));

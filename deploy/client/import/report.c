@@ -310,12 +310,8 @@ static bool print_verification(void)
 				stopping));
 		return problems == 0;
 	}
-	print_line("Compared %s with %s: %s the same, and %s checked.",
-		   counted(totals.repositories, "package"), source.address.host,
-		   format("%s %s", counted(counts[RESULT_SAME], "tag"),
-			  counts[RESULT_SAME] == 1 ? "is" : "are"),
-		   format("%s %s", counted((size_t)totals.untagged_compared, "untagged image"),
-			  totals.untagged_compared == 1 ? "was" : "were"));
+	print_line("Identical tags: %zu. Untagged images compared: %lld.", counts[RESULT_SAME],
+		   totals.untagged_compared);
 	print_notes(results[RESULT_SKIPPED], "Different here:");
 	print_notes(stopping, "These logins will stop working:");
 	if (source.kind != KIND_HARBOR)
@@ -323,7 +319,7 @@ static bool print_verification(void)
 	print_notes(results[RESULT_FAILED], "Missing or not checked:");
 	print_revoked();
 	if (problems > 0)
-		print_line("\nDo not turn off the source: %s.", counted(problems, "problem"));
+		printf("\nDo not turn off the source: %s.\n", counted(problems, "problem"));
 	else
 		puts("\nNo image is missing, and none is more visible than at the source without a decision here.");
 	return problems == 0;

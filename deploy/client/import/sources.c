@@ -327,6 +327,7 @@ const char *list_versions(struct repository *r)
 
 		json_object_set(r->push_times, reference, member(version, list->time));
 		json_object_set(r->update_times, reference, member(version, "updated_at"));
+		r->listed_tags += (int)json_array_size(tags);
 		json_object_set(r->sizes, reference, member(version, "size"));
 		json_array_foreach(tags, k, tag) /* only Harbor's have a time */
 			json_object_set(r->push_times, text_at(tag, "name"),

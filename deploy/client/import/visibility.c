@@ -26,35 +26,40 @@ void record_visibility(const struct repository *r)
 /* The listing can be hours old, and the comparison has found the images of now. */
 static const char *read_visibility_again(const struct repository *r)
 {
+	const char *listed = string_at(r->listed, "visibility");
 	struct reply reply = fetch_object(
 		source.kind == KIND_HARBOR ? format("projects/%s", first_segment(r->name))
 					   : text_at(r->listed, "api_path"));
 
-	if (reply.status == 404 && source.username != NULL)
-		return string_at(r->listed, "visibility");
-	return reply.error != NULL
-		       ? "private"
-		       : or_else(visibility_of(reply.body), string_at(r->listed, "visibility"));
+	if (reply.error == NULL)
+		return or_else(visibility_of(reply.body), listed);
+	if (source.username == NULL && reply.status >= 401 && reply.status <= 404)
+		return "private";
+	return reply.status == 404 ? listed : NULL;
 }
 
 /* The registry protocol reveals a repository's visibility only to an anonymous request. */
 static const char *probe_visibility(const struct repository *r)
 {
-	json_t *images;
+	struct step_result step;
+	const json_t *image;
 
 	if (source.username == NULL)
 		return "public";
 	if (r->some_tag == NULL)
 		return "private";
 	use_login(false);
-	images = run_step(STEP_COMPARISON, r->owner, pack("{ss}", "source", r->name),
-			  pack("[{ss}]", "tag", r->some_tag))
-			 .images;
+	step = run_step(STEP_COMPARISON, r->owner, pack("{ss}", "source", r->name),
+			pack("[{ss}]", "tag", r->some_tag));
 	use_login(true);
-	return string_at(json_array_get(images, 0), "digest") != NULL ? "public" : "private";
+	image = json_array_get(step.images, 0);
+	if (string_at(image, "digest") != NULL)
+		return "public";
+	return step.error != NULL || string_at(image, "retry") != NULL ? NULL : "private";
 }
 
-/* `here` is the visibility that copied images would have, and `before` the recorded one. */
+/* `here` is the visibility that copied images would have, and `before` the recorded one.
+ * Returns NULL after an error. */
 static const char *source_visibility(const struct repository *r, const char *here,
 				     const char *before)
 {
@@ -118,14 +123,20 @@ const char *check_visibility(struct repository *r)
 		return error;
 	if (r->visibility == NULL)
 		owner_token(r->owner);
-	here = or_else(r->visibility, text_at(r->owner, "settings.default_package_visibility"));
-	there = source_visibility(r, here, before);
+	here = or_else(
+		r->visibility,
+		or_else(string_at(r->owner, "planned_settings.default_package_visibility"),
+			text_at(r->owner, "settings.default_package_visibility")));
+	if ((there = source_visibility(r, here, before)) == NULL)
+		return format("%s did not report whether the repository is public",
+			      source.address.host);
 	if (audience_of(here) > audience_of(there) && r->visibility == NULL) {
 		/* The default must not expose a private image, even before the settings arrive.
 		 */
 		if (source.kind != KIND_REGISTRY || !keeps)
 			return format(
-				"the source is %s, but new packages of %s are %s by default: change that "
+				"the source is %s, but new packages of %s are %s by default: "
+				"change that "
 				"default before the import%s",
 				there, text_at(r->owner, "name"), here,
 				source.kind == KIND_REGISTRY ? ", or pass --keep-access" : "");
@@ -137,6 +148,9 @@ const char *check_visibility(struct repository *r)
 					"make it %s, or --keep-access to publish its new images",
 					there, here, there);
 	}
+	if (is_verification() && r->visibility != NULL &&
+	    audience_of(here) < audience_of(there))
+		report_skipped(r->package, "is %s at the source, but %s here", there, here);
 	if (r->is_new)
 		json_object_set(r->listed, "visibility", pack("s", there));
 	else
