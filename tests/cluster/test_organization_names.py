@@ -12,6 +12,7 @@ from harness.issuer import Issuer, Key
 from harness.people import OWNER_SCOPES, Person, invalid, refused, walk
 from harness.registry import Registry, ok
 from harness.run import wait_for
+from test_workflow_tokens import exchange
 
 SHARES_CLUSTER = True
 
@@ -102,8 +103,7 @@ def test_issuer_rule_selects_a_repository(cluster, owner):
     body = {"issuer": issuer.url, "audience": "packhouse", "rules": rules}
     row = ok(cluster.admin("POST", "admin/issuers", body), 201)
     try:
-        token = issuer.token(key, sub="job", repository="a__b/site")
-        token = ok(cluster.anonymous().call("POST", "/api/v3/oidc/token", json={"token": token}), 201).json()["token"]
+        token = ok(exchange(cluster, issuer.token(key, sub="job", repository="a__b/site")), 200).json()["access_token"]
         Registry(cluster.url(), "job", token).push_image("a__b/built", "v1", [b"a layer"])
     finally:
         issuer.close()

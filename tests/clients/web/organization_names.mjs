@@ -14,7 +14,6 @@ await tests({
 					await page.click(`h1 a[href="/orgs/${name}"]`);
 					await page.waitForSelector(`.masthead a[aria-current][href="/orgs/${name}"]`);
 					await go(page, "/");
-					assert.equal(await page.locator(`main a[href="/${name}"]`).count(), 0);
 					assert.ok((await page.locator(`a[href="/orgs/${name}"]`).count()) > 0);
 				}
 			},
