@@ -15,7 +15,6 @@
 
 #define LOGIN_MAX      39
 #define REPOSITORY_MAX 255
-#define ORGANIZATION_NAME_MAX 255
 #define TAG_MAX	       128
 
 /* [a-z0-9]+ parts joined by . _ __ or dashes, segments joined by /; ≤ REPOSITORY_MAX. */
@@ -39,6 +38,7 @@ bool login_reserved(const char *login);
  * An organization's login: any first component of an image name, including reserved words.
  * Every user's login passes too, so this is also the check for a name of either kind.
  */
+#define ORGANIZATION_NAME_MAX 255
 bool organization_name_valid(const char *text, size_t len);
 /*
  * The path of an account's web page: /LOGIN, or /orgs/LOGIN if no user could have that login.

@@ -105,9 +105,9 @@ int api_mirror_set(struct request *rq)
 			rq, RESOURCE,
 			rc == MIRROR_HOST_IS_ORGANIZATION ? "host" : "server_name",
 			"already_exists",
-			"[value_taken] is the current or former name of another organization, so "
-			"image names that begin with it would be ambiguous; use that organization "
-			"for the mirror");
+			"[value_taken] is the current or former name of another organization, "
+			"so image names that begin with it would be ambiguous; use that "
+			"organization for the mirror");
 	case MIRROR_TOO_MANY:
 		return reply_api_error(rq, 409,
 				       "[limit_reached limit] The registry already has %d "
