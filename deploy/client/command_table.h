@@ -316,8 +316,8 @@ COMMAND("webhook show TARGET ID", "shows a webhook's settings", webhook_show,
 	"$ webhook show acme 3")
 COMMAND("webhook add TARGET URL [--event EVENT]… [--secret-file FILE] "
 	"[--format FORMAT] [--language LANGUAGE]",
-	"creates a webhook; TARGET `admin` is the whole registry, and `-` reads the URL or "
-	"the secret from a prompt or standard input",
+	"creates a webhook; TARGET `admin` is the whole registry (`Admin` is an "
+	"organization), and `-` reads the URL or the secret from a prompt or standard input",
 	webhook_add,
 	WEBHOOK_OPTIONS
 	"--event an event to deliver (default: package; for chats, also problem)\n"

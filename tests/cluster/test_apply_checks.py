@@ -24,7 +24,7 @@ CHECK = ("--dry-run", "--skip-secrets")
     ("repositories: {a: &a {source_url: 'https://example.org/a/a'}, b: *a}", "source_url"),
     ("cache: {url: example.org, username: me}", "password"),
     ("max_sign_in_age: 7d", "max_sign_in_age"),
-    ("\n  api: {owners: [first], robots: {a, b}}", "reserved"),
+    ("\n  site-admin: {owners: [first], robots: {a, b}}", "login"),
     ("\nsuspended_users: [site-admin]", "suspend")])
 def test_a_rejected_value_changes_nothing(cluster, client, text, message):
     text = "users: {first: {}}\norganizations:\n  bad:\n    owners: [site-admin]\n    " + text

@@ -18,8 +18,8 @@ SHARES_CLUSTER = True
 
 ROOT = pathlib.Path(__file__).parents[2]
 LONG = "l" * 251  # leaves room for /app
-NAMES = ["public", "api", "docs", "v2", "token", "orgs", "service", "2024", "data_science", "team.web", "1.5", "a__b",
-         "a--b", LONG]
+NAMES = ["public", "admin", "api", "docs", "v2", "token", "orgs", "service", "2024", "data_science", "team.web", "1.5",
+         "a__b", "a--b", LONG]
 
 
 @pytest.fixture(name="owner", scope="module")
@@ -181,6 +181,7 @@ def test_client_distinguishes_owners_from_hosts(cluster, owner, packhouse):  # n
     [found] = packhouse.json("package", "list", "--search", "team.web/app")
     assert found["owner"]["login"] == "team.web"
     assert "is not in the registry" in packhouse.error("tag", "list", "other.invalid/team.web/app")
+    assert packhouse.json("webhook", "list", "Admin") == []  # in lower case, it means the whole registry
 
 
 def test_apply_and_export(cluster, owner, packhouse):  # noqa: F811

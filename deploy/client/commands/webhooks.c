@@ -10,7 +10,7 @@
 
 static const char *hooks_path(void)
 {
-	if (equal(operand(0), "admin")) /* a reserved name */
+	if (equal(operand(0), "admin")) /* `Admin` selects an organization of that name */
 		return "admin/hooks";
 	return format("%s/hooks", target_path(operand(0)));
 }

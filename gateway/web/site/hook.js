@@ -98,7 +98,7 @@ function edit(place, old, call) {
 		});
 	const all = old?.events.includes("*") ?? false,
 		events = Object.entries(EVENTS)
-			.filter(([event]) => event !== "problem" || !place.includes("/packages/"))
+			.filter(([event]) => event !== "problem" || !place.includes("/packages/container/"))
 			.map(([event, text]) => ({event, ...box(text, subscribes(old?.events ?? ["package"], event))})),
 		active = box(texts.active, old?.active ?? true),
 		insecure = box(texts.insecure, old?.config.insecure_ssl === "1");

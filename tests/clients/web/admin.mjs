@@ -33,7 +33,7 @@ await tests({
 				await go(page, "/admin/organizations#new");
 				await page.fill("#org-login", "Two Words");
 				await page.click(SUBMIT);
-				assert.match(await words(page, "#org-login-error"), /single hyphens/);
+				assert.match(await words(page, "#org-login-error"), /hyphens between them/);
 				await page.fill("#org-login", "initech");
 				await page.fill("#admin", login);
 				await submitAndLoad(page);
