@@ -13,13 +13,13 @@ import threading
 
 
 class Balancer:
-    def __init__(self, cluster):
+    def __init__(self, cluster, port=0):
         self.cluster = cluster
         self.names = [f"gateway-{n + 1}" for n in range(cluster.gateways)]
         self.turn = itertools.count()
         self.ready = set()
         self.stopping = threading.Event()
-        self.listener = socket.create_server(("127.0.0.1", 0), backlog=1024)
+        self.listener = socket.create_server(("127.0.0.1", port), backlog=1024)
         self.url = f"{cluster.url().split(':')[0]}://127.0.0.1:{self.listener.getsockname()[1]}"
         self.threads = [threading.Thread(target=work) for work in (self.look, self.accept)]
 

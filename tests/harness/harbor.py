@@ -5,7 +5,10 @@ To run it by hand with a sample site, in the directory `tests`:
     python3 -m harness.harbor PORT [ROBOTS_CSV]
 
 It executes its standard input as Python, in which `harbor` is the mock, and continues to serve when the input ends.
-It has no portal and no API for changes. It does not enforce quotas or rules, and a proxy cache fetches nothing.
+The upstream of the sample's proxy cache listens on PORT + 1. For that cache and for the webhook, Packhouse needs
+127.0.0.1 in gateway.remote_networks and keeper.hook_networks.
+
+The mock has no portal and no API for changes. It enforces no quotas or rules, and its proxy caches fetch nothing.
 """
 
 import base64
@@ -118,7 +121,7 @@ class Artifact:
 
 
 class Harbor(Mock):
-    """Methods that add something return its state, which a test may change in place: `add_robot(…)["disable"] = True`.
+    """Methods that add something return its state, which a test may change in place: `add_project(…).public = True`.
 
     `.external_url` is the base of the token service's URL, and stays the same after move(). With None, the request's
     Host header is used, as in newer versions. `.refuse(method, path)` may return (status, headers) instead of the
@@ -214,6 +217,9 @@ class Harbor(Mock):
     def set_secret(self, robot, secret):
         """Harbor keeps the salt when it refreshes a secret."""
         self.robots[robot].update(update_time=now(), secret=hash_secret(secret, self.robots[robot]["salt"]))
+
+    def set_disabled(self, robot, disable=True):
+        self.robots[robot].update(update_time=now(), disable=disable)
 
     def robot_rows(self):
         return [(robot["id"], name, robot["salt"], robot["secret"]) for name, robot in self.robots.items()]
@@ -682,22 +688,28 @@ class Harbor(Mock):
         return 201, b"", {"Location": f"/v2/{name}/blobs/{digest}", "Docker-Content-Digest": digest}
 
 
-def add_sample_site(harbor, layers=None):
-    """Public, private, empty, cached and awkwardly named projects. All passwords and secrets are PASSWORD."""
-    upstream = harbor.add_registry("upstream", "https://registry.example.org")["id"]
+def add_sample_site(harbor, upstream):
+    """Public, private, empty, cached and awkwardly named projects. All passwords and secrets are PASSWORD.
+    `upstream` is another mock, which the proxy cache, the webhook and the replication policy refer to."""
+    def layers(name):
+        return [layer_of({"name": name.encode()})]
+
+    upstream.add_project("library", public=True)
+    upstream.add_image("library/base", "v1", layers("cached/library/base"))
+    registry = harbor.add_registry("upstream", upstream.url)["id"]
     harbor.add_project("library", public=True)
     harbor.add_project("shop", quota=1 << 30, allowed_cves=["CVE-2024-0001"], auto_scan="true")
-    harbor.add_project("cached", public=True, registry_id=upstream)
+    harbor.add_project("cached", public=True, registry_id=registry)
     for name in ("empty", "public", "data_science", "team.web"):
         harbor.add_project(name, public=name == "public")
     for name in ("library/base", "shop/api", "shop/tools/cli", "public/site", "data_science/model", "team.web/app",
                  "cached/library/base"):
-        image = harbor.add_image(name, "v1", layers and layers(name))
+        image = harbor.add_image(name, "v1", layers(name))
         if name == "shop/api":
             harbor.add_signature(name, image.digest)
             image.labels.append(harbor.add_label("approved"))
     harbor.add_image("shop/api")
-    index = harbor.add_index("shop/multi", "v1", layers=layers and layers("shop/multi"))
+    index = harbor.add_index("shop/multi", "v1", layers=layers("shop/multi"))
     for digest in (index.digest, index.children[0]["digest"]):
         harbor.add_referrer("shop/multi", digest)
     for project, name, role in (("shop", "alice", "projectAdmin"), ("shop", "bob", "developer"),
@@ -711,15 +723,15 @@ def add_sample_site(harbor, layers=None):
     harbor.add_robot("cluster", {"*": "pull"})
     harbor.add_robot("builder", {"public": "pull push", "data_science": "pull push"})
     harbor.add_immutable_rule("shop", "v*")
-    harbor.add_webhook("shop", "deploy", "https://deploy.example.org/hook", auth_header="Bearer example")
+    harbor.add_webhook("shop", "deploy", f"{upstream.url}/hook", auth_header="Bearer example")
     harbor.add_retention_rule("shop", "latestPushedK", 10)
     harbor.add_retention_rule("data_science", "nDaysSinceLastPull", 30, cron="0 0 0 * * *")
-    harbor.add_replication("offsite", upstream, "shop/**")
+    harbor.add_replication("offsite", registry, "shop/**")
 
 
 def main(port, robots_csv=None):
     harbor = Harbor(port=int(port))
-    add_sample_site(harbor, lambda name: [layer_of({"name": name.encode()})])
+    add_sample_site(harbor, Harbor(port=int(port) + 1))
     harbor.set_member("shop", "testers", "guest", group=True)
     if robots_csv:
         pathlib.Path(robots_csv).write_text(harbor.robots_csv(), encoding="ascii")
