@@ -10,6 +10,7 @@ import subprocess
 import pytest
 import yaml
 
+from harness.cluster import free_ports
 from harness.harbor import PASSWORD, Harbor
 from harness.registry import Registry, ok
 from harness.run import Failed, run
@@ -22,7 +23,8 @@ class Site:
     """A Harbor with the project `.name`, and a client that imports from it."""
 
     def __init__(self, cluster, folder):
-        self.cluster, self.folder, self.harbor = cluster, folder, Harbor()
+        self.cluster, self.folder = cluster, folder
+        self.harbor = Harbor(port=free_ports(1))  # the records of imports name the address
         self.harbor.external_url = None
         self.name = "h" + hashlib.sha256(str(folder).encode()).hexdigest()[:8]
         self.project, self.app = self.harbor.add_project(self.name), f"{self.name}/app"
@@ -431,7 +433,7 @@ def test_moved_source_keeps_its_records(cluster, site):
     site.run(*site.secrets())
     ok(site.call("DELETE", f"/members/{user.login}"), 204)
     harbor.external_url = harbor.url
-    harbor.move()
+    harbor.move(free_ports(1))
     moved = harbor.add_image(site.app, "1").digest
     assert "Copied 1 tag." in site.run(*site.secrets())
     assert site.status(moved, f"robot${site.name}+ci", PASSWORD) == 200
@@ -517,3 +519,12 @@ def test_error_at_the_source_does_not_lower_the_visibility(site):
     site.harbor.add_image(site.app, "2")
     site.harbor.refuse = lambda method, path: (400, {}) if path.endswith(f"/projects/{site.name}") else None
     assert "did not report whether" in site.fail("--prune") and site.status("1") == 200
+
+
+def test_another_harbor_at_the_same_address_gets_its_own_records(site):
+    site.create()
+    site.run()
+    site.project.fields["creation_time"] = "2001-01-01T00:00:00.000Z"
+    assert "another Harbor was imported from" in site.fail()
+    site.run("--former-host", f"{site.name}.example.org")
+    site.run()

@@ -128,27 +128,35 @@ bool is_harbor_project(const char *name)
 /* Harbor's API has no identifier of the installation, but a project's creation time is one. */
 void recognize_harbor(void)
 {
-	json_t *known = load_records(KNOWN_PROJECTS), *unknown = pack("[]"), *project, *key;
-	const char *name;
-	size_t i;
+	json_t *known = load_records(KNOWN_PROJECTS), *unknown = pack("{}"), *ids = pack("{}"),
+	       *value;
+	const char *key;
 
-	json_object_foreach(projects, name, project) {
-		const char *host;
+	json_object_foreach(projects, key, value) {
+		const char *id = text_at(value, "project_id"),
+			   *created_at = string_at(value, "creation_time");
+		const char *identity =
+			format("%.20s %.255s %.40s", id, key, or_else(created_at, ""));
+		const char *host = json_string_value(json_object_get(known, identity));
 
-		if (string_at(project, "creation_time") == NULL)
-			continue;
-		key = pack("s", format("%lld %.255s %.40s", integer_at(project, "project_id"),
-				       name, text_at(project, "creation_time")));
-		if ((host = json_string_value(json_object_get(known, as_text(key)))) == NULL)
-			json_array_append(unknown, key);
-		else if (option("--former-host") == NULL)
+		if (host == NULL && created_at != NULL) {
+			json_object_set(unknown, identity, json_true());
+			json_object_set(ids, id, json_true());
+		} else if (host != NULL && option("--former-host") == NULL) {
 			source.name = host;
+		}
 	}
+	/* One installation never reuses an ID, and another one's robots have other IDs too. */
+	json_object_foreach(known, key, value)
+		if (equal(json_string_value(value), source.name) &&
+		    json_object_getn(ids, key, strcspn(key, " ")) != NULL)
+			fail("another Harbor was imported from %s: pass an unused host name as --former-host",
+			     source.name);
 	if (option("--former-host") == NULL && !equal(source.name, source.address.host))
 		notice("%s is the Harbor that was imported from %s", source.address.host,
 		       source.name);
-	json_array_foreach(unknown, i, key)
-		add_record(KNOWN_PROJECTS, as_text(key), source.name);
+	json_object_foreach(unknown, key, value)
+		add_record(KNOWN_PROJECTS, key, source.name);
 }
 
 void note_result(const struct project *p, enum result result, const char *text)
