@@ -528,3 +528,8 @@ def test_another_harbor_at_the_same_address_gets_its_own_records(site):
     assert "another Harbor was imported from" in site.fail()
     site.run("--former-host", f"{site.name}.example.org")
     site.run()
+
+
+def test_unreachable_harbor_is_not_taken_for_another_registry(site):
+    with pytest.raises(Failed, match="cannot reach"):
+        site.client("import", f"http://127.0.0.1:{free_ports(1)}", "--write-config", site.file)

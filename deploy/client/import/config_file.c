@@ -156,10 +156,11 @@ void write_config_file(void)
 			yaml_write(file, pack("{s{sO}}", "organizations", owner, fields));
 	}
 	close_file(file, path);
-	show_result(pack("{ss sI sI}", "file", path, "organizations",
-			 (json_int_t)json_object_size(organizations), "comments",
-			 (json_int_t)count),
-		    "Wrote %s and %s to %s. Review it, and run `packhouse apply %s`.",
-		    counted(json_object_size(organizations), "organization"),
-		    counted(count, "comment"), path, path);
+	show_result(
+		pack("{ss sI sI}", "file", path, "organizations",
+		     (json_int_t)json_object_size(organizations), "comments",
+		     (json_int_t)count),
+		"Wrote %s and %s to %s. Review it, and run `packhouse apply %s --name harbor`.",
+		counted(json_object_size(organizations), "organization"),
+		counted(count, "comment"), path, path);
 }

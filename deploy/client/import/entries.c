@@ -209,7 +209,8 @@ void rename_grantees(json_t *names)
 
 bool has_new_terms(const struct entry *e)
 {
-	return exists(e) && !equal(e->terms, string_at(read_record(key_of(e)), "terms"));
+	return exists(e) && (equal(state_of(e), PENDING) ||
+			     !equal(e->terms, string_at(read_record(key_of(e)), "terms")));
 }
 
 /* Returns an error message, or NULL. */

@@ -75,6 +75,8 @@ bool source_is_harbor(void)
 	struct transfer_result t = send_to_source(
 		format("%s/api/v2.0/ping", source.address.origin), NULL, PROBE_TIMEOUT_S);
 
+	if (t.status == 0)
+		source.probe_error = t.error;
 	return t.error == NULL && (equal(t.body.data, "Pong") || equal(t.body.data, "Pong\n"));
 }
 

@@ -19,10 +19,14 @@ void check_harbor_options(void)
 	json_t *known = NULL, *entry;
 	size_t i;
 
-	for (i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++)
-		if (source.kind != KIND_HARBOR && option(harbor_only[i]) != NULL)
-			usage_error("%s applies only to Harbor, and %s is not Harbor",
-				    harbor_only[i], source.address.host);
+	for (i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++) {
+		if (source.kind == KIND_HARBOR || option(harbor_only[i]) == NULL)
+			continue;
+		if (source.probe_error != NULL)
+			fail("cannot reach %s: %s", source.address.origin, source.probe_error);
+		usage_error("%s applies only to Harbor, and %s is not Harbor", harbor_only[i],
+			    source.address.host);
+	}
 	if (issuer != NULL)
 		known = list_registry(strstr(issuer, "ldap") == issuer ? "admin/directories"
 								       : "admin/issuers");

@@ -187,9 +187,9 @@ static void translate_retention(const struct project *p, const char *id, json_t 
 		return;
 	if (obstacle == NULL && json_array_size(member(document, "rules")) > 0) {
 		note(p,
-		     "inactive retention rules; after the final import, preview "
-		     "them and add them to `retention`: %s",
-		     as_json(document));
+		     "inactive retention rules; after the final import, save them for "
+		     "`packhouse retention set %s --file FILE`: %s",
+		     p->owner, as_json(document));
 		return;
 	}
 	json_array_foreach(rules, i, rule) {

@@ -15,6 +15,7 @@ extern struct source {
 	const char
 		*name; /* the host under which imports are recorded, even after it has moved */
 	enum source_kind kind;
+	const char *probe_error;	 /* why the kind could not be detected, or NULL */
 	const char *api;		 /* the URL of the management API */
 	const char *api_name;		 /* the same without credentials, for messages */
 	const char *username, *password; /* or NULL */

@@ -131,13 +131,11 @@ const char *check_visibility(struct repository *r)
 		return format("%s did not report whether the repository is public",
 			      source.address.host);
 	if (audience_of(here) > audience_of(there) && r->visibility == NULL) {
-		/* The default must not expose a private image, even before the settings arrive.
-		 */
+		/* The default would expose the image until the settings arrive. */
 		if (source.kind != KIND_REGISTRY || !keeps)
 			return format(
 				"the source is %s, but new packages of %s are %s by default: "
-				"change that "
-				"default before the import%s",
+				"change that default before the import%s",
 				there, text_at(r->owner, "name"), here,
 				source.kind == KIND_REGISTRY ? ", or pass --keep-access" : "");
 	} else if (audience_of(here) > audience_of(there) && !keeps &&
