@@ -313,8 +313,8 @@ def test_ids_of_another_organization(world):
     for method, pattern, _right in routes():
         kinds = set(re.findall(r"\{(\w+)\}", pattern)) & {
             "id", "team_slug", "robot", "alias", "credential_id", "package_version_id", "package_id"}
-        if not kinds or "/admin/" in pattern or "/manage/" in pattern:
-            continue
+        if not kinds or "/admin/" in pattern or "/manage/" in pattern or pattern.endswith("/imported-secrets"):
+            continue  # only site administrators can use these
         values = [{"id": foreign.robots_token, "team_slug": "foreign", "robot": "foreign", "alias": "app",
                    "credential_id": foreign.token, "package_version_id": foreign.version,
                    "package_id": foreign.package}]

@@ -100,7 +100,7 @@ ROOMS = {
     "deploy/client/commands": ["deploy/client"],
     "deploy/client/compare": ["deploy/client"],
     "deploy/client/export": ["deploy/client/import"],
-    "deploy/client/import": ["deploy/client", "proto/model"],
+    "deploy/client/import": ["deploy/client/apply", "proto/model"],
     "deploy/client/kubernetes": ["deploy/client"],
     "deploy/client/login": ["deploy/client"],
     "deploy/client/operations": ["deploy/client"],

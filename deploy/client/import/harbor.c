@@ -154,7 +154,8 @@ void recognize_harbor(void)
 	json_object_foreach(known, key, value)
 		if (equal(json_string_value(value), source.name) &&
 		    json_object_getn(ids, key, strcspn(key, " ")) != NULL)
-			fail("another Harbor was imported from %s: pass an unused host name as --former-host",
+			fail("another Harbor was imported from %s: pass "
+			     "an unused host name as --former-host",
 			     source.name);
 	if (option("--former-host") == NULL && !equal(source.name, source.address.host))
 		notice("%s is the Harbor that was imported from %s", source.address.host,

@@ -8,8 +8,9 @@
 #include "deploy/client/import/harbor.h"
 
 #define VERSION_DIGITS 8 /* of a hash in a record: they reveal a change, but not the secret */
-#define OUTDATED \
-	"has changed in Harbor since its secret was exported: export it again for --robot-secrets"
+#define OUTDATED                                      \
+	"has changed in Harbor since its secret was " \
+	"exported: export it again for --robot-secrets"
 
 static int token_file = -1;
 static json_t *secrets; /* rows of Harbor's table, by ID */
@@ -133,7 +134,8 @@ static const char *use_row(struct entry *e, const struct robot *robot, const jso
 		return format("is %s in --robot-secrets, which must come from this Harbor",
 			      name);
 	if (*version == '\0')
-		return "has a token of Harbor 2.1 or older, which cannot be imported: use --robot-tokens";
+		return "has a token of Harbor 2.1 or older, which "
+		       "cannot be imported: use --robot-tokens";
 	/* A copy of an old export has a new time, but its hash is one that has been replaced.
 	 */
 	if (strcmp(text_at(robot->listed, "update_time"), exported_at) > 0 ||

@@ -246,7 +246,8 @@ static void translate_robot(const struct project *p, const json_t *listed, bool 
 		login = add_robot(p, &robot);
 	else if (has_role)
 		note(p,
-		     "the robot %s has access in Harbor: pass --robot-secrets or --robot-tokens",
+		     "the robot %s has access in Harbor: "
+		     "pass --robot-secrets or --robot-tokens",
 		     robot.name);
 	if (login == NULL)
 		report_login(robot.name, "is not imported");
@@ -255,7 +256,8 @@ static void translate_robot(const struct project *p, const json_t *listed, bool 
 		     as_enumeration(robot.lost));
 	if (!has_role && (robot.pulls || robot.pushes))
 		note(p,
-		     "the robot %s gets no role, because each would allow more than Harbor does",
+		     "the robot %s gets no role, because "
+		     "each would allow more than Harbor does",
 		     robot.name);
 	if (login != NULL && has_role)
 		give_access(p, login, robot.pushes ? "write" : "read",

@@ -46,8 +46,8 @@ static void translate_visibility(const struct project *p)
 		return;
 	}
 	if (!has_own_organization(p)) {
-		note(p,
-		     "packages that are first pushed here do not become public, because " SHARED);
+		note(p, "packages that are first pushed here "
+			"do not become public, because " SHARED);
 		return;
 	}
 	add_entry((struct entry){
@@ -233,8 +233,8 @@ static void describe_policies(const struct project *p)
 		     text_at(metadata, "severity"));
 	if (equal(text_at(metadata, "enable_content_trust"), "true") ||
 	    equal(text_at(metadata, "enable_content_trust_cosign"), "true"))
-		note(p, NOT_TRANSLATED
-		     "pull policy: signatures required, because a policy here names the signers");
+		note(p, NOT_TRANSLATED "pull policy: signatures required, "
+				       "because a policy here names the signers");
 	json_array_foreach(member(p->listed, "cve_allowlist.items"), i, value)
 		json_array_append(allowed, member(value, "cve_id"));
 	if (json_array_size(allowed) > 0)

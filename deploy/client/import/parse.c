@@ -181,10 +181,10 @@ const char *parse_robot_rows(struct arena *a, const char *text, json_t *rows)
 		if (line[strspn(line, ",;\t ")] == '\0')
 			continue;
 		if (!split_row(line, v, COLUMNS))
-			return arena_printf(
-				a,
-				"line %zu does not have the four columns id, name, salt and secret",
-				number);
+			return arena_printf(a,
+					    "line %zu does not have the four "
+					    "columns id, name, salt and secret",
+					    number);
 		if (!has_header) {
 			if (strcasecmp(arena_printf(a, "%s,%s,%s,%s", v[ID], v[NAME], v[SALT],
 						    v[SECRET]),
@@ -199,10 +199,10 @@ const char *parse_robot_rows(struct arena *a, const char *text, json_t *rows)
 			   json_object_set_new(rows, v[ID],
 					       json_pack("{ss ss ss}", "name", v[NAME], "salt",
 							 v[SALT], "secret", v[SECRET])) < 0) {
-			return arena_printf(
-				a,
-				"line %zu needs a number, a name, a salt and a hash of %d hexadecimal digits",
-				number, HASH_DIGITS);
+			return arena_printf(a,
+					    "line %zu needs a number, a name, a salt "
+					    "and a hash of %d hexadecimal digits",
+					    number, HASH_DIGITS);
 		}
 	}
 	return has_header ? NULL : "the file is empty";

@@ -211,12 +211,11 @@ static void print_revoked(void)
 	json_array_foreach(revoked, i, grant)
 		json_array_append(true_at(grant, "removed") ? removed : remaining, grant);
 	print_notes(removed, "Revoked at the source, and removed here:");
-	print_notes(
-		remaining,
-		option("--prune") == NULL
-			? "Revoked at the source, but still granted here (pass --prune or --keep-access):"
-		: is_dry_run() ? "Revoked at the source, and would be removed here:"
-			       : "Revoked at the source, but still granted here:");
+	print_notes(remaining,
+		    option("--prune") == NULL ? "Revoked at the source, but still granted "
+						"here (pass --prune or --keep-access):"
+		    : is_dry_run() ? "Revoked at the source, and would be removed here:"
+				   : "Revoked at the source, but still granted here:");
 }
 
 static void print_untagged(void)
@@ -244,7 +243,8 @@ static void print_plan(void)
 					  COLUMN("MOVED", "moved"), {"SIZE", "size", as_size},
 					  COLUMN("VISIBILITY", "visibility")));
 		printf(estimates_sizes()
-			       ? "\nUp to %s would be copied; shared layers are counted for each image.\n"
+			       ? "\nUp to %s would be copied; shared "
+				 "layers are counted for each image.\n"
 			       : "\n%s would be copied; shared layers are counted once.\n",
 		       size_text(sum_values(planned_blobs)));
 		if (option("--in-place") != NULL)
@@ -315,13 +315,15 @@ static bool print_verification(void)
 	print_notes(results[RESULT_SKIPPED], "Different here:");
 	print_notes(stopping, "These logins will stop working:");
 	if (source.kind != KIND_HARBOR)
-		puts("\nNo login of the source works here. Its users and permissions were not compared.");
+		puts("\nNo login of the source works here. Its "
+		     "users and permissions were not compared.");
 	print_notes(results[RESULT_FAILED], "Missing or not checked:");
 	print_revoked();
 	if (problems > 0)
 		printf("\nDo not turn off the source: %s.\n", counted(problems, "problem"));
 	else
-		puts("\nNo image is missing, and none is more visible than at the source without a decision here.");
+		puts("\nNo image is missing, and none is more visible "
+		     "than at the source without a decision here.");
 	return problems == 0;
 }
 

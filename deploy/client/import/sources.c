@@ -90,9 +90,9 @@ void select_source(void)
 	former = source.address;
 	if (option("--former-host") != NULL &&
 	    parse_source(invocation.arena, option("--former-host"), &former) != NULL)
-		usage_error(
-			"--former-host %s: expected the host that earlier imports named, such as harbor.example.org",
-			option("--former-host"));
+		usage_error("--former-host %s: expected the host that earlier "
+			    "imports named, such as harbor.example.org",
+			    option("--former-host"));
 	source.name = former.host;
 	if (equal(arguments_find(&invocation.args, "--in-place"), ""))
 		usage_error(

@@ -142,8 +142,10 @@ const char *check_visibility(struct repository *r)
 		   (before == NULL || audience_of(before) > audience_of(there)) &&
 		   !resolve_conflict(r, there)) {
 		return !copies ? NULL
-			       : format("the source is %s, but the package is %s here: pass --prune to "
-					"make it %s, or --keep-access to publish its new images",
+			       : format("the source is %s, but the package "
+					"is %s here: pass --prune to "
+					"make it %s, or --keep-access "
+					"to publish its new images",
 					there, here, there);
 	}
 	if (is_verification() && r->visibility != NULL &&
