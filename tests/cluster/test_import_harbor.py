@@ -167,6 +167,7 @@ def test_retention_is_translated_only_if_it_deletes_no_more(site, rules, expecte
         owner = site.cluster.new_user(("write:packages", "delete:packages", "admin:org"))
         ok(site.cluster.admin("PUT", f"orgs/{site.name}/memberships/{owner.login}", {"role": "admin"}), 200)
         ok(owner.registry().call("PUT", f"/api/v3/orgs/{site.name}/retention", json=expected), 200)
+        assert "inactive retention" not in site.run()
 
 
 def test_dry_run_and_verification_pull_nothing(site):
@@ -338,6 +339,25 @@ def test_project_never_lands_in_a_namesakes_account(cluster, site):
     site.client("apply", site.file)
     assert len(cluster.admin("GET", f"orgs/{user}-images/package-roles").json()) == 3
     assert f"{user}-images/app:1" in site.run("--json")
+
+
+def test_member_with_a_projects_name_keeps_access_after_a_rename(cluster, site):
+    user = cluster.new_user()
+    site.harbor.add_project(user.login)
+    site.harbor.set_member(user.login, user.login, "developer")
+    for name in (user.login, site.name):  # the second member has no account, and cannot get one
+        site.harbor.set_member(site.name, name, "guest")
+    site.harbor.add_image(site.app, "1")
+    site.fail("--write-config", site.file)
+    site.client("apply", site.file)
+    site.client("user", "rename", user.login, f"{user.login}-person", "--yes")
+    site.client("user", "release", user.login, "--yes")
+    site.translate("--create-users")
+    site.client("apply", site.file)
+    assert "Revoked" not in site.run("--create-users", "--prune")
+    assert site.status("1", user.login, user.token) == 200
+    user.registry().push_image(f"{user.login}/app", "1", [b"layer"])
+    assert re.search(f"(?s)stop working:.*{site.name} +has no account", site.run("--verify"))
 
 
 def test_renamed_organization_is_refused(cluster, site):

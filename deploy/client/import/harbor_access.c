@@ -44,8 +44,8 @@ struct object *find_team(const struct project *p, const char *role)
 	return find_object(p->organization, "teams", team_slug(p->prefix, team), NULL);
 }
 
-/* Records are kept by username, so follow_renamed_users() needs the ID. */
-static void remember_user(const char *login)
+/* Records are kept by username, so follow_renamed_users() needs the ID. Returns it. */
+static const char *remember_user(const char *login)
 {
 	const json_t *id = json_object_get(user_ids, login);
 
@@ -55,6 +55,7 @@ static void remember_user(const char *login)
 			    "id");
 	if (id != NULL)
 		set_source_record(format("user %s", as_text(id)), login);
+	return as_text(id);
 }
 
 void follow_renamed_users(void)
@@ -192,26 +193,49 @@ static void restrict_members(const struct project *p, bool has_guests)
 		     p->owner);
 }
 
-/* Returns the account {state, login}, or NULL. Clears *is_complete if the answer is unknown. */
-static json_t *find_account(const struct project *p, const char *name, bool *is_complete)
+static const char *person_key(const json_t *entity)
 {
+	return format("person %lld %.255s", integer_at(entity, "entity_id"),
+		      text_at(entity, "entity_name"));
+}
+
+/* The current username of the account that an earlier import found, or NULL. */
+static const char *find_known_login(const json_t *entity)
+{
+	const char *login = find_source_record(
+		format("user %s", or_else(find_source_record(person_key(entity)), "")));
+
+	return login != NULL && json_object_get(user_ids, login) != NULL ? login : NULL;
+}
+
+/* Returns the account {state, login}, or NULL. Clears *is_complete if the answer is unknown. */
+static json_t *find_account(const struct project *p, const json_t *entity, bool *is_complete)
+{
+	const char *name = text_at(entity, "entity_name"), *known = find_known_login(entity);
 	/* An account would take the name that the project's images need. */
 	bool is_project = option("--to") == NULL && is_harbor_project(with_dashes(name));
-	bool create = option("--create-users") != NULL && !is_project;
+	bool create = option("--create-users") != NULL && !is_project && known == NULL;
 	struct reply reply =
 		call_registry("POST", "admin/import/user",
 			      pack("{ss sb}", "name", name, "create", create && !is_dry_run()));
 	const char *state = text_at(reply.body, "state"), *login = text_at(reply.body, "login");
 
+	if (equal(state, "found") && json_object_get(user_ids, login) == NULL &&
+	    is_organization(find_owner(login)))
+		state = "conflict";
+	/* After a rename, the former username may be another person's. Only a link outranks it.
+	 */
+	if (known != NULL && (!equal(state, "found") || equal(login, with_dashes(name))))
+		return pack("{ss ss}", "state", "found", "login", known);
 	if (read_harbor(p, format("the account of %s", name), reply) == NULL) {
 		*is_complete = false;
 	} else if (equal(state, "found")) {
 		return reply.body;
 	} else if (equal(state, "conflict") || (is_project && equal(state, "missing"))) {
 		note(p,
-		     "user %s: maps to %s %s, which is not linked to this user. A "
-		     "site administrator can link "
-		     "the person's account with POST admin/users/USERNAME/identities "
+		     "user %s: maps to %s %s, which is not linked to this user. "
+		     "A site administrator can link the person's account with "
+		     "POST admin/users/USERNAME/identities "
 		     "{\"issuer\": null, \"subject\": \"%s\"}",
 		     name, is_project ? "the project" : "the existing account", login,
 		     lowercase(name));
@@ -237,11 +261,11 @@ static void translate_user(const struct project *p, struct object *team, const j
 
 	if (equal(name, "admin") && integer_at(entity, "entity_id") == 1)
 		return; /* Harbor's built-in administrator */
-	if ((account = find_account(p, name, is_complete)) == NULL)
+	if ((account = find_account(p, entity, is_complete)) == NULL)
 		return;
 	login = text_at(account, "login");
 	report_login(name, format("needs `packhouse login` or a token, as %s", login));
-	remember_user(login);
+	set_source_record(person_key(entity), remember_user(login));
 	membership = membership_entry(p, login);
 	member_of_team = team_member_entry(p, team, login, membership.list);
 	member_of_team.needs = membership.object;

@@ -186,10 +186,17 @@ static void translate_retention(const struct project *p, const char *id, json_t 
 	if (p->prefix == NULL) /* the project has no organization, and only needs the warning */
 		return;
 	if (obstacle == NULL && json_array_size(member(document, "rules")) > 0) {
-		note(p,
-		     "inactive retention rules; after the final import, save them for "
-		     "`packhouse retention set %s --file FILE`: %s",
-		     p->owner, as_json(document));
+		const json_t *stored_rules = member(
+			find_object(p->organization, "retention", "", NULL)->live, "rules");
+
+		if (json_array_size(stored_rules) == 0)
+			note(p,
+			     "inactive retention rules; after the final import, save them for "
+			     "`packhouse retention set %s --file FILE`: %s",
+			     p->owner, as_json(document));
+		else if (writes_config())
+			note(p, "%s has retention rules; Harbor's translate to %s", p->owner,
+			     as_json(document));
 		return;
 	}
 	json_array_foreach(rules, i, rule) {
