@@ -1,5 +1,6 @@
 """`packhouse import` translates Harbor's configuration, never widens access, and verifies the result."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -394,6 +395,8 @@ def test_secret_follows_harbor_unless_an_owner_revokes_it(cluster, site):
     ok(cluster.admin("DELETE", f"{tokens}/{cluster.admin('GET', tokens).json()[0]['id']}"), 204)
     site.harbor.set_permissions(robot, {site.name: "pull push"})
     site.run(*site.secrets())
+    (site.folder / "old.csv").touch()
+    site.run("--robot-secrets", site.folder / "old.csv")
     assert cluster.admin("GET", tokens).json() == []
     assert re.search(rf"(?s)stop working:.*bot-{site.name}\+ci +has no secret", site.run("--verify"))
     for secret in ("Third12345", "Fourth12345"):  # a robot that is created again has a new ID
@@ -553,3 +556,18 @@ def test_another_harbor_at_the_same_address_gets_its_own_records(site):
 def test_unreachable_harbor_is_not_taken_for_another_registry(site):
     with pytest.raises(Failed, match="cannot reach"):
         site.client("import", f"http://127.0.0.1:{free_ports(1)}", "--write-config", site.file)
+
+
+def test_verification_finds_public_packages_of_a_private_cache(cluster, site):
+    with contextlib.closing(Harbor()) as upstream:
+        upstream.add_project("library", public=True)
+        upstream.add_image("library/app", "1")
+        site.project.public = True
+        site.project.fields["registry_id"] = site.harbor.add_registry("upstream", upstream.url)["id"]
+        site.translate()
+        site.client("apply", site.file)
+        Registry(cluster.url()).pull_image(f"{site.name}/library/app", "1")
+    site.run("--verify")
+    site.project.public = False
+    site.run("--prune")
+    assert "its cache here has public packages" in site.fail("--verify")

@@ -126,7 +126,8 @@ static const char *use_row(struct entry *e, const struct robot *robot, const jso
 {
 	const char *name = text_at(row, "name"),
 		   *version = format("%.*s", VERSION_DIGITS, text_at(row, "secret"));
-	const char *key = format("secret %lld %s", robot->id, version),
+	const char *robot_key = format("secret %lld", robot->id),
+		   *key = format("%s %s", robot_key, version),
 		   *seen_with = find_source_record(key);
 	size_t len = strlen(robot->name);
 
@@ -136,13 +137,13 @@ static const char *use_row(struct entry *e, const struct robot *robot, const jso
 	if (*version == '\0')
 		return "has a token of Harbor 2.1 or older, which "
 		       "cannot be imported: use --robot-tokens";
-	/* A copy of an old export has a new time, but its hash is one that has been replaced.
-	 */
+	/* A copy of an old export has a new time, but a later one has replaced its hash. */
 	if (strcmp(text_at(robot->listed, "update_time"), exported_at) > 0 ||
-	    (seen_with != NULL && !equal(seen_with, e->terms) && e->object->live != NULL &&
-	     !has_new_terms(e)))
+	    (seen_with != NULL && !equal(seen_with, e->terms) &&
+	     equal(find_source_record(robot_key), e->terms)))
 		return OUTDATED;
 	set_source_record(key, e->terms);
+	set_source_record(robot_key, e->terms);
 	json_object_update(e->fields,
 			   pack("{ss ss ss}", "username", robot->name, "salt",
 				text_at(row, "salt"), "hash", text_at(row, "secret")));

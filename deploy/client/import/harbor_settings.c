@@ -25,12 +25,13 @@ void add_single_setting(const struct project *p, struct entry e, const char *sec
 /* A cache's packages are not imported, and keep the visibility of their first pull. */
 static void check_cached_packages(const struct project *p)
 {
-	struct reply reply = call_registry(
-		"GET",
+	struct reply reply = call_as(
+		owner_token(find_owner(p->owner)), "GET",
 		format("orgs/%s/packages?package_type=container&visibility=public&per_page=1",
 		       p->owner),
 		NULL);
 
+	read_harbor(p, "the cache's packages here", reply);
 	if (json_array_size(reply.body) > 0)
 		report_unchecked(p->name,
 				 "is private, but its cache here has public packages, such as "
@@ -41,7 +42,7 @@ static void check_cached_packages(const struct project *p)
 static void translate_visibility(const struct project *p)
 {
 	if (!equal(visibility_of(p->listed), "public")) {
-		if (p->is_cache && p->organization->live != NULL)
+		if (p->is_cache && !writes_config())
 			check_cached_packages(p);
 		return;
 	}
