@@ -18,6 +18,12 @@ static const char *find_holder(const char *target)
 	return find_source_record(format("project %s", target));
 }
 
+/* Whether the identity is that of this project, or of a deleted one with its name. */
+static bool has_same_name(const struct project *p, const char *holder)
+{
+	return strstr(holder, format("%s ", p->name)) == holder;
+}
+
 const char *teams_key(const struct project *p)
 {
 	return format("teams of %s in %s", identity(p), p->target);
@@ -76,7 +82,7 @@ static void choose_pattern(struct project *p)
 		p->obstacle =
 			format("%s is not named after the project: import with --to %s/%s",
 			       p->target, p->target, p->name);
-	else if (*holder != '\0' && strstr(holder, format("%s ", p->name)) != holder)
+	else if (*holder != '\0' && !has_same_name(p, holder))
 		p->obstacle = format("%s has the project %s", p->target, holder);
 	else if (find_holder(p->target) == NULL && !is_requested &&
 		 has_records_below(p->target))
@@ -138,7 +144,7 @@ static const char *find_conflict(const struct project *p)
 			      "to it. If that is intended, import %s/%s once",
 			      p->target, source.address.host, p->name);
 	if (neighbor != NULL && option("--keep-access") == NULL &&
-	    (*neighbor != '\0' ? strstr(neighbor, format("%s ", p->name)) != neighbor
+	    (*neighbor != '\0' ? !has_same_name(p, neighbor)
 			       : !equal(with_dashes(p->owner), with_dashes(p->name))))
 		return format("the members of another project can read all packages of %s: "
 			      "choose another --to, or pass --keep-access",
