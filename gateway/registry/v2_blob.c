@@ -154,9 +154,11 @@ static int await_parts(struct request *rq, const struct digest *d, const struct 
 		       const struct plan *p)
 {
 	struct blob_source source = blob_source_of(rq->worker, rq->arena, blob);
-	struct blob_reader *r = blob_read_start(&source, 0, 0);
+	struct blob_reader *r;
 	int status = GOES_ON;
 
+	source.client_verifies = true;
+	r = blob_read_start(&source, 0, 0);
 	if (rq->stream->sends_files)
 		blob_reader_use_files(r);
 	for (unsigned i = 0; i < p->set.count && status == GOES_ON; i++) {

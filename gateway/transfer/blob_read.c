@@ -106,6 +106,8 @@ static int await_open_object(struct blob_reader *r, bool stalled)
 	if (rc == 0) {
 		end_disks(r);
 		r->object = object_reader_new(s->worker, s->blob, object.key, s->timeout_ms);
+		if (s->client_verifies)
+			object_reader_allow_crc(r->object, &object);
 		r->stalled = stalled;
 		metric_inc(M_BLOB_READS_BUCKET);
 	}

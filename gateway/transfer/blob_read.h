@@ -23,7 +23,8 @@ struct blob_source {
 	const struct blob_info *blob; /* NULL: the chunks of an upload, which have no object */
 	const struct wire_pair *chunks;
 	size_t count;
-	int64_t timeout_ms; /* for each piece; 0: gateway.storage_timeout or bucket.timeout */
+	int64_t timeout_ms;   /* for each piece; 0: gateway.storage_timeout or bucket.timeout */
+	bool client_verifies; /* the receiver checks the digest, so a CRC suffices */
 };
 
 struct blob_reader;

@@ -4,18 +4,25 @@
  * range is then served from that copy. A large object that is read from its start is hashed on
  * the way, and its last piece is withheld if the digest is wrong.
  *
+ * SHA-256 costs twice as much as the rest of a pull. For a client that verifies the digest
+ * itself, a large object is therefore compared with the CRC32C that a keeper has recorded. A
+ * CRC detects damage but not forgery, so it is used only if the object has the recorded ETag.
+ *
  * A second site reads through the chunk cache. There, a chunk is a 4 MiB slice of the object,
  * identified by the blob's digest and the slice's number. Cached bytes are hashed too, because
- * a slice is cached before the object's digest is known.
+ * a slice is cached before the object's digest is known. Slices have no ETag, so a CRC is never
+ * used there.
  */
 #include "gateway/transfer/object_read.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "gateway/transfer/object_share.h"
 #include "gateway/transfer/object_usage.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/log.h"
 #include "proto/http/timeouts.h"
 #include "storage/bucket/bucket.h"
@@ -30,7 +37,11 @@ struct object_reader {
 	struct bucket_reader *stream;
 	uint64_t offset, left; /* the unread part of the stream */
 	struct buf *whole;     /* a small object, verified */
-	struct hasher hash;    /* of the bytes from the start that were read without a gap */
+	uint64_t checked;      /* the bytes from the start that were read without a gap */
+	struct hasher hash;    /* of those bytes, unless `uses_crc` */
+	bool uses_crc;
+	uint32_t crc, expected_crc;
+	char etag[BUCKET_ETAG_MAX]; /* with which the CRC suffices; "": none */
 	bool missing;
 	struct wire_pair slice; /* that was read last; len 0: none */
 	bool bypass;		/* the cache cannot serve that slice */
@@ -51,6 +62,15 @@ struct object_reader *object_reader_new(struct worker *w, const struct blob_info
 	};
 	hasher_init(&r->hash, blob->digest.algorithm);
 	return r;
+}
+
+void object_reader_allow_crc(struct object_reader *r, const struct blob_object *object)
+{
+	if (object->crc < 0 || r->blob->size <= OBJECT_VERIFIED_MAX ||
+	    at_second_site(r->worker))
+		return;
+	r->expected_crc = (uint32_t)object->crc;
+	snprintf(r->etag, sizeof(r->etag), "%s", object->etag);
 }
 
 static int fail(const struct object_reader *r, int rc, const char *reason)
@@ -123,19 +143,27 @@ static struct wire_pair slice_at(const struct object_reader *r, uint64_t offset)
 	return slice;
 }
 
-/* `piece` begins the given range. Compares the digest after the last piece of the object. */
+/* `piece` begins the given range. Compares the CRC or digest after the object's last piece. */
 static int verify(struct object_reader *r, uint64_t offset, uint64_t length,
 		  const struct store_bytes *piece)
 {
+	const void *data = piece->buf->data + piece->offset;
 	struct digest actual;
 
-	if (offset != r->hash.total || offset + length != r->blob->size)
+	if (offset != r->checked || offset + length != r->blob->size)
 		return 0;
-	hasher_add(&r->hash, piece->buf->data + piece->offset, piece->len);
+	if (offset == 0)
+		r->uses_crc =
+			*r->etag != '\0' && strcmp(r->etag, bucket_reader_etag(r->stream)) == 0;
+	if (r->uses_crc)
+		r->crc = crc32c_add(r->crc, data, piece->len);
+	else
+		hasher_add(&r->hash, data, piece->len);
+	r->checked += piece->len;
 	if (piece->len < length)
 		return 0;
 	hasher_digest(&r->hash, &actual);
-	if (digest_equal(&actual, &r->blob->digest))
+	if (r->uses_crc ? r->crc == r->expected_crc : digest_equal(&actual, &r->blob->digest))
 		return 0;
 	for (uint64_t at = 0; r->slice.len > 0 && at < r->blob->size; at += WIRE_CHUNK_MAX) {
 		struct wire_pair slice = slice_at(r, at);
@@ -149,6 +177,7 @@ static int verify(struct object_reader *r, uint64_t offset, uint64_t length,
 static int verify_small(struct object_reader *r, struct buf *whole)
 {
 	hasher_init(&r->hash, r->blob->digest.algorithm);
+	r->checked = 0;
 	return verify(r, 0, whole->len, &(struct store_bytes){.buf = whole, .len = whole->len});
 }
 

@@ -3,6 +3,7 @@
 
 #include "gateway/request/worker.h"
 #include "metadb/objects/objects.h"
+#include "metadb/objects/reads.h"
 #include "metadb/registry/lookups.h"
 #include "storage/client/reader.h"
 
@@ -12,6 +13,8 @@ struct object_reader;
  * values are raised to CONNECT_TIMEOUT_MS. */
 struct object_reader *object_reader_new(struct worker *w, const struct blob_info *blob,
 					const char *key, int64_t timeout_ms);
+/* Lets the reader compare the recorded CRC32C instead of the digest. Call it before reading. */
+void object_reader_allow_crc(struct object_reader *r, const struct blob_object *object);
 /*
  * Returns the first piece of a range that is not empty. Consecutive calls for the rest of one
  * range share a request. Returns 0, -ECANCELED or ERR_UNAVAILABLE, whose cause it has logged.

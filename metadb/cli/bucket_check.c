@@ -67,7 +67,7 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 	if (rc != 0 || !(k->command->options->read || row->damaged || changed))
 		return rc == ERR_NOT_FOUND ? MISSING : rc;
 	rc = await_object_hash(&(struct transfer){.bucket = b}, key, row->size, &row->digest,
-			       NULL, error);
+			       NULL, &(uint32_t){0}, error);
 	return rc == OBJECT_MISSING ? MISSING : rc == OBJECT_CORRUPT ? CORRUPT : rc;
 }
 

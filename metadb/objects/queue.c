@@ -28,6 +28,7 @@ static void read_due(void *out, struct pg_rows *r, int row)
 	snprintf(o->key, sizeof(o->key), "%s", pg_text(r, row, 1));
 	snprintf(o->etag, sizeof(o->etag), "%s", pg_text(r, row, 12));
 	o->suspect = pg_bool(r, row, 13);
+	o->has_crc = pg_bool(r, row, 14);
 	pg_digest(r, row, 7, &o->digest);
 }
 
@@ -42,7 +43,7 @@ int await_objects_claim(struct metadb *db, struct arena *a, const struct object_
 			 "o.verified_at IS NOT NULL, o.tries, "
 			 "coalesce(extract(epoch FROM o.used_at) * 1000000, 0)::bigint, "
 			 "o.algorithm, o.digest, coalesce(b.gen, 0), b.cold IS TRUE, "
-			 "b.lost_at IS NOT NULL, o.etag, o.suspect "
+			 "b.lost_at IS NOT NULL, o.etag, o.suspect, o.crc32c IS NOT NULL "
 			 "FROM objects_claim($1, $2, $3, $4) o LEFT JOIN LATERAL ("
 			 "SELECT * FROM blob l WHERE l.algorithm = o.algorithm "
 			 "AND l.digest = o.digest AND l.object = o.id LIMIT 1) b ON true",

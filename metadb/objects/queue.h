@@ -21,6 +21,7 @@ struct due_object {
 	uint64_t size;
 	bool stored;
 	bool verified;
+	bool has_crc;
 	bool suspect;	 /* a request has found it missing or changed */
 	char etag[128];	 /* as of the last write or verification; "": unknown */
 	int tries;	 /* consecutive failures */

@@ -10,13 +10,19 @@ static void read_object(void *arg, struct pg_rows *r, int row)
 	out->key = pg_text(r, row, 0);
 	out->stored = pg_bool(r, row, 1);
 	out->reachable = pg_bool(r, row, 2);
+	out->etag = pg_text(r, row, 3);
+	out->crc = pg_int(r, row, 4);
 }
 
 int await_blob_object(struct metadb *db, struct arena *a, const struct digest *d,
 		      struct blob_object *out)
 {
 	return await_db_row(
-		db, a, DB_READ("SELECT key, stored, reachable FROM find_object($1, $2)", d),
+		db, a,
+		DB_READ("SELECT f.key, f.stored, f.reachable, o.etag, coalesce(o.crc32c, -1) "
+			"FROM find_object($1, $2) f LEFT JOIN LATERAL ("
+			"SELECT * FROM object WHERE key = f.key LIMIT 1) o ON true",
+			d),
 		read_object, out);
 }
 

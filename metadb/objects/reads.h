@@ -8,7 +8,9 @@ struct blob_object {
 	const char *key; /* in the arena */
 	/* False: it is not known to exist, but may if the database was restored. */
 	bool stored;
-	bool reachable; /* false if the keeper has reported that the bucket is unreachable */
+	bool reachable;	  /* false if the keeper has reported that the bucket is unreachable */
+	const char *etag; /* as of the last write or verification; "": unknown */
+	int64_t crc;	  /* the blob's CRC32C; -1: unknown */
 };
 
 /* ERR_NOT_FOUND: the blob does not exist, or its object was found damaged. */

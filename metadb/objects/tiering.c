@@ -46,10 +46,11 @@ int await_warmings_enqueue(struct metadb *db, int most)
 	return await_db_count(db, DB_WRITE("SELECT warmings_enqueue($1)", most));
 }
 
-int await_object_etag_set(struct metadb *db, int64_t id, const char *etag)
+int await_object_sums_set(struct metadb *db, int64_t id, const char *etag, uint32_t crc)
 {
 	return await_db_exec(db,
-			     DB_WRITE("UPDATE object SET etag = $2 WHERE id = $1", id, etag));
+			     DB_WRITE("UPDATE object SET etag = $2, crc32c = $3 WHERE id = $1",
+				      id, etag, (int64_t)crc));
 }
 
 int await_object_verified(struct metadb *db, int64_t keeper, const struct due_object *o)

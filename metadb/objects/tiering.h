@@ -22,8 +22,9 @@ int await_eviction_horizon(struct metadb *db, int64_t keep_bytes, int64_t *out) 
 int await_evictions_enqueue(struct metadb *db, int64_t horizon, int most) MUST_CHECK;
 int await_warmings_enqueue(struct metadb *db, int most) MUST_CHECK;
 
-/* Records the ETag under which the object has just had its blob's digest. */
-int await_object_etag_set(struct metadb *db, int64_t id, const char *etag) MUST_CHECK;
+/* Records the ETag and CRC32C of an object that has just had its blob's digest. */
+int await_object_sums_set(struct metadb *db, int64_t id, const char *etag,
+			  uint32_t crc) MUST_CHECK;
 
 /*
  * These apply the result of checking an object that `keeper` has claimed. They return 1, or 0

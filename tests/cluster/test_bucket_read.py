@@ -101,6 +101,20 @@ class Site:
         assert self.holds(name, "verified_at IS NULL")
         self.update(self.digests[name], "suspect = false, verified_at = now()")
 
+    def push_cold(self, name):
+        """Adds a large blob that no gateway has reported yet, and returns its bytes."""
+        data = random_bytes(2 * MIB + 1)
+        digest = self.digests[name] = self.registry.push_blob(self.name, data)
+        with self.keeper():
+            wait_until_stored(self.cluster, digest)
+            self.evict(digest)
+        return data
+
+    def assert_cut_off(self, name):
+        with pytest.raises((requests.RequestException, AssertionError)):
+            response = self.get(name)
+            assert len(response.content) == int(response.headers["Content-Length"])
+
     def stalled_pull(self, name):
         """Returns a socket that has sent a GET and has a small receive buffer."""
         connection = socket.socket()
@@ -209,8 +223,8 @@ def test_unusable_object_is_503(site, name, data):
 
 def test_corrupt_large_object_is_cut_off_and_requested_again(site):
     site.store.flip_bit(op="get")  # the ETag does not change
-    with pytest.raises((requests.RequestException, AssertionError)):
-        assert len(site.get("huge").content) == len(COLD["huge"])
+    assert site.holds("huge", "crc32c IS NOT NULL")
+    site.assert_cut_off("huge")
     wait_for("a push would skip the blob", lambda: site.get("huge", "HEAD").status_code == 404)
     site.assert_reported("huge")
 
@@ -322,6 +336,40 @@ def reported_unreachable(site):
 
 
 # These tests start the keeper, which may warm the blobs above. The last one stops the storage daemon.
+
+def test_pull_compares_the_crc_and_a_mismatch_discards_it(site):
+    data = site.push_cold("wrong_crc")
+    ok(site.registry.put_manifest(site.name, "crc", manifest_of(CONFIG, [data])), 201)
+    site.assert_served("wrong_crc")
+    site.update(site.digests["wrong_crc"], "crc32c = crc32c # 1")
+    rest = f"/api/v3/users/{site.user.login}/packages/container/blobs/blobs/{site.digests['wrong_crc']}"
+    assert ok(site.registry.call("GET", rest), 200).content == data  # only pulls rely on the CRC
+    site.assert_cut_off("wrong_crc")
+    site.assert_reported("wrong_crc")
+    site.assert_served("wrong_crc")
+
+
+@pytest.mark.parametrize("change", ["etag = etag", "etag = NULL"], ids=["other_etag", "unknown_etag"])
+def test_replaced_object_with_the_same_crc_is_cut_off(site, change):
+    data = site.push_cold("replaced")
+    site.update(site.digests["replaced"], change)
+    polynomial = 0x105EC76F1  # adding it leaves the CRC32C unchanged
+    site.store.write(site.key("replaced"),
+                     (int.from_bytes(data[:5], "little") ^ polynomial).to_bytes(5, "little") + data[5:])
+    site.assert_cut_off("replaced")
+    site.assert_reported("replaced")
+    site.store.write(site.key("replaced"), data)
+
+
+@pytest.mark.parametrize("change", ["crc32c = NULL", "crc32c = crc32c # 1, etag = 'other'"], ids=["no_crc", "new_etag"])
+def test_digest_decides_without_a_usable_crc(site, change):
+    site.push_cold("hashed")
+    site.update(site.digests["hashed"], change)
+    site.assert_served("hashed")
+    site.store.flip_bit(op="get")
+    site.assert_cut_off("hashed")
+    site.assert_reported("hashed")
+
 
 def test_push_rule_reads_cold_blobs_without_warming_them(site, upstream):
     rule = Rule(site.cluster, upstream, "push", tags=["none"])

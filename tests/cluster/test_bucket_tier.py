@@ -122,6 +122,22 @@ def test_first_eviction_reads_the_object_back_and_a_pull_warms_the_blob(site):
     site.assert_consistent()
 
 
+@pytest.mark.parametrize("size, reads", [(2 * MIB, ["head", "get"]), (11 * MIB, ["get", "head", "get"])],
+                         ids=["at_eviction", "after_a_pull"])
+def test_object_that_was_verified_without_a_crc_gets_one(site, size, reads):
+    """Release 0.5.0 recorded none. The larger blob exceeds a quarter of the cache, so it stays cold."""
+    data = site.push_cold(size)
+    [(crc,)] = site.cluster.query("SELECT crc32c FROM object WHERE key = %s", site.key(data))
+    site.update_object(data, "crc32c = NULL")
+    if size < 10 * MIB:
+        site.update_object(data, "used_at = now(), due_at = now()")
+        wait_until_hot(site.cluster, digest_of(data))
+    before = len(site.requests(data))
+    (site.evict if size < 10 * MIB else site.pull)(data)
+    site.wait(data, f"b.cold AND o.crc32c = {crc}")
+    assert site.requests(data)[before:] == reads
+
+
 def test_concurrent_pushes_warm_a_cold_blob_and_keep_its_object(site):
     data = site.push_cold()
     key = site.key(data)

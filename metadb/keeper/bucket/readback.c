@@ -10,6 +10,7 @@
 
 #include "metadb/transfer/upload_inflight.h"
 #include "proto/async/task.h"
+#include "proto/base/crc32c.h"
 
 #define STORAGE_TIMEOUT_MS 30000
 #define INFLIGHT_MAX	   2  /* chunks without a quorum */
@@ -61,7 +62,8 @@ int await_object_head(struct transfer *t, const char *key, uint64_t size, char *
 }
 
 int await_object_hash(struct transfer *t, const char *key, uint64_t size,
-		      const struct digest *digest, char *etag, struct bucket_error *error)
+		      const struct digest *digest, char *etag, uint32_t *crc,
+		      struct bucket_error *error)
 {
 	size_t capacity = size < BUF_BLOCK ? (size_t)size : BUF_BLOCK;
 	struct bucket_reader *r = bucket_reader_start(t->bucket, key, size, 0, size);
@@ -70,8 +72,11 @@ int await_object_hash(struct transfer *t, const char *key, uint64_t size,
 	int rc;
 
 	hasher_init(&h, digest->algorithm);
-	while ((rc = await_read(t, r, data, capacity)) > 0)
+	*crc = 0;
+	while ((rc = await_read(t, r, data, capacity)) > 0) {
 		hasher_add(&h, data, (size_t)rc);
+		*crc = crc32c_add(*crc, data, (size_t)rc);
+	}
 	if (etag != NULL)
 		snprintf(etag, BUCKET_ETAG_MAX, "%s", bucket_reader_etag(r));
 	*error = *bucket_reader_error(r);

@@ -72,23 +72,25 @@ static int await_warm(struct keeper_bucket *b, const struct due_object *o,
 }
 
 /*
- * With `trusted`, HEAD suffices if the object still has the recorded ETag. Otherwise the
- * object is read back, and *hashed is set. A suspect object always gets a HEAD, because those
- * who reported it will compare the ETag of a HEAD again.
+ * With `trusted`, HEAD suffices if the object still has the recorded ETag, unless gateways lack
+ * its CRC. Otherwise the object is read back, and *hashed is set. A suspect object always gets
+ * a HEAD, because those who reported it will compare the ETag of a HEAD again.
  */
 static int await_verify(struct transfer *t, const struct due_object *o, bool trusted,
 			bool *hashed, struct bucket_error *error)
 {
 	char etag[BUCKET_ETAG_MAX] = "";
 	bool head = trusted || o->suspect;
+	bool needs_crc = !o->has_crc && o->size > OBJECT_VERIFIED_MAX;
+	uint32_t crc;
 	int rc = head ? await_object_head(t, o->key, o->size, etag, error) : OBJECT_INTACT;
 
-	*hashed = !trusted || strcmp(etag, o->etag) != 0;
+	*hashed = !trusted || needs_crc || strcmp(etag, o->etag) != 0;
 	if (rc != OBJECT_INTACT || !*hashed)
 		return rc;
 	/* A proxy may change the ETag of a GET, so that of the HEAD is kept if there is one. */
-	rc = await_object_hash(t, o->key, o->size, &o->digest, head ? NULL : etag, error);
-	return rc == OBJECT_INTACT ? await_object_etag_set(t->db, o->id, etag) : rc;
+	rc = await_object_hash(t, o->key, o->size, &o->digest, head ? NULL : etag, &crc, error);
+	return rc == OBJECT_INTACT ? await_object_sums_set(t->db, o->id, etag, crc) : rc;
 }
 
 /* Without an ETag, only reading the object back shows that it is unchanged. */

@@ -34,6 +34,7 @@ BEGIN
 		IF e.used OR e.corrupt THEN
 			UPDATE object SET used_at = CASE WHEN e.used THEN now() ELSE used_at END,
 				verified_at = CASE WHEN NOT e.corrupt THEN verified_at END,
+				crc32c = CASE WHEN NOT e.corrupt THEN crc32c END,	-- so that the digest decides
 				suspect = suspect OR e.corrupt
 			WHERE id = e.id;
 		END IF;

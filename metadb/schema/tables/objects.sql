@@ -20,7 +20,8 @@ CREATE TABLE object (
 	error text,				-- the reason for the last of them
 	claimed_by bigint,			-- valid while this incarnation has a row in `keeper`
 	etag text,				-- that it had when it was last written or read back, if known
-	suspect boolean NOT NULL DEFAULT false	-- a request found it missing or changed; a keeper has yet to decide
+	suspect boolean NOT NULL DEFAULT false,	-- a request found it missing or changed; a keeper has yet to decide
+	crc32c bigint				-- of the bytes that have `digest`, so it stays valid after a new write
 ) WITH (fillfactor = 90, autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX object_due ON object (due_at) WHERE due_at IS NOT NULL AND dead_at IS NULL;
 CREATE INDEX object_dead ON object (dead_at) WHERE dead_at IS NOT NULL AND NOT adopted;
