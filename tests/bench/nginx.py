@@ -23,6 +23,7 @@ http {{
     server {{
         listen 127.0.0.1:{port} reuseport backlog=4096 {tls};
         root files;
+        location = /v2/ {{ default_type application/json; return 200 '{{}}'; }}
     }}
 }}
 """

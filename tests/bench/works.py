@@ -67,8 +67,9 @@ def all_works(seconds, big, huge):
                ["h2load", protocol, clients, max(clients, 2)], push_huge, unit="MB/s", needs_tls=protocol == "h2")
           for name, version, protocol in (("http1", "HTTP/1.1", "http/1.1"), ("http2", "HTTP/2", "h2"))
           for clients in (1, 4)),
-        Work("handshake", "full TLS handshake and one HEAD request, 8 at a time",
-             ["head-blob", "--reconnect", "--connections", "8", *each], ["push-blob", "--count", "1"], needs_tls=True),
+        # nginx takes part only in workloads that prepare data.
+        Work("handshake", "full TLS handshake and GET /v2/ without credentials, 8 at a time",
+             ["ping", "--reconnect", "--connections", "8", *each], ["push-blob", "--count", "1"], needs_tls=True),
         Work("push-image", "push images of 3 layers 16 KiB to 4 MiB, 4 connections",
              ["push-image", "--layers", "3", "--size", "16KiB-4MiB", "--connections", "4", *each]),
         Work("pull-image", "pull those images, 8 connections",

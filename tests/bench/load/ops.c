@@ -39,6 +39,27 @@ static struct item new_blob(struct session *s, struct repository *r, uint64_t se
 	return item;
 }
 
+/* ---- the version check ---- */
+
+static bool plan_ping(struct session *s, struct items *items, struct plan *p)
+{
+	p->item.repository = draw_repository(s, items, p->seed);
+	return true;
+}
+
+/* A client's first request. It leaves a challenge unanswered, so the registry looks nothing up. */
+static int run_ping(struct session *s, struct items *items, struct plan *p)
+{
+	struct call call = {.step = STEP_PING,
+			    .method = "GET",
+			    .path = "/v2/",
+			    .repository = p->item.repository,
+			    .expect = {200, 401}};
+
+	(void)items;
+	return session_call(s, &call);
+}
+
 /* ---- blobs ---- */
 
 static bool plan_push_blob(struct session *s, struct items *items, struct plan *p)
@@ -316,6 +337,7 @@ static const struct operation OPERATIONS[] = {
 	{"push-image", NEEDS_NOTHING, plan_push_image, run_push_image},
 	{"pull-image", NEEDS_IMAGES, plan_old_manifest, run_pull_image},
 	{"whole-pull", NEEDS_IMAGES, plan_next_manifest, run_whole_pull},
+	{"ping", NEEDS_NOTHING, plan_ping, run_ping},
 };
 
 const struct operation *ops_find(const char *name)
@@ -330,5 +352,5 @@ const struct operation *ops_find(const char *name)
 const char *ops_names(void)
 {
 	return "push-blob pull-blob head-blob put-manifest get-manifest push-image pull-image "
-	       "whole-pull";
+	       "whole-pull ping";
 }

@@ -10,8 +10,8 @@
 #include <string.h>
 
 static const char *const STEP_NAMES[STEPS] = {
-	"HEAD blob", "POST upload",  "PATCH upload", "PUT upload",
-	"GET blob",  "PUT manifest", "GET manifest", "HEAD manifest",
+	"HEAD blob",	"POST upload",	"PATCH upload",	 "PUT upload", "GET blob",
+	"PUT manifest", "GET manifest", "HEAD manifest", "GET /v2/",
 };
 
 const char *step_name(enum step step)

@@ -16,6 +16,7 @@ enum step {
 	STEP_PUT_MANIFEST,
 	STEP_GET_MANIFEST,
 	STEP_HEAD_MANIFEST,
+	STEP_PING,
 	STEPS
 };
 const char *step_name(enum step step);
