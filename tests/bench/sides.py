@@ -99,9 +99,12 @@ class Side:
     def after_prepare(self, pushed):
         """Called when `pushed` operations have prepared a workload, before it is measured."""
 
+    def layer_files(self):
+        return [*self.folder.glob("data/storage-*/segments/*"), *self.folder.glob("data/docker/**/data")]
+
     def evict(self):
         """Removes the side's layers from the page cache. Dirty pages stay, so sync first."""
-        for path in [*self.folder.glob("data/storage-*/segments/*"), *self.folder.glob("data/docker/**/data")]:
+        for path in self.layer_files():
             with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
@@ -320,6 +323,9 @@ class UsesMinio:
 
     def roots(self):
         return {**super().roots(), self.minio.process.pid: "minio"}
+
+    def layer_files(self):
+        return [*super().layer_files(), *self.minio.folder.glob("data/layers/**/part.*")]
 
     def stop(self, keep):
         super().stop(keep)
