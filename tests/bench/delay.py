@@ -1,4 +1,4 @@
-"""A side whose gateway reaches the storage daemons through proxies that lengthen each round trip."""
+"""Proxies that lengthen each round trip: from a client to a registry, or from a gateway to its storage daemons."""
 
 import contextlib
 import fcntl
@@ -14,12 +14,13 @@ from sides import Packhouse
 
 DAEMONS, PROXIES = "127.0.0.1", "127.0.0.2"
 MIB = 1 << 20
+IN_FLIGHT = 4096  # reads per connection: 64 MiB even if each returns a single TLS record
 
 
 class DelayingProxy(socketserver.ThreadingTCPServer):
     """Delays the requests by the whole round trip, so that the kernel can forward the responses without a copy."""
 
-    daemon_threads, allow_reuse_address = True, True
+    daemon_threads, allow_reuse_address, request_queue_size = True, True, 128
 
     def __init__(self, port, seconds):
         super().__init__((PROXIES, port), None)
@@ -28,7 +29,7 @@ class DelayingProxy(socketserver.ThreadingTCPServer):
 
     def finish_request(self, request, client_address):
         with contextlib.suppress(OSError), socket.create_connection((DAEMONS, self.server_address[1])) as daemon:
-            delayed = queue.Queue(64)
+            delayed = queue.Queue(IN_FLIGHT)
             for end in request, daemon:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             threading.Thread(target=self.receive, args=(request, delayed), daemon=True).start()
@@ -42,10 +43,24 @@ class DelayingProxy(socketserver.ThreadingTCPServer):
         delayed.put(None)
 
 
+class Relay(DelayingProxy):
+    """Puts a registry at a distance for the length of a `with` block."""
+
+    def finish_request(self, request, client_address):
+        time.sleep(self.seconds)  # TCP's handshake
+        super().finish_request(request, client_address)
+
+    def __exit__(self, *_):
+        self.socket.shutdown(socket.SHUT_RDWR)  # wakes serve_forever()
+        self.shutdown()
+        self.server_close()
+
+
 def send_when_due(delayed, target):
     with contextlib.suppress(OSError):
         for due, data in iter(delayed.get, None):
-            time.sleep(max(due - time.monotonic(), 0))
+            if (early := due - time.monotonic()) > 0:
+                time.sleep(early)
             target.sendall(data)
         target.shutdown(socket.SHUT_WR)
 

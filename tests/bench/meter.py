@@ -1,6 +1,7 @@
 """What server processes cost: CPU seconds, peak anonymous memory, calls that wait for the disk."""
 
 import collections
+import contextlib
 import os
 import pathlib
 import re
@@ -50,6 +51,17 @@ def cpu_seconds(roots):
         stat = stat_of(pid)
         if stat:
             seconds[name] += stat[1] + stat[2]
+    return seconds
+
+
+def thread_seconds(roots):
+    """{(name of the root, thread ID): CPU seconds so far} of the running threads below the roots."""
+    seconds = collections.Counter()
+    for pid, name in descendants(roots).items():
+        with contextlib.suppress(OSError):
+            for thread in os.listdir(f"/proc/{pid}/task"):
+                with contextlib.suppress(OSError), open(f"/proc/{pid}/task/{thread}/schedstat", "rb") as file:
+                    seconds[name, thread] = int(file.read().split()[0]) / 1e9
     return seconds
 
 

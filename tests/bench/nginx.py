@@ -52,7 +52,7 @@ class Nginx(Side):
         self.set_address("127.0.0.1", port)
 
     def takes_part(self, work):
-        return work.prepare is not None and work.measure[0] != "whole-pull"
+        return work.prepare is not None and work.measure[0] != "whole-pull" and not work.client
 
     def push(self, load, arguments, journal):
         self.registry.push(load, arguments, journal)

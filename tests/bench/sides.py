@@ -60,19 +60,20 @@ def uninterrupted():
 
 
 class Certificate:
-    """For 127.0.0.1, and its own CA."""
+    """For 127.0.0.1 and the relays on 127.0.0.2, and its own CA."""
 
     def __init__(self, folder):
         self.file, self.key = folder / "tls.crt", folder / "tls.key"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key,
-                        "-out", self.file], check=True, stderr=subprocess.DEVNULL)
+                        "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1,IP:127.0.0.2",
+                        "-keyout", self.key, "-out", self.file], check=True, stderr=subprocess.DEVNULL)
         self.key.chmod(0o644)  # for whoever runs the registries
         self.access = ["--ca", str(self.file)]
 
 
 class Side:
     folder: pathlib.Path
+    credentials = None  # USER:PASSWORD
 
     def takes_part(self, work):
         return True
@@ -140,9 +141,10 @@ class Packhouse(Side):
         self._admin_token = environment["PACKHOUSE_ADMIN_TOKEN"].strip("'")
         self._token = self.add_user("bench")
         self.access += ["--user", "bench", "--password", self._token]
+        self.credentials = f"bench:{self._token}"
 
     def pull_headers(self):
-        basic = base64.b64encode(f"bench:{self._token}".encode()).decode()
+        basic = base64.b64encode(self.credentials.encode()).decode()
         with self.open("token?scope=repository:bench/load:pull", Authorization=f"Basic {basic}") as response:
             return [f"Authorization: Bearer {json.load(response)['token']}"]
 

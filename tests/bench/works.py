@@ -2,12 +2,17 @@
 
 from dataclasses import dataclass
 
+# Bytes of each layer, as in an application on a slim language runtime: the distribution, a user, the runtime, an entry
+# point, system libraries, a list of dependencies, the dependencies and the application.
+IMAGE = [29_000_000, 3_000, 41_000_000, 500, 3_500_000, 40_000, 25_000_000, 1_500_000]
+DISTANCES = ("", 0, "on loopback"), ("-50ms", 50, "with a 50 ms round trip")
+
 
 @dataclass
 class Work:
     name: str
     title: str
-    measure: list  # arguments of packhouse-load, or "h2load" and those of h2load.pull()
+    measure: list  # arguments of packhouse-load, or "h2load" and those of h2load.pull(), or of Clients.transfer()
     prepare: list = None  # arguments that push what is measured; its journal is what is pulled
     unit: str = "operations/s"  # or MB/s, of the time within operations
     wanted: tuple = None  # speed, and work for a CPU second, against docker-registry; one replica
@@ -19,6 +24,11 @@ class Work:
     evicted: bool = False  # the data is removed from the page cache before each round
     earlier_pulls: int = 0  # of a cold round's data, before the measured one
     needs_tls: bool = False
+    layers: list = None  # sizes in the image that a real client transfers
+
+    @property
+    def client(self):
+        return self.measure[0] if self.layers else None
 
 
 def all_works(seconds, big, huge):
@@ -84,4 +94,11 @@ def all_works(seconds, big, huge):
         *(Work(f"get-5m-{clients}", f"GET 5 MiB blobs, {clients} connections that come at once",
                ["pull-blob", "--check", "bytes", "--connections", str(clients), "--seconds", str(4 * seconds)],
                ["push-blob", "--size", "5MiB", "--count", "20"]) for clients in (64, 1000)),
+        *(Work(f"{client}-{action}{suffix}", f"{action} an image of 8 layers and 100 MB with {client}, {where}",
+               [client, action, milliseconds], [client, "push"] if action == "pull" else None,
+               unit="MB/s", needs_tls=True, layers=IMAGE)
+          for client in ("crane", "skopeo") for action in ("push", "pull")
+          for suffix, milliseconds, where in DISTANCES),
+        *(Work(f"crane-layer{suffix}", f"push one {big} MiB layer with crane, {where}", ["crane", "push", milliseconds],
+               unit="MB/s", needs_tls=True, layers=[big << 20]) for suffix, milliseconds, where in DISTANCES),
     ]
