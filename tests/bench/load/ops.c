@@ -47,7 +47,7 @@ static bool plan_ping(struct session *s, struct items *items, struct plan *p)
 	return true;
 }
 
-/* A client's first request. It leaves a challenge unanswered, so the registry looks nothing up. */
+/* A client's first request. It ignores a challenge, so the registry looks nothing up. */
 static int run_ping(struct session *s, struct items *items, struct plan *p)
 {
 	struct call call = {.step = STEP_PING,
