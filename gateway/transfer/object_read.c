@@ -149,12 +149,15 @@ static int verify(struct object_reader *r, uint64_t offset, uint64_t length,
 {
 	const void *data = piece->buf->data + piece->offset;
 	struct digest actual;
+	bool same_etag;
 
 	if (offset != r->checked || offset + length != r->blob->size)
 		return 0;
+	same_etag = *r->etag != '\0' && strcmp(r->etag, bucket_reader_etag(r->stream)) == 0;
 	if (offset == 0)
-		r->uses_crc =
-			*r->etag != '\0' && strcmp(r->etag, bucket_reader_etag(r->stream)) == 0;
+		r->uses_crc = same_etag;
+	if (r->uses_crc && !same_etag)
+		return fail(r, ERR_CORRUPT, "the object was replaced during the transfer");
 	if (r->uses_crc)
 		r->crc = crc32c_add(r->crc, data, piece->len);
 	else

@@ -169,7 +169,7 @@ int await_bucket_ready(struct bucket_reader *r) MUST_CHECK;
  * later calls repeat. Buffers of 256 KiB or more need the least CPU time.
  */
 int64_t await_bucket_read(struct bucket_reader *r, void *data, size_t capacity) MUST_CHECK;
-/* The ETag of the first response, or "". Valid until the reader ends. */
+/* The ETag that all responses so far had, or "". Valid until the reader ends. */
 const char *bucket_reader_etag(const struct bucket_reader *r);
 /* Describes the error that a read returned. Valid until the reader ends. */
 const struct bucket_error *bucket_reader_error(const struct bucket_reader *r);

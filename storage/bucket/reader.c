@@ -1,6 +1,7 @@
 /* Streams a range of an object, and resumes with a new range when the transfer breaks. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "storage/bucket/bucket_private.h"
 
@@ -17,6 +18,7 @@ struct bucket_reader {
 	uint64_t size, offset, end;
 	char range[64];
 	char etag[BUCKET_ETAG_MAX];
+	bool has_responded;
 	struct s3_request request;
 	bool open;	   /* request.response has the requested range */
 	bool has_advanced; /* that response has delivered bytes */
@@ -92,6 +94,18 @@ static int verify_range(struct bucket_reader *r)
 					       : "a status other than 206");
 }
 
+static void note_etag(struct bucket_reader *r)
+{
+	char etag[BUCKET_ETAG_MAX] = "";
+
+	s3_parse_etag(outgoing_header(r->request.response, "ETag"), etag);
+	if (!r->has_responded)
+		memcpy(r->etag, etag, sizeof(etag));
+	else if (strcmp(r->etag, etag) != 0)
+		*r->etag = '\0';
+	r->has_responded = true;
+}
+
 static int await_connect(struct bucket_reader *r)
 {
 	struct bucket *b = r->bucket;
@@ -106,8 +120,8 @@ static int await_connect(struct bucket_reader *r)
 	rc = await_s3_request(b, &r->request);
 	if (rc == 0)
 		rc = verify_range(r);
-	if (rc == 0 && *r->etag == '\0')
-		s3_parse_etag(outgoing_header(r->request.response, "ETag"), r->etag);
+	if (rc == 0)
+		note_etag(r);
 	r->open = rc == 0;
 	r->has_advanced = false;
 	b->open_readers += r->open;

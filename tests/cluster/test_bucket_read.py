@@ -1,6 +1,7 @@
 """Pulls with a bucket: cold blobs, the fallback from the disks to the object, usage records and redirects."""
 
 import base64
+import concurrent.futures
 import contextlib
 import email
 import json
@@ -349,13 +350,28 @@ def test_pull_compares_the_crc_and_a_mismatch_discards_it(site):
     site.assert_served("wrong_crc")
 
 
+def with_same_crc(data):
+    """Adds the CRC32C's polynomial to the last bytes."""
+    return data[:-5] + (int.from_bytes(data[-5:], "little") ^ 0x105EC76F1).to_bytes(5, "little")
+
+
+def test_object_that_is_replaced_before_a_transfer_resumes_is_cut_off(site):
+    data = site.push_cold("resumed")
+    site.store.break_body()
+    with concurrent.futures.ThreadPoolExecutor() as pool, site.store.hold_response(op="get") as first:
+        pull = pool.submit(site.assert_cut_off, "resumed")
+        first.wait()
+        site.store.write(site.key("resumed"), with_same_crc(data))
+    pull.result()
+    site.store.write(site.key("resumed"), data)
+    site.assert_served("resumed")
+
+
 @pytest.mark.parametrize("change", ["etag = etag", "etag = NULL"], ids=["other_etag", "unknown_etag"])
 def test_replaced_object_with_the_same_crc_is_cut_off(site, change):
     data = site.push_cold("replaced")
     site.update(site.digests["replaced"], change)
-    polynomial = 0x105EC76F1  # adding it leaves the CRC32C unchanged
-    site.store.write(site.key("replaced"),
-                     (int.from_bytes(data[:5], "little") ^ polynomial).to_bytes(5, "little") + data[5:])
+    site.store.write(site.key("replaced"), with_same_crc(data))
     site.assert_cut_off("replaced")
     site.assert_reported("replaced")
     site.store.write(site.key("replaced"), data)
