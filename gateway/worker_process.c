@@ -478,6 +478,8 @@ static void open_clients(struct worker_process *p)
 	w->outgoing = outgoing_new(w->loop);
 	w->threads = thread_pool_new(w->loop, "planner", 1);
 	w->hashers = thread_pool_new(w->loop, "scrypt", 1);
+	/* Hashing costs less than twice the rest of an upload, so one loop cannot feed more. */
+	w->upload_hashers = thread_pool_new(w->loop, "hash", 2);
 	compute_open(w->loop);
 	w->issuer_keys = issuer_keys_new();
 	w->issuer_places = issuer_places_new();
@@ -554,12 +556,14 @@ static void set_up(struct worker_process *p, int index, int channel)
 static void end_threads(struct worker *w)
 {
 	struct thread_pool *threads = w->threads, *hashers = w->hashers;
+	struct thread_pool *upload_hashers = w->upload_hashers;
 
 	outgoing_free(w->outgoing);
 	w->outgoing = NULL;
-	w->threads = w->hashers = NULL;
+	w->threads = w->hashers = w->upload_hashers = NULL;
 	thread_pool_free(threads);
 	thread_pool_free(hashers);
+	thread_pool_free(upload_hashers);
 	compute_close();
 	for (int i = 0; i < 100 && w->requests > 0; i++)
 		loop_turn(w->loop, 10);

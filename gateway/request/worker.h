@@ -39,11 +39,12 @@ struct worker {
 	struct metadb *metadb;
 	struct map_watch *map;
 	struct key_watch *keys;
-	struct bearer_cache *bearer_cache; /* tokens whose signature was checked */
-	struct outgoing *outgoing;	   /* the HTTP client for other servers */
-	struct thread_pool *threads;	   /* for long computations; NULL at the end */
-	struct thread_pool *hashers;	   /* one thread, for passwords; likewise */
-	unsigned hashing;		   /* passwords on their way through it */
+	struct bearer_cache *bearer_cache;  /* tokens whose signature was checked */
+	struct outgoing *outgoing;	    /* the HTTP client for other servers */
+	struct thread_pool *threads;	    /* for long computations; NULL at the end */
+	struct thread_pool *hashers;	    /* one thread, for passwords; likewise */
+	struct thread_pool *upload_hashers; /* for uploaded bytes; likewise */
+	unsigned hashing;		    /* passwords on their way through it */
 	struct issuer_keys *issuer_keys;
 	struct issuer_places *issuer_places;
 	struct store_client *store;

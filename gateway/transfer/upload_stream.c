@@ -4,6 +4,9 @@
  *
  * Chunks are recorded in the order of the blob: a durable chunk waits for those before it.
  *
+ * A thread hashes the filling chunk while the task receives its later bytes, so hashing needs
+ * no memory of its own. Closing or cutting the chunk waits for that thread.
+ *
  * A task that finds the buffer budget used up frees memory (free_some_memory()) and then waits
  * in the pool's fair queue; a timer does the same while readers wait and no upload is active. A
  * waiting task holds no pointer into its unfinished chunk (it waits for the source before it
@@ -27,6 +30,7 @@
 #include "metadb/transfer/chunk_fill.h"
 #include "metadb/transfer/upload_inflight.h"
 #include "proto/async/failpoint.h"
+#include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "storage/client/client.h"
 
@@ -47,8 +51,11 @@
 /* A stream whose pause is shorter is too fast to be throttled. */
 #define THROTTLE_PAUSE_MS   250
 #define THROTTLE_TIMEOUT_MS 300000
+/* Fewer bytes are not worth waking a thread, so small blobs are hashed on the loop. */
+#define HASH_BATCH (2 * BUF_BLOCK)
 
 struct upload_stream {
+	struct work hash_job; /* first */
 	struct worker *worker;
 	struct upload *u;
 	const struct auth_snapshot *snapshot; /* for the next statement to check, or NULL */
@@ -56,6 +63,9 @@ struct upload_stream {
 	struct upload own_upload;
 	struct auth_snapshot own_snapshot;
 	struct chunk_fill fill;
+	size_t hash_end; /* where the running hash_job stops, or 0 */
+	bool cut_due;	 /* cut the chunk when that job is done */
+	struct waiter *hash_waiter;
 	struct hasher recorded; /* the blob's hash at the row's size */
 	uint64_t size;		/* received, with what u->size counts */
 	bool canceled;		/* the owner's task was canceled in one of our calls */
@@ -143,6 +153,9 @@ static void cut_chunk(struct upload_stream *s)
 	int64_t now = clock_now_ms(), ms = 0;
 	struct chunk_closed closed;
 
+	s->cut_due = s->hash_end != 0;
+	if (s->cut_due)
+		return;
 	if (holds_slow_chunk(s, now))
 		ms = (now - s->chunk_started_ms) * PAUSE_BYTES / (int64_t)(s->fill.len + 1);
 	ms = MIN(ms, PAUSE_MAX_MS);
@@ -156,6 +169,56 @@ static void cut_chunk(struct upload_stream *s)
 	upload_inflight_release(&s->inflight);
 	if (chunk_fill_cut(&s->fill, &closed))
 		launch(s, &closed);
+}
+
+static void run_hash_job(struct work *job)
+{
+	struct upload_stream *s = (struct upload_stream *)job;
+
+	chunk_fill_hash(&s->fill, s->hash_end);
+}
+
+static void on_hash_job_done(struct work *job);
+
+/* Starts a job unless one is running or too few bytes wait. Returns true if one is running. */
+static bool continue_hashing(struct upload_stream *s)
+{
+	size_t end = chunk_fill_hashable(&s->fill);
+
+	if (s->hash_end == 0 && s->worker->upload_hashers != NULL &&
+	    end >= MIN(s->fill.hashed + HASH_BATCH, CHUNK_MAX) && end > s->fill.hashed) {
+		s->hash_end = end;
+		s->hash_job = (struct work){.run = run_hash_job, .done = on_hash_job_done};
+		thread_pool_submit(s->worker->upload_hashers, &s->hash_job);
+	}
+	return s->hash_end != 0;
+}
+
+static void on_hash_job_done(struct work *job)
+{
+	struct upload_stream *s = (struct upload_stream *)job;
+
+	s->hash_end = 0;
+	if (continue_hashing(s))
+		return;
+	if (s->hash_waiter != NULL)
+		waiter_done(s->hash_waiter, 0);
+	else if (s->cut_due && !s->reading && s->inflight.failed == 0)
+		cut_chunk(s);
+	s->hash_waiter = NULL;
+	s->cut_due = false;
+}
+
+/* A canceled task waits too, because the job uses the stream. */
+static void await_hashing(struct upload_stream *s)
+{
+	struct waiter w;
+
+	if (s->hash_end == 0)
+		return;
+	waiter_init(&w);
+	s->hash_waiter = &w;
+	task_wait_done(&w, "the hash of a chunk");
 }
 
 /* Leaves half of the budget to slow sources, or a quarter if the pool is nearly full. */
@@ -188,8 +251,10 @@ static void free_some_memory(struct buf_pool *pool)
 
 	TAILQ_FOREACH(s, &streams, link) {
 		flying += upload_inflight_release(&s->inflight);
-		if (!s->reading && s->inflight.failed == 0 && s->fill.count > 0 &&
-		    (fullest == NULL || s->fill.len > fullest->fill.len))
+		if (s->cut_due)
+			flying += s->fill.len;
+		else if (!s->reading && s->inflight.failed == 0 && s->fill.count > 0 &&
+			 (fullest == NULL || s->fill.len > fullest->fill.len))
 			fullest = s;
 	}
 	if (fullest != NULL && flying < buf_budget(pool) / 4)
@@ -480,6 +545,7 @@ static int await_send_chunk(struct upload_stream *s)
 	bool due;
 	int rc;
 
+	await_hashing(s);
 	await_failpoint(FP_UPLOAD_PUT);
 	rc = send_filled(s);
 	if (rc == 0)
@@ -538,12 +604,10 @@ static int await_resume(struct upload_stream *s)
 	return rc == 0 && n >= RECORD_CHUNKS ? await_append(s, n) : rc;
 }
 
-int await_upload_stream_receive(struct upload_stream *s, const struct upload_source *source)
+static int await_receive(struct upload_stream *s, const struct upload_source *source)
 {
-	int rc = await_write_key(s->worker);
+	int rc;
 
-	if (rc < 0)
-		return note_result(s, rc);
 	do {
 		uint64_t remaining = UINT64_MAX;
 		unsigned char *at;
@@ -561,7 +625,7 @@ int await_upload_stream_receive(struct upload_stream *s, const struct upload_sou
 		while ((room = chunk_fill_room(&s->fill, &at)) == 0) {
 			rc = await_block(s, remaining);
 			if (rc < 0)
-				return note_result(s, rc);
+				return rc;
 		}
 		s->reading = true;
 		n = source->await_read(source->arg, at, room);
@@ -569,16 +633,30 @@ int await_upload_stream_receive(struct upload_stream *s, const struct upload_sou
 		if (n == -EAGAIN)
 			continue;
 		if (n <= 0)
-			return note_result(s, (int)n);
+			return (int)n;
 		s->size += (uint64_t)n;
 		if (s->size > (uint64_t)s->worker->set->gateway_blob_max)
 			return ERR_LIMIT;
 		chunk_fill_add(&s->fill, (size_t)n);
+		continue_hashing(s);
 		if (chunk_fill_full(&s->fill))
 			rc = await_send_chunk(s);
 		else /* does not wait: it only reports a failed chunk */
 			rc = await_upload_inflight_below(&s->inflight, UINT_MAX);
+		/* A fast source never makes the task wait, so it yields after each block. */
+		if (rc == 0 && (size_t)n == room)
+			rc = await_turn();
 	} while (rc == 0);
+	return rc;
+}
+
+int await_upload_stream_receive(struct upload_stream *s, const struct upload_source *source)
+{
+	int rc = await_write_key(s->worker);
+
+	if (rc == 0)
+		rc = await_receive(s, source);
+	await_hashing(s);
 	return note_result(s, rc);
 }
 

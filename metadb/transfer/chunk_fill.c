@@ -81,15 +81,12 @@ static void hash_piece(struct chunk_fill *f, const unsigned char *from, size_t n
 		hasher_midstate(f->shared ? &f->blob : &f->chunk, &f->sums.midstate[i]);
 }
 
-/* Hash up to `end`, which lies in the last block or right behind it. */
-static void hash_to(struct chunk_fill *f, size_t end)
+void chunk_fill_hash(struct chunk_fill *f, size_t end)
 {
-	const struct buf *b = f->block[f->count - 1];
-
 	while (f->hashed < end) {
 		size_t n = WIRE_BLOCK - f->hashed % WIRE_BLOCK;
 
-		hash_piece(f, b->data + (f->hashed - (f->len - b->len)),
+		hash_piece(f, f->block[f->hashed / BUF_BLOCK]->data + f->hashed % BUF_BLOCK,
 			   n < end - f->hashed ? n : end - f->hashed);
 	}
 }
@@ -101,7 +98,11 @@ void chunk_fill_add(struct chunk_fill *f, size_t len)
 	assert(b->len + len <= b->capacity);
 	b->len += len;
 	f->len += len;
-	hash_to(f, f->len / CHUNK_ALIGN * CHUNK_ALIGN);
+}
+
+size_t chunk_fill_hashable(const struct chunk_fill *f)
+{
+	return f->len / CHUNK_ALIGN * CHUNK_ALIGN;
 }
 
 size_t chunk_fill_pending(const struct chunk_fill *f)
@@ -109,12 +110,12 @@ size_t chunk_fill_pending(const struct chunk_fill *f)
 	return f->len + f->carried;
 }
 
-/* All bytes are hashed: hand the blocks over and begin the next chunk. */
+/* Hashes the remaining bytes, hands the blocks over and begins the next chunk. */
 static void hand_over(struct chunk_fill *f, struct chunk_closed *out)
 {
 	struct digest d;
 
-	assert(f->hashed == f->len);
+	chunk_fill_hash(f, f->len);
 	memcpy(out->block, f->block, sizeof(out->block));
 	out->count = f->count;
 	out->len = (uint32_t)f->len;
@@ -131,7 +132,6 @@ bool chunk_fill_close(struct chunk_fill *f, struct chunk_closed *out)
 	drop_empty_block(f);
 	if (f->len == 0)
 		return false;
-	hash_to(f, f->len);
 	hand_over(f, out);
 	return true;
 }

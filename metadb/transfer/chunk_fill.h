@@ -5,11 +5,12 @@
  *   [############] [############] [#####..........]     len: bytes received
  *                                    ^ hashed: always a multiple of 64 until the end
  *
- * Bytes are read from the source straight into the blocks. Two hashes run along: the blob's,
+ * Bytes are read from the source straight into the blocks. Two hashes follow: the blob's,
  * over everything since the upload began, and the chunk's own; for the first chunk of a sha256
  * blob they are the same, and one serves both. Because hashing stops at multiples of 64, the
  * chunk can be cut there at any time with a hash state that has no tail: what lies behind the
- * cut (at most 63 bytes) is carried into the next chunk. No I/O; loop thread only (buffers).
+ * cut (at most 63 bytes) is carried into the next chunk. No I/O. Only chunk_fill_hash() may
+ * run outside the loop's thread.
  *
  * One storage daemon compares what arrives with the checksums of its blocks. These are taken
  * before the bytes are hashed: a bit that flips earlier gives the blob a wrong digest, and one
@@ -64,6 +65,14 @@ bool chunk_fill_full(const struct chunk_fill *f);
 void chunk_fill_block(struct chunk_fill *f, struct buf *b);
 /* `len` bytes were written to where chunk_fill_room() said. */
 void chunk_fill_add(struct chunk_fill *f, size_t len);
+
+/* The offset in the chunk up to which its bytes may be hashed. */
+size_t chunk_fill_hashable(const struct chunk_fill *f);
+/*
+ * Hashes up to such an offset, on any thread. Meanwhile the loop's thread may add blocks and
+ * bytes, but must not close, cut or drop the chunk. Closing and cutting hash whatever remains.
+ */
+void chunk_fill_hash(struct chunk_fill *f, size_t end);
 
 /* Bytes received and not yet in a closed chunk. */
 size_t chunk_fill_pending(const struct chunk_fill *f);

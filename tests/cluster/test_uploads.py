@@ -1,11 +1,14 @@
 """Uploads in trouble: little memory, clients that stall or go away, two writers on one session."""
 
 import hashlib
+import pathlib
+import re
 import threading
 import time
 
 import pytest
 
+from harness.frames import running
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.slow import Slow
@@ -185,3 +188,22 @@ def test_a_refused_upload_leaves_no_copies(cluster, user):
     ok(registry.call("POST", f"/v2/{name}/blobs/uploads/?digest={digest_of(b'other')}", data=random_bytes(5000)), 400)
     wait_for_copies(cluster, "storage-1", "storage-2", "storage-3")
     assert "cannot record orphaned chunks" not in cluster.log("gateway-1")
+
+
+def hash_thread_wakeups(cluster):
+    statuses = [path.read_text() for pid, name in cluster.family().items() if name.startswith("gateway-1/")
+                for path in pathlib.Path(f"/proc/{pid}/task").glob("*/status")]
+    return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.M)[1])
+               for status in statuses if status.startswith("Name:\thash-"))
+
+
+def test_threads_hash_only_large_uploads(cluster, user):
+    name, registry = f"{user.login}/hashed", user.registry()
+    wait_for("earlier uploads have not ended", lambda: running(cluster) == 0)
+    before = hash_thread_wakeups(cluster)
+    registry.push_blob(name, random_bytes(300_000))
+    assert hash_thread_wakeups(cluster) == before
+    for size in (MIB // 2, 4 * MIB - 1, 4 * MIB, 9 * MIB + 63):
+        data = random_bytes(size)
+        assert digest_of(registry.blob(name, registry.push_blob(name, data)).content) == digest_of(data)
+    assert hash_thread_wakeups(cluster) > before

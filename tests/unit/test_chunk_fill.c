@@ -169,6 +169,8 @@ static void cuts_at_random(void **state)
 			struct chunk_closed c;
 
 			give(&t, n < len - t.given ? n : len - t.given);
+			if (rand() % 3 == 0)
+				chunk_fill_hash(&t.fill, chunk_fill_hashable(&t.fill));
 			if (rand() % 4 == 0 && chunk_fill_cut(&t.fill, &c)) {
 				assert_int_equal(c.len % CHUNK_ALIGN, 0);
 				take(&t, &c);
