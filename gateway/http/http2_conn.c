@@ -130,7 +130,8 @@ void http2_flush_soon(struct http2 *h)
 
 static void pause_reading(struct http2 *h)
 {
-	if (h->paused || unread_all <= HTTP2_UNREAD_MAX || h->unread <= HTTP2_WINDOW_CLOSED)
+	if (h->paused || unread_all + h->unread <= HTTP2_UNREAD_MAX ||
+	    h->unread <= HTTP2_WINDOW_CLOSED)
 		return;
 	h->paused = true;
 	TAILQ_INSERT_TAIL(&paused, h, paused_link);

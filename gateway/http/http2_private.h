@@ -26,15 +26,20 @@
 
 #define HTTP2_STREAM_MAGIC 0x48325354u
 
-/* Unread body bytes: of a stream before its task reads, and after; of all of a connection. */
-#define HTTP2_WINDOW_CLOSED 65535
-#define HTTP2_WINDOW_STREAM (1024 * 1024)
-#define HTTP2_WINDOW_CONN   (4 * 1024 * 1024)
 /*
- * And of all connections of a process. Beyond it those that have more than a closed window's
- * worth are not read until their tasks have caught up.
+ * Unread body bytes: of a stream before its task reads, and after; of all of a connection.
+ * A client can send one window per round trip.
  */
-#define HTTP2_UNREAD_MAX ((size_t)16 * 1024 * 1024)
+#define HTTP2_WINDOW_CLOSED 65535
+#define HTTP2_WINDOW_STREAM (8 * 1024 * 1024)
+#define HTTP2_WINDOW_CONN   (16 * 1024 * 1024)
+/*
+ * And of all connections of a process. A connection that holds more than remains free is not
+ * read until its tasks have caught up, so it always leaves memory to the others.
+ */
+#define HTTP2_UNREAD_MAX ((size_t)2 * HTTP2_WINDOW_CONN)
+/* The largest frame from a client. With its header, it fills four TLS records. */
+#define HTTP2_FRAME_MAX (4 * 16384 - HTTP2_FRAME_HEAD)
 /* Control frames that wait to be written. */
 #define HTTP2_QUEUE_MAX 1000
 

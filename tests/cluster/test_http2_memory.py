@@ -3,7 +3,7 @@
 import pytest
 
 from harness.cluster import Stopped
-from harness.frames import DATA, Frames, assert_works, frame, running
+from harness.frames import DATA, PING, Frames, assert_works, frame, running
 from harness.memory import Watch
 from harness.registry import random_bytes
 from harness.whole import wait_for
@@ -22,10 +22,10 @@ def cluster(start_cluster):
     made.stop()
 
 
-def send_all_it_may(h2, streams, data):
+def send_all_it_may(h2, streams, data, patience=0.5):
     """Frame by frame over the streams, until the windows are used up, or the server does not read; bytes sent."""
     sent = 0
-    h2.socket.settimeout(0.5)
+    h2.socket.settimeout(patience)
     try:
         while h2.take():
             able = [stream for stream in streams if h2.windows[stream] >= 16384]
@@ -63,3 +63,33 @@ def test_windows_bound_what_waits(cluster, user):
     watch.check(256 * MIB)
     wait_for("requests go on", lambda: running(cluster) == 0)
     assert_works(cluster, user)
+
+
+def stall(h2, user, count):
+    """Opens uploads and waits for their wide windows."""
+    places = [user.registry().start_upload(f"{user.login}/stalled") for _ in range(count)]
+    streams = [h2.request("PATCH", place, [OCTETS]) for place in places]
+    h2.until(lambda: all(h2.windows[stream] > 65535 for stream in streams))
+    return streams
+
+
+def fill_windows(h2, streams):
+    """Sends until the windows stay closed. The response to a PING shows that the gateway has read everything."""
+    total, data = 0, random_bytes(16384)
+    while sent := send_all_it_may(h2, streams, data, 15):
+        total += sent
+        pings = h2.pings
+        h2.send(frame(PING, 0, 0, bytes(8)))
+        h2.until(lambda pings=pings: h2.pings > pings)
+    return total
+
+
+def test_one_stalled_connection_leaves_memory_to_another(cluster, user):
+    with Frames(cluster, user=user) as greedy, Frames(cluster, user=user) as other:
+        uploads, upload = stall(greedy, user, 3), stall(other, user, 1)
+        assert (other.windows[upload[0]], other.window) == (8 * MIB, 16 * MIB)
+        with Stopped(cluster, "storage-1"):
+            assert fill_windows(greedy, uploads) >= 16 * MIB
+            other.windows[upload[0]] -= MIB  # it stays below half of what remains free
+            assert fill_windows(other, upload) >= 7 * MIB
+    wait_for("the requests have not ended", lambda: running(cluster) == 0)
