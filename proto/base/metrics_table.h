@@ -114,7 +114,7 @@ METRIC(STORAGE_GROUP,    HISTOGRAM, "packhouse_storage_group_seconds", "", "Dura
 METRIC(STORAGE_GROUP_OPS, COUNTER,  "packhouse_storage_group_operations_total", "", "Operations in all group commits")
 METRIC(STORAGE_BYTES_IN, COUNTER,   "packhouse_storage_written_bytes_total", "", "Bytes of chunk data written durably")
 METRIC(STORAGE_BYTES_OUT, COUNTER,  "packhouse_storage_read_bytes_total", "", "Bytes of chunk data read")
-METRIC(STORAGE_BYTES_DIRECT, COUNTER, "packhouse_storage_direct_read_bytes_total", "", "The part of those bytes that was read for the first time, with direct I/O")
+METRIC(STORAGE_BYTES_DIRECT, COUNTER, "packhouse_storage_direct_read_bytes_total", "", "The part of those bytes that was read for the first or second time, with direct I/O")
 METRIC(STORAGE_LOCAL_READS, COUNTER, "packhouse_storage_local_reads_total", "", "Reads by gateways on the same machine that bypassed the daemon")
 METRIC(STORAGE_BAD,      COUNTER,   "packhouse_storage_bad_copies_found_total", "", "Corrupt replicas that were found and dropped from the index")
 METRIC(STORAGE_MOVED,    COUNTER,   "packhouse_storage_compact_moved_bytes_total", "", "Bytes rewritten by compaction")

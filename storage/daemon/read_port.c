@@ -7,8 +7,8 @@
  * piece lives until its last byte is sent.
  *
  * Filling new pages of the page cache costs more CPU time than encrypting them, and many layers
- * are pulled only once. With cluster keys, the first read of a full-size piece
- * therefore uses direct I/O. Only a repeated read loads it into the page cache.
+ * are pulled only once. With cluster keys, the first read of a full-size piece therefore uses
+ * direct I/O. So does the second, after which a gateway serves the piece from its chunk cache.
  *
  * A client's secret is a MAC of its public key, so no secrets need to be stored. It is sent
  * only over CURVE, and changes when the daemon restarts.

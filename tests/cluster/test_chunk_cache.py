@@ -123,7 +123,7 @@ def require_direct_io(directory):
         pytest.skip("the cluster's file system has no direct I/O")
 
 
-def test_only_the_first_read_of_a_piece_bypasses_the_daemons_page_cache(blobs):
+def test_only_the_first_two_reads_of_a_piece_bypass_the_daemons_page_cache(blobs):
     require_direct_io(blobs.cluster.dir)
     registry, length = blobs.user.registry(), 7 * MIB // 4  # ends with a full piece, and is too short to be cached
 
@@ -137,7 +137,7 @@ def test_only_the_first_read_of_a_piece_bypasses_the_daemons_page_cache(blobs):
 
     # A worker uses the bulk port until it has connected to the read port.
     wait_for("no first read is direct", lambda: read_directly(blobs.push(4 * MIB)) == MIB)
-    assert read_directly([*blobs.contents][-1]) == 0
+    assert [read_directly([*blobs.contents][-1]) for _ in range(3)] == [MIB, 0, 0]
 
 
 def test_permissions_and_deletion_apply_to_cached_blobs(blobs):

@@ -9,7 +9,7 @@ bool recent_reads_add(struct recent_reads *r, const struct wire_get *get)
 	uint64_t end = howmany((uint64_t)get->offset + get->length, WIRE_BLOCK);
 	uint64_t digest, blocks = 0;
 	struct recent_chunk *c;
-	bool first;
+	bool rare;
 
 	/* The first bytes select the partition, so they vary less within one daemon. */
 	memcpy(&digest, get->pair.digest + sizeof(get->pair.digest) - sizeof(digest),
@@ -19,7 +19,8 @@ bool recent_reads_add(struct recent_reads *r, const struct wire_get *get)
 		*c = (struct recent_chunk){.digest = digest};
 	for (uint64_t i = get->offset / WIRE_BLOCK; i < MIN(end, WIRE_BLOCKS_MAX); i++)
 		blocks |= (uint64_t)1 << i;
-	first = (c->blocks & blocks) == 0;
-	c->blocks |= blocks;
-	return first;
+	rare = (c->twice & blocks) == 0;
+	c->twice |= c->once & blocks;
+	c->once |= blocks;
+	return rare;
 }
