@@ -16,7 +16,7 @@
  * only stand still: the put goes on when they answer, unless others need its memory. If there
  * is a newer map by then, it goes on under that instead, where others may have their places.
  *
- * A large chunk is encrypted once for all daemons whose write link is up. The put then keeps
+ * A large chunk is encrypted once for all daemons with a write link. The put then keeps
  * only the ciphertext, and decrypts it again if a replica must use the bulk link after all.
  *
  * A put lives until its owner has ended it and no copy is in flight. After store_put_end()
@@ -208,7 +208,7 @@ static void start_copy(struct store_put *p, int i, bool may_encrypt)
 {
 	struct node *n = client_node(p->client, p->copies[i].node);
 	struct rpc *a = &p->targets[i].rpc;
-	bool encrypted = may_encrypt && p->chunk.len > WIRE_INLINE_MAX && write_link_up(n);
+	bool encrypted = may_encrypt && p->chunk.len > WIRE_INLINE_MAX && write_link_usable(n);
 	const struct blocks *blocks = get_blocks(p, encrypted);
 	/* The other replicas know the key, and could forge data with the same tag and CRCs. */
 	bool by_crcs = !encrypted && !p->unhashed && map_write_quorum(p->replicas) > 1;

@@ -219,6 +219,8 @@ static int send_payload(struct rpc *a, int64_t left_ms)
 /* Starts connecting if it returns false. */
 static bool has_connection(const struct rpc *a, int64_t now_ms)
 {
+	if (is_encrypted(a))
+		return write_link_up(a->node);
 	if (uses_control(a) || uses_read_link(a))
 		return true;
 	if (a->lane == LANE_PIECE && read_link_reopening(a->node, now_ms))

@@ -13,22 +13,35 @@
 #define RECONNECT_MS 1000
 /* The retry delay after a failed attempt. A firewall may be blocking the port. */
 #define FAILED_RETRY_MS 30000
+/* How long PUTs wait for a new connection, rounded up to a tick. */
+#define OPEN_WAIT_MS 200
 
-static bool is_up(const struct write_link *l)
+bool write_link_up(const struct node *n)
 {
+	const struct write_link *l = &n->write_link;
+
 	return l->socket != NULL && l->used && !l->broken;
 }
 
-bool write_link_up(struct node *n)
+bool write_link_usable(struct node *n)
 {
 	struct write_link *l = &n->write_link;
 	int64_t now = clock_now_ms();
 
 	if (n->self.key.set && l->socket == NULL && !l->wants_offer && now >= l->retry_ms) {
-		l->wants_offer = true;
+		*l = (struct write_link){.wants_offer = true,
+					 .wait_until_ms = l->in_doubt ? 0 : now + OPEN_WAIT_MS,
+					 .in_doubt = true};
 		node_ping(n, now);
 	}
-	return is_up(l);
+	return write_link_up(n) || l->wait_until_ms != 0;
+}
+
+/* Makes the PUTs that use this link, or wait for it, repeat on the bulk link. */
+static void fall_back(struct node *n)
+{
+	n->write_link.wait_until_ms = 0;
+	rpc_fail_encrypted(n);
 }
 
 /* Daemons send nothing here, and nothing that arrives here is authenticated. */
@@ -44,10 +57,14 @@ static void on_link(void *arg, bool up)
 	struct node *n = arg;
 
 	n->write_link.used = true;
-	if (up)
-		return;
-	n->write_link.broken = true;
-	rpc_fail_encrypted(n);
+	if (up) {
+		n->write_link.in_doubt = false;
+		n->write_link.wait_until_ms = 0;
+		rpc_pump(n);
+	} else {
+		n->write_link.broken = true;
+		fall_back(n);
+	}
 }
 
 static void back_off(struct node *n, const char *address, const char *why)
@@ -69,11 +86,16 @@ void write_link_connect(struct node *n, const struct wire_write_offer *offer)
 	struct address at;
 	int rc;
 
-	if (!l->wants_offer || offer->port == 0 || address_parse(n->self.bulk, &at) < 0)
+	if (!l->wants_offer)
 		return;
+	if (offer->port == 0 || address_parse(n->self.bulk, &at) < 0) {
+		fall_back(n);
+		return;
+	}
 	at.port = offer->port;
 	address_text(&at, address);
-	*l = (struct write_link){.opened_ms = clock_now_ms()};
+	l->wants_offer = false;
+	l->opened_ms = clock_now_ms();
 	rc = zsock_dealer(n->client->loop, n->client->pool, address, &options, &handler, n,
 			  &l->socket);
 	if (rc < 0)
@@ -83,7 +105,7 @@ void write_link_connect(struct node *n, const struct wire_write_offer *offer)
 void write_link_close(struct node *n)
 {
 	zsock_close(n->write_link.socket);
-	n->write_link = (struct write_link){.socket = NULL};
+	n->write_link = (struct write_link){.in_doubt = n->write_link.in_doubt};
 }
 
 void write_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
@@ -91,7 +113,10 @@ void write_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	struct write_link *l = &n->write_link;
 
 	l->opened_ms += paused_ms;
-	if (l->socket == NULL || is_up(l) || (!l->used && now_ms - l->opened_ms <= CONNECT_MS))
+	if (!write_link_up(n) && now_ms >= l->wait_until_ms)
+		fall_back(n);
+	if (l->socket == NULL || write_link_up(n) ||
+	    (!l->used && now_ms - l->opened_ms <= CONNECT_MS))
 		return;
 	l->retry_ms = now_ms + RECONNECT_MS;
 	if (!l->used)
@@ -105,7 +130,7 @@ bool write_link_send(struct node *n, uint64_t ticket, struct buf *const *parts, 
 	uint64_t head = htole64(ticket);
 	struct zmsg msg = {.head = &head, .head_len = sizeof(head), .parts = count};
 
-	if (!is_up(&n->write_link))
+	if (!write_link_up(n))
 		return false;
 	for (unsigned i = 0; i < count; i++)
 		msg.part[i] = buf_ref(parts[i]);

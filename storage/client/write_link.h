@@ -2,9 +2,9 @@
  * The connection to a daemon's write port, which carries the payloads of encrypted PUTs
  * (proto/wire/README.md).
  *
- * It is opened on the first large write to a daemon that has a cluster key. PUTs use the bulk
- * connection instead while this one is connecting, if the port is unreachable, or if the daemon
- * does not offer one.
+ * It is opened on the first large write to a daemon that has a cluster key. PUTs wait briefly
+ * for it, unless the previous attempt failed. They use the bulk connection instead if the port
+ * is slow or unreachable, or if the daemon does not offer one.
  */
 #pragma once
 
@@ -14,16 +14,20 @@
 struct node;
 
 struct write_link {
-	struct zsock *socket; /* NULL: none */
-	bool wants_offer;     /* pings request a token */
-	bool used;	      /* `socket` has been up */
-	bool broken;	      /* its token is spent, so the next tick closes it */
-	int64_t opened_ms;    /* when `socket` was created */
-	int64_t retry_ms;     /* the earliest time to reconnect */
+	struct zsock *socket;  /* NULL: none */
+	bool wants_offer;      /* pings request a token */
+	bool used;	       /* `socket` has been up */
+	bool broken;	       /* its token is spent, so the next tick closes it */
+	bool in_doubt;	       /* the last attempt to connect has not succeeded */
+	int64_t wait_until_ms; /* the end of the wait for this attempt, or 0 */
+	int64_t opened_ms;     /* when `socket` was created */
+	int64_t retry_ms;      /* the earliest time to reconnect */
 };
 
-/* True if the connection is up. Otherwise it may request an offer from the daemon. */
-bool write_link_up(struct node *n);
+bool write_link_up(const struct node *n);
+/* True if it is up, or if a PUT may wait for it. Requests an offer from the daemon if needed.
+ */
+bool write_link_usable(struct node *n);
 /* Connects, if an offer was requested and the daemon has made one. */
 void write_link_connect(struct node *n, const struct wire_write_offer *offer);
 /* No encrypted PUT may be in flight. Do not call it from this link's callbacks. */

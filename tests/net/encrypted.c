@@ -331,14 +331,26 @@ void await_net_fallback(struct net *net)
 	CHECK(await_encrypted_replicas(net, 1, NULL) == 3);
 	CHECK(await_encrypted_replicas(net, 2, damage_tag) == 2);
 	CHECK(await_encrypted_replicas(net, 3, break_write_link) == 2);
-	AWAIT(write_link_up(n));
+	await_net_write_link(net, n->self.id);
 	CHECK(await_encrypted_replicas(net, 4, NULL) == 3);
+
+	/* After a pause, the first chunk waits for the link. The wait can expire under load. */
+	for (uint32_t seed = 100;; seed++) {
+		CHECK(seed < 110);
+		await_net_write_link(net, n->self.id);
+		write_link_close(n);
+		if (await_encrypted_replicas(net, seed, NULL) == 3)
+			break;
+	}
 
 	/* A port on which the handshake never succeeds. */
 	write_link_close(n);
-	n->write_link.wants_offer = true;
+	CHECK(write_link_usable(n));
 	write_link_connect(n, &silent);
 	CHECK(await_encrypted_replicas(net, 5, NULL) == 2);
+	write_link_close(n);
+	CHECK(!write_link_usable(n)); /* no chunk waits for the next attempt */
+	AWAIT(write_link_up(n));
 
 	/* A daemon that makes no offer, like one of an older release. */
 	net_kill(net, 0);

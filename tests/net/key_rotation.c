@@ -63,7 +63,7 @@ void await_net_key_rotation(struct net *net)
 	await_net_node(net, 0, false);
 	for (uint32_t i = 0; i < 16; i++) {
 		for (uint16_t id = 2; i % 2 == 1 && id <= NET_DAEMONS; id++)
-			AWAIT(write_link_up(client_node(net->client, id)));
+			await_net_write_link(net, id);
 		await_requests(net, i, &c.pair, i % 2 == 0 ? "keeper" : "gateway");
 	}
 

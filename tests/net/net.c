@@ -175,6 +175,13 @@ void await_net_all_up(struct net *net)
 		await_net_node(net, i, true);
 }
 
+void await_net_write_link(struct net *net, uint16_t id)
+{
+	struct node *n = client_node(net->client, id);
+
+	AWAIT(write_link_usable(n) && write_link_up(n));
+}
+
 uint64_t net_segment_bytes(const struct net *net, int i)
 {
 	char path[300];
@@ -341,8 +348,7 @@ TASK_ENTRY static void case_main(void *arg)
 	net_set_epoch(net, 1);
 	await_net_all_up(net);
 	for (int i = 0; net_keyed && i < NET_DAEMONS; i++)
-		while (!write_link_up(client_node(net->client, net->daemons[i].node.id)))
-			CHECK(await_sleep(10) == 0);
+		await_net_write_link(net, net->daemons[i].node.id);
 	if (net_remote)
 		await_streamed(net);
 	r->fn(net);

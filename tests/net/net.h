@@ -82,6 +82,8 @@ void net_signal(struct net *net, int i, int signo);
 /* From a task: until the client sees the node up or down. */
 void await_net_node(struct net *net, int i, bool up);
 void await_net_all_up(struct net *net);
+/* Opens the write link to the node with this ID. */
+void await_net_write_link(struct net *net, uint16_t id);
 /* The map of that epoch (all nodes, R = 3) to the client. */
 void net_set_epoch(struct net *net, int64_t epoch);
 /* Until all daemons know that epoch from the keeper. */
