@@ -27,7 +27,7 @@ int main(int argc, char **argv)
 	if (argc == 2 && strcmp(argv[1], MARKDOWN_CHILD_ARG) == 0)
 		return markdown_child_main();
 	process_begin();
-	process_tune_malloc();
+	process_tune_malloc(2);
 	settings_load(argc, argv, BY_GATEWAY, USAGE, gateway_check_settings);
 	process_log_open(settings()->gateway_name);
 	files = process_raise_file_limit();

@@ -11,6 +11,7 @@
  */
 #include "gateway/parent.h"
 
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -365,6 +366,7 @@ int parent_run(void)
 	p.set = settings();
 	p.loop = loop_new();
 	rc = open_all(&p);
+	malloc_trim(0); /* this process has no buffer pool that would do it later */
 	if (rc == 0)
 		serve(&p);
 	parent_leave_handover(&p);

@@ -23,6 +23,8 @@
 
 #define KEEP_BLOCKS 64
 #define LOOK_MS	    5000
+/* Connections close after their last use, and free their own buffers only then. */
+#define LATE_TRIM_MS 30000
 
 struct buf_pool {
 	struct loop *loop;
@@ -39,7 +41,7 @@ struct buf_pool {
 	struct buf_slots slots;
 	size_t held; /* most that was used since memory was given back last */
 	size_t most; /* likewise since the last look */
-	struct timer look;
+	struct timer look, late_trim;
 	bool looks;  /* the timer runs */
 	bool shrunk; /* for an aligned buf, since the last look */
 };
@@ -77,6 +79,14 @@ static void shrink_to(struct buf_pool *p, size_t bytes)
 	malloc_trim(0);
 }
 
+static void on_late_trim(void *arg)
+{
+	const struct buf_pool *p = arg;
+
+	if (!p->looks)
+		malloc_trim(0);
+}
+
 /* Give back what was not needed for a while, once that is at least half of what is held. */
 static void on_look(void *arg)
 {
@@ -89,6 +99,8 @@ static void on_look(void *arg)
 	p->looks = p->held > 0;
 	if (p->looks)
 		timer_start(&p->look, LOOK_MS);
+	else
+		timer_start(&p->late_trim, LATE_TRIM_MS);
 }
 
 static void take(struct buf_pool *p, size_t bytes)
@@ -163,6 +175,7 @@ struct buf_pool *buf_pool_new(struct loop *l, size_t budget)
 	TAILQ_INIT(&p->claims);
 	deferred_init(&p->grant, l, on_grant, p);
 	timer_init(&p->look, l, on_look, p);
+	timer_init(&p->late_trim, l, on_late_trim, p);
 	return p;
 }
 
@@ -174,6 +187,7 @@ void buf_pool_free(struct buf_pool *p)
 	assert(p->live == 0 && TAILQ_EMPTY(&p->claims));
 	deferred_cancel(&p->grant);
 	timer_fini(&p->look);
+	timer_fini(&p->late_trim);
 	while (p->kept_count > 0)
 		free(p->kept[--p->kept_count]);
 	buf_slots_fini(&p->slots);

@@ -63,9 +63,9 @@ void process_log_open(const char *name)
 	log_open(name, level);
 }
 
-void process_tune_malloc(void)
+void process_tune_malloc(int arenas)
 {
-	mallopt(M_ARENA_MAX, 2);
+	mallopt(M_ARENA_MAX, arenas);
 	/* Without fast bins, the thread that frees a large document also merges its chunks.
 	 * Otherwise the event loop does that in its next malloc(), for tens of milliseconds. */
 	mallopt(M_MXFAST, 0);

@@ -17,7 +17,7 @@ void process_log_open(const char *name);
  * from the kernel, which zeroes them. Also limits the number of malloc arenas. Memory stays
  * within the budget plus what was freed last. Call it before any thread starts.
  */
-void process_tune_malloc(void);
+void process_tune_malloc(int arenas);
 /* As many open files as the system allows; returns the limit. */
 long process_raise_file_limit(void);
 /* Write the file of the setting pidfile, unless that is empty. An error is logged. */

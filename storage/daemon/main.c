@@ -259,7 +259,8 @@ int main(int argc, char **argv)
 		return storage_list_chunks(argc - 1, argv + 1);
 	/* After a failed start, other threads still use OpenSSL while the process exits. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
-	process_tune_malloc();
+	/* malloc_trim() would not release the end of a second arena, which holds the chunks. */
+	process_tune_malloc(1);
 	settings_load(argc, argv, BY_STORAGE, usage, storage_check_settings);
 	process_log_open(settings()->storage_name);
 	signal(SIGPIPE, SIG_IGN);

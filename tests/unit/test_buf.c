@@ -178,7 +178,7 @@ static void freed_memory_is_given_back_after_a_while(void **state)
 	struct buf *a, *b;
 
 	(void)state;
-	for (int i = 0; i < 5; i++)
+	for (int i = 0; i < 10; i++)
 		pass(6);
 	trims = 0;
 	buf_unref(buf_get(pool, BUF_BLOCK));
@@ -189,6 +189,11 @@ static void freed_memory_is_given_back_after_a_while(void **state)
 	for (int i = 0; i < 5; i++)
 		pass(6);
 	assert_int_equal(trims, 1);
+	/* Once more, for the buffers of connections that have closed since. */
+	for (int i = 0; i < 20; i++)
+		pass(6);
+	assert_int_equal(trims, 2);
+	trims = 1;
 	/* Also when less is needed all the time. */
 	a = buf_get(pool, BUF_BLOCK);
 	b = buf_get(pool, BUF_BLOCK);
