@@ -82,13 +82,15 @@ static void read_packed_keys(void *out, struct pg_rows *r, int row)
 int await_key_list(struct metadb *db, struct arena *a, int64_t known, struct peer_list *out)
 {
 	struct packed_keys keys;
+	/* The condition avoids the function's query, which is planned again in every call. */
 	int rc = await_db_row(db, a,
-			      DB_READ("SELECT number, packed FROM keys_packed($1, $2)", known,
-				      (int32_t)PEER_LIST_MAX),
+			      DB_READ("SELECT number, packed FROM keys_packed($1, $2) "
+				      "WHERE (SELECT keys_number FROM cluster) <> $1",
+				      known, (int32_t)PEER_LIST_MAX),
 			      read_packed_keys, &keys);
 
 	if (rc < 0 || keys.bytes.data == NULL)
-		return rc;
+		return rc == ERR_NOT_FOUND ? 0 : rc;
 	rc = peer_list_read(keys.number, keys.bytes.data, keys.bytes.len, out);
 	return rc < 0 ? rc : 1;
 }
