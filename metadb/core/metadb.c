@@ -44,6 +44,11 @@ bool metadb_shut_down(const struct metadb *db)
 	return pg_pool_shut_down(db->pool);
 }
 
+void metadb_set_quiet(struct metadb *db, bool quiet)
+{
+	pg_pool_set_quiet(db->pool, quiet);
+}
+
 uint64_t metadb_reconnects(const struct metadb *db)
 {
 	return pg_pool_reconnects(db->pool);

@@ -83,6 +83,8 @@ bool metadb_adopted(const struct metadb *db);
 bool metadb_shut_down(const struct metadb *db);
 /* While this number stays the same, all connections lead to the same server as before. */
 uint64_t metadb_reconnects(const struct metadb *db);
+/* See pg_pool_set_quiet(). */
+void metadb_set_quiet(struct metadb *db, bool quiet);
 
 /* The version of the database's schema. A migration writes it last. */
 int await_schema_version(struct metadb *db, int *version) MUST_CHECK;

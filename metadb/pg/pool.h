@@ -89,6 +89,8 @@ const char *pg_pool_last_error(const struct pg_pool *p);
 /* Closes idle connections that were busy for less than busy_ms since the last call, except for
  * one. The pool calls it periodically. */
 void pg_pool_close_spare(struct pg_pool *p, int64_t busy_ms);
+/* A quiet pool keeps one connection, and opens another only for a job that has waited long. */
+void pg_pool_set_quiet(struct pg_pool *p, bool quiet);
 
 /* Replaces the connections, preferably with ones to another address. */
 void pg_pool_reconnect(struct pg_pool *p, const char *why);

@@ -13,20 +13,22 @@ pytestmark = pytest.mark.slow
 
 HEARTBEATS = 3
 TRANSACTIONS_PER_HEARTBEAT = 24  # a keeper that ran all its jobs' statements would need 37
+QUIET_HEARTBEATS = 7  # one period of the jobs that a quiet keeper skips
+QUIET_TRANSACTIONS_PER_HEARTBEAT = 12
 
 
-def keeper_transactions(cluster):
-    """The keeper's transactions during its last HEARTBEATS complete heartbeat intervals, or None."""
+def keeper_transactions(cluster, heartbeats=HEARTBEATS, containing=""):
+    """The keeper's transactions during its last complete heartbeat intervals, or None."""
     statements = re.findall(r"^packhouse-metadb \S+ (\d+/\d+) LOG: +execute (.*)", cluster.log("postgres"), re.M)
     beats = [at for at, (_, text) in enumerate(statements) if "keeper_beat(" in text]
-    if len(beats) <= HEARTBEATS:
+    if len(beats) <= heartbeats:
         return None
-    return {transaction for transaction, _ in statements[beats[-1 - HEARTBEATS]:beats[-1]]}
+    return {transaction for transaction, text in statements[beats[-1 - heartbeats]:beats[-1]] if containing in text}
 
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    cluster = start_cluster(storage=1, workers=1)
+    cluster = start_cluster(storage=1, workers=1, keys=True, settings={"keeper.heartbeat_timeout": "5s"})
     with cluster.database(superuser=True).cursor() as cursor:
         cursor.execute("ALTER SYSTEM SET log_line_prefix = '%a %v '")
         cursor.execute("ALTER SYSTEM SET log_statement = 'all'")
@@ -38,6 +40,37 @@ def cluster(start_cluster):
 def test_idle_keeper_runs_few_transactions_per_heartbeat(cluster):
     wait_for("the keeper does not become idle",
              lambda: 0 < len(keeper_transactions(cluster) or ()) <= HEARTBEATS * TRANSACTIONS_PER_HEARTBEAT)
+
+
+def wait_until_quiet(cluster):
+    """That takes four times keeper.heartbeat_timeout. A keeper that is not quiet keeps its spare connections."""
+    wait_for("the keeper keeps spare connections", lambda: len(cluster.query(
+        "SELECT FROM pg_stat_activity WHERE application_name LIKE 'packhouse-metadb%%'")) == 1)
+
+
+def plans_moves_in_each_round(cluster):
+    return len(keeper_transactions(cluster, containing="zone_copies")) >= HEARTBEATS - 1
+
+
+def test_quiet_keeper_skips_work_until_something_changes(cluster):
+    wait_until_quiet(cluster)
+    wait_for("the keeper runs too many transactions",
+             lambda: len(keeper_transactions(cluster, QUIET_HEARTBEATS))
+             <= QUIET_HEARTBEATS * QUIET_TRANSACTIONS_PER_HEARTBEAT)
+    assert not plans_moves_in_each_round(cluster)
+    for statement in "zone_copies", "problem_list(", "keys_note_told(":
+        wait_for(f"a quiet keeper never runs {statement}",
+                 lambda text=statement: keeper_transactions(cluster, HEARTBEATS, text))
+    cluster.new_user()
+    wait_for("a change does not wake the keeper", lambda: plans_moves_in_each_round(cluster))
+
+
+def test_lost_daemon_wakes_a_quiet_keeper(cluster):
+    wait_until_quiet(cluster)
+    wait_for("the keeper does not skip rounds", lambda: not plans_moves_in_each_round(cluster))
+    with killed(cluster, "storage-1"):
+        wait_for("the keeper stays quiet", lambda: plans_moves_in_each_round(cluster))
+        wait_for("the loss is not reported", lambda: cluster.metrics("metadb")["packhouse_keeper_nodes_alive"] == 0)
 
 
 def worker_statements(cluster):

@@ -299,9 +299,19 @@ static int await_debts(struct keeper *k)
 	return 0;
 }
 
-static int await_round(struct keeper *k)
+/* Every other state needs the full attention of the jobs. */
+static bool is_steady(const struct keeper *k)
 {
-	int rc = await_schema(k);
+	return k->reachable && k->adopted && !k->reach.yields && k->figures.epoch > 0 &&
+	       k->figures.epoch == cluster_epoch(&k->cluster) &&
+	       k->figures.nodes_alive == k->figures.nodes && cluster_all_up(&k->cluster) &&
+	       metadb_last_error(k->db) == NULL;
+}
+
+/* A brief round omits what cannot change without activity, or matters only for metrics. */
+static int await_round(struct keeper *k, bool brief)
+{
+	int rc = brief ? 0 : await_schema(k);
 
 	if (rc == 0 && k->cluster_uuid[0] == '\0') {
 		rc = await_cluster_uuid(k->db, k->cluster_uuid);
@@ -321,11 +331,11 @@ static int await_round(struct keeper *k)
 		rc = await_epoch(k);
 	if (rc == 0)
 		rc = await_epoch_beyond(k);
-	if (rc == 0)
+	if (rc == 0 && !brief)
 		rc = await_figures(k);
 	if (rc == 0)
 		rc = await_debts(k);
-	if (rc == 0 && k->keyed)
+	if (rc == 0 && k->keyed && !brief)
 		rc = await_old_keys(k);
 	/* The key list of an empty primary would lock out the gateways that use the standby. */
 	if (rc == 0 && k->figures.epoch > 0 && settings()->database_standby_url[0] != '\0')
@@ -340,6 +350,7 @@ int await_bootstrap_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
 	bool *started = job_state(job, sizeof(*started));
+	int64_t keys = k->keys.number;
 	int rc;
 
 	if (!*started && k->daemons == 0)
@@ -347,7 +358,9 @@ int await_bootstrap_job(struct job *job)
 			 "created",
 			 NULL);
 	*started = true;
-	rc = await_round(k);
+	rc = await_round(k, job_may_skip(job));
+	if (!is_steady(k) || k->keys.number != keys)
+		jobs_note_activity(job->keeper->jobs);
 	if (k->figures.epoch == 0 || !k->reachable || k->waits)
 		job->delay_ms = EARLY_MS;
 	return rc < 0 ? rc : 0;

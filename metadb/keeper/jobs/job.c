@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "metadb/pg/batch.h"
@@ -17,6 +18,10 @@
 #define TICK_MS 500
 /* A job may retry a failed item minutes later, and succeed in the rounds between. */
 #define MAX_GAP_MS 180000
+/* README.md describes the quiet state. By default, it begins after a minute. */
+#define QUIET_AFTER_MS (4 * settings()->keeper_heartbeat_timeout)
+#define QUIET_CHECK_MS 2000
+#define QUIET_SKIP_MS  14000
 
 struct job_runner {
 	const char *name;
@@ -28,7 +33,9 @@ struct job_runner {
 	struct job job;
 	bool backlog;		/* the last round reported one */
 	struct waiter *sleeper; /* while it waits for a tick */
-	int64_t due_ms;
+	int64_t due_ms, quiet_due_ms;
+	bool no_work; /* according to the check in this round */
+	int64_t skip_until_ms;
 	int64_t round_began_ms; /* 0 between rounds */
 	struct streak streak;
 	bool skipped; /* the requirement of the last round was not met */
@@ -39,6 +46,9 @@ struct job_runner {
 };
 
 struct jobs {
+	struct metadb *db;
+	int64_t active_ms; /* the time of the last activity */
+	bool quiet;
 	struct batch *pending_work;
 	struct timer tick;
 	size_t count;
@@ -57,10 +67,35 @@ static struct job_runner *runner_of(struct job *job)
 	return (void *)((char *)job - offsetof(struct job_runner, job));
 }
 
+static void set_quiet(struct jobs *jobs, bool quiet)
+{
+	if (jobs->quiet == quiet)
+		return;
+	jobs->quiet = quiet;
+	metadb_set_quiet(jobs->db, quiet);
+}
+
+void jobs_note_activity(struct jobs *jobs)
+{
+	jobs->active_ms = clock_now_ms();
+	set_quiet(jobs, false);
+}
+
+bool job_may_skip(struct job *job)
+{
+	struct job_runner *r = runner_of(job);
+
+	if (job->keeper->jobs->quiet && clock_now_ms() < r->skip_until_ms)
+		return true;
+	r->skip_until_ms = clock_now_ms() + QUIET_SKIP_MS - TICK_MS;
+	return false;
+}
+
 void job_note_error(struct job *job, const char *error)
 {
 	struct job_runner *r = runner_of(job);
 
+	jobs_note_activity(job->keeper->jobs);
 	r->errors++;
 	r->failing = true;
 	r->error_at = time(NULL);
@@ -146,20 +181,29 @@ bool await_job_has_work(struct job *job, enum work_kind kind)
 	struct work_delays delays = {settings()->keeper_restore_window,
 				     settings()->keeper_trash_window,
 				     settings()->keeper_retention_interval};
+	struct job_runner *r = runner_of(job);
 
-	return runner_of(job)->backlog ||
-	       await_pending_work(job->keeper->jobs->pending_work, kind, delays) != 0;
+	r->no_work = !r->backlog &&
+		     await_pending_work(job->keeper->jobs->pending_work, kind, delays) == 0;
+	/* These three kinds also recur in an unused registry. */
+	if (!r->no_work && kind != WORK_CACHES && kind != WORK_GARBAGE &&
+	    kind != WORK_RETENTION)
+		jobs_note_activity(job->keeper->jobs);
+	return !r->no_work;
 }
 
 /* Wakes the jobs for which this is the nearest tick. */
 static void on_tick(void *arg)
 {
 	struct jobs *jobs = arg;
+	int64_t now = clock_now_ms();
 
+	set_quiet(jobs, now - jobs->active_ms >= QUIET_AFTER_MS);
 	for (size_t i = 0; i < jobs->count; i++) {
 		struct job_runner *r = &jobs->runner[i];
+		int64_t due_ms = jobs->quiet ? r->quiet_due_ms : r->due_ms;
 
-		if (r->sleeper != NULL && r->due_ms <= clock_now_ms() + TICK_MS / 2) {
+		if (r->sleeper != NULL && due_ms <= now + TICK_MS / 2) {
 			waiter_done(r->sleeper, 0);
 			r->sleeper = NULL;
 		}
@@ -169,11 +213,12 @@ static void on_tick(void *arg)
 
 /*
  * A delay that is a multiple of TICK_MS ends at the nearest tick. Jobs that wake up together
- * share their check for work, and cost the keeper and PostgreSQL less CPU time.
+ * share their check for work, and cost the keeper and PostgreSQL less CPU time. In a
+ * quiet keeper, all jobs without work wake up at multiples of the same period.
  */
 static int await_next_round(struct job_runner *r)
 {
-	int64_t delay_ms = r->job.delay_ms;
+	int64_t delay_ms = r->job.delay_ms, now = clock_now_ms();
 	struct waiter w;
 	int rc;
 
@@ -183,7 +228,9 @@ static int await_next_round(struct job_runner *r)
 		return await_sleep(delay_ms);
 	waiter_init(&w);
 	r->sleeper = &w;
-	r->due_ms = clock_now_ms() + delay_ms;
+	r->due_ms = r->quiet_due_ms = now + delay_ms;
+	if (delay_ms == QUIET_CHECK_MS || (r->no_work && delay_ms <= 2 * QUIET_CHECK_MS))
+		r->quiet_due_ms = roundup(now + TICK_MS / 2, MAX(delay_ms, QUIET_CHECK_MS));
 	rc = task_wait(&w, "the next round", TASK_NO_TIMEOUT);
 	r->sleeper = NULL;
 	return rc;
@@ -207,6 +254,7 @@ static void TASK_ENTRY run_job(void *arg)
 		int rc = 0;
 
 		job->delay_ms = r->interval_ms;
+		r->no_work = false;
 		r->round_began_ms = clock_now_ms();
 		r->skipped = !requirement_met(job->keeper, r->requirement);
 		if (!r->skipped)
@@ -221,6 +269,8 @@ static void TASK_ENTRY run_job(void *arg)
 			r->failing = false;
 		}
 		r->backlog = rc > 0;
+		if (r->backlog)
+			jobs_note_activity(job->keeper->jobs);
 		if (await_next_round(r) < 0)
 			break;
 	}
@@ -239,6 +289,8 @@ int jobs_start(struct keeper *k)
 	k->jobs = xcalloc(1, sizeof(*k->jobs) + sizeof(table));
 	k->jobs->count = sizeof(table) / sizeof(table[0]);
 	memcpy(k->jobs->runner, table, sizeof(table));
+	k->jobs->db = k->db;
+	k->jobs->active_ms = clock_now_ms();
 	k->jobs->pending_work = pending_work_new(k->loop, k->db);
 	timer_init(&k->jobs->tick, k->loop, on_tick, k->jobs);
 	timer_start_aligned(&k->jobs->tick, TICK_MS);

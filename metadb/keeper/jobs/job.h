@@ -38,6 +38,11 @@ void *job_state(struct job *job, size_t size);
  */
 bool await_job_has_work(struct job *job, enum work_kind kind) MUST_CHECK;
 
+/* Ends the keeper's quiet state (README.md), or postpones it. */
+void jobs_note_activity(struct jobs *jobs);
+/* True if a quiet keeper did this job's expensive work recently. Call it once per round. */
+bool job_may_skip(struct job *job);
+
 /* Logs and counts an error of a task that the job has spawned. Other results are ignored. */
 void job_record_failure(struct job *job, int rc);
 /* The same for an error that an SQL function has caught, in order to process other items. */

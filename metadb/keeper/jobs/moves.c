@@ -454,7 +454,7 @@ int await_moves_job(struct job *job)
 	struct round r = {.keeper = job->keeper,
 			  .last = job_state(job, sizeof(*r.last)),
 			  .arena = arena_new()};
-	int rc = await_steps(&r);
+	int rc = job_may_skip(job) ? 0 : await_steps(&r);
 
 	plan_free(&r.plan);
 	map_fini(&r.next);

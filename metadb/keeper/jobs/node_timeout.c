@@ -5,6 +5,7 @@
 #include "metadb/keeper/jobs/node_timeout.h"
 
 #include "metadb/cluster/mark_out.h"
+#include "metadb/keeper/jobs/job.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -67,6 +68,8 @@ static int await_count_downtime(struct keeper *k)
 	int rc = await_nodes_count_downtime(k->db, INTERVAL_MS,
 					    after > 0 && after < BACK_MS ? after : BACK_MS);
 
+	jobs_note_activity(
+		k->jobs); /* a quiet keeper's rounds are more than INTERVAL_MS apart */
 	if (rc > 0)
 		log_info("storage daemons that were marked out are active again", "daemons=%d",
 			 rc);

@@ -25,6 +25,8 @@ struct problems_job {
 	int64_t accounts_due_ms;
 	int64_t notices_due_ms, notices_cursor;
 	json_t *heads;	/* when each line of await_queue_heads() first appeared */
+	json_t *list;	/* of the last round, or NULL */
+	bool brief;	/* this round skips the expensive queries */
 	bool connected; /* PostgreSQL has been reachable */
 };
 
@@ -54,9 +56,10 @@ static int await_check_partitions(struct keeper *k, struct arena *a)
 	return 0;
 }
 
-static void free_heads(void *state)
+static void free_state(void *state)
 {
 	json_decref(((struct problems_job *)state)->heads);
+	json_decref(((struct problems_job *)state)->list);
 }
 
 /* Reports the jobs that fail, and those that succeed without advancing. */
@@ -66,7 +69,8 @@ static int await_check_jobs(struct keeper *k, struct problems_job *j)
 	const char *lines = jobs_describe_failures(k->jobs, a);
 	json_t *rows = NULL, *row, *heads = json_object();
 	bool paused = !k->reachable || !k->adopted || mode_seen(k->db) != MODE_NORMAL;
-	int rc = paused ? 0 : await_queue_heads(k->db, a, &rows);
+	bool skip = paused || (j->brief && json_object_size(j->heads) == 0);
+	int rc = skip ? 0 : await_queue_heads(k->db, a, &rows);
 	/* Some jobs run only at this interval. */
 	int64_t limit_ms =
 		settings()->keeper_stall_timeout + settings()->keeper_downloads_interval;
@@ -132,7 +136,7 @@ static int await_check(struct keeper *k, struct problems_job *j)
 		j->remotes_due_ms = clock_now_ms() + REMOTES_MS;
 		rc = await_disabled_remotes_report(k->db);
 	}
-	if (rc == 0 && clock_now_ms() >= j->accounts_due_ms)
+	if (rc == 0 && !j->brief && clock_now_ms() >= j->accounts_due_ms)
 		rc = await_check_accounts(k, j, a);
 	arena_free(a);
 	return rc;
@@ -140,13 +144,27 @@ static int await_check(struct keeper *k, struct problems_job *j)
 
 static int await_announce(struct keeper *k, struct problems_job *j, const json_t *list)
 {
-	int rc = await_problems_announce(k->db, list);
+	int rc = j->brief ? 0 : await_problems_announce(k->db, list);
 
 	if (rc < 0 || clock_now_ms() < j->notices_due_ms)
 		return rc;
 	rc = await_account_problems_announce(k->db, &j->notices_cursor);
 	if (j->notices_cursor == 0)
 		j->notices_due_ms = clock_now_ms() + NOTICES_MS;
+	return rc;
+}
+
+static int await_list(struct job *job, struct problems_job *j, json_t **list)
+{
+	int rc = 0;
+
+	if (j->brief)
+		*list = json_incref(j->list);
+	else
+		rc = await_problem_list(job->keeper->db, list);
+	if (json_array_size(json_object_get(*list, "problems")) !=
+	    json_array_size(json_object_get(j->list, "problems")))
+		jobs_note_activity(job->keeper->jobs);
 	return rc;
 }
 
@@ -172,10 +190,11 @@ int await_problems_job(struct job *job)
 	if (j->settled_ms == 0)
 		j->settled_ms = clock_now_ms() + settings()->keeper_heartbeat_timeout;
 	j->connected |= k->reachable;
-	job->cleanup = free_heads;
+	j->brief = job_may_skip(job) && j->list != NULL;
+	job->cleanup = free_state;
 	job_record_failure(job, await_check_jobs(k, j));
 	rc = k->reachable ? await_check(k, j) : 0;
-	listed = metadb_up(k->db, NULL) && !k->stopping ? await_problem_list(k->db, &list)
+	listed = metadb_up(k->db, NULL) && !k->stopping ? await_list(job, j, &list)
 							: ERR_UNAVAILABLE;
 	commits = listed >= 0 &&
 		  count_of(list, problem_catalog[PROBLEM_DATABASE_WRITE_FAILED].code) == 0;
@@ -190,7 +209,8 @@ int await_problems_job(struct job *job)
 			   count_of(list, problem_catalog[p].code));
 	if (!k->stopping && (j->connected || clock_now_ms() >= j->settled_ms))
 		metric_set(M_PROBLEM_DATABASE_UNAVAILABLE, listed < 0);
-	json_decref(list);
+	json_decref(j->list);
+	j->list = list;
 	if (!metadb_up(k->db, NULL) || (!k->reachable && clock_now_ms() < j->settled_ms))
 		job->delay_ms = 500;
 	return rc < 0 || k->stopping ? rc : listed;

@@ -216,7 +216,7 @@ int await_restart_check_job(struct job *job)
 	s.epoch = cluster_epoch(&k->cluster);
 	if (rc > 0)
 		rc = await_collect_checksums(&s, life, (size_t)rc);
-	else if (rc == 0)
+	else if (rc == 0 && !job_may_skip(job))
 		rc = await_check_next_node(k, s.arena);
 	for (size_t i = 0; i < s.holders && rc >= 0; i++)
 		if (is_ready_for_check(&s.holder[i]))

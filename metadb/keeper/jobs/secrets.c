@@ -94,6 +94,8 @@ int await_secrets_job(struct job *job)
 	job->delay_ms = ROUND_MS;
 	if (s->watch == NULL)
 		init_job(job, s);
+	if (job_may_skip(job)) /* the watch also reports by itself */
+		return 0;
 	rc = await_secret_watch_report(s->watch);
 	if (rc == 0) {
 		note_active_key(s);

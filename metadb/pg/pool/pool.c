@@ -30,6 +30,7 @@
 /* README.md explains when connections are opened and closed. */
 #define READY_MAX     4
 #define LATE_TICKS    2
+#define QUIET_TICKS   10 /* replaces LATE_TICKS in a quiet pool */
 #define STARTUP_MS    1000
 #define STARVED_MS    50  /* in one second */
 #define SPARE_BUSY_MS 25  /* in one period of spare_period_ms() */
@@ -41,7 +42,7 @@ static void dispatch(struct pg_pool *p);
 
 static int64_t spare_period_ms(const struct pg_pool *p)
 {
-	return pg_is_worker(&p->options) ? 5000 : 600000;
+	return pg_is_worker(&p->options) ? 5000 : p->quiet ? 30000 : 600000;
 }
 
 static void job_free(struct pg_job *job)
@@ -406,6 +407,8 @@ static bool is_short(const struct pg_pool *p, const struct pg_job *first)
 {
 	if (first == NULL && p->gate.state != GATE_OPEN)
 		return slots_up(p) == 0;
+	if (p->quiet && slots_up(p) > 0)
+		return first != NULL && p->ticks - first->queued_tick >= QUIET_TICKS;
 	if (pg_is_worker(&p->options) &&
 	    (first == NULL || slots_up(p) == 0 || clock_now_ms() < p->startup_end_ms))
 		return slots_up(p) == 0;
@@ -515,8 +518,17 @@ static void on_idle(void *arg)
 {
 	struct pg_pool *p = arg;
 
-	pg_pool_close_spare(p, SPARE_BUSY_MS);
+	pg_pool_close_spare(p, p->quiet ? INT64_MAX : SPARE_BUSY_MS);
 	if (slots_up(p) > 1)
+		timer_start(&p->idle, spare_period_ms(p));
+}
+
+void pg_pool_set_quiet(struct pg_pool *p, bool quiet)
+{
+	p->quiet = quiet;
+	if (quiet)
+		on_idle(p);
+	else
 		timer_start(&p->idle, spare_period_ms(p));
 }
 

@@ -74,6 +74,7 @@ struct pg_pool {
 	bool foreign;
 	bool was_up;
 	bool logged_down; /* the outage was logged; once is enough */
+	bool quiet;	  /* see pg_pool_set_quiet() */
 	bool closing;
 	bool shut_down; /* how the last connection ended */
 	char why[512];
