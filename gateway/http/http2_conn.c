@@ -152,7 +152,8 @@ void http2_unread(struct http2 *h, int64_t bytes)
 	unread_all += (size_t)bytes;
 	if (bytes > 0)
 		pause_reading(h);
-	else if (h->paused && h->unread <= HTTP2_WINDOW_CLOSED)
+	else if (h->unread <= HTTP2_WINDOW_CLOSED ||
+		 unread_all + h->unread + HTTP2_WINDOW_STREAM <= HTTP2_UNREAD_MAX)
 		resume_reading(h);
 	/* Memory is free again: resume the connection that has waited longest. */
 	if (bytes < 0 && unread_all <= HTTP2_UNREAD_MAX / 2 && !TAILQ_EMPTY(&paused))

@@ -6,6 +6,7 @@
 #define PREFACE	   24 /* RFC 9113 §3.4 */
 #define DATA	   0
 #define END_STREAM 1
+#define FRAME_UNIT (16384 + 1) /* a frame above the default size costs more */
 
 void flood_init(struct flood *c, int64_t now_ms)
 {
@@ -35,7 +36,7 @@ static void pay_for(struct flood *c)
 	c->skip = (size_t)h[0] << 16 | (size_t)h[1] << 8 | h[2];
 	c->head_len = 0;
 	if (h[3] != DATA || (h[4] & END_STREAM) == 0)
-		flood_charge(c, FLOOD_COST_FRAME);
+		flood_charge(c, FLOOD_COST_FRAME * (1 + (int64_t)c->skip / FRAME_UNIT));
 }
 
 void flood_charge_frames(struct flood *c, const void *data, size_t len)

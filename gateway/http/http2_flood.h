@@ -2,11 +2,11 @@
  * Flood limit of an HTTP/2 connection: a token bucket that is charged for frames which move no
  * data. Pure functions; any thread.
  *
- * Every frame costs one token, also an unknown one, which nghttp2 skips silently. A stream that
- * was reset, by the client or because of its mistakes, costs ten. Time, answered requests and
- * body bytes in either direction refill the bucket, so a DATA frame with content pays for
- * itself, however small it is. A client that pushes or pulls never reaches the limit: even one
- * that sends WINDOW_UPDATE for every 4 KiB spends half of what these bytes earn.
+ * Every frame costs one token per 16 KiB, also an unknown one, which nghttp2 skips silently. A
+ * stream that was reset, by the client or because of its mistakes, costs ten. Time, answered
+ * requests and body bytes in either direction refill the bucket, so a DATA frame with content
+ * pays for itself, however small it is. A client that pushes or pulls never reaches the limit:
+ * even one that sends WINDOW_UPDATE for every 4 KiB spends half of what these bytes earn.
  */
 #pragma once
 

@@ -27,17 +27,19 @@
 #define HTTP2_STREAM_MAGIC 0x48325354u
 
 /*
- * Unread body bytes: of a stream before its task reads, and after; of all of a connection.
- * A client can send one window per round trip.
+ * Unread body bytes of a stream before its task reads, and after. A client can send one window
+ * per round trip, so one stream per connection gets the widest. If all did, two stalled streams
+ * would close the connection's window, which nghttp2 reopens only when half of it is consumed.
  */
 #define HTTP2_WINDOW_CLOSED 65535
-#define HTTP2_WINDOW_STREAM (8 * 1024 * 1024)
-#define HTTP2_WINDOW_CONN   (16 * 1024 * 1024)
+#define HTTP2_WINDOW_STREAM (1024 * 1024)
+#define HTTP2_WINDOW_WIDEST (8 * 1024 * 1024)
+#define HTTP2_WINDOW_CONN   (24 * 1024 * 1024)
 /*
- * And of all connections of a process. A connection that holds more than remains free is not
- * read until its tasks have caught up, so it always leaves memory to the others.
+ * Unread body bytes of a process. A connection that holds more than remains free is not read
+ * until its tasks have caught up, so it always leaves memory to the others.
  */
-#define HTTP2_UNREAD_MAX ((size_t)2 * HTTP2_WINDOW_CONN)
+#define HTTP2_UNREAD_MAX ((size_t)32 * 1024 * 1024)
 /* The largest frame from a client. With its header, it fills four TLS records. */
 #define HTTP2_FRAME_MAX (4 * 16384 - HTTP2_FRAME_HEAD)
 /* Control frames that wait to be written. */
@@ -50,9 +52,10 @@ struct http2 {
 	struct nghttp2_session *session;
 	struct http2_out *out; /* NULL: nothing waits */
 	TAILQ_HEAD(, http2_stream) streams;
-	unsigned live; /* of them */
-	size_t unread; /* bytes in their inboxes */
-	bool paused;   /* back-pressure: not read, for lack of memory */
+	unsigned live;		     /* of them */
+	size_t unread;		     /* bytes in their inboxes */
+	struct http2_stream *widest; /* has HTTP2_WINDOW_WIDEST; may be NULL */
+	bool paused;		     /* back-pressure: not read, for lack of memory */
 	TAILQ_ENTRY(http2) paused_link;
 	struct flood flood;
 	struct http2_head head; /* the one that is coming */
@@ -90,7 +93,7 @@ struct http2_stream {
 	int64_t body_left; /* of its length, bytes that did not come yet; −1: unknown */
 	bool ended;	   /* all of it came */
 	bool continue_due;
-	bool widened; /* its window is */
+	int32_t window; /* 0 until its task reads */
 
 	/* The answer. */
 	bool head_given, head_out, end_out; /* to nghttp2; as frames */
@@ -139,7 +142,7 @@ void http2_session_announce_goaway(struct http2 *h);
 void http2_session_goaway(struct http2 *h);
 /* Body bytes were used: the client may send others. */
 void http2_session_consumed(struct http2_stream *s, size_t len);
-/* Bytes may come in a larger window, if the body is larger than a closed one: then true. */
+/* Announces s->window, and returns true, unless the rest of the body fits a closed window. */
 bool http2_session_widen(struct http2_stream *s);
 int http2_session_respond(struct http2_stream *s, const struct reply_head *head) MUST_CHECK;
 void http2_session_say_continue(struct http2_stream *s);

@@ -374,7 +374,7 @@ bool http2_session_widen(struct http2_stream *s)
 	(void)nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0,
 						    HTTP2_WINDOW_CONN);
 	(void)nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, s->id,
-						    HTTP2_WINDOW_STREAM);
+						    s->window);
 	return true;
 }
 

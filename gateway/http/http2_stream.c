@@ -49,6 +49,8 @@ void http2_stream_free(struct http2_stream *s)
 	http2_unread(h, -(int64_t)s->inbox.len);
 	inbox_drop(&s->inbox);
 	TAILQ_REMOVE(&h->streams, s, link);
+	if (h->widest == s)
+		h->widest = NULL;
 	h->live--;
 	if (h->live == 0)
 		h->idle_since_ms = clock_now_ms();
@@ -132,14 +134,20 @@ static int await_change(struct http2_stream *s, bool reading, const char *name)
 	return rc;
 }
 
-/* The task reads: more may come at once. */
+/* The task reads, so more may come at once. A large body takes the widest window if free. */
 static void widen(struct http2_stream *s)
 {
-	if (s->widened)
+	struct http2 *h = s->http2;
+	int32_t window;
+
+	if (h->widest == NULL && (s->body_left < 0 || s->body_left > HTTP2_WINDOW_STREAM))
+		h->widest = s;
+	window = h->widest == s ? HTTP2_WINDOW_WIDEST : HTTP2_WINDOW_STREAM;
+	if (s->window == window)
 		return;
-	s->widened = true;
+	s->window = window;
 	if (http2_session_widen(s))
-		http2_flush(s->http2);
+		http2_flush(h);
 }
 
 static void say_continue(struct http2_stream *s)

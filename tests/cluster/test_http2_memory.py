@@ -86,10 +86,19 @@ def fill_windows(h2, streams):
 
 def test_one_stalled_connection_leaves_memory_to_another(cluster, user):
     with Frames(cluster, user=user) as greedy, Frames(cluster, user=user) as other:
-        uploads, upload = stall(greedy, user, 3), stall(other, user, 1)
-        assert (other.windows[upload[0]], other.window) == (8 * MIB, 16 * MIB)
+        uploads, upload = stall(greedy, user, 8), stall(other, user, 1)
         with Stopped(cluster, "storage-1"):
-            assert fill_windows(greedy, uploads) >= 16 * MIB
-            other.windows[upload[0]] -= MIB  # it stays below half of what remains free
-            assert fill_windows(other, upload) >= 7 * MIB
+            assert fill_windows(greedy, uploads) >= 15 * MIB
+            assert fill_windows(other, upload) >= 8 * MIB
     wait_for("the requests have not ended", lambda: running(cluster) == 0)
+
+
+def test_widest_window_passes_to_the_next_upload(cluster, user):
+    with Frames(cluster, user=user) as h2:
+        (first,), (second,) = stall(h2, user, 1), stall(h2, user, 1)
+        assert (h2.windows[first], h2.windows[second]) == (8 * MIB, MIB)
+        h2.data(first, b"1", end=True)
+        assert h2.answer(first).status == 202
+        wait_for("the first upload has not ended", lambda: running(cluster) == 1)
+        h2.data(second, b"2")
+        h2.until(lambda: h2.windows[second] > 7 * MIB)
