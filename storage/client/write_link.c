@@ -30,17 +30,18 @@ bool write_link_usable(struct node *n)
 
 	if (n->self.key.set && l->socket == NULL && !l->wants_offer && now >= l->retry_ms) {
 		*l = (struct write_link){.wants_offer = true,
-					 .wait_until_ms = l->in_doubt ? 0 : now + OPEN_WAIT_MS,
+					 .wait_until_ms = now + OPEN_WAIT_MS,
+					 .waiting = !l->in_doubt,
 					 .in_doubt = true};
 		node_ping(n, now);
 	}
-	return write_link_up(n) || l->wait_until_ms != 0;
+	return write_link_up(n) || l->waiting;
 }
 
 /* Makes the PUTs that use this link, or wait for it, repeat on the bulk link. */
 static void fall_back(struct node *n)
 {
-	n->write_link.wait_until_ms = 0;
+	n->write_link.waiting = false;
 	rpc_fail_encrypted(n);
 }
 
@@ -58,8 +59,8 @@ static void on_link(void *arg, bool up)
 
 	n->write_link.used = true;
 	if (up) {
-		n->write_link.in_doubt = false;
-		n->write_link.wait_until_ms = 0;
+		n->write_link.in_doubt = clock_now_ms() > n->write_link.wait_until_ms;
+		n->write_link.waiting = false;
 		rpc_pump(n);
 	} else {
 		n->write_link.broken = true;
@@ -113,7 +114,7 @@ void write_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms)
 	struct write_link *l = &n->write_link;
 
 	l->opened_ms += paused_ms;
-	if (!write_link_up(n) && now_ms >= l->wait_until_ms)
+	if (!write_link_up(n) && (!l->waiting || now_ms >= l->wait_until_ms))
 		fall_back(n);
 	if (l->socket == NULL || write_link_up(n) ||
 	    (!l->used && now_ms - l->opened_ms <= CONNECT_MS))

@@ -3,8 +3,8 @@
  * (proto/wire/README.md).
  *
  * It is opened on the first large write to a daemon that has a cluster key. PUTs wait briefly
- * for it, unless the previous attempt failed. They use the bulk connection instead if the port
- * is slow or unreachable, or if the daemon does not offer one.
+ * for it, unless the previous attempt failed or was slow. They use the bulk connection instead
+ * if the port is slow or unreachable, or if the daemon does not offer one.
  */
 #pragma once
 
@@ -14,14 +14,15 @@
 struct node;
 
 struct write_link {
-	struct zsock *socket;  /* NULL: none */
-	bool wants_offer;      /* pings request a token */
-	bool used;	       /* `socket` has been up */
-	bool broken;	       /* its token is spent, so the next tick closes it */
-	bool in_doubt;	       /* the last attempt to connect has not succeeded */
-	int64_t wait_until_ms; /* the end of the wait for this attempt, or 0 */
-	int64_t opened_ms;     /* when `socket` was created */
-	int64_t retry_ms;      /* the earliest time to reconnect */
+	struct zsock *socket; /* NULL: none */
+	bool wants_offer;     /* pings request a token */
+	bool used;	      /* `socket` has been up */
+	bool broken;	      /* its token is spent, so the next tick closes it */
+	bool in_doubt;	      /* the last attempt to connect has not succeeded in time */
+	bool waiting;	      /* PUTs wait for this attempt */
+	int64_t opened_ms;    /* when `socket` was created */
+	int64_t retry_ms;     /* the earliest time to reconnect */
+	int64_t wait_until_ms;
 };
 
 bool write_link_up(const struct node *n);

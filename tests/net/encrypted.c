@@ -338,12 +338,14 @@ void await_net_fallback(struct net *net)
 	for (uint32_t seed = 100;; seed++) {
 		CHECK(seed < 110);
 		await_net_write_link(net, n->self.id);
+		n->write_link.in_doubt = false;
 		write_link_close(n);
 		if (await_encrypted_replicas(net, seed, NULL) == 3)
 			break;
 	}
 
 	/* A port on which the handshake never succeeds. */
+	n->write_link.in_doubt = false;
 	write_link_close(n);
 	CHECK(write_link_usable(n));
 	write_link_connect(n, &silent);
