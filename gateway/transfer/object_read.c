@@ -174,7 +174,9 @@ static int verify(struct object_reader *r, uint64_t offset, uint64_t length,
 		chunk_cache_discard(r->worker->store, &slice);
 	}
 	object_usage_add(r->worker->object_usage, r->blob, OBJECT_CORRUPT);
-	return fail(r, ERR_CORRUPT, "the object has a different digest");
+	return fail(r, ERR_CORRUPT,
+		    r->uses_crc ? "the object has a different CRC32C"
+				: "the object has a different digest");
 }
 
 static int verify_small(struct object_reader *r, struct buf *whole)

@@ -14,7 +14,7 @@ void process_begin(void);
 void process_log_open(const char *name);
 /*
  * Keep freed blocks of payload size in malloc's heap. Otherwise each frame would get new pages
- * from the kernel, which zeroes them. Also limits the number of malloc arenas. Memory stays
+ * from the kernel, which zeroes them. Also limits malloc to `arenas` arenas. Memory stays
  * within the budget plus what was freed last. Call it before any thread starts.
  */
 void process_tune_malloc(int arenas);

@@ -153,6 +153,7 @@ static int await_fetch(struct fetch *f, const struct due_object *o, struct bucke
 		if (rc <= 0)
 			return rc == 0 ? ERR_PROTOCOL : state_of(rc);
 		chunk_fill_add(&f->fill, (size_t)rc);
+		chunk_fill_hash(&f->fill, chunk_fill_hashable(&f->fill));
 		remaining -= (uint64_t)rc;
 	}
 	return await_flush(f, true);

@@ -229,6 +229,7 @@ static int await_next_round(struct job_runner *r)
 	waiter_init(&w);
 	r->sleeper = &w;
 	r->due_ms = r->quiet_due_ms = now + delay_ms;
+	/* A job that has this period anyway is only aligned with the others. */
 	if (delay_ms == QUIET_CHECK_MS || (r->no_work && delay_ms <= 2 * QUIET_CHECK_MS))
 		r->quiet_due_ms = roundup(now + TICK_MS / 2, MAX(delay_ms, QUIET_CHECK_MS));
 	rc = task_wait(&w, "the next round", TASK_NO_TIMEOUT);

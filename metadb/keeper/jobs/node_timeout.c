@@ -68,8 +68,8 @@ static int await_count_downtime(struct keeper *k)
 	int rc = await_nodes_count_downtime(k->db, INTERVAL_MS,
 					    after > 0 && after < BACK_MS ? after : BACK_MS);
 
-	jobs_note_activity(
-		k->jobs); /* a quiet keeper's rounds are more than INTERVAL_MS apart */
+	/* A quiet keeper's rounds would be more than INTERVAL_MS apart. */
+	jobs_note_activity(k->jobs);
 	if (rc > 0)
 		log_info("storage daemons that were marked out are active again", "daemons=%d",
 			 rc);
