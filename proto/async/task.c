@@ -27,14 +27,20 @@
 
 #if defined(__SANITIZE_ADDRESS__)
 #	define WITH_ASAN 1
+#elif defined(__SANITIZE_THREAD__)
+#	define WITH_TSAN 1
 #elif defined(__has_feature)
 #	if __has_feature(address_sanitizer)
 #		define WITH_ASAN 1
+#	elif __has_feature(thread_sanitizer)
+#		define WITH_TSAN 1
 #	endif
 #endif
 
 #ifdef WITH_ASAN
 #	include <sanitizer/common_interface_defs.h>
+#elif defined(WITH_TSAN)
+#	include <sanitizer/tsan_interface.h>
 #endif
 
 #define TASK_MAGIC    0x7a5c1e55u
@@ -45,6 +51,7 @@ struct task {
 	ucontext_t context;
 	void *stack;
 	void *asan_fake_stack;
+	void *tsan_fiber;
 	struct loop *loop;
 	struct deferred resume;
 	struct timer timer;
@@ -72,6 +79,8 @@ static ucontext_t loop_context;
 static const void *loop_stack_bottom;
 static size_t loop_stack_size;
 static void *loop_fake_stack;
+#elif defined(WITH_TSAN)
+static void *loop_fiber;
 #endif
 
 static void check(const struct task *t)
@@ -96,6 +105,8 @@ static void switch_to_loop(struct task *t)
 	/* NULL at the end: the fake stack is destroyed with the task. */
 	__sanitizer_start_switch_fiber(t->ended ? NULL : &t->asan_fake_stack, loop_stack_bottom,
 				       loop_stack_size);
+#elif defined(WITH_TSAN)
+	__tsan_switch_to_fiber(loop_fiber, 0);
 #endif
 	if (swapcontext(&t->context, &loop_context) < 0)
 		fatal("cannot leave a task: %s", err_text(-errno));
@@ -106,11 +117,19 @@ static void switch_to_task(struct task *t)
 {
 #ifdef WITH_ASAN
 	__sanitizer_start_switch_fiber(&loop_fake_stack, t->stack, TASK_STACK_SIZE);
+#elif defined(WITH_TSAN)
+	loop_fiber = __tsan_get_current_fiber();
+	if (t->tsan_fiber == NULL)
+		t->tsan_fiber = __tsan_create_fiber(0);
+	__tsan_switch_to_fiber(t->tsan_fiber, 0);
 #endif
 	if (swapcontext(&loop_context, &t->context) < 0)
 		fatal("cannot enter a task: %s", err_text(-errno));
 #ifdef WITH_ASAN
 	__sanitizer_finish_switch_fiber(loop_fake_stack, NULL, NULL);
+#elif defined(WITH_TSAN)
+	if (t->ended)
+		__tsan_destroy_fiber(t->tsan_fiber);
 #endif
 }
 

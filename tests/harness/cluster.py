@@ -122,7 +122,7 @@ class Cluster:
         """What a sanitized program reports stands in its log, also what it has not freed at its end."""
         for log in (self.dir / "log").glob("*.log"):
             words = log.read_text(encoding="utf-8", errors="replace")
-            at = re.search(r"^.*(ERROR: \w+Sanitizer|: runtime error: )", words, flags=re.M)
+            at = re.search(r"^.*(ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|: runtime error: )", words, flags=re.M)
             assert at is None, f"{log.name}: {words[at.start():][:3000]}"
 
     def down(self, purge):
