@@ -69,10 +69,13 @@ void http2_stream_wake(struct http2_stream *s)
 
 void http2_stream_lost(struct http2_stream *s)
 {
+	/* An upload first stores its inbox, and then gets ERR_PEER_GONE from its next read. */
+	bool has_backlog = s->window != 0 && s->inbox.len > 0;
+
 	s->gone = true;
 	if (s->waiter != NULL)
 		http2_stream_wake(s);
-	else if (s->stream.task != NULL && s->stream.task != task_self())
+	else if (!has_backlog && s->stream.task != NULL && s->stream.task != task_self())
 		task_cancel(s->stream.task);
 }
 

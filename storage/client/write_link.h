@@ -26,8 +26,7 @@ struct write_link {
 };
 
 bool write_link_up(const struct node *n);
-/* True if it is up, or if a PUT may wait for it. Requests an offer from the daemon if needed.
- */
+/* True if it is up, or if a PUT may wait for it. Requests an offer if necessary. */
 bool write_link_usable(struct node *n);
 /* Connects, if an offer was requested and the daemon has made one. */
 void write_link_connect(struct node *n, const struct wire_write_offer *offer);

@@ -267,7 +267,8 @@ def test_windows_are_enforced(cluster, user):
 
 
 def test_broken_off_upload_keeps_what_came(h2, user):
-    name, data = f"{user.login}/broken", random_bytes(5 * MIB)
+    """That includes the bytes that arrive while the task waits for the first chunk's hash."""
+    name, data = f"{user.login}/broken", random_bytes(4 * MIB + 100_000)
     place = start_upload(h2, name)
     stream = h2.request("PATCH", place, [OCTETS, ("content-length", str(len(data)))])
     h2.data(stream, data[:len(data) - 1])
@@ -277,7 +278,7 @@ def test_broken_off_upload_keeps_what_came(h2, user):
     def stands_at():
         return int(registry.call("GET", place).headers["Range"].split("-")[1]) + 1
 
-    wait_for("nothing was kept", lambda: stands_at() >= 4 * MIB)
+    wait_for("bytes were dropped", lambda: stands_at() == len(data) - 1, 60)
     assert h2.call("GET", "/v2/").status == 200
 
 
