@@ -246,6 +246,9 @@ static int64_t await_read(struct http_stream *s, void *data, size_t capacity)
 			return lost(c);
 		}
 	}
+	/* read_early() stops watching during the body. Notice a disconnect again after it. */
+	if (n > 0 && body_done(&c->body))
+		conn_want(c, c->wanted | WATCH_READ);
 	s->bytes_in += n > 0 ? n : 0;
 	return n;
 }
