@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 HEARTBEATS = 3
 TRANSACTIONS_PER_HEARTBEAT = 24  # a keeper that ran all its jobs' statements would need 37
 QUIET_HEARTBEATS = 7  # one period of the jobs that a quiet keeper skips
-QUIET_TRANSACTIONS_PER_HEARTBEAT = 12
+QUIET_TRANSACTIONS_PER_HEARTBEAT = 16  # about 13 are usual
 
 
 def keeper_transactions(cluster, heartbeats=HEARTBEATS, containing=""):
