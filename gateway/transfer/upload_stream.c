@@ -7,14 +7,7 @@
  * A thread hashes the filling chunk while the task receives its later bytes, so hashing needs
  * no memory of its own. Closing or cutting the chunk waits for that thread.
  *
- * A task that finds the buffer budget used up frees memory (free_some_memory()) and then waits
- * in the pool's fair queue; a timer does the same while readers wait and no upload is active. A
- * waiting task holds no pointer into its unfinished chunk (it waits for the source before it
- * takes a block), so the chunk may be closed early meanwhile.
- *
- * Slow sources do not get that far: the timer closes their oldest chunks when they hold half of
- * the budget. Such a stream then pauses while data collects in its socket. Otherwise each
- * packet would take a new block and become a chunk of its own.
+ * upload_memory.c shares the buffer budget among the streams.
  */
 #include "gateway/transfer/upload_stream.h"
 
@@ -22,13 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/queue.h>
 
 #include "gateway/request/worker.h"
 #include "gateway/transfer/upload_object.h"
-#include "metadb/registry/auth_cache.h"
-#include "metadb/transfer/chunk_fill.h"
-#include "metadb/transfer/upload_inflight.h"
+#include "gateway/transfer/upload_private.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/thread_pool.h"
 #include "proto/base/log.h"
@@ -41,63 +31,16 @@
 #define RECORD_MS 2000
 /* How long the last append waits for members that have not acknowledged. */
 #define STRAGGLER_MS 250
-/* How often to free memory of stalled uploads while somebody waits for it. */
-#define MEMORY_CHECK_MS 100
-/* A source is slow if it takes longer to fill a chunk. */
-#define SLOW_MS 1000
-/* A pause lasts until about this much has arrived, which socket buffers can hold. */
-#define PAUSE_BYTES  ((int64_t)128 * 1024)
-#define PAUSE_MAX_MS 10000
-/* A stream whose pause is shorter is too fast to be throttled. */
-#define THROTTLE_PAUSE_MS   250
+/* The longest wait of a throttled stream for its turn. */
 #define THROTTLE_TIMEOUT_MS 300000
 /* Fewer bytes are not worth waking a thread, so small blobs are hashed on the loop. */
 #define HASH_BATCH (2 * BUF_BLOCK)
-
-struct upload_stream {
-	struct work hash_job; /* first */
-	struct worker *worker;
-	struct upload *u;
-	const struct auth_snapshot *snapshot; /* for the next statement to check, or NULL */
-	/* What those two point to in a background task, which outlives the owner's arena. */
-	struct upload own_upload;
-	struct auth_snapshot own_snapshot;
-	struct chunk_fill fill;
-	size_t hash_end; /* where the running hash_job stops, or 0 */
-	bool cut_due;	 /* cut the chunk when that job is done */
-	struct waiter *hash_waiter;
-	struct hasher recorded; /* the blob's hash at the row's size */
-	uint64_t size;		/* received, with what u->size counts */
-	bool canceled;		/* the owner's task was canceled in one of our calls */
-	bool reading;		/* the source is being read into the last block: do not cut */
-	bool idle;		/* it waits for the source */
-	uint64_t caller;
-	bool one_of_many; /* its caller already had many streams */
-	bool throttled;	  /* it is also slow: see admit_throttled() */
-	bool pausing;
-	struct waiter *admission; /* set while it waits for admit_throttled() */
-	int64_t chunk_started_ms;
-	int64_t resume_ms;    /* the end of the pause after a cut, or 0 */
-	uint32_t chunks;      /* of the blob, those that are not recorded included */
-	unsigned unconfirmed; /* first chunks in flight: appended, but not answered */
-	int64_t recorded_ms;  /* the last time */
-	int64_t record_interval_ms;
-	struct upload_inflight inflight;
-	struct upload_object *object; /* NULL unless the blob must reach the bucket */
-	TAILQ_ENTRY(upload_stream) link;
-};
-
-/* All streams of this process, newest chunk first, and the timer that frees their memory. */
-static TAILQ_HEAD(stream_list, upload_stream) streams = TAILQ_HEAD_INITIALIZER(streams);
-static struct timer memory_timer;
 
 static void stream_free(struct upload_stream *s)
 {
 	upload_inflight_fini(&s->inflight);
 	chunk_fill_fini(&s->fill);
-	TAILQ_REMOVE(&streams, s, link);
-	if (TAILQ_EMPTY(&streams))
-		timer_fini(&memory_timer);
+	upload_memory_remove(s);
 	free(s);
 }
 
@@ -125,13 +68,7 @@ static void stream_end(struct upload_stream *s)
 		stream_free(s);
 }
 
-bool upload_streams_open(void)
-{
-	return !TAILQ_EMPTY(&streams) || upload_objects_open();
-}
-
-/* Send a closed chunk to its members; does not wait. */
-static void launch(struct upload_stream *s, struct chunk_closed *c)
+void upload_stream_launch(struct upload_stream *s, struct chunk_closed *c)
 {
 	if (s->object != NULL)
 		upload_object_offer(s->object,
@@ -139,36 +76,6 @@ static void launch(struct upload_stream *s, struct chunk_closed *c)
 	upload_inflight_send(&s->inflight, s->worker->store,
 			     s->worker->set->gateway_storage_timeout, (uint64_t)s->u->gen, c);
 	s->chunks++;
-}
-
-static bool holds_slow_chunk(const struct upload_stream *s, int64_t now_ms)
-{
-	return s->idle && s->fill.count > 0 && s->inflight.failed == 0 &&
-	       now_ms - s->chunk_started_ms >= SLOW_MS;
-}
-
-/* Closes the unfinished chunk early and sends it. */
-static void cut_chunk(struct upload_stream *s)
-{
-	int64_t now = clock_now_ms(), ms = 0;
-	struct chunk_closed closed;
-
-	s->cut_due = s->hash_end != 0;
-	if (s->cut_due)
-		return;
-	if (holds_slow_chunk(s, now))
-		ms = (now - s->chunk_started_ms) * PAUSE_BYTES / (int64_t)(s->fill.len + 1);
-	ms = MIN(ms, PAUSE_MAX_MS);
-	if (s->one_of_many && ms >= THROTTLE_PAUSE_MS)
-		s->throttled = true;
-	/* Streams that are cut together must not resume together. */
-	s->resume_ms = now + ms - arc4random_uniform((uint32_t)ms / 2 + 1);
-	if (ms > 0 ||
-	    s->fill.len >= PAUSE_BYTES) /* or constant cuts would hide a slow source */
-		s->chunk_started_ms = now;
-	upload_inflight_release(&s->inflight);
-	if (chunk_fill_cut(&s->fill, &closed))
-		launch(s, &closed);
 }
 
 static void run_hash_job(struct work *job)
@@ -204,7 +111,7 @@ static void on_hash_job_done(struct work *job)
 	if (s->hash_waiter != NULL)
 		waiter_done(s->hash_waiter, 0);
 	else if (s->cut_due && !s->reading && s->inflight.failed == 0)
-		cut_chunk(s);
+		upload_memory_cut(s);
 	s->hash_waiter = NULL;
 	s->cut_due = false;
 }
@@ -219,110 +126,6 @@ static void await_hashing(struct upload_stream *s)
 	waiter_init(&w);
 	s->hash_waiter = &w;
 	task_wait_done(&w, "the hash of a chunk");
-}
-
-/* Leaves half of the budget to slow sources, or a quarter if the pool is nearly full. */
-static void limit_slow_chunks(const struct buf_pool *pool)
-{
-	bool nearly_full = buf_used(pool) > buf_budget(pool) / 4 * 3;
-	size_t limit = buf_budget(pool) / (nearly_full ? 4 : 2), held = 0;
-	int64_t now = clock_now_ms();
-	struct upload_stream *s;
-
-	if (buf_used(pool) <= limit)
-		return;
-	TAILQ_FOREACH(s, &streams, link) {
-		if (!holds_slow_chunk(s, now))
-			continue;
-		held += s->fill.count * s->fill.block[0]->capacity;
-		if (held > limit)
-			cut_chunk(s);
-	}
-}
-
-/*
- * Release the buffers of durable chunks. Then, unless so much is in flight that memory comes
- * back soon anyway, close the largest unfinished chunk of the process early and send it.
- */
-static void free_some_memory(struct buf_pool *pool)
-{
-	struct upload_stream *s, *fullest = NULL;
-	size_t flying = 0;
-
-	TAILQ_FOREACH(s, &streams, link) {
-		flying += upload_inflight_release(&s->inflight);
-		if (s->cut_due)
-			flying += s->fill.len;
-		else if (!s->reading && s->inflight.failed == 0 && s->fill.count > 0 &&
-			 (fullest == NULL || s->fill.len > fullest->fill.len))
-			fullest = s;
-	}
-	if (fullest != NULL && flying < buf_budget(pool) / 4)
-		cut_chunk(fullest);
-}
-
-/*
- * Resumes throttled streams, oldest first, while all of them have less than a sixteenth of the
- * budget on its way to storage. If they send more than storage can take, the backlog thus stays
- * in their sockets, and not in the queues in which other callers wait.
- */
-static void admit_throttled(const struct buf_pool *pool)
-{
-	uint64_t busy = 0, durable;
-	struct upload_stream *s;
-
-	TAILQ_FOREACH(s, &streams, link) {
-		if (!s->throttled || s->inflight.failed != 0)
-			continue;
-		upload_inflight_durable(&s->inflight, &durable);
-		busy += s->size - chunk_fill_pending(&s->fill) - s->recorded.total - durable;
-		if (!s->idle && !s->pausing)
-			busy += BUF_BLOCK;
-	}
-	TAILQ_FOREACH_REVERSE(s, &streams, stream_list, link) {
-		if (busy >= buf_budget(pool) / 16)
-			break;
-		if (s->admission == NULL || s->admission->done)
-			continue;
-		waiter_done(s->admission, 0);
-		busy += BUF_BLOCK;
-	}
-}
-
-static void on_memory_timer(void *arg)
-{
-	struct worker *w = arg;
-
-	admit_throttled(w->bufs);
-	limit_slow_chunks(w->bufs);
-	if (buf_contended(w->bufs))
-		free_some_memory(w->bufs);
-	timer_start(&memory_timer, MEMORY_CHECK_MS);
-}
-
-/* A block for the filling chunk, as large as the `rest` of the source needs. */
-static int await_block(struct upload_stream *s, uint64_t rest)
-{
-	struct buf_pool *pool = s->worker->bufs;
-	size_t want = BUF_BLOCK;
-	struct buf *b;
-	int rc;
-
-	if (rest < BUF_BLOCK - CHUNK_ALIGN)
-		want = rest + CHUNK_ALIGN;
-	b = buf_get(pool, want);
-	if (b == NULL) {
-		free_some_memory(pool);
-		rc = await_buf(pool, want, s->worker->set->gateway_storage_timeout, &b);
-		if (rc < 0)
-			return rc == -ETIMEDOUT ? ERR_UNAVAILABLE : rc;
-	}
-	if (s->fill.count == 0) {
-		TAILQ_REMOVE(&streams, s, link);
-		TAILQ_INSERT_HEAD(&streams, s, link);
-	}
-	chunk_fill_block(&s->fill, b);
-	return 0;
 }
 
 /* Rows of the first n chunks in flight, to be freed, and the blob's hash behind them. */
@@ -453,17 +256,6 @@ static void release(void *arg)
 		stream_end(s);
 }
 
-/* Would the caller's streams take a quarter of the budget with one block each? */
-static bool has_many_streams(uint64_t caller, const struct buf_pool *pool)
-{
-	const struct upload_stream *s;
-	size_t count = 0;
-
-	TAILQ_FOREACH(s, &streams, link)
-		count += s->caller == caller;
-	return count * BUF_BLOCK >= buf_budget(pool) / 4;
-}
-
 int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 		       struct upload_stream **out)
 {
@@ -480,15 +272,9 @@ int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 		if (recorded.total != u->size || recorded.algorithm != u->algorithm)
 			return ERR_CORRUPT;
 	}
-	if (TAILQ_EMPTY(&streams)) {
-		timer_init(&memory_timer, w->loop, on_memory_timer, w);
-		timer_start(&memory_timer, MEMORY_CHECK_MS);
-	}
 	*out = s = xcalloc(1, sizeof(*s));
 	s->worker = w;
 	s->u = u;
-	s->caller = task_caller()->id;
-	s->one_of_many = has_many_streams(s->caller, w->bufs);
 	s->size = u->size;
 	s->chunks = u->chunks;
 	s->recorded = recorded;
@@ -498,7 +284,7 @@ int upload_stream_open(struct worker *w, struct arena *a, struct upload *u,
 	chunk_fill_init(&s->fill, &recorded);
 	upload_inflight_init(&s->inflight);
 	s->object = upload_object_new(w, u);
-	TAILQ_INSERT_TAIL(&streams, s, link);
+	upload_memory_add(s);
 	arena_defer(a, release, s);
 	return 0;
 }
@@ -533,7 +319,7 @@ static int send_filled(struct upload_stream *s)
 	if (s->chunks >= (uint32_t)s->worker->set->gateway_blob_chunks)
 		return ERR_LIMIT;
 	if (chunk_fill_close(&s->fill, &closed))
-		launch(s, &closed);
+		upload_stream_launch(s, &closed);
 	return 0;
 }
 
@@ -623,7 +409,7 @@ static int await_receive(struct upload_stream *s, const struct upload_source *so
 		if (rc < 0)
 			break;
 		while ((room = chunk_fill_room(&s->fill, &at)) == 0) {
-			rc = await_block(s, remaining);
+			rc = await_upload_memory_block(s, remaining);
 			if (rc < 0)
 				return rc;
 		}
@@ -666,7 +452,7 @@ static int await_all_durable(struct upload_stream *s)
 	int rc;
 
 	if (s->fill.carried > 0 && s->fill.count == 0) {
-		rc = await_block(s, 0);
+		rc = await_upload_memory_block(s, 0);
 		if (rc < 0)
 			return rc;
 	}

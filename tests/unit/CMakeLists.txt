@@ -63,6 +63,7 @@ packhouse_unit_test(blob_cache test_blob_cache.c ../../gateway/transfer/blob_cac
 packhouse_unit_test(object_share test_object_share.c ../../gateway/transfer/object_share.c LINK packhouse_metadb)
 packhouse_unit_test(chunk_fill test_chunk_fill.c ../../metadb/transfer/chunk_fill.c LINK packhouse_model)
 packhouse_unit_test(upload_stream test_upload_stream.c ../../gateway/transfer/upload_stream.c
+	../../gateway/transfer/upload_memory.c
 	../../metadb/transfer/upload_inflight.c ../../metadb/transfer/chunk_fill.c LINK packhouse_model)
 packhouse_unit_test(http_head test_http_head.c LINK packhouse_http)
 packhouse_unit_test(http_text test_http_text.c LINK packhouse_gateway_text)
