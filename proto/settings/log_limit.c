@@ -2,6 +2,9 @@
  * A log that exceeds the limit is copied to NAME.old and truncated. Unlike a rename, this needs
  * no help from the other writers, such as PostgreSQL, and it does not disturb logrotate. Lines
  * that arrive between the end of the copy and the truncation are lost.
+ *
+ * A log far above the default limit was written by a release that had none. It is copied whole
+ * to NAME.saved, which the next rotation does not replace, so that an upgrade loses no line.
  */
 #include "proto/settings/log_limit.h"
 
@@ -25,14 +28,22 @@
 static char own_log[PATH_MAX], postgres_log[PATH_MAX];
 static off_t limit;
 
-/* A failure is ignored, because the log must also be truncated on a full disk. */
-static void save_tail(int log, const char *path, const struct stat *st)
+static bool should_save_whole(int log, const struct stat *st)
 {
-	off_t at = MAX(st->st_size - 2 * limit, 0);
-	char name[PATH_MAX + sizeof(".old")];
+	struct statvfs fs;
+
+	return !settings_given("log.max_size") && st->st_size > 2 * limit &&
+	       fstatvfs(log, &fs) == 0 && (off_t)(fs.f_bavail * fs.f_frsize / 2) > st->st_size;
+}
+
+/* A failure is ignored, because the log must also be truncated on a full disk. */
+static void save_copy(int log, const char *path, const struct stat *st, bool whole)
+{
+	off_t at = whole ? 0 : MAX(st->st_size - 2 * limit, 0);
+	char name[PATH_MAX + sizeof(".saved")];
 	int old;
 
-	snprintf(name, sizeof(name), "%s.old", path);
+	snprintf(name, sizeof(name), "%s.%s", path, whole ? "saved" : "old");
 	unlink(name);
 	old = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, st->st_mode & 0640);
 	if (old < 0)
@@ -52,10 +63,15 @@ static void rotate(const char *path)
 		return;
 	/* Several processes watch the same file. */
 	if (flock(log, LOCK_EX | LOCK_NB) == 0 && fstat(log, &st) == 0 && st.st_size > limit) {
-		save_tail(log, path, &st);
+		bool whole = should_save_whole(log, &st);
+
+		save_copy(log, path, &st, whole);
 		if (ftruncate(log, 0) < 0)
 			log_warn("cannot truncate a log", "path=%s why=\"%s\"", path,
 				 err_text(-errno));
+		else if (whole)
+			log_warn("saved an oversized log, which you can delete",
+				 "path=%s.saved", path);
 	}
 	flock(log, LOCK_UN); /* a child process may have inherited the descriptor */
 	close(log);

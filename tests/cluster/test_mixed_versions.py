@@ -185,6 +185,9 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, current, dry_ru
 
 
 def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, configuration):
+    log = cluster.dir / "log/gateway-1.log"
+    lines = log.read_bytes()
+    os.truncate(log, 201 << 20)  # the previous release does not limit its logs
     for release in (current, previous):
         with load_without_failures(configuration.owner) as load:
             token = bearer(cluster, 1)
@@ -192,6 +195,8 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
         configuration.assert_in_force(release[1])
+    with open(f"{log}.saved", "rb") as saved:
+        assert saved.read(len(lines)) == lines and log.stat().st_size < 100 << 20
 
 
 def test_the_previous_release_cannot_bypass_a_second_factor(cluster, previous, current):
