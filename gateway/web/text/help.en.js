@@ -16,7 +16,7 @@ const help = {
 	pull: "Pull",
 
 	topics: [
-		["start", "First steps", "[Quick start](/docs/quick-start.md), [moving from ghcr.io](/docs/moving-from-ghcr.md) [or Harbor](/docs/moving-from-harbor.md)"],
+		["start", "First steps", "[Quick start](/docs/quick-start.md), [going to production](/docs/production.md), [moving from ghcr.io](/docs/moving-from-ghcr.md) [or Harbor](/docs/moving-from-harbor.md)"],
 		["labels", "Describe an image", "[Labels and annotations](/docs/packages.md#labels-and-annotations)"],
 		["link", "Share a package", "[Roles](/docs/access.md), [linked repositories](/docs/access.md#linked-repositories)"],
 		["workflows", "Push from CI", "[GitHub Actions, GitLab CI and others](/docs/ci-authentication.md)"],

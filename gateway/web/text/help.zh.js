@@ -14,7 +14,7 @@ const help = {
 	pull: "拉取",
 
 	topics: [
-		["start", "入门", "[快速入门](/docs/quick-start-zh.md)、[从 ghcr.io 迁移](/docs/moving-from-ghcr.md)、[从 Harbor 迁移](/docs/moving-from-harbor.md)"],
+		["start", "入门", "[快速入门](/docs/quick-start-zh.md)、[投入生产](/docs/production.md)、[从 ghcr.io 迁移](/docs/moving-from-ghcr.md)、[从 Harbor 迁移](/docs/moving-from-harbor.md)"],
 		["labels", "描述镜像", "[标记和注解](/docs/quick-start-zh.md#6-用标记描述镜像)"],
 		["link", "共享软件包", "[可见性](/docs/quick-start-zh.md#7-设置可见性)、[关联代码仓库](/docs/access.md#linked-repositories)"],
 		["workflows", "从 CI 推送", "[工作流令牌](/docs/quick-start-zh.md#8-在-ci-中使用工作流令牌)"],

@@ -13,7 +13,7 @@ const manual = {
 	startPage: "quick-start-zh.md",
 	titles: new Map(Object.entries({
 		"getting-started": "入门", "quick-start.md": "快速入门（英文）", "quick-start-zh.md": "快速入门",
-		"concepts.md": "概念与术语", "comparison.md": "功能、限制与对比",
+		"production.md": "投入生产", "concepts.md": "概念与术语", "comparison.md": "功能、限制与对比",
 		"installation": "安装", "sizing.md": "系统要求与容量规划", "single-server.md": "单机安装",
 		"compose.md": "Docker Compose 部署", "kubernetes.md": "Kubernetes 部署", "postgresql.md": "PostgreSQL 数据库",
 		"networking.md": "TLS 证书、代理与网络", "building.md": "构建、发布与离线安装",

@@ -11,7 +11,7 @@
 # With Argo CD, first sync the Secrets and postgresql.yaml in a separate Application. The chart's checks need the
 # database's Secrets, and run before Argo CD creates any other object of their Application.
 #
-# Afterward, save the Secrets outside the cluster, and continue with the production checklist in sizing.md: single
+# Afterward, save the Secrets outside the cluster, and continue with production.md in the manual: single
 # sign-on, scanning, rate limits, retention and quotas depend on your organization.
 image:
   repository: mirror.example.org/packhouse
