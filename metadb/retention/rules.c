@@ -209,7 +209,8 @@ static int64_t read_span(struct reader *r, const json_t *object, const char *nam
 	if (seconds < 0)
 		reject_value(r, name, value,
 			     "[duration_invalid] "
-			     "must be " DURATION_EXAMPLE ", at most 3650d");
+			     "must be " DURATION_EXAMPLE
+			     ", at most 3650d (write three months as 90d)");
 	return seconds;
 }
 

@@ -40,17 +40,17 @@ def test_retention_uses_the_minimum_age_that_applies(packhouse, owner):
     for tag in ("pr-1", "stable"):
         push(owner, package, tag)
     shown = packhouse("retention", "show", package)
-    assert re.search(r"^Minimum age: +24h$", shown, flags=re.M) and "also apply" not in shown
+    assert re.search(r"^Minimum age: +1 day$", shown, flags=re.M) and "also apply" not in shown
 
     packhouse("retention", "set", owner.org, "--minimum-age", "30d", "--yes")
     plan = packhouse("retention", "add", package, *rule, "--dry-run")
-    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 30d (set by the namespace)." in plan
-    assert re.search(r"^Minimum age: +30d ", packhouse("retention", "show", package), flags=re.M)
+    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 30 days (set by the namespace)." in plan
+    assert re.search(r"^Minimum age: +30 days ", packhouse("retention", "show", package), flags=re.M)
 
     packhouse("retention", "set", package, "--immutable", "v*", "--yes")
     packhouse("retention", "set", owner.org, "--minimum-age", "0s", "--yes")
     plan = packhouse("retention", "add", owner.org, *rule, "--yes")
-    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 1d (set by a package)." in plan
+    assert re.search(r"pr-1 +delete later", plan) and "minimum age of 1 day (set by a package)." in plan
     assert f"The settings of {owner.org} also apply (1 rule," in packhouse("retention", "show", package)
 
 
@@ -96,6 +96,18 @@ def test_retention_add_names_the_rule_that_it_replaces(packhouse, owner):
     assert "rule prs (tags: pr-*; keep: newest=1) will be removed" in summary
     summary = packhouse("retention", "remove", owner.org, "x", "--dry-run")
     assert "rule x (tags: x*; untagged images; kinds: image; keep: newest=3) will be removed" in summary
+
+
+def test_retention_spells_out_durations_and_warns_below_the_minimum_age(packhouse, owner):
+    add = ("retention", "add", owner.org, "prs", "--tag", "pr-*", "--yes", "--pushed-within")
+    assert "write three months as 90d" in packhouse.error(*add, "3 months")
+    assert "warning" not in packhouse.attempt(*add, "24h").stderr
+    done = packhouse.attempt(*add, "6m")
+    assert "The new rule is prs (tags: pr-*; keep: pushed_within=6 minutes)" in done.stdout
+    assert "is 6 minutes, which is less than the minimum age of 1 day" in done.stderr
+    assert "pushed_within=6 minutes" in packhouse("retention", "show", owner.org)
+    stored = packhouse.json("retention", "show", owner.org)
+    assert (stored["minimum_age"], stored["rules"][0]["keep"]) == ("24h", {"pushed_within": "6m"})
 
 
 def test_retention_warns_about_shadowed_rules(packhouse, owner):

@@ -14,6 +14,39 @@ static const char *retention_path(void)
 	return format("%s/retention", target_path(operand(0)));
 }
 
+/* In seconds, rounded up as the registry does; -1 if the value is not a duration. */
+static int64_t seconds_of(const json_t *duration)
+{
+	int64_t ms;
+
+	if (!json_is_string(duration) || duration_parse(as_text(duration), 0, &ms) < 0 ||
+	    ms > MINIMUM_AGE_MAX)
+		return -1;
+	return (ms + 999) / 1000;
+}
+
+/* "6 minutes", because 6m can be mistaken for months. */
+static const char *spelled_out(int64_t seconds)
+{
+	static const struct {
+		int64_t seconds;
+		const char *name;
+	} units[] = {{86400, "day"}, {3600, "hour"}, {60, "minute"}, {1, "second"}};
+	size_t i = seconds == 0 ? 3 : 0;
+
+	while (seconds % units[i].seconds != 0)
+		i++;
+	return counted((size_t)(seconds / units[i].seconds), units[i].name);
+}
+
+/* Like as_text(), but spells out a duration. */
+static const char *as_setting(const json_t *value)
+{
+	int64_t seconds = seconds_of(value);
+
+	return seconds < 0 ? as_text(value) : spelled_out(seconds);
+}
+
 static const char *as_conditions(const json_t *keep)
 {
 	json_t *pairs = pack("[]"), *value;
@@ -21,21 +54,19 @@ static const char *as_conditions(const json_t *keep)
 
 	json_object_foreach((json_t *)keep, key, value)
 		if (!json_is_null(value))
-			json_array_append(pairs, pack("s++", key, "=", as_text(value)));
+			json_array_append(pairs, pack("s++", key, "=", as_setting(value)));
 	return as_text(pairs);
 }
 
 /* Only a preview reports the age that applies to a package, which may be its namespace's. */
-static const char *effective_age(const char *path, const char *own)
+static const char *effective_age(const char *path, const json_t *own)
 {
 	const json_t *seconds = member(request("POST", format("%s/preview", path), pack("{}")),
 				       "minimum_age_seconds");
-	int64_t ms;
 
-	if (!json_is_integer(seconds) ||
-	    (duration_parse(own, 0, &ms) >= 0 && ms / 1000 == json_integer_value(seconds)))
-		return own;
-	return format("%s (set by the namespace)", as_duration(seconds));
+	if (json_integer_value(seconds) <= seconds_of(own))
+		return as_text(own);
+	return format("%s (set by the namespace)", spelled_out(json_integer_value(seconds)));
 }
 
 static void mention_namespace(const char *owner)
@@ -71,8 +102,8 @@ void retention_show(void)
 	if (adds_namespace)
 		json_object_set(
 			document, "minimum_age",
-			pack("s", effective_age(path, text_at(document, "minimum_age"))));
-	show_fields(document, COLUMNS(COLUMN("Minimum age", "minimum_age"),
+			pack("s", effective_age(path, member(document, "minimum_age"))));
+	show_fields(document, COLUMNS({"Minimum age", "minimum_age", as_setting},
 				      COLUMN("Protected tags", "protect"),
 				      COLUMN("Immutable tags", "fixed_tags"),
 				      COLUMN("Protect referrers", "protect_referrers")));
@@ -337,42 +368,78 @@ static const char *lost_rules(const json_t *stored, const json_t *changes)
 	return text;
 }
 
+/* A sentence for each rule that `changes` adds or modifies. */
+static const char *new_rules(const json_t *stored, const json_t *changes)
+{
+	const char *text = "";
+	json_t *rule;
+	size_t i;
+
+	json_array_foreach(member(changes, "rules"), i, rule)
+		if (!contains(member(stored, "rules"), rule))
+			text = format("%s The new rule is %s.", text, describe_rule(rule));
+	return text;
+}
+
+/* `age` describes the minimum age of `age_seconds`. */
+static void warn_about_short_durations(const json_t *rules, int64_t age_seconds,
+				       const char *age)
+{
+	json_t *rule, *value;
+	const char *key;
+	size_t i;
+
+	json_array_foreach(rules, i, rule)
+		json_object_foreach(member(rule, "keep"), key, value) {
+			int64_t seconds = seconds_of(value);
+
+			if (seconds > 0 && seconds < age_seconds)
+				notice("packhouse: warning: %s of the rule %s is %s, which is "
+				       "less than the minimum age of %s. There is no unit for "
+				       "months: write three months as 90d.",
+				       key, text_at(rule, "name"), spelled_out(seconds), age);
+		}
+}
+
 /*
  * Previews `changes` now and at the time when all present images have the minimum age. `notes`
  * is appended to the summary.
  */
 static void store(const char *path, const json_t *stored, json_t *changes, const char *notes)
 {
-	const char *age =
-		or_else(string_at(changes, "minimum_age"), text_at(stored, "minimum_age"));
+	const json_t *own_age = member(
+		string_at(changes, "minimum_age") != NULL ? changes : stored, "minimum_age");
+	const char *age = as_setting(own_age);
 	struct preview now = preview(path, owned(json_copy(changes)));
 	json_t *trial = owned(json_copy(changes)), *later;
 	const char *summary;
-	int64_t ms;
+	int64_t seconds = seconds_of(own_age);
 
-	if (duration_parse(age, 0, &ms) < 0 || ms > MINIMUM_AGE_MAX)
+	if (seconds < 0)
 		fail("the minimum age %s is not " DURATION_EXAMPLE, age);
-	if (now.longest_age * 1000 > ms) {
-		ms = now.longest_age * 1000;
-		age = format("%s (set by %s)",
-			     as_duration(pack("I", (json_int_t)now.longest_age)),
+	if (now.longest_age > seconds) {
+		seconds = now.longest_age;
+		age = format("%s (set by %s)", spelled_out(seconds),
 			     strchr(operand(0), '/') != NULL ? "the namespace" : "a package");
 	}
 	rehearse("PUT", path, changes);
-	json_object_set(trial, "at", pack("s", time_from_now(ms + 60000)));
+	json_object_set(trial, "at", pack("s", time_from_now((seconds + 60) * 1000)));
 	later = preview(path, trial).images;
 	if (option("--json") == NULL && json_array_size(later) > 0)
 		print_schedule(now.images, later);
 	mention_partial_matches(now.partial_matches);
 	warn_about_shadowed_rules(changes);
+	warn_about_short_durations(
+		member(member(changes, "rules") != NULL ? changes : stored, "rules"), seconds,
+		age);
 	summary = format(
 		"The retention settings of %s will delete %s now. The total will be %zu once "
-		"all images reach the minimum age of %s.%s%s%s%s",
+		"all images reach the minimum age of %s.%s%s%s%s%s",
 		operand(0), counted(json_array_size(now.images), "image"),
 		json_array_size(later), age,
 		changed_patterns(stored, changes, "fixed_tags", "immutable"),
 		changed_patterns(stored, changes, "protect", "protected"),
-		lost_rules(stored, changes), notes);
+		lost_rules(stored, changes), new_rules(stored, changes), notes);
 	confirm(later, "%s", summary);
 	if (option("--yes") != NULL && option("--json") == NULL)
 		print_line("%s", summary);

@@ -20,7 +20,7 @@ export function splitList(text) {
 
 /** @type {Record<string, number>} */
 const UNIT_SECONDS = {w: 604800, d: 86400, h: 3600, m: 60, s: 1};
-const DURATION_TERM = /(\d+\.?\d*|\.\d+)\s*(?:(m|milli)(?=s))?(w(?:eeks?)?|d(?:ays?)?|h(?:(?:ou)?rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?)\s*/g;
+const DURATION_TERM = /(\d+(?:\.\d{1,6})?)\s*(?:(ms(?:ecs?)?|milliseconds?)|(w(?:eeks?)?|d(?:ays?)?|h(?:(?:ou)?rs?)?|m(?:in(?:ute)?s?)?|s(?:ec(?:ond)?s?)?))\s*/g;
 /** @type {Record<string, string>} */
 const CHINESE_UNITS = {周: "w", 星期: "w", 天: "d", 日: "d", 小时: "h", 分钟: "m", 分: "m", 秒钟: "s", 秒: "s"};
 
@@ -31,19 +31,28 @@ export function normalizeDuration(text) {
 
 /**
  * The seconds of a duration such as "30d" or "1 day 12 hours": 0 for an empty text, and NaN for an invalid one.
+ * It accepts what duration_parse() does, which refuses "6M" because that may mean months.
  * @param {string} text @param {number} [unit] the seconds that a number without a unit counts in; by default only 0 needs none
  */
 export function parseDuration(text, unit = NaN) {
-	const terms = normalizeDuration(text).toLowerCase().replace(/^\+/, "");
+	const terms = normalizeDuration(text).toLowerCase().replace(/^\+(?=\d)/, "");
 	if (/^\d*$/.test(terms)) return Number(terms) && Number(terms) * unit;
-	if (terms.replace(DURATION_TERM, "") !== "") return NaN;
-	return [...terms.matchAll(DURATION_TERM)].reduce((sum, [, n, milli, name]) => sum + Number(n) * (milli ? 0.001 : UNIT_SECONDS[name[0]]), 0);
+	if (terms.replace(DURATION_TERM, "") !== "" || /\d\s*M(?![a-zA-Z])/.test(normalizeDuration(text))) return NaN;
+	const ms = [...terms.matchAll(DURATION_TERM)].map(([, n, milli, name]) => Number(`${n}e6`) * (milli ? 1 : 1000 * UNIT_SECONDS[name[0]]) / 1e6);
+	return ms.every(Number.isInteger) ? ms.reduce((sum, n) => sum + n) / 1000 : NaN;
 }
 
 /** A duration as forms write it, such as 90s, 5m or 30d. @param {number} seconds */
 export function formatDuration(seconds) {
 	const unit = ["d", "h", "m"].find(one => seconds > 0 && seconds % UNIT_SECONDS[one] === 0) ?? "s";
 	return `${seconds / UNIT_SECONDS[unit]}${unit}`;
+}
+
+/** A duration in words, such as "6 minutes". @param {number} seconds */
+export function spellDuration(seconds) {
+	const whole = Math.ceil(seconds),
+		unit = ["day", "hour", "minute"].find(one => whole > 0 && whole % UNIT_SECONDS[one[0]] === 0) ?? "second";
+	return (whole / UNIT_SECONDS[unit[0]]).toLocaleString(document.documentElement.lang, {style: "unit", unit, unitDisplay: "long"});
 }
 
 /** An error to throw from a form's action, shown at a field. @param {string} name @param {string} text */

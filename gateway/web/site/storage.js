@@ -12,7 +12,6 @@ import {
 	el,
 	field,
 	fill,
-	formatDuration,
 	guardUnsaved,
 	icon,
 	loadInto,
@@ -31,6 +30,7 @@ import {
 	showToast,
 	signInAddress,
 	size,
+	spellDuration,
 	splitList,
 	t,
 	table,
@@ -76,6 +76,14 @@ function patternError(patterns, syntax = TAG_PATTERN) {
 /** The error text for a duration, or false. @param {string} [text] */
 function durationError(text = "") {
 	return !(parseDuration(text) <= 3650 * 86400) && texts.errors.minimum_age;
+}
+
+const inWords = (/** @type {string} */ duration) => spellDuration(parseDuration(duration));
+
+/** Warns about durations below the minimum age, which may be meant as months. @param {Rule} rule @param {number} age seconds */
+function shortDurations({name, keep}, age) {
+	const short = new Set([keep.pushed_within, keep.pulled_within].map(text => parseDuration(text ?? "")).filter(seconds => seconds > 0 && seconds < age));
+	return [...short].map(seconds => notice("warning", texts.belowMinimumAge(name, spellDuration(seconds), spellDuration(age))));
 }
 
 /**
@@ -161,7 +169,7 @@ function linkToAll(listed) {
 
 // Rules
 
-/** "newest 3 by version of each minor version, or pulled within 30d" @param {Record<string, any>} keep */
+/** "newest 3 by version of each minor version, or pulled within 30 days" @param {Record<string, any>} keep */
 function describeKeep(keep) {
 	const newest =
 		keep.newest !== undefined &&
@@ -171,8 +179,8 @@ function describeKeep(keep) {
 			(keep.group_suffixes ? texts.grouped : "");
 	return [
 		newest,
-		keep.pushed_within && texts.pushedWithin(keep.pushed_within),
-		keep.pulled_within && texts.pulledWithin(keep.pulled_within),
+		keep.pushed_within && texts.pushedWithin(inWords(keep.pushed_within)),
+		keep.pulled_within && texts.pulledWithin(inWords(keep.pulled_within)),
 	]
 		.filter(Boolean)
 		.join(texts.and);
@@ -184,12 +192,25 @@ function describeMatch(one) {
 	return images.flat().join(", ") + (one.packages ? texts.inPackages(one.packages) : "");
 }
 
+/** The error text for an order that contradicts the rule, or false. @param {Rule["keep"]} keep @param {boolean} [untagged] */
+function orderError({order, per}, untagged) {
+	if (order !== "version") return ["major", "minor"].includes(per) && texts.needsVersionOrder;
+	return (per === "prefix" || untagged === true) && texts.needsPushOrder;
+}
+
+/** The error text for a rule's name, or false. @param {Rule} rule @param {Rule[]} others */
+function nameError({name, packages}, others) {
+	if (name === "" || new Blob([name]).size > 100) return texts.invalidName;
+	return others.some(one => one.name === name && (packages ?? one.packages)) && texts.nameTaken;
+}
+
 /** The error texts of the rule dialog, by field. @param {Rule} rule */
 function ruleErrors({packages = [], tags = [], untagged, keep}) {
 	return {
 		packages: patternError(packages, PACKAGE_PATTERN),
 		tags: tags.length > 0 || untagged ? patternError(tags) : texts.noSelection,
 		newest: Object.keys(keep).length === 0 && texts.noCondition,
+		order: orderError(keep, untagged),
 		pushed: durationError(keep.pushed_within),
 		pulled: durationError(keep.pulled_within),
 	};
@@ -211,8 +232,8 @@ function ruleSentences({packages, tags: patterns, untagged, kinds, keep}) {
 	];
 }
 
-/** The dialog that creates a rule or edits `old`. @param {Rule | null} old @returns {Promise<Rule>} */
-function editRule(old) {
+/** The dialog that creates a rule or edits `old`. @param {Rule | null} old @param {Rules} draft @returns {Promise<Rule>} */
+function editRule(old, draft) {
 	const keep = old?.keep ?? {pushed_within: "30d"};
 	const per = choice(texts.per, Object.entries(texts.perChoices), keep.per ?? "rule", () => undefined),
 		order = choice(texts.order, Object.entries(texts.orderChoices), keep.order ?? "pushed", () => undefined);
@@ -263,18 +284,20 @@ function editRule(old) {
 			},
 		};
 	};
-	const summary = el("div", {id: "rule-summary"});
+	const summary = el("div", {id: "rule-summary"}),
+		warnings = el("div", {id: "rule-warnings", class: "tidy", "aria-live": "polite"});
 	const describe = () => {
 		const rule = read();
 		fill(summary, Object.values(ruleErrors(rule)).find(Boolean) || ruleSentences(rule));
+		fill(warnings, shortDurations(rule, parseDuration(draft.minimum_age)));
 	};
 	const apply = async () => {
-		rejectInvalid(ruleErrors(read()));
+		rejectInvalid({name: nameError(read(), draft.rules.filter(one => one !== old)), ...ruleErrors(read())});
 		return read();
 	};
 	fields.addEventListener("input", describe);
 	describe();
-	const content = [fields, notice("", summary), el("p", {class: "quiet"}, texts.applyWhy)];
+	const content = [fields, notice("", summary), warnings, el("p", {class: "quiet"}, texts.applyWhy)];
 	return showDialog(old === null ? texts.add : texts.change, content, texts.apply, apply, {guard: true});
 }
 
@@ -351,8 +374,8 @@ async function previewEffects(draft, days = 0) {
 		fixed_tags: patternError(draft.fixed_tags, SAFEGUARD_PATTERN),
 	});
 	const now = await previewRules(draft, 0),
-		age = parseDuration(draft.minimum_age),
-		seconds = days > 0 ? days * 86400 : Math.max(age, now.age);
+		age = Math.max(parseDuration(draft.minimum_age), now.age),
+		seconds = days > 0 ? days * 86400 : age;
 	const later = seconds > 0 ? await previewRules(draft, seconds) : now;
 	const line = (/** @type {string} */ when, /** @type {typeof now} */ {gone, bytes}) =>
 		el("p", null, when, " ", el("strong", null, texts.goes(gone, size(bytes))));
@@ -362,10 +385,11 @@ async function previewEffects(draft, days = 0) {
 		notice(
 			deletes ? "warning" : "",
 			line(texts.nextRun, now),
-			seconds > 0 && line(days > 0 ? texts.inDays(days) : texts.afterAge(now.age > age ? formatDuration(now.age) : draft.minimum_age), later),
+			seconds > 0 && line(days > 0 ? texts.inDays(days) : texts.afterAge(spellDuration(age)), later),
 			keptMatches(later.kept),
 			(now.cursor ?? later.cursor) !== null && el("p", null, texts.andMore),
 		),
+		...draft.rules.flatMap(rule => shortDurations(rule, age)),
 		partialMatchNotice(later.partial, !deletes),
 		later.gone > 0 && imageTable(later.going),
 		later.gone > SHOWN && el("p", {class: "quiet"}, texts.notShown(count(later.gone - SHOWN))),
@@ -382,7 +406,7 @@ function conflictNotice(stored, keys) {
 	const describeRule = (/** @type {Rule} */ one) => `${one.name} (${describeMatch(one)}: ${describeKeep(one.keep)})`;
 	const item = (/** @type {keyof Rules} */ key) => {
 		const value = key === "rules" ? stored.rules.map(describeRule).join("; ") : [stored[key]].flat().join(", ");
-		return el("p", null, el("strong", null, texts[key], ": "), el("bdi", null, value || texts.empty));
+		return el("p", null, el("strong", null, texts[key], ": "), el("bdi", null, key === "minimum_age" ? inWords(value) : value || texts.empty));
 	};
 	return notice("warning", el("p", null, texts.theirs), keys.map(item));
 }
@@ -457,7 +481,7 @@ function editor(now, mayChange, protects) {
 		draft.rules.splice(place, 1, ...made);
 		changed();
 	};
-	const edit = (/** @type {number} */ place) => editRule(draft.rules[place] ?? null).then(made => put(place, made));
+	const edit = (/** @type {number} */ place) => editRule(draft.rules[place] ?? null, draft).then(made => put(place, made));
 	/** @param {"fixed_tags" | "protect" | "minimum_age"} key @param {string} example */
 	const setting = (key, example) => {
 		const input = (/** @type {any} */ {target}) => {

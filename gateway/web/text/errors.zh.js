@@ -71,7 +71,7 @@ const messages = {
 	backup_running: "备份正在进行，可能需要这些数据。请在备份完成后重试。",
 	reclaim_outdated: "数据或备份与您确认的预览不一致，因此未释放任何空间。请重新开始。",
 	dn_invalid: "请输入完整的 DN，例如 ou=groups,dc=example,dc=org。",
-	duration_invalid: "请输入不超过 3650d 的时长，例如 30d 或 12h。",
+	duration_invalid: "请输入不超过 3650d 的时长，例如 30d 或 12h。三个月请写作 90d。",
 	duration_out_of_range: "请输入 {minimum} {unit}到 {maximum} {unit}之间的时长。可以带单位：s（秒）、m（分钟）、h（小时）或 d（天）。",
 	duration_zero: "时长不能为零。如不限制，请留空。",
 	ecr_url_required: "AWS 认证需要 ECR 地址，例如 https://ACCOUNT.dkr.ecr.REGION.amazonaws.com。",

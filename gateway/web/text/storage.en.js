@@ -83,7 +83,13 @@ const texts = {
 		protect: "Rules and bulk deletion never delete images with these tags. Separate patterns with commas.",
 		fixed_tags: "These tags cannot be moved or deleted. Separate patterns with commas.",
 	}),
-	errors: {minimum_age: "Enter a duration from 0s to 3650d, such as 24h or 7d."},
+	errors: {minimum_age: "Enter a duration from 0s to 3650d, such as 24h or 7d. There is no unit for months: write three months as 90d."},
+	belowMinimumAge: (/** @type {string} */ rule, /** @type {string} */ span, /** @type {string} */ age) =>
+		`${rule && `“${rule}”: `}${span} is less than the minimum age of ${age}. There is no unit for months: write three months as 90d.`,
+	needsVersionOrder: "To count per major or minor version, order images by version.",
+	needsPushOrder: "To count per prefix or to match untagged images, order images by push time.",
+	invalidName: "Enter a name of 1 to 100 bytes.",
+	nameTaken: "Another rule has this name. A rule with package patterns needs a unique name.",
 	invalidPatterns: (/** @type {string[]} */ patterns) =>
 		`Invalid ${patterns.length === 1 ? "pattern" : "patterns"}: ${patterns.join(", ")}. A pattern can contain up to 128 letters, digits, periods, hyphens and underscores, including up to 8 wildcards (* or ?).`,
 	tooManyPatterns: "Enter at most 20 patterns.",

@@ -355,7 +355,7 @@ await tests({
 				await go(page, `/${given.shared}/storage`);
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("main >> text=would be deleted");
-				assert.match(await words(page), /pass the minimum age \(3d\)/);
+				assert.match(await words(page), /pass the minimum age \(3 days\)/);
 			},
 			{login},
 		);

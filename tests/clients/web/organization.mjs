@@ -204,10 +204,10 @@ await tests({
 				await page.fill("#pushed", "14d");
 				await page.selectOption("[aria-label='Order images by']", "version");
 				await page.check("#group");
-				assert.match(await words(page, "#rule-summary"), /deletes images whose tags all match v\*, except images pushed within 14d\./);
+				assert.match(await words(page, "#rule-summary"), /deletes images whose tags all match v\*, except images pushed within 14 days\./);
 				assert.deepEqual(await layoutFaults(page), []);
 				await page.click("dialog button[type=submit]");
-				await page.waitForSelector("td >> text=pushed within 14d");
+				await page.waitForSelector("td >> text=pushed within 14 days");
 				await page.selectOption("[aria-label='Preview as of']", "30");
 				await page.click("button:text-is('Preview')");
 				await page.waitForSelector("text=0 images would be deleted"); // each is the last of its package

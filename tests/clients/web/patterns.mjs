@@ -28,6 +28,39 @@ await tests({
 		);
 	},
 
+	async "the rule dialog spells out durations and rejects what saving would"() {
+		await open(
+			async page => {
+				await go(page, "/settings/retention");
+				await page.click("text=Add rule");
+				await page.fill("#name", "old");
+				await page.fill("#tags", "*");
+				for (const text of ["3 months", "6M", "1d 6 M", ".5d", "1.d", "5millis", "0.0001s", "+"]) {
+					await page.fill("#pushed", text);
+					await page.click("dialog button[type=submit]");
+					assert.match(await words(page, "#pushed-error"), /write three months as 90d/, text);
+				}
+				for (const [text, spelled] of [["90D", "90 days"], ["1.1h", "66 minutes"], ["6MIN", "6 minutes"], ["6m", "6 minutes"]]) {
+					await page.fill("#pushed", text);
+					assert.match(await words(page, "#rule-summary"), new RegExp(`pushed within ${spelled}`));
+					assert.equal(await page.locator("#rule-warnings .note").count(), text === "90D" ? 0 : 1);
+				}
+				await page.fill("#newest", "3");
+				await page.selectOption("#per", "minor");
+				await page.click("dialog button[type=submit]");
+				assert.match(await words(page, "#order-error"), /order images by version/);
+				await page.selectOption("#order", "version");
+				await page.click("dialog button[type=submit]");
+				await page.waitForSelector("td >> text=pushed within 6 minutes");
+				await page.click("main button:text-is('Save')");
+				assert.match(await words(page, "dialog"), /“old”: 6 minutes is less than the minimum age of 1 day/);
+				await page.click("dialog >> text=Cancel");
+				await page.click("td >> text=Remove");
+			},
+			{login},
+		);
+	},
+
 	async "an owner saves exclusions and package patterns"() {
 		await open(
 			async page => {
