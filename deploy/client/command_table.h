@@ -140,13 +140,15 @@ COMMAND("version show OWNER/NAME[:VERSION]", "shows the details of a version", v
 COMMAND("version pulls OWNER/NAME[:VERSION]",
 	"lists who pulled a version; name a deleted one by its full digest", version_pulls,
 	"$ version pulls acme/web:1.4 --jq '.records[].last_address'")
-COMMAND("version delete OWNER/NAME:VERSION… [--force] [--revoke] [--dry-run]",
+COMMAND("version delete OWNER/NAME:VERSION… [--with-parts] [--force] [--revoke] [--dry-run]",
 	"deletes versions with all of their tags; --force also deletes the last tagged "
 	"version",
 	version_delete,
+	"--with-parts also delete the platform images and attachments that no other image "
+	"needs\n"
 	"--force also delete the package's last tagged version\n"
 	"--revoke delete a protected signature or attestation now, even if it is deferred\n"
-	"$ version delete acme/web:1.0 acme/web:1.1")
+	"$ version delete acme/web:1.0 acme/web:1.1 --with-parts")
 COMMAND("version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
 	"[--unused-for DURATION] [--keep COUNT] [--dry-run]",
 	"deletes the images that meet all given conditions, except for the newest COUNT of "

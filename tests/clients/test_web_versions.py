@@ -129,3 +129,14 @@ def test_patterns_and_protected_signatures_in_a_browser(package, web_program):
         package.refer(package.image([tag], [tag.encode()]), BUNDLE)
     signatures = sorted(one["id"] for one in package.api("GET", "versions?tagged=false").json())
     web_program("patterns", package.user, path=package.path, signatures=signatures)
+
+
+def test_images_are_deleted_and_restored_with_their_parts_in_a_browser(package, web_program):
+    shared = package.image([], [b"shared"])
+    for tag in ("a", "b", "c"):
+        own = package.image([], [tag.encode() * 100000], "arm64")
+        package.refer(package.index([tag], {"amd64": shared, "arm64": own}), BUNDLE)
+        package.artifact([cosign_tag(own, "sig")], COSIGN)
+    # Bulk deletion does not count this as a tagged image, and would keep the last one.
+    package.image(["base-arm64"], [b"base"], "arm64")
+    web_program("deletion", package.user, path=package.path)

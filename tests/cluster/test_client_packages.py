@@ -135,6 +135,50 @@ def test_a_deferred_deletion_is_counted(packhouse, owner):
     assert "with its index" in output and "deleted 1 version of" in output
 
 
+def test_version_delete_with_parts_deletes_what_no_other_image_needs(packhouse, cluster):
+    package = Package(cluster)
+    token = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": package.owner.token}
+    shared, own, tagged, held = package.image(), package.image(), package.image("1-arm64"), package.image()
+    other = package.put(INDEX, "2", manifests=[shared])
+    package.put(INDEX, "3", manifests=[package.image()])
+    kept = set(package.versions()) - {own["digest"]}
+    image = package.put(INDEX, "1", manifests=[shared, own, tagged, held])
+    signature = package.refer(image)
+    package.sign(own)
+    ok(package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [held["digest"]], "days": 1}))
+    before, delete = package.versions(), ("version", "delete", package.name)
+
+    # A hold on one platform protects all parts of the image.
+    plan = packhouse.attempt(*delete, "1", "--with-parts", "--dry-run", **token)
+    assert "is held" in plan.stderr and plan.stdout.count("keep (protected)") == 3 and "1 version of" in plan.stdout
+    ok(package.owner.ask("DELETE", f"{package.path}/holds/prod"))
+    kept.remove(held["digest"])
+
+    plain = packhouse.attempt(*delete, "1", "--dry-run", "--json", **token)
+    assert len(json.loads(plain.stdout)["deleted"]) == 1 and "parts" not in plain.stdout
+    assert "leaves 8 parts" in plain.stderr and "--with-parts" in plain.stderr
+    done = packhouse.attempt(*delete, signature["digest"], "1", "--with-parts", "--yes", **token)
+    assert "keep (shared)" in done.stdout and "keep (tagged)" in done.stdout and "deleted 9 versions" in done.stdout
+    assert done.stderr == "" and set(package.versions()) == kept
+    packhouse("version", "restore", package.name, "1", **token)
+    assert package.versions() == before
+
+    ok(package.owner.ask("PUT", f"{package.path}/retention", {"fixed_tags": ["3"]}))
+    assert "immutable" in packhouse.error(*delete, other["digest"], "3", "--with-parts", "--yes", **token)
+    assert package.versions() == before
+
+
+def test_version_delete_with_parts_deletes_shared_parts_with_the_last_image(packhouse, cluster):
+    package = Package(cluster)
+    token = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": package.owner.token}
+    shared = package.image()
+    for tag in ("1", "2"):
+        package.put(INDEX, tag, manifests=[shared])
+    delete = ("version", "delete", package.name, "1", "2", "latest", "--with-parts", "--yes")
+    assert "add --force" in packhouse.error(*delete, **token)
+    assert "deleted 4 versions" in packhouse(*delete, "--force", **token) and package.versions() == {}
+
+
 def test_packages_are_renamed_transferred_and_unlinked(packhouse, owner):
     push(owner, f"{owner.login}/old", "1")
     packhouse("repo", "add", f"{owner.login}/source")

@@ -264,25 +264,6 @@ static bool is_remaining_tag(const json_t *tag, const void *deletions)
 	       json_object_get(deletions, text_at(tag, "digest")) == NULL;
 }
 
-/* The combined dry runs of deleting each version. */
-static json_t *deletion_plan(const char *package, json_t *deletions)
-{
-	json_t *plan = empty_outcome(), *version;
-	const char *digest;
-
-	json_object_foreach(deletions, digest, version) {
-		const json_t *effects = request(
-			"DELETE",
-			with_query(deletion_path(package, version), "dry_run", "true"), NULL);
-
-		if (member(effects, "attached_to") != NULL)
-			json_object_set(json_array_get(member(effects, "deferred"), 0),
-					"attached", json_true());
-		add_outcome(plan, effects);
-	}
-	return plan;
-}
-
 static void report_page(const json_t *page)
 {
 	json_t *version;
@@ -330,16 +311,121 @@ static void delete_listed(const char *path, json_t *conditions, const json_t *ve
 	}
 }
 
-/* Deleting a single version ignores holds and protected tags, so a bulk dry run finds them. */
-static void warn_if_in_use(const char *package, const json_t *versions)
+/* A bulk dry run, which finds the parts, holds and protected tags of these versions. */
+static json_t *bulk_plan(const char *package, const json_t *versions)
 {
-	json_t *outcome = empty_outcome(), *version;
-	size_t i;
+	json_t *outcome = empty_outcome();
 
 	delete_listed(format("%s/versions/delete", package),
 		      pack("{s[ssss] sb sb}", "kinds", "image", "index", "artifact", "child",
 			   "force", true, "dry_run", true),
 		      versions, outcome);
+	return outcome;
+}
+
+/* What `bulk` deletes, in its order. A referrer is always deleted as a single version. */
+static json_t *whole_images(const json_t *bulk, const json_t *deletions)
+{
+	json_t *images = pack("[]"), *image;
+	size_t i;
+
+	json_array_foreach(member(bulk, "deleted"), i, image)
+		if (string_at(json_object_get(deletions, text_at(image, "name")), "subject") ==
+		    NULL)
+			json_array_append(images, image);
+	return images;
+}
+
+static json_t *listed_versions(const char *package, const json_t *version)
+{
+	const char *path = format("%s/versions?after=", package);
+
+	return equal(string_at(version, "kind"), "index")
+		       ? get_all(with_query(path, "parent", text_at(version, "name")))
+		       : NULL;
+}
+
+static const char *why_part_stays(const json_t *part, const json_t *deletions)
+{
+	json_t *parent;
+	size_t i;
+
+	json_array_foreach(member(part, "parents"), i, parent)
+		if (json_object_get(deletions, as_text(parent)) == NULL)
+			return "shared";
+	return json_array_size(member(part, TAGS)) > 0 ? "tagged" : "protected";
+}
+
+/* Lists the `parts` that the plan does not delete as refused. */
+static void add_kept_parts(json_t *plan, const json_t *parts, const json_t *deletions)
+{
+	json_t *listed = deleted_versions(plan), *part;
+	size_t i;
+
+	json_array_foreach(parts, i, part) {
+		json_t *tags = member(part, member(part, "tags") != NULL ? "tags" : TAGS);
+
+		if (json_object_get(listed, text_at(part, "id")) != NULL)
+			continue;
+		json_object_set(listed, text_at(part, "id"), part);
+		json_array_append(member(plan, "refused"),
+				  pack("{sO sO sO ss}", "id", member(part, "id"), "name",
+				       member(part, "name"), "tags", tags, "reason",
+				       why_part_stays(part, deletions)));
+	}
+}
+
+/*
+ * Combines the dry runs of deleting each version. `images`, from whole_images(), replace those
+ * of the versions that they include; NULL deletes no parts.
+ */
+static json_t *deletion_plan(const char *package, json_t *deletions, json_t *images)
+{
+	json_t *plan = empty_outcome(), *parts = pack("[]"), *included, *version;
+	const char *digest;
+
+	json_array_extend(member(plan, "deleted"), images);
+	included = deleted_versions(plan);
+	json_object_foreach(deletions, digest, version) {
+		const json_t *effects = request(
+			"DELETE",
+			with_query(deletion_path(package, version), "dry_run", "true"), NULL);
+
+		if (member(effects, "attached_to") != NULL)
+			json_object_set(json_array_get(member(effects, "deferred"), 0),
+					"attached", json_true());
+		if (json_object_get(included, text_at(version, "id")) == NULL)
+			add_outcome(plan, effects);
+		if (images != NULL && json_array_size(member(effects, "deleted")) > 0) {
+			json_array_extend(parts, listed_versions(package, version));
+			json_array_extend(parts, member(effects, "about"));
+		}
+	}
+	add_kept_parts(plan, parts, deletions);
+	return plan;
+}
+
+static void mention_remaining_parts(const json_t *plan, json_t *images)
+{
+	json_t *left = deleted_versions(pack("{sO}", "deleted", images)), *version;
+	json_t *gone = deleted_versions(plan);
+	const char *id;
+
+	json_object_foreach(gone, id, version)
+		json_object_del(left, id);
+	if (json_object_size(left) > 0)
+		notice("packhouse: this leaves %s (platform images or attachments) in storage. "
+		       "To delete whole images, add --with-parts, or afterward run "
+		       "`packhouse version prune %s --untagged`.",
+		       counted(json_object_size(left), "part"), operand(0));
+}
+
+/* Deleting a single version ignores holds and protected tags. */
+static void warn_if_in_use(const json_t *outcome)
+{
+	json_t *version;
+	size_t i;
+
 	json_array_foreach(member(outcome, "refused"), i, version) {
 		const char *reason = text_at(version, "reason");
 
@@ -362,15 +448,44 @@ static void show_deleted(json_t *outcome)
 		    deferred > 0 ? format(" (%zu deferred, and still served)", deferred) : "");
 }
 
+static void delete_single(const char *package, const json_t *version)
+{
+	struct response r = http_send("DELETE", deletion_path(package, version), NULL, NULL);
+
+	if (r.status != 404) /* it was deleted together with an earlier one */
+		http_check(&r);
+	report_version(version, member(version, TAGS));
+}
+
+/* Also updates the parts of `image` to those that were deleted. */
+static void delete_with_parts(const char *package, json_t *image)
+{
+	json_t *done = empty_outcome(), *refusal;
+
+	/* The caller has checked the last tagged version; bulk deletion would keep more. */
+	delete_listed(format("%s/versions/delete", package), pack("{sb}", "force", true),
+		      pack("[O]", image), done);
+	refusal = json_array_get(member(done, "refused"), 0);
+	if (refusal != NULL)
+		fail("%s@%s was not deleted, because it has just changed (%s); run the "
+		     "command again",
+		     operand(0), text_at(image, "name"), text_at(refusal, "reason"));
+	json_object_del(image, "parts");
+	json_object_update(image, json_array_get(member(done, "deleted"), 0));
+}
+
 void version_delete(void)
 {
 	const char *package = package_path(operand(0)), *tags = format("%s/tags", package),
 		   *digest;
 	json_t *versions = find_undeleted_versions(operand(0), 1), *plan = empty_outcome();
 	json_t *deletions = pack("{}"); /* by digest, because two tags can name one version */
-	json_t *version;
+	json_t *version, *bulk, *images;
+	bool with_parts = option("--with-parts") != NULL;
 	size_t i;
 
+	if (with_parts && option("--revoke") != NULL)
+		usage_error("--with-parts and --revoke cannot be combined");
 	if (json_array_size(versions) == 0) {
 		show_result(plan, "there is nothing to delete in %s", operand(0));
 		return;
@@ -384,30 +499,41 @@ void version_delete(void)
 		fail("this would delete the last tagged version of %s; add --force, or run "
 		     "`packhouse package delete`",
 		     operand(0));
-	plan = deletion_plan(package, deletions);
+	bulk = bulk_plan(package, versions);
+	images = whole_images(bulk, deletions);
+	plan = deletion_plan(package, deletions, with_parts ? images : NULL);
 	/* A plan is also available while the registry accepts no deletions. */
 	rehearse("DELETE", deletion_path(package, json_array_get(versions, 0)), NULL);
 	print_outcome(plan);
-	warn_if_in_use(package, versions);
+	warn_if_in_use(bulk);
+	mention_remaining_parts(plan, images);
 	json_array_foreach(member(plan, "deferred"), i, version)
 		if (json_is_true(member(version, "attached")))
 			notice("packhouse: warning: %s@%s remains in effect until its image is "
 			       "deleted; to delete it now, add --revoke",
 			       operand(0), text_at(version, "name"));
 	confirm(plan, "%s of %s will be deleted.", deleted_count(plan), operand(0));
-	if (option("--yes") == NULL && !json_equal(plan, deletion_plan(package, deletions))) {
+	if (option("--yes") == NULL &&
+	    !json_equal(plan,
+			deletion_plan(package, deletions,
+				      with_parts ? whole_images(bulk_plan(package, versions),
+								deletions)
+						 : NULL))) {
 		set_hint("Run the command again to see the current state.");
 		fail("another client has just changed these versions or their tags; "
 		     "nothing was deleted");
 	}
-	json_object_foreach(deletions, digest, version) {
-		struct response r =
-			http_send("DELETE", deletion_path(package, version), NULL, NULL);
-
-		if (r.status != 404) /* it was deleted together with an earlier one */
-			http_check(&r);
-		report_version(version, member(version, TAGS));
+	/* Images are first, because a signature that is deleted earlier counts as revoked. */
+	json_array_foreach(with_parts ? images : NULL, i, version) {
+		digest = text_at(version, "name");
+		if (member(version, "parts") != NULL)
+			delete_with_parts(package, version);
+		else
+			delete_single(package, json_object_get(deletions, digest));
+		json_object_del(deletions, digest);
 	}
+	json_object_foreach(deletions, digest, version)
+		delete_single(package, version);
 	show_deleted(plan);
 }
 

@@ -1,6 +1,6 @@
 // The dialogs that delete, bulk-delete and purge versions. Before a deletion, a dry run shows which versions will be
 // deleted, deferred or kept, and why.
-import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, splitList, t, whileBusy} from "./core.js";
+import {api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, spellDuration, splitList, t, whileBusy} from "./core.js";
 import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
 
 const SHOWN = 50;
@@ -8,7 +8,7 @@ const IDS_MAX = 1000; // in one request
 const IMAGE_KINDS = /** @type {const} */ (["image", "index", "artifact"]);
 const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 
-/** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: unknown[], attached?: boolean}} Brief */
+/** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: Brief[], attached?: boolean}} Brief */
 /** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches}} Effects */
 
 /** @param {Brief} one */
@@ -45,11 +45,7 @@ function group(title, versions, why) {
 
 /** "30 days": how long this registry keeps deleted versions. */
 async function restoreWindow() {
-	const seconds = (await api("meta")).data.limits.restore_window_seconds;
-	/** @type {[string, number][]} */
-	const units = [["day", 86400], ["hour", 3600], ["minute", 60]];
-	const [unit, length] = units.find(([, least]) => seconds >= least) ?? ["second", 1];
-	return Math.floor(seconds / length).toLocaleString(document.documentElement.lang, {style: "unit", unit, unitDisplay: "long"});
+	return spellDuration((await api("meta")).data.limits.restore_window_seconds);
 }
 
 /** @param {Effects} effects @param {string} restorable from restoreWindow() */
@@ -70,34 +66,59 @@ function add(list, more) {
 	list.push(...more.filter(one => !known.has(one.id)));
 }
 
-/** @param {string} path of the package @param {Api.PackageVersion[]} versions */
+/** @param {Api.PackageVersion} version @returns {Brief} */
+const briefOf = ({id, name, metadata}) => ({id, name, tags: metadata.container.tags});
+
+/** The IDs of these versions and of their parts. @param {Brief[]} versions */
+const idsWithParts = versions => new Set(versions.flatMap(one => [one, ...(one.parts ?? [])]).map(one => one.id));
+
+/**
+ * The versions that these indexes list (up to 100 each), with the reason that applies if they are kept.
+ * @param {string} path @param {Api.PackageVersion[]} indexes that will be deleted @returns {Promise<Brief[]>}
+ */
+async function listedVersions(path, indexes) {
+	const pages = await Promise.all(indexes.map(one => api(`${path}/versions?parent=${one.name}&per_page=100&after=`)));
+	return pages.flatMap(page => page.data).map((/** @type {Api.PackageVersion} */ part) => {
+		const shared = part.parents.some(digest => !indexes.some(one => one.name === digest)),
+			brief = briefOf(part);
+		return {...brief, reason: shared ? texts.partShared : brief.tags.length > 0 ? texts.partTagged : texts.partProtected};
+	});
+}
+
+/**
+ * The route for a single version decides whether a version can be deleted. The bulk route adds the parts of `images`,
+ * and finds the `guarded` versions, which are held or protected and are deleted without their parts.
+ * @param {string} path of the package @param {Api.PackageVersion[]} versions
+ */
 async function preview(path, versions) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};
+	const allowed = /** @type {Api.PackageVersion[]} */ ([]),
+		attachments = /** @type {Brief[]} */ ([]),
+		kept = /** @type {Brief[]} */ ([]);
 	for (const version of versions) {
-		const brief = {id: version.id, name: version.name, tags: version.metadata.container.tags};
 		try {
 			const {data} = await api(`${path}/versions/${version.id}?dry_run=true`, {method: "DELETE"});
 			add(effects.deleted, data.deleted);
 			add(effects.deferred, data.attached_to ? [{...data.deferred[0], attached: true}] : data.deferred);
+			add(attachments, data.about);
+			allowed.push(version);
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error;
-			effects.refused.push({...brief, reason: error.message});
+			effects.refused.push({...briefOf(version), reason: error.message});
 		}
 	}
-	return effects;
-}
+	const bulk = await bulkDeleteVersions(path, {kinds: [...IMAGE_KINDS, "child"], force: true, dry_run: true}, allowed);
+	const images = bulk.deleted.filter(image => allowed.some(one => one.id === image.id && one.subject === null)),
+		included = idsWithParts(images);
+	effects.deleted = [...images, ...effects.deleted.filter(one => !included.has(one.id))];
+	effects.deferred = effects.deferred.filter(one => !included.has(one.id));
 
-/**
- * Deleting a single version ignores holds and protected tags, so a bulk dry run finds them.
- * @param {string} path @param {Api.PackageVersion[]} versions
- */
-async function warnings(path, versions) {
-	/** @type {Api.VersionQuery} */
-	const query = {kinds: [...IMAGE_KINDS, "child"], dry_run: true};
-	const {refused} = await bulkDeleteVersions(path, query, versions);
-	const guarded = refused.filter(one => one.code === "held" || one.code === "protected");
-	return guarded.length > 0 && el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy));
+	const indexes = allowed.filter(one => one.kind === "index" && effects.deleted.some(({id}) => id === one.id)),
+		listed = idsWithParts([...effects.deleted, ...effects.deferred, ...effects.refused]);
+	for (const part of [...(await listedVersions(path, indexes)), ...attachments])
+		if (!listed.has(part.id)) add(kept, [{reason: texts.partProtected, ...part}]);
+	return {effects, images, kept, guarded: bulk.refused.filter(one => one.code === "held" || one.code === "protected")};
 }
 
 /**
@@ -152,17 +173,32 @@ async function reread(path, versions, {deleted, deferred}) {
 	return {current, added};
 }
 
+/** @param {string} path @param {Api.PackageVersion} image */
+async function deleteWithParts(path, image) {
+	// This dry run protects the last tagged version. Bulk deletion has a stricter rule, which `force` turns off.
+	await api(`${path}/versions/${image.id}?dry_run=true`, {method: "DELETE"});
+	const {refused} = await bulkDeleteVersions(path, {force: true}, [image]);
+	if (refused.length > 0) throw new ApiError(texts.justRefused(refused[0].reason ?? ""), 409);
+}
+
 /**
- * Deletes the versions, and returns those that failed.
- * @param {string} path @param {Api.PackageVersion[]} versions @param {number[]} revoked IDs of protected referrers
+ * Deletes the versions, and returns those that failed. The images are first, in the order of the preview: a shared part
+ * is deleted with the last of its images, and a signature that is deleted before its image counts as revoked.
+ * @param {string} path @param {Api.PackageVersion[]} versions @param {Brief[]} images from preview()
+ * @param {number[]} revoked IDs of protected referrers
  */
-async function deleteEach(path, versions, revoked) {
+async function deleteEach(path, versions, images, revoked) {
 	const failed = /** @type {Brief[]} */ ([]);
-	for (const {id, name, metadata} of versions)
-		await api(`${path}/versions/${id}${revoked.includes(id) ? "?dependents=revoke" : ""}`, {method: "DELETE"})
-			// If the package is still accessible, 404 means that another user has deleted the version.
+	const first = images.flatMap(image => versions.filter(one => one.id === image.id));
+	for (const version of new Set([...first, ...versions])) {
+		const {id} = version,
+			hasParts = images.some(one => one.id === id && one.parts),
+			single = `${path}/versions/${id}${revoked.includes(id) ? "?dependents=revoke" : ""}`;
+		await (hasParts ? deleteWithParts(path, version) : api(single, {method: "DELETE"}))
+			// If the package is still accessible, 404 means that the version is already deleted.
 			.catch(error => (error.status === 404 ? api(path) : Promise.reject(error)))
-			.catch(error => failed.push({id, name, tags: metadata.container.tags, reason: error.message}));
+			.catch(error => failed.push({...briefOf(version), reason: error.message}));
+	}
 	return failed;
 }
 
@@ -174,17 +210,18 @@ async function deleteEach(path, versions, revoked) {
  * @param {HTMLElement} [changed] explains why the user is asked again
  */
 export async function deletion(path, versions, matches, done, changed) {
-	const [effects, restorable] = await Promise.all([preview(path, versions), restoreWindow()]);
+	const [{effects, images, kept, guarded}, restorable] = await Promise.all([preview(path, versions), restoreWindow()]);
 	const attached = effects.deferred.filter(one => one.attached).map(one => one.id),
 		revokes = el("input", {type: "checkbox", id: "revoke"}),
 		revocation = attached.length > 0 && el("label", null, revokes, texts.revokeNow);
-	const content = [effectsOf(effects, restorable), revocation, tagRemoval(path, versions, matches)].flat();
+	const content = [effectsOf({...effects, refused: [...effects.refused, ...kept]}, restorable), revocation, tagRemoval(path, versions, matches)].flat();
 	const refused = new Set(effects.refused.map(one => one.id));
 	let left = versions.filter(one => !refused.has(one.id)),
 		partial = false;
 	if (left.length === 0) return void showInfo(t.nothingToDelete, [changed, ...content]);
 	const total = left.length,
-		shown = el("div", {class: "content"}, changed, await warnings(path, left), ...content, el("p", {class: "quiet"}, t.partsStay));
+		warning = guarded.length > 0 && el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy)),
+		shown = el("div", {class: "content"}, changed, warning, ...content);
 	showDialog(
 		t.deleteTitle,
 		shown,
@@ -198,7 +235,7 @@ export async function deletion(path, versions, matches, done, changed) {
 				await deletion(path, current, matches, done, notice("warning", why));
 				return false;
 			}
-			const failed = await deleteEach(path, left, revokes.checked ? attached : []);
+			const failed = await deleteEach(path, left, images, revokes.checked ? attached : []);
 			if (failed.length === 0) return true;
 			left = left.filter(one => failed.some(({id}) => id === one.id));
 			if (left.length < total) {
@@ -231,6 +268,14 @@ export function revoke(path, version) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.revokeWhy);
 	const send = () => api(`${path}/versions/${version.id}?dependents=revoke`, {method: "DELETE"});
 	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true}).then(() => location.reload());
+}
+
+/** Spells out the valid durations of the form. @param {FormData} form */
+function durationsOf(form) {
+	return Object.entries({older: t.olderThan, unused: t.notPulledFor}).flatMap(([name, label]) => {
+		const seconds = parseDuration(String(form.get(name)), 86400);
+		return seconds > 0 ? [el("p", null, label, " ", el("strong", null, spellDuration(seconds)))] : [];
+	});
 }
 
 /** @param {FormData} form */
@@ -341,7 +386,8 @@ export function cleanUp(path) {
 			type: "button",
 			click: () =>
 				whileBusy(look, async () => {
-					const rules = conditionsOf(new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))));
+					const form = new FormData(/** @type {HTMLFormElement} */ (fields.closest("form"))),
+						rules = conditionsOf(form);
 					stopped = false;
 					const restorable = await restoreWindow();
 					const stop = el("button", {type: "button", click: () => (stopped = true)}, t.stop);
@@ -356,6 +402,7 @@ export function cleanUp(path) {
 					)}'`;
 					fill(
 						seen,
+						durationsOf(form),
 						partialMatchNotice(effects.partial, effects.deleted.length === 0),
 						effects.deleted.length + effects.deferred.length + effects.refused.length === 0
 							? !effects.partial && el("p", null, t.nothingFits)

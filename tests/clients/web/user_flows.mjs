@@ -193,7 +193,7 @@ await tests({
 				assert.match(warning, /^Warning: held or protected \(2\)/);
 				assert.match(warning, /held held by a cluster/);
 				assert.match(warning, /stable has a protected tag/);
-				assert.match(await words(page, "dialog"), /Will be deleted \(3\).*signatures that are not listed are kept/s);
+				assert.match(await words(page, "dialog"), /but not their platform images.*Will be deleted \(3\)/s);
 			},
 			{login},
 		);
