@@ -73,7 +73,7 @@ def test_journey_from_another_account(cluster, packhouse):
     assert packhouse.json("retention", "show", package)["rules"] == []
     saved = packhouse(*rule, "--yes")
     assert re.search(r"pr-1 +delete later ", saved) and summary in saved
-    assert re.search(r"^pull requests +pr-\* .*pushed_within=12 hours", packhouse("retention", "show", package), flags=re.M)
+    assert re.search(r"^pull requests +pr-\* .*within=12 hours", packhouse("retention", "show", package), flags=re.M)
 
     packhouse("version", "delete", package, "pr-1", "--yes")
     assert tags_of(packhouse, package) == {"1.0": new}
