@@ -124,6 +124,37 @@ NORETURN static void explain_command(const char *name)
 	exit(1);
 }
 
+/*
+ * Three server commands sound like commands for packages and accounts. Only the word after the
+ * name is certainly an operand, because this program does not know their options.
+ */
+static void reject_misunderstood(const char *name, char *const *argv)
+{
+	const char *word;
+
+	while (*argv != NULL && *argv++ != name)
+		continue;
+	if ((word = *argv) == NULL || !isalnum((unsigned char)*word))
+		return;
+	if (equal(name, "promote")) {
+		if (deployment_in_container())
+			set_error_cleanup(exit_with_2); /* as packhouse-metadb does */
+		set_hint("Did you mean `packhouse copy` or `packhouse user promote`?");
+		fail("unexpected argument %s: promote makes a second site the first", word);
+	}
+	if (equal(name, "invite")) {
+		set_hint("Did you mean `packhouse org invite`?");
+		fail("unexpected argument %s: invite adds a host to the registry", word);
+	}
+	if (equal(name, "restore") && strchr(word, '/') != NULL &&
+	    strstr(word, "://") == NULL && access(word, F_OK) < 0) {
+		set_hint("Did you mean `packhouse package restore` or "
+			 "`packhouse version restore`?");
+		fail("restore replaces the whole registry with a backup, and must run on the "
+		     "server");
+	}
+}
+
 void dispatch_server_command(char *const *argv)
 {
 	const char *name, *dir = environment("PACKHOUSE_DIR");
@@ -148,6 +179,8 @@ void dispatch_server_command(char *const *argv)
 	}
 	if (place == RUNS_IN_CLIENT || equal(name, "status"))
 		return;
+	if (!help)
+		reject_misunderstood(name, argv);
 	filter_compile();
 	if (place != RUNS_ON_HOST)
 		run_in_container(typed);

@@ -24,7 +24,7 @@ static const struct topic COMMON_COMMANDS[] = {
 	{"package", "list, rename, delete", false},
 	{"version", "inspect, prune, restore", false},
 	{"tag", "move, roll back, delete", false},
-	{"copy", "promote to another package", false},
+	{"copy", "images between packages", false},
 	{"retention", "automatic cleanup", false},
 	{"quota", "storage limits", false},
 	{"webhook", "event notifications", false},

@@ -126,6 +126,24 @@ def test_a_server_command_says_how_to_run_it(packhouse, server, tmp_path):
     assert "exec keeper packhouse nodes" in packhouse("compose", "nodes", PACKHOUSE_DIR=tmp_path)[1]
 
 
+@pytest.mark.parametrize("words, meant", [
+    (["promote", "acme/api:1", "acme/release"], "`packhouse copy`"),
+    (["invite", "bob"], "`packhouse org invite`"),
+    (["restore", "acme/api"], "`packhouse package restore`"),
+])
+def test_a_misunderstood_server_command_suggests_the_right_one(packhouse, words, meant):
+    for form in FORMS:
+        status, output = packhouse(form, *words)
+        assert meant in output and "run:" not in output, (form, output)
+        assert status == (2 if words[0] == "promote" and form in ("compose", "pod") else 1)
+
+
+def test_valid_arguments_of_server_commands_get_no_suggestion(packhouse):
+    for words in (["promote", "--storage", "3"], ["invite", "--out", "a/b"], ["restore", "/srv/backup"],
+                  ["restore", "./a"], ["restore", "s3://a/b"], ["restore", "a/b", "--help"]):
+        assert packhouse("laptop", *words)[1].endswith(f"On the host, run:\n  packhouse {' '.join(words)}\n")
+
+
 def test_check_says_that_leftover_replicas_clear(packhouse, server):
     server.responses["/api/v3/manage/v1/checks"] = 200, {"id": 1, "finished_at": "2026-01-01T00:00:00Z", "result": {
         "clean": False, "checks": {"copy_at_a_node_that_is_no_member": 1}}}, {}

@@ -124,6 +124,10 @@ run_command() {
 		return
 	fi
 	read -ra words <<<"$name"
+	case $name in
+	promote) operand_hint=" (did you mean \`packhouse copy\` or \`packhouse user promote\`?)" ;;
+	invite) operand_hint=" (did you mean \`packhouse org invite\`?)" ;;
+	esac
 	parse_arguments print_command_help "packhouse $synopsis" '[--json] [--yes] [--dir DIR]' "${global_options[@]}" \
 		"${@:${#words[@]}+1}"
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit

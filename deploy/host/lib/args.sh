@@ -9,6 +9,7 @@ declare -A flag=() # options by name: the value, or "yes" for a switch; a repeat
 options_given=()   # the same in command-line order, as --NAME=VALUE or --NAME
 words=()           # the operands
 usage_line=
+operand_hint= # follows the error for an unexpected operand
 
 # usage_error MESSAGE…: exits with a usage error
 usage_error() {
@@ -69,7 +70,7 @@ check_operands() {
 	if [[ $rest = *…* ]]; then
 		((${#words[@]} <= 99)) || usage_error "too many arguments: the maximum is 99"
 	elif ((${#words[@]} > most)); then
-		usage_error "unexpected argument ${words[most]}"
+		usage_error "unexpected argument ${words[most]}$operand_hint"
 	fi
 	for i in "${!words[@]}"; do
 		value=${words[i]} metavar=${metavars[i < most ? i : most - 1]}
