@@ -1,5 +1,5 @@
 // The commands of registry clients, with the options and the configuration that this registry's address requires.
-import {choice, command, copyButton, el, fill, t} from "./core.js";
+import {choice, command, copyButton, el, fill, manualLink, t} from "./core.js";
 
 /** @typedef {import("./core.js").Child} Child */
 
@@ -80,10 +80,11 @@ export function tokenLink(access) {
 /** Both ways to log in. @param {string} client @param {string} login @param {"read" | "write"} access */
 export function loginSteps(client, login, access) {
 	const withBrowser = el("code", null, `packhouse login ${PLAIN ? location.origin : registry}`);
+	const install = manualLink("command-line.md#installing-the-client", texts.install);
 	return [
 		el("p", null, texts.logIn, tokenLink(access)),
 		command(loginCommand(client, login)),
-		el("p", {class: "quiet"}, texts.withBrowser, withBrowser),
+		el("p", {class: "quiet"}, texts.withBrowser, withBrowser, " · ", install),
 	];
 }
 

@@ -12,4 +12,5 @@ const texts = {
 	loginCa: "On other systems, add it to the system's trusted certificates. packhouse login takes --ca ca.crt.",
 	logIn: "Log in with a token as the password. ",
 	withBrowser: "Or, with the packhouse client, log in through your browser: ",
+	install: "Install the client",
 };

@@ -10,4 +10,5 @@ const texts = {
 	loginCa: "在其他系统上，请将其加入系统信任的证书。packhouse login 需要加上 --ca ca.crt。",
 	logIn: "登录时，请将令牌用作密码。",
 	withBrowser: "也可以使用 packhouse 客户端，通过浏览器登录：",
+	install: "安装客户端",
 };

@@ -22,6 +22,8 @@ await tests({
 				await page.click(".sections >> text=Help");
 				await settled(page);
 				assert.match(await words(page, "#log-in"), new RegExp(`docker login ${host} -u ${login}\n`));
+				assert.equal(await page.getAttribute("#log-in a:text-is('Install the client')", "href"),
+					"/docs/command-line.md#installing-the-client");
 				assert.match(await words(page, "#limits"), /Maximum layer size\s+275\sGB/);
 				const refusal = await (await fetch(`${given.url}/api/v3/user`)).json();
 				await go(page, refusal.documentation_url);
