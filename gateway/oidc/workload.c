@@ -98,8 +98,10 @@ int await_workload_repository(struct request *rq, struct workload *w, struct rep
 	if (rc == ERR_NOT_FOUND)
 		w->why = arena_printf(rq->arena,
 				      "the matching rule selects the repository %s/%s, which "
-				      "does not exist",
-				      grant.owner, grant.repository);
+				      "does not exist; register it with "
+				      "`packhouse repo add %s/%s`",
+				      grant.owner, grant.repository, grant.owner,
+				      grant.repository);
 	return rc;
 }
 

@@ -1,7 +1,9 @@
-"""The login scripts in deploy/ci for GitHub Actions and GitLab CI, run as a CI runner would run them."""
+"""The login scripts in deploy/ci and the workflows of the web UI's wizard, run as a CI runner would run them."""
 
 import contextlib
+import json
 import re
+import secrets
 import shutil
 import subprocess
 import urllib.parse
@@ -12,8 +14,10 @@ import yaml
 from harness.cluster import ROOT
 from harness.issuer import Issuer, Key
 from harness.mock import send
+from harness.people import OWNER_SCOPES, Person
 from harness.policy import Jobs, Project
 from harness.registry import Registry, ok
+from harness.run import run
 
 SHARES_CLUSTER = True
 
@@ -24,9 +28,10 @@ class Forge(Issuer):
     """Signs tokens for its jobs. GitHub's jobs request them."""
 
     SECRET = "secret-of-the-job"
+    job = {"owner_id": "42", "repository": "ci-of-acme/app"}
 
     def job_token(self, audience, **claims):
-        return self.token(aud=audience, owner_id="42", repository="ci-of-acme/app", **claims)
+        return self.token(aud=audience, **self.job, **claims)
 
     def answer(self, request):
         asked = re.fullmatch(r"/sign\?job=7&audience=([\w.%]+)", request.path)
@@ -186,3 +191,98 @@ def test_gitlab_template_contains_the_same_script():
     [script] = yaml.safe_load((CI / "gitlab.yml").read_text(encoding="utf-8"))[".packhouse"]["before_script"]
     wanted = (CI / "login.sh").read_text(encoding="utf-8")
     assert script == f"sh <<'LOGIN'\n{wanted}LOGIN\n", "copy login.sh into gitlab.yml, between sh and LOGIN"
+
+
+class Wizard:
+    """Completes the wizard as a site administrator who owns `org`, and runs the jobs that it shows."""
+
+    def __init__(self, cluster, platform, chromium, docker, folders):
+        self.cluster, self.platform, self.chromium, self.docker = cluster, platform, chromium, docker
+        self.folders, self.forge = folders, Forge([Key("ES256", "key of the wizard's forge")])
+        self.admin, self.org = Person(cluster, (*OWNER_SCOPES, "repo")), f"ci-{secrets.token_hex(4)}"
+        login, self.password = self.admin.login, "correct horse battery"
+        token = ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
+        body = {"setup_token": token, "password": self.password}
+        ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
+        ok(cluster.admin("PUT", f"users/{login}/site_admin"), 204)
+        cluster.new_organization(self.org, login)
+        # The TLS handshake of Debian's BusyBox fails at nginx.
+        self.url = cluster.env["PACKHOUSE_URL"] if platform == "GitHub Actions" else f"http://localhost:{cluster.port}"
+
+    def complete(self, **fields):
+        result = self.folders.mktemp("wizard") / "result.json"
+        self.chromium.run("ci", {"url": self.url, "login": self.admin.login, "password": self.password,
+                                 "platform": self.platform, "issuer": self.forge.url, "fields": fields,
+                                 "result": str(result)})
+        return json.loads(result.read_text())
+
+    def run_job(self, shown, repository):
+        """Runs a job for a new commit in a checkout that has only a Dockerfile. Returns (status, log)."""
+        folder, workflow, commit = self.folders.mktemp("job"), yaml.safe_load(shown["workflow"]), secrets.token_hex(20)
+        (folder / "source").mkdir()
+        (folder / "source/Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
+        if self.platform == "GitHub Actions":
+            self.forge.job = {"repository_owner_id": "42", "repository": repository, "ref": "refs/heads/main"}
+            runner = job_of_github(folder, self.forge, "docker", "jq", GITHUB_REPOSITORY=repository, GITHUB_SHA=commit)
+            checkout, *steps = workflow["jobs"]["push"]["steps"]
+            assert checkout == {"uses": "actions/checkout@v4"} and workflow["permissions"]["id-token"] == "write"
+            script = [f"(\n{step['run']}\n)" for step in steps]
+        else:
+            self.forge.job = {"namespace_id": "42", "project_path": repository, "ref_path": "refs/heads/main"}
+            assert list(workflow) == ["push"]
+            tokens = {name: self.forge.job_token(one["aud"]) for name, one in workflow["push"]["id_tokens"].items()}
+            runner = Runner(folder, "docker", CI_PROJECT_PATH=repository, CI_COMMIT_SHA=commit, **tokens)
+            runner.add_busybox()
+            script = ["set -o pipefail", *workflow["push"]["script"]]
+        status, log = runner.run("\n".join([f"cd {folder}/source", *script]), DOCKER_HOST=self.docker.socket,
+                                 DOCKER_BUILDKIT="0")
+        assert not re.search("eyJ|ph_", log), log
+        return status, log.replace(commit, "COMMIT")
+
+    def assert_pushes(self, shown, repository, package):
+        status, log = self.run_job(shown, repository)
+        assert status == 0 and f"/{package}]" in log and "COMMIT: digest: sha256:" in log, log
+
+    def close(self):
+        self.forge.close()
+        ok(self.cluster.admin("DELETE", f"users/{self.admin.login}/site_admin"), 204)
+        for issuer in ok(self.cluster.admin("GET", "admin/issuers?per_page=100"), 200).json():
+            if issuer["issuer"] == self.forge.url:
+                ok(self.cluster.admin("DELETE", f"admin/issuers/{issuer['id']}"), 204)
+
+
+@pytest.fixture(name="wizard", params=["GitHub Actions", "GitLab CI"])
+def new_wizard(request, production_site, chromium, docker, tmp_path_factory):
+    with contextlib.closing(Wizard(production_site.cluster, request.param, chromium, docker, tmp_path_factory)) as made:
+        yield made
+
+
+def test_first_job_after_the_wizard_pushes(wizard):
+    org = wizard.org
+    shown = wizard.complete(source=f"{org}/Web")
+    assert (shown["granted"], shown["commands"]) == (0, [])
+    wizard.assert_pushes(shown, f"{org}/Web", f"{org}/web")
+
+    # The pattern covers the repository from above, and one whose package was pushed by hand.
+    wizard.admin.registry().push_image(f"{org}/api", "1", [b"by hand"])
+    shown = wizard.complete(source=f"{org}/*", names="Web, API")
+    assert (shown["granted"], shown["commands"]) == (1, [])
+    for name in "Web", "API":
+        wizard.assert_pushes(shown, f"{org}/{name}", f"{org}/{name.lower()}")
+    [grant] = ok(wizard.admin.ask("GET", f"orgs/{org}/packages/container/web/access/actions"), 200).json()
+    assert grant["role"] == "admin"
+    status, log = wizard.run_job(shown, f"{org}/later")
+    assert status != 0 and f"packhouse repo add {org}/later" in log, log
+
+
+@pytest.mark.parametrize("wizard", ["GitLab CI"], indirect=True)
+def test_wizard_shows_the_commands_that_only_an_owner_can_run(wizard):
+    cluster, org = wizard.cluster, f"{wizard.org}-other"
+    owner = Person(cluster, (*OWNER_SCOPES, "repo"))
+    cluster.new_organization(org, owner.login)
+    owner.registry().push_image(f"{org}/my-api", "1", [b"by hand"])
+    shown = wizard.complete(source="group/sub/api", target=f"{org}/my-api")
+    for command in shown["commands"]:
+        run(cluster.dir / "bin/packhouse-client", *command.split()[1:],
+            env={"PACKHOUSE_URL": wizard.url, "PACKHOUSE_TOKEN": owner.token})
+    wizard.assert_pushes(shown, "group/sub/api", f"{org}/my-api")

@@ -1,10 +1,35 @@
-// The form that lets GitHub Actions or GitLab CI jobs log in: it writes an issuer's rules and shows the workflow file.
-import {choice, copyButton, el, field, notice, showDialog, t} from "./core.js";
+// The form that lets GitHub Actions or GitLab CI jobs log in. It writes an issuer's rules, registers the repositories,
+// offers a role on their existing packages, and shows a workflow file that needs no other file.
+import {registry} from "./commands.js";
+import {
+	choice, command, copyButton, el, field, fieldError, fill, manualLink, notice, nullIfNotFound, session, showDialog,
+	splitList, t, whileBusy,
+} from "./core.js";
+import {allPages} from "./paging.js";
 
-/** @typedef {{registry: string, audience: string, image: string, branch: string}} Job */
+/** @typedef {{audience: string, name: string | null, branch: string}} Job `name`: the package, or null for the job's own */
+/** @typedef {typeof import("./core.js").api} Call */
 
 /** A JSON string is also a YAML string. */
 const quote = JSON.stringify;
+
+const EXCHANGE_URL = `${location.origin}/api/v3/oidc/token`;
+const EXCHANGE_FORM = [
+	'form="grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token=$jwt"',
+	'form="$form&subject_token_type=urn:ietf:params:oauth:token-type:jwt"',
+];
+// If the exchange fails, the OIDC token is the password. The job can then still pull, or docker prints the reason.
+const LOGIN = `echo "\${token:-$jwt}" | docker login ${registry} -u ci --password-stdin`;
+
+/** @param {Job["name"]} name @param {string} path the variable with the job's repository @param {string} commit */
+const buildAndPush = (name, path, commit) => [
+	`image=${registry}/${name ?? `$(echo "${path}" | tr A-Z a-z)`}:${commit}`,
+	'docker build -t "$image" .',
+	'docker push "$image"',
+];
+
+/** @param {number} spaces @param {string[]} lines */
+const indent = (spaces, lines) => lines.map(line => " ".repeat(spaces) + line);
 
 const PLATFORMS = {
 	github: {
@@ -12,7 +37,7 @@ const PLATFORMS = {
 		issuer: "https://token.actions.githubusercontent.com",
 		claims: {id: "repository_owner_id", path: "repository", ref: "ref"},
 		file: ".github/workflows/push.yml",
-		workflow: (/** @type {Job} */ {registry, audience, image, branch}) => [
+		workflow: (/** @type {Job} */ {audience, name, branch}) => [
 			"on:",
 			`  push: {branches: [${quote(branch)}], tags: ["v*"]}`,
 			"permissions: {contents: read, id-token: write}",
@@ -21,12 +46,18 @@ const PLATFORMS = {
 			"    runs-on: ubuntu-latest",
 			"    steps:",
 			"      - uses: actions/checkout@v4",
-			"      - uses: ./deploy/ci",
-			"        with:",
-			`          registry: ${quote(registry)}`,
-			audience !== location.host && `          audience: ${quote(audience)}`,
-			`      - run: docker build -t ${image}:$GITHUB_SHA .`,
-			`      - run: docker push ${image}:$GITHUB_SHA`,
+			"      - name: Log in",
+			"        run: |",
+			...indent(10, [
+				'jwt=$(curl -fsS -H "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" \\',
+				`  "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=${encodeURIComponent(audience)}" | jq -r .value)`,
+				...EXCHANGE_FORM,
+				`token=$(curl -fsS -d "$form" ${EXCHANGE_URL} | jq -r .access_token) || true`,
+				LOGIN,
+			]),
+			"      - name: Build and push",
+			"        run: |",
+			...indent(10, buildAndPush(name, "$GITHUB_REPOSITORY", "$GITHUB_SHA")),
 		],
 	},
 	gitlab: {
@@ -34,18 +65,25 @@ const PLATFORMS = {
 		issuer: "https://gitlab.com",
 		claims: {id: "namespace_id", path: "project_path", ref: "ref_path"},
 		file: ".gitlab-ci.yml",
-		workflow: (/** @type {Job} */ {registry, audience, image, branch}) => [
-			"include: deploy/ci/gitlab.yml",
+		workflow: (/** @type {Job} */ {audience, name, branch}) => [
 			"push:",
-			"  extends: .packhouse",
 			"  image: docker",
-			'  services: ["docker:dind"]',
+			location.protocol === "https:"
+				? '  services: ["docker:dind"]'
+				: `  services: [{name: "docker:dind", command: ["--insecure-registry=${registry}"]}]`,
 			`  only: [${quote(branch)}, "/^v/"]`,
-			`  variables: {PACKHOUSE: ${quote(registry)}}`,
-			audience !== registry && `  id_tokens: {PACKHOUSE_JWT: {aud: ${quote(audience)}}}`,
+			`  id_tokens: {PACKHOUSE_JWT: {aud: ${quote(audience)}}}`,
 			"  script:",
-			`    - docker build -t ${image}:$CI_COMMIT_SHA .`,
-			`    - docker push ${image}:$CI_COMMIT_SHA`,
+			"    - |",
+			// The image has neither curl nor jq.
+			...indent(6, [
+				"jwt=$PACKHOUSE_JWT",
+				...EXCHANGE_FORM,
+				`token=$(wget -qO- --post-data "$form" ${EXCHANGE_URL} |`,
+				`  sed -n 's/.*"access_token": *"\\([^"]*\\)".*/\\1/p') || true`,
+				LOGIN,
+			]),
+			...indent(4, buildAndPush(name, "$CI_PROJECT_PATH", "$CI_COMMIT_SHA").map(line => `- ${line}`)),
 		],
 	},
 };
@@ -60,32 +98,76 @@ function mergeRules(rules, write, read) {
 	return [write, ...rules.filter(rule => ![key(write), key(read)].includes(key(rule))), read];
 }
 
-/** @param {typeof PLATFORMS.github} platform @param {Api.Issuer} issuer @param {string} repository @param {string} branch */
-function showWorkflow(platform, issuer, repository, branch) {
-	const text = platform
-		.workflow({
-			registry: location.protocol === "https:" ? location.host : location.origin,
-			audience: issuer.audience,
-			image: `${location.host}/${repository.replace("*", "app").toLowerCase()}`,
-			branch,
-		})
-		.filter(Boolean)
-		.join("\n");
+/**
+ * Registers a repository unless it exists. Returns false if the user may not, because a site admin has no role in
+ * other accounts.
+ * @param {Api.Account} owner @param {string} name @param {Call} call
+ */
+async function register({login, type}, name, call) {
+	if (await call(`repos/${login}/${name}`).catch(nullIfNotFound)) return true;
+	if (type !== "Organization" && login !== (await session).user?.login) return false;
+	await call(type === "Organization" ? `orgs/${login}/repos` : "user/repos", {method: "POST", body: {name}});
+	return true;
+}
+
+/**
+ * Registers a repository, and returns a notice if its jobs cannot yet push to the package of the same name.
+ * @param {Api.Account} owner @param {string} name @param {Call} call
+ */
+async function prepareRepository(owner, name, call) {
+	const repository = `${owner.login}/${name}`,
+		image = repository.toLowerCase(),
+		packageName = name.toLowerCase(),
+		path = `${owner.type === "Organization" ? "orgs" : "users"}/${owner.login}/packages/container/${packageName}/access/actions`;
+	const search = new URLSearchParams({owner: owner.login, q: packageName, per_page: "100"});
+	const [registered, grants, listed] = await Promise.all([
+		register(owner, name, call).catch(() => false),
+		allPages(`${path}?per_page=100`, call).catch(() => null),
+		// This list includes the packages that the user cannot read. If it fails, the package may exist.
+		call(`admin/packages?${search}`).then(
+			({data}) => data.some((/** @type {Api.Package} */ one) => one.name === packageName),
+			() => true,
+		),
+	]);
+	const mayPush = grants?.some(one => one.repository.full_name.toLowerCase() === image && one.role !== "read") ?? !listed;
+	if (registered && mayPush) return null;
+	const commands = () =>
+		notice(
+			"warning",
+			el("p", null, texts.askOwner(owner.login, repository)),
+			!registered && command(`packhouse repo add ${repository}`),
+			!mayPush && command(`packhouse access grant ${image} write --actions ${name}`),
+		);
+	if (!registered || !grants) return commands();
+	const grant = () =>
+		call(`${path}/${repository}`, {method: "PUT", body: {role: "write"}}).then(
+			() => fill(place, notice("good", texts.granted(repository, image))),
+			error => fill(place, [el("p", {class: "wrong", role: "alert"}, error.message), commands()]),
+		);
+	/** @type {HTMLElement} */
+	const button = el("button", {type: "button", click: () => whileBusy(button, grant)}, texts.grant);
+	/** @type {HTMLElement} */
+	const place = el("div", null, notice("warning", el("p", null, texts.exists(repository, image)), button));
+	return place;
+}
+
+/** @param {typeof PLATFORMS.github} platform @param {Job} job @param {import("./core.js").Child} notices */
+function showWorkflow(platform, job, notices) {
+	const text = platform.workflow(job).join("\n");
 	const content = [
-		!issuer.enabled && notice("warning", texts.disabled),
-		el("p", null, texts.register(repository)),
-		el("p", null, texts.copyFiles),
+		notices,
+		el("p", null, texts.addFile(location.origin), " ", manualLink("ci-authentication.md")),
 		el("div", {class: "line"}, el("strong", null, platform.file), copyButton(`${text}\n`, texts.copy)),
-		el("pre", {tabindex: "0"}, text),
+		el("pre", {class: "file", tabindex: "0"}, text),
 	];
 	return new Promise(closed => {
-		showDialog(texts.done(platform.name), content, t.close, async () => null, {cancelled: () => closed(null)});
+		showDialog(texts.finish(platform.name), content, t.close, async () => null, {cancelled: () => closed(null)});
 	});
 }
 
 /**
  * Adds the rules to the platform's issuer, and creates the issuer if it does not exist.
- * @param {Api.Issuer[]} issuers @param {typeof import("./core.js").api} call
+ * @param {Api.Issuer[]} issuers @param {Call} call
  */
 export async function setUpCi(issuers, call) {
 	let kind = /** @type {keyof typeof PLATFORMS} */ ("github");
@@ -95,10 +177,18 @@ export async function setUpCi(issuers, call) {
 		source = input("ci-source", {pattern: "([\\w.\\-]+\\/)+[\\w.\\-]+|[\\w.\\-]+\\/\\*", title: texts.sourceWhy}),
 		id = input("ci-id", {pattern: "\\d+", inputmode: "numeric", title: texts.idRule}),
 		target = input("ci-target", {required: false, pattern: "[\\w\\-]+\\/[\\w.\\-]+", title: texts.targetWhy}),
+		names = input("ci-names", {pattern: "\\s*\\w[\\w.\\-,，、\\s]*", title: texts.namesWhy}),
+		namesField = field(texts.names, names, texts.namesWhy),
 		branch = input("ci-branch", {value: "main", pattern: "[\\w.\\-\\/]+", title: texts.branchRule}),
 		idHint = el("p", {class: "hint"}, texts.idWhy[kind]);
-	// Repositories in the registry have no subgroups, so a deeper path needs another name.
-	source.addEventListener("input", () => Object.assign(target, {required: source.value.split("/").length > 2}));
+	const isPattern = () => !target.value && source.value.endsWith("*");
+	const update = () => {
+		// Repositories in the registry have no subgroups, so a deeper path needs another name.
+		target.required = source.value.split("/").length > 2;
+		namesField.hidden = names.disabled = !isPattern();
+	};
+	for (const one of [source, target]) one.addEventListener("input", update);
+	update();
 	const platforms = choice(
 		texts.platform,
 		Object.entries(PLATFORMS).map(([key, {name}]) => [key, name]),
@@ -115,18 +205,28 @@ export async function setUpCi(issuers, call) {
 			issuer = url.value.trim().replace(/\/+$/, ""),
 			old = issuers.find(one => one.issuer === issuer),
 			match = {[claims.id]: id.value, [claims.path]: source.value},
-			repository = target.value || `{${claims.path}}`;
+			repository = target.value || `{${claims.path}}`,
+			[login, name] = (target.value || source.value).split("/"),
+			owner = (await call(`users/${login}`).catch(nullIfNotFound))?.data;
+		if (!owner?.login) throw fieldError(target.id, texts.noOwner(login));
 		// Another site admin may have changed the rules since the page was loaded.
 		const rules = mergeRules(
 			old ? (await call(`admin/issuers/${old.id}`)).data.rules : [],
 			{match: {...match, [claims.ref]: [`refs/heads/${branch.value}`, "refs/tags/v*"]}, repository, packages: "write"},
 			{match, repository, packages: "read"},
 		);
-		return old
+		const {data} = await (old
 			? call(`admin/issuers/${old.id}`, {method: "PATCH", body: {rules}})
-			: call("admin/issuers", {method: "POST", body: {issuer, audience: location.host, rules}});
+			: call("admin/issuers", {method: "POST", body: {issuer, audience: location.host, rules}}));
+		/** @type {import("./core.js").Child[]} */
+		const notices = [!data.enabled && notice("warning", texts.disabled)];
+		for (const one of isPattern() ? new Set(splitList(names.value)) : [name])
+			notices.push(await prepareRepository(owner, one, call));
+		if (isPattern()) notices.push(el("p", null, texts.others(owner.login)));
+		const image = isPattern() ? null : `${owner.login}/${name}`.toLowerCase();
+		return {job: {audience: data.audience, name: image, branch: branch.value}, notices};
 	};
-	const {data} = await showDialog(
+	const {job, notices} = await showDialog(
 		texts.title,
 		[
 			el("p", null, texts.why),
@@ -135,10 +235,11 @@ export async function setUpCi(issuers, call) {
 			field(texts.source, source, texts.sourceWhy),
 			field(texts.id, id, idHint),
 			field(texts.target, target, texts.targetWhy),
+			namesField,
 			field(texts.branch, branch, texts.branchWhy),
 		],
 		t.save,
 		save,
 	);
-	return showWorkflow(PLATFORMS[kind], data, target.value || source.value, branch.value);
+	return showWorkflow(PLATFORMS[kind], job, notices);
 }

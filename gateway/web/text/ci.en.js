@@ -18,10 +18,21 @@ const texts = {
 	targetWhy: "OWNER/NAME. Leave empty if the name is the same as on the platform.",
 	branch: "Branch that can push",
 	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull.",
-	done: (/** @type {string} */ platform) => `${platform} is set up`,
+	names: "Repositories to register",
+	namesWhy: "Names without the owner, such as web, api. Only the jobs of registered repositories can log in.",
+	noOwner: (/** @type {string} */ owner) =>
+		`This registry has no organization or user named ${owner}. Create it first, or enter a repository of another owner here.`,
+	finish: (/** @type {string} */ platform) => `Finish setting up ${platform}`,
 	disabled: "This identity provider is disabled. Jobs cannot log in until you enable it.",
-	register: (/** @type {string} */ repository) =>
-		`In this registry, a job acts on behalf of the repository ${repository}. The job can log in only if that repository is registered on the owner's Repositories tab. The job can create packages, and can use existing packages that list the repository under “Manage Actions access”.`,
-	copyFiles: "Copy the directory deploy/ci from Packhouse's source code into your repository, and add this file:",
+	exists: (/** @type {string} */ repository, /** @type {string} */ name) =>
+		`The package ${name} already exists, and the jobs of ${repository} cannot push to it.`,
+	grant: "Grant write access",
+	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `The jobs of ${repository} can now push to ${name}.`,
+	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
+		`You could not complete the setup of ${repository}. Unless that is already done, someone who manages ${owner} must run:`,
+	others: (/** @type {string} */ owner) =>
+		`The same file works in each repository. To add another one, repeat this setup or run “packhouse repo add ${owner}/NAME”.`,
+	addFile: (/** @type {string} */ url) =>
+		`Add this file to a repository that has a Dockerfile. The runner must be able to reach ${url}, and Docker must trust that address.`,
 	copy: "Copy workflow",
 };

@@ -18,10 +18,18 @@ const texts = {
 	targetWhy: "OWNER/NAME。如果与平台上的名称相同，请留空。",
 	branch: "可以推送的分支",
 	branchWhy: "此分支以及以 v 开头的标签上的作业可以推送，其他作业只能拉取。",
-	done: (/** @type {string} */ platform) => `${platform} 已设置完成`,
+	names: "要注册的代码仓库",
+	namesWhy: "不含所有者的名称，例如 web, api。只有已注册代码仓库的作业才能登录。",
+	noOwner: (/** @type {string} */ owner) => `本镜像仓库中没有名为 ${owner} 的组织或用户。请先创建，或在此输入其他所有者的代码仓库。`,
+	finish: (/** @type {string} */ platform) => `完成 ${platform} 的设置`,
 	disabled: "此身份提供商已禁用。启用之前，作业无法登录。",
-	register: (/** @type {string} */ repository) =>
-		`作业代表 ${repository} 操作，该代码仓库必须已在其所有者的“代码仓库”页注册。作业可以创建软件包，也可以使用已向该代码仓库授予 Actions 权限的软件包。`,
-	copyFiles: "将 Packhouse 源代码中的 deploy/ci 目录复制到您的代码仓库，并添加以下文件：",
+	exists: (/** @type {string} */ repository, /** @type {string} */ name) => `软件包 ${name} 已存在，${repository} 的作业无法向其推送。`,
+	grant: "授予写入权限",
+	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `${repository} 的作业现在可以向 ${name} 推送。`,
+	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
+		`您未能完成 ${repository} 的设置。如果尚未完成，${owner} 的管理者必须运行：`,
+	others: (/** @type {string} */ owner) =>
+		`同一文件适用于每个代码仓库。如需添加其他代码仓库，请重复此设置，或运行“packhouse repo add ${owner}/NAME”。`,
+	addFile: (/** @type {string} */ url) => `将此文件添加到含有 Dockerfile 的代码仓库。运行器必须能够访问 ${url}，且 Docker 必须信任该地址。`,
 	copy: "复制工作流",
 };

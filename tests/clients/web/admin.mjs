@@ -86,10 +86,9 @@ await tests({
 				assert.equal(await page.locator(`tbody span.name:has-text('${org}/web')`).count(), 1);
 				assert.equal(await page.locator(`tbody a.name:has-text('${admin}/own')`).count(), 1);
 
-				const audience = given.url.startsWith("http:") ? "aud: " : 'PACKHOUSE: "localhost:';
-				for (const [platform, source, target, workflow] of [
-					["GitHub Actions", `${org}/*`, "", /uses: \.\/deploy\/ci/],
-					["GitLab CI", "group/sub/api", `${org}/api`, new RegExp(`extends: \\.packhouse[^]*${audience}`)],
+				for (const [platform, source, more, value] of [
+					["GitHub Actions", `${org}/*`, "#ci-names", "api"],
+					["GitLab CI", "group/sub/api", "#ci-target", `${org}/api`],
 				]) {
 					await go(page, "/admin/issuers");
 					await page.click("text=Set up CI");
@@ -97,9 +96,9 @@ await tests({
 					await page.fill("#issuer", given.issuer);
 					await page.fill("#ci-source", source);
 					await page.fill("#ci-id", "4242");
-					await page.fill("#ci-target", target);
+					await page.fill(more, value);
 					await page.click(SUBMIT);
-					assert.match(await words(page, "dialog pre"), workflow);
+					await page.waitForSelector("dialog pre");
 					await submitAndLoad(page);
 				}
 				assert.match(await words(page, "tbody"), /4 rules/);
@@ -121,6 +120,7 @@ await tests({
 				await page.click("text=Set up CI");
 				await page.fill("#issuer", given.issuer);
 				await page.fill("#ci-source", `${org}/*`);
+				await page.fill("#ci-names", "api");
 				await page.fill("#ci-id", "4242");
 				await page.click(SUBMIT);
 				await page.waitForSelector("dialog pre");
@@ -160,7 +160,7 @@ await tests({
 				await submitAndLoad(page);
 				assert.equal(await words(page, "tr:has-text('production') [data-label='Kubernetes pulls']"), "1 rule");
 			},
-			{login: admin, refused: invalid},
+			{login: admin, refused: answer => invalid(answer) || answer.url().endsWith(`/orgs/${org}/repos`)},
 		);
 	},
 
