@@ -144,7 +144,7 @@ async function prepareRepository(owner, name, call) {
 			() => fill(place, notice("good", texts.granted(repository, image))),
 			error => fill(place, [el("p", {class: "wrong", role: "alert"}, error.message), commands()]),
 		);
-	/** @type {HTMLElement} */
+	/** @type {HTMLButtonElement} */
 	const button = el("button", {type: "button", click: () => whileBusy(button, grant)}, texts.grant);
 	/** @type {HTMLElement} */
 	const place = el("div", null, notice("warning", el("p", null, texts.exists(repository, image)), button));
