@@ -60,6 +60,14 @@ int await_account_rename(struct metadb *db, const struct actor *who, int64_t acc
 		answer, 3);
 }
 
+int await_login_retired(struct metadb *db, const char *login)
+{
+	return await_db_bool(db, DB_READ("SELECT EXISTS (SELECT FROM public_login l "
+					 "JOIN account a ON a.id = l.account_id "
+					 "WHERE l.login = $1 AND a.deleted_at IS NOT NULL)",
+					 login));
+}
+
 int await_login_release(struct metadb *db, struct arena *a, const struct actor *who,
 			const char *login, json_t **out)
 {

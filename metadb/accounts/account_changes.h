@@ -21,6 +21,8 @@ int await_profile_set(struct metadb *db, const struct actor *who, int64_t accoun
  */
 int await_account_rename(struct metadb *db, const struct actor *who, int64_t account,
 			 const char *login) MUST_CHECK;
+/* Returns 1 if the login belonged to a deleted account that had public packages, or 0. */
+int await_login_retired(struct metadb *db, const char *login) MUST_CHECK;
 /* The row of login_release() in schema/functions/accounts.sql. */
 int await_login_release(struct metadb *db, struct arena *a, const struct actor *who,
 			const char *login, json_t **out) MUST_CHECK;

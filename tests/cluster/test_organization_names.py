@@ -150,6 +150,19 @@ def test_rename_keeps_the_former_name(cluster, owner):
     owner.do("DELETE", f"orgs/{longest}")
 
 
+def test_retired_name_is_explained(cluster, owner):
+    name = f"{owner.login}-retired"
+    ok(create(cluster, owner, name), 201)
+    owner.registry().push_image(f"{name}/app", "v1", [b"a layer"])
+    owner.do("PUT", f"orgs/{name}/packages/container/app/visibility", {"visibility": "public"})
+    assert create(cluster, owner, name).json()["message_code"] == "value_taken"
+    owner.do("DELETE", f"orgs/{name}")
+    for response in (create(cluster, owner, name), rename(cluster, "public", name),
+                     cluster.admin("POST", "admin/users", {"login": name})):
+        invalid(response, "login", "already_exists")
+        refused(response, 422, "is retired, because a deleted account")
+
+
 def test_name_and_mirror_host_exclude_each_other(cluster, owner):
     host, server, org = (f"{owner.login}.{word}.test" for word in ("host", "server", "org"))
 

@@ -165,7 +165,8 @@ void org_remove(void)
 
 	rehearse("DELETE", path, NULL);
 	confirm(get(path),
-		"The organization %s and all of its packages will be permanently deleted.",
+		"The organization %s and all of its packages will be permanently deleted. "
+		"If it has ever had public packages, its name can never be used again.",
 		operand(0));
 	show_result(request("DELETE", path, NULL), "deleted %s", operand(0));
 }

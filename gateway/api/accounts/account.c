@@ -50,6 +50,13 @@ const char *api_account_login(struct request *rq, const json_t *body, const char
 
 int api_account_login_taken(struct request *rq, const char *resource, const char *login)
 {
+	if (await_login_retired(rq->worker->metadb, login) == 1)
+		return api_json_refuse(
+			rq, resource, "login", "already_exists",
+			"[name_retired] is retired, because a deleted account with this name "
+			"had public packages, and clients that still pull them must not get "
+			"another owner's images. Site administrators cannot release it; choose "
+			"another name");
 	if (strchr(login, '.') == NULL)
 		return api_json_invalid(rq, resource, "login", "already_exists");
 	return api_json_refuse(

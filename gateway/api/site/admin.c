@@ -38,7 +38,7 @@ int api_admin_user_create(struct request *rq)
 	if (rc == EMAIL_TAKEN)
 		return api_json_invalid(rq, "User", "email", "already_exists");
 	if (rc == ERR_CONFLICT)
-		return api_json_invalid(rq, "User", "login", "already_exists");
+		return api_account_login_taken(rq, "User", wanted.login);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a user");
 	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));

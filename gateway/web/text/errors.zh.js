@@ -127,6 +127,7 @@ const messages = {
 	mirror_admin_required: "此缓存正被镜像源使用，只有站点管理员可以修改其地址、路径或 CA 证书。",
 	mirror_name_is_registry: "这是镜像仓库自己的主机名。请为镜像源使用单独的名称。",
 	name_reserved: "此名称属于已重命名或已转移的软件包。请使用其他名称。",
+	name_retired: "此名称已永久停用：使用过它的账户已被删除，且曾有公开软件包，仍在拉取的客户端不应获得其他所有者的镜像。站点管理员也无法释放此名称，请使用其他名称。",
 	new_owner_invalid: "请输入您自己的用户名或组织的名称。",
 	not_member: "{login} 不是组织 {organization} 的成员。",
 	not_scannable: "此版本不是镜像，无法扫描。",

@@ -1,8 +1,8 @@
 // Links and searches lead to the pages of organizations with reserved and dotted names.
 import assert from "node:assert/strict";
-import {given, go, open, tests} from "./client.mjs";
+import {given, go, open, tests, words} from "./client.mjs";
 
-const {login, names} = given;
+const {login, names, retired} = given;
 
 await tests({
 	async "an image reference opens its package, which links to the organization's overview"() {
@@ -18,6 +18,25 @@ await tests({
 				}
 			},
 			{login},
+		);
+	},
+
+	async "the deletion warns that a name may be retired, and the form explains a retired name"() {
+		await open(
+			async page => {
+				await go(page, `/organizations/${retired}/settings/profile`);
+				await page.click("text=Delete organization…");
+				assert.match(await words(page, "dialog"), /name can never be used again/);
+				await page.fill("dialog input", retired);
+				await page.click("dialog [type=submit]");
+				await page.waitForURL("/");
+				await go(page, "/admin/organizations");
+				await page.click("button:has-text('New organization')");
+				await page.fill("#org-login", retired);
+				await page.click("dialog [type=submit]");
+				assert.match(await words(page, "dialog .at-field"), /This value is retired, because/);
+			},
+			{login, refused: response => response.status() === 422},
 		);
 	},
 });
