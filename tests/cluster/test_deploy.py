@@ -325,6 +325,30 @@ def test_ctrl_c_is_reported_as_an_interruption(cluster, folder, tmp_path, phase)
     assert up.returncode == 130 and output.endswith("was interrupted; run it again to continue\n"), output
 
 
+def test_build_directory_is_remembered_until_the_source_changes(cluster, tmp_path):
+    def up(*options):
+        return run(tmp_path / "deploy/packhouse", "--dir", cluster.dir, "up", "--no-install", *options)
+
+    shutil.copytree(ROOT / "deploy", tmp_path / "deploy")
+    (tmp_path / "CMakeLists.txt").write_text("message(FATAL_ERROR)", encoding="ascii")
+    up("--build-dir", cluster.build_dir, "--no-build")
+    up("--build-dir", cluster.dir / "bin", "--no-build")  # as a backup or a restore does
+    assert f"using the programs in {cluster.build_dir}" in up("--unset", "gateway.blob_max")
+    (tmp_path / "CMakeLists.txt").touch()
+    up("--no-build")
+    with pytest.raises(Failed, match=f"building the programs.*{tmp_path}/build/release"):
+        up()
+
+    # A directory that was configured for this clone is built again.
+    (tmp_path / "own").mkdir()
+    for name in "gateway", "storage", "metadb", "deploy":
+        (tmp_path / "own" / name).symlink_to(cluster.build_dir / name)
+    (tmp_path / "own/CMakeCache.txt").write_text(f"CMAKE_HOME_DIRECTORY:INTERNAL={tmp_path}\n", encoding="utf-8")
+    up("--build-dir", tmp_path / "own", "--no-build")
+    with pytest.raises(Failed, match=f"building the programs.*{tmp_path}/own"):
+        up()
+
+
 def test_in_the_foreground_what_dies_is_named(cluster):
     up = start_up(*(word for word in cluster.common if word != "--detach"))
     read_until("following the logs", up)

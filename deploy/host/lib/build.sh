@@ -10,6 +10,30 @@ provider_path=deploy/client/packhouse-credential-provider # only for images and 
 program_paths=(gateway/packhouse-gateway storage/packhouse-storage metadb/packhouse-metadb "$client_path")
 configure_options=() # for cmake, beside the usual ones
 
+# recall_build_dir: without --build-dir, selects the directory that this clone last used for the registry. Programs that
+# were built elsewhere cannot be rebuilt there, so they are used only until the source changes, as after `git pull`.
+# DIR/.build is a file of its own, because earlier releases reject unknown lines in packhouse.options.
+recall_build_dir() {
+	local clone last changed
+	[ -z "$build_dir" ] && { read -r clone && read -r last; } 2>/dev/null <"$dir/.build" &&
+		[ "$clone" = "$root" ] || return 0
+	if grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$root" "$last/CMakeCache.txt"; then
+		build_dir=$last
+	elif [[ -x $last/${program_paths[0]} || -x $last/packhouse-gateway ]]; then
+		changed=$(find "$root"/{CMakeLists.txt,deploy,gateway,metadb,proto,storage} -type f \
+			-newer "$dir/.build" -print -quit 2>/dev/null)
+		[[ -z $changed || $want_build = no ]] || return 0
+		say "using the programs in $last again; to build them from this clone, pass --build-dir"
+		build_dir=$last want_build=no keeps_build_record=yes
+	fi
+}
+
+# remember_build_dir: backups and restores restart the registry from DIR/bin, which is not the operator's choice
+remember_build_dir() {
+	has_source && [[ -z ${keeps_build_record-} && $build_dir != "$dir/bin" ]] || return 0
+	printf '%s\n' "$root" "$build_dir" | install_file "$dir/.build" 0644 "$caller"
+}
+
 # settle_programs: in a folder where they are installed, or where another registry runs them, they are side by side
 # shellcheck disable=SC2154 # deploy/up sets want_build
 settle_programs() {

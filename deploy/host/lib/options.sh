@@ -54,7 +54,7 @@ a rolling restart, without failing a push or pull.
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off (they must leave first)
   --set KEY=VALUE  change a setting; repeatable; for a database URL, the value - reads standard input
   --unset KEY      reset a setting to its default
-  --build-dir DIR  build directory (default: build/release)
+  --build-dir DIR  build directory (default: that of the previous run, or build/release)
   --no-build       use the programs that are already in the build directory
   --no-install     do not install missing Debian packages
   --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
