@@ -185,8 +185,9 @@ int web_manual_get(struct request *rq)
 	const char *name = request_param_maybe(rq, "name");
 	const struct web_asset *asset;
 
-	if (name == NULL) {
-		reply_header(rq, "Location", "/docs/README.md");
+	if (name == NULL || web_asset_find(manual_assets, arena_printf(rq->arena, "%s.md.json",
+								       name)) != NULL) {
+		reply_header(rq, "Location", "/docs/%s.md", name ?: "README");
 		return reply_bytes(rq, 303, "text/html; charset=utf-8", "", 0);
 	}
 	if (strstr(name, ".md") != NULL &&

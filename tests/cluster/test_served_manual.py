@@ -60,6 +60,8 @@ def test_files_are_compressed_and_revalidated(get):
     assert (image.headers["Content-Type"], image.content) == ("image/png", (DOCS / "dashboard.png").read_bytes())
     for path in ("/docs", "/docs/"):
         assert ok(get(path), 200).url.endswith("/docs/README.md")
+    for name in ("settings", "api/tags"):
+        assert ok(get(f"/docs/{name}"), 200).url.endswith(f"/docs/{name}.md")
     for name in ("api/missing", "search", "operations.c", "api"):
         ok(get(f"/docs/{name}"), 404)
 
