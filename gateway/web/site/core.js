@@ -127,8 +127,11 @@ const SPANS = [
 	["minute", 60],
 ];
 
-/** 3 hours ago, with the exact time in its title. @param {string} text @param {"short" | "long"} [style] */
-export function ago(text, style = "long") {
+/**
+ * 3 hours ago, with the exact time in its title.
+ * @param {string} text @param {"short" | "long"} [style] @param {string} [recent] the text for the last minute
+ */
+export function ago(text, style = "long", recent = t.now) {
 	const time = new Date(text),
 		seconds = (time.getTime() - Date.now()) / 1000;
 	const words = new Intl.RelativeTimeFormat(language, {numeric: "auto", style});
@@ -137,7 +140,7 @@ export function ago(text, style = "long") {
 	return el(
 		"time",
 		{datetime: text, title: time.toLocaleString(language, {dateStyle: "full", timeStyle: "long"})},
-		span ? words.format(Math.round(seconds / span[1]), span[0]) : t.now,
+		span ? words.format(Math.round(seconds / span[1]), span[0]) : recent,
 	);
 }
 

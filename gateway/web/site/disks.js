@@ -71,7 +71,7 @@ function nodeRow(node, known) {
 			"td",
 			null,
 			known && node.heard ? badge(h.answers, "good", "done") : badge(known ? h.unreachable : h.unknown, "warning", "warning"),
-			known && !node.heard && el("span", {class: "about"}, h.silentSince, ago(new Date(Date.now() - node.silent_seconds * 1000).toISOString(), "short")),
+			known && !node.heard && el("span", {class: "about"}, h.silentSince, ago(new Date(Date.now() - node.silent_seconds * 1000).toISOString(), "short", t.underMinuteAgo)),
 		),
 		el("td", {"data-label": h.zone}, el("bdi", null, node.zone)),
 		el(

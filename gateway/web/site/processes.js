@@ -1,6 +1,6 @@
 // The tiles and the table of processes on /admin, and the tile of the last backup.
 import {tile} from "./chart.js";
-import {ago, badge, el, table} from "./core.js";
+import {ago, badge, el, t, table} from "./core.js";
 
 /** @typedef {Exclude<Api.RegistryProcess["kind"], "standby">} Kind */
 
@@ -48,7 +48,7 @@ function processRow({kind, name, host, state, version, started_at, seen_at}) {
 		null,
 		el("td", {class: "wide"}, el("span", {class: "name"}, texts.kinds[kind]), " ", el("bdi", null, name)),
 		el("td", {class: "wraps", "data-label": texts.host}, host !== name && host && el("bdi", null, host)),
-		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "about"}, texts.seen, ago(seen_at, "short"))),
+		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "about"}, texts.seen, ago(seen_at, "short", t.underMinuteAgo))),
 		el("td", {"data-label": texts.version}, version),
 		el("td", {class: "time", "data-label": texts.started}, started_at && ago(started_at, "short")),
 	);

@@ -32,6 +32,7 @@ const t = {
 	accountPages: words({profile: "Profile", security: "Password and sessions", tokens: "Tokens", repositories: "Repositories", storage: "Storage", retention: "Retention", policy: "Pull policy", hooks: "Webhooks", remotes: "Caches and replication", access: "Effective access", delegations: "Delegated access", deleted: "Deleted packages"}),
 	close: "Close",
 	now: "just now",
+	underMinuteAgo: "less than a minute ago",
 	pages: "Pages",
 	newest: "Newest",
 	older: "Older",

@@ -29,6 +29,7 @@ const t = {
 	accountPages: words({profile: "个人资料", security: "密码和登录会话", tokens: "令牌", repositories: "代码仓库", storage: "存储", retention: "保留策略", policy: "拉取策略", hooks: "Webhook", remotes: "缓存与复制", access: "有效访问权限", delegations: "委托的访问权限", deleted: "已删除的软件包"}),
 	close: "关闭",
 	now: "刚刚",
+	underMinuteAgo: "不到 1 分钟前",
 	pages: "分页",
 	newest: "最新",
 	older: "更早",

@@ -29,7 +29,7 @@ const h = {
 	},
 	dismissed: "Dismissed",
 	checkedAt: "Checked at ",
-	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not reporting.`,
+	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not responding.`,
 	rebuild: "Rebuild and rebalancing",
 	rebuilt: (/** @type {number} */ percent, /** @type {string} */ copied, /** @type {string} */ left) =>
 		`${percent}% done: ${copied} copied, about ${left} left. `,

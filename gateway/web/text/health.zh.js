@@ -28,7 +28,7 @@ const h = {
 	},
 	dismissed: "已忽略",
 	checkedAt: "检查时间：",
-	silent: (/** @type {number} */ n) => `${n} 个进程未上报。`,
+	silent: (/** @type {number} */ n) => `${n} 个进程无响应。`,
 	rebuild: "重建与再平衡",
 	rebuilt: (/** @type {number} */ percent, /** @type {string} */ copied, /** @type {string} */ left) =>
 		`已完成 ${percent}%：已复制 ${copied}，剩余约 ${left}。`,

@@ -27,12 +27,13 @@ await tests({
 				await go(page, "/admin");
 				assert.match(await words(page), /needs attention[^]*daemon_unreachable\s+storage-2 is unreachable/);
 				assert.match(await words(page, ".tiles"), /PostgreSQL \d[^]*Storage daemons\s+[01] of 2 online[^]*Last backup\s+None/);
+				assert.doesNotMatch(await words(page), /Last seen just now|not reporting/);
 				assert.match(await words(page, "#storage"), /All layers have 1 of 2 replicas/);
 				assert.match(await words(page), /The fullest disk is 0% full[^]*\b0% of 1/);
 				const readAt = () => page.getAttribute(".health time", "datetime"),
 					first = await readAt();
 
-				const processes = [{kind: "gateway", name: "gone", state: "silent"}];
+				const processes = [{kind: "gateway", name: "gone", state: "silent", seen_at: new Date(Date.now() - 16000)}];
 				await page.route(STATUS, route => route.fulfill({json: {stale: false, problems: [], processes}}));
 				await page.click("#disks summary");
 				await page.evaluate(() => Object.defineProperty(document, "hidden", {value: true, configurable: true}));
@@ -40,7 +41,8 @@ await tests({
 				assert.equal(await readAt(), first);
 				await page.evaluate(() => delete document.hidden && document.dispatchEvent(new Event("visibilitychange")));
 				await page.waitForSelector("text=0 of 1 online");
-				assert.match(await words(page, ".health"), /No problems found\s+1 process is not reporting/);
+				assert.match(await words(page, ".health"), /No problems found\s+1 process is not responding/);
+				assert.doesNotMatch(await words(page), /Last seen just now/);
 				assert.equal(await page.locator("#disks [open] > summary:focus").count(), 1);
 				assert.notEqual(await readAt(), first);
 
