@@ -444,6 +444,12 @@ bool node_writable(const struct node *n)
 	return n->up && has_room(n);
 }
 
+void node_note_full(struct node *n)
+{
+	n->state |= WIRE_FULL;
+	count_gain(n);
+}
+
 bool node_awaited(const struct node *n, int64_t now_ms)
 {
 	return now_ms < n->awaited_ms && has_room(n);

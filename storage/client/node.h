@@ -112,6 +112,8 @@ bool node_renew(struct node *n, int64_t now_ms);
  * up. */
 bool node_bulk_up(struct node *n);
 bool node_writable(const struct node *n);
+/* It has rejected a write for lack of space, and counts as full until its next pong. */
+void node_note_full(struct node *n);
 /* It has fallen silent, and may answer again at any moment. */
 bool node_awaited(const struct node *n, int64_t now_ms);
 bool node_lagging(const struct node *n);

@@ -195,6 +195,8 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 	} else {
 		c->state = fell_silent(p, c) ? COPY_IDLE : COPY_FAILED;
 		note_failure(p, rc);
+		if (rc == ERR_FULL)
+			node_note_full(client_node(p->client, c->node));
 		metric_inc(M_STORE_PUT_FAILED);
 		if (rc != ERR_STALE_EPOCH && rc != ERR_PEER_GONE)
 			log_warn("cannot write a replica",

@@ -80,9 +80,11 @@ def test_disks_filled_by_pushes_are_emptied_by_deletes(cluster, disks, user):
     for count in range(64):
         data = random_bytes(1 << 20)
         name = f"{user.login}/fills-{count}"
-        if push(registry, name, data).status_code == 503:
+        response = push(registry, name, data)
+        if response.status_code == 503:
             break
         pushed[name] = data
+    assert "no space left on device" in response.text
     assert 10 < len(pushed) < 64
     assert all(disk.room() > 0 for disk in disks)
     for name, data in pushed.items():
