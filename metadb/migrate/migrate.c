@@ -253,10 +253,13 @@ static int migrate(struct session *s)
 		rc = check_requirements(s, &d);
 	if (rc < 0)
 		return rc;
+	if (!d.is_new && d.version > schema_changes[schema_changes_count - 1].version)
+		return 0; /* migrated by a newer release; keep its functions */
+	rc = session_wait_for_standby(s);
+	if (rc < 0)
+		return rc;
 	if (d.is_new)
 		return create_schema(s);
-	if (d.version > schema_changes[schema_changes_count - 1].version)
-		return 0; /* migrated by a newer release; keep its functions */
 	rc = run_changes(s, &d, false);
 	if (rc == 0)
 		rc = replace_functions(s);

@@ -4,6 +4,7 @@
  */
 #include "metadb/migrate/session.h"
 
+#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,8 +30,15 @@
 	"AND l.mode = 'ShareUpdateExclusiveLock' AND l.pid <> pg_backend_pid()) "            \
 	"THEN '1500ms' ELSE '200ms' END, true)"
 
-#define PAUSE_SECONDS  1
-#define RETRY_LIMIT_MS (10 * 60 * 1000)
+/* Like commits_would_hang(), which an empty database lacks. */
+#define NO_STANDBY_SQL                                                                      \
+	"SELECT WHERE current_setting('synchronous_standby_names') <> '' "                  \
+	"AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT EXISTS " \
+	"(SELECT FROM pg_stat_replication WHERE sync_state IS DISTINCT FROM 'async')"
+
+#define COMMIT_LIMIT_SECONDS 30
+#define PAUSE_SECONDS	     1
+#define RETRY_LIMIT_MS	     (10 * 60 * 1000)
 
 /* A result in addition to those of err.h: the statement could not get a lock. */
 #define LOCK_FAILED 1
@@ -52,9 +60,8 @@ static bool is_lock_failure(const PGresult *res)
 	return state != NULL && (strcmp(state, "55P03") == 0 || strcmp(state, "40P01") == 0);
 }
 
-static int run(PGconn *pg, const char *what, const char *sql)
+static int take_result(PGconn *pg, const char *what, PGresult *res)
 {
-	PGresult *res = PQexec(pg, sql);
 	ExecStatusType status = PQresultStatus(res);
 	bool lock_failed = is_lock_failure(res);
 
@@ -63,6 +70,54 @@ static int run(PGconn *pg, const char *what, const char *sql)
 	    status == PGRES_EMPTY_QUERY) /* a script may consist of a comment */
 		return 0;
 	return lock_failed ? LOCK_FAILED : log_failure(pg, what);
+}
+
+static int run(PGconn *pg, const char *what, const char *sql)
+{
+	return take_result(pg, what, PQexec(pg, sql));
+}
+
+/* PostgreSQL applies no timeout to a commit. */
+static int commit(PGconn *pg, const char *what)
+{
+	struct pollfd fd = {.fd = PQsocket(pg), .events = POLLIN};
+	int rc;
+
+	if (!PQsendQuery(pg, "COMMIT"))
+		return log_failure(pg, what);
+	while (PQconsumeInput(pg) && PQisBusy(pg))
+		if (poll(&fd, 1, COMMIT_LIMIT_SECONDS * 1000) == 0) {
+			log_error(
+				"migration failed",
+				"at=\"%s\" text=\"a commit did not finish in %d seconds; check "
+				"the synchronous standbys and the disk of PostgreSQL, and try again\"",
+				what, COMMIT_LIMIT_SECONDS);
+			return ERR_UNAVAILABLE;
+		}
+	rc = take_result(pg, what, PQgetResult(pg));
+	PQclear(PQgetResult(pg)); /* the end of the response */
+	return rc;
+}
+
+int session_wait_for_standby(struct session *s)
+{
+	const char *what = "checking the standbys";
+
+	for (int waited = 0; waited < COMMIT_LIMIT_SECONDS; waited += PAUSE_SECONDS) {
+		PGresult *rows = session_rows(s, what, NO_STANDBY_SQL, NULL);
+		int rc = rows == NULL ? session_error(s) : PQntuples(rows);
+
+		PQclear(rows);
+		if (rc <= 0)
+			return rc;
+		sleep(PAUSE_SECONDS);
+	}
+	log_error(
+		"migration failed",
+		"at=\"%s\" text=\"commits wait for a synchronous standby, but none is connected; "
+		"start the standby or reset synchronous_standby_names, and try again\"",
+		what);
+	return ERR_UNAVAILABLE;
 }
 
 /* For statements that are not retried. */
@@ -197,7 +252,7 @@ static int try_transaction(struct session *s, const char *what, const char *cons
 		rc = run(s->pg, what, sql[i]);
 	if (rc == LOCK_FAILED)
 		return run(s->pg, what, "ROLLBACK") < 0 ? ERR_UNAVAILABLE : LOCK_FAILED;
-	return rc < 0 ? rc : run(s->pg, what, "COMMIT");
+	return rc < 0 ? rc : commit(s->pg, what);
 }
 
 int session_transaction(struct session *s, const char *what, const char *const *sql,

@@ -123,6 +123,16 @@ def test_blocked_writes_are_named_and_heartbeats_are_unknown(cluster, setting, v
         wait_for_no_problem(cluster, code)
 
 
+def test_up_names_a_missing_synchronous_standby(cluster):
+    with server_setting(cluster, "synchronous_standby_names", "gone"):
+        cluster.kill("metadb")
+        with pytest.raises(Failed, match="commits wait for a synchronous standby"):
+            run(ROOT / "deploy/up", *cluster.common, timeout=600)
+        assert not cluster.query("SELECT FROM pg_stat_activity WHERE application_name LIKE '%%migrate%%' "
+                                 "AND wait_event = 'SyncRep'")
+    cluster.up()
+
+
 def test_frozen_worker_is_reported_but_a_stopped_gateway_is_not(cluster):
     worker = children_of(cluster.pid("gateway-2"))[0]
     os.kill(worker, signal.SIGSTOP)
