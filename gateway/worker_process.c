@@ -164,7 +164,7 @@ static void describe_readiness(struct worker *w, FILE *why)
 			store_client_nodes_up(w->store) > 0 || w->bucket != NULL
 				? CHANNEL_READS_ONLY
 				: "",
-			store_client_nodes_up(w->store));
+			store_client_map_nodes_up(w->store));
 	else if (store_client_full(w->store))
 		fprintf(why,
 			CHANNEL_READS_ONLY "no space left on the storage daemons' disks\n");

@@ -198,6 +198,21 @@ static void open_new(struct store_client *c, const struct cluster_node *nodes, s
 	}
 }
 
+static void mark_nodes_in_map(struct store_client *c)
+{
+	struct node *n;
+
+	TAILQ_FOREACH(n, &c->nodes, link)
+		n->in_map = false;
+	for (unsigned part = 0; c->map.table != NULL && part < PARTITIONS; part++) {
+		const uint16_t *row = map_row(&c->map, part);
+
+		for (unsigned i = 0; i < c->map.replicas + MAP_SPARES; i++)
+			if ((n = client_node(c, row[i])) != NULL)
+				n->in_map = true;
+	}
+}
+
 void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 			  const struct cluster_map *map, const struct cluster_node *nodes,
 			  size_t count)
@@ -213,6 +228,7 @@ void store_client_set_map(struct store_client *c, const char *cluster_uuid,
 	}
 	close_absent(c, nodes, count);
 	open_new(c, nodes, count);
+	mark_nodes_in_map(c);
 	c->reach_known = false;
 	if (newer) {
 		log_info("storage client switched to a new cluster map",
@@ -320,7 +336,17 @@ bool store_client_full(const struct store_client *c)
 
 bool store_client_quorum_up(const struct store_client *c)
 {
-	return is_quorum(c, store_client_nodes_up(c));
+	return is_quorum(c, store_client_map_nodes_up(c));
+}
+
+unsigned store_client_map_nodes_up(const struct store_client *c)
+{
+	unsigned up = 0;
+	struct node *n;
+
+	TAILQ_FOREACH(n, &c->nodes, link)
+		up += n->up && n->in_map;
+	return up;
 }
 
 unsigned store_client_nodes_up(const struct store_client *c)

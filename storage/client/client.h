@@ -86,4 +86,6 @@ bool store_client_awaits_key(const struct store_client *c);
 bool store_client_full(const struct store_client *c);
 /* Are enough nodes for a write up, full or not? For readiness: pulls go on with full disks. */
 bool store_client_quorum_up(const struct store_client *c);
+unsigned store_client_map_nodes_up(const struct store_client *c);
+/* Includes the nodes outside the map, which get no writes but can serve reads. */
 unsigned store_client_nodes_up(const struct store_client *c);

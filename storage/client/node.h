@@ -63,6 +63,7 @@ struct node {
 	int64_t awaited_ms;   /* it went down because it did not answer: until then it may only
 				 stand still */
 	bool up;
+	bool in_map;	   /* a member or spare of some partition */
 	bool rekeying;	   /* up, while the control link reconnects with a new key */
 	bool idle;	   /* up and unused, with no ping outstanding; it needs no ticks */
 	bool responded;	   /* to the last ping */

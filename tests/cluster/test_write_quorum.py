@@ -4,6 +4,7 @@ import os
 import signal
 
 import pytest
+import requests
 
 from harness.cluster import children_of
 from harness.extra_daemon import Beside
@@ -39,3 +40,5 @@ def test_daemon_outside_the_map_does_not_hide_a_lost_quorum(cluster):
         cluster.kill("storage-2")
         cluster.kill("storage-3")
         wait_for_problem(cluster, "write_quorum_lost")
+        assert "reads only: 1 storage daemons are reachable" in requests.get(
+            cluster.private("gateway-1") + "/readyz", timeout=60).text
