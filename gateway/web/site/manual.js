@@ -46,13 +46,20 @@ function navigation(contents) {
 }
 
 /**
- * Shows the sections that contain every word, also within other words, because Chinese has no spaces.
+ * Counts the matches of a word. An English word must start a word of the text, so that "SSO" does not find "processor".
+ * The scheme of a URL does not count. Other words match anywhere, because Chinese has no spaces.
+ * @param {string} text @param {string} word
+ */
+const count = (text, word) => text.split(/^[a-z]+$/.test(word) ? new RegExp(`(?<![a-z])${word}(?!://)`) : word).length - 1;
+
+/**
+ * Shows the sections that contain every word.
  * @param {string} query
  */
 async function search(query) {
-	const phrase = query.toLowerCase();
+	const phrase = query.toLowerCase().replaceAll("’", "'");
 	// Without its ending, "restore" also finds "restoring".
-	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|s)$/, "$1"));
+	const words = phrase.split(/\s+/).map(word => word.replace(/^([a-z]{4,}?)(e[ds]?|ing|(?<!http|ldap)s)$/, "$1"));
 	const pages = new Map();
 	const found = [];
 	for (const [href, original, ...parts] of await load("search")) {
@@ -63,7 +70,7 @@ async function search(query) {
 		const text = parts.join(" ");
 		const [heading, page, body] = [title, pages.get(file), text].map(one => one.toLowerCase());
 		const scores = words.map(
-			word => 8 * heading.includes(word) + 2 * page.includes(word) + Math.log2(body.split(word).length),
+			word => 8 * Math.sign(count(heading, word)) + 2 * Math.sign(count(page, word)) + Math.log2(count(body, word) + 1),
 		);
 		if (scores.includes(0)) continue;
 		const score = scores.reduce((sum, one) => sum + one) + (heading === phrase ? 20 : 4 * body.includes(phrase));

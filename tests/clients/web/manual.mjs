@@ -16,6 +16,7 @@ await tests({
 					["gateway.web_folder", /^gateway.web_folder/],
 					["Immutable TAGS", /^Immutable tags/],
 					["2FA", /^Two-factor sign-in/],
+					["Let’s Encrypt", /^Let's Encrypt/],
 					["许可证", /用标记描述镜像/],
 				]) {
 					await page.fill(".manual input", query);
@@ -24,6 +25,15 @@ await tests({
 					assert.match(await words(page, ".here"), target);
 				}
 				assert.deepEqual(await layoutFaults(page), []);
+				for (const [query, wanted, unrelated] of [
+					["SSO", /Requiring single sign-on/, /A former primary/],
+					["https", /TLS and networking › TLS/, /http2_connections/],
+				]) {
+					await page.goto(`/docs/README.md?q=${query}`, {waitUntil: "commit"});
+					await page.waitForSelector(".result");
+					assert.match(await words(page, ".manual"), wanted);
+					assert.doesNotMatch(await words(page, ".manual"), unrelated);
+				}
 			},
 			{fresh: true},
 		);
