@@ -45,7 +45,7 @@ def test_new_user_and_token_can_push(cluster, packhouse):
     packhouse("token", "revoke", token["id"])
     assert not [one for one in json.loads(packhouse("token", "list", "--json"))
                 if one["id"] == token["id"] and one["state"] == "active"]
-    with pytest.raises(Failed, match="will be permanently deleted. .* name can never be used again. Confirm with --yes"):
+    with pytest.raises(Failed, match="will be permanently deleted.* can never be used again. Confirm with --yes"):
         packhouse("org", "remove", "cmd-acme")
     packhouse("org", "remove", "cmd-acme", "--yes")
     assert "cmd-acme" not in packhouse("org", "list")

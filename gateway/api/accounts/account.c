@@ -48,7 +48,7 @@ const char *api_account_login(struct request *rq, const json_t *body, const char
 	return NULL;
 }
 
-int api_account_login_taken(struct request *rq, const char *resource, const char *login)
+int await_api_login_taken(struct request *rq, const char *resource, const char *login)
 {
 	if (await_login_retired(rq->worker->metadb, login) == 1)
 		return api_json_refuse(

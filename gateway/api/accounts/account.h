@@ -13,4 +13,4 @@
 const char *api_account_login(struct request *rq, const json_t *body, const char *resource,
 			      enum account_kind kind, int *status);
 /* Responds that an account cannot have the `login` of the body, which is in use or retired. */
-int api_account_login_taken(struct request *rq, const char *resource, const char *login);
+int await_api_login_taken(struct request *rq, const char *resource, const char *login);

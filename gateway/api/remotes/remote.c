@@ -71,8 +71,8 @@ int api_remote_list(struct request *rq)
 	return rc < 0 ? reply_failure(rq, rc, "listing remotes") : reply_page(rq, &page, found);
 }
 
-static int reply_refusal(struct request *rq, const struct remote_change *change,
-			 enum remote_refusal refusal)
+static int await_reply_refusal(struct request *rq, const struct remote_change *change,
+			       enum remote_refusal refusal)
 {
 	switch (refusal) {
 	case REMOTE_NOT_OWNER:
@@ -86,7 +86,7 @@ static int reply_refusal(struct request *rq, const struct remote_change *change,
 				      "[team_not_found] must be the slug of a team in this "
 				      "organization, or null");
 	case REMOTE_LOGIN_TAKEN:
-		return api_account_login_taken(rq, REMOTE_RESOURCE, change->organization);
+		return await_api_login_taken(rq, REMOTE_RESOURCE, change->organization);
 	case REMOTE_VISIBILITY_FORBIDDEN:
 		return api_json_wrong(rq, REMOTE_RESOURCE, "visibility",
 				      "[visibility_not_listed] must be one of the "
@@ -125,7 +125,7 @@ static int await_store_remote(struct request *rq, json_t *current, struct remote
 	rc = await_remote_set(rq->worker->metadb, rq->arena, &who, change);
 	if (rc < 0)
 		return api_failure(rq, rc, "storing a remote");
-	return rc > 0 ? reply_refusal(rq, change, (enum remote_refusal)rc) : 0;
+	return rc > 0 ? await_reply_refusal(rq, change, (enum remote_refusal)rc) : 0;
 }
 
 int api_remote_create(struct request *rq)

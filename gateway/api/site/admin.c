@@ -38,7 +38,7 @@ int api_admin_user_create(struct request *rq)
 	if (rc == EMAIL_TAKEN)
 		return api_json_invalid(rq, "User", "email", "already_exists");
 	if (rc == ERR_CONFLICT)
-		return api_account_login_taken(rq, "User", wanted.login);
+		return await_api_login_taken(rq, "User", wanted.login);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a user");
 	return api_json_reply(rq, 201, api_account_json(rq, a.row, true));
@@ -63,7 +63,7 @@ int api_admin_org_create(struct request *rq)
 	rc = await_organization_create(rq->worker->metadb, rq->arena, &who, login, name,
 				       login_fold(rq->arena, admin, strlen(admin)), &a);
 	if (rc == ERR_CONFLICT)
-		return api_account_login_taken(rq, "Organization", login);
+		return await_api_login_taken(rq, "Organization", login);
 	if (rc == ERR_NOT_FOUND)
 		return api_json_wrong(rq, "Organization", "admin",
 				      "[user_unavailable] must be the username of an "

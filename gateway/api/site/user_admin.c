@@ -151,7 +151,7 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 				      "The account's email address was changed");
 	rc = await_account_rename(rq->worker->metadb, &who, a.id, login);
 	if (rc == ERR_CONFLICT)
-		return api_account_login_taken(rq, resource, login);
+		return await_api_login_taken(rq, resource, login);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
