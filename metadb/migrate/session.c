@@ -87,11 +87,11 @@ static int commit(PGconn *pg, const char *what)
 		return log_failure(pg, what);
 	while (PQconsumeInput(pg) && PQisBusy(pg))
 		if (poll(&fd, 1, COMMIT_LIMIT_SECONDS * 1000) == 0) {
-			log_error(
-				"migration failed",
-				"at=\"%s\" text=\"a commit did not finish in %d seconds; check "
-				"the synchronous standbys and the disk of PostgreSQL, and try again\"",
-				what, COMMIT_LIMIT_SECONDS);
+			log_error("migration failed",
+				  "at=\"%s\" text=\"a commit did not finish in %d "
+				  "seconds; check the synchronous standbys and the disk of "
+				  "PostgreSQL, and try again\"",
+				  what, COMMIT_LIMIT_SECONDS);
 			return ERR_UNAVAILABLE;
 		}
 	rc = take_result(pg, what, PQgetResult(pg));
@@ -112,11 +112,11 @@ int session_wait_for_standby(struct session *s)
 			return rc;
 		sleep(PAUSE_SECONDS);
 	}
-	log_error(
-		"migration failed",
-		"at=\"%s\" text=\"commits wait for a synchronous standby, but none is connected; "
-		"start the standby or reset synchronous_standby_names, and try again\"",
-		what);
+	log_error("migration failed",
+		  "at=\"%s\" text=\"commits wait for a synchronous standby, but none is "
+		  "connected; start the standby or reset synchronous_standby_names, and "
+		  "try again\"",
+		  what);
 	return ERR_UNAVAILABLE;
 }
 
