@@ -21,6 +21,6 @@ int keeper_migrate(struct invocation *in)
 		return EXIT_FAILURE;
 	if (rc == 0)
 		rc = dry_run ? schema_migrate_plan(url, role, stdout)
-			     : schema_migrate(url, role);
+			     : schema_migrate(url, role, ms);
 	return rc >= 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -242,7 +242,7 @@ static int check_requirements(struct session *s, const struct database_state *d)
 	return rc > 0 ? ERR_PROTOCOL : rc;
 }
 
-static int migrate(struct session *s)
+static int migrate(struct session *s, int64_t wait_ms)
 {
 	struct database_state d;
 	int rc = read_state(s, &d);
@@ -255,7 +255,7 @@ static int migrate(struct session *s)
 		return rc;
 	if (!d.is_new && d.version > schema_changes[schema_changes_count - 1].version)
 		return 0; /* migrated by a newer release; keep its functions */
-	rc = session_wait_for_standby(s);
+	rc = session_wait_for_standby(s, wait_ms);
 	if (rc < 0)
 		return rc;
 	if (d.is_new)
@@ -272,14 +272,14 @@ static int migrate(struct session *s)
 	return rc < 0 ? rc : run_short(s, "recording the schema version", FINISH_SQL);
 }
 
-int schema_migrate(const char *url, const char *serving_role)
+int schema_migrate(const char *url, const char *serving_role, int64_t wait_ms)
 {
 	struct session s;
 	int rc = session_open(&s, url, true);
 
 	s.serving_role = serving_role;
 	if (rc == 0)
-		rc = migrate(&s);
+		rc = migrate(&s, wait_ms);
 	session_close(&s);
 	return rc;
 }

@@ -19,9 +19,10 @@ int schema_wait(const char *url, const char *standby_url, int64_t wait_ms);
 
 /*
  * Also succeeds if the database is current or newer. `serving_role` is the role of gateways and
- * keepers, or "" if they connect as the owner of the tables.
+ * keepers, or "" if they connect as the owner of the tables. `wait_ms` extends the wait for a
+ * synchronous standby.
  */
-int schema_migrate(const char *url, const char *serving_role);
+int schema_migrate(const char *url, const char *serving_role, int64_t wait_ms);
 
 /*
  * Prints what schema_migrate() would do, without writing to the database. Also returns

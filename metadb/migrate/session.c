@@ -6,6 +6,7 @@
 
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "proto/async/loop.h"
@@ -99,11 +100,12 @@ static int commit(PGconn *pg, const char *what)
 	return rc;
 }
 
-int session_wait_for_standby(struct session *s)
+int session_wait_for_standby(struct session *s, int64_t ms)
 {
 	const char *what = "checking the standbys";
 
-	for (int waited = 0; waited < COMMIT_LIMIT_SECONDS; waited += PAUSE_SECONDS) {
+	for (int64_t left = MAX(ms / 1000, COMMIT_LIMIT_SECONDS); left > 0;
+	     left -= PAUSE_SECONDS) {
 		PGresult *rows = session_rows(s, what, NO_STANDBY_SQL, NULL);
 		int rc = rows == NULL ? session_error(s) : PQntuples(rows);
 

@@ -27,8 +27,11 @@ void session_try(struct session *s, const char *url, bool writable, int64_t time
 int session_open(struct session *s, const char *url, bool lock);
 void session_close(struct session *s);
 
-/* Fails if a synchronous standby stays missing. A commit would block and keep its locks. */
-int session_wait_for_standby(struct session *s);
+/*
+ * Fails if a synchronous standby stays missing for 30 seconds, or for `ms` if that is longer.
+ * A commit would block and keep its locks.
+ */
+int session_wait_for_standby(struct session *s, int64_t ms);
 /* Runs one statement outside a transaction. It must not block other sessions. */
 int session_run(struct session *s, const char *what, const char *sql);
 /* Runs the statements in one transaction, retrying lock timeouts for ten minutes. */

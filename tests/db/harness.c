@@ -128,7 +128,7 @@ int h_setup(void **state)
 {
 	bool cloned = create_database("packhouse_template");
 
-	if ((!cloned && h_setup_empty(state) < 0) || schema_migrate(h_url, "") < 0)
+	if ((!cloned && h_setup_empty(state) < 0) || schema_migrate(h_url, "", 0) < 0)
 		return -1;
 	if (!cloned)
 		execute(getenv("PACKHOUSE_TEST_DATABASE_URL"),

@@ -17,7 +17,7 @@ static void several_at_once(void **state)
 		child[i] = fork();
 		assert_true(child[i] >= 0);
 		if (child[i] == 0)
-			_exit(schema_migrate(h_url, "") == 0 ? 0 : 1);
+			_exit(schema_migrate(h_url, "", 0) == 0 ? 0 : 1);
 	}
 	for (int i = 0; i < 4; i++) {
 		int status;
@@ -30,13 +30,13 @@ static void several_at_once(void **state)
 static void again_is_nothing(void **state)
 {
 	(void)state;
-	assert_int_equal(schema_migrate(h_url, ""), 0);
+	assert_int_equal(schema_migrate(h_url, "", 0), 0);
 }
 
 static void no_server_is_said(void **state)
 {
 	(void)state;
-	assert_int_equal(schema_migrate("postgresql:///x?host=/nonexistent", ""),
+	assert_int_equal(schema_migrate("postgresql:///x?host=/nonexistent", "", 0),
 			 ERR_UNAVAILABLE);
 }
 

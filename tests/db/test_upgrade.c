@@ -110,7 +110,7 @@ static void waiting_migration_does_not_block_other_sessions(void **state)
 	child = fork();
 	assert_true(child >= 0);
 	if (child == 0)
-		_exit(schema_migrate(h_url, "") == 0 ? 0 : 1);
+		_exit(schema_migrate(h_url, "", 0) == 0 ? 0 : 1);
 	h_run(await_others_proceed, NULL);
 	assert_int_equal(waitpid(child, &status, 0), child);
 	assert_int_equal(status, 0);
