@@ -12,7 +12,7 @@ groups:
       manual: "alerts.md#packhousegone"
   - alert: PackhouseKeeperGone
     expr: >-
-      count by (namespace) (packhouse_gateway_requests_running)
+      count by (namespace) (packhouse_gateway_requests_running{keeper!="remote"})
       unless count by (namespace) (packhouse_keeper_epoch > 0)
     for: 5m
     labels: {severity: critical}

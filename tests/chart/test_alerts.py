@@ -96,6 +96,8 @@ def test_each_fault_fires_only_its_alert(tmp_path):
     tests = [make_rule_test(name, {**HEALTHY, **changed}) for name, changed in FAULTS.items()]
     tests.append(make_rule_test("PackhouseHoldsNotRenewed", {**HEALTHY, SUCCEEDED: None}))
     tests.append(make_rule_test("new job", {**HEALTHY, SUCCEEDED: None, CREATED: "0x130"}))
+    tests.append(make_rule_test("host without a keeper", {
+        'packhouse_gateway_requests_running{keeper="remote"}': "1x130"}))
     run_rule_tests(tmp_path, [*tests, make_rule_test("nothing is wrong", HEALTHY)], "10m")
     outage = {**HEALTHY, problem("bucket_unreachable"): "0x112 1x17"}
     run_rule_tests(tmp_path, [make_rule_test("short outage", outage)], "1m")

@@ -61,13 +61,14 @@ check_monitor_ports() {
 
 # write_targets: uses the labels of Kubernetes pods, which the alerts and the dashboard expect for host and process
 write_targets() {
-	local name names addresses host separator='['
+	local name names addresses host keeper='' separator='['
 	host=$(uname -n)
+	runs_keeper || keeper=', "keeper": "remote"' # exempts the host from the alert PackhouseKeeperGone
 	find_monitored_processes
 	for name in "${names[@]}"; do
 		addresses=$(metrics_addresses "$name")
-		printf '%s{"targets": ["%s"], "labels": {"process": "%s", "pod": "%s", "namespace": "%s"}}' \
-			"$separator" "${addresses##*,}" "$name" "$name" "$host"
+		printf '%s{"targets": ["%s"], "labels": {"process": "%s", "pod": "%s", "namespace": "%s"%s}}' \
+			"$separator" "${addresses##*,}" "$name" "$name" "$host" "$keeper"
 		separator=$',\n'
 	done | sed '$s/$/]\n/' | install_file "$dir/targets.json" 0644 "$caller"
 }

@@ -60,7 +60,7 @@ a rolling restart, without failing a push or pull.
   --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
   --detach         exit when the registry is ready (default: follow the logs, and stop the registry on Ctrl-C)
 
-With --monitor, http://ADDR:PORT/targets lists the metrics endpoints of all processes for Prometheus.
+With --monitor, http://ADDR:PORT/targets lists the metrics endpoints of this host for Prometheus.
 $down [--dir DIR] [--purge] stops the registry; --purge also deletes its directory and all data.
 TEXT
 }
