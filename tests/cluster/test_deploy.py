@@ -311,7 +311,7 @@ def test_a_first_start_with_a_strict_umask(cluster, folder):
                      "--storage", 1, umask=0o077)
         assert "Packhouse is running" in output
     finally:
-        run(ROOT / "deploy/down", "--dir", nested)
+        run(ROOT / "deploy/packhouse", "down", "--dir", nested, "--yes")
 
 
 @pytest.mark.parametrize("phase", ["building the programs", "starting metadb"])

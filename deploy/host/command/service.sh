@@ -115,7 +115,7 @@ stop_start_retries() {
 command_down() {
 	local -A flag
 	local words options_given usage_line
-	parse_arguments print_synopsis 'packhouse down [--purge]' '[--dir DIR]' "$@"
+	parse_arguments print_synopsis 'packhouse down [--purge]' '[--yes] [--dir DIR]' "$@"
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit
 	stop_start_retries
 	program=packhouse "$root/deploy/down" --dir="$dir" ${flag[purge]+--purge} || exit
