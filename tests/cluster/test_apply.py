@@ -74,6 +74,7 @@ organizations:
     quota: {size: 50G}
     retention:
       protect: [1.10, no]
+      protect_referrers: true
       rules: [{name: old, tags: ["*"], keep: {newest: 5, pushed_within: 14 days}}]
     webhooks:
       - <<: *hook
