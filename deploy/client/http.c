@@ -25,6 +25,7 @@
 
 static CURL *connection;
 static bool retries, rehearses, tolerates_outages, posts_form;
+static http_retry_policy *retry_policy;
 static json_t *dependencies; /* description by path, in the order of depends_on() */
 static json_t *field_labels; /* argument by field */
 
@@ -250,6 +251,14 @@ void http_retry_when_busy(void)
 	retries = true;
 }
 
+http_retry_policy *http_set_retry_policy(http_retry_policy *policy)
+{
+	http_retry_policy *previous = retry_policy;
+
+	retry_policy = policy;
+	return previous;
+}
+
 struct response http_send(const char *method, const char *path, const char *body,
 			  const json_t *headers)
 {
@@ -259,11 +268,11 @@ struct response http_send(const char *method, const char *path, const char *body
 
 		curl_easy_getinfo(connection, CURLINFO_RETRY_AFTER, &wait);
 		/* A POST that got 503 may have been carried out. */
-		if (!retries || attempt == RETRIES_MAX || wait <= 0 ||
-		    wait > RETRY_AFTER_MAX_S ||
-		    (r.status != 429 && (r.status != 503 || equal(method, "POST"))))
+		if (retries && attempt < RETRIES_MAX && wait > 0 && wait <= RETRY_AFTER_MAX_S &&
+		    (r.status == 429 || (r.status == 503 && !equal(method, "POST"))))
+			sleep((unsigned)wait);
+		else if (retry_policy == NULL || !retry_policy(attempt, r.status, method, path))
 			return r;
-		sleep((unsigned)wait);
 	}
 }
 
@@ -406,6 +415,8 @@ void http_check(const struct response *r)
 
 	if (r->status / 100 == 2)
 		return;
+	if (r->status == 0)
+		fail(NOT_RESPONDING);
 	if (r->status == 404 || r->status / 100 == 3)
 		check_dependencies();
 	if (r->status / 100 == 3 && *r->location != '\0')

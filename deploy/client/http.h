@@ -6,6 +6,8 @@
 
 #include "deploy/client/invocation.h"
 
+#define NOT_RESPONDING "the registry is not responding: run `packhouse status`"
+
 struct response {
 	long status;
 	struct slice head, body;
@@ -25,6 +27,10 @@ struct response http_post_form(const char *path, const char *form, bool may_fail
 void http_retry_when_busy(void);
 /* From now on, http_send() returns the status 0 if there is no response. */
 void http_tolerate_outages(void);
+/* Waits and returns true if a request should be repeated. `attempt` counts from 0. */
+typedef bool http_retry_policy(int attempt, long status, const char *method, const char *path);
+/* Has http_send() consult `policy`, which may be NULL. Returns the previous one. */
+http_retry_policy *http_set_retry_policy(http_retry_policy *policy);
 /* On a system without CAs, the file of CAs in the client's archive; otherwise NULL. */
 const char *http_bundled_cas(void *curl);
 /* From now on, a request may take up to an hour, as long as the response keeps arriving. */

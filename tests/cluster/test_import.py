@@ -602,6 +602,14 @@ def test_a_wrong_password_fails(front, move, tmp_path, kind):
         move(f"{front.url}/acme", "--kind", kind, "--api", front.url, "--login", tmp_path / "login")
     assert f"{front.address} rejected the credentials" in failed.value.output
     assert kind == "hub" or "Packhouse accept only tokens" in failed.value.output
+    assert "a space" not in failed.value.output
+
+
+@pytest.mark.parametrize("kind", ["registry", "hub"])
+def test_a_space_in_a_rejected_login_gets_a_hint(front, move, tmp_path, kind):
+    (tmp_path / "login").write_bytes(f"{front.LOGIN} \r\n".encode())
+    with pytest.raises(Failed, match="rejected the credentials.*\n.*begins or ends with a space"):
+        move(f"{front.url}/acme", "--kind", kind, "--api", front.url, "--login", tmp_path / "login")
 
 
 def test_a_plain_http_source_without_its_scheme_gets_a_hint(upstream, move):

@@ -13,7 +13,8 @@ import yaml
 
 from harness.cluster import free_ports
 from harness.harbor import PASSWORD, Harbor
-from harness.registry import Registry, ok
+from harness.mock import Mock, body_of, send
+from harness.registry import Registry, ok, open_connection
 from harness.run import Failed, run
 from harness.source_registry import virtual_sleep
 
@@ -571,3 +572,65 @@ def test_verification_finds_public_packages_of_a_private_cache(cluster, site):
     site.project.public = False
     site.run("--prune")
     assert "its cache here has public packages" in site.fail("--verify")
+
+
+def test_report_names_the_packages_that_are_dated_by_their_build(site):
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    assert json.loads(site.run("--json").splitlines()[-1])["dated_by_build"] == []
+    site.harbor.add_image(site.app, "2")
+    plan, = json.loads(site.run("--kind", "registry", "--dry-run", "--json").splitlines()[-1])
+    assert plan["dated_by_build"] and "build time" in site.run("--kind", "registry", "--dry-run")
+    assert json.loads(site.run("--kind", "registry", "--json").splitlines()[-1])["dated_by_build"] == [site.app]
+    assert "build time" not in site.run("--kind", "registry")
+    for number in range(5):
+        site.harbor.add_image(f"{site.app}{number}", "1")
+    assert re.search(f"5 packages: {site.app}0, {site.app}1, {site.app}2, ...\n.*created_at is the build time",
+                     site.run("--kind", "registry"))
+
+
+def test_login_file_may_have_windows_line_endings(site):
+    site.create()
+    site.harbor.add_image(site.app, "1")
+    (site.folder / "login").write_bytes(f"{Harbor.LOGIN}\r\n".encode())
+    assert "Copied 1 tag" in site.run("--login", site.folder / "login")
+
+
+def test_issuer_without_sign_in_is_reported(cluster, site):
+    issuer = f"https://127.0.0.1:1/{site.name}"
+    created = ok(cluster.admin("POST", "admin/issuers", {"issuer": issuer, "audience": "x"}), 201).json()
+    site.create()
+    assert "cannot sign in through" in site.fail("--issuer", issuer, "--write-config", site.file)
+    assert "cannot sign in through" in site.run("--issuer", issuer, "--dry-run") and not site.file.exists()
+    ok(cluster.admin("DELETE", f"admin/issuers/{created['id']}"), 204)
+
+
+class LossyProxy(Mock):
+    """Forwards requests to the registry, but closes the connection on the first GET of each path."""
+
+    def __init__(self, registry):
+        self.registry, self.lost = registry, set()
+        super().__init__()
+        handler = self.server.RequestHandlerClass
+        handler.do_DELETE = handler.do_PATCH = handler.do_GET
+
+    def answer(self, request):
+        if request.command == "GET" and request.path not in self.lost:
+            self.lost.add(request.path)
+            return
+        with contextlib.closing(open_connection(self.registry)) as registry:
+            registry.request(request.command, request.path, body_of(request) or None, dict(request.headers))
+            response = registry.getresponse()
+            send(request, response.status, response.read(),
+                 **{"X-OAuth-Scopes": response.getheader("X-OAuth-Scopes", "")})
+
+
+def test_configuration_is_imported_despite_lost_connections(cluster, site):
+    member = cluster.new_user()
+    site.create()
+    site.harbor.set_member(site.name, member.login, "developer")
+    site.harbor.add_image(site.app, "1")
+    with contextlib.closing(LossyProxy(cluster.url())) as proxy:
+        site.environment["PACKHOUSE_URL"] = proxy.url
+        site.run()
+    assert "/api/v3/openapi.json" in proxy.lost and site.status("1", member.login, member.token) == 200

@@ -57,11 +57,16 @@ static json_t *run_batch(struct repository *r, json_t *images)
 	json_t *fields = pack("{sO* sb}", "publisher_id", member(r->owner, "publisher_id"),
 			      "dry_run", is_dry_run());
 	struct step_result step;
+	json_t *image;
+	size_t i;
 
 	json_object_update(fields, r->target);
 	step = run_step(STEP_BATCH, r->owner, fields, images);
-	for (size_t i = 0; i < json_array_size(step.reports); i++)
+	for (i = 0; i < json_array_size(step.reports); i++)
 		report_batch(r, json_array_get(step.reports, i));
+	json_array_foreach(step.images, i, image)
+		if (true_at(image, "copied") && string_at(image, "pushed_at") == NULL)
+			report_dated_by_build(r);
 	return step.images;
 }
 

@@ -145,6 +145,8 @@ static const char *fetch_hub_token(void)
 	do
 		reply = fetch_once(format("%s/v2/auth/token", source.api), body);
 	while (wait_for_source(&reply, tries++));
+	if (reply.status / 100 == 4)
+		hint_at_padded_login();
 	if (reply.error != NULL)
 		fail("%s %s the credentials: %s", source.address.host,
 		     reply.status / 100 == 4 ? "rejected" : "could not verify", reply.error);

@@ -10,16 +10,41 @@ static json_t *projects; /* to import, by name: Harbor's object, with members of
 static json_t *names;	 /* the set of all that Harbor has listed */
 static bool lists_whole_site, is_administrator;
 
+static void check_issuer(const char *url)
+{
+	bool is_directory = strstr(url, "ldap") == url, found = false;
+	json_t *known = list_registry(is_directory ? "admin/directories" : "admin/issuers"),
+	       *entry;
+	const char *problem;
+	size_t i;
+
+	json_array_foreach(known, i, entry) {
+		const char *path = format("admin/issuers/%s/sign-in", text_at(entry, "id"));
+
+		if (!equal(url, text_at(entry, is_directory ? "url" : "issuer")))
+			continue;
+		if (is_directory || call_registry("GET", path, NULL).status != 404)
+			return;
+		found = true;
+	}
+	if (!found)
+		fail("--issuer %s is not the URL of an identity provider or directory here",
+		     url);
+	problem =
+		format("--issuer %s: users cannot sign in through this provider, so its groups "
+		       "cannot be mapped; set up single sign-on first",
+		       url);
+	if (writes_config()) /* `apply` would reject the file */
+		fail("%s", problem);
+	notice("warning: %s", problem);
+}
+
 void check_harbor_options(void)
 {
 	static const char *const harbor_only[] = {"--issuer", "--robot-tokens",
 						  "--robot-secrets", "--write-config"};
-	const char *issuer = option("--issuer");
-	bool found = issuer == NULL;
-	json_t *known = NULL, *entry;
-	size_t i;
 
-	for (i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++) {
+	for (size_t i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++) {
 		if (source.kind == KIND_HARBOR || option(harbor_only[i]) == NULL)
 			continue;
 		if (source.probe_error != NULL)
@@ -27,15 +52,8 @@ void check_harbor_options(void)
 		usage_error("%s applies only to Harbor, and %s is not Harbor", harbor_only[i],
 			    source.address.host);
 	}
-	if (issuer != NULL)
-		known = list_registry(strstr(issuer, "ldap") == issuer ? "admin/directories"
-								       : "admin/issuers");
-	json_array_foreach(known, i, entry)
-		found |= equal(issuer,
-			       or_else(string_at(entry, "issuer"), string_at(entry, "url")));
-	if (!found)
-		fail("--issuer %s is not the URL of an identity provider or directory here",
-		     issuer);
+	if (option("--issuer") != NULL)
+		check_issuer(option("--issuer"));
 	if (writes_config())
 		check_config_file();
 	open_robot_files();

@@ -165,6 +165,8 @@ struct reply fetch_list(const char *path, const char *fields);
 
 /* Checks the arguments, and sets `source`. */
 void select_source(void);
+/* Call this before failing because the source has rejected the login. */
+void hint_at_padded_login(void);
 /* Returns [{name, package, visibility, readme, repository, api_path}] for all operands. */
 json_t *list_sources(void);
 bool source_lists_untagged(void);
@@ -244,6 +246,8 @@ void report_missing(const struct repository *r);
 /* Reports a failed request as skipped. */
 bool check_reply(const char *subject, struct reply reply);
 void report_batch(struct repository *r, const json_t *report);
+/* The source has no push time for an image that was copied. */
+void report_dated_by_build(const struct repository *r);
 void report_plan(const struct repository *r);
 /* `fraction` is the finished part of the current repository. */
 void report_progress(double fraction);

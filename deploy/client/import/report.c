@@ -2,6 +2,8 @@
 #include "deploy/client/import/import.h"
 #include "deploy/client/progress.h"
 
+#define EXAMPLES_MAX 3
+
 static const char *const NOT_IMPORTED[] = {
 	[KIND_GITHUB] = ("per-package permissions and download counts, "
 			 "which GitHub's API does not expose"),
@@ -16,6 +18,7 @@ static json_t *results[RESULT_SKIPPED + 1];
 static json_int_t adopted_layers, copied_layers, copied_bytes;
 static json_t *plan;
 static json_t *revoked, *logins;
+static json_t *dated_by_build;			/* names of packages */
 static json_t *planned_blobs, *adoptable_blobs; /* sizes by digest */
 
 void begin_report(void)
@@ -25,6 +28,7 @@ void begin_report(void)
 	plan = pack("[]");
 	revoked = pack("[]");
 	logins = pack("{}");
+	dated_by_build = pack("[]");
 	planned_blobs = pack("{}");
 	adoptable_blobs = pack("{}");
 }
@@ -135,6 +139,20 @@ void report_batch(struct repository *r, const json_t *report)
 		       option("--in-place"), source.address.host);
 }
 
+/* Repositories are imported one at a time, so only the last name can be that of `r`. */
+static bool is_dated_by_build(const struct repository *r)
+{
+	json_t *last = json_array_get(dated_by_build, json_array_size(dated_by_build) - 1);
+
+	return equal(r->package, json_string_value(last));
+}
+
+void report_dated_by_build(const struct repository *r)
+{
+	if (!is_dated_by_build(r))
+		json_array_append(dated_by_build, pack("s", r->package));
+}
+
 static const char *size_text(json_int_t bytes)
 {
 	return as_size(pack("I", bytes));
@@ -163,11 +181,12 @@ void report_plan(const struct repository *r)
 	size_t i;
 
 	json_object_update(planned_blobs, r->blobs);
-	json_array_append(plan, pack("{ss ss si si si si sI ss?}", "package", r->package,
+	json_array_append(plan, pack("{ss ss si si si si sI ss? sb}", "package", r->package,
 				     "from", r->name, "tags", r->tags, "new", r->wanted_tags,
 				     "added", r->wanted_tags - r->moved, "moved", r->moved,
 				     "size", sum_values(r->blobs), "visibility",
-				     string_at(r->listed, "visibility")));
+				     string_at(r->listed, "visibility"), "dated_by_build",
+				     is_dated_by_build(r)));
 	if (added > r->quota_left)
 		notice("warning: %s may exceed a quota: %s is left, and the import adds up to "
 		       "%s to %s",
@@ -233,6 +252,22 @@ static void print_untagged(void)
 			   totals.untagged_skipped);
 }
 
+static void print_dated_by_build(void)
+{
+	size_t count = json_array_size(dated_by_build);
+	json_t *examples = pack("[]");
+
+	if (count == 0)
+		return;
+	for (size_t i = 0; i < MIN(count, EXAMPLES_MAX); i++)
+		json_array_append(examples, json_array_get(dated_by_build, i));
+	print_line("The source reports no push time for images in %s: %s%s",
+		   counted(count, "package"), as_enumeration(examples),
+		   count > EXAMPLES_MAX ? ", ..." : ".");
+	puts("Their created_at is the build time, if that is known. Review scripts that delete "
+	     "versions by age.");
+}
+
 static void print_plan(void)
 {
 	if (json_array_size(plan) == 0) {
@@ -256,6 +291,7 @@ static void print_plan(void)
 	if (counts[RESULT_SAME] > 0)
 		print_line("Tags that are already imported: %zu.", counts[RESULT_SAME]);
 	print_untagged();
+	print_dated_by_build();
 	print_notes(results[RESULT_FAILED], "Cannot be imported:");
 	print_notes(results[RESULT_SKIPPED], "Would be skipped:");
 	print_revoked();
@@ -271,6 +307,7 @@ static void print_summary(void)
 			   copied_layers);
 	if (copies_untagged())
 		print_untagged();
+	print_dated_by_build();
 	print_notes(results[RESULT_FAILED], "Failed (run the command again to retry):");
 	print_notes(results[RESULT_SKIPPED], "Skipped:");
 	print_revoked();
@@ -283,7 +320,7 @@ static json_t *summary_json(void)
 {
 	json_t *layers = pack("{sI sI}", "adopted", adopted_layers, "copied", copied_layers);
 
-	return pack("{sO sO sO sO sO ss sO* sO? sO?}", "copied", results[RESULT_COPIED],
+	return pack("{sO sO sO sO sO ss sO* sO? sO? sO}", "copied", results[RESULT_COPIED],
 		    "revoked", revoked, "same", results[RESULT_SAME], "failed",
 		    results[RESULT_FAILED], "left", results[RESULT_SKIPPED], "not_told",
 		    NOT_IMPORTED[source.kind], "layers",
@@ -291,7 +328,8 @@ static json_t *summary_json(void)
 		    copies_untagged() ? pack("I", totals.untagged) : NULL, "untagged_skipped",
 		    source_lists_untagged() && !totals.has_unlisted
 			    ? pack("I", totals.untagged_skipped)
-			    : NULL);
+			    : NULL,
+		    "dated_by_build", dated_by_build);
 }
 
 static bool print_verification(void)

@@ -43,6 +43,9 @@ static struct reply send_request(const char *token, const char *method, const ch
 				 const json_t *body)
 {
 	struct credentials admin = *credentials(), caller = admin;
+	/* The callers retry, because they must renew the lock with the administrator's token.
+	 */
+	http_retry_policy *policy = http_set_retry_policy(NULL);
 	struct reply reply;
 	struct response r;
 
@@ -50,9 +53,9 @@ static struct reply send_request(const char *token, const char *method, const ch
 	credentials_override(&caller);
 	r = http_send(method, path, body != NULL ? as_json(body) : NULL, NULL);
 	credentials_override(&admin);
+	http_set_retry_policy(policy);
 	if (r.status == 0)
-		return (struct reply){
-			.error = "the registry is not responding: run `packhouse status`"};
+		return (struct reply){.error = NOT_RESPONDING};
 	reply = (struct reply){r.status, owned(json_loadb(r.body.data, r.body.len, 0, NULL)),
 			       r.next_page, NULL};
 	if (r.status / 100 != 2)
@@ -90,6 +93,15 @@ static bool wait_to_retry(int attempt, long status, const char *method, const ch
 		return false;
 	sleep(RETRY_PAUSE_S);
 	exit_if_interrupted();
+	return true;
+}
+
+/* For the requests that the code of `apply` sends by itself. */
+static bool retry_in_session(int attempt, long status, const char *method, const char *path)
+{
+	if (!wait_to_retry(attempt, status, method, path))
+		return false;
+	keep_session();
 	return true;
 }
 
@@ -257,6 +269,7 @@ void begin_session(void (*cleanup)(void))
 	prefer_local_registry();
 	acquire_lock();
 	begin_unlocked_session(cleanup);
+	http_set_retry_policy(retry_in_session);
 }
 
 void begin_unlocked_session(void (*cleanup)(void))

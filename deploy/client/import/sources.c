@@ -1,4 +1,6 @@
 /* Identifies the source, and lists its repositories and their versions. */
+#include <ctype.h>
+
 #include "deploy/client/import/import.h"
 #include "deploy/client/url.h"
 
@@ -54,7 +56,7 @@ static void read_source_login(void)
 	size_t len =
 		strstr(login, "_json_key") == login ? strlen(login) : strcspn(login, "\r\n");
 
-	while (len > 0 && login[len - 1] == '\n')
+	while (len > 0 && (login[len - 1] == '\n' || login[len - 1] == '\r'))
 		len--;
 	if (len == 0)
 		return;
@@ -64,6 +66,19 @@ static void read_source_login(void)
 	if (*source.username == '\0' || login == NULL || *login == '\0')
 		fail("the credentials for %s must have the form USER:PASSWORD or USER:TOKEN",
 		     source.address.host);
+}
+
+static bool is_padded(const char *text)
+{
+	return text != NULL && (isblank((unsigned char)text[0]) ||
+				isblank((unsigned char)text[strlen(text) - 1]));
+}
+
+void hint_at_padded_login(void)
+{
+	if (is_padded(source.username) || is_padded(source.password))
+		set_hint("The username or the password begins or ends with a space or a tab. "
+			 "Remove it unless it is part of the login.");
 }
 
 bool source_lists_untagged(void)
@@ -124,10 +139,12 @@ static struct reply run_listing(const char *path)
 	struct reply r = {(long)integer_at(step.last, "status"),
 			  member(step.last, "repositories"), NULL, step.error};
 
-	if (true_at(step.last, "login_rejected"))
+	if (true_at(step.last, "login_rejected")) {
+		hint_at_padded_login();
 		fail("%s rejected the credentials (%ld): check the username and the password "
 		     "or token. GitHub and Packhouse accept only tokens",
 		     a->host, r.status);
+	}
 	if (r.error != NULL && r.status != 0)
 		r.error = format("%s (%ld)", r.error, r.status);
 	if (r.error == NULL || r.body != NULL)
