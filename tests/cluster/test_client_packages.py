@@ -160,6 +160,7 @@ def test_version_delete_with_parts_deletes_what_no_other_image_needs(packhouse, 
     done = packhouse.attempt(*delete, signature["digest"], "1", "--with-parts", "--yes", **token)
     assert "keep (shared)" in done.stdout and "keep (tagged)" in done.stdout and "deleted 9 versions" in done.stdout
     assert done.stderr == "" and set(package.versions()) == kept
+    assert done.stdout.count(f"deleted {package.name}@{image['digest']}") == 1
     packhouse("version", "restore", package.name, "1", **token)
     assert package.versions() == before
 

@@ -471,7 +471,7 @@ static void delete_with_parts(const char *package, json_t *image)
 		     "command again",
 		     operand(0), text_at(image, "name"), text_at(refusal, "reason"));
 	json_object_del(image, "parts");
-	json_object_update(image, json_array_get(member(done, "deleted"), 0));
+	json_object_update_missing(image, json_array_get(member(done, "deleted"), 0));
 }
 
 void version_delete(void)
