@@ -41,6 +41,8 @@ def test_retention_uses_the_minimum_age_that_applies(packhouse, owner):
         push(owner, package, tag)
     shown = packhouse("retention", "show", package)
     assert re.search(r"^Minimum age: +1 day$", shown, flags=re.M) and "also apply" not in shown
+    packhouse("retention", "set", owner.org, "--minimum-age", "1h", "--yes")
+    assert re.search(r"^Minimum age: +1 hour \(set by", packhouse("retention", "show", package), flags=re.M)
 
     packhouse("retention", "set", owner.org, "--minimum-age", "30d", "--yes")
     plan = packhouse("retention", "add", package, *rule, "--dry-run")

@@ -64,7 +64,7 @@ static const char *effective_age(const char *path, const json_t *own)
 	const json_t *seconds = member(request("POST", format("%s/preview", path), pack("{}")),
 				       "minimum_age_seconds");
 
-	if (json_integer_value(seconds) <= seconds_of(own))
+	if (!json_is_integer(seconds) || json_integer_value(seconds) == seconds_of(own))
 		return as_text(own);
 	return format("%s (set by the namespace)", spelled_out(json_integer_value(seconds)));
 }
