@@ -429,6 +429,7 @@ bool dispatch_request(void *worker, struct http_stream *s, struct arena *a,
 	rq->head = head;
 	rq->caller_name = "";
 	rq->token_hint = "";
+	rq->await_authorize = await_auth_refresh;
 	make_id(rq->worker, rq->id);
 	if (w->requests >= (unsigned)w->set->gateway_requests)
 		return refuse_unread(rq);

@@ -448,6 +448,8 @@ int v2_manifest_put(struct request *rq)
 		rc = precondition_read(rq, &ref, &wanted.precondition);
 	if (rc == 0)
 		rc = await_body(rq, &ref, &body);
+	if (rc == 0)
+		rc = await_body_authorize(rq);
 	if (rc != 0)
 		return rc;
 	/* A push rule of another Packhouse registry sends all images with one login. */

@@ -111,6 +111,8 @@ int await_api_json_scaled(struct request *rq, size_t scale, json_t **out)
 				       scale * API_BODY_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the body");
+	if ((rc = await_body_authorize(rq)) != 0)
+		return rc;
 	if (plain_text(rq->arena, body.data, body.len, &body, &why) < 0)
 		return reply_api_error(rq, 400, "Problems parsing JSON: %s", why);
 	if (trimmed(body).len == 0 && api_params_need_body(rq))

@@ -120,6 +120,9 @@ struct request {
 	const struct auth_snapshot *cached_auth;
 	/* What a pull asks for, to be looked up with the permissions. In the arena, or NULL. */
 	struct content_lookup *content;
+	/* The dispatcher sets this to await_auth_refresh(), which is above this layer. */
+	int (*await_authorize)(struct request *rq);
+	bool slow_body;		/* await_body_all() had to wait long for it */
 	bool bypass_auth_cache; /* the next lookup asks PostgreSQL */
 	struct json_t *said;	/* under /api/v3, once read: by await_api_json() */
 	struct slice form;	/* of POST /token, once read; kept if the request starts over */
@@ -220,3 +223,8 @@ int await_body_ready(struct request *rq) MUST_CHECK;
  * ERR_LIMIT when it has more than max bytes (answer 413); or errors as above.
  */
 int await_body_all(struct request *rq, size_t max, struct slice *out) MUST_CHECK;
+/*
+ * Repeats the authorization if that body was slow, because a client could otherwise keep a
+ * request open and complete it after a revocation. 0, or the status of an error response.
+ */
+int await_body_authorize(struct request *rq) MUST_CHECK;

@@ -15,6 +15,8 @@
 #define CALLER_SHARES 4
 #define SHARE_MS      60000
 
+#define SLOW_BODY_US  1000000
+
 int64_t request_body_length(const struct request *rq)
 {
 	if (rq->head->chunked)
@@ -118,7 +120,7 @@ static int await_fill(struct request *rq, char *data, size_t max, size_t *len)
 
 int await_body_all(struct request *rq, size_t max, struct slice *out)
 {
-	int64_t length = request_body_length(rq);
+	int64_t length = request_body_length(rq), began = clock_now_us();
 	struct room *r;
 	int rc;
 
@@ -141,5 +143,11 @@ int await_body_all(struct request *rq, size_t max, struct slice *out)
 	rc = await_fill(rq, r->data, r->bytes, &out->len);
 	r->data[out->len] = '\0';
 	out->data = r->data;
+	rq->slow_body = clock_now_us() - began > SLOW_BODY_US;
 	return rc;
+}
+
+int await_body_authorize(struct request *rq)
+{
+	return rq->slow_body ? rq->await_authorize(rq) : 0;
 }

@@ -1,13 +1,14 @@
 """Credentials: tokens that people and organizations make and take back, robots, and single sign-on's authorizations."""
 
 import datetime
+import time
 from base64 import b64encode
 from hashlib import sha256
 from urllib.parse import urlencode
 
 import pytest
 
-from harness.registry import ok
+from harness.registry import MANIFEST, Registry, ok
 from harness.whole import wait_for
 from test_admin_api import refused, rest
 
@@ -57,6 +58,27 @@ def test_a_person_makes_lists_and_revokes_tokens(cluster, person):
     refused(rest(cluster, *NOBODY, made["token"]), 401, "Bad credentials")
     refused(rest(cluster, "GET", f"user/tokens/{made['id']}", person.token), 404, "Not Found")
     refused(rest(cluster, "DELETE", f"user/tokens/{made['id']}", person.token), 404, "Not Found")
+
+
+@pytest.mark.parametrize("revoke", [True, False])
+@pytest.mark.parametrize("route", ["manifest", "team"])
+def test_slow_request_is_authorized_again(cluster, owner, route, revoke):
+    made, name = make(cluster, owner.token, scopes=["admin:org", "write:packages"]), f"slow-{route}-{revoke:d}"
+    manifest = owner.registry().push_image(f"{owner.org}/{name}", "first", [b"layer"])
+    method, path, media, body = {
+        "manifest": ("PUT", f"/v2/{owner.org}/{name}/manifests/late", MANIFEST, manifest),
+        "team": ("POST", f"/api/v3/orgs/{owner.org}/teams", "application/json", b'{"name": "%s"}' % name.encode()),
+    }[route]
+
+    def slowly():
+        yield body[:5]
+        time.sleep(2)
+        if revoke:
+            ok(rest(cluster, "DELETE", f"user/tokens/{made['id']}", owner.token), 204)
+        yield body[5:]
+
+    registry = Registry(cluster.url(), owner.login, made["token"])
+    ok(registry.call(method, path, data=slowly(), headers={"Content-Type": media}), 401 if revoke else 201)
 
 
 def test_a_use_is_noted(cluster, person):

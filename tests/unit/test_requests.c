@@ -95,6 +95,12 @@ struct content_lookup *v2_content_lookup(struct request *rq)
 	return NULL;
 }
 
+int await_auth_refresh(struct request *rq)
+{
+	(void)rq;
+	return 0;
+}
+
 void await_auth_cached_recheck(struct request *rq)
 {
 	(void)rq;
