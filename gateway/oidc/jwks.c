@@ -98,11 +98,12 @@ static EVP_PKEY *read_p256(struct arena *a, const json_t *jwk)
 	EVP_PKEY *pkey = NULL;
 
 	if (curve == NULL || strcmp(curve, "P-256") != 0 || !read_bytes(a, jwk, "x", &x) ||
-	    !read_bytes(a, jwk, "y", &y) || x.len != COORDINATE_BYTES ||
-	    y.len != COORDINATE_BYTES)
+	    !read_bytes(a, jwk, "y", &y) || x.len > COORDINATE_BYTES ||
+	    y.len > COORDINATE_BYTES)
 		return NULL;
-	memcpy(point + 1, x.data, x.len);
-	memcpy(point + 1 + COORDINATE_BYTES, y.data, y.len);
+	/* Gitea omits leading zeros, although RFC 7518 requires them. */
+	memcpy(point + 1 + COORDINATE_BYTES - x.len, x.data, x.len);
+	memcpy(point + sizeof(point) - y.len, y.data, y.len);
 	numbers = OSSL_PARAM_BLD_new();
 	if (numbers != NULL &&
 	    OSSL_PARAM_BLD_push_utf8_string(numbers, OSSL_PKEY_PARAM_GROUP_NAME, "prime256v1",

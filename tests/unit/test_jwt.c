@@ -315,6 +315,19 @@ static void keys_that_do_not_count(void **state)
 				 ERR_SYNTAX);
 }
 
+static void coordinates_may_lack_leading_zeros(void **state)
+{
+	static const char text[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\","
+				   "\"x\":\"IGJPfbKUggwxohsQom6OGQU9gUdHpveg6JFr4imZtQ\","
+				   "\"y\":\"6ify-PohEdnbc4_NnOfpJ7pRLyD-nwxapAmcG9hQAg\"}]}";
+	struct jwks *one;
+	const char *why;
+
+	(void)state;
+	assert_int_equal(jwks_parse(arena, text, strlen(text), &one, &why), 0);
+	jwks_free(one);
+}
+
 /* Each refusal says what would be right. */
 static void refused_sets_say_what_is_wanted(void **state)
 {
@@ -469,6 +482,7 @@ int main(void)
 		cmocka_unit_test(claims),
 		cmocka_unit_test(id_tokens),
 		cmocka_unit_test(keys_that_do_not_count),
+		cmocka_unit_test(coordinates_may_lack_leading_zeros),
 		cmocka_unit_test(refused_sets_say_what_is_wanted),
 		cmocka_unit_test(patterns),
 		cmocka_unit_test(rules_lead_to_repositories),
