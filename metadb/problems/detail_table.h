@@ -97,6 +97,8 @@
 {"backup_old_none", "there is no backup yet"},
 {"backup_old", "the last backup is {days} days old"},
 {"backup_stopped", "the last backup is {days} days old"},
+{"backup_failed_layers", "the last backup lacks layers"},
+{"backup_failed", "no backup was saved"},
 {"backup_unencrypted", "the last backup in the bucket is not encrypted"},
 {"direct_url_missing", "a keeper has database.pooled{}"},
 {"disabled_by_restore_webhook", "the webhook {id} to {target} is disabled"},

@@ -327,6 +327,7 @@ def test_a_backup_with_a_stopped_daemon_saves_the_database(site, folder):
         assert state() == before
     finally:
         site.cluster.up()
+    assert list_problems(site.cluster)["backup_failed"]["details"] == ["the last backup lacks layers"]
     status, (result, earlier) = site.verify(folder)
     assert (status, result["state"], result["images"], result["complete"]) == (2, "database_only", len(site.images), 2)
     assert earlier["state"] == "complete"
@@ -378,6 +379,16 @@ def test_a_full_disk_leaves_the_last_backup_complete(site, original):
             assert f"using {complete}" in said
     finally:
         run("umount", folder)
+
+
+def test_a_failed_backup_is_a_problem_until_the_next_one_succeeds(site, tmp_path):
+    (tmp_path / "file").touch()
+    assert site.packhouse("backup", tmp_path / "file/backup").returncode == 1
+    assert "no backup was saved" in list_problems(site.cluster)["backup_failed"]["details"]
+    with tempfile.TemporaryDirectory(dir=site.cluster.dir.parent) as unmounted:
+        first, second = (site.backup(unmounted).stderr for _ in range(2))
+    assert "backup_failed" not in list_problems(site.cluster)
+    assert "same file system" in first and "same file system" not in second
 
 
 def test_a_warning_does_not_change_which_disks_are_copied(site, folder):

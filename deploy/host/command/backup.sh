@@ -29,7 +29,15 @@ unlock_registry() {
 
 scratch=() # temporary paths, deleted on exit
 lease='' lease_pid=''
-trap 'rm -rf "${scratch[@]}"; [ -z "$lease_pid" ] || { kill "$lease_pid" 2>/dev/null; set_lease false; }' EXIT
+unattended= # set until a backup without a terminal has succeeded
+saved=false # whether it has saved the database
+trap clean_up EXIT
+
+clean_up() {
+	rm -rf "${scratch[@]}"
+	[ -z "$lease_pid" ] || { kill "$lease_pid" 2>/dev/null; set_lease false; }
+	[ -z "$unattended" ] || query_registry "SELECT backup_record_failure($saved)" &>/dev/null
+}
 
 # set_lease RUNNING: the database of an older release has no leases
 set_lease() {
@@ -176,6 +184,9 @@ backup_to_pipe() {
 backup_to_directory() {
 	local new also=
 	mkdir -p "$1" || die "cannot write to $1"
+	[ -n "$(list_backups "$1")" ] || [ "$(stat -Lc %d "$1")" != "$(stat -Lc %d "$dir/data")" ] ||
+		say "$program: warning: $1 is on the same file system as the registry. Check that the backup disk" \
+			"is mounted, or copy the backups to another machine."
 	[ "$protection" = encrypted ] || ! ls "$1"/*/config.tar.age &>/dev/null ||
 		say "$program: warning: $1 contains encrypted backups, but this one is not encrypted: it has the" \
 			"registry's keys and passwords in plain text. Pass --recipient on every run."
@@ -219,6 +230,7 @@ backup() {
 	exec 8<"$dir" && flock -w 1 8 || die "another backup of $dir is in progress"
 	read_registry
 	use_primary "$(read_setting database.url)"
+	[ -t 2 ] || unattended=yes
 	if [ $# = 0 ]; then
 		check_bucket_destination
 		[ -n "$keep" ] || keep=$(read_bucket_keep) || exit
@@ -237,9 +249,10 @@ backup() {
 	-) backup_to_pipe ;;
 	*) backup_to_directory "$folder" ;;
 	esac
-	[ -n "$incomplete" ] || record_backup "${flag[bucket]:-no}" now
+	saved=true
 	[ -z "$incomplete" ] || exit 2
-	[ -n "$degraded" ] || return 0
+	record_backup "${flag[bucket]:-no}" now
+	[ -n "$degraded" ] || { unattended= && return; }
 	say "$program: the layers were not copied: $degraded." \
 		"The database, the configuration and the keys are saved, and the layers of earlier backups are" \
 		"unchanged. Repair the registry, then repeat the backup."

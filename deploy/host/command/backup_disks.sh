@@ -140,7 +140,8 @@ await_ready() {
 # last time, or else all local daemons.
 choose_disks() {
 	local list name
-	list=$(run_metadb_as_owner nodes --json) || die "cannot list the storage daemons"
+	list=$(run_metadb_as_owner nodes --json) ||
+		die "cannot list the storage daemons; if an upgrade was interrupted, run \`$up\` first"
 	names=() layers=all
 	while read -r name; do
 		await_ready "$name" || continue # it can be ready before its heartbeat reaches the keeper

@@ -2,7 +2,7 @@
 
 /** The summary and the remedy of each code in proto/problems/problem_table.h. @type {Record<string, string[]>} */
 const problemTexts = {
-	database_unavailable: ["无法查询数据库，因此无法得知其他问题", "请根据详情排除原因。检查 PostgreSQL 是否在运行、能否连接，以及 `database.url` 是否正确"],
+	database_unavailable: ["无法查询数据库，因此无法得知其他问题", "请根据详情排除原因。检查 PostgreSQL 是否在运行、能否连接，以及 `database.url` 是否正确。如果某个表或函数不存在，请完成升级：在主机上运行 `packhouse up`"],
 	database_write_failed: ["对数据库的测试写入无法提交，推送和修改均会失败。各进程和存储的状态未知", "请根据详情排除原因。检查 PostgreSQL 是否有磁盘空间、是否处于只读状态，以及同步备库是否在线"],
 	database_former_primary: ["原 PostgreSQL 主库仍在运行，Packhouse 不会使用它", "请确认新主库正在运行且可以访问，然后停止原主库。如果新主库不是它的同步备库，在将原主库重建为备库之前，请保留其数据的副本（参阅手册中的 high-availability.md）"],
 	database_not_adopted: ["在运维人员确认此数据库之前，上传和删除均被拒绝", "如果这是最新的数据库副本，且没有其他镜像仓库使用其存储桶，请运行 `packhouse adopt`。如果第二站点已被提升，请改为参阅手册中的“The way back”（high-availability.md）"],
@@ -72,6 +72,7 @@ const problemTexts = {
 	bucket_backlog: ["有层在一个多小时前推送，但仍未进入存储桶", "首次复制期间属正常现象。如果存储桶没有报错，请提高 `bucket.tasks` 或 `bucket.rate`"],
 	backup_old: ["最近两天没有记录到数据库的备份或 WAL 归档", "请安排每晚备份（参见手册中的 backup.md）。其他工具的备份以及 Compose 的完整备份不会被记录"],
 	backup_stopped: ["数据库备份已停止：上次记录的备份已超过八天", "请检查备份任务的日志，或安排备份任务（参见手册中的 backup.md）。如果已改用其他工具备份，请运行 `packhouse problem dismiss backup_stopped`"],
+	backup_failed: ["上次无人值守的备份失败了", "请在终端中运行同一条 `packhouse backup` 命令，并排除它报告的错误。下一次完整的备份会消除此问题"],
 	backup_unencrypted: ["存储桶中的备份未加密，能读取存储桶的人可获得其中的元数据、密码哈希以及所含的密钥", "请用 age 公钥加密备份，chart 中对应的值是 `backup.recipients`。在主机上，请运行 `packhouse backup --bucket --recipient KEY`"],
 	direct_url_missing: ["镜像仓库通过连接池连接数据库，而备份没有直连 PostgreSQL 的地址", "请设置 `database.direct_url`（参见手册中的 postgresql.md）"],
 	disabled_by_restore: ["此镜像仓库可能是副本，因此恢复备份时停用了 Webhook 或推送规则", "如果原镜像仓库已不再运行，请运行 `packhouse problem fix disabled_by_restore` 启用它们。如需保持停用，请运行 `packhouse problem dismiss disabled_by_restore`"],
@@ -210,6 +211,8 @@ const detailTexts = {
 	backup_old_none: "还没有备份",
 	backup_old: "上次备份是在 {days} 天前",
 	backup_stopped: "上次备份是在 {days} 天前",
+	backup_failed_layers: "上次备份缺少镜像层",
+	backup_failed: "未能保存备份",
 	backup_unencrypted: "存储桶中最近的备份未加密",
 	direct_url_missing: "有 keeper 设置了 database.pooled，但未设置 database.direct_url",
 	disabled_by_restore_webhook: "发往 {target} 的 Webhook {id} 已停用",

@@ -3,7 +3,12 @@
 CREATE OR REPLACE FUNCTION backup_record(p_in_bucket boolean, p_encrypted boolean, p_made_at timestamptz)
 RETURNS void LANGUAGE sql AS $$
 	INSERT INTO last_backup (in_bucket, encrypted, made_at) VALUES (p_in_bucket, p_encrypted, p_made_at)
-	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at
+	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at;
+	DELETE FROM backup_failure
+$$;
+
+CREATE OR REPLACE FUNCTION backup_record_failure(p_lacks_layers boolean) RETURNS void LANGUAGE sql AS $$
+	INSERT INTO backup_failure (lacks_layers) VALUES (p_lacks_layers) ON CONFLICT DO NOTHING
 $$;
 
 CREATE OR REPLACE FUNCTION backup_lease_set(p_id bigint, p_running boolean) RETURNS void LANGUAGE sql AS $$
@@ -92,6 +97,9 @@ CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detai
 	FROM backup_latest() b (kind, at),
 	LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
 		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
+	UNION ALL
+	SELECT 'backup_failed', CASE WHEN lacks_layers THEN 'the last backup lacks layers' ELSE 'no backup was saved' END
+	FROM backup_failure
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'

@@ -27,3 +27,8 @@ CREATE TABLE backup_lease (
 	id bigint PRIMARY KEY,
 	renewed_at timestamptz NOT NULL
 );
+
+-- The ways in which unattended runs of `packhouse backup` have failed since the last backup.
+CREATE TABLE backup_failure (
+	lacks_layers boolean PRIMARY KEY	-- false: nothing was saved
+);

@@ -1,0 +1,2 @@
+-- Records failed runs of `packhouse backup`.
+CREATE TABLE IF NOT EXISTS backup_failure (lacks_layers boolean PRIMARY KEY);
