@@ -182,6 +182,16 @@ def test_an_interrupted_restore_is_named(cluster):
                                          "severity": "critical"}]
 
 
+def test_installed_programs_that_the_registry_does_not_use_are_a_warning(cluster, tmp_path):
+    shutil.copytree(cluster.dir / "bin", tmp_path / "bin")
+    shutil.copytree(ROOT / "deploy/host", tmp_path / "lib/packhouse/deploy/host")
+    command = [shutil.copy(PACKHOUSE, tmp_path / "lib/packhouse/deploy"), "--dir", cluster.dir, "status"]
+    assert "upgrade_unfinished" not in subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    (tmp_path / "bin/packhouse-gateway").write_text("a newer release")
+    with pytest.raises(Failed, match="upgrade_unfinished"):
+        run(*command)
+
+
 def test_postgres_stopped_by_a_disk_that_has_free_space_again(cluster):
     cluster.kill("postgres")
     (cluster.dir / "run/storage-1.started").unlink()

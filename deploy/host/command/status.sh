@@ -56,7 +56,7 @@ explain_stopped() {
 }
 
 inspect_process() {
-	local name=$1 pid why state=ready
+	local name=$1 pid why state=ready help="run \`packhouse up\`, which restarts one process at a time"
 	if ! pid=$(pid_of "$name"); then
 		printf 'process\t%s\tstopped\t\t\t\n' "$name"
 		explain_stopped "$name"
@@ -78,9 +78,9 @@ inspect_process() {
 			"\`packhouse logs $name --problems\` shows why"
 	fi
 	why=$(why_restart "$name")
+	[ "$name" != postgres ] || help+="; requests may fail briefly while PostgreSQL restarts"
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
-		report_finding info restart_needed "$name needs a restart: $why" \
-			"run \`packhouse up\`, which restarts one process at a time"
+		report_finding info restart_needed "$name needs a restart: $why" "$help"
 	printf 'process\t%s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" "$(start_time "$pid")" \
 		"$(running_version "$pid")"
 }
@@ -90,6 +90,13 @@ inspect_keeper_key() {
 	report_finding info key_rotation_unfinished \
 		"the rotation of the keeper key is unfinished, and the old key is still in use" \
 		"run \`packhouse up\`; with several hosts, see \"Keeper key rotation\" in the manual (keys.md)"
+}
+
+# The package is installed even if its `up` fails, and it upgrades only the machine's own registry.
+inspect_programs() {
+	has_source || cmp -s "$root/../../bin/packhouse-gateway" "$dir/bin/packhouse-gateway" ||
+		report_finding warning upgrade_unfinished "the registry does not use the installed programs" \
+			"run \`packhouse up\`, and correct any error that it reports"
 }
 
 # Only a hint if the account was disabled, which may be intended and which `up` does not undo.
@@ -190,6 +197,7 @@ inspect_registry() {
 	elif any_process_runs; then
 		settle_postgres
 		inspect_processes
+		start_check inspect_programs
 		start_check inspect_keeper_key
 		start_check inspect_admin_token
 		start_check read_registry_status

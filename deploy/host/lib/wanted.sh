@@ -51,7 +51,7 @@ settings_of() {
 certificate_sum() {
 	local files
 	mapfile -t files < <(sed -nE 's/^gateway\.tls_(certificate|key) = (.+)/\2/p' "$dir/packhouse.conf")
-	[ ${#files[@]} = 0 ] || "${as_owner[@]}" sha256sum -- "${files[@]}" | sha256sum | cut -d ' ' -f 1
+	[ ${#files[@]} = 0 ] || "${as_owner[@]}" sha256sum -- "${files[@]}" 2>/dev/null | sha256sum | cut -d ' ' -f 1
 }
 
 # list_wanted NAME: flags and settings, `key = value` a line, sorted alike for users of every language
