@@ -216,22 +216,25 @@ class Wizard:
                                  "result": str(result)})
         return json.loads(result.read_text())
 
-    def run_job(self, shown, repository):
-        """Runs a job for a new commit in a checkout that has only a Dockerfile. Returns (status, log)."""
+    def run_job(self, shown, repository, tag=""):
+        """Runs a job for a new commit or a tag in a checkout that has only a Dockerfile. Returns (status, log)."""
         folder, workflow, commit = self.folders.mktemp("job"), yaml.safe_load(shown["workflow"]), secrets.token_hex(20)
         (folder / "source").mkdir()
         (folder / "source/Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
+        ref = f"refs/tags/{tag}" if tag else "refs/heads/main"
         if self.platform == "GitHub Actions":
-            self.forge.job = {"repository_owner_id": "42", "repository": repository, "ref": "refs/heads/main"}
-            runner = job_of_github(folder, self.forge, "docker", "jq", GITHUB_REPOSITORY=repository, GITHUB_SHA=commit)
+            self.forge.job = {"repository_owner_id": "42", "repository": repository, "ref": ref}
+            runner = job_of_github(folder, self.forge, "docker", "jq", GITHUB_REPOSITORY=repository, GITHUB_SHA=commit,
+                                   GITHUB_REF_TYPE="tag" if tag else "branch", GITHUB_REF_NAME=tag or "main")
             checkout, *steps = workflow["jobs"]["push"]["steps"]
             assert checkout == {"uses": "actions/checkout@v4"} and workflow["permissions"]["id-token"] == "write"
             script = [f"(\n{step['run']}\n)" for step in steps]
         else:
-            self.forge.job = {"namespace_id": "42", "project_path": repository, "ref_path": "refs/heads/main"}
+            self.forge.job = {"namespace_id": "42", "project_path": repository, "ref_path": ref}
             assert list(workflow) == ["push"]
             tokens = {name: self.forge.job_token(one["aud"]) for name, one in workflow["push"]["id_tokens"].items()}
-            runner = Runner(folder, "docker", CI_PROJECT_PATH=repository, CI_COMMIT_SHA=commit, **tokens)
+            runner = Runner(folder, "docker", CI_PROJECT_PATH=repository, CI_COMMIT_SHA=commit, CI_COMMIT_TAG=tag,
+                            **tokens)
             runner.add_busybox()
             script = ["set -o pipefail", *workflow["push"]["script"]]
         status, log = runner.run("\n".join([f"cd {folder}/source", *script]), DOCKER_HOST=self.docker.socket,
@@ -239,9 +242,9 @@ class Wizard:
         assert not re.search("eyJ|ph_", log), log
         return status, log.replace(commit, "COMMIT")
 
-    def assert_pushes(self, shown, repository, package):
-        status, log = self.run_job(shown, repository)
-        assert status == 0 and f"/{package}]" in log and "COMMIT: digest: sha256:" in log, log
+    def assert_pushes(self, shown, repository, package, tag=""):
+        status, log = self.run_job(shown, repository, tag)
+        assert status == 0 and f"/{package}]" in log and f"{tag or 'sha-COMMIT'}: digest: sha256:" in log, log
 
     def close(self):
         self.forge.close()
@@ -261,7 +264,8 @@ def test_first_job_after_the_wizard_pushes(wizard):
     org = wizard.org
     shown = wizard.complete(source=f"{org}/Web")
     assert (shown["granted"], shown["commands"]) == (0, [])
-    wizard.assert_pushes(shown, f"{org}/Web", f"{org}/web")
+    for tag in "", "v1.2.0":
+        wizard.assert_pushes(shown, f"{org}/Web", f"{org}/web", tag)
 
     # The pattern covers the repository from above, and one whose package was pushed by hand.
     wizard.admin.registry().push_image(f"{org}/api", "1", [b"by hand"])

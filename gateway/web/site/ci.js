@@ -21,9 +21,9 @@ const EXCHANGE_FORM = [
 // If the exchange fails, the OIDC token is the password. The job can then still pull, or docker prints the reason.
 const LOGIN = `echo "\${token:-$jwt}" | docker login ${registry} -u ci --password-stdin`;
 
-/** @param {Job["name"]} name @param {string} path the variable with the job's repository @param {string} commit */
-const buildAndPush = (name, path, commit) => [
-	`image=${registry}/${name ?? `$(echo "${path}" | tr A-Z a-z)`}:${commit}`,
+/** @param {Job["name"]} name @param {string} path the variable with the job's repository @param {string} tag */
+const buildAndPush = (name, path, tag) => [
+	`image=${registry}/${name ?? `$(echo "${path}" | tr A-Z a-z)`}:${tag}`,
 	'docker build -t "$image" .',
 	'docker push "$image"',
 ];
@@ -57,7 +57,11 @@ const PLATFORMS = {
 			]),
 			"      - name: Build and push",
 			"        run: |",
-			...indent(10, buildAndPush(name, "$GITHUB_REPOSITORY", "$GITHUB_SHA")),
+			...indent(10, [
+				"tag=sha-$GITHUB_SHA",
+				'[ "$GITHUB_REF_TYPE" != tag ] || tag=$GITHUB_REF_NAME',
+				...buildAndPush(name, "$GITHUB_REPOSITORY", "$tag"),
+			]),
 		],
 	},
 	gitlab: {
@@ -83,7 +87,8 @@ const PLATFORMS = {
 				`  sed -n 's/.*"access_token": *"\\([^"]*\\)".*/\\1/p') || true`,
 				LOGIN,
 			]),
-			...indent(4, buildAndPush(name, "$CI_PROJECT_PATH", "$CI_COMMIT_SHA").map(line => `- ${line}`)),
+			"    - tag=${CI_COMMIT_TAG:-sha-$CI_COMMIT_SHA}",
+			...indent(4, buildAndPush(name, "$CI_PROJECT_PATH", "$tag").map(line => `- ${line}`)),
 		],
 	},
 };
