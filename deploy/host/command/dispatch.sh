@@ -13,7 +13,7 @@ find_command() {
 			synopsis=$line
 			return 0
 		fi
-	done < <(list_commands)
+	done <<<"$(list_commands)"
 	return 1
 }
 
@@ -94,6 +94,7 @@ run_metadb() {
 		exec "$found" "${arguments[0]}" --help
 	fi
 	check_registry
+	[ -e "$dir/bin/packhouse-metadb" ] || die "the registry in $dir has not started yet: run \`$up$(dir_option)\`"
 	as_owner=()
 	# The account must own a new key file, and be able to read the bucket's credentials.
 	[[ ${arguments[0]} != secrets && "${arguments[*]:0:2}" != 'bucket test' ]] || settle_account

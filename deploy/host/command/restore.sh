@@ -198,6 +198,7 @@ restore() {
 	forget_unknown_admin_token
 	rm -f "$dir"/run/{restoring,needs-restore}
 	unlock_registry
+	[ $had = yes ] || replace_missing_certificate
 	say "starting the registry"
 	restart_registry "${up_words[@]}" ${flag[port]+--port "${flag[port]}"} ||
 		die "the database was restored, but the registry did not start: fix the error above, then run" \

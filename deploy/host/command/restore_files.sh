@@ -167,3 +167,13 @@ restore_missing_files() {
 		restore_disk "$name"
 	done
 }
+
+# replace_missing_certificate: backups do not contain the operator's certificate, which a new machine therefore lacks
+replace_missing_certificate() {
+	local certificate=${setting[gateway.tls_certificate]-} key=${setting[gateway.tls_key]-}
+	[[ -n $certificate && ! (-e $certificate && -e $key) ]] || return 0
+	say "warning: the registry will use a generated certificate, because $certificate or its key is missing." \
+		"Install them, then run \`$up$(dir_option) --no-tls --set gateway.tls_certificate=$certificate" \
+		"--set gateway.tls_key=$key\`"
+	up_words+=(--tls --unset gateway.tls_certificate --unset gateway.tls_key)
+}
