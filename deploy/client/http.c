@@ -111,10 +111,12 @@ static void open_connection(const struct credentials *c)
 		pin_certificate(c->certificate);
 }
 
-static struct curl_slist *request_headers(const char *token, const json_t *extra, bool has_body)
+static struct curl_slist *request_headers(const struct credentials *c, const json_t *extra,
+					  bool has_body)
 {
+	const char *public_host = strstr(c->public_url, "://");
 	struct curl_slist *list =
-		curl_slist_append(NULL, format("Authorization: token %s", token));
+		curl_slist_append(NULL, format("Authorization: token %s", c->token));
 
 	for (size_t i = 0; i < json_array_size(extra); i++) {
 		const char *line = json_string_value(json_array_get(extra, i));
@@ -122,6 +124,9 @@ static struct curl_slist *request_headers(const char *token, const json_t *extra
 		has_body &= strncasecmp(line, "Content-Type:", strlen("Content-Type:")) != 0;
 		list = curl_slist_append(list, line);
 	}
+	/* The gateway derives links from this header, such as those in a webhook's messages. */
+	if (c->certificate != NULL && public_host != NULL)
+		list = curl_slist_append(list, format("Host: %s", public_host + strlen("://")));
 	return has_body ? curl_slist_append(list, "Content-Type: application/json") : list;
 }
 
@@ -188,8 +193,7 @@ static struct response send_once(const char *method, const char *path, const cha
 	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
-	request.headers = list =
-		posts_form ? NULL : request_headers(c->token, headers, body != NULL);
+	request.headers = list = posts_form ? NULL : request_headers(c, headers, body != NULL);
 	request.url = format("%s%s%s", c->origin, posts_form ? "" : API_PREFIX, path);
 	if (body == NULL && !equal(method, "GET") && !equal(method, "DELETE"))
 		request.body = "";

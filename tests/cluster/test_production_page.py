@@ -92,6 +92,7 @@ def test_every_step_of_the_page_works(cluster, shell, tmp_path):
             "--format slack": f"--format slack <<<{chat.url}",
             "--format heartbeat": f"--format heartbeat <<<{monitor.url}"}))
         assert chat.wait("test") and monitor.wait("heartbeat")
+    assert cluster.query("SELECT DISTINCT origin FROM hook") == [(f"https://{NAME}",)]
     assert f"running at https://{NAME}\n" in output and output.rstrip().endswith("No problems found.")
     assert output.count(f"https://{NAME}/setup#") == 2 and f"https://{NAME}/join#" in output
     cluster.read_environment()
@@ -106,6 +107,20 @@ def test_every_step_of_the_page_works(cluster, shell, tmp_path):
     ok(Registry("https://127.0.0.1", ca=False).manifest("acme/web", "pr-1"), 401)
     for days, deleted in (13, ""), (15, "pr-1"), (400, "pr-1"):
         assert shell(f"packhouse retention preview acme --in {days}d --jq '.[].tags[]'").strip() == deleted
+
+
+def test_restore_works_without_the_certificate(cluster, shell, tmp_path):
+    copies, restored = cluster.dir / "tls/copies", cluster.dir.with_name(f"{cluster.dir.name}-restored")
+    shell(f"packhouse backup {tmp_path} --disks")
+    moved = copies.rename(copies.with_name("moved"))
+    try:
+        shell(f"""packhouse --dir {restored} restore {tmp_path} --port {free_ports(1)} 2>{tmp_path}/log
+                  packhouse --dir {restored} adopt""")
+        assert "will use a generated certificate" in (tmp_path / "log").read_text()
+        assert "PACKHOUSE_URL='https://localhost:" in (restored / "packhouse.env").read_text()
+    finally:
+        moved.rename(copies)
+        shell(f"packhouse down --dir {restored} --purge")
 
 
 def test_renewal_keeps_the_public_links(pebble, cluster, shell):
