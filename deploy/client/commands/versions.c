@@ -216,8 +216,8 @@ static void print_outcome(const json_t *outcome)
 	}
 	json_array_foreach(member(outcome, "deferred"), i, version)
 		add_row(rows, version,
-			json_is_true(member(version, "attached")) ? "delete with its image"
-								  : "delete with its index");
+			format("keep until its %s is deleted",
+			       json_is_true(member(version, "attached")) ? "image" : "index"));
 	json_array_foreach(member(outcome, "refused"), i, version) {
 		char *reason = format("%s", text_at(version, "reason")),
 		     *gap = strchr(reason, '_');
@@ -353,7 +353,7 @@ static const char *why_part_stays(const json_t *part, const json_t *deletions)
 	json_array_foreach(member(part, "parents"), i, parent)
 		if (json_object_get(deletions, as_text(parent)) == NULL)
 			return "shared";
-	return json_array_size(member(part, TAGS)) > 0 ? "tagged" : "protected";
+	return json_array_size(member(part, TAGS)) > 0 ? "tagged" : "protected or pushed again";
 }
 
 /* Lists the `parts` that the plan does not delete as refused. */
