@@ -114,7 +114,7 @@ static void open_connection(const struct credentials *c)
 static struct curl_slist *request_headers(const struct credentials *c, const json_t *extra,
 					  bool has_body)
 {
-	const char *public_host = strstr(c->public_url, "://");
+	const char *public_host = c->certificate != NULL ? strstr(c->public_url, "://") : NULL;
 	struct curl_slist *list =
 		curl_slist_append(NULL, format("Authorization: token %s", c->token));
 
@@ -125,7 +125,7 @@ static struct curl_slist *request_headers(const struct credentials *c, const jso
 		list = curl_slist_append(list, line);
 	}
 	/* The gateway derives links from this header, such as those in a webhook's messages. */
-	if (c->certificate != NULL && public_host != NULL)
+	if (public_host != NULL)
 		list = curl_slist_append(list, format("Host: %s", public_host + strlen("://")));
 	return has_body ? curl_slist_append(list, "Content-Type: application/json") : list;
 }
