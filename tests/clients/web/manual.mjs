@@ -16,7 +16,7 @@ await tests({
 					["gateway.web_folder", /^gateway.web_folder/],
 					["Immutable TAGS", /^Immutable tags/],
 					["2FA", /^Two-factor sign-in/],
-					["Let’s Encrypt", /^Let's Encrypt/],
+					["Let’s Encrypt", /Serve HTTPS with Let's Encrypt/],
 					["许可证", /用标记描述镜像/],
 				]) {
 					await page.fill(".manual input", query);
