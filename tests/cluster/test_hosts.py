@@ -172,7 +172,6 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
             found = change(cluster, "replicas", 3)
         assert {name: node["host"] for name, node in found.items()} == {
             "storage-1": "host-1", "storage-2": "host-1", "storage-201": "host-2", "storage-301": "host-3"}
-        assert ['"keeper": "remote"' in (host.dir / "targets.json").read_text() for host in hosts] == [True, False]
         assert found["storage-201"]["places"] == found["storage-301"]["places"] == 16384  # one copy on each host
         load.await_more(pushed=3, pulled=3)
         assert load.counts()["refused"] == 0
@@ -284,6 +283,7 @@ def test_host_leaves_once_its_disk_is_not_needed(cluster, hosts):
     wait_until_whole(cluster)  # what has moved is compared once more, also after its disk has left
     assert_clean(cluster)
     two.join(invite(cluster), "--disk", two.disks[0])
+    assert ['"keeper": "remote"' in (host.dir / "targets.json").read_text() for host in (cluster, two)] == [False, True]
     assert "storage-401" in cluster.metadb("nodes")
 
 
