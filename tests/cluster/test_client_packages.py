@@ -132,7 +132,7 @@ def test_a_deferred_deletion_is_counted(packhouse, owner):
         index = json.dumps({"schemaVersion": 2, "mediaType": INDEX, "manifests": children}).encode()
         ok(registry.put_manifest(package, tag, index, INDEX), 201)
     output = packhouse("version", "delete", package, "part", "--yes")
-    assert "with its index" in output and "deleted 1 version of" in output
+    assert "keep until its index is deleted" in output and "deleted 1 version of" in output
 
 
 def test_version_delete_with_parts_deletes_what_no_other_image_needs(packhouse, cluster):
