@@ -98,8 +98,8 @@ CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detai
 	LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
 		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
 	UNION ALL
-	SELECT 'backup_failed', CASE WHEN lacks_layers THEN 'the last backup lacks layers' ELSE 'no backup was saved' END
-	FROM backup_failure
+	SELECT 'backup_failed', CASE WHEN lacks_layers THEN 'the last backup lacks layers'
+		ELSE 'no backup was saved' END FROM backup_failure
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
