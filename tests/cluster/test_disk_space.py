@@ -125,6 +125,16 @@ def test_reclaim_waits_for_layers_that_the_keeper_has_locked(cluster, user):
     assert not locked.is_kept()
 
 
+def test_preview_reports_a_removal_that_began_after_it(cluster, user):
+    with closing(cluster.database()) as early, early.cursor() as cursor:
+        cursor.execute("BEGIN")
+        Image(user, "meanwhile").purge()
+        preview(cluster)
+        cursor.execute("SELECT result FROM reclaim_preview(1000)")
+        assert cursor.fetchone()[0]["collecting"]
+    reclaim(cluster)
+
+
 def test_reclaim_respects_backups_and_standbys(cluster, user):
     image = Image(user, "app").purge()
     shown = preview(cluster)

@@ -82,7 +82,10 @@ BEGIN
 		'collecting', EXISTS (SELECT FROM package WHERE collect_at = to_timestamp(0))
 			OR EXISTS (SELECT FROM manifest WHERE deleted_at = to_timestamp(0))
 			OR EXISTS (SELECT FROM package_blob WHERE review_at = to_timestamp(0))
-			OR EXISTS (SELECT FROM blob_review),
+			OR EXISTS (SELECT FROM blob_review)
+			-- The keeper has removed a version since this transaction began, and so after the cutoff.
+			OR EXISTS (SELECT FROM package_blob WHERE released_at > now()
+				AND released_at <= clock_timestamp()),
 		'confirmation', concat_ws('-', (extract(epoch FROM h.cutoff) * 1e6)::bigint, backup_stamp(),
 			coalesce(sum(r.size), 0)))
 	INTO result FROM reclaimable(h.cutoff, p_most) r
