@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import random
+import time
 
 import pytest
 import requests
@@ -182,6 +183,23 @@ def test_job_serves_only_its_own_content(registry, scanner, owner):
     assert scanner.take("read", neighbor.digest)["id"] != held["id"] and neighbor.jobs() == [(0,)]
     job.complete([])
     refused(job.call("GET", "blobs/" + digest_of(image.layer)), 409)
+
+
+def test_slow_result_is_refused_after_the_token_was_replaced(registry, scanner, owner):
+    image, leaked = Image(owner), Scanner(registry)
+    job = leaked.take("read", image.digest)
+
+    def slowly():
+        yield b'{"error": '
+        time.sleep(2)
+        ok(registry.admin("POST", "admin/scanners", {"name": leaked.name, "replace": True}), 200)
+        yield b'"late"}'
+
+    response = job.call("POST", "finish", data=slowly())
+    leaked.remove()
+    refused(response, 401)
+    scanner.read(image.digest)
+    assert image.state() == ("done", None)
 
 
 def test_foreign_layer_is_served_only_from_the_package_and_its_scan_is_not_copied(registry, scanner, owner):

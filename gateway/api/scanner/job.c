@@ -199,6 +199,8 @@ static int await_read_result(struct request *rq, struct parse_job *job)
 	if (rc == ERR_LIMIT)
 		return reply_api_error(rq, 413, "The request body must not exceed %zu MiB",
 				       SCAN_BODY_MAX >> 20);
+	if (rc == 0 && (rc = await_body_authorize(rq)) != 0)
+		return rc;
 	if (rc == 0)
 		rc = await_scan_job_renew(rq->worker->metadb, &lease);
 	if (rc >= 0) {
