@@ -58,10 +58,12 @@ def sweep(site, browser, token=None, changes=True):
         path = pattern.format_map(collections.defaultdict(lambda: "1", site.values))
         query = next((text for end, text in QUERIES.items() if pattern.endswith(end) and method == "GET"), "")
         body = None if method in ("GET", "DELETE") else {"package": "olga/copy"} if path.endswith("/copy") else {}
+        # nginx closes the connection without notice if the gateway responds before the body has arrived.
+        closing = {} if body is None else {"Connection": "close"}
         for prefix in ("/api/v3/",) if method == "GET" or not token else ("/api/v3/", "/api/v3/dry-run/"):
             responses[method, pattern, prefix] = browser.session.request(
-                method, browser.base + path.replace("/api/v3/", prefix), params=query, json=body, headers=headers,
-                timeout=120)
+                method, browser.base + path.replace("/api/v3/", prefix), params=query, json=body,
+                headers={**headers, **closing}, timeout=120)
     return responses
 
 
