@@ -32,12 +32,12 @@ def command(cluster, *words):
     return [ROOT / "deploy/packhouse", "--dir", cluster.dir, *words]
 
 
-def preview(cluster):
+def preview(cluster, lagging_standby=None):
     def settled():
         shown = ok(cluster.admin("POST", ROUTE + "?dry_run=true"), 200).json()
-        return not shown["collecting"] and shown
+        return not shown["collecting"] and shown["lagging_standby"] == lagging_standby and shown
 
-    return wait_for("the keeper is still collecting", settled)
+    return wait_for(f"the keeper is still collecting, or the lagging standby is not {lagging_standby}", settled)
 
 
 def reclaim(cluster, shown=None, status=200):
@@ -155,7 +155,7 @@ def test_reclaim_respects_backups_and_standbys(cluster, user):
         cluster.query("UPDATE cluster SET adopted_timeline = adopted_timeline - 1")
         for site in "east", "":
             cluster.query("SELECT pulls_report(1, 'gateway', %s, 3600000, 0, false, true)", site)
-            assert preview(cluster)["lagging_standby"] == (site or "database.standby_url")
+            preview(cluster, site or "database.standby_url")
             assert reclaim(cluster, shown).json()["layers"] == 0
             cluster.query("DELETE FROM second_site; DELETE FROM pull_reporter")
 

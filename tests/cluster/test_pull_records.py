@@ -42,7 +42,7 @@ def sql(cluster):
 
     with contextlib.closing(cluster.database()) as connection, connection.cursor() as cursor:
         run("BEGIN; SELECT pg_advisory_xact_lock(1885430650, -1); LOCK pull_source IN EXCLUSIVE MODE")
-        for table in "batch", "gap", "record", "allowance", "source":
+        for table in "batch", "gap", "record", "allowance", "source", "reporter":
             run(f"DELETE FROM pull_{table}")
         yield run
 

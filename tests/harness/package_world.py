@@ -57,6 +57,8 @@ class Client:
         answer = connection.getresponse()
         got = Answer(answer, answer.read())
         self.used[gateway] = time.monotonic()
+        if data and got.status_code >= 400 and "nginx" in got.headers.get("Server", ""):
+            connection.close()  # nginx closes it without notice if the gateway responded before the body arrived
         openapi.check(method, path, got.status_code, got.headers, got.content)
         return got
 
