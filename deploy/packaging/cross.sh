@@ -109,7 +109,7 @@ update_sysroot() {
 	local packages wanted file link
 	local install=(in_target timeout 1800 apt-get -qq install --no-install-recommends)
 	update_target_lists
-	mapfile -t packages < <(list_packages build test | grep -E '^(lib|zlib)')
+	mapfile -t packages < <(list_packages build test-basic | grep -E '^(lib|zlib)')
 	mapfile -t packages < <(in_target choose_packages "${packages[@]}" | grep -e '-dev$' | grep -v clang)
 	# apt prints 'URL' FILE SIZE HASH, but only for files that are not in the given directory.
 	wanted=$("${install[@]}" --print-uris -o "Dir::Cache::Archives=$sysroot.apt/lists" "${packages[@]}" |
