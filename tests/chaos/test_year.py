@@ -27,9 +27,16 @@ SETTINGS = {"keeper.hook_networks": "127.0.0.1", "gateway.remote_networks": "127
             "keeper.out_after": 0}  # each step of the clock would exceed it
 
 
+def assert_well(site):
+    status = read_status(site.cluster.dir)
+    assert status["well"], "\n".join(map(str, status["problems"]))
+
+
 def quiet_month(site):
     site.pass_days(33)
-    assert not site.messages and read_status(site.cluster.dir)["well"]
+    site.advance(0)  # until the next check, the heartbeats look days old
+    assert not site.messages
+    assert_well(site)
 
 
 @contextlib.contextmanager
@@ -197,7 +204,7 @@ def test_year(site):
             check_cleanup(site)
         site.advance(0)
     assert chosen or site.day >= DAYS
-    assert read_status(site.cluster.dir)["well"]
+    assert_well(site)
     site.checks.detach()
     assert_clean(site.cluster)
     with pytest.raises(Failed, match="ended with 2 "):  # intact, but made without layers
