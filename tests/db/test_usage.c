@@ -273,6 +273,33 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	assert_int_equal(await_read(USAGE_PACKAGE, package).deleted, 10);
 }
 
+/* Garbage collection locks the link to review it, and keeps it because it is still protected. */
+H_TEST(locked_link_of_a_purged_version_is_counted_later)
+{
+	struct arena *a = arena_new();
+	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
+	struct collected c;
+	int64_t version, package;
+
+	package = await_image(&user[2], "locked", "{l}", (const char *[]){"locked"}, 1,
+			      &version);
+	await_h_usage_totals();
+	await_remove(&user[2], package, version);
+	assert_int_equal(
+		await_version_purge(h_db, &user[2], package, version, &(struct digest){0}), 0);
+	assert_int_equal(await_manifests_collect(h_db, INT32_MAX, &c), 0);
+	assert_int_equal(c.gone, 1);
+	assert_int_equal(await_pg_begin(tx), 0);
+	pg_tx_add(tx, "SELECT links_collect(100)");
+	assert_int_equal(await_pg_tx(tx), 0);
+	await_h_usage_totals();
+	assert_int_equal(await_read(USAGE_PACKAGE, package).live, 6);
+	assert_int_equal(await_pg_commit(tx), 0);
+	await_compare();
+	assert_int_equal(await_read(USAGE_PACKAGE, package).live, 0);
+	arena_free(a);
+}
+
 static unsigned seed = 7;
 
 static int pick(int below)
@@ -491,6 +518,7 @@ int main(void)
 		cmocka_unit_test(version_is_not_counted_twice),
 		cmocka_unit_test(shared_layers_count_once_toward_a_batch),
 		cmocka_unit_test(purge_before_counting_leaves_no_usage),
+		cmocka_unit_test(locked_link_of_a_purged_version_is_counted_later),
 		cmocka_unit_test(usage_matches_a_recount_after_random_changes),
 		cmocka_unit_test(existing_versions_are_counted_in_batches),
 		cmocka_unit_test(busy_account_does_not_delay_another),

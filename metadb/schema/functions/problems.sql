@@ -76,7 +76,8 @@ BEGIN
 	(SELECT format('the job "gc" has not purged the deleted blob of generation %s', gen)
 		FROM instance WHERE dead_at <= deletion_time() - p_deletion_delay ORDER BY dead_at LIMIT 1)
 	UNION ALL
-	(SELECT format('the job "usage totals" has not counted the version %s', manifest_id)
+	(SELECT format('the job "usage totals" has not counted the %s',
+			coalesce('blob ' || digest_text(algorithm, digest), 'version ' || manifest_id))
 		FROM usage_due WHERE manifest_id IS NOT NULL LIMIT 1)
 	UNION ALL
 	SELECT format('the job "webhooks" has not advanced beyond the audit event %s', p.done)

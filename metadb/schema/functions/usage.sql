@@ -196,10 +196,9 @@ BEGIN
 		AND (l.counted_in, l.counted_for) IS NOT DISTINCT FROM (c.old_home, c.old_version)
 		LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) l);
 	IF cardinality(held) < cardinality(changes) THEN
-		INSERT INTO usage_due (package_id, manifest_id) SELECT DISTINCT r.package_id, r.manifest_id
-		FROM (SELECT unnest(changes) EXCEPT SELECT unnest(held)) AS s(c)
-		CROSS JOIN LATERAL (SELECT * FROM manifest_blob l WHERE l.package_id = (s.c).package_id
-			AND l.algorithm = (s.c).algorithm AND l.digest = (s.c).digest LIMIT 1) r;
+		INSERT INTO usage_due (package_id, manifest_id, algorithm, digest)
+		SELECT (s.c).package_id, 0, (s.c).algorithm, (s.c).digest
+		FROM (SELECT unnest(changes) EXCEPT SELECT unnest(held)) AS s(c);
 	END IF;
 	FOREACH link IN ARRAY held LOOP
 		UPDATE package_blob l SET counted_in = link.new_home, counted_for = link.new_version
@@ -254,6 +253,11 @@ BEGIN
 		IF d.manifest_id IS NULL THEN
 			walked := usage_walk(d.package_id, coalesce(d.algorithm, 0::smallint), coalesce(d.digest, ''),
 				d.package_id, 2 * most);
+		ELSIF d.manifest_id = 0 THEN
+			link.package_id := d.package_id;
+			link.algorithm := d.algorithm;
+			link.digest := d.digest;
+			walked := ARRAY[link];
 		ELSE
 			walked := ARRAY(SELECT r FROM manifest_blob r WHERE r.manifest_id = d.manifest_id);
 		END IF;

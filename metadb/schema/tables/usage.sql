@@ -6,8 +6,8 @@
 -- The queue. It has no key, because rows are taken from the beginning.
 CREATE TABLE usage_due (
 	package_id bigint NOT NULL,
-	manifest_id bigint,	-- a version's blobs; NULL: all blobs of the package
-	algorithm smallint,	-- for all blobs: the position after which to continue
+	manifest_id bigint,	-- a version's blobs; NULL: all blobs of the package; 0: one blob
+	algorithm smallint,	-- that blob, or for all blobs the position after which to continue
 	digest bytea,
 	pushed boolean NOT NULL DEFAULT false,	-- it is a new version with a tag, which counts as a push
 	namespace_id bigint NOT NULL DEFAULT 0,	-- set by a trigger; 0: unknown
