@@ -273,7 +273,7 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	assert_int_equal(await_read(USAGE_PACKAGE, package).deleted, 10);
 }
 
-/* Garbage collection locks the link to review it, and keeps it because it is still protected. */
+/* Garbage collection locks the link to review it, but keeps it because it is protected. */
 H_TEST(locked_link_of_a_purged_version_is_counted_later)
 {
 	struct arena *a = arena_new();
