@@ -6,6 +6,7 @@ from harness.image import layer_of
 from harness.issuer import Key
 from harness.provider import Browser, Provider
 from harness.registry import Registry, digest_of, manifest_of, ok
+from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
 SECRET, CONTENT = "planted-secret", "planted-content"
@@ -56,6 +57,7 @@ class AuditedSite:
                         ("PUT", f"{package}/access/actions/acme/source", {"role": "read"}),
                         ("PUT", f"{package}/policy", {"mode": "audit", "workflows": [{"repository": "acme/source"}]})):
             self.call(*request)
+        wait_for("the keeper has not summarized the scan", lambda: self.call("GET", "security/components?q=openssl"))
         self.values = {
             "org": "acme", "owner": "acme", "org_id": self.call("GET", org)["id"], "username": "olga", "member": "olga",
             "repo": "source", "robot": "ci", "team_slug": "crew", "team_id": team["id"], "package_type": "container",
