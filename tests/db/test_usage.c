@@ -281,8 +281,8 @@ H_TEST(locked_link_of_a_purged_version_is_counted_later)
 	struct collected c;
 	int64_t version, package;
 
-	package = await_image(&user[2], "locked", "{l}", (const char *[]){"locked"}, 1,
-			      &version);
+	package =
+		await_image(&user[2], "locked", "{l}", (const char *[]){"locked"}, 1, &version);
 	await_h_usage_totals();
 	await_remove(&user[2], package, version);
 	assert_int_equal(
