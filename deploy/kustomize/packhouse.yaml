@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -60,7 +60,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -85,7 +85,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -116,7 +116,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: preflight
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -135,7 +135,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -236,7 +236,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -256,7 +256,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -275,7 +275,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -295,7 +295,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -315,7 +315,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -336,7 +336,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -351,7 +351,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -364,7 +364,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   start: |
@@ -432,7 +432,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   daemons: packhouse-storage-0,packhouse-storage-1,packhouse-storage-2
@@ -513,7 +513,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["list"]}
@@ -529,7 +529,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}
@@ -546,7 +546,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-keeper}
 subjects:
@@ -562,7 +562,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-setup}
 subjects:
@@ -577,7 +577,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -596,7 +596,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   type: ClusterIP
@@ -621,7 +621,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -643,7 +643,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -664,7 +664,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -714,7 +714,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -730,7 +730,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: gateway
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -815,7 +815,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -849,7 +849,7 @@ spec:
       automountServiceAccountToken: true
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -865,7 +865,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: keeper
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -940,7 +940,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -1045,7 +1045,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -1087,7 +1087,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
       - name: storage
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1163,12 +1163,12 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-d89e22ed # a Job is immutable
+  name: packhouse-setup-bebcbd08 # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   backoffLimit: 20
@@ -1194,7 +1194,7 @@ spec:
       restartPolicy: OnFailure
       initContainers:
       - name: encryption
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1307,7 +1307,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1420,7 +1420,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database-pod
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1533,7 +1533,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: cluster
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1647,7 +1647,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
       containers:
       - name: admin
-        image: localhost/packhouse:0.6.0
+        image: localhost/packhouse:0.7.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
