@@ -1,4 +1,6 @@
 # Registers the tests with CTest. Each has the label of its suite; tests/README.md describes the suites.
+set(plain_pytest # for tests without clusters
+	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -o markers=large --maxfail=2 -q -rsfE --durations=5)
 foreach(directory bench db fuzz interpose net scale unit)
 	add_subdirectory(${directory})
 	set_property(DIRECTORY ${directory} PROPERTY LABELS ${directory})
@@ -35,8 +37,7 @@ add_suite_test(lint all /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/run
 if(PACKHOUSE_BUILD MATCHES "^(dev|asan)$" AND CMAKE_C_COMPILER_ID STREQUAL Clang)
 	add_suite_test(unit clang_tidy /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/tidy.py ${PACKHOUSE_BUILD})
 endif()
-add_suite_test(chart render
-	/usr/bin/python3 -B -m pytest --noconftest -p no:cacheprovider -q -rsfE ${CMAKE_CURRENT_SOURCE_DIR}/chart)
+add_suite_test(chart render ${plain_pytest} ${CMAKE_CURRENT_SOURCE_DIR}/chart)
 
 foreach(suite bucket cluster clients chart trust)
 	add_test(NAME ${suite}_tools COMMAND ${runner}/get_tools ${suite})

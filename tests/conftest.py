@@ -45,12 +45,14 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "basic: part of the default run")
     config.addinivalue_line("markers", "quick: part of the quick run, although its file is not")
     config.addinivalue_line("markers", "slow: not part of the quick run, although its file is")
-    config.addinivalue_line("markers", "large: takes minutes, and runs in the suite large instead of the full run")
+    config.addinivalue_line("markers", "large: runs in the suite large instead of the full run")
     config.addinivalue_line("markers", "release: the full run uses the release build, where it asserts more")
 
 
 def is_quick(item):
     """Cluster tests are in the quick run unless their file has TAKES_LONG; the marks quick and slow override that."""
+    if item.get_closest_marker("large"):
+        return False
     if item.get_closest_marker("quick"):
         return True
     return item.path.parent.name == "cluster" and not (

@@ -3,11 +3,10 @@
  * they must agree, for every credential and every list.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "metadb/core/pg_tx.h"
 #include "tests/db/harness.h"
-
-#define WORLDS 4
 
 /* People and organizations with robots, what belongs to them, and every way to a role. Only
  * people of an organization are in its teams, and only repositories of a package's owner have
@@ -232,7 +231,11 @@ static void await_world(int seed)
 
 H_TEST(lists_match_per_package_permissions)
 {
-	for (int seed = 1; seed <= WORLDS; seed++)
+	const char *text = getenv("PACKHOUSE_TEST_WORLDS");
+	long worlds = text != NULL ? strtol(text, NULL, 10) : 4;
+
+	assert_in_range(worlds, 1, 1000);
+	for (int seed = 1; seed <= worlds; seed++)
 		await_world(seed);
 }
 

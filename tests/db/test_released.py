@@ -1,7 +1,6 @@
-"""Databases of released versions migrate to the schema of a new database without losing data: test_released.py
-PACKHOUSE-METADB
+"""Databases of released versions migrate to the schema of a new database without losing data.
 
-Runs in with_postgres. released/RELEASE.sql.gz has rows in every table.
+pytest runs it in with_postgres; see CMakeLists.txt. released/RELEASE.sql.gz has rows in every table.
 """
 
 import contextlib
@@ -24,7 +23,7 @@ from harness.run import wait_for  # noqa: E402
 BIN = pathlib.Path(os.environ["PACKHOUSE_TEST_POSTGRES_PROGRAMS"])
 HERE = pathlib.Path(__file__).resolve().parent
 RELEASED = sorted((HERE / "released").glob("*.sql.gz"))
-PROGRAM = sys.argv.pop()
+PROGRAM = os.environ["PACKHOUSE_TEST_METADB"]
 SERVER = os.environ["PACKHOUSE_TEST_DATABASE_URL"]
 PREFIX = f"released_{os.getpid()}_"
 
@@ -448,6 +447,3 @@ class Released(unittest.TestCase):
                 sql("busy", "SET lock_timeout = '60s';" + ask)
         self.assertEqual(program.wait(600), 0)
         self.assert_like_new("busy")
-
-
-unittest.main(verbosity=2)

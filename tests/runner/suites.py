@@ -34,8 +34,9 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
 # Tests with large or released databases are left to the full run. The basic run also omits those that take long.
 NOT_QUICK = r"db_(\w+_scale|readable|released)"
 NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
-# The full run leaves these tests to the suite large.
+# The full run leaves these tests, or their rarer variants, to the suite large.
 LARGE_DB = r"db_\w+_scale"
+PARTLY_LARGE_DB = "db_readable|db_released"
 NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
 FILES_PER_CLUSTER = 16
 
@@ -47,7 +48,8 @@ BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond those that package_lists() adds
     **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
-                     "production", "large", "arm64", *SOAKS], ["clients"]),
+                     "production", "arm64", *SOAKS], ["clients"]),
+    "large": ["clients", "chart", "release"],
     **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
     "reproducible": ["chart", "release", "cross-amd64" if platform.machine() == "aarch64" else "cross-arm64"],
     "install": ["fresh"], "fresh": ["fresh"], "compose": ["clients", "fresh"], "bench": ["bench"],
@@ -125,15 +127,16 @@ def unsanitized_cluster_jobs():
         return is_sanitized(path) and "mark.release" in path.read_text(encoding="utf-8")
 
     return [*ctest_jobs("cluster", "release", "cluster", NOT_LARGE, needs_file=lambda path: not is_sanitized(path)),
-            *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m release"}, "release_",
+            *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m 'release and not large'"}, "release_",
                         needs_file=has_release_tests),
             *ctest_jobs("cluster", "release", "net")]
 
 
 def large_jobs() -> list[Job]:
-    jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(LARGE_DB, job.name)]
-    for label in "cluster", "extended", "faults", "trust":
-        jobs += ctest_jobs("large", "dev", label, {"PYTEST_ADDOPTS": "-m large"}, tools=label == "trust",
+    """Whole files, because a test may depend on the state that earlier ones leave."""
+    jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(f"{LARGE_DB}|{PARTLY_LARGE_DB}", job.name)]
+    for label in "cluster", "extended", "faults", "clients", "chart", "trust":
+        jobs += ctest_jobs("large", "dev", label,
                            needs_file=lambda path: "mark.large" in path.read_text(encoding="utf-8"))
     return jobs
 
@@ -236,7 +239,8 @@ def plan(suite, suites):
             return labels("fuzz", suite)
         case "asan":
             return labels("asan", "unit", "db", "cluster", omit=LARGE_DB, needs_file=is_sanitized,
-                          environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release'"})
+                          environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release and not large'",
+                                       "PACKHOUSE_TEST_WORLDS": "2"})
         case "sanitized":
             return labels("asan", "cluster", "extended", "faults", "net", "trust", environment=ASAN)
         case "production":
