@@ -10,10 +10,12 @@ import tempfile
 import pytest
 import requests
 
+from harness import releases
 from harness.cluster import ROOT, Cluster
 from harness.manifests import Package
 from harness.old_process import old_process
 from harness.policy import denied
+from harness.provider import Browser
 from harness.registry import Registry, digest_of, ok, random_bytes
 from harness.run import run
 from harness.whole import check, wait_for, wait_until_whole
@@ -146,7 +148,22 @@ def assert_applied(cluster, release, name):
         "--prune", "--dry-run", env={**os.environ, "SECRET": "released", "HOOK_URL": "https://hooks.example.org/b"})
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
+def assert_sixth_release(cluster):
+    """The imported secret, second factor and pull records that release 0.6.0 added still work."""
+    assert cluster.query("SELECT FROM pull_record WHERE tag = 'v1'")
+    robot = Registry(cluster.url(), "robot$sixth", "Released6")
+    assert robot.pull_image("sixth.release/app", "v1")[1] == [random_bytes(1000, "sixth")]
+    login = {"login": "sixth-owner", "password": "mauve lantern quietly orbits"}
+    ok(Browser(cluster).call("POST", "session", login), 403)
+    code = run("oathtool", "--totp", "--base32", "USLAGL7OYU6G4LR6WZCIGOL4DTYB5MAT").strip()
+    ok(Browser(cluster).call("POST", "session", {**login, "code": code}), 201)
+    assert_applied(cluster, "0.6.0", "sixth")
+
+
+# Each backup also has the data of all earlier releases.
+@pytest.mark.parametrize("release", [
+    release if release == releases.PREVIOUS else pytest.param(release, marks=pytest.mark.large)
+    for release in list(releases.COMMITS)[1:]])
 def test_released_backup_is_restored(request, release):
     other = Cluster(request.config.getoption("--build-dir"), storage=1, gateways=1)
     other.first = []
@@ -172,6 +189,8 @@ def test_released_backup_is_restored(request, release):
         if release >= "0.5.0":
             assert registry.pull_image("fifth-release/web/app", "v1")[1] == [random_bytes(1000, "fifth")]
             assert_applied(other, "0.5.0", "fifth")
+        if release >= "0.6.0":
+            assert_sixth_release(other)
         assert_accepts_pushes_and_is_clean(other)
     finally:
         other.down(purge=True)

@@ -31,8 +31,6 @@ OTHER_BRANCHES = {
     ("still_needed on package_blob", "column g.gen does not exist"),
     ("still_needed on package_blob", "column g.id does not exist"),
 }
-# In release 0.5.0, these functions read a dynamic query into a record, whose fields plpgsql_check cannot know.
-UNTYPED_RECORDS = {(name, 'record "r" is not assigned yet') for name in ("audit_search", "tokens_search")}
 
 
 def sql(url, text):
@@ -49,7 +47,6 @@ def misspell(function, right, wrong):
 
 
 class Database(unittest.TestCase):
-    exempt = OTHER_BRANCHES
     maxDiff = None
 
     @classmethod
@@ -66,7 +63,7 @@ class Database(unittest.TestCase):
                    f" SELECT * FROM sql_check.errors('^({functions})$'); ROLLBACK")
         return [f"{subject}: {message}" + (f" (line {line})" if line else "")
                 for subject, line, message in (row.split("|", 2) for row in rows)
-                if (subject, message) not in self.exempt]
+                if (subject, message) not in OTHER_BRANCHES]
 
     def assert_detected(self, change, function, message):
         self.assertRegex("\n".join(self.errors(change, function)), f"{function}.*: .*{message}")
@@ -101,8 +98,6 @@ class ThisRelease(Database):
 
 class PreviousRelease(Database):
     """Its database at the point where a migration is about to replace the functions."""
-
-    exempt = OTHER_BRANCHES | UNTYPED_RECORDS
 
     @classmethod
     def setUpClass(cls):
