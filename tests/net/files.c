@@ -1,4 +1,6 @@
 /* Zero-copy reads, in which the kernel sends bytes directly from a local daemon's files. */
+#include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -183,6 +185,35 @@ static void await_compaction(struct net *net, const struct blob *b,
 		}
 }
 
+static void flip_bit(int fd, uint64_t offset)
+{
+	unsigned char byte;
+
+	CHECK(pread(fd, &byte, 1, (off_t)offset) == 1);
+	byte ^= 1;
+	CHECK(pwrite(fd, &byte, 1, (off_t)offset) == 1);
+}
+
+/* Damage in any block of a range keeps the kernel from sending it. */
+static void check_every_block(struct store_reader *r)
+{
+	struct file_range range, again;
+	char path[32];
+	int fd;
+
+	CHECK(store_reader_file(r, 0, LEN, &range) && range.len > WIRE_BLOCK);
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", range.fd);
+	fd = open(path, O_RDWR);
+	CHECK(fd >= 0);
+	for (size_t at = 4321; at < range.len; at += WIRE_BLOCK) {
+		flip_bit(fd, range.offset + at);
+		CHECK(!store_reader_file(r, 0, LEN, &again));
+		flip_bit(fd, range.offset + at);
+		CHECK(store_reader_file(r, 0, LEN, &again));
+	}
+	close(fd);
+}
+
 void await_net_files(struct net *net)
 {
 	struct wire_pair others[OTHERS];
@@ -219,4 +250,8 @@ void await_net_files(struct net *net)
 	for (int i = 0; i < 5; i++)
 		(void)await_read_all(net, &b);
 	await_rest(r, &b, at);
+
+	r = await_file(net, &b, &at);
+	check_every_block(r);
+	store_reader_end(r);
 }
