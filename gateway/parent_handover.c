@@ -162,7 +162,6 @@ static void take_over(struct parent *p)
 		return;
 	}
 	p->shared.wait = false;
-	listen_accept_new(&p->listeners);
 	for (unsigned i = 0; i < p->count; i++) {
 		struct worker_slot *w = &p->slot[i];
 

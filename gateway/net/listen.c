@@ -170,14 +170,6 @@ void listen_reject_new(const struct listen_set *s)
 				 err_text(-errno));
 }
 
-void listen_accept_new(const struct listen_set *s)
-{
-	int none = 0;
-
-	for (unsigned i = 0; i < s->count; i++) /* ENOENT: there is no filter */
-		(void)setsockopt(s->fd[i], SOL_SOCKET, SO_DETACH_FILTER, &none, sizeof(none));
-}
-
 void listen_close(struct listen_set *s)
 {
 	for (unsigned i = 0; i < s->count; i++)

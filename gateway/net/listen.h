@@ -30,7 +30,5 @@ int listen_open_one(const char *address, struct listen_set *given) MUST_CHECK;
  * whose handshake has begun can still be accepted; closing a socket would reset them.
  */
 void listen_reject_new(const struct listen_set *s);
-/* Removes the filter that a stopping gateway of 0.5.0 or earlier leaves on its sockets. */
-void listen_accept_new(const struct listen_set *s);
 /* Skips files that are −1. */
 void listen_close(struct listen_set *s);

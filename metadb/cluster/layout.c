@@ -85,7 +85,6 @@ static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 	l->lost = pg_int(r, 0, 3);
 	l->lost_hot = pg_int(r, 0, 13);
 	l->heartbeats_stale = !pg_bool(r, 0, 14);
-	l->groups_ignored = pg_bool(r, 0, 15);
 	l->replicas = pg_int(r, 0, 4) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 4);
 	l->extras_kept = pg_bool(r, 0, 5);
 	l->extras_due = pg_bool(r, 0, 6);
@@ -152,10 +151,7 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"coalesce(out_paused_until > now(), false), (SELECT mode FROM registry_mode), "
 		"extras, stuck_writer(), (SELECT coalesce(max(epoch), 0) FROM cluster_map), "
 		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL AND NOT cold), "
-		"keeper_running(" HEARTBEAT_TIMEOUT_SQL "), "
-		/* Keepers of 0.5.0 never set `unreached`. */
-		"EXISTS (SELECT FROM keeper, node WHERE unreached IS NULL AND host_group <> 0 "
-		"AND beat_at > now() - " HEARTBEAT_TIMEOUT_SQL ") FROM cluster");
+		"keeper_running(" HEARTBEAT_TIMEOUT_SQL ") FROM cluster");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	rc = await_pg_tx(tx);
 	if (rc < 0)

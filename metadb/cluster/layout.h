@@ -55,7 +55,6 @@ struct layout {
 	bool out_paused;	   /* automatic marking out is paused */
 	unsigned mode;		   /* of the registry: enum registry_mode */
 	const char *older_release; /* a daemon or keeper that runs an older release, or NULL */
-	bool groups_ignored;	   /* host groups exist, and a keeper may not know about them */
 	/* the holder of a long write transaction that blocks moves, or NULL */
 	const char *stuck_writer;
 	bool recent;	/* the newest epoch is only a few seconds old */

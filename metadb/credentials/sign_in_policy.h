@@ -12,8 +12,7 @@ int await_sign_in_policy_get(struct metadb *db, struct arena *a, json_t **out) M
 enum sign_in_policy_status {
 	SIGN_IN_POLICY_SET,
 	SIGN_IN_POLICY_NO_USER,
-	SIGN_IN_POLICY_LOCKOUT,	     /* no site administrator could sign in */
-	SIGN_IN_POLICY_OLD_GATEWAYS, /* some cannot ask for a two-factor code */
+	SIGN_IN_POLICY_LOCKOUT, /* no site administrator could sign in */
 };
 /* Returns such a status, or an error. With SIGN_IN_POLICY_NO_USER, sets *unknown. */
 int await_sign_in_policy_set(struct metadb *db, struct arena *a, const struct actor *who,

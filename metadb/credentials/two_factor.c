@@ -16,12 +16,6 @@ int await_two_factor_get(struct metadb *db, struct arena *a, int64_t account_id,
 		out);
 }
 
-int await_two_factor_available(struct metadb *db)
-{
-	/* A standby cannot read the reports of processes. */
-	return await_db_bool(db, DB_WRITE("SELECT two_factor_available()"));
-}
-
 int await_two_factor_replaceable(struct metadb *db, int64_t token_id)
 {
 	return await_db_bool(db, DB_READ("SELECT two_factor_replaceable($1)", token_id));

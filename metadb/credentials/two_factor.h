@@ -10,8 +10,6 @@
  * database's time in seconds as `_now`. An unknown account is not enrolled. */
 int await_two_factor_get(struct metadb *db, struct arena *a, int64_t account_id,
 			 json_t **out) MUST_CHECK;
-/* Returns 1 if all gateways support two-factor sign-in, and otherwise 0. */
-int await_two_factor_available(struct metadb *db) MUST_CHECK;
 /* Returns 1 if this session may replace the authenticator without a code, and otherwise 0. */
 int await_two_factor_replaceable(struct metadb *db, int64_t token_id) MUST_CHECK;
 /* The existing account to which a directory's user would be signed in, or 0. */

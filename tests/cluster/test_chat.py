@@ -103,10 +103,6 @@ def test_url_stays_secret(cluster):
     shown = hook.ask("PATCH", body=hook.ask("GET"))
     for change in ({"format": "github"}, {"format": "heartbeat"}, {"url": "http://127.0.0.1/********"}):
         assert "enter the full URL" in str(hook.ask("PATCH", "/config", change, 422))
-    for change in ({"format": "github"}, {"url": "http://127.0.0.1/new"}):  # as a gateway of 0.5.0 stores it
-        with pytest.raises(Exception, match="requires release"):
-            cluster.query("SELECT hook_store(NULL, NULL, NULL, %s::jsonb, NULL)",
-                          json.dumps(shown | {"config": shown["config"] | change}))
     hook.ask("POST", "/pings", status=204)
     assert hook.result()["status"] == "OK"
     token, hook.token = hook.token, "revoked"

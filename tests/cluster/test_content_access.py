@@ -156,19 +156,6 @@ def test_tagging_or_restoring_the_image_of_another_account_links_nothing(cluster
     assert not org.is_linked("app")
 
 
-def test_copy_by_a_gateway_of_0_5_0_links_nothing(cluster, org):
-    org.here.put_image("app", "v1")
-    package, user = org.owner.get(org.path("app")), org.owner.get("user")["id"]
-    who = f"ROW({user}, NULL, NULL, NULL)::actor"
-    manifest = b'{"schemaVersion":2,"manifests":[]}'
-    cluster.query(f"SELECT p, copy_finish({who}, p, 0, '{{}}') FROM manifest_push({who}, %s, 'app', %s, true, '1', "
-                  f"sha256(%s), '2', %s, true, {'NULL, ' * 6} %s, {'NULL, ' * 6} '{{v2}}', NULL, %s, NULL, '3'"
-                  f"{', NULL' * 10}) AS p", package["owner"]["id"], package["id"], manifest, INDEX, manifest,
-                  org.source)
-    ok(org.owner.ask("PUT", f"{org.path('app')}/tags/v3", {"digest": org.here.digest("app", "v2")}), 201)
-    assert not org.is_linked("app")
-
-
 def test_push_warns_if_its_label_links_an_existing_package(org):
     warnings = []
     org.here.client.session.hooks["response"].append(

@@ -201,7 +201,6 @@ def test_a_late_batch_counts_once_and_closes_its_gap(sql):
 
 
 @pytest.mark.parametrize("reason, event", [
-    ("old_gateway", "SELECT process_report(1, '0.5.0', '{}', false, 'old', 'host', now())"),
     ("restore", "UPDATE pull_state SET adoption = 0"),
     ("outage", "UPDATE pull_state SET checked_at = now() - interval '2 hours'"),
     ("outage", "SELECT pulls_report(1, 'gateway', 'far', 0, 1000, false, false)"),

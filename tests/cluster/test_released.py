@@ -89,12 +89,17 @@ def test_a_gateway_waits_for_the_migration(cluster, released):
 
 def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster, released):
     assert "0112_kept_fields" in cluster.metadb("migrate", "--dry-run")
-    pidfile = cluster.dir / "run/gateway-1.pid"
+    pidfile, log = cluster.dir / "run/gateway-1.pid", cluster.dir / "log/gateway-1.log"
+    lines = log.read_bytes()
+    os.truncate(log, 201 << 20)  # releases up to 0.5.0 do not limit their logs
     with old_process("0.1.0", cluster.env["PACKHOUSE_DATABASE_URL"], f"--pidfile={pidfile}") as gateway:
         pidfile.write_text(f"{gateway.pid}\n")
         output = cluster.up()
         assert gateway.poll() == -signal.SIGTERM
-    assert output.index("gateway-1 runs a release older than 0.5.0") < output.index("stopping gateway-1")
+    assert output.index("gateway-1 runs a release older than 0.6.0") < output.index("stopping gateway-1")
+    wait_for("the log keeps its size", lambda: log.stat().st_size < 100 << 20)
+    with open(f"{log}.saved", "rb") as saved:
+        assert saved.read(len(lines)) == lines
     cluster.metadb("adopt")  # another server has the database now
     registry = Registry(cluster.url(), LOGIN, TOKEN)
     assert sorted(registry.tags(f"{LOGIN}/kept")) == ["latest", "old"]

@@ -103,7 +103,7 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
                          "ORDER BY id") == [("registry.problem_fix",), ("registry.problem_dismiss",)]
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.5.0"])
+@pytest.mark.parametrize("release", [pytest.param("0.2.0", marks=pytest.mark.large), "0.5.0"])
 def test_adoption_of_an_older_dump_needs_most_of_its_daemons(cluster, release, tmp_path):
     add_nodes = ("INSERT INTO node (uuid, name, zone, control, bulk, state) "
                  "SELECT gen_random_uuid(), '{}' || n, '', '', '', 1 FROM generate_series(1, 4) n").format

@@ -549,7 +549,7 @@ H_TEST(changes_from_another_server_are_forgotten)
 	struct auth_snapshot snapshot;
 	struct upload u;
 
-	await_h_sql("INSERT INTO rights_change VALUES ('1000000000000', 0, 0)");
+	await_h_sql("INSERT INTO rights_change VALUES ('1000000000000', 0)");
 	snapshot = await_snapshot();
 	assert_int_equal(await_start(&snapshot, &u), ERR_STALE_RIGHTS);
 	assert_int_equal(await_rights_changes_prune(h_db), 0);

@@ -154,7 +154,7 @@ H_TEST(keepers_on_other_hosts_decide_whether_a_node_is_blocked)
 		{"('{1}', '{}', true)", 0},
 		{"('{1}', '{1}', false)", 1},
 		{"('{1}', '{1}', false), ('{}', '{1}', false)", 0},
-		{"('{1}', '{}', false), (NULL, NULL, false)", 1}, /* release 0.5.0 */
+		{"('{1}', '{}', false), (NULL, NULL, false)", 1}, /* has not reported yet */
 	};
 	char sql[512];
 

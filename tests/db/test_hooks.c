@@ -636,8 +636,6 @@ H_TEST(heartbeat_requires_a_healthy_original)
 	await_heartbeat(a, "critical", "answer ~ 'critical problem disk'");
 	await_heartbeat(a, "warning", "next_at IS NOT NULL");
 	await_heartbeat(a, "warning", "next_at IS NOT NULL");
-	assert_int_equal(await_h_int("SELECT count(id) FROM hook_claim_next(false)"),
-			 0); /* 0.5.0 */
 	assert_true(await_next(a, &m));
 	await_respond(&m, 503);
 	await_h_sql("UPDATE hook SET database_identity = 'the original'");

@@ -150,7 +150,8 @@ class Managed(unittest.TestCase):
         metadb(role, base, "migrate")
         # It is the adopted one, without a position, also when daemons know one of a server from before.
         self.assertEqual(sql(base, "SELECT adopted(), server_timeline()", role), ["t|0"])
-        look = "SELECT is_adopted, is_behind, place, failed_over FROM server_look({}, true)"
+        look = ("SELECT is_adopted, is_behind, place, failed_over"
+                " FROM server_examine({}, 1, server_timeline(), 0, '{{}}', false)")
         self.assertEqual(sql(base, look.format("0, 0, 0"), role), ["t|f|0|f"])
         # A backup is recognized by what was given out since.
         self.assertEqual(sql(base, look.format("1, 0, 1 << 40"), role), ["f|t|0|f"])

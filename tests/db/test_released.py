@@ -14,6 +14,7 @@ import subprocess
 import sys
 import unittest
 
+import pytest
 from icu import require_icu
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -23,6 +24,7 @@ from harness.run import wait_for  # noqa: E402
 BIN = pathlib.Path(os.environ["PACKHOUSE_TEST_POSTGRES_PROGRAMS"])
 HERE = pathlib.Path(__file__).resolve().parent
 RELEASED = sorted((HERE / "released").glob("*.sql.gz"))
+FIRST_AND_PREVIOUS = [RELEASED[0], RELEASED[-1]]
 PROGRAM = os.environ["PACKHOUSE_TEST_METADB"]
 SERVER = os.environ["PACKHOUSE_TEST_DATABASE_URL"]
 PREFIX = f"released_{os.getpid()}_"
@@ -140,8 +142,8 @@ class Released(unittest.TestCase):
         self.assertEqual(sql(name, "SELECT version FROM schema_version WHERE version > 111 OR version < 0 ORDER BY 1"),
                          sql("new", "SELECT version FROM schema_version ORDER BY 1"))
 
-    def test_migrated_database_matches_a_new_one_and_keeps_all_rows(self):
-        for dump in RELEASED:
+    def test_migrated_database_matches_a_new_one_and_keeps_all_rows(self, dumps=FIRST_AND_PREVIOUS):
+        for dump in dumps:
             with self.subTest(dump.name):
                 released("old", dump)
                 columns = dict(line.split("|") for line in sql(
@@ -168,21 +170,21 @@ class Released(unittest.TestCase):
         sql(None, "CREATE PUBLICATION everything FOR ALL TABLES", url("published") + "&user=postgres")
         sql("published", "".join(f"DELETE FROM {table} WHERE random() > 1;" for table in sql("published", TABLES)))
 
-    def test_released_types_are_unchanged(self):
+    def test_released_types_are_unchanged(self, dumps=FIRST_AND_PREVIOUS):
         """The old functions construct values of these types until the migration replaces the functions."""
         types = ("SELECT relname, array_agg((attname, atttypid::regtype) ORDER BY attnum) FROM pg_class c"
                  " JOIN pg_attribute ON attrelid = c.oid WHERE relkind = 'c' GROUP BY 1")
-        for dump in RELEASED:
+        for dump in dumps:
             released("types", dump)
             old, new = (dict(line.split("|") for line in sql(name, types)) for name in ("types", "new"))
             self.assertIn("caller", old.keys() & new.keys())
             self.assertEqual([name for name in old if new.get(name, old[name]) != old[name]], [])
 
-    def test_released_authorization_returns_the_same_rows(self):
+    def test_released_authorization_returns_the_same_rows(self, dumps=FIRST_AND_PREVIOUS):
         """Releases before 0.3.0 call find_rights(), whose columns are the first of permissions_all()."""
         query = ("SELECT r.* FROM token t, package p JOIN account n ON n.id = p.namespace_id, {}(ARRAY[t.hash],"
                  " '{{}}', '{{}}', ARRAY[n.login], ARRAY[p.name], '{{}}') r ORDER BY t.id, p.id LIMIT 2000")
-        for dump in RELEASED:
+        for dump in dumps:
             released("rights", dump)
             before = sql("rights", query.format("find_rights" if dump in RELEASED[:2] else "permissions_all"))
             self.assertTrue(before)
@@ -190,18 +192,32 @@ class Released(unittest.TestCase):
             for old, new in zip(before, sql("rights", query.format("permissions_all")), strict=True):
                 self.assertEqual(new.split("|")[:old.count("|") + 1], old.split("|"))
 
-    def test_processes_older_than_0_5_0_prevent_the_migration(self):
-        """Also with a newer schema, as after a downgrade, and whatever their sessions are called."""
+    def assert_prevents_the_migration(self, release, dump):
+        """Whatever the sessions of that release are called."""
+        released("used", dump)
+        version = sql("used", "SELECT max(abs(version)) FROM schema_version")
+        with old_process(release, url("used") + "&application_name=renamed"):
+            self.assertRegex(migrate("used", status=1), "Stop all gateways and keepers.*Found: renamed")
+            migrate("used", "--dry-run", status=1)
+        self.assertEqual(sql("used", "SELECT max(abs(version)) FROM schema_version"), version)
+
+    def test_process_of_0_5_0_prevents_the_migration(self):
+        self.assert_prevents_the_migration("0.5.0", RELEASED[5])
+
+    @pytest.mark.large
+    def test_all_older_processes_prevent_the_migration(self):
+        """Also with a newer schema, as after a downgrade."""
         for first, release in enumerate(POLLS):
             for dump in RELEASED[first:max(first + 2, 3)]:  # those that it can use
-                with self.subTest(release=release, database=dump.name):
-                    released("used", dump)
-                    version = sql("used", "SELECT max(abs(version)) FROM schema_version")
-                    with old_process(release, url("used") + "&application_name=renamed"):
-                        self.assertRegex(migrate("used", status=1), "Stop all gateways and keepers.*Found: renamed")
-                        migrate("used", "--dry-run", status=1)
-                    self.assertEqual(sql("used", "SELECT max(abs(version)) FROM schema_version"), version)
+                self.assert_prevents_the_migration(release, dump)
 
+    @pytest.mark.large
+    def test_releases_between_the_first_and_the_previous_one(self):
+        self.test_migrated_database_matches_a_new_one_and_keeps_all_rows(RELEASED[1:-1])
+        self.test_released_types_are_unchanged(RELEASED[1:-1])
+        self.test_released_authorization_returns_the_same_rows(RELEASED[1:-1])
+
+    @pytest.mark.large
     def test_older_process_of_a_serving_role_prevents_the_migration(self):
         """PostgreSQL shows only the name of another role's session."""
         released("hidden", RELEASED[1])
@@ -209,21 +225,30 @@ class Released(unittest.TestCase):
             self.assertIn("Found: gateway-1/0", migrate("hidden", status=1))
 
     def test_older_process_with_a_version_in_its_name_prevents_the_migration(self):
-        released("named", RELEASED[4])
-        with old_process("0.4.0", url("named")):
-            self.assertIn("Found: gateway-1/0 0.4.0", migrate("named", status=1))
+        released("named", RELEASED[5])
+        with old_process("0.5.0", url("named")):
+            self.assertIn("Found: gateway-1/0 0.5.0", migrate("named", status=1))
 
     def test_older_releases_cannot_poll_a_migrated_database(self):
-        for release in "0.2.0", "0.4.0":
-            with self.assertRaisesRegex(AssertionError, "start release 0.5.0 or later"):
-                sql("new", POLLS[release][0])
+        for release, name in ("0.2.0", "renamed"), ("0.4.0", "renamed"), ("0.5.0", "gateway-1/0 0.5.0"):
+            with self.assertRaisesRegex(AssertionError, "start release 0.6.0 or later"):
+                sql("new", f"SET application_name = '{name}'; {POLLS[release][0]}")
 
+    @pytest.mark.large
+    def test_rights_changes_of_one_transaction_are_merged(self):
+        released("changes", RELEASED[3])
+        sql("changes", "INSERT INTO rights_change (xid, token_id, package_id) VALUES ('7', 1, 0), ('7', 2, 0)")
+        migrate("changes")
+        self.assertEqual(sql("changes", "SELECT subject FROM rights_change WHERE xid = '7'"), ["0"])
+
+    @pytest.mark.large
     def test_fallback_key_of_0_4_0_becomes_read_only(self):
         released("keys", RELEASED[3])
         sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")
         migrate("keys")
         self.assertEqual(sql("keys", "SELECT name, kind FROM peer_key ORDER BY 1"), ["fallback key 1|2", "gateway-1|1"])
 
+    @pytest.mark.large
     def test_offboarding_limits_start_at_the_upgrade(self):
         """`moved` has an ended sign-in, and an older one at a directory."""
         released("limits", RELEASED[3])
@@ -255,6 +280,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("limits", "SELECT (account_state(id)).state FROM account WHERE login = 'synced'"),
                          ["blocked"])
 
+    @pytest.mark.large
     def test_former_identities_and_public_logins_come_from_the_audit_log(self):
         released("logins", RELEASED[3])
         sql("logins", """
@@ -272,6 +298,7 @@ class Released(unittest.TestCase):
             LEFT JOIN former_identity ON account_id = id WHERE login IN ('leaver', 'bystander') ORDER BY 1
             """), ["bystander|||active", "leaver|https://id.example|old|public"])
 
+    @pytest.mark.large
     def test_password_links_get_their_creator_from_the_audit_log(self):
         """266 has a link from account 1. 265 has set a password since, 143 was promoted, and 1 has no audit row."""
         released("links", RELEASED[0])
@@ -280,6 +307,7 @@ class Released(unittest.TestCase):
         migrate("links")
         self.assertEqual(sql("links", "SELECT account_id, creator_id FROM password_setup ORDER BY 1"), ["1|", "266|1"])
 
+    @pytest.mark.large
     def test_tokens_and_webhooks_get_their_creator_from_the_audit_log(self):
         """Webhook 1 was only edited by another account, 2 was redirected by it, and 3 has no audit row."""
         released("creators", RELEASED[0])
@@ -298,6 +326,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("creators", "SELECT creator_id, hook_enabled(h) FROM hook h ORDER BY id"),
                          ["1|t", "265|f", "|t"])
 
+    @pytest.mark.large
     def test_composite_keys_of_rules_keep_their_meaning(self):
         released("rules", RELEASED[2])
         sql("rules", """
@@ -312,6 +341,7 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("rules", "SELECT reference FROM rule_tag WHERE reference LIKE '%/%'"
                              " UNION SELECT digest FROM rule_manifest WHERE media_type = ''"), [])
 
+    @pytest.mark.large
     def test_version_that_0_3_0_spared_after_a_rename_gets_the_grace_period(self):
         """Package 141 has unsigned versions. 1462 is held before the rename, and 1461 long before a new violation."""
         released("grace", RELEASED[2])
@@ -339,6 +369,7 @@ class Released(unittest.TestCase):
             self.assertEqual(sql("grace", f"BEGIN; {end}; {states}; ROLLBACK"),
                              ["passed", "spared", "refused", "refused"])
 
+    @pytest.mark.large
     def test_existing_descriptions_are_searchable_in_every_script_and_locale(self):
         description = ("订单服务：处理支付和退款，基于Java构建。Überwachung, Straße, «СЕРВИС» ΟΔΟΣ İZMİR Łódź データベース 결제서비스 🐳whale "
                        + " ".join(f"w{number}" for number in range(70)))

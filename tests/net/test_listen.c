@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
-#include <linux/filter.h>
 #include <poll.h>
 
 #include "gateway/net/listen.h"
@@ -119,25 +118,6 @@ static void turned_away_are_those_that_begin(void **state)
 	assert_int_equal(byte, 'b');
 	close(before);
 	close(after);
-	close(fd);
-}
-
-static void filter_of_an_older_gateway_is_removed(void **state)
-{
-	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-	struct sock_fprog program = {.len = 1, .filter = &drop};
-	int64_t end = clock_now_ms() + PATIENCE_MS;
-	int fd;
-
-	(void)state;
-	if (setsockopt(set.fd[0], SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0)
-		skip(); /* this kernel requires a privilege */
-	fd = client();
-	assert_false(is_ready(fd, POLLOUT));
-	listen_accept_new(&set);
-	while (!is_ready(fd, POLLOUT) && clock_now_ms() < end) /* it tries again by itself */
-		loop_turn(loop, 10);
-	assert_true(is_ready(fd, POLLOUT));
 	close(fd);
 }
 
@@ -296,7 +276,6 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		CASE(turned_away_are_those_that_begin),
-		CASE(filter_of_an_older_gateway_is_removed),
 		CASE(sockets_of_another_are_taken_where_they_fit),
 		CASE(a_wider_address_is_bound_beside_the_old_one),
 		CASE(a_busy_worker_leaves_no_crowd_in_the_backlog),

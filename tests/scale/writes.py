@@ -24,8 +24,8 @@ BULK = [("images", {"tags": ["v*1"], "older_than": EVER}), ("images", {"untagged
 
 def start_keeper(probe):
     """The jobs with long intervals run at startup."""
-    probe.cluster.query("""INSERT INTO rights_change (xid, token_id, package_id, subject, seen_at)
-        SELECT pg_current_xact_id(), i, 0, i, CASE i %% 2 WHEN 0 THEN now() - interval '1 day' END
+    probe.cluster.query("""INSERT INTO rights_change (xid, subject, seen_at)
+        SELECT pg_current_xact_id(), i, CASE i %% 2 WHEN 0 THEN now() - interval '1 day' END
         FROM generate_series(1, 12000) i""")
     probe.cluster.query("INSERT INTO security_change SELECT id FROM scale WHERE name = 'images'")
     probe.cluster.restart("metadb")

@@ -134,7 +134,7 @@ static json_t *send_copy(const char *path, json_t *body, bool asks)
 		if (!user_types_yes(format("%s If you move the tag now, its pulls will fail.",
 					   error_message(&r))))
 			fail("canceled; the tag was not moved");
-	} else if (r.status != 422) { /* release 0.5.0 rejects check_policy */
+	} else {
 		return http_result(&r);
 	}
 	return request("POST", path, body);

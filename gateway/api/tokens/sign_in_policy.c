@@ -2,7 +2,6 @@
 #include "metadb/credentials/sign_in_policy.h"
 
 #include "gateway/api/object.h"
-#include "gateway/api/tokens/two_factor.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -40,8 +39,6 @@ int api_sign_in_policy_patch(struct request *rq)
 				      "[user_not_found login] must be the usernames of "
 				      "existing users; there is no user \"%s\"",
 				      unknown);
-	if (rc == SIGN_IN_POLICY_OLD_GATEWAYS)
-		return two_factor_refuse_old_gateways(rq);
 	if (rc == SIGN_IN_POLICY_LOCKOUT)
 		return reply_api_error(rq, 409,
 				       "[admin_lockout] No site administrator could sign in "

@@ -40,15 +40,6 @@ int two_factor_refuse_unenrolled(struct request *rq)
 			       "sign-in. Set it up by signing in with a browser");
 }
 
-int two_factor_refuse_old_gateways(struct request *rq)
-{
-	return reply_api_error(
-		rq, 409,
-		"[two_factor_unavailable] Two-factor sign-in cannot be turned on "
-		"while a gateway older than release 0.6.0 is running. Try again "
-		"a minute after all gateways are upgraded");
-}
-
 static int refuse_without_code(struct request *rq)
 {
 	return reply_api_error(
@@ -110,15 +101,6 @@ static int await_state(struct request *rq, int64_t account_id, json_t **state)
 	return rc < 0 ? reply_failure(rq, rc, "looking up a second factor") : 0;
 }
 
-static int await_available(struct request *rq)
-{
-	int rc = await_two_factor_available(rq->worker->metadb);
-
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the gateways' versions");
-	return rc == 0 ? two_factor_refuse_old_gateways(rq) : 0;
-}
-
 static int await_new_secret(struct request *rq, const json_t *body, int64_t now,
 			    struct second_factor *f)
 {
@@ -142,7 +124,7 @@ static int await_new_secret(struct request *rq, const json_t *body, int64_t now,
 	json_object_set_new(f->proof, "secret", json_string(secret));
 	json_object_set_new(f->proof, "step", json_integer(step));
 	add_recovery_codes(rq->arena, f);
-	return await_available(rq);
+	return 0;
 }
 
 static int await_use_code(struct request *rq, int64_t account_id, const json_t *state,
@@ -252,8 +234,6 @@ int api_two_factor_secret_create(struct request *rq)
 		status = await_api_json(rq, &body);
 	if (status == 0)
 		login = api_json_text(rq, body, RESOURCE, "login", true, &status);
-	if (status == 0)
-		status = await_available(rq);
 	if (status != 0)
 		return status;
 	totp_secret_make(secret);

@@ -24,4 +24,3 @@ int await_reauthenticate(struct request *rq, const json_t *body,
 
 /* The response to a sign-in that the database has refused with ERR_DENIED. */
 int two_factor_refuse_unenrolled(struct request *rq);
-int two_factor_refuse_old_gateways(struct request *rq);

@@ -42,7 +42,7 @@ static int await_end_change(struct request *rq, const struct retention_owner *of
 	return rc < 0 ? reply_failure(rq, rc, change->doing) : 0;
 }
 
-/* The messages of policy_replace() have no codes, because release 0.5.0 would print them. */
+/* The messages of policy_replace() have no codes, because release 0.6.0 would print them. */
 static int reject_reference(struct request *rq, const struct policy_fault *fault)
 {
 	const char *text = fault->message;

@@ -306,7 +306,6 @@ const messages = {
 	two_factor_own: "您不能重置自己的双因素登录。请联系其他站点管理员，或在服务器上运行 packhouse-metadb reset-two-factor --config FILE --login {login}。",
 	two_factor_required: "此账户已使用双因素登录。请输入身份验证器中的验证码或恢复码。",
 	two_factor_throttled: "验证码错误次数过多。请稍后再试，或使用恢复码。如果不是您本人输入的，请修改密码。",
-	two_factor_unavailable: "仍有低于 0.6.0 版本的网关在运行，无法开启双因素登录。请在所有网关升级一分钟后重试。",
 	two_factor_unreadable: "此网关无法解密您的双因素密钥。请使用恢复码，或请运维人员恢复 cluster.secrets_key_file。",
 	two_factor_wrong: "验证码不正确或已被使用。请等待下一个验证码，或使用恢复码。",
 	too_many_attempts: "密码错误次数过多。",

@@ -285,10 +285,9 @@ static int await_plan(struct round *r)
 	problem_set(PROBLEM_REBALANCING_BLOCKED, k->why_not);
 	/*
 	 * A partition has one move at a time. While a replica is being added, only the moves
-	 * that must happen are started, and they take its place. The others also wait for a
-	 * keeper that ignores host groups, because it would undo them.
+	 * that must happen are started, and they take its place.
 	 */
-	if (r->layout.replicas > r->layout.map.replicas || r->layout.groups_ignored)
+	if (r->layout.replicas > r->layout.map.replicas)
 		postpone_moves(&r->plan, PLAN_RULE, PLAN_BALANCE);
 	/*
 	 * Data that just left a full disk is still being deleted, which may free enough space.

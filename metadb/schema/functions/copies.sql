@@ -153,8 +153,6 @@ BEGIN
 			RAISE EXCEPTION 'the version of the tag % was deleted', t.name USING ERRCODE = 'PH412';
 		END IF;
 	END LOOP;
-	UPDATE manifest m SET source = ''	-- gateways of release 0.5.0 pass the label
-	WHERE m.id = p_pushed.manifest_id AND m.created_at = now() AND m.source IS DISTINCT FROM '';
 	UPDATE audit SET detail = detail || '{"copied": true}' || (p_copy - 'tags')
 	WHERE package_id = p_pushed.package_id AND id > p_mark AND action = 'manifest.push'
 	AND xmin = pg_current_xact_id()::xid;

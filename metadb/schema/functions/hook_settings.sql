@@ -75,11 +75,6 @@ DECLARE
 BEGIN
 	SELECT * INTO h FROM hook l WHERE l.id = n.id FOR NO KEY UPDATE;
 	moved := h.url <> n.url OR n.secret_url IS NOT NULL;
-	-- A gateway of 0.5.0 would store a service's new URL in plain text, or the mask as an ordinary URL.
-	IF n.secret_url IS NULL AND (CASE WHEN n.service IS NULL THEN h.service IS NOT NULL AND NOT moved
-			ELSE moved OR (FOUND AND h.service IS DISTINCT FROM n.service) END) THEN
-		RAISE EXCEPTION 'changing the URL or format of webhook % requires release 0.6.0', n.id;
-	END IF;
 	IF h.service IS DISTINCT FROM n.service THEN	-- old messages have another form, and pings contain the URL
 		DELETE FROM hook_delivery d WHERE d.hook_id = h.id;
 		DELETE FROM hook_problem t WHERE t.hook_id = h.id;

@@ -306,7 +306,7 @@ END $$;
 -- image_…: the children whose labels an index inherits. its_source: normalized. pusher_role: the pusher's role on the
 -- package before this push. layer_type: as in version_variety(). told_…: the arguments of children_describe().
 -- type_said: the push declared the media type. If a label links an existing package, the repository's ID follows the
--- pairs in odd_children, where the gateways of release 0.5.0 ignore it.
+-- pairs in odd_children.
 --
 -- Separate parameters make a push a tenth cheaper than a composite one would. Arrays other than `tags` may be NULL
 -- instead of empty. The package is read in a new statement after everything is stored. That statement also sees the

@@ -195,10 +195,6 @@ DECLARE
 	w record;
 	is_on boolean;
 BEGIN
-	-- Gateways of release 0.5.0 pass the label of a copy. Only their statement distinguishes it from a push.
-	IF starts_with(current_query(), 'SELECT p, copy_finish(') THEN
-		source := '';
-	END IF;
 	SELECT * INTO w FROM link_wanted(who, p, source, own, pusher_role);
 	IF w.repo IS NULL AND p.tagged_at IS NOT NULL THEN
 		RETURN;

@@ -134,7 +134,8 @@ BEGIN
 			'so its webhooks, push rules and forge sync are paused' ELSE '' END
 	FROM bucket_writer_state() WHERE rival <> :RIVAL_NONE
 	UNION ALL
-	SELECT 'upgrade_unfinished', name || ' runs an older release' FROM process WHERE version = '0.4.0'
+	SELECT 'upgrade_unfinished', name || ' runs an older release' FROM process
+	WHERE version IN ('0.4.0', '0.5.0')
 	UNION ALL
 	SELECT 'secrets_key_missing', p.name || ' lacks the active encryption key' FROM process p, secret_state s
 	WHERE s.key_id <> '' AND s.key_id <> ALL (coalesce(p.key_ids, '{}'))

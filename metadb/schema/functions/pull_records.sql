@@ -53,7 +53,7 @@ BEGIN
 END $$;
 
 -- Finds the gaps that no worker reports. Processes are remembered for an hour, so after a longer time without a check,
--- an older release may have served pulls unnoticed.
+-- a gateway may have served pulls unnoticed.
 CREATE OR REPLACE FUNCTION pull_gaps_detect(p_state pull_state) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF NOT adopted() OR p_state.adoption <> (SELECT c.adoption FROM cluster c) THEN
@@ -62,9 +62,6 @@ BEGIN
 		PERFORM pull_gap_add(0, 'outage', p_state.checked_at, now());
 	END IF;
 	PERFORM pull_gap_add(0, 'outage', s.reported_at, now()) FROM second_site s WHERE site_silent(s);
-	PERFORM pull_gap_add(0, 'old_gateway', p_state.checked_at, now()) FROM process_reports() r
-	WHERE NOT r.keeper AND r.version LIKE '0.5.%' AND r.seen_at > p_state.checked_at - interval '15 seconds'
-	LIMIT 1;
 	UPDATE pull_source SET missed_at = now() WHERE id = ANY (ARRAY(SELECT s.id FROM pull_source s
 		WHERE s.missed_at IS NULL AND s.reported_at < now() - interval '1 minute' FOR UPDATE SKIP LOCKED));
 	UPDATE pull_state SET checked_at = now(), adoption = (SELECT c.adoption FROM cluster c);

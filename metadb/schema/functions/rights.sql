@@ -310,7 +310,7 @@ BEGIN
 	END IF;
 END $$;
 
--- A token's scopes, with the elevation of a session and the mark of an auditor. Gateways of 0.5.0 ignore that mark.
+-- A token's scopes, with the elevation of a session and the mark of an auditor.
 CREATE OR REPLACE FUNCTION caller_scopes(p_scopes integer, p_elevated_until timestamptz, p_auditor boolean)
 RETURNS integer LANGUAGE sql STABLE AS $$
 	SELECT p_scopes | CASE WHEN p_elevated_until > now() THEN :SCOPE_SITE_ADMIN ELSE 0 END

@@ -61,7 +61,7 @@ BEGIN
 	DELETE FROM rights_change WHERE ctid = ANY (ARRAY(SELECT ctid FROM rights_change
 			WHERE seen_at < now() - interval '15 minutes' LIMIT p_limit FOR UPDATE SKIP LOCKED)
 		|| ARRAY(SELECT ctid FROM rights_change WHERE xid >= pg_snapshot_xmax(pg_current_snapshot())
-			AND token_id >= 0 LIMIT p_limit FOR UPDATE SKIP LOCKED));
+			AND xid <> '0' LIMIT p_limit FOR UPDATE SKIP LOCKED));
 	GET DIAGNOSTICS deleted = ROW_COUNT;
 	UPDATE rights_change SET seen_at = now() WHERE ctid = ANY (ARRAY(SELECT ctid FROM rights_change
 		WHERE seen_at IS NULL LIMIT p_limit FOR UPDATE SKIP LOCKED));

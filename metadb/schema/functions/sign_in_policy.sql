@@ -45,8 +45,6 @@ BEGIN
 	END IF;
 	-- A change that takes no password away is always allowed, so that it can repair a lockout.
 	status := CASE WHEN unknown IS NOT NULL THEN :SIGN_IN_POLICY_NO_USER
-		WHEN p.two_factor NOT IN ('optional', was.two_factor) AND was.two_factor <> 'everyone'
-			AND NOT two_factor_available() THEN :SIGN_IN_POLICY_OLD_GATEWAYS
 		WHEN p.password_sign_in OR (NOT was.password_sign_in AND p.emergency_accounts @> was.emergency_accounts)
 			OR site_admin_can_sign_in(p.emergency_accounts) THEN :SIGN_IN_POLICY_SET
 		ELSE :SIGN_IN_POLICY_LOCKOUT END;

@@ -2,7 +2,7 @@
 --
 -- The gateway checks a code and then passes a proof, in JSON, to the statement that needs it: `account` if that
 -- account's code was accepted, and `secret`, `step` and `recovery_hashes` for a new authenticator. Triggers enforce the
--- rules, so that they also hold for the gateways and functions of an older release, which never pass a proof.
+-- rules, so that they also hold for statements that pass no proof.
 
 CREATE OR REPLACE FUNCTION two_factor_enrolled(p_account bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -14,12 +14,6 @@ BEGIN
 	RETURN EXISTS (SELECT FROM sign_in_policy p, account a WHERE a.id = p_account
 		AND (p.two_factor = 'everyone' OR p.two_factor = 'administrators' AND (a.site_admin OR a.auditor)));
 END $$;
-
--- False while a gateway runs that cannot ask for a code.
-CREATE OR REPLACE FUNCTION two_factor_available() RETURNS boolean LANGUAGE sql STABLE AS $$
-	SELECT NOT EXISTS (SELECT FROM process_reports() p WHERE NOT p.keeper AND NOT p.stopping
-		AND p.version ~ '^0\.[45]\.' AND abs(extract(epoch FROM now() - p.seen_at)) < 60)
-$$;
 
 -- Makes a proof, or NULL, known to the rest of the transaction.
 CREATE OR REPLACE FUNCTION two_factor_present(p_proof jsonb) RETURNS text LANGUAGE sql AS $$

@@ -1,8 +1,7 @@
 -- Group mappings grant a role to everyone whom an issuer reports in a group (account_identity.groups). The role is in
 -- a team, in an organization if there is no team, or that of a site admin if there is no organization either.
 --
--- A mapping to the auditor role has the organization AUDITORS_ORGANIZATION, which is no account. That hides it from
--- release 0.5.0, which would export it as a mapping to site admins.
+-- A mapping to the auditor role has the organization AUDITORS_ORGANIZATION, which is no account.
 CREATE TABLE group_mapping (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	issuer_id bigint NOT NULL REFERENCES issuer,

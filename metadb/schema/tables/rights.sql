@@ -11,12 +11,10 @@
 -- its namespace, which also owns the package's repository.
 CREATE TABLE rights_change (
 	xid xid8 NOT NULL,
-	token_id bigint NOT NULL DEFAULT 0,	-- retired: only the functions of release 0.5.0 set it
-	package_id bigint NOT NULL DEFAULT 0,	-- likewise
 	subject bigint NOT NULL DEFAULT 0,
 	seen_at timestamptz,	-- when rights_changes_prune() first saw the row
-	PRIMARY KEY (subject, xid, token_id, package_id)
+	PRIMARY KEY (subject, xid)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX rights_change_seen ON rights_change (seen_at);
 -- The predicate is always true. It keeps the planner from choosing this index for a search by subject.
-CREATE INDEX rights_change_xid ON rights_change (xid) WHERE token_id IS NOT NULL;
+CREATE INDEX rights_change_xid ON rights_change (xid) WHERE xid <> '0';
