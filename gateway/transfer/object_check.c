@@ -55,7 +55,10 @@ static int await_rewrite(struct worker *w, struct arena *a, const struct pushed_
 
 	if (rc < 0)
 		return rc;
-	rc = await_object_reopen(w->metadb, a, &o->digest, &target);
+	if (o->key[0] == '/')
+		rc = await_verify_chunks(w->transfer, o->key, o->size, &o->digest, error);
+	if (rc == 0)
+		rc = await_object_reopen(w->metadb, a, &o->digest, &target);
 	if (rc == 0)
 		rc = await_copy_object(w->transfer,
 				       &(struct copy_target){target.id, target.key, target.gen},

@@ -29,6 +29,7 @@ static void read_due(void *out, struct pg_rows *r, int row)
 	snprintf(o->etag, sizeof(o->etag), "%s", pg_text(r, row, 12));
 	o->suspect = pg_bool(r, row, 13);
 	o->has_crc = pg_bool(r, row, 14);
+	o->lost_for_ms = pg_int(r, row, 15);
 	pg_digest(r, row, 7, &o->digest);
 }
 
@@ -43,7 +44,8 @@ int await_objects_claim(struct metadb *db, struct arena *a, const struct object_
 			 "o.verified_at IS NOT NULL, o.tries, "
 			 "coalesce(extract(epoch FROM o.used_at) * 1000000, 0)::bigint, "
 			 "o.algorithm, o.digest, coalesce(b.gen, 0), b.cold IS TRUE, "
-			 "b.lost_at IS NOT NULL, o.etag, o.suspect, o.crc32c IS NOT NULL "
+			 "b.lost_at IS NOT NULL, o.etag, o.suspect, o.crc32c IS NOT NULL, "
+			 "coalesce(extract(epoch FROM now() - b.lost_at) * 1000, 0)::bigint "
 			 "FROM objects_claim($1, $2, $3, $4) o LEFT JOIN LATERAL ("
 			 "SELECT * FROM blob l WHERE l.algorithm = o.algorithm "
 			 "AND l.digest = o.digest AND l.object = o.id LIMIT 1) b ON true",

@@ -31,6 +31,7 @@ struct due_object {
 		      */
 	bool cold;
 	bool lost;
+	int64_t lost_for_ms; /* 0 unless it is lost */
 };
 
 struct dead_object {

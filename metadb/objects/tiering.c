@@ -73,6 +73,12 @@ int await_object_damaged(struct metadb *db, int64_t keeper, const struct due_obj
 		db, DB_WRITE("SELECT object_damaged($1, $2, $3)", o->id, keeper, o->gen));
 }
 
+int await_object_replace(struct metadb *db, int64_t keeper, const struct due_object *o)
+{
+	return await_db_exec(
+		db, DB_WRITE("SELECT object_replace($1, $2, $3)", o->id, keeper, o->gen));
+}
+
 int await_blob_warm(struct metadb *db, int64_t keeper, const struct due_object *o,
 		    int64_t upload_gen)
 {

@@ -42,6 +42,10 @@ int await_object_damaged(struct metadb *db, int64_t keeper,
 int await_blob_warm(struct metadb *db, int64_t keeper, const struct due_object *o,
 		    int64_t upload_gen) MUST_CHECK;
 
+/* Ends the damaged object of a hot blob that was imported in place. */
+int await_object_replace(struct metadb *db, int64_t keeper,
+			 const struct due_object *o) MUST_CHECK;
+
 struct warming {
 	char upload_id[37];
 	int64_t gen;

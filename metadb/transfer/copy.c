@@ -144,6 +144,28 @@ int await_copy_chunks(struct transfer *t, const char *key, const struct wire_pai
 	return end_body(&b, key, await_bucket_put(t->bucket, key, &body, etag, error), error);
 }
 
+int await_verify_chunks(struct transfer *t, const char *key, uint64_t size,
+			const struct digest *digest, struct bucket_error *error)
+{
+	struct arena *a = arena_new();
+	struct copy_target o = {.key = key};
+	struct chunk_body b = {0};
+	struct slice piece = {0};
+	int rc = await_db_int64(
+		t->db,
+		DB_READ("SELECT gen FROM blob WHERE algorithm = $1 AND digest = $2", digest),
+		&o.gen);
+
+	rc = rc < 0 ? database_error(error, rc) : await_body_load(t, a, &o, 0, size, &b, error);
+	if (rc == 0) {
+		for (uint64_t at = 0; rc == 0 && at < size; at += piece.len)
+			rc = await_body_next(&b, at, &piece);
+		rc = end_body(&b, key, rc, error);
+	}
+	arena_free(a);
+	return rc;
+}
+
 bool multipart_has_part(const struct multipart *m, unsigned number)
 {
 	return number <= BUCKET_PARTS_MAX && (m->sent[number / 8] >> number % 8 & 1);

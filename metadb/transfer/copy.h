@@ -42,6 +42,14 @@ int await_copy_chunks(struct transfer *t, const char *key, const struct wire_pai
 		      size_t count, const struct digest *digest,
 		      char etag[static BUCKET_ETAG_MAX], struct bucket_error *error) MUST_CHECK;
 
+/*
+ * Reads a whole blob from the disks. An object that was imported in place is given up only
+ * after this has succeeded, because it may be the last copy, and only the store may have
+ * failed.
+ */
+int await_verify_chunks(struct transfer *t, const char *key, uint64_t size,
+			const struct digest *digest, struct bucket_error *error) MUST_CHECK;
+
 /* A multipart upload, for sending parts while the final size is unknown. */
 struct multipart {
 	struct copy_target target;

@@ -5,10 +5,11 @@ import os
 
 import pytest
 
-from harness.bucket import audited_objects, object_key, wait_until_hot, wait_until_stored
+from harness.bucket import audited_objects, count_blobs, object_key, wait_until_hot, wait_until_stored
 from harness.cluster import ROOT
 from harness.people import Person, invalid, refused
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import killed
 from harness.run import Failed, run, wait_for
 
 TAKES_LONG = True
@@ -134,6 +135,25 @@ def test_wrong_object_becomes_lost_and_is_not_adopted_again(cluster, store, owne
     wait_for("the blob is not lost", lambda: adopt(cluster, name, data).status_code == 422)
     owner.registry().push_blob(name, data)
     assert pull(owner, name, data) == data
+
+
+def test_adopted_object_is_replaced_only_while_the_disks_have_its_blob(cluster, store, owner):
+    name, data = f"{owner.login}/app", old_blob(store)
+    digest = digest_of(data)
+    ok(adopt(cluster, name, data), 201)
+    assert pull(owner, name, data) == data
+    wait_until_hot(cluster, digest)
+    with killed(cluster, "storage-1"):
+        misread = store.flip_bit(op="get", key=old_key(data))
+        cluster.query("SELECT object_suspect(%s)", old_key(data))
+        misread.wait()
+        wait_for("the object is not read again", lambda: count_blobs(cluster, "o.verified_at IS NOT NULL", [digest]))
+        assert object_key(cluster, digest) == old_key(data)
+    store.corrupt(old_key(data))
+    cluster.query("SELECT object_suspect(%s)", old_key(data))
+    wait_for("the object is not replaced", lambda: object_key(cluster, digest) not in (None, old_key(data)))
+    wait_until_stored(cluster, digest)
+    assert store.read(object_key(cluster, digest)) == data
 
 
 def test_quota_applies(cluster, store, owner):

@@ -306,6 +306,20 @@ def test_reused_cold_blob_with_a_damaged_object_must_be_uploaded(cluster, store,
         assert_stored(cluster, store, reuse.data)
 
 
+def test_push_replaces_an_imported_object_only_while_the_disks_have_its_blob(cluster, store, user):
+    reuse = Reuse(user)
+    [(gen,)] = cluster.query("WITH o AS (UPDATE object SET id = -id, key = '/old/absent' WHERE key = %s RETURNING id)"
+                             " UPDATE blob SET object = o.id FROM o WHERE object = -o.id RETURNING gen",
+                             object_key(cluster, reuse.digest))
+    last_byte = f"UPDATE chunk SET len = len + %s WHERE gen = {gen}"
+    cluster.query(last_byte, -1)  # the blob cannot be read
+    ok(reuse.mount(), 202)
+    assert object_key(cluster, reuse.digest) == "/old/absent"
+    cluster.query(last_byte, 1)
+    ok(reuse.mount(), 201)
+    assert_stored(cluster, store, reuse.data)
+
+
 @pytest.mark.parametrize("state", ["cold", "lost"])
 def test_push_replaces_the_object_of_a_blob_without_chunks(cluster, store, user, state):
     registry, name = user.registry(), f"{user.login}/app"

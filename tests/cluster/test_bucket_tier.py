@@ -279,6 +279,9 @@ def test_missing_and_corrupt_objects(site):
     site.store.corrupt(site.key(uncached))
     site.update_object(uncached, "verified_at = NULL, due_at = now()")
     hot, cold, restored, corrupt, intact = blobs = [site.push() for _ in range(5)]
+    misread = site.push_cold()
+    wrong_bytes = site.store.flip_bit(times=None, op="get", key=site.key(misread))
+    assert site.registry.blob(site.name, digest_of(misread)).status_code == 503
     image = site.registry.push_image(site.name, "v1", [cold, corrupt])
     for data in blobs[1:]:
         site.age(data)
@@ -298,21 +301,26 @@ def test_missing_and_corrupt_objects(site):
     site.store.page_size = 2
     site.cause_listing()
 
-    for data in (cold, restored, corrupt, uncached):
+    for data in (misread, cold, restored, corrupt, uncached):
         site.wait(data, "b.lost_at IS NOT NULL")
         assert site.registry.blob(site.name, digest_of(data)).status_code == 503
         assert not site.registry.has_blob(site.name, digest_of(data))
+        wrong_bytes.release()
     wait_for("the object is not written again", lambda: keys[0] in site.store.list("blobs/"))
     wait_until_cold(site.cluster, digest_of(hidden))
     assert site.requests(hidden).count("put") == 1 and site.requests(intact) == ["put", "get"]
     assert site.store.read(keys[0]) == hot and site.store.read(site.key(changed)) == changed
     assert site.count("bucket_state WHERE list_at > now() + interval '30 minutes'") == 1  # the next early listing
-    wait_for("the metric is old", lambda: site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 4)
+    wait_for("the metric is old", lambda: site.cluster.metrics("metadb")["packhouse_keeper_blobs_lost_total"] == 5)
+    site.wait(misread, "b.lost_at IS NULL")
+    site.pull(misread)
 
     assert ok(site.cluster.admin("GET", "manage/v1/storage"), 200).json()["lost_blobs"] == 4
     assert bucket_status(site.cluster)["lost_blobs"] == 4
 
-    assert site.has(restored, "o.due_at > now() + interval '50 minutes'")
+    site.cluster.query("UPDATE blob SET lost_at = lost_at - interval '1 day' WHERE lost_at IS NOT NULL")
+    site.update_object(restored, "due_at = now()")
+    site.wait(restored, "o.due_at BETWEEN now() + interval '50 minutes' AND now() + interval '1 hour'")
     site.store.write(keys[2], restored)
     assert "lost: 3" in site.bucket_fails("wait")
     assert site.has(restored, "b.lost_at IS NULL")
@@ -330,6 +338,23 @@ def test_missing_and_corrupt_objects(site):
     for data in blobs:
         site.pull(data)
     site.assert_consistent()
+
+
+def test_misread_object_returns_to_service_if_it_cannot_be_written_again(site):
+    data = site.push()
+    site.store.refuse(403, "AccessDenied", op="put", key="blobs/")
+    site.store.flip_bit(op="get", key=site.key(data))
+    site.update_object(data, "due_at = now()")
+    site.wait(data, "o.stored_at IS NOT NULL AND o.verified_at IS NOT NULL AND o.error IS NULL")
+    assert site.requests(data)[:4] == ["put", "get", "put", "get"]
+
+
+def test_suspect_object_does_not_replace_the_remaining_chunks(site):
+    data = site.push()
+    site.update_object(data, "suspect = true")
+    assert site.cluster.query("SELECT blobs_mark_cold(ARRAY[id], ARRAY[key]) FROM object WHERE key = %s",
+                              site.key(data)) == [(0,)]
+    site.update_object(data, "suspect = false")
 
 
 def test_blobs_become_cold_when_all_disks_are_lost(site):
@@ -358,14 +383,14 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     site.wait(blobs[2], "o.due_at IS NULL")
     assert site.has(blobs[2], "b.cold") and site.key(blobs[2]) == key
     for data in (waiting, damaged):
-        site.wait(data, "b.lost_at IS NOT NULL AND NOT b.cold AND o.due_at > now() + interval '50 minutes'")
+        site.wait(data, "b.lost_at IS NOT NULL AND NOT b.cold")
     assert site.count("blob WHERE lost_at IS NOT NULL") == 2
     wait_for("the upload remains", lambda: site.count("upload") == 0)
     ok(site.registry.finish_upload(upload.headers["Location"], b"", digest_of(b"x" * 100)), 404)
 
     site.store.heal()
-    site.store.write(site.key(waiting), waiting)  # a keeper retries lost blobs at its start, and then hourly
-    cluster.restart("metadb")
+    site.store.write(site.key(waiting), waiting)
+    site.update_object(waiting, "due_at = now() + interval '1 hour'")  # only the audit finds it, as if it had no row
     site.wait(waiting, "b.lost_at IS NULL AND b.cold")
     assert not site.has(waiting, "o.due_at > now() + interval '50 minutes'")  # or it would stay cold that long
     assert site.has(damaged, "b.lost_at IS NOT NULL")

@@ -4,10 +4,13 @@
  */
 #include "metadb/keeper/bucket/doubt.h"
 
+#include <sys/param.h>
+
 #include "proto/async/loop.h"
 
-#define SLOTS	  65521
-#define EXPIRY_MS 1800000 /* several times the longest delay between two attempts */
+#define SLOTS	     65521
+#define EXPIRY_MS    1800000 /* several times the longest delay between two attempts */
+#define RETRY_MAX_MS 3600000
 
 static struct doubt {
 	int64_t id; /* 0: the slot is free */
@@ -30,4 +33,9 @@ void doubt_clear(int64_t id)
 
 	if (d->id == id)
 		d->id = 0;
+}
+
+int64_t doubt_retry_ms(int64_t lost_for_ms)
+{
+	return MIN(MAX(lost_for_ms, DOUBT_MS), RETRY_MAX_MS);
 }

@@ -15,3 +15,9 @@
 bool doubt_repeated(int64_t id);
 /* The object is intact, or its damage has been recorded. */
 void doubt_clear(int64_t id);
+
+/*
+ * The delay until the object of a lost blob is checked again. It doubles from DOUBT_MS up to an
+ * hour, so a blob is not lost for much longer than the store's fault lasts.
+ */
+int64_t doubt_retry_ms(int64_t lost_for_ms);

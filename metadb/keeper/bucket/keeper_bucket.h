@@ -29,6 +29,7 @@ struct keeper_bucket {
 	int64_t horizon_us; /* objects that were not used after it are evicted; 0: none are */
 	/* After a corrupt object, no eviction is queued until evicts_after_ms. */
 	int64_t evict_pause_ms, evicts_after_ms;
+	int64_t lost_ms; /* when this keeper last marked a hot blob as lost, or started */
 };
 
 /* How the work on a due object ended, in addition to its return value. */
@@ -45,3 +46,5 @@ struct object_outcome {
  */
 int await_object_tend(struct keeper_bucket *b, const struct due_object *o,
 		      struct object_outcome *out) MUST_CHECK;
+/* Reads a damaged object back. If it has the right digest, it counts as stored again. */
+bool await_object_recovered(struct keeper_bucket *b, const struct due_object *o) MUST_CHECK;

@@ -75,6 +75,7 @@ static int await_lose_absent(struct search *s)
 		return rc;
 	for (size_t i = 0; i < count; i++)
 		doubt_clear(s->absent[i].gen);
+	s->bucket->lost_ms = clock_now_ms();
 	metric_add(M_KEEPER_LOST, rc);
 	log_error(
 		"neither the disks nor the bucket have the affected blobs; they are lost until "

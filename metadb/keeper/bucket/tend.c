@@ -5,7 +5,7 @@
  *            intact                                    missing or corrupt
  *   hot      evicted if unused since the horizon       written again
  *   cold     warmed if the disks should hold it        lost
- *   lost     cold                                      checked again each hour
+ *   lost     cold                                      checked again later
  */
 #include <stdio.h>
 #include <string.h>
@@ -22,11 +22,10 @@
 #include "proto/settings/settings.h"
 
 /* used_at may be an hour older than the last pull. */
-#define RECENT_US     (INT64_C(2) * 3600 * 1000000)
-#define FULL_PERCENT  90 /* the remaining space is for pushes */
-#define LOST_RETRY_MS 3600000
-#define STARTING_MS   500
-#define PAUSE_MAX_MS  300000
+#define RECENT_US    (INT64_C(2) * 3600 * 1000000)
+#define FULL_PERCENT 90 /* the remaining space is for pushes */
+#define STARTING_MS  500
+#define PAUSE_MAX_MS 300000
 
 /* Whether a cold blob belongs on the disks when they are a cache. */
 static bool is_worth_caching(const struct keeper_bucket *b, const struct due_object *o)
@@ -141,6 +140,13 @@ static int await_check(struct keeper_bucket *b, const struct due_object *o,
 	return rc < 0 ? rc : OBJECT_INTACT;
 }
 
+bool await_object_recovered(struct keeper_bucket *b, const struct due_object *o)
+{
+	struct bucket_error error;
+
+	return await_check(b, o, &error) == OBJECT_INTACT;
+}
+
 static int await_damage(struct keeper_bucket *b, const struct due_object *o,
 			enum object_state state, struct object_outcome *out)
 {
@@ -149,7 +155,7 @@ static int await_damage(struct keeper_bucket *b, const struct due_object *o,
 	struct marker marker;
 	int rc;
 
-	out->again_ms = o->lost ? LOST_RETRY_MS : DOUBT_MS;
+	out->again_ms = doubt_retry_ms(o->lost_for_ms);
 	/* Wrong bytes are no result of a delay, and writing them again risks nothing. */
 	if (o->lost || ((o->cold || state == OBJECT_MISSING) && !doubt_repeated(o->id)))
 		return 0;
@@ -162,7 +168,6 @@ static int await_damage(struct keeper_bucket *b, const struct due_object *o,
 	metric_inc(M_KEEPER_BUCKET_DAMAGED);
 	digest_text(&o->digest, digest);
 	if (o->cold) {
-		out->again_ms = LOST_RETRY_MS;
 		metric_inc(M_KEEPER_LOST);
 		log_error("a cold blob's only copy, in the bucket, is damaged; the blob is "
 			  "lost until it is pushed again or its object is restored",

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "metadb/core/modes.h"
+#include "metadb/keeper/bucket/doubt.h"
 #include "metadb/keeper/bucket/tiering.h"
 #include "metadb/keeper/jobs/bucket_marker.h"
 #include "proto/base/log.h"
@@ -15,7 +16,6 @@
 #define PRESSURE_MS	 60000
 #define HORIZON_MS	 2000
 #define CANCEL_MS	 15000
-#define LOST_RETRY_MS	 3600000
 #define LISTING_CHECK_MS 60000
 
 struct tiering {
@@ -25,7 +25,8 @@ struct tiering {
 };
 
 struct audit {
-	int64_t lost_ms, lost_gen;
+	int64_t searched_ms; /* when the last search for objects of lost blobs ended, or 0 */
+	int64_t lost_gen;
 	int64_t listing_ms;
 	/* During a listing, the last key so far and the token of the next page. */
 	char *after, *token;
@@ -165,6 +166,12 @@ static int await_listing(struct keeper *k, struct audit *s)
 	return rc;
 }
 
+static bool is_search_due(const struct keeper_bucket *b, const struct audit *s)
+{
+	return s->searched_ms == 0 ||
+	       clock_now_ms() >= s->searched_ms + doubt_retry_ms(s->searched_ms - b->lost_ms);
+}
+
 int await_bucket_audit_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
@@ -176,11 +183,13 @@ int await_bucket_audit_job(struct job *job)
 		job->delay_ms = BUCKET_JOB_OFF_MS;
 	if (!k->bucket.usable)
 		return 0;
-	if (clock_now_ms() < s->lost_ms || mode_seen(k->db) != MODE_NORMAL)
+	if (k->bucket.lost_ms == 0)
+		k->bucket.lost_ms = clock_now_ms();
+	if (!is_search_due(&k->bucket, s) || mode_seen(k->db) != MODE_NORMAL)
 		return await_listing(k, s);
 	rc = await_lost_blobs_retry(&k->bucket, &s->lost_gen);
 	if (rc == 0) {
-		s->lost_ms = clock_now_ms() + LOST_RETRY_MS;
+		s->searched_ms = clock_now_ms();
 		s->lost_gen = 0;
 	}
 	return rc;

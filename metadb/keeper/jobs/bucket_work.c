@@ -43,6 +43,32 @@ static int await_copy(struct transfer *t, const struct due_object *o,
 	return rc < 0 ? rc : 0;
 }
 
+/* An object that was imported in place cannot be written, so the blob gets another one. */
+static int await_replace(struct keeper_bucket *b, const struct due_object *o,
+			 struct bucket_error *error)
+{
+	int rc = await_verify_chunks(&b->transfer, o->key, o->size, &o->digest, error);
+
+	return rc < 0 ? rc : await_object_replace(b->transfer.db, b->incarnation, o);
+}
+
+/*
+ * If a damaged object cannot be written again, it is read again, because the store may have
+ * recovered. A later run notices if a concurrent change has kept the result from being
+ * recorded.
+ */
+static int await_store_again(struct keeper_bucket *b, const struct due_object *o,
+			     struct object_outcome *out)
+{
+	bool imported = o->key[0] == '/';
+	int rc = imported ? await_replace(b, o, &out->error)
+			  : await_copy(&b->transfer, o, &out->error);
+
+	if (imported || rc < 0)
+		out->again_ms = POLL_MS;
+	return rc < 0 && rc != -ECANCELED && await_object_recovered(b, o) ? 0 : rc;
+}
+
 static void log_failure(const struct due_object *o, const char *error)
 {
 	static struct log_ratelimit limit;
@@ -67,6 +93,8 @@ static void await_process(struct keeper *k, const struct due_object *o)
 				    o->key);
 	else if (o->stored || o->cold || o->lost)
 		rc = await_object_tend(&k->bucket, o, &outcome);
+	else if (o->used_us != 0) /* it was stored before */
+		rc = await_store_again(&k->bucket, o, &outcome);
 	else
 		rc = await_copy(&k->bucket.transfer, o, &outcome.error);
 	if (rc == -ECANCELED)

@@ -333,7 +333,7 @@ BEGIN
 		WHERE (SELECT b.object FROM blob b WHERE b.gen = c.gen) IS NULL));
 END $$;
 
--- Clears the lost state of a locked blob, and the hourly retry of its object, which would delay other work on it.
+-- Clears the lost state of a locked blob, and the next retry of its object, which would delay other work on it.
 CREATE OR REPLACE FUNCTION blob_recovered(p_blob blob) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF p_blob.lost_at IS NOT NULL THEN

@@ -157,8 +157,8 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Records that an object is missing or corrupt. A cold blob becomes lost. The object of a hot blob is written again,
--- or replaced if it is another registry's file. Returns false if the rows have changed or the registry is read-only.
+-- Records that an object is missing or corrupt. A cold blob becomes lost. The object of a hot blob is written again
+-- or replaced. Returns false if the rows have changed or the registry is read-only.
 CREATE OR REPLACE FUNCTION object_damaged(p_object bigint, p_keeper bigint, p_gen bigint) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -172,12 +172,22 @@ BEGIN
 	WHERE id = p_object;
 	IF b.cold THEN
 		PERFORM blobs_lose(ARRAY[p_gen]);
-	ELSIF (SELECT starts_with(key, '/') FROM object WHERE id = p_object) THEN
-		UPDATE blob SET object = NULL WHERE gen = p_gen;
-		PERFORM objects_end(ARRAY[p_object]);
 	END IF;
 	PERFORM listing_request();
 	RETURN true;
+END $$;
+
+-- Ends the damaged object of a hot blob, so that a keeper creates another one. It is for another registry's file, which
+-- cannot be written again. The caller has read the blob from the disks.
+CREATE OR REPLACE FUNCTION object_replace(p_object bigint, p_keeper bigint, p_gen bigint) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+	b blob := tier_lock(p_object, p_keeper, p_gen);
+BEGIN
+	IF NOT b.cold AND b.lost_at IS NULL THEN
+		UPDATE blob SET object = NULL WHERE gen = p_gen;
+		PERFORM objects_end(ARRAY[p_object]);
+	END IF;
 END $$;
 
 -- Opens the upload that receives the chunks of a cold blob. Its package is 0, and its account is the keeper.
@@ -267,7 +277,7 @@ BEGIN
 END $$;
 
 -- Makes blobs cold that miss chunks, because their objects exist with the right size. Returns their number. The
--- size proves nothing about a damaged object, so its blob keeps the remaining chunks.
+-- size proves nothing about a damaged or suspect object, so its blob keeps the remaining chunks.
 CREATE OR REPLACE FUNCTION blobs_mark_cold(p_gens bigint[], p_keys text[]) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	b blob;
@@ -275,7 +285,7 @@ DECLARE
 BEGIN
 	PERFORM gens_begin();
 	FOREACH b IN ARRAY missing_blobs_lock(p_gens, p_keys) LOOP
-		CONTINUE WHEN object_is_damaged(b.object);
+		CONTINUE WHEN object_is_damaged(b.object) OR (SELECT suspect FROM object WHERE id = b.object);
 		-- A multipart upload that the row still names is aborted when the object is deleted.
 		INSERT INTO object AS o (id, key, algorithm, digest, size, stored_at, used_at)
 		VALUES (coalesce(b.object, b.gen), p_keys[array_position(p_gens, b.gen)], b.algorithm, b.digest, b.size,
