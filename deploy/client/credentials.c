@@ -77,10 +77,13 @@ static struct credentials read_local(const char *dir)
 	if (dir == NULL || access(file, R_OK) < 0)
 		return c;
 	env = read_input(file);
+	if (value_in(env, "PACKHOUSE_URL=") == NULL)
+		fail("%s is damaged (it lacks PACKHOUSE_URL): `packhouse up` names the remedy",
+		     file);
 	conf = format("%s/packhouse.conf", dir);
 	conf = access(conf, F_OK) == 0 ? read_input(conf) : "";
 	c.dir = dir;
-	c.origin = checked_origin(or_else(value_in(env, "PACKHOUSE_URL="), ""),
+	c.origin = checked_origin(value_in(env, "PACKHOUSE_URL="),
 				  format("PACKHOUSE_URL in %s", file));
 	c.public_url = or_else(value_in(conf, "gateway.public_url = "), c.origin);
 	c.public_url = or_else(url_origin(invocation.arena, c.public_url), c.public_url);

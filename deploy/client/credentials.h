@@ -37,6 +37,8 @@ json_t *load_object(const char *path);
 void save_object(const char *path, const json_t *object);
 /* Deletes a file, if it exists. The target of a link is emptied, because it contains tokens. */
 void delete_file(const char *path);
+/* Deletes the files that interrupted logins have left, which contain tokens. */
+void logins_delete_temporary(void);
 /* realpath(), or an error. */
 const char *real_path(const char *path);
 

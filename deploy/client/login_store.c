@@ -1,4 +1,7 @@
 /* Reads and writes the login file and other JSON configuration files. */
+#include <dirent.h>
+#include <fnmatch.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -7,6 +10,7 @@
 #include "deploy/client/credentials.h"
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
+#include "proto/base/file.h"
 
 const char *path_below(const char *variable, const char *name)
 {
@@ -32,8 +36,8 @@ json_t *load_object(const char *path)
 void save_object(const char *path, const json_t *object)
 {
 	struct stat status;
-	char *temporary;
-	int fd;
+	char *text;
+	int rc;
 
 	if (path == NULL)
 		fail("cannot store the login: set HOME or XDG_CONFIG_HOME");
@@ -41,18 +45,14 @@ void save_object(const char *path, const json_t *object)
 		path = real_path(path);
 	for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;)
 		mkdir(format("%.*s", (int)(slash - path), path),
-		      0700); /* mkstemp reports errors */
-	temporary = format("%s.XXXXXX", path);
-	fd = mkstemp(temporary);
-	if (fd < 0 || json_dumpfd(object, fd, JSON_INDENT(2)) < 0 || write(fd, "\n", 1) < 0 ||
-	    (geteuid() == 0 && stat(path, &status) == 0 &&
-	     fchown(fd, status.st_uid, status.st_gid) < 0) ||
-	    fsync(fd) < 0 || close(fd) < 0 || rename(temporary, path) < 0) {
-		const char *why = strerror(errno);
-
-		unlink(temporary);
-		fail("cannot write %s: %s", path, why);
-	}
+		      0700); /* the write reports errors */
+	text = json_dumps(object, JSON_INDENT(2));
+	if (text == NULL)
+		fail("cannot write %s: %s", path, strerror(ENOMEM));
+	arena_defer(invocation.arena, free, text);
+	text = format("%s\n", text);
+	if ((rc = file_replace(path, text, strlen(text), FILE_KEEP_OWNER)) < 0)
+		fail("cannot write %s: %s", path, strerror(-rc));
 }
 
 const char *real_path(const char *path)
@@ -120,11 +120,38 @@ void login_replace(const char *host, json_t *login)
 void delete_file(const char *path)
 {
 	struct stat status;
+	int rc;
 
 	if (path == NULL || lstat(path, &status) < 0)
 		return;
 	if (S_ISLNK(status.st_mode) && access(path, W_OK) == 0)
 		save_object(path, pack("{}"));
-	if (unlink(path) < 0)
-		fail("cannot delete %s: %s", path, strerror(errno));
+	if ((rc = file_delete(path)) < 0)
+		fail("cannot delete %s: %s", path, strerror(-rc));
+}
+
+/* Up to 0.6.0, the suffix was six random characters. A user's ".backup" has no capital. */
+static bool is_temporary_suffix(const char *suffix)
+{
+	return fnmatch(FILE_TEMPORARY "??????", suffix, 0) == 0 ||
+	       (fnmatch(".??????", suffix, 0) == 0 && fnmatch("*[[:upper:]]*", suffix, 0) == 0);
+}
+
+void logins_delete_temporary(void)
+{
+	const char *path = login_file(), *name;
+	DIR *directory;
+
+	if (path == NULL)
+		return;
+	if (access(path, F_OK) == 0)
+		path = real_path(path);
+	name = basename(format("%s", path));
+	if ((directory = opendir(dirname(format("%s", path)))) == NULL)
+		return;
+	for (struct dirent *entry; (entry = readdir(directory)) != NULL;)
+		if (strncmp(entry->d_name, name, strlen(name)) == 0 &&
+		    is_temporary_suffix(entry->d_name + strlen(name)))
+			delete_file(format("%s%s", path, entry->d_name + strlen(name)));
+	closedir(directory);
 }

@@ -11,6 +11,7 @@
 #include "deploy/scanner/system.h"
 #include "deploy/scanner/tool.h"
 #include "deploy/scanner/tool_output.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
@@ -96,14 +97,15 @@ const char *database_built_at(void)
 void database_activate_next(struct arena *a)
 {
 	const char *next = path_of(a, "database.next"), *old = path_of(a, "scratch/database");
+	int rc;
 
 	if (access(next, F_OK) < 0)
 		return;
 	remove_tree(old);
-	if ((rename(database_path(a), old) < 0 && errno != ENOENT) ||
-	    rename(next, database_path(a)) < 0) {
+	if (((rc = file_rename(database_path(a), old)) < 0 && rc != -ENOENT) ||
+	    (rc = file_rename(next, database_path(a))) < 0) {
 		log_error("cannot activate the new vulnerability database", "why=\"%s\"",
-			  err_text(-errno));
+			  err_text(rc));
 		rename(old, database_path(a));
 		return;
 	}
@@ -136,7 +138,7 @@ static int copy_archive(int from, int to)
 			return n == 0 ? 0 : -errno;
 		if ((total += n) > ARCHIVE_MAX)
 			return -EFBIG;
-		if ((rc = write_all(to, data, (size_t)n)) < 0)
+		if ((rc = file_write(to, data, (size_t)n)) < 0)
 			return rc;
 	}
 	return stop_requested() ? -ECANCELED : -ETIMEDOUT;
@@ -172,11 +174,11 @@ static const char *stage_archive(struct arena *a, int fd, const char **name)
 	       ".tar.xz archive, or an SQLite file";
 }
 
+static const char *const files[] = {"vulnerability.db", "import.json"};
+
 /* grype downloads only if it finds nothing as new. Without these links it always does. */
 static void link_database(struct arena *a, const char *from, const char *to)
 {
-	static const char *const files[] = {"vulnerability.db", "import.json"};
-
 	if (make_directories(arena_printf(a, "%s/" SCHEMA, to)) < 0)
 		return;
 	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
@@ -188,16 +190,14 @@ static void link_database(struct arena *a, const char *from, const char *to)
 static const char *publish(struct arena *a, const char *staged)
 {
 	const char *next = path_of(a, "database.next");
-	int fd = open(arena_printf(a, "%s/" SCHEMA "/vulnerability.db", staged),
-		      O_RDONLY | O_CLOEXEC);
+	int rc = file_sync(arena_printf(a, "%s/" SCHEMA, staged));
 
-	if (fd >= 0) {
-		fsync(fd);
-		close(fd);
-	}
-	if ((rename(next, path_of(a, "import/replaced")) < 0 && errno != ENOENT) ||
-	    rename(staged, next) < 0)
-		return arena_printf(a, "cannot rename the new database: %s", err_text(-errno));
+	for (size_t i = 0; rc == 0 && i < sizeof(files) / sizeof(files[0]); i++)
+		rc = file_sync(arena_printf(a, "%s/" SCHEMA "/%s", staged, files[i]));
+	if (rc == 0 && (rc = file_rename(next, path_of(a, "import/replaced"))) == -ENOENT)
+		rc = 0;
+	if (rc < 0 || (rc = file_rename(staged, next)) < 0)
+		return arena_printf(a, "cannot save the new database: %s", err_text(rc));
 	return NULL;
 }
 

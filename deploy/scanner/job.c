@@ -14,6 +14,7 @@
 #include "deploy/scanner/registry.h"
 #include "deploy/scanner/system.h"
 #include "deploy/scanner/tool_output.h"
+#include "proto/base/file.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/digest.h"
 #include "proto/settings/settings.h"
@@ -168,7 +169,7 @@ static int receive_data(void *context, const char *data, size_t len)
 		return job_fail(d->job, "%s has more than %lld bytes", d->digest,
 				(long long)d->max);
 	hasher_add(&d->hasher, data, len);
-	if ((rc = write_all(d->fd, data, len)) < 0)
+	if ((rc = file_write(d->fd, data, len)) < 0)
 		return fail_on_disk(d->job, rc);
 	return job_continue(d->job);
 }
@@ -262,7 +263,7 @@ int job_write_file(struct job *job, const char *name, const void *data, size_t l
 
 	if (fd < 0)
 		return fd;
-	rc = write_all(fd, data, len);
+	rc = file_write(fd, data, len);
 	close(fd);
 	return rc < 0 ? fail_on_disk(job, rc) : 0;
 }

@@ -50,19 +50,6 @@ void sleep_ms(int64_t ms)
 		poll(NULL, 0, ms < 1000 ? (int)ms : 1000);
 }
 
-int write_all(int fd, const void *data, size_t len)
-{
-	for (size_t done = 0; done < len;) {
-		ssize_t n = write(fd, (const char *)data + done, len - done);
-
-		if (n < 0 && errno != EINTR)
-			return -errno;
-		if (n > 0)
-			done += (size_t)n;
-	}
-	return 0;
-}
-
 int make_directories(const char *path)
 {
 	char prefix[PATH_MAX];

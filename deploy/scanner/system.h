@@ -17,7 +17,6 @@ bool stop_requested(void);
 /* Returns early after such a signal. */
 void sleep_ms(int64_t ms);
 
-int write_all(int fd, const void *data, size_t len) MUST_CHECK;
 /* Creates the directory and its parents, for this user only. */
 int make_directories(const char *path) MUST_CHECK;
 /* Follows no symbolic link. A missing path is not an error. */

@@ -21,6 +21,7 @@
 #include "deploy/scanner/sandbox.h"
 #include "deploy/scanner/system.h"
 #include "deploy/scanner/tool_output.h"
+#include "proto/base/file.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
@@ -171,7 +172,7 @@ static int read_pipe(struct process *p, int which)
 	} else if (which == 0) {
 		p->output_len += len;
 		return p->output_len > p->output_max ? ERR_LIMIT
-						     : write_all(p->output_fd, data, len);
+						     : file_write(p->output_fd, data, len);
 	} else {
 		if (p->errors_len + len > ERRORS_MAX) {
 			memmove(p->errors, p->errors + p->errors_len + len - ERRORS_MAX,
@@ -257,7 +258,7 @@ static void unmap_output(void *mapping)
 static int map_output(struct arena *a, const struct process *p, struct slice *out)
 {
 	struct slice *mapping = arena_alloc(a, sizeof(*mapping));
-	int rc = write_all(p->output_fd, "", 1);
+	int rc = file_write(p->output_fd, "", 1);
 
 	if (rc < 0)
 		return rc;

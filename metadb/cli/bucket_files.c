@@ -12,6 +12,7 @@
 
 #include "metadb/cli/bucket.h"
 #include "metadb/core/query.h"
+#include "proto/base/file.h"
 #include "proto/model/digest.h"
 
 #define DIRECTORY  "backups/"
@@ -181,19 +182,6 @@ static int await_find(struct bucket_command *c, const char *name, struct bucket_
 				   "there is no file %s; `bucket list` shows the files", name);
 }
 
-static bool write_all(int fd, const char *data, size_t len)
-{
-	while (len > 0) {
-		ssize_t n = write(fd, data, len);
-
-		if (n < 0 && errno != EINTR)
-			return false;
-		data += n > 0 ? n : 0;
-		len -= n > 0 ? (size_t)n : 0;
-	}
-	return true;
-}
-
 static int await_download(struct bucket_command *c, const struct bucket_object *o, int fd)
 {
 	char *buffer = arena_alloc(c->arena, READ_BYTES);
@@ -208,7 +196,7 @@ static int await_download(struct bucket_command *c, const struct bucket_object *
 		if (n < 0) {
 			c->error = *bucket_reader_error(reader);
 			rc = (int)n;
-		} else if (!write_all(fd, buffer, (size_t)n)) {
+		} else if (file_write(fd, buffer, (size_t)n) < 0) {
 			rc = fail_on_file(c, "write", c->options->word[2]);
 		}
 	}
@@ -219,24 +207,27 @@ static int await_download(struct bucket_command *c, const struct bucket_object *
 /* A regular file appears only when it is complete, with mode 0600: backups contain secrets. */
 static int await_save(struct bucket_command *c, const struct bucket_object *o, const char *path)
 {
-	char *temporary = arena_printf(c->arena, "%s.XXXXXX", path);
+	struct new_file file;
 	struct stat st;
-	bool in_place = lstat(path, &st) == 0 && !S_ISREG(st.st_mode);
-	int fd = in_place ? open(path, O_WRONLY | O_TRUNC | O_CLOEXEC)
-			  : mkostemp(temporary, O_CLOEXEC);
-	int rc;
+	int rc, fd;
 
-	if (fd < 0)
+	if (lstat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
+		if ((fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC)) < 0)
+			return fail_on_file(c, "write", path);
+		rc = await_download(c, o, fd);
+		close(fd);
+		return rc;
+	}
+	if ((errno = -file_begin(&file, path)) != 0)
 		return fail_on_file(c, "write", path);
-	rc = await_download(c, o, fd);
-	if (rc == 0 && !in_place && (fsync(fd) < 0 || rename(temporary, path) < 0))
-		rc = fail_on_file(c, "write", path);
-	if (rc != 0 && !in_place)
-		unlink(temporary);
-	close(fd);
-	if (rc == 0 && !in_place)
-		print_result(c, "downloaded", c->options->word[1], o->size);
-	return rc;
+	if ((rc = await_download(c, o, file.fd)) != 0) {
+		file_discard(&file);
+		return rc;
+	}
+	if ((errno = -file_commit(&file, FILE_REPLACE)) != 0)
+		return fail_on_file(c, "write", path);
+	print_result(c, "downloaded", c->options->word[1], o->size);
+	return 0;
 }
 
 int await_backup_get(struct bucket_command *c)

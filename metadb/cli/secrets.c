@@ -2,7 +2,6 @@
  * The subcommand secrets. No key is ever printed, only key IDs.
  */
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,6 +12,7 @@
 #include "metadb/credentials/signing_keys.h"
 #include "metadb/secrets/reencrypt.h"
 #include "metadb/secrets/secrets.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
@@ -58,16 +58,6 @@ static int append_key(struct secrets_command *c, const char *path)
 	return rc;
 }
 
-static int sync_directory(char *path)
-{
-	int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
-
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 int keeper_secrets_rotate(struct invocation *in)
 {
 	const char *path = settings()->cluster_secrets_key_file;
@@ -78,7 +68,7 @@ int keeper_secrets_rotate(struct invocation *in)
 	load_keys(in, &c);
 	rc = *path == '\0' ? ERR_SYNTAX : append_key(&c, path);
 	if (rc == 0)
-		rc = sync_directory(arena_strdup(c.arena, path));
+		rc = file_sync(path);
 	if (rc == 0 && (c.file_error = secrets_load_keys(c.arena, &c.ring)) != NULL)
 		rc = ERR_SYNTAX;
 	if (rc == ERR_SYNTAX)

@@ -9,13 +9,13 @@
 #include "proto/async/zkeys.h"
 
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <zmq.h>
 
 #include "proto/async/zsock_private.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
 
@@ -118,28 +118,14 @@ void zkeys_from_secret(const unsigned char *bytes, struct zkey_pair *out)
 	explicit_bzero(secret, sizeof(secret));
 }
 
-/* Writes a temporary file and links it to `path`. If processes race, the first link wins. */
 static int write_pair(const char *path)
 {
-	char *temporary = xasprintf("%s.%d", path, (int)getpid());
-	int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	char text[FILE_BYTES];
-	int rc = fd < 0 ? -errno : 0;
+	int rc;
 
-	if (rc == 0) {
-		size_t len;
-
-		generate_pair(text);
-		len = strlen(text);
-		if (write(fd, text, len) != (ssize_t)len || fsync(fd) < 0)
-			rc = errno != 0 ? -errno : -EIO;
-		explicit_bzero(text, sizeof(text));
-		close(fd);
-		if (rc == 0 && link(temporary, path) < 0 && errno != EEXIST)
-			rc = -errno;
-		unlink(temporary);
-	}
-	free(temporary);
+	generate_pair(text);
+	rc = file_replace(path, text, strlen(text), FILE_IF_MISSING);
+	explicit_bzero(text, sizeof(text));
 	return rc;
 }
 
@@ -172,22 +158,10 @@ int zkeys_next(const char *path, struct zkey_pair *out)
 	return rc;
 }
 
-static int sync_parent_directory(const char *path)
-{
-	char *copy = xstrdup(path);
-	int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
-
-	if (fd >= 0)
-		close(fd);
-	free(copy);
-	return rc;
-}
-
 int zkeys_advance(const char *path)
 {
 	char *next = xasprintf("%s.next", path);
-	int rc = rename(next, path) < 0 ? -errno : sync_parent_directory(path);
+	int rc = file_rename(next, path);
 
 	free(next);
 	return rc;

@@ -9,6 +9,7 @@
 #include "deploy/client/apply/schema.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
+#include "proto/base/file.h"
 
 static jmp_buf after_failure;
 static size_t failures;
@@ -208,8 +209,7 @@ static void replace_token(struct object *o)
 	const char *file = string_at(o->fields, "file"), *token;
 	json_t *body = body_of(o, true, false),
 	       *older = is_rehearsal ? NULL : get_all(path_of(o, o->kind->list)), *one;
-	char *temporary = format("%s.XXXXXX", file);
-	int fd;
+	int rc;
 	size_t i;
 
 	json_object_del(body, "file");
@@ -217,10 +217,8 @@ static void replace_token(struct object *o)
 	if (is_rehearsal)
 		return;
 	token = text_at(o->live, "token");
-	if ((fd = mkstemp(temporary)) < 0 ||
-	    write(fd, token, strlen(token)) != (ssize_t)strlen(token) || fsync(fd) < 0 ||
-	    close(fd) < 0 || rename(temporary, file) < 0)
-		fail("cannot write the token to %s: %s", file, strerror(errno));
+	if ((rc = file_replace(file, token, strlen(token), FILE_REPLACE)) < 0)
+		fail("cannot write the token to %s: %s", file, strerror(-rc));
 	json_array_foreach(older, i, one)
 		if (o->kind->adjust(one) && strcasecmp(text_at(one, "note"), o->name) == 0)
 			send_change(

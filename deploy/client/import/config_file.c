@@ -1,11 +1,12 @@
 /* Writes the file of --write-config: one YAML document for each organization, after comments on
  * what it lacks. */
-#include <fcntl.h>
 #include <libgen.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/client/import/entries.h"
+#include "proto/base/file.h"
 
 static json_t *organizations, *comments; /* by owner */
 
@@ -78,29 +79,18 @@ NORETURN static void fail_to_write(const char *path)
 	fail("cannot write %s: %s", path, strerror(errno));
 }
 
-static FILE *create_file(const char *path, int flags)
+static void write_file(const char *path, const char *text)
 {
-	int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
-	FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
-
-	if (file == NULL)
-		fail_to_write(path);
-	return file;
-}
-
-static void close_file(FILE *file, const char *path)
-{
-	bool has_failed = ferror(file) != 0;
-
-	if (fclose(file) != 0 || has_failed)
+	if ((errno = -file_replace(path, text, strlen(text), FILE_REPLACE)) != 0)
 		fail_to_write(path);
 }
 
 void check_config_file(void)
 {
 	const char *path = option("--write-config");
+	struct stat status;
 
-	if (access(path, F_OK) == 0)
+	if (lstat(path, &status) == 0)
 		errno = EEXIST;
 	else if (access(dirname(format("%s", path)), W_OK) == 0)
 		return;
@@ -111,12 +101,10 @@ json_t *write_secret(const char *name, const char *value)
 {
 	const char *directory = format("%s.secrets", option("--write-config"));
 	const char *path = format("%s/%s", directory, name);
-	FILE *file;
 
 	if (mkdir(directory, 0700) < 0 && errno != EEXIST)
 		fail_to_write(directory);
-	fprintf(file = create_file(path, O_TRUNC), "%s\n", value);
-	close_file(file, path);
+	write_file(path, format("%s\n", value));
 	return pack("{ss++}", "file", basename(format("%s", directory)), "/", name);
 }
 
@@ -136,10 +124,13 @@ static void write_comment(FILE *file, const char *text)
 void write_config_file(void)
 {
 	const char *path = option("--write-config"), *owner;
-	FILE *file = create_file(path, O_EXCL);
+	size_t count = 0, size, i;
+	char *text;
+	FILE *file = open_memstream(&text, &size);
 	json_t *lines, *line;
-	size_t count = 0, i;
 
+	if (file == NULL)
+		fail_to_write(path);
 	write_comment(file, format("The configuration of %s, for `packhouse apply`. "
 				   "Later imports do not add what you delete here.",
 				   source.address.host));
@@ -155,7 +146,11 @@ void write_config_file(void)
 		if (fields != NULL)
 			yaml_write(file, pack("{s{sO}}", "organizations", owner, fields));
 	}
-	close_file(file, path);
+	if (fclose(file) != 0)
+		fail_to_write(path);
+	arena_defer(invocation.arena, free, text);
+	check_config_file();
+	write_file(path, text);
 	show_result(
 		pack("{ss sI sI}", "file", path, "organizations",
 		     (json_int_t)json_object_size(organizations), "comments",

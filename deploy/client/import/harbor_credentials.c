@@ -5,7 +5,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "deploy/client/credentials.h"
 #include "deploy/client/import/harbor.h"
+#include "proto/base/file.h"
 
 #define VERSION_DIGITS 8 /* of a hash in a record: they reveal a change, but not the secret */
 #define OUTDATED                                      \
@@ -46,6 +48,8 @@ void open_robot_files(void)
 		fail_token_file();
 	if (!S_ISREG(info.st_mode))
 		return;
+	if ((errno = -file_sync(real_path(option("--robot-tokens")))) != 0)
+		fail_token_file();
 	if (parse_robot_rows(invocation.arena, read_input(option("--robot-tokens")),
 			     pack("{}")) == NULL)
 		fail("%s is an export of Harbor's secrets: pass it as --robot-secrets",
@@ -79,6 +83,8 @@ static struct reply send_token(const struct entry *e)
 	if (reply.error == NULL &&
 	    dprintf(token_file, "%s\t%s+%s\t%s\n", escaped(e->grantee), robot->parent->name,
 		    robot->name, text_at(reply.body, "token")) < 0)
+		fail_token_file();
+	if (fsync(token_file) < 0 && errno != EINVAL) /* it may be a pipe */
 		fail_token_file();
 	return reply;
 }

@@ -88,6 +88,7 @@ void command_logout(void)
 	bool revoked = true;
 	size_t i;
 
+	logins_delete_temporary();
 	json_array_foreach(logins, i, login) {
 		const char *host = host_of(text_at(login, "url"));
 
