@@ -264,12 +264,15 @@ dump_to_volume() {
 	write_dump >"$part"
 	sync "$part"
 	mv "$part" "$file"
+	sync .
 	open_dump "$file"
 	echo "created $(describe)"
 	[ -z "${UPLOAD_JOB-}" ] ||
 		echo "backup: this dump is not uploaded to the bucket; for that, create a job --from=$UPLOAD_JOB" >&2
 	# Subtract an hour, because the dump of exactly DAYS days ago is slightly younger than that. Three dumps remain.
-	newest=$(find . -name 'packhouse-2*Z.dump' -o -name 'packhouse-2*Z.dump.age' | sort | tail -n 3)
+	newest=$(find . -name 'packhouse-2*Z.dump' -o -name 'packhouse-2*Z.dump.age') ||
+		fail "cannot list the dumps, so none was deleted"
+	newest=$(echo "$newest" | sort | tail -n 3)
 	find . -name '*.dump*' -mmin "+$((DAYS * 1440 - 60))" | grep -vxF "$newest" |
 		while IFS= read -r old; do rm -fv "$old"; done
 }

@@ -39,7 +39,9 @@ identify() {
 
 saved_identity() { cat /data/registry 2>/dev/null; }
 save_identity() {
-	[ "$1" = "$(saved_identity)" ] || { echo "$1" >/data/registry.new && mv /data/registry.new /data/registry; }
+	[ "$1" = "$(saved_identity)" ] ||
+		{ echo "$1" >/data/registry.new && sync /data/registry.new && mv /data/registry.new /data/registry &&
+			sync /data; }
 }
 
 has_copy() { ls -d /data/postgresql-* >/dev/null 2>&1; }
@@ -101,6 +103,7 @@ serve() {
 	chmod 0700 "$folder"
 	rm -f "$folder/postmaster.pid"
 	touch "$folder/standby.signal"
+	sync /data "$folder"
 	read_password
 	postgres -D "$folder" --listen_addresses='*' --unix_socket_directories='' --jit=off --huge_pages=off \
 		--primary_conninfo="host=$PGHOST user=$PGUSER passfile=$PGPASSFILE application_name=$PGAPPNAME" "$@" &

@@ -25,13 +25,23 @@ run() {
 	postgres --single -c exit_on_error=on -c huge_pages=off -D "$@" >/dev/null
 }
 
+# add_rule DATA RULE: adds a line to pg_hba.conf, atomically and durably
+add_rule() {
+	! grep -qxF "$2" "$1/pg_hba.conf" || return 0
+	echo "$2" | cat "$1/pg_hba.conf" - >"$1/pg_hba.new"
+	sync "$1/pg_hba.new"
+	mv "$1/pg_hba.new" "$1/pg_hba.conf"
+	sync "$1"
+}
+
 if [ ! -d "$folder" ]; then
 	rm -rf /data/new # of a start that was interrupted
 	initdb -D /data/new -U postgres --data-checksums --encoding=UTF8 --locale=C.UTF-8 --auth-local=reject \
 		--auth-host=scram-sha-256 ${initdb_setting:+"$initdb_setting"}
-	printf '%s\n' 'host all all all scram-sha-256' >>/data/new/pg_hba.conf
+	add_rule /data/new 'host all all all scram-sha-256'
 	printf '%s\n' 'CREATE ROLE packhouse LOGIN' 'CREATE DATABASE packhouse OWNER packhouse' | run /data/new postgres
 	mv /data/new "$folder"
+	sync /data
 fi
 chmod 0700 "$folder" # Kubernetes gives the group rights, which PostgreSQL refuses
 # After a kill it names process 1, which is this shell now. The volume belongs to this pod alone.
@@ -40,8 +50,7 @@ rm -f "$folder/postmaster.pid"
 attribute=NOREPLICATION
 if [ -n "${REPLICATION-}" ]; then
 	attribute=REPLICATION
-	rule='host replication packhouse all scram-sha-256'
-	grep -qxF "$rule" "$folder/pg_hba.conf" || echo "$rule" >>"$folder/pg_hba.conf"
+	add_rule "$folder" 'host replication packhouse all scram-sha-256'
 fi
 
 # Each time, so that another password needs only another Secret and a restart. Without the arguments, the checkpoint

@@ -81,6 +81,17 @@ def test_empty_database_is_not_dumped_and_old_dumps_stay(backup):
     assert f"removed './{OLD}'" in output
 
 
+def test_failed_listing_deletes_no_dump(backup):
+    (backup.directory / OLD).touch()
+    os.utime(backup.directory / OLD, (0, 0))
+    hook = backup.directory / "hooks/find"
+    hook.parent.mkdir()
+    hook.write_text(f'#!/bin/sh\ncase "$*" in *Z.dump*) exit 1;; esac\nexec {backup.programs}/find "$@"\n')
+    hook.chmod(0o755)
+    assert "cannot list the dumps" in backup(backup.source, "dump", status=1, PATH=f"{hook.parent}:{backup.programs}")
+    assert OLD in backup.dumps()
+
+
 def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
     assert "no dump that contains data" in backup(backup.scratch, "restore", status=1)
     good, empty = backup(backup.source, "dump").split()[1], "packhouse-9999-01-01T000000Z.dump"
