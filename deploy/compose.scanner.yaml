@@ -18,12 +18,13 @@ services:
   scanner-setup:
     <<: *scanner
     command:
-      - sh
+      - bash
       - -ec
       - |
-        umask 077
-        packhouse-metadb scanner-token --config=/data/packhouse.conf --name scanner-1 --file /token/token >/token/new
-        mv /token/new /token/token
+        root=/usr/lib/packhouse
+        . $$root/deploy/host/lib/common.sh
+        token=$$(packhouse-metadb scanner-token --config=/data/packhouse.conf --name scanner-1 --file /token/token)
+        install_file /token/token 0600 packhouse <<<"$$token"
     env_file:
       - {path: .env, required: false}
     volumes: ["keeper:/data:ro", "scanner-token:/token"]

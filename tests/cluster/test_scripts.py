@@ -61,11 +61,23 @@ def test_restored_registry_keeps_no_address_of_the_original(folder):
     assert "settings are not restored" in said and "database.url keeper.announce storage.bind" in said
     assert "/srv/disk1 will not be used, because they belong to the registry in /srv/first" in said
     options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
-    assert options[-1] == "set=gateway.blob_max=2G" and f"port={port}" in options
+    assert options[-2:] == ["set=gateway.blob_max=2G", "# end"] and f"port={port}" in options
     assert not [line for line in options if "192.0.2" in line or "disk1" in line]
     environment = (folder / "var/packhouse.env").read_text(encoding="ascii")
     assert "secret" in environment and "first" not in environment and ":5432/" not in environment
     assert "unbound variable" not in said
+
+
+def test_restore_replaces_only_empty_keys(folder):
+    backup = make_backup(folder, folder / "var", f"port={free_ports(1)}")
+    keys, words = folder / "var/data/keys", f"from={backup} config_from={backup}; open_registry_directory; "
+    for name in "metadb", "token":
+        pathlib.Path(backup, "keys", name).write_text("saved", encoding="ascii")
+    call(folder / "var", words + "restore_configuration")
+    (keys / "metadb").write_text("", encoding="ascii")
+    (keys / "token").write_text("newer", encoding="ascii")
+    call(folder / "var", words + "restore_configuration")
+    assert {path.name: path.read_text() for path in keys.iterdir()} == {"metadb": "saved", "token": "newer"}
 
 
 def test_restore_refuses_a_joined_host(folder):
@@ -189,6 +201,72 @@ def test_expiry_deletes_only_backups(folder):
     assert sorted(path.name for path in folder.iterdir()) == names[2:]
 
 
+def old_backups(folder):
+    """Five expired backups, which were to be kept for 30 days. Only the oldest has layers."""
+    (folder / "disks").mkdir()
+    backups = [folder / f"2020-01-0{day}T030000Z" for day in range(1, 6)]
+    for backup in backups:
+        backup.mkdir()
+        about = {"format": 2, "keep": 30, "layers": "all" if backup == backups[0] else "none"}
+        (backup / "about.json").write_text(json.dumps(about), encoding="ascii")
+        (backup / "SHA256SUMS").touch()
+        os.utime(backup, (1e9, 1e9))
+    return backups
+
+
+@pytest.mark.parametrize("fault, message", [
+    ('jq() { [[ $3 != *05T* ]] && command jq "$@"; }', "05T030000Z/about.json is damaged or unreadable"),
+    ('find() { [[ $* != *-not* ]] && command find "$@"; }', "cannot list the backups")])
+@pytest.mark.parametrize("words", ['expire_backups "$dir" 7', 'read_saved_keep "$dir"'])
+def test_failed_read_deletes_no_backup(folder, fault, message, words):
+    backups = old_backups(folder)
+    with pytest.raises(Failed, match=message):
+        call(folder, f"{fault}; {words}")
+    assert all(backup.exists() for backup in backups)
+
+
+@pytest.mark.parametrize("words, message", [
+    ('find() { command find "$@" | sort | head -n 1; false; }; open_backups "$dir"', "cannot list the backups"),
+    ("read_setting() { echo s3://bucket; }; run_query() { false; }; has_cold_blobs || true", "only in the bucket"),
+    ('mkdir "$dir/to"; touch "$dir/packhouse.options"; save_configuration "$dir/to"', "cannot copy the configuration"),
+    ("""mkdir "$dir/to"; list_files() { [[ $1 != */to ]]; }
+        copy_while_stopped "$dir/disks" "$dir/to" 0 || die 'not copied'""", "not copied")])
+def test_failed_read_is_not_taken_for_a_complete_result(folder, words, message):
+    old_backups(folder)
+    with pytest.raises(Failed, match=message):
+        call(folder, words)
+
+
+def test_daemon_without_a_response_is_not_empty(folder):
+    """One that is still recovering its disk reports no chunks."""
+    words = "process_runs() { true; }; metric_of() { echo 0; }; read_private() { echo %s; }; is_daemon_empty storage-1"
+    call(folder, words % "HTTP/1.0 200 OK")
+    with pytest.raises(Failed):
+        call(folder, words % "")
+
+
+def test_replacing_a_file(folder):
+    file = folder / "file"
+    call(folder, r"""printf 'a\0\377\0b\n\n' | install_file "$dir/file" 0644 "$caller" """)
+    assert file.read_bytes() == b"a\0\xff\0b\n\n"
+    for mode in 0o644, 0o600:
+        call(folder, f'printf a | install_file "$dir/file" 0{mode:o} "$caller"')
+        assert (file.read_bytes(), file.stat().st_mode & 0o777) == (b"a", mode)
+    for words in ('install_file "$dir/file" 0600 "$caller" <"$dir"',  # a read error
+                  'sync() { false; }; echo b | install_file "$dir/file" 0600 "$caller"'):
+        with pytest.raises(Failed, match="cannot write"):
+            call(folder, f"{words}; true")
+        assert file.read_bytes() == b"a"
+
+
+def test_options_of_a_joined_host_are_not_inferred(folder):
+    (folder / "data/keys").mkdir(parents=True)
+    for name in "data/keys/keepers", "packhouse.options":
+        (folder / name).touch()
+    with pytest.raises(Failed, match="joined host cannot be inferred"):
+        call(folder, "recover_saved_files")
+
+
 def test_backup_of_another_registry_is_not_touched(folder):
     """The nightly command runs also where a new, empty registry is in the place of one that was lost."""
     one, other = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
@@ -205,6 +283,17 @@ def test_backup_of_another_registry_is_not_touched(folder):
         with pytest.raises(Failed, match="contains backups of another registry .* choose another directory"):
             call(folder / "var", words)
         path.write_text(text, encoding="ascii")
+    part = backup.with_name("2026-01-03T030000Z.part") / "about.json"
+    part.parent.mkdir()
+    for left_by_a_power_cut in b"", bytes(200), b'{"cluster" : "0000':
+        part.write_bytes(left_by_a_power_cut)
+        call(folder / "var", words)
+    part.write_text(f'{{"cluster" : "{other}"}}', encoding="ascii")
+    with pytest.raises(Failed, match="contains backups of another registry"):
+        call(folder / "var", words)
+    (backup / "about.json").write_bytes(b"")
+    with pytest.raises(Failed, match="about.json is damaged or unreadable"):
+        call(folder / "var", words)
     with pytest.raises(Failed, match="is inside the registry's directory and would be lost with it"):
         call(folder, words)
 
@@ -217,7 +306,8 @@ def test_registry_with_a_missing_disk_is_not_reinitialized(folder):
 
 def test_waiting_for_draining_disks_can_be_skipped(folder):
     """apt and a nightly backup would wait for days."""
-    words = """mkdir -p "$dir/run"; leaving=(storage-2); have_joined() { true; }; await_removal() { echo waited; exit; }
+    words = """make_account; make_folders
+        leaving=(storage-2); have_joined() { true; }; await_removal() { echo waited; exit; }
         list_pending_removals() { echo storage-2 active true true 5; }; run_nodes() { :; }; """
     assert "waited" in call(folder, words + "remove_unwanted_daemons")
     assert "waited" not in call(folder, words + "want_wait=no; remove_unwanted_daemons")

@@ -69,14 +69,25 @@ raise_deletion_delay() {
 # check_destination DIRECTORY: rejects a directory inside the registry's, or one with backups of another registry. That
 # includes a lost registry, whose saved layers its successor would overwrite.
 check_destination() {
-	local cluster other
+	local cluster file text
 	[[ $1/ != "$dir"/* ]] || die "$1 is inside the registry's directory and would be lost with it: choose another" \
 		"directory, preferably on another disk"
 	cluster=$(run_query 'SELECT uuid FROM cluster') && [ -n "$cluster" ] ||
 		die "the database is not responding, or is empty: run \`packhouse status\`"
-	other=$(grep -sLF -e "$cluster" -e "${cluster//-/}" "$1"/*/about.json "$1"/disks/*/identity | head -n 1)
-	[ -z "$other" ] || die "$1 contains backups of another registry (${other%/*}): choose another directory. To" \
-		"recover that registry, use \`packhouse restore\`"
+	for file in "$1"/*/about.json "$1"/disks/*/identity; do
+		[ -e "$file" ] || continue
+		text=$(tr -d '\0' <"$file")
+		[[ $text != *"$cluster"* && $text != *"${cluster//-/}"* ]] || continue
+		[[ ! $text =~ cluster(\"\ *:\ *\"[^\"]+\"|\ [0-9a-f]) ]] ||
+			die "$1 contains backups of another registry (${file%/*}): choose another directory. To" \
+				"recover that registry, use \`packhouse restore\`"
+		[[ $file = *.part/about.json ]] || die_unreadable "$file"
+	done
+}
+
+# die_unreadable FILE: without it, a backup cannot tell what it may delete or overwrite
+die_unreadable() {
+	die "$1 is damaged or unreadable, so no backup was deleted: repeat the command, or move ${1%/*} elsewhere"
 }
 
 # write_metadata DIRECTORY: writes about.json, and `links`, which lists the daemons' directories on other disks
@@ -102,11 +113,6 @@ dump_into() {
 	save_configuration "$1"
 }
 
-# sync_tree DIRECTORY: makes all its files and directories durable
-sync_tree() {
-	find "$1" '(' -type f -o -type d ')' -exec sync {} +
-}
-
 # write_checksums DIRECTORY: writes the marker, which has the checksums of all other files
 write_checksums() {
 	local text
@@ -121,42 +127,54 @@ list_backups() {
 		-regex '.*/20[0-9]{2}-[0-9]{2}-[0-9]{2}T[0-9]{6}Z(\.part)?' "${@:2}" | LC_ALL=C sort
 }
 
+# list_finished DIRECTORY: sets `finished` to its finished backups, newest first
+list_finished() {
+	list_backups "$1" -not -name '*.part' | tac | mapfile -t finished || die "cannot list the backups in $1"
+}
+
 # read_saved_keep DIRECTORY: prints the last --keep used for it, which each backup passes on to the next
 read_saved_keep() {
-	local from days
-	[ ! -d "$1" ] || while IFS= read -r from; do
-		days=$(backup_field keep)
+	local from days finished=()
+	[ ! -d "$1" ] || list_finished "$1"
+	for from in "${finished[@]}"; do
+		days=$(retention_field keep) || exit
 		! is_number "$days" 1 364 || { echo $((10#$days)) && return; }
-	done < <(list_backups "$1" -not -name '*.part' | tac)
+	done
+}
+
+# retention_field NAME: backup_field for a decision to delete. An earlier release's backup can lack about.json.
+retention_field() {
+	[ ! -e "$from/about.json" ] || backup_field "$1" | grep . || die_unreadable "$from/about.json"
 }
 
 # delete_backup DIRECTORY REASON: renames it first, so that an interrupted deletion leaves nothing that looks finished
 delete_backup() {
 	say "deleting $1: $2"
-	{ [[ $1 = *.part ]] || mv -T "$1" "$1.part"; } && rm -rf "${1%.part}.part" || die "cannot delete $1"
+	{ [[ $1 = *.part ]] || durably mv -T "$1" "$1.part"; } && durably rm -rf "${1%.part}.part" ||
+		die "cannot delete $1"
 }
 
-# last_with_layers DIRECTORY: the newest complete backup that was made with --disks, or may have been
+# last_with_layers DIRECTORY: the newest of `finished` that is complete and was made with --disks, or may have been
 last_with_layers() {
-	local from
-	[ ! -d "$1/disks" ] || while IFS= read -r from; do
-		[[ $(backup_field layers) = none || (! -e $from/$marker && $(backup_field format) != null) ]] ||
-			{ echo "$from" && return; }
-	done < <(list_backups "$1" -not -name '*.part' | tac)
+	local from copied format
+	[ ! -d "$1/disks" ] || for from in "${finished[@]}"; do
+		copied=$(retention_field layers) && format=$(retention_field format) || exit
+		[[ $copied = none || (! -e $from/$marker && $format != null) ]] || { echo "$from" && return; }
+	done
 }
 
 # expire_backups DIRECTORY DAYS: deletes older backups, except the newest three and the newest one with layers. DAYS is
 # empty if no --keep is known. Backups of earlier releases are then kept, because their --keep could have been anything.
 expire_backups() {
-	local from newest with_layers days=${2:-$default_keep} unknown=0
-	newest=$(list_backups "$1" -not -name '*.part' | tail -n 3)
-	with_layers=$(last_with_layers "$1")
+	local from finished with_layers days=${2:-$default_keep} unknown=0
+	list_finished "$1"
+	with_layers=$(last_with_layers "$1") || exit
 	while IFS= read -r from; do
 		if [ -z "$2" ] && [[ $(backup_field format) != [0-9]* ]]; then
 			unknown=$((unknown + 1))
 		elif [ "$from" = "$with_layers" ]; then
 			say "keeping $from: it is the last backup with layers"
-		elif ! grep -qxF -- "$from" <<<"$newest"; then
+		elif [[ $from != @("${finished[0]-}"|"${finished[1]-}"|"${finished[2]-}") ]]; then
 			delete_backup "$from" "backups are kept for $days days"
 		fi
 	done < <(list_backups "$1" -mmin "+$((days * 1440 - 60))")
@@ -178,12 +196,13 @@ backup_to_pipe() {
 	make_scratch
 	dump_into "$folder"
 	write_checksums "$folder"
-	tar -C "$folder" -cf - . || die "could not write the backup"
+	tar -C "$folder" -cf - . && { [[ ! -f /dev/stdout || ! -w /dev/stdout ]] || sync /dev/stdout; } ||
+		die "could not write the backup"
 }
 
 backup_to_directory() {
 	local new also=
-	mkdir -p "$1" || die "cannot write to $1"
+	[ -d "$1" ] || durably mkdir -p "$1" || die "cannot write to $1"
 	[ -n "$(list_backups "$1")" ] || [ "$(stat -Lc %d "$1")" != "$(stat -Lc %d "$dir/data")" ] ||
 		say "$program: warning: $1 is on the same file system as the registry. Check that the backup disk" \
 			"is mounted, or copy the backups to another machine."
@@ -202,7 +221,7 @@ backup_to_directory() {
 	[ -z "${flag[disks]-}" ] || copy_disks "$1/disks"
 	[ $layers != all ] || ! has_cold_blobs || layers=some # evicted during the copy
 	write_checksums "$new.part"
-	sync_tree "$new.part" && mv -T "$new.part" "$new" && sync "$1" || die "cannot write to $1"
+	sync_tree "$new.part" && durably mv -T "$new.part" "$new" || die "cannot write to $1"
 	expire_backups "$1" "$keep"
 	[ $layers = none ] || [ ! -d "$1/disks" ] ||
 		also="; the layers use $(format_usage "$1/disks") in $1/disks${recipients:+, unencrypted}"
@@ -237,7 +256,7 @@ backup() {
 	elif [ "$1" != - ]; then
 		folder=$(absolute_path "$1") || exit
 		check_destination "$folder"
-		: "${keep:=$(read_saved_keep "$folder")}"
+		[ -n "$keep" ] || keep=$(read_saved_keep "$folder") || exit
 	fi
 	[ -z "${flag[disks]-}" ] || ! has_cold_blobs || die "--disks would miss the layers that are only in the" \
 		"bucket: omit it, or set bucket.mode=copy and run \`packhouse bucket wait\` first"

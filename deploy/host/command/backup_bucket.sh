@@ -13,7 +13,11 @@ list_bucket_backups() {
 }
 
 has_cold_blobs() {
-	[ -n "$(read_setting bucket.url)" ] && [ "$(run_query 'SELECT EXISTS (SELECT FROM blob WHERE cold)')" = t ]
+	local found
+	[ -n "$(read_setting bucket.url)" ] || return 1
+	found=$(run_query 'SELECT EXISTS (SELECT FROM blob WHERE cold)') ||
+		die "cannot check whether some layers are only in the bucket: run \`packhouse status\`"
+	[ "$found" = t ]
 }
 
 check_bucket_destination() {

@@ -19,9 +19,10 @@ install_copies() {
 	local copy
 	[ -d "$1/.new" ] || return 0
 	for copy in "$1"/.new/storage-*; do
-		[ ! -d "$copy" ] || { rm -rf "${1:?}/${copy##*/}" && mv "$copy" "$1/"; } || die "cannot write to $1"
+		[ ! -d "$copy" ] || { rm -rf "${1:?}/${copy##*/}" && durably mv "$copy" "$1/"; } ||
+			die "cannot write to $1"
 	done
-	sync "$1" && rmdir "$1/.new" || die "cannot write to $1"
+	durably rmdir "$1/.new" || die "cannot write to $1"
 }
 
 # list_files DIRECTORY: prints size, time and path of each file, sorted for `comm`
@@ -30,9 +31,9 @@ list_files() {
 }
 
 # delete_stale_files FROM TO: deletes files in TO that match no file in FROM. A partly copied file is newer than its
-# original, so `cp -u` would never replace it.
+# original, so `cp -u` would never replace it. A file that the listing of FROM omits is only copied again.
 delete_stale_files() {
-	LC_ALL=C comm -13 <(list_files "$1") <(list_files "$2") | cut -d ' ' -f 3- |
+	list_files "$2" | LC_ALL=C comm -13 <(list_files "$1") - | cut -d ' ' -f 3- |
 		(cd "$2" && xargs -r -d '\n' rm -f --)
 }
 
@@ -48,7 +49,7 @@ copy_while_running() {
 # copy_while_stopped FROM TO SECONDS: copies every file modified since that time, and applies deletions. Size and time
 # cannot show a change: appending does not resize a segment, and its time may equal that of its copy.
 copy_while_stopped() {
-	delete_stale_files "$1" "$2"
+	delete_stale_files "$1" "$2" || return
 	(cd "$1" && find . -type f -newermt "@$3" -print0 | xargs -0r cp -a --remove-destination --parents -t "$2") &&
 		cp -au --remove-destination "$1/." "$2/"
 }
@@ -177,7 +178,7 @@ copy_disks() {
 		layers=none
 		return
 	done
-	sync_tree "$1/.part" && mv -T "$1/.part" "$1/.new" && sync "$1" || die "cannot write to $1"
+	sync_tree "$1/.part" && durably mv -T "$1/.part" "$1/.new" || die "cannot write to $1"
 	install_copies "$1"
 }
 
@@ -186,6 +187,6 @@ expire_disk_copies() {
 	local copy
 	[ ! -d "$1" ] || while IFS= read -r copy; do
 		say "deleting $copy: no backup has updated it in the last $2 days"
-		rm -rf "$copy"
+		durably rm -rf "$copy"
 	done < <(find "$1/" -mindepth 1 -maxdepth 1 -type d -name 'storage-*' -mmin "+$(($2 * 1440))")
 }

@@ -27,7 +27,8 @@ choose_protection() {
 save_configuration() {
 	local file files=() members=()
 	for file in "$dir"/{packhouse.{options,env,ports},tls,data/keys}; do
-		[ ! -e "$file" ] || files+=("$file") members+=(-C "${file%/*}" "${file##*/}")
+		[[ -e $file || $file = *.@(options|env) ]] || continue # `restore` needs these two
+		files+=("$file") members+=(-C "${file%/*}" "${file##*/}")
 	done
 	case $protection in
 	none) cp -a "${files[@]}" "$1/" ;;
@@ -79,8 +80,9 @@ read_dump() (exec_backup_script read "$(dump_path)" "$@")
 
 # forget_unknown_admin_token: makes deploy/up create a token if the restored database is older than the current one
 forget_unknown_admin_token() {
-	local hash
+	local hash text
 	hash=$(printf %s "$admin_token" | sha256sum)
-	[ "$(run_query "SELECT EXISTS (SELECT FROM token WHERE hash = '\\x${hash%% *}')")" != f ] ||
-		sed -i '/^PACKHOUSE_ADMIN_TOKEN=/d' "$dir/packhouse.env"
+	[ "$(run_query "SELECT EXISTS (SELECT FROM token WHERE hash = '\\x${hash%% *}')")" = f ] || return 0
+	text=$(sed '/^PACKHOUSE_ADMIN_TOKEN=/d' "$dir/packhouse.env") || die "cannot read $dir/packhouse.env"
+	install_file "$dir/packhouse.env" 0600 "$caller" <<<"$text"
 }

@@ -93,6 +93,7 @@ run_metadb() {
 		found=$(find_program packhouse-metadb) || exit
 		exec "$found" "${arguments[0]}" --help
 	fi
+	check_config
 	check_registry
 	[ -e "$dir/bin/packhouse-metadb" ] || die "the registry in $dir has not started yet: run \`$up$(dir_option)\`"
 	as_owner=()
@@ -133,6 +134,7 @@ run_command() {
 		"${@:${#words[@]}+1}"
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit
 	[ "$name" = logs ] || command -v jq >/dev/null || die "jq is missing: apt-get install jq"
+	[[ $name = @(logs|restore|backup verify) ]] || check_config
 	[[ $name = @(restore|backup verify) ]] || check_registry
 	"${name// /_}" "${words[@]}"
 }

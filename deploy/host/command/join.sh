@@ -62,6 +62,7 @@ check_version() {
 
 # check_join_state: an invitation of --again requires a joined host, and any other an empty directory
 check_join_state() {
+	check_saved_files
 	if [ ! -e "$dir/packhouse.options" ]; then
 		[ "$(invitation_field number)" != 0 ] ||
 			die "this invitation is for a host that has already joined (--again): to add this host," \
@@ -223,7 +224,7 @@ accept_invitation() {
 	fi
 	if runs_keeper; then
 		jq -r .keeper <<<"$secrets" | install_owned "$keys/metadb"
-		"${as_owner[@]}" rm -f "$keys/metadb.next"
+		durably "${as_owner[@]}" rm -f "$keys/metadb.next"
 		[ -z "$(jq -r .next <<<"$secrets")" ] || jq -r .next <<<"$secrets" | install_owned "$keys/metadb.next"
 	fi
 	save_keepers
@@ -335,7 +336,7 @@ command_join() {
 	! has_join_programs || judge_settings "$build_dir/${program_paths[0]}"
 	open_registry_directory
 	! is_site || ! has_join_programs || test_bucket
-	"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/keys" || die "cannot create $dir/data/keys"
+	make_private_directory "$dir/data/keys"
 	install_owned "$dir/data/keys/postgres.crt" <"$certificate"
 	accept_invitation "$(invitation_url postgres "$(invitation_field password)" "$certificate")"
 	unlock_registry
@@ -356,7 +357,7 @@ revoke_own_keys() {
 	done
 	has_external_database && return
 	run_remote_sql "${setting[database.url]/\/packhouse\?//postgres?}" <<<'SELECT packhouse.leave()' >/dev/null &&
-		touch "$dir/left" || die "the database is not responding: try again"
+		durably touch "$dir/left" || die "the database is not responding: try again"
 }
 
 # check_drained: makes sure that the registry has retired this host's daemons before their data is deleted

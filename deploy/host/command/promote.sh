@@ -40,7 +40,7 @@ replace_database_credentials() {
 	SQL
 		die "cannot change the database password"
 	write_environment
-	"${as_owner[@]}" rm -f "$dir/data/keys/postgres.crt" "$dir/data/keys/keepers"
+	durably "${as_owner[@]}" rm -f "$dir/data/keys/postgres.crt" "$dir/data/keys/keepers"
 }
 
 promote() {
@@ -58,7 +58,7 @@ promote() {
 		open_registry_directory
 		promote_database || exit
 		choose_first_host_options
-		"${as_owner[@]}" touch "$dir/run/promoting"
+		durably "${as_owner[@]}" touch "$dir/run/promoting" || die "cannot write to $dir/run"
 		read_secrets
 		replace_database_credentials
 		write_options
@@ -67,6 +67,6 @@ promote() {
 	say "starting the keeper and the storage daemons"
 	restart_registry ||
 		die "the site was promoted, but did not start: fix the error above, then repeat this command"
-	rm -f "$dir/run/promoting"
+	durably rm -f "$dir/run/promoting"
 	show_done "this host is now the first host of the registry, and accepts pushes"
 }

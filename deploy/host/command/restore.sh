@@ -191,12 +191,12 @@ restore() {
 		require_restore
 	fi
 	run_restore_step prepare || die "the database is unchanged"
-	[ -z "$report" ] || "${as_owner[@]}" touch "$dir/run/restoring"
+	[ -z "$report" ] || durably "${as_owner[@]}" touch "$dir/run/restoring" || die "cannot write to $dir/run"
 	restore_missing_files
 	restore_bucket_settings $had
 	replace_database $had
 	forget_unknown_admin_token
-	rm -f "$dir"/run/{restoring,needs-restore}
+	durably rm -f "$dir"/run/{restoring,needs-restore} || die "cannot write to $dir/run"
 	unlock_registry
 	[ $had = yes ] || replace_missing_certificate
 	say "starting the registry"

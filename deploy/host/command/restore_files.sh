@@ -6,7 +6,7 @@
 
 # require_restore: until the rows are restored, deploy/up must not create an empty registry here
 require_restore() {
-	"${as_owner[@]}" touch "$dir/run/needs-restore" || die "cannot write to $dir/run"
+	durably "${as_owner[@]}" touch "$dir/run/needs-restore" || die "cannot write to $dir/run"
 }
 
 # open_registry_directory: creates the directory if necessary, and locks it
@@ -67,6 +67,7 @@ drop_original_disks() {
 # exist before PostgreSQL starts, or it would get a new certificate that other hosts do not trust.
 restore_configuration() {
 	if [ -e "$dir/packhouse.options" ]; then
+		check_saved_files
 		read_registry
 		! is_joined || die "this host has joined a registry: run the restore on its first host"
 	else
@@ -92,7 +93,17 @@ restore_configuration() {
 		write_environment
 	fi
 	"${as_owner[@]}" test -e "$dir/data/keys" || restore_directory "$config_from/keys" "$dir/data/keys"
+	restore_empty_keys
 	restore_secrets_keys
+}
+
+# restore_empty_keys: up to 0.6.0, a power cut after a restore could leave them empty
+restore_empty_keys() {
+	local file key
+	for file in "$config_from"/keys/*; do
+		key=$dir/data/keys/${file##*/}
+		! test_data -e "$key" || test_data -s "$key" || install_owned "$key" <"$file"
+	done
 }
 
 # restore_secrets_keys: merges the backup's encryption keys with the registry's. They are the newer ones if they include
@@ -108,16 +119,19 @@ restore_secrets_keys() {
 	fi
 }
 
-# restore_directory FROM TO: copies it as the service account, and renames it into place when it is complete
+# restore_directory FROM TO [COMMAND]: copies it as the service account, and renames it into place when it is durable.
+# COMMAND gets the copy before that.
 restore_directory() {
-	local part checkpoints=(--checkpoint=100000 '--checkpoint-action=echo=%{,copied}T')
+	local part name=${2##*/} checkpoints=(--checkpoint=100000 '--checkpoint-action=echo=%{,copied}T')
+	rm -rf "${2%/*}/${name%%.*}"{,.??????}.restoring-?????? # of an interrupted restore
 	part=$(mktemp -d "$2.restoring-XXXXXX") || die "cannot write to ${2%/*}"
 	scratch+=("$part")
 	[ "$(id -u)" != 0 ] || chown "$owner_file" "$part"
 	start_progress "${1##*/}" measure_copy "$part" "$1"
 	[ -z "$progress_pid" ] || checkpoints=()
 	tar -C "$1" -cS "${checkpoints[@]}" . | (cd "$dir" && exec "${as_owner[@]}" tar -C "$part" -xp)
-	end_progress && mv -T "$part" "$2" || die "cannot copy $1 to $2"
+	end_progress && sync_tree "$part" "${as_owner[@]}" && { [ $# = 2 ] || "${@:3}" "$part"; } &&
+		durably mv -T "$part" "$2" || die "cannot copy $1 to $2"
 }
 
 # find_data_directory NAME: sets `folder` to the daemon's directory on its disk, whose link was lost
@@ -154,14 +168,18 @@ restore_disk() {
 	else
 		return 0
 	fi
-	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot create $dir/data/$name"
+	link_data_directory "$name" "$folder"
+}
+
+# take_ca_key DIRECTORY: the service account must not be able to sign certificates
+take_ca_key() {
+	chown -h "$caller" "$1" && { [ ! -e "$1/ca.key" ] || chown -h "$caller" "$1/ca.key"; }
 }
 
 restore_missing_files() {
 	local name
 	if [ -d "$config_from/tls" ] && [ ! -e "$dir/tls" ]; then
-		restore_directory "$config_from/tls" "$dir/tls"
-		chown "$(id -un):$(id -gn)" "$dir/tls" "$dir/tls/ca.key"
+		restore_directory "$config_from/tls" "$dir/tls" take_ca_key
 	fi
 	for name in "${known[@]}"; do
 		restore_disk "$name"

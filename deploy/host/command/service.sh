@@ -58,7 +58,7 @@ take_over() {
 	check_folder "$from"
 	program=packhouse "$root/deploy/down" --dir="$from" || exit
 	mapfile -t files < <(list_owned_files "$from")
-	chown -R "$owner_file" "${files[@]}" && mkdir -p "${dir%/*}" && ln -s "$from" "$dir" ||
+	chown -R "$owner_file" "${files[@]}" && mkdir -p "${dir%/*}" && durably ln -s "$from" "$dir" ||
 		die "cannot take over $from"
 	say "$dir is now a symbolic link to $from; do not delete $from"
 	dir=$from
@@ -93,9 +93,15 @@ command_up() {
 		die "the registry is running, but packhouse.service could not be enabled and will not start at boot"
 }
 
+# set_boot_start enable|disable [OPTION]: systemctl does not sync the link that it creates or deletes
+set_boot_start() {
+	systemctl --quiet "$@" packhouse.service &&
+		find /etc/systemd/system -maxdepth 1 -type d -exec sync {} +
+}
+
 # enable_service: enables packhouse.service for the next boot, and marks it as active
 enable_service() {
-	systemctl --quiet enable packhouse.service || return 1
+	set_boot_start enable || return 1
 	! systemctl --quiet is-active packhouse.service || return 0
 	touch /run/packhouse.up && systemctl start packhouse.service
 }
@@ -119,8 +125,8 @@ command_down() {
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit
 	stop_start_retries
 	program=packhouse "$root/deploy/down" --dir="$dir" ${flag[purge]+--purge} || exit
-	! has_units || systemctl --quiet disable --now packhouse.service
+	! has_units || set_boot_start disable --now
 	if [ -n "${flag[purge]-}" ] && ! has_source && [ "$(realpath -m /var/lib/packhouse)" = "$dir" ]; then
-		[ -e "$dir" ] || rm -f /var/lib/packhouse "$disks_file" # the link, and the marker of a first start
+		[ -e "$dir" ] || durably rm -f "$disks_file" /var/lib/packhouse # a first start's marker, and the link
 	fi
 }

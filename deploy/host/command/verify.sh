@@ -23,7 +23,7 @@ read_build_options() {
 
 # open_backups FROM: sets `backups`, newest first, and `disks`, the directory of their layers
 open_backups() {
-	local folder
+	local folder list
 	read_bucket_options
 	read_identity
 	if [[ $1 = - || $1 = s3://* || -f $1 ]]; then
@@ -44,10 +44,11 @@ open_backups() {
 	if [ -e "$folder/database.dump" ] || [ -e "$folder/about.json" ]; then
 		backups=("$folder") disks=${folder%/*}/disks
 	else
-		mapfile -t backups < <(list_backups "$folder" | tac)
+		list=$(list_backups "$folder") || die "cannot list the backups in $1"
+		[ -n "$list" ] || die "there is no backup in $1"
+		mapfile -t backups < <(tac <<<"$list")
 		disks=$folder/disks
 	fi
-	[ ${#backups[@]} -gt 0 ] || die "there is no backup in $1"
 }
 
 # backup_field NAME: a field of the backup's about.json, or "null"

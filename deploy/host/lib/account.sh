@@ -52,8 +52,13 @@ install_settings() {
 
 # install_owned FILE: stdin, in a folder of the account
 install_owned() {
-	# shellcheck disable=SC2016 # expanded by the inner shell
-	"${as_owner[@]}" sh -c 'umask 077 && cat >"$1.new" && mv -f "$1.new" "$1"' sh "$1" || die "cannot write $1"
+	"${as_owner[@]}" bash -c "$(declare -f durably replace_file); replace_file \"\$0\" 0600" "$1" ||
+		die "cannot write $1"
+}
+
+# make_private_directory PATH: in a directory of the account
+make_private_directory() {
+	test_data -d "$1" || durably "${as_owner[@]}" mkdir -p -m 0700 "$1" || die "cannot create the directory $1"
 }
 
 # Refuses a cluster folder that the account cannot reach, naming the folder that is closed, and one in which nothing can
@@ -88,6 +93,7 @@ check_is_ours() {
 		case ${file##*/} in
 		'*' | '.[!.]*' | .lock | run | log | data | cache | bin) ;; # an interrupted first start leaves these
 		packhouse.env) ;; # with the password of a database in data/postgres
+		packhouse.options.* | packhouse.env.* | packhouse.ports.* | .packhouse-*) ;; # copies, temporary files
 		*) die "$1 is not empty and does not contain a Packhouse registry: choose another directory with" \
 			"--dir" ;;
 		esac
@@ -96,7 +102,8 @@ check_is_ours() {
 
 # create_registry_directory: the account must be able to enter it, whatever root's umask is
 create_registry_directory() {
-	(if [ $EUID = 0 ]; then umask 022; fi && mkdir -p "$dir") || die "cannot create the directory $dir"
+	[ -d "$dir" ] || (if [ $EUID = 0 ]; then umask 022; fi && durably mkdir -p "$dir") ||
+		die "cannot create the directory $dir"
 }
 
 # Makes the cluster's folders. They belong to the account, but for the programs: root runs these, too, and a process

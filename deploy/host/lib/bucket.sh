@@ -78,7 +78,7 @@ test_bucket() {
 	install_file "$copy" 0755 "$caller" <"$build_dir/${program_paths[2]}"
 	print_database_settings | install_settings "$copy.conf" # every user can read arguments
 	output=$(run_clean "$copy" bucket test "--config=$copy.conf" "${flags[@]}" 2>&1) || status=$?
-	rm -f "$copy" "$copy.conf"
+	durably rm -f "$copy" "$copy.conf"
 	[[ $output != *"marker was not checked"* ]] || marker_unchecked=yes
 	if ((status == 0)); then
 		! output=$(grep -A 1 '^warning ' <<<"$output") || say "$output"

@@ -82,15 +82,41 @@ is_number() {
 # shellcheck disable=SC2034 # not every script writes files
 caller=$EUID:${GROUPS[0]}
 
-# Writes stdin to FILE with MODE and OWNER ("user:group"), all at once: a reader sees the old or the new file.
-install_file() {
-	local file=$1 mode=$2 owner=$3
-	(umask 077 && exec cat >"$file.new") || die "cannot write $file"
-	chmod "$mode" "$file.new"
-	if [ $EUID = 0 ]; then
-		chown "$owner" "$file.new"
+# durably COMMAND… PATH: runs a command that creates, renames or deletes PATH, and then syncs the parent directory
+durably() {
+	local path=${*: -1}
+	[[ $path = */* ]] || path=./$path
+	"$@" && sync -- "${path%/*}/"
+}
+
+# sync_tree PATH [PREFIX…]: makes a file, or a directory with its contents, durable. PREFIX selects the user.
+sync_tree() {
+	(cd "${1%/*}/" && "${@:2}" find "./${1##*/}" '(' -type f -o -type d ')' -exec sync {} +)
+}
+
+# replace_file FILE MODE [OWNER]: replaces FILE with stdin, atomically and durably. Only root sets OWNER ("user:group").
+# An unchanged file is only synced, because its writer may have been interrupted. install_owned runs this function in
+# another shell.
+replace_file() {
+	local file=$1 owner=${3-} text old nul='' LC_ALL=C
+	[[ $file = */* ]] || file=./$file
+	[ $EUID = 0 ] || owner=
+	! IFS= read -rd '' text || nul='\0' # binary data, which is not compared
+	[ -v text ] || return 1             # a read error
+	if [[ -z $nul && -f $file && -r $file ]] && ! IFS= read -rd '' old <"$file" && [[ ${old-=$text} = "$text" &&
+		$(stat -c ' %#a %u:%g  %#a %U:%G ' -- "$file") = *" $2 ${owner:+$owner }"* ]]; then
+		sync -- "$file" "${file%/*}/"
+		return
 	fi
-	mv -f "$file.new" "$file"
+	(umask 077 && { printf '%s%b' "$text" "$nul" && { [ -z "$nul" ] || exec cat; }; } >"$file.new") &&
+		chmod "$2" -- "$file.new" && { [ -z "$owner" ] || chown "$owner" -- "$file.new"; } &&
+		sync -- "$file.new" && durably mv -fT -- "$file.new" "$file"
+}
+
+# install_file FILE MODE OWNER: replace_file, which ends the script if it fails, also as the last command of a pipeline
+shopt -s lastpipe
+install_file() {
+	replace_file "$@" || die "cannot write $1"
 }
 
 # is_made_folder NAME FOLDER: has deploy/up made it on a disk, for this daemon? Another one may hold more than its data.

@@ -24,12 +24,11 @@ read_secrets() {
 			esac
 		done <"$dir/packhouse.env"
 	fi
-	if [ -z "$database_password" ]; then
-		[ ! -d "$dir/data/postgres" ] ||
-			die "cannot start without $dir/packhouse.env, which holds the database password: restore the" \
-				"file from a backup"
-		database_password=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')
-	fi
+	[ -z "$database_password" ] || return 0
+	database_password=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')
+	[ -d "$dir/data/postgres" ] || return 0
+	[ "$want_recovery" = yes ] || die_of_damage env "missing or lacks the database password"
+	pg_reset_password
 }
 
 read_setting() {
@@ -145,7 +144,7 @@ write_config() {
 			echo "$key = ${value[$key]}"
 		done | sort
 		print_key_settings
-	} | install_settings "$dir/packhouse.conf"
+	} | frame_file | install_settings "$dir/packhouse.conf"
 }
 
 # PACKHOUSE_URL is the local address unless the certificate excludes it. In that case, the packhouse command connects to
@@ -155,7 +154,7 @@ write_environment() {
 	url=$(url_for_users)
 	! certificate_excludes_local_host || local_url=$url url=$(url_for_links)
 	[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
-	install_file "$dir/packhouse.env" 0600 "$caller" <<-TEXT
+	save_file env 0600 <<-TEXT
 		# Addresses and credentials of this registry. Load them with: . $dir/packhouse.env
 		PACKHOUSE_URL='$url'
 		PACKHOUSE_REGISTRY='${url#*://}'
@@ -179,7 +178,7 @@ for_admin() {
 # a run has printed the tutorial, which may be a later run if this one fails or is interrupted.
 make_admin() {
 	[ -z "$admin_token" ] && { ! is_joined || has_external_database; } || return 0
-	is_joined || : >"$dir/.new"
+	is_joined || durably touch "$dir/.new"
 	admin_token=$(for_admin admin-token) || exit
 	write_environment
 }
@@ -263,7 +262,7 @@ say_how_to_use() {
 		print_password_link
 		say_how_to_trust
 		print_tutorial
-		rm -f "$dir/.new"
+		durably rm -f "$dir/.new"
 	elif [ "$new_ca" = yes ] || option_changed tls || option_changed port || option_changed bind; then
 		say_how_to_trust
 	fi

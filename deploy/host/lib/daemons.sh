@@ -52,7 +52,8 @@ apply_disk_options() {
 			find_daemon_on_disk "$folder" || allocate_daemon_name
 			check_disk "$folder"
 			disk[$name]=$folder
-		elif find_daemon_on_disk "$folder" && [ -n "${disk[$name]-}" ]; then
+		elif find_daemon_on_disk "$folder"; then
+			[ -n "${disk[$name]-}" ] || continue # an earlier run has begun the removal
 			unset 'disk[$name]'
 			[ -n "${given[storage]+x}" ] || option[storage]=$((option[storage] - 1))
 		else
@@ -124,10 +125,15 @@ die_without_disk() {
 create_data_directory() {
 	local name=$1 folder
 	if [ -z "${disk[$name]-}" ] || "${as_owner[@]}" test -e "$dir/data/$name"; then
-		"${as_owner[@]}" mkdir -p -m 0700 "$dir/data/$name" || die "cannot create $dir/data/$name"
+		make_private_directory "$dir/data/$name"
 		return
 	fi
 	folder=$(mktemp -d "${disk[$name]}/$name.XXXXXX") || die "cannot create a directory in ${disk[$name]}"
 	[ "$(id -u)" != 0 ] || chown "$owner_file" "$folder"
-	"${as_owner[@]}" ln -s "$folder" "$dir/data/$name" || die "cannot create $dir/data/$name"
+	link_data_directory "$name" "$folder"
+}
+
+# link_data_directory NAME DIRECTORY: the link must not outlast its target, which is on another disk
+link_data_directory() {
+	sync "$2/" "${2%/*}/" && durably "${as_owner[@]}" ln -s "$2" "$dir/data/$1" || die "cannot create $dir/data/$1"
 }

@@ -58,7 +58,8 @@ have_joined() {
 # is_daemon_empty NAME: succeeds if the daemon is running, has recovered its disk, and has no chunks
 is_daemon_empty() {
 	local state
-	process_runs "$1" && state=$(read_private "$1" /readyz) && [[ $state != *"recovering the disk"* ]] &&
+	process_runs "$1" && state=$(read_private "$1" /readyz) &&
+		[[ $state = HTTP/* && $state != *"recovering the disk"* ]] &&
 		[ "$(metric_of "$1" packhouse_storage_chunks)" = 0 ] &&
 		[ "$(metric_of "$1" packhouse_storage_bad_chunks)" = 0 ]
 }
@@ -73,16 +74,16 @@ delete_daemon() {
 	if is_daemon_empty "$name"; then
 		stop_processes TERM 60 "$name"
 		# Follow only links that deploy/up created: another target may contain unrelated data.
-		folder=$(read_disk_link "$name") && is_made_folder "$name" "$folder" && rm -rf "$folder"
-		rm -rf "$dir/data/$name"
+		folder=$(read_disk_link "$name") && is_made_folder "$name" "$folder" && durably rm -rf "$folder"
+		durably rm -rf "$dir/data/$name" || die "cannot delete $dir/data/$name"
 	else
 		aside=$folder.left-$(date +%Y%m%d-%H%M%S)
 		stop_processes TERM 60 "$name"
-		"${as_owner[@]}" mv "$folder" "$aside" 2>/dev/null
+		durably "${as_owner[@]}" mv "$folder" "$aside" 2>/dev/null
 		say "$name was removed, but its data directory could not be confirmed to be empty; delete it" \
 			"manually: $aside"
 	fi
-	rm -f "$dir/run/$name.started" "$dir/run/$name.leaves"
+	durably rm -f "$dir/run/$name.started" "$dir/run/$name.leaves"
 }
 
 # await_removal: releases the cluster lock while it waits, so that other commands can run or stop the cluster
@@ -121,9 +122,9 @@ remove_unwanted_daemons() {
 	if [ -n "$list" ]; then
 		marks=("${names[@]/#/$dir/run/}")
 		marks=("${marks[@]/%/.leaves}")
-		"${as_owner[@]}" touch "${marks[@]}"
+		durably "${as_owner[@]}" touch "${marks[@]}" || die "cannot write to $dir/run"
 		if ! said=$(run_nodes remove "${names[@]}"); then
-			rm -f "${marks[@]}"
+			durably rm -f "${marks[@]}"
 			keep_leaving_daemons
 			write_options
 			reject_removal "$said"
@@ -185,7 +186,7 @@ cancel_removals() {
 		if grep -q "^$name " <<<"$list"; then
 			said=$(run_nodes keep "$name") ||
 				die "cannot cancel the removal of $name: ${said#*packhouse-metadb: nodes: }"
-			rm -f "$dir/run/$name.leaves"
+			durably rm -f "$dir/run/$name.leaves"
 		else
 			delete_daemon "$name"
 			start_one "$name"

@@ -45,10 +45,11 @@ pg_hosts() {
 make_database_certificate() {
 	local file=$dir/data/keys/postgres
 	serves_hosts && ! "${as_owner[@]}" test -s "$file.crt" || return 0
-	"${as_owner[@]}" mkdir -p -m 0700 "${file%/*}" || die "cannot create ${file%/*}"
+	make_private_directory "${file%/*}"
 	run_logged openssl openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 7300 \
 		-subj "/CN=Packhouse database" -keyout "$file.key" -out "$file.new" || die_with_log openssl "failed"
-	"${as_owner[@]}" mv "$file.new" "$file.crt" || die "cannot write $file.crt"
+	"${as_owner[@]}" sync "$file".{key,new} && durably "${as_owner[@]}" mv "$file.new" "$file.crt" ||
+		die "cannot write $file.crt"
 }
 
 # as_superuser DATABASE: runs the statements on stdin, which keeps them out of logs and command lines

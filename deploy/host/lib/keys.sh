@@ -30,7 +30,7 @@ enable_keys_if_exposed() {
 # ensure_keeper_keys: creates the keeper's key pair and the cluster token, if they are missing
 ensure_keeper_keys() {
 	local folder=$dir/data/keys
-	"${as_owner[@]}" mkdir -p -m 0700 "$folder" || die "cannot create the directory $folder"
+	make_private_directory "$folder"
 	keeper_key=$(run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$folder/metadb") ||
 		die "could not generate the keeper's key pair in $folder"
 	! is_joined || keeper_key=$("${as_owner[@]}" cat "$folder/keepers") || die "cannot read $folder/keepers"
@@ -205,7 +205,7 @@ rotate_keeper_key() {
 	fi
 	say "switching the keeper to its new key"
 	! is_joined || stop_processes TERM 20 metadb # no setting changes, so nothing else would restart it
-	"${as_owner[@]}" mv "$file.next" "$file" || die "cannot replace $file"
+	durably "${as_owner[@]}" mv "$file.next" "$file" || die "cannot replace $file"
 	is_joined || keeper_key=$next
 }
 

@@ -21,6 +21,7 @@ build_dir=
 want_build=yes
 want_install=yes
 want_wait=yes
+want_recovery=no
 detach=no
 new_keeper_key=no
 
@@ -58,6 +59,7 @@ a rolling restart, without failing a push or pull.
   --no-build       use the programs that are already in the build directory
   --no-install     do not install missing Debian packages
   --no-wait        do not wait for removed storage daemons to drain; a later run completes their removal
+  --recover        recover a damaged packhouse.options, packhouse.env or packhouse.ports
   --detach         exit when the registry is ready (default: follow the logs, and stop the registry on Ctrl-C)
 
 With --monitor, http://ADDR:PORT/targets lists the metrics endpoints of this host for Prometheus.
@@ -68,7 +70,7 @@ TEXT
 up_options='[--dir DIR] [--port N] [--bind ADDR] [--storage N] [--disk DIR] [--no-disk DIR] [--replicas N]
 	[--gateways N] [--workers N] [--tls] [--no-tls] [--keys] [--no-keys] [--new-keeper-key] [--monitor ADDR]
 	[--hosts ADDR] [--set KEY=VALUE] [--unset KEY] [--build-dir DIR] [--no-build] [--no-install] [--no-wait]
-	[--scanner] [--scanner-tools DIR] [--no-scanner] [--detach]'
+	[--scanner] [--scanner-tools DIR] [--no-scanner] [--recover] [--detach]'
 
 # Reads the command line into dir, build_dir, given, settings_given and the switches.
 # shellcheck disable=SC2034 # deploy/up reads them
@@ -97,6 +99,7 @@ parse_up_options() {
 		--no-build) want_build=no ;;
 		--no-install) want_install=no ;;
 		--no-wait) want_wait=no ;;
+		--recover) want_recovery=yes ;;
 		--detach) detach=yes ;;
 		--tls) given[tls]=yes ;;
 		--no-tls) given[tls]=no ;;
@@ -150,6 +153,8 @@ check_unused_input() {
 read_options() {
 	local name value
 	[ -f "$dir/packhouse.options" ] || return 0
+	[ -r "$dir/packhouse.options" ] ||
+		die "cannot read $dir/packhouse.options: run this command as the user who started the registry"
 	option[keys]=no # versions before did not write it
 	while read_pair; do
 		case $name in
@@ -203,7 +208,7 @@ write_options() {
 		for name in "${!setting[@]}"; do
 			echo "set=$name=${setting[$name]}"
 		done | sort
-	} | install_file "$dir/packhouse.options" 0600 "$caller" # a setting may have a password
+	} | save_file options 0600 # a setting may have a password
 }
 
 # Sets option and setting from what is remembered and what is given.

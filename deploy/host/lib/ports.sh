@@ -139,5 +139,5 @@ settle_ports() {
 		for name in "${!ports[@]}"; do
 			echo "$name=${ports[$name]}"
 		done | sort -V
-	} | install_file "$dir/packhouse.ports" 0644 "$caller"
+	} | save_file ports 0644
 }

@@ -74,21 +74,32 @@ check_database_exists() {
 }
 
 pg_create() {
-	local new=$dir/data/postgres.new complaints
+	local new=$dir/data/postgres.new text
 	say "creating the database"
 	rm -rf "$new"
 	run_logged initdb "$pg_bin/initdb" -D "$new" -U postgres --data-checksums --encoding=UTF8 --locale=C.UTF-8 \
 		--auth-local=peer --auth-host=reject || die_with_log initdb "failed"
-	printf "\ninclude_if_exists 'packhouse.conf' # written by deploy/up at each start\n" |
-		"${as_owner[@]}" tee -a "$new/postgresql.conf" >/dev/null
-	# In single-user mode PostgreSQL obeys stdin and listens nowhere. It reports errors but ends with 0.
-	complaints=$(pg_first_statements |
-		(cd "$dir" && "${as_owner[@]}" env -i "${clean_environment[@]}" \
-			"$pg_bin/postgres" --single -D "$new" -c config_file="$new/postgresql.conf" \
-			-c unix_socket_directories='' postgres 2>&1 >/dev/null) |
-		grep -E 'ERROR|FATAL|PANIC')
-	[ -z "$complaints" ] || die "cannot create the database: $complaints"
-	mv "$new" "$dir/data/postgres"
+	text=$("${as_owner[@]}" cat "$new/postgresql.conf") || die "cannot read $new/postgresql.conf"
+	printf "%s\n\ninclude_if_exists 'packhouse.conf' # written by deploy/up at each start\n" "$text" |
+		install_owned "$new/postgresql.conf"
+	pg_first_statements | pg_run_alone "$new" "create the database"
+	durably mv "$new" "$dir/data/postgres" || die "cannot create $dir/data/postgres"
+}
+
+# pg_run_alone DATA PURPOSE: runs the statements on stdin in single-user mode, in which PostgreSQL listens nowhere
+pg_run_alone() {
+	local output
+	output=$(cd "$dir" && "${as_owner[@]}" env -i "${clean_environment[@]}" "$pg_bin/postgres" --single -D "$1" \
+		-c exit_on_error=on -c unix_socket_directories='' postgres 2>&1 >/dev/null) ||
+		die "cannot $2: $(grep -E 'ERROR|FATAL|PANIC' <<<"$output")"
+}
+
+pg_reset_password() {
+	! runs_standby || return 0
+	say "setting a new database password"
+	stop_cluster
+	pg_wait_for_orphans
+	pg_run_alone "$dir/data/postgres" "set the password" <<<"ALTER ROLE packhouse PASSWORD '$database_password'"
 }
 
 # retire_unused_postgres: releases up to 0.4.0 also created the bundled server beside an external one. After the
@@ -99,7 +110,7 @@ retire_unused_postgres() {
 			NOT EXISTS (SELECT FROM pg_stat_user_tables) FROM pg_database' 2>/dev/null)" = t ] || return 0
 	say "stopping the bundled PostgreSQL, which is empty and unused; you can delete $dir/data/postgres.unused"
 	stop_processes INT 60 postgres
-	"${as_owner[@]}" mv -T "$dir/data/postgres"{,.unused} && write_environment
+	durably "${as_owner[@]}" mv -T "$dir/data/postgres"{,.unused} && write_environment
 }
 
 pg_first_statements() {

@@ -302,7 +302,7 @@ replace_gateway() {
 	command_of "$name"
 	start_process "$name" "${command[@]}"
 	wait_until "$name" 120 has_taken_over "$name"
-	"${as_owner[@]}" mv -fT "$dir/run/$name.started.new" "$dir/run/$name.started"
+	durably "${as_owner[@]}" mv -fT "$dir/run/$name.started.new" "$dir/run/$name.started"
 	await_end "$name" "$old"
 }
 

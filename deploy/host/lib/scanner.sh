@@ -76,7 +76,8 @@ check_scanner() {
 make_scanner_directory() {
 	local sub
 	make_account
-	mkdir -p "$dir"/{run,log,data} && chmod 0755 "$dir" && chown "$caller" "$dir" || die "cannot create $dir"
+	durably mkdir -p "$dir"/{run,log,data} "$dir" && chmod 0755 "$dir" && chown "$caller" "$dir" ||
+		die "cannot create $dir"
 	for sub in "$dir"/{run,log,data}; do
 		[ "$(stat -c %u "$sub")" = "$(id -u "$owner")" ] || chown -Rh "$owner_file" "$sub"
 		chmod 0700 "$sub"
@@ -141,7 +142,7 @@ restart_scanner() {
 remove_scanner() {
 	stop_scanner
 	run_scanner_token --remove || die "could not unregister the scanner"
-	rm -rf "$dir/log/scanner-1.log" "$dir/scanner" || die "could not remove $dir/scanner"
+	durably rm -rf "$dir/log/scanner-1.log" "$dir/scanner" || die "could not remove $dir/scanner"
 	say "removed scanner-1; scan results and pull policies remain in effect" \
 		"(\`packhouse status\` names the policies that need a scanner)"
 }

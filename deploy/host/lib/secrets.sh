@@ -18,7 +18,7 @@ make_secrets_key() {
 	install_owned "$file.candidate" <<<"${key%% *}"
 	report=$(run_clean "$dir/bin/packhouse-metadb" secrets "--config=$dir/packhouse.conf" \
 		"--cluster.secrets_key_file=$file.candidate" 2>&1)
-	"${as_owner[@]}" rm -f "$file.candidate"
+	durably "${as_owner[@]}" rm -f "$file.candidate"
 	case $report in
 	*'the active encryption key is missing here'*)
 		say "warning: $file is missing, but the database contains encrypted secrets. No new key was" \
@@ -48,7 +48,6 @@ write_secrets_keys() {
 	local keys file=$dir/data/keys/secrets
 	keys=$(printf '%s\n' "$@" | grep -owE '[0-9A-Fa-f]{64}' | tac | awk '!seen[$0]++' | tac) || return 0
 	install_owned "$file" <<<"$keys"
-	"${as_owner[@]}" sync "$file" "${file%/*}" || die "cannot write $file"
 }
 
 # wrap_secrets_keys PASSWORD [-d]: encrypts or decrypts stdin. Invitations wait in PostgreSQL, which must not see keys.

@@ -41,7 +41,7 @@ create_standby() {
 		die "cannot copy the database. This host needs the PostgreSQL version of the first site, and an" \
 			"invitation from \`packhouse invite --site\`"
 	install_owned "$new/standby.signal" </dev/null
-	mv "$new" "$dir/data/postgres"
+	durably mv "$new" "$dir/data/postgres" || die "cannot create $dir/data/postgres"
 	settle_postgres
 }
 

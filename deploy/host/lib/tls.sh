@@ -101,10 +101,10 @@ renew_certificate() {
 # settle_certificate: sees to it that DIR/tls holds a good one; gateways that run are told later of a new one
 settle_certificate() {
 	[ "${option[tls]}" = yes ] || return 0
-	mkdir -p "$dir/tls" && cd "$dir/tls" || die "cannot create the directory $dir/tls"
+	durably mkdir -p "$dir/tls" && cd "$dir/tls" || die "cannot create the directory $dir/tls"
 	chmod 0755 .
 	if [ ! -s ca.crt ] || [ ! -s ca.key ]; then
-		rm -f server.crt
+		durably rm -f ca.key server.crt # ca.key is written last, and marks the CA as complete
 		make_ca || tls_failed
 		# shellcheck disable=SC2034 # say_how_to_use reads it
 		new_ca=yes
