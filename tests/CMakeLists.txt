@@ -26,6 +26,7 @@ endfunction()
 add_pytest_suite(cluster)
 add_pytest_suite(bucket)
 add_pytest_suite(clients)
+add_pytest_suite(power)
 add_pytest_suite(trust)
 set_tests_properties(cluster_backup_verify cluster_hosts cluster_import cluster_import_limits cluster_import_rule
 	cluster_membership cluster_mixed_versions cluster_rules_peers clients_large_layer
@@ -39,7 +40,7 @@ if(PACKHOUSE_BUILD MATCHES "^(dev|asan)$" AND CMAKE_C_COMPILER_ID STREQUAL Clang
 endif()
 add_suite_test(chart render ${plain_pytest} ${CMAKE_CURRENT_SOURCE_DIR}/chart)
 
-foreach(suite bucket cluster clients chart trust)
+foreach(suite bucket cluster clients chart power trust)
 	add_test(NAME ${suite}_tools COMMAND ${runner}/get_tools ${suite})
 	set_tests_properties(${suite}_tools PROPERTIES FIXTURES_SETUP ${suite})
 endforeach()

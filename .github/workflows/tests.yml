@@ -25,7 +25,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust"]') }}
+        suite: ${{ fromJSON(inputs.suites || '["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "power"]') }}
         architecture: ${{ fromJSON(inputs.suites && '["amd64"]' || '["amd64", "arm64"]') }}
         # These do not depend on the architecture, or need tools that are pinned for amd64.
         exclude:

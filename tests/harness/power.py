@@ -67,7 +67,7 @@ class LoopDisk:
 
     def commit_journal(self):
         """Makes new names durable, but not the data of their files, as the file system does every few seconds."""
-        with tempfile.NamedTemporaryFile(dir=self.path) as file:
+        with tempfile.NamedTemporaryFile(prefix="journal-", dir=self.path) as file:
             os.fsync(file.fileno())
 
     def shut_down(self):

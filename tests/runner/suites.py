@@ -40,7 +40,7 @@ PARTLY_LARGE_DB = "db_readable|db_released"
 NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
 FILES_PER_CLUSTER = 16
 
-ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust"]
+ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "power"]
 RELEASE = ["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket",
            "samba"]
 GROUPS = {"all": ALL, "release": RELEASE}
@@ -48,7 +48,7 @@ BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
 PACKAGES = {  # lists of deploy/packages beyond those that package_lists() adds
     **dict.fromkeys(["quick", "cluster", "extended", "faults", "clients", "asan", "sanitized", "bucket", "trust",
-                     "production", "arm64", *SOAKS], ["clients"]),
+                     "production", "power", "arm64", *SOAKS], ["clients"]),
     "large": ["clients", "chart", "release"],
     **dict.fromkeys(["chart", "kubernetes"], ["chart", "release"]),
     "reproducible": ["chart", "release", "cross-amd64" if platform.machine() == "aarch64" else "cross-arm64"],
@@ -135,7 +135,7 @@ def unsanitized_cluster_jobs():
 def large_jobs() -> list[Job]:
     """Whole files, because a test may depend on the state that earlier ones leave."""
     jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(f"{LARGE_DB}|{PARTLY_LARGE_DB}", job.name)]
-    for label in "cluster", "extended", "faults", "clients", "chart", "trust":
+    for label in "cluster", "extended", "faults", "clients", "chart", "trust", "power":
         jobs += ctest_jobs("large", "dev", label,
                            needs_file=lambda path: "mark.large" in path.read_text(encoding="utf-8"))
     return jobs
@@ -231,7 +231,7 @@ def plan(suite, suites):
             return "release", unsanitized_cluster_jobs
         case "cluster":
             return labels("release", "cluster", "net", environment=NOT_LARGE)
-        case "unit" | "clients" | "chart" | "extended" | "trust":
+        case "unit" | "clients" | "chart" | "extended" | "trust" | "power":
             return labels("release", suite, environment=NOT_LARGE)
         case "large":
             return "dev", large_jobs
