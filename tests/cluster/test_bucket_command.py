@@ -296,11 +296,12 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
         store.write(key, b"12345", age=2 * DAY)
     store.write(object_key(cluster, digest), store.read(object_key(cluster, digest)), age=2 * DAY)
     store.write("blobs/03/young", b"x", age=DAY // 2)
+    store.write("blobs/04/undated", b"x", age=store.now() - DAY)  # a date in 1970 counts as unknown
     store.page_size = 3
     before = store.list("/")
 
-    assert bucket(cluster, "sweep", "--json") == {"deleted": False, "objects": 3, "bytes": 15, "recent": 1}
-    assert bucket(cluster, "sweep", "--json", "--keeper.trash_window=1h")["recent"] == 1  # the keeper's delay is longer
+    assert bucket(cluster, "sweep", "--json") == {"deleted": False, "objects": 3, "bytes": 15, "recent": 2}
+    assert bucket(cluster, "sweep", "--json", "--keeper.trash_window=1h")["recent"] == 2  # the keeper's delay is longer
     assert "bucket.read_only" in bucket(cluster, "sweep", "--yes", "--bucket.read_only=true", status=1)
     ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}))
     assert "read-only or maintenance" in bucket(cluster, "sweep", "--yes", status=1)
@@ -320,7 +321,7 @@ def test_sweep_deletes_only_old_unknown_objects_of_this_cluster(cluster, store):
     assert "\x1b" not in output and output.count("\n") == 4
     assert before.keys() - store.list("/").keys() == unknown
     assert audited_objects(cluster, "bucket.sweep") == [3]
-    for key in (known_gen, "blobs/other/blobs/01/1-1", "backups/old", "blobs/03/young"):
+    for key in (known_gen, "blobs/other/blobs/01/1-1", "backups/old", "blobs/03/young", "blobs/04/undated"):
         store.delete(key)
 
 

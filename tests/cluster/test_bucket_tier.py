@@ -360,7 +360,7 @@ def test_suspect_object_does_not_replace_the_remaining_chunks(site):
 def test_blobs_become_cold_when_all_disks_are_lost(site):
     cluster = site.cluster
     blobs = [site.push(size) for size in (1000, 5 * MIB, 1000)]
-    damaged = site.push()
+    damaged, truncated = site.push(), site.push()
     upload = ok(site.registry.call("PATCH", site.registry.start_upload(site.name), data=b"x" * 100), 202)
     site.store.refuse(403, "AccessDenied", op="put", key="blobs/")
     site.registry.push_blob(site.name, waiting := random_bytes(1000))
@@ -376,15 +376,16 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     # The keeper has found this object corrupt, and has not written it again.
     site.store.corrupt(site.key(damaged))
     site.update_object(damaged, "stored_at = NULL")
+    site.store.write(site.key(truncated), truncated[:-1])
     wipe_disks(cluster)
     cluster.up()
 
     wait_until_cold(cluster, *map(digest_of, blobs))
     site.wait(blobs[2], "o.due_at IS NULL")
     assert site.has(blobs[2], "b.cold") and site.key(blobs[2]) == key
-    for data in (waiting, damaged):
+    for data in (waiting, damaged, truncated):
         site.wait(data, "b.lost_at IS NOT NULL AND NOT b.cold")
-    assert site.count("blob WHERE lost_at IS NOT NULL") == 2
+    assert site.count("blob WHERE lost_at IS NOT NULL") == 3
     wait_for("the upload remains", lambda: site.count("upload") == 0)
     ok(site.registry.finish_upload(upload.headers["Location"], b"", digest_of(b"x" * 100)), 404)
 
@@ -394,9 +395,10 @@ def test_blobs_become_cold_when_all_disks_are_lost(site):
     site.wait(waiting, "b.lost_at IS NULL AND b.cold")
     assert not site.has(waiting, "o.due_at > now() + interval '50 minutes'")  # or it would stay cold that long
     assert site.has(damaged, "b.lost_at IS NOT NULL")
-    site.store.write(site.key(damaged), damaged)
+    for data in (damaged, truncated):
+        site.store.write(site.key(data), data)
     site.bucket("wait")
-    for data in (*blobs, waiting, damaged, site.push()):
+    for data in (*blobs, waiting, damaged, truncated, site.push()):
         site.pull(data)
     site.assert_consistent()
     cluster.query("UPDATE node SET seen_at = now() - interval '2 minutes' WHERE leaves")

@@ -2,7 +2,9 @@
 
 import contextlib
 import csv
+import os
 import re
+import signal
 import subprocess
 import time
 
@@ -10,7 +12,7 @@ import pytest
 import requests
 
 from harness.cable import may_lay
-from harness.cluster import ROOT, free_ports
+from harness.cluster import ROOT, children_of, free_ports
 from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import Registry, random_bytes
 from harness.run import run, wait_for
@@ -159,6 +161,17 @@ def test_gateways_serve_pulls_while_commits_hang(cluster, haproxy, user):
         finally:
             cursor.execute("ALTER SYSTEM RESET synchronous_standby_names")
             cursor.execute("SELECT pg_reload_conf()")
+
+
+def test_gateway_with_a_hung_worker_gets_no_pulls(cluster):
+    wait_for("a gateway is unhealthy", lambda: statuses(cluster, "pushes") == [200, 200])
+    worker, = children_of(cluster.pid("gateway-2"))
+    os.kill(worker, signal.SIGSTOP)
+    try:
+        wait_for("the gateway still gets pushes", lambda: statuses(cluster, "pushes")[1] != 200)
+        assert statuses(cluster, "pulls")[1] != 200
+    finally:
+        os.kill(worker, signal.SIGCONT)
 
 
 def test_unknown_purpose_is_rejected(cluster):

@@ -227,6 +227,9 @@ static void extras_go_when_all_members_have_theirs(void **state)
 	assert_int_equal(s.out.drops, 1);
 	assert_int_equal(s.out.drop[0].node, 4);
 	assert_true(s.out.drop[0].extra);
+	s.list[2].known = false; /* a silent member may have lost its replica */
+	assert_false(whole(&s));
+	assert_int_equal(s.out.drops, 0);
 	arena_free(s.arena);
 }
 
