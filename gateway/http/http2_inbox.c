@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/sanitizer.h"
 
 #define PIECE_LEAST ((size_t)2 * 1024)
 #define SPARES	    32
@@ -22,7 +23,8 @@ static unsigned spares;
 static void drop_piece(struct inbox *in, struct inbox_piece *p)
 {
 	TAILQ_REMOVE(&in->pieces, p, link);
-	if (p->capacity == INBOX_PIECE && spares < SPARES)
+	/* A spare piece would hide a use after free from AddressSanitizer. */
+	if (!WITH_ASAN && p->capacity == INBOX_PIECE && spares < SPARES)
 		spare[spares++] = p;
 	else
 		free(p);

@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "proto/async/mailbox.h"
+#include "proto/base/sanitizer.h"
 
 #define KEEP_BLOCKS 64
 #define LOOK_MS	    5000
@@ -53,7 +54,8 @@ static void *block_get(struct buf_pool *p)
 
 static void block_put(struct buf_pool *p, void *block)
 {
-	if (p->kept_count < KEEP_BLOCKS)
+	/* The free list would hide a use after free from AddressSanitizer. */
+	if (!WITH_ASAN && p->kept_count < KEEP_BLOCKS)
 		p->kept[p->kept_count++] = block;
 	else
 		free(block);

@@ -24,23 +24,10 @@
 #include "proto/async/task_stack.h"
 #include "proto/base/arena.h"
 #include "proto/base/log.h"
+#include "proto/base/sanitizer.h"
 
-#if defined(__SANITIZE_ADDRESS__)
-#	define WITH_ASAN 1
-#elif defined(__SANITIZE_THREAD__)
-#	define WITH_TSAN 1
-#elif defined(__has_feature)
-#	if __has_feature(address_sanitizer)
-#		define WITH_ASAN 1
-#	elif __has_feature(thread_sanitizer)
-#		define WITH_TSAN 1
-#	endif
-#endif
-
-#ifdef WITH_ASAN
+#if WITH_ASAN
 #	include <sanitizer/common_interface_defs.h>
-#elif defined(WITH_TSAN)
-#	include <sanitizer/tsan_interface.h>
 #endif
 
 #define TASK_MAGIC    0x7a5c1e55u
@@ -75,11 +62,11 @@ static size_t limit = DEFAULT_LIMIT;
 static struct task *current;
 static ucontext_t loop_context;
 
-#ifdef WITH_ASAN
+#if WITH_ASAN
 static const void *loop_stack_bottom;
 static size_t loop_stack_size;
 static void *loop_fake_stack;
-#elif defined(WITH_TSAN)
+#elif WITH_TSAN
 static void *loop_fiber;
 #endif
 
@@ -91,7 +78,7 @@ static void check(const struct task *t)
 /* On the task's stack, right after a switch to it. */
 static void arrived_in_task(struct task *t)
 {
-#ifdef WITH_ASAN
+#if WITH_ASAN
 	__sanitizer_finish_switch_fiber(t->asan_fake_stack, &loop_stack_bottom,
 					&loop_stack_size);
 #else
@@ -101,11 +88,11 @@ static void arrived_in_task(struct task *t)
 
 static void switch_to_loop(struct task *t)
 {
-#ifdef WITH_ASAN
+#if WITH_ASAN
 	/* NULL at the end: the fake stack is destroyed with the task. */
 	__sanitizer_start_switch_fiber(t->ended ? NULL : &t->asan_fake_stack, loop_stack_bottom,
 				       loop_stack_size);
-#elif defined(WITH_TSAN)
+#elif WITH_TSAN
 	__tsan_switch_to_fiber(loop_fiber, 0);
 #endif
 	if (swapcontext(&t->context, &loop_context) < 0)
@@ -115,9 +102,9 @@ static void switch_to_loop(struct task *t)
 
 static void switch_to_task(struct task *t)
 {
-#ifdef WITH_ASAN
+#if WITH_ASAN
 	__sanitizer_start_switch_fiber(&loop_fake_stack, t->stack, TASK_STACK_SIZE);
-#elif defined(WITH_TSAN)
+#elif WITH_TSAN
 	loop_fiber = __tsan_get_current_fiber();
 	if (t->tsan_fiber == NULL)
 		t->tsan_fiber = __tsan_create_fiber(0);
@@ -125,9 +112,9 @@ static void switch_to_task(struct task *t)
 #endif
 	if (swapcontext(&loop_context, &t->context) < 0)
 		fatal("cannot enter a task: %s", err_text(-errno));
-#ifdef WITH_ASAN
+#if WITH_ASAN
 	__sanitizer_finish_switch_fiber(loop_fake_stack, NULL, NULL);
-#elif defined(WITH_TSAN)
+#elif WITH_TSAN
 	if (t->ended)
 		__tsan_destroy_fiber(t->tsan_fiber);
 #endif

@@ -11,7 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_SIZE ((size_t)8 * 1024)
+#include "proto/base/sanitizer.h"
+
+/* Under AddressSanitizer every piece gets a block of its exact size, so overflows are seen. */
+#define BLOCK_SIZE (WITH_ASAN ? 0 : (size_t)8 * 1024)
 
 struct block {
 	struct block *next;
@@ -89,7 +92,7 @@ static struct block *block_for(struct arena *a, size_t size)
 
 void *arena_alloc(struct arena *a, size_t size)
 {
-	const size_t align = alignof(max_align_t);
+	const size_t align = WITH_ASAN ? 1 : alignof(max_align_t);
 	struct block *b;
 	void *piece;
 

@@ -100,7 +100,7 @@ static void what_is_no_cursor(void **state)
 		"MTo3 OmE",
 	};
 	struct arena *a = arena_new();
-	char *far = arena_alloc(a, 400);
+	char *far = arena_alloc(a, CURSOR_WORD_MAX + 2);
 	struct cursor c;
 
 	(void)state;
