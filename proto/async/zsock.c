@@ -26,6 +26,7 @@
 #include "proto/async/zsock_private.h"
 #include "proto/base/address.h"
 #include "proto/base/log.h"
+#include "proto/base/sanitizer.h"
 #include "proto/settings/settings.h"
 
 #define MESSAGES_A_PASS	     64
@@ -546,9 +547,25 @@ bool zsock_revoked(const struct zsock *z)
 	return z->revoked;
 }
 
+#if WITH_TSAN
+/*
+ * ThreadSanitizer cannot see the synchronization inside ZeroMQ. It therefore ignores the
+ * accesses of ZeroMQ and the libraries that it calls, and is told when a buf passes to it.
+ */
+const char *tsan_suppressions(void) __asm__("__tsan_default_suppressions");
+
+const char *tsan_suppressions(void)
+{
+	return "called_from_lib:libzmq.so\n"
+	       "called_from_lib:libsodium.so\n"
+	       "called_from_lib:libstdc++.so\n";
+}
+#endif
+
 static void drop_buf(void *data, void *hint)
 {
 	(void)data;
+	TSAN_ACQUIRE(hint);
 	buf_unref(hint);
 }
 
@@ -571,6 +588,7 @@ static int send_buf(struct zsock *z, struct buf *b, bool more)
 
 	if (zmq_msg_init_data(&frame, b->data, b->len, drop_buf, buf_ref(b)) < 0)
 		fatal("out of memory sending a frame");
+	TSAN_RELEASE(b);
 	do {
 		rc = zmq_msg_send(&frame, z->socket, ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0));
 	} while (rc < 0 && zmq_errno() == EINTR);

@@ -15,9 +15,12 @@ from jobs import ROOT, Job
 
 RUNNER = ROOT / "tests/runner"
 PROGRAMS = ["gateway/all", "storage/all", "metadb/all", "deploy/client/all", "deploy/scanner/all"]
+THREADED_UNIT_TESTS = ("base", "buf", "chunkstore_threads", "task")
 TARGETS = {  # of each preset; dev builds everything
     "release": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "interpose", "net", "scale", "unit"))],
     "asan": [*PROGRAMS, *(f"tests/{name}/all" for name in ("bench", "db", "interpose", "net", "unit"))],
+    "tsan": [*(f"packhouse-{name}" for name in ("gateway", "storage", "metadb", "client")),
+             *(f"test_{name}" for name in THREADED_UNIT_TESTS)],
     "dev": [],
     "fuzz": ["tests/fuzz/all"],
 }
@@ -25,7 +28,7 @@ TARGETS = {  # of each preset; dev builds everything
 FEWER_STEPS = {"PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 RANDOM_UNIT_TESTS = ("unit_chunkstore_model", "unit_chunkstore_crash")
 # With the default quarantine of 256 MB, a process takes a page fault for nearly every allocation in a short test.
-ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=0:quarantine_size_mb=32",
+ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=1:quarantine_size_mb=32",
         "UBSAN_OPTIONS": "print_stacktrace=1", **FEWER_STEPS}
 EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
     "unit_generated_files": "it runs arm64 programs from a shell script, which fails with \"Exec format error\" "
@@ -42,7 +45,7 @@ FILES_PER_CLUSTER = 16
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "power"]
 RELEASE = ["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket",
-           "samba"]
+           "samba", "tsan"]
 GROUPS = {"all": ALL, "release": RELEASE}
 BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
@@ -166,6 +169,11 @@ def gitea_jobs():
     return [Job("gitea", "get_gitea", [RUNNER / "get_conda", "gitea", "gitea=1.25.5"], then=lambda: [test])]
 
 
+def tsan_jobs() -> list[Job]:
+    units = [Job("tsan", f"unit_{name}", [ROOT / f"build/tsan/tests/unit/test_{name}"]) for name in THREADED_UNIT_TESTS]
+    return [*units, Job("tsan", "tsan", [RUNNER / "pytest", f"--build-dir={ROOT}/build/tsan", "tsan"])]
+
+
 def bucket_jobs():
     """tests/bucket; then the protocol and client tests on each real store, with and without redirects.
 
@@ -243,6 +251,8 @@ def plan(suite, suites):
                                        "PACKHOUSE_TEST_WORLDS": "2"})
         case "sanitized":
             return labels("asan", "cluster", "extended", "faults", "net", "trust", environment=ASAN)
+        case "tsan":
+            return "tsan", tsan_jobs
         case "production":
             return labels("release", "cluster", environment={"PYTEST_ADDOPTS": "--production"})
         case "postgres":

@@ -11,7 +11,7 @@ set(preset_release  Release OFF ""                "-O2 -g1")
 set(preset_dev      Debug   ON  ""                "-O0 -g")
 set(preset_check    Debug   ON  ""                "-O0")
 set(preset_asan     Debug   ON  address,undefined "-O0 -g1")
-set(preset_tsan     Debug   ON  thread            "-O1 -g")
+set(preset_tsan     Debug   ON  thread            "-O0 -g1")
 set(preset_coverage Debug   ON  ""                "-O0 -g --coverage")
 set(preset_fuzz     Debug   OFF address,undefined "-O1 -g1")
 
