@@ -230,7 +230,7 @@ groups:
     expr: max by (namespace) (packhouse_keeper_problems{code="disk_write_failed"}) > 0
     labels: {severity: critical}
     annotations:
-      summary: "A write to a disk has failed in {{ $labels.namespace }}"
+      summary: "A disk is failing in {{ $labels.namespace }}"
       runbook: "`packhouse status` shows the details and the remedy. In Kubernetes, run `packhouse-metadb status` in a keeper pod"
       manual: "alerts.md#alerts-for-problems"
   - alert: PackhouseChunkCacheFails

@@ -15,6 +15,9 @@
 /* What a node stores, plus its part of the free space: capacities can be added up. */
 #define NODE_CAPACITY_SQL \
 	"used_bytes + greatest(total_bytes - used_bytes, 0) / " NODE_SHARERS_SQL
+/* NULL if the disk works, or if its last report is outdated. */
+#define NODE_DISK_ERROR_SQL \
+	"CASE WHEN seen_at > now() - " HEARTBEAT_TIMEOUT_SQL " THEN nullif(disk_error, '') END"
 
 /* Writes a new epoch's row, in a transaction that holds the advisory lock of epochs. */
 struct cluster_map;

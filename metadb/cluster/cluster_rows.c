@@ -71,13 +71,15 @@ int await_node_register(struct metadb *db, const struct node_announcement *n, ui
 	bind_key(s, &n->next_key);
 	pg_bind_bool(s, !n->lacks_token);
 	s = pg_tx_add(tx, "UPDATE node SET filesystem = $3, reported_host = $4, host_since = "
-			  "CASE reported_host WHEN $4 THEN host_since ELSE now() END "
+			  "CASE reported_host WHEN $4 THEN host_since ELSE now() END, "
+			  "disk_error = $5 "
 			  "WHERE uuid = $1::uuid AND incarnation = $2 "
-			  "AND (filesystem, reported_host) <> ($3, $4)");
+			  "AND (filesystem, reported_host, disk_error) <> ($3, $4, $5)");
 	pg_bind_text(s, n->uuid);
 	pg_bind_int8(s, (int64_t)n->incarnation);
 	pg_bind_int8(s, n->filesystem);
 	pg_bind_text(s, n->host);
+	pg_bind_text(s, n->disk_error);
 	rc = await_pg_tx(tx);
 	if (rc == 0) {
 		int64_t status = pg_int(pg_tx_rows(tx, 0), 0, 0);

@@ -53,6 +53,8 @@ static void read_nodes(struct layout *l, struct arena *a, struct pg_rows *r)
 			.host_is_zone = pg_bool(r, i, 19),
 			.host_group = (uint16_t)pg_int(r, i, 20),
 			.on_host_us = pg_int(r, i, 21),
+			.disk_error =
+				pg_null(r, i, 22) ? NULL : arena_strdup(a, pg_text(r, i, 22)),
 		};
 }
 
@@ -127,7 +129,8 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 		"total_bytes, filesystem, " NODE_CAPACITY_SQL ", " NODE_SHARERS_SQL " > 1, "
 		"state = 1 AND counted_bytes > 0 AND total_bytes > counted_bytes / 4 * 5, "
 		"reported_host <> '', node_host_is_zone(node), host_group, "
-		"(extract(epoch FROM now() - host_since) * 1000000)::bigint "
+		"(extract(epoch FROM now() - host_since) * 1000000)::bigint,"
+		" " NODE_DISK_ERROR_SQL " "
 		"FROM node WHERE retired_at IS NULL ORDER BY id");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx,
@@ -211,7 +214,7 @@ static struct plan_node plan_node(const struct layout *l, const struct layout_no
 				.used = (uint64_t)n->used,
 				.filesystem = n->filesystem,
 				.capacity = (uint64_t)n->capacity,
-				.unreachable = !n->reachable};
+				.unreachable = layout_node_down(n)};
 
 	if (n->host_group != 0) {
 		out.host = arena_printf(a, "group %u", n->host_group);

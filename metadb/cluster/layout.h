@@ -16,8 +16,9 @@ struct layout_node {
 	enum node_state state;
 	bool remove_when_empty;	    /* it is removed once it is empty */
 	bool reachable;		    /* it sent a heartbeat recently */
+	const char *disk_error;	    /* NULL: its disk works, or it is unreachable */
 	int64_t since_heartbeat_ms; /* since its last heartbeat */
-	int64_t downtime_ms; /* the part of that in which a keeper reached most other nodes */
+	int64_t downtime_ms;	    /* for which it was down while most other nodes were not */
 	const char *uuid, *name, *host, *zone;
 	bool reports_host;   /* so `host` can change, and the planner uses `host_group` */
 	bool host_is_zone;   /* it reports a host, but no zone */
@@ -33,6 +34,12 @@ struct layout_node {
 	bool enlarged; /* by more than a quarter since it was admitted */
 	unsigned weight;
 };
+
+/* True if the node is unreachable, or its disk is failing. */
+static inline bool layout_node_down(const struct layout_node *n)
+{
+	return !n->reachable || n->disk_error != NULL;
+}
 
 struct layout {
 	struct cluster_map map;	  /* epoch 0: no map yet. Freed by layout_fini() */

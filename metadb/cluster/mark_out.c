@@ -1,5 +1,5 @@
 /*
- * Decides which unreachable nodes to mark out. A node is *missing* if it is unreachable, unless
+ * Decides which nodes to mark out. A node is *missing* if it is unreachable or failing, unless
  * it is out and all its places have moved. If the missing nodes are few and share one host,
  * those past the timeout are marked out together. The SQL functions are in
  * schema/functions/silence.sql.
@@ -15,7 +15,7 @@
 
 static bool is_missing(const struct layout *l, const struct layout_node *n)
 {
-	return !n->reachable && n->state != NODE_WAITING &&
+	return layout_node_down(n) && n->state != NODE_WAITING &&
 	       (n->state != NODE_OUT || layout_places(l, n->id) > 0);
 }
 
@@ -63,6 +63,17 @@ static const char *check_missing_share(const struct layout *l, const bool *missi
 	return count > 1 && gone * 4 > all
 		       ? "more than a quarter of the storage capacity is unreachable"
 		       : NULL;
+}
+
+static const char *check_extent(const struct layout *l, const bool *missing,
+				const struct layout_node *first)
+{
+	const char *why =
+		check_single_host(l, missing, first) ?: check_missing_share(l, missing);
+
+	return why != NULL && first->reachable
+		       ? "too many other disks are also failing or unreachable"
+		       : why;
 }
 
 /* Sets *why_not if the remaining nodes cannot take over the missing nodes' replicas. */
@@ -133,11 +144,10 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 	if (first == NULL)
 		return 0;
 	out->first = first->name;
+	out->condition = first->reachable ? "has a failing disk" : "is unreachable";
 	out->blocked_by = check_paused(l);
 	if (out->blocked_by == NULL)
-		out->blocked_by = check_single_host(l, missing, first);
-	if (out->blocked_by == NULL)
-		out->blocked_by = check_missing_share(l, missing);
+		out->blocked_by = check_extent(l, missing, first);
 	if (out->blocked_by == NULL)
 		rc = check_capacity(l, missing, a, &out->blocked_by);
 	if (out->blocked_by == NULL && !counted)

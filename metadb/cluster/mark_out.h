@@ -1,8 +1,8 @@
 /*
- * Automatically marks unreachable disks out, so that their replicas are rebuilt elsewhere. This
- * applies only to the disks of a single host, and only if all other disks are reachable and
- * have space. Anything that resembles a rack failure, a network partition or maintenance is
- * left to an operator.
+ * Automatically marks unreachable and failing disks out, so that their replicas are rebuilt
+ * elsewhere. This applies only to the disks of a single host, and only if all other disks are
+ * reachable and have space. Anything that resembles a rack failure, a network partition or
+ * maintenance is left to an operator.
  */
 #pragma once
 
@@ -12,6 +12,7 @@ struct mark_out {
 	uint16_t *node; /* IDs of the nodes to mark out now, in the arena */
 	size_t count;
 	const char *first;	/* the name of a node that is past the timeout, or NULL */
+	const char *condition;	/* of that node, such as "is unreachable" */
 	const char *blocked_by; /* why it cannot be marked out (a constant string), or NULL */
 };
 

@@ -426,6 +426,14 @@ int await_lost_chunks(struct metadb *db, struct arena *a, uint64_t gen,
 	return rc;
 }
 
+int await_lost_partitions_due(struct metadb *db)
+{
+	return await_db_exec(
+		db, DB_WRITE("SELECT partitions_due(ARRAY(SELECT unnest(ARRAY("
+			     "SELECT c.part FROM chunk c WHERE c.gen = b.gen)) FROM blob b "
+			     "WHERE b.lost_at IS NOT NULL), 0, true)"));
+}
+
 int await_blob_mark_found(struct metadb *db, uint64_t gen)
 {
 	return await_db_count(db,

@@ -54,6 +54,8 @@ int await_partitions_retry(struct metadb *db) MUST_CHECK;
  * replica is missing. */
 int await_partitions_due(struct metadb *db, const uint16_t *part, size_t count, uint16_t node,
 			 bool urgent) MUST_CHECK;
+/* The same for all partitions that have a chunk of a lost blob. */
+int await_lost_partitions_due(struct metadb *db) MUST_CHECK;
 /* The same for one bad or missing replica that a reader or writer met. */
 int await_partition_due(struct metadb *db, uint16_t part, uint16_t node) MUST_CHECK;
 /* Something was seen in these that their last comparisons did not see. Those under way end as

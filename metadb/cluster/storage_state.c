@@ -26,6 +26,8 @@ static void read_nodes(struct pg_rows *r, struct arena *a, struct storage_state 
 			.state = node_state_name((enum node_state)pg_int(r, i, 10)),
 			.remove_when_empty = pg_bool(r, i, 11),
 			.filesystem = pg_int(r, i, 12),
+			.disk_error =
+				pg_null(r, i, 13) ? NULL : arena_strdup(a, pg_text(r, i, 13)),
 		};
 }
 
@@ -50,7 +52,8 @@ int await_storage_state(struct metadb *db, struct arena *a, struct storage_state
 		"SELECT id, uuid::text, name, zone, weight, "
 		"seen_at > now() - " HEARTBEAT_TIMEOUT_SQL
 		", greatest(extract(epoch FROM now() - seen_at), 0)::bigint, " NODE_CAPACITY_SQL
-		", used_bytes, node_host(node), state, leaves, filesystem FROM node "
+		", used_bytes, node_host(node), state, leaves, filesystem, " NODE_DISK_ERROR_SQL
+		" FROM node "
 		"WHERE retired_at IS NULL ORDER BY name");
 	pg_bind_int8(s, heartbeat_timeout_ms());
 	pg_tx_add(tx, "SELECT part, node FROM partition_owes WHERE urgent AND node <> 0 "

@@ -15,6 +15,7 @@ struct storage_node {
 	const char *state;	/* "waiting", "active", "draining", "out" */
 	bool remove_when_empty; /* it is removed once it is empty */
 	unsigned weight;
+	const char *disk_error;	   /* NULL: its disk works, or it is unreachable */
 	bool reachable;		   /* it sent a heartbeat recently */
 	int64_t since_heartbeat_s; /* since its last heartbeat */
 	int64_t bytes;		   /* used by the daemon, plus its part of the free space */

@@ -30,6 +30,7 @@
 #define REFRESH_MS    MIN(5000, settings()->keeper_heartbeat_timeout / 3)
 #define BEATS_MS      1000
 #define SWEEP_MS      10000
+#define LOST_MS	      5000
 #define ALL_HEARD_MS  5000
 #define NEVER_SEEN_MS (30 * 365 * 86400000LL)
 #define FRAME_MAX     ((size_t)16 * 1024)
@@ -47,6 +48,9 @@ struct daemon_entry {
 	uint64_t bad;	       /* corrupt replicas that it has dropped, as announced last */
 	uint64_t bad_compared; /* its value when the daemon's partitions were made due for it */
 	int64_t bad_since_ms;  /* since when there are more than then; 0: there are none */
+	uint64_t reinstated;   /* suspect replicas that proved intact, as announced last */
+	bool has_reinstated;   /* more, since lost blobs were last queued for that */
+	int64_t lost_queued_ms;
 	struct disk_incarnations lives;
 	uint64_t copy; /* incarnation of the daemon that was refused as a copy; 0: none */
 	int64_t copy_since_ms; /* when it was refused; until then it may have got chunks that
@@ -179,6 +183,20 @@ static void await_compare_all(struct daemon_entry *e)
 	arena_free(a);
 }
 
+/* A reinstated replica may be what a lost blob lacks. */
+static bool must_compare_lost(const struct daemon_entry *e)
+{
+	return e->id != 0 && e->has_reinstated && clock_now_ms() - e->lost_queued_ms >= LOST_MS;
+}
+
+static void await_compare_lost(struct daemon_entry *e)
+{
+	e->has_reinstated = false;
+	e->lost_queued_ms = clock_now_ms();
+	if (await_lost_partitions_due(e->registry->keeper->db) < 0)
+		e->has_reinstated = true;
+}
+
 static void await_register(struct daemon_entry *e)
 {
 	int64_t silence_ms = silence_to_replace(e->registry->keeper);
@@ -224,6 +242,8 @@ static void TASK_ENTRY register_main(void *arg)
 	await_register(e);
 	if (must_compare_all(e))
 		await_compare_all(e);
+	if (must_compare_lost(e))
+		await_compare_lost(e);
 	e->busy = false;
 }
 
@@ -346,7 +366,14 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 		free(e->settings);
 		e->settings = m->settings != NULL ? xstrdup(m->settings) : NULL;
 	}
+	e->has_reinstated |=
+		m->reinstated > (m->incarnation == e->heard.incarnation ? e->reinstated : 0);
+	e->reinstated = m->reinstated;
 	memset(&e->heard, 0, sizeof(e->heard));
+	/* A daemon of release 0.6.0 reports only the flag. */
+	snprintf(e->heard.disk_error, sizeof(e->heard.disk_error), "%s",
+		 m->disk_error[0] == '\0' && (m->state & WIRE_POISONED) ? "a sync has failed"
+									: m->disk_error);
 	snprintf(e->heard.uuid, sizeof(e->heard.uuid), "%s", m->uuid);
 	snprintf(e->heard.name, sizeof(e->heard.name), "%s", m->name);
 	snprintf(e->heard.zone, sizeof(e->heard.zone), "%s", m->zone);
@@ -381,8 +408,8 @@ static bool says_the_same(const struct node_announcement *a, const struct node_a
 {
 	return strcmp(a->name, b->name) == 0 && strcmp(a->zone, b->zone) == 0 &&
 	       strcmp(a->control, b->control) == 0 && strcmp(a->bulk, b->bulk) == 0 &&
-	       a->incarnation == b->incarnation && peer_key_same(&a->key, &b->key) &&
-	       peer_key_same(&a->next_key, &b->next_key);
+	       strcmp(a->disk_error, b->disk_error) == 0 && a->incarnation == b->incarnation &&
+	       peer_key_same(&a->key, &b->key) && peer_key_same(&a->next_key, &b->next_key);
 }
 
 /* True: another daemon runs on a copy of this disk, and was there first. */
@@ -487,7 +514,7 @@ static void take(struct node_registry *r, const struct zpeer *peer, const struct
 	}
 	if (e->busy)
 		return;
-	if (!fresh || must_compare_all(e))
+	if (!fresh || must_compare_all(e) || must_compare_lost(e))
 		e->busy = task_spawn(k->loop, "register", NULL, register_main, e) != NULL;
 	else if (clock_now_ms() - e->registered_ms >= REFRESH_MS)
 		note_beats(r);

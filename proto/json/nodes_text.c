@@ -37,6 +37,10 @@ void disks_print(struct arena *a, const json_t *nodes, bool stale)
 		       report_text(a, n, "zone"), hosts ? report_text(a, n, "host") : "");
 		shared |= report_flag(n, "shares_filesystem");
 	}
+	json_array_foreach(nodes, i, n)
+		if (!stale && *report_text(a, n, "disk_error") != '\0')
+			printf("%s has a failing disk: %s.\n", report_text(a, n, "name"),
+			       report_text(a, n, "disk_error"));
 	if (shared)
 		puts("The free space of a shared file system is divided equally among its "
 		     "daemons.");

@@ -117,6 +117,7 @@ static bool take_list(struct wire_list *to, const Wire__List *from)
 	to->partitions = from->partitions == 0 ? 1 : from->partitions;
 	to->limit = from->limit;
 	to->sums = from->sums;
+	to->suspects = from->suspects;
 	return take_pair(&to->after, from->after) && to->partition < PARTITIONS &&
 	       to->partitions <= PARTITIONS - to->partition && to->limit >= 1 &&
 	       to->limit <= WIRE_PAIRS_MAX;
@@ -152,6 +153,8 @@ static bool take_announce(struct wire_announce *to, const Wire__Announce *from)
 	to->used = from->used;
 	to->free = from->free;
 	to->bad = from->bad;
+	to->reinstated = from->reinstated;
+	take_text(to->disk_error, sizeof(to->disk_error), from->disk_error);
 	to->fenced = from->fenced;
 	to->slow_us = from->slow_us;
 	to->keys = from->keys;

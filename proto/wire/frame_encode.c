@@ -94,6 +94,8 @@ static void fill_announce(Wire__Announce *to, const struct wire_announce *from)
 	to->used = from->used;
 	to->free = from->free;
 	to->bad = from->bad;
+	to->reinstated = from->reinstated;
+	to->disk_error = text(from->disk_error);
 	to->fenced = from->fenced;
 	to->slow_us = from->slow_us;
 	to->keys = from->keys;
@@ -196,6 +198,7 @@ static void fill_request(Wire__Request *out, struct request_parts *p,
 		p->list.partitions = m->list.partitions;
 		p->list.limit = m->list.limit;
 		p->list.sums = m->list.sums;
+		p->list.suspects = m->list.suspects;
 		p->list.after = &p->pair;
 		out->body_case = WIRE__REQUEST__BODY_LIST;
 		out->list = &p->list;

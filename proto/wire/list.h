@@ -22,6 +22,7 @@ struct wire_list {
 	unsigned limit;		/* 1…WIRE_PAIRS_MAX */
 	struct wire_pair after; /* all 0: from the start */
 	bool sums;		/* request sums instead of pairs */
+	bool suspects;		/* include suspect copies */
 };
 struct wire_listed {
 	struct wire_pairs pairs;

@@ -3,12 +3,16 @@
  *
  *      0                               32            40       44
  *      | digest                        | gen         | len    |
+ *
+ * The highest bit of len is the flag `suspect`.
  */
 #include "proto/wire/pair.h"
 
 #include <assert.h>
 #include <endian.h>
 #include <string.h>
+
+#define SUSPECT ((uint32_t)1 << 31)
 
 struct wire_pair wire_pair_at(const struct wire_pairs *pairs, unsigned i)
 {
@@ -20,7 +24,8 @@ struct wire_pair wire_pair_at(const struct wire_pairs *pairs, unsigned i)
 	memcpy(&pair.gen, at + 32, 8);
 	memcpy(&pair.len, at + 40, 4);
 	pair.gen = le64toh(pair.gen);
-	pair.len = le32toh(pair.len);
+	pair.suspect = (le32toh(pair.len) & SUSPECT) != 0;
+	pair.len = le32toh(pair.len) & ~SUSPECT;
 	return pair;
 }
 
@@ -28,7 +33,7 @@ void wire_pair_pack(unsigned char *packed, unsigned i, const struct wire_pair *p
 {
 	unsigned char *at = packed + (size_t)i * WIRE_PAIR_BYTES;
 	uint64_t gen = htole64(pair->gen);
-	uint32_t len = htole32(pair->len);
+	uint32_t len = htole32(pair->len | (pair->suspect ? SUSPECT : 0));
 
 	memcpy(at, pair->digest, 32);
 	memcpy(at + 32, &gen, 8);

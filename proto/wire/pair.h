@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The chunk's SHA-256 and the generation of the copy. */
@@ -13,6 +14,7 @@ struct wire_pair {
 	unsigned char digest[32];
 	uint64_t gen;
 	uint32_t len; /* of the chunk; 0 where it is not known */
+	bool suspect; /* in a listing: the copy has failed a read, and does not count */
 };
 
 #define WIRE_PAIR_BYTES 44

@@ -35,6 +35,7 @@
 #define WIRE_UUID_MAX	     37 /* this and the next ones: texts, with their NUL */
 #define WIRE_NAME_MAX	     64
 #define WIRE_HOST_MAX	     254
+#define WIRE_DISK_ERROR_MAX  256
 #define WIRE_ADDRESS_MAX     64 /* "ADDR:PORT"; a numeric address, never a name */
 #define WIRE_TEXT_MAX	     128
 
@@ -57,7 +58,7 @@ const char *wire_op_name(enum wire_op op); /* "put" */
 enum wire_state {
 	WIRE_READY = 1,	     /* recovered and serving */
 	WIRE_FULL = 2,	     /* no free space above storage.floor: refuses PUT and PULL */
-	WIRE_POISONED = 4,   /* an fdatasync failed: read-only until it is restarted */
+	WIRE_POISONED = 4,   /* the disk is failing: refuses PUT and PULL */
 	WIRE_NO_RESERVE = 8, /* too full to reserve space for PostgreSQL */
 };
 
@@ -119,9 +120,11 @@ struct wire_announce {
 	uint64_t incarnation;		  /* changes with each start of the daemon */
 	unsigned state;			  /* enum wire_state */
 	uint64_t total, used, free;
-	uint64_t bad;			     /* copies dropped as bad and not yet replaced */
-	struct wire_pg_position pg_position; /* highest known; older daemons do not send it */
-	bool fenced;			     /* its lists stay true: storage/daemon/fence.h */
+	uint64_t bad;	     /* suspect copies */
+	uint64_t reinstated; /* suspect copies that have proved intact, since the start */
+	char disk_error[WIRE_DISK_ERROR_MAX]; /* "": the disk works */
+	struct wire_pg_position pg_position;  /* highest known; older daemons do not send it */
+	bool fenced;			      /* its lists stay true: storage/daemon/fence.h */
 	uint32_t slow_us; /* one of twenty users' requests takes longer; 0: not known */
 	int64_t keys;	  /* number of the list of keys that it has */
 	char token[WIRE_NAME_MAX]; /* cluster.token, by which a new key is believed */

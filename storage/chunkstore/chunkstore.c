@@ -20,7 +20,9 @@ int chunkstore_open_dir(const char *dir, const struct chunkstore_options *o,
 	int rc = disk_posix_open(dir, &disk);
 
 	if (rc == 0) {
-		rc = index_lmdb_open(index_dir, &base);
+		/* Recovery would take the read errors of a whole disk for damage. */
+		rc = disk_test(disk).read
+			     ?: index_lmdb_open(index_dir, o->rebuild_index, &base);
 		if (rc == 0)
 			rc = chunkstore_open(disk, base, o, out);
 		else
@@ -117,14 +119,23 @@ bool chunkstore_checkpoint_due(const struct chunkstore *s)
 void chunkstore_poison(struct chunkstore *s, const char *what, int rc)
 {
 	if (!atomic_exchange(&s->poisoned, true))
-		log_error("disk sync failed; all writes are rejected until the daemon is "
-			  "restarted",
+		log_error("disk sync failed; all writes are rejected until the disk works "
+			  "again and the daemon has restarted itself",
 			  "step=\"%s\" reason=\"%s\"", what, err_text(rc));
 }
 
 bool chunkstore_poisoned(const struct chunkstore *s)
 {
 	return s->poisoned;
+}
+
+enum chunkstore_fault chunkstore_fault(const struct chunkstore *s)
+{
+	if (index_damaged(s->index))
+		return CHUNKSTORE_INDEX_DAMAGED;
+	if (s->poisoned)
+		return CHUNKSTORE_SYNC_FAILED;
+	return s->segment_returned ? CHUNKSTORE_SEGMENT_RETURNED : CHUNKSTORE_NO_FAULT;
 }
 
 void chunkstore_identity(const struct chunkstore *s, struct chunkstore_identity *out)
@@ -161,15 +172,22 @@ void chunkstore_account(struct chunkstore *s, const struct index_entry *e, int s
 {
 	struct segment *segment;
 
-	if (e->state == INDEX_BAD)
-		s->bad += (uint64_t)sign;
-	if (e->state != INDEX_GOOD)
+	if (e->state == INDEX_GONE)
 		return;
-	s->good += (uint64_t)sign;
+	if (e->state == INDEX_GOOD) {
+		s->good += (uint64_t)sign;
+	} else if (is_unread_marker(e)) {
+		s->unread += (uint64_t)sign;
+	} else {
+		s->bad += (uint64_t)sign;
+		s->suspects[partition_of(e->key.digest)] += (uint32_t)sign;
+	}
 	segment = segment_table_hold(&s->segments, e->position.segment);
-	if (segment) {
+	if (segment && e->state == INDEX_GOOD) {
 		s->segments.live += (uint64_t)sign * record_size(e->len);
 		segment->live += (uint64_t)sign * record_size(e->len);
+	} else if (segment) {
+		segment->suspects += (uint64_t)sign;
 	}
 	segment_release(segment);
 }
@@ -192,9 +210,10 @@ void chunkstore_apply(struct chunkstore *s, const struct index_entry *e)
 	bool had = index_set(s->index, e, &old);
 	bool was_good = had && old.state == INDEX_GOOD;
 
+	/* In this order, a segment never looks unused while one of its copies turns suspect. */
+	chunkstore_account(s, e, +1);
 	if (had)
 		chunkstore_account(s, &old, -1);
-	chunkstore_account(s, e, +1);
 	/* What compaction moves is there all the time. */
 	if (was_good != (e->state == INDEX_GOOD))
 		chunkstore_sum(s, &e->key, !was_good);
@@ -292,6 +311,8 @@ void chunkstore_stats(struct chunkstore *s, struct chunkstore_stats *out)
 	*out = s->found;
 	out->chunks = s->good;
 	out->bad_chunks = s->bad;
+	out->reinstated = s->reinstated;
+	out->unread_segments = s->unread;
 	out->groups = s->groups;
 	out->unsaved_bytes = s->unsaved;
 	out->reserve_missing = s->reserve_missing;

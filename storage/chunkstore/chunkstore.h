@@ -9,8 +9,8 @@
  * Threads, besides chunkstore_open() and chunkstore_close(), during which no other call runs:
  *
  *   one committer thread    chunkstore_commit(), chunkstore_join_cluster()
- *   one checkpoint thread   chunkstore_checkpoint()
- *   one maintenance thread  chunkstore_compact(), chunkstore_scrub(): maintenance.h
+ *   one checkpoint thread   chunkstore_checkpoint(), chunkstore_probe()
+ *   one maintenance thread  chunkstore_compact(), _scrub(), _recheck(): maintenance.h
  *   any number of readers   chunkstore_read(), _share(), _has(), _drop_bad(), _list(),
  *                           _sums(), _block_crcs(), and all that only returns information
  *
@@ -43,6 +43,7 @@ struct chunkstore_options {
 	uint64_t capacity;	   /* limits the size of all segments; 0: the disk's size */
 	uint64_t checkpoint_bytes; /* a checkpoint is due after this many bytes of log */
 	uint64_t shared_max;	   /* descriptors from chunkstore_share(); 0: no limit */
+	bool rebuild_index;	   /* chunkstore_open_dir() does not read the stored index */
 };
 
 /* The identity of this disk. It is created with the disk; only `cluster` is set later, once. */
@@ -57,7 +58,7 @@ struct chunkstore_identity {
  * everything after the last checkpoint is replayed. Bit rot, torn writes and a lost index are
  * repaired or reported, never a reason to fail. -EBUSY: another process has it. -EPROTO: the
  * disk is of a newer format. ERR_CONFLICT: the disk belongs to a daemon of another name.
- * -errno: the folder is not usable.
+ * -errno: the folder is not usable, or the disk fails all reads.
  */
 int chunkstore_open_dir(const char *dir, const struct chunkstore_options *o,
 			struct chunkstore **out) MUST_CHECK;
@@ -129,7 +130,8 @@ struct chunkstore_piece {
  * ERR_NOT_FOUND: no such copy. ERR_CORRUPT: this copy failed a check; -EIO and other -errno:
  * the disk could not read it. In both cases out->key and out->position identify the copy for
  * chunkstore_drop_bad(). Segment 0 means that the index could not be read and there is nothing
- * to drop. ERR_UNAVAILABLE: the file cannot be opened now, and the copy must not be dropped.
+ * to drop. ERR_UNAVAILABLE: the file cannot be opened now, or the whole disk fails reads, so
+ * the copy must not be dropped.
  */
 int chunkstore_read(struct chunkstore *s, const struct chunk_key *key, bool any_gen,
 		    uint32_t offset, uint32_t len, void *buf,
@@ -146,8 +148,9 @@ void chunkstore_unshare(struct chunkstore *s, int fd);
 bool chunkstore_has(struct chunkstore *s, const struct chunk_key *key, uint32_t *len);
 
 /*
- * A copy failed a check. From now on it does not exist, so that the next PUT writes it again; a
- * DEL still removes it. Ignored when the copy has been replaced since.
+ * A copy failed a check, and becomes suspect. Readers do not find it, and the next PUT writes
+ * it again. Its bytes stay until that PUT or a DEL, and chunkstore_recheck() may reinstate it.
+ * Ignored when the copy has been replaced since.
  */
 void chunkstore_drop_bad(struct chunkstore *s, const struct chunk_key *key,
 			 const struct log_position *position);
@@ -155,17 +158,20 @@ void chunkstore_drop_bad(struct chunkstore *s, const struct chunk_key *key,
 struct chunkstore_entry {
 	struct chunk_key key;
 	uint32_t len;
+	bool suspect;
 };
 
 /*
  * Up to max good copies of partitions first…last (inclusive, 0…PARTITIONS − 1), in key order,
  * from the one after `after` (NULL: from the start). Returns 0 and *count; fewer than max: all.
+ * `suspects` includes the suspect copies.
  */
-int chunkstore_list(struct chunkstore *s, uint32_t first, uint32_t last,
+int chunkstore_list(struct chunkstore *s, uint32_t first, uint32_t last, bool suspects,
 		    const struct chunk_key *after, struct chunkstore_entry *out, size_t max,
 		    size_t *count) MUST_CHECK;
-/* Sums of what chunkstore_list() would list, one for each partition. */
-void chunkstore_sums(struct chunkstore *s, uint32_t first, uint32_t last,
+/* Sums of what chunkstore_list() would list, one for each partition. A sum with a suspect copy
+ * differs from that of the same copies in good condition. */
+void chunkstore_sums(struct chunkstore *s, uint32_t first, uint32_t last, bool suspects,
 		     struct partition_sum *out);
 
 /*
@@ -179,9 +185,29 @@ bool chunkstore_checkpoint_due(const struct chunkstore *s);
 /* An fdatasync failed since the start: read-only until a restart reads the disk again. */
 bool chunkstore_poisoned(const struct chunkstore *s);
 
+/* Results of a test of the disk: 0 or the error. A lack of space or descriptors counts as 0. */
+struct disk_test {
+	int write, read;
+};
+/* Writes a page to the medium and reads it back. */
+struct disk_test chunkstore_probe(struct chunkstore *s);
+
+/* What only another recovery can resolve, once the disk works. */
+enum chunkstore_fault {
+	CHUNKSTORE_NO_FAULT,
+	CHUNKSTORE_SYNC_FAILED,
+	CHUNKSTORE_INDEX_DAMAGED,
+	CHUNKSTORE_SEGMENT_RETURNED, /* the last recovery could not read it */
+};
+enum chunkstore_fault chunkstore_fault(const struct chunkstore *s);
+/* For a signal handler: is this thread accessing the stored index? */
+bool chunkstore_in_index(void);
+
 struct chunkstore_stats {
 	uint64_t chunks;	  /* good copies */
-	uint64_t bad_chunks;	  /* copies dropped as bad and not yet replaced */
+	uint64_t bad_chunks;	  /* suspect copies */
+	uint64_t reinstated;	  /* suspect copies found intact since the start */
+	uint64_t unread_segments; /* that recovery could not read completely */
 	uint64_t live_bytes;	  /* of the log that hold good copies */
 	uint64_t dead_bytes;	  /* of the log that compaction can free */
 	uint64_t segments;	  /* files */

@@ -50,15 +50,24 @@ struct chunkstore {
 	 * holds. */
 	pthread_mutex_t summing;
 	struct partition_sum sums[PARTITIONS];
+	_Atomic uint32_t suspects[PARTITIONS];
+
+	bool probe_failed; /* used by the checkpoint thread only */
 
 	/* Used by the maintenance thread only. */
 	struct scrub *scrub;   /* NULL until the first chunkstore_scrub() */
 	uint64_t last_victim;  /* 0: compaction's last search found none */
 	size_t short_searches; /* left before the next full one */
+	struct {
+		bool running;
+		struct chunk_key next; /* of the running pass */
+		int64_t at_s, delay_s; /* of the next pass */
+	} recheck;
 
 	_Atomic(struct segment *) open; /* set by the committer */
 	_Atomic bool poisoned;
-	_Atomic uint64_t good, bad, groups, unsaved;
+	_Atomic bool recheck_now, segment_returned;
+	_Atomic uint64_t good, bad, unread, reinstated, groups, unsaved;
 	_Atomic uint64_t shared;       /* open descriptors from chunkstore_share() */
 	struct chunkstore_stats found; /* by recovery */
 };
@@ -77,6 +86,19 @@ uint64_t chunkstore_segment_size(const struct chunkstore *s, uint64_t record);
 int chunkstore_free_space(struct chunkstore *s, uint64_t *bytes) MUST_CHECK;
 /* May PUTs begin a segment of this size, with so many free bytes on the disk? */
 bool chunkstore_has_space(const struct chunkstore *s, uint64_t size, uint64_t free_bytes);
+
+/* suspect.c */
+/* The entry that records that recovery could not read all of a segment. */
+struct index_entry unread_marker(uint64_t segment);
+bool is_unread_marker(const struct index_entry *e);
+
+/* probe.c */
+struct disk_test disk_test(struct disk *d);
+/* True if the failure of a read says nothing about the data that it was for. */
+bool disk_fails_reads(struct disk *d);
+
+/* read.c: the first (fill 0) or last (fill 0xff) key of a partition. */
+struct chunk_key partition_edge(uint32_t partition, unsigned char fill);
 
 /* recover.c */
 int chunkstore_recover(struct chunkstore *s, struct index_base *base,

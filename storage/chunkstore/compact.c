@@ -14,7 +14,8 @@
  * full it is, until every PUT that they hide is gone.
  *
  * Never removed: the open segment; the newest one, so that segment numbers are not reused; a
- * segment whose superblock names a cut, as long as the segment with the cut exists.
+ * segment whose superblock names a cut, as long as the segment with the cut exists; a segment
+ * with a suspect copy (suspect.c).
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -77,7 +78,7 @@ static bool may_go(const struct chunkstore *s, const struct segment *segment)
 {
 	uint64_t cut = segment->super.cut.segment;
 
-	return !segment->retired && segment != s->open &&
+	return !segment->retired && segment != s->open && segment->suspects == 0 &&
 	       segment != s->segments.all[s->segments.count - 1] &&
 	       (cut == 0 || !segment_exists(s, cut));
 }
@@ -399,7 +400,11 @@ static int retire(struct compaction *c)
 	int rc;
 
 	failpoint(FP_COMPACT_COPIED);
-	rc = c->victim->live == 0 ? chunkstore_checkpoint(c->s) : -EAGAIN;
+	if (c->victim->live > 0)
+		return -EAGAIN;
+	if (c->victim->suspects > 0) /* read second: see chunkstore_apply() */
+		return 0;
+	rc = chunkstore_checkpoint(c->s);
 	failpoint(FP_COMPACT_RETIRED);
 	if (rc == 0)
 		segment_table_retire(&c->s->segments, c->victim);

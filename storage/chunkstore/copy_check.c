@@ -13,16 +13,16 @@
 
 #define PAGE_ENTRIES 512
 
-/* The record at this position must be this copy, with correct CRCs and SHA-256. */
-static const unsigned char *check_once(struct cursor *c, const struct index_entry *e)
+const unsigned char *chunkstore_intact_payload(const struct segment *segment,
+					       const struct index_entry *e,
+					       const unsigned char *head)
 {
-	const unsigned char *head = cursor_bytes(c, e->position.offset, record_size(e->len));
 	uint32_t written[CHUNK_BLOCKS_MAX], crcs[CHUNK_BLOCKS_MAX];
 	unsigned char digest[SHA256_BYTES];
 	struct iovec part;
 	struct record r;
 
-	if (!head || record_decode(head, c->segment->super.salt, &e->position, &r) < 0 ||
+	if (!head || record_decode(head, segment->super.salt, &e->position, &r) < 0 ||
 	    r.type != RECORD_PUT || r.len != e->len || !chunk_key_equal(&r.key, &e->key) ||
 	    record_crcs(head, r.len, written) < 0)
 		return NULL;
@@ -34,27 +34,15 @@ static const unsigned char *check_once(struct cursor *c, const struct index_entr
 	return memcmp(digest, e->key.digest, SHA256_BYTES) == 0 ? part.iov_base : NULL;
 }
 
-/* Does the disk answer at all? */
-static int disk_answers(struct disk_file *file)
+static const unsigned char *check_once(struct cursor *c, const struct index_entry *e)
 {
-	const struct disk_ops *ops = file->disk->ops;
-	unsigned char *page;
-	int rc;
-
-	if (posix_memalign((void **)&page, LOG_PAGE, LOG_PAGE) != 0)
-		fatal("out of memory");
-	rc = ops->read_medium(file, page, LOG_PAGE, 0);
-	if (rc < 0)
-		rc = ops->read_medium(file, page, LOG_PAGE, LOG_PAGE);
-	free(page);
-	return rc;
+	return chunkstore_intact_payload(
+		c->segment, e, cursor_bytes(c, e->position.offset, record_size(e->len)));
 }
 
 int chunkstore_verify_copy(struct cursor *c, const struct index_entry *e,
 			   const unsigned char **bytes)
 {
-	int rc;
-
 	*bytes = check_once(c, e);
 	if (*bytes)
 		return 0;
@@ -63,14 +51,13 @@ int chunkstore_verify_copy(struct cursor *c, const struct index_entry *e,
 	if (*bytes)
 		return 0;
 	/* If the whole disk is gone, its copies must not be called bad. */
-	rc = c->file ? disk_answers(c->file) : 0;
-	return rc < 0 ? rc : ERR_CORRUPT;
+	return disk_fails_reads(c->segment->disk) ? -EIO : ERR_CORRUPT;
 }
 
 void chunkstore_report_bad(struct chunkstore *s, const struct maintenance_hooks *c,
 			   const struct index_entry *e, struct maintenance_report *out)
 {
-	log_warn("corrupt replica removed from the index",
+	log_warn("a replica failed its integrity check and is suspect",
 		 "gen=%llu segment=%llu offset=%llu bytes=%u", (unsigned long long)e->key.gen,
 		 (unsigned long long)e->position.segment,
 		 (unsigned long long)e->position.offset, e->len);

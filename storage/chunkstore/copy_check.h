@@ -4,6 +4,11 @@
 #include "storage/chunkstore/chunkstore_private.h"
 #include "storage/chunkstore/maintenance.h"
 
+/* The payload of the record at `head` (may be NULL) if it is this copy, with correct CRCs and
+ * SHA-256. Otherwise NULL. */
+const unsigned char *chunkstore_intact_payload(const struct segment *segment,
+					       const struct index_entry *e,
+					       const unsigned char *head);
 /* Verify a copy and return its payload, valid until the cursor moves. ERR_CORRUPT: CRCs or
  * SHA-256 were wrong twice in a row. Other errors: the disk does not answer. */
 int chunkstore_verify_copy(struct cursor *c, const struct index_entry *e,

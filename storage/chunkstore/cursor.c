@@ -18,16 +18,20 @@
 
 #define UNREADABLE 0xdb
 
-void segment_read_pages(struct disk_file *f, unsigned char *buf, uint64_t offset, size_t len)
+bool segment_read_pages(struct disk_file *f, unsigned char *buf, uint64_t offset, size_t len)
 {
 	const struct disk_ops *ops = f->disk->ops;
+	bool all = true;
 
 	if (ops->read_medium(f, buf, len, offset) == 0)
-		return;
+		return true;
 	for (size_t at = 0; at < len; at += LOG_PAGE) {
-		if (ops->read_medium(f, buf + at, LOG_PAGE, offset + at) < 0)
+		if (ops->read_medium(f, buf + at, LOG_PAGE, offset + at) < 0) {
 			memset(buf + at, UNREADABLE, LOG_PAGE);
+			all = false;
+		}
 	}
+	return all;
 }
 
 static void cursor_init(struct cursor *c, struct segment *s, uint64_t from, uint64_t to,
@@ -83,7 +87,7 @@ static void slide(struct cursor *c, uint64_t offset, size_t len)
 		if (posix_memalign((void **)&c->bytes, LOG_PAGE, c->capacity) != 0)
 			fatal("out of memory");
 	}
-	segment_read_pages(c->file, c->bytes, c->start, c->len);
+	c->unreadable |= !segment_read_pages(c->file, c->bytes, c->start, c->len);
 	c->read += c->len;
 }
 
@@ -141,7 +145,7 @@ bool cursor_payload_good(struct cursor *c, const struct record *r)
 }
 
 uint64_t segment_walk(struct segment *s, uint64_t from, uint64_t to, segment_visit *visit,
-		      void *arg)
+		      void *arg, bool *unreadable)
 {
 	struct cursor c;
 	struct record r;
@@ -149,8 +153,13 @@ uint64_t segment_walk(struct segment *s, uint64_t from, uint64_t to, segment_vis
 
 	cursor_init(&c, s, from, to, CURSOR_HEADERS);
 	c.file = s->file;
-	while (cursor_next(&c, &r))
-		visit(arg, &r, cursor_payload_good(&c, &r));
+	while (cursor_next(&c, &r)) {
+		bool good = cursor_payload_good(&c, &r);
+
+		if (visit)
+			visit(arg, &r, good);
+	}
+	*unreadable = c.unreadable;
 	end = (c.end + LOG_PAGE - 1) & ~(uint64_t)(LOG_PAGE - 1);
 	free(c.bytes);
 	return end < to ? end : to;

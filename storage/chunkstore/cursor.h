@@ -22,7 +22,8 @@ struct cursor {
 	unsigned char *bytes;
 	uint64_t start;
 	size_t len, capacity, ahead;
-	uint64_t read; /* bytes of the medium so far */
+	uint64_t read;	 /* bytes of the medium so far */
+	bool unreadable; /* some of them could not be read */
 };
 
 /*
@@ -48,10 +49,12 @@ bool cursor_payload_good(struct cursor *c, const struct record *r);
 typedef void segment_visit(void *arg, const struct record *r, bool good);
 
 /*
- * Visit every record between two offsets of s->file. Returns the offset, a multiple of
- * LOG_PAGE, after which everything up to `to` is zeros.
+ * Visit every record between two offsets of s->file; `visit` may be NULL. Returns the offset, a
+ * multiple of LOG_PAGE, after which everything up to `to` is zeros. *unreadable: a page could
+ * not be read, so records may have been missed.
  */
 uint64_t segment_walk(struct segment *s, uint64_t from, uint64_t to, segment_visit *visit,
-		      void *arg);
-/* Read whole pages; what cannot be read is filled with a byte that is in no record. */
-void segment_read_pages(struct disk_file *f, unsigned char *buf, uint64_t offset, size_t len);
+		      void *arg, bool *unreadable);
+/* Read whole pages; what cannot be read is filled with a byte that is in no record. Returns
+ * false in that case. */
+bool segment_read_pages(struct disk_file *f, unsigned char *buf, uint64_t offset, size_t len);

@@ -58,6 +58,12 @@ struct disk_ops {
 	 */
 	int (*detach)(struct disk_file *f);
 
+	/* Writes and syncs a page that holds no data, or reads it from the medium and compares
+	 * it (ERR_CORRUPT). Reading succeeds if the page was never written. */
+	int (*probe)(struct disk *d, bool write);
+	/* Removes the file from the page cache. NULL: the disk has no such cache. */
+	void (*uncache)(struct disk_file *f);
+
 	int (*free_space)(struct disk *d, uint64_t *bytes);
 	/* Small files: replaced as a whole, durable on return. -ENOENT; -EFBIG beyond size. */
 	int (*load)(struct disk *d, const char *name, void *buf, size_t size, size_t *len);

@@ -27,6 +27,7 @@
 
 #define NAME_FORMAT "%016llx.seg"
 #define NAME_SIZE   sizeof("0123456789abcdef.seg")
+#define PROBE_BYTE  'p'
 
 struct posix_disk {
 	struct disk disk;
@@ -299,6 +300,39 @@ static int file_read_medium(struct disk_file *f, void *buf, size_t len, uint64_t
 	return file_read(f, &part, 1, offset);
 }
 
+static void file_uncache(struct disk_file *f)
+{
+	posix_fadvise(file_of(f)->fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+static int disk_probe(struct disk *d, bool write)
+{
+	_Alignas(DISK_PAGE) unsigned char page[DISK_PAGE];
+	int flags = O_CLOEXEC | (write ? O_CREAT | O_WRONLY : O_RDONLY), rc = 0;
+	struct posix_file f = {
+		.fd = openat(disk_of(d)->root, "probe", flags | (write ? 0 : O_DIRECT), 0640)};
+	struct iovec part = {page, sizeof(page)};
+	ssize_t len;
+
+	if (f.fd < 0 && errno == EINVAL) /* the file system has no O_DIRECT */
+		f.fd = openat(disk_of(d)->root, "probe", flags, 0640);
+	if (f.fd < 0)
+		return errno == ENOENT && !write ? 0 : -errno;
+	if (write) {
+		memset(page, PROBE_BYTE, sizeof(page));
+		rc = transfer_all(&f.file, pwritev, &part, 1, 0) ?: file_sync(&f.file);
+	} else {
+		file_uncache(&f.file);
+		len = preadv(f.fd, &part, 1, 0);
+		if (len < 0)
+			rc = -errno;
+		for (ssize_t i = 0; i < len && rc == 0; i++)
+			rc = page[i] == PROBE_BYTE ? 0 : ERR_CORRUPT;
+	}
+	close(f.fd);
+	return rc;
+}
+
 static int file_detach(struct disk_file *f)
 {
 	int fd = file_of(f)->fd;
@@ -313,7 +347,8 @@ static int disk_free_space(struct disk *d, uint64_t *bytes)
 
 	if (fstatvfs(disk_of(d)->root, &st) < 0)
 		return -errno;
-	*bytes = (uint64_t)st.f_bavail * st.f_frsize;
+	/* A segment also needs an inode. File systems without a limit report none at all. */
+	*bytes = st.f_files > 0 && st.f_favail == 0 ? 0 : (uint64_t)st.f_bavail * st.f_frsize;
 	return 0;
 }
 
@@ -406,6 +441,8 @@ static const struct disk_ops posix_ops = {
 	.read = file_read,
 	.read_medium = file_read_medium,
 	.detach = file_detach,
+	.probe = disk_probe,
+	.uncache = file_uncache,
 	.free_space = disk_free_space,
 	.load = disk_load,
 	.save = disk_save,

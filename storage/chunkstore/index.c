@@ -18,6 +18,7 @@ struct index {
 	struct index_base *base;
 	struct watermark mark;
 	struct watermark saved; /* last one written; used by the checkpoint only */
+	_Atomic bool damaged;
 };
 
 static const struct chunk_key key_first;
@@ -61,12 +62,25 @@ static const struct index_entry *find_locked(struct index *ix, const struct chun
 	return e || !ix->frozen ? e : memtable_find(ix->frozen, key);
 }
 
-static int lookup_locked(struct index *ix, const struct chunk_key *key, struct index_entry *out)
+/* Passes on a result of the base, and remembers damage. */
+static int from_base(struct index *ix, int rc)
+{
+	if (rc == ERR_CORRUPT)
+		ix->damaged = true;
+	return rc;
+}
+
+bool index_damaged(const struct index *ix)
+{
+	return ix->damaged;
+}
+
+int index_get_locked(struct index *ix, const struct chunk_key *key, struct index_entry *out)
 {
 	const struct index_entry *e = find_locked(ix, key);
 
 	if (!e)
-		return ix->base->ops->get(ix->base, key, out);
+		return from_base(ix, ix->base->ops->get(ix->base, key, out));
 	*out = *e;
 	return e->state == INDEX_GONE ? ERR_NOT_FOUND : 0;
 }
@@ -86,7 +100,7 @@ int index_get(struct index *ix, const struct chunk_key *key, struct index_entry 
 		*out = *e;
 	pthread_rwlock_unlock(&ix->lock);
 	if (!e)
-		return ix->base->ops->get(ix->base, key, out);
+		return from_base(ix, ix->base->ops->get(ix->base, key, out));
 	return out->state == INDEX_GONE ? ERR_NOT_FOUND : 0;
 }
 
@@ -124,7 +138,7 @@ static int list_page(struct index *ix, const struct chunk_key *from, const struc
 	int rc;
 
 	pthread_rwlock_rdlock(&ix->lock);
-	rc = ix->base->ops->list(ix->base, from, to, page, max, &n);
+	rc = from_base(ix, ix->base->ops->list(ix->base, from, to, page, max, &n));
 	if (rc < 0) {
 		free(page);
 		goto out;
@@ -173,7 +187,7 @@ void index_begin(struct index *ix)
 
 bool index_set(struct index *ix, const struct index_entry *e, struct index_entry *old)
 {
-	bool had = lookup_locked(ix, &e->key, old) == 0;
+	bool had = index_get_locked(ix, &e->key, old) == 0;
 
 	memtable_set(ix->active, e);
 	return had;
@@ -181,24 +195,16 @@ bool index_set(struct index *ix, const struct index_entry *e, struct index_entry
 
 void index_end(struct index *ix, const struct watermark *mark)
 {
-	ix->mark = *mark;
+	if (mark)
+		ix->mark = *mark;
 	pthread_rwlock_unlock(&ix->lock);
 }
 
-bool index_mark_bad(struct index *ix, const struct chunk_key *key,
-		    const struct log_position *position, struct index_entry *out)
+void index_discard(struct index *ix)
 {
-	bool same;
-
-	pthread_rwlock_wrlock(&ix->lock);
-	same = lookup_locked(ix, key, out) == 0 && out->state == INDEX_GOOD &&
-	       log_position_equal(&out->position, position);
-	if (same) {
-		out->state = INDEX_BAD;
-		memtable_set(ix->active, out);
-	}
-	pthread_rwlock_unlock(&ix->lock);
-	return same;
+	memtable_free(ix->active);
+	ix->active = memtable_new();
+	ix->damaged = false;
 }
 
 /* A checkpoint failed: put frozen entries back, unless there is a newer one. */
@@ -232,7 +238,7 @@ int index_checkpoint(struct index *ix, struct watermark *done)
 	all = memtable_range(ix->frozen, &key_first, &key_last, &count);
 	rc = 0;
 	if (count > 0 || !log_position_equal(&done->position, &ix->saved.position))
-		rc = ix->base->ops->apply(ix->base, all, count, done);
+		rc = from_base(ix, ix->base->ops->apply(ix->base, all, count, done));
 	if (rc == 0)
 		ix->saved = *done;
 	free(all);

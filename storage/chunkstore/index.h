@@ -5,8 +5,9 @@
  *   frozen  memory  memtable that a running checkpoint writes
  *   base    disk    everything up to the watermark; only checkpoints write it
  *
- * A lookup uses the first of the three that has the key. Any thread may look up; only the
- * committer calls index_begin() … index_end(), only the checkpoint thread index_checkpoint().
+ * A lookup uses the first of the three that has the key. Any thread may look up or change
+ * entries; only the committer advances the watermark, and only the checkpoint thread calls
+ * index_checkpoint().
  *
  * To store the index elsewhere than in LMDB, implement struct index_base_ops and open it in
  * chunkstore_open_dir().
@@ -38,8 +39,6 @@ struct index_base_ops {
 	/* All of it or nothing, durable on return. Entries are in key order; GONE deletes. */
 	int (*apply)(struct index_base *b, const struct index_entry *entries, size_t count,
 		     const struct watermark *mark);
-	/* Called once the base was read completely, or created anew, without crashing. */
-	void (*trust)(struct index_base *b);
 	void (*free)(struct index_base *b);
 };
 
@@ -47,11 +46,8 @@ struct index_base {
 	const struct index_base_ops *ops;
 };
 
-/*
- * The base in LMDB, in folder `dir`, created if absent. If the process died twice in a row
- * between opening and trust(), the base is deleted and created anew.
- */
-int index_lmdb_open(const char *dir, struct index_base **out) MUST_CHECK;
+/* The base in LMDB, in folder `dir`, created if absent. `rebuild` deletes it unread. */
+int index_lmdb_open(const char *dir, bool rebuild, struct index_base **out) MUST_CHECK;
 
 struct index;
 
@@ -67,14 +63,18 @@ int index_list(struct index *ix, const struct chunk_key *from, const struct chun
 	       struct index_entry *out, size_t max, size_t *count) MUST_CHECK;
 
 /* A set of changes that a checkpoint includes as a whole; `mark` is the end of the log after
- * them. */
+ * them, or NULL if they are not in the log. */
 void index_begin(struct index *ix);
+/* index_get() between index_begin() and index_end(). */
+int index_get_locked(struct index *ix, const struct chunk_key *key,
+		     struct index_entry *out) MUST_CHECK;
 /* True, and *old: the key had an entry (GOOD or BAD). */
 bool index_set(struct index *ix, const struct index_entry *e, struct index_entry *old);
 void index_end(struct index *ix, const struct watermark *mark);
-/* Change GOOD to BAD if the entry still has this position; true if it did. Any thread. */
-bool index_mark_bad(struct index *ix, const struct chunk_key *key,
-		    const struct log_position *position, struct index_entry *out);
+/* Discards the changes since the last checkpoint. No other thread may use the index. */
+void index_discard(struct index *ix);
+/* True once the base has reported that it is damaged. */
+bool index_damaged(const struct index *ix);
 
 /* Write all changes up to the last index_end() to the base; `*done` is that watermark. */
 int index_checkpoint(struct index *ix, struct watermark *done) MUST_CHECK;

@@ -6,10 +6,8 @@
  * its pages, so an entry may be wrong. That is harmless: every record is checked against the
  * key that it is read for. An environment that cannot be opened is deleted and created anew.
  *
- * Damaged pages can also crash LMDB. So each start appends a byte to the file "opening" and
- * removes the file once every page has been used: all entries were read and one commit
- * succeeded. Two bytes in the file mean that two starts died in this short time, and the index
- * is deleted. (One death may have been a kill -9.)
+ * Damaged or unreadable pages can also crash LMDB, which maps its file. The daemon's signal
+ * handler recognizes such a crash by chunkstore_in_index().
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,12 +27,10 @@
 #define MAP_SIZE    ((size_t)64 << 30) /* address space, not memory: ~118 bytes an entry */
 #define READERS_MAX 1024
 #define KEY_SIZE    (CHUNK_DIGEST_SIZE + 8)
-#define DEATHS_MAX  2
 
 struct lmdb_base {
 	struct index_base base;
 	char *dir;
-	char *opening; /* path of the file */
 	MDB_env *env;
 	MDB_dbi chunks, meta;
 };
@@ -52,6 +48,23 @@ struct stored_meta {
 };
 
 static char mark_key[] = {'m', 'a', 'r', 'k'};
+
+static _Thread_local volatile bool in_lmdb;
+
+static void leave_lmdb(const bool *before)
+{
+	in_lmdb = *before;
+}
+
+/* Marks the rest of the function for chunkstore_in_index(). */
+#define USES_LMDB                                                                \
+	__attribute__((cleanup(leave_lmdb), unused)) bool was_in_lmdb = in_lmdb; \
+	in_lmdb = true
+
+bool chunkstore_in_index(void)
+{
+	return in_lmdb;
+}
 
 static struct lmdb_base *lmdb_of(struct index_base *b)
 {
@@ -98,6 +111,7 @@ static int entry_decode(const MDB_val *key, const MDB_val *value, struct index_e
 static int base_get(struct index_base *base, const struct chunk_key *key,
 		    struct index_entry *out)
 {
+	USES_LMDB;
 	struct lmdb_base *b = lmdb_of(base);
 	unsigned char bytes[KEY_SIZE];
 	MDB_val k = {KEY_SIZE, bytes}, v;
@@ -118,6 +132,7 @@ static int base_list(struct index_base *base, const struct chunk_key *from,
 		     const struct chunk_key *to, struct index_entry *out, size_t max,
 		     size_t *count)
 {
+	USES_LMDB;
 	struct lmdb_base *b = lmdb_of(base);
 	unsigned char bytes[KEY_SIZE];
 	MDB_val k = {KEY_SIZE, bytes}, v;
@@ -135,12 +150,14 @@ static int base_list(struct index_base *base, const struct chunk_key *from,
 		while (rc == 0 && *count < max) {
 			struct index_entry e;
 
-			/* One bad entry must not hide the others. */
-			if (entry_decode(&k, &v, &e) == 0) {
-				if (chunk_key_compare(&e.key, to) > 0)
-					break;
-				out[(*count)++] = e;
+			/* Compaction would take the record of a skipped entry for dead. */
+			if (entry_decode(&k, &v, &e) < 0) {
+				rc = MDB_CORRUPTED;
+				break;
 			}
+			if (chunk_key_compare(&e.key, to) > 0)
+				break;
+			out[(*count)++] = e;
 			rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
 		}
 		mdb_cursor_close(cursor);
@@ -178,6 +195,7 @@ static int meta_get(struct lmdb_base *b, MDB_txn *txn, struct stored_meta *out)
 static int base_load(struct index_base *base, const unsigned char node[CHUNKSTORE_UUID_SIZE],
 		     struct watermark *out)
 {
+	USES_LMDB;
 	struct lmdb_base *b = lmdb_of(base);
 	struct stored_meta m;
 	MDB_txn *txn;
@@ -200,6 +218,7 @@ static int base_load(struct index_base *base, const unsigned char node[CHUNKSTOR
 static int base_apply(struct index_base *base, const struct index_entry *entries, size_t count,
 		      const struct watermark *mark)
 {
+	USES_LMDB;
 	struct lmdb_base *b = lmdb_of(base);
 	struct stored_meta m;
 	MDB_txn *txn;
@@ -258,7 +277,8 @@ static int open_tables(struct lmdb_base *b)
 /* An LMDB code; 0: b->env is open. */
 static int env_open(struct lmdb_base *b)
 {
-	int rc = mdb_env_create(&b->env);
+	USES_LMDB;
+	int rc = mdb_env_create(&b->env), fd;
 
 	if (rc != 0)
 		fatal("mdb_env_create: %s", mdb_strerror(rc));
@@ -268,6 +288,9 @@ static int env_open(struct lmdb_base *b)
 	rc = mdb_env_open(b->env, b->dir, MDB_NOTLS | MDB_NORDAHEAD, 0640);
 	if (rc == 0)
 		rc = open_tables(b);
+	/* LMDB leaves its data file open across execve(). */
+	if (rc == 0 && mdb_env_get_fd(b->env, &fd) == 0)
+		(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 	if (rc != 0) {
 		mdb_env_close(b->env);
 		b->env = NULL;
@@ -315,49 +338,12 @@ static int base_reset(struct index_base *base, const unsigned char node[CHUNKSTO
 	return error_of(mdb_txn_commit(txn));
 }
 
-/* Record this start; returns how many starts before it have died. */
-static off_t note_opening(const struct lmdb_base *b)
-{
-	int fd = open(b->opening, O_CREAT | O_WRONLY | O_APPEND | O_CLOEXEC, 0640);
-	struct stat st = {0};
-
-	if (fd < 0)
-		return 0;
-	if (fstat(fd, &st) < 0 || write(fd, "x", 1) < 0)
-		log_warn("cannot record this attempt to open the index", "reason=\"%s\"",
-			 err_text(-errno));
-	close(fd);
-	return st.st_size;
-}
-
-/* Only a commit reads the free pages, so make one. */
-static void base_trust(struct index_base *base)
-{
-	struct lmdb_base *b = lmdb_of(base);
-	struct stored_meta m;
-	MDB_txn *txn;
-	int rc = mdb_txn_begin(b->env, NULL, 0, &txn);
-
-	if (rc == 0) {
-		rc = meta_get(b, txn, &m) == 0 ? meta_put(b, txn, &m) : MDB_NOTFOUND;
-		if (rc == 0)
-			rc = mdb_txn_commit(txn);
-		else
-			mdb_txn_abort(txn);
-	}
-	if (rc != 0)
-		log_warn("cannot write the index", "reason=\"%s\"", mdb_strerror(rc));
-	unlink(b->opening);
-}
-
 static void base_free(struct index_base *base)
 {
 	struct lmdb_base *b = lmdb_of(base);
 
 	if (b->env)
 		mdb_env_close(b->env);
-	unlink(b->opening);
-	free(b->opening);
 	free(b->dir);
 	free(b);
 }
@@ -368,11 +354,10 @@ static const struct index_base_ops lmdb_ops = {
 	.get = base_get,
 	.list = base_list,
 	.apply = base_apply,
-	.trust = base_trust,
 	.free = base_free,
 };
 
-int index_lmdb_open(const char *dir, struct index_base **out)
+int index_lmdb_open(const char *dir, bool rebuild, struct index_base **out)
 {
 	struct lmdb_base *b;
 	int rc;
@@ -382,16 +367,7 @@ int index_lmdb_open(const char *dir, struct index_base **out)
 	b = xcalloc(1, sizeof(*b));
 	b->base.ops = &lmdb_ops;
 	b->dir = xstrdup(dir);
-	b->opening = xasprintf("%s/opening", dir);
-	if (note_opening(b) >= DEATHS_MAX) {
-		log_error(
-			"the daemon crashed repeatedly while opening the index; rebuilding the "
-			"index",
-			NULL);
-		rc = env_wipe(b);
-	} else {
-		rc = env_open(b);
-	}
+	rc = rebuild ? env_wipe(b) : env_open(b);
 	/* LMDB's own codes are negative: the files exist, but are not a usable index. */
 	if (rc < 0 || rc == EINVAL || rc == EIO) {
 		log_warn("cannot open the index; rebuilding it", "reason=\"%s\"",

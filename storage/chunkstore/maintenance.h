@@ -25,8 +25,7 @@ struct maintenance_hooks {
 	/* Called after reading or writing `bytes`: sleeps to keep the rate limit. False:
 	 * stop. */
 	bool (*throttle)(void *arg, uint64_t bytes);
-	/* A copy failed its check and was dropped from the index; it must be repaired from
-	 * another replica. */
+	/* A copy failed its check and has become suspect. */
 	void (*on_bad)(void *arg, const struct chunk_key *key);
 	void *arg;
 };
@@ -49,7 +48,7 @@ struct maintenance_report {
  * that is nearly full also one of which more is. Returns 1: done, there may be more; 0: no
  * victim was found (on a large disk, not every call searches); -ECANCELED: throttle() said
  * stop; -EAGAIN: a copy in it changed meanwhile, try again; other errors: try again later,
- * nothing is lost. A copy that fails its SHA-256 is dropped from the index instead of moved.
+ * nothing is lost. A copy that fails its SHA-256 is not moved, and becomes suspect.
  */
 int chunkstore_compact(struct chunkstore *s, const struct maintenance_hooks *c, unsigned least,
 		       struct maintenance_report *out) MUST_CHECK;
@@ -58,7 +57,14 @@ int chunkstore_compact(struct chunkstore *s, const struct maintenance_hooks *c, 
  * Verify the next piece of the log, at most one segment, if one is due. Every copy is read once
  * in `age_s` seconds, and a new copy for the first time within a quarter of that, at most six
  * hours. `now_s` is the time of day in seconds; the progress is stored on the disk. Results as
- * above. A copy that fails its SHA-256 is dropped from the index.
+ * above. A copy that fails its SHA-256 becomes suspect.
  */
 int chunkstore_scrub(struct chunkstore *s, const struct maintenance_hooks *c, int64_t age_s,
 		     int64_t now_s, struct maintenance_report *out) MUST_CHECK;
+
+/*
+ * Reads suspect copies again from the medium, if that is due, and reinstates those that are
+ * intact. `now_s` is a monotonic time. Results as above.
+ */
+int chunkstore_recheck(struct chunkstore *s, const struct maintenance_hooks *c,
+		       int64_t now_s) MUST_CHECK;

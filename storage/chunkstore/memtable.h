@@ -12,7 +12,7 @@
 
 enum index_state {
 	INDEX_GOOD = 1,
-	INDEX_BAD,  /* failed a check: does not exist for readers, but a DEL must be logged */
+	INDEX_BAD,  /* suspect: hidden from readers, but its bytes are kept; see suspect.c */
 	INDEX_GONE, /* deleted; hides an older entry below */
 };
 

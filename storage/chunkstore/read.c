@@ -153,7 +153,7 @@ int chunkstore_read(struct chunkstore *s, const struct chunk_key *key, bool any_
 		return rc;
 	rc = read_copy(segment, &e, offset, len, buf, out);
 	segment_release(segment);
-	return rc;
+	return rc < 0 && rc != ERR_LIMIT && disk_fails_reads(s->disk) ? ERR_UNAVAILABLE : rc;
 }
 
 static int share_copy(struct segment *segment, const struct index_entry *e,
@@ -217,21 +217,8 @@ bool chunkstore_has(struct chunkstore *s, const struct chunk_key *key, uint32_t 
 	return true;
 }
 
-void chunkstore_drop_bad(struct chunkstore *s, const struct chunk_key *key,
-			 const struct log_position *position)
-{
-	struct index_entry e;
-
-	if (!index_mark_bad(s->index, key, position, &e))
-		return;
-	chunkstore_account(s, &e, +1);
-	e.state = INDEX_GOOD;
-	chunkstore_account(s, &e, -1);
-	chunkstore_sum(s, key, false);
-}
-
-/* The first or last key of a partition: the digest's top bits, then all zeros or all ones. */
-static struct chunk_key partition_edge(uint32_t partition, unsigned char fill)
+/* The digest's top bits, then all zeros or all ones. */
+struct chunk_key partition_edge(uint32_t partition, unsigned char fill)
 {
 	struct chunk_key key;
 
@@ -241,7 +228,7 @@ static struct chunk_key partition_edge(uint32_t partition, unsigned char fill)
 	return key;
 }
 
-int chunkstore_list(struct chunkstore *s, uint32_t first, uint32_t last,
+int chunkstore_list(struct chunkstore *s, uint32_t first, uint32_t last, bool suspects,
 		    const struct chunk_key *after, struct chunkstore_entry *out, size_t max,
 		    size_t *count)
 {
@@ -262,10 +249,11 @@ int chunkstore_list(struct chunkstore *s, uint32_t first, uint32_t last,
 		if (rc < 0)
 			goto out;
 		for (size_t i = 0; i < n; i++) {
-			if (page[i].state != INDEX_GOOD)
-				continue;
-			out[*count].key = page[i].key;
-			out[(*count)++].len = page[i].len;
+			bool suspect = page[i].state != INDEX_GOOD;
+
+			if (!suspect || (suspects && !is_unread_marker(&page[i])))
+				out[(*count)++] = (struct chunkstore_entry){
+					page[i].key, page[i].len, suspect};
 		}
 		if (n > 0)
 			from = page[n - 1].key;
@@ -275,11 +263,13 @@ out:
 	return rc;
 }
 
-void chunkstore_sums(struct chunkstore *s, uint32_t first, uint32_t last,
+void chunkstore_sums(struct chunkstore *s, uint32_t first, uint32_t last, bool suspects,
 		     struct partition_sum *out)
 {
 	assert(first <= last && last < PARTITIONS);
 	pthread_mutex_lock(&s->summing);
 	memcpy(out, &s->sums[first], (last - first + 1) * sizeof(*out));
 	pthread_mutex_unlock(&s->summing);
+	for (uint32_t p = first; suspects && p <= last; p++)
+		out[p - first].count += s->suspects[p];
 }

@@ -10,6 +10,10 @@
  * damaged ones are skipped and stay where they are. A PUT with a valid header and a damaged
  * payload becomes a bad copy, unless there is another copy of the same key. Nothing is appended
  * to these segments any more: the first commit begins a new one.
+ *
+ * A page that cannot be read may hold records that the index never learns of. Its segment gets
+ * an *unread marker* in the index, which protects it from compaction, and each recovery reads
+ * it again until that succeeds.
  */
 #include <stdlib.h>
 
@@ -103,6 +107,9 @@ static int load_identity_and_segments(struct chunkstore *s, const char *name)
 	rc = load_segments(s, &know_node);
 	if (rc < 0 || found == 0)
 		return rc;
+	/* With a new UUID, the unreadable segments would forever belong to another disk. */
+	if (!know_node && s->stray_count > 0)
+		return -EIO;
 	identity_make(s->disk, name, &made);
 	if (know_node)
 		memcpy(made.node, s->identity.node, CHUNKSTORE_UUID_SIZE);
@@ -163,10 +170,12 @@ static int load_base(struct chunkstore *s, struct index_base *base, struct water
 	log_warn("rebuilding the index from the log", "reason=\"%s\"", err_text(rc));
 	*mark = (struct watermark){0};
 	s->found.index_rebuilt = true;
-	s->good = s->bad = s->segments.live = 0;
+	index_discard(s->index);
+	s->good = s->bad = s->unread = s->segments.live = 0;
 	memset(s->sums, 0, sizeof(s->sums));
+	memset(s->suspects, 0, sizeof(s->suspects));
 	for (size_t i = 0; i < s->segments.count; i++)
-		s->segments.all[i]->live = 0;
+		s->segments.all[i]->live = s->segments.all[i]->suspects = 0;
 	return base->ops->reset(base, s->identity.node);
 }
 
@@ -198,6 +207,69 @@ static void on_record(void *arg, const struct record *r, bool good)
 	index_end(s->index, &replay->mark);
 }
 
+static void set_unread(struct chunkstore *s, uint64_t segment, bool unread)
+{
+	struct index_entry marker = unread_marker(segment);
+
+	if (unread)
+		log_error("cannot read all of a segment; keeping it for another attempt",
+			  "segment=%llu", (unsigned long long)segment);
+	else
+		marker.state = INDEX_GONE;
+	index_begin(s->index);
+	chunkstore_apply(s, &marker);
+	index_end(s->index, NULL);
+}
+
+/*
+ * Later records have already been applied, so this only adds copies that are missing. That may
+ * bring back a deleted copy, which a keeper then deletes again.
+ */
+static void on_unread_record(void *arg, const struct record *r, bool good)
+{
+	struct chunkstore *s = arg;
+	struct index_entry e = {r->key, r->position, r->len, INDEX_GOOD};
+
+	if (r->type != RECORD_PUT || !good || chunkstore_has(s, &r->key, NULL))
+		return;
+	index_begin(s->index);
+	chunkstore_apply(s, &e);
+	index_end(s->index, NULL);
+}
+
+/* Reads a segment that an earlier recovery has marked. One that no longer exists is done. */
+static int retry_unread(struct chunkstore *s, uint64_t id)
+{
+	struct segment *segment = segment_table_hold(&s->segments, id);
+	int rc = segment ? s->disk->ops->open(s->disk, id, false, &segment->file, NULL) : 0;
+	bool unread = false;
+
+	if (segment && rc == 0) {
+		segment_walk(segment, SEGMENT_START, segment->end, on_unread_record, s,
+			     &unread);
+		segment_close_file(segment);
+	}
+	if (rc == 0)
+		set_unread(s, id, unread);
+	segment_release(segment);
+	return rc;
+}
+
+static int retry_all_unread(struct chunkstore *s)
+{
+	struct chunk_key first = unread_marker(0).key, last = unread_marker(UINT64_MAX).key;
+	struct index_entry *markers = xcalloc(s->unread + 1, sizeof(*markers));
+	size_t count;
+	int rc = index_list(s->index, &first, &last, markers, s->unread, &count);
+
+	for (size_t i = 0; i < count && rc == 0; i++)
+		rc = retry_unread(s, markers[i].key.gen);
+	free(markers);
+	for (size_t i = 0; i < s->stray_count; i++)
+		set_unread(s, s->strays[i], true);
+	return rc;
+}
+
 /* A segment ends where the superblock of a later one names a cut. */
 static void apply_cuts(struct chunkstore *s)
 {
@@ -215,6 +287,7 @@ static int replay_segment(struct replay *replay, struct segment *segment, uint64
 {
 	struct chunkstore *s = replay->store;
 	uint64_t to = segment->end;
+	bool unread;
 	int rc;
 
 	if (from >= to)
@@ -226,7 +299,9 @@ static int replay_segment(struct replay *replay, struct segment *segment, uint64
 	if (rc < 0)
 		chunkstore_poison(s, "fdatasync in recovery", rc);
 	segment_table_set_end(&s->segments, segment,
-			      segment_walk(segment, from, to, on_record, replay));
+			      segment_walk(segment, from, to, on_record, replay, &unread));
+	if (unread)
+		set_unread(s, segment->super.segment, true);
 	s->found.replayed_bytes += segment->end - from;
 	replay->mark.position = (struct log_position){segment->super.segment, segment->end};
 	index_begin(s->index);
@@ -248,12 +323,14 @@ int chunkstore_recover(struct chunkstore *s, struct index_base *base, const char
 	rc = load_base(s, base, &replay.mark);
 	if (rc < 0)
 		return rc;
-	base->ops->trust(base);
 	index_begin(s->index);
 	index_end(s->index, &replay.mark);
 	if (s->next_segment <= replay.mark.position.segment)
 		s->next_segment = replay.mark.position.segment + 1;
 	apply_cuts(s);
+	rc = retry_all_unread(s);
+	if (rc < 0)
+		return rc;
 	failpoint(FP_RECOVER_OPENED);
 	for (size_t i = 0; i < s->segments.count; i++) {
 		struct segment *segment = s->segments.all[i];

@@ -81,13 +81,6 @@ void segment_release(struct segment *s)
 	free(s);
 }
 
-static void visit_nothing(void *arg, const struct record *r, bool good)
-{
-	(void)arg;
-	(void)r;
-	(void)good;
-}
-
 /* One of the two copies of the superblock. */
 static int read_superblock(struct segment *s, uint64_t id)
 {
@@ -118,6 +111,7 @@ int segment_open(struct disk *d, uint64_t id, struct segment **out)
 {
 	struct segment *s = xcalloc(1, sizeof(*s));
 	uint64_t size;
+	bool unreadable;
 	int rc = d->ops->open(d, id, false, &s->file, &size);
 
 	if (rc < 0) {
@@ -132,7 +126,7 @@ int segment_open(struct disk *d, uint64_t id, struct segment **out)
 	/* Was it being created when the power failed, or has it lost both superblocks? */
 	if (rc == ERR_CORRUPT &&
 	    (s->size <= SEGMENT_START ||
-	     segment_walk(s, SEGMENT_START, s->size, visit_nothing, NULL) == SEGMENT_START))
+	     segment_walk(s, SEGMENT_START, s->size, NULL, NULL, &unreadable) == SEGMENT_START))
 		rc = ERR_NOT_FOUND;
 	segment_close_file(s);
 	if (rc < 0)

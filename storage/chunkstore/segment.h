@@ -29,6 +29,8 @@ struct segment {
 	_Atomic uint64_t end;
 	/* Bytes of records that the index points at. The rest up to the end is dead. */
 	_Atomic uint64_t live;
+	/* Its suspect entries in the index. While there are any, it is not compacted. */
+	_Atomic uint64_t suspects;
 	/* Bytes of DEL records; SEGMENT_UNKNOWN until they are counted. */
 	_Atomic uint64_t deletes;
 	/* Of compaction's batches since startup. Another compaction would not free it. */

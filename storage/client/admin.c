@@ -93,6 +93,7 @@ int await_store_list(struct store_client *c, uint16_t node, int64_t epoch, unsig
 	q.rpc.req.list.partition = first;
 	q.rpc.req.list.partitions = count;
 	q.rpc.req.list.limit = limit;
+	q.rpc.req.list.suspects = true;
 	if (after != NULL)
 		q.rpc.req.list.after = *after;
 	rc = await_answer(c, node, &q, timeout_ms);
@@ -114,6 +115,7 @@ int await_store_sums(struct store_client *c, uint16_t node, int64_t epoch, unsig
 	q.rpc.req.list.partitions = count;
 	q.rpc.req.list.limit = 1; /* an older daemon answers with pairs */
 	q.rpc.req.list.sums = true;
+	q.rpc.req.list.suspects = true;
 	return await_answer(c, node, &q, timeout_ms);
 }
 

@@ -24,7 +24,7 @@ struct store_listing {
 
 /*
  * Up to `limit` (≤ WIRE_PAIRS_MAX) pairs of `count` partitions from `first` on; after NULL:
- * from the beginning.
+ * from the beginning. The pairs include suspect copies.
  */
 int await_store_list(struct store_client *c, uint16_t node, int64_t epoch, unsigned first,
 		     unsigned count, const struct wire_pair *after, unsigned limit,
@@ -60,6 +60,6 @@ int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
 		      const struct wire_pair *chunk, unsigned count, int64_t timeout_ms,
 		      int rc[STORE_PULLS_MAX]) MUST_CHECK;
 
-/* `node` checks its copy against the SHA-256 and drops it from its index when it is bad. */
+/* `node` checks its copy against the SHA-256 and marks it as suspect when it is bad. */
 int await_store_verify(struct store_client *c, uint16_t node, const struct wire_pair *chunk,
 		       int64_t timeout_ms, bool *dropped) MUST_CHECK;

@@ -179,6 +179,8 @@ static void fill(struct server *s, struct wire_announce *out)
 	out->used = s->stats.live_bytes;
 	out->free = s->stats.available_bytes;
 	out->bad = s->stats.bad_chunks;
+	out->reinstated = s->stats.reinstated;
+	memcpy(out->disk_error, s->health.error, sizeof(out->disk_error));
 	out->pg_position = s->pg_position;
 	out->fenced = true;
 	out->slow_us = client_latency_p95(&s->client_latency, clock_now_ms());

@@ -11,6 +11,7 @@
  * Network and memory are handled by the loop on the main thread. Only the committer, the
  * checkpoint thread, the maintenance thread and the thread pool access the disk.
  */
+#include <limits.h>
 #include <openssl/crypto.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -33,6 +34,7 @@
 #include "storage/daemon/monitoring.h"
 #include "storage/daemon/peers.h"
 #include "storage/daemon/read_port.h"
+#include "storage/daemon/restart.h"
 #include "storage/daemon/server.h"
 #include "storage/daemon/threads/checkpointer.h"
 #include "storage/daemon/threads/database_reserve.h"
@@ -42,6 +44,7 @@
 #define CHECKPOINT_BYTES (64u << 20)
 #define DRAIN_MS	 5000
 #define DRAIN_TICK_MS	 50
+#define REOPEN_MS	 5000
 
 static const char usage[] =
 	"usage: packhouse-storage [--config FILE] [--key=value]…\n"
@@ -51,7 +54,10 @@ static const char usage[] =
 
 struct daemon {
 	struct server server;
-	bool failed; /* the start failed */
+	bool failed;   /* the start failed */
+	bool restarts; /* it is stopping in order to restart itself */
+	bool index_failed;
+	char path[PATH_MAX]; /* of the disk, without symbolic links */
 	struct maintenance_thread *maintenance;
 	struct announcer *announcer;
 	struct local_reads *local_reads;
@@ -62,6 +68,7 @@ struct daemon {
 
 /* Written by a thread of the pool; nobody else reads it before that is done. */
 struct opening {
+	char *path;
 	struct chunkstore *store;
 	int rc;
 };
@@ -88,25 +95,45 @@ static void open_store(void *arg)
 		.capacity = (uint64_t)settings()->storage_capacity,
 		.checkpoint_bytes = CHECKPOINT_BYTES,
 		.shared_max = open_segments_max(),
+		.rebuild_index = restart_rebuilds_index(),
 	};
 
+	if (options.rebuild_index)
+		log_error("the index has failed twice; rebuilding it from the log", NULL);
 	o->rc = chunkstore_open_dir(settings()->storage_dir, &options, &o->store);
 	if (o->rc == 0)
 		database_reserve_update(o->store);
+	if (realpath(settings()->storage_dir, o->path) == NULL)
+		snprintf(o->path, PATH_MAX, "%s", settings()->storage_dir);
 }
 
-static int await_store(struct server *s)
+/* Nobody would start the daemon again after its own restart, so it then waits for the disk. */
+static int await_opening(struct server *s, struct opening *o)
 {
-	struct opening o = {.rc = 0};
+	/* The pause also slows down a crash loop. */
+	int rc = restart_count() > 2 ? await_sleep(REOPEN_MS) : 0;
+
+	while (rc == 0) {
+		await_work(s->threads, "disk recovery", open_store, o);
+		if (o->rc == 0)
+			break;
+		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
+			  settings()->storage_dir, err_text(o->rc));
+		rc = restart_is_automatic() ? await_sleep(REOPEN_MS) : o->rc;
+	}
+	return rc;
+}
+
+static int await_store(struct daemon *d)
+{
+	struct server *s = &d->server;
+	struct opening o = {.path = d->path};
 	struct chunkstore_identity identity;
 	struct pg_position pg_position;
+	int rc = await_opening(s, &o);
 
-	await_work(s->threads, "disk recovery", open_store, &o);
-	if (o.rc < 0) {
-		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
-			  settings()->storage_dir, err_text(o.rc));
-		return o.rc;
-	}
+	if (rc < 0)
+		return rc;
 	s->store = o.store;
 	chunkstore_identity(s->store, &identity);
 	chunkstore_stats(s->store, &s->stats);
@@ -126,11 +153,30 @@ static int await_store(struct server *s)
 	return 0;
 }
 
-static void on_stats(void *arg, const struct chunkstore_stats *stats)
+static void begin_stop(struct daemon *d)
 {
-	struct daemon *d = arg;
+	log_info("stopping", "jobs=%zu", d->server.jobs);
+	server_drain(&d->server);
+	d->drain_until_ms = clock_now_ms() + DRAIN_MS;
+	timer_start(&d->drain, DRAIN_TICK_MS);
+}
 
-	d->server.stats = *stats;
+static void on_stats(void *arg, const struct disk_report *report)
+{
+	static const char *const reasons[] = {
+		[CHUNKSTORE_SYNC_FAILED] = "the disk works again after a failed sync",
+		[CHUNKSTORE_INDEX_DAMAGED] = "the index is damaged",
+		[CHUNKSTORE_SEGMENT_RETURNED] = "a segment has become readable"};
+	struct daemon *d = arg;
+	struct server *s = &d->server;
+
+	s->stats = report->stats;
+	if (s->draining || !disk_health_update(&s->health, report))
+		return;
+	log_warn("restarting the daemon", "why=\"%s\"", reasons[chunkstore_fault(s->store)]);
+	d->restarts = true;
+	d->index_failed = chunkstore_fault(s->store) == CHUNKSTORE_INDEX_DAMAGED;
+	begin_stop(d);
 }
 
 static int start(struct daemon *d)
@@ -141,6 +187,7 @@ static int start(struct daemon *d)
 	log_limit_start();
 	s->peers = peers_new(s->loop, s->pool);
 	s->committer = committer_new(s->loop, s->store);
+	disk_health_start(&s->health, s->loop, d->path, s->store, s->committer);
 	s->checkpointer = checkpointer_new(s->loop, s->store, on_stats, d);
 	d->maintenance = maintenance_thread_new(s->store, s->committer);
 	rc = keyring_open(s);
@@ -177,12 +224,9 @@ static void on_stop_signal(void *arg)
 {
 	struct daemon *d = arg;
 
-	if (d->server.draining)
-		return;
-	log_info("stopping", "jobs=%zu", d->server.jobs);
-	server_drain(&d->server);
-	d->drain_until_ms = clock_now_ms() + DRAIN_MS;
-	timer_start(&d->drain, DRAIN_TICK_MS);
+	d->restarts = false;
+	if (!d->server.draining)
+		begin_stop(d);
 }
 
 /* All threads end before the store is closed, first those that submit to the committer. */
@@ -191,6 +235,7 @@ static int stop(struct daemon *d)
 	struct server *s = &d->server;
 	int rc;
 
+	disk_health_stop(&s->health);
 	thread_pool_free(s->threads);
 	maintenance_thread_free(d->maintenance);
 	committer_free(s->committer);
@@ -225,7 +270,7 @@ static int stop(struct daemon *d)
 static int await_start(struct daemon *d)
 {
 	struct server *s = &d->server;
-	int rc = await_store(s);
+	int rc = await_store(d);
 
 	if (rc == 0)
 		rc = start(d);
@@ -261,6 +306,7 @@ int main(int argc, char **argv)
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	/* malloc_trim() would not release the end of a second arena, which holds the chunks. */
 	process_tune_malloc(1);
+	restart_setup(argv);
 	settings_load(argc, argv, BY_STORAGE, usage, storage_check_settings);
 	process_log_open(settings()->storage_name);
 	signal(SIGPIPE, SIG_IGN);
@@ -276,5 +322,10 @@ int main(int argc, char **argv)
 	    task_spawn(s->loop, "start", NULL, start_main, &d) == NULL)
 		return 1;
 	loop_run(s->loop);
-	return d.failed ? 1 : stop(&d);
+	if (d.failed || !d.restarts)
+		return d.failed ? 1 : stop(&d);
+	process_begin(); /* the loop no longer handles SIGTERM */
+	stop(&d);
+	restart_now(d.index_failed);
+	return 1;
 }

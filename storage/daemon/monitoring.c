@@ -36,8 +36,8 @@ static bool ready(void *arg, FILE *why)
 		fprintf(why, "the disk has not joined a cluster yet\n");
 	else if (!s->announced && !serves_fallback(s))
 		fprintf(why, "no keeper has responded yet\n");
-	else if (chunkstore_poisoned(s->store))
-		fprintf(why, "fdatasync failed; check the disk, then restart the daemon\n");
+	else if (s->health.error[0] != '\0')
+		fprintf(why, "%s\n", s->health.error);
 	else
 		return true;
 	return false;
@@ -74,6 +74,9 @@ static void print_metrics(void *arg, FILE *out)
 	metric_set(M_TASKS, (int64_t)task_count());
 	metric_set(M_STORAGE_CHUNKS, (int64_t)stats->chunks);
 	metric_set(M_STORAGE_BAD_CHUNKS, (int64_t)stats->bad_chunks);
+	metric_set(M_STORAGE_REINSTATED, (int64_t)stats->reinstated);
+	metric_set(M_STORAGE_UNREAD, (int64_t)stats->unread_segments);
+	metric_set(M_STORAGE_FAILING, s->health.error[0] != '\0');
 	metric_set(M_STORAGE_LIVE, (int64_t)stats->live_bytes);
 	metric_set(M_STORAGE_DEAD, (int64_t)stats->dead_bytes);
 	metric_set(M_STORAGE_SEGMENTS, (int64_t)stats->segments);

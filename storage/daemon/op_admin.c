@@ -62,10 +62,11 @@ static void run_list(struct work *work)
 	}
 	if (list->sums)
 		chunkstore_sums(j->server->store, list->partition,
-				list->partition + list->partitions - 1, l->sums);
+				list->partition + list->partitions - 1, list->suspects,
+				l->sums);
 	else
 		j->rc = chunkstore_list(j->server->store, list->partition,
-					list->partition + list->partitions - 1,
+					list->partition + list->partitions - 1, list->suspects,
 					chunk_key_equal(&after, &start) ? NULL : &after,
 					l->entries, list->limit, &l->count);
 	failpoint(FP_LIST_READ);
@@ -100,7 +101,8 @@ static void on_listed(struct work *work)
 	packed = arena_alloc(j->arena, l->count * WIRE_PAIR_BYTES + 1);
 	for (size_t i = 0; i < l->count; i++) {
 		struct wire_pair pair = {.gen = l->entries[i].key.gen,
-					 .len = l->entries[i].len};
+					 .len = l->entries[i].len,
+					 .suspect = l->entries[i].suspect};
 
 		memcpy(pair.digest, l->entries[i].key.digest, sizeof(pair.digest));
 		wire_pair_pack(packed, (unsigned)i, &pair);

@@ -2,7 +2,7 @@
  * GET: read one piece of a chunk on a thread of the pool and send it without copying.
  *
  * Memory for the piece is reserved first, in the same queue as reservations for PUTs. A copy
- * that fails its check is dropped from the index at once, so that the next PUT writes it again.
+ * that fails its check becomes suspect at once, so that the next PUT writes it again.
  * Then the read is repeated, because a copy of another generation has the same bytes.
  */
 #include <stdlib.h>

@@ -78,7 +78,7 @@ unsigned server_state(const struct server *s)
 		state |= WIRE_FULL;
 	if (s->stats.reserve_missing)
 		state |= WIRE_NO_RESERVE;
-	if (chunkstore_poisoned(s->store))
+	if (chunkstore_poisoned(s->store) || s->health.unwritable)
 		state |= WIRE_POISONED;
 	return state;
 }
@@ -218,6 +218,9 @@ static const char *refusal(struct server *s, const struct job *j, int *status)
 		return "too busy";
 	if (!server_serves(s))
 		return "the daemon is stopping, or has not joined this cluster";
+	/* A keeper must not rely on replicas that cannot be read. */
+	if (j->req.op == WIRE_LIST && s->health.unreadable)
+		return "the disk is failing";
 	if (o->writes && j->req.epoch < s->epoch) {
 		*status = ERR_STALE_EPOCH;
 		return "the sender's cluster map is out of date";

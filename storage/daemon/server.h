@@ -14,6 +14,7 @@
 #include "proto/base/arena.h"
 #include "proto/wire/wire.h"
 #include "storage/daemon/client_latency.h"
+#include "storage/daemon/disk_health.h"
 #include "storage/daemon/fence.h"
 #include "storage/daemon/reservation.h"
 #include "storage/daemon/threads/committer.h"
@@ -74,6 +75,7 @@ struct server {
 	int64_t fallback_first_ms, fallback_last_ms;
 	int64_t healthy_gateway_ms;    /* when the last ping of a healthy gateway expires */
 	struct chunkstore_stats stats; /* a second old at most */
+	struct disk_health health;
 	size_t jobs;
 	struct client_latency client_latency;
 };

@@ -10,7 +10,8 @@ from harness.whole import assert_mended, number, wait_for, wait_for_gateways
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.restore_window": 0}
+SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.trash_window": 0, "keeper.restore_window": 0,
+            "storage.disk_timeout": "15s"}
 
 
 @pytest.fixture(scope="module")
@@ -29,20 +30,20 @@ def poisoned(cluster, name="storage-2"):
     return cluster.metrics(name)["packhouse_storage_poisoned"] == 1
 
 
-def test_a_failed_sync_ends_writing_until_a_restart(cluster, user):
+def test_a_failed_sync_ends_writing_until_the_daemon_restarts_itself(cluster, user):
     disk = FaultyDisk(cluster, "storage-2")
     with Load(user) as load:
         load.await_more(pushed=3)
         disk.set("sync EIO")
         wait_for("a failed fdatasync did not poison the disk", lambda: poisoned(cluster))
+        disk.set("sync EIO", below="")
         load.await_more(pushed=5, pulled=5)
-        disk.set()  # the kernel would say so as well: the next fdatasync succeeds
-        load.await_more(pushed=3, pulled=3)
-        assert poisoned(cluster)
-        wait_for_problem(cluster, "disk_write_failed", "storage-2")
-        assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
-        cluster.kill("storage-2")
-        cluster.up()
+        with load.paced():
+            wait_for_problem(cluster, "disk_write_failed", "storage-2")
+            assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
+            disk.set()
+            wait_for("the daemon did not recover", lambda: cluster.is_ready("storage-2"))
+        assert "the disk works again after a failed sync" in cluster.log("storage-2")
         load.await_more(pushed=3, pulled=3)
     assert load.counts()["refused"] == load.counts()["broken"] == 0
     assert not poisoned(cluster)

@@ -11,7 +11,7 @@ from .run import run
 class FaultyDisk:
     """Starts a daemon with tests/interpose/disk_faults.so, whose source tells the faults."""
 
-    def __init__(self, cluster, name):
+    def __init__(self, cluster, name, flags=()):
         self.folder = cluster.dir / "data" / name
         self.rules = cluster.dir / "run" / f"{name}.faults"
         library = cluster.dir / "bin/disk_faults.so"
@@ -19,7 +19,7 @@ class FaultyDisk:
             shutil.copy(cluster.build_dir / "tests/interpose/disk_faults.so", library)
             library.chmod(0o755)  # the daemon's user may not be able to enter the build folder
         self.set()
-        cluster.restart(name, environment=[f"LD_PRELOAD={library}", f"DISK_FAULTS={self.rules}"])
+        cluster.restart(name, environment=[f"LD_PRELOAD={library}", f"DISK_FAULTS={self.rules}"], flags=flags)
 
     def set(self, *faults, below="segments"):
         """set("write EIO", "sync EIO"): from now on; set(): none."""

@@ -9,6 +9,7 @@
  *	EIO, ENOSPC	nothing is done
  *	torn		half of the bytes are written, EIO is said
  *	short		half of the bytes are moved, and just so many are said: no error
+ *	hang		the call waits until the line is removed
  *
  * The file is looked at in each call, so that a test changes it while the program runs; it
  * must be replaced whole, by a rename. Thread-safe.
@@ -74,7 +75,7 @@ static int is_below(const char *path, const char *folder)
 }
 
 /* The name of the fault that this call meets, in `out`; 0: none. Keeps errno. */
-static int meets(const char *call, int fd, char out[16])
+static int find_fault(const char *call, int fd, char out[16])
 {
 	char rules[4096], path[4096], *save = NULL;
 	int kept = errno, found = 0;
@@ -89,6 +90,16 @@ static int meets(const char *call, int fd, char out[16])
 		}
 	}
 	errno = kept;
+	return found;
+}
+
+/* The same after a hang has ended. */
+static int meets(const char *call, int fd, char out[16])
+{
+	int found;
+
+	while ((found = find_fault(call, fd, out)) && strcmp(out, "hang") == 0)
+		usleep(50000);
 	return found;
 }
 

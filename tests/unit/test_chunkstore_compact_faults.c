@@ -45,10 +45,12 @@ static void bad_records_are_not_moved(void **state)
 	assert_int_equal(h.report.bad, 1);
 	assert_int_equal(h.found_bad, 1);
 	assert_int_equal(h.report.moved, 0);
-	assert_false(scenario_segment_exists(w, 1));
+	assert_true(scenario_segment_exists(w, 1));
 	assert_int_equal(scenario_get(w, FIRST), ERR_NOT_FOUND);
 	assert_int_equal(scenario_stats(w).bad_chunks, 1);
 	scenario_put(w, FIRST);
+	assert_int_equal(scenario_compact(&h, PERCENT), 0);
+	assert_false(scenario_segment_exists(w, 1));
 	assert_int_equal(scenario_get(w, FIRST), 0);
 	assert_int_equal(scenario_stats(w).bad_chunks, 0);
 }
@@ -94,7 +96,7 @@ static void a_copy_with_a_damaged_head_leaves_the_index(void **state)
 	scenario_flip(w, 1, scenario_record(w, 1, 0) + 30);
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
 	assert_int_equal(h.found_bad, 1);
-	assert_false(scenario_segment_exists(w, 1));
+	assert_true(scenario_segment_exists(w, 1));
 	assert_int_equal(scenario_get(w, FIRST), ERR_NOT_FOUND);
 }
 
@@ -102,8 +104,7 @@ static void a_disk_that_does_not_answer_costs_no_copy(void **state)
 {
 	(void)state;
 	scenario_make_victim(w);
-	for (uint64_t at = 0; at < 5 * LOG_PAGE; at += LOG_PAGE)
-		vdisk_bad_page(w->v, 1, at);
+	vdisk_fail_reads(w->v, true);
 	assert_int_equal(scenario_compact(&h, PERCENT), -EIO);
 	assert_int_equal(h.found_bad, 0);
 	assert_int_equal(scenario_stats(w).chunks, 1);

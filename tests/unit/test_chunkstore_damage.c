@@ -93,7 +93,8 @@ static void a_payload_full_of_records_is_never_believed(void **state)
 	scenario_flip(w, 1, SEGMENT_START + 20);
 	crash(true);
 	assert_int_equal(scenario_stats(w).chunks, 0);
-	assert_int_equal(chunkstore_list(w->s, 0, PARTITIONS - 1, NULL, listed, 4, &count), 0);
+	assert_int_equal(
+		chunkstore_list(w->s, 0, PARTITIONS - 1, false, NULL, listed, 4, &count), 0);
 	assert_int_equal(count, 0);
 	assert_false(chunkstore_has(w->s, &forged, NULL));
 	free(payload);

@@ -104,13 +104,13 @@ static void a_disk_that_does_not_answer_costs_no_copy(void **state)
 	(void)state;
 	scenario_put(w, FIRST);
 	scenario_put(w, LARGE); /* in segment 2 */
-	for (uint64_t at = 0; at < 8 * LOG_PAGE; at += LOG_PAGE)
-		vdisk_bad_page(w->v, 1, at);
+	vdisk_fail_reads(w->v, true);
 	/* Not even the record can be seen, so the index is asked. */
 	assert_int_equal(scenario_scrub(&h, AGE, START), -EIO);
 	assert_int_equal(h.found_bad, 0);
 	assert_int_equal(scenario_stats(w).chunks, 2);
 	/* The next segment is not made to wait for it. */
+	vdisk_fail_reads(w->v, false);
 	assert_int_equal(scenario_scrub(&h, AGE, START), 1);
 	assert_int_equal(h.report.checked, 1);
 }

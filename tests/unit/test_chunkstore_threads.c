@@ -139,8 +139,8 @@ static void *reader(void *arg)
 		if (rc == 0 && rng_percent(&r, 1))
 			chunkstore_drop_bad(store, &piece.key, &piece.position);
 		if (rng_percent(&r, 5)) {
-			wrong += chunkstore_list(store, 0, PARTITIONS - 1, &key, entries, 50,
-						 &count) != 0;
+			wrong += chunkstore_list(store, 0, PARTITIONS - 1, false, &key, entries,
+						 50, &count) != 0;
 			chunkstore_stats(store, &stats);
 		}
 	}
@@ -220,8 +220,9 @@ static uint64_t listed(void)
 	struct chunkstore_piece piece;
 	size_t count;
 
-	assert_int_equal(chunkstore_list(store, 0, PARTITIONS - 1, NULL, entries, KEYS, &count),
-			 0);
+	assert_int_equal(
+		chunkstore_list(store, 0, PARTITIONS - 1, false, NULL, entries, KEYS, &count),
+		0);
 	for (size_t i = 0; i < count; i++)
 		assert_int_equal(chunkstore_read(store, &entries[i].key, false, 0, CHUNK_MAX,
 						 got, &piece),

@@ -209,6 +209,26 @@ static void garbage_and_what_is_none(void **state)
 	arena_free(s.arena);
 }
 
+static void suspect_replica_is_no_source_and_stays_until_replaced(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s);
+	add_row(&s, 'a', 1);
+	add_copies(&s, 'a', 1);
+	add_copy(&s, 4, 'a', 1);
+	s.copy[0][0].suspect = s.copy[3][0].suspect = true;
+	assert_false(whole(&s));
+	assert_int_equal(s.out.drops, 0);
+	assert_int_equal(s.out.pulls, 1);
+	assert_true(s.out.pull[0].node == 1 && s.out.pull[0].source != 4);
+	s.copy[0][0].suspect = false;
+	assert_false(whole(&s));
+	assert_true(s.out.drops == 1 && s.out.drop[0].node == 4);
+	arena_free(s.arena);
+}
+
 static void extras_go_when_all_members_have_theirs(void **state)
 {
 	struct scene s;
@@ -537,6 +557,7 @@ int main(void)
 			merged_pages_keep_pulls_for_each_target_and_prefer_last_replicas),
 		cmocka_unit_test(a_lost_chunk_is_there_again),
 		cmocka_unit_test(garbage_and_what_is_none),
+		cmocka_unit_test(suspect_replica_is_no_source_and_stays_until_replaced),
 		cmocka_unit_test(extras_go_when_all_members_have_theirs),
 		cmocka_unit_test(spares_keep_their_copies_for_a_while),
 		cmocka_unit_test(a_target_is_full_when_it_has_what_members_have),

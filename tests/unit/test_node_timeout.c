@@ -89,6 +89,20 @@ static void lost_disk_is_marked_out(void **state)
 	end(&s);
 }
 
+static void failing_disk_is_marked_out_unless_others_fail_too(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	begin(&s);
+	s.node[2].disk_error = "/srv/c cannot be read";
+	s.node[2].downtime_ms = HALF_HOUR;
+	assert_int_equal(evaluate(&s), 1);
+	s.node[5].disk_error = "/srv/f does not respond";
+	expect(&s, "too many other disks are also failing or unreachable");
+	end(&s);
+}
+
 /* Two disks of one machine, a quarter of all: both. */
 static void lost_host_is_marked_out(void **state)
 {
@@ -196,6 +210,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lost_disk_is_marked_out),
+		cmocka_unit_test(failing_disk_is_marked_out_unless_others_fail_too),
 		cmocka_unit_test(lost_host_is_marked_out),
 		cmocka_unit_test(two_lost_hosts_are_not_marked_out),
 		cmocka_unit_test(a_dead_rack_moves_nothing),

@@ -109,12 +109,13 @@ static int await_moves_json(struct request *rq, json_t **out, int64_t *lost)
 
 static json_t *node_json(const struct storage_node *n)
 {
-	return json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:i}", "name",
-			 n->name, "uuid", n->uuid, "state", n->state, "remove",
+	return json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:i, s:s?}",
+			 "name", n->name, "uuid", n->uuid, "state", n->state, "remove",
 			 n->remove_when_empty, "host", n->host, "zone", n->zone, "weight",
 			 (int)n->weight, "heard", n->reachable, "silent_seconds",
 			 (json_int_t)n->since_heartbeat_s, "bytes", (json_int_t)n->bytes,
-			 "used_bytes", (json_int_t)n->used_bytes, "places", (int)n->places);
+			 "used_bytes", (json_int_t)n->used_bytes, "places", (int)n->places,
+			 "disk_error", n->disk_error);
 }
 
 static json_t *nodes_json(const struct storage_state *s)

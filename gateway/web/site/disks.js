@@ -70,7 +70,11 @@ function nodeRow(node, known) {
 		el(
 			"td",
 			null,
-			known && node.heard ? badge(h.answers, "good", "done") : badge(known ? h.unreachable : h.unknown, "warning", "warning"),
+			known && node.disk_error
+				? [badge(h.diskFailing, "danger", "warning"), el("span", {class: "about"}, el("bdi", null, node.disk_error))]
+				: known && node.heard
+					? badge(h.answers, "good", "done")
+					: badge(known ? h.unreachable : h.unknown, "warning", "warning"),
 			known && !node.heard && el("span", {class: "about"}, h.silentSince, ago(new Date(Date.now() - node.silent_seconds * 1000).toISOString(), "short", t.underMinuteAgo)),
 		),
 		el("td", {"data-label": h.zone}, el("bdi", null, node.zone)),

@@ -45,6 +45,7 @@ const h = {
 	unreachable: "Unreachable",
 	silentSince: "Last seen ",
 	answers: "Online",
+	diskFailing: "Failing",
 	zone: "Zone",
 	used: "Used",
 	usedOf: (/** @type {string} */ percent, /** @type {string} */ all) => `${percent} of ${all}`,

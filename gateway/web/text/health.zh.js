@@ -44,6 +44,7 @@ const h = {
 	unreachable: "无法访问",
 	silentSince: "最后上报：",
 	answers: "正常",
+	diskFailing: "磁盘故障",
 	zone: "区域",
 	used: "已用",
 	usedOf: (/** @type {string} */ percent, /** @type {string} */ all) => `已用 ${percent}（共 ${all}）`,

@@ -17,21 +17,21 @@ static void explain_not_marked_out(const struct layout *l, char text[HELD_MAX])
 	text[0] = '\0';
 	if (layout_plan_mark_out(l, settings()->keeper_out_after, a, &s) == 0 &&
 	    s.blocked_by != NULL)
-		snprintf(text, HELD_MAX, "%s is unreachable but has not been marked out: %s",
-			 s.first, s.blocked_by);
+		snprintf(text, HELD_MAX, "%s %s but has not been marked out: %s", s.first,
+			 s.condition, s.blocked_by);
 	arena_free(a);
 }
 
 static json_t *node_json(const struct layout *l, const struct layout_node *n)
 {
 	return json_pack(
-		"{s:s, s:s, s:s, s:b, s:b, s:s, s:s, s:i, s:I, s:I, s:i, s:I, s:b, s:b}",
+		"{s:s, s:s, s:s, s:b, s:b, s:s, s:s, s:i, s:I, s:I, s:i, s:I, s:b, s:b, s:s?}",
 		"name", n->name, "uuid", n->uuid, "state", node_state_name(n->state), "leaves",
 		n->remove_when_empty, "heard", n->reachable, "host", n->host, "zone", n->zone,
 		"weight", (int)n->weight, "bytes", (json_int_t)n->capacity, "used_bytes",
 		(json_int_t)n->used, "places", (int)layout_places(l, n->id), "placement_bytes",
 		(json_int_t)n->bytes, "shares_filesystem", n->shares_filesystem, "enlarged",
-		n->enlarged);
+		n->enlarged, "disk_error", n->disk_error);
 }
 
 json_t *layout_report(const struct layout *l, const struct plan *p)

@@ -35,7 +35,8 @@ static void run_timeout_check(void *arg)
 				     &j->mark_out);
 }
 
-/* A keeper on the minority side of a network partition must not judge the other side. */
+/* A keeper on the minority side of a network partition must not judge the other side. Nor is a
+ * fault that most disks share the fault of any of them. */
 static bool reaches_majority(const struct keeper *k, const struct layout *l)
 {
 	size_t up = 0, all = 0;
@@ -44,7 +45,8 @@ static bool reaches_majority(const struct keeper *k, const struct layout *l)
 		if (l->node[i].state == NODE_WAITING || l->node[i].state == NODE_OUT)
 			continue;
 		all++;
-		up += store_node_up(k->cluster.store, l->node[i].id);
+		up += store_node_up(k->cluster.store, l->node[i].id) &&
+		      l->node[i].disk_error == NULL;
 	}
 	return up * 2 + 1 > all;
 }
@@ -56,7 +58,7 @@ static bool must_count(const struct layout *l)
 		const struct layout_node *n = &l->node[i];
 
 		if (n->state != NODE_WAITING &&
-		    (!n->reachable || n->downtime_ms != 0 || n->state == NODE_OUT))
+		    (layout_node_down(n) || n->downtime_ms != 0 || n->state == NODE_OUT))
 			return true;
 	}
 	return false;
@@ -81,9 +83,10 @@ static int await_mark_out(struct keeper *k, const struct mark_out *s)
 	int rc = await_nodes_mark_out(k->db, s->node, s->count, settings()->keeper_out_after);
 
 	if (rc > 0)
-		log_warn("unreachable storage daemons marked out; their replicas will be "
-			 "rebuilt on other daemons",
-			 "daemons=%d name=%s", rc, s->first);
+		log_warn(
+			"storage daemons that are down were marked out; their replicas will be "
+			"rebuilt on other daemons",
+			"daemons=%d name=%s", rc, s->first);
 	return rc;
 }
 
@@ -101,11 +104,11 @@ int await_node_timeouts(struct keeper *k, const struct layout *l, struct arena *
 	problem_set(PROBLEM_DAEMON_NOT_MARKED_OUT,
 		    j.mark_out.blocked_by == NULL
 			    ? NULL
-			    : arena_printf(a,
-					   "%s is unreachable but has not been marked out: %s",
-					   j.mark_out.first, j.mark_out.blocked_by));
+			    : arena_printf(a, "%s %s but has not been marked out: %s",
+					   j.mark_out.first, j.mark_out.condition,
+					   j.mark_out.blocked_by));
 	if (j.mark_out.blocked_by != k->out_held_by && j.mark_out.blocked_by != NULL)
-		log_warn("a storage daemon has been unreachable for longer than "
+		log_warn("a storage daemon has been down for longer than "
 			 "keeper.out_after but cannot be marked out",
 			 "name=%s why=\"%s\"", j.mark_out.first, j.mark_out.blocked_by);
 	k->out_held_by = j.mark_out.blocked_by;

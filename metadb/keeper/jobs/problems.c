@@ -125,9 +125,6 @@ static int await_check(struct keeper *k, struct problems_job *j)
 	problem_set(PROBLEM_DISK_RESERVE_MISSING,
 		    node_registry_describe(k->registry, a, WIRE_NO_RESERVE,
 					   "can fill the database's disk"));
-	problem_set(PROBLEM_DISK_WRITE_FAILED,
-		    node_registry_describe(k->registry, a, WIRE_POISONED,
-					   "has failed to write to its disk"));
 	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE,
 		    bucket_key_file_reload(k->bucket.transfer.bucket));
 	if (!k->figures.any_remote) {

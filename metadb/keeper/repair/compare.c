@@ -35,10 +35,15 @@ static size_t lower_bound(const struct node_list *list, const unsigned char *dig
 bool node_list_has(const struct node_list *list, const unsigned char digest[32], uint64_t gen,
 		   bool any_gen)
 {
-	size_t at = lower_bound(list, digest, any_gen ? 0 : gen);
+	for (size_t at = lower_bound(list, digest, any_gen ? 0 : gen); at < list->count; at++) {
+		const struct wire_pair *p = &list->pair[at];
 
-	return at < list->count && memcmp(list->pair[at].digest, digest, 32) == 0 &&
-	       (any_gen || list->pair[at].gen == gen);
+		if (memcmp(p->digest, digest, 32) != 0 || (!any_gen && p->gen != gen))
+			break;
+		if (!p->suspect)
+			return true;
+	}
+	return false;
 }
 
 static const struct partition_pair *find_row(const struct compare_input *in,
@@ -220,7 +225,8 @@ static void compare_copy(const struct compare_input *in, uint16_t node,
 				  is_member(in, node) || node == in->target ||
 				  keeps_extras(in, node) || !members_have(in, p))
 		return;
-	out->drop[out->drops++] = (struct compare_drop){node, extra, *p};
+	out->drop[out->drops] = (struct compare_drop){node, extra, *p};
+	out->drop[out->drops++].pair.suspect = false;
 }
 
 static bool is_known(const struct compare_input *in, uint16_t node)

@@ -5,6 +5,7 @@
  *   a listed chunk without a row, and of no open upload, is garbage and will never be needed;
  *   a row whose chunk no node listed may be newer than the lists: it is only a suspect.
  * A chunk under another generation does not count as a replica, but its bytes can be copied.
+ * A replica that is listed as suspect is no source either, and is deleted like a good one.
  *
  * Mostly nothing differs. Sums (proto/model/partition_sum.h) show that without a list.
  *
@@ -99,7 +100,7 @@ bool sums_agree(const uint16_t *member, unsigned replicas, const struct node_lis
 /* There is nothing to repair, and all members have answered. */
 bool comparison_clean(const struct comparison *c);
 
-/* The pair (or, with any_gen, any copy of its digest) in a node's list. */
+/* The pair (or, with any_gen, any copy of its digest) is listed, and not as suspect. */
 bool node_list_has(const struct node_list *list, const unsigned char digest[32], uint64_t gen,
 		   bool any_gen);
 

@@ -52,7 +52,7 @@ BEGIN
 	END IF;
 	IF n.id IS NOT NULL THEN
 		UPDATE node SET name = its_name, zone = its_zone, control = its_control,
-			bulk = its_bulk, incarnation = its_incarnation, seen_at = now(),
+			bulk = its_bulk, incarnation = its_incarnation, seen_at = now(), disk_error = '',
 			total_bytes = total, used_bytes = used
 		WHERE id = n.id;
 		node_id := n.id;

@@ -194,6 +194,9 @@ BEGIN
 		name || ' is unreachable' || CASE state WHEN :NODE_OUT THEN ' and marked out' ELSE '' END
 	FROM disk WHERE keeper_runs AND seen_at <= now() - p_heartbeat
 	UNION ALL
+	SELECT 'disk_write_failed', format('%s has a failing disk: %s', name, disk_error)
+	FROM disk WHERE keeper_runs AND seen_at > now() - p_heartbeat AND disk_error <> ''
+	UNION ALL
 	SELECT 'cluster_key_revoked', name || ': its key is revoked'
 	FROM disk WHERE key_since = 'infinity' AND state <> :NODE_OUT
 	UNION ALL

@@ -1,4 +1,8 @@
--- Automatically marks out disks that stay unreachable. metadb/cluster/mark_out.h has the conditions.
+-- Automatically marks out disks that stay down. metadb/cluster/mark_out.h has the conditions.
+
+CREATE OR REPLACE FUNCTION node_is_down(p_node node, p_heartbeat interval) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT p_node.seen_at <= now() - p_heartbeat OR p_node.disk_error <> ''
+$$;
 
 -- Adds up to `ms` of downtime, for a keeper that reaches most daemons. Several keepers count no faster than one, and
 -- time in which no keeper reached a majority does not count. A marked-out node that has been reachable for `back_ms` is
@@ -16,15 +20,15 @@ BEGIN
 	-- A negative silent_ms is the time for which a node has been reachable. A returning node is compared as after a
 	-- start: its replicas may have moved, and it may hold the last replicas of lost blobs. An incarnation is a
 	-- start time in ms, and a node that has restarted meanwhile is compared anyway.
-	UPDATE node SET compared_incarnation = CASE WHEN seen_at > now() - heartbeat_timeout
+	UPDATE node SET compared_incarnation = CASE WHEN NOT node_is_down(node, heartbeat_timeout)
 			AND (silent_ms > 60000 OR (state = :NODE_OUT AND silent_ms > 0))
 			AND incarnation < extract(epoch FROM now()) * 1000 - silent_ms
 			THEN 0 ELSE compared_incarnation END,
-		silent_ms = CASE WHEN seen_at <= now() - heartbeat_timeout
+		silent_ms = CASE WHEN node_is_down(node, heartbeat_timeout)
 			THEN greatest(silent_ms, 0) + step
 			WHEN out_from > 0 THEN least(silent_ms, 0) - step ELSE 0 END
 	WHERE retired_at IS NULL AND state > :NODE_WAITING
-	AND (silent_ms > 0 OR out_from > 0 OR seen_at <= now() - heartbeat_timeout);
+	AND (silent_ms > 0 OR out_from > 0 OR node_is_down(node, heartbeat_timeout));
 	WITH returned AS (
 		UPDATE node SET state = out_from, out_from = 0, silent_ms = 0
 		WHERE retired_at IS NULL AND out_from > 0 AND silent_ms <= -back_ms RETURNING id, name),
@@ -51,7 +55,7 @@ BEGIN
 		UPDATE node SET out_from = state, state = :NODE_OUT
 		WHERE id = ANY (ids) AND retired_at IS NULL AND state IN (:NODE_ACTIVE, :NODE_DRAINING)
 			AND silent_ms >= ms
-		AND seen_at <= now() - heartbeat_timeout RETURNING name)
+		AND node_is_down(node, heartbeat_timeout) RETURNING name)
 	SELECT array_agg(name ORDER BY name) INTO names FROM given;
 	IF names IS NOT NULL THEN
 		PERFORM record(NULL, 'node.give_up', NULL, NULL, jsonb_build_object('names', names));

@@ -87,7 +87,8 @@ CREATE TABLE node (
 	filesystem bigint NOT NULL DEFAULT 0,		-- equal for daemons that share their free space; 0: unknown
 	reported_host text COLLATE "C" NOT NULL DEFAULT '',	-- its daemon's storage.host
 	host_since timestamptz NOT NULL DEFAULT now(),	-- when its host last changed
-	host_group integer NOT NULL DEFAULT 0		-- see metadb/cluster/hosts.h; 0: none
+	host_group integer NOT NULL DEFAULT 0,		-- see metadb/cluster/hosts.h; 0: none
+	disk_error text NOT NULL DEFAULT ''		-- as its daemon reports it; '': the disk works
 ) WITH (fillfactor = 50);
 CREATE UNIQUE INDEX node_name ON node (name) WHERE retired_at IS NULL;
 

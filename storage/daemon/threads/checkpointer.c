@@ -11,18 +11,20 @@
 
 #include "proto/async/mailbox.h"
 #include "proto/base/log.h"
+#include "proto/settings/settings.h"
 #include "storage/daemon/threads/database_reserve.h"
 
 #define ROUND_MS 1000
 
 struct checkpointer {
 	struct chunkstore *store;
-	void (*on_stats)(void *arg, const struct chunkstore_stats *stats);
+	disk_report_fn *on_stats;
 	void *arg;
 	struct mailbox *mailbox;
 	struct mailbox_message message;
 	atomic_bool posted;
-	struct chunkstore_stats stats;
+	struct disk_report report;
+	int64_t probe_ms; /* when the next probe is due */
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
@@ -68,6 +70,17 @@ static void save_pg_position(struct checkpointer *u)
 	u->pg_position_saved_ms = clock_now_ms();
 }
 
+static void probe(struct checkpointer *u)
+{
+	struct disk_report *r = &u->report;
+
+	if (r->failed_probes == 0 && clock_now_ms() < u->probe_ms)
+		return;
+	r->probe = chunkstore_probe(u->store);
+	r->failed_probes = r->probe.write < 0 || r->probe.read < 0 ? r->failed_probes + 1 : 0;
+	u->probe_ms = clock_now_ms() + settings()->storage_disk_timeout / 3;
+}
+
 static void *checkpointer_main(void *arg)
 {
 	struct checkpointer *u = arg;
@@ -87,7 +100,8 @@ static void *checkpointer_main(void *arg)
 			save_pg_position(u);
 		if (!atomic_load(&u->posted)) {
 			database_reserve_update(u->store);
-			chunkstore_stats(u->store, &u->stats);
+			probe(u);
+			chunkstore_stats(u->store, &u->report.stats);
 			atomic_store(&u->posted, true);
 			mailbox_post(u->mailbox, &u->message);
 		}
@@ -101,14 +115,12 @@ static void on_message(void *arg, struct mailbox_message *message)
 	struct checkpointer *u = arg;
 
 	(void)message;
-	u->on_stats(u->arg, &u->stats);
+	u->on_stats(u->arg, &u->report);
 	atomic_store(&u->posted, false);
 }
 
 struct checkpointer *checkpointer_new(struct loop *l, struct chunkstore *s,
-				      void (*on_stats)(void *arg,
-						       const struct chunkstore_stats *stats),
-				      void *arg)
+				      disk_report_fn *on_stats, void *arg)
 {
 	struct checkpointer *u = xcalloc(1, sizeof(*u));
 	pthread_condattr_t attr;

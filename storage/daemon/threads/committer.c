@@ -21,6 +21,7 @@ struct committer {
 	pthread_cond_t finish; /* signals the threads in committer_wait() */
 	struct commit_list queue;
 	bool closing;
+	struct committer_progress progress;
 	size_t pending; /* submitted and not yet done; used by the loop's thread only */
 };
 
@@ -48,11 +49,13 @@ static bool take_group(struct committer *c, struct commit_list *group)
 		if (alone)
 			break;
 	}
+	c->progress.busy = !TAILQ_EMPTY(group);
 	pthread_mutex_unlock(&c->lock);
 	return !TAILQ_EMPTY(group);
 }
 
-static void commit_group(struct committer *c, struct commit_list *group)
+/* Returns an I/O error of the group, or 0. */
+static int commit_group(struct committer *c, struct commit_list *group)
 {
 	struct chunkstore_op *ops[CHUNKSTORE_GROUP_MAX];
 	struct commit *m = TAILQ_FIRST(group);
@@ -61,7 +64,7 @@ static void commit_group(struct committer *c, struct commit_list *group)
 
 	if (m->count == 0) {
 		m->run(m, c->store);
-		return;
+		return 0;
 	}
 	TAILQ_FOREACH(m, group, link)
 		for (size_t i = 0; i < m->count; i++)
@@ -69,6 +72,31 @@ static void commit_group(struct committer *c, struct commit_list *group)
 	chunkstore_commit(c->store, ops, count);
 	metric_observe_us(M_STORAGE_GROUP, clock_now_us() - start);
 	metric_add(M_STORAGE_GROUP_OPS, (int64_t)count);
+	for (size_t i = 0; i < count; i++)
+		if (ops[i]->result < 0 && ops[i]->result != ERR_FULL &&
+		    ops[i]->result != ERR_CONFLICT)
+			return ops[i]->result;
+	return 0;
+}
+
+static void note_progress(struct committer *c, int error)
+{
+	pthread_mutex_lock(&c->lock);
+	c->progress = (struct committer_progress){
+		.groups = c->progress.groups + 1,
+		.failures = error < 0 ? c->progress.failures + 1 : 0,
+		.error = error};
+	pthread_mutex_unlock(&c->lock);
+}
+
+struct committer_progress committer_progress(struct committer *c)
+{
+	struct committer_progress progress;
+
+	pthread_mutex_lock(&c->lock);
+	progress = c->progress;
+	pthread_mutex_unlock(&c->lock);
+	return progress;
 }
 
 static void finish_commit(struct committer *c, struct commit *m)
@@ -90,7 +118,7 @@ static void *committer_main(void *arg)
 	struct commit *m;
 
 	while (take_group(c, &group)) {
-		commit_group(c, &group);
+		note_progress(c, commit_group(c, &group));
 		failpoint(FP_BATCH_APPLIED);
 		while ((m = TAILQ_FIRST(&group)) != NULL) {
 			TAILQ_REMOVE(&group, m, link);

@@ -31,6 +31,13 @@ struct commit {
 	TAILQ_ENTRY(commit) link;
 };
 
+struct committer_progress {
+	uint64_t groups;   /* finished so far */
+	bool busy;	   /* another one is in progress */
+	unsigned failures; /* consecutive groups that met an I/O error */
+	int error;	   /* the last of those errors */
+};
+
 struct committer *committer_new(struct loop *l, struct chunkstore *s);
 /* Queued commits are finished first, including their done(). Call it on the loop's thread. */
 void committer_free(struct committer *c);
@@ -41,3 +48,4 @@ void committer_submit(struct committer *c, struct commit *commit);
  * (1…CHUNKSTORE_GROUP_MAX, with `bytes` of payload in all) and wait for the result.
  */
 void committer_wait(struct committer *c, struct chunkstore_op *ops, size_t count, size_t bytes);
+struct committer_progress committer_progress(struct committer *c);

@@ -1,7 +1,7 @@
 /*
- * A round compacts one victim and scrubs one piece; when there was nothing to do, the thread
- * sleeps for a second. After an error it waits for ten seconds, because a full disk or a bad
- * sector does not go away by retrying at once.
+ * A round rechecks suspect replicas, compacts one victim and scrubs one piece; when there was
+ * nothing to do, the thread sleeps for a second. After an error it waits for ten seconds,
+ * because a full disk or a bad sector does not go away by retrying at once.
  *
  * Rate limit: each byte moves `free_at` into the future, and the thread sleeps until then.
  * Unused allowance is kept for a tenth of a second only.
@@ -32,7 +32,7 @@ struct maintenance_thread {
 	/* Used by the thread only. */
 	int64_t rate; /* bytes a second, of the current operation */
 	int64_t free_at_us;
-	int64_t compact_at_us, scrub_at_us; /* do not start before */
+	int64_t recheck_at_us, compact_at_us, scrub_at_us; /* do not start before */
 };
 
 /* Sleep until then; false when it is time to stop. */
@@ -112,10 +112,15 @@ static bool work(struct maintenance_thread *m)
 {
 	const struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, m};
 	struct maintenance_report report = {0};
-	int compacted = 0, scrubbed = 0;
+	int rechecked = 0, compacted = 0, scrubbed = 0;
 
+	if (clock_now_us() >= m->recheck_at_us) {
+		m->rate = settings()->storage_compact_rate;
+		rechecked = chunkstore_recheck(m->store, &hooks, clock_now_ms() / 1000);
+		m->recheck_at_us = next_time("recheck", rechecked);
+	}
 	if (chunkstore_poisoned(m->store))
-		return false;
+		return rechecked > 0;
 	if (clock_now_us() >= m->compact_at_us) {
 		m->rate = settings()->storage_compact_rate;
 		compacted = chunkstore_compact(
@@ -130,7 +135,7 @@ static bool work(struct maintenance_thread *m)
 		m->scrub_at_us = next_time("scrub", scrubbed);
 	}
 	count(&report);
-	return compacted > 0 || scrubbed > 0;
+	return rechecked > 0 || compacted > 0 || scrubbed > 0;
 }
 
 static void *maintenance_thread_main(void *arg)

@@ -48,7 +48,7 @@ int scenario_get(struct world *w, int n)
 	if (rc == 0) {
 		assert_int_equal(piece.len, world_len(w->keys[n].digest));
 		assert_memory_equal(bytes, world_bytes(w->keys[n].digest), piece.len);
-	} else if (rc == ERR_CORRUPT) {
+	} else if (rc == ERR_CORRUPT || rc == -EIO) {
 		chunkstore_drop_bad(w->s, &piece.key, &piece.position);
 	}
 	free(bytes);
@@ -193,4 +193,11 @@ int scenario_scrub(struct scenario_hooks *h, int64_t age_s, int64_t now_s)
 	struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, h};
 
 	return chunkstore_scrub(h->w->s, &hooks, age_s, now_s, &h->report);
+}
+
+int scenario_recheck(struct scenario_hooks *h, int64_t now_s)
+{
+	struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, h};
+
+	return chunkstore_recheck(h->w->s, &hooks, now_s);
 }

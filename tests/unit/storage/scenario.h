@@ -53,3 +53,4 @@ struct scenario_hooks {
 int scenario_compact_once(struct scenario_hooks *h, unsigned percent);
 int scenario_compact(struct scenario_hooks *h, unsigned percent);
 int scenario_scrub(struct scenario_hooks *h, int64_t age_s, int64_t now_s);
+int scenario_recheck(struct scenario_hooks *h, int64_t now_s);

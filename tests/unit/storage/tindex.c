@@ -164,11 +164,6 @@ static int t_apply(struct index_base *b, const struct index_entry *entries, size
 	return 0;
 }
 
-static void t_trust(struct index_base *b)
-{
-	(void)b;
-}
-
 static void t_free(struct index_base *b)
 {
 	struct tindex *t = tindex_of(b);
@@ -184,7 +179,6 @@ static const struct index_base_ops tindex_ops = {
 	.get = t_get,
 	.list = t_list,
 	.apply = t_apply,
-	.trust = t_trust,
 	.free = t_free,
 };
 

@@ -229,7 +229,7 @@ static int v_read(struct disk_file *file, const struct iovec *parts, size_t coun
 		call(v->before_read_arg);
 	}
 	f = vfile_of(file);
-	if (!f || fails(v, FAULT_READ))
+	if (!f || v->unreadable || fails(v, FAULT_READ))
 		return -EIO;
 	for (size_t i = 0; i < count; i++) {
 		if (offset + parts[i].iov_len > f->size || is_bad(f, offset, parts[i].iov_len))
@@ -245,7 +245,8 @@ static int v_read_medium(struct disk_file *file, void *buf, size_t len, uint64_t
 {
 	struct vfile *f = vfile_of(file);
 
-	if (!f || offset + len > f->size || is_bad(f, offset, len))
+	if (!f || vdisk_of(file->disk)->unreadable || offset + len > f->size ||
+	    is_bad(f, offset, len))
 		return -EIO;
 	memcpy(buf, f->medium + offset, len);
 	for (const struct write *w = f->writes; w; w = w->next) {
@@ -258,6 +259,21 @@ static int v_read_medium(struct disk_file *file, void *buf, size_t len, uint64_t
 			       to - from);
 	}
 	return 0;
+}
+
+static int v_probe(struct disk *d, bool write)
+{
+	return !vdisk_of(d) || (vdisk_of(d)->unreadable && !write) ? -EIO : 0;
+}
+
+void vdisk_fail_reads(struct vdisk *v, bool fail)
+{
+	v->unreadable = fail;
+}
+
+void vdisk_heal(struct vdisk *v, uint64_t id)
+{
+	vfile_find(v, id)->bad_count = 0;
 }
 
 static int v_detach(struct disk_file *file)
@@ -366,6 +382,7 @@ static const struct disk_ops vdisk_ops = {
 	.truncate = v_truncate,
 	.read = v_read,
 	.read_medium = v_read_medium,
+	.probe = v_probe,
 	.detach = v_detach,
 	.free_space = v_free_space,
 	.load = v_load,

@@ -80,3 +80,7 @@ void vdisk_overwrite(struct vdisk *v, uint64_t id, uint64_t offset, const void *
 void vdisk_cut_short(struct vdisk *v, uint64_t id, uint64_t size);
 /* The page at offset cannot be read any more. */
 void vdisk_bad_page(struct vdisk *v, uint64_t id, uint64_t offset);
+/* All pages of the file can be read again. */
+void vdisk_heal(struct vdisk *v, uint64_t id);
+/* Every read of a segment or of the probe fails, or works again. */
+void vdisk_fail_reads(struct vdisk *v, bool fail);

@@ -39,6 +39,7 @@ struct vdisk {
 	struct vfile *files;
 	uint64_t capacity, occupied, steps, die_before;
 	struct rng rng;
+	bool unreadable;
 	unsigned fail[FAULT_KINDS];
 	uint64_t failed[FAULT_KINDS];
 	struct vhandle *handle;

@@ -165,7 +165,7 @@ static bool compare_sums(struct world *w, uint32_t first, uint32_t last,
 	static struct partition_sum part[PARTITIONS];
 	struct partition_sum all = {0};
 
-	chunkstore_sums(w->s, first, last, part);
+	chunkstore_sums(w->s, first, last, false, part);
 	for (uint32_t i = 0; i <= last - first; i++) {
 		all.count += part[i].count;
 		all.sum += part[i].sum;
@@ -187,8 +187,8 @@ static bool compare_list(struct world *w, uint32_t first, uint32_t last, size_t 
 
 	*count = *bytes = 0;
 	do {
-		int rc = chunkstore_list(w->s, first, last, begun ? &after : NULL, entries,
-					 page, &n);
+		int rc = chunkstore_list(w->s, first, last, false, begun ? &after : NULL,
+					 entries, page, &n);
 
 		if (rc < 0)
 			return world_differs(w, NULL, "a list failed");
