@@ -112,7 +112,8 @@ def disks(host, survive):
     host.boot()
     assert (host.dir / "data/storage-2").resolve().parent == host.other.path
     survive("up", "--no-disk", host.other.path, done="no storage daemon uses this disk")
-    host.boot()
+    host.up()  # the disk is released before the daemon's name is removed from the options
+    host.pull_all()
     assert "storage=1" in options_of(host) and not (host.dir / "data/storage-2").is_symlink()
 
 

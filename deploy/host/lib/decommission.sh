@@ -75,7 +75,7 @@ delete_daemon() {
 		stop_processes TERM 60 "$name"
 		# Follow only links that deploy/up created: another target may contain unrelated data.
 		folder=$(read_disk_link "$name") && is_made_folder "$name" "$folder" && durably rm -rf "$folder"
-		durably rm -rf "$dir/data/$name" || die "cannot delete $dir/data/$name"
+		durably rm -rf "$dir/data/$name"
 	else
 		aside=$folder.left-$(date +%Y%m%d-%H%M%S)
 		stop_processes TERM 60 "$name"

@@ -39,7 +39,9 @@ is_damaged() {
 	damage='damaged (it is empty or truncated)'
 	case $1:$text in
 	*:"$first_line"*) [[ $text != *$'\n# end'* ]] ;;
-	options:'# '*' this '*) [[ $text != *$'\n'*([[:blank:]])tls* ]] ;; # earlier releases always wrote these lines
+	options:'# Saved options of '* | options:'# What '*' was told '* | options:'# How this cluster '*)
+		[[ $text != *$'\n'*([[:blank:]])tls* ]] # earlier releases always wrote this line
+		;;
 	env:'# '*) [[ $text != *PACKHOUSE_DATABASE_URL=\'?*\'* ]] ;;
 	*) [[ $text != *=* ]] ;;
 	esac
