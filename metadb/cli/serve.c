@@ -80,8 +80,10 @@ static void print_metrics(void *arg, FILE *out)
 
 static void print_tasks(void *arg, FILE *out)
 {
-	(void)arg;
+	struct keeper *k = arg;
+
 	task_dump(out, clock_now_ms());
+	jobs_print_rounds(k->jobs, out);
 }
 
 static void on_drain(void *arg)

@@ -40,6 +40,8 @@ struct job_runner {
 	struct streak streak;
 	bool skipped; /* the requirement of the last round was not met */
 	int64_t errors;
+	int64_t rounds;		     /* that have begun */
+	int64_t complete_round;	     /* the last one that succeeded and left no backlog */
 	bool failing;		     /* no round has succeeded since the last error */
 	time_t success_at, error_at; /* 0: never */
 	char error[STREAK_ERROR_MAX];
@@ -151,6 +153,13 @@ json_t *jobs_describe(const struct jobs *jobs)
 	return list;
 }
 
+void jobs_print_rounds(const struct jobs *jobs, FILE *out)
+{
+	for (const struct job_runner *r = jobs->runner; r < jobs->runner + jobs->count; r++)
+		fprintf(out, "job \"%s\": last round %lld, last complete round %lld\n", r->name,
+			(long long)r->rounds, (long long)r->complete_round);
+}
+
 const char *jobs_describe_failures(const struct jobs *jobs, struct arena *a)
 {
 	const char *lines = "";
@@ -256,6 +265,7 @@ static void TASK_ENTRY run_job(void *arg)
 
 		job->delay_ms = r->interval_ms;
 		r->no_work = false;
+		r->rounds++;
 		r->round_began_ms = clock_now_ms();
 		r->skipped = !requirement_met(job->keeper, r->requirement);
 		if (!r->skipped)
@@ -268,6 +278,8 @@ static void TASK_ENTRY run_job(void *arg)
 		if (rc >= 0 && !r->skipped && r->errors == errors) {
 			r->success_at = time(NULL);
 			r->failing = false;
+			if (rc == 0)
+				r->complete_round = r->rounds;
 		}
 		r->backlog = rc > 0;
 		if (r->backlog)

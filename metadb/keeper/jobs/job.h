@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdio.h>
+
 #include "metadb/cluster/pending_work.h"
 #include "metadb/keeper/keeper.h"
 
@@ -62,6 +64,8 @@ int jobs_start(struct keeper *k) MUST_CHECK;
 const char *jobs_describe_failures(const struct jobs *jobs, struct arena *a);
 /* Returns a new array with the state of each job, as keeper_job_list() reads it. */
 struct json_t *jobs_describe(const struct jobs *jobs);
+/* Prints a line for each job. A complete round ran, succeeded and reported no backlog. */
+void jobs_print_rounds(const struct jobs *jobs, FILE *out);
 /* For failures whose cause is reported as a problem of its own. */
 void jobs_forget_failures(struct jobs *jobs);
 /* Cancels all jobs. Their tasks end in later turns of the event loop. */
