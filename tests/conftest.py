@@ -1,9 +1,12 @@
 """Fixtures of all tests that talk to real clusters: see harness/README.md."""
 
+import collections
 import contextlib
 import faulthandler
 import functools
+import os
 import pathlib
+import random
 import signal
 import sys
 
@@ -19,7 +22,9 @@ from harness.bucket import VARIANT, VARIANT_SETTINGS, open_store  # noqa: E402
 from harness.chunk_cache import damaging_caches  # noqa: E402
 from harness.cluster import DEPLOYED, SHARED_SETTINGS, Cluster  # noqa: E402
 from harness.keep_alive import reusing_connections  # noqa: E402
+from harness.pauses import pausing  # noqa: E402
 from harness.production import REPLACED_OPTIONS, ProductionCluster  # noqa: E402
+from harness.run import SEED  # noqa: E402
 from harness.upstream import Upstream  # noqa: E402
 
 # The values of SHARES_CLUSTER; see cluster/README.md.
@@ -27,6 +32,10 @@ SHARED_LAYOUTS = {True: {"storage": 3, "gateways": 2, "workers": 1},
                   "workers": {"storage": 3, "gateways": 2, "workers": 2},
                   "small": {"storage": 1, "gateways": 1, "workers": 1,
                             "settings": {**SHARED_SETTINGS, "keeper.hook_networks": "127.0.0.1"}}}
+# A failing test may wait ten minutes, and leave a cluster on which all later tests do the same.
+MAX_FAILURES_PER_FILE = 2
+MAX_FAILED_SECONDS = 1000
+FAILURES = collections.defaultdict(dict)  # {file: {test: seconds}}
 
 openapi.watch()
 # Tests reach only local servers, with explicit credentials. These two lookups take a fifth of each request's time.
@@ -37,6 +46,9 @@ requests.sessions.get_netrc_auth = lambda *_: None
 def pytest_addoption(parser):
     parser.addoption("--build-dir", default=str(HERE.parent / "build/release"), help="where the programs were built")
     parser.addoption("--longest", type=int, default=0, help="seconds after which a test hangs, and fails; 0: never")
+    parser.addoption("--keep-going", action="store_true", help="skip no tests after failures")
+    parser.addoption("--pauses", metavar="SEED", default=os.environ.get("PACKHOUSE_TEST_PAUSES"),
+                     help="pause the processes of clusters at random")
     parser.addoption("--quick", action="store_true", help="only the tests of the quick run")
     parser.addoption("--production", action="store_true", help="start every cluster in the production layout")
 
@@ -95,10 +107,23 @@ def pytest_runtest_protocol(item):
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item):
+def pytest_runtest_makereport(item, call):
     outcome = yield
     if outcome.get_result().failed:
         item.session.packhouse_failed = True
+        FAILURES[item.path][item.name] = FAILURES[item.path].get(item.name, 0) + call.duration
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    """Unlike pytest's --maxfail, this still runs the other files of a job, and reports the tests that it omits."""
+    random.seed(f"{SEED} {item.path.name} {item.name}")
+    if item.config.getoption("--keep-going"):
+        return
+    if len(FAILURES[item.path]) >= MAX_FAILURES_PER_FILE:
+        pytest.skip(f"not run: {MAX_FAILURES_PER_FILE} tests of {item.path.name} have failed")
+    if sum(sum(tests.values()) for tests in FAILURES.values()) >= MAX_FAILED_SECONDS:
+        pytest.skip(f"not run: failed tests took {MAX_FAILED_SECONDS} seconds before this part of {item.path.name}")
 
 
 @pytest.fixture(scope="session")
@@ -137,7 +162,9 @@ def start_cluster(request, start_store):
         cluster.up()
         return cluster
 
-    with damaging_caches(clusters) if DEPLOYED else contextlib.nullcontext():
+    pauses = request.config.getoption("--pauses")
+    with (damaging_caches(clusters) if DEPLOYED else contextlib.nullcontext(),
+          pausing(clusters, pauses) if pauses else contextlib.nullcontext()):
         yield start
     with contextlib.ExitStack() as ends:  # all of them, also after one that fails
         for cluster in clusters:

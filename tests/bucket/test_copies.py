@@ -1,4 +1,4 @@
-"""An original and its copy share a prefix on MinIO, and both delete images. PACKHOUSE_TEST_SEED repeats a run."""
+"""An original and its copy share a prefix on MinIO, and both delete images. PACKHOUSE_TEST_SEED selects the images."""
 
 import contextlib
 import os
@@ -12,10 +12,9 @@ from harness.bucket import configure, object_key, wait_until_cold
 from harness.cluster import ROOT, Cluster, signal_family
 from harness.problems import wait_for_problem
 from harness.registry import Registry, digest_of, ok
-from harness.run import Failed, run, wait_for
+from harness.run import SEED, Failed, run, wait_for
 
 TAKES_LONG = True
-SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 DELAYS = {"keeper.trash_window": 0, "keeper.restore_window": 0, "gateway.blob_protection": "3s"}
 WATCH = "24s"  # the original has a quarter of this for five requests, which take seconds on a busy machine
 

@@ -16,7 +16,7 @@ SETTINGS = {"keeper.reconcile_rate": 10000, "keeper.replace_after": "3s", "keepe
 
 @pytest.fixture(scope="session")
 def seed():
-    chosen = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
+    chosen = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.SystemRandom().randrange(10**9))
     print(f"\nPACKHOUSE_TEST_SEED={chosen}")
     return chosen
 

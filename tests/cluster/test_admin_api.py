@@ -10,7 +10,7 @@ import requests
 from harness.registry import digest_of, ok
 from harness.routes import routes
 from harness.run import Failed
-from harness.whole import wait_for, wait_for_keeper_rounds
+from harness.whole import wait_for, wait_for_jobs
 
 SHARES_CLUSTER = "workers"
 
@@ -327,9 +327,9 @@ def test_nothing_is_collected_in_a_mode(cluster, user, switches):
     user.registry().start_upload(f"{user.login}/stays")
     throw(cluster, READ_ONLY, True)
     wait_for("the keeper does not see it", lambda: cluster.metrics("metadb")["packhouse_keeper_mode"] == 1)
-    wait_for_keeper_rounds(cluster, 1)  # a collection that began in normal mode has ended
+    wait_for_jobs(cluster, "gc")  # a collection that began in normal mode has ended
     expired = cluster.query("UPDATE upload SET expires_at = now() - interval '1 hour' RETURNING 1")
-    wait_for_keeper_rounds(cluster, 2)
+    wait_for_jobs(cluster, "gc")
     assert len(cluster.query("SELECT 1 FROM upload")) == len(expired) > 0
     throw(cluster, READ_ONLY, False)
     wait_for("nothing expires", lambda: not cluster.query("SELECT 1 FROM upload WHERE expires_at < now()"))

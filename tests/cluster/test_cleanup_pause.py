@@ -28,7 +28,8 @@ def start_with_standby(start_cluster, start_store):
     with (cluster.dir / "packhouse.conf").open("a", encoding="utf-8") as config:
         config.write(f"database.standby_url = {url}\n")
     cluster.restart("gateway-1")
-    cluster.restart("gateway-2", flags=["--site.name=frankfurt", f"--site.primary_url={cluster.url()}"])
+    cluster.restart("gateway-2", flags=["--site.name=frankfurt", f"--site.primary_url={cluster.url()}"],
+                    reconnect=False)
     yield cluster
     if cluster.standby.runs():
         cluster.standby.control("stop", "--mode=immediate")
@@ -73,7 +74,7 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     pid = primary.pid()
     primary.control("stop", "--mode=fast")
     wait_for("the primary still runs", lambda: not is_alive(pid))
-    pulled_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    pulled_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(round(time.time())))  # the API rounds `until`
     ok(user.registry().manifest(name, "v1"), 200)
     listed = ok(cluster.admin("GET", "manage/v1/problems"), 200).json()
     assert listed["stale"] and [problem["code"] for problem in listed["problems"]] == ["database_fallback"]

@@ -14,12 +14,12 @@ import time
 import pytest
 
 from harness.registry import digest_of, manifest_of, random_bytes
+from harness.run import SEED
 from harness.whole import assert_clean, wait_for
 
 pytestmark = pytest.mark.slow
 
 SECONDS = int(os.environ.get("PACKHOUSE_TEST_SECONDS", "20"))
-SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 CLIENTS = 20
 BLOBS = 50
 PACKAGES = 40  # so many that a link is forgotten from time to time, and goes

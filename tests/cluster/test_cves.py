@@ -78,7 +78,7 @@ from harness.mock import Mock
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok, open_connection, random_bytes
 from harness.signing_seed import signing_seed
 from harness.upstream import Cache
-from harness.whole import wait_for, wait_for_keeper_rounds
+from harness.whole import wait_for, wait_for_jobs
 
 SHARES_CLUSTER = "workers"
 
@@ -439,7 +439,7 @@ def test_urls_of_layers_are_not_fetched(cluster, user):
             query = urlencode({"mount": foreign["digest"], "from": name, parameter: url})
             registry.call("POST", f"/v2/{name}/blobs/uploads/?{query}")
         # Background jobs have had a turn, and a later request that the gateway is meant to send has arrived.
-        wait_for_keeper_rounds(cluster, 2)
+        wait_for_jobs(cluster, "gc", "scans", "verdicts", "webhooks")
         cache = Cache(cluster, server)
         cache.test()
         ok(cache.owner.ask("DELETE", cache.path), 204)

@@ -182,7 +182,6 @@ def test_keepers_that_share_a_name(cluster, user, tmp_path):
     try:
         cluster.restart("metadb")
         wait_for("one of them does not hear all", lambda: heard("127.0.0.1") and heard("127.0.0.2"))
-        wait_for_gateways(cluster)  # the push needs both other daemons, which have restarted
         environment, command = cluster.command("storage-2")
         cluster.kill("storage-2")
         user.registry().push_image(f"{user.login}/two-keepers", "v1", [random_bytes(1 << 20) for _ in range(20)])

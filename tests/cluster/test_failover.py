@@ -8,8 +8,7 @@ import pytest
 
 from harness.cluster import free_ports
 from harness.registry import digest_of, ok, random_bytes
-from harness.whole import (assert_clean, check, number, wait_for, wait_for_copies, wait_for_keeper_rounds,
-                           wait_until_whole)
+from harness.whole import assert_clean, check, number, wait_for, wait_for_copies, wait_for_jobs, wait_until_whole
 
 pytestmark = pytest.mark.slow
 
@@ -107,7 +106,7 @@ def assert_waits_for_an_operator(cluster, registry, name):
     assert_refused(registry.call("DELETE", f"/v2/{name}/manifests/{digest}"))
     status, report = check(cluster)
     assert status == 1 and report["checks"]["postgresql_is_not_the_adopted_one"] == 1
-    wait_for_keeper_rounds(cluster, 6)
+    wait_for_jobs(cluster, "bootstrap", rounds=6)  # the jobs that delete must skip their rounds meanwhile
     assert left() == before
     registry.pull_image(name, "kept")
 

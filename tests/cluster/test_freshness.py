@@ -6,7 +6,6 @@ a run, and PACKHOUSE_TEST_SCALE sets the number of rounds.
 
 import contextlib
 import os
-import random
 import signal
 
 import pytest
@@ -14,12 +13,11 @@ import pytest
 from harness.cluster import Stopped, free_ports, is_alive
 from harness.freshness import ALLOWED, GATEWAYS, Workload, shuffled
 from harness.pgbouncer import Pooler
-from harness.run import Failed, wait_for
+from harness.run import SEED, Failed, wait_for
 from harness.standbys import first_server, know_servers, pause_replay, wait_for_replay
 
 TAKES_LONG = True
 
-SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 ROUNDS = int(os.environ.get("PACKHOUSE_TEST_SCALE", "1"))
 LOOKUPS = "packhouse_gateway_database_lookups_total"
 PRIMARY, STANDBY = LOOKUPS + '{server="primary"}', LOOKUPS + '{server="standby"}'

@@ -18,12 +18,12 @@ import requests
 from harness.bucket import VARIANT, assert_bucket_clean, wipe_disks
 from harness.load import Client, Load, LosingUploads
 from harness.registry import digest_of, ok, random_bytes
+from harness.run import SEED
 from harness.whole import assert_clean, number, wait_for, wait_until_whole
 
 TAKES_LONG = True
 
 KILLS = int(os.environ.get("PACKHOUSE_TEST_KILLS", "5"))
-SEED = os.environ.get("PACKHOUSE_TEST_SEED") or str(random.randrange(10**9))
 CLIENTS = 6
 PULLS = 'packhouse_storage_requests_total{op="pull"}'
 REBUILD = bool(os.environ.get("PACKHOUSE_TEST_REBUILD"))

@@ -145,6 +145,9 @@ def test_shared_fault_takes_no_gateway_out_and_cuts_no_download(cluster, haproxy
                             timeout=60)
     with dropping(f"ct mark {{1, 2}} tcp dport {ports_of(cluster, 'postgres')}"):  # the keeper keeps working
         haproxy.wait_for(pushes=[], pulls=[], gateways=[1, 2])
+        # A gateway that was stalled notices the fault later, and until then counts as proof that it is not shared.
+        wait_for("the gateways disagree", lambda: statuses(cluster, "pushes") == [404, 404]
+                 and statuses(cluster, "service") == [200, 200])
         assert_stays(lambda: statuses(cluster, "service") == [200, 200], OWN_FAULT_SECONDS + 2)
     assert download.content == data
 

@@ -14,7 +14,7 @@ from harness.registry import ok
 from harness.run import Failed, run, wait_for
 from harness.second_site import Link
 from harness.standbys import first_server, know_servers
-from harness.whole import await_position, wait_for_keeper_rounds
+from harness.whole import await_position, wait_for_jobs
 
 TAKES_LONG = True
 
@@ -204,5 +204,5 @@ def test_standby_that_missed_a_revocation_is_not_adopted(cluster):
     assert successor == f"127.0.0.1:{second.port}"
     crash(first)
     crash(third)
-    wait_for_keeper_rounds(cluster, 10)
+    wait_for_jobs(cluster, "bootstrap", rounds=10)
     assert second.sql("SELECT adopted()") == "f"

@@ -9,7 +9,7 @@ from harness.cable import Cable, may_lay
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
 from harness.registry import random_bytes
 from harness.run import run, wait_for
-from harness.whole import wait_for_keeper_rounds, wait_until_whole
+from harness.whole import wait_for_jobs, wait_until_whole
 
 TAKES_LONG = True
 
@@ -87,7 +87,7 @@ def test_cut_off_keeper_is_reported_and_leaves_repairs_to_the_other(cluster, cab
         wait_for("the keeper keeps claiming repairs", is_paused)
         cluster.query("SELECT partitions_due('{1, 2, 3}', 0, true)")
         wait_until_whole(cluster)
-        wait_for_keeper_rounds(cluster, 2)
+        wait_for_jobs(cluster, "bootstrap", rounds=2)
         wait_for("a healthy daemon counts as unreachable", lambda: not unreachable(cluster) and all(
             "from the keeper" in line for line in list_problems(cluster)["daemon_unreachable"]["details"]))
     wait_for("the keeper does not resume", lambda: not is_paused())

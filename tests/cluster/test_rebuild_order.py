@@ -33,7 +33,6 @@ def test_last_replicas_bypass_the_queue_and_a_pause(start_cluster):
     table[DEGRADED], table[MOVING] = [a, c, d, e, f], [c, d, e, f, places.NONE]
     epoch = places.write(cluster, table)
     cluster.restart("gateway-1")  # so that it has this map
-    wait_for_gateways(cluster)
     user = cluster.new_user()
     for data in BLOBS:
         user.registry().push_blob(f"{user.login}/app", data)

@@ -10,7 +10,7 @@ from harness.client import new_shell  # noqa: F401
 from harness.cluster import ROOT
 from harness.failpoints import Failpoints, require_failpoints
 from harness.registry import ok, random_bytes
-from harness.whole import number, wait_for, wait_for_gateways, wait_for_keeper_rounds, wait_until_whole
+from harness.whole import number, wait_for, wait_for_gateways, wait_for_jobs, wait_until_whole
 
 pytestmark = pytest.mark.slow
 
@@ -64,7 +64,7 @@ def test_purge_reaches_a_former_member(cluster, user):
     row = table[number(cluster, "SELECT part FROM chunk")]
     row[0] = number(cluster, "SELECT id FROM node WHERE id <> ALL (%s)", row)
     places.write(cluster, table)
-    wait_for_keeper_rounds(cluster, len(DAEMONS) + 2)  # each checks one daemon for strays
+    wait_for_jobs(cluster, "starts", rounds=len(DAEMONS) + 2)  # each checks one daemon for strays
     wait_until_whole(cluster)
     purge(cluster)
 

@@ -41,7 +41,7 @@ def test_gateways_find_a_daemon_by_name(cluster, standby, silent_dns, tmp_path):
 
     def move(host):
         cluster.restart("storage-1", flags=[f"--storage.bind={host}", f"--storage.port={control.split(':')[1]}",
-                                            f"--storage.bulk_port={bulk.split(':')[1]}"])
+                                            f"--storage.bulk_port={bulk.split(':')[1]}"], reconnect=False)
 
     def pull(host):
         wait_for("the gateway does not reach the daemon",

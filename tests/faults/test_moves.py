@@ -20,7 +20,7 @@ from harness.registry import digest_of, ok, random_bytes
 from harness.restarts import Launcher
 from harness.run import run
 from harness.standbys import first_server
-from harness.whole import check, number, wait_for, wait_for_gateways, wait_until_whole
+from harness.whole import check, number, wait_for, wait_for_gateways, wait_for_jobs, wait_until_whole
 
 
 @pytest.fixture(scope="module")
@@ -105,10 +105,7 @@ def put_database_back(cluster):
     """Without a push since the copy, only the WAL position reveals the restore. The restored server writes WAL as it
     starts, so the keeper must have seen a position that is well ahead."""
     cluster.query("SELECT pg_logical_emit_message(true, 'padding', repeat('x', 16 << 20))")
-    for _ in range(3):  # a position counts from the heartbeat after the round that read it
-        since = number(cluster, "SELECT now()")
-        wait_for("the keeper sends no heartbeat",
-                 lambda since=since: number(cluster, "SELECT max(beat_at) FROM keeper") > since)
+    wait_for_jobs(cluster, "bootstrap", rounds=3)  # a position counts from the heartbeat after the round that read it
     home = cluster.dir / "data/postgres"
     first_server(cluster).signal(signal.SIGKILL)
     shutil.rmtree(home)
@@ -266,6 +263,7 @@ def test_database_is_restored_to_before_a_deletion(cluster, launcher, user):
     assert status == 0 and report["clean"], report
 
 
+@pytest.mark.large
 def test_database_is_restored_to_before_a_disk_joined(cluster, user):
     """The database has no record of what moved there until that disk's daemon reports its contents."""
     registry, name = user.registry(), f"{user.login}/joined"

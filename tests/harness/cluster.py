@@ -13,6 +13,8 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
+import warnings
 
 import requests
 
@@ -151,16 +153,54 @@ class Cluster:
         elif number == signal.SIGSTOP:
             wait_for(f"{name} goes on", lambda: stands_still(pid))
 
-    def restart(self, name, prefix=(), environment=(), flags=()):
+    def restart(self, name, prefix=(), environment=(), flags=(), reconnect=True):
         """Kills a process and starts it as deploy/up had, with this command before it, more variables and flags.
 
-        For deploy/up and deploy/down it is the same process, until it is killed.
+        For deploy/up and deploy/down it is the same process, until it is killed. Pass reconnect=False if a gateway or
+        the keeper will be unable to reach a running daemon.
         """
         command = self.command(name)
         self.kill(name)
         (self.dir / "run" / f"{name}.pid").unlink()
-        self.launch(name, [*prefix, *command[0], *environment, *command[1], *flags])
-        wait_for(f"{name} is not ready, see {self.dir}/log", lambda: self.is_ready(name))
+        with self.reconnecting([name]) if reconnect else contextlib.nullcontext():
+            self.launch(name, [*prefix, *command[0], *environment, *command[1], *flags])
+            wait_for(f"{name} is not ready, see {self.dir}/log", lambda: self.is_ready(name))
+
+    @contextlib.contextmanager
+    def reconnecting(self, names):
+        """The block starts these dead processes. Afterward, each connection that they had to a daemon is back."""
+        if any(name.startswith("storage-") for name in names):
+            names = self.pids().keys() | names
+            # Until a process has noticed the loss, it counts its old connection.
+            self.wait_for_connections(names, lambda count, responding, alive: count <= alive)
+        yield
+        self.wait_for_connections(names, lambda count, responding, alive: count >= responding)
+
+    def wait_for_connections(self, names, is_expected):
+        """Compares the connections of the gateways and the keeper among `names` with the daemons that run.
+
+        It ignores dead and stopped processes. It cannot see a fault such as a cut link, so it only warns in the end.
+        """
+        def is_settled(name):
+            alive = {name: pid for name, pid in self.pids().items() if is_alive(pid)}
+            daemons = [pid for name, pid in alive.items() if name.startswith("storage-")]
+            if name not in alive or stands_still(alive[name]):
+                return True
+            workers = 1 if name == "metadb" else len(children_of(alive[name]))
+            return is_expected(self.metrics(name)["packhouse_process_store_nodes_up"],
+                               workers * sum(not stands_still(pid) for pid in daemons), workers * len(daemons))
+
+        def is_done(name):
+            if time.monotonic() > deadline:
+                warnings.warn(f"{name} is not connected to exactly the running storage daemons")
+                return True
+            with contextlib.suppress(OSError, IndexError):  # a process is starting or ending
+                return is_settled(name)
+
+        deadline = time.monotonic() + 30
+        for name in names:
+            if not name.startswith("storage-") and f"{name}.private" in self.ports():
+                wait_for(f"{name} does not reconnect", lambda name=name: is_done(name))
 
     def command(self, name):
         """What starts a running process once more: the words up to its variables, and its own."""

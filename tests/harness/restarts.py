@@ -11,7 +11,6 @@ import requests
 
 from .cluster import is_alive
 from .run import Failed, wait_for
-from .whole import wait_for_gateways
 
 READY = re.compile(r"(^ok|no space left.*|packhouse-metadb adopt.*)\n\Z")  # the responses that deploy/up accepts
 
@@ -42,12 +41,17 @@ class Launcher:
         return response.status_code == 200 and READY.search(response.text)
 
     def up(self):
-        """Starts the processes that have died, and waits until all are ready. Raises Failed if one dies meanwhile."""
-        for name, (prefix, command) in self.commands.items():
-            if not self.is_running(name):
+        """Starts the processes that have died, and waits until all are ready and connected.
+
+        Raises Failed if one dies before it is ready.
+        """
+        dead = [name for name in self.commands if not self.is_running(name)]
+        with self.cluster.reconnecting(dead):
+            for name in dead:
+                prefix, command = self.commands[name]
                 (self.cluster.dir / "run" / f"{name}.pid").unlink(missing_ok=True)
                 self.children[name] = self.cluster.launch(name, [*prefix, *command])
-        wait_for("a process is not ready", lambda: all([self.is_ready(name) for name in self.commands]))
+            wait_for("a process is not ready", lambda: all([self.is_ready(name) for name in self.commands]))
 
 
 @contextlib.contextmanager
@@ -60,4 +64,3 @@ def killed(cluster, *names):
         yield
     finally:
         launcher.up()
-    wait_for_gateways(cluster)

@@ -1,10 +1,13 @@
 """Running programs in tests, and waiting: always with a deadline, and with words in the failure's text."""
 
+import os
 import re
 import shlex
 import subprocess
 import sys
 import time
+
+SEED = os.environ.get("PACKHOUSE_TEST_SEED") or "1"  # soaks choose a new one in each run
 
 
 class Failed(AssertionError):

@@ -1,7 +1,10 @@
 """Is a cluster whole: every copy where it belongs, rows and disks agreeing, nothing owed?"""
 
 import json
+import re
 import subprocess
+
+import requests
 
 from .cluster import children_of
 from .run import wait_for
@@ -36,16 +39,23 @@ def wait_for_gateways(cluster, *names):
         reaches_all, names or [f"gateway-{n + 1}" for n in range(cluster.gateways)])))
 
 
-def wait_for_keeper_rounds(cluster, count):
-    """Waits until the keeper has begun and recorded `count` more heartbeats. The timer that starts them also starts
-    garbage collection, once per second. Heartbeats are two seconds apart, or half a second before an adoption."""
-    begun, seen = number(cluster, "SELECT now()"), set()
+def wait_for_jobs(cluster, *names, rounds=1):
+    """Waits until each of these keeper jobs has completed a round that began after this call.
 
-    def enough():
-        seen.update(cluster.query("SELECT beat_at FROM keeper WHERE beat_at > %s", begun))
-        return len(seen) >= count
+    metadb/keeper/jobs/job_table.h has their names.
+    A round is incomplete if it fails, leaves a backlog, or is skipped because the job's requirement is not met. With
+    `rounds`, the complete round is at least that many after the current one.
+    """
+    def read_rounds():
+        text = requests.get(cluster.private("metadb") + "/debug/tasks", timeout=120).text
+        found = {name: (int(last), int(complete)) for name, last, complete in re.findall(
+            r'^job "(.+)": last round (\d+), last complete round (\d+)$', text, flags=re.M)}
+        assert found.keys() >= set(names), f"the keeper's jobs are {list(found)}"
+        return {name: found[name] for name in names}
 
-    wait_for("the keeper records no heartbeats", enough)
+    before = read_rounds()
+    wait_for(f"the keeper completes no round after {before}", lambda: all(
+        [complete >= before[name][0] + rounds for name, (_, complete) in read_rounds().items()]))
 
 
 def check(cluster, *options, able=True, seconds=600):
@@ -93,14 +103,9 @@ def assert_mended(cluster, load):
 
 def await_position(cluster):
     """Waits until the keeper has read the server's position and the daemons have received it."""
-    def beat():
-        return number(cluster, "SELECT max(beat_at) FROM keeper")
-
     def announcements():
         return cluster.metrics("metadb")["packhouse_keeper_announcements_total"]
 
-    for _ in range(2):  # the first one may be of a round that has read it before
-        last = beat()
-        wait_for("the keeper does not go on", lambda last=last: beat() > last)
+    wait_for_jobs(cluster, "bootstrap")
     last = announcements()
     wait_for("no daemon hears of it", lambda: announcements() > last + 2 * cluster.storage)
