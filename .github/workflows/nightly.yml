@@ -13,7 +13,7 @@ jobs:
   release-tests:
     uses: ./.github/workflows/tests.yml
     with:
-      suites: '["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba", "tsan"]'
+      suites: '["large", "long_fuzz", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba", "tsan"]'
 
   kubernetes:
     runs-on: ubuntu-24.04 # includes Docker, kind, kubectl and Helm

@@ -18,7 +18,7 @@ jobs:
   pre-release-tests:
     uses: ./.github/workflows/tests.yml
     with:
-      suites: '["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba", "tsan"]'
+      suites: '["large", "long_fuzz", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket", "samba", "tsan"]'
 
   build:
     runs-on: ubuntu-24.04

@@ -3,9 +3,11 @@
 Tests that run Helm are skipped if tests/runner/get_tools could not install it.
 """
 
+import functools
 import json
 import pathlib
 import re
+import select
 import subprocess
 
 import pytest
@@ -53,12 +55,19 @@ def find(objects, kind, name):
     return next(thing for thing in objects if (thing["kind"], thing["metadata"]["name"]) == (kind, name))
 
 
+@functools.cache
+def validator():
+    """Loading the schemas costs more than all validations, so one process serves the session."""
+    assert (SCHEMAS / "made-for").exists(), "tests/runner/get_npm schemas did not install them"
+    return subprocess.Popen(["node", ROOT / "tests/chart/schemas/validate.cjs", SCHEMAS], stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE, text=True)
+
+
 def check_objects(objects):
     """Validates the objects against the current Kubernetes API schemas and rules.py."""
-    assert (SCHEMAS / "made-for").exists(), "tests/runner/get_npm schemas did not install them"
-    done = subprocess.run(["node", ROOT / "tests/chart/schemas/validate.cjs", SCHEMAS], input=json.dumps(objects),
-                          stdout=subprocess.PIPE, text=True, timeout=120, check=True)
-    complaints = done.stdout.splitlines()
+    print(json.dumps(objects), file=validator().stdin, flush=True)
+    assert select.select([validator().stdout], [], [], 120)[0], "validate.cjs does not respond"
+    complaints = json.loads(validator().stdout.readline())
     for thing in objects:
         for rule in (rules.check_pod_security, rules.check_chart_rules):
             complaints += [f"{thing['kind']} {thing['metadata']['name']}: {text}" for text in rule(thing)]
@@ -72,12 +81,16 @@ def test_helm_lint_passes(version):
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_example_renders_valid_objects_deterministically(example):
+def test_example_renders_valid_objects(example):
+    check_objects(objects_of(render(VERSIONS[-1], example)))
+
+
+@pytest.mark.parametrize("example", [
+    *EXAMPLES[:2], *(pytest.param(one, marks=pytest.mark.large) for one in EXAMPLES[2:])])
+def test_example_renders_deterministically(example):
     text = render(VERSIONS[-1], example)
     assert text == render(VERSIONS[-1], example), "an upgrade with the same values would change something"
-    objects = objects_of(text)
-    assert objects == objects_of(render(VERSIONS[0], example)), "Helm 3 and Helm 4 render different objects"
-    check_objects(objects)
+    assert objects_of(text) == objects_of(render(VERSIONS[0], example)), "Helm 3 and Helm 4 render different objects"
 
 
 def test_argo_cd_values_are_valid(tmp_path):

@@ -129,7 +129,7 @@ def https_site(start_cluster, work):
     return Site(cluster, address, certificates, limit)
 
 
-@pytest.fixture(params=["production", "http", "https"])
+@pytest.fixture(params=["production", "http", pytest.param("https", marks=pytest.mark.large)])
 def site(request):
     return request.getfixturevalue(f"{request.param}_site")
 

@@ -208,10 +208,16 @@ def browser(cluster, chromium):
 
 
 @pytest.mark.parametrize("program", [
-    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "failures",
-    "cross_origin", "chinese_errors", "components", "manual", "input"])
+    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "cross_origin",
+    "manual", *(pytest.param(name, marks=pytest.mark.large)
+                for name in ("failures", "chinese_errors", "components", "input"))])
 def test_browser_scenario(browser, program):
     browser(program)
+
+
+@pytest.mark.large
+def test_every_page_is_accessible_and_within_its_budgets(browser):
+    browser("appearance", auditsEveryPage=True)
 
 
 def test_identity_linking_and_elevation(browser, cluster):
@@ -259,10 +265,12 @@ def proxied(cluster):
         yield f"https://registry.test:{port}"
 
 
+@pytest.mark.large
 def test_urls_work_behind_a_proxy(browser, proxied):
     browser("urls", url=proxied)
 
 
+@pytest.mark.large
 def test_ui_works_over_plain_http_with_a_host_name(browser, cluster):
     browser("transports", url=f"http://registry.test:{cluster.port}")
 

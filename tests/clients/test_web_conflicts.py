@@ -4,6 +4,8 @@ import base64
 import io
 import tarfile
 
+import pytest
+
 from harness.people import OWNER_SCOPES, Person, enroll
 from harness.registry import digest_of, ok
 
@@ -19,6 +21,7 @@ def layer(name):
     return data.getvalue()
 
 
+@pytest.mark.large
 def test_open_pages_report_concurrent_changes(cluster, web_program):
     owner, member = Person(cluster, (*OWNER_SCOPES, "repo")), Person(cluster, ("user",))
     org = f"{owner.login}-org"

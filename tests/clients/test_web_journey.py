@@ -24,7 +24,7 @@ def unconfigured_dockerd(work, language):
     daemon.stop()
 
 
-@pytest.mark.parametrize("language, scheme", [("en", "http"), ("zh", "https")])
+@pytest.mark.parametrize("language, scheme", [("en", "http"), pytest.param("zh", "https", marks=pytest.mark.large)])
 def test_from_the_first_link_to_a_colleagues_pull(start_cluster, chromium, dockerd, language, scheme):
     run("ip", "address", "replace", f"{ADDRESS}/32", "dev", "lo")
     cluster = start_cluster(storage=1, workers=1, tls=scheme == "https", bind=f"127.0.0.1,{ADDRESS}", production=False)

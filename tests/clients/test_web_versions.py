@@ -124,6 +124,7 @@ def test_version_pages_in_a_browser(package, web_program):
     web_program("versions", package.user, path=package.path, old=digest_of(old), new=digest_of(new))
 
 
+@pytest.mark.large
 def test_patterns_and_protected_signatures_in_a_browser(package, web_program):
     for tag in ("v1", "v2"):
         package.refer(package.image([tag], [tag.encode()]), BUNDLE)

@@ -120,7 +120,7 @@ def administer(cluster, database, statement):
         connection.cursor().execute(statement)
 
 
-@pytest.fixture(name="cluster", scope="module", params=["bundled", "external"])
+@pytest.fixture(name="cluster", scope="module", params=["bundled", pytest.param("external", marks=pytest.mark.large)])
 def registry_with_a_webhook_and_a_push_rule(request, start_cluster):
     external = request.param == "external"
     cluster = start_cluster(production=external, storage=1, gateways=1, workers=1,
@@ -234,6 +234,7 @@ def test_dump_of_a_host_becomes_a_paused_copy_in_another_schema(cluster, other, 
     assert query(other, functions) == cluster.query(functions)
 
 
+@pytest.mark.large
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
 def test_oldest_backup_of_a_host_moves_to_the_external_database_of_a_chart(cluster, other, tmp_path):
     """test_released.py restores the backups of all releases on a host."""
@@ -244,6 +245,7 @@ def test_oldest_backup_of_a_host_moves_to_the_external_database_of_a_chart(clust
     assert query(other, "SELECT name FROM node WHERE retired_at IS NULL") == [("pod-0",)]
 
 
+@pytest.mark.large
 @pytest.mark.parametrize("cluster", ["external"], indirect=True)
 def test_restore_spares_dependent_objects_and_serves_the_role_of_the_gateways(cluster, other, tmp_path):
     dump, form = Chart(cluster, tmp_path).dump(), Chart(cluster, tmp_path, other)

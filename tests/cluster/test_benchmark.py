@@ -9,6 +9,8 @@ import socket
 import subprocess
 import tempfile
 
+import pytest
+
 from harness.cluster import ROOT
 from harness.run import run, wait_for
 
@@ -50,6 +52,7 @@ def processes_in(directory):
                 yield command
 
 
+@pytest.mark.large
 def test_comparison_uses_tls_deletes_its_data_and_cleans_up_on_sigterm(pytestconfig, tmp_path):
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name, open(tmp_path / "output", "wb") as output:
         directory = pathlib.Path(name)

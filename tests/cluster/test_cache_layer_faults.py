@@ -49,7 +49,7 @@ def revive(cluster):
     wait_for_gateways(cluster)
 
 
-@pytest.mark.release
+@pytest.mark.large
 def test_32_concurrent_fills_stay_within_the_buffer_budget(cluster, upstream):
     layer = CachedLayer(cluster, upstream, *[4 * MIB] * 32)
     [worker] = children_of(cluster.pid("gateway-1"))

@@ -96,6 +96,7 @@ def start_pods():
         yield primary, standby
 
 
+@pytest.mark.large
 def test_following_standby_keeps_its_data(pods):
     primary, standby = pods
     standby.wait_for_log("poll", 10)

@@ -457,6 +457,7 @@ def test_usage_errors(packhouse, words, message):
     assert message in packhouse.error(*words)
 
 
+@pytest.mark.large
 def test_client_is_built_and_installed_without_the_server(tmp_path):
     build, prefix = tmp_path / "build", tmp_path / "prefix"
     run("cmake", "-S", ROOT, "-B", build, "-G", "Ninja", "-DPACKHOUSE_CLIENT_ONLY=ON", "-DCMAKE_BUILD_TYPE=None")

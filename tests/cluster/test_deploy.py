@@ -138,6 +138,7 @@ def test_what_always_worked_is_refused_by_no_check(cluster, tmp_path):
         run(*daemon, f"--storage.dir={tmp_path}/none/disk")
 
 
+@pytest.mark.large
 def test_a_build_folder_of_an_earlier_version_is_configured_anew(tmp_path):
     """That version did not tell programs from tests: these want more packages than deploy/up installs."""
     cache = tmp_path / "CMakeCache.txt"
@@ -193,6 +194,7 @@ def tutorial_of(output):
     return re.search(r"push and pull:\n\n(.*?)\n\n", output, flags=re.S)[1].replace("\n  ", "\n").strip()
 
 
+@pytest.mark.large
 def test_tutorial_of_an_installed_package(cluster, tmp_path):
     """The scripts are outside a clone, and the first run has ended just before the tutorial."""
     shutil.copytree(ROOT / "deploy", tmp_path / "deploy", symlinks=True)
@@ -203,6 +205,7 @@ def test_tutorial_of_an_installed_package(cluster, tmp_path):
     assert "deploy/" not in output and "README" not in output and f"packhouse down --dir {cluster.dir}" in output
 
 
+@pytest.mark.large
 def test_what_was_remembered_wrongly_is_corrected_by_the_same_command(cluster):
     """As people edit it, with line ends of other systems; and a port that somebody else has taken meanwhile."""
     cluster.stop()
@@ -265,6 +268,7 @@ def start_up(*options, **popen):
                             stderr=subprocess.STDOUT, text=True, **popen)
 
 
+@pytest.mark.large
 def test_a_process_that_dies_while_up_waits_for_it(cluster):
     cluster.kill("gateway-2", signal.SIGSTOP)
     up = start_up(*cluster.common)
@@ -304,6 +308,7 @@ def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster,
     assert f"certs.d/localhost:{port + 1}/ca.crt" in moved and "/setup#" not in moved and "docker login" not in moved
 
 
+@pytest.mark.large
 def test_a_first_start_with_a_strict_umask(cluster, folder):
     nested = folder / "new/registry"
     try:
@@ -314,6 +319,7 @@ def test_a_first_start_with_a_strict_umask(cluster, folder):
         run(ROOT / "deploy/packhouse", "down", "--dir", nested, "--yes")
 
 
+@pytest.mark.large
 @pytest.mark.parametrize("phase", ["building the programs", "starting metadb"])
 def test_ctrl_c_is_reported_as_an_interruption(cluster, folder, tmp_path, phase):
     build = [tmp_path] if "building" in phase else [cluster.build_dir, "--no-build"]
@@ -325,6 +331,7 @@ def test_ctrl_c_is_reported_as_an_interruption(cluster, folder, tmp_path, phase)
     assert up.returncode == 130 and output.endswith("was interrupted; run it again to continue\n"), output
 
 
+@pytest.mark.large
 def test_build_directory_is_remembered_until_the_source_changes(cluster, tmp_path):
     def up(*options):
         return run(tmp_path / "deploy/packhouse", "--dir", cluster.dir, "up", "--no-install", *options)
@@ -403,6 +410,7 @@ def test_a_disk_joins_and_leaves(cluster, user, folder):
     assert user.registry().pull_image(f"{user.login}/moved", "v1") == (pushed, layers)
 
 
+@pytest.mark.large
 @pytest.mark.parametrize("down", [False, True])
 def test_a_daemon_that_was_removed_is_not_waited_for(cluster, down):
     remembered = (cluster.dir / "packhouse.options").read_text(encoding="utf-8")

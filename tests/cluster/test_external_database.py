@@ -121,6 +121,7 @@ def test_backup_uses_the_direct_url(cluster, tmp_path):
     assert count_pooled_dumps() == before > 0
 
 
+@pytest.mark.large
 def test_logical_switchover_and_backup_of_a_schema_with_a_quoted_name(cluster, tmp_path):
     old, name, port = cluster.primary, f"{cluster.user.login}/app", free_ports(2)
     old.sql("ALTER SYSTEM SET wal_level = logical", "CREATE PUBLICATION everything FOR ALL TABLES",

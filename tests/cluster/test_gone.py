@@ -14,7 +14,6 @@ from harness.routes import routes
 
 pytestmark = pytest.mark.slow
 
-TIMES = 15
 STATE = """SELECT (SELECT count(*) FROM account WHERE deleted_at IS NULL), (SELECT count(*) FROM token),
     (SELECT count(*) FROM membership), (SELECT count(*) FROM package), (SELECT count(*) FROM upload),
     (SELECT count(*) FROM tag), (SELECT count(*) FROM manifest WHERE deleted_at IS NULL),
@@ -43,21 +42,22 @@ def send_and_go(port, requests):
         connection.sendall(requests)
 
 
-def test_clients_gone_before_they_are_known(cluster):
+@pytest.mark.parametrize("times", [5, pytest.param(15, marks=pytest.mark.large)])
+def test_clients_gone_before_they_are_known(cluster, times):
     owner, stranger = cluster.new_user(), cluster.new_user()
     registry, name, layer = owner.registry(), f"{owner.login}/thing", random_bytes(100)
     manifest = registry.push_image(name, "v1", [layer])
-    cluster.new_organization("acme", owner.login)
+    cluster.new_organization(org := f"acme-{times}", owner.login)
     session = urlsplit(registry.start_upload(name)).path.rsplit("/", 1)[1]
     parameters = collections.defaultdict(lambda: "1", {
-        "name": name, "digest": digest_of(layer), "reference": digest_of(manifest), "session": session, "org": "acme",
+        "name": name, "digest": digest_of(layer), "reference": digest_of(manifest), "session": session, "org": org,
         "username": owner.login, "owner": owner.login, "package_type": "container", "package_name": "thing"})
     before, workers = cluster.query(STATE), set(cluster.family())
     for method, pattern, right in routes():
         if right == "NOTHING":
             continue
         request = request_of(method, pattern.format_map(parameters), stranger)
-        for number in range(TIMES):
+        for number in range(times):
             send_and_go(cluster.port, request * (number % 5 + 1))
         ok(registry.manifest(name, "v1"), 200)
         assert set(cluster.family()) == workers, (method, pattern)

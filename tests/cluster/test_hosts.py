@@ -200,6 +200,7 @@ def test_a_host_joins_under_load_and_one_is_lost(cluster, hosts):
             elsewhere.pull_image(client.package, digest)
 
 
+@pytest.mark.large
 def test_keeper_key_is_rotated_after_a_host_is_compromised(cluster, hosts, tmp_path):
     """host-3 had a keeper. The others get a new key without downtime."""
     two, three = hosts
@@ -257,6 +258,13 @@ def test_hosts_share_the_keys_that_encrypt_secrets(cluster, hosts):
     first(cluster, "secrets", "encrypt")
 
 
+def test_overlong_path_is_rejected_before_any_change(cluster):
+    folder = pathlib.Path("/var/tmp") / ("a" * 100)
+    with pytest.raises(Failed, match="is too long for PostgreSQL's Unix socket"):
+        run(ROOT / "deploy/up", "--dir", folder, *cluster.common[2:], "--hosts", FIRST)
+    assert not folder.exists()
+
+
 def test_up_refuses_to_disconnect_a_joined_host(cluster):
     with pytest.raises(Failed, match="would disconnect host-2: first run `packhouse leave` on each"):
         up(cluster, "--hosts", "")
@@ -287,6 +295,7 @@ def test_host_leaves_once_its_disk_is_not_needed(cluster, hosts):
     assert "storage-401" in cluster.metadb("nodes")
 
 
+@pytest.mark.large
 def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
     """PostgreSQL begins without it, after a boot, and serves the other hosts as soon as it is there."""
     cluster.stop()
@@ -298,6 +307,7 @@ def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
     assert "storage-401" in hosts[0].packhouse("nodes")
 
 
+@pytest.mark.large
 def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path):
     """The database is recreated without the hosts' roles. The backup raises the deletion delay for all keepers."""
     first(cluster, "backup", tmp_path)
@@ -311,6 +321,7 @@ def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path
     first(cluster, "adopt")
 
 
+@pytest.mark.large
 def test_first_host_changes_its_address(cluster, hosts):
     two = hosts[0]
     run("ip", "address", "delete", f"{FIRST}/24", "dev", "bridge")
@@ -321,6 +332,7 @@ def test_first_host_changes_its_address(cluster, hosts):
         node["heard"] for node in json.loads(two.packhouse("nodes", "--json"))["nodes"]))
 
 
+@pytest.mark.large
 def test_joined_host_changes_its_address(cluster, hosts):
     """The replicas that it has missed cannot be repaired before its daemon restarts."""
     two, user = hosts[0], cluster.new_user()
@@ -333,10 +345,3 @@ def test_joined_host_changes_its_address(cluster, hosts):
     assert f"{two.address}:9200" in (two.dir / "packhouse.options").read_text(encoding="utf-8")
     user.registry().push_image(f"{user.login}/moved", "v1", [random_bytes(300_000)])
     wait_until_whole(cluster)
-
-
-def test_overlong_path_is_rejected_before_any_change(cluster):
-    folder = pathlib.Path("/var/tmp") / ("a" * 100)
-    with pytest.raises(Failed, match="is too long for PostgreSQL's Unix socket"):
-        run(ROOT / "deploy/up", "--dir", folder, *cluster.common[2:], "--hosts", NEXT)
-    assert not folder.exists()

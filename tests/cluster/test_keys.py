@@ -264,6 +264,7 @@ def test_all_keys_are_rotated_without_downtime(cluster, user):
     assert (old, "gateway") in before
 
 
+@pytest.mark.large
 def test_keys_are_disabled_without_downtime(cluster, user):
     """Chunks that a daemon missed during its restart come from daemons that still require a key."""
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:

@@ -43,6 +43,7 @@ def commands_of(page):
 
 
 PAGES_WITH_COMMANDS = [page for page in PAGES if any(commands_of(page))]
+LARGE_PAGES = {"quick-start-zh", "configuration", "networking"}  # other tests run the same commands
 
 
 @pytest.fixture(name="docker", scope="module")
@@ -101,7 +102,9 @@ def needs_a_registry_of_its_own(page):
     return page == README or any(re.search(r"(deploy/|packhouse )(up|down)\b", line) for line in commands_of(page))
 
 
-@pytest.mark.parametrize("page", PAGES_WITH_COMMANDS, ids=lambda page: page.stem)
+@pytest.mark.parametrize("page", [
+    pytest.param(page, id=page.stem, marks=[pytest.mark.large] if page.stem in LARGE_PAGES else [])
+    for page in PAGES_WITH_COMMANDS])
 def test_page(page, reader, new_reader):
     if needs_a_registry_of_its_own(page):
         own = new_reader()

@@ -248,6 +248,7 @@ def blobs_of_partition_0(count):
     return found
 
 
+@pytest.mark.large
 def test_restart_skips_large_partitions_that_match_other_replicas(cluster, user):
     """Where a disk has what the other members have, and that is much, nothing is compared."""
     for data in (*blobs_of_partition_0(64), b"alone"):  # the last one is in partition 16051
@@ -263,6 +264,7 @@ def test_restart_skips_large_partitions_that_match_other_replicas(cluster, user)
     assert after[1] > before[1]
 
 
+@pytest.mark.large
 def test_database_is_restored_to_before_a_disk_replacement(cluster, user):
     """Daemons know a newer map than it, and it does not know one of the disks."""
     registry, name = user.registry(), f"{user.login}/before"
@@ -396,6 +398,7 @@ def test_disks_join_and_leave_without_failed_requests(cluster, user):
         cluster.metadb("nodes", "drain", "storage-1")
 
 
+@pytest.mark.large
 def test_replica_count_changes_without_failed_requests(cluster, user):
     """No push or pull fails. Undoing a mistaken reduction copies no data."""
     with Load(user, clients=1, largest=300_000, kind=Resting) as load:

@@ -194,6 +194,7 @@ def test_numbered_pages_have_a_last_one(house):
     assert links(answer).keys() == {"first", "prev"} and len(answer.json()) == 1
 
 
+@pytest.mark.large
 def test_the_last_page_of_a_long_list_is_named(house):
     """Clean-up programs read all pages up to the last one at once, and take what they have not seen for garbage."""
     path, per_page = "user/packages/container/long/versions", 100

@@ -62,6 +62,7 @@ def test_refresh_waits_for_a_backup_and_fails_no_request(cluster, user):
     assert not {"restart_needed", "restart_pending", "refresh_failed"} & set(run_status(cluster.dir))
 
 
+@pytest.mark.large
 def test_interrupted_refresh_finishes_its_restart(cluster):
     replace_library(cluster, "metadb")
     before = cluster.pids()
@@ -135,6 +136,7 @@ def test_commands_of_the_keeper_accept_yes(cluster):
     assert "nothing" in run(*command(cluster, "adopt", "--yes"))
 
 
+@pytest.mark.large
 def test_a_sole_daemon_and_a_stopped_registry_are_left_alone(start_cluster):
     small = start_cluster(storage=1, gateways=1)
     replace_library(small, "storage-1")

@@ -258,6 +258,7 @@ def kill_in_turn(cluster, over, kills):
         cluster.up()
 
 
+@pytest.mark.large
 def test_round_robin_while_gateways_are_killed(cluster, user):
     """Every upload completes: so many, and more until each gateway was killed."""
     numbers, wrong, kills, over, uploaders = itertools.count(), [], [], threading.Event(), []

@@ -1,5 +1,7 @@
-"""tests/run selects shards and repeats failed jobs, and the linters' cache hides no finding."""
+"""tests/run selects shards, repeats failed jobs and keeps its budget, and the linters' cache hides no finding."""
 
+import importlib
+import json
 import os
 import shutil
 import subprocess
@@ -12,7 +14,7 @@ SHARES_CLUSTER = True
 NAMES = [f"job{number}" for number in range(8)]
 # Replaces the real jobs. Each notes its start, and then runs the script with its name, if there is one.
 SUITES = f"""
-def first_jobs(suites):
+def first_jobs(suites, beside_asan):
     script = 'echo $0 >>started; [ ! -e $0 ] || . ./$0'
     return [Job("build", "dev", ["true"], then=lambda: [
         Job(suite, name, ["sh", "-c", script, name]) for suite in suites for name in {NAMES}])]
@@ -81,6 +83,52 @@ def test_recording_keeps_the_costs_of_failed_jobs_and_other_suites(runner, tmp_p
     runner("unit", "--record-costs", status=1)
     rows = (tmp_path / "tests/runner/costs.txt").read_text().splitlines()[1:]
     assert [row.split() for row in rows] == [["fuzz/other", "7"], ["unit/job5", "50"]]
+
+
+def test_costs_are_recorded_in_reference_seconds(runner, tmp_path):
+    with open(tmp_path / "tests/runner/budget.py", "a", encoding="utf-8") as file:
+        file.write("def time_reference_job():\n    return REFERENCE_SECONDS / 4\n")
+    runner("unit")
+    result = tmp_path / "build/reports/unit/job2.passed"
+    result.write_text(json.dumps({**json.loads(result.read_text()), "cost": 10}))
+    runner("unit", "--rerun", "--record-costs")
+    assert (tmp_path / "tests/runner/costs.txt").read_text().split()[-4:] == ["fuzz/other", "7", "unit/job2", "40"]
+
+
+def test_budget_counts_the_full_run_and_its_unrecorded_jobs(runner, tmp_path):
+    shutil.copytree(ROOT / "tests/lint", tmp_path / "tests/lint")
+    for seconds, status in (9001, 1), (9000, 0):
+        (tmp_path / "tests/runner/costs.txt").write_text(f"asan/job0 {seconds - 1}\nunit/job0 1\nlarge/job0 50\n")
+        done = execute("/usr/bin/python3", "-B", tmp_path / "tests/lint/run.py", "budget")
+        assert (done.returncode, "its budget is 9000" in done.stdout) == (status, bool(status)), done
+    with open(tmp_path / "tests/runner/budget.py", "a", encoding="utf-8") as file:
+        file.write("def time_reference_job():\n    return 1e-9\n")
+    runner("all", status=1)
+    assert "missing in tests/runner/costs.txt: unit/job1 " in runner.output and "its budget is 9000" in runner.output
+
+
+def test_new_file_changes_the_shared_cluster_of_no_other(tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "tests/runner")
+    suites = importlib.import_module("suites")
+    files = [tmp_path / f"test_{number}.py" for number in range(40)]
+    for file in files:
+        file.write_text("SHARES_CLUSTER = True\n")
+
+    def groups(paths):
+        jobs = suites.share_clusters([suites.Job("cluster", path.stem, ["pytest", path]) for path in paths], "cluster")
+        return {(path, job.name) for job in jobs for path in job.test_files}
+
+    assert groups(files[1:]) < groups(files) and len({name for _, name in groups(files)}) == 5
+
+
+def test_failures_end_their_file_and_slow_ones_the_job(tmp_path):
+    for name, body in ("a", "assert 0"), ("b", "pass"), ("c", "conftest.FAILURES[0][0] = 1000"):
+        (tmp_path / f"test_{name}.py").write_text("import conftest\n" + "".join(
+            f"def test_{number}(): {body}\n" for number in range(4)))
+    output = execute("/usr/bin/python3", "-B", "-m", "pytest", "-p", "conftest", "-q", "-rs", tmp_path,
+                     PYTHONPATH=ROOT / "tests", PYTEST_ADDOPTS="").stdout
+    assert "2 failed, 5 passed, 5 skipped" in output, output
+    assert "not run: 2 tests of test_a.py have failed" in output and "before this part of test_c.py" in output
 
 
 @pytest.mark.parametrize("word, message", [("--shard=0/2", "such as 1/2"), ("--shard=3/2", "such as 1/2"),

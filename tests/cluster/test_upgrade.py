@@ -144,6 +144,7 @@ def start_up(cluster, *options):
                             stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
 
 
+@pytest.mark.large
 def test_a_daemon_that_a_wrong_setting_keeps_from_serving_is_corrected(cluster):
     before = processes(cluster)
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -155,6 +156,7 @@ def test_a_daemon_that_a_wrong_setting_keeps_from_serving_is_corrected(cluster):
     assert "restarting storage-1: changed keeper.announce" in said and replaced(cluster, before) == {"storage-1"}
 
 
+@pytest.mark.large
 def test_what_was_interrupted_is_finished_by_the_next(cluster, new_build):
     before = processes(cluster)
     new_build()

@@ -4,6 +4,8 @@ add_library(packhouse_db_harness STATIC harness.c keeper.c released.c ../../meta
 target_compile_definitions(packhouse_db_harness PRIVATE RELEASED_FOLDER="${CMAKE_CURRENT_SOURCE_DIR}/released")
 target_link_libraries(packhouse_db_harness PUBLIC packhouse_metadb PkgConfig::CMOCKA)
 
+# In its own PID namespace, the CPU time of a server counts as that of the test.
+set(own_server ${PROJECT_SOURCE_DIR}/tests/runner/isolate ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres --own)
 file(GLOB files CONFIGURE_DEPENDS test_*.c)
 foreach(file ${files})
 	string(REGEX REPLACE ".*/test_(.*)\\.c" "\\1" name ${file})
@@ -11,7 +13,7 @@ foreach(file ${files})
 	target_link_libraries(test_db_${name} PRIVATE packhouse_db_harness)
 	set(server ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres)
 	if(name MATCHES "^(outage|connections)$") # these stop their server
-		list(APPEND server --own)
+		set(server ${own_server})
 	endif()
 	add_test(NAME db_${name} COMMAND ${server} $<TARGET_FILE:test_db_${name}>)
 endforeach()
@@ -22,7 +24,7 @@ target_sources(test_db_nodes PRIVATE ../../metadb/cli/commands.c ../../metadb/cl
 add_test(NAME db_released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres
 	env PACKHOUSE_TEST_METADB=$<TARGET_FILE:packhouse-metadb>
 	${plain_pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_released.py)
-add_test(NAME db_managed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres --own /usr/bin/python3 -B
+add_test(NAME db_managed COMMAND ${own_server} /usr/bin/python3 -B
 	${CMAKE_CURRENT_SOURCE_DIR}/test_managed.py $<TARGET_FILE:packhouse-metadb>)
 add_test(NAME db_sql_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres /usr/bin/python3 -B
 	${CMAKE_CURRENT_SOURCE_DIR}/test_sql_check.py $<TARGET_FILE:packhouse-metadb>)

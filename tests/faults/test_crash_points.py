@@ -197,7 +197,6 @@ def crash_everywhere(cluster, launcher, user, points):
     return load
 
 
-@pytest.mark.large
 def test_a_crash_at_each_point(cluster, points):
     arm(points, "storage.adopt.before")
     points.revive(cluster)

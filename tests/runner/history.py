@@ -10,9 +10,11 @@ import re
 import zlib
 
 from jobs import REPORTS, Job
+from suites import ALL
 
 COSTS = pathlib.Path(__file__).with_name("costs.txt")
-COSTS_HEADER = "# CPU seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`.\n"
+COSTS_HEADER = "# Reference seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`.\n"
+SMALLEST_COST = 2
 # Variables that change what a test does. The excepted ones name the temporary server of one run.
 TEST_VARIABLE = re.compile(r"PACKHOUSE_(?!TEST_(POSTGRES|POSTGRES_CONTROL|DATABASE_URL)$)")
 
@@ -31,14 +33,23 @@ def cost_of(job: Job) -> float:
     return costs.get(job.key) or max(namesakes, default=300 if is_whole_suite else 10 if job.test_files else 1)
 
 
-def record_costs(suites: list[str], jobs: list[Job]) -> None:
+def full_run_cost() -> int:
+    return sum(seconds for key, seconds in recorded_costs().items() if key.partition("/")[0] in ALL)
+
+
+def measured_costs(jobs: list[Job], factor: float) -> dict[str, int]:
+    """The reference seconds of those jobs that have a successful result."""
+    return {job.key: round(result["cost"] * factor) for job in jobs if (result := last_success(job))}
+
+
+def record_costs(suites: list[str], jobs: list[Job], factor: float) -> None:
     """Replaces the rows of these suites. A job that has no successful result keeps its row."""
     before = recorded_costs()
     costs = {key: seconds for key, seconds in before.items() if key.partition("/")[0] not in suites}
-    for job in jobs:
-        costs[job.key] = round(last_success(job).get("cost", before.get(job.key, 0)))
-    rows = [f"{key:50} {seconds:5}\n" for key, seconds in sorted(costs.items()) if seconds >= 2]
+    costs |= {job.key: before.get(job.key, 0) for job in jobs} | measured_costs(jobs, factor)
+    rows = [f"{key:50} {seconds:5}\n" for key, seconds in sorted(costs.items()) if seconds >= SMALLEST_COST]
     COSTS.write_text(COSTS_HEADER + "".join(rows), encoding="utf-8")
+    recorded_costs.cache_clear()
 
 
 def fingerprint(job: Job) -> str:
@@ -50,9 +61,7 @@ def fingerprint(job: Job) -> str:
 
 def save_result(job: Job) -> None:
     if not job.failed and not job.then:
-        # A db test waits while a server outside the job does its work, so its duration stands for its CPU time.
-        cost = job.seconds if pathlib.Path(job.command[0]).name == "with_postgres" else job.cpu_seconds
-        result = {"fingerprint": fingerprint(job), "cost": cost, "skipped": job.skipped}
+        result = {"fingerprint": fingerprint(job), "cost": job.cpu_seconds, "skipped": job.skipped}
         job.result_file.write_text(json.dumps(result), encoding="utf-8")
 
 

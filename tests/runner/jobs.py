@@ -1,5 +1,6 @@
 """Runs commands in parallel, the most expensive first, and counts the tests that each reports."""
 
+import contextlib
 import dataclasses
 import math
 import os
@@ -52,6 +53,10 @@ class Job:
         words = list(map(pathlib.Path, self.command))
         return [word for word in words if word.suffix == ".py" and words[0].name == "pytest"]
 
+    @property
+    def shares_postgres(self) -> bool:
+        return pathlib.Path(self.command[0]).name == "with_postgres"
+
     def start(self):
         self.log.parent.mkdir(parents=True, exist_ok=True)
         self.result_file.unlink(missing_ok=True)
@@ -70,7 +75,7 @@ class Job:
                 self.signal(signal.SIGKILL)
             return False
         self.process.returncode = os.waitstatus_to_exitcode(status)
-        self.cpu_seconds = usage.ru_utime + usage.ru_stime
+        self.cpu_seconds += usage.ru_utime + usage.ru_stime
         return True
 
     def signal(self, number):
@@ -117,6 +122,28 @@ def idle_seconds():
     return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in mine) / os.sysconf("SC_CLK_TCK")
 
 
+def shared_postgres_seconds() -> float:
+    """CPU time of the server that tests/run started for the db tests, with that of its past and present sessions."""
+    if not (directory := os.environ.get("PACKHOUSE_TEST_POSTGRES")):
+        return 0
+    ticks = 0
+    with contextlib.suppress(OSError):  # a session has just ended, and counts as a past one in the next call
+        pid = pathlib.Path(directory, "data/postmaster.pid").read_text(encoding="utf-8").split()[0]
+        for one in pid, *pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii").split():
+            fields = pathlib.Path(f"/proc/{one}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
+            ticks += sum(map(int, fields[11:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def charge_postgres(jobs: list[Job], charged: float) -> float:
+    """Divides the server's CPU time beyond `charged` among the jobs that use it. Returns the new total."""
+    clients = [job for job in jobs if job.shares_postgres]
+    total = max(charged, shared_postgres_seconds()) if clients else charged
+    for job in clients:
+        job.cpu_seconds += (total - charged) / len(clients)
+    return total
+
+
 def run_jobs(jobs, select, on_end):
     """Runs the jobs and those that they lead to, as far as select(jobs) returns them. Returns all that ran.
 
@@ -124,12 +151,13 @@ def run_jobs(jobs, select, on_end):
     as long as a test lasts, so an overloaded machine does more work in total.
     """
     waiting, running, ended = select(jobs), [], []
-    sampled, idle = time.monotonic(), idle_seconds()
+    sampled, idle, charged = time.monotonic(), idle_seconds(), shared_postgres_seconds()
     try:
         while waiting or running:
             slots = CPUS
             if (interval := time.monotonic() - sampled) >= 1:
                 before, sampled, idle = idle, time.monotonic(), idle_seconds()
+                charged = charge_postgres(running, charged)
                 if (idle - before) / interval > 0.25:
                     slots = max(CPUS, min(len(running) + 1, 3 * CPUS))
             while waiting and len(running) < slots:
@@ -139,6 +167,7 @@ def run_jobs(jobs, select, on_end):
                 running.append(job)
             time.sleep(0.02)
             for job in [job for job in running if job.has_ended()]:
+                charged = charge_postgres(running, charged)
                 running.remove(job)
                 ended.append(job)
                 job.report(on_end)

@@ -6,7 +6,6 @@ package lists that the suites need.
 
 import argparse
 import os
-import pathlib
 import re
 import signal
 import subprocess
@@ -14,11 +13,12 @@ import sys
 import time
 import typing
 
+import budget
 import history
 from jobs import REPORTS, Job, run_jobs
 from suites import ALL, BY_NAME, GROUPS, RELEASE, RUNNER, SOAKS, first_jobs, package_lists
 
-USAGE = f"""usage: tests/run [SUITE...] [--shard N/M] [--rerun] [--record-costs]
+USAGE = f"""usage: tests/run [SUITE...] [--shard N/M] [--rerun] [--record-costs] [--pauses SEED]
 
 Installs missing packages, builds Packhouse and runs the given test suites (see tests/README.md).
 
@@ -29,7 +29,8 @@ Installs missing packages, builds Packhouse and runs the given test suites (see 
 
   --shard N/M     run only part N of M; together, the parts run every test once
   --rerun         run only the jobs that failed or did not finish; without a suite, those of the last run
-  --record-costs  write the CPU time of each job to tests/runner/costs.txt
+  --record-costs  write the cost of each job to tests/runner/costs.txt; suites of `all` run as they do there
+  --pauses SEED   pause the processes of clusters at random, to find tests that depend on timing
 
 Other suites: {' '.join(BY_NAME)}
 Long-running suites: {' '.join(SOAKS)}"""
@@ -54,6 +55,7 @@ def parse(words: list[str]) -> argparse.Namespace:
     parser = Parser(allow_abbrev=False)
     parser.add_argument("suites", nargs="*")
     parser.add_argument("--shard", type=parse_shard, default=(1, 1))
+    parser.add_argument("--pauses", type=int)
     for flag in "--rerun", "--record-costs", "--packages":
         parser.add_argument(flag, action="store_true")
     options = parser.parse_intermixed_args(words)
@@ -63,6 +65,8 @@ def parse(words: list[str]) -> argparse.Namespace:
         options = parser.parse_intermixed_args([*last, *words])
     if options.record_costs and options.shard[1] > 1:
         parser.error("--record-costs would move jobs between the shards; name the suites, without --shard")
+    if options.record_costs and options.pauses is not None:
+        parser.error("--pauses would distort the costs; run --record-costs without it")
     for word in options.suites:
         if word not in ["basic", "quick", *GROUPS, *ALL, *RELEASE, *BY_NAME, *SOAKS]:
             parser.error(f'unknown suite "{word}"')
@@ -71,19 +75,25 @@ def parse(words: list[str]) -> argparse.Namespace:
     return options
 
 
-def shared_postgres_seconds() -> float:
-    """CPU time of the finished sessions of the server that with_postgres started for the db tests; it is in no job."""
-    if not (directory := os.environ.get("PACKHOUSE_TEST_POSTGRES")):
-        return 0
-    pid = pathlib.Path(directory, "data/postmaster.pid").read_text(encoding="utf-8").split()[0]
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
-    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+def check_budget(jobs: list[Job], factor: float) -> int:
+    """Adds the jobs of the full run that costs.txt lacks to its total. Returns 1 if that exceeds the budget."""
+    measured = history.measured_costs([job for job in jobs if job.suite in ALL], factor)
+    missing = {key: seconds for key, seconds in measured.items()
+               if seconds >= history.SMALLEST_COST and key not in history.recorded_costs()}
+    print(f"\n==== budget, in reference seconds; one CPU second of this host is {factor:.2f}")
+    print(f"recorded for the full run: {history.full_run_cost()} of {budget.BUDGET}")
+    print(f"measured for those of its jobs that passed now: {sum(measured.values())}")
+    for key, seconds in missing.items():
+        print(f"missing in tests/runner/costs.txt: {key} {seconds}")
+    if message := budget.describe_excess(history.full_run_cost() + sum(missing.values())):
+        print(f"FAILED: {message}")
+    return int(bool(message))
 
 
-def print_summary(selection: history.Selection, jobs: list[Job], seconds: float) -> int:
-    """Returns the number of failures. A suite without any test counts as one, unless the selection omitted its jobs."""
+def print_summary(selection: history.Selection, jobs: list[Job], seconds: float, failed: int) -> int:
+    """Adds the failures of the jobs to `failed`. A suite without any test is one, unless its jobs were omitted."""
     print("\n==== summary; suites run at the same time, so their times overlap")
-    passed = failed = 0
+    passed = 0
     may_be_empty = {"build", *(job.suite for job in selection.other_shards + selection.passed_before)}
     for suite in dict.fromkeys([*(job.suite for job in jobs), *selection.suites]):
         own = [job for job in jobs if job.suite == suite]
@@ -94,9 +104,7 @@ def print_summary(selection: history.Selection, jobs: list[Job], seconds: float)
         print(f"{suite:14} {good:5} passed {bad:5} failed {sum(job.seconds for job in own):6.0f} s"
               f" {sum(job.cpu_seconds for job in own):6.0f} s CPU")
         passed, failed = passed + good, failed + bad
-    postgres = shared_postgres_seconds()
-    print(f"{'PostgreSQL of the db tests':49} {postgres:6.0f} s CPU")
-    print(f"{'total':49} {postgres + sum(job.cpu_seconds for job in jobs):6.0f} s CPU\n\nthe most expensive jobs:")
+    print(f"{'total':49} {sum(job.cpu_seconds for job in jobs):6.0f} s CPU\n\nthe most expensive jobs:")
     for job in sorted(jobs, key=lambda one: -one.cpu_seconds)[:10]:
         print(f"{job.key:49} {job.cpu_seconds:6.0f} s CPU")
     print()
@@ -111,7 +119,7 @@ def print_summary(selection: history.Selection, jobs: list[Job], seconds: float)
         if job.failed:
             # A CI server may show only the end of this output.
             print(f"FAILED: {job.log}", *job.error_lines(), sep="\n    ")
-    if failed:
+    if any(job.failed for job in jobs):
         print("to repeat only the jobs that failed: tests/run --rerun")
     print(f"elapsed: {seconds // 60:.0f} min {seconds % 60:.0f} s\n{passed} passed, {failed} failed")
     return failed
@@ -124,6 +132,8 @@ def main() -> int:
         print(*package_lists(suites))
         return 0
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    if options.pauses is not None:
+        os.environ["PACKHOUSE_TEST_PAUSES"] = str(options.pauses)
     selection = history.Selection(suites, *options.shard, options.rerun)
     history.remember_arguments([*suites, f"--shard={selection.shard}/{selection.shards}"])
     if not options.rerun:
@@ -134,16 +144,25 @@ def main() -> int:
     # Benchmarks and soaks have the machine to themselves, and their output is their result.
     alone = [suite for suite in suites if suite == "bench" or suite in SOAKS]
     together = [suite for suite in suites if suite not in alone]
-    jobs = run_jobs(first_jobs(together), selection.select, history.save_result)
+    is_budgeted, speed = options.record_costs or set(ALL) <= set(suites), budget.HostSpeed()
+
+    def on_end(job: Job) -> None:
+        history.save_result(job)
+        if is_budgeted:
+            speed.sample()
+
+    # Alone, some suites also run the tests of the suite asan, which would then be recorded twice.
+    jobs = run_jobs(first_jobs(together, options.record_costs or "asan" in suites), selection.select, on_end)
     for suite in alone:
-        jobs += run_jobs(first_jobs([suite]), selection.select, history.save_result)
+        jobs += run_jobs(first_jobs([suite], False), selection.select, history.save_result)
         if jobs[-1].suite == suite and not jobs[-1].failed:
             print(jobs[-1].log.read_text(encoding="utf-8", errors="replace"))
     if options.record_costs and any(job.then and job.failed for job in jobs):
         print("no costs were recorded, because a build or a download failed")
     elif options.record_costs:
-        history.record_costs(suites, jobs + selection.passed_before)
-    return 1 if print_summary(selection, jobs, time.monotonic() - began) else 0
+        history.record_costs(suites, jobs + selection.passed_before, speed.factor())
+    failed = check_budget(jobs + selection.passed_before, speed.factor()) if is_budgeted else 0
+    return 1 if print_summary(selection, jobs, time.monotonic() - began, failed) else 0
 
 
 if __name__ == "__main__":

@@ -4,12 +4,12 @@ import collections
 import dataclasses
 import itertools
 import json
-import math
 import os
 import platform
 import re
 import subprocess
 import sys
+import zlib
 
 from jobs import ROOT, Job
 
@@ -27,6 +27,8 @@ TARGETS = {  # of each preset; dev builds everything
 # The unit suite runs the chunk store's random tests in full. Sanitizers and emulators make them eight times slower.
 FEWER_STEPS = {"PACKHOUSE_MODEL_OPERATIONS": "5000", "PACKHOUSE_CRASH_STATES": "500"}
 RANDOM_UNIT_TESTS = ("unit_chunkstore_model", "unit_chunkstore_crash")
+# Sanitizers make these simulations five times slower, so only the suite sanitized uses them.
+SIMULATIONS = "unit_(plan_random|host_groups|cache_admission|retention_policy|node_timeout)"
 # With the default quarantine of 256 MB, a process takes a page fault for nearly every allocation in a short test.
 ASAN = {"ASAN_OPTIONS": "abort_on_error=0:detect_stack_use_after_return=1:quarantine_size_mb=32",
         "UBSAN_OPTIONS": "print_stacktrace=1", **FEWER_STEPS}
@@ -41,11 +43,13 @@ NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_ti
 LARGE_DB = r"db_\w+_scale"
 PARTLY_LARGE_DB = "db_readable|db_released"
 NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
-FILES_PER_CLUSTER = 16
+# The number of clusters for the files of tests/cluster with SHARES_CLUSTER = True. Other layouts, directories and
+# suites have one. A hash of its name assigns a file to one of them, so that a new file changes the group of no other.
+SHARED_CLUSTERS = {"cluster": 5, "quick": 5, "sanitized": 5, "production": 5, "asan": 2}
 
 ALL = ["lint", "unit", "cluster", "extended", "faults", "clients", "chart", "fuzz", "asan", "trust", "power"]
-RELEASE = ["large", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea", "bucket",
-           "samba", "tsan"]
+RELEASE = ["large", "long_fuzz", "sanitized", "production", "fresh", "reproducible", "compose", "postgres", "gitea",
+           "bucket", "samba", "tsan"]
 GROUPS = {"all": ALL, "release": RELEASE}
 BY_NAME = ["db", "install", "arm64", "bench", "kubernetes"]
 SOAKS = sorted(f"soak:{path.name}" for path in (ROOT / "tests/soak").iterdir() if os.access(path, os.X_OK))
@@ -84,20 +88,19 @@ def is_sanitized(path):
 
 def share_clusters(jobs: list[Job], prefix: str) -> list[Job]:
     """Merges the jobs of files with the same SHARES_CLUSTER, unless they also have TAKES_LONG."""
-    merged, layouts = [], collections.defaultdict(list)
+    merged, groups = [], collections.defaultdict(list)
     for job in jobs:
         text = "".join(path.read_text(encoding="utf-8") for path in job.test_files)
         found = re.search(r'^SHARES_CLUSTER = (?:True|"(\w+)")', text, flags=re.M)
         if found and not re.search("^TAKES_LONG = True", text, flags=re.M):
-            layouts[found[1] or "shared"].append(job)
+            count = SHARED_CLUSTERS.get(job.suite, 1) if prefix.endswith("cluster") and not found[1] else 1
+            number = zlib.crc32(job.test_files[0].name.encode()) % count + 1
+            groups[f"{prefix}_{found[1] or 'shared'}_{number}"].append(job)
         else:
             merged.append(job)
-    for layout, members in layouts.items():
-        count = math.ceil(len(members) / FILES_PER_CLUSTER)
-        for number in range(count):
-            first, *others = members[number::count]
-            command = [*first.command, *(path for job in others for path in job.test_files)]
-            merged.append(dataclasses.replace(first, name=f"{prefix}_{layout}_{number + 1}", command=command))
+    for name, (first, *others) in groups.items():
+        command = [*first.command, *(path for job in others for path in job.test_files)]
+        merged.append(dataclasses.replace(first, name=name, command=command))
     return merged
 
 
@@ -133,6 +136,12 @@ def unsanitized_cluster_jobs():
             *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m 'release and not large'"}, "release_",
                         needs_file=has_release_tests),
             *ctest_jobs("cluster", "release", "net")]
+
+
+def has_large_tests(path):
+    """A fixture of the file's directory can also have the mark."""
+    sources = [path, *path.parent.glob("conftest.py")]
+    return any("mark.large" in source.read_text(encoding="utf-8") for source in sources)
 
 
 def large_jobs() -> list[Job]:
@@ -208,8 +217,11 @@ def arm64_jobs():
     return [Job("arm64", "build", [ROOT / "tests/arm64/build", *TARGETS["release"]], then=tests)]
 
 
-def plan(suite, suites):
-    """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards."""
+def plan(suite, beside_asan):
+    """(preset, jobs): the build that the suite needs, or None, and a function that returns its jobs afterwards.
+
+    beside_asan: the suite omits the tests that the suite asan runs.
+    """
     def labels(preset, *names, omit="", **options):
         return preset, lambda: [job for name in names for job in ctest_jobs(suite, preset, name, **options)
                                 if not re.fullmatch(omit, job.name)]
@@ -232,10 +244,11 @@ def plan(suite, suites):
             return labels("dev", suite)
         case "faults":
             return labels("asan", suite, environment=ASAN | NOT_LARGE)
-        case "unit" if "asan" in suites:
+        case "unit" if beside_asan:
             preset, jobs = labels("release", suite)
-            return preset, lambda: [job for job in jobs() if job.name in RANDOM_UNIT_TESTS]
-        case "cluster" if "asan" in suites:
+            return preset, lambda: [job for job in jobs() if job.name in RANDOM_UNIT_TESTS
+                                    or re.fullmatch(SIMULATIONS, job.name)]
+        case "cluster" if beside_asan:
             return "release", unsanitized_cluster_jobs
         case "cluster":
             return labels("release", "cluster", "net", environment=NOT_LARGE)
@@ -245,12 +258,14 @@ def plan(suite, suites):
             return "dev", large_jobs
         case "fuzz":
             return labels("fuzz", suite)
+        case "long_fuzz":
+            return labels("fuzz", "fuzz", environment={"PACKHOUSE_FUZZ_SECONDS": "20"})
         case "asan":
-            return labels("asan", "unit", "db", "cluster", omit=LARGE_DB, needs_file=is_sanitized,
+            return labels("asan", "unit", "db", "cluster", omit=f"{LARGE_DB}|{SIMULATIONS}", needs_file=is_sanitized,
                           environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release and not large'",
                                        "PACKHOUSE_TEST_WORLDS": "2"})
         case "sanitized":
-            return labels("asan", "cluster", "extended", "faults", "net", "trust", environment=ASAN)
+            return labels("asan", "unit", "cluster", "extended", "faults", "net", "trust", environment=ASAN)
         case "tsan":
             return "tsan", tsan_jobs
         case "production":
@@ -280,9 +295,9 @@ def plan(suite, suites):
     return script("release", f"tests/soak/{suite.removeprefix('soak:')}")
 
 
-def first_jobs(suites):
+def first_jobs(suites, beside_asan):
     """The builds, and the tests that need none."""
-    plans = [plan(suite, suites) for suite in suites]
+    plans = [plan(suite, beside_asan) for suite in suites]
     jobs = [job for preset, then in plans if preset is None for job in then()]
     for preset, targets in TARGETS.items():
         users = [then for wanted, then in plans if wanted == preset]

@@ -88,6 +88,7 @@ def test_bad_file_leaves_the_old_database_in_use(cluster, person):
         assert image.finding_ids() == ["CVE-2021-44228"]
 
 
+@pytest.mark.large
 def test_damaged_database_fails_no_image(cluster, person):
     database = make_database([LOG4SHELL], hours_ago(9))
     with Worker(cluster, database) as worker:

@@ -125,6 +125,7 @@ def test_findings_equal_those_of_grype(cluster, tmp_path):
             assert (scan["unreadable_files"], scan["unreadable_paths"]) == (1, ["/cut.jar"])
 
 
+@pytest.mark.large
 def test_large_image_is_sent_in_parts(cluster):
     packages = [(f"package-{n}-{'x' * 60}", "1.0", "source", {}) for n in range(1200)]
     relay, person = Relay(cluster), Person(cluster)

@@ -148,6 +148,7 @@ def test_up_restarts_only_for_a_change_and_replaces_a_revoked_token(scanning):
     wait_for("the scanner does not connect", lambda: scanners(scanning)[0]["seen_at"])
 
 
+@pytest.mark.large
 def test_restore_of_an_older_backup_registers_the_scanner_again(scanning, tmp_path, monkeypatch):
     import_database(scanning, tmp_path, hours_ago(0))
     packhouse(scanning, "backup", tmp_path / "backups")
@@ -160,6 +161,7 @@ def test_restore_of_an_older_backup_registers_the_scanner_again(scanning, tmp_pa
     assert_scans(scanning, monkeypatch)
 
 
+@pytest.mark.large
 def test_the_registry_starts_when_the_tools_have_disappeared(scanning, tools):
     pid = scanner_pid(scanning)
     scanning.stop()

@@ -88,6 +88,7 @@ def test_second_signature_is_awaited(cluster, owner, cosign):
                     ) == "passed"
 
 
+@pytest.mark.large
 def test_either_format_suffices(owner, cosign):
     enforce(owner, signers=["release"])
     image = new_image(owner)
@@ -106,6 +107,7 @@ def test_either_format_suffices(owner, cosign):
         image.wait("verified", "verified")
 
 
+@pytest.mark.large
 @pytest.mark.parametrize("generate", [lambda: ec.generate_private_key(ec.SECP384R1()),
                                       lambda: ec.generate_private_key(ec.SECP521R1()),
                                       lambda: rsa.generate_private_key(65537, 3072)], ids=["p384", "p521", "rsa"])
@@ -169,6 +171,7 @@ def test_keyless_identity_issuer_and_root_must_match(owner, tmp_path):
     assert [one["signers"] for one in report["attachments"]] == [["exact", "glob"], ["exact", "glob"], []]
 
 
+@pytest.mark.large
 def test_untrusted_keyless_signature_has_a_reason(owner, tmp_path):
     authority, image = Authority(tmp_path), new_image(owner)
     ok(owner.ask("PUT", "user/signers/ci", authority.signer(WORKFLOW)), 201)
@@ -186,6 +189,7 @@ def test_untrusted_keyless_signature_has_a_reason(owner, tmp_path):
         assert reason in image.wait(*["untrusted"] * 4)["attachments"][3]["error"]
 
 
+@pytest.mark.large
 def test_keyless_tags_with_a_log_entry(owner, tmp_path):
     authority, image = Authority(tmp_path), new_image(owner)
     ok(owner.ask("PUT", "user/signers/ci", authority.signer(WORKFLOW, log=True)), 201)
@@ -287,8 +291,8 @@ def test_openvex_excepts_findings(owner, cosign):
         image.wait_for_pull(status)
 
 
-@pytest.mark.parametrize("script", ["exit 0", "exit 1", "echo panic >&2; exit 2",
-                                    "echo 'error during command execution: unknown flag: --key' >&2; exit 1"])
+@pytest.mark.parametrize("script", ["exit 0", *(pytest.param(script, marks=pytest.mark.large) for script in (
+    "exit 1", "echo panic >&2; exit 2", "echo 'error during command execution: unknown flag: --key' >&2; exit 1"))])
 def test_broken_cosign_is_failed_and_can_be_retried(owner, worker, script):
     image = new_image(owner)
     replace_tool(worker, "cosign", script)
@@ -301,7 +305,7 @@ def test_broken_cosign_is_failed_and_can_be_retried(owner, worker, script):
     assert image.wait("verified")["signed_by"] == ["release"]
 
 
-@pytest.mark.parametrize("bundle", [True, False], ids=["bundle", "tag"])
+@pytest.mark.parametrize("bundle", [True, pytest.param(False, marks=pytest.mark.large)], ids=["bundle", "tag"])
 def test_copy_keeps_its_signature(owner, cosign, bundle):
     enforce(owner, signers=["release"])
     image, target = new_image(owner), f"{owner.login}/release"

@@ -1,5 +1,5 @@
 /*
- * Reads a JSON list of Kubernetes objects from stdin, and prints one line for each validation error.
+ * Reads a JSON list of Kubernetes objects from each line of stdin, and prints a line with the list of their errors.
  *
  * The validators of kubernetes-models detect wrong types and missing fields, but ignore unknown fields. The objects are
  * therefore wrapped in proxies that record each access: a field that the validator never reads is unknown.
@@ -54,6 +54,6 @@ function complaintsOf(object) {
   return complaints.concat(unknownFields(seen));
 }
 
-const objects = JSON.parse(require("node:fs").readFileSync(0, "utf8"));
-for (const object of objects)
-  for (const text of complaintsOf(object)) console.log(`${object.kind} ${object.metadata.name}: ${text}`);
+require("node:readline").createInterface({ input: process.stdin }).on("line", (line) =>
+  console.log(JSON.stringify(JSON.parse(line).flatMap((object) =>
+    complaintsOf(object).map((text) => `${object.kind} ${object.metadata.name}: ${text}`)))));

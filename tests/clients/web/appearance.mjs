@@ -73,12 +73,15 @@ const PAGES = {
 	"/admin/audit-log": given.admin,
 };
 
+// An audit costs several times as much as loading a page, so the full run audits only a sample.
+const isAudited = address => given.auditsEveryPage || /^\/(login|admin)?$|package\/web$|hostile\/settings/.test(address);
+
 /** Asserts the page's language and that hostile texts are escaped. Returns its layout and accessibility faults. */
-async function pageFaults(page, language) {
+async function pageFaults(page, address, language) {
 	assert.equal(await page.getAttribute("html", "lang"), language);
 	assert.equal(await page.evaluate(() => window.harmed), undefined);
 	assert.equal(await page.locator("main img, main script, main iframe, main [href^='javascript']").count(), 0);
-	return layoutFaults(page);
+	return isAudited(address) ? layoutFaults(page) : widthFaults(page);
 }
 
 await tests({
@@ -90,7 +93,7 @@ await tests({
 					await preloadAxe(page);
 					for (const address of Object.keys(PAGES).filter(one => (PAGES[one] ?? login) === who)) {
 						await go(page, address);
-						faults.push(...(await pageFaults(page, "zh")));
+						faults.push(...(await pageFaults(page, address, "zh")));
 					}
 				},
 				{login: who, viewport: {width: 360, height: 800}, colorScheme: "dark", locale: "zh-CN"},
@@ -160,7 +163,7 @@ await tests({
 					await session.send("Network.enable");
 					await session.send("Network.setCacheDisabled", {cacheDisabled: true});
 					session.on("Network.loadingFinished", ({encodedDataLength}) => (bytes += encodedDataLength));
-					for (const address of Object.keys(PAGES).filter(one => PAGES[one] === who)) {
+					for (const address of Object.keys(PAGES).filter(one => PAGES[one] === who && isAudited(one))) {
 						requests.length = bytes = 0;
 						await go(page, address);
 						const elements = await page.locator("*").count();
@@ -177,7 +180,7 @@ await tests({
 								.filter(one => !window.fetched.includes(one)),
 						);
 						assert.deepEqual(unused, [], address);
-						faults.push(...(await pageFaults(page, "en")));
+						faults.push(...(await pageFaults(page, address, "en")));
 						const desktop = page.viewportSize();
 						await page.setViewportSize({width: 768, height: 1024});
 						faults.push(...(await widthFaults(page)));
