@@ -148,8 +148,7 @@ def large_jobs() -> list[Job]:
     """Whole files, because a test may depend on the state that earlier ones leave."""
     jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(f"{LARGE_DB}|{PARTLY_LARGE_DB}", job.name)]
     for label in "cluster", "extended", "faults", "clients", "chart", "trust", "power":
-        jobs += ctest_jobs("large", "dev", label,
-                           needs_file=lambda path: "mark.large" in path.read_text(encoding="utf-8"))
+        jobs += ctest_jobs("large", "dev", label, needs_file=has_large_tests)
     return jobs
 
 
