@@ -130,6 +130,16 @@ int await_chunks_missing(struct metadb *db, struct arena *a, const int64_t *gen,
 	return rc;
 }
 
+int await_objects_require_verification(struct metadb *db, const int64_t *gen, size_t count)
+{
+	return await_db_exec(
+		db,
+		DB_WRITE("SELECT object_suspect(o.key) FROM blob b "
+			 "JOIN object o ON o.id = b.object WHERE b.gen = ANY ($1) "
+			 "AND o.stored_at IS NOT NULL AND o.verified_at IS NULL ORDER BY o.id",
+			 db_int8s(gen, count)));
+}
+
 int await_lost_hot_blobs(struct metadb *db, struct arena *a, int64_t after_gen,
 			 struct missing_blob **out)
 {

@@ -65,10 +65,14 @@ struct missing_blob {
 	bool damaged; /* its object is known to be missing or corrupt */
 };
 
-/* For gens of which a chunk is on no disk: cancels their uploads and lists their blobs. */
+/* For gens of which a chunk is on no disk: cancels their uploads and lists their blobs. Returns
+ * the count. */
 int await_chunks_missing(struct metadb *db, struct arena *a, const int64_t *gen, size_t count,
 			 struct missing_blob **out) MUST_CHECK;
-/* The next page of lost hot blobs, in the order of their gens. Both return the count. */
+/* Makes the objects of these gens suspect if they have never been read back. */
+int await_objects_require_verification(struct metadb *db, const int64_t *gen,
+				       size_t count) MUST_CHECK;
+/* The next page of lost hot blobs, in the order of their gens. Returns the count. */
 int await_lost_hot_blobs(struct metadb *db, struct arena *a, int64_t after_gen,
 			 struct missing_blob **out) MUST_CHECK;
 /* The blobs become cold if their objects exist, and otherwise lost. Returns how many did. */

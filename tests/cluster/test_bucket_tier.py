@@ -3,12 +3,15 @@
 import concurrent.futures
 import contextlib
 import json
+import shutil
 
 import pytest
 
 from harness.bucket import (bucket_status, count_blobs, object_key, wait_for_status, wait_until_cold,
                             wait_until_hot, wait_until_stored, wipe_disks)
+from harness.disasters import Segments
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import killed
 from harness.run import Failed, wait_for
 
 TAKES_LONG = True
@@ -355,6 +358,22 @@ def test_suspect_object_does_not_replace_the_remaining_chunks(site):
     assert site.cluster.query("SELECT blobs_mark_cold(ARRAY[id], ARRAY[key]) FROM object WHERE key = %s",
                               site.key(data)) == [(0,)]
     site.update_object(data, "suspect = false")
+
+
+def test_only_a_verified_object_replaces_a_suspect_replica(site):
+    segments, (intact, misread) = Segments(site.cluster, "storage-1"), (site.push(), site.push())
+    site.store.corrupt(site.key(misread))
+    with killed(site.cluster, "storage-1"):
+        for data in (intact, misread):
+            segments.damage(data, "last byte")
+        shutil.rmtree(site.cluster.dir / "data/storage-1/index")  # the rebuild finds the damage
+    site.wait(intact, "o.verified_at IS NOT NULL")
+    site.wait(misread, "b.lost_at IS NOT NULL OR b.cold")
+    assert site.has(misread, "NOT b.cold")
+    segments.damage(misread, "last byte")  # undoes the damage
+    wait_for("the object is not written again", lambda: site.store.read(site.key(misread)) == misread)
+    site.pull(misread)
+    site.pull(intact)
 
 
 def test_blobs_become_cold_when_all_disks_are_lost(site):

@@ -61,7 +61,8 @@ is_daemon_empty() {
 	process_runs "$1" && state=$(read_private "$1" /readyz) &&
 		[[ $state = HTTP/* && $state != *"recovering the disk"* ]] &&
 		[ "$(metric_of "$1" packhouse_storage_chunks)" = 0 ] &&
-		[ "$(metric_of "$1" packhouse_storage_bad_chunks)" = 0 ]
+		[ "$(metric_of "$1" packhouse_storage_bad_chunks)" = 0 ] &&
+		[[ $(metric_of "$1" packhouse_storage_unread_segments) != [1-9]* ]]
 }
 
 # delete_daemon NAME: stops a daemon that was removed or never joined. Its directory is deleted if it is empty, and

@@ -20,6 +20,7 @@
 #include "metadb/keeper/repair/blob_recovery.h"
 #include "metadb/keeper/repair/flap_damping.h"
 #include "metadb/keeper/repair/inventory.h"
+#include "metadb/objects/tiering.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
 #include "proto/base/log.h"
@@ -103,14 +104,17 @@ static int await_drops(struct repair_job *f, const struct comparison *c)
 	return result;
 }
 
+/* A suspect replica may be intact, so only a verified object may take its place. */
 static int await_ask_bucket(struct repair_job *f, const struct partition_pair *lost,
-			    size_t count)
+			    size_t count, bool damaged)
 {
 	int64_t *gen = arena_alloc(f->arena, count * sizeof(*gen));
+	int rc;
 
 	for (size_t i = 0; i < count; i++)
 		gen[i] = (int64_t)lost[i].gen;
-	return await_missing_chunks(&f->keeper->bucket, gen, count);
+	rc = damaged ? await_objects_require_verification(f->keeper->db, gen, count) : 0;
+	return rc < 0 ? rc : await_missing_chunks(&f->keeper->bucket, gen, count);
 }
 
 /*
@@ -129,7 +133,7 @@ static int await_lost(struct repair_job *f, uint16_t part, const struct comparis
 	if (rc < 0 || count == 0)
 		return rc;
 	if (bucket_mode() != BUCKET_NONE)
-		return await_ask_bucket(f, lost, count);
+		return await_ask_bucket(f, lost, count, c->damaged);
 	rc = await_blobs_mark_lost(f->keeper->db, lost, count);
 	if (rc > 0)
 		log_error("no intact replica remains; the affected blobs are lost until they "

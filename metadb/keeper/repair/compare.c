@@ -220,6 +220,7 @@ static void compare_copy(const struct compare_input *in, uint16_t node,
 	const struct partition_pair *row = find_row(in, p);
 	bool extra = row != NULL;
 
+	out->damaged |= p->suspect;
 	if (row == NULL ? is_open(in, p->gen)
 			: ((row->dead || row->lost) && find_leaving(in, node) == NULL) ||
 				  is_member(in, node) || node == in->target ||
@@ -302,6 +303,7 @@ void comparison_merge(struct comparison *all, const struct comparison *page, siz
 
 	all->members_known &= page->members_known;
 	all->all_known &= page->all_known;
+	all->damaged |= page->damaged;
 	all->moving = page->moving;
 	all->full &= page->full;
 	all->missing += page->missing;

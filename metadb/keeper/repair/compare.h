@@ -57,6 +57,7 @@ struct compare_drop {
 struct comparison {
 	bool members_known; /* all of them answered, or are out */
 	bool all_known;	    /* all live nodes did */
+	bool damaged;	    /* a node has listed a replica as suspect */
 	bool moving;	    /* a copy moves: */
 	bool full; /* its target, and all members, have what any node could give them */
 	struct pull *pull;
