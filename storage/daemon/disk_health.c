@@ -74,13 +74,15 @@ static void on_tick(void *arg)
 /* The delay doubles with each restart, so that a disk that keeps failing stays down. */
 bool disk_health_update(struct disk_health *h, const struct disk_report *report)
 {
-	int64_t delay_ms = settings()->storage_disk_timeout / 3 << MIN(restart_count(), 16);
+	int64_t delay_ms = settings()->storage_disk_timeout / 3 << restart_count();
+	bool has_fault = chunkstore_fault(h->store) != CHUNKSTORE_NO_FAULT;
 
 	h->report = *report;
 	h->reported = true;
 	judge(h);
-	if (report->failed_probes > 0 || h->stalled >= TICKS ||
-	    chunkstore_fault(h->store) == CHUNKSTORE_NO_FAULT)
+	if (!has_fault)
+		restart_note_healthy();
+	if (!has_fault || report->failed_probes > 0 || h->stalled >= TICKS)
 		h->reopen_ms = 0;
 	else if (h->reopen_ms == 0)
 		h->reopen_ms = clock_now_ms() + MIN(delay_ms, REOPEN_MAX_MS);

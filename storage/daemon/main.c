@@ -119,7 +119,7 @@ static int await_opening(struct server *s, struct opening *o)
 			break;
 		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
 			  settings()->storage_dir, err_text(o->rc));
-		rc = restart_is_automatic() ? await_sleep(REOPEN_MS) : o->rc;
+		rc = restart_count() > 0 ? await_sleep(REOPEN_MS) : o->rc;
 	}
 	return rc;
 }

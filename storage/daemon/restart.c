@@ -21,29 +21,25 @@
 #include "storage/chunkstore/chunkstore.h"
 
 #define VARIABLE  "STORAGE_RESTARTS"
-#define COUNT_MAX 9	  /* the value has one digit for each count */
-#define STABLE_MS 7200000 /* a run of this length clears the history */
+#define COUNT_MAX 9	 /* the value has one digit for each count */
+#define STABLE_MS 600000 /* a run that is healthy for this long clears the history */
 
 static char **arguments;
 static char history[] = VARIABLE "=00";
 static char *const digits = history + sizeof(VARIABLE);
-static unsigned restarts, index_failures;
+static _Atomic unsigned restarts, index_failures;
 static int64_t started_ms;
 static struct sigaction previous[NSIG];
 
-static bool is_stable(void)
+void restart_note_healthy(void)
 {
-	return clock_now_ms() - started_ms >= STABLE_MS;
-}
-
-bool restart_is_automatic(void)
-{
-	return restarts > 0;
+	if (clock_now_ms() - started_ms >= STABLE_MS)
+		restarts = index_failures = 0;
 }
 
 unsigned restart_count(void)
 {
-	return is_stable() ? 0 : restarts;
+	return restarts;
 }
 
 bool restart_rebuilds_index(void)
@@ -55,10 +51,8 @@ void restart_now(bool index_failed)
 {
 	sigset_t none;
 
-	digits[0] = (char)('0' + MIN(restart_count() + 1, COUNT_MAX));
-	digits[1] = (char)(!index_failed			 ? '0'
-			   : index_failures == 1 && !is_stable() ? '2'
-								 : '1');
+	digits[0] = (char)('0' + MIN(restarts + 1, COUNT_MAX));
+	digits[1] = (char)(!index_failed ? '0' : index_failures == 1 ? '2' : '1');
 	sigemptyset(&none);
 	pthread_sigmask(SIG_SETMASK, &none, NULL);
 	execv("/proc/self/exe", arguments);

@@ -8,9 +8,9 @@
 
 /* Call it before any thread starts. From then on, a crash in the index restarts the daemon. */
 void restart_setup(char **argv);
-/* True if the daemon has started this run itself. */
-bool restart_is_automatic(void);
-/* The number of recent restarts in a row that led to this run. */
+/* Call it regularly while the store has no fault. */
+void restart_note_healthy(void);
+/* The number of recent restarts in a row that led to this run: at most 9. */
 unsigned restart_count(void);
 /* True if the index has failed again after a restart, and must be rebuilt. */
 bool restart_rebuilds_index(void);
