@@ -96,6 +96,7 @@ def test_new_employee_pushes_until_offboarded(production_site, issuer, org, lapt
     laptop("packhouse", "logout")
 
 
+@pytest.mark.large
 def test_password_user_is_led_to_single_sign_on(production_site, issuer, org, laptop):
     cluster = production_site.cluster
     user = cluster.new_user()

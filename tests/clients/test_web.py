@@ -208,9 +208,9 @@ def browser(cluster, chromium):
 
 
 @pytest.mark.parametrize("program", [
-    "sessions", "permissions", "user_flows", "urls", "settings", "organization", "appearance", "site", "cross_origin",
+    "sessions", "permissions", "user_flows", "settings", "organization", "appearance", "site", "cross_origin",
     "manual", *(pytest.param(name, marks=pytest.mark.large)
-                for name in ("failures", "chinese_errors", "components", "input"))])
+                for name in ("urls", "failures", "chinese_errors", "components", "input"))])
 def test_browser_scenario(browser, program):
     browser(program)
 

@@ -17,6 +17,7 @@ from harness.run import run, wait_for
 PATIENT = ["--set=database.timeout=1m", "--set=database.stall_timeout=2m", "--set=database.connect_timeout=1m"]
 
 
+@pytest.mark.large
 def test_scale_out_pulls_with_every_token_and_measures_the_database(pytestconfig, tmp_path):
     build_dir, report = pytestconfig.getoption("--build-dir"), tmp_path / "bench.json"
     run(ROOT / "tests/bench/run", "--no-build", "--no-install", "--build-dir", build_dir, "--json", report,

@@ -29,6 +29,7 @@ def test_the_default_is_a_release_and_options_change_it(tmp_path):
     assert development <= set(debug) and "-O2" not in debug
 
 
+@pytest.mark.large
 def test_configuring_again_changes_no_compile_command(tmp_path):
     flags(tmp_path)
     first = (tmp_path / "compile_commands.json").read_bytes().splitlines()
@@ -49,7 +50,7 @@ def test_missing_libraries_are_named(tmp_path):
     assert "lmdb (Debian package: liblmdb-dev)" in failure.value.output
 
 
-@pytest.mark.slow
+@pytest.mark.large
 def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
     """In depend mode, ccache compares only the C files. The changes keep each file's size."""
     for directory in "gateway/web", "metadb/schema", "deploy/packaging/cmake":

@@ -111,6 +111,7 @@ def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
     assert backup.sql("SELECT (SELECT count(*) FROM account), count(*) FROM package") == counts
 
 
+@pytest.mark.large
 def test_tools_may_be_newer_than_the_server(backup):
     if not (newer := ROOT / "build/postgres/18/bin").exists():
         pytest.skip("PostgreSQL 18 is not in build/postgres")
@@ -131,6 +132,7 @@ def test_plain_pg_dump_never_runs_through_a_pooler(backup):
         assert "the same server" in backup(pooler, command, PACKHOUSE_DATABASE_DIRECT_URL=backup.scratch, status=1)
 
 
+@pytest.mark.large
 def test_dump_moves_into_and_out_of_a_schema_with_a_quoted_name(backup):
     schema = '"Our ""Registry.*/&"'
     backup.sql(f"CREATE SCHEMA {schema} AUTHORIZATION packhouse")

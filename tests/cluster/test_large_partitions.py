@@ -49,6 +49,7 @@ def test_garbage_on_every_page_is_counted_and_deleted(cluster):
     wait_for_copies(cluster, *DAEMONS)
 
 
+@pytest.mark.large
 def test_page_shrinks_after_a_statement_timeout(cluster):
     cluster.restart("metadb", flags=["--database.timeout=5s"])
     original = number(cluster, "SELECT pg_get_functiondef('partition_chunks'::regproc)")

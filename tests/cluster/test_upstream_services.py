@@ -107,6 +107,7 @@ def test_import(cluster, source, service):
     check_copies(Side(owner.registry(), owner.login), source)
 
 
+@pytest.mark.large
 def test_skopeo_as_a_control(source, service, tmp_path):
     """A profile that skopeo cannot use is probably wrong."""
     def skopeo(*arguments):

@@ -40,8 +40,8 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
 NOT_QUICK = r"db_(\w+_scale|readable|released)"
 NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
 # The full run leaves these tests, or their rarer variants, to the suite large.
-LARGE_DB = r"db_\w+_scale"
-PARTLY_LARGE_DB = "db_readable|db_released"
+LARGE = r"db_\w+_scale|net_memory"
+PARTLY_LARGE = "db_readable|db_released"
 NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
 # The number of clusters for the files of tests/cluster with SHARES_CLUSTER = True. Other layouts, directories and
 # suites have one. A hash of its name assigns a file to one of them, so that a new file changes the group of no other.
@@ -135,7 +135,7 @@ def unsanitized_cluster_jobs():
     return [*ctest_jobs("cluster", "release", "cluster", NOT_LARGE, needs_file=lambda path: not is_sanitized(path)),
             *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m 'release and not large'"}, "release_",
                         needs_file=has_release_tests),
-            *ctest_jobs("cluster", "release", "net")]
+            *(job for job in ctest_jobs("cluster", "release", "net") if not re.fullmatch(LARGE, job.name))]
 
 
 def has_large_tests(path):
@@ -146,7 +146,8 @@ def has_large_tests(path):
 
 def large_jobs() -> list[Job]:
     """Whole files, because a test may depend on the state that earlier ones leave."""
-    jobs = [job for job in ctest_jobs("large", "dev", "db") if re.fullmatch(f"{LARGE_DB}|{PARTLY_LARGE_DB}", job.name)]
+    jobs = [job for label in ("db", "net") for job in ctest_jobs("large", "dev", label)
+            if re.fullmatch(f"{LARGE}|{PARTLY_LARGE}", job.name)]
     for label in "cluster", "extended", "faults", "clients", "chart", "trust", "power":
         jobs += ctest_jobs("large", "dev", label, needs_file=has_large_tests)
     return jobs
@@ -250,7 +251,7 @@ def plan(suite, beside_asan):
         case "cluster" if beside_asan:
             return "release", unsanitized_cluster_jobs
         case "cluster":
-            return labels("release", "cluster", "net", environment=NOT_LARGE)
+            return labels("release", "cluster", "net", omit=LARGE, environment=NOT_LARGE)
         case "unit" | "clients" | "chart" | "extended" | "trust" | "power":
             return labels("release", suite, environment=NOT_LARGE)
         case "large":
@@ -260,7 +261,7 @@ def plan(suite, beside_asan):
         case "long_fuzz":
             return labels("fuzz", "fuzz", environment={"PACKHOUSE_FUZZ_SECONDS": "20"})
         case "asan":
-            return labels("asan", "unit", "db", "cluster", omit=f"{LARGE_DB}|{SIMULATIONS}", needs_file=is_sanitized,
+            return labels("asan", "unit", "db", "cluster", omit=f"{LARGE}|{SIMULATIONS}", needs_file=is_sanitized,
                           environment={**ASAN, "PYTEST_ADDOPTS": "-m 'not release and not large'",
                                        "PACKHOUSE_TEST_WORLDS": "2"})
         case "sanitized":
