@@ -119,6 +119,8 @@ static int await_opening(struct server *s, struct opening *o)
 			break;
 		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
 			  settings()->storage_dir, err_text(o->rc));
+		snprintf(s->health.error, sizeof(s->health.error),
+			 "%.128s cannot be opened: %s", o->path, err_text(o->rc));
 		rc = restart_count() > 0 ? await_sleep(REOPEN_MS) : o->rc;
 	}
 	return rc;
@@ -225,6 +227,7 @@ static void on_stop_signal(void *arg)
 	struct daemon *d = arg;
 
 	d->restarts = false;
+	restart_disable();
 	if (!d->server.draining)
 		begin_stop(d);
 }

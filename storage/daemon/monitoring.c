@@ -24,7 +24,8 @@ static bool ready(void *arg, FILE *why)
 	struct server *s = arg;
 
 	if (s->store == NULL)
-		fprintf(why, "recovering the disk\n");
+		fprintf(why, "recovering the disk%s%s\n", s->health.error[0] ? ": " : "",
+			s->health.error);
 	else if (s->draining)
 		fprintf(why, "stopping\n");
 	else if (s->wrong_cluster)

@@ -28,6 +28,7 @@ static char **arguments;
 static char history[] = VARIABLE "=00";
 static char *const digits = history + sizeof(VARIABLE);
 static _Atomic unsigned restarts, index_failures;
+static _Atomic bool disabled;
 static int64_t started_ms;
 static struct sigaction previous[NSIG];
 
@@ -35,6 +36,11 @@ void restart_note_healthy(void)
 {
 	if (clock_now_ms() - started_ms >= STABLE_MS)
 		restarts = index_failures = 0;
+}
+
+void restart_disable(void)
+{
+	disabled = true;
 }
 
 unsigned restart_count(void)
@@ -63,7 +69,7 @@ void restart_now(bool index_failed)
 static void on_crash(int signo, siginfo_t *info, void *context)
 {
 	(void)context;
-	if (chunkstore_in_index()) {
+	if (chunkstore_in_index() && !disabled) {
 		log_error("the index is damaged or unreadable; restarting the daemon",
 			  "signal=%d", signo);
 		restart_now(true);

@@ -10,6 +10,8 @@
 void restart_setup(char **argv);
 /* Call it regularly while the store has no fault. */
 void restart_note_healthy(void);
+/* The daemon was asked to stop, so a crash must end it. */
+void restart_disable(void);
 /* The number of recent restarts in a row that led to this run: at most 9. */
 unsigned restart_count(void);
 /* True if the index has failed again after a restart, and must be rebuilt. */
