@@ -122,7 +122,17 @@ def await_refusals(load, disks):
     wait_while_full(disks, "pushes go on, or pulls do not", lambda: load.has_more(before, refused=5, pulled=5))
 
 
+def wait_for_free_space(cluster, name):
+    """Each gateway worker learns of it by its own ping, which it sends every second while a disk is full."""
+    pings = 'packhouse_storage_requests_total{op="ping"}'
+    wait_for(f"{name} stays full", lambda: not cluster.metrics(name)["packhouse_storage_full"])
+    before = cluster.metrics(name)[pings]
+    wait_for(f"{name} gets no pings", lambda: cluster.metrics(name)[pings] > before + 10)
+
+
 def test_full_disks(cluster, disks, user):
+    for name in DAEMONS[1:]:
+        wait_for_free_space(cluster, name)
     with Load(user, largest=512 << 10, breaks=True) as load:
         load.await_more(pushed=3)
         wait_while_full(disks[:1], "a full disk is not noticed", lambda: cluster.metrics(
