@@ -551,12 +551,14 @@ bool zsock_revoked(const struct zsock *z)
 /*
  * ThreadSanitizer cannot see the synchronization inside ZeroMQ. It therefore ignores the
  * accesses of ZeroMQ and the libraries that it calls, and is told when a buf passes to it.
+ * It then misses the closing of ZeroMQ's descriptors, so libevent's use of them is ignored too.
  */
 const char *tsan_suppressions(void) __asm__("__tsan_default_suppressions");
 
 const char *tsan_suppressions(void)
 {
 	return "called_from_lib:libzmq.so\n"
+	       "called_from_lib:libevent_core\n"
 	       "called_from_lib:libsodium.so\n"
 	       "called_from_lib:libstdc++.so\n";
 }
