@@ -39,7 +39,7 @@ bool net_flip_bit(const char *daemon_dir, uint32_t seed)
 			unsigned char flipped = *at ^ 0x10;
 
 			CHECK(pwrite(fd, &flipped, 1, at - bytes) == 1);
-			found = true;
+			found = !listing.chunks[i].suspect;
 		}
 		free(bytes);
 		close(fd);
@@ -61,7 +61,7 @@ bool await_net_has(struct net *net, uint16_t node, const struct wire_pair *pair)
 	for (size_t i = 0; i < listing.count; i++)
 		if (memcmp(listing.chunks[i].digest, pair->digest, 32) == 0 &&
 		    listing.chunks[i].gen == pair->gen && listing.chunks[i].len == pair->len)
-			found = true;
+			found = !listing.chunks[i].suspect;
 	arena_free(a);
 	return found;
 }
