@@ -39,7 +39,7 @@ bool net_flip_bit(const char *daemon_dir, uint32_t seed)
 			unsigned char flipped = *at ^ 0x10;
 
 			CHECK(pwrite(fd, &flipped, 1, at - bytes) == 1);
-			found = !listing.chunks[i].suspect;
+			found = true;
 		}
 		free(bytes);
 		close(fd);
