@@ -14,21 +14,26 @@
 int chunkstore_open_dir(const char *dir, const struct chunkstore_options *o,
 			struct chunkstore **out)
 {
-	char *index_dir = xasprintf("%s/index", dir);
+	enum index_mode mode = o->rebuild_index ? INDEX_REBUILD : INDEX_OPEN;
 	struct index_base *base;
+	struct disk_test test;
 	struct disk *disk;
+	char *index_dir;
 	int rc = disk_posix_open(dir, &disk);
 
-	if (rc == 0) {
-		/* Recovery would take the read errors of a whole disk for damage. */
-		rc = disk_test(disk).read
-			     ?: index_lmdb_open(index_dir, o->rebuild_index, &base);
-		if (rc == 0)
-			rc = chunkstore_open(disk, base, o, out);
-		else
-			disk->ops->free(disk);
-	}
+	if (rc < 0)
+		return rc;
+	test = disk_test(disk);
+	disk->read_only = test.write == -EROFS && o->allow_read_only;
+	index_dir = xasprintf("%s/index", dir);
+	/* Recovery would take the read errors of a whole disk for damage. */
+	rc = test.read
+		     ?: index_lmdb_open(index_dir, disk->read_only ? INDEX_READ_ONLY : mode,
+					&base);
 	free(index_dir);
+	if (rc == 0)
+		return chunkstore_open(disk, base, o, out);
+	disk->ops->free(disk);
 	return rc;
 }
 
@@ -65,6 +70,7 @@ int chunkstore_open(struct disk *disk, struct index_base *base,
 	pthread_mutex_init(&s->identity_lock, NULL);
 	pthread_mutex_init(&s->checkpointing, NULL);
 	pthread_mutex_init(&s->summing, NULL);
+	s->poisoned = disk->read_only;
 	rc = chunkstore_recover(s, base, o->name);
 	if (rc < 0)
 		chunkstore_free(s);

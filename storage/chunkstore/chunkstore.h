@@ -44,6 +44,7 @@ struct chunkstore_options {
 	uint64_t checkpoint_bytes; /* a checkpoint is due after this many bytes of log */
 	uint64_t shared_max;	   /* descriptors from chunkstore_share(); 0: no limit */
 	bool rebuild_index;	   /* chunkstore_open_dir() does not read the stored index */
+	bool allow_read_only;	   /* it opens a read-only file system, as a poisoned store */
 };
 
 /* The identity of this disk. It is created with the disk; only `cluster` is set later, once. */

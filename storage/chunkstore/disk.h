@@ -75,6 +75,7 @@ struct disk_ops {
 
 struct disk {
 	const struct disk_ops *ops;
+	bool read_only; /* its file system is */
 };
 
 /*

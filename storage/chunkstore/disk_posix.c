@@ -478,6 +478,8 @@ static int open_all(struct posix_disk *p, const char *dir)
 	if (rc < 0)
 		return rc;
 	p->lock = openat(p->root, "LOCK", O_CREAT | O_RDWR | O_CLOEXEC, 0640);
+	if (p->lock < 0 && errno == EROFS)
+		p->lock = openat(p->root, "LOCK", O_RDONLY | O_CLOEXEC);
 	if (p->lock < 0)
 		return -errno;
 	if (flock(p->lock, LOCK_EX | LOCK_NB) < 0)

@@ -46,8 +46,9 @@ struct index_base {
 	const struct index_base_ops *ops;
 };
 
-/* The base in LMDB, in folder `dir`, created if absent. `rebuild` deletes it unread. */
-int index_lmdb_open(const char *dir, bool rebuild, struct index_base **out) MUST_CHECK;
+enum index_mode { INDEX_OPEN, INDEX_REBUILD, INDEX_READ_ONLY };
+/* The base in LMDB, in folder `dir`, created if absent. INDEX_REBUILD deletes it unread. */
+int index_lmdb_open(const char *dir, enum index_mode mode, struct index_base **out) MUST_CHECK;
 
 struct index;
 

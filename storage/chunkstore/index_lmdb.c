@@ -31,6 +31,7 @@
 struct lmdb_base {
 	struct index_base base;
 	char *dir;
+	unsigned flags; /* MDB_RDONLY or 0 */
 	MDB_env *env;
 	MDB_dbi chunks, meta;
 };
@@ -260,7 +261,7 @@ static int base_apply(struct index_base *base, const struct index_entry *entries
 static int open_tables(struct lmdb_base *b)
 {
 	MDB_txn *txn;
-	int rc = mdb_txn_begin(b->env, NULL, 0, &txn);
+	int rc = mdb_txn_begin(b->env, NULL, b->flags, &txn);
 
 	if (rc != 0)
 		return rc;
@@ -285,7 +286,7 @@ static int env_open(struct lmdb_base *b)
 	mdb_env_set_mapsize(b->env, MAP_SIZE);
 	mdb_env_set_maxdbs(b->env, 2);
 	mdb_env_set_maxreaders(b->env, READERS_MAX);
-	rc = mdb_env_open(b->env, b->dir, MDB_NOTLS | MDB_NORDAHEAD, 0640);
+	rc = mdb_env_open(b->env, b->dir, MDB_NOTLS | MDB_NORDAHEAD | b->flags, 0640);
 	if (rc == 0)
 		rc = open_tables(b);
 	/* LMDB leaves its data file open across execve(). */
@@ -357,7 +358,7 @@ static const struct index_base_ops lmdb_ops = {
 	.free = base_free,
 };
 
-int index_lmdb_open(const char *dir, bool rebuild, struct index_base **out)
+int index_lmdb_open(const char *dir, enum index_mode mode, struct index_base **out)
 {
 	struct lmdb_base *b;
 	int rc;
@@ -367,7 +368,8 @@ int index_lmdb_open(const char *dir, bool rebuild, struct index_base **out)
 	b = xcalloc(1, sizeof(*b));
 	b->base.ops = &lmdb_ops;
 	b->dir = xstrdup(dir);
-	rc = rebuild ? env_wipe(b) : env_open(b);
+	b->flags = mode == INDEX_READ_ONLY ? MDB_RDONLY : 0;
+	rc = mode == INDEX_REBUILD ? env_wipe(b) : env_open(b);
 	/* LMDB's own codes are negative: the files exist, but are not a usable index. */
 	if (rc < 0 || rc == EINVAL || rc == EIO) {
 		log_warn("cannot open the index; rebuilding it", "reason=\"%s\"",

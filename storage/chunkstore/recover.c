@@ -292,7 +292,8 @@ static int replay_segment(struct replay *replay, struct segment *segment, uint64
 
 	if (from >= to)
 		return 0;
-	rc = s->disk->ops->open(s->disk, segment->super.segment, true, &segment->file, NULL);
+	rc = s->disk->ops->open(s->disk, segment->super.segment, !s->disk->read_only,
+				&segment->file, NULL);
 	if (rc < 0)
 		return rc;
 	rc = s->disk->ops->sync(segment->file);
@@ -307,7 +308,7 @@ static int replay_segment(struct replay *replay, struct segment *segment, uint64
 	index_begin(s->index);
 	index_end(s->index, &replay->mark);
 	/* After its end there are only zeros or records of a failed write. */
-	if (rc == 0)
+	if (rc == 0 && !s->disk->read_only)
 		(void)chunkstore_seal(s, segment);
 	segment_close_file(segment);
 	return 0;

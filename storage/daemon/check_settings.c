@@ -11,6 +11,7 @@
 #include "proto/settings/check.h"
 #include "proto/settings/settings.h"
 #include "proto/wire/wire.h"
+#include "storage/daemon/restart.h"
 
 /* The start creates the last folder of the path, but none above it. */
 static void check_place_for(const char *dir)
@@ -86,8 +87,11 @@ void storage_check_settings(void)
 	if (strlen(settings()->storage_host) >= WIRE_HOST_MAX)
 		settings_wrong("storage.host", "must not be longer than %d bytes",
 			       WIRE_HOST_MAX - 1);
-	check_folder();
 	check_listeners();
 	check_advertised();
+	/* After its own restart, the daemon waits for a failing disk instead. */
+	if (restart_count() > 0)
+		return;
+	check_folder();
 	settings_check_pidfile();
 }

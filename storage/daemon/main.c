@@ -96,6 +96,7 @@ static void open_store(void *arg)
 		.checkpoint_bytes = CHECKPOINT_BYTES,
 		.shared_max = open_segments_max(),
 		.rebuild_index = restart_rebuilds_index(),
+		.allow_read_only = restart_count() > 0,
 	};
 
 	if (options.rebuild_index)
@@ -282,9 +283,10 @@ static int await_start(struct daemon *d)
 	loop_on_signal(s->loop, SIGTERM, on_stop_signal, d);
 	loop_on_signal(s->loop, SIGINT, on_stop_signal, d);
 	rc = process_write_pidfile();
-	if (rc == 0)
-		log_info("serving", "control=%s bulk=%s", s->control_address, s->bulk_address);
-	return rc;
+	if (rc < 0 && restart_count() == 0)
+		return rc;
+	log_info("serving", "control=%s bulk=%s", s->control_address, s->bulk_address);
+	return 0;
 }
 
 static void TASK_ENTRY start_main(void *arg)
@@ -325,10 +327,11 @@ int main(int argc, char **argv)
 	    task_spawn(s->loop, "start", NULL, start_main, &d) == NULL)
 		return 1;
 	loop_run(s->loop);
-	if (d.failed || !d.restarts)
+	if (!(d.failed ? restart_count() > 0 : d.restarts))
 		return d.failed ? 1 : stop(&d);
 	process_begin(); /* the loop no longer handles SIGTERM */
-	stop(&d);
+	if (!d.failed)
+		stop(&d);
 	restart_now(d.index_failed);
 	return 1;
 }

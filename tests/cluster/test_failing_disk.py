@@ -10,8 +10,9 @@ from harness.cluster import ROOT
 from harness.disasters import FaultyDisk, Segments
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
+from harness.restarts import killed
 from harness.run import run, wait_for
-from harness.whole import assert_clean, number, wait_for_gateways, wait_until_whole
+from harness.whole import assert_clean, number, wait_until_whole
 
 TAKES_LONG = True
 
@@ -38,13 +39,15 @@ class Layer:
     def __init__(self, cluster):
         user = cluster.new_user()
         self.registry, self.package, self.data = user.registry(), f"{user.login}/app", random_bytes(700_000)
+        wait_for("pushes are refused", lambda: self.registry.call(  # until the gateway's next ping of a recovered disk
+            "POST", f"/v2/{self.package}/blobs/uploads/").status_code == 202)
         self.registry.push_blob(self.package, self.data)
         self.registry.push_blob(self.package, random_bytes(700_000))
 
     def is_served(self):
         response = self.registry.blob(self.package, digest_of(self.data))
-        assert response.status_code == 503 or ok(response, 200).content == self.data
-        return response.status_code == 200
+        assert response.status_code == 503 or self.data.startswith(ok(response, 200).content)  # it may be aborted
+        return response.content == self.data
 
 
 def lost(cluster):
@@ -82,7 +85,6 @@ def test_lost_layer_returns_when_its_replica_can_be_read_again(single):
 
 def test_read_errors_of_the_whole_disk_lose_nothing(single):
     layer, disk = Layer(single), FaultyDisk(single, "storage-1", flags=["--storage.zeromq_only=on"])
-    wait_for_gateways(single)
     disk.set("read EIO", below="")
     try:
         assert not layer.is_served()
@@ -114,6 +116,32 @@ def test_truncated_index_is_rebuilt_by_the_running_daemon(single):
     assert single.pid("storage-1") == pid
 
 
+def test_daemon_starts_with_a_truncated_index(single):
+    layer = Layer(single)
+    with killed(single, "storage-1"):
+        os.truncate(single.dir / "data/storage-1/index/data.mdb", 8192)
+    assert single.is_ours(single.pid("storage-1"))
+    wait_for("the layer does not return", layer.is_served)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount")
+def test_daemon_that_restarts_itself_on_a_read_only_file_system_serves_pulls(single):
+    disk = FaultyDisk(single, "storage-1")
+    layer = Layer(single)
+    run("mount", "--bind", "-o", "ro", disk.folder, disk.folder)  # affects only the next start
+    try:
+        disk.set("sync EIO")
+        ok(layer.registry.call("POST", f"/v2/{layer.package}/blobs/uploads/?digest={digest_of(b'x')}", data=b"x"), 503)
+        disk.set()
+        wait_for_problem(single, "disk_write_failed", "cannot be written: Read-only file system")
+        wait_for("the layer is not served", layer.is_served)
+        run("mount", "-o", "remount,bind,rw", disk.folder)
+        wait_for_no_problem(single, "disk_write_failed")
+        Layer(single)
+    finally:
+        run("umount", "--lazy", disk.folder)
+
+
 def test_full_disk_is_not_failing_but_a_hanging_one_is(cluster):
     full, hanging = FaultyDisk(cluster, "storage-1"), FaultyDisk(cluster, "storage-2")
     full.set("write ENOSPC", "sync ENOSPC", below="probe")
@@ -130,7 +158,6 @@ def test_full_disk_is_not_failing_but_a_hanging_one_is(cluster):
 
 
 def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster):
-    wait_for_gateways(cluster)
     layers = [Layer(cluster) for _ in range(4)]
     disks = [FaultyDisk(cluster, name) for name in ("storage-1", "storage-2")]
     for disk in disks:

@@ -27,7 +27,7 @@ static struct index *open_real(void)
 {
 	struct index_base *base;
 
-	assert_int_equal(index_lmdb_open(dir, false, &base), 0);
+	assert_int_equal(index_lmdb_open(dir, INDEX_OPEN, &base), 0);
 	return index_new(base);
 }
 
@@ -37,7 +37,7 @@ static int setup(void **state)
 	(void)state;
 
 	snprintf(dir, sizeof(dir), "/tmp/packhouse-index-XXXXXX");
-	if (!mkdtemp(dir) || index_lmdb_open(dir, false, &base) < 0 ||
+	if (!mkdtemp(dir) || index_lmdb_open(dir, INDEX_OPEN, &base) < 0 ||
 	    base->ops->reset(base, node) < 0)
 		return -1;
 	real = index_new(base);
@@ -158,7 +158,7 @@ static void lmdb_keeps_what_was_checkpointed(void **state)
 	e.key = key_of(2);
 	set_both(&e, 2);
 	index_free(real);
-	assert_int_equal(index_lmdb_open(dir, false, &base), 0);
+	assert_int_equal(index_lmdb_open(dir, INDEX_OPEN, &base), 0);
 	assert_int_equal(base->ops->load(base, node, &mark), 0);
 	assert_int_equal(mark.seq, 1);
 	assert_int_equal(base->ops->load(base, (const unsigned char *)"another's  disk", &mark),
@@ -182,7 +182,7 @@ static void a_damaged_lmdb_is_made_anew(void **state)
 	real = NULL;
 	snprintf(command, sizeof(command), "head -c 9000 /dev/urandom > %s/data.mdb", dir);
 	assert_int_equal(system(command), 0);
-	assert_int_equal(index_lmdb_open(dir, false, &base), 0);
+	assert_int_equal(index_lmdb_open(dir, INDEX_OPEN, &base), 0);
 	assert_int_equal(base->ops->load(base, node, &mark), ERR_NOT_FOUND);
 	assert_int_equal(base->ops->reset(base, node), 0);
 	assert_int_equal(base->ops->load(base, node, &mark), 0);
