@@ -311,7 +311,8 @@ int await_blob_pull_reply(struct request *rq, const struct blob_pull *pull, int 
 	if (pull->blob.lost)
 		return reply_error(
 			rq, UNAVAILABLE,
-			"the registry lost all replicas of this blob: push the image again");
+			"the registry lost all replicas of this blob: push the image again, "
+			"unless it returns after a disk error");
 	if (etag_listed(request_header(rq, "If-None-Match"), digest_str(rq->arena, d))) {
 		blob_describe(rq, d);
 		return reply(rq, 304);

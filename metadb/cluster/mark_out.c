@@ -76,6 +76,13 @@ static const char *check_extent(const struct layout *l, const bool *missing,
 		       : why;
 }
 
+/* Its downtime may never be counted, so the reason is reported at once. */
+static bool is_shared_fault(const struct layout *l, const bool *missing,
+			    const struct layout_node *n)
+{
+	return n->reachable && check_extent(l, missing, n) != NULL;
+}
+
 /* Sets *why_not if the remaining nodes cannot take over the missing nodes' replicas. */
 static int check_capacity(const struct layout *l, const bool *missing, struct arena *a,
 			  const char **why_not)
@@ -127,13 +134,15 @@ int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct ar
 	int rc = 0;
 
 	*out = (struct mark_out){.node = arena_alloc(a, l->nodes * sizeof(uint16_t) + 1)};
+	for (size_t i = 0; i < l->nodes; i++)
+		missing[i] = is_missing(l, &l->node[i]);
 	for (size_t i = 0; i < l->nodes; i++) {
 		const struct layout_node *n = &l->node[i];
 
-		missing[i] = is_missing(l, n);
 		if (!missing[i] || n->state == NODE_OUT || out_after_ms == 0 ||
 		    (n->downtime_ms < out_after_ms &&
-		     n->since_heartbeat_ms < out_after_ms + LAG_MS))
+		     n->since_heartbeat_ms < out_after_ms + LAG_MS &&
+		     !is_shared_fault(l, missing, n)))
 			continue;
 		first = first == NULL ? n : first;
 		if (n->downtime_ms >= out_after_ms)

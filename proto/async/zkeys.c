@@ -179,6 +179,12 @@ int zkeys_open(const char *path)
 			  NULL);
 		return rc;
 	}
+	if (rc == ERR_SYNTAX) {
+		log_error("the cluster key file is damaged; restore it from a backup, or "
+			  "delete it so that a new key is generated (see keys.md)",
+			  "file=\"%s\"", path);
+		return rc;
+	}
 	if (rc < 0) {
 		log_error("cannot read or create the cluster key file; its directory must "
 			  "exist",

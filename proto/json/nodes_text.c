@@ -65,6 +65,25 @@ static void print_progress(struct arena *a, const json_t *layout)
 		printf("%s.\n", report_text(a, layout, "out_held_by"));
 }
 
+static void print_lost(struct arena *a, const json_t *nodes, unsigned long long lost)
+{
+	json_t *n;
+	size_t i;
+
+	if (lost == 0)
+		return;
+	printf("Lost layers: %llu. Unless they return after a read error, "
+	       "push the images that use them again.\n",
+	       lost);
+	json_array_foreach(nodes, i, n)
+		if (report_flag(n, "leaves") && report_flag(n, "heard") &&
+		    report_count(n, "places") == 0)
+			printf("%s may hold the last replica of a lost layer, "
+			       "which delays its removal; "
+			       "see \"Failing disks\" in disks.md.\n",
+			       report_text(a, n, "name"));
+}
+
 void nodes_print(struct arena *a, const json_t *result)
 {
 	json_t *nodes = json_object_get(result, "nodes"), *n;
@@ -82,9 +101,7 @@ void nodes_print(struct arena *a, const json_t *result)
 	if (report_count(result, "wanted_replicas") != report_count(result, "replicas"))
 		printf(" (changing to %llu)", report_count(result, "wanted_replicas"));
 	puts(".");
-	if (report_count(result, "lost_blobs") > 0)
-		printf("Lost layers: %llu. Push the images that use them again.\n",
-		       report_count(result, "lost_blobs"));
+	print_lost(a, nodes, report_count(result, "lost_blobs"));
 	json_array_foreach(nodes, i, n)
 		if (report_flag(n, "enlarged"))
 			printf("The disk of %s has grown. Run `packhouse nodes admit %s` to "

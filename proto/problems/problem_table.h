@@ -47,7 +47,7 @@ PROBLEM(CLOCK_SET_BACK, "clock_set_back", "warning", "The database server's cloc
 PROBLEM(STORAGE_MISSING, "storage_missing", "critical", "The registry has no storage, because its storage daemons have not registered", "Start all daemons in `cluster.daemons`, and check that they can reach the keeper")
 PROBLEM(WRITE_QUORUM_LOST, "write_quorum_lost", "critical", "Pushes fail, because a gateway reaches too few working storage daemons", "Start the daemons, and check the network between them and the gateway")
 PROBLEM(LAYERS_UNAVAILABLE, "layers_unavailable", "critical", "Pulls can fail, because all replicas of some partitions are on unreachable disks", "Bring those disks back. Replacing them with empty ones loses their layers")
-PROBLEM(LAYERS_LOST, "layers_lost", "critical", "Some layers have no intact copy", "Push the affected images again; see \"Lost layers\" in the manual (troubleshooting.md)")
+PROBLEM(LAYERS_LOST, "layers_lost", "critical", "Some layers have no intact copy", "After a read error, they return by themselves when the disk works again. Otherwise, push the affected images again; see \"Lost layers\" in the manual (troubleshooting.md)")
 PROBLEM(DAEMON_UNREACHABLE, "daemon_unreachable", "warning", "A storage daemon is unreachable", "Check its log and its network. If its disk has failed, replace the disk. If it has stopped, run `packhouse up` on its host")
 PROBLEM(DAEMON_NOT_MARKED_OUT, "daemon_not_marked_out", "warning", "The replicas of an unreachable or failing disk are not being rebuilt", "Bring the disk back, replace it, or run `packhouse nodes out NAME`")
 PROBLEM(DAEMON_MARKED_OUT, "daemon_marked_out", "info", "An unreachable storage daemon is marked out", "Bring the disk back, replace it, or run `packhouse nodes remove NAME`")

@@ -77,6 +77,17 @@ def test_a_missing_file_is_recovered_from_the_copy(cluster, name):
     assert saved(cluster) == before
 
 
+def test_a_typo_does_not_reach_the_copy(cluster):
+    before = saved(cluster)
+    for name, old, new, error in [("env", b"ADMIN_TOKEN=", b'ADMIN_TOKEN="', "has a stray quote"),
+                                  ("ports", b"postgres=", b"postgress=", "lacks the port of postgres")]:
+        (file := cluster.dir / f"packhouse.{name}").write_bytes(before[name].replace(old, new))
+        with pytest.raises(Failed, match=error):
+            up(cluster)
+        file.write_bytes(file.with_name(f"{file.name}.copy").read_bytes())
+        assert saved(cluster) == before
+
+
 def test_other_commands_name_the_damage(cluster, tmp_path):
     before = saved(cluster)
     for name, command in [("options", ["backup", tmp_path]), ("env", ["status"]), ("env", ["user", "list"]),

@@ -11,8 +11,8 @@ from harness.disasters import FaultyDisk, Segments
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.restarts import killed
-from harness.run import run, wait_for
-from harness.whole import assert_clean, number, wait_until_whole
+from harness.run import Failed, run, wait_for
+from harness.whole import assert_clean, number, wait_for_jobs, wait_until_whole
 
 TAKES_LONG = True
 
@@ -157,7 +157,7 @@ def test_full_disk_is_not_failing_but_a_hanging_one_is(cluster):
     wait_for_no_problem(cluster, "disk_write_failed")
 
 
-def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster):
+def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster, tmp_path):
     layers = [Layer(cluster) for _ in range(4)]
     disks = [FaultyDisk(cluster, name) for name in ("storage-1", "storage-2")]
     for disk in disks:
@@ -165,8 +165,11 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster):
     wait_for("no disk is failing", lambda: sum(bool(node["disk_error"]) for node in nodes(cluster).values()) == 2)
     assert "disk_write_failed" in run_status(cluster.dir)
     assert f"storage-2 has a failing disk: {disks[1].folder} cannot be read" in cluster.metadb("nodes")
-    cluster.query("UPDATE node SET silent_ms = 3600000 WHERE disk_error <> ''")
     wait_for_problem(cluster, "daemon_not_marked_out", "too many other disks are also failing")
+    with pytest.raises(Failed, match=f"storage-1 has a failing disk: {disks[0].folder} cannot be read"):
+        cluster.up()
+    cluster.query("UPDATE node SET silent_ms = 3600000 WHERE disk_error <> ''")
+    wait_for_jobs(cluster, "moves")
     assert {node["state"] for node in nodes(cluster).values()} == {"active"}
 
     cluster.query("UPDATE node SET silent_ms = 3599000 WHERE disk_error <> ''")
@@ -177,10 +180,31 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster):
     wait_for("a replica is missing", lambda: all(metric(cluster, "chunks", f"storage-{n}") == chunks for n in (1, 3)))
     wait_for_no_problem(cluster, "replicas_missing")
     assert all(layer.is_served() for layer in layers) and "layers_lost" not in list_problems(cluster)
+    backup = [ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", tmp_path, "--disks"]
+    with pytest.raises(Failed, match="(?s)storage-2 has a failing disk.*counts as incomplete.*saved"):
+        run(*backup)  # the first one restarts the keeper
+    assert "copying the disk of storage-1" in run(*backup)
     disks[1].set()
     wait_for_no_problem(cluster, "disk_write_failed")
     wait_for("surplus replicas stay", lambda: metric(cluster, "chunks", "storage-2") == 0)
     assert_clean(cluster)
+
+
+@pytest.mark.large
+def test_suspect_last_replica_keeps_its_daemon_from_being_removed(start_cluster):
+    cluster = start_cluster(storage=1, workers=1, settings=SETTINGS)
+    layer = Layer(cluster)
+    flip(cluster, layer)
+    wait_for("the layer is not lost", lambda: not layer.is_served() and lost(cluster) == 1)
+    run(ROOT / "deploy/up", *cluster.common, "--storage", 2, "--replicas", 1)
+    cluster.metadb("nodes", "remove", "storage-1")
+    wait_for("the cause is not shown", lambda: "storage-1 may hold the last replica" in cluster.metadb("nodes"))
+    wait_for_jobs(cluster, "moves", rounds=3)
+    assert "storage-1" in nodes(cluster)
+    flip(cluster, layer)
+    wait_for("the daemon is not removed", lambda: "storage-1" not in nodes(cluster))
+    wait_for("the layer does not return", layer.is_served)
+    cluster.stop()
 
 
 def test_layer_that_release_0_6_0_lost_returns_after_the_upgrade(start_cluster, request, monkeypatch):

@@ -15,7 +15,7 @@ marker=SHA256SUMS
 default_keep=7
 layers=none # which layers this run has copied: none, some, all, bucket (all are there) or bucket_incomplete
 degraded=   # why --disks could not copy any
-incomplete= # set if --bucket has reported missing layers
+incomplete= # set after a report that layers are missing or unprotected
 
 # lock_registry [SECONDS]: keeps other commands from starting or stopping processes, until unlock_registry
 lock_registry() {
@@ -63,7 +63,11 @@ raise_deletion_delay() {
 	(($(seconds_of "$window") < ($1 + 1) * 86400)) || return 0
 	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that the disks" \
 		"keep the layers that the backups refer to; this uses more disk space"
-	restart_registry --set "keeper.trash_window=$(($1 + 1))d" || exit
+	restart_registry --set "keeper.trash_window=$(($1 + 1))d" && return
+	(($? < 128)) || exit 130
+	say "$program: the deletion delay may not have been raised. The backup continues, but counts as incomplete:" \
+		"correct the error above, run \`$up\`, and repeat it"
+	incomplete=yes
 }
 
 # check_destination DIRECTORY: rejects a directory inside the registry's, or one with backups of another registry. That

@@ -84,6 +84,10 @@ can_stop_daemon() {
 		degraded="${stopped// /, } must be running (\`packhouse up\` starts stopped daemons)"
 		return 1
 	fi
+	! has_failing_disk "$1" || {
+		degraded="$1 has a failing disk (see \`packhouse status\`)"
+		return 1
+	}
 	"${as_owner[@]}" test -O "$dir/data/$1/" || {
 		say "cannot copy $(realpath "$dir/data/$1"): it is not owned by $owner"
 		return 1
@@ -150,7 +154,9 @@ choose_disks() {
 	done < <(jq -r '.nodes[] | select(.places == 16384) | .name' <<<"$list" |
 		grep -Fx "$(printf '%s\n' "${known[@]}")")
 	[ ${#names[@]} = 0 ] || return 0
-	names=("${known[@]}")
+	for name in "${known[@]}"; do
+		is_rebuilt "$name" || names+=("$name")
+	done
 	name=$(jq -r '.nodes[] | select(.places > 0) | .name' <<<"$list" |
 		grep -vFx "$(printf '%s\n' "${known[@]}")" | paste -sd ' ')
 	[ -n "$name" ] || return 0

@@ -118,6 +118,10 @@ has_data_directory() {
 }
 
 die_without_disk() {
+	local error
+	error=$(LC_ALL=C "${as_owner[@]}" stat "$dir/data/$1/" 2>&1)
+	[[ $error != *'Input/output error' ]] || die "$1 cannot start because $(read_disk_link "$1") cannot be read:" \
+		"${error##*: }. See \"Failing disks\" in the manual (disks.md)"
 	die "$1 cannot start because $(read_disk_link "$1") is missing: mount its disk. If the disk has" \
 		"failed, mount an empty one, remove $dir/data/$1 and run $up; the keeper then rebuilds the replicas"
 }

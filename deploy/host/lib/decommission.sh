@@ -99,6 +99,7 @@ await_removal() {
 		if [ "$list" != "$last" ] && ((SECONDS - told >= 10)); then
 			say "partitions left to move:" \
 				"$(awk '{ printf "%s%s %d", (NR > 1 ? ", " : ""), $1, $5 }' <<<"$list")"
+			run_nodes | grep -F 'may hold the last replica' >&2
 			told=$SECONDS last=$list
 		fi
 		sleep 1

@@ -172,8 +172,8 @@ read_options() {
 		daemons) mapfile -t known < <(tr ',' '\n' <<<"$value") ;;
 		disk) disk[${value%%=*}]=${value#*=} ;;
 		*)
-			die "$dir/packhouse.options: unknown option $name: remove the line, or use the version that" \
-				"wrote it"
+			die "$dir/packhouse.options: unknown option $name: correct or remove the line, or use the" \
+				"version that wrote it"
 			;;
 		esac
 	done <"$dir/packhouse.options"

@@ -86,6 +86,9 @@ read_ports() {
 # running process was told of it.
 check_ports() {
 	local i port name last=$((option[port] + option[gateways] - 1))
+	[ -n "${ports[postgres]-}" ] || ! process_runs postgres ||
+		die "$dir/packhouse.ports lacks the port of postgres, which is running: restore that line from" \
+			"packhouse.ports.copy, or run $down$(dir_option) first"
 	look_at_sockets
 	look_at_holders
 	for ((port = option[port], i = 1; port <= last; port++, i++)); do

@@ -150,6 +150,21 @@ metric_of() {
 	read_private "$1" /metrics | awk -v metric="$2" '$1 == metric && $2 ~ /^-?[0-9]+$/ { print $2 }'
 }
 
+has_failing_disk() {
+	[ "$(metric_of "$1" packhouse_storage_disk_failing)" = 1 ]
+}
+
+# is_rebuilt NAME: its disk is failing, and all its replicas have been rebuilt elsewhere
+is_rebuilt() {
+	has_failing_disk "$1" && [[ $'\n'$(list_nodes)$'\n' =~ $'\n'"$1 out "[a-z\ ]+0$'\n' ]]
+}
+
+# check_disk_works NAME [CONSEQUENCE]: waiting would not help, unless the fault ends by itself
+check_disk_works() {
+	! has_failing_disk "$1" || die "${2:+$2, because }$1 has a failing disk: $(why_not_ready "$1"). See" \
+		"\"Failing disks\" in the manual (disks.md), then repeat the command"
+}
+
 gateways_reach_daemons() {
 	local i pid reached workers=()
 	for ((i = 1; i <= option[gateways]; i++)); do
@@ -178,7 +193,7 @@ await_connections() {
 copies_are_whole() {
 	local name
 	for name in "${known[@]}"; do
-		process_ready "$name" || return 1
+		process_ready "$name" || is_rebuilt "$name" || return 1
 	done
 	gateways_reach_daemons && is_fully_replicated
 }
@@ -186,7 +201,7 @@ copies_are_whole() {
 # Looks twice: what was written without a daemon is noted some seconds later, and so does the keeper count. A daemon
 # that is not ready itself does not become so by waiting: it may lack the very setting that is changed now. Fails then.
 await_whole() {
-	local name=$1 begin=$SECONDS told=$SECONDS silent=
+	local name=$1 begin=$SECONDS told=$SECONDS silent= other
 	until copies_are_whole && sleep 4 && copies_are_whole; do
 		if process_ready "$name"; then
 			silent=
@@ -199,6 +214,9 @@ await_whole() {
 				"storage daemons are unreachable; check \`packhouse status\`, then run $up again to" \
 				"continue"
 		if ((SECONDS - told >= 10)); then
+			[ -n "$silent" ] || for other in "${known[@]}"; do
+				is_rebuilt "$other" || check_disk_works "$other" "$name was not restarted"
+			done
 			say "waiting until all data is fully replicated before restarting $name"
 			told=$SECONDS
 		fi

@@ -6,6 +6,7 @@
 # up to 0.6.0 wrote neither.
 
 first_line='# This file is damaged if it lacks the line "# end".'
+stray_quote=$'\nPACKHOUSE_ADMIN_TOKEN=(\'?[[:alnum:]_]*"|\'[[:alnum:]_]*\n)'
 
 # frame_file: copies stdin, between the first and the last line
 frame_file() {
@@ -36,6 +37,8 @@ is_damaged() {
 	! IFS= read -rd '' text <"$file" || return 0
 	damage=unreadable
 	[ -v text ] || return 0
+	damage='damaged (PACKHOUSE_ADMIN_TOKEN has a stray quote)'
+	! [[ $text =~ $stray_quote ]] || return 0
 	damage='damaged (it is empty or truncated)'
 	case $1:$text in
 	*:"$first_line"*) [[ $text != *$'\n# end'* ]] ;;

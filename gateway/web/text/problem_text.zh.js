@@ -42,7 +42,7 @@ const problemTexts = {
 	storage_missing: ["存储服务尚未注册，镜像仓库还没有存储", "请启动 `cluster.daemons` 中的所有存储服务，并检查它们能否连接 keeper"],
 	write_quorum_lost: ["网关能连接的正常存储服务太少，推送失败", "请启动存储服务，并检查它们与网关之间的网络"],
 	layers_unavailable: ["部分分区的所有副本都在无法访问的磁盘上，拉取可能失败", "请让这些磁盘恢复在线。换上空磁盘会丢失其中的层"],
-	layers_lost: ["部分层没有完好的副本", "请重新推送受影响的镜像，参见手册 troubleshooting.md"],
+	layers_lost: ["部分层没有完好的副本", "如果是读取错误所致，磁盘恢复正常后它们会自动恢复。否则请重新推送受影响的镜像，参见手册 troubleshooting.md"],
 	daemon_unreachable: ["有存储服务无法访问", "请检查其日志和网络。如果磁盘已损坏，请更换磁盘。如果它已停止，请在其主机上运行 `packhouse up`"],
 	daemon_not_marked_out: ["无法访问或发生故障的磁盘上的副本未在重建", "请恢复或更换该磁盘，或运行 `packhouse nodes out NAME`"],
 	daemon_marked_out: ["无法访问的存储服务已被放弃", "请恢复或更换该磁盘，或运行 `packhouse nodes remove NAME`"],
