@@ -69,9 +69,9 @@ function nodeRow(node, known) {
 		),
 		el(
 			"td",
-			null,
+			{class: node.disk_error ? "wraps" : null},
 			known && node.disk_error
-				? [badge(h.diskFailing, "danger", "warning"), el("span", {class: "about"}, el("bdi", null, node.disk_error))]
+				? [badge(h.diskFailing, "danger", "warning"), el("div", {class: "disk-error"}, el("bdi", null, node.disk_error))]
 				: known && node.heard
 					? badge(h.answers, "good", "done")
 					: badge(known ? h.unreachable : h.unknown, "warning", "warning"),

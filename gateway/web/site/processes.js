@@ -22,8 +22,11 @@ function processTile(kind, {processes, problems}) {
 			mark = failing ? badge(texts.writesFail, "danger", "warning") : stateBadge("running");
 		return show(`PostgreSQL ${all[0].version}`, mark);
 	}
+	const value = texts.share(all.length - silent.length, all.length);
+	if (kind === "storage" && problems.some(problem => problem.code === "disk_write_failed"))
+		return show(value, badge(texts.diskFails, "danger", "warning"));
 	return show(
-		texts.share(all.length - silent.length, all.length),
+		value,
 		silent.length > 0 ? badge(texts.silent(silent.length), "warning", "warning") : stateBadge("running"),
 	);
 }

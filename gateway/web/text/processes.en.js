@@ -8,6 +8,7 @@ const texts = {
 	silent: (/** @type {number} */ n) => `${n} not responding`,
 	none: "None",
 	writesFail: "Writes fail",
+	diskFails: "A disk is failing",
 	notChecked: "Not checked",
 	notScanned: "Images are not scanned",
 	backup: "Last backup",

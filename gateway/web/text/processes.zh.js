@@ -8,6 +8,7 @@ const texts = {
 	silent: (/** @type {number} */ n) => `${n} 个无响应`,
 	none: "无",
 	writesFail: "写入失败",
+	diskFails: "有磁盘发生故障",
 	notChecked: "未检查",
 	notScanned: "镜像不会被扫描",
 	backup: "上次备份",
