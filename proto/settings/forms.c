@@ -349,7 +349,7 @@ static bool authority_fine(const char *host)
 	const char *port = host + len;
 	size_t digits;
 
-	if (len == 0 || strpbrk(host, "?#@ \t\"\\<>") != NULL)
+	if (len == 0 || len > strlen(host) || strpbrk(host, "?#@ \t\"\\<>") != NULL)
 		return false;
 	if (*port != ':')
 		return *port == '\0' || *port == '/';
