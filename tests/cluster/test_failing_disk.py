@@ -166,8 +166,9 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster, t
     assert "disk_write_failed" in run_status(cluster.dir)
     assert f"storage-2 has a failing disk: {disks[1].folder} cannot be read" in cluster.metadb("nodes")
     wait_for_problem(cluster, "daemon_not_marked_out", "too many other disks are also failing")
-    with pytest.raises(Failed, match=f"storage-1 has a failing disk: {disks[0].folder} cannot be read"):
-        cluster.up()
+    backup = [ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", tmp_path, "--disks"]
+    with pytest.raises(Failed, match=f"(?s)storage-1 has a failing disk: {disks[0].folder} .*as incomplete.*saved"):
+        run(*backup)  # the first one runs deploy/up
     cluster.query("UPDATE node SET silent_ms = 3600000 WHERE disk_error <> ''")
     wait_for_jobs(cluster, "moves")
     assert {node["state"] for node in nodes(cluster).values()} == {"active"}
@@ -180,9 +181,10 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster, t
     wait_for("a replica is missing", lambda: all(metric(cluster, "chunks", f"storage-{n}") == chunks for n in (1, 3)))
     wait_for_no_problem(cluster, "replicas_missing")
     assert all(layer.is_served() for layer in layers) and "layers_lost" not in list_problems(cluster)
-    backup = [ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", tmp_path, "--disks"]
-    with pytest.raises(Failed, match="(?s)storage-2 has a failing disk.*counts as incomplete.*saved"):
-        run(*backup)  # the first one restarts the keeper
+    pid = cluster.pid("storage-2")
+    output = run(ROOT / "deploy/up", *cluster.common, "--set", "storage.threads=3")
+    assert "restarting storage-3" in output and "warning: storage-2 has a failing disk" in output
+    assert cluster.pid("storage-2") == pid
     assert "copying the disk of storage-1" in run(*backup)
     disks[1].set()
     wait_for_no_problem(cluster, "disk_write_failed")
@@ -204,6 +206,25 @@ def test_suspect_last_replica_keeps_its_daemon_from_being_removed(start_cluster)
     flip(cluster, layer)
     wait_for("the daemon is not removed", lambda: "storage-1" not in nodes(cluster))
     wait_for("the layer does not return", layer.is_served)
+    cluster.stop()
+
+
+@pytest.mark.large
+def test_up_forgets_a_daemon_whose_lost_layer_was_given_up(start_cluster):
+    cluster = start_cluster(storage=1, workers=1, settings=SETTINGS)
+    layer = Layer(cluster)
+    flip(cluster, layer)
+    wait_for("the layer is not lost", lambda: not layer.is_served() and lost(cluster) == 1)
+    run(ROOT / "deploy/up", *cluster.common, "--storage", 2, "--replicas", 1)
+    cluster.metadb("nodes", "remove", "storage-1")
+    wait_for("the replicas do not move", lambda: nodes(cluster)["storage-1"]["places"] == 0)
+    wait_until_whole(cluster)
+    cluster.kill("storage-1")
+    cluster.metadb("nodes", "out", "storage-1")
+    cluster.metadb("nodes", "remove", "storage-1", "lose=1", "--wait", timeout=600)
+    output = run(ROOT / "deploy/up", *cluster.common, "--set", "storage.threads=3")
+    assert "storage-1 was removed from the registry" in output and "restarting storage-2" in output
+    assert [*cluster.dir.glob("data/storage-1.left-*/segments/*")]
     cluster.stop()
 
 

@@ -155,7 +155,7 @@ choose_disks() {
 		grep -Fx "$(printf '%s\n' "${known[@]}")")
 	[ ${#names[@]} = 0 ] || return 0
 	for name in "${known[@]}"; do
-		is_rebuilt "$name" || names+=("$name")
+		has_failing_disk "$name" && is_rebuilt "$name" || names+=("$name")
 	done
 	name=$(jq -r '.nodes[] | select(.places > 0) | .name' <<<"$list" |
 		grep -vFx "$(printf '%s\n' "${known[@]}")" | paste -sd ' ')

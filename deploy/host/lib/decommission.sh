@@ -43,7 +43,7 @@ reject_removal() {
 	die "cannot remove ${leaving[*]}: ${1#*packhouse-metadb: nodes: }"
 }
 
-# have_joined: succeeds if all desired daemons are admitted and all daemons to be removed are reachable
+# have_joined: succeeds if all desired daemons are admitted and all daemons to be removed are reachable or out
 have_joined() {
 	local list name
 	list=$(list_nodes) || return 1
@@ -51,7 +51,7 @@ have_joined() {
 		grep -qE "^$name (active|draining|out) " <<<"$list" || return 1
 	done
 	for name in "${leaving[@]}"; do
-		! grep -qE "^$name .* false [0-9]+$" <<<"$list" || return 1
+		! grep -qE "^$name (waiting|active|draining) .* false [0-9]+$" <<<"$list" || return 1
 	done
 }
 
@@ -70,6 +70,8 @@ is_daemon_empty() {
 delete_daemon() {
 	local name=$1 begin=$SECONDS folder=$dir/data/$1 aside
 	until is_daemon_empty "$name" || ! process_runs "$name" || ((SECONDS - begin >= 60)); do
+		# No keeper deletes anything from a daemon that it rejects. Its metrics are a second old.
+		((SECONDS - begin < 3)) || [ "$(metric_of "$name" packhouse_storage_refused)" != 1 ] || break
 		sleep 0.5
 	done
 	if is_daemon_empty "$name"; then

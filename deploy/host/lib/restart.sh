@@ -154,9 +154,10 @@ has_failing_disk() {
 	[ "$(metric_of "$1" packhouse_storage_disk_failing)" = 1 ]
 }
 
-# is_rebuilt NAME: its disk is failing, and all its replicas have been rebuilt elsewhere
+# is_rebuilt NAME: succeeds if the registry no longer needs it, because it was removed, or is out and has no partitions
 is_rebuilt() {
-	has_failing_disk "$1" && [[ $'\n'$(list_nodes)$'\n' =~ $'\n'"$1 out "[a-z\ ]+0$'\n' ]]
+	local list
+	list=$(list_nodes) && { ! list=$(grep "^$1 " <<<"$list") || [[ $list = "$1 out "*' 0' ]]; }
 }
 
 # check_disk_works NAME [CONSEQUENCE]: waiting would not help, unless the fault ends by itself
@@ -165,15 +166,16 @@ check_disk_works() {
 		"\"Failing disks\" in the manual (disks.md), then repeat the command"
 }
 
+# gateways_reach_daemons [COUNT]
 gateways_reach_daemons() {
-	local i pid reached workers=()
+	local i pid reached workers=() wanted=${1-${#known[@]}}
 	for ((i = 1; i <= option[gateways]; i++)); do
 		find_pid "gateway-$i" || continue
 		reached=$(metric_of "gateway-$i" packhouse_process_store_nodes_up)
 		[ $? != 124 ] || return 1 # the gateway did not respond in time
 		# daemons on other machines are more
 		read -ra workers <"/proc/$pid/task/$pid/children"
-		[ -z "$reached" ] || ((reached >= ${#known[@]} * ${#workers[@]})) || return 1
+		[ -z "$reached" ] || ((reached >= wanted * ${#workers[@]})) || return 1
 	done
 }
 
@@ -189,13 +191,17 @@ await_connections() {
 	done
 }
 
-# copies_are_whole: every daemon is ready, each gateway's worker reaches all of them, and no copy is known to be missing
+# copies_are_whole: every needed daemon is ready, each gateway's worker reaches them, and no copy is known to be missing
 copies_are_whole() {
-	local name
+	local name ready=0
 	for name in "${known[@]}"; do
-		process_ready "$name" || is_rebuilt "$name" || return 1
+		if process_ready "$name"; then
+			ready=$((ready + 1))
+		else
+			is_rebuilt "$name" || return 1
+		fi
 	done
-	gateways_reach_daemons && is_fully_replicated
+	gateways_reach_daemons $ready && is_fully_replicated
 }
 
 # Looks twice: what was written without a daemon is noted some seconds later, and so does the keeper count. A daemon
@@ -283,11 +289,13 @@ bring_daemons() {
 		[[ " ${fresh[*]} " != *" $name "* || " ${opening[*]} " = *" $name "* ]] || continue # started above
 		why=$(why_restart "$name")
 		[ -n "$why" ] || continue
+		has_data_directory "$name" && ! has_failing_disk "$name" || continue # it could not start again
 		if [ $told = no ]; then
 			told=yes
 			say_what_fails
 			for other in "${fresh[@]}"; do
-				wait_until "$other" 600 process_ready "$other"
+				[[ " ${known[*]} " = *" $other "* ]] || continue # it was removed
+				wait_until "$other" 600 is_ready_or_rejected "$other"
 			done
 		fi
 		await_whole "$name"

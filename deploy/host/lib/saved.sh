@@ -128,6 +128,6 @@ infer_options() {
 	setting=([keeper.trash_window]=365d [keeper.restore_window]=365d)
 	write_options
 	say "warning: only the disks, TLS, the keys and the scanner could be inferred. Pass all other options and" \
-		"settings to $up again. Unless you set keeper.trash_window and keeper.restore_window, deleted data" \
-		"stays for a year"
+		"settings, such as --port, to $up again. Unless you set keeper.trash_window and" \
+		"keeper.restore_window, deleted data stays for a year"
 }
