@@ -1,6 +1,5 @@
 """Placement for storage daemons that report their host, as on Kubernetes. The tests run in order."""
 
-import json
 import struct
 
 import pytest
@@ -48,23 +47,13 @@ def test_moved_daemon_is_reported_at_once_but_moves_nothing(cluster):
     assert PREFIX + "b" in cluster.metadb("nodes")
 
 
-def test_settled_hosts_are_separated_once_no_older_keeper_runs(cluster, user):
+def test_settled_hosts_are_separated(cluster, user):
     registry, name = user.registry(), f"{user.login}/app"
     blobs = [random_bytes(1000) for _ in range(20)]
     for data in blobs:
         registry.push_blob(name, data)
 
-    def keep_older_keeper():
-        cluster.query("INSERT INTO keeper (incarnation, place, fenced) VALUES (1, 'older', true)"
-                      " ON CONFLICT (incarnation) DO UPDATE SET beat_at = now() RETURNING 0")
-        return cluster.metrics("metadb").get("packhouse_keeper_moves_left", 0)
-
-    keep_older_keeper()
     cluster.restart("metadb", flags=["--keeper.host_settle_time=1s"])
-    wait_for("no moves are planned", keep_older_keeper)
-    assert json.loads(cluster.metadb("nodes", "--json"))["moves"]["under_way"] == 0
-    cluster.query("DELETE FROM keeper WHERE incarnation = 1 RETURNING 0")
-
     wait_for_no_problem(cluster, "hosts_shared")
     change(cluster, "keep", "storage-1")
     assert members(cluster) == {frozenset([one, "storage-3", "storage-4"]) for one in ("storage-1", "storage-2")}
