@@ -15,7 +15,7 @@ for _ in range(40):
     subprocess.run(["bash", "-c", "env true; true"], check=True)
     json.loads(json.dumps([{str(key): [key] for key in range(100)} for _ in range(20)]))
 """
-REFERENCE_SECONDS = 0.65  # its CPU time on the reference host, a 2 GHz Xeon
+REFERENCE_SECONDS = 0.49  # its cost, calibrated on jobs whose CPU time on a 2 GHz Xeon is known
 
 
 def time_reference_job() -> float:
