@@ -54,9 +54,11 @@ def test_settled_hosts_are_separated(cluster, user):
         registry.push_blob(name, data)
 
     cluster.restart("metadb", flags=["--keeper.host_settle_time=1s"])
+    separated = {frozenset([one, "storage-3", "storage-4"]) for one in ("storage-1", "storage-2")}
+    wait_for("the replicas are not separated", lambda: members(cluster) == separated)
     wait_for_no_problem(cluster, "hosts_shared")
     change(cluster, "keep", "storage-1")
-    assert members(cluster) == {frozenset([one, "storage-3", "storage-4"]) for one in ("storage-1", "storage-2")}
+    assert members(cluster) == separated
     assert "rebalancing_blocked" not in list_problems(cluster)
     for data in blobs:
         assert ok(registry.call("GET", f"/v2/{name}/blobs/{digest_of(data)}"), 200).content == data

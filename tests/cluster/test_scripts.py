@@ -135,7 +135,7 @@ ONE_DISK = """
     known=(storage-1); make_account; make_folders; : >"$dir/packhouse.options"
     "${as_owner[@]}" mkdir -p "$dir"/data/storage-{1,2}
     say_what_fails() { :; }; await_whole() { true; }; process_runs() { true; }; process_ready() { true; }
-    wait_until() { :; }; read_registry() { :; }; pids_of() { echo $$; }
+    wait_until() { :; }; read_registry() { :; }; pids_of() { echo $$; }; has_failing_disk() { false; }
     run_metadb_as_owner() {
         echo '{"nodes": [{"name": "storage-1", "places": 16384}, {"name": "storage-2", "places": 16384}]}'
     }
