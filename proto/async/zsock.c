@@ -549,9 +549,9 @@ bool zsock_revoked(const struct zsock *z)
 
 #if WITH_TSAN
 /*
- * ThreadSanitizer cannot see the synchronization inside ZeroMQ. It therefore ignores the
- * accesses of ZeroMQ and the libraries that it calls, and is told when a buf passes to it.
- * It then misses the closing of ZeroMQ's descriptors, so libevent's use of them is ignored too.
+ * ThreadSanitizer cannot see the synchronization inside ZeroMQ. These suppressions cover ZeroMQ
+ * and its dependencies, and send_buf() and drop_buf() annotate the transfer of a buffer. They
+ * also cover libevent, because they hide the closing of the descriptors that it polls.
  */
 const char *tsan_suppressions(void) __asm__("__tsan_default_suppressions");
 
