@@ -19,7 +19,9 @@
 #define NODE_DISK_ERROR_SQL \
 	"CASE WHEN seen_at > now() - " HEARTBEAT_TIMEOUT_SQL " THEN nullif(disk_error, '') END"
 
-/* Writes a new epoch's row, in a transaction that holds the advisory lock of epochs. */
+/* Opens a transaction that holds the advisory lock of epochs. */
+int await_epoch_begin(struct pg_tx *tx) MUST_CHECK;
+/* Writes a new epoch's row in such a transaction. */
 struct cluster_map;
 int await_epoch_store(struct pg_tx *tx, struct arena *a, const struct cluster_map *map,
 		      const char *reason) MUST_CHECK;

@@ -10,6 +10,7 @@
 
 #include "metadb/cluster/cluster_private.h"
 #include "metadb/core/metadb_private.h"
+#include "metadb/schema/lock_keys.h"
 #include "proto/base/log.h"
 
 static void read_uuid(void *out, struct pg_rows *r, int row)
@@ -108,15 +109,24 @@ static int await_epoch_is_due(struct metadb *db, const char *const *name, size_t
 			db_texts(name, count), (int64_t)count));
 }
 
-/* 1: this transaction holds the lock, and there is no epoch yet. */
-static int await_epoch_is_missing(struct pg_tx *tx)
+int await_epoch_begin(struct pg_tx *tx)
 {
+	struct pg_stmt *s;
 	int rc = await_pg_begin(tx);
 
 	if (rc < 0)
 		return rc;
-	pg_tx_add(tx, "SELECT pg_advisory_xact_lock(1885430635, 2)::text");
-	rc = await_pg_tx(tx);
+	s = pg_tx_add(tx, "SELECT pg_advisory_xact_lock($1, $2)::text");
+	pg_bind_int4(s, LOCK_CLASS_SITE);
+	pg_bind_int4(s, LOCK_EPOCHS);
+	return await_pg_tx(tx);
+}
+
+/* 1: this transaction holds the lock, and there is no epoch yet. */
+static int await_epoch_is_missing(struct pg_tx *tx)
+{
+	int rc = await_epoch_begin(tx);
+
 	if (rc < 0)
 		return rc;
 	/* A statement of its own after the lock, so that it sees what the last holder has

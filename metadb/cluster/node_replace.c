@@ -15,12 +15,8 @@
 static int await_retire(struct pg_tx *tx, const struct node_announcement *n, int64_t silence_ms)
 {
 	struct pg_stmt *s;
-	int rc = await_pg_begin(tx);
+	int rc = await_epoch_begin(tx);
 
-	if (rc < 0)
-		return rc;
-	pg_tx_add(tx, "SELECT pg_advisory_xact_lock(1885430635, 2)::text");
-	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
 	s = pg_tx_add(tx, "SELECT node_retire($1, $2::uuid, $3 * interval '1 millisecond')");

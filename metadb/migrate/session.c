@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "metadb/schema/lock_keys.h"
 #include "proto/async/loop.h"
 #include "proto/base/err.h"
 #include "proto/base/log.h"
@@ -16,8 +17,6 @@
 #define GUARD_SQL                                \
 	"BEGIN ISOLATION LEVEL READ COMMITTED; " \
 	"SET LOCAL idle_in_transaction_session_timeout = 0"
-/* The first key is "pack" as a number. */
-#define LOCK_SQL      "SELECT pg_try_advisory_xact_lock(1885430635, 1)"
 #define LOCK_PAUSE_US 200000
 
 /*
@@ -172,10 +171,13 @@ static int try_lock(PGconn *guard)
 {
 	int rc = run_once(guard, "locking", GUARD_SQL);
 	PGresult *res;
+	char sql[80];
 
 	if (rc < 0)
 		return rc;
-	res = PQexec(guard, LOCK_SQL);
+	snprintf(sql, sizeof(sql), "SELECT pg_try_advisory_xact_lock(%d, %d)", LOCK_CLASS_SITE,
+		 LOCK_MIGRATION);
+	res = PQexec(guard, sql);
 	if (PQresultStatus(res) == PGRES_TUPLES_OK)
 		rc = PQgetvalue(res, 0, 0)[0] == 't';
 	else

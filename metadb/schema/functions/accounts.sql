@@ -66,10 +66,10 @@ BEGIN
 	END IF;
 END $$;
 
--- Advisory lock 4 serializes all changes that assign or free a login, or change who is a site admin. These are rare and
--- read several rows. Take it before locking any row.
+-- Serializes all changes that assign or free a login, or change who is a site admin. These are rare and read
+-- several rows. Take it before locking any row.
 CREATE OR REPLACE FUNCTION logins_lock() RETURNS void LANGUAGE sql AS $$
-	SELECT pg_advisory_xact_lock(1885430635, 4)
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_LOGINS)
 $$;
 
 -- Reserves every login under which a public package can be pulled, also through an alias in another namespace.

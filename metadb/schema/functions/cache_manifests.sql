@@ -49,7 +49,7 @@ END $$;
 CREATE OR REPLACE FUNCTION remote_manifest_lock(p_package bigint, p_algorithms smallint[], p_digests bytea[])
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430637, hashint8(p_package));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_MISSING_BLOBS, hashint8(p_package));
 	PERFORM FROM unnest(p_algorithms, p_digests) AS b(algorithm, digest)
 	CROSS JOIN LATERAL (SELECT FROM package_blob l WHERE l.package_id = p_package
 		AND l.algorithm = b.algorithm AND l.digest = b.digest LIMIT 1 FOR KEY SHARE) locked;
@@ -123,7 +123,7 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	ids bigint[];
 BEGIN
-	PERFORM pg_advisory_xact_lock_shared(1885430637, hashint8(p_package));
+	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_MISSING_BLOBS, hashint8(p_package));
 	IF cardinality(blobs_missing(p_package, ARRAY[p_algorithm], ARRAY[p_digest])) > 0 THEN
 		RETURN;
 	END IF;

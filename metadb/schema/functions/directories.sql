@@ -22,7 +22,7 @@ DECLARE
 	new jsonb;
 	d directory;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 57);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_DIRECTORIES);
 	SELECT to_jsonb(x) || jsonb_build_object('url', i.url, 'enabled', i.enabled, 'renewal_limit', l.renewal_limit)
 	INTO old FROM issuer i JOIN directory x ON x.issuer_id = i.id LEFT JOIN directory_limit l ON l.issuer_id = i.id
 	WHERE i.id = p_id FOR NO KEY UPDATE OF i;

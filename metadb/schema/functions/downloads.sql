@@ -161,7 +161,7 @@ BEGIN
 	LOOP
 		SELECT * INTO head FROM (SELECT * FROM download d WHERE d.id > head.id AND d.id <= upto
 			ORDER BY d.id LIMIT p_most * shards) d
-		WHERE pg_try_advisory_xact_lock(1885430650, (d.package_id % shards)::integer) LIMIT 1;
+		WHERE pg_try_advisory_xact_lock(:LOCK_CLASS_DOWNLOADS, (d.package_id % shards)::integer) LIMIT 1;
 		more := FOUND;
 		EXIT WHEN NOT more;
 		FOR total.id, total.package_id, total.manifest_id, total.tag, total.day, total.downloads, total.checks,

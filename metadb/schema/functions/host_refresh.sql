@@ -8,7 +8,7 @@ $$;
 -- Takes or renews the lease. Returns false if another host has it.
 CREATE OR REPLACE FUNCTION host_refresh_begin(p_number integer, p_host text) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 93);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_HOST_REFRESH);
 	INSERT INTO host_refresh (number, host, leased_at) SELECT p_number, p_host, now()
 	WHERE NOT EXISTS (SELECT FROM host_refresh r WHERE r.number <> p_number AND host_refresh_running(r))
 	ON CONFLICT (number) DO UPDATE SET leased_at = now();

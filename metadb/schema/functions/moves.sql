@@ -1,7 +1,7 @@
 -- Adding and removing nodes, and rebalancing partition replicas between them.
 --
 -- The keeper plans without a lock, from what it has read earlier, and writes only if the newest epoch is unchanged.
--- Epochs are created under advisory lock 2.
+-- Epochs are created under LOCK_EPOCHS.
 
 -- Calls node_register(), and records whether this incarnation fences its listings (storage/daemon/fence.h).
 CREATE OR REPLACE FUNCTION node_announce(its_uuid uuid, its_name text, its_zone text, its_control text,
@@ -190,7 +190,7 @@ RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	begun smallint[];
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map) THEN
 		RETURN false;
 	END IF;
@@ -265,7 +265,7 @@ DECLARE
 	next_epoch bigint := greatest(based, heard) + 1;
 	fewer smallint;		-- the reduction in the number of replicas
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map)
 	   OR EXISTS (SELECT FROM keeper WHERE NOT fenced) OR cardinality(moved) <> (
 		SELECT count(*) FROM partition_move m JOIN node n ON n.id = m.to_node
@@ -306,7 +306,7 @@ RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	its_name text;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map)
 	   OR EXISTS (SELECT FROM partition_move WHERE its_id IN (from_node, to_node))
 	   OR (its_incarnation = 0 AND (EXISTS (SELECT FROM partition_owes WHERE urgent)

@@ -364,7 +364,7 @@ END $$;
 -- epoch `heard` reject writes under older ones. Returns false if a newer map exists or this server is not adopted.
 CREATE OR REPLACE FUNCTION epoch_pass(heard bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF NOT adopted() THEN
 		RETURN false;
 	END IF;

@@ -91,7 +91,7 @@ END $$;
 CREATE OR REPLACE FUNCTION problems_announce(p_account bigint, p_found jsonb, p_complete boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	IF pg_try_advisory_xact_lock(1885430671, hashint8(p_account)) THEN
+	IF pg_try_advisory_xact_lock(:LOCK_CLASS_PROBLEMS, hashint8(p_account)) THEN
 		PERFORM problems_track(p_account, p_found, p_complete);
 		PERFORM hook_problems_tell(h, p_found) FROM hook h
 		WHERE coalesce(h.account_id, 0) = p_account AND h.events @> '{problem}' AND h.package_id IS NULL
@@ -103,7 +103,7 @@ END $$;
 CREATE OR REPLACE FUNCTION problem_dismiss(p_who actor, p_code text, p_objects jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430671, hashint8(0));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_PROBLEMS, hashint8(0));
 	IF p_objects IS NULL THEN
 		UPDATE problem_object SET dismissed = false WHERE account_id = 0 AND code = p_code AND dismissed;
 	ELSE

@@ -44,7 +44,7 @@ CREATE OR REPLACE FUNCTION site_promote(p_site text, p_adoption bigint, p_gen bi
 LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM FROM bucket_state FOR UPDATE;
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF (SELECT s.promoted FROM promotion_state(p_site) s) THEN
 		RETURN;
 	END IF;

@@ -132,7 +132,7 @@ DECLARE
 	batch pull_batch;
 	allowance integer;
 BEGIN
-	IF NOT pg_try_advisory_xact_lock(1885430650, -1) THEN
+	IF NOT pg_try_advisory_xact_lock(:LOCK_CLASS_DOWNLOADS, :LOCK_PULL_RECORDS) THEN
 		RETURN false;
 	END IF;
 	SELECT * INTO state FROM pull_state;
@@ -160,7 +160,7 @@ SET timezone = 'UTC' AS $$
 DECLARE
 	beginning date := deletion_time()::date - p_days;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430650, -1);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_DOWNLOADS, :LOCK_PULL_RECORDS);
 	UPDATE pull_state SET since = beginning WHERE since < beginning;
 	DELETE FROM pull_record WHERE ctid = ANY (ARRAY(SELECT r.ctid FROM pull_record r WHERE r.day < beginning
 		ORDER BY r.day LIMIT 1000));

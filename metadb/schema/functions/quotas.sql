@@ -178,7 +178,7 @@ DECLARE
 BEGIN
 	IF (m.package_id, m.home) IS DISTINCT FROM (p_package_id, p_home) THEN
 		SELECT * INTO p FROM package WHERE id = p_package_id;
-		PERFORM usage_lock(1885430698, ARRAY[hashint8(p_home), hashint8(p.namespace_id)]);
+		PERFORM usage_lock(:LOCK_CLASS_ACCOUNT_USAGE, ARRAY[hashint8(p_home), hashint8(p.namespace_id)]);
 		m := ROW(p.id, p_home, 0, '', 0, 0,
 			coalesce((SELECT live FROM usage_sum WHERE kind = :USAGE_ACCOUNT AND id = p_home), 0), NULL);
 		m.room := (SELECT bytes FROM quota WHERE kind = :USAGE_ACCOUNT AND id = p_home) - m.base
@@ -217,7 +217,7 @@ BEGIN
 	IF m.added > m.room THEN
 		RAISE EXCEPTION 'quota exceeded in account %', p_home USING ERRCODE = 'PH403';
 	END IF;
-	PERFORM pg_advisory_xact_lock(1885430697, hashint8(p_home));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_QUOTA, hashint8(p_home));
 	-- The measurement may have missed the versions that were pushed or restored meanwhile.
 	late := (SELECT coalesce(sum((SELECT b.size FROM blob b
 			WHERE (b.algorithm, b.digest) = (r.algorithm, r.digest))), 0)
@@ -268,7 +268,7 @@ BEGIN
 		PERFORM quota_reserve(p_package_id, home);
 		RETURN;
 	END IF;
-	PERFORM pg_advisory_xact_lock(1885430697, hashint8(home));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_QUOTA, hashint8(home));
 	PERFORM quota_blobs(p_package_id, array_agg(b.algorithm), array_agg(b.digest), 0) FROM (
 		SELECT r.algorithm, r.digest FROM unnest(p_versions) AS v(id)
 		CROSS JOIN LATERAL (SELECT * FROM manifest_blob l WHERE l.manifest_id = v.id OFFSET 0) r

@@ -7,7 +7,7 @@
 -- Serializes all changes to components, findings and vulnerabilities. Images share most of these rows, so row locks
 -- would allow little more concurrency, and could deadlock.
 CREATE OR REPLACE FUNCTION scan_components_lock() RETURNS void LANGUAGE sql AS $$
-	SELECT pg_advisory_xact_lock(1935892846, 1)
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_SCANS, :LOCK_FINDINGS)
 $$;
 
 -- Returns the distribution's ID, and the IDs of a part's components in order. Creates those that are new.

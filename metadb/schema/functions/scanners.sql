@@ -15,7 +15,7 @@ DECLARE
 	old scanner;
 	registered bigint;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1935892846, 0);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SCANS, :LOCK_SCANNERS);
 	SELECT * INTO old FROM scanner WHERE name = p_name;
 	scanner_id := old.id;
 	registered := (SELECT count(*) FROM scanner);
@@ -46,7 +46,7 @@ CREATE OR REPLACE FUNCTION scanner_delete(p_who actor, p_id bigint) RETURNS bool
 DECLARE
 	deleted_name text;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1935892846, 0);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SCANS, :LOCK_SCANNERS);
 	DELETE FROM scanner WHERE id = p_id RETURNING name INTO deleted_name;
 	IF NOT FOUND THEN
 		RETURN false;

@@ -48,7 +48,8 @@ BEGIN
 	IF NOT adopted() THEN
 		PERFORM timeline_note();
 	END IF;
-	PERFORM pg_advisory_xact_lock(1885430642, hashint8(p_instance));	-- a retry may overlap its first attempt
+	-- A retry may overlap its first attempt.
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_PROCESS, hashint8(p_instance));
 	UPDATE secret_process p SET key_ids = p_key_ids, seen_at = now(),
 		since = CASE WHEN p.seen_at > now() - interval '30 seconds' THEN p.since ELSE now() END
 	WHERE p.instance = p_instance AND p.seen_at = (SELECT l.seen_at FROM secret_process l
@@ -108,7 +109,7 @@ DECLARE
 	newest timestamptz;
 	start timestamptz := now() + CASE WHEN p_replace THEN interval '1 minute' ELSE p_lead END;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 3);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_SIGNING_KEYS);
 	SELECT key_id INTO active FROM secret_state;
 	SELECT max(CASE WHEN expires_at > now() THEN coalesce(encrypted_signs_from, signs_from) ELSE 'epoch' END)
 	INTO newest FROM signing_key

@@ -126,7 +126,7 @@ END $$;
 -- already adopted.
 CREATE OR REPLACE FUNCTION cluster_adopt() RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF adopted() THEN
 		RETURN false;
 	END IF;
@@ -337,7 +337,7 @@ BEGIN
 	failed_over := false;
 	undecided := false;
 	IF NOT adopted() THEN
-		PERFORM pg_advisory_xact_lock(1885430635, 2);
+		PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 		SELECT * INTO c FROM cluster;
 		-- With synchronous commits, the end of the WAL may never have been acknowledged.
 		IF NOT c.replicated THEN

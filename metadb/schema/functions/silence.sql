@@ -47,7 +47,7 @@ RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
 	names text[];
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430635, 2);
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
 	IF NOT adopted() THEN
 		RETURN 0;
 	END IF;

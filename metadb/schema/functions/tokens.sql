@@ -221,7 +221,7 @@ DECLARE
 	earlier token;
 	active boolean;
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430683, hashtext(p_username));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_IMPORTED_NAME, hashtext(p_username));
 	-- The lock serializes this with the robot's deletion, which revokes its tokens.
 	PERFORM 1 FROM account a WHERE a.id = p_robot FOR SHARE;
 	SELECT t.* INTO earlier FROM imported_secret s JOIN token t ON t.id = s.token_id

@@ -75,7 +75,7 @@ SET enable_sort = off AS $$
 DECLARE
 	ids bigint[];
 BEGIN
-	PERFORM pg_advisory_xact_lock(1885430640, hashint8(p_account_id));
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_POLICY, hashint8(p_account_id));
 	SELECT array_agg(p.id), max(p.name) INTO ids, after FROM (SELECT l.id, l.name FROM package l
 		WHERE l.namespace_id = p_account_id AND l.name > after AND l.deleted_at IS NULL
 		ORDER BY l.name LIMIT 500) p;
@@ -89,7 +89,7 @@ DECLARE
 	after text := '';
 BEGIN
 	IF p_package_id IS NOT NULL THEN
-		PERFORM pg_advisory_xact_lock_shared(1885430640, hashint8(p_account_id));
+		PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_POLICY, hashint8(p_account_id));
 		PERFORM policy_mark_packages(ARRAY[p_package_id]);
 	ELSIF current_setting('packhouse.policy_steps', true) = 'offered' THEN
 		PERFORM set_config('packhouse.policy_steps', 'due', true);
@@ -103,7 +103,7 @@ END $$;
 -- Sets `guarded` when a package is created, renamed, transferred or restored.
 CREATE OR REPLACE FUNCTION package_guard() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	PERFORM pg_advisory_xact_lock_shared(1885430640, hashint8(NEW.namespace_id));
+	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_POLICY, hashint8(NEW.namespace_id));
 	NEW.guarded := EXISTS (SELECT FROM policies_for(NEW));
 	RETURN NEW;
 END $$;
@@ -288,7 +288,8 @@ BEGIN
 	SELECT (q.d).* INTO due FROM (SELECT d, d.ctid FROM trust_due d WHERE d.urgent = p_urgent
 		AND d.account_id = p_account_id AND d.due_at <= now() ORDER BY d.stage, d.due_at LIMIT 1000) q
 	WHERE (SELECT true FROM trust_due l WHERE l.ctid = q.ctid
-		AND pg_try_advisory_xact_lock(1885430651, hashint8(l.package_id)) FOR UPDATE SKIP LOCKED) LIMIT 1;
+		AND pg_try_advisory_xact_lock(:LOCK_CLASS_VERDICTS, hashint8(l.package_id))
+		FOR UPDATE SKIP LOCKED) LIMIT 1;
 	IF FOUND THEN
 		WITH taken AS (DELETE FROM trust_due d WHERE d.ctid = ANY (ARRAY(SELECT l.ctid FROM trust_due l
 			WHERE l.package_id = due.package_id AND l.manifest_id = due.manifest_id FOR UPDATE SKIP LOCKED))

@@ -50,14 +50,14 @@ $$;
 
 -- Waits for the sign-ins in progress, so that the caller can revoke their sessions.
 CREATE OR REPLACE FUNCTION two_factor_lock() RETURNS void LANGUAGE sql AS $$
-	SELECT pg_advisory_xact_lock(1885430635, 62)
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_TWO_FACTOR)
 $$;
 
 CREATE OR REPLACE FUNCTION two_factor_check_session()
 RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	IF session_by_password(NEW) THEN
-		PERFORM pg_advisory_xact_lock_shared(1885430635, 62);
+		PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_SITE, :LOCK_TWO_FACTOR);
 		PERFORM two_factor_enforce(t.account_id) FROM token t WHERE t.id = NEW.token_id;
 	END IF;
 	RETURN NULL;

@@ -103,7 +103,8 @@ DECLARE
 	delta usage_sum;
 	differences usage_sum[];
 BEGIN
-	PERFORM usage_lock(1885430700, ARRAY(SELECT hashtext(encode(c.digest, 'hex')) FROM unnest(changes) c));
+	PERFORM usage_lock(:LOCK_CLASS_BLOB_USAGE,
+		ARRAY(SELECT hashtext(encode(c.digest, 'hex')) FROM unnest(changes) c));
 	before := ARRAY(SELECT p FROM usage_parts(changes) p);
 	INSERT INTO usage_share AS s (algorithm, digest, namespace_id, packages, live, package_ids)
 	SELECT c.algorithm, c.digest, h.home, sum(h.n), sum(CASE WHEN h.version > 0 THEN h.n ELSE 0 END),
@@ -278,7 +279,8 @@ BEGIN
 		EXIT WHEN cardinality(links) >= 4 * most;
 	END LOOP;
 	-- After a transfer, a package has entries in two accounts.
-	PERFORM usage_lock(1885430699, ARRAY(SELECT DISTINCT hashint8(k.package_id) FROM unnest(links) k));
+	PERFORM usage_lock(:LOCK_CLASS_PACKAGE_USAGE,
+		ARRAY(SELECT DISTINCT hashint8(k.package_id) FROM unnest(links) k));
 	WITH taken AS (DELETE FROM usage_due WHERE ctid = ANY (done) RETURNING package_id, pushed)
 	INSERT INTO usage_day AS s (kind, id, day, pushes)
 	SELECT :USAGE_PACKAGE, l.package_id, now() AT TIME ZONE 'UTC', count(*) FROM taken l
@@ -363,7 +365,7 @@ BEGIN
 	UPDATE usage_place p SET last = CASE WHEN cardinality(links) = most THEN place.last ELSE 0 END,
 		package_id = coalesce(latest.package_id, 0), algorithm = coalesce(latest.algorithm, 0),
 		digest = coalesce(latest.digest, '');
-	PERFORM usage_lock(1885430699, ARRAY(SELECT hashint8(k.package_id) FROM unnest(links) k));
+	PERFORM usage_lock(:LOCK_CLASS_PACKAGE_USAGE, ARRAY(SELECT hashint8(k.package_id) FROM unnest(links) k));
 	PERFORM usage_look(links, '{}');
 	RETURN cardinality(links);
 END $$;
@@ -394,7 +396,7 @@ DECLARE
 	more boolean := false;
 BEGIN
 	p_accounts := ARRAY(SELECT a FROM unnest(p_accounts) a
-		WHERE pg_try_advisory_xact_lock(1885430698, hashint8(a)));
+		WHERE pg_try_advisory_xact_lock(:LOCK_CLASS_ACCOUNT_USAGE, hashint8(a)));
 	IF p_accounts = '{}' OR manifests_counted() IS NULL THEN	-- the migration is unfinished
 		RETURN false;
 	ELSIF -1 = ANY (p_accounts) THEN

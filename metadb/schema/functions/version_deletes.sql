@@ -5,7 +5,7 @@
 --              treats it as live, so clients that pull the index still get it
 --   deleted    deleted_at set, in the transaction that deletes its last index or its subject
 --
--- Deletions and restores within a package are serialized by its advisory lock (first key 1885430636), so each sees the
+-- Deletions and restores within a package are serialized by its advisory lock, so each sees the
 -- results of the others. Pushes do not take that lock. A deletion locks versions FOR UPDATE, children before their
 -- indexes as pushes do, and then plans again in a NEW statement, which accounts for an index that was pushed meanwhile.
 
@@ -113,7 +113,7 @@ BEGIN
 END $$;
 
 CREATE OR REPLACE FUNCTION deletions_lock(in_package bigint) RETURNS void LANGUAGE sql AS $$
-	SELECT pg_advisory_xact_lock(1885430636, hashint8(in_package))
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_VERSIONS, hashint8(in_package))
 $$;
 
 -- The live indexes that list one of these versions.

@@ -235,7 +235,7 @@ BEGIN
 			RETURN;
 		END IF;
 	END IF;
-	IF NOT pg_try_advisory_xact_lock(1885430636, hashint8(in_package)) THEN
+	IF NOT pg_try_advisory_xact_lock(:LOCK_CLASS_VERSIONS, hashint8(in_package)) THEN
 		RETURN;
 	END IF;
 	above := CASE WHEN anew THEN 0
