@@ -21,6 +21,7 @@
 #include "gateway/symptoms.h"
 #include "gateway/text/traceparent.h"
 #include "gateway/web/message.h"
+#include "metadb/core/change_guard.h"
 #include "metadb/core/standby.h"
 #include "metadb/registry/lookups.h"
 #include "proto/async/log_ratelimit.h"
@@ -32,6 +33,7 @@
 #define LOGGED_PATH  1024
 #define LOGGED_AGENT 200
 #define LOGGED_WHY   400
+#define RESTARTS_MAX 3
 
 static enum api_kind api_kind_of(struct slice path)
 {
@@ -233,6 +235,7 @@ static void await_serve(struct request *rq)
 	}
 	if (rc == 0) {
 		set_task_caller(rq);
+		auth_guard_changes(rq);
 		rc = await_request_params(rq);
 	}
 	if (rc == 0 && rq->dry_run)
@@ -277,26 +280,45 @@ static bool may_be_outdated(struct request *rq)
 	int status = rq->answer.status;
 
 	if (!task_caller()->used_standby || rq->answer.head_sent || rq->answer.none ||
-	    (rq->stream->bytes_in > 0 && rq->form.len == 0))
+	    (rq->stream->bytes_in > 0 && rq->body.len == 0))
 		return false;
 	/* Clients begin a pull with an anonymous request, which must not wait. */
 	if (status == 401)
-		return rq->form.len > 0 || request_header(rq, "Authorization") != NULL;
+		return rq->body.len > 0 || request_header(rq, "Authorization") != NULL;
 	return status == 403 || status == 404 || status == 503;
 }
 
-/* During a short outage, a standby must not fail a request that would succeed without it. */
+/* Did the request fail because a concurrent change has overtaken its authorization? */
+static bool was_overtaken(const struct request *rq)
+{
+	const struct change_guard *guard = task_caller()->guard;
+
+	return guard != NULL && guard->failed && rq->answer.status >= 400 &&
+	       !rq->answer.head_sent && !rq->answer.none;
+}
+
+static void await_serve_again(struct request *rq, struct request fresh)
+{
+	fresh.body = rq->body;
+	fresh.rate_counted = rq->rate_counted;
+	*rq = fresh;
+	task_caller()->guard = NULL;
+	await_serve(rq);
+}
+
+/*
+ * During a short outage, a standby must not fail a request that would succeed without it. An
+ * overtaken request gets the response that it would have got after the other change.
+ */
 static void await_serve_confirmed(struct request *rq)
 {
 	struct request fresh = *rq;
 
 	await_serve(rq);
-	if (!may_be_outdated(rq) || !await_metadb_primary(rq->worker->metadb))
-		return;
-	fresh.form = rq->form;
-	fresh.rate_counted = rq->rate_counted;
-	*rq = fresh;
-	await_serve(rq);
+	if (may_be_outdated(rq) && await_metadb_primary(rq->worker->metadb))
+		await_serve_again(rq, fresh);
+	for (int i = 0; i < RESTARTS_MAX && was_overtaken(rq); i++)
+		await_serve_again(rq, fresh);
 }
 
 static void await_finish(struct request *rq)

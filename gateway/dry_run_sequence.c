@@ -60,10 +60,12 @@ static const char *await_try(struct sequence *s, struct arena *a, const json_t *
 		.rate_counted = true,
 		.caller_name = "",
 		.token_hint = "",
-		.sequence_body = json_is_object(body) ? json_print(a, body) : "",
+		.in_sequence = true,
+		.body.data = json_is_object(body) ? json_print(a, body) : "",
 	};
-	if (step->sequence_body == NULL)
+	if (step->body.data == NULL)
 		return "a body cannot be encoded";
+	step->body.len = strlen(step->body.data);
 	*head = *s->rq->head;
 	head->method = METHOD_GET;
 	while (head->method < METHOD_OTHER && strcmp(method_name(head->method), method) != 0)
@@ -71,7 +73,7 @@ static const char *await_try(struct sequence *s, struct arena *a, const json_t *
 	head->method_text = (struct slice){method, strlen(method)};
 	head->target = (struct slice){target, strlen(target)};
 	head->chunked = false;
-	head->content_length = (int64_t)strlen(step->sequence_body);
+	head->content_length = (int64_t)step->body.len;
 	await_dispatch_step(step);
 	if (step->answer.none || step->answer.status >= 500)
 		return arena_strdup(s->rq->arena, step->answer.why != NULL ? step->answer.why

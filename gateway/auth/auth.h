@@ -47,6 +47,15 @@ int await_request_admit(struct request *rq) MUST_CHECK;
 int await_request_authorize(struct request *rq, const struct route_access *access) MUST_CHECK;
 
 /*
+ * If the authorized request is an administrative change, gives its task a guard
+ * (metadb/core/change_guard.h) for the accounts in its path, and for the organization,
+ * repository and package of its route.
+ */
+void auth_guard_changes(struct request *rq);
+/* Adds a repository on which the handler itself has found that the caller has `role`. */
+void auth_guard_repository(const struct repository *r, enum repository_role role);
+
+/*
  * Refuses a path under /v2 whose {name} is no OWNER/NAME. People who push as to a registry
  * without owners are told the name that would work.
  */

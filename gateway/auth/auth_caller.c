@@ -50,9 +50,9 @@ static void lend_scopes(struct request *rq)
 			  route_scopes(&rq->match.route->access);
 
 	if (!auth_has_scopes(rq, SCOPE_READ_CONFIG) &&
-	    !(auth_site_admin(rq) && (rq->dry_run || rq->sequence_body != NULL)))
+	    !(auth_site_admin(rq) && (rq->dry_run || rq->in_sequence)))
 		return;
-	if (rq->sequence_body != NULL)
+	if (rq->in_sequence)
 		scopes |= SCOPE_WRITE_PACKAGES | SCOPE_DELETE_PACKAGES;
 	scopes &= ~(unsigned)SCOPE_SITE_ADMIN;
 	if (auth_has_scopes(rq, SCOPE_READ_SITE_CONFIG))

@@ -311,14 +311,15 @@ int v2_token_post(struct request *rq)
 	struct credential cred = {0};
 	struct uri_query form;
 	const char *text;
-	int rc = rq->form.len > 0 ? 0 : await_body_all(rq, FORM_MAX, &rq->form);
+	struct slice body;
+	int rc = await_body_all(rq, FORM_MAX, &body);
 
 	if (rc == ERR_LIMIT)
 		return reply_error_with(rq, 413, REQUEST_INVALID, NULL,
 					"the form must not exceed %d bytes", FORM_MAX);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the form");
-	rc = uri_query_parse(rq->arena, rq->form, &form);
+	rc = uri_query_parse(rq->arena, body, &form);
 	if (rc == ERR_LIMIT)
 		return reply_error(rq, REQUEST_INVALID, "the form has more than %d parameters",
 				   URI_QUERY_MAX);

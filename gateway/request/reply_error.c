@@ -504,8 +504,9 @@ int reply_failure(struct request *rq, int rc, const char *doing)
 	status = client_fault(rq, rc);
 	if (status >= 0)
 		return status;
-	log_line(alarming(rc) ? LOG_ERROR : LOG_WARN, "request failed",
-		 "while=\"%s\" why=\"%s\"", doing, err_text(rc));
+	if (rc != ERR_STALE_RIGHTS) /* the dispatcher starts such a request over */
+		log_line(alarming(rc) ? LOG_ERROR : LOG_WARN, "request failed",
+			 "while=\"%s\" why=\"%s\"", doing, err_text(rc));
 	status = error_by_kind(rq, 503, UNAVAILABLE, reply_constant(rq, excuse(rq, rc)));
 	rq->answer.why = why;
 	return status;

@@ -69,9 +69,9 @@ struct request {
 	const char *base_url;	     /* the result of request_base_url(), once it was called */
 	struct repository_name repo; /* with a {name} or a {package_name} in the pattern */
 
-	const char *sequence_body; /* NULL unless it is a step of gateway/dry_run_sequence.c */
-	bool inspects_config;	   /* it is such a step, or its route has READS_CONFIG */
-	unsigned lent_scopes;	   /* that caller->scopes has only for that reason */
+	bool in_sequence;     /* it is a step of gateway/dry_run_sequence.c */
+	bool inspects_config; /* it is such a step, or its route has READS_CONFIG */
+	unsigned lent_scopes; /* that caller->scopes has only for that reason */
 
 	/* Set for a pull through a mirror (gateway/remote/mirror.h). */
 	struct {
@@ -125,7 +125,7 @@ struct request {
 	bool slow_body;		/* await_body_all() had to wait long for it */
 	bool bypass_auth_cache; /* the next lookup asks PostgreSQL */
 	struct json_t *said;	/* under /api/v3, once read: by await_api_json() */
-	struct slice form;	/* of POST /token, once read; kept if the request starts over */
+	struct slice body;	/* from await_body_all(); kept if the request starts over */
 
 	/* The answer; for reply.c and reply_error.c alone; auth_cached.c may put it aside. */
 	struct {

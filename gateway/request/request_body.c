@@ -129,9 +129,9 @@ int await_body_all(struct request *rq, size_t max, struct slice *out)
 		rq->fault = ERR_LIMIT;
 		return ERR_LIMIT;
 	}
-	if (rq->sequence_body != NULL)
-		*out = (struct slice){rq->sequence_body, (size_t)length};
-	if (length == 0 || rq->sequence_body != NULL)
+	if (rq->body.len > 0)
+		*out = rq->body;
+	if (length == 0 || rq->body.len > 0)
 		return 0;
 	r = arena_alloc(rq->arena, sizeof(*r));
 	r->pool = rq->worker->bufs;
@@ -143,6 +143,8 @@ int await_body_all(struct request *rq, size_t max, struct slice *out)
 	rc = await_fill(rq, r->data, r->bytes, &out->len);
 	r->data[out->len] = '\0';
 	out->data = r->data;
+	if (rc == 0)
+		rq->body = *out;
 	rq->slow_body = clock_now_us() - began > SLOW_BODY_US;
 	return rc;
 }

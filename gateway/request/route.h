@@ -107,6 +107,9 @@ enum route_flag {
 	/* Auditors may GET it for any owner, whatever the row's access requires. The handler
 	 * must show them no secret and no image content; see auth_reads_site(). */
 	AUDITORS = 1 << 3,
+	/* The change is not administrative: it concerns only images or the operation of the
+	 * site, and may be frequent or long. It locks no account; see auth_guard_changes(). */
+	UNGUARDED = 1 << 4,
 };
 
 struct route {

@@ -98,15 +98,15 @@
 	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview, READS_CONFIG) \
 	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview, READS_CONFIG) \
 	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list, AUDITORS) \
-	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put) \
+	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put, UNGUARDED) \
 	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete) \
 	ROUTE(GET,    P "/quota",                         SETTINGS,    api_package_quota_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
 	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list, AUDITORS) \
-	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN) \
+	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN | UNGUARDED) \
 	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get, AUDITORS) \
-	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN | UNGUARDED) \
 	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \
 	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage, AUDITORS) \
@@ -115,7 +115,7 @@
 	ROUTE(GET,    P "/blobs/{digest}",                PACKAGE_READ,    api_blob_download) \
 	ROUTE(GET,    P "/blobs/{digest}/files",          PACKAGE_READ,    api_layer_files) \
 	ROUTE(GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file) \
-	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge) \
+	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge, UNGUARDED) \
 	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN) \
@@ -131,8 +131,8 @@
 	ROUTE(GET,    P "/versions/{package_version_id}/file-changes", PACKAGE_READ, api_version_file_changes) \
 	ROUTE(GET,    P "/versions/{package_version_id}/components", PACKAGE_READ, api_trust_components, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/sbom", PACKAGE_READ, api_trust_sbom) \
-	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request) \
-	ROUTE(POST,   P "/versions/{package_version_id}/copy", PULL, api_version_copy) \
+	ROUTE(POST,   P "/versions/{package_version_id}/scan", TAG, api_scan_request, UNGUARDED) \
+	ROUTE(POST,   P "/versions/{package_version_id}/copy", PULL, api_version_copy, UNGUARDED) \
 	ROUTE(GET,    P "/tags",                          PACKAGE_READ,    api_tag_list, AUDITORS) \
 	ROUTE(GET,    P "/tags/{tag}/history",            PACKAGE_READ,    api_tag_history, AUDITORS) \
 	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get, AUDITORS) \
@@ -190,7 +190,7 @@
 	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,      api_remote_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(POST,   P "/remotes/{remote_id}/test",      WRITE,           api_remote_test) \
 	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
-	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export) \
+	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export, UNGUARDED) \
 	ROUTE(GET,    P "/remotes/{remote_id}/export",    READ,            api_remote_export_get) \
 	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages, AUDITORS)
 
@@ -362,7 +362,7 @@ ROUTE(GET,    "/api/v3/openapi.json",               VALID,           api_openapi
 ROUTE(GET,    "/api/v3/meta",                       VALID,           api_meta_get)
 ROUTE(GET,    "/api/v3/rate_limit",                 RATE_LIMIT,      api_rate_limit_get)
 ROUTE(POST,   "/api/v3/markdown/html",              MARKDOWN,        api_markdown_post)
-ROUTE(POST,   "/api/v3/dry-runs",                   CALLER,          api_dry_run_sequence, READS_CONFIG)
+ROUTE(POST,   "/api/v3/dry-runs",                   CALLER,          api_dry_run_sequence, READS_CONFIG | UNGUARDED)
 ROUTE(POST,   "/api/graphql",                       GRAPHQL,         api_graphql_post)
 ROUTE(GET,    "/api/v3/user",                       CALLER,          api_user_self)
 ROUTE(PATCH,  "/api/v3/user",                       OWN_PROFILE,     api_user_patch)
@@ -476,7 +476,7 @@ ROUTE(POST,   "/api/v3/orgs/{org}/deleted-packages/{package_id}/purge", CALLER, 
 ROUTE(POST,   "/api/v3/users/{username}/deleted-packages/{package_id}/purge", CALLER, api_user_deleted_purge)
 ROUTE(POST,   "/api/v3/user/deleted-packages/{package_id}/purge", CALLER, api_own_deleted_purge)
 ROUTE(GET,    "/api/v3/holds",                      CALLER,          api_hold_cluster_list, AUDITORS)
-ROUTE(PUT,    "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_put)
+ROUTE(PUT,    "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_put, UNGUARDED)
 ROUTE(DELETE, "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_retire)
 ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
@@ -518,8 +518,8 @@ ROUTE(POST,   "/api/v3/admin/remotes",              SITE_ADMIN,      api_remote_
 ROUTE(POST,   "/api/v3/admin/remotes/test",         SITE_ADMIN,      api_remote_test_draft)
 ROUTE(GET,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_get)
 ROUTE(PUT,    "/api/v3/admin/remotes/{remote_id}/import", SITE_ADMIN, api_import_put)
-ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/listing", SITE_ADMIN, api_import_list)
-ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/comparison", SITE_ADMIN, api_import_compare)
+ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/listing", SITE_ADMIN, api_import_list, UNGUARDED)
+ROUTE(POST,   "/api/v3/admin/remotes/{remote_id}/import/comparison", SITE_ADMIN, api_import_compare, UNGUARDED)
 ROUTES_TRUST("/api/v3/orgs/{org}", ORG_MEMBER, ORG_ADMIN, ORG_SEARCH, ORG_PACKAGES)
 ROUTES_TRUST("/api/v3/users/{username}", SITE_ADMIN, SITE_ADMIN, SITE_ADMIN, SITE_ADMIN)
 ROUTES_TRUST("/api/v3/user", OWN_PACKAGES, OWN_SETTINGS, OWN_PACKAGES, OWN_PACKAGES)
@@ -645,32 +645,32 @@ ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_t
 ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
 
 ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list, AUDITORS)
-ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix)
-ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/dismiss", MODE_SWITCH, api_problem_dismiss)
-ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/undismiss", MODE_SWITCH, api_problem_undismiss)
+ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix, UNGUARDED)
+ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/dismiss", MODE_SWITCH, api_problem_dismiss, UNGUARDED)
+ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/undismiss", MODE_SWITCH, api_problem_undismiss, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/status",           MODE_SWITCH,     api_status_get, AUDITORS)
 ROUTE(GET,    "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_get, AUDITORS)
-ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch)
+ROUTE(PATCH,  "/api/v3/manage/v1/storage",          MODE_SWITCH,     api_storage_patch, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/storage/bucket",   MODE_SWITCH,     api_storage_bucket_get)
 ROUTE(GET,    "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_get)
-ROUTE(POST,   "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_change)
-ROUTE(POST,   "/api/v3/manage/v1/storage/reclaim",  SITE_ADMIN,      api_storage_reclaim)
+ROUTE(POST,   "/api/v3/manage/v1/storage/layout",   MODE_SWITCH,     api_storage_layout_change, UNGUARDED)
+ROUTE(POST,   "/api/v3/manage/v1/storage/reclaim",  SITE_ADMIN,      api_storage_reclaim, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/storage/nodes",    MODE_SWITCH,     api_storage_node_list, AUDITORS)
 ROUTE(GET,    "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_get)
-ROUTE(PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch)
-ROUTE(POST,   "/api/v3/manage/v1/storage/bucket/blobs", SITE_ADMIN,  api_bucket_blob_adopt)
+ROUTE(PATCH,  "/api/v3/manage/v1/storage/nodes/{node}", MODE_SWITCH, api_storage_node_patch, UNGUARDED)
+ROUTE(POST,   "/api/v3/manage/v1/storage/bucket/blobs", SITE_ADMIN,  api_bucket_blob_adopt, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/checks",           MODE_SWITCH,     api_operation_list)
-ROUTE(POST,   "/api/v3/manage/v1/checks",           MODE_SWITCH,     api_operation_start)
+ROUTE(POST,   "/api/v3/manage/v1/checks",           MODE_SWITCH,     api_operation_start, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/checks/{id}",      MODE_SWITCH,     api_operation_get)
 ROUTE(GET,    "/api/v3/manage/v1/syncs",            MODE_SWITCH,     api_operation_list)
-ROUTE(POST,   "/api/v3/manage/v1/syncs",            SITE_ADMIN,      api_operation_start)
+ROUTE(POST,   "/api/v3/manage/v1/syncs",            SITE_ADMIN,      api_operation_start, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/syncs/{id}",       MODE_SWITCH,     api_operation_get)
 ROUTE(GET,    "/api/v3/manage/v1/jobs",             MODE_SWITCH,     api_job_list, AUDITORS)
 ROUTE(GET,    "/api/v3/manage/v1/settings",         MODE_SWITCH,     api_settings_list, AUDITORS)
 ROUTE(GET,    "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_get, AUDITORS)
-ROUTE(POST,   "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_set)
+ROUTE(POST,   "/api/v3/manage/v1/maintenance",      MODE_SWITCH,     api_maintenance_set, UNGUARDED)
 ROUTE(GET,    "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_get, AUDITORS)
-ROUTE(POST,   "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_set)
+ROUTE(POST,   "/api/v3/manage/v1/read-only",        MODE_SWITCH,     api_read_only_set, UNGUARDED)
 
 /* The last one: whatever else is one word long. */
 ROUTE(GET,    "/{login}",                           PAGE,            web_owner_get)

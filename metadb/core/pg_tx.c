@@ -10,9 +10,11 @@
 
 #include <string.h>
 
+#include "metadb/core/change_guard.h"
 #include "metadb/core/metadb_private.h"
 #include "metadb/pg/pool.h"
 #include "proto/async/task.h"
+#include "proto/settings/settings.h"
 
 struct pg_tx {
 	struct metadb *db;
@@ -20,6 +22,7 @@ struct pg_tx {
 	enum pg_effect effect;
 	int error;
 	unsigned count;
+	bool guarded; /* stmt[0] is the statement of the task's guard */
 	struct pg_stmt stmt[PG_STATEMENTS_MAX];
 	struct pg_rows rows[PG_STATEMENTS_MAX];
 	struct pg_job *job;
@@ -27,6 +30,7 @@ struct pg_tx {
 	bool ran;
 	bool idempotent;
 	bool outcome_was_unknown;
+	bool yielded;
 	enum pg_group_kind group;
 	struct waiter waiter;
 };
@@ -50,14 +54,29 @@ struct pg_tx *pg_tx_new(struct metadb *db, struct arena *a, enum pg_effect effec
 	return tx;
 }
 
+static void start_statements(struct pg_tx *tx, bool guarded)
+{
+	const struct change_guard *guard = task_caller()->guard;
+
+	tx->ran = false;
+	tx->guarded = guarded && guard != NULL;
+	tx->count = 0;
+	if (tx->guarded)
+		change_guard_statement(guard, !tx->open, tx->arena, &tx->stmt[tx->count++]);
+}
+
+void pg_tx_guard(struct pg_tx *tx)
+{
+	assert(tx->open && tx->ran);
+	start_statements(tx, true);
+}
+
 struct pg_stmt *pg_tx_add(struct pg_tx *tx, const char *sql)
 {
 	struct pg_stmt *s;
 
-	if (tx->ran) {
-		tx->ran = false;
-		tx->count = 0;
-	}
+	if (tx->ran || tx->count == 0)
+		start_statements(tx, tx->effect == PG_WRITE && !tx->open);
 	assert(tx->count < PG_STATEMENTS_MAX);
 	s = &tx->stmt[tx->count++];
 	pg_stmt_init(s, tx->arena, sql);
@@ -103,6 +122,7 @@ static int prepare(struct pg_tx *tx, struct pg_pool *pool)
 	tx->job->work.count = tx->count;
 	tx->job->work.effect = tx->effect;
 	tx->job->work.open_transaction = tx->open;
+	tx->job->work.yields = tx->guarded && !tx->open;
 	tx->job->hold = tx->open;
 	tx->job->group = tx->count == 1 && !tx->open && tx->job->caller.hot_path
 				 ? tx->group
@@ -124,6 +144,7 @@ static int await_attempt(void *arg, struct pg_pool *pool, bool *outage)
 		*outage = rc != -ECANCELED && tx->job->outage;
 	}
 	tx->outcome_was_unknown |= rc == ERR_UNKNOWN_OUTCOME;
+	tx->yielded = rc == ERR_UNAVAILABLE && tx->job->work.yielded;
 	if (rc < 0)
 		tx_fini(tx);
 	return rc;
@@ -155,8 +176,23 @@ static int await_replication(const struct pg_tx *repeated)
 {
 	struct pg_tx *tx = pg_tx_new(repeated->db, repeated->arena, PG_WRITE);
 
-	pg_tx_add(tx, replication_barrier);
+	pg_stmt_init(&tx->stmt[tx->count++], tx->arena, replication_barrier);
 	return await_pg_routed(&tx->db->router, PG_WRITE, true, await_attempt, tx);
+}
+
+/* Runs a whole transaction, or the first statements of an open one. */
+static int await_start(struct pg_tx *tx)
+{
+	int64_t end_ms = clock_now_ms() + settings()->database_timeout;
+	int rc;
+
+	tx_fini(tx);
+	do {
+		tx->yielded = false;
+		rc = await_pg_routed(&tx->db->router, tx->effect, tx->idempotent, await_attempt,
+				     tx);
+	} while (tx->yielded && clock_now_ms() < end_ms);
+	return rc;
 }
 
 /* BEGIN turns the pipeline's implicit transaction, with its statements, into an explicit one.
@@ -181,13 +217,10 @@ int await_pg_tx(struct pg_tx *tx)
 	else if (needs_barrier(tx))
 		pg_tx_add(tx, replication_barrier);
 	tx->ran = true;
-	if (tx->open && tx->job != NULL) { /* it must continue on its connection */
-		rc = await_attempt(tx, NULL, &outage);
-	} else {
-		tx_fini(tx);
-		rc = await_pg_routed(&tx->db->router, tx->effect, tx->idempotent, await_attempt,
-				     tx);
-	}
+	/* An open transaction must continue on its connection. */
+	rc = tx->open && tx->job != NULL ? await_attempt(tx, NULL, &outage) : await_start(tx);
+	if (rc == ERR_STALE_RIGHTS && tx->guarded)
+		task_caller()->guard->failed = true;
 	if (tx->outcome_was_unknown && rc != ERR_UNKNOWN_OUTCOME && rc != -ECANCELED &&
 	    await_replication(tx) < 0)
 		rc = ERR_UNKNOWN_OUTCOME;
@@ -201,8 +234,8 @@ int await_pg_tx(struct pg_tx *tx)
 
 struct pg_rows *pg_tx_rows(struct pg_tx *tx, unsigned i)
 {
-	assert(tx->ran && i < tx->count);
-	return &tx->rows[i];
+	assert(tx->ran && i + tx->guarded < tx->count);
+	return &tx->rows[i + tx->guarded];
 }
 
 int pg_tx_error(const struct pg_tx *tx)

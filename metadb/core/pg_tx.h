@@ -24,8 +24,8 @@
 struct pg_tx;
 
 struct pg_tx *pg_tx_new(struct metadb *db, struct arena *a, enum pg_effect effect);
-/* At most PG_STATEMENTS_MAX for each await, and two fewer in a write. The SQL must be a static
- * string. */
+/* At most PG_STATEMENTS_MAX for each await, and three fewer in a write. The SQL must be a
+ * static string. */
 struct pg_stmt *pg_tx_add(struct pg_tx *tx, const char *sql);
 /* Lets a single statement on a hot path share its transaction with concurrent ones of the same
  * caller and kind (metadb/pg/group.h). It gets no replication barrier, so before a success is
@@ -48,6 +48,9 @@ void *await_pg_list(struct pg_tx *tx, size_t size,
 		    void (*take)(void *element, struct pg_rows *r, int row), int *rc);
 
 int await_pg_begin(struct pg_tx *tx) MUST_CHECK;
+/* An open transaction gets the task's guard (change_guard.h) only on request, so that a long
+ * preparation need not hold its locks. It precedes the statements that are added next. */
+void pg_tx_guard(struct pg_tx *tx);
 int await_pg_commit(struct pg_tx *tx) MUST_CHECK;
 
 /* Begins a sandbox (metadb/pg/pool.h) on the primary. */

@@ -149,7 +149,7 @@ void pg_work_clear(struct pg_work *w)
 	}
 	w->rc = 0;
 	w->retry = false;
-	w->not_ready = w->read_only = w->foreign = w->lacks_schema = false;
+	w->not_ready = w->read_only = w->foreign = w->lacks_schema = w->yielded = false;
 }
 
 /* One line, without libpq's line ends. */
@@ -468,8 +468,10 @@ static void statement_failed(struct pg_conn *c, PGresult *res)
 	w->read_only = !c->options->standby && field_is(res, PG_DIAG_SQLSTATE, "25006");
 	w->not_ready = w->read_only || field_is(res, PG_DIAG_SQLSTATE, "57000");
 	w->lacks_schema = state != NULL && strncmp(state, "42", 2) == 0;
+	w->yielded = w->yields && field_is(res, PG_DIAG_SQLSTATE, "55P03");
 	w->rc = pg_error_code(state, &w->retry);
-	if (state != NULL && !w->retry && !w->tentative && pg_error_unexpected(w->rc)) {
+	if (state != NULL && !w->retry && !w->tentative && !w->yielded &&
+	    pg_error_unexpected(w->rc)) {
 		const char *text = PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY);
 		char quoted[512];
 

@@ -38,6 +38,7 @@ struct pg_work {
 				  Sync */
 	bool continues; /* that transaction has begun, and may have failed: no preamble */
 	bool tentative; /* repeated in another form if it fails, so errors are not logged */
+	bool yields;	/* repeated after a lock timeout, which is therefore not logged */
 	bool lookup;	/* if it only reads, it may rely on the role's settings (session.c) */
 	bool fallback;	/* set for a retry: applies the settings, and prepares no statement */
 	int64_t deadline_ms; /* on the loop's clock */
@@ -50,6 +51,7 @@ struct pg_work {
 	bool read_only;	   /* with not_ready: it has refused to write */
 	bool foreign;	   /* with not_ready: it has failed the check of cluster_uuid */
 	bool lacks_schema; /* an object is missing or inaccessible */
+	bool yielded;	   /* with `yields`: a lock timeout has rolled it back */
 };
 
 struct pg_conn_handler {

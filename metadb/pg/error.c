@@ -15,6 +15,7 @@ static const struct {
 	int code;
 	bool retry;
 } table[] = {
+	{"PH401", ERR_STALE_RIGHTS, false}, /* change_guard() */
 	{"PH403", ERR_DENIED, false},
 	{"PH404", ERR_NOT_FOUND, false},
 	{"PH409", ERR_CONFLICT, false},
@@ -58,5 +59,5 @@ bool pg_error_unexpected(int code)
 {
 	return code != ERR_NOT_FOUND && code != ERR_CONFLICT && code != ERR_PRECONDITION &&
 	       code != ERR_FIXED_TAG && code != ERR_DENIED && code != ERR_LIMIT &&
-	       code != -EALREADY;
+	       code != -EALREADY && code != ERR_STALE_RIGHTS;
 }

@@ -24,6 +24,9 @@ CREATE TYPE permissions AS (ord bigint, state smallint, token_id bigint, account
 	namespace_kind smallint, outside smallint, moved_to text, remote_id bigint, remote_version bigint,
 	cache_role smallint, cache_visibility smallint);
 
+-- An organization, repository or package of a request (id 0: none), and the caller's role on it.
+CREATE TYPE guarded_object AS (id bigint, owner text, name text, role integer);
+
 -- The columns of an upload that authorization reads.
 CREATE TYPE upload_place AS (package_id bigint, account_id bigint, expires_at timestamptz, gen bigint,
 	version bigint, size bigint, chunks integer, algorithm smallint, state bytea);

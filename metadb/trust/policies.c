@@ -35,6 +35,7 @@ static int await_replace_in_steps(struct pg_tx *tx, struct arena *a, const struc
 
 	if (rc < 0)
 		return rc;
+	pg_tx_guard(tx);
 	pg_tx_add(tx, "SELECT set_config('packhouse.policy_steps', 'offered', true)");
 	s = pg_tx_add(tx, REPLACE_SQL);
 	pg_bind_actor(s, who);

@@ -58,6 +58,7 @@ struct task_caller {
 	bool hot_path; /* a step of a push or pull, whose statements are short */
 	bool dry_run;  /* metadb/core/pg_tx.h rolls back each of its writes */
 	struct pg_sandbox *sandbox; /* metadb/pg/pool.h */
+	struct change_guard *guard; /* metadb/core/change_guard.h; in the request's arena */
 	/* For metadb/pg/router.h: */
 	bool waits_for_database; /* a request, which waits during a short outage */
 	bool may_use_standby;	 /* it changes nothing */

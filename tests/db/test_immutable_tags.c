@@ -167,6 +167,9 @@ H_TEST(only_owners_can_transfer_the_package)
 	assert_int_equal(await_package_transfer(h_db, &other, package, "other"), 0);
 	await_h_sql(
 		"UPDATE package_retention SET fixed_tags = '{1*}', fixed_patterns = '{1%}'");
+	/* A push that was authorized for the former owner must be authorized again. */
+	assert_int_equal(await_push("{4}", "2.0", NULL), ERR_CONFLICT);
+	owner = other;
 	assert_int_equal(await_push("{4}", "1.0", NULL), ERR_FIXED_TAG);
 }
 

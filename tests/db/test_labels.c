@@ -347,6 +347,7 @@ H_TEST(a_workflow_links_its_own_repository)
 	await_link_is("theirs", "closed 1 f 2 1");
 	/* nor of another namespace */
 	flow = await_workflow("foreign");
+	await_push(&owner, (struct push){.package = "abroad", .text = "{a0}"});
 	await_push(&flow, (struct push){.package = "abroad", .text = "{a1}", .tag = "v1"});
 	await_link_is("abroad", "- 0 f 0 1");
 }

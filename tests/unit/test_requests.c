@@ -63,6 +63,11 @@ void web_translate_message(struct request *rq)
 	(void)rq;
 }
 
+void auth_guard_changes(struct request *rq)
+{
+	(void)rq;
+}
+
 int await_cache_serve(struct request *rq)
 {
 	return rq->match.route->handler(rq);

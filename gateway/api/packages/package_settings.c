@@ -8,6 +8,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/core/change_guard.h"
 #include "metadb/packages/package_settings.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
@@ -214,6 +215,7 @@ int api_package_transfer(struct request *rq)
 	status = await_token_there(rq, login, "");
 	if (status != 0)
 		return status;
+	change_guard_add(login);
 	rc = await_package_transfer(rq->worker->metadb, &who, rq->package_id, login);
 	if (rc == SETTINGS_UNKNOWN)
 		return api_json_wrong(rq, "Package", "new_owner",

@@ -13,6 +13,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/core/change_guard.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/model/base64.h"
@@ -385,6 +386,7 @@ int api_repo_transfer(struct request *rq)
 		status = await_new_owner(rq, owner, &heir);
 	if (status != 0)
 		return status;
+	change_guard_add(heir.login);
 	rc = await_repository_transfer(rq->worker->metadb, &who, r->id, heir.login, name);
 	if (rc == REPOSITORY_ACCOUNT_MISSING)
 		return refuse_heir(rq);

@@ -46,6 +46,7 @@ static int await_own_repository(struct request *rq, struct repository *out)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the repository");
+	auth_guard_repository(out, auth_site_admin(rq) ? REPOSITORY_NONE : REPOSITORY_ADMIN);
 	if (auth_site_admin(rq))
 		return 0;
 	if (out->role < REPOSITORY_ADMIN)

@@ -4,7 +4,7 @@
 -- be restored unchanged until garbage collection starts to remove it. The results are those of package_access.sql.
 
 -- Finds the target package of a push. `was_published` is the state against which the pusher was authorized. If another
--- account has published the package since, the push must be authorized again (PH409).
+-- account has published the package since, or it was transferred, the push must be authorized again (PH409).
 CREATE OR REPLACE FUNCTION package_target(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean)
 RETURNS package LANGUAGE plpgsql AS $$
@@ -21,6 +21,8 @@ BEGIN
 	   AND p.publisher_id <> who.account_id THEN
 		RAISE EXCEPTION 'package % was published by another account', p.id
 			USING ERRCODE = 'PH409';
+	ELSIF in_namespace NOT IN (0, p.namespace_id) THEN
+		RAISE EXCEPTION 'package % was transferred', p.id USING ERRCODE = 'PH409';
 	END IF;
 	IF NOT FOUND AND known <> 0 THEN
 		RAISE EXCEPTION 'package % no longer exists', known USING ERRCODE = 'PH404';
@@ -63,6 +65,22 @@ BEGIN
 			AND p.name LIKE glob_like(h.pattern) AND m.unmapped_role = :TEAM_NONE));
 END $$;
 
+-- A first push grants a role, so it waits for administrative changes as change_guard() does, but with shared locks.
+-- If the pusher's token may no longer create the package, the push must be authorized again (PH409).
+CREATE OR REPLACE FUNCTION publisher_check(who actor, p_package bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	p package;
+BEGIN
+	SELECT * INTO p FROM package WHERE id = p_package;
+	PERFORM FROM account a WHERE a.id IN (p.namespace_id, who.account_id)
+	ORDER BY a.kind <> :ACCOUNT_ORGANIZATION, a.id FOR SHARE;
+	IF (SELECT r.role < :ROLE_WRITE FROM account n,
+		permissions_of(NULL, who.token_id, who.account_id, n.login, p.name, NULL) r WHERE n.id = p.namespace_id)
+	THEN
+		RAISE EXCEPTION 'account % may no longer create package %', who.account_id, p.id USING ERRCODE = 'PH409';
+	END IF;
+END $$;
+
 -- Publishes a package at its first manifest: the pusher becomes its publisher and an admin. If two first pushes race,
 -- the package's row lock decides, and the other push must be authorized again.
 CREATE OR REPLACE FUNCTION package_publish(who actor, which bigint, its_name text)
@@ -70,6 +88,7 @@ RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
 BEGIN
+	PERFORM publisher_check(who, which) WHERE who.token_id IS NOT NULL;
 	UPDATE package SET published_at = now(), publisher_id = who.account_id
 	WHERE id = which AND published_at IS NULL AND deleted_at IS NULL RETURNING * INTO p;
 	IF FOUND THEN

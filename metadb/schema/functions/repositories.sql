@@ -16,11 +16,13 @@ BEGIN
 	RETURN NEW;
 END $$;
 
--- Locks a repository; do this before locking packages. FOR UPDATE also blocks new foreign key references to it.
+-- Locks a repository and, as change_guard() does for a request, its owner; do this before locking packages. FOR UPDATE
+-- also blocks new foreign key references to it.
 CREATE OR REPLACE FUNCTION repository_lock(which bigint) RETURNS repository LANGUAGE plpgsql AS $$
 DECLARE
 	r repository;
 BEGIN
+	PERFORM FROM account WHERE id = repository_owner_id(which) FOR NO KEY UPDATE;
 	SELECT * INTO r FROM repository WHERE id = which AND deleted_at IS NULL FOR UPDATE;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'repository % no longer exists', which USING ERRCODE = 'PH404';
