@@ -890,13 +890,22 @@ COMMAND("repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROL
 	"--team give a team the role read, triage, write, maintain or admin\n"
 	"--user give a user such a role\n"
 	"$ repo add acme/web --source https://git.example.org/acme/web --team frontend=write")
+COMMAND("repo accept OWNER/NAME ID --issuer URL [--owner] [--name NAME]",
+	"accepts CI jobs of the repository that has this ID at the forge, in place of the one "
+	"that had its name before; the ID `none` lets the next job set the ID",
+	repo_accept,
+	"--issuer the URL of the CI platform's issuer\n"
+	"--owner replace the ID of the repository's owner instead\n"
+	"--name the name at the forge, if it differs from the one here\n"
+	"$ repo accept acme/web 2002 --issuer https://token.actions.githubusercontent.com")
 COMMAND("repo delete OWNER/NAME [--dry-run]",
 	"deletes a source repository; its packages are unlinked and remain", repo_remove,
 	"$ repo delete acme/web")
 
 COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] "
-	"[--api-prefix PATH] [--in-place ROOT] [--create-users] [--issuer URL] "
-	"[--write-config FILE] [--robot-secrets FILE] [--robot-tokens FILE] [--replace] "
+	"[--api-prefix PATH] [--in-place ROOT] [--create-users] [--accept-user NAME]… "
+	"[--issuer URL] [--write-config FILE] "
+	"[--robot-secrets FILE] [--robot-tokens FILE] [--replace] "
 	"[--untagged] [--prune] [--keep-access] [--former-host HOST] [--verify] [--dry-run]",
 	"copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; "
 	"reruns copy only what is new",
@@ -909,6 +918,7 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"--api-prefix the path before /v2/ in the source\n"
 	"--in-place use the source's layers where they are, below this path in the bucket\n"
 	"--create-users create the accounts of users who do not exist here\n"
+	"--accept-user give this Harbor user the account that another Harbor user had\n"
 	"--issuer map the groups of Harbor projects, which this identity provider reports\n"
 	"--write-config copy no images, but write Harbor's configuration "
 	"as a file for `apply`\n"

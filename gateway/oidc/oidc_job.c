@@ -1,10 +1,13 @@
-/* A table of the names here and the claims that they come from. */
+/* Extracts what a CI token states about its job and its repository. */
 #include "gateway/oidc/oidc_job.h"
 
 #include <string.h>
 
 #include "gateway/oidc/oidc_rules.h"
 #include "gateway/text/json_print.h"
+#include "metadb/credentials/ci_identities.h"
+#include "proto/json/json_arena.h"
+#include "proto/json/strict_json.h"
 
 /* The name here, and the claim. */
 static const struct {
@@ -14,6 +17,8 @@ static const struct {
 	{"sub", "sub"},
 	/* GitHub */
 	{"repository", "repository"},
+	{"repository_id", "repository_id"},
+	{"repository_owner_id", "repository_owner_id"},
 	{"ref", "ref"},
 	{"sha", "sha"},
 	{"run_id", "run_id"},
@@ -25,6 +30,8 @@ static const struct {
 	{"actor", "actor"},
 	/* GitLab */
 	{"project_path", "project_path"},
+	{"project_id", "project_id"},
+	{"namespace_id", "namespace_id"},
 	{"pipeline_id", "pipeline_id"},
 	{"job_id", "job_id"},
 	{"user_login", "user_login"},
@@ -72,4 +79,57 @@ const char *oidc_job(struct arena *a, const json_t *claims)
 	text = json_print(a, job);
 	json_decref(job);
 	return text != NULL ? text : "{}";
+}
+
+/* The claims with a repository's OWNER/NAME and with the IDs that survive a rename. */
+static const struct platform {
+	const char *path, *id, *owner_id;
+} PLATFORMS[] = {
+	{"repository", "repository_id", "repository_owner_id"}, /* GitHub */
+	{"project_path", "project_id", "namespace_id"},		/* GitLab */
+	/* In a merge request from a fork, the row above describes the fork. */
+	{"job_project_path", "job_project_id", "job_namespace_id"},
+};
+
+static bool rule_uses(struct arena *a, const json_t *rule, const char *claim)
+{
+	return json_object_get(json_object_get(rule, "match"), claim) != NULL ||
+	       strstr(strict_json_text(rule, "repository"), arena_printf(a, "{%s}", claim)) !=
+		       NULL;
+}
+
+static void add_name(struct arena *a, json_t *names, const char *kind, const char *name,
+		     const char *id)
+{
+	json_array_append_new(names,
+			      json_pack("{s:s, s:s, s:s?}", "kind", kind, "name",
+					oidc_cut(a, name, CI_IDENTITY_TEXT_MAX), "id",
+					id == NULL || *id == '\0'
+						? NULL
+						: oidc_cut(a, id, CI_IDENTITY_TEXT_MAX)));
+}
+
+const json_t *oidc_job_identities(struct arena *a, const json_t *claims, const json_t *rule)
+{
+	const struct platform *p = NULL;
+	const char *path, *slash;
+	json_t *names;
+
+	for (size_t i = 0; i < sizeof(PLATFORMS) / sizeof(PLATFORMS[0]); i++)
+		if (strict_json_text(claims, PLATFORMS[i].path) != NULL &&
+		    (p == NULL || rule_uses(a, rule, PLATFORMS[i].path)))
+			p = &PLATFORMS[i];
+	if (p == NULL)
+		return NULL;
+	path = strict_json_text(claims, p->path);
+	slash = strrchr(path, '/');
+	names = arena_own_json(a, json_array());
+	if (slash != NULL)
+		add_name(a, names, "owner", arena_memdup(a, path, (size_t)(slash - path)),
+			 oidc_claim_text(a, claims, p->owner_id));
+	/* The last three claims contain the path. */
+	if (rule_uses(a, rule, p->path) || rule_uses(a, rule, "sub") ||
+	    rule_uses(a, rule, "workflow_ref") || rule_uses(a, rule, "ci_config_ref_uri"))
+		add_name(a, names, "repository", path, oidc_claim_text(a, claims, p->id));
+	return names;
 }

@@ -19,3 +19,10 @@ const char *oidc_job(struct arena *a, const json_t *claims);
 const char *const *oidc_job_names(struct arena *a);
 /* The first `max` bytes at most, cut between characters (UTF-8). */
 const char *oidc_cut(struct arena *a, const char *text, size_t max);
+
+/*
+ * The names of the token's repository and of its owner with their IDs, as p_names in
+ * ci_identities.sql; NULL if the token names no repository. The repository is omitted if
+ * `rule`, which matched the token, does not depend on its name.
+ */
+const json_t *oidc_job_identities(struct arena *a, const json_t *claims, const json_t *rule);

@@ -138,6 +138,7 @@ int oidc_rules_apply(struct arena *a, const json_t *rules, const json_t *claims,
 		    !oidc_match_fits(a, json_object_get(rule, "match"), claims))
 			continue;
 		text = oidc_filled_in(a, strict_json_text(rule, "repository"), claims);
+		out->rule = rule;
 		out->write = strcmp(strict_json_text(rule, "packages"), "write") == 0;
 		return text == NULL ? ERR_SYNTAX : read_repository(a, text, out);
 	}

@@ -34,6 +34,7 @@ struct oidc_grant {
 	const char *owner; /* folded */
 	const char *repository;
 	bool write;
+	const json_t *rule; /* the one that matched */
 };
 
 /* ERR_SYNTAX, with the path of the invalid field and the reason (in the arena). */

@@ -9,8 +9,10 @@
 
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/issuer_keys.h"
+#include "gateway/oidc/oidc_job.h"
 #include "gateway/oidc/oidc_rules.h"
 #include "gateway/request/worker.h"
+#include "metadb/credentials/ci_identities.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
@@ -70,6 +72,44 @@ int await_workload_verify(struct request *rq, const char *text, struct workload 
 	return rc;
 }
 
+/* The text goes into log lines and into a quoted parameter of a header. */
+static const char *printable(struct arena *a, const char *text)
+{
+	char *copy = arena_strdup(a, text);
+
+	for (char *c = copy; *c != '\0'; c++)
+		if (*c <= ' ' || *c > '~' || *c == '"' || *c == '\\')
+			*c = '?';
+	return copy;
+}
+
+/* Refuses a repository or an owner that has taken the name of another one. */
+static int await_check_names(struct request *rq, struct workload *w, const struct repository *r)
+{
+	struct arena *a = rq->arena;
+	const char *id, *name;
+	json_t *conflict;
+	bool is_owner;
+	int rc = await_ci_identity_conflict(rq->worker->metadb, a, r->id, w->issuer.url,
+					    w->names, &conflict);
+
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? 0 : rc;
+	is_owner = strcmp(row_text(conflict, "kind"), "owner") == 0;
+	id = printable(a, row_text(conflict, "id"));
+	name = printable(a, row_text(conflict, "name"));
+	w->why = arena_printf(
+		a,
+		"the job's %s has %s%s, but its name is known with another ID; if it is a "
+		"legitimate replacement, %s can run "
+		"`packhouse repo accept %s/%s %s --issuer %s%s%s%s`",
+		is_owner ? "repository owner" : "repository", *id != '\0' ? "the ID " : "no ID",
+		id, is_owner ? "an owner of the account" : "an admin of the repository",
+		r->owner.login, r->name, *id != '\0' ? id : "none", printable(a, w->issuer.url),
+		is_owner ? " --owner" : "", *name != '\0' ? " --name " : "", name);
+	return ERR_NOT_FOUND;
+}
+
 int await_workload_repository(struct request *rq, struct workload *w, struct repository *out,
 			      bool *write)
 {
@@ -102,18 +142,8 @@ int await_workload_repository(struct request *rq, struct workload *w, struct rep
 				      "`packhouse repo add %s/%s`",
 				      grant.owner, grant.repository, grant.owner,
 				      grant.repository);
-	return rc;
-}
-
-/* The text goes into log lines and into a quoted parameter of a header. */
-static const char *printable(struct arena *a, const char *text)
-{
-	char *copy = arena_strdup(a, text);
-
-	for (char *c = copy; *c != '\0'; c++)
-		if (*c <= ' ' || *c > '~' || *c == '"' || *c == '\\')
-			*c = '?';
-	return copy;
+	w->names = oidc_job_identities(rq->arena, w->token.claims, grant.rule);
+	return rc < 0 || w->names == NULL ? rc : await_check_names(rq, w, out);
 }
 
 int await_workload_login(struct request *rq, const char *text, struct workload *out,

@@ -10,7 +10,8 @@
 struct workload {
 	struct jwt token;
 	struct issuer issuer;
-	const char *why; /* part of a sentence, if the token was not accepted */
+	const json_t *names; /* oidc_job_identities(), set by await_workload_repository() */
+	const char *why;     /* part of a sentence, if the token was not accepted */
 };
 
 /*
@@ -23,7 +24,8 @@ int await_workload_verify(struct request *rq, const char *text,
 
 /*
  * Applies the issuer's repository rules to a verified token. ERR_DENIED: no rule matches.
- * ERR_NOT_FOUND: its repository does not exist. w->why is set only in these two cases.
+ * ERR_NOT_FOUND: its repository does not exist, or a name in the token is bound to another ID.
+ * w->why is set only in these two cases.
  */
 int await_workload_repository(struct request *rq, struct workload *w, struct repository *out,
 			      bool *write) MUST_CHECK;

@@ -572,6 +572,8 @@ ROUTES_TEAM("/api/v3/organizations/{org_id}/team/{team_id}")
 
 ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/workflow-tokens", CALLER, api_workflow_token_create)
 ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/codespace-tokens", CALLER, api_codespace_token_create)
+ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/ci-identities", REPO_ADMIN, api_ci_identity_list, AUDITORS)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/ci-identities", CALLER, api_ci_identity_accept)
 ROUTE(DELETE, "/api/v3/installation/token",         VALID,           api_installation_token_delete)
 ROUTE(POST,   "/api/v3/oidc/token",                 EXCHANGE,        api_oidc_token)
 ROUTE(POST,   "/api/v3/credentials/revoke",         VALID,           api_credentials_revoke)

@@ -22,6 +22,13 @@ int await_forge_begin(struct metadb *db, int64_t organization, const char *place
 		db, DB_WRITE("SELECT forge_begin($1, $2, $3)", organization, place, dry));
 }
 
+int await_forge_bind(struct metadb *db, int64_t organization, int64_t id, bool replace,
+		     bool dry)
+{
+	return await_db_bool(db, DB_WRITE("SELECT forge_bind($1, $2, $3, $4)", organization,
+					  db_id(id), replace, dry));
+}
+
 int await_forge_pending_users_set(struct metadb *db, int64_t organization,
 				  const char *const *waits, size_t count)
 {

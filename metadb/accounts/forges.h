@@ -21,6 +21,10 @@ int await_forge_claim_next(struct metadb *db, int64_t keeper, const char *const 
  */
 int await_forge_begin(struct metadb *db, int64_t organization, const char *place,
 		      bool dry) MUST_CHECK;
+/* Stores the organization's ID at the forge, unless `dry`. Returns 1, or 0 if another ID is
+ * stored and `replace` is false. */
+int await_forge_bind(struct metadb *db, int64_t organization, int64_t id, bool replace,
+		     bool dry) MUST_CHECK;
 /* Stores the forge logins and IDs of users who have no account yet. */
 int await_forge_pending_users_set(struct metadb *db, int64_t organization,
 				  const char *const *waits, size_t count) MUST_CHECK;

@@ -121,6 +121,7 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 {
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
 	unsigned char hash[TOKEN_HASH_BYTES];
+	struct pg_rows *rows;
 	struct pg_stmt *s;
 	int64_t verdict;
 	int rc;
@@ -130,6 +131,15 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 		return ERR_LIMIT;
 	token_make(text);
 	token_hash(text, TOKEN_TEXT_LEN, hash);
+	if (wanted->repository_name != NULL) {
+		s = pg_tx_add(tx, "SELECT ci_identities_bind(" ACTOR_SQL
+				  ", $5, $6, $7, $8::jsonb)");
+		pg_bind_actor(s, who);
+		pg_bind_int8(s, wanted->repository_id);
+		pg_bind_text(s, wanted->repository_name);
+		pg_bind_int8(s, wanted->issuer_id);
+		pg_bind_json(s, wanted->names);
+	}
 	s = pg_tx_add(tx, wanted->issuer_id == 0
 				  ? "SELECT status, id FROM token_issue(" NEW_SQL ")"
 				  : "SELECT status, id FROM token_exchange_for(" NEW_SQL
@@ -143,8 +153,9 @@ int await_token_issue(struct metadb *db, struct arena *a, const struct actor *wh
 	rc = await_pg_tx(tx);
 	if (rc < 0)
 		return rc;
-	verdict = pg_int(pg_tx_rows(tx, 0), 0, 0);
-	*id = pg_int(pg_tx_rows(tx, 0), 0, 1);
+	rows = pg_tx_rows(tx, wanted->repository_name != NULL);
+	verdict = pg_int(rows, 0, 0);
+	*id = pg_int(rows, 0, 1);
 	return pg_tx_error(tx) < 0 ? pg_tx_error(tx) : (int)verdict;
 }
 

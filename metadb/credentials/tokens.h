@@ -39,6 +39,9 @@ struct token_new {
 	int64_t issuer_id;     /* of a workflow: the issuer whose token it was exchanged for; it
 				  ends with the issuer. Else 0 */
 	const char *claims; /* JSON: the issuer's claims about the CI job, for the audit log */
+	/* Of an exchange, for ci_identities_bind(), whose refusal is ERR_CONFLICT: */
+	const char *repository_name; /* OWNER/NAME */
+	const json_t *names;	     /* may be NULL */
 	unsigned scopes;
 	const char *note; /* may be NULL */
 	int64_t expires_at;

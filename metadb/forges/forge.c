@@ -107,6 +107,7 @@ static json_t *organization_json(const struct reader *r, const char *login)
 			r->warnings, "forge_partial", r->partial);
 	if (r->forge == NULL)
 		return out;
+	json_object_set_new(out, "forge_id", json_integer(r->id));
 	if (r->base != NULL)
 		json_object_set_new(out, "forge_permission", json_string(r->base));
 	add_subjects(r, people);

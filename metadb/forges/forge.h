@@ -13,6 +13,7 @@ struct forge {
 	enum forge_kind kind;
 	const char *url;    /* of the API */
 	const char *name;   /* the organization's or group's name on the forge */
+	int64_t id;	    /* the ID that the name must have; 0: that of the first sync */
 	const char *issuer; /* URL of the issuer whose subjects are forge user IDs, or "" */
 	bool same_logins;   /* equal usernames denote the same user */
 	const char *token_file;

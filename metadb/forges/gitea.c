@@ -237,11 +237,16 @@ static int await_read_lists(struct reader *r, json_t *grants)
 
 int await_reader_gitea(struct reader *r)
 {
-	json_t *grants = json_object();
+	json_t *grants = json_object(), *organization = NULL;
 	int rc = await_check_owner(r);
 
 	r->base = "none"; /* only teams and collaborators have roles */
 	if (rc == 0)
+		rc = await_fetch_object(r->f, r->a, arena_printf(r->a, "orgs/%s", r->name),
+					&organization);
+	if (rc == 0)
+		r->id = json_integer_value(json_object_get(organization, "id"));
+	if (rc == 0 || rc == ERR_NOT_FOUND) /* the lists report a missing organization */
 		rc = await_read_lists(r, grants);
 	json_decref(grants);
 	return rc;

@@ -249,6 +249,7 @@ static int await_read_organization(struct reader *r, bool app, json_int_t *expec
 
 	if (rc < 0 && (r->forge != NULL || fetch_status(r->f) == 0))
 		return rc;
+	r->id = json_integer_value(json_object_get(found, "id"));
 	private_count = json_object_get(found, "total_private_repos");
 	if (json_is_integer(private_count))
 		*expected = count_of(private_count) +

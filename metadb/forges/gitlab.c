@@ -354,7 +354,7 @@ int await_reader_gitlab(struct reader *r)
 	strftime(g.today, sizeof(g.today), "%Y-%m-%d", gmtime_r(&now, &utc));
 	r->base = "none"; /* only teams and collaborators have roles */
 	if (rc == 0) {
-		g.id = number_of(top, "id");
+		r->id = g.id = number_of(top, "id");
 		g.prefix = strlen(reader_text(top, "full_path")) + 1;
 		rc = await_check_owner(&g);
 	}

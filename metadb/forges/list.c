@@ -15,8 +15,8 @@
 #define TOKEN_MAX 4096
 #define TEXT_MAX  1024
 
-static const char *const keys[] = {"organization", "kind",	  "url",       "name",
-				   "issuer",	   "same_logins", "token_file"};
+static const char *const keys[] = {"organization", "kind",   "url",	    "name",
+				   "id",	   "issuer", "same_logins", "token_file"};
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
 
 struct reading {
@@ -112,6 +112,7 @@ static const char *place_of(struct reading *r, const struct forge *f)
 static void read_entry(struct reading *r, size_t i, const json_t *entry, struct forge *out)
 {
 	const json_t *same_logins = json_object_get(entry, "same_logins");
+	const json_t *id = json_object_get(entry, "id");
 	const char *login;
 
 	check_keys(r, i, entry);
@@ -125,6 +126,9 @@ static void read_entry(struct reading *r, size_t i, const json_t *entry, struct 
 	out->name = text_of(r, i, entry, "name");
 	if (*out->name == '\0')
 		out->name = out->organization;
+	out->id = json_integer_value(id);
+	if (id != NULL && out->id <= 0)
+		record_error(r, i, "id", "must be a positive number, without quotes");
 	out->issuer = text_of(r, i, entry, "issuer");
 	out->same_logins = json_is_true(same_logins);
 	if (same_logins != NULL && !json_is_null(same_logins) && !json_is_boolean(same_logins))

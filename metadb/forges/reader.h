@@ -10,6 +10,7 @@ struct reader {
 	const char *name;	   /* of the organization on the forge, percent-encoded */
 	json_t *subject;	   /* forge user IDs, by lower-case login */
 	/* The contents of the document: */
+	json_int_t id;	 /* of the organization; 0: unknown */
 	json_t *members; /* roles by login */
 	json_t *teams, *repositories;
 	const char *base; /* each member's permission on each repository; NULL: unknown */

@@ -28,6 +28,7 @@ SAMPLE = """
     package-protect+tag-delete org-protect+push-move-tag org-protect+package-delete package-transfer+push-immutable
     hold+version-delete org-restrict+package-publish package-purge+package-restore issuer-disable+token-exchange
     sessions-end+token-create-in-session password-set+sign-in sign-in-oidc+user-suspend
+    ci-identity-accept+token-exchange repo-transfer+token-exchange
 """.split()
 
 # {reason: (pairs, what may differ from a serial order)}, as regular expressions. See differences().

@@ -126,7 +126,8 @@ class GitHub(Forge):
 
     routes = (
         (r"/user/memberships/orgs/([^/]+)", lambda self, _query, _org: {"state": "active", "role": self.role}),
-        (r"/orgs/([^/]+)", lambda self, _query, org: {"login": org, "default_repository_permission": self.base}
+        (r"/orgs/([^/]+)", lambda self, _query, org: {
+            "login": org, "id": self.id_of("organization"), "default_repository_permission": self.base}
          if org == self.name else None),
         (r"/orgs/([^/]+)/members", list_members),
         (r"/orgs/([^/]+)/teams", lambda self, _query, _org: [self.team_json(slug) for slug in self.teams]),
@@ -182,6 +183,7 @@ class Gitea(Forge):
         (r"/api/v1/user", lambda self, _query: {"id": 1, "login": "robot", "is_admin": False}),
         (r"/api/v1/users/robot/orgs/([^/]+)/permissions", lambda self, _query, _org: {
             "is_owner": self.owner, "is_admin": self.owner, "can_write": True, "can_read": True}),
+        (r"/api/v1/orgs/([^/]+)", lambda self, _query, org: {"id": self.id_of("organization"), "name": org}),
         (r"/api/v1/orgs/([^/]+)/teams", lambda self, _query, _org: [self.team_json(name) for name in self.teams]),
         (r"/api/v1/teams/(\d+)/members", lambda self, _query, team: [
             self.user(login) for login in self.by_id(team)["members"]]),

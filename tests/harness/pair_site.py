@@ -180,7 +180,7 @@ class Site(dict):
         self["issuer"] = provider.id = self.do("root", "POST admin/issuers", {
             "issuer": "{url}", "audience": "packhouse", "algorithms": ["ES256"],
             "rules": [{"match": {"sub": "a job"}, "repository": "acme/code", "packages": "write"}]})["id"]
-        self["job_token"] = provider.token
+        self["job_token"] = lambda: provider.token(repository="acme/code", repository_id="1")
         self.do("root", "PUT admin/issuers/{issuer}/sign-in", {
             "client_id": provider.client_id, "client_secret": provider.client_secret, "links": "email",
             "groups_claim": "groups"})

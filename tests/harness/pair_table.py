@@ -194,6 +194,8 @@ REQUESTS = {
     "token-revoke-any": takes("owner", "staff", "DELETE admin/tokens/{owner_token}"),
     "token-revoke-leaked": takes("writer", "nobody", "POST credentials/revoke", {"credentials": ["{writer_secret}"]}),
     "workflow-token": gives("guest", f"POST {CODE}/workflow-tokens", {"permissions": {"packages": "write"}}),
+    "ci-identity-accept": both("code", "guest", f"PUT {CODE}/ci-identities", {
+        "issuer": "{url}", "kind": "repository", "id": "2"}),
     "codespace-token": gives("guest", f"POST {CODE}/codespace-tokens", {}),
     "workflow-token-revoke": takes("workflow", "workflow", "DELETE installation/token"),
     "token-exchange": gives("nobody", "POST oidc/token", {

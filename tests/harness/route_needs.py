@@ -340,6 +340,7 @@ ROUTES = {
     "/api/v3/search": {"GET": ("search", 422)},
     "/api/v3/admin/packages": {"GET": ("site", 200)},
     REPO + "/workflow-tokens": {"POST": ("acting", 201)},
+    REPO + "/ci-identities": {"GET": ("repo admin", 200), "PUT": ("acting", 422)},
     REPO + "/codespace-tokens": {"POST": ("acting", 201)},
     # done in test_sign_in.py
     "/api/v3/session/elevation": {"POST": ("account", 403)},  # done in test_sign_in.py

@@ -227,6 +227,18 @@ void repo_add(void)
 								       users);
 }
 
+void repo_accept(void)
+{
+	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
+	const char *kind = option("--owner") != NULL ? "owner" : "repository";
+	const char *id = strcmp(operand(1), "none") == 0 ? NULL : operand(1);
+
+	show_result(request("PUT", format("%s/ci-identities", path),
+			    pack("{ss ss ss* ss?}", "issuer", option("--issuer"), "kind", kind,
+				 "name", option("--name"), "id", id)),
+		    "set the %s ID for %s to %s", kind, operand(0), operand(1));
+}
+
 void repo_remove(void)
 {
 	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));

@@ -4,7 +4,8 @@
  *
  * The request has no other credential. Errors have the members of RFC 6749, 5.2, and those of
  * REST, and say what is wrong with the token. invalid_request: the token is not accepted, or
- * no rule matches (RFC 8693, 2.2.2); invalid_target: the repository does not exist here.
+ * no rule matches (RFC 8693, 2.2.2); invalid_target: the repository does not exist here, or
+ * has taken another one's name.
  */
 #include <ctype.h>
 #include <string.h>
@@ -276,8 +277,14 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	wanted.expires_at = (int64_t)time(NULL) + seconds;
 	wanted.note = note_of(rq->arena, &w.token, &w.issuer);
 	wanted.claims = oidc_job(rq->arena, w.token.claims);
+	wanted.repository_name =
+		arena_printf(rq->arena, "%s/%s", repository.owner.login, repository.name);
+	wanted.names = w.names;
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &nobody, NULL, &wanted, text,
 			       &id);
+	/* The repository or its IDs have just changed. The repeated lookup says how. */
+	if (rc == ERR_CONFLICT && (status = await_target(rq, &w, &repository, &write)) != 0)
+		return status;
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");
 	if (rc == TOKEN_NO_ISSUER)

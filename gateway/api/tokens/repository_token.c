@@ -32,8 +32,7 @@ static bool may_see(const struct request *rq, const struct repository *r)
 	       auth_site_admin(rq);
 }
 
-/* The repository of the path, if the caller may create tokens for it. */
-static int await_own_repository(struct request *rq, struct repository *out)
+int await_own_repository(struct request *rq, struct repository *out)
 {
 	const char *owner = request_param(rq, "owner");
 	enum token_restriction restriction;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "gateway/request/request.h"
+#include "metadb/accounts/repositories.h"
 #include "metadb/credentials/tokens.h"
 
 #define REPOSITORY_TOKEN_LIFE_S	    3600 /* by default */
@@ -16,3 +17,7 @@
  * as far as the repository's role on a package allows it.
  */
 unsigned repository_token_scopes(bool write);
+
+/* Finds the repository of the path, if the caller may create tokens for it. Returns 0, or the
+ * status of an error response. */
+int await_own_repository(struct request *rq, struct repository *out) MUST_CHECK;

@@ -33,12 +33,13 @@ async function load() {
 	}
 	const {data: repository} = await api(`repos/${owner}/${chosen}`),
 		path = `repos/${repository.full_name}`;
-	const [users, teams, packages] = await Promise.all([
+	const [users, teams, packages, identities] = await Promise.all([
 		repository.permissions.push || (await session).user?.auditor ? numbered(`${path}/collaborators?affiliation=direct`, 100) : null,
 		PERSONAL ? null : numbered(`${path}/teams`, 100),
 		api(`${path}/packages?per_page=100`),
+		repository.permissions.admin ? api(`${path}/ci-identities?per_page=100`) : null,
 	]);
-	return {owner, repository, users, teams, packages};
+	return {owner, repository, users, teams, packages, identities};
 }
 
 /** @param {Api.Repository} repository */
@@ -135,8 +136,34 @@ function packageCard(packages) {
 	);
 }
 
+/** @param {string} repository OWNER/NAME @param {import("./core.js").Answer} identities @param {Scene} scene */
+function identityCard(repository, identities, {mayChange, again}) {
+	const labels = texts.identities;
+	const item = (/** @type {Api.CiIdentity} */ one) => {
+		const click = () => {
+			const id = el("input", {id: "ci-id", name: "id", required: true, autocomplete: "off"});
+			const save = () =>
+				api(`repos/${repository}/ci-identities`, {method: "PUT", body: {...one, id: id.value.trim()}});
+			const content = [el("p", null, labels.effect), field(labels.id, id, labels.idWhy)];
+			showDialog(labels.acceptTitle(one.name), content, labels.accept, save).then(again);
+		};
+		return el(
+			"li",
+			null,
+			el("bdi", {class: "name"}, `${one.name} (ID ${one.id})`),
+			el("bdi", {class: "quiet"}, one.issuer),
+			mayChange && el("button", {type: "button", click}, `${labels.accept}…`),
+		);
+	};
+	return card(labels.title, [
+		el("ul", {class: "grants"}, identities.data.map(item)),
+		firstPageNote(identities),
+		el("p", {class: "quiet"}, labels.why),
+	]);
+}
+
 /** @param {any} found from load() @param {Scene} scene */
-function drawRepository({owner, repository, users, teams, packages}, scene) {
+function drawRepository({owner, repository, users, teams, packages, identities}, scene) {
 	const {full_name: full, name, description, source_url: source} = repository,
 		manages = scene.mayChange && repository.permissions.admin;
 	const edit = () => editRepository(owner, repository).then(changed => location.replace(`${LIST}/${changed.name}`));
@@ -163,6 +190,7 @@ function drawRepository({owner, repository, users, teams, packages}, scene) {
 		packageCard(packages),
 		users && grantCard("user", full, userGrants, manages, scene),
 		teams && grantCard("team", full, teamGrants, manages, scene),
+		identities?.data.length > 0 && identityCard(full, identities, scene),
 		pages(Math.max(users?.last ?? 1, teams?.last ?? 1)),
 		manages &&
 			dangerZone(

@@ -110,6 +110,7 @@ const messages = {
 	invitations_off: "邀请功能已关闭。站点管理员可以在“登录规则”中开启。",
 	issuer_not_found: "请选择已配置且可用于登录的身份提供商或目录。",
 	issuer_rules_invalid: "规则过多或格式有误。每条规则包含 match 和 robot，或包含 match、repository 和 packages（read 或 write）。",
+	issuer_unknown: "请输入已注册的身份提供商的 URL。",
 	issuer_url_in_use: "用户已通过另一个使用此 URL 的身份提供商登录。请先移除其登录设置。",
 	jwks_conflict: "公钥和公钥 URL 只能填写一项。",
 	jwks_invalid: "请输入不超过 64 KiB 的 JWKS（JSON），其中只能包含受支持的公钥，不能包含私钥。",

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "metadb/accounts/forges.h"
+#include "metadb/core/query.h"
 #include "metadb/credentials/issuers.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
@@ -130,6 +131,28 @@ static int await_compare(struct reading *r, const struct compare_mode *compare_m
 	return rc;
 }
 
+/* Refuses an organization that has taken the name of the one that was synced before. */
+static int await_check_id(struct reading *r, int64_t id, struct forge_sync_result *out)
+{
+	const struct forge *forge = r->w->forge;
+	int rc = forge->id != 0 ? forge->id == id : 1;
+
+	if (rc > 0 && !(r->foreign && r->w->dry_run))
+		rc = await_forge_bind(r->w->db, r->organization, id, forge->id != 0,
+				      r->w->dry_run);
+	if (rc > 0)
+		return 0;
+	out->why = rc < 0 ? err_text(rc)
+			  : arena_printf(
+				    r->arena,
+				    "%s now has the ID %lld, so another organization has taken "
+				    "its name; in the file keeper.forges, set \"name\" to the "
+				    "original's new name, or accept the replacement with "
+				    "\"id\": %lld",
+				    forge->place, (long long)id, (long long)id);
+	return rc < 0 ? rc : ERR_CONFLICT;
+}
+
 static int await_read(struct reading *r, struct forge_sync_result *out)
 {
 	json_t *organizations = json_array();
@@ -139,8 +162,10 @@ static int await_read(struct reading *r, struct forge_sync_result *out)
 	rc = await_forge_read(r->w->fetch, r->arena, r->w->forge, organizations);
 	r->document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
 	arena_own_json(r->arena, r->document);
-	if (rc < 0)
-		out->why = fetch_error(r->w->fetch);
+	if (rc == 0)
+		return await_check_id(r, row_int(json_array_get(organizations, 0), "forge_id"),
+				      out);
+	out->why = fetch_error(r->w->fetch);
 	return rc;
 }
 

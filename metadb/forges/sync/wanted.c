@@ -36,7 +36,7 @@ struct keys {
 
 KEYS(document_keys, "format", "organizations");
 KEYS(organization_keys, "login", "members", "teams", "repositories", "forge_permission",
-     "forge_partial", "forge_suspended", "forge_warnings");
+     "forge_id", "forge_partial", "forge_suspended", "forge_warnings");
 KEYS(team_keys, "slug", "name", "description", "privacy", "parent", "members", "forge_id",
      "forge_partial");
 KEYS(repository_keys, "name", "visibility", "description", "homepage", "source_url",

@@ -54,7 +54,7 @@ BEGIN
 		UPDATE team SET forge_id = -1 WHERE organization_id = organization AND forge_id > 0;
 		UPDATE repository SET forge_id = -1 WHERE owner_id = organization AND forge_id > 0;
 		DELETE FROM forge_link WHERE organization_id = organization;
-		UPDATE organization_forge SET user_names = '{}' WHERE organization_id = organization;
+		UPDATE organization_forge SET user_names = '{}', forge_id = NULL WHERE organization_id = organization;
 	END IF;
 	INSERT INTO organization_forge AS o (organization_id, place, account_seen, identity_seen)
 	VALUES (organization, its_place, (SELECT coalesce(max(a.id), 0) FROM account a),
@@ -62,6 +62,16 @@ BEGIN
 	ON CONFLICT (organization_id) DO UPDATE SET place = EXCLUDED.place,
 		account_seen = EXCLUDED.account_seen, identity_seen = EXCLUDED.identity_seen;
 	RETURN same;
+END $$;
+
+-- Stores the organization's ID at the forge. Returns false if it has another one, unless p_replace is set.
+CREATE OR REPLACE FUNCTION forge_bind(p_organization bigint, p_id bigint, p_replace boolean, p_dry boolean)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE organization_forge SET forge_id = p_id
+	WHERE organization_id = p_organization AND NOT p_dry AND (forge_id IS NULL OR p_replace AND forge_id <> p_id);
+	RETURN p_replace OR NOT EXISTS (SELECT FROM organization_forge
+		WHERE organization_id = p_organization AND forge_id <> p_id);
 END $$;
 
 -- Deletes a repository that the forge no longer lists, and saves its package links and access in forge_link.

@@ -126,7 +126,8 @@ CREATE TABLE organization_forge (
 	-- {user's ID at the forge: [name that matched, account ID]}, which keeps the match when the user is renamed
 	user_names jsonb NOT NULL DEFAULT '{}',
 	problem text NOT NULL DEFAULT '',	-- why the last sync failed or withheld its removals
-	warnings text NOT NULL DEFAULT ''	-- what the last completed sync skipped or truncated, one per line
+	warnings text NOT NULL DEFAULT '',	-- what the last completed sync skipped or truncated, one per line
+	forge_id bigint			-- the organization's ID at the forge
 );
 
 -- The package links and access that a repository had when forge sync deleted it. They are restored if the forge lists

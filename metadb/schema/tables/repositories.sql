@@ -66,3 +66,13 @@ CREATE TABLE repository_team (
 	PRIMARY KEY (repository_id, team_id)
 );
 CREATE INDEX repository_team_team ON repository_team (team_id, repository_id);
+
+-- The IDs that CI issuers have for a repository and for its owner; see functions/ci_identities.sql.
+CREATE TABLE ci_identity (
+	kind text COLLATE "C" NOT NULL CHECK (kind IN ('repository', 'owner')),
+	target_id bigint NOT NULL,	-- the repository's public ID, which survives a transfer, or the account's ID
+	issuer text COLLATE "C" NOT NULL,	-- its URL, so that deleting and adding the issuer again changes nothing
+	name text COLLATE "C" NOT NULL,	-- at the issuer, in lower case; '' if it is the same as here
+	outside_id text COLLATE "C" NOT NULL,
+	PRIMARY KEY (kind, target_id, issuer, name)
+);

@@ -188,7 +188,16 @@ await tests({
 				await page.click(SUBMIT);
 				await page.waitForSelector(`#source >> text=${org}/site`);
 
+				const identity = JSON.stringify({issuer: given.issuer, kind: "repository", id: "1001"});
+				await page.evaluate(([path, body]) => fetch(path, {method: "PUT", body}), [
+					`/api/v3/repos/${org}/site/ci-identities`,
+					identity,
+				]);
 				await go(page, `/orgs/${org}/repositories/site`);
+				await page.click("text=Accept replacement");
+				await page.fill("#ci-id", "2002");
+				await page.click(SUBMIT);
+				await page.waitForSelector(`text=${org}/site (ID 2002)`);
 				assert.match(await words(page), /git\.example\.org\/acme\/site[^]*Linked packages\s+web/);
 				await page.click("main button:text-is('Add user')");
 				await page.fill("#grantee", stranger);

@@ -1,0 +1,41 @@
+/* Checks, lists and replaces the IDs behind the names in CI tokens. */
+#include "metadb/credentials/ci_identities.h"
+
+#include "metadb/core/metadb_private.h"
+
+int await_ci_identity_conflict(struct metadb *db, struct arena *a, int64_t repository,
+			       const char *issuer, const json_t *names, json_t **out)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT kind, name, outside_id AS id "
+				       "FROM ci_identity_conflicts($1, $2, $3::jsonb) "
+				       "ORDER BY kind LIMIT 1",
+				       repository, issuer, names),
+			       out);
+}
+
+int await_ci_identity_list(struct metadb *db, struct arena *a, int64_t repository, int64_t skip,
+			   int64_t max, struct db_page *out)
+{
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT c.kind, c.issuer, ci_identity_name(c, r.id) AS name, "
+			"c.outside_id AS id, count(*) OVER () AS _total FROM repository r "
+			"JOIN ci_identity c ON (c.kind, c.target_id) IN (('owner', r.owner_id), "
+			"('repository', coalesce(r.public_id, r.id))) WHERE r.id = $1 "
+			"ORDER BY c.kind DESC, c.issuer, c.name LIMIT $2 OFFSET $3",
+			repository, max, skip),
+		NULL, out);
+}
+
+int await_ci_identity_accept(struct metadb *db, const struct actor *who, int64_t repository,
+			     const json_t *fields)
+{
+	static const int results[] = {0, ERR_DENIED, ERR_PRECONDITION};
+
+	return await_db_status(db,
+			       DB_WRITE("SELECT ci_identity_accept(" ACTOR_SQL
+					", $5, $6::jsonb)",
+					who, repository, fields),
+			       results, 3);
+}

@@ -1,0 +1,20 @@
+/*
+ * The IDs that CI issuers have for a repository and its owner
+ * (schema/functions/ci_identities.sql). Common result codes: metadb/core/metadb.h.
+ */
+#pragma once
+
+#include "metadb/core/query.h"
+
+#define CI_IDENTITY_TEXT_MAX 255 /* bytes of a name or an ID */
+
+/* The first of a token's names that is known with another ID, with the members kind, name (""
+ * if it is the same as here) and id. ERR_NOT_FOUND: there is none. */
+int await_ci_identity_conflict(struct metadb *db, struct arena *a, int64_t repository,
+			       const char *issuer, const json_t *names,
+			       json_t **out) MUST_CHECK;
+int await_ci_identity_list(struct metadb *db, struct arena *a, int64_t repository, int64_t skip,
+			   int64_t max, struct db_page *out) MUST_CHECK;
+/* ERR_DENIED: the actor may not. ERR_PRECONDITION: no issuer has that URL. */
+int await_ci_identity_accept(struct metadb *db, const struct actor *who, int64_t repository,
+			     const json_t *fields) MUST_CHECK;

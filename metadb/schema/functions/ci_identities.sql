@@ -1,0 +1,134 @@
+-- Binds the names in CI tokens to the IDs behind them, because a forge lets others reuse the name of a renamed or
+-- deleted repository or owner. The first exchange stores an ID, and only an admin can replace it.
+--
+-- p_names is a list of {kind, name, id}: what a token states about its repository and that repository's owner. `id` is
+-- null if the token lacks the claim.
+
+-- Converts p_names to rows. A name that equals the one here is stored as '', so that its ID follows a rename.
+CREATE OR REPLACE FUNCTION ci_identities_of(p_repository bigint, p_issuer text, p_names jsonb)
+RETURNS SETOF ci_identity LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	c ci_identity;
+BEGIN
+	FOR c.kind, c.target_id, c.issuer, c.name, c.outside_id IN
+		SELECT n.kind, CASE n.kind WHEN 'owner' THEN o.id ELSE coalesce(r.public_id, r.id) END, p_issuer,
+			coalesce(nullif(lower(n.name COLLATE "C"),
+				CASE n.kind WHEN 'owner' THEN o.login ELSE o.login || '/' || r.key END), ''), n.id
+		FROM jsonb_to_recordset(p_names) n (kind text, name text, id text),
+			repository r JOIN account o ON o.id = r.owner_id
+		WHERE r.id = p_repository ORDER BY n.kind
+	LOOP
+		RETURN NEXT c;
+	END LOOP;
+END $$;
+
+-- The name at the issuer.
+CREATE OR REPLACE FUNCTION ci_identity_name(c ci_identity, p_repository bigint) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN c.name <> '' THEN c.name WHEN c.kind = 'owner' THEN o.login ELSE o.login || '/' || r.key END
+	FROM repository r JOIN account o ON o.id = r.owner_id WHERE r.id = p_repository
+$$;
+
+-- The host of the forge to which the URL of an API or a CI issuer belongs.
+CREATE OR REPLACE FUNCTION forge_host(p_url text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT regexp_replace(replace(split_part(p_url, '/', 3), '.githubusercontent.com', '.github.com'),
+		'^(api|token\.actions)\.', '')
+$$;
+
+-- The ID that forge sync has for the same name, if it syncs with the issuer's forge.
+CREATE OR REPLACE FUNCTION ci_identity_synced(c ci_identity, p_repository bigint)
+RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT nullif(CASE c.kind WHEN 'owner' THEN f.forge_id ELSE r.forge_id END, -1)::text
+	FROM repository r JOIN account o ON o.id = r.owner_id JOIN organization_forge f ON f.organization_id = o.id
+	WHERE r.id = p_repository AND c.name = '' AND lower(split_part(f.place, ' ', 2)) = o.login
+	AND forge_host(split_part(f.place, ' ', 1)) = forge_host(c.issuer)
+$$;
+
+-- The elements of p_names whose name is known with another ID.
+CREATE OR REPLACE FUNCTION ci_identity_conflicts(p_repository bigint, p_issuer text, p_names jsonb)
+RETURNS SETOF ci_identity LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT c.* FROM ci_identities_of(p_repository, p_issuer, p_names) c
+	WHERE coalesce((SELECT k.outside_id IS DISTINCT FROM c.outside_id FROM ci_identity k
+			WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name)),
+		ci_identity_synced(c, p_repository) <> c.outside_id);
+END $$;
+
+CREATE OR REPLACE FUNCTION ci_identity_record(who actor, p_action text, c ci_identity, p_repository bigint,
+	p_more jsonb)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM record(who, p_action, r.owner_id, NULL, p_more || jsonb_build_object('repository', r.id, 'name', r.name,
+		'url', c.issuer, 'outside_name', ci_identity_name(c, r.id), 'outside_id', c.outside_id))
+	FROM repository r WHERE r.id = p_repository;
+END $$;
+
+-- Stores the new IDs of a token, in the transaction that exchanges it. Raises PH409 if there is a conflict, or if the
+-- repository is no longer p_full_name. The row locks make a deletion, a transfer and ci_identity_accept() wait for the
+-- new token, which they then revoke.
+CREATE OR REPLACE FUNCTION ci_identities_bind(who actor, p_repository bigint, p_full_name text, p_issuer_id bigint,
+	p_names jsonb)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	issuer_url text;
+	c ci_identity;
+BEGIN
+	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled FOR SHARE;
+	IF NOT FOUND THEN
+		RETURN;	-- token_exchange_for() refuses the token
+	END IF;
+	PERFORM FROM repository WHERE id = p_repository FOR KEY SHARE;
+	IF repository_named(NULL, split_part(p_full_name, '/', 1), split_part(p_full_name, '/', 2), true)
+			IS DISTINCT FROM p_repository THEN
+		RAISE EXCEPTION 'the repository was renamed, transferred or deleted' USING ERRCODE = 'PH409';
+	END IF;
+	FOR c IN SELECT * FROM ci_identities_of(p_repository, issuer_url, p_names) LOOP
+		INSERT INTO ci_identity SELECT c.*
+		WHERE c.outside_id = coalesce(ci_identity_synced(c, p_repository), c.outside_id) ON CONFLICT DO NOTHING;
+		IF FOUND THEN
+			PERFORM ci_identity_record(who, 'repo.identity_learn', c, p_repository, '{}');
+		END IF;
+		PERFORM FROM ci_identity k
+		WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name) FOR SHARE;
+	END LOOP;
+	IF EXISTS (SELECT FROM ci_identity_conflicts(p_repository, issuer_url, p_names)) THEN
+		RAISE EXCEPTION 'a name in the token is bound to another ID' USING ERRCODE = 'PH409';
+	END IF;
+END $$;
+
+-- Replaces the ID of p_fields {issuer, kind, name, id}, or deletes it if `id` is null. A change revokes the tokens that
+-- the issuer's jobs got for the repository, or for all repositories of the owner.
+-- 0 done, 1 denied, 2 no such issuer
+CREATE OR REPLACE FUNCTION ci_identity_accept(who actor, p_repository bigint, p_fields jsonb)
+RETURNS smallint LANGUAGE plpgsql AS $$
+DECLARE
+	r repository := repository_lock(p_repository);
+	c ci_identity;
+	before text;
+	ended bigint;
+BEGIN
+	SELECT * INTO c FROM ci_identities_of(r.id, p_fields ->> 'issuer', jsonb_build_array(p_fields));
+	IF NOT (is_owner(who, r.owner_id) OR who.account_id = r.owner_id
+		OR c.kind = 'repository' AND repository_role(who.account_id, r.id) = :REPOSITORY_ADMIN) THEN
+		RETURN 1;
+	END IF;
+	SELECT k.outside_id INTO before FROM ci_identity k
+	WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name) FOR UPDATE;
+	IF NOT FOUND AND NOT EXISTS (SELECT FROM issuer i WHERE i.url = c.issuer) THEN
+		RETURN 2;
+	ELSIF before IS NOT DISTINCT FROM c.outside_id THEN
+		RETURN 0;
+	ELSIF c.outside_id IS NULL THEN
+		DELETE FROM ci_identity k
+		WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name);
+	ELSE
+		INSERT INTO ci_identity SELECT c.*
+		ON CONFLICT (kind, target_id, issuer, name) DO UPDATE SET outside_id = c.outside_id;
+	END IF;
+	UPDATE token t SET revoked_at = now() FROM issuer i
+	WHERE i.url = c.issuer AND t.issuer_id = i.id AND t.expires_at > now() AND t.revoked_at IS NULL
+	AND t.kind = :TOKEN_WORKFLOW AND t.account_id = r.owner_id AND (c.kind = 'owner' OR t.repository_id = r.id);
+	GET DIAGNOSTICS ended = ROW_COUNT;
+	PERFORM ci_identity_record(who, CASE WHEN c.outside_id IS NULL THEN 'repo.identity_forget'
+		ELSE 'repo.identity_accept' END, c, r.id, jsonb_build_object('before', before, 'tokens_ended', ended));
+	RETURN 0;
+END $$;
