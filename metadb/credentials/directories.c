@@ -107,7 +107,8 @@ int await_directory_preview(struct metadb *db, struct arena *a, int64_t id, cons
 		DB_WRITE("SELECT * FROM directory_preview($1, "
 			 "$2::jsonb ->> 'subject', $3, $2::jsonb -> 'groups'), "
 			 "directory_login_reused($1, $2::jsonb ->> 'subject', $3) "
-			 "username_reused",
+			 "username_reused, outside_name_differs((namespace_find($3)).id, "
+			 "$2::jsonb ->> 'username') name_differs",
 			 id, user, login),
 		out);
 }

@@ -37,7 +37,7 @@ int await_directory_config(struct metadb *db, struct arena *a, int64_t id,
 /* Decrypts the bind password of a configuration; see metadb/secrets/secrets.h. */
 int directory_password(struct arena *a, const json_t *config, const char **out) MUST_CHECK;
 
-/* The columns of directory_preview(), and `username_reused`. */
+/* The columns of directory_preview(), `username_reused` and `name_differs`. */
 int await_directory_preview(struct metadb *db, struct arena *a, int64_t id, const json_t *user,
 			    const char *login, json_t **out) MUST_CHECK;
 /* Lifts the sync's suspension of a user who has given the correct password. */

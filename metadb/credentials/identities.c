@@ -183,6 +183,11 @@ int await_external_user_find(struct metadb *db, struct arena *a, const char *nam
 	return rc == 0 ? 0 : rc == 1 ? ERR_NOT_FOUND : ERR_CONFLICT;
 }
 
+int await_external_name_differs(struct metadb *db, int64_t id, const char *name)
+{
+	return await_db_bool(db, DB_READ("SELECT outside_name_differs($1, $2)", id, name));
+}
+
 int await_external_user_create(struct metadb *db, const struct actor *who, const char *login,
 			       const char *name, const char *email, int64_t *id)
 {

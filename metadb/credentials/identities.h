@@ -85,6 +85,8 @@ int await_sign_in_state_use(struct metadb *db, const unsigned char hash[TOKEN_HA
  */
 int await_external_user_find(struct metadb *db, struct arena *a, const char *name,
 			     const char *login, int64_t *id, const char **found) MUST_CHECK;
+/* 1 if the account's login was derived from another name than this one, otherwise 0. */
+int await_external_name_differs(struct metadb *db, int64_t id, const char *name) MUST_CHECK;
 /* Makes an account that is known by that name. email may be NULL. ERR_CONFLICT: the login is
  * taken. */
 int await_external_user_create(struct metadb *db, const struct actor *who, const char *login,

@@ -22,15 +22,16 @@ int await_two_factor_replaceable(struct metadb *db, int64_t token_id)
 }
 
 int await_two_factor_account(struct metadb *db, int64_t issuer_id, const char *subject,
-			     const char *login, int64_t *account_id)
+			     const char *login, const char *outside, int64_t *account_id)
 {
 	return await_db_int64(
 		db,
 		DB_WRITE("SELECT coalesce((SELECT account_id FROM account_identity "
 			 "WHERE issuer_id = $1 AND subject = $2), "
 			 "(SELECT other FROM identity_meant($1, $3, NULL) WHERE status = 0 "
-			 "AND NOT identity_may_be_namesake(other, $1, $2)))",
-			 issuer_id, subject, login),
+			 "AND NOT identity_may_be_namesake(other, $1, $2) "
+			 "AND NOT outside_name_differs(other, $4)))",
+			 issuer_id, subject, login, outside),
 		account_id);
 }
 

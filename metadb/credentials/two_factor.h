@@ -14,7 +14,8 @@ int await_two_factor_get(struct metadb *db, struct arena *a, int64_t account_id,
 int await_two_factor_replaceable(struct metadb *db, int64_t token_id) MUST_CHECK;
 /* The existing account to which a directory's user would be signed in, or 0. */
 int await_two_factor_account(struct metadb *db, int64_t issuer_id, const char *subject,
-			     const char *login, int64_t *account_id) MUST_CHECK;
+			     const char *login, const char *outside,
+			     int64_t *account_id) MUST_CHECK;
 
 /* Uses up a time step (0: the code matched none), or a recovery code unless `hash` is NULL.
  * Returns 0, ERR_DENIED, or the seconds to wait after too many failures. */

@@ -1,5 +1,6 @@
 """Forge sync with unusual objects, partial views, renames and rate limits."""
 
+import json
 import subprocess
 import time
 
@@ -270,6 +271,41 @@ def test_renamed_user_keeps_the_account_and_the_old_name_gives_no_access(world, 
     github.owners.append(world.c)  # a new user registers the old name
     assert world.follow(github) == [] and world.members()[world.c] == "member"
     assert f"user {world.c}: the account with this name belongs to another user" in world.status(github)
+
+
+def test_successor_of_a_deleted_user_needs_a_link_to_get_the_account(world, github):
+    del github.ids[world.c]
+    assert world.follow(github) == [f"remove member {world.org} {world.c}"]
+    assert f"POST admin/users/{world.c}/identities" in world.status(github)
+    for _ in range(2):  # the second time, the name is already linked
+        ok(world.cluster.admin("POST", f"admin/users/{world.c}/identities", {"issuer": None, "subject": world.c}), 201)
+        assert world.follow(github) == [f"add member {world.org} {world.c}: member"]
+        del github.ids[world.c]
+        assert world.follow(github) == [f"remove member {world.org} {world.c}"]
+
+
+@pytest.mark.parametrize("kind", ["github", "gitea", "gitlab"])
+def test_organization_that_takes_the_name_is_not_synced(world, request, kind):
+    forge = request.getfixturevalue(kind)
+    world.follow(forge)
+    key = next(key for key in ("organization", f"group {world.org}", world.org) if key in forge.ids)
+    former, forge.ids[key] = forge.ids[key], 9000
+    for options, fields in (((), {}), (("--dry-run",), {}), ((), {"id": former})):
+        with pytest.raises(Failed) as failed:
+            world.follow(forge, *options, **fields)
+        assert '"id": 9000' in failed.value.output
+    world.follow(forge, id=9000)
+    world.follow(forge)
+
+
+@pytest.mark.parametrize("order", [".-", "-."])
+def test_import_does_not_merge_users_whose_names_give_one_login(world, tmp_path, order):
+    members = [{"login": f"{world.org}{order[0]}doe"}, {"login": f"{world.org}{order[1]}doe", "role": "admin"}]
+    path = tmp_path / "members.json"
+    path.write_text(json.dumps({"format": 1, "organizations": [{"login": world.org, "members": members}]}))
+    for _ in range(2):
+        assert f"skip user {members[1]['login']}" in world.cluster.metadb("sync", "--file", path, "--create-users")
+        assert world.members()[f"{world.org}-doe"] == "member"
 
 
 def test_command_waits_for_the_hourly_limit(world, github):

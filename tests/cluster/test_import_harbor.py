@@ -521,6 +521,28 @@ def test_revocation_follows_a_renamed_user(cluster, site):
     assert site.status("1", user.login, user.token) == 403
 
 
+def test_account_is_not_given_to_another_harbor_user(site):
+    first, second, login = f"{site.name}.doe", f"{site.name}-doe", f"{site.name}-doe"
+
+    def teams():
+        return [team for team in ("admins", "developers", "guests")
+                if site.call("GET", f"/teams/{site.name}-{team}/memberships/{login}").ok]
+
+    site.create()
+    site.harbor.set_member(site.name, first, "developer")
+    site.harbor.set_member(site.name, second, "guest")
+    assert f"--accept-user {second}" in site.run("--create-users")
+    for name in (first, second):
+        site.harbor.set_member(site.name, name, None)
+    del site.harbor.users[first]
+    site.harbor.set_member(site.name, first, "projectAdmin")
+    assert f"--accept-user {first}" in site.run("--create-users")
+    assert teams() == ["developers"]
+    site.run("--accept-user", first)
+    assert "--accept-user" not in site.run()
+    assert "admins" in teams()
+
+
 def test_move_can_be_repeated_after_a_rehearsal(cluster, site):
     user = cluster.new_user()
     site.harbor.set_member(site.name, user.login, "guest")

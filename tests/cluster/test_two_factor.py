@@ -221,14 +221,17 @@ def test_the_policy_gives_no_session_before_enrollment(cluster, packhouse):
 
 def test_directory_passwords(cluster):
     local, admins = Account(cluster).enroll(), f"cn=admins,ou=groups,{BASE}"
+    dotted, name = local.login.replace("-", "."), {"issuer": None, "subject": local.login}
     with contextlib.ExitStack() as cleanup:
-        slapd = Slapd(person("boss") + person(local.login) + group(admins, user_dn("boss")))
+        slapd = Slapd(person("boss") + person(local.login) + person(dotted) + group(admins, user_dn("boss")))
         cleanup.callback(slapd.stop)
         cleanup.callback(cluster.admin, "DELETE", directory.add(cluster, slapd.settings(link_by_username=True)))
         ok(cluster.admin("POST", "admin/group-mappings", {"issuer": slapd.url, "group": admins}), 201)
         namesake, boss = Account(cluster, local.login), Account(cluster, "boss")
         assert refusal(namesake.sign_in()) == "required"
         assert cluster.admin("GET", f"admin/users/{local.login}/identities").json() == []
+        ok(cluster.admin("POST", f"admin/users/{local.login}/identities", name), 201)
+        assert refusal(Account(cluster, dotted).sign_in()) == "username_offered"
         ok(namesake.sign_in(code=local.code()), 201)
         # A new entry with this name is not linked, so the account's code is of no use to it.
         unlink(local.user)

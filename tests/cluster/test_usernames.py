@@ -272,6 +272,31 @@ def test_directory_users_get_accounts_and_inherit_no_tokens(cluster, request):
         assert enter("fiance")["login"] == "fiance" and not works(leaver)
 
 
+def test_imported_account_is_linked_only_to_its_own_name(cluster, request, issuer):
+    pairs = (("John-Doe", "john.doe"), ("Jane.Roe", "jane-roe"))
+    slapd = Slapd("".join(person(name) for pair in pairs for name in pair))
+    request.addfinalizer(slapd.stop)
+    directory = ok(cluster.admin("POST", "admin/directories", slapd.settings(link_by_username=True)), 201).json()
+    path, provider = f"admin/directories/{directory['id']}", issuer(links="subject")
+    request.addfinalizer(lambda: cluster.admin("DELETE", path))
+    for name, namesake in pairs:
+        login = ok(cluster.admin("POST", "admin/import/user", {"name": name, "create": True}), 200).json()["login"]
+        told(attempt(cluster, provider, namesake, sub=namesake), 403, "?account=new")
+        for who, preview, status in ((namesake, "username_taken", 403), (name, "links_account", 201)):
+            user = ok(cluster.admin("POST", f"{path}/test", {"username": who}), 200).json()["user"]
+            assert user["sign_in"] == preview
+            body = ok(Browser(cluster).call("POST", "session", {"login": who, "password": password_of(who)}), status)
+            assert status == 201 or body.json()["errors"][0]["field"] == "new_account"
+        assert body.json()["login"] == sign_in(cluster, provider, name, sub=name).login == login
+
+
+def test_account_from_a_sign_in_is_linked_only_to_its_own_name(cluster, issuer):
+    first, linking = issuer(), issuer(links="subject")
+    sign_in(cluster, first, "mary-major")
+    told(attempt(cluster, linking, "mary.major", sub="mary.major"), 403, "?account=new")
+    assert sign_in(cluster, linking, "mary-major", sub="Mary-Major").login == "mary-major"
+
+
 def test_single_sign_in_settings_change_alone(cluster, issuer, packhouse):
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     provider = issuer(renewal=True, renewal_limit=600, links="email", scopes=["openid", "offline_access"])

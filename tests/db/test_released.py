@@ -162,8 +162,20 @@ class Released(unittest.TestCase):
                     sql("old", "DELETE FROM quota_change WHERE bytes IS NULL")
                     sql("old", "DELETE FROM trust_due WHERE due_at >= (SELECT min(upgraded_at) FROM policy)")
                 sql("old", f"DELETE FROM trust_due WHERE due_at BETWEEN '{began}' AND now()")
+                sql("old", f"DELETE FROM account_identity WHERE issuer_id IS NULL AND created_at >= '{began}'")
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
+
+    def test_imported_accounts_get_their_external_names(self):
+        released("names", RELEASED[5])
+        sql("names", """
+            SELECT outside_account_create(actor, replace(name, '.', '-'), name, NULL) FROM (VALUES
+                ('by-sync', NULL::actor), ('by.dot', NULL), ('by-harbor', '(1,,,)'), ('by-hand', '(1,,,)')
+            ) v (name, actor);
+            INSERT INTO import_record SELECT 'h', 'person 7 By-Harbor', id FROM account WHERE login = 'by-harbor'""")
+        migrate("names")
+        self.assertEqual(sql("names", "SELECT subject FROM account_identity WHERE subject ~ '^by[-.]' ORDER BY 1"),
+                         ["by-harbor", "by-sync", "by.dot"])
 
     def test_every_table_can_be_changed_while_it_is_published(self):
         create("published", template=PREFIX + "new")
@@ -270,7 +282,8 @@ class Released(unittest.TestCase):
         states = sql("limits", """
             SELECT login, (account_state(id)).state, (SELECT round(extract(epoch FROM min(due_at) - now()) / 3600)
                 FROM sign_ins_due() WHERE account_id = id)
-            FROM account WHERE id IN (SELECT account_id FROM account_identity) ORDER BY 1""")
+            FROM account WHERE id IN (SELECT account_id FROM account_identity WHERE issuer_id IS NOT NULL)
+            ORDER BY 1""")
         self.assertEqual(states, [
             "ended|blocked|", "moved|active|168", "renewed|active|", "synced|active|720", "tokenless|active|24"])
         self.assertEqual(sql("limits", "SELECT shadow_grace_until > now() + '29 days' FROM directory_limit"), ["t"])

@@ -13,6 +13,7 @@ static const struct {
 	{"admins", "admin", "1 4"}, {"developers", "write", "2"}, {"guests", "read", "3 5"}};
 
 static json_t *user_ids; /* by username */
+static json_t *imported; /* see index_person() */
 
 static const char *team_slug(const char *prefix, int team)
 {
@@ -49,13 +50,26 @@ static const char *remember_user(const char *login)
 {
 	const json_t *id = json_object_get(user_ids, login);
 
-	if (id == NULL && !is_dry_run()) /* it was just created */
+	if (id == NULL && !is_dry_run()) { /* it was just created */
 		id = member(require_reply(call_registry(
 				    "GET", format("users/%s", encoded(login)), NULL)),
 			    "id");
+		json_object_set(user_ids, login, (json_t *)id);
+	}
 	if (id != NULL)
 		set_source_record(format("user %s", as_text(id)), login);
 	return as_text(id);
+}
+
+/* Indexes a record of person_key() by the account's ID, and by that ID and the Harbor name. */
+static void index_person(const char *key, const char *account_id)
+{
+	const char *name = strncmp(key, "person ", 7) == 0 ? strchr(key + 7, ' ') : NULL;
+
+	if (name == NULL || *account_id == '\0')
+		return;
+	json_object_set(imported, account_id, json_true());
+	json_object_set(imported, format("%s%s", account_id, lowercase(name)), json_true());
 }
 
 void follow_renamed_users(void)
@@ -65,6 +79,9 @@ void follow_renamed_users(void)
 	size_t i;
 
 	user_ids = pack("{}");
+	imported = pack("{}");
+	json_object_foreach(source_records(), name, user)
+		index_person(name, as_text(user));
 	json_array_foreach(users, i, user) {
 		const char *key = format("user %s", text_at(user, "id")),
 			   *login = text_at(user, "login");
@@ -208,6 +225,20 @@ static const char *find_known_login(const json_t *entity)
 	return login != NULL && json_object_get(user_ids, login) != NULL ? login : NULL;
 }
 
+/* Whether the account of a new Harbor user belongs to another one: a deleted user of the same
+ * name, or john.doe if this is john-doe. */
+static bool belongs_to_namesake(const char *name, const char *login)
+{
+	const char *id = as_text(json_object_get(user_ids, login));
+
+	return json_object_get(imported, equal(lowercase(name), login)
+						 ? id
+						 : format("%s %s", id, lowercase(name))) !=
+		       NULL &&
+	       strstr(format(",%s,", as_text(option_list("--accept-user"))),
+		      format(",%s,", name)) == NULL;
+}
+
 /* Returns the account {state, login}, or NULL. Clears *is_complete if the answer is unknown. */
 static json_t *find_account(const struct project *p, const json_t *entity, bool *is_complete)
 {
@@ -230,7 +261,13 @@ static json_t *find_account(const struct project *p, const json_t *entity, bool 
 	if (read_harbor(p, format("the account of %s", name), reply) == NULL) {
 		*is_complete = false;
 	} else if (equal(state, "found")) {
-		return reply.body;
+		if (known != NULL || !belongs_to_namesake(name, login))
+			return reply.body;
+		note(p,
+		     "user %s: the account %s belongs to another Harbor user. If they are "
+		     "the same person, pass --accept-user %s. Otherwise rename or suspend "
+		     "the account, and run `packhouse user release %s`",
+		     name, login, name, login);
 	} else if (equal(state, "conflict") || (is_project && equal(state, "missing"))) {
 		note(p,
 		     "user %s: maps to %s %s, which is not linked to this user. "
@@ -255,7 +292,7 @@ static json_t *find_account(const struct project *p, const json_t *entity, bool 
 static void translate_user(const struct project *p, struct object *team, const json_t *entity,
 			   bool *is_complete)
 {
-	const char *name = text_at(entity, "entity_name"), *login;
+	const char *name = text_at(entity, "entity_name"), *login, *id;
 	struct entry member_of_team, membership, owner;
 	const json_t *account;
 
@@ -265,7 +302,9 @@ static void translate_user(const struct project *p, struct object *team, const j
 		return;
 	login = text_at(account, "login");
 	report_login(name, format("needs `packhouse login` or a token, as %s", login));
-	set_source_record(person_key(entity), remember_user(login));
+	id = remember_user(login);
+	set_source_record(person_key(entity), id);
+	index_person(person_key(entity), id);
 	membership = membership_entry(p, login);
 	member_of_team = team_member_entry(p, team, login, membership.list);
 	member_of_team.needs = membership.object;

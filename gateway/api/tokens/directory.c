@@ -240,7 +240,8 @@ int api_directory_test(struct request *rq)
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up a user's roles");
 	json_object_update(user, preview);
-	if (directory_login(rq->arena, user) == NULL &&
+	json_object_del(user, "name_differs");
+	if ((directory_login(rq->arena, user) == NULL || row_bool(preview, "name_differs")) &&
 	    strcmp(row_text(user, "sign_in"), "links_account") == 0)
 		json_object_set_new(user, "sign_in", json_string("username_taken"));
 	if (directory_user_blocked(user))

@@ -275,7 +275,8 @@ static int await_check_code(const struct login *l, const struct identity_claims 
 {
 	int64_t id;
 	int status, rc = await_two_factor_account(l->rq->worker->metadb, l->issuer_id,
-						  claims->subject, claims->subject_login, &id);
+						  claims->subject, claims->subject_login,
+						  claims->outside, &id);
 
 	status = rc < 0 ? reply_failure(l->rq, rc, "looking up an identity")
 			: await_second_factor(l->rq, l->attempt->body, id, factor);

@@ -9,18 +9,20 @@
  * With a forge people are who signs in with their account there: the issuer's subject is their
  * id. Names count only if the operator says so. Who is nobody here yet waits, under a name that
  * no login can be. A user who was matched by name keeps the account after a rename at the
- * forge.
+ * forge, and another forge user who takes the name does not get it.
  */
 #include <string.h>
 
 #include "metadb/credentials/identities.h"
 #include "metadb/forges/sync/sync.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/name.h"
 
 struct names {
 	struct sync *s;
 	json_t *login;	  /* by name, or id at a forge; "": a conflict, "?…": they wait */
 	json_t *reserved; /* names that lead to the account of a user who is known by ID */
+	json_t *derived;  /* the logins of those names in the document that are not logins */
 };
 
 static const char *text_of(const json_t *object, const char *key)
@@ -48,38 +50,81 @@ static void tell_taken(struct names *n, const char *name, const char *login)
 		name, login, login, name);
 }
 
+static int await_note_derived(struct names *n, struct wanted_roles *roles)
+{
+	for (size_t i = 0; i < roles->count; i++) {
+		const char *name = roles->at[i].name;
+		const char *login = login_from_outside(n->s->arena, name, strlen(name));
+
+		if (strcmp(login, name) != 0)
+			json_object_set_new(n->derived, login, json_true());
+	}
+	return 0;
+}
+
+/* await_external_user_find(), except that john-doe does not get the account of john.doe if the
+ * document lists both. */
+static int await_lookup(struct names *n, const char *name, const char *login, int64_t *id,
+			const char **found)
+{
+	int rc = await_external_user_find(n->s->db, n->s->arena, name, login, id, found);
+
+	if (rc == 0 && json_object_get(n->derived, name) != NULL)
+		rc = await_external_name_differs(n->s->db, *id, name);
+	return rc > 0 ? ERR_CONFLICT : rc;
+}
+
 static int await_learn(struct names *n, const char *name)
 {
 	const char *login = login_from_outside(n->s->arena, name, strlen(name)), *found;
 	bool same = strcmp(login, name) == 0, taken;
 	int64_t id;
-	int rc = await_external_user_find(n->s->db, n->s->arena, name, login, &id, &found);
+	int rc = await_lookup(n, name, login, &id, &found);
 
 	if (rc < 0 && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT)
 		return rc;
 	taken = rc == ERR_CONFLICT ? !same || *found != '\0'
-				   : rc < 0 && !same && !free_for(n, login, name);
+				   : rc < 0 && !free_for(n, login, name);
 	if (taken)
 		tell_taken(n, name, login);
 	json_object_set_new(n->login, name, json_string(taken ? "" : rc == 0 ? found : login));
 	return 0;
 }
 
+/* Whether the name led to this account when it belonged to another user of the forge. */
+static bool belongs_to_namesake(const struct names *n, const char *subject, const json_t *match)
+{
+	const char *other;
+	json_t *old;
+
+	if (json_equal(json_object_get(n->s->old_names, subject), match))
+		return false;
+	json_object_foreach(n->s->old_names, other, old)
+		if (json_equal(old, match))
+			return true;
+	return false;
+}
+
 /* Finds the account of a name, and remembers the match. account: the only acceptable one, or 0.
- * ERR_CONFLICT: the login belongs to an account that is not known by the name. */
+ * ERR_CONFLICT: the login belongs to an account that is not known by the name, or to
+ * another user of the forge. */
 static int await_find(struct names *n, const char *subject, const char *name, int64_t account,
 		      const char **found)
 {
 	const char *login = login_from_outside(n->s->arena, name, strlen(name));
+	json_t *match;
 	int64_t id;
-	int rc = await_external_user_find(n->s->db, n->s->arena, name, login, &id, found);
+	int rc = await_lookup(n, name, login, &id, found);
 
 	if (account != 0 && (rc == ERR_CONFLICT || (rc == 0 && id != account)))
 		return ERR_NOT_FOUND;
-	if (rc == 0 && subject != NULL)
-		json_object_set_new(n->s->user_names, subject,
-				    json_pack("[s, I]", name, (json_int_t)id));
-	return rc;
+	if (rc < 0 || subject == NULL)
+		return rc;
+	match = arena_own_json(n->s->arena, json_pack("[s, I]", name, (json_int_t)id));
+	if (belongs_to_namesake(n, subject, match))
+		return ERR_CONFLICT;
+	json_object_set(n->s->user_names, subject, match);
+	return 0;
 }
 
 /* The first pass: users who sign in through the issuer, and renamed ones. */
@@ -224,12 +269,15 @@ static int await_all_roles(struct names *n,
 
 int await_sync_resolve_names(struct sync *s)
 {
-	struct names n = {s, json_object(), json_object()};
-	int rc = s->forge == NULL ? 0 : await_all_roles(&n, await_match_ids);
+	struct names n = {s, json_object(), json_object(), json_object()};
+	int rc = await_all_roles(&n, await_note_derived);
 
+	if (rc == 0 && s->forge != NULL)
+		rc = await_all_roles(&n, await_match_ids);
 	if (rc == 0)
 		rc = await_all_roles(&n, await_roles);
 	json_decref(n.login);
 	json_decref(n.reserved);
+	json_decref(n.derived);
 	return rc;
 }

@@ -291,7 +291,8 @@ BEGIN
 	RETURN made;
 END $$;
 
--- identity_add() without an issuer. status: 0 done, 1 no such active user, 3 the name is already linked
+-- identity_add() without an issuer. Forge sync then accepts the forge user who has this name now.
+-- status: 0 done, 1 no such active user, 3 the name is already linked
 CREATE OR REPLACE FUNCTION outside_name_add(who actor, owner bigint, outside text, OUT status smallint,
 	OUT id bigint)
 LANGUAGE plpgsql AS $$
@@ -300,6 +301,13 @@ BEGIN
 	IF NOT FOUND THEN
 		status := 1;
 		RETURN;
+	END IF;
+	UPDATE organization_forge f SET user_names = f.user_names - ARRAY(SELECT n.key FROM jsonb_each(f.user_names) n
+		WHERE n.value = jsonb_build_array(outside, owner))
+	WHERE jsonb_build_array(outside, owner) IN (SELECT n.value FROM jsonb_each(f.user_names) n);
+	IF FOUND THEN
+		DELETE FROM account_identity i
+		WHERE i.issuer_id IS NULL AND i.subject = outside AND i.account_id = owner;
 	END IF;
 	id := outside_name_note(who, owner, outside);
 	status := CASE WHEN id IS NULL THEN 3 ELSE 0 END;
@@ -331,11 +339,22 @@ RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	made bigint := account_create(who, :ACCOUNT_USER::smallint, its_login, its_email, NULL);
 BEGIN
-	IF made IS NOT NULL AND outside <> its_login THEN
+	IF made IS NOT NULL THEN
 		PERFORM outside_name_note(who, made, outside);
 	END IF;
 	RETURN made;
 END $$;
+
+-- Whether an account's login was derived from another external name than p_name. Different names, such as john.doe and
+-- john-doe, give the same login. A sign-in that creates an account records only a name that differs from the login.
+CREATE OR REPLACE FUNCTION outside_name_differs(p_account bigint, p_name text) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM account a WHERE a.id = p_account AND coalesce(
+		(SELECT bool_and(i.subject <> lower(p_name COLLATE "C")) FROM account_identity i
+			WHERE i.account_id = a.id AND i.issuer_id IS NULL
+			AND translate(split_part(i.subject, '@', 1), '._ ', '---') = a.login),
+		a.login <> lower(p_name COLLATE "C") AND EXISTS (SELECT FROM account_identity i
+			WHERE i.account_id = a.id AND i.issuer_id IS NOT NULL AND i.created_at = a.created_at)))
+$$;
 
 -- Finds the existing account that matches an issuer's claims, according to its `links` setting. `other` is NULL if none
 -- matches. Otherwise status is 0, 4 (suspended, or refused by a provider), 5 (a site admin, whom only a site admin can
@@ -418,6 +437,10 @@ BEGIN
 		IF m.status = 0 AND identity_may_be_namesake(m.other, which, its_subject) THEN
 			-- The user can confirm only an email match. Any other needs a site admin.
 			m.status := CASE WHEN m.how = 'email' THEN 7 ELSE :IDENTITY_LOGIN_TAKEN END;
+		END IF;
+		IF m.status = 0 AND m.how = 'subject' AND outside_name_differs(m.other,
+				CASE identity_provider(which) WHEN 'ldap' THEN outside ELSE its_subject END) THEN
+			m.status := :IDENTITY_LOGIN_TAKEN;
 		END IF;
 		IF m.status = 7 THEN
 			status := :IDENTITY_UNKNOWN;
