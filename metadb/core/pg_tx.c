@@ -65,12 +65,6 @@ static void start_statements(struct pg_tx *tx, bool guarded)
 		change_guard_statement(guard, !tx->open, tx->arena, &tx->stmt[tx->count++]);
 }
 
-void pg_tx_guard(struct pg_tx *tx)
-{
-	assert(tx->open && tx->ran);
-	start_statements(tx, true);
-}
-
 struct pg_stmt *pg_tx_add(struct pg_tx *tx, const char *sql)
 {
 	struct pg_stmt *s;
@@ -219,8 +213,10 @@ int await_pg_tx(struct pg_tx *tx)
 	tx->ran = true;
 	/* An open transaction must continue on its connection. */
 	rc = tx->open && tx->job != NULL ? await_attempt(tx, NULL, &outage) : await_start(tx);
-	if (rc == ERR_STALE_RIGHTS && tx->guarded)
-		task_caller()->guard->failed = true;
+	if (tx->guarded) {
+		task_caller()->guard->committed |= rc == 0 && !tx->open;
+		task_caller()->guard->failed |= rc == ERR_STALE_RIGHTS;
+	}
 	if (tx->outcome_was_unknown && rc != ERR_UNKNOWN_OUTCOME && rc != -ECANCELED &&
 	    await_replication(tx) < 0)
 		rc = ERR_UNKNOWN_OUTCOME;
@@ -279,6 +275,13 @@ int await_pg_begin(struct pg_tx *tx)
 	tx->open = true;
 	pg_tx_add(tx, "BEGIN");
 	return await_pg_tx(tx);
+}
+
+int await_pg_guard(struct pg_tx *tx)
+{
+	assert(tx->open);
+	start_statements(tx, true);
+	return tx->guarded ? await_pg_tx(tx) : tx->error;
 }
 
 int await_pg_commit(struct pg_tx *tx)

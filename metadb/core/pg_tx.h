@@ -48,9 +48,9 @@ void *await_pg_list(struct pg_tx *tx, size_t size,
 		    void (*take)(void *element, struct pg_rows *r, int row), int *rc);
 
 int await_pg_begin(struct pg_tx *tx) MUST_CHECK;
-/* An open transaction gets the task's guard (change_guard.h) only on request, so that a long
- * preparation need not hold its locks. It precedes the statements that are added next. */
-void pg_tx_guard(struct pg_tx *tx);
+/* Runs the task's guard (change_guard.h), if it has one. An open transaction does not begin
+ * with it, so that its long steps need not hold the accounts. */
+int await_pg_guard(struct pg_tx *tx) MUST_CHECK;
 int await_pg_commit(struct pg_tx *tx) MUST_CHECK;
 
 /* Begins a sandbox (metadb/pg/pool.h) on the primary. */

@@ -258,10 +258,10 @@ int await_db_status_after(struct metadb *db, const struct db_query *step,
 
 	for (bool more = rc == 0; more; more = rc == 0 && pg_bool(pg_tx_rows(tx, 0), 0, 0))
 		rc = add(tx, step) == NULL ? -EINVAL : await_pg_tx(tx);
-	if (rc == 0) {
-		pg_tx_guard(tx);
+	if (rc == 0)
+		rc = await_pg_guard(tx);
+	if (rc == 0)
 		rc = add(tx, q) == NULL ? -EINVAL : await_pg_tx(tx);
-	}
 	if (rc == 0) {
 		status = read_status(tx, results, count);
 		rc = await_pg_commit(tx);

@@ -35,7 +35,6 @@ static int await_replace_in_steps(struct pg_tx *tx, struct arena *a, const struc
 
 	if (rc < 0)
 		return rc;
-	pg_tx_guard(tx);
 	pg_tx_add(tx, "SELECT set_config('packhouse.policy_steps', 'offered', true)");
 	s = pg_tx_add(tx, REPLACE_SQL);
 	pg_bind_actor(s, who);
@@ -55,7 +54,7 @@ static int await_replace_in_steps(struct pg_tx *tx, struct arena *a, const struc
 			return rc;
 		after = arena_strdup(a, pg_text(pg_tx_rows(tx, 0), 0, 0));
 	} while (*after != '\0');
-	return await_pg_commit(tx);
+	return (rc = await_pg_guard(tx)) < 0 ? rc : await_pg_commit(tx);
 }
 
 int await_policy_replace(struct metadb *db, struct arena *a, const struct actor *who,

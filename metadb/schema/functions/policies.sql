@@ -99,9 +99,11 @@ BEGIN
 		p_account_id := p.namespace_id;
 		detail := detail || jsonb_build_object('name', p.name);
 	ELSE
-		-- The lock makes concurrent writers take turns, also when there is no policy yet.
+		-- Concurrent writers take turns, also when there is no policy yet. A lock on the account's row would
+		-- delay revocations until all packages are marked.
+		PERFORM pg_advisory_xact_lock(:LOCK_CLASS_POLICY, hashint8(p_account_id));
 		SELECT CASE a.kind WHEN :ACCOUNT_USER THEN 'user.policy_set' ELSE 'org.policy_set' END INTO action
-		FROM account a WHERE a.id = p_account_id AND a.deleted_at IS NULL FOR NO KEY UPDATE;
+		FROM account a WHERE a.id = p_account_id AND a.deleted_at IS NULL;
 		IF NOT FOUND THEN
 			RAISE EXCEPTION 'account % no longer exists', p_account_id USING ERRCODE = 'PH404';
 		END IF;

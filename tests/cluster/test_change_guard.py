@@ -1,0 +1,111 @@
+"""Administrative changes lock accounts, but delay neither revocations, pulls nor ordinary pushes.
+
+test_request_pairs.py checks the outcomes of concurrent changes.
+"""
+
+import contextlib
+import json
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import requests
+
+from harness.people import Person, enroll
+from harness.registry import ok
+from harness.run import wait_for
+
+SHARES_CLUSTER = True
+
+
+class Organization:
+    """It has a package, and two owners. `first` will remove `second`."""
+
+    def __init__(self, cluster):
+        self.cluster, self.login = cluster, f"guard-{uuid.uuid4().hex[:8]}"
+        self.first, self.second = Person(cluster), Person(cluster)
+        cluster.new_organization(self.login, self.first.login)
+        enroll(cluster, self.login, self.second.login, "admin")
+        self.image, self.path = f"{self.login}/app", f"orgs/{self.login}/packages/container/app"
+        self.first.registry().push_image(self.image, "1", [b"layer"])
+        [(self.id, self.package)] = cluster.query(
+            "SELECT a.id, p.id FROM account a JOIN package p ON p.namespace_id = a.id WHERE a.login = %s", self.login)
+
+    def remove_second(self):
+        self.first.do("DELETE", f"orgs/{self.login}/members/{self.second.login}")
+
+    @contextlib.contextmanager
+    def blocked(self, statement, request):
+        """Starts a request that waits for the statement's locks until the block ends. Yields its future."""
+        with ThreadPoolExecutor(1) as pool, self.holding(statement) as holder:
+            future = pool.submit(request)
+            wait_for("the request to wait", lambda: future.done() or self.cluster.query(
+                "SELECT 1 FROM pg_locks WHERE NOT granted AND %s = ANY (pg_blocking_pids(pid))", holder))
+            assert not future.done(), future.result().text
+            yield future
+
+    @contextlib.contextmanager
+    def holding(self, statement):
+        with contextlib.closing(self.cluster.database()) as connection, connection.cursor() as cursor:
+            cursor.execute(f"BEGIN; {statement}")
+            yield connection.get_backend_pid()
+            cursor.execute("COMMIT")
+
+
+@pytest.fixture
+def org(cluster):
+    return Organization(cluster)
+
+
+def test_pulls_and_ordinary_pushes_lock_no_account(org):
+    registry = org.second.registry()
+    with org.holding(f"SELECT FROM account WHERE login IN ('{org.login}', '{org.second.login}') FOR UPDATE"):
+        registry.push_image(org.image, "2", [b"another layer"])
+        assert registry.pull_image(org.image, "2")[1] == [b"another layer"]
+        [version] = [v["id"] for v in org.second.get(f"{org.path}/versions")
+                     if v["metadata"]["container"]["tags"] == ["2"]]
+        org.second.do("DELETE", f"{org.path}/versions/{version}")
+
+
+@pytest.mark.parametrize(("removed", "status", "visibility"), [(True, 404, "private"), (False, 200, "internal")])
+def test_waiting_change_does_not_delay_a_revocation(org, removed, status, visibility):
+    def change():
+        return org.second.ask("PUT", f"{org.path}/visibility", {"visibility": "internal"})
+
+    with org.blocked(f"SELECT FROM package WHERE id = {org.package} FOR UPDATE", change) as response:
+        if removed:
+            org.remove_second()
+        else:
+            enroll(org.cluster, org.login, Person(org.cluster).login)
+    ok(response.result(), status)
+    assert org.first.get(org.path)["visibility"] == visibility
+
+
+def test_restarted_request_keeps_its_body(org):
+    """The owner becomes a member, who may still change the team as its maintainer."""
+    org.first.do("POST", f"orgs/{org.login}/teams", {"name": "web", "maintainers": [org.second.login]})
+    body = json.dumps({"description": "second attempt"}).encode()
+
+    def change():
+        return requests.patch(f"{org.cluster.url()}/api/v3/orgs/{org.login}/teams/web", data=iter([body]),
+                              headers={"Authorization": f"token {org.second.token}"}, timeout=120)
+
+    demotion = (f"SELECT FROM account WHERE id = {org.id} FOR UPDATE; UPDATE membership SET role = 1 WHERE "
+                f"organization_id = {org.id} AND account_id = (namespace_find('{org.second.login}')).id")
+    with org.blocked(demotion, change) as response:
+        pass
+    assert ok(response.result(), 200).json()["description"] == "second attempt"
+
+
+def test_policy_of_a_large_organization_does_not_delay_a_revocation(org):
+    org.cluster.query("INSERT INTO package (namespace_id, name, publisher_id) "
+                      "SELECT %s, 'p' || n, %s FROM generate_series(1, 501) n", org.id, org.id)
+    policy = f"orgs/{org.login}/policy"
+
+    def change():
+        return org.second.ask("PUT", policy, {"mode": "audit"})
+
+    with org.blocked(f"SELECT FROM package WHERE id = {org.package} FOR UPDATE", change) as response:
+        org.remove_second()
+    ok(response.result(), 404)
+    assert org.cluster.query("SELECT FROM policy WHERE account_id = %s", org.id) == []
