@@ -153,14 +153,16 @@ int await_auth_cached_run(struct request *rq,
 			  int (*await_change)(struct request *rq, void *arg), void *arg,
 			  int *rc)
 {
-	int status;
+	int status = 0;
 
 	*rc = await_change(rq, arg);
-	if (*rc != ERR_STALE_RIGHTS)
-		return 0;
-	status = await_auth_refresh(rq);
-	if (status == 0)
-		*rc = await_change(rq, arg);
+	/* The second attempt, too, may have to wait for a concurrent change. */
+	for (int retries = 0; retries < 2 && status == 0 && *rc == ERR_STALE_RIGHTS;
+	     retries++) {
+		status = await_auth_refresh(rq);
+		if (status == 0)
+			*rc = await_change(rq, arg);
+	}
 	return status;
 }
 

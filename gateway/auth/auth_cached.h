@@ -42,9 +42,9 @@ int await_auth_cached_for_token(struct request *rq, const struct credential *c,
 				struct authorization *out) MUST_CHECK;
 
 /*
- * Runs a change, and retries it once if the authorization was stale. `await_change` returns 0
- * or an error code. After ERR_STALE_RIGHTS, this function calls await_auth_refresh() and then
- * `await_change` again.
+ * Runs a change, and retries it up to twice if the authorization was stale. `await_change`
+ * returns 0 or an error code. After ERR_STALE_RIGHTS, this function calls await_auth_refresh()
+ * and then `await_change` again.
  *
  * Returns 0, with the last result of `await_change` in *rc; or the HTTP status of the error
  * response if the new authorization has failed.

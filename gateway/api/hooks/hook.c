@@ -12,6 +12,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/hooks/hooks.h"
+#include "proto/async/task.h"
 #include "proto/json/json_arena.h"
 
 #define URL_MAX	   2048
@@ -380,6 +381,7 @@ int api_hooks_post(struct request *rq)
 	status = await_update_hook(rq, &s);
 	if (status != 0)
 		return status;
+	task_caller()->guard = NULL; /* the ping belongs to the change that was just made */
 	rc = has_ping(&s) ? await_send_ping(rq, &s) : 0;
 	if (rc < 0)
 		return reply_failure(rq, rc, "sending a ping to a webhook");

@@ -255,7 +255,7 @@ BEGIN
 		END IF;
 	END IF;
 	PERFORM 1 FROM account WHERE id = owner AND kind = :ACCOUNT_USER AND deleted_at IS NULL
-	AND suspended_at IS NULL FOR KEY SHARE;
+	AND suspended_at IS NULL FOR NO KEY UPDATE;	-- as change_guard() does
 	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;
