@@ -233,11 +233,6 @@ static void await_serve(struct request *rq)
 		rq->content = v2_content_lookup(rq);
 		rc = await_request_authorize(rq, &rq->match.route->access);
 	}
-	if (rc == 0 && rq->partly_done)
-		rc = reply_api_error(
-			rq, 409,
-			"A concurrent change of your role or of a name has interrupted "
-			"this request. Check what it has changed, and repeat it");
 	if (rc == 0) {
 		set_task_caller(rq);
 		auth_guard_changes(rq);
@@ -322,10 +317,8 @@ static void await_serve_confirmed(struct request *rq)
 	await_serve(rq);
 	if (may_be_outdated(rq) && await_metadb_primary(rq->worker->metadb))
 		await_serve_again(rq, fresh);
-	for (int i = 0; i < RESTARTS_MAX && was_overtaken(rq); i++) {
-		fresh.partly_done = task_caller()->guard->committed;
+	for (int i = 0; i < RESTARTS_MAX && was_overtaken(rq); i++)
 		await_serve_again(rq, fresh);
-	}
 }
 
 static void await_finish(struct request *rq)

@@ -122,8 +122,7 @@ struct request {
 	struct content_lookup *content;
 	/* The dispatcher sets this to await_auth_refresh(), which is above this layer. */
 	int (*await_authorize)(struct request *rq);
-	bool partly_done; /* it starts over after a commit, so its handler must not run again */
-	bool slow_body;	  /* await_body_all() had to wait long for it */
+	bool slow_body;		/* await_body_all() had to wait long for it */
 	bool bypass_auth_cache; /* the next lookup asks PostgreSQL */
 	struct json_t *said;	/* under /api/v3, once read: by await_api_json() */
 	struct slice body;	/* from await_body_all(); kept if the request starts over */

@@ -27,8 +27,7 @@ struct change_guard {
 	/* The accounts to lock, apart from the caller's. */
 	const char *login[GUARD_ACCOUNTS_MAX];
 	size_t login_count;
-	bool committed; /* one of the task's transactions */
-	bool failed;	/* a check has failed, so the request must be authorized again */
+	bool failed; /* a check has failed, so the request must be authorized again */
 };
 
 /* Adds an account to those that the running task's changes lock, if it has a guard. */

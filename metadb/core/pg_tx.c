@@ -213,10 +213,8 @@ int await_pg_tx(struct pg_tx *tx)
 	tx->ran = true;
 	/* An open transaction must continue on its connection. */
 	rc = tx->open && tx->job != NULL ? await_attempt(tx, NULL, &outage) : await_start(tx);
-	if (tx->guarded) {
-		task_caller()->guard->committed |= rc == 0 && !tx->open;
-		task_caller()->guard->failed |= rc == ERR_STALE_RIGHTS;
-	}
+	if (rc == ERR_STALE_RIGHTS && tx->guarded)
+		task_caller()->guard->failed = true;
 	if (tx->outcome_was_unknown && rc != ERR_UNKNOWN_OUTCOME && rc != -ECANCELED &&
 	    await_replication(tx) < 0)
 		rc = ERR_UNKNOWN_OUTCOME;
