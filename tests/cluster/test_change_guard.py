@@ -11,11 +11,12 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 
-from harness.people import Person, enroll
+from harness.people import OWNER_SCOPES, Person, enroll
 from harness.registry import ok
 from harness.run import wait_for
 
 SHARES_CLUSTER = True
+NONE, MEMBER = 0, 1
 
 
 class Organization:
@@ -23,7 +24,7 @@ class Organization:
 
     def __init__(self, cluster):
         self.cluster, self.login = cluster, f"guard-{uuid.uuid4().hex[:8]}"
-        self.first, self.second = Person(cluster), Person(cluster)
+        self.first, self.second = (Person(cluster, (*OWNER_SCOPES, "repo")) for _ in range(2))
         cluster.new_organization(self.login, self.first.login)
         enroll(cluster, self.login, self.second.login, "admin")
         self.image, self.path = f"{self.login}/app", f"orgs/{self.login}/packages/container/app"
@@ -33,6 +34,10 @@ class Organization:
 
     def remove_second(self):
         self.first.do("DELETE", f"orgs/{self.login}/members/{self.second.login}")
+
+    def sync_of_second(self, role):
+        """The statement with which a forge sync sets the membership."""
+        return f"SELECT membership_set(NULL, {self.id}, (namespace_find('{self.second.login}')).id, {role}::smallint)"
 
     @contextlib.contextmanager
     def blocked(self, statement, request):
@@ -90,9 +95,7 @@ def test_restarted_request_keeps_its_body(org):
         return requests.patch(f"{org.cluster.url()}/api/v3/orgs/{org.login}/teams/web", data=iter([body]),
                               headers={"Authorization": f"token {org.second.token}"}, timeout=120)
 
-    demotion = (f"SELECT FROM account WHERE id = {org.id} FOR UPDATE; UPDATE membership SET role = 1 WHERE "
-                f"organization_id = {org.id} AND account_id = (namespace_find('{org.second.login}')).id")
-    with org.blocked(demotion, change) as response:
+    with org.blocked(org.sync_of_second(MEMBER), change) as response:
         pass
     assert ok(response.result(), 200).json()["description"] == "second attempt"
 
@@ -109,3 +112,24 @@ def test_policy_of_a_large_organization_does_not_delay_a_revocation(org):
         org.remove_second()
     ok(response.result(), 404)
     assert org.cluster.query("SELECT FROM policy WHERE account_id = %s", org.id) == []
+
+
+def test_collaborator_cannot_undo_a_removal_by_a_sync(org):
+    collaborator = Person(org.cluster, ["repo"])
+    repository = org.first.do("POST", f"orgs/{org.login}/repos", {"name": "app"})["id"]
+    path = f"repos/{org.login}/app/collaborators/{collaborator.login}"
+    org.first.do("PUT", path, {"permission": "admin"})
+    with org.blocked(f"SELECT repository_grant_set(NULL, {repository}, '{collaborator.login}', {NONE}::smallint)",
+                     lambda: collaborator.ask("PUT", path, {"permission": "admin"})) as response:
+        pass
+    ok(response.result(), 404)
+
+
+def test_transfer_of_a_large_package_checks_its_actor_again(org):
+    """Under a quota, it measures the package in steps, in an open transaction."""
+    org.first.registry().push_image(org.image, "large", [b"%d" % n for n in range(200)])
+    ok(org.cluster.admin("PUT", f"users/{org.second.login}/quota", {"size": 10**9}), 200)
+    with org.blocked(org.sync_of_second(NONE), lambda: org.second.ask(
+            "POST", f"{org.path}/transfer", {"new_owner": org.second.login})) as response:
+        pass
+    ok(response.result(), 404)
