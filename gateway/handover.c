@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "proto/base/account.h"
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
@@ -32,14 +33,14 @@ static int make_address(const char *path, struct sockaddr_un *un)
 	return 0;
 }
 
-static bool same_user(int fd)
+static bool is_trusted(int fd)
 {
 	struct ucred peer;
 	socklen_t len = sizeof(peer);
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
 		return false;
-	if (peer.uid == geteuid())
+	if (account_is_peer(peer.uid))
 		return true;
 	log_warn("handover rejected: the other process runs as a different user",
 		 "uid=%u pid=%d", (unsigned)peer.uid, (int)peer.pid);
@@ -60,7 +61,7 @@ static int connect_to(const char *path, int *out)
 	if (fd < 0)
 		return -errno;
 	if (connect(fd, (struct sockaddr *)&un, sizeof(un)) == 0) {
-		if (same_user(fd)) {
+		if (is_trusted(fd)) {
 			*out = fd;
 			return 0;
 		}
@@ -165,7 +166,7 @@ int handover_accept(int listener)
 {
 	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-	if (fd >= 0 && !same_user(fd)) {
+	if (fd >= 0 && !is_trusted(fd)) {
 		close(fd);
 		return -1;
 	}

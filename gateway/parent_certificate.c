@@ -28,7 +28,8 @@ static void warn_if_invalid(const struct parent *p)
 }
 
 /*
- * Returns values that change when the file is replaced or modified, or zeros if it is missing.
+ * Returns values that change when the file is replaced, modified or made readable, or zeros if
+ * it is missing.
  */
 static struct file_state stat_file(const char *path)
 {
@@ -36,8 +37,8 @@ static struct file_state stat_file(const char *path)
 
 	if (stat(path, &s) < 0)
 		return (struct file_state){0};
-	return (struct file_state){s.st_dev, s.st_ino, s.st_size, s.st_mtim.tv_sec,
-				   s.st_mtim.tv_nsec};
+	return (struct file_state){s.st_dev, s.st_ino, s.st_size, s.st_ctim.tv_sec,
+				   s.st_ctim.tv_nsec};
 }
 
 static void stat_files(const struct parent *p, struct file_state state[static 2])

@@ -127,7 +127,7 @@ SETTING_TIME(storage_scrub_age, "storage.scrub_age", (), BY_STORAGE, ADVANCED, 1
 SETTING_SIZE(storage_scrub_rate, "storage.scrub_rate", (), BY_STORAGE, ADVANCED, 20 * MIB, 64 * KIB, 64 * GIB, "5M", "Maximum bytes per second that the scrub reads.")
 SETTING_TIME(storage_disk_timeout, "storage.disk_timeout", (), BY_STORAGE, ADVANCED, 30000, 3000, 3600000, "2m", "A disk that finishes no write for this long is reported as [failing](disks.md#failing-disks). The daemon also tests its disk three times in this period.")
 SETTING_INT(storage_threads, "storage.threads", (), BY_STORAGE, ADVANCED, 4, 1, 256, "8", "Number of threads that read and verify chunks.")
-SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, ADVANCED, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account. This saves the CPU time of sending the data through a socket.")
+SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, ADVANCED, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account, or as `packhouse` and `packhouse-gateway`. This saves the CPU time of sending the data through a socket.")
 
 SETTING_SECTION("bucket")
 SETTING_FORM(bucket_url, "bucket.url", (), BY_GATEWAY | BY_KEEPER, COMMON, "", form_bucket_url, "s3://layers/prod", "S3-compatible [bucket](bucket.md) for layers, as `s3://NAME` or `s3://NAME/PREFIX`. The bucket must exist. Empty: layers are stored only on the disks.")

@@ -10,6 +10,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "proto/base/account.h"
+
 /*
  * Increment the number when the message format changes, so that incompatible versions do not
  * connect.
@@ -33,7 +35,7 @@ static bool is_trusted(int fd)
 	socklen_t len = sizeof(peer);
 
 	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 &&
-	       (peer.uid == geteuid() || peer.uid == 0);
+	       (peer.uid == 0 || account_is_peer(peer.uid));
 }
 
 static int open_socket(void)

@@ -6,7 +6,7 @@
  * Messages are plain structs sent as Unix socket datagrams, since both sides run on one
  * machine. The socket has an abstract name with the daemon's UUID, so it is visible within one
  * network namespace and needs no directory. Any process can connect to such a name, so each
- * side verifies that the other runs as the same user or as root.
+ * side verifies that the other runs as root or as the registry's user (proto/base/account.h).
  */
 #pragma once
 
