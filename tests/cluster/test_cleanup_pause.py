@@ -25,8 +25,9 @@ def start_with_standby(start_cluster, start_store):
     cluster = start_cluster(storage=1, gateways=2, workers=1, settings=start_store().settings("primary"))
     cluster.standby = first_server(cluster).standby(free_ports(1))
     url = cluster.env["PACKHOUSE_DATABASE_URL"].replace(f":{cluster.ports()['postgres']}/", f":{cluster.standby.port}/")
-    with (cluster.dir / "packhouse.conf").open("a", encoding="utf-8") as config:
-        config.write(f"database.standby_url = {url}\n")
+    for path in cluster.config_files():
+        with path.open("a", encoding="utf-8") as config:
+            config.write(f"database.standby_url = {url}\n")
     cluster.restart("gateway-1")
     cluster.restart("gateway-2", flags=["--site.name=frankfurt", f"--site.primary_url={cluster.url()}"],
                     reconnect=False)

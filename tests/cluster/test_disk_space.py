@@ -182,7 +182,7 @@ def test_reclaim_works_while_deletion_is_paused(cluster, user):
 
 
 def test_logs_are_limited(cluster):
-    logs = [cluster.dir / f"log/{name}.log" for name in ("gateway-1", "storage-1", "metadb", "postgres")]
+    logs = [(cluster.dir / f"log/{name}.log").resolve() for name in ("gateway-1", "storage-1", "metadb", "postgres")]
     for log in logs:
         with open(log, "ab", buffering=0) as file:
             fcntl.flock(file, fcntl.LOCK_EX)  # a rotation during the write would lose its end

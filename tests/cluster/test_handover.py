@@ -116,7 +116,7 @@ def test_another_address_is_served_without_a_refusal(cluster):
 
 
 def test_sockets_go_to_the_same_user_only(cluster):
-    path = cluster.dir / "run/gateway-1.handover"
+    path = cluster.gateway_path("run") / "gateway-1.handover"
     assert path.is_socket() and path.stat().st_mode & 0o777 == 0o600
     if path.stat().st_uid == os.geteuid():
         pytest.skip("the cluster runs as this user")

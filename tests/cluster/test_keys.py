@@ -220,7 +220,7 @@ def test_revoked_key_is_rejected_on_open_connections(cluster, user):
     cluster.metadb("key", "revoke", keys["gateway"])
     wait_for("a daemon still listens to it", lambda: reached(cluster) == 0)
     cluster.kill("gateway-1")
-    (cluster.dir / "data/keys/gateway-1").unlink()
+    (cluster.gateway_path("keys") / "gateway-1").unlink()
     cluster.up()
     user.registry().push_blob(f"{user.login}/again", random_bytes(1000))
     with pytest.raises(Failed, match="no gateway or storage daemon has this key"):
@@ -247,7 +247,7 @@ def test_all_keys_are_rotated_without_downtime(cluster, user):
     def keys():
         return {tuple(line.split()[:2]) for line in cluster.metadb("key", "list").splitlines()}
 
-    before, file = keys(), cluster.dir / "data/keys/gateway-1"
+    before, file = keys(), cluster.gateway_path("keys") / "gateway-1"
     pair = file.read_bytes()
     with Load(user, clients=2, largest=300_000, kind=Resting) as load:
         load.await_more(pushed=3, pulled=3)

@@ -11,7 +11,7 @@ from harness.whole import wait_for
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    made = start_cluster(storage=1, workers=1, keys=True,
+    made = start_cluster(storage=1, workers=1, keys=True, shared_account=True,  # for peer authentication
                          settings={"storage.local_reads": "off", "database.outage_wait": "30s"})
     yield made
     made.stop()
@@ -34,7 +34,7 @@ def test_new_gateway_reads_layers_with_the_fallback_key(cluster, standby):
 
     for process in "gateway-1", "metadb", "storage-1":
         cluster.kill(process)
-    (cluster.dir / "data/keys/gateway-1").unlink()
+    (cluster.gateway_path("keys") / "gateway-1").unlink()
     link = cluster.dir / "primary"  # the primary is unreachable until this link exists
     cluster.first = ["--set", f"database.url=postgresql://packhouse@/packhouse?host={link}"
                               f"&port={cluster.ports()['postgres']}", "--set", f"database.standby_url={standby_url}"]

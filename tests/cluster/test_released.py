@@ -72,7 +72,8 @@ def assert_accepts_pushes_and_is_clean(cluster):
 
 def test_a_gateway_waits_for_the_migration(cluster, released):
     """It would answer each request with 503, and a load balancer would send it some."""
-    process = cluster.launch("gateway-1", [*released[0], *released[1]])
+    process = cluster.launch("gateway-1", [  # no migration has granted the serving role anything yet
+        *released[0], *released[1], f"--database.url={cluster.env['PACKHOUSE_DATABASE_URL']}"])
     try:
         def why():
             try:

@@ -58,7 +58,7 @@ def free_ports(count):
 
 class Cluster:
     def __init__(self, build_dir, storage=3, replicas=0, gateways=1, workers=2, settings=None, tls=False,
-                 bind=None, keys=False, on_disk=False, hosts=None, port=None):
+                 bind=None, keys=False, on_disk=False, hosts=None, port=None, shared_account=False):
         """`{dir}` in a setting is the cluster's folder. on_disk: for tests of durability, and for large amounts of
         data; other clusters are on a tmpfs if tests/runner/isolate has mounted one."""
         self.tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
@@ -70,7 +70,8 @@ class Cluster:
         self.port = port or free_ports(gateways)
         self.first = ["--port", self.port, "--storage", storage, "--replicas", replicas, "--gateways", gateways,
                       "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
-                      *(["--keys"] if keys or DEPLOYED else []), *(["--hosts", hosts] if hosts else [])]
+                      *(["--keys"] if keys or DEPLOYED else []), *(["--hosts", hosts] if hosts else []),
+                      *(["--no-gateway-account"] if shared_account else [])]
         for key, value in {**SETTINGS, **(DEPLOYED or {}), **(settings or {})}.items():
             if value is not None:
                 self.first += ["--set", f"{key}={value}".replace("{dir}", str(self.dir))]
@@ -214,6 +215,10 @@ class Cluster:
 
     def launch(self, name, command):
         """Starts it as deploy/up does."""
+        pidfile, link = self.dir / f"gateway/run/{name}.pid", self.dir / f"run/{name}.pid"
+        if f"--pidfile={pidfile}" in command and not link.is_symlink():  # the test has deleted the pid file
+            pidfile.unlink(missing_ok=True)
+            link.symlink_to(f"../gateway/run/{name}.pid")
         with open(self.dir / "log" / f"{name}.log", "ab") as log:
             return subprocess.Popen(command, cwd=self.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                     start_new_session=True, umask=0o077)
@@ -240,6 +245,15 @@ class Cluster:
                 family[pid] = name
                 family.update((child, f"{name}/{child}") for child in children_of(pid))
         return family
+
+    def gateway_path(self, name):
+        """packhouse.conf, run, log or keys, of which gateways have their own if root has started the cluster."""
+        if (self.dir / "gateway/run").exists():
+            return self.dir / "gateway" / name
+        return self.dir / name.replace("keys", "data/keys")
+
+    def config_files(self):
+        return {self.dir / "packhouse.conf", self.gateway_path("packhouse.conf")}
 
     def log(self, name):
         return strip_asan_notice((self.dir / "log" / f"{name}.log").read_text(encoding="utf-8", errors="replace"))

@@ -105,9 +105,9 @@ def know_servers(cluster, count):
     ports = [own, *range(first, first + count - 1)]
     hosts = ",".join(f"127.0.0.1:{port}" for port in ports)
     address = cluster.env["PACKHOUSE_DATABASE_URL"].replace(f"127.0.0.1:{own}", hosts)
-    config = cluster.dir / "packhouse.conf"
-    config.write_text(re.sub(r"^database\.url *=.*$", f"database.url = {address}", config.read_text(encoding="utf-8"),
-                             flags=re.M), encoding="utf-8")
+    for config in cluster.config_files():
+        config.write_text(re.sub(r"(?m)^database\.url *=.*$", f"database.url = {address}", config.read_text("utf-8")),
+                          encoding="utf-8")
     for name in ("metadb", *(f"gateway-{1 + number}" for number in range(cluster.gateways))):
         cluster.restart(name)
     cluster.env["PACKHOUSE_DATABASE_URL"] = f"{address}?target_session_attrs=read-write"

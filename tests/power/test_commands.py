@@ -277,6 +277,16 @@ def promotion(host, survive, start_cluster, start_store):
     host.pull_all()
 
 
+@scenario("--gateway-account", "--no-gateway-account")
+def gateway_account(host, survive):
+    host.create("--keys", "--no-gateway-account")
+    for option, expected in ("--gateway-account", True), ("--no-gateway-account", False):
+        survive("up", option)
+        host.boot()
+        assert (host.dir / "gateway/run").exists() == expected
+        host.pull_all()
+
+
 @scenario("scanner database", "--scanner-tools", "--no-scanner")
 def scanner(host, survive):
     def built_at():

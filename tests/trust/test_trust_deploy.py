@@ -131,7 +131,8 @@ def test_the_scanner_can_read_no_secret_except_its_token(scanning):
     assert accessible("-writable") == set()
     readable = {path for path in accessible("-readable") if not path.startswith("bin") and not path.endswith(".pid")}
     assert readable - {".build", ".lock", "packhouse.ports", "targets.json", "tls/openssl.log"} == {
-        "run", "scanner", "scanner/packhouse.conf", "scanner/token", "tls", "tls/ca.crt", "tls/names", "tls/server.crt"}
+        "gateway", "run", "scanner", "scanner/packhouse.conf", "scanner/token", "tls", "tls/ca.crt", "tls/names",
+        "tls/server.crt"}
     assert "run/postgres" not in accessible("-executable")
     assert "database.url" not in (scanning.dir / "scanner/packhouse.conf").read_text("utf-8")
 

@@ -195,6 +195,7 @@ apply_invitation() {
 	fi
 	check_options 2>/dev/null # `packhouse up` prints the warnings later
 	check_settings
+	check_gateway_account
 }
 
 # has_join_programs: finds the programs that `packhouse up` will use, and fails if it has yet to build them
@@ -291,6 +292,7 @@ rejoin() {
 	read_registry
 	said=$(run_remote_sql "$before" <<<'SELECT 1') || reached=no
 	install_owned "$dir/data/keys/postgres.crt" <"$certificate"
+	share_with_gateways r "$dir/data/keys/postgres.crt"
 	accept_invitation "$(invitation_url postgres "$(invitation_field password)" "$certificate")"
 	if [ $reached = no ]; then
 		say "the registry was unreachable (${said%%$'\n'*}): restarting all processes on this host"
@@ -349,9 +351,9 @@ command_join() {
 # revoke_own_keys: revokes this host's gateway keys and its database role
 revoke_own_keys() {
 	local file key
-	for file in "$dir"/data/keys/gateway-*; do
-		"${as_owner[@]}" test -s "$file" || continue
-		key=$(run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$file") &&
+	for file in "$(gateway_path keys)"/gateway-*; do
+		for_gateway test_as_owner -s "$file" || continue
+		key=$(for_gateway run_clean "$dir/bin/packhouse-metadb" key "--cluster.key_file=$file") &&
 			metadb key revoke "$key" >/dev/null ||
 			die "could not revoke a gateway key of this host: try again"
 	done

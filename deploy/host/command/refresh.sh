@@ -146,6 +146,7 @@ refresh() {
 	fi
 	read_registry
 	refresh_certificate
+	share_gateway_inputs
 	# The service account can create pid files with any name.
 	for name in $(list_process_names gateway- storage- | grep -xE '[a-z]+-[0-9]+') metadb postgres; do
 		refresh_process "$name"

@@ -16,9 +16,12 @@ report_finding() {
 	printf 'finding\t%s\t%s\t%s\t%s\n' "$1" "$2" "${3//[$'\t\n']/ }" "$4"
 }
 
-# running_version PID: prints the version of the running program, which may be older than the file on disk
+# running_version PID: prints the version of the running program, which may be older than the file on disk.
+# The service account has no access to the program of a gateway with its own account, which could be any.
 running_version() {
-	"${as_owner[@]}" "/proc/$1/exe" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1
+	local file=/proc/$1/exe
+	[[ ! $file -ef $dir/bin/packhouse-gateway ]] || file=$dir/bin/packhouse-gateway
+	"${as_owner[@]}" "$file" --version 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1
 }
 
 # start_time PID. The timestamps of /proc/PID only tell when that directory was first accessed.
@@ -81,8 +84,8 @@ inspect_process() {
 	[ "$name" != postgres ] || help+="; requests may fail briefly while PostgreSQL restarts"
 	[ "$state" = troubled ] || [ -z "${why-}" ] ||
 		report_finding info restart_needed "$name needs a restart: $why" "$help"
-	printf 'process\t%s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" "$(start_time "$pid")" \
-		"$(running_version "$pid")"
+	printf 'process\t%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$state" "$pid" "$(start_time "$pid")" \
+		"$(running_version "$pid")" "$(user_of "$pid")"
 }
 
 inspect_keeper_key() {
@@ -106,6 +109,23 @@ inspect_admin_token() {
 	[ "$usable" = t ] || severity=info help='see "Lost administrator token" in the manual (troubleshooting.md)'
 	report_finding "$severity" admin_token_revoked \
 		"PACKHOUSE_ADMIN_TOKEN of $login is revoked, so this host's commands cannot use the API" "$help"
+}
+
+# inspect_gateway_account: only root can separate the accounts
+inspect_gateway_account() {
+	local file
+	[ $EUID = 0 ] && ((option[gateways] > 0)) || return 0
+	if ! separates_gateways; then
+		report_finding info gateway_account_shared \
+			"gateways run as $owner, the user of the database and the storage daemons" \
+			"run \`packhouse up --gateway-account\`; see \"Process isolation\" in the manual (security.md)"
+		return
+	fi
+	for file in "$dir/data/keys/secrets" $(list_gateway_inputs); do
+		[ ! -e "$file" ] || as_gateway test_as_owner -r "$file" ||
+			report_finding warning gateway_file_unreadable "the user $gateway_user cannot read $file" \
+				"run \`packhouse refresh\`, and create later versions with that group and the mode 0640"
+	done
 }
 
 inspect_processes() {
@@ -164,7 +184,7 @@ merge_results() {
 		$registry + {well: all($findings[]; .severity == "info"), $url, $dir,
 			findings: [("critical", "warning", "info") as $s | $findings[] | select(.severity == $s)],
 			processes: map(select(.[0] == "process") |
-				{name: .[1], state: .[2], pid: .[3], since: .[4], version: .[5]}),
+				{name: .[1], state: .[2], pid: .[3], since: .[4], version: .[5], user: (.[6] // "")}),
 			problems: ($lines | map(select(.severity != "info"))),
 			hints: ($lines | map(select(.severity == "info")))}'
 }
@@ -176,6 +196,8 @@ print_status() {
 	! has_source || default=$root/var
 	[ "$dir" -ef "${PACKHOUSE_DIR:-$default}" ] || printf -v command '%s --dir %q' "$command" "$dir"
 	echo "$(public_url 2>/dev/null), in $dir" # packhouse.conf may be missing
+	jq -r '[.processes[] | select(.name | test("^gateway-")).user | select(. != "")] | unique |
+		select(length > 0) | "Gateways run as the user \(join(" and "))"' <<<"$1"
 	! is_site || echo "Second site ${setting[site.name]} of ${setting[site.primary_url]-}"
 	find_client && text=$("$client" print-status <<<"$1" 2>/dev/null) ||
 		text=$(jq -r '(.problems[], .hints[] | "\(.severity): \(.what) (\(.code))\n  \(.help).\n"),
@@ -199,6 +221,7 @@ inspect_registry() {
 		inspect_processes
 		start_check inspect_programs
 		start_check inspect_keeper_key
+		start_check inspect_gateway_account
 		start_check inspect_admin_token
 		start_check read_registry_status
 	else

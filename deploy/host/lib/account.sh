@@ -22,19 +22,26 @@ settle_account() {
 	fi
 }
 
+# create_user NAME: another registry may be creating it at the same time
+create_user() {
+	! getent passwd "$1" >/dev/null || return 0
+	say "creating the user $1"
+	useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin "$1" ||
+		getent passwd "$1" >/dev/null || die "could not create the user $1"
+}
+
 make_account() {
 	[ $EUID = 0 ] || return 0
-	if ! getent passwd "$service_user" >/dev/null; then
-		say "creating the user $service_user"
-		useradd --system --user-group --no-create-home --home-dir /nonexistent \
-			--shell /usr/sbin/nologin "$service_user" ||
-			die "could not create the user $service_user"
-	fi
+	create_user "$service_user"
 	settle_account
 }
 
 # Root believes nothing that the account can write, for the processes that face the network run as that. So what root
 # reads belongs to root, and into the account's own folders only the account writes: root would follow its links.
+
+test_as_owner() {
+	"${as_owner[@]}" test "$@"
+}
 
 # test_data OPERATOR FILE: `test` for a file of the account. It forks only if the caller cannot search the directory.
 test_data() {
@@ -91,7 +98,7 @@ check_is_ours() {
 	[ ! -e "$1/packhouse.options" ] || return 0
 	for file in "$1"/* "$1"/.[!.]*; do
 		case ${file##*/} in
-		'*' | '.[!.]*' | .lock | run | log | data | cache | bin) ;; # an interrupted first start leaves these
+		'*' | '.[!.]*' | .lock | run | log | data | cache | bin | gateway) ;; # an interrupted first start leaves these
 		packhouse.env) ;; # with the password of a database in data/postgres
 		packhouse.options.* | packhouse.env.* | packhouse.ports.* | .packhouse-*) ;; # copies, temporary files
 		*) die "$1 is not empty and does not contain a Packhouse registry: choose another directory with" \
@@ -110,18 +117,20 @@ create_registry_directory() {
 # that was taken over must not be able to replace them.
 make_folders() {
 	create_registry_directory
-	local sub
+	local sub private=("$dir"/{data,cache})
+	[ ! -d "$dir/gateway/run" ] || private=() # lib/gateway_account.sh has opened them to the gateways
 	for sub in run log data cache bin; do
 		[ -d "$dir/$sub" ] || mkdir -p "$dir/$sub" || die "cannot create the directory $dir/$sub"
 	done
 	if [ $EUID = 0 ]; then
-		chown packhouse:packhouse "$dir"/{run,log,data,cache}
+		chown packhouse:packhouse "$dir"/{run,log} "${private[@]}"
+		chown packhouse "$dir/data"
 		chown -Rh root:root "$dir/bin"
 	fi
 	chmod 0755 "$dir/run" "$dir/bin"
 	# Logs contain private names and addresses. Earlier versions created them world-readable.
 	chmod 0750 "$dir/log"
 	"${as_owner[@]}" chmod -fR o= "$dir/log" || true
-	chmod 0700 "$dir/data" "$dir/cache"
+	((${#private[@]} == 0)) || chmod 0700 "${private[@]}"
 	"${as_owner[@]}" test -w "$dir/run" || die "user $owner cannot write to $dir"
 }

@@ -125,7 +125,7 @@ write_config() {
 		value[gateway.tls_certificate]=$dir/tls/server.crt
 		value[gateway.tls_key]=$dir/tls/server.key
 	fi
-	! serves_hosts || value[database.serving_role]=$host_role
+	! uses_gateway_role || value[database.serving_role]=$gateway_role
 	! runs_standby || value[database.standby_url]=$(pg_url_of_programs)
 	for key in "${!setting[@]}"; do
 		value[$key]=${setting[$key]}
@@ -145,6 +145,7 @@ write_config() {
 		done | sort
 		print_key_settings
 	} | frame_file | install_settings "$dir/packhouse.conf"
+	write_gateway_config
 }
 
 # PACKHOUSE_URL is the local address unless the certificate excludes it. In that case, the packhouse command connects to

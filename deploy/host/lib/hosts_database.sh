@@ -5,7 +5,7 @@
 #         └──▶ a row with the secrets that the host needs, which accept() returns once
 #
 # These roles are members of packhouse_hosts, which owns no objects and can only read and change rows
-# (database.serving_role). No dump contains any of this: the rows and functions are in the database "postgres", and
+# (create_gateway_role). No dump contains any of this: the rows and functions are in the database "postgres", and
 # roles are global. DIR/data/keys/hosts therefore records the roles, so that they can be recreated after a restore.
 
 host_role=packhouse_hosts

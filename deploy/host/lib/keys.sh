@@ -47,10 +47,11 @@ ensure_gateway_keys() {
 	local i file
 	! is_site || return 0
 	for ((i = 1; i <= option[gateways]; i++)); do
-		file=$dir/data/keys/gateway-$i
+		carry_gateway_key "gateway-$i"
+		file=$(gateway_path keys)/gateway-$i
 		test_data -e "$file" ||
-			run_clean "$dir/bin/packhouse-metadb" key add "$(qualify_gateway_name "gateway-$i")" \
-				"--config=$dir/packhouse.conf" \
+			for_gateway run_clean "$dir/bin/packhouse-metadb" key add \
+				"$(qualify_gateway_name "gateway-$i")" "--config=$(gateway_path packhouse.conf)" \
 				"--cluster.key_file=$file" || die "could not generate the key pair of gateway-$i"
 	done
 }

@@ -7,9 +7,9 @@
 # What is wanted: the options by name, and --set by key.
 declare -A option=(
 	[port]=5000 [bind]='' [storage]=3 [replicas]=0 [gateways]=1 [workers]=2 [tls]=no [keys]=no
-	[monitor]='' [hosts]='' [joined]=0 [keeper]=yes [scanner]=no
+	[monitor]='' [hosts]='' [joined]=0 [keeper]=yes [scanner]=no [gateway-account]=no
 )
-option_order=(port bind storage replicas gateways workers tls keys monitor hosts joined keeper scanner)
+option_order=(port bind storage replicas gateways workers tls keys monitor hosts joined keeper scanner gateway-account)
 declare -A setting=()
 declare -A saved_option=() saved_setting=() # the same, before this run's command line was applied
 
@@ -51,6 +51,8 @@ a rolling restart, without failing a push or pull.
   --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign, and enables --keys
   --scanner-tools DIR  the directory of syft, grype and cosign (default: search PATH); implies --scanner
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
+  --gateway-account     run gateways as the user packhouse-gateway (the default of a new registry that root starts)
+  --no-gateway-account  run gateways as the same user as PostgreSQL and the storage daemons
   --monitor ADDR:PORT  also serve health checks and metrics at ADDR, on ports from PORT upward; '' turns this off
   --hosts ADDR     let other hosts connect at ADDR (see \`packhouse invite\`); '' turns this off (they must leave first)
   --set KEY=VALUE  change a setting; repeatable; for a database URL, the value - reads standard input
@@ -70,7 +72,8 @@ TEXT
 up_options='[--dir DIR] [--port N] [--bind ADDR] [--storage N] [--disk DIR] [--no-disk DIR] [--replicas N]
 	[--gateways N] [--workers N] [--tls] [--no-tls] [--keys] [--no-keys] [--new-keeper-key] [--monitor ADDR]
 	[--hosts ADDR] [--set KEY=VALUE] [--unset KEY] [--build-dir DIR] [--no-build] [--no-install] [--no-wait]
-	[--scanner] [--scanner-tools DIR] [--no-scanner] [--recover] [--detach]'
+	[--scanner] [--scanner-tools DIR] [--no-scanner] [--gateway-account] [--no-gateway-account] [--recover]
+	[--detach]'
 
 # Reads the command line into dir, build_dir, given, settings_given and the switches.
 # shellcheck disable=SC2034 # deploy/up reads them
@@ -107,6 +110,8 @@ parse_up_options() {
 		--no-keys) given[keys]=no ;;
 		--scanner) given[scanner]=yes ;;
 		--no-scanner) given[scanner]=no ;;
+		--gateway-account) given[gateway-account]=yes ;;
+		--no-gateway-account) given[gateway-account]=no ;;
 		--scanner-tools)
 			value=$(absolute_path "$value") || exit
 			take_setting "scanner.tools=$value"
@@ -166,7 +171,7 @@ read_options() {
 			remember_setting "${key_of_alias[$name]-$name}" "${value#*=}"
 			;;
 		port | bind | storage | replicas | gateways | workers | tls | keys | monitor | hosts | joined | \
-			keeper | scanner)
+			keeper | scanner | gateway-account)
 			option[$name]=$value
 			;;
 		daemons) mapfile -t known < <(tr ',' '\n' <<<"$value") ;;
@@ -197,8 +202,10 @@ write_options() {
 		echo "# Saved options of this registry. $up reuses them at every start."
 		for name in "${option_order[@]}"; do
 			# which versions before know only by their absence
-			[[ $name=${option[$name]} = @(keys=no|monitor=|hosts=|joined=0|keeper=yes|scanner=no) ]] ||
-				echo "$name=${option[$name]}"
+			case $name=${option[$name]} in
+			keys=no | monitor= | hosts= | joined=0 | keeper=yes | scanner=no | gateway-account=no) ;;
+			*) echo "$name=${option[$name]}" ;;
+			esac
 		done
 		[ "${known[*]}" = "$(list_default_names "${option[storage]}" | paste -sd ' ')" ] ||
 			echo "daemons=$(paste -sd , < <(printf '%s\n' "${known[@]}"))"
@@ -239,6 +246,7 @@ settle_options() {
 	done
 	apply_hosts_option
 	enable_keys_if_exposed "$reachable"
+	choose_gateway_account
 }
 
 option_changed() {

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# The cluster's private PostgreSQL: made once in DIR/data/postgres, reachable over a socket in DIR/run/postgres (0700)
-# for the account that runs the cluster, its programs included, and over loopback TCP with the random password in
+# The cluster's private PostgreSQL: made once in DIR/data/postgres, reachable over a socket in DIR/run/postgres
+# for the accounts that run the cluster, its programs included, and over loopback TCP with the random password in
 # DIR/packhouse.env for people and scripts.
 
 pg_bin=
@@ -165,7 +165,7 @@ pg_configure() {
 		listen_addresses = '$(pg_listen)'
 		port = ${ports[postgres]}
 		unix_socket_directories = '$(pg_socket_folder)'
-		unix_socket_permissions = 0700
+		unix_socket_permissions = $(separates_gateways && echo 0777 || echo 0700)
 		external_pid_file = '$dir/run/postgres.pid'
 		max_connections = $(pg_connections_most)
 		cluster_name = 'packhouse'
@@ -211,6 +211,7 @@ pg_configure_clients() {
 		operators $owner postgres
 		operators root packhouse
 		operators root postgres
+		operators $gateway_user $gateway_role
 	TEXT
 }
 

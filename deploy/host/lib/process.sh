@@ -10,13 +10,14 @@ declare -A child=() # pid of what this run of deploy/up started
 touched=no           # did this run start or stop anything?
 as_owner=()          # command prefix that makes a command run as the cluster's account: lib/account.sh
 
-# mark_of NAME: sets `mark`, what tells this process of this cluster from all others: one whole argument of its command
-# line
-mark=
+# mark_of NAME: sets `marks`, what tells this process of this cluster from all others: one of them is a whole argument
+# of its command line
+marks=()
 mark_of() {
 	case $1 in
-	postgres) mark=$dir/data/postgres ;;
-	*) mark=--pidfile=$dir/run/$1.pid ;;
+	postgres) marks=("$dir/data/postgres") ;;
+	gateway-*) marks=("--pidfile=$dir"/{,gateway/}"run/$1.pid") ;; # see lib/gateway_account.sh
+	*) marks=("--pidfile=$dir/run/$1.pid") ;;
 	esac
 }
 
@@ -24,12 +25,12 @@ mark_of() {
 find_pid() {
 	local word words=()
 	pid=
-	read -r pid <"$dir/run/$1.pid"
+	read -r pid <"$dir/run/$1.pid" || [[ $1 != gateway-* ]] || read -r pid <"$dir/gateway/run/$1.pid"
 	[[ $pid =~ ^[0-9]+$ ]] || return 1
 	mapfile -d '' -t words <"/proc/$pid/cmdline"
 	mark_of "$1"
 	for word in "${words[@]}"; do
-		[ "$word" != "$mark" ] || return 0
+		[[ $word != "${marks[0]}" && $word != "${marks[-1]}" ]] || return 0
 	done
 	return 1
 } 2>/dev/null
@@ -38,6 +39,10 @@ pid_of() {
 	local pid
 	find_pid "$1" && echo "$pid"
 }
+
+user_of() {
+	id -un "$(awk '$1 == "Uid:" { print $2 }' "/proc/$1/status")"
+} 2>/dev/null
 
 process_runs() {
 	pid_of "$1" >/dev/null
@@ -49,11 +54,11 @@ pids_of() {
 	local file pid stat main='' all=' ' files=(/proc/[0-9]*/cmdline)
 	find_pid "$1" && main=$pid && echo "$main"
 	[ "$1" != postgres ] || return 0
-	mark_of "$1"
+	mark_of "$1" # which must not be in grep's own command line
 	while read -r file; do
 		file=${file#/proc/}
 		all+="${file%/cmdline} "
-	done < <(exec grep --file=- -lzxF "${files[@]}" <<<"$mark" 2>/dev/null) # not in grep's own command line
+	done < <(exec grep --file=- -lzxF "${files[@]}" <<<"${marks[0]}"$'\n'"${marks[-1]}" 2>/dev/null)
 	for pid in $all; do
 		[ "$pid" != "$main" ] && read -r stat 2>/dev/null <"/proc/$pid/stat" || continue
 		stat=${stat##*) ? } # the parent comes next
@@ -71,7 +76,8 @@ is_alive() {
 list_process_names() {
 	local group name found='' files=(/proc/[0-9]*/cmdline)
 	[ $# -gt 0 ] || set -- gateway- metadb storage- postgres
-	mapfile -d '' -t files < <(exec grep --file=- -ahzF "${files[@]}" <<<"--pidfile=$dir/run/" 2>/dev/null)
+	mapfile -d '' -t files < <(exec grep --file=- -ahzF "${files[@]}" 2>/dev/null \
+		<<<"--pidfile=$dir/run/"$'\n'"--pidfile=$dir/gateway/run/")
 	for name in "$dir"/run/*.pid "${files[@]}"; do
 		[[ ! $name =~ /([a-z0-9-]+)\.pid$ ]] || found+=${BASH_REMATCH[1]}$'\n'
 	done
@@ -124,12 +130,16 @@ has_touched() {
 
 # start_process NAME COMMAND...: starts it in the background, output to DIR/log/NAME.log.
 start_process() {
-	local name=$1 log=$dir/log/$1.log
+	local name=$1 log=$dir/log/$1.log user=("${as_owner[@]}") account=()
 	shift
 	say "starting $name"
 	touched=yes
 	[ ! -e "$dir/run/$name.pid" ] || process_runs "$name" || rm -f "$dir/run/$name.pid"
-	(umask 027 && "${as_owner[@]}" touch "$log") || die "user $owner cannot write $log"
+	[[ $name != gateway-* ]] || place_gateway_files "$name"
+	if [[ $name = gateway-* ]] && separates_gateways; then
+		log=$dir/gateway/log/$name.log account=(as_gateway) user=("${as_gateway_process[@]}")
+	fi
+	(umask 027 && "${account[@]}" run_clean touch "$log") || die "the user of $name cannot write $log"
 	if has_units; then
 		start_unit "$name" "$@"
 		return
@@ -138,10 +148,11 @@ start_process() {
 		cd "$dir" || exit 1
 		ulimit -n "$(ulimit -Hn)"
 		umask 077
-		# none of these forks, so that the pid of this subshell becomes the pid of the program
+		# none of these forks, so that the pid of this subshell becomes the pid of the program.
+		# The account can trace it, so it first loses the caller's terminal and environment.
 		# shellcheck disable=SC2016 # expanded by the inner shell
-		exec setsid "${as_owner[@]}" env -i "${clean_environment[@]}" \
-			sh -c 'exec "$@" >>"$0" 2>&1' "$log" "$@" </dev/null 9>&-
+		exec setsid env -i "${clean_environment[@]}" "${user[@]}" \
+			sh -c 'exec "$@" >>"$0" 2>&1' "$log" "$@" </dev/null &>/dev/null 9>&-
 	) &
 	child[$name]=$!
 }
@@ -228,7 +239,7 @@ stop_processes() {
 			fi
 			sleep 0.1
 		done
-		[ ! -e "$dir/run/$name.pid" ] || rm -f "$dir/run/$name.pid"
+		[[ ! -e $dir/run/$name.pid && ! -L $dir/run/$name.pid ]] || rm -f "$dir/run/$name.pid"
 	done
 }
 

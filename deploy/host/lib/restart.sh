@@ -109,6 +109,7 @@ bring_postgres() {
 		pg_start
 	fi
 	pg_restrict_log
+	open_database_socket
 }
 
 # bring_schema: an operator's PostgreSQL may still replay changes, after a crash or out of an archive

@@ -125,6 +125,7 @@ infer_options() {
 	option[storage]=${#known[@]}
 	[ ! -e "$dir/tls/server.crt" ] || option[tls]=yes
 	[ ! -d "$dir/scanner" ] || option[scanner]=yes
+	[ ! -d "$dir/gateway/run" ] || option[gateway-account]=yes
 	setting=([keeper.trash_window]=365d [keeper.restore_window]=365d)
 	write_options
 	say "warning: only the disks, TLS, the keys and the scanner could be inferred. Pass all other options and" \

@@ -94,7 +94,7 @@ print_scanner_config() {
 		[ "${option[tls]}" = no ] || ca=$dir/tls/ca.crt
 	elif [ "$(host_for_users)" != localhost ]; then # the certificate is for the public name
 		url=$(url_for_links)
-	elif as_scanner is_readable "$certificate"; then
+	elif as_scanner test_as_owner -r "$certificate"; then
 		ca=$certificate
 	else
 		ca=$dir/scanner/ca.crt
@@ -109,10 +109,6 @@ print_scanner_config() {
 	for key in "${!value[@]}"; do
 		[ -z "${value[$key]}" ] || echo "$key = ${value[$key]}"
 	done | sort
-}
-
-is_readable() {
-	"${as_owner[@]}" test -r "$1"
 }
 
 # run_scanner_token OPTION…: passes stdin on, which run_clean does not

@@ -48,6 +48,7 @@ write_secrets_keys() {
 	local keys file=$dir/data/keys/secrets
 	keys=$(printf '%s\n' "$@" | grep -owE '[0-9A-Fa-f]{64}' | tac | awk '!seen[$0]++' | tac) || return 0
 	install_owned "$file" <<<"$keys"
+	share_with_gateways r "$file"
 }
 
 # wrap_secrets_keys PASSWORD [-d]: encrypts or decrypts stdin. Invitations wait in PostgreSQL, which must not see keys.

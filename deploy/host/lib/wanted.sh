@@ -7,7 +7,7 @@
 command=() # of the process that command_of was asked for
 
 command_of() {
-	local name=$1
+	local name=$1 home=$dir keys=$dir/data/keys run=run
 	case $name in
 	metadb) command=("$dir/bin/packhouse-metadb" serve) ;;
 	scanner-*) command=("${dir%/scanner}/bin/packhouse-scanner" serve) ;;
@@ -18,13 +18,14 @@ command_of() {
 			"--storage.private=$(metrics_addresses "$name")")
 		;;
 	gateway-*)
+		! separates_gateways || home=$dir/gateway keys=$dir/gateway/keys run=gateway/run
 		command=("$dir/bin/packhouse-gateway" "--gateway.name=$(qualify_gateway_name "$name")"
 			"--gateway.port=$((option[port] + ${name#gateway-} - 1))"
-			"--gateway.private=$(metrics_addresses "$name")" "--gateway.handover=run/$name.handover"
-			"--cluster.key_file=$dir/data/keys/$name" "--gateway.cache_dir=$dir/cache/$name")
+			"--gateway.private=$(metrics_addresses "$name")" "--gateway.handover=$run/$name.handover"
+			"--cluster.key_file=$keys/$name" "--gateway.cache_dir=$dir/cache/$name")
 		;;
 	esac
-	command+=("--config=$dir/packhouse.conf" "--pidfile=$dir/run/$name.pid")
+	command+=("--config=$home/packhouse.conf" "--pidfile=$home/run/$name.pid")
 }
 
 # reads_setting NAME KEY: does the process read it? All are assumed to read a setting of another version.
@@ -89,7 +90,7 @@ why_outdated() {
 	local pid pids=() reader=()
 	find_pid "$1" || return 0
 	if ! read -r _ <"/proc/$pid/maps"; then # see why_changed
-		reader=("${as_owner[@]}")
+		reader=(as_user_of "$pid")
 		"${reader[@]}" grep -q . "/proc/$pid/maps" || return 1
 	fi
 	read -ra pids <"/proc/$pid/task/$pid/children"
@@ -118,7 +119,7 @@ why_changed() {
 	# In a container root may not look at other users' programs: their user may, unless these may listen on low
 	# ports.
 	if [[ ! /proc/$pid/exe -ef ${command[0]} ]] && ! cmp -s "/proc/$pid/exe" "${command[0]}" &&
-		! "${as_owner[@]}" cmp -s "/proc/$pid/exe" "${command[0]}"; then
+		! as_user_of "$pid" cmp -s "/proc/$pid/exe" "${command[0]}"; then
 		echo "new program"
 	elif [ ! -f "$dir/run/$name.started" ]; then
 		echo "its current settings are unknown"
