@@ -21,6 +21,10 @@ int await_profile_set(struct metadb *db, const struct actor *who, int64_t accoun
  */
 int await_account_rename(struct metadb *db, const struct actor *who, int64_t account,
 			 const char *login) MUST_CHECK;
+/* The same, and sets a verified email address ("": none) in the same transaction. NULL keeps a
+ * value. Also returns EMAIL_TAKEN. */
+int await_user_rename(struct metadb *db, const struct actor *who, int64_t user,
+		      const char *login, const char *email) MUST_CHECK;
 /* Returns 1 if the login belonged to a deleted account that had public packages, or 0. */
 int await_login_retired(struct metadb *db, const char *login) MUST_CHECK;
 /* The row of login_release() in schema/functions/accounts.sql. */

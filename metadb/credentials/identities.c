@@ -200,19 +200,6 @@ int await_external_user_create(struct metadb *db, const struct actor *who, const
 	return rc == 0 && *id == 0 ? ERR_CONFLICT : rc;
 }
 
-int await_address_set(struct metadb *db, const struct actor *who, int64_t account_id,
-		      const char *email)
-{
-	static const int answer[] = {0, ERR_NOT_FOUND, EMAIL_TAKEN};
-
-	return await_db_status(db,
-			       DB_WRITE("SELECT CASE WHEN email_taken($6, $5) THEN 2 "
-					"WHEN address_set(" ACTOR_SQL
-					", $5, $6) THEN 0 ELSE 1 END",
-					who, account_id, email),
-			       answer, 3);
-}
-
 int await_address_import(struct metadb *db, const struct actor *who, const char *login,
 			 const char *email, bool dry)
 {

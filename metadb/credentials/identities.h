@@ -91,10 +91,6 @@ int await_external_name_differs(struct metadb *db, int64_t id, const char *name)
  * taken. */
 int await_external_user_create(struct metadb *db, const struct actor *who, const char *login,
 			       const char *name, const char *email, int64_t *id) MUST_CHECK;
-/* Sets a person's e-mail address on behalf of a site admin; "" for none. ERR_NOT_FOUND;
- * EMAIL_TAKEN. */
-int await_address_set(struct metadb *db, const struct actor *who, int64_t account_id,
-		      const char *email) MUST_CHECK;
 
 /* Sets an address from an import, if the person has none: 1, or 0 when there was nothing to do.
  * `dry`: changes nothing, answers the same. */

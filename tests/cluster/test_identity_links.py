@@ -115,3 +115,18 @@ def test_names_that_somebody_has_elsewhere(cluster):
     assert again["errors"][0]["code"] == "already_exists"
     ok(cluster.admin("DELETE", f"{path}/{made['id']}"), 204)
     assert ok(cluster.admin("GET", path), 200).json() == []
+
+
+def test_refused_change_of_a_user_stores_neither_the_login_nor_the_address(cluster):
+    user, other = cluster.new_user().login, cluster.new_user().login
+    new, address = f"{user}-new", f"{user}@example.org"
+
+    def patch(status, **fields):
+        ok(cluster.admin("PATCH", f"admin/users/{user}", fields), status)
+        return cluster.query("SELECT login, email FROM account WHERE login IN (%s, %s)", user, new)
+
+    ok(cluster.admin("PATCH", f"admin/users/{other}", {"email": f"{other}@example.org"}), 202)
+    before = patch(202, login=user)
+    assert patch(422, login=other, email=f"new-{address}") == before
+    assert patch(422, login=new, email=f"{other}@example.org") == before
+    assert patch(202, login=new, email=address) == [(new, address)]

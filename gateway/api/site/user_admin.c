@@ -22,7 +22,6 @@
 #include "metadb/accounts/account_changes.h"
 #include "metadb/accounts/account_list.h"
 #include "metadb/accounts/group_mappings.h"
-#include "metadb/credentials/identities.h"
 #include "proto/json/strict_json.h"
 
 /* Organizations are passed over, so a page may be short. */
@@ -99,28 +98,8 @@ static int reply_accepted(struct request *rq, enum account_kind kind, const char
 }
 
 /*
- * `email` of the body. An issuer may link the account by this address at the first sign-in. 0,
- * or the status of an error answer.
- */
-static int await_address(struct request *rq, const json_t *body, const struct account *a)
-{
-	struct actor who = auth_actor(rq);
-	const char *email = api_json_change(body, "email");
-	int rc;
-
-	if (email == NULL)
-		return 0;
-	rc = await_address_set(rq->worker->metadb, &who, a->id, email);
-	if (rc == EMAIL_TAKEN)
-		return api_json_invalid(rq, "User", "email", "already_exists");
-	if (rc == ERR_NOT_FOUND)
-		return reply_api_error(rq, 404, "Not Found");
-	return rc < 0 ? reply_failure(rq, rc, "changing an email address") : 0;
-}
-
-/*
  * Renames the account {param} to the login of the body; for a user, an address may be set
- * instead, or as well.
+ * instead, or as well. An issuer may link the account by this address at the first sign-in.
  */
 static int await_rename(struct request *rq, const char *param, enum account_kind kind)
 {
@@ -142,20 +121,22 @@ static int await_rename(struct request *rq, const char *param, enum account_kind
 	if (kind != ACCOUNT_USER || json_object_get(body, "login") != NULL ||
 	    json_object_get(body, "email") == NULL)
 		login = api_account_login(rq, body, resource, kind, &status);
-	if (status == 0 && kind == ACCOUNT_USER)
-		status = await_address(rq, body, &a);
 	if (status != 0)
 		return status;
-	if (login == NULL)
-		return reply_accepted(rq, kind, a.login,
-				      "The account's email address was changed");
-	rc = await_account_rename(rq->worker->metadb, &who, a.id, login);
+	rc = kind == ACCOUNT_USER ? await_user_rename(rq->worker->metadb, &who, a.id, login,
+						      api_json_change(body, "email"))
+				  : await_account_rename(rq->worker->metadb, &who, a.id, login);
+	if (rc == EMAIL_TAKEN)
+		return api_json_invalid(rq, "User", "email", "already_exists");
 	if (rc == ERR_CONFLICT)
 		return await_api_login_taken(rq, resource, login);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Not Found");
 	if (rc < 0)
 		return reply_failure(rq, rc, "renaming an account");
+	if (login == NULL)
+		return reply_accepted(rq, kind, a.login,
+				      "The account's email address was changed");
 	return reply_accepted(rq, kind, login, "The account was renamed");
 }
 

@@ -503,6 +503,25 @@ BEGIN
 	RETURN false;
 END $$;
 
+-- Sets a user's login, email address or both; NULL keeps a value. A refusal changes neither.
+-- 0 done, 1 no such user, 2 the login is taken, 3 the email address is taken
+CREATE OR REPLACE FUNCTION user_rename(who actor, p_account bigint, p_login text, p_email text)
+RETURNS smallint LANGUAGE plpgsql AS $$
+DECLARE
+	status smallint := 0;
+BEGIN
+	PERFORM logins_lock();
+	IF email_taken(p_email, p_account) THEN
+		RETURN 3;
+	ELSIF p_login IS NOT NULL THEN
+		status := account_rename(who, p_account, p_login);
+	END IF;
+	IF status = 0 AND p_email IS NOT NULL THEN
+		status := CASE WHEN address_set(who, p_account, p_email) THEN 0 ELSE 1 END;
+	END IF;
+	RETURN status;
+END $$;
+
 -- Sets an imported address if the user has none, or marks it as verified if the user has already entered it. A
 -- different address is kept. Returns false if there is nothing to do. With `dry`, changes nothing.
 CREATE OR REPLACE FUNCTION address_import(who actor, its_login text, its_email text, dry boolean)
