@@ -662,12 +662,15 @@ COMMAND("problem dismiss CODE",
 	problem_dismiss, "$ problem dismiss backup_stopped")
 COMMAND("problem undismiss CODE", "undoes the dismissal of a problem", problem_undismiss,
 	"$ problem undismiss backup_stopped")
-COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT]",
+COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT] [--follow] [--after ID]",
 	"lists ORG's audit log, newest first; without ORG, lists your own (site "
 	"administrators get the registry's log)",
 	audit_list,
 	"--search words and qualifiers, such as actor:ada or action:package.delete\n"
-	"$ audit list acme --search actor:ada --limit 20")
+	"--follow print all events, or the last COUNT, oldest first, and wait for more\n"
+	"--after with --follow, resume after the event with this ID; 0 is the start\n"
+	"$ audit list acme --search actor:ada --limit 20\n"
+	"$ audit list acme --follow --limit 10")
 
 COMMAND("sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign-in show")
 COMMAND("sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "

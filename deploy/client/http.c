@@ -184,6 +184,7 @@ static struct response send_once(const char *method, const char *path, const cha
 		.method = method, .body = body, .response_max = RESPONSE_MAX};
 	struct transfer_result t;
 	struct curl_slist *list;
+	curl_off_t retry_after = 0;
 
 	reject_dot_segments(path);
 	if (rehearses && strncmp(path, "dry-run/", strlen("dry-run/")) != 0)
@@ -202,11 +203,13 @@ static struct response send_once(const char *method, const char *path, const cha
 		log_request(method, t.code);
 	curl_slist_free_all(list);
 	if (t.error != NULL && t.code != CURLE_WRITE_ERROR && tolerates_outages)
-		return (struct response){0};
+		return (struct response){.error = t.error};
 	if (t.error != NULL)
 		fail_without_response(c, t.code, t.error);
+	curl_easy_getinfo(connection, CURLINFO_RETRY_AFTER, &retry_after);
 	return (struct response){
 		.status = t.status,
+		.retry_after = (long)retry_after,
 		.head = t.head,
 		.body = t.body,
 		.next_page = url_next_page(invocation.arena, response_header("Link")),
@@ -268,9 +271,8 @@ struct response http_send(const char *method, const char *path, const char *body
 {
 	for (int attempt = 0;; attempt++) {
 		struct response r = send_once(method, path, body, headers);
-		curl_off_t wait = 0;
+		long wait = r.retry_after;
 
-		curl_easy_getinfo(connection, CURLINFO_RETRY_AFTER, &wait);
 		/* A POST that got 503 may have been carried out. */
 		if (retries && attempt < RETRIES_MAX && wait > 0 && wait <= RETRY_AFTER_MAX_S &&
 		    (r.status == 429 || (r.status == 503 && !equal(method, "POST"))))

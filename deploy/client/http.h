@@ -15,6 +15,8 @@ struct response {
 	const char *scopes;    /* X-OAuth-Scopes */
 	const char *accepted_scopes;
 	const char *location;
+	long retry_after;  /* seconds, or 0 */
+	const char *error; /* why the status is 0 */
 };
 
 /* Fails only if there is no response. `headers` is an array of lines, or NULL. */

@@ -3,8 +3,12 @@
 
 #include <stdlib.h>
 
+#include "proto/async/task.h"
+
 /* Rows that one page examines at most. */
 #define AUDIT_WITHIN 10000
+/* How long an ascending page waits for transactions that are writing to the log. */
+#define WRITERS_WAIT_MS 3000
 
 /*
  * An event as the REST API shows it, except for `actor_ip`, which still has the port, and
@@ -20,16 +24,23 @@
 	"audit_detail_names(detail::jsonb, $1) END, '{}') AS names, "                      \
 	"namespace, namespace_id, namespace_kind, go_on"
 
-int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
-		     struct audit_list *out)
+/*
+ * `_complete` is the keeper's position for webhooks, up to which this snapshot has every event.
+ * It also holds on a standby, which cannot see the primary's open transactions.
+ */
+static int await_search(struct metadb *db, struct arena *a, const struct audit_query *q,
+			struct audit_list *out, int64_t *complete, bool *standby)
 {
+	const json_t *end;
 	size_t count;
 	int rc;
 
 	assert(q->count > 0 && q->count < INT32_MAX);
 	rc = await_db_objects(
 		db, a,
-		DB_READ("SELECT " ENTRY_COLUMNS " FROM audit_search(ROW($1, $2, $3, $4, $5, "
+		DB_READ("SELECT " ENTRY_COLUMNS ", (SELECT done FROM hook_place) AS _complete, "
+			"pg_is_in_recovery() AS _standby "
+			"FROM audit_search(ROW($1, $2, $3, $4, $5, "
 			"to_timestamp($6::bigint), to_timestamp($7::bigint), $8, "
 			"$9, $10, nullif($11, '{}'))::audit_wish, $12, $13, $14, $15)",
 			db_id(q->namespace_id), db_id(q->package_id), db_id(q->actor_id),
@@ -44,9 +55,78 @@ int await_audit_list(struct metadb *db, struct arena *a, const struct audit_quer
 	if (count == 0)
 		return ERR_PROTOCOL;
 	/* The last row is no event. */
-	out->go_on = row_int(json_array_get(out->rows, count - 1), "go_on");
+	end = json_array_get(out->rows, count - 1);
+	out->go_on = row_int(end, "go_on");
+	*complete = row_int(end, "_complete");
+	*standby = row_bool(end, "_standby");
 	json_array_remove(out->rows, count - 1);
 	return 0;
+}
+
+/*
+ * Waits for the transactions that are writing to the log now. *upto is then the ID up to which
+ * the log is complete, or 0 if they have not ended in time.
+ */
+static int await_writers(struct metadb *db, struct arena *a, int64_t *upto)
+{
+	int64_t deadline = clock_now_ms() + WRITERS_WAIT_MS, newest = 0;
+	const char *writers = "{}";
+
+	for (int64_t pause_ms = 2;; pause_ms += pause_ms / 2) {
+		json_t *row;
+		int rc = await_db_object(
+			db, a,
+			DB_READ("SELECT upto, writers::text, last "
+				"FROM audit_cursor_next(0, $1, 1, $2, $3::text[])",
+				INT64_MAX, newest, writers),
+			&row);
+
+		if (rc < 0)
+			return rc;
+		*upto = row_int(row, "last");
+		if (*upto != 0 || clock_now_ms() >= deadline)
+			return 0;
+		newest = row_int(row, "upto");
+		writers = row_text(row, "writers");
+		if ((rc = await_sleep(pause_ms)) < 0)
+			return rc;
+	}
+}
+
+/* Ends an ascending page at an ID. Returns whether it went further. */
+static bool truncate_page(struct audit_list *l, int64_t upto)
+{
+	size_t count = json_array_size(l->rows);
+	bool truncated = l->go_on > upto;
+
+	for (; count > 0 && audit_id(json_array_get(l->rows, count - 1)) > upto;
+	     truncated = true)
+		json_array_remove(l->rows, --count);
+	if (truncated)
+		l->go_on = 0;
+	return truncated;
+}
+
+int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
+		     struct audit_list *out)
+{
+	int64_t complete, upto;
+	bool standby;
+	int rc = await_search(db, a, q, out, &complete, &standby);
+
+	if (rc < 0 || !q->ascending || !truncate_page(out, complete) || standby)
+		return rc;
+	rc = await_writers(db, a, &upto);
+	if (rc == 0)
+		rc = await_search(db, a, q, out, &complete, &standby);
+	if (rc < 0)
+		return rc;
+	if (!standby && upto > complete)
+		complete = upto;
+	if (!truncate_page(out, complete) || upto != 0)
+		return 0;
+	out->go_on = complete;
+	return complete > q->past ? 0 : -EBUSY;
 }
 
 int64_t audit_id(const json_t *row)

@@ -35,6 +35,11 @@ struct audit_list {
 	int64_t go_on; /* `past` of the next page; 0: there is none */
 };
 
+/*
+ * IDs are assigned before commit, so an ascending page ends before any ID that may still
+ * appear. It waits briefly for open transactions, and so includes what was committed before the
+ * call. -EBUSY: the next events must wait for a longer transaction.
+ */
 int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
 		     struct audit_list *out) MUST_CHECK;
 /* The ID of one of its rows. */

@@ -169,6 +169,7 @@ def outage(request, servers):
     cluster.kill("metadb")  # it would queue the inspections again
     cluster.query("DELETE FROM version_inspection")
     cluster.query("UPDATE manifest SET refused_from = created_at WHERE position('spdx+json' IN bytes) > 0")
+    cluster.query("SELECT record(NULL, 'test.unread', NULL, NULL, '{}')")
     primary.control("--mode=fast", "stop")  # waits until the standby has received everything
     wait_for("the standby is still replaying", lambda: standby.sql(
         "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()") == "t")
@@ -188,6 +189,13 @@ def test_reading_routes_respond_as_they_did_with_the_primary(table):
     primary_only = tuple(f"/api/v3/manage/v1/{name}" for name in ("checks", "syncs", "jobs", "settings"))
     before = {route: (503, None) if route[1].startswith(primary_only) else result for route, result in before.items()}
     assert {route: (before[route], after[route]) for route in before if before[route] != after[route]} == {}
+
+
+def test_ascending_audit_log_ends_at_the_last_event_that_the_keeper_read(cluster):
+    """A standby cannot see whether the primary has an open transaction with an earlier ID."""
+    newest, oldest = (ok(cluster.admin("GET", f"admin/audit-log?format=ndjson&order={order}"), 200).text
+                      for order in ("desc", "asc"))
+    assert "test.unread" in newest and "test.unread" not in oldest and "org.create" in oldest
 
 
 def test_changing_routes_are_unavailable(table, scanner):

@@ -323,6 +323,20 @@ H_TEST(what_is_too_old_goes)
 	assert_int_equal(await_h_int("SELECT count(*) FROM token_made"), 240);
 }
 
+H_TEST(ids_are_not_reused_after_a_restore)
+{
+	int64_t seen;
+
+	await_h_sql("TRUNCATE audit RESTART IDENTITY");
+	await_h_sql("UPDATE cluster SET behind = true");
+	assert_int_equal(await_cluster_adopt(h_db), 1);
+	seen = await_h_int("SELECT max(id) FROM audit");
+	await_h_sql("TRUNCATE audit RESTART IDENTITY"); /* the same backup again */
+	await_h_sql("UPDATE cluster SET behind = true");
+	assert_int_equal(await_cluster_adopt(h_db), 1);
+	assert_true(await_h_int("SELECT max(id) FROM audit") > seen);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -335,6 +349,7 @@ int main(void)
 		cmocka_unit_test(tags_and_tokens_are_found),
 		cmocka_unit_test(names_of_what_is_gone_are_found),
 		cmocka_unit_test(what_is_too_old_goes),
+		cmocka_unit_test(ids_are_not_reused_after_a_restore),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -3,8 +3,8 @@
  * as GitHub Enterprise Cloud shows them. Also as JSON lines, for copies elsewhere: the whole
  * log in one answer, or pages.
  *
- * Pages have cursors: `after` and `before` are the ids of events, though clients need not know
- * that.
+ * Pages have cursors: `after` and `before` are the ids of events. A reader that continues after
+ * its last event in ascending order misses none.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -227,7 +227,7 @@ static json_t *workflow_json(const json_t *pair)
 static void finish_entry(struct arena *a, json_t *e)
 {
 	static const char *const internal[] = {"namespace", "namespace_id", "namespace_kind",
-					       "go_on"};
+					       "go_on",	    "_complete",    "_standby"};
 	const char *remote = json_string_value(json_object_get(e, "actor_ip"));
 	bool org = row_int(e, "namespace_kind") == ACCOUNT_ORGANIZATION;
 
@@ -405,6 +405,13 @@ static int await_log(struct request *rq, struct place at)
 		return await_stream(rq, &v);
 	if (!v.nothing) {
 		rc = await_entries(rq, rq->arena, &v.q, &l);
+		if (rc == -EBUSY) {
+			request_excuse(rq);
+			return reply_api_error(rq, 503,
+					       "[audit_log_pending] The next events are not "
+					       "available until an earlier change "
+					       "has finished; try again");
+		}
 		if (rc < 0)
 			return reply_failure(rq, rc, "reading the audit log");
 		if (v.backwards)

@@ -24,6 +24,7 @@ const messages = {
 	alias_immutable: "通过此别名可以拉取不可变标签，因此无法移除。请先移除相应的不可变标签规则。",
 	api_prefix_invalid: "请输入不含 /v2 的路径，例如 /repository/docker。",
 	audience_is_kubernetes: "不能使用 Kubernetes API 的受众。请为镜像仓库指定单独的受众。",
+	audit_log_pending: "较早的一项更改完成后才能读取后续事件，请稍后重试。",
 	auth_time_missing: "身份提供商未报告认证时间。请重新登录或输入密码。如果没有密码，运维人员可以运行 packhouse user password {login}。",
 	aws_key_required: "使用 AWS 认证时，用户名必须是访问密钥 ID，密码必须是对应的密钥。",
 	bad_credentials: "凭据无效或已过期，请重新登录。",

@@ -117,6 +117,9 @@ BEGIN
 		behind = false, examined_timeline = 0, adoption = greatest(adoption, seen_adoption) + 1,
 		superseded_by = NULL, promoted_timeline = 0, promoted_start = NULL, synchronous_timeline = 0,
 		gens_since = pg_postmaster_start_time(), skipped_from = 1, skipped_to = 0;
+	-- Readers of the audit log may hold IDs that this server has lost, so new IDs continue from the time.
+	PERFORM setval('audit_id_seq', greatest(nextval('audit_id_seq'), (extract(epoch FROM now()) * 1e6)::bigint))
+	WHERE NOT automatic;
 	PERFORM record(NULL, 'cluster.adopt', NULL, NULL, (SELECT jsonb_build_object(
 		'system', adopted_system::text, 'timeline', adopted_timeline,
 		'adoption', adoption, 'automatic', automatic) FROM cluster));
