@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import signal
 import time
@@ -11,7 +12,7 @@ import pytest
 from harness.client import new_shell  # noqa: F401
 from harness.cluster import is_alive
 from harness.issuer import KubernetesCluster, pod_session, robot_rule
-from harness.people import Person, enroll, invalid
+from harness.people import OWNER_SCOPES, Person, enroll, invalid
 from harness.policy import Jobs, Project
 from harness.registry import ok
 from harness.run import wait_for
@@ -160,6 +161,60 @@ def test_admins_see_only_what_they_may_know(cluster, project):
     assert not any(one["redacted"] for one in everything.json()["records"])
     ok(owner.ask("POST", f"{project.path}/transfer", {"new_owner": owner.login}))
     assert {one[1:] for one in shown(owner.get("user/pull-records?package=app")["records"])} == {(True,)}
+
+
+def test_roles_and_memberships_reveal_nothing_without_consent(cluster):
+    owner, visitor = Person(cluster, [*OWNER_SCOPES, "repo"]), Person(cluster)
+    org, account = f"{owner.login}-org", visitor.get("user")["id"]
+    cluster.new_organization(org, owner.login)
+
+    def path(name):
+        return ("orgs/{}" if name.startswith(org) else "users/{}").format(name.replace("/", "/packages/container/"))
+
+    def create(name):
+        owner.registry().push_image(name, "v1", [b"layer"])
+        owner.do("PUT", f"{path(name)}/access/users/{visitor.login}", {"role": "read"})
+
+    def set_visibility(name, visibility):
+        owner.do("PUT", f"{path(name)}/visibility", {"visibility": visibility})
+
+    def is_revealed(name):
+        package, digest = owner.get(path(name)), os.urandom(8).hex()
+        cluster.query("SELECT pull_records_add(%s, 1000)", batch(
+            {"package": package["id"], "namespace": package["owner"]["id"], "account": account, "digest": digest}))
+        [record] = [one for one in owner.get(f"{path(name)}/pull-records")["records"] if one["digest"] == digest]
+        return record["last_address"] is not None
+
+    name = f"{owner.login}/app"
+    create(name)
+    assert is_revealed(name)
+    for visibility in "public", "private":
+        set_visibility(name, visibility)
+        assert not is_revealed(name)
+    owner.do("POST", f"{path(name)}/rename", {"name": "former"})
+    create(f"{owner.login}/other")
+    assert not is_revealed(f"{owner.login}/other")
+
+    name = f"{org}/app"
+    owner.do("POST", f"orgs/{org}/teams", {"name": "devs"})
+    owner.do("PUT", f"orgs/{org}/teams/devs/memberships/{visitor.login}", {})
+    create(name)
+    assert is_revealed(name)
+    for visibility in "internal", "private":
+        set_visibility(name, visibility)
+        assert not is_revealed(name)
+    owner.do("DELETE", path(name))
+    create(name)
+    assert not is_revealed(name)
+    visitor.do("DELETE", f"orgs/{org}/members/{visitor.login}")
+    for role in "member", "admin":
+        owner.do("PUT", f"orgs/{org}/memberships/{visitor.login}", {"role": role})
+        assert not is_revealed(name)
+    visitor.registry().push_image(name, "v2", [b"layer"])
+    assert is_revealed(name)
+    cluster.query("SELECT record(NULL, 'org.member_set', id, NULL, %s) FROM account WHERE login = %s",
+                  json.dumps({"account": account, "role": "member", "by": "group_mapping"}), org)
+    assert not is_revealed(name)
 
 
 def test_pulls_through_a_cache(cluster, upstream):

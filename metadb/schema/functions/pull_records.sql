@@ -5,8 +5,8 @@
 -- A worker also reports when it is idle. One that dies or loses the database cannot report a loss, so its gap follows
 -- from its silence, and disappears if it delivers its records after all.
 --
--- An outsider is a client that neither belongs to the package's owner nor has a role on the package. That is decided
--- when the pull is recorded, so a later grant or transfer reveals nothing, and leaving the organization hides nothing.
+-- A package's admins do not see the token and address of an outsider. pull_by_insider() decides that when the pull is
+-- recorded, so a later grant or transfer reveals nothing, and leaving the organization hides nothing.
 
 -- Stores a worker's report for the period between two ages. p_number rises with each report that has records or a gap.
 -- Returns false if the worker must keep the report, which also bounds the queue while no keeper runs.
@@ -67,6 +67,45 @@ BEGIN
 	UPDATE pull_state SET checked_at = now(), adoption = (SELECT c.adoption FROM cluster c);
 END $$;
 
+-- Whether a member was added by an owner or a group mapping, and has not acted in the organization since. Invitations,
+-- forge sync and site admins impose no membership. Only the member's last 100 events are examined.
+CREATE OR REPLACE FUNCTION membership_imposed(p_organization bigint, p_account bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	joined audit;
+BEGIN
+	SELECT * INTO joined FROM audit e WHERE e.action = 'org.member_set' AND e.namespace_id = p_organization
+	AND e.detail ->> 'account' = p_account::text AND NOT e.detail ? 'before' ORDER BY e.id DESC LIMIT 1;
+	IF (joined.detail ->> 'by' = 'group_mapping'
+		OR (SELECT a.id <> p_account AND NOT a.site_admin FROM account a WHERE a.id = joined.actor_id))
+		IS NOT TRUE THEN
+		RETURN false;
+	END IF;
+	RETURN NOT EXISTS (SELECT FROM (SELECT e.namespace_id FROM audit e WHERE e.actor_id = p_account
+		AND e.id > joined.id ORDER BY e.id DESC LIMIT 100) e WHERE e.namespace_id = p_organization);
+END $$;
+
+-- Whether an account belongs to the package's owner, or knowingly used a role. Roles and memberships are granted
+-- without consent, and a package can be made private just before a pull. A role therefore counts only if no package of
+-- this name has been public or internal. For a non-member, that must hold for all packages of the owner.
+CREATE OR REPLACE FUNCTION pull_by_insider(p_account bigint, p_namespace bigint, p_package bigint, p_has_role boolean)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF EXISTS (SELECT FROM membership m WHERE m.organization_id = p_namespace AND m.account_id = p_account) THEN
+		IF NOT membership_imposed(p_namespace, p_account) THEN
+			RETURN true;
+		END IF;
+	ELSIF (SELECT a.organization_id FROM account a WHERE a.id = p_account) = p_namespace THEN
+		RETURN true;
+	ELSIF (SELECT n.opened FROM account n WHERE n.id = p_namespace) THEN
+		RETURN false;
+	END IF;
+	RETURN p_has_role AND NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = p_namespace
+		AND p.name = (SELECT l.name FROM package l WHERE l.id = p_package)
+		AND (p.visibility <> :VISIBILITY_PRIVATE OR (SELECT true FROM audit e
+			WHERE e.action = 'package.visibility_set' AND e.package_id = p.id LIMIT 1)));
+END $$;
+
 -- Adds a batch to the records. Each account, and all anonymous clients together, may add p_allowance records a day, and
 -- then as many merged ones. Beyond that, the package gets a gap. Existing records are always updated.
 CREATE OR REPLACE FUNCTION pull_records_add(p_records json, p_allowance integer) RETURNS void LANGUAGE plpgsql
@@ -81,11 +120,9 @@ BEGIN
 			token bigint, subject text, network text, address text, tag text, first bigint, last bigint,
 			pulls bigint, checks bigint, namespace bigint, has_role boolean)
 	LOOP
-		IF NOT r.has_role AND r.account NOT IN (0, r.namespace) THEN
-			r.namespace := coalesce((SELECT m.organization_id FROM membership m
-					WHERE m.organization_id = r.namespace AND m.account_id = r.account),
-				(SELECT CASE a.organization_id WHEN r.namespace THEN r.namespace END
-					FROM account a WHERE a.id = r.account), 0);
+		IF r.account NOT IN (0, r.namespace)
+			AND NOT pull_by_insider(r.account, r.namespace, r.package, r.has_role) THEN
+			r.namespace := 0;
 		END IF;
 		LOOP	-- without a token, the record is a merged one
 			DECLARE

@@ -19,6 +19,9 @@ CREATE INDEX audit_actor ON audit (actor_id, id);
 CREATE INDEX audit_quiet ON audit (id) WHERE action <> 'manifest.push';
 CREATE INDEX audit_namespace_quiet ON audit (namespace_id, id) WHERE action <> 'manifest.push';
 CREATE INDEX audit_adoptions ON audit (id) WHERE action = 'cluster.adopt';
+CREATE INDEX audit_members ON audit (namespace_id, (detail ->> 'account'), id)
+	WHERE action = 'org.member_set';
+CREATE INDEX audit_visibility ON audit (package_id) WHERE action = 'package.visibility_set';
 
 -- Holds the rows that release 0.1.0 wrote. Never read.
 CREATE TABLE event (
