@@ -128,6 +128,10 @@ static const struct {
 	{"package_linked_to_a_repository_of_elsewhere",
 	 "SELECT count(*) FROM package p JOIN repository r ON r.id = p.repository_id "
 	 "WHERE p.deleted_at IS NULL AND r.owner_id <> p.namespace_id"},
+	{"robot_and_organization_disagree",
+	 "SELECT count(*) FROM account r JOIN account o ON o.id = r.organization_id "
+	 "WHERE r.deleted_at IS NULL "
+	 "AND (o.deleted_at IS NOT NULL OR split_part(r.login, '+', 1) <> o.login)"},
 	{"lost_blob", "SELECT count(*) FROM blob WHERE lost_at IS NOT NULL"},
 	{"table_without_a_replica_identity",
 	 "SELECT count(*) FROM pg_class c WHERE c.relkind = 'r' AND c.relpersistence = 'p' "
@@ -171,6 +175,15 @@ int await_row_checks(struct metadb *db, struct row_check out[ROW_CHECKS_MAX])
 			return rc;
 	}
 	return (int)COUNT;
+}
+
+int await_leftover_access(struct metadb *db, struct arena *a, struct db_page *out)
+{
+	return await_db_page(
+		db, a,
+		DB_READ("SELECT *, count(*) OVER () AS _total FROM leftover_access() "
+			"ORDER BY run_by, command LIMIT 100"),
+		NULL, out);
 }
 
 int await_privileges_lacking(struct metadb *db, const char *serving_role, int64_t *out)

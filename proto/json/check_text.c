@@ -18,6 +18,30 @@ static void print_counts(FILE *out, const char *label, json_t *counts)
 	}
 }
 
+static void print_member(FILE *out, const char *prefix, const json_t *object, const char *key)
+{
+	const json_t *text = json_object_get(object, key);
+	char line[2048];
+
+	if (!json_is_string(text))
+		return;
+	escape_line(line, sizeof(line), json_string_value(text), json_string_length(text));
+	fprintf(out, "%s%s", prefix, line);
+}
+
+static void print_leftovers(FILE *out, const json_t *leftovers)
+{
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach(leftovers, i, row) {
+		print_member(out, "  ", row, "description");
+		print_member(out, ". To remove this, run as ", row, "run_by");
+		print_member(out, ":\n    ", row, "command");
+		fputc('\n', out);
+	}
+}
+
 void check_text_print(FILE *out, const json_t *result)
 {
 	print_counts(out, "FINDING", json_object_get(result, "checks"));
@@ -27,6 +51,7 @@ void check_text_print(FILE *out, const json_t *result)
 		      "and clears automatically. Check again in a few minutes.\n",
 		      out);
 	print_counts(out, "warning", json_object_get(result, "warnings"));
+	print_leftovers(out, json_object_get(result, "leftover_access"));
 	fprintf(out, "%lld findings; %lld partitions and %lld replicas compared, epoch %lld\n",
 		json_integer_value(json_object_get(result, "findings")),
 		json_integer_value(json_object_get(result, "partitions")),

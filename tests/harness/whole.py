@@ -85,7 +85,8 @@ def assert_clean(cluster, seconds=600):
     report = wait_for("partitions remain in the repair queue", settled_report, seconds)
     assert report["partitions"] == 16384
     if cluster.storage > 1:  # a single replica gets no warning about PostgreSQL
-        assert report["warnings"] == {"postgresql_has_no_synchronous_standby": 1, "partition_owes_copies": 0}
+        assert report["warnings"] == {"postgresql_has_no_synchronous_standby": 1, "partition_owes_copies": 0,
+                                      "leftover_access": 0}
     return report
 
 

@@ -6,14 +6,16 @@ const POLL_MS = 2000;
 const BACKLOG_MAX = 10000;
 
 /** @param {Api.CheckResult} result */
-function checkResult({clean, findings, partitions, copies, checks, warnings}) {
+function checkResult({clean, findings, partitions, copies, checks, warnings, leftover_access = []}) {
 	const lines = (/** @type {object} */ counts, /** @type {string} */ label) =>
 		Object.entries(counts)
 			.filter(([, n]) => n > 0)
 			.map(([name, n]) => el("p", null, badge(label), " ", el("code", null, name), ` ${count(n)}`));
 	const summary = texts.summary(count(findings), count(partitions), count(copies));
 	const details = [...lines(checks, texts.finding), ...lines(warnings, texts.warning)];
-	return [notice(clean ? "good" : "danger", summary), ...details];
+	const leftovers = leftover_access.map(({description, run_by, command}) =>
+		el("p", {lang: "en"}, `${description} (${run_by}): `, el("code", null, command)));
+	return [notice(clean ? "good" : "danger", summary), ...details, ...leftovers];
 }
 
 /** @param {Api.SyncResult} result */

@@ -177,7 +177,7 @@ static int await_catch_up(const struct check *k)
 	return left;
 }
 
-static int await_check(struct check *k)
+static int await_check(struct check *k, struct arena *a)
 {
 	int rc = await_server_state(k->run->db, &k->report.server);
 
@@ -193,6 +193,8 @@ static int await_check(struct check *k)
 	if (rc == 0)
 		rc = await_privileges_lacking(k->run->db, settings()->database_serving_role,
 					      &k->report.privileges);
+	if (rc == 0)
+		rc = await_leftover_access(k->run->db, a, &k->report.leftovers);
 	if (rc == 0)
 		rc = k->report.rows = await_row_checks(k->run->db, k->report.row);
 	if (rc < 0 || !k->report.server.adopted)
@@ -222,14 +224,16 @@ static void choose_parts(struct check *k, long sample)
 int await_check_run(struct check_run *run, json_t **result)
 {
 	struct check *k = xcalloc(1, sizeof(*k));
+	struct arena *a = arena_new();
 	int rc;
 
 	k->run = run;
 	k->group = INVENTORY_LEAST;
 	choose_parts(k, run->sample);
-	rc = await_check(k);
+	rc = await_check(k, a);
 	if (rc == 0)
 		*result = check_report_json(&k->report);
+	arena_free(a);
 	free(k);
 	return rc;
 }

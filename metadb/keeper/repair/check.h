@@ -29,6 +29,7 @@ struct check_report {
 	struct server_state server;
 	struct copy_figures copy;
 	int64_t privileges; /* that the serving role lacks */
+	struct db_page leftovers;
 };
 
 /* Returns the OpenAPI schema CheckResult. */

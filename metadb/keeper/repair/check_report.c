@@ -32,6 +32,7 @@ static int collect(const struct check_report *r, struct line line[LINES_MAX])
 	line[n++] = (struct line){"postgresql_has_no_synchronous_standby",
 				  s->replicas >= 2 && !s->synchronous_standby, true};
 	line[n++] = (struct line){"partition_owes_copies", s->under_replicated, true};
+	line[n++] = (struct line){"leftover_access", r->leftovers.total, true};
 	return n;
 }
 
@@ -41,14 +42,19 @@ json_t *check_report_json(const struct check_report *r)
 	struct line line[LINES_MAX];
 	int n = collect(r, line);
 	json_int_t findings = 0;
+	json_t *row;
+	size_t index;
 
+	json_array_foreach(r->leftovers.rows, index, row)
+		json_object_del(row, "_total");
 	for (int i = 0; i < n; i++) {
 		json_object_set_new(line[i].warning ? warnings : checks, line[i].name,
 				    json_integer(line[i].count));
 		findings += line[i].warning ? 0 : line[i].count;
 	}
-	return json_pack("{sb sI sI sI sI so so}", "clean", findings == 0, "findings", findings,
-			 "epoch", (json_int_t)r->server.epoch, "partitions",
+	return json_pack("{sb sI sI sI sI so so sO*}", "clean", findings == 0, "findings",
+			 findings, "epoch", (json_int_t)r->server.epoch, "partitions",
 			 (json_int_t)r->copy.partitions, "copies", (json_int_t)r->copy.copies,
-			 "checks", checks, "warnings", warnings);
+			 "checks", checks, "warnings", warnings, "leftover_access",
+			 r->leftovers.rows);
 }
