@@ -90,7 +90,7 @@ def test_a_gateway_waits_for_the_migration(cluster, released):
 
 def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster, released):
     assert "0112_kept_fields" in cluster.metadb("migrate", "--dry-run")
-    pidfile, log = cluster.dir / "run/gateway-1.pid", cluster.dir / "log/gateway-1.log"
+    pidfile, log = cluster.dir / "run/gateway-1.pid", cluster.gateway_path("log") / "gateway-1.log"
     lines = log.read_bytes()
     os.truncate(log, 201 << 20)  # releases up to 0.5.0 do not limit their logs
     with old_process("0.1.0", cluster.env["PACKHOUSE_DATABASE_URL"], f"--pidfile={pidfile}") as gateway:
