@@ -21,7 +21,8 @@ int await_ci_identity_list(struct metadb *db, struct arena *a, int64_t repositor
 		db, a,
 		DB_READ("SELECT c.kind, c.issuer, ci_identity_name(c, r.id) AS name, "
 			"c.outside_id AS id, count(*) OVER () AS _total FROM repository r "
-			"JOIN ci_identity c ON (c.kind, c.target_id) IN (('owner', r.owner_id), "
+			"JOIN ci_identity c ON (c.kind, c.target_id) IN "
+			"(('owner', r.owner_id), "
 			"('repository', coalesce(r.public_id, r.id))) WHERE r.id = $1 "
 			"ORDER BY c.kind DESC, c.issuer, c.name LIMIT $2 OFFSET $3",
 			repository, max, skip),
