@@ -133,3 +133,17 @@ def test_transfer_of_a_large_package_checks_its_actor_again(org):
             "POST", f"{org.path}/transfer", {"new_owner": org.second.login})) as response:
         pass
     ok(response.result(), 404)
+
+
+@pytest.mark.parametrize("kind", ["package", "repository"])
+def test_transfer_waits_for_a_change_of_the_new_owner(cluster, org, kind):
+    heir = Organization(cluster)
+    enroll(cluster, heir.login, org.first.login)
+    org.first.do("POST", f"orgs/{org.login}/repos", {"name": "app"})
+    heir.first.do("DELETE", heir.path)
+    path = org.path if kind == "package" else f"repos/{org.login}/app"
+    only_owners = json.dumps({"creators": 0, "kept": {"members_can_create_repositories": False}})
+    with org.blocked(f"SELECT organization_edit(NULL, {heir.id}, '{only_owners}')",
+                     lambda: org.first.ask("POST", f"{path}/transfer", {"new_owner": heir.login})) as response:
+        pass
+    ok(response.result(), 403)

@@ -12,7 +12,8 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r permissions;
 BEGIN
-	PERFORM FROM account a WHERE a.id = ANY (p_account || ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l))
+	PERFORM FROM account a
+	WHERE a.id = ANY (p_account || ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l))
 	ORDER BY a.kind <> :ACCOUNT_ORGANIZATION, a.id FOR NO KEY UPDATE;
 	r := permissions_of(NULL, p_token, p_account, p_package.owner, p_package.name, NULL);
 	IF (r.state = :CALLER_ACTIVE AND r.site_admin >= p_site_admin

@@ -77,7 +77,8 @@ BEGIN
 	IF (SELECT r.role < :ROLE_WRITE FROM account n,
 		permissions_of(NULL, who.token_id, who.account_id, n.login, p.name, NULL) r WHERE n.id = p.namespace_id)
 	THEN
-		RAISE EXCEPTION 'account % may no longer create package %', who.account_id, p.id USING ERRCODE = 'PH409';
+		RAISE EXCEPTION 'account % may no longer create package %', who.account_id, p.id
+			USING ERRCODE = 'PH409';
 	END IF;
 END $$;
 
