@@ -12,12 +12,12 @@
 
 /*
  * The package that a push goes to, as await_authorize() found it. The push is refused with
- * ERR_CONFLICT if the package was transferred or somebody else has published it since, and with
+ * ERR_CONFLICT if the package has moved or somebody else has published it since, and with
  * ERR_STALE_RIGHTS if rights have changed since `snapshot`: authorize again.
  */
 struct auth_snapshot;
 struct package_target {
-	int64_t namespace_id; /* with a package_id, 0 accepts any */
+	int64_t namespace_id; /* with a package_id, 0 accepts any owner and name */
 	const char *name;     /* the part behind the namespace */
 	int64_t package_id;   /* 0: make it; the caller has checked that the client may */
 	bool published;	      /* permissions.published when the caller's rights were checked */

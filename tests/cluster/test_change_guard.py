@@ -147,3 +147,15 @@ def test_transfer_waits_for_a_change_of_the_new_owner(cluster, org, kind):
                      lambda: org.first.ask("POST", f"{path}/transfer", {"new_owner": heir.login})) as response:
         pass
     ok(response.result(), 403)
+
+
+def test_changes_of_different_site_administrators_wait_for_each_other(cluster, org):
+    """The site's own objects belong to no account, and the pair test uses one administrator."""
+    ok(cluster.admin("PUT", f"users/{org.first.login}/site_admin"), 204)
+    none = "ROW(0, NULL, NULL, 0)"
+    change = (f"SELECT change_guard(account_id, id, true, '{{}}', false, {none}, {none}, {none}) FROM token "
+              f"WHERE account_id = (namespace_find('{org.first.login}')).id")
+    with org.blocked(change, lambda: cluster.admin("POST", "admin/users", {"login": f"{org.login}-user"})) as response:
+        pass
+    ok(response.result(), 201)
+    ok(cluster.admin("DELETE", f"users/{org.first.login}/site_admin"), 204)

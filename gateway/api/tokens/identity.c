@@ -81,7 +81,7 @@ int api_identity_create(struct request *rq)
 	if (rc == IDENTITY_TAKEN)
 		return api_json_invalid(rq, RESOURCE, "subject", "already_exists");
 	if (rc < 0)
-		return reply_failure(rq, rc, "linking an account");
+		return api_failure(rq, rc, "linking an account");
 	return api_json_reply(rq, 201, api_object(rq, made));
 }
 

@@ -12,6 +12,8 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r permissions;
 BEGIN
+	-- The site's own objects, such as issuers, belong to no account.
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_SITE_ADMINS) WHERE p_site_admin;
 	PERFORM FROM account a
 	WHERE a.id = ANY (p_account || ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l))
 	ORDER BY a.kind <> :ACCOUNT_ORGANIZATION, a.id FOR NO KEY UPDATE;

@@ -140,6 +140,7 @@ BEGIN
 		RETURN false;
 	END IF;
 	PERFORM issuer_sessions_end(which);
+	PERFORM FROM organization_sso WHERE issuer_id = which FOR UPDATE;	-- waits for token_sso_authorize()
 	DELETE FROM token_sso WHERE organization_id IN (SELECT o.organization_id FROM organization_sso o
 		WHERE o.issuer_id = which);
 	DELETE FROM organization_sso WHERE issuer_id = which;

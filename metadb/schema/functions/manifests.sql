@@ -340,7 +340,7 @@ BEGIN
 	IF its_package = 0 THEN
 		its_package := (package_target(who, in_namespace, its_name, known, was_published)).id;
 	END IF;
-	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_TAGS, hashint8(its_package));	-- see tags_stay()
+	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_PUSHES, hashint8(its_package));	-- see pushes_lock()
 	SELECT count(*), sum(w.size) INTO held, total_size
 	FROM (SELECT unnest(blob_algs), unnest(blob_digs), unnest(blob_sizes)) AS w(alg, dig, size)
 	CROSS JOIN LATERAL (SELECT FROM package_blob l WHERE l.package_id = its_package
@@ -418,7 +418,7 @@ BEGIN
 	END IF;
 	-- A package that already has tags usually needs no further work.
 	SELECT l.namespace_id, l.name, l.published_at, l.description, l.guarded,
-		l.deleted_at IS NULL AND in_namespace IN (0, l.namespace_id)
+		l.deleted_at IS NULL AND (in_namespace = 0 OR l.namespace_id = in_namespace AND l.name = its_name)
 		AND (was_published OR l.publisher_id = who.account_id)
 		AND l.published_at IS NOT NULL AND l.tagged_at IS NOT NULL AND NOT l.guarded
 		AND (coalesce(its_source, '') = '' OR l.repository_id IS NOT NULL OR l.unlinked_at IS NOT NULL)

@@ -4,7 +4,7 @@
 -- be restored unchanged until garbage collection starts to remove it. The results are those of package_access.sql.
 
 -- Finds the target package of a push. `was_published` is the state against which the pusher was authorized. If another
--- account has published the package since, or it was transferred, the push must be authorized again (PH409).
+-- account has published the package since, or it has moved, the push must be authorized again (PH409).
 CREATE OR REPLACE FUNCTION package_target(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean)
 RETURNS package LANGUAGE plpgsql AS $$
@@ -21,8 +21,8 @@ BEGIN
 	   AND p.publisher_id <> who.account_id THEN
 		RAISE EXCEPTION 'package % was published by another account', p.id
 			USING ERRCODE = 'PH409';
-	ELSIF in_namespace NOT IN (0, p.namespace_id) THEN
-		RAISE EXCEPTION 'package % was transferred', p.id USING ERRCODE = 'PH409';
+	ELSIF in_namespace <> 0 AND (p.namespace_id, p.name) <> (in_namespace, its_name) THEN
+		RAISE EXCEPTION 'package % was renamed or transferred', p.id USING ERRCODE = 'PH409';
 	END IF;
 	IF NOT FOUND AND known <> 0 THEN
 		RAISE EXCEPTION 'package % no longer exists', known USING ERRCODE = 'PH404';
@@ -127,6 +127,11 @@ BEGIN
 	RETURN NEW;
 END $$;
 
+-- Waits for the pushes to a package that are in progress. Later ones read the package only after the caller's change.
+CREATE OR REPLACE FUNCTION pushes_lock(p_package bigint) RETURNS void LANGUAGE sql AS $$
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_PUSHES, hashint8(p_package))
+$$;
+
 -- Returns false if there is no such package.
 CREATE OR REPLACE FUNCTION package_delete(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -209,6 +214,7 @@ BEGIN
 	IF EXISTS (SELECT FROM account a WHERE a.id IN (p.namespace_id, to_namespace) AND a.cache_id IS NOT NULL) THEN
 		RETURN 14;
 	END IF;
+	PERFORM pushes_lock(p.id);	-- a policy for the new name must apply to their versions too
 	BEGIN
 		UPDATE package SET namespace_id = to_namespace, name = to_name WHERE id = p.id;
 	EXCEPTION WHEN unique_violation THEN

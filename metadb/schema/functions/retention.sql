@@ -106,8 +106,7 @@ END $$;
 -- Rejects an operation that would remove all tags of a package if one is immutable. `own` includes the package's rules.
 CREATE OR REPLACE FUNCTION tags_stay(in_package bigint, own boolean) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	-- Waits for the pushes in progress. Later ones read the package only after the caller's change.
-	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_TAGS, hashint8(in_package));
+	PERFORM pushes_lock(in_package);
 	IF EXISTS (SELECT FROM immutable_rules(in_package) r
 		WHERE (own OR NOT r.of_package) AND tag_matching(in_package, r.pattern, r.excluded) IS NOT NULL) THEN
 		RAISE EXCEPTION 'package % has an immutable tag', in_package USING ERRCODE = 'PH423';

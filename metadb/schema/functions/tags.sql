@@ -246,7 +246,7 @@ DECLARE
 BEGIN
 	status := 1;
 	created := false;
-	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_TAGS, hashint8(in_package));	-- see tags_stay()
+	PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_PUSHES, hashint8(in_package));	-- see pushes_lock()
 	SELECT * INTO p FROM package l WHERE l.id = in_package AND l.deleted_at IS NULL;
 	IF NOT FOUND THEN
 		RETURN;
