@@ -167,6 +167,13 @@ static void on_timeout(void *arg)
 	deferred_queue(&t->resume);
 }
 
+/* Separate, because gcc warns about the variables of a function that calls getcontext(). */
+static void get_context(ucontext_t *context)
+{
+	if (getcontext(context) < 0)
+		fatal("cannot create a task: %s", err_text(-errno));
+}
+
 struct task *task_spawn(struct loop *l, const char *name, const char *rq, void (*fn)(void *),
 			void *arg)
 {
@@ -185,8 +192,7 @@ struct task *task_spawn(struct loop *l, const char *name, const char *rq, void (
 	t->wait_name = "its first turn";
 	t->wait_since_ms = clock_now_ms();
 	snprintf(t->rq, sizeof(t->rq), "%s", rq != NULL ? rq : "");
-	if (getcontext(&t->context) < 0)
-		fatal("cannot create a task: %s", err_text(-errno));
+	get_context(&t->context);
 	t->context.uc_stack.ss_sp = stack;
 	t->context.uc_stack.ss_size = TASK_STACK_SIZE;
 	t->context.uc_link = NULL;

@@ -23,7 +23,7 @@ def flags(directory, *options):
 def test_the_default_is_a_release_and_options_change_it(tmp_path):
     development = {"-DPACKHOUSE_FAILPOINTS", "-Werror", "-fsanitize=address"}
     default = flags(tmp_path)
-    assert {"-O2", "-D_FORTIFY_SOURCE=2"} <= set(default) and not development & set(default)
+    assert {"-O2", "-D_FORTIFY_SOURCE=3", "-fno-strict-overflow"} <= set(default) and not development & set(default)
     debug = flags(tmp_path, "-DCMAKE_BUILD_TYPE=Debug", "-DPACKHOUSE_FAILPOINTS=ON", "-DPACKHOUSE_WERROR=ON",
                   "-DPACKHOUSE_SANITIZE=address")
     assert development <= set(debug) and "-O2" not in debug

@@ -61,12 +61,29 @@ if(PACKHOUSE_FAILPOINTS)
 	install(CODE [[message(WARNING "These programs contain failpoints. Do not use them in production.")]])
 endif()
 
+set(optimized $<CONFIG:Release,RelWithDebInfo,MinSizeRel>)
 if(PACKHOUSE_SANITIZE)
 	add_compile_options(-fsanitize=${PACKHOUSE_SANITIZE} -fno-sanitize-recover=all)
 	add_link_options(-fsanitize=${PACKHOUSE_SANITIZE})
 elseif(NOT CMAKE_C_FLAGS MATCHES _FORTIFY_SOURCE)
 	# Fortification requires optimization. Some compilers predefine the macro.
-	add_compile_options("$<$<CONFIG:Release,RelWithDebInfo,MinSizeRel>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=2>")
+	add_compile_options("$<${optimized}:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=3>")
+endif()
+
+# These flags limit what undefined behavior can do. They would hide it from the sanitizers.
+if(NOT PACKHOUSE_SANITIZE)
+	include(CheckCCompilerFlag)
+	set(CMAKE_REQUIRED_FLAGS -Werror)
+	set(CMAKE_REQUIRED_QUIET ON)
+	foreach(flag -ftrivial-auto-var-init=zero -fno-delete-null-pointer-checks -fno-strict-overflow -fno-strict-aliasing
+		-fcf-protection -mbranch-protection=standard)
+		string(MAKE_C_IDENTIFIER HAVE${flag} supported)
+		check_c_compiler_flag(${flag} ${supported})
+		if(${supported})
+			add_compile_options($<${optimized}:${flag}>)
+		endif()
+	endforeach()
+	unset(CMAKE_REQUIRED_FLAGS)
 endif()
 
 if(PACKHOUSE_FUZZ)
