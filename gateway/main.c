@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "gateway/check_settings.h"
+#include "gateway/confine.h"
 #include "gateway/parent.h"
 #include "gateway/request/params.h"
 #include "gateway/text/markdown.h"
@@ -24,8 +25,8 @@ int main(int argc, char **argv)
 {
 	long files;
 
-	if (argc == 2 && strcmp(argv[1], MARKDOWN_CHILD_ARG) == 0)
-		return markdown_child_main();
+	if (argc >= 2 && strcmp(argv[1], MARKDOWN_CHILD_ARG) == 0)
+		return markdown_child_main(argc == 2);
 	process_begin();
 	process_tune_malloc(2);
 	settings_load(argc, argv, BY_GATEWAY, USAGE, gateway_check_settings);
@@ -37,5 +38,6 @@ int main(int argc, char **argv)
 			 (long long)settings()->gateway_connections);
 	if (api_params_load() < 0)
 		return 1;
+	gateway_confine_parent();
 	return parent_run();
 }

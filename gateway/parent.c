@@ -22,6 +22,7 @@
 
 #include "gateway/auth/imported_secret.h"
 #include "gateway/auth/rate_table.h"
+#include "gateway/confine.h"
 #include "gateway/health.h"
 #include "gateway/net/conn_counts.h"
 #include "gateway/parent_private.h"
@@ -90,6 +91,7 @@ static NORETURN void child(struct parent *p, int index, int channel, pid_t paren
 	sigprocmask(SIG_UNBLOCK, &all, NULL);
 	if (getppid() != parent)
 		_exit(1);
+	gateway_confine_worker();
 	exit(worker_run(index, listeners.fd, listeners.count, channel, &p->shared));
 }
 

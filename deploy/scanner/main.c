@@ -8,12 +8,13 @@
 
 #include "deploy/scanner/database.h"
 #include "deploy/scanner/registry.h"
-#include "deploy/scanner/sandbox.h"
 #include "deploy/scanner/serve.h"
 #include "deploy/scanner/system.h"
 #include "deploy/scanner/tool.h"
+#include "proto/base/sandbox.h"
 #include "proto/settings/args.h"
 #include "proto/settings/check.h"
+#include "proto/settings/confine.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
@@ -154,6 +155,7 @@ static int dispatch(struct arena *a, char *const *argv)
 		settings_load(args.setting_count, args.settings, BY_SCANNER, USAGE,
 			      COMMANDS[i].check);
 		process_log_open("scanner");
+		confine_core_dumps();
 		stop_on_signals();
 		return COMMANDS[i].run(a, file);
 	}

@@ -18,10 +18,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "deploy/scanner/sandbox.h"
 #include "deploy/scanner/system.h"
 #include "deploy/scanner/tool_output.h"
 #include "proto/base/file.h"
+#include "proto/base/sandbox.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 

@@ -14,7 +14,9 @@
 #include <unistd.h>
 
 #include "proto/base/err.h"
+#include "proto/base/sandbox.h"
 #include "proto/base/utf8.h"
+#include "proto/settings/settings.h"
 
 #define CPU_MAX_US     500000
 #define ELAPSED_MAX_S  30
@@ -94,7 +96,7 @@ void markdown_convert(struct cmark_mem *memory, FILE *in, FILE *out)
 		      out);
 }
 
-int markdown_child_main(void)
+int markdown_child_main(bool confined)
 {
 	static cmark_mem memory = {limited_calloc, limited_realloc, free};
 	sigset_t none;
@@ -106,6 +108,9 @@ int markdown_child_main(void)
 	alarm(ELAPSED_MAX_S);
 	if (setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_usec = CPU_MAX_US}, NULL))
 		return 1;
+	/* After a failure, the child still has the confinement of its worker. */
+	if (confined)
+		(void)!sandbox_enter(&(struct sandbox){.network = false});
 	markdown_convert(&memory, stdin, stdout);
 	putchar('\0'); /* marks the output as complete: workers do not collect exit statuses */
 	_exit(fflush(stdout) != 0);
@@ -113,8 +118,8 @@ int markdown_child_main(void)
 
 static int run_child(int in, int out)
 {
-	char name[] = "packhouse-markdown", arg[] = MARKDOWN_CHILD_ARG;
-	char *const argv[] = {name, arg, NULL};
+	char name[] = "packhouse-markdown", arg[] = MARKDOWN_CHILD_ARG, off[] = "unconfined";
+	char *const argv[] = {name, arg, settings()->confinement ? NULL : off, NULL};
 	posix_spawn_file_actions_t files;
 	pid_t pid = 0;
 	int rc = posix_spawn_file_actions_init(&files);

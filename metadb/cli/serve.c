@@ -25,6 +25,7 @@
 #include "proto/base/plain_text.h"
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
+#include "proto/settings/confine.h"
 #include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
@@ -184,6 +185,8 @@ int keeper_serve(struct invocation *in __attribute__((unused)))
 	struct keeper k = {.hears_since_ms = clock_now_ms()};
 	int rc;
 
+	confine_process(&(struct confinement){
+		.files = {settings()->pidfile, settings()->cluster_key_file}});
 	signal(SIGPIPE, SIG_IGN);
 	metrics_setup(1);
 	metric_set(M_KEEPER_MOVES_LEFT_BYTES, -1); /* not measured yet */

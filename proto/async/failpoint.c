@@ -26,12 +26,13 @@ static const char *const NAMES[] = {
 #undef FAILPOINT
 /* clang-format on */
 
-enum kind { NOTHING, MARK, PAUSE, CRASH, ERROR };
+enum kind { NOTHING, MARK, PAUSE, CRASH, WRITE, ERROR };
 
 struct action {
 	enum kind kind;
 	int code;
 	bool once;
+	const char *target;  /* of WRITE; valid in arrive() */
 	char path[PATH_MAX]; /* a pause ends when this file is removed */
 };
 
@@ -57,13 +58,15 @@ static bool is_mine(const char *process)
 
 static void parse(char *line, struct action *out)
 {
-	static const char *const words[] = {"", "mark", "pause", "crash", "error"};
+	static const char *const words[] = {"", "mark", "pause", "crash", "write", "error"};
 	char *save = NULL;
 	char *word = strtok_r(line, " \n", &save);
 
 	for (int i = MARK; word != NULL && i <= ERROR; i++)
 		if (strcmp(word, words[i]) == 0)
 			out->kind = (enum kind)i;
+	if (out->kind == WRITE && (out->target = strtok_r(NULL, " \n", &save)) == NULL)
+		out->kind = NOTHING;
 	if (out->kind == NOTHING)
 		return;
 	while ((word = strtok_r(NULL, " \n", &save)) != NULL) {
@@ -91,11 +94,30 @@ static void leave_mark(const char *name)
 		close(fd);
 }
 
+static bool can_open(const char *path, int flags)
+{
+	int fd = open(path, flags | O_CLOEXEC, 0600);
+
+	return fd >= 0 && close(fd) == 0;
+}
+
+static void try_writes(const char *path)
+{
+	char *beside = xasprintf("%s.new", path);
+	bool write = can_open(path, O_WRONLY), create = can_open(beside, O_CREAT);
+	bool empty = truncate(path, 0) == 0 || can_open(path, O_RDONLY | O_TRUNC) ||
+		     can_open(path, O_ACCMODE | O_TRUNC);
+
+	log_warn("tried to change a file", "path=%s write=%d create=%d truncate=%d delete=%d",
+		 path, write, create, empty, unlink(path) == 0);
+	free(beside);
+}
+
 /* Read and carry out what a test wants to happen here, except a pause and an error. */
 static void arrive(enum failpoint where, struct action *out)
 {
 	const char *name = NAMES[where];
-	char line[128];
+	char line[512];
 	ssize_t len;
 	int fd;
 
@@ -123,6 +145,8 @@ static void arrive(enum failpoint where, struct action *out)
 		out->code = 0;
 		return;
 	}
+	if (out->kind == WRITE)
+		try_writes(out->target);
 	leave_mark(name);
 	if (out->kind == CRASH)
 		kill(getpid(), SIGKILL);

@@ -12,6 +12,8 @@
  *   mark           goes on
  *   pause          waits until the file is removed, at most FAILPOINT_PAUSE_MS
  *   crash          kills itself with SIGKILL
+ *   write PATH     tries to write, truncate and delete the file and to create PATH.new, and
+ *                  logs what succeeded
  *   error CODE     the point returns CODE, a code of err.h; the table says where that counts
  *
  * `once`: the first process to arrive renames the file to NAME.taken, and a pause ends when

@@ -3,7 +3,7 @@
 
 #include "proto/json/cluster_text.h"
 
-#define COLUMNS_MAX 6
+#define COLUMNS_MAX 7
 
 static bool field_is(const json_t *object, const char *name, const char *value)
 {
@@ -137,8 +137,13 @@ void status_print(struct arena *a, const json_t *status)
 		{"SINCE", "since"},	  {"VERSION", "version"},
 	};
 	static const char *const registry[][2] = {
-		{"PROCESS", "kind"}, {"NAME", "name"},	      {"HOST", "host"},
-		{"STATE", "state"},  {"SINCE", "started_at"}, {"VERSION", "version"},
+		{"PROCESS", "kind"},
+		{"NAME", "name"},
+		{"HOST", "host"},
+		{"STATE", "state"},
+		{"SINCE", "started_at"},
+		{"VERSION", "version"},
+		{"CONFINEMENT", "confinement"},
 	};
 	json_t *finding;
 	size_t i;

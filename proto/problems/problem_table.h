@@ -27,7 +27,7 @@ PROBLEM(RESTART_PENDING, "restart_pending", "warning", "System updates require a
 PROBLEM(REFRESH_FAILED, "refresh_failed", "warning", "The daily job that renews the generated certificate and restarts updated processes has failed", "Correct the cause in the details. Then run `packhouse up` on that host")
 PROBLEM(BUFFERS_EXHAUSTED, "buffers_exhausted", "warning", "Transfers keep waiting for a gateway's memory, so pushes and pulls are slow", "Look for a slow disk, or a slow link to a storage daemon. Otherwise raise `buffers.budget`, or add workers or gateways")
 PROBLEM(WEBHOOK_FAILING, "webhook_failing", "warning", "A webhook does not deliver its messages", "The page /admin/hooks shows the errors. Correct the cause and redeliver a message, or deactivate the webhook. If its creator has lost access, activate it again")
-PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable")
+PROBLEM(CHUNK_CACHE_FAILING, "chunk_cache_failing", "info", "A gateway cannot use its chunk cache, so pulls are slower", "The gateway's log has the reason. Free space in `gateway.cache_dir`, or make it writable. If the directory was replaced or mounted later, restart the gateway")
 PROBLEM(PROXY_HEADERS_CONFLICT, "proxy_headers_conflict", "info", "A proxy passes on `Forwarded` and `X-Forwarded-*` headers that disagree, so clients can falsify their address in the logs", "Set `gateway.proxy_headers` to the family that your proxy sets, usually `x-forwarded`")
 
 /* Standbys and second sites */

@@ -13,6 +13,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/param.h>
 #include <sys/sendfile.h>
@@ -86,6 +87,18 @@ static void *watch_logs(void *arg)
 	return arg;
 }
 
+const char *log_limit_file(void)
+{
+	struct stat st;
+
+	memset(own_log, 0, sizeof(own_log));
+	if (settings()->log_max_size == 0 || !(fcntl(STDERR_FILENO, F_GETFL) & O_APPEND) ||
+	    fstat(STDERR_FILENO, &st) < 0 || !S_ISREG(st.st_mode) ||
+	    readlink("/proc/self/fd/2", own_log, sizeof(own_log) - 1) < 0 || own_log[0] != '/')
+		return NULL;
+	return own_log;
+}
+
 void log_limit_start(void)
 {
 	char copy[PATH_MAX];
@@ -94,8 +107,7 @@ void log_limit_start(void)
 	pthread_t thread;
 
 	limit = settings()->log_max_size;
-	if (limit == 0 || !(fcntl(STDERR_FILENO, F_GETFL) & O_APPEND) ||
-	    readlink("/proc/self/fd/2", own_log, sizeof(own_log) - 1) < 0 || own_log[0] != '/')
+	if (log_limit_file() == NULL)
 		return;
 	if (!settings_given("log.max_size") && statvfs(own_log, &fs) == 0 && fs.f_blocks > 0)
 		limit = MIN(limit, (off_t)(fs.f_blocks * fs.f_frsize / DISK_SHARE));

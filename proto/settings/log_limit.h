@@ -6,3 +6,5 @@
  * bundled PostgreSQL's log in the same directory.
  */
 void log_limit_start(void);
+/* The file that log_limit_start() would watch, or NULL. Call it before that. */
+const char *log_limit_file(void);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/utf8.h"
+#include "proto/settings/confine.h"
 #include "proto/settings/rows.h"
 
 #define VALUE_MAX 1024 /* so that the report of a storage daemon fits in an announcement */
@@ -56,6 +57,7 @@ char *settings_report(enum setting_readers reader)
 		}
 		fputc('\n', out);
 	}
+	fprintf(out, "confinement.state=%s\n", confine_state());
 	fclose(out);
 	arena_free(a);
 	return lines;

@@ -5,6 +5,6 @@
 
 /*
  * Returns a line "key=value" for each setting that `reader` reads. Secrets become "***".
- * The caller frees the text.
+ * The last line, confinement.state, is not a setting. The caller frees the text.
  */
 char *settings_report(enum setting_readers reader);

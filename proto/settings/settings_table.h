@@ -41,6 +41,7 @@ SETTING_FORM(log_level, "log.level", (), BY_ALL, COMMON, "info", form_level, "wa
 SETTING_FORM(log_format, "log.format", (), BY_ALL, COMMON, "text", form_log_format, "json", "Log format: `text` for `key=value` pairs, or `json` for one object per line.")
 SETTING_SIZE(log_max_size, "log.max_size", (), BY_ALL, ADVANCED, 100 * MIB, 0, 1024 * GIB, "1G", "A log file that exceeds this size is moved to `NAME.log.old`, which replaces the previous one. This includes the log of the bundled PostgreSQL. The default is lowered to 0.2% of a file system below 50 GiB. `0`: no limit.")
 SETTING_FORM(pidfile, "pidfile", (), BY_ALL, DEPLOYMENT, "", form_path, "/run/packhouse/gateway.pid", "File to which the process writes its ID after it has started. `packhouse up` sets it.")
+SETTING_BOOL(confinement, "confinement", (), BY_ALL, ADVANCED, true, "off", "[Confines the servers](security.md#confinement): they write only to their own directories, and leave no core dumps. Turn it off to debug a crash. The scanner's tools stay in their sandbox.")
 SETTING_SIZE(buffers_budget, "buffers.budget", (), BY_GATEWAY | BY_KEEPER | BY_STORAGE, ADVANCED, 64 * MIB, 16 * MIB, 64 * GIB, "256M", "Memory limit per process for layer data in transit. When it is reached, reads wait (back-pressure).")
 
 SETTING_SECTION("database")

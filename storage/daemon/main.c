@@ -16,12 +16,15 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/async/probe.h"
+#include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/uuid.h"
+#include "proto/settings/confine.h"
 #include "proto/settings/log_limit.h"
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
@@ -108,6 +111,31 @@ static void open_store(void *arg)
 		snprintf(o->path, PATH_MAX, "%s", settings()->storage_dir);
 }
 
+static void confine_daemon(void)
+{
+	const struct settings *s = settings();
+
+	/* A restart keeps the rules. The kernel allows only 16 sets of them. */
+	if (restart_count() > 0 && confine_is_enforced())
+		return;
+	if (restart_count() == 0 && mkdir(s->storage_dir, 0750) == 0 &&
+	    file_sync(s->storage_dir) < 0)
+		fatal("cannot sync the new storage.dir; check its disk");
+	confine_process(&(struct confinement){s->storage_dir, {s->pidfile}});
+}
+
+/* The rules refer to the directory that storage.dir was at the first start. */
+static void exit_if_directory_replaced(int rc)
+{
+	if (rc != -EACCES || !confine_is_enforced() ||
+	    access(settings()->storage_dir, W_OK) < 0)
+		return;
+	log_error("storage.dir was replaced or mounted again, and a confined daemon cannot "
+		  "follow it; start the daemon again",
+		  NULL);
+	_exit(1);
+}
+
 /* Nobody would start the daemon again after its own restart, so it then waits for the disk. */
 static int await_opening(struct server *s, struct opening *o)
 {
@@ -120,6 +148,8 @@ static int await_opening(struct server *s, struct opening *o)
 			break;
 		log_error("cannot open the disk", "dir=\"%s\" err=\"%s\"",
 			  settings()->storage_dir, err_text(o->rc));
+		if (restart_count() > 0)
+			exit_if_directory_replaced(o->rc);
 		snprintf(s->health.error, sizeof(s->health.error),
 			 "%.128s cannot be opened: %s", o->path, err_text(o->rc));
 		rc = restart_count() > 0 ? await_sleep(REOPEN_MS) : o->rc;
@@ -314,6 +344,7 @@ int main(int argc, char **argv)
 	restart_setup(argv);
 	settings_load(argc, argv, BY_STORAGE, usage, storage_check_settings);
 	process_log_open(settings()->storage_name);
+	confine_daemon();
 	signal(SIGPIPE, SIG_IGN);
 	metrics_setup(1);
 

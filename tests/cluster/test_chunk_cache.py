@@ -228,8 +228,10 @@ def test_expired_and_leftover_files_are_deleted_and_other_files_are_not(blobs):
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small file system")
 def test_a_full_file_system_only_pauses_the_cache(blobs):
     digest = blobs.push(20 * MIB)
+    shutil.rmtree(blobs.directory)  # as the manual says
     run("mount", "-t", "tmpfs", "-o", "size=6m", "packhouse-test", blobs.directory.parent)
     try:
+        assert "its cache directory is missing" in blobs.cluster.up()
         wait_for("the cache is not paused", lambda: blobs.pull(digest) or blobs.metric("pauses_total") > 0)
         blobs.pull(digest)
         assert "its file system is nearly full" in blobs.cluster.log("gateway-1")

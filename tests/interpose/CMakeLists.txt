@@ -1,6 +1,6 @@
 # Preloaded into programs by tests; never installed. The libraries themselves are not sanitized. A sanitized program can
 # load them if clang built it: gcc's runtime refuses to start unless it is the first library.
-foreach(name disk_faults clock_skew virtual_sleep)
+foreach(name disk_faults clock_skew old_landlock virtual_sleep)
 	add_library(${name} MODULE ${name}.c)
 	set_target_properties(${name} PROPERTIES PREFIX "")
 	# Fortified headers have inline bodies for the calls that these define.

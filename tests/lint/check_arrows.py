@@ -59,7 +59,7 @@ ROOMS = {
                            "metadb/forges/sync", "metadb/keeper/kubernetes", "proto/oidc"],
     "metadb/keeper/admin": ["metadb/keeper/jobs"],
     "metadb/cli": ["metadb/keeper/jobs"],
-    "gateway/text": ["proto/json", "proto/model"],
+    "gateway/text": ["proto/json", "proto/model", "proto/settings"],
     "gateway/openapi": ["proto/settings"],
     "gateway/net": ["gateway/text", "proto/async"],
     "gateway/http": ["gateway/net"],

@@ -100,6 +100,14 @@ why_outdated() {
 	return 0 # a child may have exited
 } 2>/dev/null
 
+# has_lost_cache NAME: a confined gateway creates its cache directory at startup, and cannot write to a disk that is
+# mounted there later. Only confined processes have an empty core dump filter.
+has_lost_cache() {
+	local pid
+	[[ $1 = gateway-* && -w $dir/cache && ! -e $dir/cache/$1 ]] && find_pid "$1" &&
+		grep -qsx '0*' "/proc/$pid/coredump_filter"
+}
+
 # why_restart NAME: nothing when it runs as it should, or does not run
 why_restart() {
 	local why
@@ -107,6 +115,7 @@ why_restart() {
 		why_outdated postgres | grep . || pg_why_unprotected
 	else
 		why=$(why_changed "$1")
+		[ -n "$why" ] || ! has_lost_cache "$1" || why="its cache directory is missing"
 		if [ -n "$why" ]; then echo "$why"; else why_outdated "$1"; fi
 	fi
 }

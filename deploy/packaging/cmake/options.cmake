@@ -61,6 +61,10 @@ if(PACKHOUSE_FAILPOINTS)
 	install(CODE [[message(WARNING "These programs contain failpoints. Do not use them in production.")]])
 endif()
 
+if(PACKHOUSE_BUILD STREQUAL coverage) # confined servers must write their counters
+	add_compile_definitions(PACKHOUSE_COVERAGE_DIR="${PROJECT_BINARY_DIR}")
+endif()
+
 set(optimized $<CONFIG:Release,RelWithDebInfo,MinSizeRel>)
 if(PACKHOUSE_SANITIZE)
 	add_compile_options(-fsanitize=${PACKHOUSE_SANITIZE} -fno-sanitize-recover=all)

@@ -45,7 +45,7 @@ export function processTiles(status) {
 }
 
 /** @param {Api.RegistryProcess} process */
-function processRow({kind, name, host, state, version, started_at, seen_at}) {
+function processRow({kind, name, host, state, version, confinement, started_at, seen_at}) {
 	return el(
 		"tr",
 		null,
@@ -53,6 +53,7 @@ function processRow({kind, name, host, state, version, started_at, seen_at}) {
 		el("td", {class: "wraps", "data-label": texts.host}, host !== name && host && el("bdi", null, host)),
 		el("td", null, stateBadge(state), state !== "running" && seen_at && el("span", {class: "about"}, texts.seen, ago(seen_at, "short", t.underMinuteAgo))),
 		el("td", {"data-label": texts.version}, version),
+		el("td", {"data-label": texts.confinement}, confinement && texts.confinements[confinement]),
 		el("td", {class: "time", "data-label": texts.started}, started_at && ago(started_at, "short")),
 	);
 }
@@ -64,7 +65,7 @@ export function processSection({processes}) {
 		"section",
 		{id: "processes"},
 		el("h2", null, texts.title),
-		rows && table([texts.process, texts.host, texts.state, texts.version, texts.started], rows),
+		rows && table([texts.process, texts.host, texts.state, texts.version, texts.confinement, texts.started], rows),
 		el("p", {class: "quiet"}, rows ? texts.limits : texts.needsPrimary),
 	);
 }

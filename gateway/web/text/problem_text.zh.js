@@ -23,7 +23,7 @@ const problemTexts = {
 	refresh_failed: ["用于续期生成的证书并重启已更新进程的每日任务失败", "请排除详情中的原因。然后在该主机上运行 `packhouse up`"],
 	buffers_exhausted: ["传输持续等待网关的内存，推送和拉取会变慢", "请检查是否有磁盘或通往存储服务的链路过慢。否则请调大 `buffers.budget`，或增加工作进程或网关"],
 	webhook_failing: ["Webhook 无法投递消息", "/admin/hooks 页面会显示错误。请排除原因后重新投递一条消息，或停用该 Webhook。如果其创建者已失去权限，请重新启用它"],
-	chunk_cache_failing: ["网关无法使用数据块缓存，拉取会变慢", "网关日志记录了原因。请释放 `gateway.cache_dir` 的空间，或使其可写"],
+	chunk_cache_failing: ["网关无法使用数据块缓存，拉取会变慢", "网关日志记录了原因。请释放 `gateway.cache_dir` 的空间，或使其可写。如果该目录被替换或是后来才挂载的，请重启网关"],
 	proxy_headers_conflict: ["代理转发的 `Forwarded` 与 `X-Forwarded-*` 请求头不一致，客户端可以伪造日志中的地址", "请将 `gateway.proxy_headers` 设为代理所设置的那类请求头，通常是 `x-forwarded`"],
 	database_fallback: ["主数据库无法访问。拉取由备库提供，更改会失败，且无法得知其他问题", "请根据详情排除原因。仅当所有主机都无法使用主库时才提升备库，切勿提升原主库。延迟超过 `database.standby_max_lag` 后，如需继续提供私有软件包，请提高该上限"],
 	pooler_unprepared: ["连接池不支持预备语句，PostgreSQL 因此消耗更多 CPU 时间", "请使用 PgBouncer 1.21 或更高版本，并设置 `pool_mode = transaction` 和 `max_prepared_statements = 500`"],

@@ -18,6 +18,8 @@ const texts = {
 	host: "Host",
 	state: "Status",
 	version: "Version",
+	confinement: "Confinement",
+	confinements: {full: "Full", partial: "Partial", unavailable: "Unavailable", off: "Off", unknown: "Unknown"},
 	started: "Started",
 	seen: "Last seen ",
 	limits: "A stopped gateway or keeper leaves this list after an hour. This page does not check the free space on the database's disk, or whether clients can reach each gateway.",

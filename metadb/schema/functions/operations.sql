@@ -131,13 +131,8 @@ END $$;
 -- The OpenAPI schema EffectiveSettings. Names, listeners and local paths are expected to differ.
 CREATE OR REPLACE FUNCTION process_settings_list(p_heartbeat interval) RETURNS json LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (WITH report AS MATERIALIZED (SELECT * FROM process_reports()),
-	process AS (SELECT p.kind, p.name, p.host, p.state, s.settings FROM process_list(p_heartbeat, p_heartbeat) p
-		LEFT JOIN process_settings s ON s.instance = CASE p.kind
-			WHEN 'storage'
-			THEN (SELECT incarnation FROM node n WHERE n.name = p.name AND retired_at IS NULL)
-			ELSE (SELECT instance FROM report r WHERE (r.label, r.host) = (p.name, p.host)
-				AND r.seen_at > p.seen_at - interval '15 seconds' ORDER BY r.since DESC LIMIT 1) END
+	RETURN (WITH process AS (SELECT p.kind, p.name, p.host, p.state, p.settings - 'confinement.state' AS settings
+		FROM process_list_with_settings(p_heartbeat, p_heartbeat) p
 		WHERE p.kind IN ('gateway', 'keeper', 'storage'))
 	SELECT json_build_object('processes', ARRAY(SELECT to_json(p) FROM process p ORDER BY kind, name, host),
 		'differences', ARRAY(SELECT key FROM process, jsonb_each_text(settings) WHERE state <> 'silent'

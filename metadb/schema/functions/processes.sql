@@ -31,6 +31,21 @@ BEGIN
 	FROM scanner s ORDER BY s.name;
 END $$;
 
+-- Adds what settings_report() returned in each process, or NULL.
+CREATE OR REPLACE FUNCTION process_list_with_settings(p_heartbeat interval, p_scan_lease interval)
+RETURNS TABLE (kind text, name text, host text, state text, version text, started_at timestamptz, seen_at timestamptz,
+	settings jsonb)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY WITH report AS MATERIALIZED (SELECT * FROM process_reports())
+	SELECT p.*, (SELECT s.settings FROM process_settings s WHERE s.instance = CASE
+		WHEN p.kind = 'storage'
+		THEN (SELECT n.incarnation FROM node n WHERE n.name = p.name AND n.retired_at IS NULL)
+		ELSE (SELECT r.instance FROM report r WHERE (r.label, r.host) = (p.name, p.host)
+			AND r.seen_at > p.seen_at - interval '15 seconds' ORDER BY r.since DESC LIMIT 1) END)
+	FROM process_list(p_heartbeat, p_scan_lease) p;
+END $$;
+
 -- A gateway worker calls this when it begins to shut down.
 CREATE OR REPLACE FUNCTION process_stop(p_instance bigint) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -50,10 +65,13 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	RETURN json_build_object(
-		'processes', (WITH process AS (SELECT * FROM process_list(p_heartbeat, p_scan_lease))
+		'processes', (WITH process AS (SELECT * FROM process_list_with_settings(p_heartbeat, p_scan_lease))
 			SELECT json_agg(json_build_object('kind', p.kind,
 				'name', CASE WHEN p_containers AND p.kind = 'keeper' THEN p.host ELSE p.name END,
 				'host', p.host, 'state', p.state, 'version', p.version,
+				'confinement', CASE WHEN p.kind IN ('gateway', 'keeper', 'storage')
+					THEN coalesce(substring(p.settings ->> 'confinement.state'
+						FROM '^(full|partial|unavailable|off)$'), 'unknown') END,
 				'started_at', rfc3339(p.started_at), 'seen_at', rfc3339(p.seen_at)))
 			FROM process p
 			WHERE NOT (p_containers AND p.state = 'silent' AND p.kind IN ('gateway', 'keeper') AND (

@@ -1,9 +1,9 @@
 /*
- * Landlock limits which files a tool can open, and keeps it from tracing or signaling the
- * scanner. A seccomp filter denies it sockets, and keeps its children in its process group.
- * Neither needs privileges.
+ * Landlock limits which files a process can open, and keeps it from tracing or signaling
+ * processes outside its sandbox. A seccomp filter denies a tool sockets, and keeps its children
+ * in its process group. Neither needs privileges.
  */
-#include "deploy/scanner/sandbox.h"
+#include "proto/base/sandbox.h"
 
 #include <fcntl.h>
 #include <linux/audit.h>
@@ -26,6 +26,11 @@
 #define ACCESS_READ                                                  \
 	(LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_READ_FILE | \
 	 LANDLOCK_ACCESS_FS_READ_DIR)
+/* No symbolic links, devices or pipes, which could mislead an unconfined process. */
+#define ACCESS_OWN_DIRECTORY                                                             \
+	(LANDLOCK_ACCESS_FS_WRITE_FILE | ACCESS_TRUNCATE | LANDLOCK_ACCESS_FS_MAKE_REG | \
+	 LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_MAKE_SOCK |                    \
+	 LANDLOCK_ACCESS_FS_REMOVE_FILE | LANDLOCK_ACCESS_FS_REMOVE_DIR)
 #define ACCESS_OF_FILES                                              \
 	(LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_READ_FILE | \
 	 LANDLOCK_ACCESS_FS_WRITE_FILE | ACCESS_TRUNCATE)
@@ -86,19 +91,44 @@ static int allow_paths(int ruleset, const char *const *paths, size_t count, uint
 	return rc;
 }
 
-static int restrict_files(const struct sandbox *s)
+static uint64_t supported_access(void)
 {
 	long version = landlock_version();
-	uint64_t all = ACCESS_V1 | (version >= 2 ? ACCESS_REFER : 0) |
-		       (version >= 3 ? ACCESS_TRUNCATE : 0);
+
+	return ACCESS_V1 | (version >= 2 ? ACCESS_REFER : 0) |
+	       (version >= 3 ? ACCESS_TRUNCATE : 0);
+}
+
+/* Returns a ruleset that forbids `access` wherever no rule allows it. */
+static int create_ruleset(uint64_t access)
+{
 	const struct {
 		uint64_t files, network, scopes;
-	} handled = {all, 0, version >= 6 ? SCOPE_SIGNAL : 0};
+	} handled = {access, 0, landlock_version() >= 6 ? SCOPE_SIGNAL : 0};
 	int ruleset = (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof(handled), 0);
-	int rc;
+
+	return ruleset < 0 ? -errno : ruleset;
+}
+
+/* Closes the ruleset, and enforces it unless `rc` is an error. */
+static int enforce_ruleset(int ruleset, uint64_t access, int rc)
+{
+	if (rc == 0)
+		rc = allow_paths(ruleset, (const char *[]){"/dev/null"}, 1, access);
+	if (rc == 0 && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
+			syscall(SYS_landlock_restrict_self, ruleset, 0) < 0))
+		rc = -errno;
+	close(ruleset);
+	return rc;
+}
+
+static int restrict_files(const struct sandbox *s)
+{
+	uint64_t all = supported_access();
+	int rc, ruleset = create_ruleset(all);
 
 	if (ruleset < 0)
-		return -errno;
+		return ruleset;
 	rc = allow_paths(ruleset, SYSTEM_FILES, COUNT(SYSTEM_FILES), ACCESS_READ);
 	if (rc == 0 && s->network)
 		rc = allow_paths(ruleset, NETWORK_FILES, COUNT(NETWORK_FILES), ACCESS_READ);
@@ -106,37 +136,61 @@ static int restrict_files(const struct sandbox *s)
 		rc = allow_paths(ruleset, s->readable, COUNT(s->readable), ACCESS_READ);
 	if (rc == 0)
 		rc = allow_paths(ruleset, s->writable, COUNT(s->writable), all);
-	if (rc == 0)
-		rc = allow_paths(ruleset, (const char *[]){"/dev/null"}, 1, all);
-	if (rc == 0 && syscall(SYS_landlock_restrict_self, ruleset, 0) < 0)
-		rc = -errno;
-	close(ruleset);
-	return rc;
+	return enforce_ruleset(ruleset, all, rc);
 }
 
 #define LOAD(member)  BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, member))
 #define RETURN(value) BPF_STMT(BPF_RET | BPF_K, value)
 #define DENY_IF(test, number) \
 	BPF_JUMP(BPF_JMP | (test) | BPF_K, number, 0, 1), RETURN(SECCOMP_RET_ERRNO | EPERM)
+/* Allows the call, unless its flags truncate a file without opening it for writing. */
+#define CHECK_OPEN(number, flags)                                                 \
+	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 7), LOAD(args[flags]),     \
+		BPF_STMT(BPF_ALU | BPF_AND | BPF_K, O_TRUNC | O_ACCMODE),         \
+		DENY_IF(BPF_JEQ, O_TRUNC), DENY_IF(BPF_JEQ, O_TRUNC | O_ACCMODE), \
+		RETURN(SECCOMP_RET_ALLOW)
+/* Begins every filter. io_uring would bypass it. */
+#define LOAD_NATIVE_CALL                                                                    \
+	LOAD(arch), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NATIVE_ARCH, 1, 0),                 \
+		RETURN(SECCOMP_RET_KILL_PROCESS), LOAD(nr), DENY_IF(BPF_JGE, X32_SYSCALLS), \
+		DENY_IF(BPF_JEQ, SYS_io_uring_setup)
+
+static int install_filter(struct sock_filter *filter, unsigned short count)
+{
+	struct sock_fprog program = {count, filter};
+
+	return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) < 0 ? -errno : 0;
+}
 
 static int restrict_system_calls(bool network)
 {
 	struct sock_filter filter[] = {
-		LOAD(arch),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NATIVE_ARCH, 1, 0),
-		RETURN(SECCOMP_RET_KILL_PROCESS),
-		LOAD(nr),
-		DENY_IF(BPF_JGE, X32_SYSCALLS),
+		LOAD_NATIVE_CALL,
 		DENY_IF(BPF_JEQ, SYS_setsid),
 		DENY_IF(BPF_JEQ, SYS_setpgid),
-		DENY_IF(BPF_JEQ, SYS_io_uring_setup), /* it can create sockets */
-		DENY_IF(BPF_JEQ, SYS_socketpair),     /* it can send to named Unix sockets */
+		DENY_IF(BPF_JEQ, SYS_socketpair), /* it can send to named Unix sockets */
 		DENY_IF(BPF_JEQ, network ? X32_SYSCALLS : SYS_socket),
 		RETURN(SECCOMP_RET_ALLOW),
 	};
-	struct sock_fprog program = {COUNT(filter), filter};
 
-	return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) < 0 ? -errno : 0;
+	return install_filter(filter, COUNT(filter));
+}
+
+/* For Landlock before Linux 6.2, as in Debian 12, which lets a process truncate any file. */
+static int restrict_truncation(void)
+{
+	struct sock_filter filter[] = {
+		LOAD_NATIVE_CALL,
+		DENY_IF(BPF_JEQ, SYS_truncate),
+		DENY_IF(BPF_JEQ, SYS_openat2), /* a filter cannot read its flags */
+#ifdef SYS_open
+		CHECK_OPEN(SYS_open, 1),
+#endif
+		CHECK_OPEN(SYS_openat, 2),
+		RETURN(SECCOMP_RET_ALLOW),
+	};
+
+	return install_filter(filter, COUNT(filter));
 }
 
 int sandbox_enter(const struct sandbox *s)
@@ -147,5 +201,19 @@ int sandbox_enter(const struct sandbox *s)
 		rc = restrict_files(s);
 	if (rc == 0 && sandbox_restricts_network())
 		rc = restrict_system_calls(s->network);
+	return rc;
+}
+
+int sandbox_restrict_writes(const char *const *directories, size_t count)
+{
+	uint64_t writes = supported_access() & ~ACCESS_READ;
+	int rc, ruleset = create_ruleset(writes);
+
+	if (ruleset < 0)
+		return ruleset;
+	rc = allow_paths(ruleset, directories, count, writes & ACCESS_OWN_DIRECTORY);
+	rc = enforce_ruleset(ruleset, writes, rc);
+	if (rc == 0 && !(writes & ACCESS_TRUNCATE) && sandbox_restricts_network())
+		rc = restrict_truncation();
 	return rc;
 }

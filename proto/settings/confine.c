@@ -1,0 +1,118 @@
+/*
+ * Turns off core dumps, and restricts writes with proto/base/sandbox.h.
+ *
+ * PR_SET_DUMPABLE is not used, because it hides /proc/PID/{exe,fd,maps}, which `up`, `refresh`
+ * and `status` read without root. Landlock already keeps confined servers from reading the
+ * memory of other processes.
+ */
+#include "proto/settings/confine.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/log.h"
+#include "proto/base/sandbox.h"
+#include "proto/settings/log_limit.h"
+#include "proto/settings/settings.h"
+
+#define DUMP_FILTER "/proc/self/coredump_filter"
+#define TEST_FILE   "/proc/self/comm" /* an unconfined process can open and truncate it */
+
+static const char *state = "off";
+
+/*
+ * With a limit of 1 byte, the kernel neither writes a file nor starts a crash handler, which a
+ * limit of 0 would not prevent. The empty filter omits all memory from a dump that happens
+ * anyway: to a socket, or because the hard limit is 0. Both survive execve().
+ */
+void confine_core_dumps(void)
+{
+	int fd;
+
+	if (!settings()->confinement)
+		return;
+	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){1, 1});
+	if ((fd = open(DUMP_FILTER, O_WRONLY | O_CLOEXEC)) >= 0) {
+		dprintf(fd, "0");
+		close(fd);
+	}
+}
+
+static bool dumps_omit_memory(void)
+{
+	FILE *in = fopen(DUMP_FILTER, "re");
+	char filter[16];
+	bool empty = in != NULL && fgets(filter, sizeof(filter), in) != NULL &&
+		     strtoul(filter, NULL, 16) == 0;
+
+	if (in != NULL)
+		fclose(in);
+	return empty;
+}
+
+bool confine_is_enforced(void)
+{
+	int fd = open(TEST_FILE, O_WRONLY | O_CLOEXEC);
+
+	if (fd >= 0)
+		close(fd);
+	if (fd >= 0 || errno != EACCES || !sandbox_restricts_files())
+		return false;
+	state = truncate(TEST_FILE, 0) < 0 && dumps_omit_memory() ? "full" : "partial";
+	return true;
+}
+
+static const char *directory_of(struct arena *a, const char *file)
+{
+	return file != NULL && *file != '\0' ? dirname(arena_strdup(a, file)) : NULL;
+}
+
+static int restrict_writes(const struct confinement *c)
+{
+	struct arena *a = arena_new();
+	const char *directories[] = {
+		c->directory,
+		directory_of(a, c->files[0]),
+		directory_of(a, c->files[1]),
+		directory_of(a, c->files[2]),
+		directory_of(a, log_limit_file()),
+#ifdef PACKHOUSE_FAILPOINTS
+		getenv("PACKHOUSE_FAILPOINTS"),
+#endif
+#ifdef PACKHOUSE_COVERAGE_DIR
+		PACKHOUSE_COVERAGE_DIR,
+#endif
+	};
+	int rc = sandbox_restrict_writes(directories,
+					 sizeof(directories) / sizeof(*directories));
+
+	arena_free(a);
+	return rc;
+}
+
+void confine_process(const struct confinement *c)
+{
+	int rc;
+
+	if (!settings()->confinement)
+		return;
+	confine_core_dumps();
+	state = "unavailable";
+	rc = restrict_writes(c);
+	if (rc < 0)
+		log_info("cannot restrict writes to the server's own directories; that needs "
+			 "Landlock in the kernel and in any seccomp profile",
+			 "why=\"%s\"", err_text(rc));
+	else
+		confine_is_enforced();
+}
+
+const char *confine_state(void)
+{
+	return state;
+}
