@@ -94,7 +94,9 @@ def faults(pair, outcome, orders):
         yield "server error"
     if gained := min((outcome.access - order.access for order in orders), key=len):
         yield f"more access than both orders: {sorted(gained)}"
-    if lost := min((order.protected - outcome.protected for order in orders), key=len):
+    # If both succeed although each order refuses one, whatever either has protected must stay.
+    exclusive = max(outcome.statuses.values()) < 400 <= min(max(order.statuses.values()) for order in orders)
+    if lost := (max if exclusive else min)((order.protected - outcome.protected for order in orders), key=len):
         yield f"fewer protected images than both orders: {sorted(lost)}"
     known = "|".join(what for pairs, what in KNOWN_DIFFERENCES.values() if re.search(pairs, pair))
     unknown = {" then ".join(order.statuses): [text for what, text in differences(outcome, order)

@@ -57,7 +57,7 @@ class Runner:
         return self.cursor.fetchall() if self.cursor.description else []
 
     def normalize(self, value, column=""):
-        """Replaces IDs with names, times with whether they have passed, and random values with a placeholder."""
+        """Replaces IDs with names, times with whether they have passed, and random values with *."""
         if isinstance(value, dict):
             return "{" + " ".join(f"{key}={self.normalize(one, key)}" for key, one in value.items()
                                   if one and not re.fullmatch(RANDOM, key)) + "}"
