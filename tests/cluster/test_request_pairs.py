@@ -31,10 +31,32 @@ SAMPLE = """
     ci-identity-accept+token-exchange repo-transfer+token-exchange
 """.split()
 
-# {reason: (pairs, what may differ from a serial order)}, as regular expressions. See differences().
-KNOWN_DIFFERENCES = {
-    "a request that loses a race is refused by a later check, which may have another status": (r"", "refusal"),
-}
+# (pairs, what may differ, reason). The first two are regular expressions; see differences().
+KNOWN_DIFFERENCES = [
+    ("", "refusal", "The request that loses is refused by a later check, which may have another status."),
+    ("", "404", "A response is read after the commit, when the other request may have removed the object."),
+    ("sign-in|password|two-factor|recovery|elevate", "sign_in_try", "An attempt is counted before it is checked."),
+    (r"issuer-.*\+sign-in-oidc", "audit|sign_in_state", "The callback is refused instead of the start, and logs that."),
+    (r"^(recovery-codes|sign-in-two-factor|two-factor-disable)\+(two-factor-(disable|reset)|writer-delete)",
+     "audit|200|403|session|token",
+     "A code is checked and logged before the change. It is wrong once two-factor sign-in is off."),
+    (r"(password-change|two-factor-enable)\+user-rename", "403|audit|password_setup|two_factor",
+     "The password is checked under the former username, so the change is refused."),
+    ("version-copy", "403|409|audit|package|package_blob|manifest_change|usage_due|trust_due",
+     "A copy takes several steps, like a push. If the last is refused, an unpublished package remains."),
+    (r"package-rename\+version-copy", "manifest|recent_push", "The renamed package takes the name of the copy."),
+    (r"(blob-delete|manifest-delete|cluster-report|hold)\+package-transfer|package-transfer\+versions?-delete",
+     "audit|manifest_change|usage_due|trust_due",
+     "These changes of images lock no account, so their events may name the package's new owner."),
+    (r"package-rename\+push|manifest-delete\+package-rename|org-policy\+push", "manifest|recent_push",
+     "A push does not wait for a change of its pull policy. The keeper evaluates the image afterward."),
+    (r"package-rename\+versions-delete", "audit|manifest|manifest_change|tag|usage_due|trust_due",
+     "A bulk deletion skips a version that another transaction has locked, and reports that."),
+    (r"(push-move-tag|tag-delete)\+versions-delete", "204|audit|manifest|tag_loss",
+     "A bulk deletion selects a version before it loses its tag."),
+    (r"team-delete\+team-move", "200|audit", "The deletion has found the team before it was renamed."),
+    ("hook-create", "hook_log_size", "The size of the first ping depends on names and roles after the commit."),
+]
 
 PAIRS = derive_pairs()
 RELEASE = select(PAIRS, SAMPLE, 300)
@@ -80,10 +102,10 @@ def test_every_request_succeeds_alone(runner):
 
 
 def differences(outcome, order):
-    """Yields (a table, "status" or "refusal", the difference). "refusal" means that both statuses are errors."""
+    """Yields (what, the difference). `what` is a table, the outcome's status, or "refusal" if both are errors."""
     for name, status in outcome.statuses.items():
         if status != (serial := order.statuses[name]):
-            yield "refusal" if min(status, serial) >= 400 else "status", f"serial status of {name}: {serial}"
+            yield "refusal" if min(status, serial) >= 400 else str(status), f"serial status of {name}: {serial}"
     for side, rows in (("here", outcome.rows - order.rows), ("serial", order.rows - outcome.rows)):
         yield from ((row.split()[1], f"only {side} {row}") for row in sorted(rows))
 
@@ -98,7 +120,7 @@ def faults(pair, outcome, orders):
     exclusive = max(outcome.statuses.values()) < 400 <= min(max(order.statuses.values()) for order in orders)
     if lost := (max if exclusive else min)((order.protected - outcome.protected for order in orders), key=len):
         yield f"fewer protected images than both orders: {sorted(lost)}"
-    known = "|".join(what for pairs, what in KNOWN_DIFFERENCES.values() if re.search(pairs, pair))
+    known = "|".join(what for pairs, what, _ in KNOWN_DIFFERENCES if re.search(pairs, pair))
     unknown = {" then ".join(order.statuses): [text for what, text in differences(outcome, order)
                                                if not re.fullmatch(known, what)] for order in orders}
     if all(unknown.values()):

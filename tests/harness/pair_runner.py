@@ -2,10 +2,10 @@
 
 import collections
 import contextlib
-import datetime
 import pathlib
 import re
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timezone
 
 from .pair_site import Site
 from .pair_table import REQUESTS
@@ -37,12 +37,14 @@ class Runner:
                    " pg_get_serial_sequence(table_name, column_name) sequence WHERE table_schema = current_schema()"
                    " AND is_identity = 'YES' AND data_type = 'bigint'")
         self.site, self.names, self.stops = Site(cluster), {}, {}
+        self.now = datetime.now(timezone.utc)  # when the row that normalize() gets was written
         self.response = None  # the last one of serial()
         self.query(pathlib.Path(__file__).with_suffix(".sql").read_text(encoding="utf-8"))
         for table, in self.query("SELECT tablename FROM pg_tables WHERE schemaname = current_schema()"):
             if not re.fullmatch(UNWATCHED, table):
                 self.query(f"CALL pairs.watch('{table}')")
                 for row, in self.query(f"SELECT to_jsonb(t) FROM {table} t"):
+                    self.normalize(row)  # so that its times keep their names
                     name = next(filter(None, map(row.get, ("login", "slug", "name", "note"))), None)
                     if isinstance(row.get("id"), int) and table != "audit":
                         self.names[row["id"]] = f"{table}:{name or row['id'] % FIRST_ID}"
@@ -66,15 +68,14 @@ class Runner:
         if isinstance(value, int) and value >= FIRST_ID:
             return self.names.get(value, "new")
         if isinstance(value, str) and re.match(r"\d{4}-\d\d-\d\dT", value):
-            time = datetime.datetime.fromisoformat(value)
-            return "future" if time > datetime.datetime.now(time.tzinfo) else "past"
+            return self.names.setdefault(value, "future" if datetime.fromisoformat(value) > self.now else "past")
         if isinstance(value, str) and re.match(r"\\x|[0-9a-f]{8}-[0-9a-f]{4}-", value):
             return value[2:14] if column == "digest" else "*"
         return value
 
     def observe(self, statuses):
         rows = collections.Counter()
-        for table, old, new in self.query("SELECT relation, old, new FROM pairs.change"):
+        for table, old, new, self.now in self.query("SELECT relation, old, new, at FROM pairs.change ORDER BY at"):
             for row, count in ((old, -1), (new, 1)):
                 if row:
                     rows[f"{table} {self.normalize(row)}"] += count

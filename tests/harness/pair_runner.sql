@@ -1,7 +1,8 @@
 -- What pair_runner.py installs in its cluster's database, once the site exists.
 
 CREATE SCHEMA pairs;
-CREATE TABLE pairs.change (relation text, old jsonb, new jsonb, first boolean);
+CREATE TABLE pairs.change (relation text, old jsonb, new jsonb, first boolean,
+	at timestamptz DEFAULT clock_timestamp());
 
 -- A transaction that writes passes two stops: after its first write, and before its commit. The stop at which the
 -- countdown reaches 0 waits for the runner's advisory lock.

@@ -40,6 +40,8 @@ class Site(dict):
         self.cluster, self.provider = cluster, Provider([Key("ES256", "key")])
         self.headers = {"nobody": {}}
         self.sessions = {gateway: requests.Session() for gateway in (1, 2)}
+        for session in self.sessions.values():
+            session.should_strip_auth = lambda *_: False  # a former name redirects to the first gateway
         super().__init__(url=self.provider.url, address=self.provider.address, password="correct horse battery staple",
                          layer=b"layer", layer_digest=digest_of(b"layer"), signer=SigningKey().signer)
         self["host"] = cluster.url().partition("//")[2]  # image names and labels must mean the same to both gateways
@@ -48,6 +50,7 @@ class Site(dict):
                      self.add_issuer, self.add_sessions):
             step()
         # Nothing may expire during a long run, and no request may start the background update of last_used_at.
+        cluster.query("DELETE FROM sign_in_try")
         for table, columns in {"token": "created_at last_used_at", "device_login": "expires_at",
                                "identity_request": "ends_at", "upload": "expires_at"}.items():
             cluster.query(f"UPDATE {table} SET " + ", ".join(f"{one} = now() + '1 day'" for one in columns.split()))
@@ -68,7 +71,9 @@ class Site(dict):
     def send(self, request, gateway=1):
         """Only one thread at a time may use a gateway."""
         if request.actor == "browser":
-            return Browser(self.cluster, gateway).sign_in(self.provider)
+            browser = Browser(self.cluster, gateway)
+            start = browser.get(f"/login/oidc/{self['issuer']}")
+            return browser.land(*self.provider.authorize(start.headers["Location"])) if start.ok else start
         headers, body, session = self.headers[request.actor], self.fill(request.body), self.sessions[gateway]
         if "/manifests/" in request.path:
             headers = {**headers, "Content-Type": MANIFEST}

@@ -236,7 +236,7 @@ REQUESTS = {
     "issuer-create": gives("staff", "POST admin/issuers", {"issuer": "{url}/second", "audience": "jobs"}),
     "issuer-disable": both("issuer", "staff", f"PATCH {ISSUER}", {"enabled": False}),
     "issuer-delete": takes("issuer", "staff", f"DELETE {ISSUER}"),
-    "issuer-sign-in": both("issuer", "staff", f"PUT {ISSUER}/sign-in", {"client_id": "second"}),
+    "issuer-sign-in": both("issuer", "staff", f"PUT {ISSUER}/sign-in", {"client_id": "the registry"}),
     "issuer-sign-in-change": both("issuer", "staff", f"PATCH {ISSUER}/sign-in/settings", {"subject_claim": "oid"}),
     "issuer-sign-in-delete": takes("issuer", "staff", f"DELETE {ISSUER}/sign-in"),
     "identity-link": gives("staff", f"POST {USER}/stranger/identities", {"issuer": "{url}", "subject": "second"}),
