@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+import os
 
 import pytest
 
@@ -135,7 +136,7 @@ def test_a_dump_contains_no_secret(cluster, secrets):
                    (cluster.dir / "data/keys/token").read_text(), cluster.env["PACKHOUSE_ADMIN_TOKEN"]):
         assert secret not in text
     assert [seed[:13] for seed in seeds(cluster)] == ["packhouse:v1:"]
-    assert secrets.key_file.stat().st_mode & 0o777 == 0o600
+    assert secrets.key_file.stat().st_mode & 0o777 == (0o600 if os.geteuid() else 0o640)  # for the gateways' group
     status = packhouse(cluster, "secrets")
     assert f"encrypted with key {active_key(cluster)}" in status and "note:" not in status
     assert "the subcommands are: status, rotate" in problems(cluster, "secrets", "forget")

@@ -100,7 +100,9 @@ run_metadb() {
 	# The account must own a new key file, and be able to read the bucket's credentials.
 	[[ ${arguments[0]} != secrets && "${arguments[*]:0:2}" != 'bucket test' ]] || settle_account
 	_PACKHOUSE_COMMAND="packhouse ${arguments[0]}" "${as_owner[@]}" "$dir/bin/packhouse-metadb" \
-		"${arguments[@]:0:1}" "${global_options[@]}" "--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@"
+		"${arguments[@]:0:1}" "${global_options[@]}" "--config=$dir/packhouse.conf" "${arguments[@]:1}" "$@" ||
+		return
+	[ "${arguments[0]}" != secrets ] || { read_options && share_with_gateways r "$dir/data/keys/secrets"; }
 }
 
 # run_filtered ARGUMENT…: if there is a --jq option, runs the command with --json instead, filters its output and exits

@@ -28,14 +28,16 @@ as_gateway() {
 	"$@"
 }
 
-# as_user_of PID COMMAND…: runs a program that reads /proc/PID. A gateway can trace it, so it gets only its output.
+# run_like_gateway COMMAND…: for reading a gateway's /proc/PID. The gateway can trace it, so it gets only its output.
+run_like_gateway() {
+	setsid --wait env -i "${clean_environment[@]}" "${as_gateway_process[@]}" "$@" </dev/null 2>/dev/null 8>&- 9>&-
+}
+
+# as_user_of PID COMMAND…
 as_user_of() {
-	if [[ $EUID = 0 && $(user_of "$1") = "$gateway_user" ]]; then
-		setsid --wait env -i "${clean_environment[@]}" "${as_gateway_process[@]}" "${@:2}" \
-			</dev/null 2>/dev/null 8>&- 9>&-
-	else
-		"${as_owner[@]}" "${@:2}"
-	fi
+	local prefix=("${as_owner[@]}")
+	[[ $EUID != 0 || $(user_of "$1") != "$gateway_user" ]] || prefix=(run_like_gateway)
+	"${prefix[@]}" "${@:2}"
 }
 
 # why_account_shared: prints why gateways could not run under their own account
@@ -147,6 +149,7 @@ roll_out_gateway_account() {
 		install -d -o $gateway_user -g "$owner" -m 2750 "$dir/gateway/log" &&
 		durably install -d -o $gateway_user -g $gateway_user -m 0700 "$dir"/gateway/{keys,run} ||
 		die "cannot create $dir/gateway"
+	as_gateway run_clean chmod -fR o= "$dir/gateway/log"
 }
 
 # create_gateway_role: creates the serving role of the bundled PostgreSQL. Other hosts inherit its privileges, and their

@@ -37,6 +37,7 @@ look_at_holders() {
 	done < <({
 		list_sockets
 		[ ${#as_owner[@]} -eq 0 ] || list_sockets "${as_owner[@]}"
+		[[ $EUID != 0 || ! -d $dir/gateway/run ]] || list_sockets run_like_gateway
 	} | sed -n 's|^/proc/\([0-9]*\)/fd socket:\[\([0-9]*\)\]$|\1 \2|p')
 }
 
