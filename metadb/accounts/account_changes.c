@@ -63,12 +63,12 @@ int await_account_rename(struct metadb *db, const struct actor *who, int64_t acc
 int await_user_rename(struct metadb *db, const struct actor *who, int64_t user,
 		      const char *login, const char *email)
 {
-	static const int results[] = {0, ERR_NOT_FOUND, ERR_CONFLICT, EMAIL_TAKEN};
+	static const int outcomes[] = {0, ERR_NOT_FOUND, ERR_CONFLICT, EMAIL_TAKEN};
 
 	return await_db_status(db,
 			       DB_WRITE("SELECT user_rename(" ACTOR_SQL ", $5, $6, $7)", who,
 					user, login, email),
-			       results, 4);
+			       outcomes, 4);
 }
 
 int await_login_retired(struct metadb *db, const char *login)
