@@ -15,6 +15,8 @@ struct thread_pool {
 	bool closing;
 	size_t pending;
 	struct mailbox *finished;
+	char name[12];
+	_Atomic unsigned named;
 	int threads;
 	pthread_t thread[];
 };
@@ -36,11 +38,21 @@ static struct work *next_job(struct thread_pool *w)
 	return job;
 }
 
+/* A confined process cannot name another thread, which would write to /proc. */
+static void name_thread(struct thread_pool *w)
+{
+	char label[16];
+
+	snprintf(label, sizeof(label), "%s-%u", w->name, w->named++ % 1000);
+	pthread_setname_np(pthread_self(), label);
+}
+
 static void *worker_main(void *arg)
 {
 	struct thread_pool *w = arg;
 	struct work *job;
 
+	name_thread(w);
 	while ((job = next_job(w)) != NULL) {
 		job->run(job);
 		mailbox_post(w->finished, &job->message);
@@ -60,7 +72,6 @@ static void on_finished(void *arg, struct mailbox_message *message)
 struct thread_pool *thread_pool_new(struct loop *l, const char *name, int threads)
 {
 	struct thread_pool *w = xcalloc(1, sizeof(*w) + (size_t)threads * sizeof(pthread_t));
-	char label[16];
 	int rc;
 
 	pthread_mutex_init(&w->lock, NULL);
@@ -68,12 +79,11 @@ struct thread_pool *thread_pool_new(struct loop *l, const char *name, int thread
 	w->last = &w->first;
 	w->finished = mailbox_new(l, on_finished, w);
 	w->threads = threads;
+	snprintf(w->name, sizeof(w->name), "%s", name);
 	for (int i = 0; i < threads; i++) {
 		rc = pthread_create(&w->thread[i], NULL, worker_main, w);
 		if (rc != 0)
 			fatal("cannot start a worker thread: %s", err_text(-rc));
-		snprintf(label, sizeof(label), "%.11s-%d", name, i % 1000);
-		pthread_setname_np(w->thread[i], label);
 	}
 	return w;
 }

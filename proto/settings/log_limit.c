@@ -80,6 +80,7 @@ static void rotate(const char *path)
 
 static void *watch_logs(void *arg)
 {
+	pthread_setname_np(pthread_self(), "log limit");
 	for (;; sleep(1)) {
 		rotate(own_log);
 		rotate(postgres_log);
@@ -117,7 +118,6 @@ void log_limit_start(void)
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	if (pthread_create(&thread, NULL, watch_logs, NULL) != 0)
 		fatal("cannot start the thread that enforces log.max_size");
-	pthread_setname_np(thread, "log limit");
 	pthread_detach(thread);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

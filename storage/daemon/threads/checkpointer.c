@@ -86,6 +86,7 @@ static void *checkpointer_main(void *arg)
 	struct checkpointer *u = arg;
 	int64_t last = clock_now_ms();
 
+	pthread_setname_np(pthread_self(), "checkpointer");
 	do {
 		int64_t now = clock_now_ms();
 
@@ -138,7 +139,6 @@ struct checkpointer *checkpointer_new(struct loop *l, struct chunkstore *s,
 	rc = pthread_create(&u->thread, NULL, checkpointer_main, u);
 	if (rc != 0)
 		fatal("cannot start the checkpoint thread: %s", err_text(-rc));
-	pthread_setname_np(u->thread, "checkpointer");
 	return u;
 }
 

@@ -117,6 +117,7 @@ static void *committer_main(void *arg)
 	struct commit_list group;
 	struct commit *m;
 
+	pthread_setname_np(pthread_self(), "committer");
 	while (take_group(c, &group)) {
 		note_progress(c, commit_group(c, &group));
 		failpoint(FP_BATCH_APPLIED);
@@ -152,7 +153,6 @@ struct committer *committer_new(struct loop *l, struct chunkstore *s)
 	rc = pthread_create(&c->thread, NULL, committer_main, c);
 	if (rc != 0)
 		fatal("cannot start the committer thread: %s", err_text(-rc));
-	pthread_setname_np(c->thread, "committer");
 	return c;
 }
 

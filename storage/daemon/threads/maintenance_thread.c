@@ -142,6 +142,7 @@ static void *maintenance_thread_main(void *arg)
 {
 	struct maintenance_thread *m = arg;
 
+	pthread_setname_np(pthread_self(), "maintenance");
 	while (sleep_until(m, work(m) ? 0 : clock_now_us() + IDLE_US))
 		;
 	return NULL;
@@ -163,7 +164,6 @@ struct maintenance_thread *maintenance_thread_new(struct chunkstore *s, struct c
 	rc = pthread_create(&m->thread, NULL, maintenance_thread_main, m);
 	if (rc != 0)
 		fatal("cannot start the maintenance thread: %s", err_text(-rc));
-	pthread_setname_np(m->thread, "maintenance");
 	return m;
 }
 
