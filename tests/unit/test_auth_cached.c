@@ -143,7 +143,7 @@ static int await_change(struct request *r, void *arg)
 	return r->cached_auth != NULL ? ERR_STALE_RIGHTS : c->last;
 }
 
-static void write_is_retried_once(void **state)
+static void write_is_retried_up_to_twice(void **state)
 {
 	struct change c = {.last = 0}, never = {.last = ERR_STALE_RIGHTS};
 	int rc;
@@ -155,7 +155,7 @@ static void write_is_retried_once(void **state)
 	assert_int_equal(lookups, 1);
 	assert_int_equal(await_auth_cached_run(&rq, await_change, &never, &rc), 0);
 	assert_int_equal(rc, ERR_STALE_RIGHTS);
-	assert_int_equal(never.calls, 2);
+	assert_int_equal(never.calls, 3);
 }
 
 static void confirmed_entry_is_not_looked_up_again(void **state)
@@ -275,7 +275,7 @@ static void requests_without_a_statement_validate_the_entry_first(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		CASE(write_is_retried_once),
+		CASE(write_is_retried_up_to_twice),
 		CASE(confirmed_entry_is_not_looked_up_again),
 		CASE(revoked_caller_changes_nothing),
 		CASE(request_error_is_reported_to_an_authorized_caller),
