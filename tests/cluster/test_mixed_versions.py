@@ -5,6 +5,7 @@ The tests run in order: the registry starts with the previous release's programs
 
 import contextlib
 import itertools
+import os
 import shutil
 
 import pytest
@@ -61,10 +62,10 @@ def configuration(cluster, tmp_path_factory):
         yield made
 
 
-def up(cluster, release):
+def up(cluster, release, *options):
     root, programs = release
     cluster.common[cluster.common.index("--build-dir") + 1] = programs
-    return run(root / "deploy/up", *cluster.common, timeout=900)
+    return run(root / "deploy/up", *cluster.common, *options, timeout=900)
 
 
 def migrate(cluster, release, *options):
@@ -141,3 +142,15 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
         configuration.assert_in_force(release[1])
+
+
+@pytest.mark.large
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root starts gateways under their own account")
+def test_upgrade_with_a_change_of_the_gateways_account_fails_no_request(cluster, previous, current, configuration):
+    with load_without_failures(configuration.owner) as load:
+        output = up(cluster, current, "--gateway-account")
+        assert output.count("replacing gateway-2") == 2 and (cluster.dir / "gateway/run/gateway-2.pid").exists()
+        load.await_more(pushed=2, pulled=2)
+        up(cluster, current, "--no-gateway-account")
+        up(cluster, previous)
+        load.await_more(pushed=2, pulled=2)
