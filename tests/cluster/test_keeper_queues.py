@@ -39,7 +39,7 @@ def transaction(cluster):
 
 @contextlib.contextmanager
 def trigger(cluster, table, condition, statement):
-    cluster.query("CREATE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql "
+    cluster.query("CREATE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER "
                   f"AS $$BEGIN {statement}; RETURN NULL; END$$;"
                   f"CREATE TRIGGER fault AFTER INSERT ON {table} FOR EACH ROW WHEN ({condition}) "
                   "EXECUTE FUNCTION fault()")
