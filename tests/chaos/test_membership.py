@@ -42,6 +42,7 @@ def restore(cluster, processes):
     run("psql", "-q", url, "-c", "SET client_min_messages = error", "-c", "DROP SCHEMA public CASCADE", "-c",
         "CREATE SCHEMA public")
     run("pg_restore", "--exit-on-error", "--no-owner", f"--dbname={url}", cluster.dir / "dump", timeout=600)
+    cluster.metadb("migrate")  # lets the serving role use the new schema
     for name in SETTLED:
         processes.all[name].start()
     wait_for("the keeper does not hear the disks", lambda: cluster.is_ready("metadb"), 600)

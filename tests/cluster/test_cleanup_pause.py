@@ -81,8 +81,9 @@ def test_cleanup_is_paused_when_the_primary_returns(cluster):
     assert listed["stale"] and [problem["code"] for problem in listed["problems"]] == ["database_fallback"]
     assert "seconds behind" in listed["problems"][0]["details"][0]
     assert "only public" not in run_status(cluster.dir)["database_fallback"]["what"]
-    with (cluster.dir / "packhouse.conf").open("a", encoding="utf-8") as config:
-        config.write("database.standby_max_lag = 1s\n")
+    for path in cluster.config_files():
+        with path.open("a", encoding="utf-8") as config:
+            config.write("database.standby_max_lag = 1s\n")
     with pytest.raises(Failed) as failure:
         run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
     for pattern in (r"gateway-1 +fallback", r"only public packages are served.*standby_max_lag is 1 seconds",

@@ -96,7 +96,8 @@ def test_silent_or_stopped_standby_fails_no_pull(cluster, user):
 
 
 def test_direct_urls_need_no_pooler_fallback(cluster, user):
-    cluster.restart("gateway-1", flags=["--database.pooled=on"])
+    cluster.restart("gateway-1", flags=["--database.pooled=on",  # migrate gives its settings only to the owner
+                                        f"--database.url={cluster.env['PACKHOUSE_DATABASE_URL']}"])
     user.registry().push_image(user.package, "v2", [b"second"])
     wait_for_standby_pull(cluster, user)
     metrics = cluster.metrics()
