@@ -98,7 +98,7 @@ check_is_ours() {
 	[ ! -e "$1/packhouse.options" ] || return 0
 	for file in "$1"/* "$1"/.[!.]*; do
 		case ${file##*/} in
-		'*' | '.[!.]*' | .lock | run | log | data | cache | bin | gateway) ;; # an interrupted first start leaves these
+		'*' | '.[!.]*' | .lock | run | log | data | cache | bin | gateway) ;; # of an interrupted first start
 		packhouse.env) ;; # with the password of a database in data/postgres
 		packhouse.options.* | packhouse.env.* | packhouse.ports.* | .packhouse-*) ;; # copies, temporary files
 		*) die "$1 is not empty and does not contain a Packhouse registry: choose another directory with" \
