@@ -893,7 +893,7 @@ COMMAND("repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROL
 	"--team give a team the role read, triage, write, maintain or admin\n"
 	"--user give a user such a role\n"
 	"$ repo add acme/web --source https://git.example.org/acme/web --team frontend=write")
-COMMAND("repo accept OWNER/NAME ID --issuer URL [--owner] [--name NAME]",
+COMMAND("repo accept OWNER/NAME ID --issuer URL [--owner] [--name NAME] [--dry-run]",
 	"accepts CI jobs of the repository that has this ID at the forge, in place of the one "
 	"that had its name before; the ID `none` lets the next job set the ID",
 	repo_accept,

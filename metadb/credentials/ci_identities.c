@@ -24,19 +24,20 @@ int await_ci_identity_list(struct metadb *db, struct arena *a, int64_t repositor
 			"JOIN ci_identity c ON (c.kind, c.target_id) IN "
 			"(('owner', r.owner_id), "
 			"('repository', coalesce(r.public_id, r.id))) WHERE r.id = $1 "
+			"AND c.name NOT IN (SELECT o.login || x FROM account o, "
+			"unnest(ARRAY['', '/' || r.key]) x WHERE o.id = r.owner_id) "
 			"ORDER BY c.kind DESC, c.issuer, c.name LIMIT $2 OFFSET $3",
 			repository, max, skip),
 		NULL, out);
 }
 
-int await_ci_identity_accept(struct metadb *db, const struct actor *who, int64_t repository,
-			     const json_t *fields)
+int await_ci_identity_accept(struct metadb *db, struct arena *a, const struct actor *who,
+			     int64_t repository, const json_t *fields, json_t **out)
 {
-	static const int results[] = {0, ERR_DENIED, ERR_PRECONDITION};
-
-	return await_db_status(db,
-			       DB_WRITE("SELECT ci_identity_accept(" ACTOR_SQL
-					", $5, $6::jsonb)",
-					who, repository, fields),
-			       results, 3);
+	return await_db_object(
+		db, a,
+		DB_WRITE("SELECT refusal, outside_name AS name, previous_id, revoked_tokens "
+			 "FROM ci_identity_accept(" ACTOR_SQL ", $5, $6::jsonb)",
+			 who, repository, fields),
+		out);
 }

@@ -15,6 +15,6 @@ int await_ci_identity_conflict(struct metadb *db, struct arena *a, int64_t repos
 			       json_t **out) MUST_CHECK;
 int await_ci_identity_list(struct metadb *db, struct arena *a, int64_t repository, int64_t skip,
 			   int64_t max, struct db_page *out) MUST_CHECK;
-/* ERR_DENIED: the actor may not. ERR_PRECONDITION: no issuer has that URL. */
-int await_ci_identity_accept(struct metadb *db, const struct actor *who, int64_t repository,
-			     const json_t *fields) MUST_CHECK;
+/* Returns the columns of ci_identity_accept(), with `name` for outside_name. */
+int await_ci_identity_accept(struct metadb *db, struct arena *a, const struct actor *who,
+			     int64_t repository, const json_t *fields, json_t **out) MUST_CHECK;

@@ -88,6 +88,8 @@ def test_reused_name_is_refused_until_an_admin_accepts_it(cluster, ci, packhouse
     for number, status in (("1", 200), ("2", 401)):
         login = cluster.anonymous().call("GET", "/token", auth=("job", ci.jwt("app", number)))
         assert login.status_code == status and ("repo accept" in login.text) == (status == 401)
+    assert "from 1 to 2; revoked tokens: 1" in packhouse(*command, "--dry-run")
+    ci.refusal("app", "2", **fork)
     packhouse(*command)
     ci.job("app", 2).push_image(ci.app, "2", [b"layer"])
     ci.refusal("app", "1")
@@ -101,7 +103,7 @@ def test_new_repository_of_an_owner_with_a_reused_name_is_refused(cluster, ci, p
     former, member = ci.job("lib", "1"), Person(cluster, ("repo",))
     command = ci.refusal("app", "2", "43")
     enroll(cluster, ci.org, member.login)
-    for role, status in (("push", 403), ("admin", 204)):
+    for role, status in (("push", 403), ("admin", 200)):
         assert ci.owner.ask("PUT", f"repos/{ci.app}/collaborators/{member.login}", {"permission": role}).ok
         ok(ci.accept(member), status)
     ok(ci.accept(member, kind="owner", id="43"), 403)
@@ -118,7 +120,8 @@ def test_missing_id_is_refused_once_one_is_known(ci, packhouse):
     ci.job("app", "1")
     packhouse(*ci.refusal("app", None))
     ci.job("app", None)
-    ok(ci.accept(ci.owner, issuer="https://unknown.example"), 422)
+    for typo in {"issuer": "https://unknown.example"}, {"name": f"{ci.org}/ap"}, {"id": "2 "}, {"id": ci.app}:
+        ok(ci.accept(ci.owner, **typo), 422)
     ok(ci.owner.ask("PUT", f"repos/{ci.app}/ci-identities", {"issuer": ci.issuer.url, "kind": "owner"}), 422)
 
 
@@ -134,6 +137,20 @@ def test_fixed_repository_accepts_several_but_not_a_reused_name(ci, packhouse):
     assert ci.refusal("other/api", "4", "8")[-3:] == ["--owner", "--name", "other"]
     ci.set_rule(ci.app, sub="*")
     ci.refusal("other/web", "6", "7")
+
+
+def test_former_names_keep_their_ids(cluster, ci):
+    ci.job("app", "1")
+    ok(ci.owner.ask("PATCH", f"repos/{ci.app}", {"name": "web"}), 200)
+    ok(cluster.admin("PATCH", f"admin/organizations/{ci.org}", {"login": f"{ci.org}-new"}), 202)
+    ci.set_rule(f"{ci.org}-new/web", repository=[ci.app, f"{ci.org}/web"])
+    for name in "app", "web":
+        ci.refusal(name, "2")
+        assert "--owner" in ci.refusal(name, "1", "43")
+        ci.job(name, "1")
+    ok(cluster.admin("PATCH", f"admin/organizations/{ci.org}-new", {"login": ci.org}), 202)
+    ok(ci.owner.ask("PATCH", f"repos/{ci.org}/web", {"name": "app"}), 200)
+    assert len(set(ci.identities())) == len(ci.identities())
 
 
 def test_id_follows_the_repository_and_the_issuers_url(cluster, ci):

@@ -232,11 +232,15 @@ void repo_accept(void)
 	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
 	const char *kind = option("--owner") != NULL ? "owner" : "repository";
 	const char *id = strcmp(operand(1), "none") == 0 ? NULL : operand(1);
+	const json_t *result = request(
+		"PUT", format("%s%s/ci-identities", is_dry_run() ? "dry-run/" : "", path),
+		pack("{ss ss ss* ss?}", "issuer", option("--issuer"), "kind", kind, "name",
+		     option("--name"), "id", id));
 
-	show_result(request("PUT", format("%s/ci-identities", path),
-			    pack("{ss ss ss* ss?}", "issuer", option("--issuer"), "kind", kind,
-				 "name", option("--name"), "id", id)),
-		    "set the %s ID for %s to %s", kind, operand(0), operand(1));
+	show_result(result, "%s the ID of the %s %s from %s to %s; revoked tokens: %s",
+		    is_dry_run() ? "would change" : "changed", kind, text_at(result, "name"),
+		    or_else(string_at(result, "previous_id"), "none"),
+		    or_else(id, "that of the next job"), text_at(result, "revoked_tokens"));
 }
 
 void repo_remove(void)

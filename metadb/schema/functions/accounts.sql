@@ -132,6 +132,7 @@ BEGIN
 	ELSIF login_taken(new_login, which) THEN
 		RETURN 2;
 	END IF;
+	PERFORM ci_identities_keep_names(which, NULL);
 	DELETE FROM account_alias WHERE login = new_login;
 	INSERT INTO account_alias (login, account_id) VALUES (a.login, which);
 	UPDATE account SET login = new_login, updated_at = now() WHERE id = which;

@@ -95,28 +95,45 @@ BEGIN
 	END IF;
 END $$;
 
+-- When an owner or a repository is renamed or transferred here, stores its former names explicitly, because a rule
+-- may still accept them. p_repository: its former row, or NULL if the owner is about to be renamed.
+CREATE OR REPLACE FUNCTION ci_identities_keep_names(p_owner bigint, p_repository repository)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO ci_identity SELECT k.kind, k.target_id, k.issuer, o.login || n.suffix, k.outside_id
+	FROM account o, (SELECT 'owner', p_owner, '' WHERE p_repository.id IS NULL
+		UNION ALL SELECT 'repository', coalesce(r.public_id, r.id), '/' || r.key FROM repository r
+		WHERE p_repository.id IS NULL AND r.owner_id = p_owner AND r.deleted_at IS NULL
+		UNION ALL SELECT 'repository', coalesce(p_repository.public_id, p_repository.id),
+			'/' || p_repository.key
+	) n (kind, target_id, suffix) JOIN ci_identity k ON (k.kind, k.target_id, k.name) = (n.kind, n.target_id, '')
+	WHERE o.id = p_owner
+	ON CONFLICT (kind, target_id, issuer, name) DO UPDATE SET outside_id = excluded.outside_id;
+END $$;
+
 -- Replaces the ID of p_fields {issuer, kind, name, id}, or deletes it if `id` is null. A change revokes the tokens that
 -- the issuer's jobs got for the repository, or for all repositories of the owner.
--- 0 done, 1 denied, 2 no such issuer
-CREATE OR REPLACE FUNCTION ci_identity_accept(who actor, p_repository bigint, p_fields jsonb)
-RETURNS smallint LANGUAGE plpgsql AS $$
+-- refusal: NULL, 'denied', or the field that is unknown.
+CREATE OR REPLACE FUNCTION ci_identity_accept(who actor, p_repository bigint, p_fields jsonb, OUT refusal text,
+	OUT outside_name text, OUT previous_id text, OUT revoked_tokens bigint)
+LANGUAGE plpgsql AS $$
 DECLARE
 	r repository := repository_lock(p_repository);
 	c ci_identity;
-	before text;
-	ended bigint;
 BEGIN
 	SELECT * INTO c FROM ci_identities_of(r.id, p_fields ->> 'issuer', jsonb_build_array(p_fields));
-	IF NOT (is_owner(who, r.owner_id) OR who.account_id = r.owner_id
-		OR c.kind = 'repository' AND repository_role(who.account_id, r.id) = :REPOSITORY_ADMIN) THEN
-		RETURN 1;
-	END IF;
-	SELECT k.outside_id INTO before FROM ci_identity k
+	outside_name := ci_identity_name(c, r.id);
+	revoked_tokens := 0;
+	SELECT k.outside_id INTO previous_id FROM ci_identity k
 	WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name) FOR UPDATE;
-	IF NOT FOUND AND NOT EXISTS (SELECT FROM issuer i WHERE i.url = c.issuer) THEN
-		RETURN 2;
-	ELSIF before IS NOT DISTINCT FROM c.outside_id THEN
-		RETURN 0;
+	refusal := CASE WHEN NOT (is_owner(who, r.owner_id) OR who.account_id = r.owner_id
+			OR c.kind = 'repository' AND repository_role(who.account_id, r.id) = :REPOSITORY_ADMIN)
+			THEN 'denied'
+		WHEN FOUND THEN NULL
+		WHEN NOT EXISTS (SELECT FROM issuer i WHERE i.url = c.issuer) THEN 'issuer'
+		WHEN c.name <> '' THEN 'name' END;
+	IF refusal IS NOT NULL OR previous_id IS NOT DISTINCT FROM c.outside_id THEN
+		RETURN;
 	ELSIF c.outside_id IS NULL THEN
 		DELETE FROM ci_identity k
 		WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name);
@@ -127,8 +144,8 @@ BEGIN
 	UPDATE token t SET revoked_at = now() FROM issuer i
 	WHERE i.url = c.issuer AND t.issuer_id = i.id AND t.expires_at > now() AND t.revoked_at IS NULL
 	AND t.kind = :TOKEN_WORKFLOW AND t.account_id = r.owner_id AND (c.kind = 'owner' OR t.repository_id = r.id);
-	GET DIAGNOSTICS ended = ROW_COUNT;
+	GET DIAGNOSTICS revoked_tokens = ROW_COUNT;
 	PERFORM ci_identity_record(who, CASE WHEN c.outside_id IS NULL THEN 'repo.identity_forget'
-		ELSE 'repo.identity_accept' END, c, r.id, jsonb_build_object('before', before, 'tokens_ended', ended));
-	RETURN 0;
+		ELSE 'repo.identity_accept' END, c, r.id,
+		jsonb_build_object('before', previous_id, 'tokens_ended', revoked_tokens));
 END $$;

@@ -403,6 +403,7 @@ BEGIN
 	IF TG_OP = 'UPDATE' THEN
 		INSERT INTO repository_alias (owner_id, key, repository_id) VALUES (OLD.owner_id, OLD.key, OLD.id)
 		ON CONFLICT (owner_id, key) DO UPDATE SET repository_id = OLD.id, created_at = now();
+		PERFORM ci_identities_keep_names(OLD.owner_id, OLD);
 	END IF;
 	RETURN NULL;
 END $$;
