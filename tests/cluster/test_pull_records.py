@@ -206,6 +206,12 @@ def test_roles_and_memberships_reveal_nothing_without_consent(cluster):
     owner.do("DELETE", path(name))
     create(name)
     assert not is_revealed(name)
+    create(f"{org}/web")
+    set_visibility(f"{org}/web", "internal")
+    owner.do("POST", f"{path(f'{org}/web')}/rename", {"name": "former"})
+    owner.do("DELETE", f"{path(f'{org}/former')}/aliases/{org}/web")
+    create(f"{org}/web")
+    assert not is_revealed(f"{org}/web")
     visitor.do("DELETE", f"orgs/{org}/members/{visitor.login}")
     for role in "member", "admin":
         owner.do("PUT", f"orgs/{org}/memberships/{visitor.login}", {"role": role})

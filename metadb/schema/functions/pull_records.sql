@@ -86,8 +86,8 @@ BEGIN
 END $$;
 
 -- Whether an account belongs to the package's owner, or knowingly used a role. Roles and memberships are granted
--- without consent, and a package can be made private just before a pull. A role therefore counts only if no package of
--- this name has been public or internal. For a non-member, that must hold for all packages of the owner.
+-- without consent, and a package can be made private just before a pull. A role therefore counts only if no package that
+-- has or had this name has been public or internal. For a non-member, that must hold for all packages of the owner.
 CREATE OR REPLACE FUNCTION pull_by_insider(p_account bigint, p_namespace bigint, p_package bigint, p_has_role boolean)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -100,9 +100,14 @@ BEGIN
 	ELSIF (SELECT n.opened FROM account n WHERE n.id = p_namespace) THEN
 		RETURN false;
 	END IF;
-	RETURN p_has_role AND NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = p_namespace
-		AND p.name = (SELECT l.name FROM package l WHERE l.id = p_package)
-		AND (p.visibility <> :VISIBILITY_PRIVATE OR (SELECT true FROM audit e
+	RETURN p_has_role AND NOT EXISTS (SELECT FROM package l CROSS JOIN LATERAL (
+			SELECT p.id FROM package p WHERE p.namespace_id = p_namespace AND p.name = l.name
+			UNION ALL
+			SELECT e.package_id FROM audit e WHERE e.action IN ('package.rename', 'package.transfer')
+			AND e.namespace_id = p_namespace
+			AND coalesce(e.detail ->> 'before', e.detail ->> 'name') = l.name COLLATE "default") n
+		CROSS JOIN LATERAL (SELECT * FROM package WHERE package.id = n.id LIMIT 1) p
+		WHERE l.id = p_package AND (p.visibility <> :VISIBILITY_PRIVATE OR (SELECT true FROM audit e
 			WHERE e.action = 'package.visibility_set' AND e.package_id = p.id LIMIT 1)));
 END $$;
 

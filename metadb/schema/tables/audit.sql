@@ -22,6 +22,8 @@ CREATE INDEX audit_adoptions ON audit (id) WHERE action = 'cluster.adopt';
 CREATE INDEX audit_members ON audit (namespace_id, (detail ->> 'account'), id)
 	WHERE action = 'org.member_set';
 CREATE INDEX audit_visibility ON audit (package_id) WHERE action = 'package.visibility_set';
+CREATE INDEX audit_former_names ON audit (namespace_id, coalesce(detail ->> 'before', detail ->> 'name'))
+	WHERE action IN ('package.rename', 'package.transfer');
 
 -- Holds the rows that release 0.1.0 wrote. Never read.
 CREATE TABLE event (
