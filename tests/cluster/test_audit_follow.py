@@ -126,7 +126,7 @@ def test_manual_loop_resumes_after_the_last_accepted_event(cluster, packhouse, o
         wait_for("events are missing", lambda: sent() == before, 120)
         server.responses["/events"] = 500, {}, {}
         write(cluster, owner.org, "test.refused")
-        process.wait(120)
+        assert process.wait(120) != 0
     server.responses.clear()
     write(cluster, owner.org, "test.later")
     with running(packhouse, "bash", "-c", loop):

@@ -144,11 +144,12 @@ def test_key_that_only_the_service_account_can_read_is_shared_and_reloaded(clust
 
     options = "--set", f"gateway.tls_certificate={certificate}", "--set", f"gateway.tls_key={key}"
     renew()
-    shutil.chown(key, "root", "packhouse")
     key.chmod(0o640)
-    with pytest.raises(Failed, match=f"{GATEWAY}, has no permission to read {key}.*--no-gateway-account"):
-        up(cluster, *options)
-    shutil.chown(key, "packhouse")
+    for owners in ("root", "packhouse"), ("packhouse", "daemon"):  # the second is shared with another service
+        shutil.chown(key, *owners)
+        with pytest.raises(Failed, match=f"{GATEWAY}, has no permission to read {key}.*--no-gateway-account"):
+            up(cluster, *options)
+    shutil.chown(key, "packhouse", "packhouse")
     assert "replacing gateway-1" in up(cluster, *options) and is_served()
 
     pid = cluster.pid("gateway-1")
@@ -156,7 +157,7 @@ def test_key_that_only_the_service_account_can_read_is_shared_and_reloaded(clust
     shutil.chown(key, "packhouse")
     wait_for("the gateway does not try the key", lambda: "cannot reload the TLS" in cluster.log("gateway-1"))
     assert str(key) in run_status(cluster.dir)["gateway_file_unreadable"]["what"]
-    packhouse(cluster, "refresh")
+    assert f"making {key} readable" in packhouse(cluster, "refresh")
     wait_for("the gateway keeps the old certificate", is_served)
     assert cluster.pid("gateway-1") == pid
 

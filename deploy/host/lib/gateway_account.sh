@@ -83,6 +83,11 @@ list_gateway_inputs() {
 	done | grep .
 }
 
+# may_share FILE: the service account owns it, and changing its group takes nothing from another service
+may_share() {
+	test_as_owner -O "$1" && [[ $("${as_owner[@]}" stat -Lc '%G %A' "$1") = @("$owner "*|*' '????---*) ]]
+}
+
 # check_gateway_account: rejects a file that share_with_gateways could not make readable
 check_gateway_account() {
 	local file why hint="or run gateways as $owner with --no-gateway-account"
@@ -97,9 +102,10 @@ check_gateway_account() {
 			"log in. Pass --gateway-account if it can, $hint"
 	while IFS= read -r file; do
 		[[ ! -e $file || $file = "$dir"/data/keys/* ]] || as_gateway test_as_owner -r "$file" ||
-			{ test_as_owner -O "$file" && as_gateway test_as_owner -e "$file"; } ||
+			{ may_share "$file" && as_gateway test_as_owner -e "$file"; } ||
 			die "the gateways' user, $gateway_user, has no permission to read $file. Use a copy that" \
-				"$owner owns, in a directory that every user can enter, $hint"
+				"belongs to the user and group $owner, in a directory that every user can enter," \
+				"$hint"
 	done < <(list_gateway_inputs)
 }
 
@@ -109,11 +115,15 @@ share_with_gateways() {
 	local path
 	separates_gateways || return 0
 	for path in "${@:2}"; do
+		[ -e "$path" ] && ! as_gateway test_as_owner "-$1" "$path" || continue
+		if [[ $path != "$dir"/@(data|run|tls)?(/*) ]]; then
+			may_share "$path" || continue # `status` reports it
+			say "making $path readable by the group $gateway_user"
+		fi
 		# shellcheck disable=SC2016 # expanded by the inner shell
-		[ ! -e "$path" ] || as_gateway test_as_owner "-$1" "$path" ||
-			setpriv "--reuid=$owner" "--regid=$owner" --groups=$gateway_user sh -c \
-				'chmod g= "$0" && chgrp "$1" "$0" && chmod "g=$2" "$0" && sync "$0"' \
-				"$path" $gateway_user "$1" || die "cannot let the user $gateway_user read $path"
+		setpriv "--reuid=$owner" "--regid=$owner" --groups=$gateway_user sh -c \
+			'chmod g= "$0" && chgrp "$1" "$0" && chmod "g=$2" "$0" && sync "$0"' \
+			"$path" $gateway_user "$1" || die "cannot let the user $gateway_user read $path"
 	done
 }
 
