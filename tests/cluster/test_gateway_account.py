@@ -6,6 +6,7 @@ import pwd
 import re
 import shutil
 import ssl
+import stat
 import subprocess
 
 import pytest
@@ -160,6 +161,11 @@ def test_key_that_only_the_service_account_can_read_is_shared_and_reloaded(clust
     assert f"making {key} readable" in packhouse(cluster, "refresh")
     wait_for("the gateway keeps the old certificate", is_served)
     assert cluster.pid("gateway-1") == pid
+
+
+def test_new_logs_of_gateways_get_the_service_accounts_group(cluster):
+    directory = cluster.dir / "gateway/log"
+    assert directory.group() == "packhouse" and directory.stat().st_mode & stat.S_ISGID
 
 
 def test_login_of_the_service_account_is_refused_before_any_change(cluster):

@@ -159,7 +159,8 @@ roll_out_gateway_account() {
 		install -d -o $gateway_user -g "$owner" -m 2750 "$dir/gateway/log" &&
 		durably install -d -o $gateway_user -g $gateway_user -m 0700 "$dir"/gateway/{keys,run} ||
 		die "cannot create $dir/gateway"
-	as_gateway run_clean chmod -fR o= "$dir/gateway/log"
+	# A chmod of the directory by this user would clear its set-group-ID bit.
+	as_gateway run_clean find "$dir/gateway/log" -type f -perm /o=rwx -exec chmod -f o= {} +
 }
 
 # create_gateway_role: creates the serving role of the bundled PostgreSQL. Other hosts inherit its privileges, and their
