@@ -142,15 +142,23 @@ function identityCard(repository, identities, {mayChange, again}) {
 	const item = (/** @type {Api.CiIdentity} */ one) => {
 		const click = () => {
 			const id = el("input", {id: "ci-id", name: "id", required: true, autocomplete: "off"});
-			const save = () =>
-				api(`repos/${repository}/ci-identities`, {method: "PUT", body: {...one, id: id.value.trim()}});
-			const content = [el("p", null, labels.effect), field(labels.id, id, labels.idWhy)];
+			const save = () => {
+				const typed = id.value.trim();
+				const body = {...one, id: typed === "none" ? null : typed};
+				return api(`repos/${repository}/ci-identities`, {method: "PUT", body});
+			};
+			const content = [
+				el("p", null, labels.effect),
+				one.kind === "owner" && el("p", null, labels.ownerEffect),
+				field(labels.id, id, labels.idWhy),
+			];
 			showDialog(labels.acceptTitle(one.name), content, labels.accept, save).then(again);
 		};
 		return el(
 			"li",
 			null,
 			el("bdi", {class: "name"}, `${one.name} (ID ${one.id})`),
+			one.kind === "owner" && badge(labels.owner),
 			el("bdi", {class: "quiet"}, one.issuer),
 			mayChange && el("button", {type: "button", click}, `${labels.accept}…`),
 		);
