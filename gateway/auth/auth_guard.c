@@ -33,6 +33,7 @@ void auth_guard_changes(struct request *rq)
 	g->account_id = rq->caller->account_id;
 	g->token_id = rq->caller->token_id;
 	g->site_admin = auth_site_admin(rq);
+	g->locks = (rq->match.route->flags & UNLOCKED) == 0;
 	for (size_t i = 0; i < sizeof(account_params) / sizeof(account_params[0]); i++) {
 		const char *login = request_param_maybe(rq, account_params[i]);
 

@@ -110,6 +110,8 @@ enum route_flag {
 	/* The change is not administrative: it concerns only images or the operation of the
 	 * site, and may be frequent or long. It locks no account; see auth_guard_changes(). */
 	UNGUARDED = 1 << 4,
+	/* A long change of images. Its guard locks nothing, but stops it after a revocation. */
+	UNLOCKED = 1 << 5,
 };
 
 struct route {

@@ -104,7 +104,7 @@
 	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
 	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list, AUDITORS) \
-	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN | UNGUARDED) \
+	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN | UNLOCKED) \
 	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get, AUDITORS) \
 	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN | UNGUARDED) \
 	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \

@@ -25,13 +25,14 @@ void change_guard_statement(const struct change_guard *g, bool yields, struct ar
 			    struct pg_stmt *s)
 {
 	pg_stmt_init(s, a,
-		     "SELECT change_guard($1, $2, $3, $4, $5, ROW($6, $7, $8, $9), "
-		     "ROW($10, $11, $12, $13), ROW($14, $15, $16, $17))");
+		     "SELECT change_guard($1, $2, $3, $4, $5, $6, ROW($7, $8, $9, $10), "
+		     "ROW($11, $12, $13, $14), ROW($15, $16, $17, $18))");
 	pg_bind_int8(s, g->account_id);
 	pg_bind_int8(s, g->token_id);
 	pg_bind_bool(s, g->site_admin);
+	pg_bind_bool(s, g->locks);
 	pg_bind_texts(s, g->login, g->login_count);
-	pg_bind_bool(s, yields);
+	pg_bind_bool(s, g->locks && yields);
 	bind_object(s, &g->organization);
 	bind_object(s, &g->repository);
 	bind_object(s, &g->package);

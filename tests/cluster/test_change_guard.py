@@ -86,6 +86,19 @@ def test_waiting_change_does_not_delay_a_revocation(org, removed, status, visibi
     assert org.first.get(org.path)["visibility"] == visibility
 
 
+def test_bulk_deletion_stops_after_a_revocation_without_delaying_it(org):
+    for number in range(3):
+        org.first.registry().push_image(org.image, f"old-{number}", [b"%d" % number])
+
+    def delete():
+        return org.second.ask("POST", f"{org.path}/versions/delete", {"tags": ["old-*"]})
+
+    with org.blocked(f"SELECT deletions_lock({org.package})", delete) as response:
+        org.remove_second()
+    ok(response.result(), 404)
+    assert len(org.first.registry().tags(org.image)) == 3  # only the deletion in progress has finished
+
+
 def test_restarted_request_keeps_its_body(org):
     """The owner becomes a member, who may still change the team as its maintainer."""
     org.first.do("POST", f"orgs/{org.login}/teams", {"name": "web", "maintainers": [org.second.login]})
@@ -153,8 +166,8 @@ def test_changes_of_different_site_administrators_wait_for_each_other(cluster, o
     """The site's own objects belong to no account, and the pair test uses one administrator."""
     ok(cluster.admin("PUT", f"users/{org.first.login}/site_admin"), 204)
     none = "ROW(0, NULL, NULL, 0)"
-    change = (f"SELECT change_guard(account_id, id, true, '{{}}', false, {none}, {none}, {none}) FROM token "
-              f"WHERE account_id = (namespace_find('{org.first.login}')).id")
+    change = (f"SELECT change_guard(account_id, id, true, true, '{{}}', false, {none}, {none}, {none}) "
+              f"FROM token WHERE account_id = (namespace_find('{org.first.login}')).id")
     with org.blocked(change, lambda: cluster.admin("POST", "admin/users", {"login": f"{org.login}-user"})) as response:
         pass
     ok(response.result(), 201)

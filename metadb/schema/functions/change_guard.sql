@@ -1,21 +1,22 @@
 -- Serializes administrative changes by the accounts that they concern (metadb/core/change_guard.h).
 
--- Locks the accounts of the actor and of p_logins, and then checks that the actor still has the credential and the
--- roles with which the request was authorized, on objects that still have these names. Raises PH401 otherwise.
+-- With p_locks, locks the accounts of the actor and of p_logins. Then checks that the actor still has the credential
+-- and the roles with which the request was authorized, on objects that still have these names. Raises PH401 otherwise.
 --
 -- With p_yields, the rest of the transaction waits only briefly for any other lock, and the gateway repeats it after a
 -- timeout. A change that waits, for example behind a bulk deletion, thus does not keep the accounts from a revocation.
 -- The timeout precedes deadlock detection, so the order of those other locks does not matter either.
-CREATE OR REPLACE FUNCTION change_guard(p_account bigint, p_token bigint, p_site_admin boolean, p_logins text[],
-	p_yields boolean, p_organization guarded_object, p_repository guarded_object, p_package guarded_object)
+CREATE OR REPLACE FUNCTION change_guard(p_account bigint, p_token bigint, p_site_admin boolean, p_locks boolean,
+	p_logins text[], p_yields boolean, p_organization guarded_object, p_repository guarded_object,
+	p_package guarded_object)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	r permissions;
 BEGIN
 	-- The site's own objects, such as issuers, belong to no account.
-	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_SITE_ADMINS) WHERE p_site_admin;
+	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_SITE_ADMINS) WHERE p_locks AND p_site_admin;
 	PERFORM FROM account a
-	WHERE a.id = ANY (p_account || ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l))
+	WHERE p_locks AND a.id = ANY (p_account || ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l))
 	ORDER BY a.kind <> :ACCOUNT_ORGANIZATION, a.id FOR NO KEY UPDATE;
 	r := permissions_of(NULL, p_token, p_account, p_package.owner, p_package.name, NULL);
 	IF (r.state = :CALLER_ACTIVE AND r.site_admin >= p_site_admin
