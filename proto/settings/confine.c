@@ -7,11 +7,13 @@
  */
 #include "proto/settings/confine.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/base/arena.h"
@@ -21,6 +23,7 @@
 #include "proto/settings/settings.h"
 
 #define DUMP_FILTER "/proc/self/coredump_filter"
+#define LINKS_MAX   64
 #define TEST_FILE   "/proc/self/comm" /* an unconfined process can open and truncate it */
 
 static const char *state = "off";
@@ -72,11 +75,27 @@ static const char *directory_of(struct arena *a, const char *file)
 	return file != NULL && *file != '\0' ? dirname(arena_strdup(a, file)) : NULL;
 }
 
+/* An operator may have moved a subdirectory to another disk. Servers cannot create links. */
+static void add_links(struct arena *a, const char *directory, const char **out)
+{
+	DIR *d = directory != NULL ? opendir(directory) : NULL;
+	const struct dirent *entry;
+	struct stat st;
+
+	if (d == NULL)
+		return;
+	for (size_t n = 0; n < LINKS_MAX && (entry = readdir(d)) != NULL;)
+		if (fstatat(dirfd(d), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    S_ISLNK(st.st_mode))
+			out[n++] = arena_printf(a, "%s/%s", directory, entry->d_name);
+	closedir(d);
+}
+
 static int restrict_writes(const struct confinement *c)
 {
 	struct arena *a = arena_new();
 	const char *directories[] = {
-		c->directory,
+		[LINKS_MAX] = c->directory,
 		directory_of(a, c->files[0]),
 		directory_of(a, c->files[1]),
 		directory_of(a, c->files[2]),
@@ -88,9 +107,10 @@ static int restrict_writes(const struct confinement *c)
 		PACKHOUSE_COVERAGE_DIR,
 #endif
 	};
-	int rc = sandbox_restrict_writes(directories,
-					 sizeof(directories) / sizeof(*directories));
+	int rc;
 
+	add_links(a, c->directory, directories);
+	rc = sandbox_restrict_writes(directories, sizeof(directories) / sizeof(*directories));
 	arena_free(a);
 	return rc;
 }

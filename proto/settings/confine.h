@@ -5,7 +5,7 @@
 
 /* Where a server may write, besides the directory of its log. Paths may be NULL or empty. */
 struct confinement {
-	const char *directory; /* it must exist already */
+	const char *directory; /* it must exist already; with the targets of its links */
 	const char *files[3];  /* their directories, because the server replaces these files */
 };
 

@@ -112,6 +112,19 @@ def test_daemon_cannot_change_the_database(cluster, points):
     assert try_writes(cluster, points, cluster.dir / "data/postgres/global/pg_control", "storage-1") == REFUSED
 
 
+def test_daemon_writes_to_an_index_that_was_moved_to_another_disk(cluster):
+    index, moved = cluster.dir / "data/storage-1/index", cluster.dir / "data/moved-index"
+    cluster.kill("storage-1")
+    index.rename(moved)
+    index.symlink_to(moved)
+    cluster.up()
+    push_and_pull(cluster)
+    cluster.kill("storage-1")
+    index.unlink()
+    moved.rename(index)
+    cluster.up()
+
+
 def test_servers_leave_no_core_dumps(cluster):
     for pid in cluster.family():
         limits = pathlib.Path(f"/proc/{pid}/limits").read_text(encoding="ascii")
