@@ -668,7 +668,7 @@ void pg_job_submit(struct pg_job *job)
 	job->queued_tick = p->ticks;
 	job->due_tick = 0;
 	job->work.deadline_ms = clock_now_ms() + p->timeout_ms;
-	job->work.label = job->work.stmt[0].sql;
+	job->work.label = job->work.stmt[job->work.yields ? 1 : 0].sql; /* after the guard */
 	job->tries = 0;
 	job->throttled = job->outage = false;
 	job->work.fallback = is_verification(job); /* which cannot be retried */
