@@ -35,7 +35,8 @@ NO_DELEGATION = {
     "configuration that the owners see, and that stays when its author leaves":
         r"orgs/\{org\}(/(sso|repos|robots(/\{robot\})?|(memberships|outside_collaborators)/\S+))?"
         r"|.*/(retention|quota|visibility|repository|settings|access/.*|teams?(/.*)?)"
-        r"|repos/\{owner\}/\{repo\}(/transfer|/collaborators/\S+)?|users/\{username\}/(suspended|site_admin|auditor)"
+        r"|repos/\{owner\}/\{repo\}(/transfer|/collaborators/\S+|/ci-identities)?"
+        r"|users/\{username\}/(suspended|site_admin|auditor)"
         r"|orgs/\{org\}/package-roles|\S+/managed-objects|admin/directories(/\{id\}(/sync)?)?"
         r"|admin/(issuers.*|mirrors/.*|organizations.*|users(/\{username\}(/identities)?)?)",
     "belongs to the caller's own account, and stops with it":
