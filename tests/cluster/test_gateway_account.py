@@ -163,6 +163,27 @@ def test_key_that_only_the_service_account_can_read_is_shared_and_reloaded(clust
     assert cluster.pid("gateway-1") == pid
 
 
+def test_up_repairs_a_recursive_change_of_owner(cluster):
+    cluster.kill("gateway-1")
+    run("chown", "-hR", "packhouse:packhouse", *(cluster.dir / "gateway" / name for name in ("log", "run", "keys")))
+    up(cluster)
+    assert gateway_user(cluster) == GATEWAY
+
+
+@pytest.mark.large
+def test_log_of_a_gateway_is_found_when_the_log_directory_is_a_link(cluster):
+    log, moved = cluster.dir / "log", cluster.dir / "data/moved-log"
+    cluster.kill("gateway-1")
+    log.rename(moved)
+    log.symlink_to(moved)
+    up(cluster)
+    assert (log / "gateway-1.log").samefile(cluster.dir / "gateway/log/gateway-1.log")
+    log.unlink()
+    moved.rename(log)
+    cluster.kill("gateway-1")
+    up(cluster)
+
+
 def test_new_logs_of_gateways_get_the_service_accounts_group(cluster):
     directory = cluster.dir / "gateway/log"
     assert directory.group() == "packhouse" and directory.stat().st_mode & stat.S_ISGID

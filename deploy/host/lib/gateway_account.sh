@@ -154,6 +154,9 @@ roll_out_gateway_account() {
 		start_cluster
 	fi
 	create_user $gateway_user
+	# Only an operator's `chown -R` gives the directory to another user, so the files are not the gateways' choice.
+	[[ ! -d $dir/gateway/run || $(stat -c %U "$dir/gateway/run") != "$owner" ]] ||
+		chown -hR "--from=$owner" $gateway_user "$dir"/gateway/{log,keys,run} "$dir/cache/"
 	# The group of the logs is the service account's, as in DIR/log. `run` comes last, as it marks the step as done.
 	durably install -d -m 0755 "$dir/gateway" &&
 		install -d -o $gateway_user -g "$owner" -m 2750 "$dir/gateway/log" &&
@@ -233,7 +236,7 @@ place_gateway_files() {
 		if separates_gateways; then
 			[[ -L $shared || ! -e $shared ]] || { chown -h "--from=$owner" $gateway_user "$shared" &&
 				durably mv -fT "$shared" "$own"; } || die "cannot move $shared"
-			[[ $file = *.handover ]] || "${as_owner[@]}" ln -sfT "../gateway/$file" "$shared"
+			[[ $file = *.handover ]] || "${as_owner[@]}" ln -sfrT "$own" "$shared"
 		else
 			[ ! -L "$shared" ] || rm -f "$shared"
 			[[ -L $own || ! -e $own ]] || durably mv -fT "$own" "$shared" || die "cannot move $own"

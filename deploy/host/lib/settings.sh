@@ -87,7 +87,7 @@ check_settings() {
 # check_file WHOSE FILE: refuses one that the cluster's account cannot read
 check_file() {
 	local hint=
-	[[ $1 != *gateway.tls_* ]] || hint="; networking.md has a hook for certbot that also copies renewals"
+	[[ $1 != *gateway.tls_* ]] || hint="; production.md has a hook for certbot that also copies renewals"
 	[[ $2 = /* ]] || die "$1: expected an absolute path, such as $(absolute_path "$2")"
 	[ -f "$2" ] || die "$1: the file does not exist"
 	"${as_owner[@]}" test -r "$2" || die "$1: the registry's user, $owner, has no permission to read the file." \
