@@ -166,9 +166,9 @@ BEGIN
 	IF NOT FOUND OR p.deleted_at IS NULL THEN
 		RETURN 1;
 	END IF;
-	-- A cache cannot take back a package that was pushed before the cache existed.
+	-- A cache cannot take back a package that was pushed before the cache existed. The lock waits for new packages.
 	PERFORM FROM account WHERE id = p.namespace_id AND deleted_at IS NULL
-	AND (cache_id IS NULL OR p.publisher_id = id) FOR KEY SHARE;
+	AND (cache_id IS NULL OR p.publisher_id = id) FOR UPDATE;
 	IF NOT FOUND THEN
 		RETURN 1;
 	END IF;
@@ -185,6 +185,10 @@ BEGIN
 		RAISE EXCEPTION 'package % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	PERFORM quota_admit(which, NULL);
+	-- A former name that another package has taken must not lead here again once that package is deleted.
+	PERFORM alias_revoke(who, a) FROM package_alias a WHERE a.package_id = which AND NOT a.disabled
+	AND EXISTS (SELECT FROM package l WHERE (l.namespace_id, l.name) = (a.namespace_id, a.name)
+		AND l.deleted_at IS NULL);
 	PERFORM record(who, 'package.restore', p.namespace_id, which,
 		       jsonb_build_object('name', p.name));
 	RETURN 0;
