@@ -244,6 +244,7 @@ static void await_serve(struct request *rq)
 		rc = rq->remote_id != 0 ? await_cache_serve(rq) : rq->match.route->handler(rq);
 	if (rq->cached_auth != NULL)
 		await_auth_cached_recheck(rq);
+	await_auth_guard_confirm(rq);
 	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL &&
 	    (!rq->dry_run || rq->inspects_config))
 		await_moved_reply(rq);

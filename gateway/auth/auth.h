@@ -54,6 +54,11 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 void auth_guard_changes(struct request *rq);
 /* Adds a repository on which the handler itself has found that the caller has `role`. */
 void auth_guard_repository(const struct repository *r, enum repository_role role);
+/*
+ * Handlers read their response after the commit, when the next change may already have run.
+ * Replaces the 404 of a request that has made its change with 202.
+ */
+void await_auth_guard_confirm(struct request *rq);
 
 /*
  * Refuses a path under /v2 whose {name} is no OWNER/NAME. People who push as to a registry

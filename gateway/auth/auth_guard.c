@@ -1,7 +1,10 @@
-/* Sets up the guard of an administrative change from what authorization has found. */
+/* Guards an administrative change with what authorization has found. */
 #include <string.h>
 
 #include "gateway/auth/auth.h"
+#include "gateway/request/reply.h"
+#include "gateway/request/worker.h"
+#include "metadb/accounts/audit_log.h"
 #include "metadb/accounts/repositories.h"
 #include "metadb/core/change_guard.h"
 #include "proto/async/task.h"
@@ -52,4 +55,18 @@ void auth_guard_changes(struct request *rq)
 	if (rq->package_id != 0)
 		g->package = (struct guarded_object){rq->package_id, rq->repo.namespace,
 						     rq->repo.name, rq->permissions.role};
+}
+
+void await_auth_guard_confirm(struct request *rq)
+{
+	static const char made[] =
+		"{\"message\":\"The change was made, but a concurrent request has since "
+		"removed or renamed the object, or your access to it\"}";
+	const struct change_guard *g = task_caller()->guard;
+
+	if (g == NULL || rq->answer.status != 404 || rq->answer.head_sent ||
+	    await_audit_has_request(rq->worker->metadb, g->account_id, rq->id) != 1)
+		return;
+	memset(&rq->answer, 0, sizeof(rq->answer));
+	reply_bytes(rq, 202, "application/json; charset=utf-8", made, sizeof(made) - 1);
 }

@@ -129,6 +129,15 @@ int await_audit_list(struct metadb *db, struct arena *a, const struct audit_quer
 	return complete > q->past ? 0 : -EBUSY;
 }
 
+int await_audit_has_request(struct metadb *db, int64_t actor_id, const char *request_id)
+{
+	return await_db_bool(db,
+			     DB_READ("SELECT EXISTS (SELECT FROM (SELECT request_id FROM audit "
+				     "WHERE actor_id = $1 ORDER BY id DESC LIMIT 100) e "
+				     "WHERE request_id = $2)",
+				     actor_id, request_id));
+}
+
 int64_t audit_id(const json_t *row)
 {
 	return strtoll(row_text(row, "_document_id"), NULL, 10);

@@ -42,7 +42,10 @@ struct audit_list {
  */
 int await_audit_list(struct metadb *db, struct arena *a, const struct audit_query *q,
 		     struct audit_list *out) MUST_CHECK;
-/* The ID of one of its rows. */
+/* 1 if this request of the account has just written an event, otherwise 0. */
+int await_audit_has_request(struct metadb *db, int64_t actor_id,
+			    const char *request_id) MUST_CHECK;
+/* The ID of a row of an audit_list. */
 int64_t audit_id(const json_t *row);
 
 /* Turns names into ids: AUDIT_NOTHING for one that does not exist. */

@@ -546,6 +546,9 @@ static int await_versions(struct bulk *b, const struct int64_list *ids)
 
 	while (rc == 0 && done < ids->count && b->gone.count < limit)
 		rc = await_image(b, retention_find(&c, ids->id[done++]));
+	/* The caller learns what was deleted before the access or the package was lost. */
+	if ((rc == ERR_STALE_RIGHTS || rc == ERR_NOT_FOUND) && b->page->count > 0 && done > 1)
+		return (int)done - 1;
 	return rc < 0 ? rc : (int)done;
 }
 

@@ -14,6 +14,7 @@ import requests
 from harness.people import OWNER_SCOPES, Person, enroll
 from harness.registry import ok
 from harness.run import wait_for
+from test_keeper_queues import trigger
 
 SHARES_CLUSTER = True
 NONE, MEMBER = 0, 1
@@ -95,8 +96,9 @@ def test_bulk_deletion_stops_after_a_revocation_without_delaying_it(org):
 
     with org.blocked(f"SELECT deletions_lock({org.package})", delete) as response:
         org.remove_second()
-    ok(response.result(), 404)
-    assert len(org.first.registry().tags(org.image)) == 3  # only the deletion in progress has finished
+    assert len(ok(response.result(), 200).json()["deleted"]) == 1  # the deletion that was in progress
+    assert len(org.first.registry().tags(org.image)) == 3
+    ok(delete(), 404)
 
 
 def test_restarted_request_keeps_its_body(org):
@@ -172,3 +174,22 @@ def test_changes_of_different_site_administrators_wait_for_each_other(cluster, o
         pass
     ok(response.result(), 201)
     ok(cluster.admin("DELETE", f"users/{org.first.login}/site_admin"), 204)
+
+
+def test_change_whose_object_is_gone_before_the_response_is_not_reported_as_refused(org):
+    """The trigger stands for a deletion that follows the commit at once."""
+    with trigger(org.cluster, "audit", f"NEW.namespace_id = {org.id} AND NEW.action = 'team.create'",
+                 f"DELETE FROM team WHERE organization_id = {org.id}"):
+        response = org.first.ask("POST", f"orgs/{org.login}/teams", {"name": "web"})
+    assert "The change was made" in ok(response, 202).json()["message"]
+    ok(org.first.ask("PATCH", f"orgs/{org.login}/teams/web", {"description": "none"}), 404)
+
+
+def test_restored_package_loses_an_alias_that_another_package_has_taken(org):
+    renamed = f"orgs/{org.login}/packages/container/web"
+    org.first.do("POST", f"{org.path}/rename", {"name": "web"})
+    org.first.do("DELETE", renamed)
+    org.first.registry().push_image(org.image, "other", [b"layer"])
+    org.first.do("POST", f"{renamed}/restore")
+    org.first.do("DELETE", org.path)
+    ok(org.first.registry().manifest(org.image, "1"), 404)

@@ -34,7 +34,7 @@ SAMPLE = """
 # (pairs, what may differ, reason). The first two are regular expressions; see differences().
 KNOWN_DIFFERENCES = [
     ("", "refusal", "The request that loses is refused by a later check, which may have another status."),
-    ("", "403|404|422", "A response is read after the commit, when the other request may have hidden the object."),
+    ("", "202", "A response is read after the commit, when the other request may have removed the object."),
     ("sign-in|password|two-factor|recovery|elevate", "sign_in_try", "An attempt is counted before it is checked."),
     (r"issuer-.*\+sign-in-oidc", "audit|sign_in_state", "The callback is refused instead of the start, and logs that."),
     (r"^(recovery-codes|sign-in-two-factor|two-factor-disable)\+(two-factor-(disable|reset)|writer-delete)",

@@ -63,6 +63,11 @@ void web_translate_message(struct request *rq)
 	(void)rq;
 }
 
+void await_auth_guard_confirm(struct request *rq)
+{
+	(void)rq;
+}
+
 void auth_guard_changes(struct request *rq)
 {
 	(void)rq;
