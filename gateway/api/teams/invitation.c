@@ -89,7 +89,7 @@ int api_org_invitation_create(struct request *rq)
 	rc = await_invitation_create(rq->worker->metadb, rq->arena, &who, rq->org->account.id,
 				     api_fields(rq, body), hash, &row);
 	if (rc != INVITATION_DONE)
-		return refuse(rq, rc);
+		return rc < 0 ? api_failure(rq, rc, "creating an invitation") : refuse(rq, rc);
 	json = api_object(rq, row);
 	json_object_set_new(json, "invitation_token", json_string(text));
 	json_object_set_new(json, "invitation_url",
