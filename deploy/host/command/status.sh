@@ -124,7 +124,7 @@ inspect_gateway_account() {
 	for file in "$dir/data/keys/secrets" $(list_gateway_inputs); do
 		[ ! -e "$file" ] || as_gateway test_as_owner -r "$file" ||
 			report_finding warning gateway_file_unreadable "the user $gateway_user cannot read $file" \
-				"give it, and later versions, the user $owner, the group $gateway_user and the mode 0640"
+				"give each version of it the user $owner, the group $gateway_user and the mode 0640"
 	done
 }
 

@@ -45,8 +45,8 @@ static int reply_accepted(struct request *rq, const struct repository *r, json_t
 	if (strcmp(refusal, "name") == 0)
 		return api_json_wrong(
 			rq, RESOURCE, "name",
-			"[ci_name_unknown] must be a name for which this issuer has an ID; copy "
-			"the command from the job's error");
+			"[ci_name_unknown] must be a name for which this issuer has an ID; "
+			"copy the command from the job's error");
 	json_object_del(result, "refusal");
 	return api_json_reply(rq, 200, json_incref(result));
 }
@@ -70,9 +70,9 @@ int api_ci_identity_accept(struct request *rq)
 	if (status != 0)
 		return status;
 	if (id != NULL && strpbrk(id, " \t\r\n/") != NULL)
-		return api_json_wrong(
-			rq, RESOURCE, "id",
-			"[ci_id_invalid] must be an ID, such as 2002, without spaces or slashes");
+		return api_json_wrong(rq, RESOURCE, "id",
+				      "[ci_id_invalid] must be an ID, such as 2002, "
+				      "without spaces or slashes");
 	rc = await_ci_identity_accept(rq->worker->metadb, rq->arena, &who, r.id, body, &result);
 	return rc < 0 ? api_failure(rq, rc, "accepting a CI identity")
 		      : reply_accepted(rq, &r, result);

@@ -39,7 +39,7 @@ const messages = {
 	cache_not_empty: "此缓存中还有软件包。请一并永久删除，或改为停用缓存。",
 	cache_read_only: "{owner} 是缓存，不接受推送或标签修改。",
 	ci_id_invalid: "请输入不含空格和斜杠的 ID，例如 2002。",
-	ci_name_unknown: "该签发方没有此名称的 ID。请复制作业错误信息中的命令。",
+	ci_name_unknown: "该签发者没有此名称的 ID。请复制作业错误信息中的命令。",
 	claim_exclusion: "声明的通配符不支持排除，{pattern} 不会排除任何值。请只列出应有访问权限的值。",
 	claim_name_invalid: "请输入 sub 这样的声明名称或 JSON 指针，不超过 {limit} 字节。",
 	claim_not_recorded: "镜像仓库不记录此声明。请使用 repository、ref 等已记录的声明。",

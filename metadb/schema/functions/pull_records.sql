@@ -86,8 +86,8 @@ BEGIN
 END $$;
 
 -- Whether an account belongs to the package's owner, or knowingly used a role. Roles and memberships are granted
--- without consent, and a package can be made private just before a pull. A role therefore counts only if no package that
--- has or had this name has been public or internal. For a non-member, that must hold for all packages of the owner.
+-- without consent, and a package can be made private just before a pull. A role therefore counts only if no package
+-- that has or had this name has been public or internal. For a non-member, that must hold for all of the owner's.
 CREATE OR REPLACE FUNCTION pull_by_insider(p_account bigint, p_namespace bigint, p_package bigint, p_has_role boolean)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
