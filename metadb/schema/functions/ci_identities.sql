@@ -76,6 +76,12 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN;	-- token_exchange_for() refuses the token
 	END IF;
+	-- A rename of the owner must see a new ID, to keep it for the former name.
+	PERFORM FROM account WHERE id = repository_owner_id(p_repository) AND EXISTS (
+		SELECT FROM ci_identities_of(p_repository, issuer_url, p_names) n
+		WHERE n.outside_id IS NOT NULL AND NOT EXISTS (SELECT FROM ci_identity k
+			WHERE (k.kind, k.target_id, k.issuer, k.name) = (n.kind, n.target_id, n.issuer, n.name)))
+	FOR SHARE;
 	PERFORM FROM repository WHERE id = p_repository FOR KEY SHARE;
 	IF repository_named(NULL, split_part(p_full_name, '/', 1), split_part(p_full_name, '/', 2), true)
 			IS DISTINCT FROM p_repository THEN
