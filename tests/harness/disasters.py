@@ -89,7 +89,10 @@ class Segments:
         """(segment, offset) of each record that put this chunk: see storage/chunkstore/record.c."""
         digest = hashlib.sha256(data).digest()
         for path in sorted(self.folder.glob("*.seg")):
-            log, at = path.read_bytes(), -1
+            try:
+                log, at = path.read_bytes(), -1
+            except FileNotFoundError:  # a running daemon has just deleted the segment
+                continue
             while (at := log.find(digest, at + 1)) >= 0:
                 if log[at - 16:at - 11] == b"PHRC\x01":
                     yield path, at - 16
