@@ -21,6 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "proto/base/file.h"
 #include "proto/base/hex.h"
 #include "proto/model/digest.h"
 #include "proto/settings/process.h"
@@ -190,9 +191,7 @@ static int list_directory(const char **operands)
 
 static int write_back(int file, const unsigned char *bytes, size_t len, uint64_t offset)
 {
-	ssize_t written = pwrite(file, bytes, len, (off_t)offset);
-
-	return written < 0 ? -errno : (size_t)written < len ? -ENOSPC : 0;
+	return lseek(file, (off_t)offset, SEEK_SET) < 0 ? -errno : file_write(file, bytes, len);
 }
 
 /* Returns the number of repairs in `file`, the new copy of the segment, or an error. */

@@ -15,6 +15,7 @@
 
 #include "proto/async/page_cache.h"
 #include "proto/base/crc32c.h"
+#include "proto/base/file.h"
 
 #define ID_DIGITS 16
 #define SUFFIX	  ".chunk"
@@ -65,21 +66,6 @@ static void compute_checksums(uint32_t *crc, const struct iovec *parts, int coun
 					    MIN(WIRE_BLOCK, p->iov_len - at));
 }
 
-/* The write that follows a short one reports the cause, if there is one. */
-static int write_part(int fd, const struct iovec *part)
-{
-	for (size_t done = 0; done < part->iov_len;) {
-		ssize_t n =
-			write(fd, (const char *)part->iov_base + done, part->iov_len - done);
-
-		if (n > 0)
-			done += (size_t)n;
-		else if (n == 0 || errno != EINTR)
-			return n == 0 ? -EIO : -errno;
-	}
-	return 0;
-}
-
 static int write_entry(const struct cache_dir *d, struct cache_entry *entry,
 		       const struct iovec *parts, int count)
 {
@@ -95,7 +81,7 @@ static int write_entry(const struct cache_dir *d, struct cache_entry *entry,
 		return -errno;
 	compute_checksums(entry->crc, parts, count);
 	for (int i = 0; i < count && rc == 0; i++)
-		rc = write_part(fd, &parts[i]);
+		rc = file_write(fd, parts[i].iov_base, parts[i].iov_len);
 	if (rc < 0)
 		close(fd);
 	/* An entry that was evicted meanwhile still serves the readers that wait for it. */
