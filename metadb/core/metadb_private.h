@@ -36,6 +36,7 @@ struct metadb {
 	struct cache *manifest_cache; /* by digest */
 	struct cache *chunk_cache;    /* by gen */
 	enum registry_mode mode_seen;
+	bool any_block;		     /* at the last lookup of a manifest */
 	int schema_needed;	     /* by this program */
 	int schema_seen;	     /* in the database, at the last poll; 0: not yet */
 	bool adopted;		     /* at the last poll */

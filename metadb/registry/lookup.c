@@ -11,7 +11,7 @@
 
 struct lookups {
 	struct arena *arena;
-	struct lookup_statement statement[LOOKUP_SOURCES][CONTENT_KINDS];
+	struct lookup_statement statement[LOOKUP_SOURCES][CONTENT_KINDS][2];
 };
 
 static void bind_package(struct pg_stmt *s, const struct lookup *l)
@@ -107,7 +107,7 @@ static bool equal(const struct batch_item *first, const struct batch_item *secon
 }
 
 static const char *compose(struct arena *a, const struct lookup_part *source,
-			   const struct lookup_part *content, bool single)
+			   const struct lookup_part *content, bool blocks, bool single)
 {
 	const char *names = arena_printf(a, "%s%s", source->params, content->params);
 	const char *values = "$1";
@@ -118,26 +118,28 @@ static const char *compose(struct arena *a, const struct lookup_part *source,
 	values = single ? arena_printf(a, "(SELECT %s, 1)", values)
 			: arena_printf(a, "unnest(%s) WITH ORDINALITY", values);
 	return arena_printf(a, "SELECT q.ord%s%s FROM %s q(%s ord) %s %s", source->columns,
-			    content->columns, values, names, source->from, content->from);
+			    content->columns, values, names, source->from,
+			    blocks ? content->from_with_blocks : content->from);
 }
 
 const struct lookup_statement *lookup_statement(struct metadb *db, enum lookup_source source,
 						enum content_kind content)
 {
-	struct lookup_statement *s = &db->lookups->statement[source][content];
+	bool blocks = db->any_block && contents[content]->from_with_blocks != NULL;
+	struct lookup_statement *s = &db->lookups->statement[source][content][blocks];
 	struct arena *a = db->lookups->arena;
 
 	if (s->batch != NULL)
 		return s;
 	s->single = (struct batch_single){
-		.sql = compose(a, sources[source], contents[content], true),
+		.sql = compose(a, sources[source], contents[content], blocks, true),
 		.bind = bind_single,
 		.take = take_single,
 	};
 	s->kind = (struct batch_kind){
 		.what = source == PACKAGE_KNOWN ? "the content lookup"
 						: "the authorization lookup",
-		.sql = compose(a, sources[source], contents[content], false),
+		.sql = compose(a, sources[source], contents[content], blocks, false),
 		.max = 256,
 		.bind = bind_arrays,
 		.take = take,
@@ -161,7 +163,8 @@ void lookups_free(struct lookups *all)
 {
 	for (int s = 0; s < LOOKUP_SOURCES; s++)
 		for (int c = 0; c < CONTENT_KINDS; c++)
-			batch_free(all->statement[s][c].batch);
+			for (int blocks = 0; blocks < 2; blocks++)
+				batch_free(all->statement[s][c][blocks].batch);
 	arena_free(all->arena);
 }
 

@@ -26,6 +26,7 @@ struct lookup_part {
 	const char *columns; /* each preceded by a comma */
 	int column_count;
 	const char *from;
+	const char *from_with_blocks; /* if set, it replaces `from` while a block exists */
 	void (*bind)(struct pg_stmt *s, const struct lookup *l);
 	/* `column` is the part's first one. For content, it is NULL if nothing was found. */
 	int (*take)(struct lookup *l, struct pg_rows *r, int row, int column);

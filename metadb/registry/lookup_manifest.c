@@ -88,7 +88,8 @@ static int take_find(struct lookup *l, struct pg_rows *r, int row, int column)
 	out->size = (size_t)pg_int(r, row, column + 5);
 	out->violates_policy = pg_bool(r, row, column + 6);
 	out->may_be_blocked = false;
-	if (!pg_null(r, row, column + 8)) {
+	l->db->any_block = !pg_null(r, row, column + 8);
+	if (l->db->any_block) {
 		*clearance_slot(l) = pg_int(r, row, column + 8);
 		out->may_be_blocked = *clearance_slot(l) == 0;
 	}
@@ -106,23 +107,36 @@ static int take_find(struct lookup *l, struct pg_rows *r, int row, int column)
  * Bytes that are probably not cached come with the row, unless they are large. With deleted_at
  * as a condition, a plan from the time when there was no manifest could read all versions.
  */
-#define FIND_MANIFEST(condition)                                                          \
-	"LEFT JOIN LATERAL (SELECT CASE WHEN m.deleted_at IS NULL THEN m.id END, "        \
-	"m.algorithm, m.digest, m.kind, m.media_type, m.size, m.refused_from <= now(), "  \
-	"CASE WHEN q.with_bytes AND m.size <= 16384 THEN m.bytes END, "                   \
-	"CASE WHEN EXISTS (SELECT FROM digest_block) THEN coalesce((SELECT CASE "         \
+#define FIND_MANIFEST(condition, clearance)                                              \
+	"LEFT JOIN LATERAL (SELECT CASE WHEN m.deleted_at IS NULL THEN m.id END, "       \
+	"m.algorithm, m.digest, m.kind, m.media_type, m.size, m.refused_from <= now(), " \
+	"CASE WHEN q.with_bytes AND m.size <= 16384 THEN m.bytes END, "                  \
+	"CASE WHEN EXISTS (SELECT FROM digest_block) THEN " clearance " END "            \
+	"FROM manifest m WHERE " condition " OFFSET 0) c ON true"
+#define BY_TAG                                     \
+	"m.id = (SELECT t.manifest_id FROM tag t " \
+	"WHERE t.package_id = in_package AND t.name = q.tag)"
+#define BY_DIGEST \
+	"m.package_id = in_package AND m.algorithm = q.algorithm AND m.digest = q.digest"
+
+/*
+ * PostgreSQL starts the subqueries of CLEARANCE even if it does not run them, which slows every
+ * pull. A process therefore uses UNDECIDED until it has seen a block. Both are always correct.
+ */
+#define UNDECIDED "0::bigint"
+#define CLEARANCE                                                                         \
+	"coalesce((SELECT CASE "                                                          \
 	"WHEN q.clearance = s.stamp # m.id AND NOT EXISTS (SELECT FROM manifest_child k " \
 	"WHERE k.package_id = m.package_id AND k.algorithm = m.algorithm "                \
 	"AND k.digest = m.digest OFFSET 0) THEN q.clearance "                             \
 	"ELSE version_clearance(m.id, m.package_id, m.algorithm, m.digest, "              \
-	"s.stamp # m.id, q.clearance) END FROM block_stamp s WHERE s.one), 0) END "       \
-	"FROM manifest m WHERE " condition " OFFSET 0) c ON true"
+	"s.stamp # m.id, q.clearance) END FROM block_stamp s WHERE s.one), 0)"
 
 const struct lookup_part tag_part = {
 	.params = " tag, with_bytes, clearance,",
 	.columns = ", c.*",
-	.from = FIND_MANIFEST("m.id = (SELECT t.manifest_id FROM tag t "
-			      "WHERE t.package_id = in_package AND t.name = q.tag)"),
+	.from = FIND_MANIFEST(BY_TAG, UNDECIDED),
+	.from_with_blocks = FIND_MANIFEST(BY_TAG, CLEARANCE),
 	.bind = bind_find,
 	.take = take_find,
 };
@@ -130,8 +144,8 @@ const struct lookup_part tag_part = {
 const struct lookup_part manifest_part = {
 	.params = " algorithm, digest, with_bytes, clearance,",
 	.columns = ", c.*",
-	.from = FIND_MANIFEST("m.package_id = in_package AND m.algorithm = q.algorithm "
-			      "AND m.digest = q.digest"),
+	.from = FIND_MANIFEST(BY_DIGEST, UNDECIDED),
+	.from_with_blocks = FIND_MANIFEST(BY_DIGEST, CLEARANCE),
 	.bind = bind_find,
 	.take = take_find,
 };

@@ -465,6 +465,7 @@ H_TEST(hot_lookups_probe_indexes)
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 
 	await_fill();
+	h_db->any_block = true; /* selects the larger statements */
 	assert_int_equal(await_pg_begin(tx), 0);
 	await_cheap(tx, constant(a, lookup_caller_kind.sql, caller));
 	await_cheap(tx, constant(a, STATEMENT(AUTHORIZED, NONE)->kind.sql, authorize));
@@ -477,6 +478,31 @@ H_TEST(hot_lookups_probe_indexes)
 	await_one_cheap(tx, constant(a, STATEMENT(KNOWN, BLOB)->kind.single->sql, one));
 	assert_int_equal(await_pg_commit(tx), 0);
 	arena_free(a);
+}
+
+static bool await_may_be_blocked(void)
+{
+	struct arena *a = arena_new();
+	struct manifest_info m;
+
+	assert_int_equal(
+		await_manifest_find(h_db, a, 100, &(struct reference){.tag = "t1"}, &m), 0);
+	arena_free(a);
+	return m.may_be_blocked;
+}
+
+H_TEST(manifest_lookup_checks_blocks_only_while_one_exists)
+{
+	assert_false(await_may_be_blocked());
+	assert_null(strstr(STATEMENT(KNOWN, TAG)->kind.sql, "block_stamp"));
+	await_h_sql(
+		"INSERT INTO digest_block (account_id, algorithm, digest, reason, created_by) "
+		"VALUES (0, 1, sha256('another image'), 'test', 0)");
+	assert_true(await_may_be_blocked()); /* the first lookup leaves it to version_block() */
+	assert_false(await_may_be_blocked());
+	await_h_sql("DELETE FROM digest_block");
+	assert_false(await_may_be_blocked());
+	assert_null(strstr(STATEMENT(KNOWN, TAG)->kind.sql, "block_stamp"));
 }
 
 H_TEST(changes_probe_indexes)
@@ -539,6 +565,7 @@ int main(void)
 		cmocka_unit_test(a_lookup_that_waits_for_a_connection_outlives_its_asker),
 		cmocka_unit_test(a_blob_of_many_chunks_comes_whole),
 		cmocka_unit_test(hot_lookups_probe_indexes),
+		cmocka_unit_test(manifest_lookup_checks_blocks_only_while_one_exists),
 		cmocka_unit_test(changes_probe_indexes),
 	};
 
