@@ -18,7 +18,7 @@ from meter import anonymous_kib, descendants, stat_of
 
 from harness.cluster import SETTINGS, WITHOUT_PROBE, children_of
 from harness.registry import ok, random_bytes
-from harness.whole import wait_for_gateways
+from harness.whole import keeper_tasks, wait_for_gateways
 
 WORKERS, DAEMONS = 32, 12
 SETTLE_SECONDS, SECONDS = 25, 30
@@ -141,6 +141,7 @@ def measure_small(start_cluster, build_dir=None):
     before, began = process_costs(cluster), time.monotonic()
     time.sleep(60)  # the period of autovacuum and of the slowest polls
     totals = report(cluster, before, process_costs(cluster), time.monotonic() - began)
+    print(*re.findall("the keeper is .*", keeper_tasks(cluster)))
     cluster.stop()
     return totals
 

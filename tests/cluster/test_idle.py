@@ -8,6 +8,7 @@ import pytest
 from harness.registry import Registry
 from harness.restarts import killed
 from harness.run import wait_for
+from harness.whole import keeper_tasks
 
 pytestmark = pytest.mark.slow
 
@@ -62,7 +63,9 @@ def test_quiet_keeper_skips_work_until_something_changes(cluster):
     for statement in "zone_copies", "keeper_report_reach(", "problem_list(", "keys_note_told(":
         wait_for(f"a quiet keeper never runs {statement}",
                  lambda text=statement: keeper_transactions(cluster, HEARTBEATS, text))
+    wait_for("the keeper does not report its state", lambda: "the keeper is quiet" in keeper_tasks(cluster))
     cluster.new_user()
+    wait_for("the keeper does not name the activity", lambda: "last activity: webhooks" in keeper_tasks(cluster))
     wait_for("a change does not wake the keeper", lambda: plans_moves_in_each_round(cluster))
 
 

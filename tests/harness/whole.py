@@ -39,6 +39,10 @@ def wait_for_gateways(cluster, *names):
         reaches_all, names or [f"gateway-{n + 1}" for n in range(cluster.gateways)])))
 
 
+def keeper_tasks(cluster):
+    return requests.get(cluster.private("metadb") + "/debug/tasks", timeout=120).text
+
+
 def wait_for_jobs(cluster, *names, rounds=1):
     """Waits until each of these keeper jobs has completed a round that began after this call.
 
@@ -47,7 +51,7 @@ def wait_for_jobs(cluster, *names, rounds=1):
     `rounds`, the complete round is at least that many after the current one.
     """
     def read_rounds():
-        text = requests.get(cluster.private("metadb") + "/debug/tasks", timeout=120).text
+        text = keeper_tasks(cluster)
         found = {name: (int(last), int(complete)) for name, last, complete in re.findall(
             r'^job "(.+)": last round (\d+), last complete round (\d+)$', text, flags=re.M)}
         assert found.keys() >= set(names), f"the keeper's jobs are {list(found)}"

@@ -360,7 +360,7 @@ int await_bootstrap_job(struct job *job)
 	*started = true;
 	rc = await_round(k, job_may_skip(job));
 	if (!is_steady(k) || k->keys.number != keys)
-		jobs_note_activity(job->keeper->jobs);
+		jobs_note_activity(job->keeper->jobs, "change or fault of the cluster");
 	if (k->figures.epoch == 0 || !k->reachable || k->waits)
 		job->delay_ms = EARLY_MS;
 	return rc < 0 ? rc : 0;

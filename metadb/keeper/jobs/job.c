@@ -49,7 +49,8 @@ struct job_runner {
 
 struct jobs {
 	struct metadb *db;
-	int64_t active_ms; /* the time of the last activity */
+	int64_t active_ms;    /* the time of the last activity */
+	const char *activity; /* its cause */
 	bool quiet;
 	struct batch *pending_work;
 	struct timer tick;
@@ -77,8 +78,9 @@ static void set_quiet(struct jobs *jobs, bool quiet)
 	metadb_set_quiet(jobs->db, quiet);
 }
 
-void jobs_note_activity(struct jobs *jobs)
+void jobs_note_activity(struct jobs *jobs, const char *cause)
 {
+	jobs->activity = cause;
 	jobs->active_ms = clock_now_ms();
 	set_quiet(jobs, false);
 }
@@ -97,7 +99,7 @@ void job_note_error(struct job *job, const char *error)
 {
 	struct job_runner *r = runner_of(job);
 
-	jobs_note_activity(job->keeper->jobs);
+	jobs_note_activity(job->keeper->jobs, r->name);
 	r->errors++;
 	r->failing = true;
 	r->error_at = time(NULL);
@@ -158,6 +160,9 @@ void jobs_print_rounds(const struct jobs *jobs, FILE *out)
 	for (const struct job_runner *r = jobs->runner; r < jobs->runner + jobs->count; r++)
 		fprintf(out, "job \"%s\": last round %lld, last complete round %lld\n", r->name,
 			(long long)r->rounds, (long long)r->complete_round);
+	fprintf(out, "the keeper is %s; last activity: %s, %lld s ago\n",
+		jobs->quiet ? "quiet" : "active", jobs->activity,
+		(long long)(clock_now_ms() - jobs->active_ms) / 1000);
 }
 
 const char *jobs_describe_failures(const struct jobs *jobs, struct arena *a)
@@ -197,7 +202,7 @@ bool await_job_has_work(struct job *job, enum work_kind kind)
 	/* These kinds also recur in an unused registry. */
 	if (!r->no_work && kind != WORK_CACHES && kind != WORK_GARBAGE &&
 	    kind != WORK_RETENTION && kind != WORK_GITHUB)
-		jobs_note_activity(job->keeper->jobs);
+		jobs_note_activity(job->keeper->jobs, r->name);
 	return !r->no_work;
 }
 
@@ -283,7 +288,7 @@ static void TASK_ENTRY run_job(void *arg)
 		}
 		r->backlog = rc > 0;
 		if (r->backlog)
-			jobs_note_activity(job->keeper->jobs);
+			jobs_note_activity(job->keeper->jobs, r->name);
 		if (await_next_round(r) < 0)
 			break;
 	}
@@ -303,7 +308,7 @@ int jobs_start(struct keeper *k)
 	k->jobs->count = sizeof(table) / sizeof(table[0]);
 	memcpy(k->jobs->runner, table, sizeof(table));
 	k->jobs->db = k->db;
-	k->jobs->active_ms = clock_now_ms();
+	jobs_note_activity(k->jobs, "start");
 	k->jobs->pending_work = pending_work_new(k->loop, k->db);
 	timer_init(&k->jobs->tick, k->loop, on_tick, k->jobs);
 	timer_start_aligned(&k->jobs->tick, TICK_MS);

@@ -40,8 +40,8 @@ void *job_state(struct job *job, size_t size);
  */
 bool await_job_has_work(struct job *job, enum work_kind kind) MUST_CHECK;
 
-/* Ends the keeper's quiet state (README.md), or postpones it. */
-void jobs_note_activity(struct jobs *jobs);
+/* Ends the keeper's quiet state (README.md), or postpones it. `cause` is not copied. */
+void jobs_note_activity(struct jobs *jobs, const char *cause);
 /* True if a quiet keeper did this job's expensive work recently. Call it once per round. */
 bool job_may_skip(struct job *job);
 
@@ -64,7 +64,10 @@ int jobs_start(struct keeper *k) MUST_CHECK;
 const char *jobs_describe_failures(const struct jobs *jobs, struct arena *a);
 /* Returns a new array with the state of each job, as keeper_job_list() reads it. */
 struct json_t *jobs_describe(const struct jobs *jobs);
-/* Prints a line for each job. A complete round ran, succeeded and reported no backlog. */
+/*
+ * Prints a line for each job, and one about the quiet state. A complete round ran, succeeded
+ * and reported no backlog.
+ */
 void jobs_print_rounds(const struct jobs *jobs, FILE *out);
 /* For failures whose cause is reported as a problem of its own. */
 void jobs_forget_failures(struct jobs *jobs);

@@ -71,7 +71,7 @@ static int await_count_downtime(struct keeper *k)
 					    after > 0 && after < BACK_MS ? after : BACK_MS);
 
 	/* A quiet keeper's rounds would be more than INTERVAL_MS apart. */
-	jobs_note_activity(k->jobs);
+	jobs_note_activity(k->jobs, "downtime of a storage daemon");
 	if (rc > 0)
 		log_info("storage daemons that were marked out are active again", "daemons=%d",
 			 rc);

@@ -171,7 +171,7 @@ static int await_list(struct job *job, struct problems_job *j, json_t **list)
 		rc = await_problem_list(job->keeper->db, list);
 	if (json_array_size(json_object_get(*list, "problems")) !=
 	    json_array_size(json_object_get(j->list, "problems")))
-		jobs_note_activity(job->keeper->jobs);
+		jobs_note_activity(job->keeper->jobs, "change in the number of problems");
 	return rc;
 }
 
