@@ -1,6 +1,7 @@
 /* Files are opened as the start opens them. */
 #include "gateway/check_settings.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "gateway/net/listen.h"
@@ -36,6 +37,22 @@ static void check_expiry(const struct tls *t)
 		settings_warn("gateway.tls_certificate", "%s", complaint);
 }
 
+/* Only a warning, because a proxy may serve the public address with another certificate. */
+static void check_coverage(const struct tls *t)
+{
+	const char *url = settings()->gateway_public_url;
+	char host[256];
+
+	if (*settings()->gateway_trusted_proxies == '\0' &&
+	    (sscanf(url, "https://[%255[^]]", host) == 1 ||
+	     sscanf(url, "https://%255[^:/]", host) == 1) &&
+	    !tls_covers(t, host))
+		settings_warn("gateway.public_url",
+			      "the TLS certificate is not valid for %s, where clients get "
+			      "their tokens; check the name, unless a proxy serves it",
+			      host);
+}
+
 static void check_certificate(void)
 {
 	const char *certificate = settings()->gateway_tls_certificate;
@@ -57,8 +74,10 @@ static void check_certificate(void)
 		blame("gateway.tls_key", key, why);
 	else if (t == NULL)
 		blame("gateway.tls_certificate", certificate, why);
-	else
-		check_expiry(t);
+	if (t == NULL)
+		return;
+	check_expiry(t);
+	check_coverage(t);
 	tls_free(t);
 }
 
