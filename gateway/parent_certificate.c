@@ -2,8 +2,8 @@
  * Loads the TLS certificate, and reloads it on SIGHUP or when its files change. Kubernetes
  * Secrets and most renewal tools replace the files without sending a signal.
  *
- * If the new certificate is valid, the parent signals the workers to load it too. Otherwise the
- * old one stays in use, and workers that start later inherit it.
+ * The parent signals the workers to load the files too. If they are invalid, the old
+ * certificate stays in use, and workers that start later inherit it together with the problem.
  */
 #include <signal.h>
 #include <string.h>
@@ -50,21 +50,17 @@ static void stat_files(const struct parent *p, struct file_state state[static 2]
 void parent_read_certificate(struct parent *p)
 {
 	struct certificate_files *f = &p->certificate;
-	char why[TLS_WHY_MAX];
 
 	if (p->shared.tls == NULL) {
 		log_info("no TLS certificate to reload", NULL);
 		return;
 	}
 	stat_files(p, f->read);
-	if (tls_reload(p->shared.tls, why) < 0) {
-		log_error("cannot reload the TLS certificate; the old certificate stays in "
-			  "use",
-			  "why=\"%s\"", why);
-		return;
+	if (gateway_reload_certificate(p->shared.tls)) {
+		log_info("TLS certificate reloaded", "file=%s",
+			 p->set->gateway_tls_certificate);
+		warn_if_invalid(p);
 	}
-	log_info("TLS certificate reloaded", "file=%s", p->set->gateway_tls_certificate);
-	warn_if_invalid(p);
 	parent_tell_workers(p, SIGHUP);
 }
 

@@ -437,16 +437,28 @@ static void on_channel(void *arg, int ready)
 	}
 }
 
-/* SIGHUP: the parent has read the files successfully. */
+bool gateway_reload_certificate(struct tls *tls)
+{
+	char why[TLS_WHY_MAX], details[TLS_WHY_MAX + 64];
+
+	if (tls_reload(tls, why) == 0) {
+		problem_set(PROBLEM_CERTIFICATE_RELOAD_FAILED, NULL);
+		return true;
+	}
+	log_error("cannot reload the TLS certificate; the old certificate stays in use",
+		  "why=\"%s\"", why);
+	snprintf(details, sizeof(details), "cannot reload its TLS certificate: %s", why);
+	problem_set(PROBLEM_CERTIFICATE_RELOAD_FAILED, details);
+	return false;
+}
+
+/* SIGHUP: the parent has read the files. */
 static void on_reload(void *arg)
 {
 	struct worker_process *p = arg;
-	char why[TLS_WHY_MAX];
 
-	if (p->tls != NULL && tls_reload(p->tls, why) < 0)
-		log_error("cannot reload the TLS certificate; the old certificate stays in "
-			  "use",
-			  "why=\"%s\"", why);
+	if (p->tls != NULL)
+		gateway_reload_certificate(p->tls);
 }
 
 /* SIGHUP and SIGTERM were blocked since the fork: none is lost, and none kills a new worker. */

@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from harness.cluster import children_of, signal_family
 from harness.frames import Frames
 from harness.load import Load
-from harness.problems import wait_for_no_problem
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.run import Failed, run
 from harness.whole import wait_for
@@ -356,8 +356,19 @@ def test_broken_certificate_is_refused(cluster, files):
             wait_for("no refusal in the log", lambda: cluster.log("gateway-1").count(REFUSED) > refusals)
             assert {serial(cluster) for _ in range(10)} == {before}
             assert ping(open_before).startswith(b"HTTP/1.1 401 ")
+            wait_for_problem(cluster, "certificate_reload_failed")
         finally:
             (files / "server.key").write_bytes(good)
+    wait_for_no_problem(cluster, "certificate_reload_failed")
+
+
+@pytest.mark.parametrize(("host", "proxies", "warns"), [
+    ("localhost:8443", "", False), ("[::2]", "", True), ("locahost", "", True), ("locahost", "10.0.0.0/8", False)])
+def test_public_url_that_the_certificate_lacks_causes_a_warning(cluster, host, proxies, warns):
+    command = [cluster.dir / "bin/packhouse-gateway", "--check", "--config", cluster.dir / "packhouse.conf",
+               f"--gateway.public_url=https://{host}", f"--gateway.trusted_proxies={proxies}"]
+    output = subprocess.run(command, check=True, capture_output=True, text=True, timeout=120).stderr
+    assert (f"is not valid for {host.split(':8443')[0].strip('[]')}," in output) == warns, output
 
 
 def test_changed_files_are_read_without_a_signal(cluster, files):
