@@ -131,8 +131,7 @@ share_with_gateways() {
 share_gateway_inputs() {
 	local files
 	separates_gateways && ((option[gateways] > 0)) || return 0
-	"${as_owner[@]}" find "$dir/data/" -mindepth 1 -maxdepth 1 ! -type l -user "$owner" -perm /o=rwx \
-		-exec chmod o= {} +
+	run_clean find "$dir/data/" -mindepth 1 -maxdepth 1 ! -type l -user "$owner" -perm /o=rwx -exec chmod o= {} +
 	mapfile -t files < <(list_gateway_inputs)
 	share_with_gateways x "$dir"/data{,/keys} "$dir/run/postgres"
 	share_with_gateways r "$dir/data/keys/secrets" "${files[@]}"
