@@ -27,6 +27,7 @@ unlock_registry() {
 	exec 9>&-
 }
 
+cp_options=() # for the backup's file system
 scratch=() # temporary paths, deleted on exit
 lease='' lease_pid=''
 unattended= # set until a backup without a terminal has succeeded
@@ -204,9 +205,24 @@ backup_to_pipe() {
 		die "could not write the backup"
 }
 
+# open_destination DIR: creates it, unless the disk that held it at the last backup is not mounted
+open_destination() {
+	local link mount
+	link=$dir/run/backup-mount-$(md5sum <<<"$1" | cut -c -12)
+	! mount=$(readlink "$link") || [ "$mount" = / ] || mountpoint -q "$mount" ||
+		die "$mount is not mounted, but it held the earlier backups in $1: mount it. To back up there" \
+			"without that disk, delete $link"
+	[ -d "$1" ] || durably mkdir -p "$1" || die "cannot write to $1"
+	mount=$(realpath "$1")
+	until [ "$mount" = / ] || mountpoint -q "$mount"; do
+		mount=$(dirname "$mount")
+	done
+	durably "${as_owner[@]}" ln -sfT "$mount" "$link" || die "cannot write to $dir/run"
+}
+
 backup_to_directory() {
 	local new also=
-	[ -d "$1" ] || durably mkdir -p "$1" || die "cannot write to $1"
+	open_destination "$1"
 	[ -n "$(list_backups "$1")" ] || [ "$(stat -Lc %d "$1")" != "$(stat -Lc %d "$dir/data")" ] ||
 		say "$program: warning: $1 is on the same file system as the registry. Check that the backup disk" \
 			"is mounted, or copy the backups to another machine."
@@ -220,7 +236,10 @@ backup_to_directory() {
 		sleep 0.5
 	done
 	scratch+=("$new.part")
-	mkdir "$new.part" || die "cannot write to $1"
+	mkdir "$new.part"{,/probe} || die "cannot write to $1"
+	# A network share may not let root change owners. A restore sets them anyway.
+	[ $EUID != 0 ] || chown 1:1 "$new.part/probe" 2>/dev/null || cp_options=(--no-preserve=ownership)
+	rmdir "$new.part/probe"
 	dump_into "$new.part" "$(list_backups "$1" -not -name '*.part' | tail -n 1)"
 	[ -z "${flag[disks]-}" ] || copy_disks "$1/disks"
 	[ $layers != all ] || ! has_cold_blobs || layers=some # evicted during the copy

@@ -40,7 +40,7 @@ delete_stale_files() {
 # copy_while_running FROM TO: tolerates files that the running daemon deletes or replaces
 copy_while_running() {
 	local complaints
-	complaints=$(LC_ALL=C cp -au --remove-destination "$1/." "$2/" 2>&1 |
+	complaints=$(LC_ALL=C cp -au "${cp_options[@]}" --remove-destination "$1/." "$2/" 2>&1 |
 		grep -vE 'No such file or directory$|replaced while being copied$')
 	[ -z "$complaints" ] || say "$complaints"
 	[ -z "$complaints" ]
@@ -50,8 +50,9 @@ copy_while_running() {
 # cannot show a change: appending does not resize a segment, and its time may equal that of its copy.
 copy_while_stopped() {
 	delete_stale_files "$1" "$2" || return
-	(cd "$1" && find . -type f -newermt "@$3" -print0 | xargs -0r cp -a --remove-destination --parents -t "$2") &&
-		cp -au --remove-destination "$1/." "$2/"
+	(cd "$1" && find . -type f -newermt "@$3" -print0 |
+		xargs -0r cp -a "${cp_options[@]}" --remove-destination --parents -t "$2") &&
+		cp -au "${cp_options[@]}" --remove-destination "$1/." "$2/"
 }
 
 # has_free_space FROM TO: leaves a reserve, because the destination may share a disk with the database
@@ -111,7 +112,7 @@ repair_copy() {
 copy_disk() {
 	local name=$1 from=$dir/data/$1 to=$2/.part/$1 begin copied=yes
 	can_stop_daemon "$name" && mkdir -p "$to" || return 1
-	[ ! -d "$2/$name" ] || cp -al "$2/$name/." "$to/" 2>/dev/null ||
+	[ ! -d "$2/$name" ] || cp -al "${cp_options[@]}" "$2/$name/." "$to/" 2>/dev/null ||
 		say "cannot create hard links in $2, so the disk of $name will be copied in full"
 	delete_stale_files "$from" "$to"
 	has_free_space "$from" "$to" || return 1

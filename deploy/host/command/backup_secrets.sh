@@ -31,10 +31,10 @@ save_configuration() {
 		files+=("$file") members+=(-C "${file%/*}" "${file##*/}")
 	done
 	case $protection in
-	none) cp -a "${files[@]}" "$1/" ;;
+	none) cp -a "${cp_options[@]}" "${files[@]}" "$1/" ;;
 	encrypted) tar -c "${members[@]}" | encrypt_stream >"$1/config.tar.age" ;;
 	redacted)
-		cp -a "${files[@]}" "$1/" &&
+		cp -a "${cp_options[@]}" "${files[@]}" "$1/" &&
 			sed -Ei '/^(PACKHOUSE_(ADMIN_TOKEN|DATABASE_URL)|set=database\.(standby_|direct_)?url)=/d' \
 				"$1"/packhouse.{env,options}
 		;;
