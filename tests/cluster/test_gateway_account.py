@@ -32,8 +32,8 @@ def packhouse(cluster, *words):
     return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, *words)
 
 
-def up(cluster, *options):
-    return run(ROOT / "deploy/up", *cluster.common, *options, timeout=600)
+def up(cluster, *options, cwd=None):
+    return run(ROOT / "deploy/up", *cluster.common, *options, timeout=600, cwd=cwd)
 
 
 def credentials(cluster):
@@ -208,3 +208,11 @@ def test_cache_on_another_disk(cluster):
         wait_for("nothing is cached", lambda: blobs.pull(digest) or list(blobs.directory.glob("*.chunk")))
     finally:
         run("umount", "--lazy", disk)
+
+
+def test_up_hides_data_from_gateways_in_a_working_directory_like_roots_home(cluster, tmp_path):
+    """The last test, because it turns off --tls, with which deploy/up changes its working directory."""
+    tmp_path.chmod(0o700)
+    run("install", "-o", "packhouse", "-m", "0644", "/dev/null", cluster.dir / "data/forgotten.dump")
+    output = up(cluster, "--no-tls", cwd=tmp_path)
+    assert "data/forgotten.dump" not in accessible(cluster, "-r") and "Permission denied" not in output
