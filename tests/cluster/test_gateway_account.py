@@ -5,6 +5,7 @@ import pathlib
 import pwd
 import re
 import shutil
+import socket
 import ssl
 import stat
 import subprocess
@@ -190,8 +191,11 @@ def test_new_logs_of_gateways_get_the_service_accounts_group(cluster):
 
 
 def test_login_of_the_service_account_is_refused_before_any_change(cluster):
-    with pytest.raises(Failed, match="database.url has no password.*--no-gateway-account"):
-        up(cluster, "--set", "database.url=postgresql:///registry")
+    with pytest.raises(Failed, match="cannot log in with database.url.*--no-gateway-account"):
+        up(cluster, "--set", f"database.url={cluster.postgres_socket()} user=packhouse dbname=packhouse")
+    with socket.create_server(("127.0.0.1", 0)) as busy, pytest.raises(Failed, match="in use"):  # a later check
+        up(cluster, "--set", f"database.url=postgresql://pooler@127.0.0.1:{cluster.port}/registry",
+           "--port", busy.getsockname()[1])
     assert "database.url" not in (cluster.dir / "packhouse.options").read_text(encoding="utf-8")
 
 

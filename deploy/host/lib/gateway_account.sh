@@ -62,6 +62,11 @@ has_personal_login() {
 	[[ -n $url && ($url != @(*://*:*@*|*password*) || $url = *@(sslkey|passfile|service)*( )=*) ]]
 }
 
+can_log_in() (
+	settle_postgres
+	use_database "${setting[database.url]}" && PGCONNECT_TIMEOUT=10 run_pg_program psql -Xwc '' "$database_url"
+) &>/dev/null
+
 # choose_gateway_account: the default of a new registry
 choose_gateway_account() {
 	[ -e "$dir/packhouse.options" ] || [ -n "${given[gateway-account]-}$(why_account_shared)" ] ||
@@ -97,9 +102,9 @@ check_gateway_account() {
 	[ -z "$why" ] || die "gateways cannot have their own account: $why (--no-gateway-account turns it off)"
 	((option[gateways] > 0)) || return 0
 	[[ -n ${given[gateway-account]-} || ${setting[database.url]-} = "${saved_setting[database.url]-}" ]] ||
-		! has_personal_login ||
-		die "database.url has no password of its own, so the gateways' user, $gateway_user, may be unable to" \
-			"log in. Pass --gateway-account if it can, $hint"
+		! has_personal_login || as_gateway can_log_in || ! can_log_in ||
+		die "the gateways' user, $gateway_user, cannot log in with database.url, although $owner can. Put a" \
+			"password in the URL, $hint"
 	while IFS= read -r file; do
 		[[ ! -e $file || $file = "$dir"/data/keys/* ]] || as_gateway test_as_owner -r "$file" ||
 			{ may_share "$file" && as_gateway test_as_owner -e "$file"; } ||
