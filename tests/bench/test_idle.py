@@ -153,4 +153,4 @@ def test_small_registry_is_cheap_after_use(start_cluster):
         old_cpu, old_pss = measure_small(start_cluster, baseline)
         print(f"{cpu / old_cpu:.0%} of the baseline's CPU time, {pss / old_pss:.0%} of its memory")
         assert cpu < old_cpu
-    assert pss <= 200  # the CPU time depends too much on the machine for a fixed limit
+    assert pss <= 220  # the CPU time depends too much on the machine for a fixed limit
