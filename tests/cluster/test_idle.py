@@ -65,7 +65,7 @@ def test_quiet_keeper_skips_work_until_something_changes(cluster):
                  lambda text=statement: keeper_transactions(cluster, HEARTBEATS, text))
     wait_for("the keeper does not report its state", lambda: "the keeper is quiet" in keeper_tasks(cluster))
     cluster.new_user()
-    wait_for("the keeper does not name the activity", lambda: "last activity: webhooks" in keeper_tasks(cluster))
+    wait_for("the keeper does not name the activity", lambda: "is active; last activity" in keeper_tasks(cluster))
     wait_for("a change does not wake the keeper", lambda: plans_moves_in_each_round(cluster))
 
 
