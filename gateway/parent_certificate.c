@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "gateway/certificate_problems.h"
 #include "gateway/net/tls.h"
 #include "gateway/parent_private.h"
 #include "proto/base/log.h"
@@ -56,7 +57,7 @@ void parent_read_certificate(struct parent *p)
 		return;
 	}
 	stat_files(p, f->read);
-	if (gateway_reload_certificate(p->shared.tls)) {
+	if (certificate_reload(p->shared.tls)) {
 		log_info("TLS certificate reloaded", "file=%s",
 			 p->set->gateway_tls_certificate);
 		warn_if_invalid(p);

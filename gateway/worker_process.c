@@ -24,6 +24,7 @@
 
 #include "gateway/auth/bearer_cache.h"
 #include "gateway/bad_copy_reports.h"
+#include "gateway/certificate_problems.h"
 #include "gateway/channel.h"
 #include "gateway/conn_limit.h"
 #include "gateway/dispatch.h"
@@ -70,16 +71,15 @@
 #include "storage/client/cache.h"
 #include "storage/client/client.h"
 
-#define START_TICK_MS	 50
-#define START_MS	 3000 /* then accept connections even if not ready */
-#define TICK_MS		 500
-#define SEND_MS		 200
-#define ABORT_GRACE_MS	 3000
-#define REST_MS		 20
-#define COUNT_MS	 2000 /* less than ABORT_GRACE_MS */
-#define EXPIRY_WARNING_S (14 * 86400L)
-#define LAG_WARNING_MS	 300000
-#define ZMQ_THREADS	 1
+#define START_TICK_MS  50
+#define START_MS       3000 /* then accept connections even if not ready */
+#define TICK_MS	       500
+#define SEND_MS	       200
+#define ABORT_GRACE_MS 3000
+#define REST_MS	       20
+#define COUNT_MS       2000 /* less than ABORT_GRACE_MS */
+#define LAG_WARNING_MS 300000
+#define ZMQ_THREADS    1
 
 /* What only this file needs of a worker. */
 struct worker_process {
@@ -227,22 +227,6 @@ static void listen_when_ready(struct worker_process *p)
 		http_server_listen(p->worker.server, p->listeners[i]);
 }
 
-static void report_certificate(struct tls_validity valid)
-{
-	time_t now = time(NULL), start = valid.start, end = valid.end;
-	char from[32], to[32], expiring[96], invalid[128];
-	struct tm tm = {0};
-
-	strftime(from, sizeof(from), "%FT%TZ", gmtime_r(&start, &tm) ?: &tm);
-	strftime(to, sizeof(to), "%FT%TZ", gmtime_r(&end, &tm) ?: &tm);
-	snprintf(expiring, sizeof(expiring), "its TLS certificate is valid until %s", to);
-	snprintf(invalid, sizeof(invalid),
-		 "its TLS certificate chain is valid only from %s to %s", from, to);
-	problem_set(PROBLEM_CERTIFICATE_EXPIRING,
-		    end < now + EXPIRY_WARNING_S ? expiring : NULL);
-	problem_set(PROBLEM_CERTIFICATE_INVALID, now < start || now > end ? invalid : NULL);
-}
-
 static void report_problems(struct worker_process *p)
 {
 	struct worker *w = &p->worker;
@@ -253,7 +237,7 @@ static void report_problems(struct worker_process *p)
 	problem_set(PROBLEM_WRITE_QUORUM_LOST,
 		    no_quorum ? "too few storage daemons are available for a push" : NULL);
 	if (p->tls != NULL)
-		report_certificate(tls_chain_validity(p->tls));
+		certificate_report_validity(p->tls);
 	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE, bucket_key_file_reload(w->bucket));
 	problem_set(PROBLEM_BUCKET_SAS_EXPIRING, bucket_sas_warning(w->bucket));
 }
@@ -437,28 +421,13 @@ static void on_channel(void *arg, int ready)
 	}
 }
 
-bool gateway_reload_certificate(struct tls *tls)
-{
-	char why[TLS_WHY_MAX], details[TLS_WHY_MAX + 64];
-
-	if (tls_reload(tls, why) == 0) {
-		problem_set(PROBLEM_CERTIFICATE_RELOAD_FAILED, NULL);
-		return true;
-	}
-	log_error("cannot reload the TLS certificate; the old certificate stays in use",
-		  "why=\"%s\"", why);
-	snprintf(details, sizeof(details), "cannot reload its TLS certificate: %s", why);
-	problem_set(PROBLEM_CERTIFICATE_RELOAD_FAILED, details);
-	return false;
-}
-
 /* SIGHUP: the parent has read the files. */
 static void on_reload(void *arg)
 {
 	struct worker_process *p = arg;
 
 	if (p->tls != NULL)
-		gateway_reload_certificate(p->tls);
+		certificate_reload(p->tls);
 }
 
 /* SIGHUP and SIGTERM were blocked since the fork: none is lost, and none kills a new worker. */

@@ -22,9 +22,6 @@ struct worker_shared {
 	struct cache_dir cache;
 };
 
-/* Calls tls_reload(), and reports a failure in the log and as a problem. */
-bool gateway_reload_certificate(struct tls *tls);
-
 /* Run a worker in the child that the parent has forked: serves until SIGTERM and the drain
  * after it, or until the parent is gone. `listeners` are shared, non-blocking sockets;
  * `channel` is this worker's end of the socket pair; the certificate is read again at SIGHUP.
