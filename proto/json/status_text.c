@@ -259,6 +259,9 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 		report_print(a, "This list is incomplete, because some checks cannot run.\n");
 	else if (has_finding(status, "code", "verification_pending"))
 		report_print(a, "This list may be incomplete until the layers are verified.\n");
+	else if (has_finding(status, "code", "public_address_unchecked"))
+		report_print(a, "Clients may be affected, because the probe cannot use the "
+				"public address.\n");
 	else if (report_flag(status, "well"))
 		report_print(a, "No problems found.\n");
 }
