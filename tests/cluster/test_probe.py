@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 
 import pytest
 import requests
@@ -12,6 +13,7 @@ from harness.front import Front
 from harness.mock import send
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
 from harness.registry import ok, random_bytes
+from harness.restarts import killed
 from harness.run import run, wait_for
 from harness.whole import assert_clean, number
 
@@ -75,6 +77,18 @@ def test_probe_passes_and_leaves_nothing(cluster, front):
     assert "/v2/_probe" not in cluster.log("gateway-1") and "purged" not in cluster.log("metadb")
     assert f"Probe of {front.url}: passed at" in status_text(cluster)
     assert_clean(cluster)
+
+
+def test_charts_restore_script_knows_the_size_of_the_probes_chunks(cluster):
+    """The script clears the volumes of a new installation, which the probe has already written to."""
+    [size] = re.findall(r"probe_bytes=(\d+)", (ROOT / "deploy/chart/restore").read_text(encoding="utf-8"))
+
+    def has_only_such_chunks():
+        metrics = cluster.metrics("storage-1")
+        return 0 < metrics["packhouse_storage_live_bytes"] == metrics["packhouse_storage_chunks"] * int(size)
+
+    with killed(cluster, "metadb"):
+        wait_for("the probe's chunks have another size", has_only_such_chunks)
 
 
 @pytest.mark.parametrize("step, fault, error", [
