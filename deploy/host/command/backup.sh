@@ -205,19 +205,22 @@ backup_to_pipe() {
 		die "could not write the backup"
 }
 
-# open_destination DIR: creates it, unless the disk that held it at the last backup is not mounted
+# open_destination DIR: creates it, unless it is on a disk that held earlier backups and is not mounted
 open_destination() {
-	local link mount
-	link=$dir/run/backup-mount-$(md5sum <<<"$1" | cut -c -12)
-	! mount=$(readlink "$link") || [ "$mount" = / ] || mountpoint -q "$mount" ||
-		die "$mount is not mounted, but it held the earlier backups in $1: mount it. To back up there" \
-			"without that disk, delete $link"
+	local link mount own
+	own=$dir/run/backup-mount-$(md5sum <<<"$1" | cut -c -12)
+	for link in "$dir"/run/backup-mount-*; do
+		mount=$(readlink "$link") && [[ $link = "$own" || $1/ = "$mount"/* ]] || continue
+		[ "$mount" = / ] || mountpoint -q "$mount" ||
+			die "$mount is not mounted, but it held earlier backups: mount it. To back up to $1 without" \
+				"that disk, delete $link"
+	done
 	[ -d "$1" ] || durably mkdir -p "$1" || die "cannot write to $1"
 	mount=$(realpath "$1")
 	until [ "$mount" = / ] || mountpoint -q "$mount"; do
 		mount=$(dirname "$mount")
 	done
-	durably "${as_owner[@]}" ln -sfT "$mount" "$link" || die "cannot write to $dir/run"
+	durably "${as_owner[@]}" ln -sfT "$mount" "$own" || die "cannot write to $dir/run"
 }
 
 backup_to_directory() {
