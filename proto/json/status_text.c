@@ -13,15 +13,20 @@ static bool field_is(const json_t *object, const char *name, const char *value)
 	return text != NULL && strcmp(text, value) == 0;
 }
 
-static bool has_finding(const json_t *status, const char *name, const char *value)
+static bool has_entry(const json_t *list, const char *name, const char *value)
 {
-	json_t *finding;
+	json_t *entry;
 	size_t i;
 
-	json_array_foreach(json_object_get(status, "findings"), i, finding)
-		if (field_is(finding, name, value))
+	json_array_foreach(list, i, entry)
+		if (field_is(entry, name, value))
 			return true;
 	return false;
+}
+
+static bool has_finding(const json_t *status, const char *name, const char *value)
+{
+	return has_entry(json_object_get(status, "findings"), name, value);
 }
 
 static json_t *copy_list(const json_t *object, const char *name)
@@ -242,6 +247,7 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 	};
 	json_t *local = (terminal ? with_full_names : copy_list)(status, "processes");
 	json_t *all = (terminal ? with_full_names : copy_list)(status, "components"), *finding;
+	const json_t *probes = json_object_get(status, "probes");
 	size_t i;
 
 	report_begin(terminal, command);
@@ -252,16 +258,16 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 	json_decref(local);
 	json_decref(all);
 	print_storage(a, status);
-	print_probes(a, json_object_get(status, "probes"));
+	print_probes(a, probes);
 	json_array_foreach(json_object_get(status, "findings"), i, finding)
 		print_finding(a, finding);
 	if (!json_is_false(json_object_get(status, "stale")))
 		report_print(a, "This list is incomplete, because some checks cannot run.\n");
 	else if (has_finding(status, "code", "verification_pending"))
 		report_print(a, "This list may be incomplete until the layers are verified.\n");
-	else if (has_finding(status, "code", "public_address_unchecked"))
-		report_print(a, "Clients may be affected, because the probe cannot use the "
-				"public address.\n");
+	else if (report_flag(status, "well") && (has_entry(probes, "state", "failing") ||
+						 has_entry(probes, "state", "unused")))
+		report_print(a, "Clients may be affected, because a probe has not passed.\n");
 	else if (report_flag(status, "well"))
 		report_print(a, "No problems found.\n");
 }
