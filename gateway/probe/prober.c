@@ -117,6 +117,11 @@ static bool await_request(struct check *c, const char *step, struct outgoing_req
 			step = "connect";
 		return fail(c, step, c->response->reason);
 	}
+	/* libcurl accepts a common name instead, but clients that are written in Go do not. */
+	if (c->public && c->response->lacks_alt_name && strncmp(c->url, "https:", 6) == 0)
+		return fail(c, "tls",
+			    "the certificate has no subjectAltName, which container clients "
+			    "require");
 	/* A large page is an unexpected response like any other. */
 	if (await_outgoing_body(c->response, RESPONSE_MAX, &c->body) < 0 &&
 	    c->response->failure != OUTGOING_TOO_LARGE)

@@ -75,6 +75,7 @@ static void end_headers(struct transfer *t)
 		return;
 	}
 	r->status = (int)status;
+	r->lacks_alt_name = trust_lacks_alt_name(t);
 	if (length != NULL && outgoing_header(r, "Transfer-Encoding") == NULL &&
 	    !(t->decompress && outgoing_header(r, "Content-Encoding") != NULL))
 		r->length = parse_number(length);

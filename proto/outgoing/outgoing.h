@@ -104,6 +104,7 @@ struct outgoing_response {
 	/* Printable ASCII without the URL or any credential; "" unless the transfer failed. */
 	const char *reason;
 	const char *refused; /* the address that the guard refused, or NULL */
+	bool lacks_alt_name; /* the server's certificate has no subjectAltName */
 };
 
 /* Opens no connection and starts no timer until the first request. */

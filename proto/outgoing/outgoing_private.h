@@ -138,4 +138,6 @@ bool proxy_uses_tls(const char *proxy);
  */
 int trust_apply(struct outgoing *o, struct transfer *t, const char *path, const char *extra,
 		const char **why) MUST_CHECK;
+/* Call it only from a callback of libcurl, while the transfer has its connection. */
+bool trust_lacks_alt_name(const struct transfer *t);
 void trust_free_all(struct outgoing *o);

@@ -213,6 +213,19 @@ int trust_apply(struct outgoing *o, struct transfer *t, const char *path, const 
 	return -EOPNOTSUPP;
 }
 
+bool trust_lacks_alt_name(const struct transfer *t)
+{
+	struct curl_tlssessioninfo *session;
+	const X509 *certificate;
+
+	if (curl_easy_getinfo(t->curl, CURLINFO_TLS_SSL_PTR, &session) != CURLE_OK ||
+	    session->backend != CURLSSLBACKEND_OPENSSL || session->internals == NULL)
+		return false;
+	certificate = SSL_get0_peer_certificate(session->internals);
+	return certificate != NULL &&
+	       X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0;
+}
+
 void trust_free_all(struct outgoing *o)
 {
 	while (o->trusts != NULL)

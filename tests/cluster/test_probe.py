@@ -94,6 +94,7 @@ def test_charts_restore_script_knows_the_size_of_the_probes_chunks(cluster):
 @pytest.mark.parametrize("step, fault, error", [
     ("connect", lambda front: front.stopped(), "connect"),
     ("tls", lambda front: front.presenting(host="other.test"), "name"),
+    ("tls", lambda front: front.presenting(alt_name=False), "no subjectAltName"),
     ("ping", lambda front: front.responding("/", 502), "HTTP status 502"),
     ("identity", lambda front: front.responding("/", 401), "does not use this registry's database"),
     ("token", lambda front: front.responding("/token", 404), "HTTP status 404"),
@@ -132,7 +133,7 @@ def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front,
         wait_for_probes(cluster, public="unused", listener="passed")
         assert "probe_failed" not in list_problems(cluster) and not is_seen_to_end()
         assert list_problems(cluster)["public_address_unchecked"]["severity"] == "info"
-        assert status_text(cluster).rstrip().endswith("the probe cannot use the public address.")
+        assert status_text(cluster).rstrip().endswith("a probe has not passed.")
         assert {path for path, _ in front.seen} == {"/v2/"} and "Credential" not in str(front.seen)
     wait_for_probes(cluster, public="passed")
     assert is_seen_to_end()

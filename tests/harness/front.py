@@ -39,10 +39,11 @@ class Authority:
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
         return path
 
-    def issue(self, host="localhost", days=30):
+    def issue(self, host="localhost", days=30, alt_name=True):
         """Returns the files of a certificate that expires after `days`, and of its key."""
         path = self.sign(host, ec.generate_private_key(ec.SECP256R1()), days,
-                         x509.SubjectAlternativeName([x509.DNSName(host)]))
+                         x509.SubjectAlternativeName([x509.DNSName(host)]) if alt_name
+                         else x509.BasicConstraints(ca=False, path_length=None))
         return path, path.with_suffix(".key")
 
 
