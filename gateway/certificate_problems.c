@@ -1,3 +1,4 @@
+/* Sets the problems of the TLS certificate. The parent and each worker keep their own. */
 #include "gateway/certificate_problems.h"
 
 #include <stdio.h>
