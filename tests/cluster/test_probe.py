@@ -133,7 +133,8 @@ def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front,
         wait_for_probes(cluster, public="unused", listener="passed")
         assert "probe_failed" not in list_problems(cluster) and not is_seen_to_end()
         assert list_problems(cluster)["public_address_unchecked"]["severity"] == "info"
-        assert status_text(cluster).rstrip().endswith("a probe has not passed.")
+        conclusion = "until the layers are verified." if "cluster_adopt" in reset else "a probe has not passed."
+        assert status_text(cluster).rstrip().endswith(conclusion)
         assert {path for path, _ in front.seen} == {"/v2/"} and "Credential" not in str(front.seen)
     wait_for_probes(cluster, public="passed")
     assert is_seen_to_end()
