@@ -296,4 +296,5 @@ def test_a_large_organization_is_exported_in_constant_memory(cluster, world, pac
                 peaks.append(int(status.partition("VmHWM:")[2].split()[0]))
     assert client.returncode == 0
     assert +types == {"owners": 20000, "members": 20000, "codespace": 20000, "team": 40000}
-    assert peaks[1] - peaks[0] < 2000, peaks  # kB
+    if cluster.build_dir.name != "asan":  # AddressSanitizer retains freed memory
+        assert peaks[1] - peaks[0] < 2000, peaks  # kB
