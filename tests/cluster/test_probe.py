@@ -128,6 +128,7 @@ def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front,
     wait_for_probes(cluster, public="passed")
     with front.changed("intercept", other_registry):
         wait_for_probes(cluster, public="failing")
+        assert "No problems found" not in status_text(cluster)
         front.seen.clear()
         cluster.query(reset)
         wait_for_probes(cluster, public="unused", listener="passed")
