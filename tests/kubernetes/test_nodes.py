@@ -202,7 +202,7 @@ def test_service_prefers_the_gateway_on_the_node_of_the_client():
         release.remove()
 
 
-def test_upgrade_from_the_released_chart_separates_the_replicas(tmp_path):
+def test_upgrade_from_the_released_chart_keeps_six_daemons_and_their_separation(tmp_path):
     old, new = image_values("PACKHOUSE_RELEASED_IMAGE"), image_values("PACKHOUSE_SECOND_IMAGE")
     release = Release()
     release.values.update({**old, "storage.replicas": 6, "backup.enabled": "false"})
@@ -210,14 +210,13 @@ def test_upgrade_from_the_released_chart_separates_the_replicas(tmp_path):
         call(*release.helm(chart=released_chart(tmp_path)))
         release.await_ready()
         release.push_images(*TestScaling.TAGS)
-        if partitions_sharing_a_node(release) == 0:
-            pytest.skip("the released chart has put no replicas on the same node")
         release.values.update(new)
         assert attempt(*release.helm("--set=storage.replicas=5")).returncode != 0
         assert "nodes remove packhouse-storage-5" in release.kubectl("logs", "job/packhouse-preflight", "-c", "daemons")
         with Load(release):
             release.upgrade()
-            wait_for("replicas still share a node", lambda: partitions_sharing_a_node(release) == 0, PATIENCE)
+            wait_for_rebalancing(release, 6)
+        assert partitions_sharing_a_node(release) == 0
         release.pull_images(*TestScaling.TAGS)
     finally:
         release.remove()
