@@ -218,7 +218,6 @@ export async function api(path, options = {}) {
 		data = text === "" ? null : JSON.parse(text);
 	} catch {
 		if (!answer) throw new ApiError(t.offline, 0);
-		data = null;
 	}
 	if (answer.status === 401 && !options.anonymous && (await session).user !== null) {
 		await signInAgain();

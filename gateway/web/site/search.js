@@ -33,7 +33,10 @@ async function runSearch() {
 	return {...NOTHING, ...data, next};
 }
 
-/** The address of the only result that the query can mean, if any. @param {Awaited<ReturnType<runSearch>>} found */
+/**
+ * The address of the only result that the query can mean, if any.
+ * @param {Awaited<ReturnType<typeof runSearch>>} found
+ */
 function onlyResult({images, packages, accounts, next, query: {owner, name, version}}) {
 	const lower = name.toLowerCase(), alone = packages.length === 1 && next === null;
 	const isNamed = (/** @type {string} */ full) => full === lower || full.replace(/^.*?\//, "") === lower;
