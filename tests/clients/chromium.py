@@ -22,8 +22,8 @@ class Chromium:
     def run(self, program, fixtures):
         """Runs web/PROGRAM.mjs and prints its output. After a failure, the next program gets a new browser."""
         self.process = self.process or subprocess.Popen(
-            ["/usr/bin/node", "main.mjs", shutil.which("chromium-headless-shell")], cwd=self.directory, text=True,
-            env={"PATH": "/usr/bin:/bin", "HOME": self.directory, "TMPDIR": self.directory,
+            ["node", "main.mjs", shutil.which("chromium-headless-shell")], cwd=self.directory, text=True,
+            env={"PATH": os.environ["PATH"], "HOME": self.directory, "TMPDIR": self.directory,
                  "NODE_EXTRA_CA_CERTS": certificate(),
                  "PACKHOUSE_BROWSER_TIMEOUT": os.environ.get("PACKHOUSE_BROWSER_TIMEOUT", "300")},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

@@ -1,9 +1,10 @@
 """Octokit, GitHub's own client for Node.js: each of its methods for packages, pages, refusals, workflows.
 
-The programs are octokit/*.mjs. They run by Debian's Node.js where octokit/package-lock.json was installed to.
+The programs are octokit/*.mjs.
 """
 
 import json
+import os
 import re
 import shutil
 
@@ -58,18 +59,15 @@ def octokit(house, work):
     (folder / "node_modules").symlink_to(INSTALLED / "node_modules")
 
     def call(program):
-        environment = {"NODE_EXTRA_CA_CERTS": str(house.ca), "PATH": "/usr/bin:/bin"}
-        return run("/usr/bin/node", f"{program}.mjs", json.dumps(house.given), cwd=folder, env=environment)
+        environment = {"NODE_EXTRA_CA_CERTS": str(house.ca), "PATH": os.environ["PATH"]}
+        return run("node", f"{program}.mjs", json.dumps(house.given), cwd=folder, env=environment)
     return call
 
 
-def test_debians_node_runs_what_is_installed():
-    """Whichever Node.js runs it here: nothing in the lock wants a newer one than Debian 12 has."""
-    lock = json.loads((PROGRAMS / "package-lock.json").read_text(encoding="utf-8"))
-    wanted = {path: package["engines"]["node"] for path, package in lock["packages"].items() if "engines" in package}
-    assert len(wanted) > 5
-    assert {path: node for path, node in wanted.items() if re.fullmatch(r">= ?1[0-8]", node) is None} == {}
-    assert not re.search(r"://|\"resolved\"", json.dumps(lock)), "the lock names a registry"
+def test_no_lock_names_a_registry():
+    locks = list(ROOT.glob("tests/*/*/package-lock.json"))
+    assert locks
+    assert [lock for lock in locks if '"resolved"' in lock.read_text(encoding="utf-8")] == []
 
 
 def test_each_method_for_packages(octokit):

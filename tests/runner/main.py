@@ -7,6 +7,7 @@ package lists that the suites need.
 import argparse
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -15,9 +16,10 @@ import typing
 
 import budget
 import history
-from jobs import REPORTS, Job, run_jobs
+from jobs import REPORTS, ROOT, Job, run_jobs
 from suites import ALL, BY_NAME, GROUPS, RELEASE, RUNNER, SOAKS, first_jobs, package_lists
 
+NODE = 26  # the oldest major version of Node.js; also in each package.json
 USAGE = f"""usage: tests/run [SUITE...] [--shard N/M] [--rerun] [--record-costs] [--pauses SEED]
 
 Installs missing packages, builds Packhouse and runs the given test suites (see tests/README.md).
@@ -73,6 +75,22 @@ def parse(words: list[str]) -> argparse.Namespace:
     suites = [suite for word in options.suites or ["basic"] for suite in GROUPS.get(word, [word])]
     options.suites = list(dict.fromkeys(suites))
     return options
+
+
+def require_node() -> None:
+    """Puts conda-forge's Node.js first on PATH, unless the one there is new enough."""
+    if shutil.which("node") and int(subprocess.check_output(["node", "--version"])[1:].split(b".")[0]) >= NODE:
+        return
+    done = subprocess.run([RUNNER / "get_conda", "node", f"nodejs={NODE}"], capture_output=True, text=True, check=False)
+    if done.returncode:
+        reason = done.stderr.strip().removeprefix("tests/run: ")
+        sys.exit(f"tests/run: these suites need Node.js {NODE} or later: install it, or correct this error: {reason}")
+    links = ROOT / "build/node/path"  # bin/ would also replace the system's openssl, zstd and nghttp
+    links.mkdir(exist_ok=True)
+    for name in "node", "npm":
+        if not (links / name).exists():
+            (links / name).symlink_to(f"../bin/{name}")
+    os.environ["PATH"] = f"{links}:{os.environ['PATH']}"
 
 
 def check_budget(jobs: list[Job], factor: float) -> int:
@@ -131,6 +149,8 @@ def main() -> int:
     if options.packages:
         print(*package_lists(suites))
         return 0
+    if "lint" in suites or {"clients", "chart"} & set(package_lists(suites)):
+        require_node()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     if options.pauses is not None:
         os.environ["PACKHOUSE_TEST_PAUSES"] = str(options.pauses)

@@ -1,8 +1,6 @@
 // Runs the GitHub emulator on the loopback port and with the seed (JSON) in its arguments, until standard input ends.
-import {webcrypto} from "node:crypto";
 import {createEmulator} from "emulate";
 
-globalThis.crypto ??= webcrypto; // Node.js 18 lacks it
 await createEmulator({service: "github", hostname: "127.0.0.1", port: Number(process.argv[2]), seed: JSON.parse(process.argv[3])});
 console.log("ready");
 process.stdin.on("end", () => process.exit()).resume();
