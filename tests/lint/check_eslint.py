@@ -22,8 +22,7 @@ def lint(tree: Tree) -> Iterator[Finding]:
         for path in new_files(tree):
             if path.endswith((".js", ".mjs", ".cjs")) and not path.startswith(WEB) and path != CONFIG:
                 workspace.add(path, [path])
-        report = tree.run("node", tools / "node_modules/eslint/bin/eslint.js", "--format=json",
-                          "--flag=v10_config_lookup_from_file", workspace.directory)
+        report = tree.run("node", tools / "node_modules/eslint/bin/eslint.js", "--format=json", workspace.directory)
         for file in json.loads(report):
             for item in file["messages"]:
                 path, line = workspace.locate(file["filePath"], item.get("line", 1))

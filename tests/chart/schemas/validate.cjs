@@ -4,10 +4,7 @@
  * The validators of kubernetes-models detect wrong types and missing fields, but ignore unknown fields. The objects are
  * therefore wrapped in proxies that record each access: a field that the validator never reads is unknown.
  */
-const { createRequire } = require("node:module");
 const { resolve } = require("node:path");
-
-const installed = createRequire(resolve(process.argv[2], "package.json"));
 
 function watched(value, path, seen) {
   if (value === null || typeof value !== "object") return value;
@@ -37,7 +34,7 @@ function modelOf(object) {
     "monitoring.coreos.com": "@kubernetes-models/prometheus-operator",
   };
   const name = packages[group] ?? "kubernetes-models";
-  return installed([name, group, version, object.kind].filter(Boolean).join("/"))[object.kind];
+  return require(resolve(process.argv[2], "node_modules", name, group, version, `${object.kind}.js`))[object.kind];
 }
 
 function complaintsOf(object) {

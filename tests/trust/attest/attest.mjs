@@ -15,8 +15,8 @@ nock.enableNetConnect(/^127\.0\.0\.1:/);
 process.env.GITHUB_SERVER_URL = "https://github.invalid";
 const services = {fulcio: fulcioHandler(ca, {subjectClaim: "identity"}), timestamp: tsaHandler(tsa)};
 for (const [name, {path, fn}] of Object.entries(services))
-	nock(`https://${name}.github.invalid`).persist().post(path).reply(async (_, body) => {
-		const {statusCode, response, contentType} = await fn(JSON.stringify(body));
+	nock(`https://${name}.github.invalid`).persist().post(path).reply(async request => {
+		const {statusCode, response, contentType} = await fn(await request.text());
 		return [statusCode, Buffer.from(response), {"Content-Type": contentType}];
 	});
 
