@@ -58,7 +58,7 @@ int channel_send_files(int fd, enum channel_kind kind, const char *text,
 		{.iov_base = (void *)text, .iov_len = strnlen(text, CHANNEL_TEXT_MAX)},
 	};
 	size_t bytes = files->count * sizeof(files->fd[0]);
-	union control control = {0};
+	union control control = {};
 	struct msghdr m = {
 		.msg_iov = part,
 		.msg_iovlen = 2,

@@ -3,7 +3,7 @@
 # An extra request slows a page more than extra bytes do. Each page therefore loads only the shared core.js and one script,
 # which contains its texts (text/NAME.LANGUAGE.js) and the other modules that it imports. Comments and indenting tabs are
 # removed, the latter also within template literals.
-cmake_minimum_required(VERSION 3.21...3.25)
+cmake_minimum_required(VERSION 3.21...4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/asset_table.cmake)
 
 # behind_NAME lists scripts that are not modules: they are appended to NAME.js and share its scope.

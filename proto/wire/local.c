@@ -96,7 +96,7 @@ int local_send(int fd, const void *message, size_t size, int descriptor)
 {
 	struct iovec part = {(void *)(uintptr_t)message, size};
 	struct msghdr m = {.msg_iov = &part, .msg_iovlen = 1};
-	union control control = {0};
+	union control control = {};
 	ssize_t sent;
 
 	if (descriptor >= 0) {
@@ -116,7 +116,7 @@ int local_send(int fd, const void *message, size_t size, int descriptor)
 int local_receive(int fd, void *message, size_t size, int *descriptor)
 {
 	struct iovec part = {message, size};
-	union control control = {0};
+	union control control = {};
 	struct msghdr m = {.msg_iov = &part,
 			   .msg_iovlen = 1,
 			   .msg_control = &control,

@@ -24,8 +24,8 @@
 
 #include "proto/base/crc32c.h"
 
-static const char superblock_magic[8] = "PHSEGMNT";
-static const char record_magic[4] = "PHRC";
+static const char superblock_magic[8] = {'P', 'H', 'S', 'E', 'G', 'M', 'N', 'T'};
+static const char record_magic[4] = {'P', 'H', 'R', 'C'};
 #define ALGORITHM_SHA256 1
 
 static void put32(unsigned char *at, uint32_t value)

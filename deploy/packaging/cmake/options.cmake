@@ -80,7 +80,7 @@ if(NOT PACKHOUSE_SANITIZE)
 	set(CMAKE_REQUIRED_FLAGS -Werror)
 	set(CMAKE_REQUIRED_QUIET ON)
 	foreach(flag -ftrivial-auto-var-init=zero -fno-delete-null-pointer-checks -fno-strict-overflow -fno-strict-aliasing
-		-fcf-protection -mbranch-protection=standard)
+		-fzero-init-padding-bits=all -fcf-protection -mbranch-protection=standard)
 		string(MAKE_C_IDENTIFIER HAVE${flag} supported)
 		check_c_compiler_flag(${flag} ${supported})
 		if(${supported})
