@@ -51,15 +51,15 @@ def pushed():
 
 @pytest.fixture(scope="module")
 def start(cluster, build):
-    """start(name, architecture) replaces a process. The emulator logs the instructions that it translates."""
+    """start(name, architecture) replaces a process. The emulator logs the instructions of storage daemons."""
     commands = {name: cluster.command(name) for name in ("storage-1", "storage-2", "gateway-2")}
 
     def start_process(name, architecture):
         variables, (program, *arguments) = commands[name]
         kind = name.split("-")[0]
+        trace = ["-d", "in_asm", "-D", cluster.dir / f"log/{name}.instructions"] if kind == "storage" else []
         emulated = [build / "qemu/bin/qemu-execve-aarch64", "-cpu", "neoverse-n1", "-L", build / "sysroots/arm64",
-                    "-d", "in_asm", "-D", cluster.dir / f"log/{name}.instructions",
-                    build / f"arm64/{kind}/packhouse-{kind}"]
+                    *trace, build / f"arm64/{kind}/packhouse-{kind}"]
         stop(cluster, name)
         cluster.launch(name, [*variables, *(emulated if architecture == "arm64" else [program]), *arguments])
         wait_for(f"{name} is not ready, see {cluster.dir}/log", lambda: cluster.is_ready(name))
