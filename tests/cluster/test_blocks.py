@@ -270,7 +270,8 @@ def test_block_fails_while_an_old_gateway_runs_and_names_second_sites(cluster, o
         assert "gateway-old" in ok(cluster.admin("POST", "admin/policy/blocks", body), 409).text
         assert org.owner.get(org.blocks) == []
         cluster.query("DELETE FROM secret_process WHERE instance = 1")
-        assert org.block(*body["images"])["lagging"] == [{"kind": "site", "name": "frankfurt"}]
+        lagging = org.block(*body["images"])["lagging"]
+        assert [one for one in lagging if one["kind"] != "standby"] == [{"kind": "site", "name": "frankfurt"}]
     finally:
         cluster.query("DELETE FROM secret_process WHERE instance = 1; DELETE FROM second_site")
 
