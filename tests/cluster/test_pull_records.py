@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 import pytest
 
+from harness import nginx
 from harness.client import new_shell  # noqa: F401
 from harness.cluster import is_alive
 from harness.issuer import KubernetesCluster, pod_session, robot_rule
@@ -30,8 +31,8 @@ DETECT = "SELECT pull_gaps_detect(s) FROM pull_state s"
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
     return start_cluster(storage=1, workers=1, settings={
-        "keeper.downloads_interval": "200ms", "keeper.pull_record_days": 30, "gateway.trusted_proxies": "127.0.0.1",
-        "gateway.remote_networks": "127.0.0.1"})
+        "keeper.downloads_interval": "200ms", "keeper.pull_record_days": 30,
+        "gateway.trusted_proxies": f"127.0.0.1,{nginx.ADDRESS}", "gateway.remote_networks": "127.0.0.1"})
 
 
 @pytest.fixture
