@@ -14,7 +14,7 @@ from harness.mock import send
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
 from harness.registry import ok, random_bytes
 from harness.restarts import killed
-from harness.run import run, wait_for
+from harness.run import Failed, run, wait_for
 from harness.whole import assert_clean, number
 
 pytestmark = pytest.mark.slow
@@ -62,7 +62,15 @@ def mode(cluster, name):
 
 
 def status_text(cluster):
-    return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+    """Waits until `status` succeeds. It fails while a process on a busy machine does not respond."""
+    def attempt():
+        try:
+            return run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+        except Failed as failure:
+            print(failure)
+            return None
+
+    return wait_for("status reports a problem", attempt)
 
 
 def test_probe_passes_and_leaves_nothing(cluster, front):
@@ -111,6 +119,20 @@ def test_failure_names_its_step(cluster, front, step, fault, error):
     wait_for_no_problem(cluster, "probe_failed")
 
 
+def test_status_warns_of_a_failure_that_is_not_yet_a_problem(cluster):
+    """No gateway probes this listener, so its failure never becomes a problem."""
+    wait_for_probes(cluster, public="passed")
+    cluster.query("""
+        INSERT INTO self_probe (target, is_public, site, identity, expires_at, checked_at, failing_since, operation,
+            step, error)
+        VALUES ('other', false, '', database_identity(), 'infinity', now(), now(), 'write', 'ping', 'a test')""")
+    try:
+        assert probes(cluster)["listener"]["state"] == "failing"
+        assert status_text(cluster).rstrip().endswith("a probe has not passed.")
+    finally:
+        cluster.query("DELETE FROM self_probe WHERE target = 'other'")
+
+
 @pytest.mark.parametrize("reset", [
     "DELETE FROM self_probe",  # as for a new address
     "UPDATE self_probe SET identity = 'the original'",
@@ -127,8 +149,7 @@ def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front,
 
     wait_for_probes(cluster, public="passed")
     with front.changed("intercept", other_registry):
-        wait_for_probes(cluster, public="failing")
-        assert "No problems found" not in status_text(cluster)
+        wait_for_problem(cluster, "probe_failed", "at the step identity: ")
         front.seen.clear()
         cluster.query(reset)
         wait_for_probes(cluster, public="unused", listener="passed")
