@@ -133,13 +133,16 @@ static bool is_full(const struct bucket_error *e)
 
 static void add_too_large(struct probe *p, const char *request)
 {
+	const char *slow = " If the store or the network is slow, raise bucket.timeout.";
+
 	add_finding(
 		p, "request_too_large", request,
 		arena_printf(p->arena,
 			     "Layers are sent in requests of up to %llu MiB. Allow that "
 			     "size in the store and in each proxy in front of it (in nginx, "
-			     "set client_max_body_size).",
-			     (unsigned long long)p->part.length >> 20));
+			     "set client_max_body_size).%s",
+			     (unsigned long long)p->part.length >> 20,
+			     p->error.status == 0 ? slow : ""));
 }
 
 /* Records the result of a request that needs `permission`. Returns true if it succeeded. */

@@ -314,6 +314,14 @@ def test_probe_names_the_cause_of_a_rejected_write(store, connect, status, code,
     assert store.list("test/") == {} and store.uploads() == []
 
 
+@pytest.mark.large
+def test_probe_names_both_causes_of_a_large_write_without_a_response(store, connect):
+    store.lose_response(times=None, larger_than=100000)
+    finding, = connect().call("probe")
+    assert finding["name"] == "request_too_large"
+    assert "client_max_body_size" in finding["hint"] and "bucket.timeout" in finding["hint"]
+
+
 def test_unresponsive_instance_metadata_service_suggests_the_hop_limit(store, connect, sources):
     s3 = connect(sources["instance"], credentials_url=store.endpoint, timeout="100ms")
     with store.stopped():
