@@ -53,7 +53,8 @@ def test_primary_serves_hot_blobs_during_an_outage(start_with_store, real_store,
 
 @pytest.mark.parametrize("mode", ["copy", "tier"])
 def test_other_modes_accept_pushes_and_catch_up(start_with_store, real_store, mode):
-    cluster = start_with_store(mode, timeout="2s")
+    cluster = start_with_store(mode)
+    cluster.restart("metadb", flags=["--bucket.timeout=2s"])  # too short for deploy/up's test of the bucket
     with Load(cluster.new_user(), kind=Resting) as load:
         load.await_more(pushed=10, pulled=10)
         with real_store.stopped():
