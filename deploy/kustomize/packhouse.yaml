@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -60,7 +60,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -85,7 +85,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -116,7 +116,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: preflight
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -135,7 +135,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -236,7 +236,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -256,7 +256,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -275,7 +275,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -295,7 +295,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -315,7 +315,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -336,7 +336,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -351,7 +351,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -364,7 +364,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 data:
   start: |
@@ -441,7 +441,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 data:
   daemons: packhouse-storage-0,packhouse-storage-1,packhouse-storage-2
@@ -522,7 +522,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":["apps"],"resources":["statefulsets"],"verbs":["list"]}
@@ -538,7 +538,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - {"apiGroups":[""],"resources":["secrets"],"verbs":["create"]}
@@ -555,7 +555,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-keeper}
 subjects:
@@ -571,7 +571,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: packhouse-setup}
 subjects:
@@ -586,7 +586,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -605,7 +605,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   type: ClusterIP
@@ -630,7 +630,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -652,7 +652,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   clusterIP: None
@@ -673,7 +673,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -723,7 +723,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -739,7 +739,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: gateway
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -824,7 +824,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: keeper
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 2
@@ -858,7 +858,7 @@ spec:
       automountServiceAccountToken: true
       initContainers:
       - name: migrate
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -874,7 +874,7 @@ spec:
           limits: {memory: 128Mi}
       containers:
       - name: keeper
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -949,7 +949,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: database
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -1054,7 +1054,7 @@ metadata:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: storage
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -1096,7 +1096,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
       - name: storage
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1172,12 +1172,12 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-bebcbd08 # a Job is immutable
+  name: packhouse-setup-84c9f769 # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
     app.kubernetes.io/component: setup
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   backoffLimit: 20
@@ -1203,7 +1203,7 @@ spec:
       restartPolicy: OnFailure
       initContainers:
       - name: encryption
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1316,7 +1316,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1429,7 +1429,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: database-pod
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1542,7 +1542,7 @@ spec:
         volumeMounts:
         - {name: tmp, mountPath: /tmp}
       - name: cluster
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1656,7 +1656,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
       containers:
       - name: admin
-        image: localhost/packhouse:0.7.0
+        image: localhost/packhouse:0.8.0
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false

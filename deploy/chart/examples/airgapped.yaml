@@ -4,7 +4,7 @@
 #   PASSWORD=$(openssl rand -hex 24)
 #   kubectl -n packhouse create secret generic packhouse-database --from-literal=password=$PASSWORD \
 #     --from-literal=url=postgresql://packhouse:$PASSWORD@packhouse-database:5432/packhouse
-#   KEEPER=$(podman run --rm --user 0 -v .:/keys mirror.example.org/packhouse:0.7.0 \
+#   KEEPER=$(podman run --rm --user 0 -v .:/keys mirror.example.org/packhouse:0.8.0 \
 #     packhouse-metadb key --cluster.key_file=/keys/keeper.key)
 #   kubectl -n packhouse create secret generic packhouse-cluster --from-file=keeper.key \
 #     --from-literal=keeper_keys=$KEEPER --from-literal=token=$(openssl rand -hex 24)
