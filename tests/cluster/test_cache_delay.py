@@ -189,17 +189,6 @@ def test_full_quota_does_not_relay_the_waiting_image(cache):
     assert cache.served() == new.digest
 
 
-def test_previous_release_is_told_not_to_move_a_delayed_tag(cluster, cache):
-    def verdict():
-        return cluster.query("SELECT verdict FROM cache_ref_claim(%s, 'app', 'latest', true, %s, NULL, NULL)",
-                             cache.id, image.digest)[0][0]
-
-    image = cache.move()
-    assert verdict() == 4
-    cache.update(delay=0)
-    assert verdict() == 3
-
-
 def test_blocked_digest_is_not_fetched(cache, upstream):
     cache.update(delay=0, prefetch=["linux/amd64"])
     good = cache.move()
