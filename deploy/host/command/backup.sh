@@ -30,14 +30,11 @@ unlock_registry() {
 cp_options=() # for the backup's file system
 scratch=() # temporary paths, deleted on exit
 lease='' lease_pid=''
-unattended= # set until a backup without a terminal has succeeded
-saved=false # whether it has saved the database
 trap clean_up EXIT
 
 clean_up() {
 	rm -rf "${scratch[@]}"
 	[ -z "$lease_pid" ] || { kill "$lease_pid" 2>/dev/null; set_lease false; }
-	[ -z "$unattended" ] || query_registry "SELECT backup_record_failure($saved)" &>/dev/null
 }
 
 # set_lease RUNNING: the database of an older release has no leases
@@ -255,11 +252,6 @@ backup_to_directory() {
 	show_done "saved $(format_usage "$new") in $new$also"
 }
 
-# record_backup IN_BUCKET TIME: for the list of problems. The database of an older release cannot record it.
-record_backup() {
-	run_query "SELECT backup_record('$1', '$protection' = 'encrypted', '$2')" &>/dev/null
-}
-
 backup() {
 	local keep='' folder
 	if [ -n "${flag[keep]+set}" ]; then
@@ -275,7 +267,6 @@ backup() {
 	exec 8<"$dir" && flock -w 1 8 || die "another backup of $dir is in progress"
 	read_registry
 	use_primary "$(read_setting database.url)"
-	[ -t 2 ] || unattended=yes
 	if [ $# = 0 ]; then
 		check_bucket_destination
 		[ -n "$keep" ] || keep=$(read_bucket_keep) || exit
@@ -294,10 +285,9 @@ backup() {
 	-) backup_to_pipe ;;
 	*) backup_to_directory "$folder" ;;
 	esac
-	saved=true
 	[ -z "$incomplete" ] || exit 2
-	record_backup "${flag[bucket]:-no}" now
-	[ -n "$degraded" ] || { unattended= && return; }
+	record_backup "${flag[bucket]:-no}" now "$([[ $layers = @(all|bucket) ]] && echo yes || echo no)"
+	[ -n "$degraded" ] || return 0
 	say "$program: the layers were not copied: $degraded." \
 		"The database, the configuration and the keys are saved, and the layers of earlier backups are" \
 		"unchanged. Repair the registry, then repeat the backup."

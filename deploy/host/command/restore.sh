@@ -204,7 +204,7 @@ restore() {
 		die "the database was restored, but the registry did not start: fix the error above, then run" \
 			"\`$up$(dir_option)\`"
 	read_ports # deploy/up may have chosen new ones
-	record_backup no "$(backup_field time)"
+	record_backup no "$(backup_field time)" "$([[ $(backup_field layers) = @(all|bucket) ]] && echo yes || echo no)"
 	show_done "restored the database from the backup of $(backup_field time)"
 	report_read_only_bucket
 	# The registry's programs may be older than this script.

@@ -1,14 +1,31 @@
 -- The backup scripts of hosts, Compose and the chart record each backup here, for the list of problems.
 
+-- Whether the loss of one disk could destroy layers, so that a backup must include them. A bucket normally lags by some
+-- minutes; after an hour, that is the problem bucket_backlog.
+CREATE OR REPLACE FUNCTION backup_needs_layers() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	copies integer := (SELECT replicas FROM cluster_map ORDER BY epoch DESC LIMIT 1);
+BEGIN
+	RETURN NOT EXISTS (SELECT FROM bucket_state, jsonb_to_record(figures)
+			AS f (url text, mode text, read_only boolean, oldest_waiting_seconds bigint)
+		WHERE f.url <> '' AND f.mode <> 'drain' AND NOT f.read_only
+		AND coalesce(f.oldest_waiting_seconds, 0) < 3600)
+	AND NOT EXISTS (SELECT FROM storage_disks() WHERE least(copies, disks) > 1 AND copies IS NOT NULL
+		AND disks >= least(copies, daemons));
+END $$;
+
+-- Records a dump of the database, which is a complete backup unless layers are needed.
 CREATE OR REPLACE FUNCTION backup_record(p_in_bucket boolean, p_encrypted boolean, p_made_at timestamptz)
 RETURNS void LANGUAGE sql AS $$
-	INSERT INTO last_backup (in_bucket, encrypted, made_at) VALUES (p_in_bucket, p_encrypted, p_made_at)
-	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at;
-	DELETE FROM backup_failure
+	INSERT INTO last_backup AS b (in_bucket, encrypted, made_at, complete_at)
+	VALUES (p_in_bucket, p_encrypted, p_made_at, CASE WHEN NOT backup_needs_layers() THEN p_made_at END)
+	ON CONFLICT (in_bucket) DO UPDATE SET encrypted = p_encrypted, made_at = p_made_at,
+		complete_at = coalesce(excluded.complete_at, b.complete_at)
 $$;
 
-CREATE OR REPLACE FUNCTION backup_record_failure(p_lacks_layers boolean) RETURNS void LANGUAGE sql AS $$
-	INSERT INTO backup_failure (lacks_layers) VALUES (p_lacks_layers) ON CONFLICT DO NOTHING
+-- Records that the last backup also has all layers.
+CREATE OR REPLACE FUNCTION backup_record_layers(p_in_bucket boolean) RETURNS void LANGUAGE sql AS $$
+	UPDATE last_backup SET complete_at = made_at WHERE in_bucket = p_in_bucket
 $$;
 
 CREATE OR REPLACE FUNCTION backup_lease_set(p_id bigint, p_running boolean) RETURNS void LANGUAGE sql AS $$
@@ -99,9 +116,6 @@ CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detai
 	FROM backup_latest() b (kind, at),
 	LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
 		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
-	UNION ALL
-	SELECT 'backup_failed', CASE WHEN lacks_layers THEN 'the last backup lacks layers'
-		ELSE 'no backup was saved' END FROM backup_failure
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'

@@ -214,6 +214,12 @@ BEGIN
 	END IF;
 END $$;
 
+-- Counts the storage daemons that hold replicas, and their file systems. An unknown file system counts as separate.
+CREATE OR REPLACE FUNCTION storage_disks(OUT daemons bigint, OUT disks bigint) LANGUAGE sql STABLE AS $$
+	SELECT count(*), count(DISTINCT nullif(filesystem, 0)) + count(*) FILTER (WHERE filesystem = 0)
+	FROM node WHERE retired_at IS NULL AND state IN (:NODE_ACTIVE, :NODE_DRAINING)
+$$;
+
 CREATE OR REPLACE FUNCTION problems_of_storage(p_heartbeat interval) RETURNS TABLE (code text, detail text)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -248,8 +254,7 @@ BEGIN
 	UNION ALL
 	SELECT 'disks_shared', CASE disks WHEN 1 THEN 'all replicas are on one disk and would be lost together'
 		ELSE format('%s replicas are on only %s disks', copies, disks) END
-	FROM (SELECT count(*) AS daemons, count(DISTINCT nullif(filesystem, 0)) + count(*) FILTER (WHERE filesystem = 0)
-		AS disks FROM disk WHERE state IN (:NODE_ACTIVE, :NODE_DRAINING)) d WHERE disks < least(copies, daemons)
+	FROM storage_disks() WHERE disks < least(copies, daemons)
 	UNION ALL
 	SELECT 'rebalancing_paused', 'rebalancing is paused until ' || rfc3339(moves_paused_until)
 	FROM cluster WHERE moves_paused_until > now()

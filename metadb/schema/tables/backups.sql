@@ -2,7 +2,8 @@
 CREATE TABLE last_backup (
 	in_bucket boolean PRIMARY KEY,
 	encrypted boolean NOT NULL,
-	made_at timestamptz NOT NULL
+	made_at timestamptz NOT NULL,
+	complete_at timestamptz		-- of the last one that lacked no needed layers
 );
 
 -- The deletion delay of each keeper. See deletion_delay().
@@ -28,7 +29,7 @@ CREATE TABLE backup_lease (
 	renewed_at timestamptz NOT NULL
 );
 
--- The ways in which unattended runs of `packhouse backup` have failed since the last backup.
+-- Only the previous release uses this table. The next release drops it.
 CREATE TABLE backup_failure (
 	lacks_layers boolean PRIMARY KEY	-- false: nothing was saved
 );
