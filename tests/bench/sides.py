@@ -199,7 +199,10 @@ class Packhouse(Side):
             with open(log, encoding="utf-8", errors="replace") as lines:
                 if pause := next((line for line in lines if "cannot use gateway.cache_dir" in line), None):
                     print(f"warning: the figures of {self.name} include uncached pulls: {pause}", end="")
-        self.deploy("down", *([] if keep else ["--purge"]), check=False)
+        self.deploy("down", check=False)
+        if not keep:  # with this clone's script, because that of an older release has no --yes
+            subprocess.run([ROOT / "deploy/down", "--dir", self.folder, "--purge", "--yes"], check=False,
+                           start_new_session=True)
 
 
 def programs_of(checkout):

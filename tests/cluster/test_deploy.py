@@ -74,8 +74,55 @@ def new_folder():
     path.chmod(0o755)
     yield path
     if (path / "packhouse.options").exists():
-        run(ROOT / "deploy/down", "--dir", path, "--purge", timeout=300)
+        run(ROOT / "deploy/down", "--dir", path, "--purge", "--yes", timeout=300)
     shutil.rmtree(path, ignore_errors=True)
+
+
+@pytest.mark.parametrize("command", [["down"], ["packhouse", "down"]], ids=["script", "command"])
+def test_an_unconfirmed_purge_leaves_the_registry_running(cluster, command):
+    user = cluster.new_user()
+    user.registry().push_image(f"{user.login}/app", "v1", [random_bytes(100)])
+    (count,), = cluster.query("SELECT count(*) FROM manifest")
+    before = cluster.pids()
+    with pytest.raises(Failed, match=f"registry in {cluster.dir}, with {count} images? in .* Confirm with --yes"):
+        run(ROOT / "deploy" / command[0], *command[1:], "--purge", env={**os.environ, "PACKHOUSE_DIR": cluster.dir})
+    assert cluster.pids() == before and all(map(is_alive, before.values()))
+
+
+@pytest.mark.quick
+def test_a_purge_names_the_other_places_and_needs_the_answer_yes(folder, tmp_path):
+    layers = tmp_path / "storage-1.Ab12cd"
+    for path in layers, folder / "data":
+        path.mkdir()
+    (folder / "data/storage-1").symlink_to(layers)
+    (folder / "packhouse.options").write_text("set=bucket.url=s3://images\n", encoding="ascii")
+
+    def purge(answer):
+        return subprocess.run(["script", "-qec", f"{ROOT}/deploy/down --dir {folder} --purge", "/dev/null"],
+                              input=answer, capture_output=True, text=True, timeout=600, check=False)
+
+    refused = purge("y\n")
+    assert refused.returncode == 1 and layers.exists()
+    for words in "cannot be counted", f"deletes the layers in {layers}", "bucket s3://images", "nothing was changed":
+        assert words in refused.stdout
+    assert purge("yes\n").returncode == 0 and not layers.exists() and not folder.exists()
+
+
+@pytest.mark.parametrize("command", [["down"], ["packhouse", "down"], ["up", "--no-build", "--port", "0"]])
+def test_a_server_command_names_its_registry_if_it_ignores_the_url(tmp_path, command):
+    shutil.copytree(ROOT / "deploy/host", tmp_path / "deploy/host")
+    for name in "CMakeLists.txt", "deploy/up", "deploy/down", "deploy/packhouse":
+        shutil.copy(ROOT / name, tmp_path / name)
+    (tmp_path / "var").mkdir()
+    (tmp_path / "var/packhouse.env").write_text("PACKHOUSE_URL='http://localhost:5000'\n", encoding="ascii")
+
+    def notes(**environment):
+        done = subprocess.run([tmp_path / "deploy" / command[0], *command[1:]], capture_output=True, text=True,
+                              env={"PATH": os.environ["PATH"], **environment}, timeout=600, check=False)
+        return done.stderr.count(f"cannot use PACKHOUSE_URL, and acts on the registry in {tmp_path}/var\n")
+
+    assert notes(PACKHOUSE_URL="https://registry.example.org") == 1
+    assert notes(PACKHOUSE_URL="http://localhost:5000/") == notes() == 0
 
 
 @pytest.mark.parametrize("options, complaint", [

@@ -120,7 +120,7 @@ def test_restore_works_without_the_certificate(cluster, shell, tmp_path):
         assert "PACKHOUSE_URL='https://localhost:" in (restored / "packhouse.env").read_text()
     finally:
         moved.rename(copies)
-        shell(f"packhouse down --dir {restored} --purge")
+        shell(f"packhouse down --dir {restored} --purge --yes")
 
 
 def test_renewal_keeps_the_public_links(pebble, cluster, shell):

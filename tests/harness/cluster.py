@@ -23,6 +23,7 @@ from .registry import Registry
 from .run import run, strip_asan_notice, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+PURGE = (ROOT / "deploy/down", "--purge", "--yes")  # also while a test points ROOT to a release that has no --yes
 # A test's machine may stand still for some seconds, and its disk for longer: that is no outage.
 # Tests whose subject is one of these timeouts set a short one. None selects the default.
 SETTINGS = {"storage.segment_size": "1M", "database.timeout": "1m", "gateway.storage_timeout": "2m",
@@ -135,7 +136,7 @@ class Cluster:
     def down(self, purge):
         self.stop()
         if purge:
-            run(ROOT / "deploy/down", "--dir", self.dir, "--purge", timeout=600)
+            run(*PURGE, "--dir", self.dir, timeout=600)
         else:
             logs = pathlib.Path("/var/tmp", self.dir.name, "log")
             if self.tmpfs:

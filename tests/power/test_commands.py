@@ -151,7 +151,7 @@ def conversion_to_the_package(host, survive):
 @scenario("down")
 def purge(host, survive):
     host.create("--disk", host.other.path)
-    survive("down", "--purge")
+    survive("down", "--purge", "--yes")
     assert not host.files()
 
 
@@ -172,7 +172,7 @@ def restore(host, survive):
     host.push(5 << 20)
     identity = host.identity()
     host.packhouse("backup", host.other.path / "backup", "--disks")
-    host.packhouse("down", "--purge")
+    host.packhouse("down", "--purge", "--yes")
     host.sync()
     survive("restore", host.other.path / "backup", "--yes", *host.build_options,
             settle=lambda: (host.packhouse("adopt", "--yes"), host.push()))

@@ -142,15 +142,6 @@ run_command() {
 	"${name// /_}" "${words[@]}"
 }
 
-# confirm WARNING: asks before an irreversible change, unless --yes was given
-confirm() {
-	local answer=
-	[ -z "${flag[yes]-}" ] || return 0
-	[ -t 0 ] || die "$1 Confirm with --yes"
-	read -rp "$1 Type yes to continue: " answer
-	[ "$answer" = yes ] || die "canceled; nothing was changed"
-}
-
 # seconds_of DURATION: decodes the normal form that --dump prints
 seconds_of() {
 	local number=${1%%[a-z]*}

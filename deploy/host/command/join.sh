@@ -428,6 +428,6 @@ leave() {
 		fi
 		revoke_own_keys
 	fi
-	command_down --purge
+	command_down --purge --yes
 	say "this host has left the registry"
 }

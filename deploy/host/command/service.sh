@@ -113,18 +113,12 @@ restart_registry() {
 	(command_up --no-wait "$@" >/dev/null) 8<&-
 }
 
-# stop_start_retries: packhouse.service would otherwise keep trying to start the registry during a stop or restore
-stop_start_retries() {
-	! has_units || systemctl kill packhouse.service 2>/dev/null || true
-}
-
 command_down() {
 	local -A flag
 	local words options_given usage_line
 	parse_arguments print_synopsis 'packhouse down [--purge]' '[--yes] [--dir DIR]' "$@"
 	dir=$(absolute_path "${flag[dir]-$dir}") || exit
-	stop_start_retries
-	program=packhouse "$root/deploy/down" --dir="$dir" ${flag[purge]+--purge} || exit
+	program=packhouse "$root/deploy/down" --dir="$dir" ${flag[purge]+--purge} ${flag[yes]+--yes} || exit
 	! has_units || set_boot_start disable --now
 	if [ -n "${flag[purge]-}" ] && ! has_source && [ "$(realpath -m /var/lib/packhouse)" = "$dir" ]; then
 		[ -e "$dir" ] || durably rm -f "$disks_file" /var/lib/packhouse # a first start's marker, and the link

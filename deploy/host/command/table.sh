@@ -16,7 +16,7 @@ up --from DIR
 	$ up --from /srv/packhouse/var
 down [--purge]
 	stops the registry until the next `packhouse up`; --purge also deletes all of its data
-	--purge also delete the database, the layers and the settings
+	--purge also delete the database, the layers and the settings; asks first, or needs --yes
 	$ down
 status
 	shows processes, disks and problems, with a remedy for each problem; exits with 1 if there is a problem

@@ -107,3 +107,12 @@ parse_arguments() {
 print_synopsis() {
 	echo "usage: $usage_line"
 }
+
+# confirm WARNING: asks before an irreversible change, unless --yes was given
+confirm() {
+	local answer=
+	[ -z "${flag[yes]-}" ] || return 0
+	[ -t 0 ] || die "$1 Confirm with --yes"
+	read -rp "$1 Type yes to continue: " answer
+	[ "$answer" = yes ] || die "canceled; nothing was changed"
+}

@@ -6,13 +6,23 @@ has_source() {
 	[ -e "$root/CMakeLists.txt" ]
 }
 
-# What people type.
+# What people type, and the registry directory: each clone has its own; an installed package has one for the machine.
 # shellcheck disable=SC2034 # not every script names both
 if has_source; then
-	up=deploy/up down=deploy/down
+	up=deploy/up down=deploy/down standard_dir=$root/var
 else
-	up="packhouse up" down="packhouse down"
+	up="packhouse up" down="packhouse down" standard_dir=/var/lib/packhouse
 fi
+# shellcheck disable=SC2034 # not every script acts on a registry
+default_dir=${PACKHOUSE_DIR:-$standard_dir}
+
+# note_ignored_url: for a server command without --dir, if the client's commands would act on another registry
+note_ignored_url() {
+	[[ -n ${PACKHOUSE_URL-} && -z ${PACKHOUSE_DIR-} ]] || return 0
+	grep -qsiF "_URL='${PACKHOUSE_URL%/}'" "$dir/packhouse.env" ||
+		grep -qsixF "gateway.public_url = ${PACKHOUSE_URL%/}" "$dir/packhouse.conf" ||
+		say "note: this command cannot use PACKHOUSE_URL, and acts on the registry in $dir"
+}
 
 # printable [SED-OPTION]: copies stdin and escapes control characters except newlines and tabs, as
 # proto/base/utf8.h describes. Stray continuation bytes, which a terminal may read as C1 controls, become "?".

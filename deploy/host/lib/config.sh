@@ -222,9 +222,7 @@ print_password_link() {
 
 # dir_option: prints the option that a suggested command needs to select this registry, after a space
 dir_option() {
-	local default=/var/lib/packhouse
-	! has_source || default=$root/var
-	[[ -z ${PACKHOUSE_DIR-} && $dir -ef $default ]] || echo " --dir $dir"
+	[[ -z ${PACKHOUSE_DIR-} && $dir -ef $standard_dir ]] || echo " --dir $dir"
 }
 
 # print_tutorial: the commands of the top-level README.md, adapted to this installation and directory

@@ -34,7 +34,7 @@ the keeper, storage daemons and gateways. The options that define the registry a
 options that change. On a running registry, deploy/up starts stopped processes and applies the new build and options in
 a rolling restart, without failing a push or pull.
 
-  --dir DIR        the registry's directory, for data, logs and pid files (default: ./var)
+  --dir DIR        the registry's directory (default: \$PACKHOUSE_DIR, else ${standard_dir/#"$root"/.})
   --port N         port of the first gateway; further gateways use the following ports (default: 5000)
   --bind ADDR      comma-separated addresses on which gateways listen (default: localhost, that is 127.0.0.1 and ::1)
   --storage N      number of storage daemons (default: 3); a change rebalances the data, which can take a long time
@@ -65,7 +65,7 @@ a rolling restart, without failing a push or pull.
   --detach         exit when the registry is ready (default: follow the logs, and stop the registry on Ctrl-C)
 
 With --monitor, http://ADDR:PORT/targets lists the metrics endpoints of this host for Prometheus.
-$down [--dir DIR] [--purge] stops the registry; --purge also deletes its directory and all data.
+$down [--dir DIR] [--purge] [--yes] stops the registry; --purge asks, and deletes its directory and all data.
 TEXT
 }
 

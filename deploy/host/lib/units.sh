@@ -77,6 +77,11 @@ start_unit() {
 	child[$name]=$(pid_of "$name" || systemctl show --property=MainPID --value "$unit")
 }
 
+# stop_start_retries: packhouse.service would otherwise keep trying to start the registry during a stop or restore
+stop_start_retries() {
+	! has_units || systemctl kill packhouse.service 2>/dev/null || true
+}
+
 # stop_units NAME…: stops the units and waits for them
 stop_units() {
 	local name names=()
