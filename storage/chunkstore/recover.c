@@ -14,6 +14,10 @@
  * A page that cannot be read may hold records that the index never learns of. Its segment gets
  * an *unread marker* in the index, which protects it from compaction, and each recovery reads
  * it again until that succeeds.
+ *
+ * A *blank* segment, in which nothing valid is found, gets that marker too, because a failing
+ * disk may return zeros. If it is the newest and the index has not reached it, a crash has
+ * probably interrupted its creation. The next recovery removes it if it is still blank.
  */
 #include <stdlib.h>
 
@@ -22,6 +26,7 @@
 #include "storage/chunkstore/chunkstore_private.h"
 
 #define PAGE_ENTRIES 1024
+#define UNFINISHED   1 /* the `len` of the marker of a segment that may be removed */
 
 static int by_id(const void *a, const void *b)
 {
@@ -42,13 +47,7 @@ static int load_segment(struct chunkstore *s, uint64_t id, bool *know_node)
 	struct segment *segment;
 	int rc = segment_open(s->disk, id, &segment);
 
-	if (rc == ERR_NOT_FOUND) {
-		rc = s->disk->ops->unlink(s->disk, id);
-		log_info("unfinished segment removed", "segment=%llu result=%d",
-			 (unsigned long long)id, rc);
-		return 0;
-	}
-	if (rc == ERR_CORRUPT || rc == -EIO) {
+	if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT || rc == -EIO) {
 		log_error("ignoring a segment without a valid superblock",
 			  "segment=%llu reason=\"%s\"", (unsigned long long)id, err_text(rc));
 		note_stray(s, id);
@@ -207,6 +206,13 @@ static void on_record(void *arg, const struct record *r, bool good)
 	index_end(s->index, &replay->mark);
 }
 
+static void apply_entry(struct chunkstore *s, const struct index_entry *e)
+{
+	index_begin(s->index);
+	chunkstore_apply(s, e);
+	index_end(s->index, NULL);
+}
+
 static void set_unread(struct chunkstore *s, uint64_t segment, bool unread)
 {
 	struct index_entry marker = unread_marker(segment);
@@ -216,9 +222,7 @@ static void set_unread(struct chunkstore *s, uint64_t segment, bool unread)
 			  "segment=%llu", (unsigned long long)segment);
 	else
 		marker.state = INDEX_GONE;
-	index_begin(s->index);
-	chunkstore_apply(s, &marker);
-	index_end(s->index, NULL);
+	apply_entry(s, &marker);
 }
 
 /*
@@ -230,11 +234,8 @@ static void on_unread_record(void *arg, const struct record *r, bool good)
 	struct chunkstore *s = arg;
 	struct index_entry e = {r->key, r->position, r->len, INDEX_GOOD};
 
-	if (r->type != RECORD_PUT || !good || chunkstore_has(s, &r->key, NULL))
-		return;
-	index_begin(s->index);
-	chunkstore_apply(s, &e);
-	index_end(s->index, NULL);
+	if (r->type == RECORD_PUT && good && !chunkstore_has(s, &r->key, NULL))
+		apply_entry(s, &e);
 }
 
 /* Reads a segment that an earlier recovery has marked. One that no longer exists is done. */
@@ -255,18 +256,51 @@ static int retry_unread(struct chunkstore *s, uint64_t id)
 	return rc;
 }
 
-static int retry_all_unread(struct chunkstore *s)
+static bool is_blank(struct chunkstore *s, uint64_t id)
+{
+	struct segment *segment = NULL;
+	int rc = segment_open(s->disk, id, &segment);
+
+	segment_release(segment);
+	return rc == ERR_NOT_FOUND;
+}
+
+static void remove_if_blank(struct chunkstore *s, uint64_t id)
+{
+	for (size_t i = 0; i < s->stray_count; i++) {
+		if (s->strays[i] != id || !is_blank(s, id) ||
+		    s->disk->ops->unlink(s->disk, id) < 0)
+			continue;
+		log_info("unfinished segment removed", "segment=%llu", (unsigned long long)id);
+		s->strays[i] = s->strays[--s->stray_count];
+	}
+}
+
+static void mark_stray(struct chunkstore *s, uint64_t id, uint64_t indexed)
+{
+	struct index_entry marker = unread_marker(id);
+
+	if (id + 1 == s->next_segment && id > indexed && is_blank(s, id))
+		marker.len = UNFINISHED;
+	apply_entry(s, &marker);
+}
+
+/* `indexed` is the last segment that the index has reached. */
+static int retry_all_unread(struct chunkstore *s, uint64_t indexed)
 {
 	struct chunk_key first = unread_marker(0).key, last = unread_marker(UINT64_MAX).key;
 	struct index_entry *markers = xcalloc(s->unread + 1, sizeof(*markers));
 	size_t count;
 	int rc = index_list(s->index, &first, &last, markers, s->unread, &count);
 
-	for (size_t i = 0; i < count && rc == 0; i++)
+	for (size_t i = 0; i < count && rc == 0; i++) {
+		if (markers[i].len == UNFINISHED)
+			remove_if_blank(s, markers[i].key.gen);
 		rc = retry_unread(s, markers[i].key.gen);
+	}
 	free(markers);
 	for (size_t i = 0; i < s->stray_count; i++)
-		set_unread(s, s->strays[i], true);
+		mark_stray(s, s->strays[i], indexed);
 	return rc;
 }
 
@@ -329,7 +363,7 @@ int chunkstore_recover(struct chunkstore *s, struct index_base *base, const char
 	if (s->next_segment <= replay.mark.position.segment)
 		s->next_segment = replay.mark.position.segment + 1;
 	apply_cuts(s);
-	rc = retry_all_unread(s);
+	rc = retry_all_unread(s, replay.mark.position.segment);
 	if (rc < 0)
 		return rc;
 	failpoint(FP_RECOVER_OPENED);
@@ -356,8 +390,8 @@ int chunkstore_recover(struct chunkstore *s, struct index_base *base, const char
 		 (unsigned long long)s->found.replayed_gaps,
 		 (unsigned long long)s->found.replayed_bytes, s->found.index_rebuilt);
 	failpoint(FP_RECOVER_REPLAYED);
-	/* So that the next start does not replay the same. */
-	if (s->unsaved > 0 && chunkstore_checkpoint(s) < 0)
+	/* So that the next start does not replay the same, and finds the markers. */
+	if ((s->unsaved > 0 || s->stray_count > 0) && chunkstore_checkpoint(s) < 0)
 		log_warn("checkpoint failed; the next start will replay the log again",
 			 "bytes=%llu", (unsigned long long)s->unsaved);
 	return 0;

@@ -56,7 +56,7 @@ static inline uint64_t segment_used(const struct segment *s)
 int segment_create(struct disk *d, const struct superblock *super, uint64_t size,
 		   struct segment **out, bool *unsynced) MUST_CHECK;
 /*
- * ERR_NOT_FOUND: nothing was ever written to it. ERR_CORRUPT: both superblocks are damaged.
+ * ERR_NOT_FOUND: it reads as if never written. ERR_CORRUPT: both superblocks are damaged.
  * -EPROTO: of a newer version.
  */
 int segment_open(struct disk *d, uint64_t id, struct segment **out) MUST_CHECK;

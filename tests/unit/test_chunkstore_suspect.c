@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -164,6 +166,60 @@ static void segment_whose_superblocks_recovery_could_not_read_returns(void **sta
 	recover_without(0, SEGMENT_START);
 }
 
+/* A segment reads as zeros during some starts. Its bytes then return, if it still exists. */
+static void start_with_zeros(uint64_t id, int starts)
+{
+	size_t size = vdisk_size(w->v, id);
+	unsigned char *zeros = xcalloc(1, size), *bytes = xmalloc(size);
+
+	vdisk_power_cut(w->v, CUT_ALL);
+	world_kill(w);
+	memcpy(bytes, vdisk_bytes(w->v, id), size);
+	vdisk_overwrite(w->v, id, 0, zeros, size);
+	for (int i = 0; i < starts; i++)
+		scenario_crash(w, false);
+	if (scenario_segment_exists(w, id))
+		vdisk_overwrite(w->v, id, 0, bytes, size);
+	free(zeros);
+	free(bytes);
+}
+
+static void older_segment_that_reads_as_zeros_returns(void **state)
+{
+	(void)state;
+	scenario_put(w, FIRST);
+	scenario_put(w, LARGE);
+	start_with_zeros(1, 3);
+	assert_int_equal(scenario_recheck(&h, 0), 0);
+	assert_int_equal(chunkstore_fault(w->s), CHUNKSTORE_SEGMENT_RETURNED);
+	scenario_crash(w, false);
+	assert_int_equal(scenario_get(w, FIRST), 0);
+}
+
+static void indexed_newest_segment_that_reads_as_zeros_returns(void **state)
+{
+	(void)state;
+	scenario_put(w, FIRST);
+	assert_int_equal(chunkstore_checkpoint(w->s), 0);
+	start_with_zeros(1, 3);
+	scenario_crash(w, false);
+	assert_int_equal(scenario_get(w, FIRST), 0);
+}
+
+static void unindexed_newest_segment_is_removed_only_after_two_readings(void **state)
+{
+	(void)state;
+	scenario_put(w, FIRST);
+	start_with_zeros(1, 1);
+	scenario_crash(w, false);
+	assert_int_equal(scenario_get(w, FIRST), 0);
+
+	scenario_put(w, FIRST + 1);
+	start_with_zeros(2, 2);
+	assert_false(scenario_segment_exists(w, 2));
+	assert_int_equal(scenario_stats(w).unread_segments, 0);
+}
+
 static void unreadable_disk_gets_no_new_identity(void **state)
 {
 	struct chunkstore_options options = {.name = "virtual", .segment_size = WORLD_SEGMENT};
@@ -193,6 +249,9 @@ int main(void)
 		on_world(suspects_are_listed_only_on_request),
 		on_world(record_that_recovery_could_not_read_returns),
 		on_world(segment_whose_superblocks_recovery_could_not_read_returns),
+		on_world(older_segment_that_reads_as_zeros_returns),
+		on_world(indexed_newest_segment_that_reads_as_zeros_returns),
+		on_world(unindexed_newest_segment_is_removed_only_after_two_readings),
 		on_world(unreadable_disk_gets_no_new_identity),
 	};
 
