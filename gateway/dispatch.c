@@ -10,6 +10,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
+#include "gateway/probe/prober.h"
 #include "gateway/probe/serve.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/cache.h"
@@ -225,6 +226,7 @@ static void await_serve(struct request *rq)
 		say_allowed(rq);
 		return;
 	}
+	prober_note_request(rq);
 	rc = has_flag(rq, PROBED) ? await_probe_recognize(rq) : 0;
 	if (rc == 0)
 		rc = await_request_admit(rq);

@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include "gateway/probe/serve.h"
+#include "gateway/registry/handlers.h"
+#include "gateway/request/route.h"
 #include "gateway/request/worker.h"
 #include "metadb/core/query.h"
 #include "metadb/core/standby.h"
@@ -48,6 +50,7 @@ struct check {
 static struct schedule {
 	_Atomic int64_t due_ms;		  /* 0: no worker has started yet */
 	_Atomic int64_t unrecorded_since; /* rounds have ended in an error since then, or 0 */
+	_Atomic bool client_seen;	  /* at the public address */
 } * shared;
 static struct task *running;
 static char listener_url[ADDRESS_TEXT_MAX + 16];
@@ -238,6 +241,9 @@ static int await_round(struct worker *w, struct arena *a)
 		public.target = public.url =
 			arena_memdup(a, url, scheme + strcspn(url + scheme, "/"));
 		rc = await_check(&public);
+		if (rc == 0 && shared->client_seen)
+			rc = await_db_exec(w->metadb, DB_WRITE("SELECT self_probe_confirm($1)",
+							       public.target));
 	}
 	if (rc == 0) {
 		rc = await_check(&own);
@@ -313,6 +319,21 @@ void prober_tick(struct worker *w, int listener)
 		return;
 	describe_listener(w, listener);
 	running = task_spawn(w->loop, "probe", NULL, run_round, w);
+}
+
+void prober_note_request(struct request *rq)
+{
+	const struct route *route = rq->match.route;
+
+	/* Only for a token does a client follow gateway.public_url, including its scheme. */
+	if (shared->client_seen || *rq->worker->set->gateway_public_url == '\0' ||
+	    route == NULL ||
+	    (route->handler != v2_token_get && route->handler != v2_token_post) ||
+	    request_header(rq, PROBE_CHALLENGE_HEADER) != NULL ||
+	    strcmp(request_host(rq), request_public_host(rq)) != 0)
+		return;
+	shared->client_seen = true;
+	shared->due_ms = clock_now_ms();
 }
 
 void prober_stop(void)

@@ -265,8 +265,9 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 		report_print(a, "This list is incomplete, because some checks cannot run.\n");
 	else if (has_finding(status, "code", "verification_pending"))
 		report_print(a, "This list may be incomplete until the layers are verified.\n");
-	else if (report_flag(status, "well") && (has_entry(probes, "state", "failing") ||
-						 has_entry(probes, "state", "unused")))
+	else if (report_flag(status, "well") && json_array_size(probes) > 0 &&
+		 (has_entry(probes, "state", "failing") ||
+		  !has_entry(probes, "state", "passed")))
 		report_print(a, "Clients may be affected, because a probe has not passed.\n");
 	else if (report_flag(status, "well"))
 		report_print(a, "No problems found.\n");

@@ -138,7 +138,7 @@ def test_status_warns_of_a_failure_that_is_not_yet_a_problem(cluster):
     "UPDATE self_probe SET identity = 'the original'",
     pytest.param("UPDATE cluster SET behind = true; SELECT cluster_adopt()", marks=pytest.mark.large),
 ], ids=["new address", "restored files", "adoption"])
-def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front, reset):
+def test_another_registry_gets_no_credential_and_leaves_the_address_unconfirmed(cluster, front, reset):
     def other_registry(request):
         send(request, 401, {}, **{"WWW-Authenticate": "Bearer realm=x", "Packhouse-Probe-Proof": "a guess"})
         return True
@@ -154,22 +154,26 @@ def test_another_registry_gets_no_credential_and_causes_no_alarm(cluster, front,
         cluster.query(reset)
         wait_for_probes(cluster, public="unused", listener="passed")
         assert "probe_failed" not in list_problems(cluster) and not is_seen_to_end()
-        assert list_problems(cluster)["public_address_unchecked"]["severity"] == "info"
-        conclusion = "until the layers are verified." if "cluster_adopt" in reset else "a probe has not passed."
-        assert status_text(cluster).rstrip().endswith(conclusion)
+        with pytest.raises(Failed, match="warning: .*public_address_unconfirmed"):
+            run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
         assert {path for path, _ in front.seen} == {"/v2/"} and "Credential" not in str(front.seen)
     wait_for_probes(cluster, public="passed")
     assert is_seen_to_end()
-    wait_for_no_problem(cluster, "public_address_unchecked")
+    wait_for_no_problem(cluster, "public_address_unconfirmed")
 
 
-def test_older_gateway_behind_the_address_causes_no_alarm(cluster, front):
+def test_client_confirms_an_address_that_the_gateways_cannot_reach(cluster, front):
     wait_for_probes(cluster, public="passed")
-    cluster.query("INSERT INTO secret_process (instance, name, version, keeper, seen_at, stopping) "
-                  "VALUES (1, 'old', '0.6.0', false, now() + interval '1 hour', true)")
     with front.dropping("Packhouse-Probe"):
+        cluster.query("DELETE FROM self_probe")
         wait_for_probes(cluster, public="unused", listener="passed")
-    cluster.query("DELETE FROM secret_process WHERE instance = 1")
+        requests.get(cluster.url() + "/token", timeout=120)
+        requests.get(front.url + "/v2/", verify=front.authority.path, timeout=120)
+        wait_for_rounds(cluster)
+        wait_for_problem(cluster, "public_address_unconfirmed", "at the step identity: ")
+        requests.get(front.url + "/token", verify=front.authority.path, timeout=120)
+        wait_for_no_problem(cluster, "public_address_unconfirmed")
+        assert "Clients may be affected" not in status_text(cluster)
 
 
 def test_challenge_and_credential_are_good_for_nothing_else(cluster):

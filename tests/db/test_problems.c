@@ -161,6 +161,11 @@ static const struct {
 	 "false, true, '', 0, 3 FROM account; PERFORM account_problems_announce(0);"
 	 "UPDATE problem_object SET since = " AGO("31 minutes"),
 	 "DELETE FROM hook; DELETE FROM account WHERE login = 'acme'"},
+	{"public_address_unconfirmed", "https://r has not been probed",
+	 "INSERT INTO process_settings VALUES (1, '{\"gateway.public_url\": \"https://r/\", "
+	 "\"gateway.probe_public_url\": \"on\", \"gateway.probe_interval\": \"1m\"}')",
+	 "UPDATE process_settings SET settings = settings || "
+	 "'{\"gateway.probe_public_url\": \"off\"}'"},
 	/* The failure has outlasted a shutdown. */
 	{"probe_failed", "at the step tls",
 	 "INSERT INTO self_probe VALUES ('https://r', true, '', database_identity(), "

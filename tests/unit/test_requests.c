@@ -15,6 +15,7 @@
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/moved.h"
 #include "gateway/dispatch.h"
+#include "gateway/probe/prober.h"
 #include "gateway/probe/serve.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/cache.h"
@@ -98,6 +99,11 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 		return 0;
 	reply_header(rq, "WWW-Authenticate", "Bearer realm=\"%s/token\"", request_base_url(rq));
 	return reply_error(rq, UNAUTHORIZED, NULL);
+}
+
+void prober_note_request(struct request *rq)
+{
+	(void)rq;
 }
 
 int await_probe_recognize(struct request *rq)

@@ -72,6 +72,8 @@ BEGIN
 				OR p.label = o.object AND max(p.since) > o.since)
 		WHEN 'probe_failed' THEN EXISTS (SELECT FROM self_probe_results() p
 			WHERE p.passed_at > o.since AND (p.is_public OR o.object IN (p.target, '')))
+		WHEN 'public_address_unconfirmed' THEN EXISTS (SELECT FROM self_probe_results() p
+			WHERE p.is_public AND (p.passed_at > o.since OR p.client_seen))
 		WHEN 'clock_set_back' THEN (SELECT c.accepted FROM clock c)
 		WHEN 'sign_in_renewal_failing' THEN EXISTS (SELECT FROM issuer x
 			JOIN account_identity i ON i.issuer_id = x.id

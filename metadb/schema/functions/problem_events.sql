@@ -43,7 +43,8 @@ BEGIN
 	UPDATE problem_object o SET confirmed = true
 	WHERE o.account_id = p_account AND NOT o.confirmed AND o.absent_since IS NULL AND o.since < now()
 		- CASE WHEN o.code IN ('daemon_unreachable', 'replicas_missing', 'rebalancing_blocked',
-			'gateway_silent', 'standby_unusable', 'read_standby_unused', 'remote_failing')
+			'gateway_silent', 'standby_unusable', 'read_standby_unused', 'remote_failing',
+			'public_address_unconfirmed')
 		THEN interval '5 minutes' ELSE interval '1 minute' END;
 END $$;
 

@@ -1,12 +1,10 @@
 -- The state of the probe, with which the gateways test the registry as a client does (gateway/probe/README.md).
 
 -- Whether a target's failures count. Many servers cannot reach their own public address, so it counts only after a
--- check has passed there. It does not count beside a gateway of an older release, which rejects the probe.
-CREATE OR REPLACE FUNCTION self_probe_counts(p self_probe) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN NOT p.is_public OR p.passed_at IS NOT NULL AND NOT EXISTS (SELECT FROM process_reports() r
-		WHERE NOT r.keeper AND r.version = '0.6.0' AND r.seen_at > now() - interval '1 minute');
-END $$;
+-- check has passed there.
+CREATE OR REPLACE FUNCTION self_probe_counts(p self_probe) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+	SELECT NOT p.is_public OR p.passed_at IS NOT NULL
+$$;
 
 -- Starts a check. `challenge` is NULL if none is needed or possible: another gateway has just passed one, the registry
 -- is in maintenance mode, or the database accepts no writes. The last two are problems of their own.
@@ -45,6 +43,29 @@ CREATE OR REPLACE FUNCTION self_probe_discard(p_target text) RETURNS void LANGUA
 BEGIN
 	IF write_obstacle() IS NULL THEN
 		DELETE FROM self_probe WHERE target = p_target;
+	END IF;
+END $$;
+
+-- Records that a client has come through a public address.
+CREATE OR REPLACE FUNCTION self_probe_confirm(p_target text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	IF write_obstacle() IS NULL THEN
+		UPDATE self_probe SET client_seen = true WHERE target = p_target AND NOT client_seen;
+	END IF;
+END $$;
+
+-- The public addresses of running gateways through which neither the probe nor a client has come. They are taken from
+-- the settings, so that an address is listed before its first check.
+CREATE OR REPLACE FUNCTION public_addresses_unconfirmed() RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF NOT pg_is_in_recovery() THEN
+		RETURN QUERY SELECT origin FROM process_reports() r JOIN process_settings s USING (instance),
+			substring(s.settings ->> 'gateway.public_url' FROM '^[^/]*//[^/]*') origin
+		WHERE NOT r.stopping AND r.seen_at > now() - interval '15 seconds'
+		AND origin IS NOT NULL AND s.settings ->> 'gateway.probe_public_url' = 'on'
+		AND s.settings ->> 'gateway.probe_interval' !~ '^0'
+		EXCEPT SELECT p.target COLLATE "default" FROM self_probe p
+		WHERE p.identity = database_identity() AND (p.passed_at IS NOT NULL OR p.client_seen);
 	END IF;
 END $$;
 
@@ -138,9 +159,9 @@ CREATE OR REPLACE FUNCTION problems_of_probe() RETURNS TABLE (code text, detail 
 		step, error)
 	FROM self_probe_results() WHERE failed
 	UNION ALL
-	SELECT 'public_address_unchecked', format('the probe of %s fails at the step %s: %s', target COLLATE "default",
-		step, error)
-	FROM self_probe_results() WHERE is_public AND step IS NOT NULL AND failing_since IS NULL
+	SELECT 'public_address_unconfirmed', CASE WHEN p.step IS NULL THEN format('%s has not been probed yet', origin)
+		ELSE format('the probe of %s fails at the step %s: %s', origin, p.step, p.error) END
+	FROM public_addresses_unconfirmed() origin LEFT JOIN self_probe_results() p ON p.target = origin
 $$;
 
 -- The member `probes` of the OpenAPI schema `Status`.

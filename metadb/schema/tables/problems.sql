@@ -56,7 +56,8 @@ CREATE TABLE self_probe (
 	step text,				-- at which the last check failed; NULL: it passed
 	error text,
 	failing_since timestamptz,
-	failed boolean NOT NULL DEFAULT false	-- the failures have lasted long enough to be a problem
+	failed boolean NOT NULL DEFAULT false,	-- the failures have lasted long enough to be a problem
+	client_seen boolean NOT NULL DEFAULT false	-- a client has asked for a token at this address
 ) WITH (fillfactor = 50);
 
 -- The checks in progress. The table is unlogged, so neither a standby nor a copy of the files has its rows.
