@@ -284,6 +284,14 @@ dump() {
 		FROM secret_state WHERE key_id <> ''" >&2
 	[ -n "${TO_BUCKET-}" ] || query "SELECT backup_record(false, '${RECIPIENTS:+y}' = 'y', now())" >/dev/null ||
 		echo "backup: warning: cannot record the dump for the list of problems" >&2
+	[ "$(query 'SELECT backup_needs_layers()' 2>/dev/null)" != t ] || echo "backup: warning: this dump is not a" \
+		"complete backup: it lacks the layers, which are neither in a bucket nor on separate disks" >&2
+}
+
+# record_volumes TIME: a copy of all of Compose's volumes. Until an upgrade has migrated, the second function is absent.
+record_volumes() {
+	query "SELECT backup_record(false, false, :'time'); SELECT 'SELECT backup_record_layers(false)'
+		WHERE to_regproc('backup_record_layers') IS NOT NULL \\gexec" -v time="$1" >/dev/null
 }
 
 # Begins a transaction, and locks all tables. A waiting lock request blocks all later ones, so each attempt is short and
@@ -455,6 +463,7 @@ verify) connect; choose "$@"; check_dump; check_target; echo "the dump is comple
 restore) connect; choose "$@"; check_dump; check_target; load; record_dump; resume_heartbeats
 	echo "restored $(describe)" ;;
 server) use_url "$PACKHOUSE_DATABASE_URL"; echo "$url" ;;
+record) connect; record_volumes "$1" ;;
 key-ids) print_key_ids ;;
 write) connect; write_dump "$@" ;;
 read) choose "$1"; shift; read_dump "$@" ;;

@@ -259,7 +259,7 @@ networkPolicy:
   enabled: true
   monitoringNamespace: monitoring # the namespace whose pods may scrape metrics
 
-backup: # scheduled database dumps, on a separate volume
+backup: # scheduled database dumps, on a separate volume; without backups, `packhouse status` fails after two days
   enabled: false
   schedule: "0 3 * * *"
   keep: 7 # days to keep dumps, of which at least three remain; deleted layers stay on disk one day longer than this

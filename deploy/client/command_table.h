@@ -767,9 +767,9 @@ COMMAND("problem fix CODE", "applies the remedy of a problem that waits for your
 COMMAND("problem dismiss CODE",
 	"marks a problem as intended, so that it fails no status and causes no alert until "
 	"it recurs or gets worse",
-	problem_dismiss, "$ problem dismiss backup_stopped")
+	problem_dismiss, "$ problem dismiss backup_old")
 COMMAND("problem undismiss CODE", "undoes the dismissal of a problem", problem_undismiss,
-	"$ problem undismiss backup_stopped")
+	"$ problem undismiss backup_old")
 COMMAND("audit list [ORG] [--search PHRASE] [-L|--limit COUNT] [--follow] [--after ID]",
 	"lists ORG's audit log, newest first; without ORG, lists your own (site "
 	"administrators get the registry's log)",

@@ -318,7 +318,11 @@ int await_problem_dismiss(struct metadb *db, const struct actor *who, const char
 	rc = await_problem_list_quickly(db, &list);
 	entry = problem_list_find(list, code);
 	objects = dismiss && entry != NULL ? problem_objects(entry) : NULL;
-	if (rc == 0 && entry == NULL)
+	/* An operator with another backup tool need not wait for the problem. */
+	if (dismiss && entry == NULL &&
+	    strcmp(code, problem_catalog[PROBLEM_BACKUP_OLD].code) == 0)
+		objects = json_pack("[s]", "");
+	else if (rc == 0 && entry == NULL)
 		rc = ERR_NOT_FOUND;
 	if (rc == 0)
 		rc = await_db_exec(db, DB_WRITE("SELECT problem_dismiss(" ACTOR_SQL

@@ -43,6 +43,7 @@ static const struct server_command {
 	 "kubectl -n %s logs deployment/%s-keeper"},
 	{"logs", RUNS_ON_HOST, "docker compose logs",
 	 "kubectl -n %s logs --prefix --tail=40 -l app.kubernetes.io/name=packhouse"},
+	ROW("backup schedule", RUNS_ON_HOST),
 	{"backup verify", RUNS_ON_HOST,
 	 "docker compose exec -T database database verify <packhouse.dump", NULL},
 	{"backup", RUNS_ON_HOST,

@@ -82,6 +82,7 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
     with pytest.raises(Failed, match="cannot read the retention period .* specify --keep"):
         packhouse(cluster, "backup", "--bucket")
     key = AgeKey(store.dir / "backup.key")
+    cluster.query("UPDATE package SET published_at = now() - interval '3 days'")
     assert "backup_old" in list_problems(cluster)
     assert "deleting" not in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
     assert UNCHECKED in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)

@@ -56,7 +56,7 @@ def clock_ahead(site):
     error = site.rng.randrange(90, 366) * DAY
     with deleting_nothing(site):
         site.set_clock(error)
-        site.allowed.add("backup_stopped")
+        site.allowed.add("backup_old")
         site.pull([site.push("build")])
         site.expect("Warning", "clock_jumped")
         site.set_clock(-error)
@@ -83,7 +83,7 @@ def shutdown(site):
             site.cluster.up()
             site.checks.attach()
         site.pull([site.push("build")])
-        site.allowed.add("backup_stopped")
+        site.allowed.add("backup_old")
         site.expect("Warning", "clock_jumped")
 
 
@@ -134,9 +134,8 @@ def full_disk(site):
 
 def stopped_backups(site):
     site.backups_work = False
-    while site.now() - site.backed_up < 8 * DAY:
-        site.pass_days(3)
-    site.expect("Warning", "backup_stopped")
+    site.pass_days(3)
+    site.expect("Warning", "backup_old")
     site.pass_days(site.rng.randrange(10, 30))
     site.backups_work = True
 

@@ -152,6 +152,9 @@ class Unattended:
 
     def pass_days(self, days):
         for _ in range(0, days, STEP_DAYS):
+            if self.backups_work:  # the last nightly backup that the step skips
+                self.cluster.query("SELECT backup_record(false, false, now() + %s * interval '1 day'), "
+                                   "backup_record_layers(false)", STEP_DAYS)
             self.advance(STEP_DAYS * DAY)
             if self.pushes_work:
                 self.push(self.rng.choices(["build", "pr", "v"], [5, 4, 1])[0])

@@ -5,7 +5,9 @@ the chart run without containers, with only the commands of their images.
 """
 
 import contextlib
+import json
 import os
+import re
 import secrets
 import subprocess
 import urllib.parse
@@ -17,6 +19,7 @@ from chart import images
 from harness.cluster import ROOT
 from harness.problems import list_problems
 from harness.production import database_url
+from harness.registry import ok
 from harness.run import Failed, run
 from harness.whole import await_position
 
@@ -72,6 +75,7 @@ class Compose(Form):
     def script(self, name):
         return images.relocate((ROOT / "deploy/compose" / name).read_text(), {
             "/usr/lib/packhouse": ROOT, "/volumes": self.directory, "/database": "/database",
+            "exec sh $chart/database-start.sh": "true",
             "/data": self.directory / "database"})
 
     def call(self, redirection, *words, **settings):
@@ -151,7 +155,7 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     form, name = kind(cluster, tmp_path), f"{cluster.user.login}/app"
     cluster.query("DELETE FROM last_backup")
     dump = form.dump()
-    assert "backup_old" not in list_problems(cluster)
+    assert cluster.query("SELECT complete_at IS NOT NULL FROM last_backup") == [(kind is Host,)]  # only it has layers
     cluster.user.registry().push_image(name, "later", [secrets.token_bytes()])
 
     data, keys, pids = dump.read_bytes(), form.keys, cluster.pids()
@@ -268,7 +272,74 @@ def test_restore_spares_dependent_objects_and_serves_the_role_of_the_gateways(cl
 def test_dump_for_the_bucket_is_not_recorded_before_its_upload(cluster, tmp_path):
     cluster.query("DELETE FROM last_backup")
     Chart(cluster, tmp_path).call("dump", TO_BUCKET="yes")
-    assert "backup_old" in list_problems(cluster)
+    assert not cluster.query("TABLE last_backup")
+
+
+@pytest.fixture(name="overdue")
+def registry_without_a_backup(cluster):
+    cluster.query("DELETE FROM last_backup; UPDATE package SET published_at = now() - interval '3 days'")
+    assert list_problems(cluster)["backup_old"]["severity"] == "warning"
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+@pytest.mark.usefixtures("overdue")
+def test_only_the_full_backup_of_compose_is_complete(cluster, tmp_path):
+    (tmp_path / "volumes").mkdir()
+    form = Compose(cluster, tmp_path / "volumes")
+    assert "not a complete backup" in form.call(">/dev/null", "dump")
+    assert "lacks the layers" in list_problems(cluster)["backup_old"]["details"][0]
+    volumes = form.script("volumes").replace("/tmp/$marker", f"{tmp_path}/$marker")
+    volumes = volumes.replace("-p /tmp/keeper", f"-p {tmp_path}/keeper").replace("-C /tmp ", f"-C {tmp_path} ")
+    for external in "postgresql://elsewhere", "":
+        run("bash", "-c", f"exec >/dev/null\n{volumes}", "volumes", "backup",
+            env={"PATH": os.environ["PATH"], "PACKHOUSE_DATABASE_URL": external})
+        form.call("</dev/null", "start")
+        assert ("backup_old" in list_problems(cluster)) == bool(external)
+    assert not (form.directory / "database/backup-made").exists()
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+@pytest.mark.usefixtures("overdue")
+def test_schedule_prints_a_cron_line_in_a_clone(cluster, tmp_path):
+    host, target = Host(cluster, tmp_path), tmp_path / "it's 100% $HOME"
+    for words, message in (([], "crontab -l"), (["-"], "pipe"), ([target, "--off"], "no other"),
+                           ([tmp_path / "a\nb"], "control character"),
+                           ([target, "--recipient", "age1typo"], "schedule was not changed")):
+        with pytest.raises(Failed, match=message):
+            host.call("backup", "schedule", *words)
+    output = host.call("backup", "schedule", target, "--disks", "--keep", "3")
+    assert "Nothing is scheduled yet" in output and "backup_old" not in list_problems(cluster)
+    [command] = re.findall(r"^0 3 \* \* \* ((?:\\%|[^%\n])*)$", output, flags=re.M)  # cron ends it at a bare %
+    run("env", "-i", "PATH=/usr/bin:/bin", "sh", "-c", command.replace(r"\%", "%"))
+    assert len(list(target.glob("20*Z"))) == 2
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+def test_schedule_saves_the_command_of_the_timer(cluster, tmp_path):
+    """A function stands in for systemd here; tests/fresh runs the real timer."""
+    saved, active = tmp_path / "command", tmp_path / "active"
+    script = (ROOT / "deploy/packhouse").read_text().replace("*) run_command", f"""*) units=yes schedule_file={saved}
+        systemctl() {{ case $1 in start) touch {active} ;; stop) rm {active} ;; *) test -e {active} ;; esac; }}
+        run_command""")
+
+    def schedule(*words):
+        return run("bash", "-c", script, ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", "schedule", *words)
+
+    assert "No backup is scheduled" in schedule()
+    ok(cluster.admin("POST", "manage/v1/problems/backup_old/dismiss"), 204)
+    for name in "first", "second":
+        assert "every night" in schedule(tmp_path / name)
+    assert "backup_old" not in list_problems(cluster)
+    with pytest.raises(Failed, match="schedule was not changed"):
+        schedule(saved / "typo")
+    assert json.loads(schedule("--json")) == {"scheduled": True, "command": saved.read_text().strip()}
+    run("env", "-i", "PATH=/usr/bin:/bin", "sh", saved)
+    assert [len(list(tmp_path.glob(f"{name}/20*Z"))) for name in ("first", "second")] == [1, 2]
+    active.unlink()
+    with pytest.raises(Failed, match="timer is not active"):
+        schedule()
+    active.touch()
+    assert "No backup is scheduled" in schedule("--off") and not active.exists()
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)

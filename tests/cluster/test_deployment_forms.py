@@ -61,16 +61,19 @@ def test_results_are_the_same_in_every_form(packhouse, words, status, text):
         assert result[0] == status and text in result[1], (form, result)
 
 
-def test_status_has_common_fields_and_text(packhouse):
+def test_status_has_common_fields_and_text(cluster, packhouse):
+    assert "\nLast backup: never\n" in packhouse("host", "status")[1]
+    cluster.query("SELECT backup_record(true, false, now())")
     for form in FORMS:
         status, output = packhouse(form, "status", "--jq", ".")
         report = json.loads(output)
         assert status == (not report["well"]) and {"stale", "site", "deployment", "processes"} <= set(report)
-        assert (report["copies"], len(report["disks"]), report["bucket"], report["backup"]) == (1, 2, None, None)
+        assert (report["copies"], len(report["disks"]), report["bucket"]) == (1, 2, None)
+        assert report["backup"]["kind"] == "bucket"
         assert report["components"][0]["kind"] == "database"
-        assert any(one["code"] == "backup_old" and one["summary"] for one in report["findings"])
+        assert any(one["code"] == "backup_unencrypted" and one["summary"] for one in report["findings"])
         assert all(one["what"] and one["help"] for one in report["problems"])
-        assert re.search(r"(?sm)^PROCESS +NAME.*^storage-2 +active.*^Last backup: never.*\(backup_old\)$",
+        assert re.search(r"(?sm)^PROCESS +NAME.*^storage-2 +active.*^Last backup: 20.*\(backup_unencrypted\)$",
                          packhouse(form, "status")[1]), form
 
 

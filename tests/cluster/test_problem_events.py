@@ -18,7 +18,9 @@ pytestmark = pytest.mark.slow
 def own_cluster(start_cluster):
     cluster = start_cluster(production=False, storage=1, gateways=1, workers=1,
                             settings={"keeper.hook_networks": "127.0.0.1"})
-    cluster.query("SELECT backup_record(false, false, now() - interval '9 days')")
+    cluster.query("SELECT backup_record(false, false, now() - interval '9 days'), backup_record_layers(false)")
+    user = cluster.new_user()
+    user.registry().push_image(f"{user.login}/app", "1", [b"layer"])
     yield cluster
     cluster.stop()
 
@@ -44,13 +46,13 @@ def test_events_are_delivered_in_read_only_mode(cluster):
     ok(cluster.admin("POST", "manage/v1/read-only", {"enabled": True}), 200)
 
     def events(receiver):
-        cluster.query("UPDATE problem_object SET since = 'epoch' WHERE code IN ('backup_stopped', 'token_expiring')")
+        cluster.query("UPDATE problem_object SET since = 'epoch' WHERE code IN ('backup_old', 'token_expiring')")
         return [json.loads(body) for headers, body in receiver.got if headers["X-GitHub-Event"] == "problem"]
 
     wait_for("an event is missing", lambda: events(site) and events(tenant))
     assert events(site)[0] == {"action": "opened", "problem": {
-        "code": "backup_stopped", "severity": "warning", "details": ["the last backup is 9 days old"],
-        "summary": "Backups of the database have stopped: the last one was recorded more than eight days ago",
+        "code": "backup_old", "severity": "warning", "details": ["the last backup is 9 days old"],
+        "summary": "No complete backup was recorded in the last two days",
         "html_url": f"{cluster.url()}/admin"}}
     [event] = events(tenant)
     [detail] = event["problem"]["details"]
@@ -59,16 +61,16 @@ def test_events_are_delivered_in_read_only_mode(cluster):
 
 def test_dismissal_applies_to_status_and_the_metric(cluster, packhouse):
     def wait_for_metric(value):
-        name = 'packhouse_keeper_problems{code="backup_stopped",severity="warning"}'
+        name = 'packhouse_keeper_problems{code="backup_old",severity="warning"}'
         wait_for(f"the metric is not {value}", lambda: cluster.metrics("metadb")[name] == value)
 
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     wait_for_metric(1)
     refused(cluster.admin("POST", "manage/v1/problems/no_such_code/dismiss"), 404, "no problem with this code")
-    packhouse("problem", "dismiss", "backup_stopped")
-    assert "dismissed: Backups of" in packhouse("status") and read_status(cluster.dir)["well"]
+    packhouse("problem", "dismiss", "backup_old")
+    assert "dismissed: No complete backup" in packhouse("status") and read_status(cluster.dir)["well"]
     wait_for_metric(0)
-    packhouse("problem", "undismiss", "backup_stopped")
+    packhouse("problem", "undismiss", "backup_old")
     assert not read_status(cluster.dir)["well"]
-    assert cluster.query("SELECT action FROM audit WHERE detail ->> 'code' = 'backup_stopped' ORDER BY id") == [
+    assert cluster.query("SELECT action FROM audit WHERE detail ->> 'code' = 'backup_old' ORDER BY id") == [
         ("registry.problem_dismiss",), ("registry.problem_undismiss",)]

@@ -88,10 +88,12 @@ def test_every_step_of_the_page_works(cluster, shell, tmp_path):
     with contextlib.closing(Service("slack")) as chat, contextlib.closing(Service("heartbeat")) as monitor:
         output = shell(substitute(script, {
             "registry.example.org": NAME, "/etc/packhouse": f"{cluster.dir}/tls/copies",
-            "/srv/backup": f"{tmp_path}/backup", "/etc/cron.d": str(tmp_path),
+            "/srv/backup": f"{tmp_path}/backup",
             "--format slack": f"--format slack <<<{chat.url}",
             "--format heartbeat": f"--format heartbeat <<<{monitor.url}"}))
         assert chat.wait("test") and monitor.wait("heartbeat")
+    assert script.count("packhouse backup") == 1
+    assert cluster.query("SELECT complete_at = made_at FROM last_backup") == [(True,)]
     assert cluster.query("SELECT DISTINCT origin FROM hook") == [(f"https://{NAME}",)]
     assert f"running at https://{NAME}\n" in output and output.rstrip().endswith("No problems found.")
     assert output.count(f"https://{NAME}/setup#") == 2 and f"https://{NAME}/join#" in output
@@ -111,7 +113,7 @@ def test_every_step_of_the_page_works(cluster, shell, tmp_path):
 
 def test_restore_works_without_the_certificate(cluster, shell, tmp_path):
     copies, restored = cluster.dir / "tls/copies", cluster.dir.with_name(f"{cluster.dir.name}-restored")
-    shell(f"packhouse backup {tmp_path} --disks")
+    shell(f"packhouse backup {tmp_path}")
     moved = copies.rename(copies.with_name("moved"))
     try:
         shell(f"""packhouse --dir {restored} restore {tmp_path} --port {free_ports(1)} 2>{tmp_path}/log

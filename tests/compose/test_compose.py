@@ -269,6 +269,7 @@ def test_full_backup_and_restore(project):
     project.pipe("run", "--rm", "-T", "volumes", "restore", data=backup)
     project.up()
     project.pull(*image)
+    assert "Last backup: 20" in project.compose("exec", "-T", "keeper", "sh", "-c", "packhouse status || true")
     project.pull(*project.push("restored"))
 
 

@@ -101,7 +101,7 @@ H_TEST(a_problem_is_announced_once_to_subscribers)
 	site = await_hook(0, "problem");
 	all = await_hook(0, "*");
 	own = await_hook(ada, "problem");
-	await_pass("30 days"); /* with the hint that there is no backup */
+	await_pass("30 days");
 	await_report("daemon_unreachable", "a is unreachable", "2 min");
 	await_report("daemon_unreachable", "b is unreachable", "2 min");
 	await_report("daemon_unreachable", "a is unreachable", "2 min");
@@ -170,21 +170,52 @@ H_TEST(a_dismissed_problem_returns_if_it_recurs_or_spreads)
 	await_expect(site, "opened: %; resolved: %");
 }
 
+/* Records a complete backup of a registry that has images. */
+static void await_backup(const char *age)
+{
+	if (await_h_int("SELECT count(*) FROM package") == 0)
+		(void)await_h_blob(ada, "app", "layer");
+	await_h_sql("UPDATE package SET published_at = now()");
+	assert_int_equal(await_db_exec(h_db, DB_WRITE("SELECT backup_record(false, false, "
+						      "now() - $1::interval), "
+						      "backup_record_layers(false)",
+						      age)),
+			 0);
+}
+
+H_TEST(another_backup_tool_is_declared_once)
+{
+	const struct actor who = {.account_id = ada};
+
+	assert_int_equal(await_problem_dismiss(h_db, &who, "backup_old", true), 0);
+	await_backup("0");
+	await_pass("1 day");
+	await_backup("9 days");
+	await_pass("1 day");
+	await_expect(site, "");
+	assert_int_equal(await_problem_dismiss(h_db, &who, "backup_old", false), 0);
+	await_pass("2 min");
+	await_backup("0");
+	await_pass("3 days");
+	await_pass("3 days");
+	await_expect(site, "opened: the last backup is 9 days old; resolved: %");
+}
+
 H_TEST(stopped_backups_are_announced_until_the_message_arrives)
 {
-	await_h_sql("SELECT backup_record(false, false, now() - interval '7.5 days')");
+	await_backup("47 hours");
 	await_pass("3 days");
 	await_expect(site, "");
-	await_h_sql("SELECT backup_record(false, false, now() - interval '9 days')");
+	await_backup("9 days");
 	await_pass("2 min");
 	await_h_sql("UPDATE hook_delivery SET status = 503, next_at = NULL");
 	await_pass("25 hours");
 	assert_int_equal(
 		await_db_count(h_db, DB_READ("SELECT count(*)::int FROM hook_delivery "
 					     "WHERE payload::json #>> '{problem,code}' = $1",
-					     "backup_stopped")),
+					     "backup_old")),
 		2);
-	await_h_sql("SELECT backup_record(false, false, now())");
+	await_backup("0");
 	await_pass("6 min");
 	await_expect(site, "opened: %; opened: %; resolved: the last backup is 9 days old");
 }
@@ -499,6 +530,7 @@ int main(void)
 		cmocka_unit_test(a_problem_is_announced_once_to_subscribers),
 		cmocka_unit_test(flapping_causes_few_messages),
 		cmocka_unit_test(a_dismissed_problem_returns_if_it_recurs_or_spreads),
+		cmocka_unit_test(another_backup_tool_is_declared_once),
 		cmocka_unit_test(stopped_backups_are_announced_until_the_message_arrives),
 		cmocka_unit_test(a_failing_webhook_is_announced_only_to_the_others),
 		cmocka_unit_test(a_thousand_tokens_cause_one_message),

@@ -171,7 +171,13 @@ static const struct {
 	 "INSERT INTO self_probe VALUES ('https://r', true, '', database_identity(), "
 	 "'epoch', 'epoch', NULL, 'write', 'tls', 'e', 'epoch', true)",
 	 "INSERT INTO self_probe VALUES ('g on h', false, '', '', 'epoch', now())"},
-	{"backup_old", "no backup", "DELETE FROM last_backup",
+	{"backup_old", "no backup",
+	 "DELETE FROM last_backup; UPDATE package SET published_at = " AGO("49 hours"),
+	 "UPDATE package SET published_at = " AGO("47 hours")},
+	/* The images of a cache need no backup. */
+	{"backup_old", "no backup", "UPDATE package SET published_at = " AGO("49 hours"),
+	 "UPDATE remote SET mode = 1"},
+	{"backup_old", "no backup", "UPDATE remote SET mode = 2",
 	 "PERFORM backup_record(false, false, " AGO("47 hours") ")"},
 	{"backup_old", "3 days old", "PERFORM backup_record(false, false, " AGO("73 hours") ")",
 	 "PERFORM backup_record(true, true, now())"},
@@ -332,6 +338,35 @@ H_TEST(each_cause_produces_its_code)
 		await_script(cases[i].undo);
 		(void)await_expect(NULL, NULL);
 	}
+}
+
+H_TEST(a_dump_is_complete_only_if_the_layers_survive_a_disk)
+{
+	static const struct {
+		const char *change;
+		bool complete;
+	} layouts[] = {
+		{"UPDATE node SET filesystem = 7", true},
+		{BUCKET("{\"oldest_waiting_seconds\": 3600}"), false},
+		{BUCKET("{\"oldest_waiting_seconds\": 9, \"mode\": \"drain\"}"), false},
+		{BUCKET("{\"mode\": \"copy\", \"read_only\": true}"), false},
+		{NODE("filesystem = 8"), true},
+		{"UPDATE cluster_map SET replicas = 1", false},
+	};
+
+	for (size_t i = 0; i < sizeof(layouts) / sizeof(*layouts); i++) {
+		await_script(layouts[i].change);
+		await_script(
+			"DELETE FROM last_backup; PERFORM backup_record(false, false, now())");
+		assert_int_equal(await_h_int("SELECT count(*) FROM problems_of_backups() "
+					     "WHERE detail LIKE '%lacks the layers%'"),
+				 !layouts[i].complete);
+	}
+	/* A later dump does not devalue a complete backup. */
+	await_script("PERFORM backup_record_layers(false), backup_record(false, false, now())");
+	assert_int_equal(await_h_int("SELECT count(*) FROM problems_of_backups()"), 0);
+	await_script("UPDATE cluster_map SET replicas = 2;" BUCKET(
+		"{\"mode\": \"primary\", \"read_only\": false}"));
 }
 
 H_TEST(a_mode_that_lasts_is_a_warning)
@@ -563,6 +598,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_cause_produces_its_code),
+		cmocka_unit_test(a_dump_is_complete_only_if_the_layers_survive_a_disk),
 		cmocka_unit_test(a_mode_that_lasts_is_a_warning),
 		cmocka_unit_test(cleanup_pauses_while_pull_counts_may_be_missing),
 		cmocka_unit_test(webhooks_wait_until_the_registry_holds_the_marker),

@@ -35,6 +35,10 @@ backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-ins
 	--identity the age private key of an encrypted backup
 	--set a setting of the bucket that has the backup
 	$ backup verify /srv/backup
+backup schedule [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]… [--off]
+	takes a backup with these arguments, and repeats it every night; without arguments, shows the schedule
+	--off turn off the nightly backup
+	$ backup schedule /srv/backup
 backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
 	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
 	--bucket store the backup in the registry's bucket

@@ -11,8 +11,10 @@ import {probeSection, processSection, processTiles} from "./processes.js";
 /** @param {string} code @param {"fix" | "dismiss" | "undismiss"} action */
 function decisionButton(code, action, texts = h.decisions[action]) {
 	const {label, question, why} = texts,
+		lasts = code === "backup_old" && action === "dismiss",
 		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
-		click = () => showDialog(question, el("p", null, why), label, send).then(() => location.reload());
+		click = () => showDialog(question, el("p", null, lasts ? h.dismissBackups : why), label, send)
+			.then(() => location.reload());
 	return unlessAuditor(el("button", {type: "button", click}, label));
 }
 

@@ -27,6 +27,7 @@ const h = {
 		},
 		undismiss: {label: "Undo dismissal", question: "Undo the dismissal?", why: "The problem causes alerts again."},
 	},
+	dismissBackups: "Do this only if another tool makes the backups. They are not checked until you undo it.",
 	dismissed: "Dismissed",
 	checkedAt: "Checked at ",
 	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not responding.`,

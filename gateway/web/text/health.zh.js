@@ -26,6 +26,7 @@ const h = {
 		},
 		undismiss: {label: "取消忽略", question: "取消忽略此问题？", why: "此问题将重新触发告警。"},
 	},
+	dismissBackups: "仅当由其他工具备份时才应忽略。在您取消忽略之前，不会再检查备份。",
 	dismissed: "已忽略",
 	checkedAt: "检查时间：",
 	silent: (/** @type {number} */ n) => `${n} 个进程无响应。`,

@@ -109,13 +109,34 @@ BEGIN
 	WHERE ended + skipped > 0;
 END $$;
 
+-- The detail of backup_old, or NULL. A WAL archive counts as a dump. A cache can fetch its images again, so they do not
+-- count. A dismissed problem stays listed, so that an occasional backup does not end the dismissal.
+CREATE OR REPLACE FUNCTION backup_overdue() RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	due timestamptz := now() - interval '2 days';
+	latest timestamptz := (backup_latest()).made_at;
+	complete timestamptz := greatest(
+		(SELECT max(least(made_at, complete_at)) FROM last_backup WHERE complete_at IS NOT NULL),
+		(SELECT last_archived_time FROM pg_stat_archiver WHERE NOT backup_needs_layers()));
+BEGIN
+	IF EXISTS (SELECT FROM problem_object WHERE (account_id, code) = (0, 'backup_old') AND dismissed) THEN
+		RETURN 'backups are not checked';
+	ELSIF complete >= due THEN
+		RETURN NULL;
+	END IF;
+	PERFORM FROM account a, LATERAL (SELECT FROM package p WHERE p.namespace_id = a.id AND p.deleted_at IS NULL
+		AND p.published_at < CASE WHEN complete IS NULL THEN due ELSE 'infinity' END LIMIT 1) p
+	WHERE a.deleted_at IS NULL
+	AND NOT EXISTS (SELECT FROM remote r WHERE r.account_id = a.id AND r.mode = :REMOTE_CACHE) LIMIT 1;
+	RETURN CASE WHEN NOT FOUND THEN NULL
+		WHEN latest IS NULL THEN 'there is no backup yet'
+		WHEN latest >= due THEN 'the last backup lacks the layers, which one disk failure can destroy'
+		ELSE format('the last backup is %s days old', extract(day FROM now() - latest)) END;
+END $$;
+
 -- The advice to encrypt ends a week after the last backup to the bucket.
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
-	SELECT code, CASE WHEN at IS NULL THEN 'there is no backup yet'
-		ELSE format('the last backup is %s days old', extract(day FROM now() - at)) END
-	FROM backup_latest() b (kind, at),
-	LATERAL (SELECT 'backup_old' WHERE at IS NULL OR at < now() - interval '2 days'
-		UNION ALL SELECT 'backup_stopped' WHERE at < now() - interval '8 days') c (code)
+	SELECT 'backup_old', detail FROM backup_overdue() detail WHERE detail IS NOT NULL
 	UNION ALL
 	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
 	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
