@@ -10,7 +10,7 @@ from .cluster import ROOT
 from .run import run
 
 COMMITS = {"0.1.0": "3805427", "0.2.0": "f17b25ec", "0.3.0": "7149c5ba", "0.4.0": "ea64b370", "0.5.0": "15ec69cd",
-           "0.6.0": "a0fbae37"}
+           "0.6.0": "a0fbae37", "0.7.0": "34569c28"}
 PREVIOUS = list(COMMITS)[-1]
 SERVERS = ("gateway/packhouse-gateway", "storage/packhouse-storage", "metadb/packhouse-metadb")
 CLIENT = "deploy/client/packhouse-client"
