@@ -130,14 +130,6 @@ static const char *type_if_skipped(const json_t *descriptor)
 		       : NULL;
 }
 
-static bool has_source(const json_t *signers)
-{
-	for (size_t i = 0; i < json_array_size(signers); i++)
-		if (member_at(json_array_get(signers, i), "source") != NULL)
-			return true;
-	return false;
-}
-
 int verify_job(struct job *job, json_t **result)
 {
 	struct outcome o = {.signers = arena_own_json(job->arena, json_array()),
@@ -170,9 +162,7 @@ int verify_job(struct job *job, json_t **result)
 				 json_pack("{s:s, s:O, s:s*, s:O*, s:O}", "predicate_type",
 					   o.predicate_type, "signers", o.signers, "reason",
 					   o.reason, "provenance", o.provenance, "vex", o.vex));
-	/* Only where it is needed, because a gateway of release 0.6.0 rejects the member. */
-	if (has_source(member_at(job->document, "signers")))
-		json_object_set_new(*result, "source_checked", json_true());
+	json_object_set_new(*result, "source_checked", json_true());
 	if (json_dumpb(*result, NULL, 0, JSON_COMPACT) > RESULT_BYTES_MAX)
 		return job_fail(job, "the VEX statements have more than %zu MiB",
 				RESULT_BYTES_MAX >> 20);

@@ -4,11 +4,10 @@
  * so this module watches the database for a while. Only activity after the start counts,
  * because PgBouncer keeps the sessions of stopped processes open.
  *
- * With the functions of 0.3.0 or later installed, only what 0.6.0 never does is evidence, so a
- * rolling upgrade from 0.6.0 is never refused:
+ * With the functions of 0.3.0 or later installed, only what the previous release never does is
+ * evidence, so a rolling upgrade is never refused:
  *
- *   0.5.0  reports itself in secret_process, with its version.
- *   0.4.0  does the same.
+ *   0.4.0  and later releases report themselves in secret_process, with their version.
  *   0.3.0  reports itself there without a version.
  *   0.2.0  adopted() recognizes its poll, and records it in secret_process as instance 0.
  *   0.1.0  pg_stat_activity shows the last statement of its poll, or an authorization.
@@ -24,6 +23,9 @@
 
 #include "proto/async/loop.h"
 #include "proto/base/err.h"
+
+/* Matches the versions from 0.4.0 on that must stop. */
+#define OLD_VERSIONS "0[.][4-6][.]0"
 
 /* A row of secret_process is renewed after five to seven seconds. */
 #define WATCH_MS 10000
@@ -48,19 +50,18 @@
  * Returns the names of `processes`, and whether one could still appear. Behind PgBouncer, which
  * reports another process ID than the server ($1), a client need not have a session.
  */
-#define SAMPLE_SQL(processes)                                                              \
-	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), "       \
-	"pg_backend_pid() <> $1 OR EXISTS (SELECT " SESSIONS_SQL                           \
-	"AND application_name !~ ' (?!0\\.[45]\\.0)\\d+\\.\\d+\\.\\d+$') FROM (" processes \
-	") p(name, address)"
+#define SAMPLE_SQL(processes)                                                        \
+	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), " \
+	"pg_backend_pid() <> $1 OR EXISTS (SELECT " SESSIONS_SQL                     \
+	"AND application_name !~ ' (?!" OLD_VERSIONS ")\\d+[.]\\d+[.]\\d+$') "       \
+	"FROM (" processes ") p(name, address)"
 
 /* The schema of 0.3.0 lacks the column `version`. */
-static const char recorded_sql[] =
-	SAMPLE_SQL(ACTIVE_SQL "AND (" FIRST_RELEASE_SQL
-			      ") UNION SELECT name, address FROM secret_process s "
-			      "WHERE coalesce(to_jsonb(s) ->> 'version', '') "
-			      "IN ('', '0.4.0', '0.5.0') "
-			      "AND seen_at BETWEEN now() AND clock_timestamp()");
+static const char recorded_sql[] = SAMPLE_SQL(
+	ACTIVE_SQL "AND (" FIRST_RELEASE_SQL
+		   ") UNION SELECT name, address FROM secret_process s "
+		   "WHERE coalesce(to_jsonb(s) ->> 'version' ~ '^" OLD_VERSIONS "$', true) "
+		   "AND seen_at BETWEEN now() AND clock_timestamp()");
 
 /* The statements identify processes whose database.url overrides application_name. */
 static const char named_sql[] = SAMPLE_SQL(
@@ -116,7 +117,7 @@ int report_old_processes(struct session *s, void (*report)(void *arg, const char
 		rc = session_run(s, WHAT, "ROLLBACK");
 	if (names == NULL)
 		return rc;
-	text = xasprintf("processes older than release 0.6.0 use the database, and would fail "
+	text = xasprintf("processes older than release 0.7.0 use the database, and would fail "
 			 "after the migration. Stop all gateways and keepers, then upgrade "
 			 "again. `packhouse up` stops those of its own host; run `packhouse "
 			 "down` on the other hosts first. With Compose, run `docker compose "

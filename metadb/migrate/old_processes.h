@@ -1,10 +1,10 @@
-/* Detects gateways and keepers of releases 0.1.0 to 0.5.0, which a migration would break. */
+/* Detects gateways and keepers of releases 0.1.0 to 0.6.0, which a migration would break. */
 #pragma once
 
 #include "metadb/migrate/session.h"
 
 /* From this schema version on, those releases cannot serve, so there is nothing to protect. */
-#define SCHEMA_WITHOUT_OLD_RELEASES 437
+#define SCHEMA_WITHOUT_OLD_RELEASES 563
 
 /*
  * If such processes use the database, calls report() with their names and instructions, and

@@ -260,20 +260,13 @@ def test_owner_cannot_lift_the_sites_block_or_see_other_accounts(cluster, org):
     assert "blocked by the site administrators: advisory" in ok(other.registry.manifest("app", "1"), 403).text
 
 
-def test_block_fails_while_an_old_gateway_runs_and_names_second_sites(cluster, org):
-    body = {"images": [digest_of(b"old")], "reason": "x"}
-    cluster.query("INSERT INTO secret_process (instance, name, version, keeper, label, seen_at) "
-                  "VALUES (1, 'gateway', '0.6.0', false, 'gateway-old', now() + interval '1 hour');"
-                  "INSERT INTO second_site (name, reported_at) VALUES ('frankfurt', now())")
+def test_block_names_second_sites(cluster, org):
+    cluster.query("INSERT INTO second_site (name, reported_at) VALUES ('frankfurt', now())")
     try:
-        assert "gateway-old" not in ok(org.owner.ask("POST", org.blocks, body), 409).text
-        assert "gateway-old" in ok(cluster.admin("POST", "admin/policy/blocks", body), 409).text
-        assert org.owner.get(org.blocks) == []
-        cluster.query("DELETE FROM secret_process WHERE instance = 1")
-        lagging = org.block(*body["images"])["lagging"]
+        lagging = org.block(digest_of(b"old"))["lagging"]
         assert [one for one in lagging if one["kind"] != "standby"] == [{"kind": "site", "name": "frankfurt"}]
     finally:
-        cluster.query("DELETE FROM secret_process WHERE instance = 1; DELETE FROM second_site")
+        cluster.query("DELETE FROM second_site")
 
 
 def test_cleanup_keeps_the_evidence_and_the_last_good_images(cluster, org):

@@ -150,7 +150,7 @@ def test_nothing_is_removed_or_becomes_required(sources, reader, at_least):
     assert not removed + required, "\n".join(["incompatible changes:", *sorted(removed + required)[:50]])
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", releases.PREVIOUS])
+@pytest.mark.parametrize("release", list(releases.COMMITS)[3:])
 def test_paths_in_a_released_manual_exist(sources, release):
     root = sources(release)
     pages = [root / "README.md", root / "deploy/chart/README.md", *root.glob("deploy/docs/*.md")]

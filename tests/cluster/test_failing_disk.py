@@ -228,6 +228,7 @@ def test_up_forgets_a_daemon_whose_lost_layer_was_given_up(start_cluster):
     cluster.stop()
 
 
+@pytest.mark.large
 def test_layer_that_release_0_6_0_lost_returns_after_the_upgrade(start_cluster, request, monkeypatch):
     release = releases.build("0.6.0")
     with monkeypatch.context() as patch:

@@ -17,10 +17,10 @@ from harness.cluster import ROOT, free_ports
 from harness.configured import configured
 from harness.load import Load, Resting
 from harness.old_process import old_process
-from harness.people import OWNER_SCOPES, Person
+from harness.people import Person
 from harness.pgbouncer import Pooler
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
-from harness.registry import Registry, ok
+from harness.registry import Registry, digest_of, ok
 from harness.run import Failed, run, wait_for
 from test_pgbouncer import wait_ready
 from test_secrets import assert_accepted, bearer
@@ -102,7 +102,7 @@ def load_without_failures(user):
 
 
 def test_older_process_behind_pgbouncer_prevents_the_migration(cluster, current, pooled_url):
-    with old_process("0.5.0", pooled_url), pytest.raises(Failed, match="Found: gateway-1/0"):
+    with old_process("0.6.0", pooled_url), pytest.raises(Failed, match="Found: gateway-1/0"):
         migrate(cluster, current, f"--database.url={pooled_url}")
 
 
@@ -135,30 +135,17 @@ def test_bulk_deletion_pages_alternate_between_releases(cluster, current, dry_ru
     assert deleted == {f"v{number}" for number in range(6)}
 
 
-def test_previous_gateway_does_not_move_a_delayed_tag(cluster, current, upstream):
-    def served(url):
-        return ok(Registry(url, owner.login, owner.token).manifest("delaying/app", "latest"), 200).content
-
+def test_previous_processes_are_reported_and_obey_a_block(cluster, current):
     migrate(cluster, current)
     owner = Person(cluster)
-    ok(cluster.admin("PUT", f"users/{owner.login}/site_admin"), 204)
-    owner.token = cluster.new_token(owner.login, (*OWNER_SCOPES, "site_admin"))
-    cache = owner.do("POST", "admin/remotes", {"mode": "cache", "login": "delaying", "url": upstream.url,
-                                               "allow_private_network": True, "max_age": 0})
-    for _ in range(2):
-        old = upstream.put_image("app", "latest")
-        assert served(cluster.url()) == old.manifest
+    name = f"{owner.login}/app"
+    digest = digest_of(owner.registry().push_image(name, "v1", [b"blocked"]))
     with extra_gateway(cluster, current) as extra:
-        for name in "gateway-1", "metadb", "storage-1":
-            wait_for_problem(cluster, "upgrade_unfinished", name)
-        path = f"orgs/delaying/remotes/{cache['id']}"
-        ok(Registry(extra, owner.login, owner.token).call("PATCH", f"/api/v3/{path}", json={"delay": "3d"}), 200)
-        owner.do("PATCH", path, {"keep_days": 7})  # the previous release must not reset the delay
-        new = upstream.put_image("app", "latest")
-        assert [served(url) for url in (cluster.url(), extra, cluster.url())] == [old.manifest] * 3
-        cluster.query("UPDATE waiting_image SET seen_at = now() - interval '3 days'")
-        assert [served(url) for url in (extra, cluster.url())] == [new.manifest] * 2
-    owner.do("DELETE", path + "?purge=true")
+        for process in "gateway-1", "metadb", "storage-1":
+            wait_for_problem(cluster, "upgrade_unfinished", process)
+        ok(Registry(extra, owner.login, owner.token).call("PUT", f"/api/v3/user/policy/blocks/{digest}",
+                                                          json={"reason": "advisory"}), 200)
+    assert "advisory" in ok(owner.registry().manifest(name, "v1"), 403).text
 
 
 def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, configuration):
@@ -178,10 +165,8 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
 @pytest.mark.large
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts gateways under their own account")
 def test_upgrade_with_a_change_of_the_gateways_account_fails_no_request(cluster, previous, current, configuration):
+    up(cluster, previous, "--no-gateway-account")
     with load_without_failures(configuration.owner) as load:
-        output = up(cluster, current, "--gateway-account")
-        assert output.count("replacing gateway-2") == 2 and (cluster.dir / "gateway/run/gateway-2.pid").exists()
-        load.await_more(pushed=2, pulled=2)
-        up(cluster, current, "--no-gateway-account")
-        up(cluster, previous)
+        up(cluster, current, "--gateway-account")
+        assert (cluster.dir / "gateway/run/gateway-2.pid").exists()
         load.await_more(pushed=2, pulled=2)

@@ -97,7 +97,7 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
         pidfile.write_text(f"{gateway.pid}\n")
         output = cluster.up()
         assert gateway.poll() == -signal.SIGTERM
-    assert output.index("gateway-1 runs a release older than 0.6.0") < output.index("stopping gateway-1")
+    assert output.index("gateway-1 runs a release older than 0.7.0") < output.index("stopping gateway-1")
     wait_for("the log keeps its size", lambda: log.stat().st_size < 100 << 20)
     with open(f"{log}.saved", "rb") as saved:
         assert saved.read(len(lines)) == lines
@@ -166,6 +166,14 @@ def assert_sixth_release(cluster):
     assert_applied(cluster, "0.6.0", "sixth")
 
 
+def assert_seventh_release(cluster):
+    """The block and the cache's delay that release 0.7.0 added are still in force."""
+    registry = Registry(cluster.url(), LOGIN, TOKEN)
+    assert registry.pull_image("seventh-release/app", "v1")[1] == [random_bytes(1000, "seventh")]
+    assert "withdrawn by its authors" in ok(registry.manifest("seventh-release/app", "bad"), 403).text
+    assert_applied(cluster, "0.7.0", "seventh")
+
+
 # Each backup also has the data of all earlier releases.
 @pytest.mark.parametrize("release", [
     release if release == releases.PREVIOUS else pytest.param(release, marks=pytest.mark.large)
@@ -197,6 +205,8 @@ def test_released_backup_is_restored(request, release):
             assert_applied(other, "0.5.0", "fifth")
         if release >= "0.6.0":
             assert_sixth_release(other)
+        if release >= "0.7.0":
+            assert_seventh_release(other)
         assert_accepts_pushes_and_is_clean(other)
     finally:
         other.down(purge=True)

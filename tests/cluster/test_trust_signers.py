@@ -549,12 +549,9 @@ def test_source_counts_only_if_the_scanner_has_checked_it(cluster, package, imag
     assert (attachment["signers"], attachment["error"]) == (["ci"], None)
 
 
-def test_gateway_that_does_not_know_the_source_keeps_it(cluster, tmp_path):
+def test_signer_that_is_stored_without_its_source_loses_it(cluster, tmp_path):
     owner, source = Person(cluster), {"repository_ids": ["1001"]}
     signer = Authority(tmp_path).signer("https://github.com/acme/*")
     ok(owner.ask("PUT", "user/signers/ci", signer | {"source": source}), 201)
-    # The statement of release 0.6.0, whose document never has the member.
-    cluster.query("SELECT signer_put(jsonb_populate_record(NULL::actor, jsonb_build_object('account_id', id)), id, "
-                  "'ci', %s) FROM account WHERE login = %s", json.dumps(signer | {"identity": "new"}), owner.login)
-    assert owner.get("user/signers/ci").items() >= {"identity": "new", "source": source}.items()
+    assert owner.get("user/signers/ci")["source"] == source
     assert "source" not in ok(owner.ask("PUT", "user/signers/ci", signer), 200).json()

@@ -170,6 +170,7 @@ class Released(unittest.TestCase):
                 sql("old", "SELECT index_package(p) FROM package p")
                 self.assertEqual(rows("old", {"package_word": "*"}), words)
 
+    @pytest.mark.large
     def test_imported_accounts_get_their_external_names(self):
         released("names", RELEASED[5])
         sql("names", """
@@ -217,8 +218,8 @@ class Released(unittest.TestCase):
             migrate("used", "--dry-run", status=1)
         self.assertEqual(sql("used", "SELECT max(abs(version)) FROM schema_version"), version)
 
-    def test_process_of_0_5_0_prevents_the_migration(self):
-        self.assert_prevents_the_migration("0.5.0", RELEASED[5])
+    def test_process_of_0_6_0_prevents_the_migration(self):
+        self.assert_prevents_the_migration("0.6.0", RELEASED[6])
 
     @pytest.mark.large
     def test_all_older_processes_prevent_the_migration(self):
@@ -241,13 +242,14 @@ class Released(unittest.TestCase):
             self.assertIn("Found: gateway-1/0", migrate("hidden", status=1))
 
     def test_older_process_with_a_version_in_its_name_prevents_the_migration(self):
-        released("named", RELEASED[5])
-        with old_process("0.5.0", url("named")):
-            self.assertIn("Found: gateway-1/0 0.5.0", migrate("named", status=1))
+        released("named", RELEASED[6])
+        with old_process("0.6.0", url("named")):
+            self.assertIn("Found: gateway-1/0 0.6.0", migrate("named", status=1))
 
     def test_older_releases_cannot_poll_a_migrated_database(self):
-        for release, name in ("0.2.0", "renamed"), ("0.4.0", "renamed"), ("0.5.0", "gateway-1/0 0.5.0"):
-            with self.assertRaisesRegex(AssertionError, "start release 0.6.0 or later"):
+        for release in "0.2.0", "0.4.0", "0.5.0", "0.6.0":
+            name = "renamed" if release < "0.5.0" else f"gateway-1/0 {release}"
+            with self.assertRaisesRegex(AssertionError, "start release 0.7.0 or later"):
                 sql("new", f"SET application_name = '{name}'; {POLLS[release][0]}")
 
     @pytest.mark.large

@@ -11,7 +11,7 @@ import shutil
 import pytest
 
 from harness import releases
-from harness.cluster import ROOT, WITHOUT_PROBE
+from harness.cluster import ROOT
 from harness.run import Failed, run, wait_for
 from harness.second_site import ADDRESS, add_address, invite
 from harness.trust_tools import LOG4SHELL, NAMES, hours_ago, make_database, tool
@@ -81,9 +81,7 @@ def restart_and_settings(host, survive):
 @scenario("up")
 def upgrade(host, survive):
     old = releases.build(releases.PREVIOUS)
-    known = [word for pair in zip(host.first[::2], host.first[1::2], strict=True)
-             if str(pair[1]).partition("=")[0] not in WITHOUT_PROBE for word in pair]
-    run(old / "deploy/up", *host.common, "--build-dir", old / "programs", *known, "--tls", "--keys")
+    run(old / "deploy/up", *host.common, "--build-dir", old / "programs", *host.first, "--tls", "--keys")
     host.first = []
     host.read_environment()
     host.push()

@@ -1,4 +1,4 @@
-"""Direct upgrades from the real programs of releases 0.1.0 to 0.5.0. soak/upgrade runs this file."""
+"""Direct upgrades from the real programs of releases 0.1.0 to 0.6.0. soak/upgrade runs this file."""
 
 import shutil
 
@@ -18,7 +18,7 @@ UNKNOWN_SETTINGS = dict.fromkeys(["database.stall_timeout", "cluster.peer_timeou
 @pytest.mark.parametrize("release, schema", [("0.1.0", "0.1.0"), ("0.2.0", "0.2.0"), ("0.3.0", "0.3.0"),
                                              ("0.1.0", "0.3.0"), ("0.2.0", "0.3.0"), ("0.3.0", "0.4.0"),
                                              ("0.4.0", "0.4.0"), ("0.4.0", "0.5.0"), ("0.5.0", "0.5.0"),
-                                             ("0.5.0", "0.6.0")])
+                                             ("0.5.0", "0.6.0"), ("0.6.0", "0.6.0"), ("0.6.0", "0.7.0")])
 def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, start_cluster, release, schema):
     old = releases.build(release)
     programs = (ROOT / "tests" / request.config.getoption("--build-dir")).resolve()
@@ -34,7 +34,7 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     user.registry().push_image(name, "v1", layers)
 
     def assert_refused(process):
-        with pytest.raises(Failed, match=f"older than release 0.6.0.*Found: .*{process}"):
+        with pytest.raises(Failed, match=f"older than release 0.7.0.*Found: .*{process}"):
             run(programs / "metadb/packhouse-metadb", "migrate", config)
 
     # Each kind of process is recognized on its own.
@@ -51,7 +51,7 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     old_gateway = shutil.copy(gateway[0], cluster.dir / "bin/old-gateway")
     old_config = shutil.copy(cluster.dir / "packhouse.conf", cluster.dir / "old.conf")
     cluster.common[cluster.common.index("--build-dir") + 1] = programs
-    assert "runs a release older than 0.6.0" in cluster.up()
+    assert "runs a release older than 0.7.0" in cluster.up()
     assert user.registry().pull_image(name, "v1")[1] == layers
     assert_clean(cluster)
 
@@ -59,7 +59,7 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     old_config.chmod(0o644)
     cluster.launch("gateway-1", [*variables, old_gateway, *gateway[1:], f"--config={old_config}"])
     if release >= "0.2.0":
-        wait_for("it logs no reason", lambda: "start release 0.6.0 or later" in cluster.log("gateway-1"))
+        wait_for("it logs no reason", lambda: "start release 0.7.0 or later" in cluster.log("gateway-1"))
         assert not cluster.is_ready("gateway-1")
     else:
         wait_for("it does not start", lambda: cluster.is_ready("gateway-1"))
@@ -67,7 +67,7 @@ def test_older_release_is_refused_stopped_and_locked_out(request, monkeypatch, s
     cluster.stop()
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0"])
+@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0"])
 def test_older_client_configures_the_current_release(start_cluster, tmp_path, release):
     cluster = start_cluster(storage=1, workers=1)
     with configured(cluster, tmp_path, release=release) as configuration:

@@ -149,14 +149,9 @@ give_cache() {
 		chown "$1:" "$dir/cache/" || die "cannot give $dir/cache to the user $1"
 }
 
-# roll_out_gateway_account: first upgrades running gateways, because those of release 0.6.0 hand their ports only to
-# the same user
+# roll_out_gateway_account: creates the gateways' account and directories
 roll_out_gateway_account() {
 	wants_gateway_account || return 0
-	if ! separates_gateways && any_process_runs && [ "$(why_changed gateway-1)" = "new program" ]; then
-		write_config
-		start_cluster
-	fi
 	create_user $gateway_user
 	# Only an operator's `chown -R` gives the directory to another user, so the files are not the gateways' choice.
 	[[ ! -d $dir/gateway/run || $(stat -c %U "$dir/gateway/run") != "$owner" ]] ||

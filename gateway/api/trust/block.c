@@ -28,14 +28,6 @@ static int reply_result(struct request *rq, json_t *result)
 
 	if (fault == NULL)
 		return api_json_reply(rq, 200, json_incref(result));
-	if (strcmp(fault, "outdated") == 0)
-		return reply_api_error(
-			rq, 409,
-			"[block_gateway_outdated] Nothing was blocked, "
-			"because gateways older than 0.7.0 ignore blocks, "
-			"and some are still running%s. "
-			"Finish the upgrade, and try again.",
-			auth_reads_site(rq) ? arena_printf(rq->arena, " (%s)", text) : "");
 	if (strcmp(fault, "full") == 0)
 		return reply_api_error(
 			rq, 409, "[block_limit] The limit is 50000 blocks. Lift some first.");

@@ -38,8 +38,7 @@ function pagedList(path, filters, call) {
 	const read = async (/** @type {string | null} */ after, size = 100) => {
 		const query = new URLSearchParams({...filters, push_rules: "true", per_page: String(size), after: after ?? ""});
 		const {data, next} = await call(`${path}?${query}`);
-		// An older gateway ignores both parameters.
-		return {items: data, next, gap: data.length > 0 && !("creator" in data[0]) && texts.olderGateway};
+		return {items: data, next};
 	};
 	const rows = el("div"),
 		footer = el("div", {class: "line below"}),

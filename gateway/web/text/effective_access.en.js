@@ -14,7 +14,6 @@ const texts = {
 	},
 	issuer: (/** @type {string} */ url) => `Workloads can log in through the rules of ${url}`,
 	everyPerson: "List each person instead of groups",
-	olderGateway: "The file is incomplete, because a gateway runs an older release. Export it again after the upgrade.",
 	more: "Show more",
 	none: "No access to any package.",
 };

@@ -14,7 +14,6 @@ const texts = {
 	},
 	issuer: (/** @type {string} */ url) => `工作负载可以通过 ${url} 的规则登录`,
 	everyPerson: "逐人列出，不按群组合并",
-	olderGateway: "有网关仍在运行旧版本，文件不完整。请在升级完成后重新导出。",
 	more: "显示更多",
 	none: "无权访问任何软件包。",
 };

@@ -58,7 +58,6 @@ const messages = {
 	block_list_empty: "未找到摘要或标签。请每行提供一个。",
 	block_list_long: "一次最多可提供 10000 个摘要或 10000 行其他文本。请拆分列表。",
 	block_limit: "最多可有 50000 条封禁。请先解除一些。",
-	block_gateway_outdated: "未封禁任何内容：仍有 0.7.0 之前版本的网关在运行，它们会忽略封禁。请完成升级后重试。",
 	block_not_found: "此处没有对该摘要的封禁。站点的封禁只能由站点管理员解除。",
 	image_blocked: "此镜像已被封禁：{detail}",
 	copy_source_refused: "封禁或源软件包的拉取策略拒绝了此版本，或其某个平台或附件：{detail}",

@@ -150,10 +150,6 @@ CREATE OR REPLACE FUNCTION blocks_add(p_who actor, p_owner bigint, p_images json
 RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
 	list record := block_list_read(p_owner, p_images, p_hosts);
-	-- Gateways before 0.7.0 ignore blocks. A process reports every few seconds, also while it shuts down.
-	outdated text := (SELECT string_agg(DISTINCT concat_ws(' on ', coalesce(p.label, p.name), p.host), ', ')
-		FROM process_reports() p WHERE p.keeper IS NOT TRUE AND p.seen_at > now() - interval '15 seconds'
-		AND coalesce(p.version ~ '^0[.][0-6][.]', true));
 	reverted jsonb[] := '{}';
 	reference text;
 	previous bigint;
@@ -162,8 +158,6 @@ DECLARE
 BEGIN
 	IF list.fault IS NOT NULL THEN
 		RETURN list.fault;
-	ELSIF outdated IS NOT NULL THEN
-		RETURN jsonb_build_object('fault', 'outdated', 'text', message_part(outdated, 300));
 	ELSIF (SELECT count(*) FROM (SELECT l.digest FROM digest_block l WHERE l.account_id = p_owner
 		UNION SELECT digest_bytes(unnest(list.digests))) n) > 50000 THEN
 		RETURN '{"fault": "full"}';

@@ -33,8 +33,7 @@ END $$;
 -- Creates or replaces a signer. Storing the same document again changes nothing. Raises PH409 if the account already
 -- has 20 other signers.
 --
--- A gateway sends `"source": null` for a keyless signer without one. Release 0.6.0 does not know the member, and its
--- form would remove the restriction unnoticed, so a document without the member keeps the stored one.
+-- A gateway sends `"source": null` for a keyless signer without one.
 CREATE OR REPLACE FUNCTION signer_put(p_who actor, p_account_id bigint, p_name text, p_document jsonb,
 	OUT created boolean, OUT stored jsonb)
 LANGUAGE plpgsql AS $$
@@ -47,9 +46,8 @@ BEGIN
 	IF created AND (SELECT count(*) FROM signer l WHERE l.account_id = p_account_id) >= 20 THEN
 		RAISE EXCEPTION 'account % has too many signers', p_account_id USING ERRCODE = 'PH409';
 	END IF;
-	IF p_document ->> 'type' = 'keyless' THEN
-		p_document := jsonb_build_object('source', s.document -> 'source') || p_document;
-		p_document := CASE WHEN p_document -> 'source' = 'null' THEN p_document - 'source' ELSE p_document END;
+	IF p_document -> 'source' = 'null' THEN
+		p_document := p_document - 'source';
 	END IF;
 	IF s.document IS DISTINCT FROM p_document THEN
 		INSERT INTO signer (account_id, name, document) VALUES (p_account_id, p_name, p_document)

@@ -25,7 +25,7 @@ CREATE TABLE directory (
 	sync_result jsonb NOT NULL DEFAULT '{}'		-- of the sync at synced_at
 );
 
--- One row per directory. The programs of release 0.6.0 join this table, so it cannot be merged into `directory`.
+-- One row per directory. The programs of release 0.7.0 join this table, so it cannot be merged into `directory`.
 CREATE TABLE directory_limit (
 	issuer_id bigint PRIMARY KEY REFERENCES directory ON DELETE CASCADE,
 	renewal_limit integer NOT NULL,	-- in seconds; see identity_deadline()
