@@ -39,6 +39,7 @@
 #include "metadb/remotes/manage.h"
 #include "metadb/remotes/mirrors.h"
 #include "metadb/remotes/remotes.h"
+#include "metadb/retention/policy.h"
 #include "metadb/schema/lock_keys.h"
 #include "metadb/trust/scanners.h"
 #include "proto/model/access.h"

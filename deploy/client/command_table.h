@@ -171,7 +171,7 @@ COMMAND("version delete OWNER/NAME:VERSION… [--with-parts] [--force] [--revoke
 	"--revoke delete a protected signature or attestation now, even if it is deferred\n"
 	"$ version delete acme/web:1.0 acme/web:1.1 --with-parts")
 COMMAND("version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
-	"[--unused-for DURATION] [--keep COUNT] [--dry-run]",
+	"[--unused-for DURATION] [--keep COUNT] [--ignore-pulls] [--dry-run]",
 	"deletes the images that meet all given conditions, except for the newest COUNT of "
 	"them",
 	version_prune,
@@ -180,6 +180,7 @@ COMMAND("version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than 
 	"--older-than images that were pushed before this period\n"
 	"--unused-for images that were not pulled within this period\n"
 	"--keep keep the newest COUNT of the matching images\n"
+	"--ignore-pulls also images that were pulled within the minimum age\n"
 	"$ version prune acme/web --tag 'pr-*' --older-than 14d --dry-run")
 COMMAND("version deletions OWNER/NAME",
 	"lists the recent commands and cleanup runs whose deletions can be undone",
@@ -308,7 +309,7 @@ COMMAND("retention add TARGET RULE [--tag PATTERN]… [--untagged] [--package PA
 	"--untagged match images without a tag\n"
 	"--keep keep the newest COUNT matching images\n"
 	"--pushed-within keep images that were pushed within this period\n"
-	"--pulled-within keep images that were pulled within this period\n"
+	"--pulled-within keep images that were pulled within this period; 0s ignores pulls\n"
 	"$ retention add acme previews --tag 'pr-*' --pushed-within 14d --dry-run")
 COMMAND("retention delete TARGET RULE [--dry-run]", "removes a retention rule",
 	retention_remove, "$ retention delete acme previews")

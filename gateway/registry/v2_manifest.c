@@ -56,14 +56,16 @@ static int refuse_reference(struct request *rq, const char *text, bool writing)
 /*
  * A manifest that is sent counts as a download of its version, and of the tag in the request. A
  * request that sends no manifest (HEAD, or 304) counts as a check of the tag, if it has one.
- * Cleanup treats both as use of the version.
+ * Cleanup treats both as use of the version. Another registry's replication rule checks every
+ * tag at each comparison, which is no use.
  */
 static void count(struct request *rq, const struct manifest_info *m,
 		  const struct reference *ref, bool sent)
 {
 	const char *tag = ref->is_digest ? NULL : ref->tag;
 
-	download_counter_add(rq->worker->downloads, m, tag, sent);
+	if (sent || request_header(rq, "X-Packhouse-Replication") == NULL)
+		download_counter_add(rq->worker->downloads, m, tag, sent);
 	pull_recorder_add(rq->worker->pulls, rq, m->package_id, &m->digest, tag, sent);
 }
 

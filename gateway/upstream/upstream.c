@@ -60,11 +60,14 @@ static bool lacks_referrers_api(struct call *c)
 static int await_send_request(struct call *c)
 {
 	const struct upstream_request *in = &c->request;
+	/* Tells another Packhouse registry that a rule's check is no use of the image. */
+	const bool check = in->method == METHOD_HEAD && c->remote->mode != REMOTE_CACHE;
 	const char *const fields[][2] = {{"Accept", in->accept},
+					 {"X-Packhouse-Replication", check ? "check" : NULL},
 					 {"Range", in->range},
 					 {"Content-Type", in->content_type},
 					 {"Content-Range", in->content_range}};
-	const char *headers[5] = {0}, **header = headers;
+	const char *headers[6] = {0}, **header = headers;
 	int rc;
 	struct outgoing_request out = {
 		.method = method_name(in->method),

@@ -10,6 +10,7 @@
 #include "metadb/retention/bulk.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "metadb/core/query.h"
 #include "metadb/retention/evaluate.h"
@@ -33,6 +34,8 @@ struct bulk {
 	size_t rules_count;
 	const char *stamp;
 	bool paused;
+	bool named;		/* see `ids` in struct bulk_request */
+	int64_t recent;		/* when the minimum age began, in Unix seconds; 0: it is off */
 	unsigned part_kinds;	/* parts of these kinds are selected on their own */
 	struct int64_list gone; /* deleted so far */
 	struct bulk_page *page; /* NULL during a replay */
@@ -55,27 +58,39 @@ static int await_prepare(struct bulk *b)
 	static const char *const any[] = {"*"};
 	const struct bulk_request *q = b->request;
 	struct retention_evaluation stored;
+	int64_t age;
 	int rc = await_retention_rules(b->db, b->arena, q->package_id,
 				       &(struct retention_draft){0}, 0, &stored);
 
 	if (rc < 0)
 		return rc;
+	b->part_kinds = part_kinds(q->kinds);
+	b->named = q->ids.count > 0 && q->tags.count == 0 && !q->untagged && q->older == 0 &&
+		   q->unpulled == 0 && q->keep == 0;
+	/* Pulls of an image must not delay the revocation of its signatures. */
+	age = b->named || (q->mode == VERSION_REVOKE && b->part_kinds != 0)
+		      ? 0
+		      : retention_minimum_age(&stored.verdict);
+	b->recent = age > 0 ? stored.verdict.at - age : 0;
 	b->rule = (struct retention_rule){
 		.tags = q->tags,
 		.untagged = q->tags.count == 0,
 		.kinds = q->kinds,
 		.pushed_within = q->older != 0 ? FAR_FUTURE - q->older + 1 : 0,
 		.pulled_within = q->unpulled != 0 ? FAR_FUTURE - q->unpulled + 1 : 0,
+		.ignore_pulls = q->ignore_pulls || age == 0,
 	};
 	if (q->tags.count == 0 && !q->untagged)
 		b->rule.tags = (struct retention_globs){.glob = any, .count = 1};
-	b->rules[b->rules_count++] = (struct retention_rules){.rule = &b->rule, .count = 1};
+	b->rules[b->rules_count++] =
+		(struct retention_rules){.minimum_age = FAR_FUTURE - stored.verdict.at + age,
+					 .rule = &b->rule,
+					 .count = 1};
 	for (size_t i = 0; i < stored.verdict.rules_count; i++)
 		b->rules[b->rules_count++] = (struct retention_rules){
 			.fixed = stored.rules[i].fixed, .protect = stored.rules[i].protect};
 	b->stamp = stored.stamp;
 	b->paused = stored.verdict.paused;
-	b->part_kinds = part_kinds(q->kinds);
 	return 0;
 }
 
@@ -146,9 +161,22 @@ static int await_evaluate(const struct bulk *b, struct arena *a, const struct in
 	if (rc < 0)
 		return rc;
 	qsort(c->image, c->count, sizeof(*c->image), compare_images);
-	for (size_t i = 0; b->request->popular && i < c->count; i++)
-		c->image[i].popular = false;
+	for (size_t i = 0; i < c->count; i++) {
+		c->image[i].popular &= !b->request->popular;
+		c->image[i].held &= !b->named || (c->image[i].kinds & RETENTION_RESTORED) == 0;
+	}
 	return await_retention_apply_policy(a, c);
+}
+
+/*
+ * Does the minimum age keep it? An untagged version may be a platform image whose index has not
+ * arrived yet, so `keep` does not count it either.
+ */
+static bool is_young(const struct bulk *b, const struct retention_image *image)
+{
+	return b->recent != 0 && b->request->older == 0 && b->request->unpulled == 0 &&
+	       *image->tags == '\0' && !image->part && !image->accessory &&
+	       image->pushed_at > b->recent;
 }
 
 /* Does it meet the conditions other than `keep`? */
@@ -235,8 +263,8 @@ static void survey_image(struct survey *s, struct arena *a, const struct retenti
 	const struct retention_image *unit = image->unit;
 	struct bulk_rank rank = counted_rank(s->bulk, image);
 	enum retention_standing standing = retention_standing(image);
-	bool match =
-		matches(s->bulk, image) && !(s->bulk->request->keep > 0 && is_unordered(image));
+	bool match = matches(s->bulk, image) && !is_young(s->bulk, image) &&
+		     !(s->bulk->request->keep > 0 && is_unordered(image));
 
 	s->images++;
 	if (match && s->bulk->request->keep > 0)
@@ -389,6 +417,8 @@ static const char *refusal(const struct bulk *b, const struct retention_image *i
 {
 	if (image->why != RETENTION_DELETE)
 		return retention_reason_names[image->why];
+	if (is_young(b, image))
+		return retention_reason_names[RETENTION_YOUNG];
 	if (image->id == b->cursor->last)
 		return retention_reason_names[RETENTION_LAST];
 	for (size_t i = 0; i < image->holders_count; i++)
@@ -483,8 +513,9 @@ static int await_remove(struct bulk *b, const struct retention_image *image,
 	size_t first = b->gone.count;
 	int rc;
 
-	/* A later pull matters only if the request has a condition on pulls. */
-	evaluated.pulled_at = q->unpulled != 0 ? q->unpulled - 1 : INT64_MAX;
+	/* The latest pull with which the image is still selected. */
+	evaluated.pulled_at = MIN(q->unpulled != 0 ? q->unpulled - 1 : INT64_MAX,
+				  b->rule.ignore_pulls ? INT64_MAX : b->recent);
 	rc = await_retention_remove(b->db, b->arena, &removal, &evaluated, &b->gone);
 	if (b->gone.count > first)
 		add_deleted(b, b->gone.id + first, b->gone.count - first, cascade);
@@ -635,7 +666,8 @@ int await_bulk_delete(struct metadb *db, struct arena *a, const struct bulk_requ
 	int64_t next = cursor->before;
 	int rc = await_prepare(&b);
 
-	*out = (struct bulk_page){0};
+	*out = (struct bulk_page){.needs_pulls =
+					  request->unpulled != 0 || !b.rule.ignore_pulls};
 	/* The page is read first, so that the survey sees every version in it. */
 	if (rc == 0)
 		rc = await_page(&b, &next, &ids);

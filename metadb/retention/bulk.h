@@ -1,7 +1,8 @@
 /*
  * Bulk deletion: the conditions of a request become one retention rule, which the evaluator
  * (policy.h) applies to one page of a package's versions, by descending id. Stored `protect`
- * patterns and holds apply; stored rules and `minimum_age` do not. Result codes:
+ * patterns and holds apply, and stored rules do not. The minimum age keeps images that were
+ * pulled, and untagged images if the request has no time of its own. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
@@ -23,10 +24,15 @@ struct bulk_request {
 	int64_t keep;	  /* the newest images that meet the other conditions */
 	int32_t limit;	  /* versions in a page */
 	enum version_mode mode;
-	bool force;   /* also the last tagged version */
-	bool popular; /* also popular versions */
+	bool force;	   /* also the last tagged version */
+	bool popular;	   /* also popular versions */
+	bool ignore_pulls; /* also images that were pulled within the minimum age */
 	bool dry_run;
-	/* If not empty, only these versions are selected. `keep` still ranks all images. */
+	/*
+	 * If not empty, only these versions are selected. `keep` still ranks all images.
+	 * Without any condition but `kinds`, the request deletes them by name: neither the
+	 * minimum age nor the week after a restore applies.
+	 */
 	struct int64_list ids;
 };
 
@@ -65,6 +71,7 @@ struct bulk_page {
 	/* The images that are not selected only because of a tag that matches no pattern. */
 	int64_t partial_matches;
 	const char *other_tag; /* one such tag, or NULL */
+	bool needs_pulls;      /* the selection depends on pull counts */
 };
 
 /* Processes the page at *cursor and advances the cursor. ERR_NOT_FOUND: no such package. */

@@ -28,6 +28,7 @@ const char *const retention_reason_names[] = {
 	[RETENTION_PUSHED] = "pushed_within",
 	[RETENTION_PULLED] = "pulled_within",
 	[RETENTION_ORDER_UNKNOWN] = "order_unknown",
+	[RETENTION_IN_USE] = "recently_pulled",
 	[RETENTION_PAUSED] = "paused",
 };
 
@@ -40,6 +41,7 @@ struct claim {
 	bool newest;	   /* it is among those that the rule keeps */
 	bool unordered;	   /* it may be among them */
 	bool newest_by_id; /* see keep_newest_by_id() */
+	bool uncounted;	   /* see skip_awaited_platforms() */
 	bool fixed, protected;
 };
 
@@ -65,6 +67,15 @@ struct retention_image *retention_find(const struct retention_case *c, int64_t i
 {
 	return c->count == 0 ? NULL
 			     : bsearch(&id, c->image, c->count, sizeof(*c->image), compare_id);
+}
+
+int64_t retention_minimum_age(const struct retention_case *c)
+{
+	int64_t age = c->rules_count == 0 ? RETENTION_DEFAULT_AGE : 0;
+
+	for (size_t i = 0; i < c->rules_count; i++)
+		age = MAX(age, c->rules[i].minimum_age);
+	return age;
 }
 
 static bool is_newer(const struct retention_image *a, const struct retention_image *b)
@@ -193,6 +204,30 @@ static int compare_claims(const void *left, const void *right)
 	return order != 0 ? order : is_newer(b->image, a->image) - is_newer(a->image, b->image);
 }
 
+/*
+ * Within the minimum age, a version may be a platform image whose index has not arrived yet,
+ * and must not displace earlier images. This applies to an untagged one, and to any single
+ * image in a package that has a tagged index.
+ */
+static void skip_awaited_platforms(const struct retention_case *c, struct claim *claim,
+				   size_t count)
+{
+	const int64_t recent = c->at - retention_minimum_age(c);
+	bool indexes = false;
+
+	for (size_t i = 0; i < count; i++)
+		indexes |=
+			claim[i].tag != NULL && (claim[i].image->kinds & RETENTION_INDEX) != 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct retention_image *unit = claim[i].image->unit;
+
+		claim[i].uncounted = unit->group == GROUP_IMAGE && unit->pushed_at > recent &&
+				     unit->sequence / 1000000 > recent &&
+				     (*unit->tags == '\0' ||
+				      (indexes && (unit->kinds & RETENTION_IMAGE) != 0));
+	}
+}
+
 /* Counts images, not tags. An image with several tags has the rank of its newest one. */
 static void keep_newest(struct arena *a, struct claim *claim, size_t count)
 {
@@ -202,7 +237,7 @@ static void keep_newest(struct arena *a, struct claim *claim, size_t count)
 	size_t n = 0;
 
 	for (struct claim *c = claim; c < claim + count; c++) {
-		if (c->rule == NULL || c->rule->newest == 0)
+		if (c->rule == NULL || c->rule->newest == 0 || c->uncounted)
 			continue;
 		c->unordered =
 			!c->rule->by_version && (c->image->kinds & RETENTION_UNORDERED) != 0;
@@ -299,14 +334,25 @@ static enum retention_why guard(const struct retention_case *c, const struct cla
 		return RETENTION_IMMUTABLE;
 	if (claim->protected)
 		return RETENTION_PROTECTED;
-	for (size_t i = 0; i < c->rules_count; i++)
-		if (image->pushed_at > c->at - c->rules[i].minimum_age)
-			return RETENTION_YOUNG;
+	if (!c->bulk && image->pushed_at > c->at - retention_minimum_age(c))
+		return RETENTION_YOUNG;
 	if (image->popular)
 		return RETENTION_POPULAR;
 	if (image->unchecked)
 		return RETENTION_TOO_MANY;
 	return image->attached && !c->bulk ? RETENTION_PART : RETENTION_DELETE;
+}
+
+/* Returns the reason for which pulls keep an image that its rule releases, or RETENTION_DELETE.
+ */
+static enum retention_why guard_pulls(const struct retention_case *c, const struct claim *claim)
+{
+	const int64_t age = claim->rule->ignore_pulls ? 0 : retention_minimum_age(c);
+
+	if (age > 0 && claim->image->pulled_at > c->at - age)
+		return RETENTION_IN_USE;
+	return c->paused && (age > 0 || claim->rule->pulled_within > 0) ? RETENTION_PAUSED
+									: RETENTION_DELETE;
 }
 
 /* Records what the rules alone say about an image's tags. */
@@ -316,12 +362,13 @@ static void summarize_claims(const struct retention_case *c, const struct claim 
 	struct retention_image *image = claim->image;
 	const char *unmatched = NULL;
 
-	image->expired = true;
+	image->expired = image->ignore_pulls = true;
 	image->matched = image->released = false;
 	for (size_t i = 0; i < count; i++) {
 		enum retention_why why = evaluate_claim(c, &claim[i]);
 
 		image->expired &= why == RETENTION_DELETE;
+		image->ignore_pulls &= claim[i].rule != NULL && claim[i].rule->ignore_pulls;
 		image->released |= why == RETENTION_DELETE;
 		image->matched |= why != RETENTION_NO_RULE;
 		if (why == RETENTION_NO_RULE && unmatched == NULL)
@@ -334,28 +381,23 @@ static void summarize_claims(const struct retention_case *c, const struct claim 
 static void evaluate_image(const struct retention_case *c, const struct claim *claim,
 			   size_t count)
 {
+	static enum retention_why (*const passes[])(
+		const struct retention_case *, const struct claim *) = {guard, evaluate_claim,
+									guard_pulls};
 	struct retention_image *image = claim->image;
 
 	image->why = RETENTION_DELETE;
 	image->rule = claim->rule;
 	image->tag = NULL;
 	summarize_claims(c, claim, count);
-	for (size_t pass = 0; pass < 2; pass++) {
+	for (size_t pass = 0; pass < sizeof(passes) / sizeof(*passes); pass++) {
 		for (size_t i = 0; i < count && image->why == RETENTION_DELETE; i++) {
-			image->why =
-				pass == 0 ? guard(c, &claim[i]) : evaluate_claim(c, &claim[i]);
+			image->why = passes[pass](c, &claim[i]);
 			if (image->why == RETENTION_DELETE)
 				continue;
 			image->rule = claim[i].rule;
 			image->tag = claim[i].tag;
 		}
-	}
-	for (size_t i = 0; c->paused && i < count && image->why == RETENTION_DELETE; i++) {
-		if (claim[i].rule->pulled_within == 0)
-			continue;
-		image->why = RETENTION_PAUSED;
-		image->rule = claim[i].rule;
-		image->tag = claim[i].tag;
 	}
 }
 
@@ -425,6 +467,7 @@ static void decide(struct arena *a, struct retention_case *c, struct claim *clai
 		c->image[i].group = group_of(&c->image[i]);
 		inherit(c, &c->image[i]);
 	}
+	skip_awaited_platforms(c, claim, count);
 	keep_newest_by_id(a, c, claim, count);
 	keep_newest(a, claim, count);
 	for (size_t from = 0, to; from < count; from = to) {

@@ -25,6 +25,7 @@ enum retention_why {
 	RETENTION_PUSHED,
 	RETENTION_PULLED,
 	RETENTION_ORDER_UNKNOWN, /* it may be among the newest */
+	RETENTION_IN_USE,	 /* it was pulled within the minimum age */
 	RETENTION_PAUSED,	 /* its last pull may be unknown */
 };
 #define RETENTION_REASONS (RETENTION_PAUSED + 1)
@@ -45,6 +46,7 @@ static inline bool retention_guarded(enum retention_why why)
 #define RETENTION_COPIED \
 	1024u /* `sequence` is its time at the source, and IDs cannot break a tie */
 #define RETENTION_UNORDERED 2048u /* it is unknown; with both, at most `sequence` */
+#define RETENTION_RESTORED  4096u /* it is held, but only for the week after a restore */
 
 /* Each group has its own count of the newest, so that the others never displace an image. */
 enum retention_group {
@@ -79,6 +81,7 @@ struct retention_image {
 	bool expired;			   /* rules would delete it if nothing else kept it */
 	const struct retention_rule *rule; /* the matching rule, or NULL */
 	const char *tag;		   /* the tag that keeps it, or NULL */
+	bool ignore_pulls;		   /* the rules of all its tags do */
 	bool matched;			   /* a rule matches it, or at least one of its tags */
 	bool released;			   /* and none of that rule's keep conditions applies */
 	const char *other_tag;		   /* of a matched image: a tag that no rule matches */
@@ -117,6 +120,9 @@ struct retention_case {
 	size_t count, capacity;
 	struct retention_progress *progress; /* private; initially NULL */
 };
+
+/* The longest minimum age of the documents, or the default if there is none. */
+int64_t retention_minimum_age(const struct retention_case *c);
 
 /* The image with this id, or NULL. */
 struct retention_image *retention_find(const struct retention_case *c, int64_t id);

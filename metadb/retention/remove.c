@@ -59,6 +59,10 @@ static const char *rule_name(const struct retention_removal *r,
 static int await_image(struct metadb *db, const struct retention_removal *r,
 		       const struct retention_image *image, struct step *step)
 {
+	/* A bulk deletion passes its own limit in pulled_at. */
+	const int64_t pulled =
+		r->who == NULL && image->ignore_pulls ? INT64_MAX : image->pulled_at;
+
 	if (r->dry_run)
 		return await_step(db,
 				  DB_READ("SELECT goes, status, waits <> '{}' "
@@ -72,7 +76,7 @@ static int await_image(struct metadb *db, const struct retention_removal *r,
 		DB_WRITE("SELECT goes, status, waits <> '{}' FROM image_delete(" ACTOR_SQL
 			 ", $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
 			 r->who, r->package_id, image->id, db_int2(r->mode), r->force, r->stamp,
-			 image->tags, image->pushed_at, image->pulled_at, rule_name(r, image),
+			 image->tags, image->pushed_at, pulled, rule_name(r, image),
 			 RETENTION_PARTS_BATCH),
 		step);
 }

@@ -16,7 +16,6 @@
 #define NEWEST_MAX     1000000
 #define HOUR	       3600
 #define AGE_MAX	       ((int64_t)3650 * 24 * HOUR)
-#define DEFAULT_AGE    (24 * HOUR)
 #define QUOTED_MAX     60 /* bytes of a field name or value in an error */
 #define AS_WRITTEN     "as_written"
 
@@ -298,6 +297,7 @@ static void read_keep(struct reader *r, const json_t *keep, struct retention_rul
 			     "must be an object with newest, pushed_within or pulled_within");
 	out->pushed_within = read_span(r, keep, "pushed_within", 0);
 	out->pulled_within = read_span(r, keep, "pulled_within", 0);
+	out->ignore_pulls = seconds_of(json_object_get(keep, "pulled_within")) == 0;
 	read_newest(r, keep, out);
 }
 
@@ -367,7 +367,7 @@ int retention_rules_read(struct arena *a, const json_t *document, struct retenti
 	if (written != NULL)
 		document = written;
 	out->protect = read_globs(&r, document, "protect", GLOB_QUALIFIED_TAG);
-	out->minimum_age = read_span(&r, document, "minimum_age", DEFAULT_AGE);
+	out->minimum_age = read_span(&r, document, "minimum_age", RETENTION_DEFAULT_AGE);
 	if (json_is_boolean(referrers))
 		r.owner_field = "protect_referrers";
 	else if (referrers != NULL && !json_is_null(referrers))

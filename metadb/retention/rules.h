@@ -18,8 +18,9 @@
 
 #include "proto/base/arena.h"
 
-#define RETENTION_RULES_MAX 20
-#define RETENTION_GLOBS_MAX 20
+#define RETENTION_RULES_MAX   20
+#define RETENTION_GLOBS_MAX   20
+#define RETENTION_DEFAULT_AGE (24 * 3600) /* the minimum age, in seconds */
 
 enum retention_kinds {
 	RETENTION_IMAGE = 1,
@@ -61,6 +62,8 @@ struct retention_rule {
 	bool group_suffixes;   /* 1.0.0-main.1 and 1.0.0-main.2 are counted together */
 	int64_t pushed_within; /* seconds; 0: no such condition */
 	int64_t pulled_within;
+	/* "pulled_within": "0s". Otherwise a pull within the minimum age keeps an image. */
+	bool ignore_pulls;
 };
 
 struct retention_rules {

@@ -7,6 +7,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "proto/model/version_order.h"
 
@@ -52,6 +53,17 @@ static void cut_counter(struct retention_series *s)
 	}
 }
 
+/* Does this pre-release label name an automatic build? */
+static bool is_nightly(const char *label)
+{
+	static const char *const words[] = {"snapshot", "nightly", "canary", "dev"};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (strncasecmp(label, words[i], strlen(words[i])) == 0)
+			return true;
+	return false;
+}
+
 /* Reads what follows the numbers: "-alpine", "rc1", "-rc.1-alpine", "-1". */
 static void read_rest(const char *rest, struct retention_series *out)
 {
@@ -65,6 +77,7 @@ static void read_rest(const char *rest, struct retention_series *out)
 	/* A bare -dev also names the variant of an image that has development tools. */
 	early = !out->chart && strcmp(rest, "dev") == 0 ? 0 : version_prerelease_length(rest);
 	out->early = early > 0;
+	out->nightly = out->early && is_nightly(rest);
 	rest += early;
 	rest += early > 0 && *rest == '-';
 	if (rest + strspn(rest, "0123456789.") < end)
@@ -165,6 +178,8 @@ int retention_series_compare(const struct retention_series *a, const struct rete
 		order = (int)a->counter - (int)b->counter;
 	if (order == 0)
 		order = a->chart - b->chart;
+	if (order == 0)
+		order = a->nightly - b->nightly;
 	return order != 0 ? order : a->early - b->early;
 }
 

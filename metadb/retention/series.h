@@ -22,6 +22,7 @@ struct retention_series {
 	enum retention_counter counter;
 	struct slice tail; /* the rest of the variant, after the counter */
 	bool early;	   /* 2.0-rc1: counted separately, so it displaces no release */
+	bool nightly;	   /* 2.0-nightly.7: separately again, so it displaces no candidate */
 	bool chart;
 };
 

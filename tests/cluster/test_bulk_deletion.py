@@ -234,7 +234,7 @@ def test_orphaned_platforms_do_not_displace_images(package):
     orphans = [package.image(), package.image()]
     package.delete(package.index(*orphans, tag="bad"))
     assert package.by_rule({"newest": 2}, untagged=True, at=in_days(2)) == digests(builds[0][0])
-    assert package.bulk(untagged=True, keep=2, limit=3) == digests(*builds[0])
+    assert package.bulk(untagged=True, keep=2, limit=3, older_than=EVER) == digests(*builds[0])
 
 
 def test_caches_are_counted_separately(package):
@@ -297,7 +297,50 @@ def test_a_head_by_digest_is_use_but_does_not_change_the_order(package):
     wait_for("the requests do not count", lambda: package.bulk(tags=["v*"], last_pulled_before=in_days(-7))
              == digests(unused))
     assert package.by_rule({"pulled_within": "7d"}, tags=["v*"]) == digests(unused)
-    assert package.by_rule({"newest": 1}, tags=["v*"]) == digests(image, index)
+    assert package.by_rule({"newest": 1, "pulled_within": "0s"}, tags=["v*"]) == digests(image, index)
+
+
+def test_a_pull_within_the_minimum_age_keeps_an_image(package):
+    pulled, unused = package.image("v1"), package.image("v2")
+    signature = package.artifact(SIGNATURE, pulled)
+    package.age(3)
+    package.request("GET", "v1")
+    wait_for("the pull does not count", lambda: package.bulk(tags=["v*"]) == digests(unused))
+    assert package.refused(tags=["v1"], dependents="cascade") == {digest_of(pulled): "recently_pulled"}
+    assert package.reasons({"newest": 0}, tags=["v*"])[digest_of(pulled)] == "recently_pulled"
+    assert package.by_rule({"newest": 0}, tags=["v1"], at=in_days(2)) == digests(pulled)
+    assert package.bulk(ids=[package.owner.get(f"{package.path}/tags/v1")["version_id"]]) == digests(pulled, signature)
+    assert package.bulk(False, kinds=["signature"], dependents="revoke") == digests(signature)
+    assert package.bulk(False, tags=["v1"], ignore_pulls=True) == digests(pulled)
+
+
+def test_a_push_in_progress_is_neither_deleted_nor_counted(package):
+    old, _kept = package.image(), package.image()
+    package.age(2)
+    platform = package.image()
+    assert package.bulk(untagged=True, keep=1) == package.by_rule({"newest": 1}, untagged=True) == digests(old)
+    assert package.refused(untagged=True) == {digest_of(platform): "minimum_age"}
+    assert package.bulk(untagged=True, older_than=EVER) == digests(platform)
+
+
+def test_a_rollback_makes_an_image_newer_after_the_tag_has_moved_on(package):
+    reverted, bad = package.image("v1"), package.image("v2")
+    package.tag("prod", reverted)
+    package.tag("prod", package.image("v3"))
+    assert_both_delete(package, 2, [bad], tags=["v*", "prod"])
+
+
+@pytest.mark.parametrize("restored", ["version", "package"])
+def test_the_week_after_a_restore_does_not_bind_a_deletion_by_name(package, restored):
+    index, *parts = buildkit_attestations(package, "v1")
+    ids = {one["name"]: one["id"] for one in package.owner.get(f"{package.path}/versions")}
+    paths = [f"{package.path}/versions/{ids[digest_of(one)]}" for one in (parts[0], index)]
+    for path in paths if restored == "version" else [package.path]:
+        ok(package.owner.ask("DELETE", path), 204)
+        ok(package.owner.ask("POST", f"{path}/restore"), 204)
+    named = {"ids": [ids[digest_of(index)]]}
+    assert package.refused(tags=["v1"], **named) == {digest_of(index): "held"}
+    assert package.bulk(**named) == package.bulk(False, **named) == digests(index, *parts)
 
 
 def test_a_preview_names_tagged_referrers(package):
@@ -362,10 +405,10 @@ def test_a_head_by_tag_and_a_pull_of_any_part_count_as_use(cluster, package):
     wait_for("the requests are not aggregated", lambda: cluster.query(
         "SELECT FROM download_check c JOIN manifest m ON m.id = c.manifest_id WHERE m.bytes = %s", checked))
     assert package.by_rule({"pulled_within": "7d"}, tags=["v*"]) == digests(unused)
-    assert digests(checked) < package.bulk(tags=["v*"], older_than=in_days(-7))
+    assert digests(checked) < package.bulk(tags=["v*"], older_than=in_days(-7), ignore_pulls=True)
 
 
-def test_holds_and_protected_tags_apply_but_minimum_age_does_not(package):
+def test_holds_and_protected_tags_apply_but_a_tagged_image_needs_no_minimum_age(package):
     held, young, platform = package.image("v1"), package.image("v2"), package.image("v3-amd64")
     protected = package.index(platform, tag="v3")
     ok(package.owner.ask("PUT", f"{package.path}/retention", {"protect": ["v3"], "minimum_age": "30d"}), 200)
@@ -424,7 +467,10 @@ def test_runnable_image_under_a_signature_tag_is_not_deleted_with_the_subject(pa
     assert package.bulk(tags=["sha256-*"]) == package.bulk(False, tags=["sha256-*"]) == digests(*runnable)
 
 
-def test_an_image_that_changes_during_the_request_is_reported(cluster, package):
+@pytest.mark.parametrize("change", [
+    "UPDATE tag SET name = 'new' WHERE name = 'old' AND package_id = %s",
+    "INSERT INTO download_check SELECT manifest_id, now() FROM tag WHERE name = 'old' AND package_id = %s"])
+def test_an_image_that_changes_during_the_request_is_reported(cluster, package, change):
     image, package_id = package.image("old"), package.owner.get(package.path)["id"]
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         with cluster.pooled_connection() as connection, connection.cursor() as cursor:
@@ -432,6 +478,6 @@ def test_an_image_that_changes_during_the_request_is_reported(cluster, package):
             refused = pool.submit(package.refused, tags=["old"])
             wait_for("the deletion does not wait", lambda: cluster.query(
                 "SELECT 1 FROM pg_stat_activity WHERE %s = ANY (pg_blocking_pids(pid))", connection.get_backend_pid()))
-            cursor.execute("UPDATE tag SET name = 'new' WHERE name = 'old' AND package_id = %s; COMMIT", [package_id])
+            cursor.execute(f"{change}; COMMIT", [package_id])
         assert refused.result() == {digest_of(image): "changed"}
-    package.request("GET", "new")
+    package.request("GET", digest_of(image))

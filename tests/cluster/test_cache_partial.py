@@ -60,7 +60,7 @@ def test_retention_deletes_a_partial_index_with_its_stored_child(cluster, upstre
     for reference in ("old", old.children[0].digest, "kept", kept.children[0].digest):
         ok(registry.manifest(name, reference), 200)
     ok(cache.owner.ask("PUT", f"orgs/{cache.org}/retention", {"protect": ["kept"], "rules": [
-        {"name": "old", "tags": ["*"], "untagged": True, "keep": {"pushed_within": "1d"}}]}), 200)
+        {"name": "old", "tags": ["*"], "untagged": True, "keep": {"pulled_within": "0s"}}]}), 200)
     for table, column in (("manifest", "created_at"), ("tag", "updated_at")):
         cluster.query(f"UPDATE {table} SET {column} = {column} - interval '8 days'")
 

@@ -158,16 +158,17 @@ def test_a_silent_site_pauses_deletion_by_last_pull(cluster, packhouse, owner):
     make_older(cluster, owner.org, 9)
     cluster.query("INSERT INTO second_site (name, reported_at, lag_ms) VALUES ('a/b', '2020-01-01Z', 7000)")
     try:
-        plan = packhouse.attempt("retention", "add", package, "used", "--tag=commit", "--pulled-within=7d", "--yes")
+        plan = packhouse.attempt("retention", "add", package, "used", "--tag=commit", "--pushed-within=7d", "--yes")
         assert "paused until a silent second site" in plan.stderr and re.search("commit +delete later", plan.stdout)
         assert "paused until" in packhouse.attempt("retention", "show", package).stderr
         images = packhouse.json("retention", "preview", package, "--kept")
         reasons = {image["tags"][0]: image["reason"] for image in images}
         assert reasons == {"commit": "paused", "pr": "no_rule", "stable": "no_rule"}
-        pruned = packhouse.attempt("version", "prune", package, "--tag=pr", "--unused-for=7d", "--yes")
+        pruned = packhouse.attempt("version", "prune", package, "--tag=pr", "--yes")
         assert "paused until" in pruned.stderr and re.search("paused.*nothing to delete", pruned.stdout, flags=re.S)
+        assert "delete" in packhouse("version", "prune", package, "--tag=pr", "--ignore-pulls", "--dry-run").split()
 
-        packhouse("retention", "add", package, "prs", "--tag=pr", "--pushed-within=7d", "--yes")
+        packhouse("retention", "add", package, "prs", "--tag=pr", "--pushed-within=7d", "--pulled-within=0s", "--yes")
         run_rules(cluster, lambda: "pr" not in tags_of(packhouse, package))
         assert "commit" in tags_of(packhouse, package)
 

@@ -130,8 +130,7 @@ def test_client_undoes_one_command_and_previews_the_space(packhouse, owner):
     moved = push(owner, name, "c")
     run = packhouse.json("version", "deletions", name)[0]["id"]
     assert "without c, now on another version" in packhouse("version", "restore", name, "--run", run, "--yes")
-    warning = packhouse.attempt("version", "delete", f"{name}:b", "--dry-run").stderr
-    assert "is held: it was restored in the past week" in warning
+    assert "is held" not in packhouse.attempt("version", "delete", f"{name}:b", "--dry-run").stderr
     assert set(tags_of(packhouse, name)) == {"keep", "b", "c"} and tags_of(packhouse, name)["c"] == moved
 
     deletion = packhouse.json("version", "prune", name, "--tag", "b*", "--dry-run")

@@ -156,6 +156,21 @@ def test_immutable_tags_survive_a_rename_and_a_transfer(cluster, org):
     ok(org.owner.ask("DELETE", "user/packages/container/dev/tags/latest"), 204)
 
 
+def test_protected_tags_survive_a_rename_and_a_transfer(org):
+    def protected(path):
+        return org.owner.get(f"{path}/retention")["protect"]
+
+    org.push("prod-a", "v1", "v2", "latest")
+    ok(org.put(protect=["prod-*:v*", "!prod-*:v2", "latest", "unused"]), 200)
+    ok(org.owner.ask("POST", f"{org.path('prod-a')}/rename", {"name": "prod-b"}), 200)
+    assert protected(org.path("prod-b")) == []
+    ok(org.owner.ask("POST", f"{org.path('prod-b')}/rename", {"name": "dev"}), 200)
+    assert protected(org.path("dev")) == ["v*", "!v2"]
+    ok(org.owner.ask("PUT", f"{org.path('dev')}/retention", {"minimum_age": "5m"}), 200)  # is stored in two forms
+    ok(org.owner.ask("POST", f"{org.path('dev')}/transfer", {"new_owner": org.owner.login}), 200, 202)
+    assert protected("user/packages/container/dev") == ["latest", "v*"]
+
+
 def test_new_exclusion_requires_the_scope_to_delete(cluster, org):
     org.push("app", "v1")
     writer, path = Person(cluster, ["write:packages"]), f"{org.path('app')}/retention"

@@ -123,7 +123,7 @@ def test_buildkit_attestation_is_deleted_with_its_index(package):
         index = package.put(INDEX, "v1", manifests=[platform, attestations[-1]])
         if len(attestations) == 1:
             package.delete(index)  # leaves the attestation for `untagged`
-    bulk(package, untagged=True)
+    bulk(package, untagged=True, older_than="2100-01-01T00:00:00Z")
     assert referrers(package, platform) == [attestations[-1]["digest"]]
 
 
@@ -132,7 +132,8 @@ def test_buildkit_attestation_stays_with_a_tagged_platform(package):
     attestation = package.image(None, "application/vnd.in-toto+json", subject=platform,
                                 artifactType="application/vnd.docker.attestation.manifest.v1+json")
     package.put(INDEX, None, manifests=[platform, attestation])
-    assert [len(bulk(package, untagged=True)["deleted"]) for _ in range(2)] == [1, 0]
+    deleted = [bulk(package, untagged=True, older_than="2100-01-01T00:00:00Z")["deleted"] for _ in range(2)]
+    assert list(map(len, deleted)) == [1, 0]
     assert referrers(package, platform) == [attestation["digest"]]
 
 

@@ -467,13 +467,14 @@ def test_push_rule_follows_a_renamed_package(cluster, upstream):
     rule.here.put_image("app", "v1")
     wait_for("the tag is pushed", lambda: rule.there.tags("app") == {"v1"})
     ok(rule.owner.ask("POST", f"orgs/{rule.org}/packages/container/app/rename", {"name": "app2"}), 200)
-    wait_for("the tag moves", lambda: (rule.there.tags("app"), rule.there.tags("app2")) == (set(), {"v1"}))
+    wait_for("the tag is copied", lambda: rule.there.tags("app2") == {"v1"})
     assert not upstream.seen(pattern=f"{rule.org}/secret")
-    assert list(rule.run()) == ["app2"]
+    wait_for("the job is deleted", lambda: list(rule.run()) == ["app2"])
+    assert rule.there.tags("app") == {"v1"}
 
 
-def test_push_rule_without_prune_forgets_a_package_that_cannot_be_restored(cluster, upstream):
-    rule = Rule(cluster, upstream, "push", interval=0)
+def test_push_rule_prunes_no_package_and_forgets_one_that_cannot_be_restored(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", prune=True, interval=0)
     for name in ("deleted", "old"):
         rule.here.put_image(name, "v1")
     rule.run()
@@ -481,7 +482,7 @@ def test_push_rule_without_prune_forgets_a_package_that_cannot_be_restored(clust
     ok(rule.owner.ask("POST", f"orgs/{rule.org}/packages/container/old/rename", {"name": "new"}), 200)
     wait_for("the job is deleted", lambda: list(rule.run()) == ["deleted", "new"])
     assert not cluster.query("SELECT FROM rule_tag WHERE remote_id = %s AND name = 'old'", rule.id)
-    assert rule.there.tags("old") == {"v1"}
+    assert rule.there.tags("old") == rule.there.tags("deleted") == {"v1"}
 
 
 def test_rule_stops_when_its_creator_is_no_longer_an_owner(cluster, upstream):

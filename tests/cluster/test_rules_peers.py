@@ -55,6 +55,21 @@ def test_two_registries_push_to_each_other_without_a_loop(registries, upstream):
     assert [pushes(west), pushes(east)] == before
 
 
+def test_checks_of_a_rule_are_not_counted_as_use(registries, upstream):
+    def checks(tag):
+        return east.cluster.query("SELECT checks FROM download_tag_day d JOIN package p ON p.id = d.package_id "
+                                  "WHERE p.name = 'checked' AND tag = %s AND checks > 0", tag)
+
+    west, east = Rule(registries[0], upstream, "pull"), Rule(registries[1], upstream, "push", active=False)
+    connect(west, east, tags=["v1"])
+    for tag in ("v1", "used"):
+        east.here.put_image("checked", tag)
+    west.run()
+    ok(east.owner.registry().call("HEAD", f"/v2/{east.org}/checked/manifests/used"), 200)
+    wait_for("the client's request is not counted", lambda: checks("used"))
+    assert west.here.tags("checked") == {"v1"} and not checks("v1")
+
+
 def test_immutable_tag_at_the_target_is_a_conflict(registries, upstream):
     west, east = Rule(registries[0], upstream, "push"), Rule(registries[1], upstream, "push", active=False)
     connect(west, east, replace=True, prune=True)

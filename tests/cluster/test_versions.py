@@ -288,7 +288,7 @@ def test_a_cascade_takes_indexes_and_signatures(house):
 
 
 def many(house, package, status=200, **body):
-    path = f"orgs/{house.login}/packages/container/{package}/versions/delete"
+    path, body = f"orgs/{house.login}/packages/container/{package}/versions/delete", {"ignore_pulls": True, **body}
     return ok(house.owner.ask("POST", path, body), status).json()
 
 

@@ -329,7 +329,8 @@ static void await_days_go_by(void)
 	assert_int_equal(await_downloads_aggregate(h_db, a, 1000, 0, &batch), 0);
 	arena_free(a);
 	await_h_sql("UPDATE download_check SET last_at = last_at - interval '1 day'");
-	await_h_sql("UPDATE tag_loss SET lost_at = lost_at - interval '1 day'");
+	await_h_sql("UPDATE tag_loss SET lost_at = lost_at - interval '1 day', "
+		    "tagged_at = tagged_at - interval '1 day'");
 	await_h_sql("UPDATE manifest SET created_at = created_at - interval '1 day', "
 		    "pushed_again_at = pushed_again_at - interval '1 day'");
 	await_h_sql("UPDATE tag SET updated_at = updated_at - interval '1 day'");

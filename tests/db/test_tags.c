@@ -200,6 +200,8 @@ H_TEST(conditions_mean_versions)
 	await_h_sql(
 		"INSERT INTO download_version (manifest_id, package_id, downloads, last_at, "
 		"popular) SELECT m.id, m.package_id, 1, now(), false FROM manifest m");
+	await_meant(&q, "[\"v1\"]"); /* refused, so without its part */
+	q.ignore_pulls = true;
 	await_meant(&q, "[\"v1\"][]");
 	await_h_sql("UPDATE download_version SET last_at = '2200-01-01'");
 	await_meant(&q, "");

@@ -1,6 +1,7 @@
 """Bulk deletion on a Package of package_model.py, as deploy/docs/deleting.md describes it."""
 
 import fnmatch
+import itertools
 
 from .package_model import ASIDE, LAST_TAGGED, State
 
@@ -54,7 +55,8 @@ class BulkDeletion:
 
     def rank(self, digest):
         version = self.package.versions[digest]
-        return max(version.created, version.pushed_again, *map(self.package.tagged_at.get, self.tags(digest)))
+        return max(version.created, version.pushed_again, version.tagged,
+                   *map(self.package.tagged_at.get, self.tags(digest)))
 
     def unit(self, digest):
         tops = [one for one in self.holders(digest) if len(self.closure(one, self.direct_holders)) == 1]
@@ -78,6 +80,15 @@ class BulkDeletion:
     def is_held(self, digest):
         return self.package.restored or any(self.package.versions[part].held for one in self.holders(digest) | {digest}
                                             for part in self.closure(one, self.direct_parts))
+
+    def is_young(self, digest):
+        """Nothing here has reached the minimum age."""
+        if "older_than" in self.conditions or self.conditions.get("dependents") == "revoke" and self.part_kinds():
+            return False
+        return not self.tags(digest) and not self.is_part(digest) and self.group(digest) != "accessory"
+
+    def refusal(self, digest):
+        return "held" if self.is_held(digest) else "minimum_age" if self.is_young(digest) else None
 
     def matches(self, digest):
         conditions, kinds = self.conditions, self.package.kinds(self.package.versions[digest])
@@ -107,7 +118,7 @@ class BulkDeletion:
         """{digest: the reason to refuse it, or None}, in the order of deletion."""
         matching, keep = [one for one in self.live if self.matches(one)], self.conditions.get("keep", 0)
         units = {}
-        for one in matching:
+        for one in itertools.filterfalse(self.is_young, matching):
             units[self.unit(one)] = max(self.counted_rank(one), units.get(self.unit(one), 0))
 
         def is_recent(rank, unit):
@@ -126,8 +137,8 @@ class BulkDeletion:
             unit = self.unit(digest)
             return unit if unit in matching and self.standing(unit) >= self.standing(digest) else digest
 
-        selected = {one: "held" if self.is_held(one) else None for one in matching if not is_kept(one)}
-        deletable = [one for one in matching if not self.is_held(one)]
+        selected = {one: self.refusal(one) for one in matching if not is_kept(one)}
+        deletable = [one for one in matching if not self.refusal(one)]
         stays = max((self.standing(one) for one in self.live
                      if one not in deletable or is_recent(units[self.unit(one)], self.unit(one))), default=0)
         best = max(deletable, key=lambda one: (self.standing(one), self.rank(candidate(one))), default=None)
@@ -146,8 +157,7 @@ class BulkDeletion:
             if self.tags(part) or self.package.parents(part) - goes:
                 return False
             return versions[part].state == State.DEFERRED and not self.package.is_protected(part, goes) or not (
-                versions[part].pushed_again > pushed or self.direct_holders(part) - goes or any(
-                    versions[one].held for one in self.closure(part, lambda one: versions[one].manifest.children)))
+                versions[part].pushed_again > pushed or self.direct_holders(part) - goes)
 
         while more := {part for one in goes for part in self.direct_parts(one) - goes if is_unused(part)}:
             goes = goes | more

@@ -45,7 +45,7 @@ class Version:
         self.state = State.LIVE
         self.id = None  # until it is seen in a list
         self.lost = ()  # the tags that it had when it was deleted
-        self.created = self.pushed_again = 0  # by Package.clock
+        self.created = self.pushed_again = self.tagged = 0  # by Package.clock
         self.held = False  # it was restored
         self.repushed_after_purge = False
         self.deleted_at = None  # Package.deletions at that time
@@ -125,6 +125,8 @@ class Package:
     def vacate(self, tag):
         """A deferred signature that loses its tag is listed again."""
         version = self.versions.get(self.tags.pop(tag, None))
+        if version is not None and not ASIDE.match(tag):
+            version.tagged = max(version.tagged, self.tagged_at[tag])
         if version is not None and version.manifest.subject is None:
             version.state = State.LIVE
 

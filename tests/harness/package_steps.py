@@ -234,6 +234,7 @@ class Steps:
             chosen["dependents"] = dice.choice(("defer", "refuse", "cascade", "revoke"))
         if dice.random() < 0.3:
             chosen["limit"] = dice.randrange(1, 6)
+        chosen["ignore_pulls"] = True  # the model cannot know when its pulls are counted
         return {**chosen, "force": dice.random() < 0.2, "dry_run": dice.random() < 0.4}
 
     def delete_many(self, caller):

@@ -58,7 +58,7 @@ static void check(const char *rules, const char *of_owner, const struct example 
 			.id = (int64_t)(count - i),
 			.kinds = e[i].kinds != 0 ? e[i].kinds : RETENTION_IMAGE,
 			.tags = e[i].tags,
-			.sequence = NOW - e[i].days * DAY,
+			.sequence = (NOW - e[i].days * DAY) * INT64_C(1000000),
 			.pushed_at = NOW - e[i].days * DAY,
 			.pulled_at = e[i].pulled > 0 ? NOW - e[i].pulled * DAY : 0,
 		};
@@ -172,7 +172,40 @@ static void update_numbers_and_dev_variants_are_separate_series(void **state)
 	CHECK(NEWEST_VERSION(""), NULL, IMAGE("1.10.0_10", NEWEST), IMAGE("1.10.0_9", DELETE),
 	      IMAGE("1.10.0-1", NEWEST), IMAGE("1.10.0", NEWEST), IMAGE("2.0.0-rc10", NEWEST),
 	      IMAGE("1.10.0-dev", NEWEST), IMAGE("1.9.0-dev", DELETE),
-	      IMAGE("1.11.0-dev.3", DELETE));
+	      IMAGE("1.11.0-dev.3", NEWEST));
+}
+
+static void nightly_builds_do_not_displace_a_release_candidate(void **state)
+{
+	(void)state;
+	CHECK(NEWEST_VERSION(""), NULL, IMAGE("2.1.0-nightly.2", NEWEST),
+	      IMAGE("2.1.0-nightly.1", DELETE), IMAGE("2.0.0-SNAPSHOT", DELETE),
+	      IMAGE("2.0.0-rc1", NEWEST), IMAGE("2.0.0-beta.1", DELETE));
+}
+
+static void pull_within_the_minimum_age_keeps_an_image(void **state)
+{
+	(void)state;
+	CHECK("{\"minimum_age\": \"3d\", \"rules\": [{\"name\": \"polled\", \"tags\": [\"p*\"], "
+	      "\"keep\": {\"pulled_within\": \"0s\"}}, {\"name\": \"all\", \"tags\": [\"*\"], "
+	      "\"keep\": {\"pulled_within\": \"1h\"}}]}",
+	      NULL, {"a", 9, RETENTION_IN_USE, 2, 0}, {"b", 9, RETENTION_DELETE, 3, 0},
+	      {"p1", 9, RETENTION_DELETE, 2, 0}, {"p2 c", 9, RETENTION_IN_USE, 2, 0},
+	      {"p3", 2, RETENTION_YOUNG, 0, 0});
+}
+
+#define NEWEST_ONE                                                                       \
+	"{\"rules\": [{\"name\": \"r\", \"tags\": [\"*\"], \"keep\": {\"newest\": 1}}, " \
+	"{\"name\": \"u\", \"untagged\": true, \"keep\": {\"newest\": 1}}]}"
+
+static void versions_that_may_await_their_index_displace_nothing(void **state)
+{
+	(void)state;
+	CHECK(NEWEST_ONE, NULL, {"v3-linux", 0, RETENTION_YOUNG, 0, 0},
+	      {"", 0, RETENTION_YOUNG, 0, 0}, {"v2", 5, RETENTION_NEWEST, 0, RETENTION_INDEX},
+	      {"", 5, RETENTION_NEWEST, 0, 0}, {"v1", 6, RETENTION_DELETE, 0, RETENTION_INDEX});
+	CHECK(NEWEST_ONE, NULL, {"v3", 0, RETENTION_YOUNG, 0, 0},
+	      {"v2", 5, RETENTION_DELETE, 0, 0});
 }
 
 static void platform_tags(void **state)
@@ -224,7 +257,7 @@ static void last_tagged_image_is_kept(void **state)
 static const char *const documents[] = {
 	"{\"protect\": [\"latest\"], \"rules\": [{\"name\": \"v\", \"tags\": [\"?.*\"], "
 	"\"keep\": {\"newest\": 2, \"order\": \"version\", \"per\": \"minor\"}}, {\"name\": "
-	"\"p\", \"tags\": [\"p-*\"], \"keep\": {\"newest\": 2}}]}",
+	"\"p\", \"tags\": [\"p-*\"], \"keep\": {\"newest\": 2, \"pulled_within\": \"0s\"}}]}",
 	"{\"rules\": [{\"name\": \"v\", \"tags\": [\"*\"], \"keep\": {\"newest\": 3, "
 	"\"order\": \"version\"}}, {\"name\": \"p\", \"tags\": [\"*-*\"], \"untagged\": true, "
 	"\"keep\": {\"newest\": 1, \"per\": \"prefix\", \"pushed_within\": \"9d\"}}]}",
@@ -340,6 +373,9 @@ static bool model_keeps(struct arena *a, const struct retention_case *c,
 		    (r->pulled_within > 0 && (i->pulled_at > c->at - r->pulled_within ||
 					      i->pushed_at > c->at - r->pulled_within)))
 			return true;
+		for (size_t set = 0; !r->ignore_pulls && set < c->rules_count; set++)
+			if (i->pulled_at > c->at - c->rules[set].minimum_age)
+				return true;
 	}
 	return false;
 }
@@ -427,6 +463,9 @@ int main(void)
 		cmocka_unit_test(only_charts_ignore_build_metadata),
 		cmocka_unit_test(suffixes_are_grouped_only_on_request),
 		cmocka_unit_test(update_numbers_and_dev_variants_are_separate_series),
+		cmocka_unit_test(nightly_builds_do_not_displace_a_release_candidate),
+		cmocka_unit_test(pull_within_the_minimum_age_keeps_an_image),
+		cmocka_unit_test(versions_that_may_await_their_index_displace_nothing),
 		cmocka_unit_test(platform_tags),
 		cmocka_unit_test(prefixes_are_counted_separately),
 		cmocka_unit_test(package_rules_precede_account_rules),

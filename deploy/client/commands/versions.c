@@ -637,6 +637,8 @@ void version_prune(void)
 	if (json_object_size(conditions) == 0)
 		usage_error("give at least one condition; --keep 0 does not count, "
 			    "because it would delete every image");
+	if (option("--ignore-pulls") != NULL)
+		json_object_set(conditions, "ignore_pulls", json_true());
 	path = format("%s/versions/delete", package_path(operand(0)));
 	delete_matching(path, conditions, pack("{sb}", "dry_run", true), plan);
 	print_outcome(plan);

@@ -153,6 +153,7 @@ static int read_request(struct request *rq, const json_t *body, struct bulk_requ
 	q->force = json_is_true(json_object_get(body, "force"));
 	q->dry_run = json_is_true(json_object_get(body, "dry_run"));
 	q->popular = json_is_true(json_object_get(body, "popular"));
+	q->ignore_pulls = json_is_true(json_object_get(body, "ignore_pulls"));
 	q->keep = json_integer_value(json_object_get(body, "keep"));
 	q->limit = limit != NULL ? (int32_t)json_integer_value(limit) : BULK_PAGE_MAX;
 	read_ids_and_kinds(rq, body, q);
@@ -174,7 +175,7 @@ static int await_reply(struct request *rq, const struct bulk_request *q,
 		"looked_at", (json_int_t)page->looked_at, "cursor", cursor_json(rq, q, cursor));
 	struct int64_list deleted = {0}, changed = {0};
 	size_t work = 0;
-	int rc = q->unpulled != 0 ? await_cleanup_pause_into(rq->worker->metadb, json) : 0;
+	int rc = page->needs_pulls ? await_cleanup_pause_into(rq->worker->metadb, json) : 0;
 
 	if (page->partial_matches > 0)
 		json_object_set_new(json, "partial_matches",

@@ -49,7 +49,8 @@ static int await_prune(struct rule *r, struct arena *a)
 
 	if (tag->digest == NULL && tag->attempted == NULL)
 		return 1;
-	if (!r->run->remote.prune)
+	/* The target may have the only copy of a package that was deleted or moved here. */
+	if (!r->run->remote.prune || (r->source == &local_side && r->package_id == 0))
 		return 0;
 	rc = await_target_tag(r, a, &current);
 	if (rc < 0)

@@ -347,6 +347,7 @@ function conditionsOf(form) {
 			tags: form.get("which") === "tags" && tags,
 			untagged: form.get("which") === "untagged",
 			keep: Number(form.get("keep")),
+			ignore_pulls: form.has("ignore_pulls"),
 			kinds: IMAGE_KINDS,
 		}).filter(([, value]) => value),
 	);
@@ -427,6 +428,7 @@ function ruleFields() {
 			field("unused", t.notPulledFor, {placeholder: texts.durationExample}),
 			field("keep", t.keepNewest, {type: "number", min: "0", max: "1000000"}),
 		),
+		el("label", null, el("input", {type: "checkbox", name: "ignore_pulls"}), texts.ignorePulls),
 	];
 }
 

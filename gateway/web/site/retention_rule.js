@@ -51,6 +51,9 @@ function rejectInvalid(messages) {
 	if (errors.length > 0) throw Object.assign(new ApiError(errors[0].message, 0), {errors});
 }
 
+/** @param {Rule["keep"]} keep */
+const ignoresPulls = keep => keep.pulled_within !== undefined && parseDuration(keep.pulled_within) === 0;
+
 /** "newest 3 by version of each minor version, or pulled within 30 days" @param {Record<string, any>} keep */
 export function describeKeep(keep) {
 	const newest =
@@ -62,7 +65,7 @@ export function describeKeep(keep) {
 	return [
 		newest,
 		keep.pushed_within && texts.pushedWithin(inWords(keep.pushed_within)),
-		keep.pulled_within && texts.pulledWithin(inWords(keep.pulled_within)),
+		keep.pulled_within && !ignoresPulls(keep) && texts.pulledWithin(inWords(keep.pulled_within)),
 	]
 		.filter(Boolean)
 		.join(texts.and);
@@ -71,7 +74,8 @@ export function describeKeep(keep) {
 /** @param {Rule} one */
 export function describeMatch(one) {
 	const images = [one.tags ?? [], one.untagged ? texts.untagged : [], (one.kinds ?? []).map(kind => `(${kind})`)];
-	return images.flat().join(", ") + (one.packages ? texts.inPackages(one.packages) : "");
+	const scope = one.packages ? texts.inPackages(one.packages) : "";
+	return images.flat().join(", ") + scope + (ignoresPulls(one.keep) ? texts.evenIfPulled : "");
 }
 
 /** The error text for an order that contradicts the rule, or false. @param {Rule["keep"]} keep @param {boolean} [untagged] */
@@ -107,6 +111,7 @@ function ruleSentences({packages, tags: patterns, untagged, kinds, keep}) {
 	const exceptions = describeKeep({...keep, newest: keep.newest || undefined});
 	return [
 		el("p", null, el("strong", null, texts.deletes(selection.filter(Boolean).join(""), exceptions))),
+		el("p", null, ignoresPulls(keep) ? texts.pullsIgnored : texts.pullsKeep),
 		excluded.length > 0 && el("p", null, texts.excludedTags(excluded)),
 		!OF_PACKAGE && keep.newest > 0 && el("p", null, texts.perPackage),
 		tags && !tags.includes("*") && el("p", null, texts.allTagsMustMatch),

@@ -244,6 +244,8 @@ const t = {
 	deleteThese: "Delete these versions",
 	deleted: (/** @type {number} */ n) => `${plural(n, "version", "versions")} deleted`,
 	reasons: words({
+		minimum_age: "untagged and younger than the minimum age",
+		recently_pulled: "pulled within the minimum age",
 		paused: "deletion by last pull is paused",
 		needed: "referenced by another image",
 		last_tagged: "last tagged version of the package",

@@ -226,6 +226,8 @@ const t = {
 	deleteThese: "删除这些",
 	deleted: (/** @type {number} */ n) => `已删除 ${n} 个版本`,
 	reasons: words({
+		minimum_age: "没有标签，且未达到最短保留时间",
+		recently_pulled: "在最短保留时间内被拉取过",
 		paused: "按最近拉取的删除已暂停",
 		needed: "有其他镜像需要它",
 		last_tagged: "它是最后一个有标签的版本",

@@ -37,6 +37,7 @@ const texts = {
 	removeMatching: (/** @type {number} */ n) => `Remove only the ${n} matching tags`,
 	example: "e.g. pr-*, edge-*",
 	durationExample: "e.g. 90d",
+	ignorePulls: "Also delete images that were pulled within the minimum age",
 	invalidDuration: (/** @type {string} */ text) => `“${text}” is not a duration from 0s to 3650d, such as 12h or 30d. Write three months as 90d.`,
 	tagsAdded: (/** @type {string} */ tags) =>
 		`Nothing was deleted, because tags were added while this dialog was open: ${tags}. Review the list and confirm again.`,

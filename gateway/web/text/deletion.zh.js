@@ -37,6 +37,7 @@ const texts = {
 	removeMatching: (/** @type {number} */ n) => `只移除匹配的 ${n} 个标签`,
 	example: "例如 pr-*, edge-*",
 	durationExample: "例如 90d",
+	ignorePulls: "同时删除在最短保留时间内被拉取过的镜像",
 	invalidDuration: (/** @type {string} */ text) => `“${text}”不是 0s 到 3650d 之间的时长，例如 12h 或 30d。三个月请写作 90d。`,
 	tagsAdded: (/** @type {string} */ tags) => `未删除任何版本，因为对话框打开期间新增了标签：${tags}。请检查列表后再次确认。`,
 	tagMoved: (/** @type {string} */ tag) => `未移除：${tag} 现已指向其他版本。请刷新页面。`,

@@ -20,7 +20,7 @@ const texts = {
 	recommended: "Recommended",
 	hints: words({
 		protect_referrers: "Those of a tagged or held image remain in effect until you delete the image or revoke them.",
-		minimum_age: "Rules never delete an image that was pushed or tagged within this time. Choose a duration longer than your slowest push.",
+		minimum_age: "Rules never delete an image that was pushed or tagged within this time, and by default none that was pulled. Choose a duration longer than your slowest push.",
 		protect: "Rules and bulk deletion never delete images with these tags. Separate patterns with commas.",
 		fixed_tags: "These tags cannot be moved or deleted. Separate patterns with commas.",
 	}),

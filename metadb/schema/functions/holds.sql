@@ -34,6 +34,18 @@ BEGIN
 			AND l.algorithm = m.algorithm AND l.digest = m.digest AND hold_in_force(l, p_at) LIMIT 1) h);
 END $$;
 
+-- The same without the holds of retention_spares(), which bind only automatic selections. NULL, for too many versions
+-- to check, counts as held.
+CREATE OR REPLACE FUNCTION versions_running(p_package bigint, p_versions bigint[], p_at timestamptz)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN p_versions IS NULL OR EXISTS (SELECT FROM unnest(p_versions) AS v(id)
+		CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = v.id LIMIT 1) m
+		CROSS JOIN LATERAL (SELECT FROM retention_hold l WHERE l.package_id = p_package
+			AND l.algorithm = m.algorithm AND l.digest = m.digest AND l.cluster <> 'restored'
+			AND hold_in_force(l, p_at) LIMIT 1) h);
+END $$;
+
 -- Does this version, or one that it lists at any depth, have a hold? An index with too many entries to check is kept.
 CREATE OR REPLACE FUNCTION version_held(in_package bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE

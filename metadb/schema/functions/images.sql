@@ -193,7 +193,8 @@ DECLARE
 BEGIN
 	FOR v IN SELECT m.id, m.algorithm, m.digest, m.kind, m.artifact_type, t.names, t.aside, u.*, o.*,
 			coalesce(m.variety, variety_undecided(m.id)) AS variety,
-			greatest(m.created_at, m.pushed_again_at, t.newest) AS pushed,
+			greatest(m.created_at, m.pushed_again_at, t.newest, CASE WHEN u.untagged IS NOT NULL THEN (
+				SELECT max(l.tagged_at) FROM tag_loss l WHERE l.manifest_id = m.id) END) AS pushed,
 			m.subject_digest IS NOT NULL OR (t.aside IS NOT NULL AND t.names IS NULL) AS has_subject,
 			-- RETENTION_CHILD or RETENTION_ORPHAN. Calling version_parents() for each row is slower.
 			CASE WHEN EXISTS (SELECT FROM manifest_child c WHERE c.package_id = p_package
@@ -271,10 +272,14 @@ BEGIN
 		pushed := floor(extract(epoch FROM greatest(v.pushed, v.untagged)));
 		pulled := coalesce(floor(extract(epoch FROM v.pulled)), 0);
 		popular := is_public AND v.popular;
-		held := restored OR (any_hold AND versions_held(p_package, tree, p_at))
+		held := (any_hold AND versions_running(p_package, tree, p_at))
 			OR (any_waiting AND cache_version_kept(p_package, v.id));
 		IF any_block AND NOT held THEN
 			held := v.id IS NOT DISTINCT FROM last_good OR block_keeps_version(p_package, v.id);
+		END IF;
+		IF NOT held AND (restored OR (any_hold AND versions_held(p_package, tree, p_at))) THEN
+			held := true;
+			kinds := kinds | :RETENTION_RESTORED;
 		END IF;
 		RETURN NEXT;
 		EXIT WHEN spent > most_parts;

@@ -265,6 +265,7 @@ BEGIN
 	refused := package_move(p, p.namespace_id, new_name);
 	IF refused = 0 THEN
 		PERFORM alias_create(who, p);
+		PERFORM protected_tags_follow(who, p);
 		PERFORM record(who, 'package.rename', p.namespace_id, which, jsonb_build_object(
 			'name', new_name, 'before', p.name));
 	END IF;
@@ -277,6 +278,7 @@ CREATE OR REPLACE FUNCTION package_transfer(who actor, which bigint, its_login t
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package := package_lock(who, which);
+	former package := p;
 	origin bigint := p.namespace_id;
 	namespace bigint;
 	refused smallint;
@@ -328,6 +330,7 @@ BEGIN
 	AND is_mapped_owner(who.account_id, namespace);
 	PERFORM record(who, 'package.receive', namespace, which, jsonb_build_object(
 		'name', p.name, 'from', origin, 'to', namespace));
+	PERFORM protected_tags_follow(who, former);
 	RETURN 0;
 END $$;
 

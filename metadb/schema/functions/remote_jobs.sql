@@ -291,8 +291,8 @@ BEGIN
 	RETURN FOUND;
 END $$;
 
--- Whether a push rule no longer needs the job of a package that is gone. It keeps tags that are still to be pruned,
--- and those of a package that can be restored, which would otherwise become conflicts.
+-- Whether a push rule no longer needs the job of a package that is gone. It keeps the tags of a package that can be
+-- restored, which would otherwise become conflicts.
 CREATE OR REPLACE FUNCTION rule_job_obsolete(j remote_job) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	r remote := (SELECT l FROM remote l WHERE l.id = j.remote_id);
@@ -302,9 +302,9 @@ BEGIN
 		RETURN false;
 	END IF;
 	RETURN NOT EXISTS (SELECT FROM rule_tag t WHERE t.remote_id = r.id AND t.name = j.name)
-		OR NOT (r.prune OR EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
+		OR NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = r.account_id
 			AND p.name = j.name AND p.deleted_at IS NOT NULL AND NOT p.emptied
-			AND p.published_at IS NOT NULL));
+			AND p.published_at IS NOT NULL);
 END $$;
 
 -- Ends a run and schedules the next one. p_stamp: the job's stamp when the run began. p_compared: it has completed a

@@ -187,6 +187,41 @@ RETURNS jsonb LANGUAGE sql STABLE AS $$
 			WHERE account_id = p_account_id AND p_package_id IS NULL) r), '{}')
 $$;
 
+-- The `protect` patterns of a document that apply to a package of this name, without their package patterns.
+CREATE OR REPLACE FUNCTION protected_globs(p_document jsonb, p_name text) RETURNS text[] LANGUAGE sql IMMUTABLE AS $$
+	SELECT ARRAY(SELECT regexp_replace(e, '[^!]*:', '') FROM jsonb_array_elements_text(p_document -> 'protect') e
+		WHERE strpos(e, ':') = 0 OR p_name LIKE glob_like(ltrim(split_part(e, ':', 1), '!')))
+$$;
+
+-- Keeps the tags of a package protected after a rename or transfer; p is its row before the move. Patterns of the
+-- former name that match a tag are added to the package's own, unless they also apply to the new name. An exclusion
+-- must not weaken the other list, so merging two lists drops the exclusions of both.
+CREATE OR REPLACE FUNCTION protected_tags_follow(p_who actor, p package) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	former text[] := protected_globs(retention_document(p.namespace_id, NULL), p.name);
+	present text[] := (SELECT protected_globs(retention_document(l.namespace_id, NULL), l.name)
+		FROM package l WHERE l.id = p.id);
+	exclusions text[] := ARRAY(SELECT g FROM unnest(former) g WHERE g LIKE '!%');
+	excluded text[] := ARRAY(SELECT glob_like(ltrim(g, '!')) FROM unnest(exclusions) g);
+	own text[] := protected_globs(retention_document(NULL, p.id), p.name);
+	globs text[];
+	r package_retention;
+BEGIN
+	globs := ARRAY(SELECT DISTINCT g FROM unnest(former) g WHERE g NOT LIKE '!%'
+		AND NOT (g = ANY (present) AND ARRAY(SELECT x FROM unnest(present) x WHERE x LIKE '!%') <@ exclusions)
+		AND tag_matching(p.id, glob_like(g), excluded) IS NOT NULL ORDER BY g);
+	IF globs = '{}' THEN
+		RETURN;
+	END IF;
+	globs := CASE WHEN own <@ (globs || exclusions) THEN globs || exclusions
+		ELSE ARRAY(SELECT DISTINCT g FROM unnest(own || globs) g WHERE g NOT LIKE '!%' ORDER BY g) END;
+	SELECT * INTO r FROM package_retention l WHERE l.package_id = p.id;
+	r.more := jsonb_set(coalesce(r.more, '{}'), '{protect}',
+		to_jsonb(CASE WHEN cardinality(globs) > :RETENTION_GLOBS_MAX THEN '{*}' ELSE globs END));
+	PERFORM package_retention_set(p_who, p.id, coalesce(r.fixed_tags, '{}'), coalesce(r.fixed_patterns, '{}'),
+		jsonb_set(r.more, '{as_written,protect}', r.more -> 'protect')::text);
+END $$;
+
 -- Does a package pattern in the account's document match only one of the two names?
 CREATE OR REPLACE FUNCTION retention_names_differ(p_account_id bigint, p_name text, p_other text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$

@@ -37,7 +37,9 @@ BEGIN
 			AND (SELECT l.deferred_at IS NOT NULL AND referrer_protected_by(k.id, gone) IS NULL
 				OR ((l.pushed_again_at > pushed) IS NOT TRUE
 				AND NOT version_serves(in_package, k.id, gone) AND NOT version_popular(k.id)
-				AND NOT (holds AND version_held(in_package, k.id))) FROM manifest l WHERE l.id = k.id)
+				AND NOT (holds AND versions_running(in_package,
+					versions_below(ARRAY[k.id], 5000), now())))
+				FROM manifest l WHERE l.id = k.id)
 			LIMIT most);
 		EXIT WHEN cardinality(goes) = most OR cardinality(about) < ahead OR ahead >= 3000;
 		ahead := least(4 * ahead, 3000);
@@ -77,7 +79,8 @@ BEGIN
 END $$;
 
 -- Executes image_plan(). p_rule is NULL for a bulk deletion. Returns status 1, as for a missing version, if the image
--- no longer matches its evaluation: p_stamp, p_tags, and no use after p_pushed and p_pulled.
+-- no longer matches its evaluation: p_stamp, p_tags, and no use after p_pushed and p_pulled. Whether the week after a
+-- restore applies to a bulk deletion is decided by its evaluation.
 CREATE OR REPLACE FUNCTION image_delete(p_who actor, p_package bigint, p_image bigint, p_mode smallint, p_force boolean,
 	p_stamp text, p_tags text, p_pushed bigint, p_pulled bigint, p_rule text, p_most integer,
 	OUT status smallint, OUT goes bigint[], OUT waits bigint[])
@@ -94,7 +97,8 @@ BEGIN
 			RETURN;
 		ELSIF goes || waits <@ locked THEN
 			PERFORM FROM image_versions(p_package, ARRAY[p_image], now(), 'infinity', true) v
-			WHERE v.tags = p_tags AND v.pushed <= p_pushed AND v.pulled <= p_pulled AND NOT v.held
+			WHERE v.tags = p_tags AND v.pushed <= p_pushed AND v.pulled <= p_pulled
+			AND (NOT v.held OR (p_rule IS NULL AND v.kinds & :RETENTION_RESTORED <> 0))
 			AND (p_rule IS NULL OR NOT (v.attached OR v.popular OR deletion_paused()))
 			AND retention_stamp(p_package) = p_stamp;
 			EXIT WHEN NOT FOUND;

@@ -39,10 +39,15 @@ BEGIN
 	RETURN moved_names;
 END $$;
 
-CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text) RETURNS void LANGUAGE plpgsql AS $$
+-- p_tagged: when the version had received the tag.
+CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text, p_tagged timestamptz)
+RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO tag_loss (manifest_id, name, lost_at) VALUES (p_version, p_name, now())
-	ON CONFLICT (manifest_id, name) DO UPDATE SET lost_at = excluded.lost_at;
+	INSERT INTO tag_loss AS l (manifest_id, name, lost_at, tagged_at)
+	VALUES (p_version, p_name, now(), (SELECT p_tagged FROM manifest m WHERE m.id = p_version
+		AND p_tagged > greatest(m.created_at, m.pushed_again_at) AND tag_counts(p_name)))
+	ON CONFLICT (manifest_id, name) DO UPDATE SET lost_at = excluded.lost_at,
+		tagged_at = greatest(l.tagged_at, excluded.tagged_at);
 	-- Without its tag, a deferred signature has no subject to be deleted with, so cleanup must see it again.
 	IF NOT tag_counts(p_name) THEN
 		UPDATE manifest m SET deferred_at = NULL
@@ -52,7 +57,7 @@ END $$;
 
 CREATE OR REPLACE FUNCTION tag_moved() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	PERFORM tag_loss_record(OLD.manifest_id, OLD.name);
+	PERFORM tag_loss_record(OLD.manifest_id, OLD.name, OLD.updated_at);
 	RETURN NULL;
 END $$;
 
@@ -61,14 +66,15 @@ CREATE OR REPLACE FUNCTION tag_delete(who actor, in_package bigint, its_name tex
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	target bigint;
+	tagged timestamptz;
 BEGIN
 	PERFORM deletion_check();
 	DELETE FROM tag WHERE package_id = in_package AND name = its_name
-	RETURNING manifest_id INTO target;
+	RETURNING manifest_id, updated_at INTO target, tagged;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
-	PERFORM tag_loss_record(target, its_name);
+	PERFORM tag_loss_record(target, its_name, tagged);
 	PERFORM record(who, 'tag.delete', (SELECT namespace_id FROM package WHERE id = in_package),
 		       in_package, (SELECT jsonb_build_object('tag', its_name, 'digest',
 		       digest_text(m.algorithm, m.digest)) FROM manifest m WHERE m.id = target));

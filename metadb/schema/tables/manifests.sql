@@ -135,6 +135,7 @@ CREATE TABLE tag_loss (
 	manifest_id bigint NOT NULL,	-- deleted with its manifest
 	name text COLLATE "C" NOT NULL,
 	lost_at timestamptz NOT NULL,
+	tagged_at timestamptz,		-- when it received the tag, if that was after its last push, as in a rollback
 	PRIMARY KEY (manifest_id, name)
 );
 
