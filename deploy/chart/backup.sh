@@ -279,6 +279,9 @@ dump_to_volume() {
 
 dump() {
 	connect
+	# The disks must keep the dump's layers. The chart sets the deletion delay; Compose assumes a week of dumps.
+	[ -n "${DAYS-}" ] || query "SELECT deletion_delay_report('dump', '8 days')" >/dev/null ||
+		echo "backup: warning: cannot raise the deletion delay" >&2
 	if [ "${1-}" = - ]; then write_dump; else dump_to_volume; fi
 	query "SELECT 'A restore needs the encryption key ' || key_id || ', which the dump does not contain.'
 		FROM secret_state WHERE key_id <> ''" >&2

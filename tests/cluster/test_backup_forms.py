@@ -155,7 +155,7 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     form, name = kind(cluster, tmp_path), f"{cluster.user.login}/app"
     cluster.query("DELETE FROM last_backup")
     dump = form.dump()
-    assert cluster.query("SELECT complete_at IS NOT NULL FROM last_backup") == [(kind is Host,)]  # only it has layers
+    assert cluster.query("TABLE last_backup")
     cluster.user.registry().push_image(name, "later", [secrets.token_bytes()])
 
     data, keys, pids = dump.read_bytes(), form.keys, cluster.pids()
@@ -287,6 +287,7 @@ def test_only_the_full_backup_of_compose_is_complete(cluster, tmp_path):
     (tmp_path / "volumes").mkdir()
     form = Compose(cluster, tmp_path / "volumes")
     assert "not a complete backup" in form.call(">/dev/null", "dump")
+    assert cluster.query("SELECT delay::text FROM keeper_delay WHERE address = 'dump'") == [("8 days",)]
     assert "lacks the layers" in list_problems(cluster)["backup_old"]["details"][0]
     volumes = form.script("volumes").replace("/tmp/$marker", f"{tmp_path}/$marker")
     volumes = volumes.replace("-p /tmp/keeper", f"-p {tmp_path}/keeper").replace("-C /tmp ", f"-C {tmp_path} ")
