@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/model/digest.h"
 
 #define UNREADABLE 0xdb
 
@@ -142,6 +143,18 @@ bool cursor_payload_good(struct cursor *c, const struct record *r)
 			return false;
 	}
 	return true;
+}
+
+bool cursor_payload_intact(struct cursor *c, const struct record *r)
+{
+	/* Loads the whole record, so that both checks use one read. */
+	const unsigned char *bytes = cursor_bytes(c, r->position.offset, record_size(r->len));
+	unsigned char digest[SHA256_BYTES];
+
+	if (bytes == NULL)
+		return false;
+	sha256_of(bytes + record_head_size(r->len), r->len, digest);
+	return memcmp(digest, r->key.digest, sizeof(digest)) == 0 && cursor_payload_good(c, r);
 }
 
 uint64_t segment_walk(struct segment *s, uint64_t from, uint64_t to, segment_visit *visit,

@@ -11,6 +11,8 @@
 
 /* Bytes to read ahead when only headers are needed. */
 #define CURSOR_HEADERS ((size_t)256 << 10)
+/* The same for reading a whole backup. */
+#define CURSOR_BULK ((size_t)16 << 20)
 
 struct cursor {
 	struct segment *segment;
@@ -44,6 +46,8 @@ const unsigned char *cursor_bytes(struct cursor *c, uint64_t offset, size_t len)
 void cursor_forget(struct cursor *c);
 /* Does the payload of a record match the CRCs in its header? */
 bool cursor_payload_good(struct cursor *c, const struct record *r);
+/* Does it also match the SHA-256 in its key? */
+bool cursor_payload_intact(struct cursor *c, const struct record *r);
 
 /* A record found; `good`: its payload, if any, passes its check as well. */
 typedef void segment_visit(void *arg, const struct record *r, bool good);

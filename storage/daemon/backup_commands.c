@@ -1,35 +1,32 @@
 /*
- * Verifies and repairs the copies of disks in a backup, without their index.
+ * Creates and verifies the copies of disks in a backup, which have no index.
  *
  * list-chunks reads the whole log, and prints the chunks whose content matches their SHA-256.
  * It applies the rules of storage/chunkstore/recover.c: segments of another node are ignored, a
  * segment ends at its cut, and the last intact record of a key decides. A damaged segment is
  * not an error; its chunks are absent from the list.
  *
- * repair-copy keeps damage on a daemon's disk from replacing good data in the backup. A segment
- * is copied again when it has grown, but its records never change. So any intact chunk of the
- * previous copy that differs in the new one is damaged there, and is written back.
+ * copy-disk is the command line of storage/chunkstore/disk_copy.h.
  */
 #include "storage/daemon/backup_commands.h"
 
-#include <dirent.h>
-#include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
-#include <unistd.h>
 
-#include "proto/base/file.h"
 #include "proto/base/hex.h"
-#include "proto/model/digest.h"
 #include "proto/settings/process.h"
+#include "proto/settings/rows.h"
 #include "proto/settings/syntax.h"
 #include "storage/chunkstore/cursor.h"
+#include "storage/chunkstore/disk_copy.h"
 #include "storage/chunkstore/identity.h"
+#include "storage/daemon/threads/database_reserve.h"
 
-#define READ_AHEAD	 ((size_t)16 << 20)
 #define PROGRESS_SECONDS 10
 #define EXIT_USAGE	 2
 
@@ -101,26 +98,14 @@ static int open_segments(struct disk *d, struct segment_table *table)
 	return rc;
 }
 
-static bool payload_intact(struct cursor *c, const struct record *r)
-{
-	/* Loads the whole record, so that both checks use one read. */
-	const unsigned char *bytes = cursor_bytes(c, r->position.offset, record_size(r->len));
-	unsigned char digest[SHA256_BYTES];
-
-	if (bytes == NULL)
-		return false;
-	sha256_of(bytes + record_head_size(r->len), r->len, digest);
-	return memcmp(digest, r->key.digest, sizeof(digest)) == 0 && cursor_payload_good(c, r);
-}
-
 static int read_segment(struct disk_scan *s, struct segment *segment)
 {
 	struct cursor c;
 	struct record r;
-	int rc = cursor_open(&c, segment, SEGMENT_START, segment->end, READ_AHEAD);
+	int rc = cursor_open(&c, segment, SEGMENT_START, segment->end, CURSOR_BULK);
 
 	while (rc == 0 && cursor_next(&c, &r)) {
-		if (r.type == RECORD_PUT && !payload_intact(&c, &r))
+		if (r.type == RECORD_PUT && !cursor_payload_intact(&c, &r))
 			continue;
 		if (s->count == s->capacity) {
 			s->capacity = 2 * s->capacity + 1024;
@@ -170,9 +155,9 @@ static int scan_disk(struct disk *d)
 	return rc;
 }
 
-static int list_directory(const char **operands)
+static int list_directory(const struct arguments *args)
 {
-	const char *dir = operands[0];
+	const char *dir = args->operands[0];
 	struct disk *disk;
 	int rc;
 
@@ -189,111 +174,68 @@ static int list_directory(const char **operands)
 	return rc < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static int write_back(int file, const unsigned char *bytes, size_t len, uint64_t offset)
+static void print_copy_error(const struct disk_copy *copy, int rc)
 {
-	return lseek(file, (off_t)offset, SEEK_SET) < 0 ? -errno : file_write(file, bytes, len);
-}
-
-/* Returns the number of repairs in `file`, the new copy of the segment, or an error. */
-static int repair_segment(struct segment *previous, int file)
-{
-	unsigned char *found = xmalloc(record_size(CHUNK_MAX));
-	bool has_superblock = false;
-	struct superblock super;
-	struct cursor c;
-	struct record r;
-	int repairs = 0,
-	    rc = cursor_open(&c, previous, SEGMENT_START, previous->end, READ_AHEAD);
-
-	for (off_t at = 0; at < SEGMENT_START && !has_superblock; at += LOG_PAGE)
-		has_superblock = pread(file, found, LOG_PAGE, at) == LOG_PAGE &&
-				 superblock_decode(found, &super) == 0;
-	if (rc == 0 && !has_superblock) {
-		super = previous->super;
-		superblock_encode(&super, found);
-		rc = write_back(file, found, LOG_PAGE, 0);
-		repairs++;
-	}
-	/* After a restore or on a new disk, another segment can have the same number. */
-	while (rc == 0 && super.salt == previous->super.salt && cursor_next(&c, &r)) {
-		uint64_t at = r.position.offset;
-		size_t len = record_size(r.len);
-		const unsigned char *bytes = cursor_bytes(&c, at, len);
-
-		if (r.type != RECORD_PUT || bytes == NULL ||
-		    (pread(file, found, len, (off_t)at) == (ssize_t)len &&
-		     memcmp(found, bytes, len) == 0))
-			continue;
-		memcpy(found, bytes, len);
-		if (payload_intact(&c, &r)) {
-			rc = write_back(file, found, len, at);
-			repairs++;
-		}
-	}
-	cursor_fini(&c);
-	free(found);
-	return rc < 0 ? rc : repairs;
-}
-
-/* Keeps the file's time, by which the next backup recognizes an unchanged segment. */
-static int repair_file(struct disk *previous, int from, int to, const char *name)
-{
-	struct stat old, new;
-	struct segment *segment;
-	int file, rc;
-
-	if (fstatat(from, name, &old, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    fstatat(to, name, &new, AT_SYMLINK_NOFOLLOW) < 0)
-		return errno == ENOENT ? 0 : -errno;
-	if (!S_ISREG(old.st_mode) || !S_ISREG(new.st_mode) || old.st_ino == new.st_ino ||
-	    segment_open(previous, strtoull(name, NULL, 16), &segment) < 0)
-		return 0;
-	file = openat(to, name, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-	rc = file < 0 ? -errno : repair_segment(segment, file);
-	if (rc > 0) {
+	fprintf(stderr, "packhouse-storage: cannot copy %s: ", copy->from);
+	if (rc == ERR_FULL)
 		fprintf(stderr,
-			"warning: the segment %s is damaged on the registry's disk, so the "
-			"backup keeps its earlier copy of the damaged data. Check that disk.\n",
-			name);
-		(void)futimens(file, (struct timespec[]){new.st_atim, new.st_mtim});
+			"the backup needs another %.1f MB, but may use only %.1f MB%s\n",
+			(double)copy->needed / 1e6, (double)copy->available / 1e6,
+			copy->has_reserve
+				? " of the registry's own disk; back up to another disk"
+				: "; free some space, or back up to a larger disk");
+	else if (rc == -EPERM)
+		fprintf(stderr, "%s is a link or a special file, or is not owned by user %u\n",
+			copy->file[0] ? copy->file : "it", copy->owner);
+	else if (rc == -EAGAIN)
+		fputs("compaction keeps moving the data; repeat the backup later\n", stderr);
+	else
+		fprintf(stderr, "%s%s%s\n", copy->file, copy->file[0] ? ": " : "",
+			err_text(rc));
+}
+
+static int copy_directory(const struct arguments *args)
+{
+	const char *floor = arguments_find(args, "--floor");
+	struct disk_copy copy = {.from = args->operands[0],
+				 .to = args->operands[1],
+				 .previous = args->operands[2],
+				 .has_reserve = floor != NULL};
+	int64_t owner, bytes = 0;
+	struct statvfs fs;
+	char *parent;
+	int rc;
+
+	if (setting_number_parse(SETTING_KIND_INT, arguments_find(args, "--owner"), &owner) <
+		    0 ||
+	    owner < 0 || owner > UINT32_MAX ||
+	    (floor &&
+	     (setting_number_parse(SETTING_KIND_SIZE, floor, &bytes) < 0 || bytes < 0))) {
+		fputs("packhouse-storage: --owner takes a user ID, and --floor a size\n",
+		      stderr);
+		return EXIT_USAGE;
 	}
-	if (file >= 0 && close(file) < 0)
-		rc = -errno;
-	segment_release(segment);
-	return rc;
-}
-
-/* Root runs this on files of the service account, so it follows no link. */
-static int open_segment_directory(const char *dir)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/segments", dir);
-	return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-}
-
-static int repair_directory(const char **operands)
-{
-	int to = open_segment_directory(operands[0]);
-	DIR *from = to < 0 ? NULL : fdopendir(open_segment_directory(operands[1]));
-	struct disk *previous = NULL;
-	int rc = from == NULL ? -errno : disk_posix_open_read_only(operands[1], &previous);
-
-	for (struct dirent *entry; rc >= 0 && (entry = readdir(from)) != NULL;)
-		rc = repair_file(previous, dirfd(from), to, entry->d_name);
+	copy.owner = (uid_t)owner;
+	copy.reserve = (uint64_t)bytes;
+	/* Pushes stop at the database's reserve, so twice as much is left. */
+	parent = xasprintf("%s", copy.to);
+	if (statvfs(dirname(parent), &fs) == 0)
+		copy.reserve += 2 * database_reserve_size((uint64_t)fs.f_blocks * fs.f_frsize);
+	free(parent);
+	umask(027);
+	rc = disk_copy_run(&copy);
 	if (rc < 0)
-		fprintf(stderr, "packhouse-storage: cannot repair %s from %s: %s\n",
-			operands[0], operands[1], err_text(rc));
-	if (previous != NULL)
-		previous->ops->free(previous);
-	if (from != NULL)
-		closedir(from);
-	if (to >= 0)
-		close(to);
+		print_copy_error(&copy, rc);
+	else if (copy.repaired > 0)
+		fprintf(stderr,
+			"warning: %s has damaged segments (%u), so the backup keeps its earlier "
+			"copy of the damaged data. Check that disk.\n",
+			copy.from, copy.repaired);
 	return rc < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static int run_command(int argc, char **argv, const char *operands, int (*run)(const char **))
+static int run_command(int argc, char **argv, const char *operands,
+		       int (*run)(const struct arguments *))
 {
 	struct arena *a = arena_new();
 	const char *usage =
@@ -306,7 +248,7 @@ static int run_command(int argc, char **argv, const char *operands, int (*run)(c
 	if (args.error == NULL && arguments_find(&args, "--help") != NULL)
 		status = puts(usage) < 0;
 	else if (error == NULL)
-		status = run(args.operands);
+		status = run(&args);
 	else
 		fprintf(stderr, "packhouse-storage: %s; %s\n", error, usage);
 	arena_free(a);
@@ -318,7 +260,7 @@ int storage_list_chunks(int argc, char **argv)
 	return run_command(argc, argv, "DIR", list_directory);
 }
 
-int storage_repair_copy(int argc, char **argv)
+int storage_copy_disk(int argc, char **argv)
 {
-	return run_command(argc, argv, "DIR PREVIOUS", repair_directory);
+	return run_command(argc, argv, COPY_DISK_SYNTAX, copy_directory);
 }

@@ -54,8 +54,10 @@ static const char usage[] =
 	"  Run the storage daemon for the disk in storage.dir.\n"
 	"usage: packhouse-storage list-chunks DIR\n"
 	"  List the intact chunks in a backup of a disk, without modifying it.\n"
-	"usage: packhouse-storage repair-copy DIR PREVIOUS\n"
-	"  Repair a new backup of a disk from the previous one. Used by `packhouse backup`.\n";
+	"usage: packhouse-storage copy-disk " COPY_DISK_SYNTAX "\n"
+	"  Copy the disk of a running daemon to TO, with hard links to the copy in PREVIOUS.\n"
+	"  --floor: TO is on the registry's disk, which has this storage.floor.\n"
+	"  Used by `packhouse backup`.\n";
 
 struct daemon {
 	struct server server;
@@ -343,8 +345,8 @@ int main(int argc, char **argv)
 	process_begin();
 	if (argc > 1 && strcmp(argv[1], "list-chunks") == 0)
 		return storage_list_chunks(argc - 1, argv + 1);
-	if (argc > 1 && strcmp(argv[1], "repair-copy") == 0)
-		return storage_repair_copy(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "copy-disk") == 0)
+		return storage_copy_disk(argc - 1, argv + 1);
 	/* After a failed start, other threads still use OpenSSL while the process exits. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 	/* malloc_trim() would not release the end of a second arena, which holds the chunks. */

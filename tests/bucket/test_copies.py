@@ -86,7 +86,7 @@ def volume_snapshot(original, copy):
 
 def loaded_dump(original, copy):
     with tempfile.TemporaryDirectory() as backups:
-        packhouse(original, "backup", backups)
+        packhouse(original, "backup", backups, "--no-disks")
         packhouse(copy, "restore", backups, "--port", copy.port)
     packhouse(copy, "adopt")  # succeeds, because the copy only reads the bucket so far
     configure(original, DELAYS)

@@ -126,7 +126,7 @@ class Unattended:
     # scheduled commands
 
     def back_up(self):
-        path = re.search(r"saved .* in (\S+)", self.packhouse("backup", self.backups))[1]
+        path = re.search(r"saved .* in (\S+)", self.packhouse("backup", self.backups, "--no-disks"))[1]
         os.utime(path, (self.host.now(),) * 2)  # the kernel has the real time
         self.backed_up = self.now()
         self.counts["backups"] += 1

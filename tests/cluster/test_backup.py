@@ -82,15 +82,16 @@ def test_restore_recovers_deleted_images(cluster, folder):
                   "SELECT min(id), 3, min(id), 'https://127.0.0.1:1', 0, '{none}' FROM account RETURNING id")
     cluster.query("INSERT INTO hook (url, secret, events, format, form, insecure, active, origin, since) VALUES"
                   " ('http://localhost/never', '', '{}', 1, false, false, true, '', 9223372036854775807)")
-    done = threading.Event()
+    done, pids = threading.Event(), cluster.pids()
     noise = threading.Thread(target=push_until, args=(done, user.registry(2), f"{user.login}/noise"))
     noise.start()
     try:
-        said = packhouse(cluster, "backup", folder, "--disks", "--keep", 3, terminal=True)
+        said = packhouse(cluster, "backup", folder, "--keep", 3, terminal=True)
     finally:
         done.set()
         noise.join()
-    assert "raising the deletion delay (keeper.trash_window) from" in said and "to 4 days" in said
+    assert "raising the deletion delay to 4 days" in said and cluster.pids() == pids
+    assert cluster.query("SELECT deletion_delay('1 day') = '4 days'") == [(True,)]
     with open_folder(cluster.dir) as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         with pytest.raises(Failed, match="another backup of .* is in progress"):
@@ -184,9 +185,9 @@ def test_an_interrupted_restore_changes_nothing(cluster, folder):
 
 
 def test_truncated_file_is_copied_again(cluster, folder):
-    """The copy is newer than its original. The directory may be a relative path."""
+    """The directory may be a relative path."""
     disk, = (folder / "disks").iterdir()
-    segment = max(disk.rglob("*"), key=lambda path: path.stat().st_size if path.is_file() else 0)
+    segment = min(disk.glob("segments/*"))
     os.truncate(segment, segment.stat().st_size // 2)
     output = packhouse(cluster, "backup", os.path.relpath(folder), "--disks", "--keep", 3, "--json")
     assert json.loads(output.splitlines()[-1]) == {"path": str(max(folder.glob("20*")))}
@@ -241,7 +242,7 @@ def test_restore_into_an_empty_directory_is_isolated_from_the_original(cluster, 
         wait_for("the layers are there", lambda: is_clean(other))
 
         with tempfile.TemporaryDirectory(dir="/var/tmp") as alone:
-            packhouse(other, "backup", alone)  # without layers
+            packhouse(other, "backup", alone, "--no-disks")
             lose_system_disk(other)
             packhouse(other, "restore", alone)
         packhouse(other, "adopt")

@@ -59,7 +59,7 @@ class Host(Form):
         return run(ROOT / "deploy/packhouse", "--dir", self.cluster.dir, *words, timeout=1200)
 
     def dump(self):
-        self.call("backup", self.directory)
+        self.call("backup", self.directory, "--no-disks")
         return max(self.directory.glob("20*/database.dump"))
 
     def restore(self, dump):

@@ -11,7 +11,7 @@ from harness.disasters import FaultyDisk, Segments
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, ok, random_bytes
 from harness.restarts import killed
-from harness.run import Failed, run, wait_for
+from harness.run import run, wait_for
 from harness.whole import assert_clean, number, wait_for_jobs, wait_until_whole
 
 TAKES_LONG = True
@@ -166,9 +166,6 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster, t
     assert "disk_write_failed" in run_status(cluster.dir)
     assert f"storage-2 has a failing disk: {disks[1].folder} cannot be read" in cluster.metadb("nodes")
     wait_for_problem(cluster, "daemon_not_marked_out", "too many other disks are also failing")
-    backup = [ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", tmp_path, "--disks"]
-    with pytest.raises(Failed, match=f"(?s)storage-1 has a failing disk: {disks[0].folder} .*as incomplete.*saved"):
-        run(*backup)  # the first one runs deploy/up
     cluster.query("UPDATE node SET silent_ms = 3600000 WHERE disk_error <> ''")
     wait_for_jobs(cluster, "moves")
     assert {node["state"] for node in nodes(cluster).values()} == {"active"}
@@ -185,7 +182,8 @@ def test_disk_that_keeps_failing_is_marked_out_unless_most_disks_fail(cluster, t
     output = run(ROOT / "deploy/up", *cluster.common, "--set", "storage.threads=3")
     assert "restarting storage-3" in output and "warning: storage-2 has a failing disk" in output
     assert cluster.pid("storage-2") == pid
-    assert "copying the disk of storage-1" in run(*backup)
+    output = run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "backup", tmp_path)
+    assert "copying the disk of storage-1" in output and "storage-2" not in output
     disks[1].set()
     wait_for_no_problem(cluster, "disk_write_failed")
     wait_for("surplus replicas stay", lambda: metric(cluster, "chunks", "storage-2") == 0)

@@ -310,7 +310,7 @@ def test_postgresql_serves_an_address_that_appears_after_boot(cluster, hosts):
 @pytest.mark.large
 def test_other_hosts_have_access_to_a_restored_database(cluster, hosts, tmp_path):
     """The database is recreated without the hosts' roles. The backup raises the deletion delay for all keepers."""
-    first(cluster, "backup", tmp_path)
+    first(cluster, "backup", tmp_path, "--no-disks")
     assert cluster.query("SELECT deletion_delay('1 day') = '8 days'") == [(True,)]
     cluster.stop()
     with pytest.raises(Failed, match="cannot check for other hosts"):

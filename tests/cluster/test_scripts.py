@@ -118,39 +118,35 @@ def test_restore_reuses_surviving_disks(folder):
     assert (home / "data/storage-1/layers").read_text(encoding="ascii") == "older"
 
 
-def test_truncated_file_is_copied_again(folder):
-    """It is newer than its original."""
-    disk, copy = folder / "disk", folder / "copy"
-    disk.mkdir()
-    (disk / "segment").write_bytes(b"x" * 1000)
-    os.utime(disk / "segment", (1e9, 1e9))
-    copy.mkdir()
-    (copy / "segment").write_bytes(b"x" * 500)
-    (copy / "gone").touch()
-    call(folder, f"copy_while_stopped {disk} {copy} 1600000000")
-    assert {path.name: path.stat().st_size for path in copy.iterdir()} == {"segment": 1000}
-
-
-ONE_DISK = """
-    known=(storage-1); make_account; make_folders; : >"$dir/packhouse.options"
-    "${as_owner[@]}" mkdir -p "$dir"/data/storage-{1,2}
-    say_what_fails() { :; }; await_whole() { true; }; process_runs() { true; }; process_ready() { true; }
-    wait_until() { :; }; read_registry() { :; }; pids_of() { echo $$; }; has_failing_disk() { false; }
-    run_metadb_as_owner() {
-        echo '{"nodes": [{"name": "storage-1", "places": 16384}, {"name": "storage-2", "places": 16384}]}'
-    }
-    stop_processes() { flock -n "$dir/.lock" true || echo 'alone while it stands still'; }
-    start_one() { :; }
+ONE_DISK = r"""
+    program=packhouse known=(storage-1 storage-2) unready_limit=0
+    : >"$dir/packhouse.conf"; mkdir -p "$dir"/{bin,data,disks}
+    printf '#!/bin/sh\necho "$@" copy-disk; [ $1 = --help ] || mkdir "$3"' >"$dir/bin/packhouse-storage"
+    chmod +x "$dir/bin/packhouse-storage"
+    process_runs() { true; }; process_ready() { true; }; has_failing_disk() { false; }; run_query() { echo t; }
+    list_places() { printf 'storage-%s 16384\n' 1 2; }
+    back_up() { ! choose_layers || copy_disks "$dir/disks"; echo "layers=$layers"; report_omitted_layers
+        echo "incomplete=$incomplete"; }
 """
 
 
-def test_disk_copy_holds_the_lock_only_while_a_daemon_is_paused(folder):
-    """A copy takes hours, so it blocks other commands only while a daemon is stopped."""
-    said = call(folder, ONE_DISK + """
-        copy_while_running() { flock -n "$dir/.lock" true && echo 'not alone while it runs'; }
-        copy_disks "$dir/disks" """)
-    assert "not alone while it runs\nalone while it stands still\n" in said
-    assert (folder / "disks/storage-1").exists()
+@pytest.mark.parametrize("setup, layers, incomplete, message", [
+    (":", "all", "", "--floor 256M"),
+    ("flag[disks]=yes protection=encrypted", "all", "", "copying the disk of storage-1"),
+    ("flag[no-disks]=yes", "none", "", "does not contain the layers: --no-disks was given"),
+    ("run_query() { echo f; }", "none", "", "does not contain the layers: they are in the bucket, or have replicas"),
+    ("protection=encrypted", "none", "yes", "they cannot be encrypted. Add --disks"),
+    ('run_query() { false; }; echo >"$dir/bin/packhouse-storage"', "none", "yes", "programs are older"),
+    ('has_failing_disk() { [ "$1" = storage-1 ]; }', "all", "", "copying the disk of storage-2"),
+    ("process_ready() { false; }", "none", "yes", "stopped or have a failing disk: storage-1, storage-2"),
+    ("whole_limit=0; run_query() { [[ $1 != *partition_owes* ]] && echo t; }", "none", "yes", "replicas are missing"),
+    ("list_places() { printf 'storage-%s 8192\\n' 1 201; }", "some", "yes", "only on other hosts (storage-201)"),
+    ('list_places() { [ -e "$dir/disks/.part" ] || echo storage-1 16384; }', "none", "yes", "replicas were moved"),
+])
+def test_backup_reports_the_layers_that_it_omits(folder, setup, layers, incomplete, message):
+    output = call(folder, f"{ONE_DISK}{setup}; back_up")
+    assert f"layers={layers}\n" in output and output.endswith(f"incomplete={incomplete}\n") and message in output
+    assert bool([*folder.glob("disks/*")]) == (layers != "none")
 
 
 def test_backup_copies_the_same_disk_each_time(folder):
@@ -158,37 +154,17 @@ def test_backup_copies_the_same_disk_each_time(folder):
     for name, age in ("storage-2", 0), ("storage-3", 8), ("storage-4", 6):
         (folder / "disks" / name).mkdir(parents=True)
         os.utime(folder / "disks" / name, (time.time() - age * 86400,) * 2)
-    call(folder, ONE_DISK + """
-        known=(storage-1 storage-2 storage-3)
-        copy_disks "$dir/disks"; expire_disk_copies "$dir/disks" 7""")
+    call(folder, ONE_DISK + 'back_up; expire_disk_copies "$dir/disks" 7')
     assert sorted(path.name for path in (folder / "disks").iterdir()) == ["storage-2", "storage-4"]
 
 
 def test_busy_daemon_does_not_change_the_disk_to_copy(folder):
     (folder / "disks/storage-2").mkdir(parents=True)
     call(folder, ONE_DISK + """
-        known=(storage-1 storage-2) unready_limit=600
+        unready_limit=600
         process_ready() { [ "$1" = storage-1 ] || ((asked++ > 0)); }; asked=0
-        copy_disks "$dir/disks" """)
+        back_up""")
     assert [path.name for path in (folder / "disks").iterdir()] == ["storage-2"]
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root may read what the registry's account may not")
-def test_backup_copies_only_directories_of_the_service_account(folder):
-    with pytest.raises(Failed, match="/secret: it is not owned by packhouse"):
-        call(folder, ONE_DISK + """
-            mkdir "$dir/secret"; rmdir "$dir/data/storage-1"; ln -s "$dir/secret" "$dir/data/storage-1"
-            copy_disks "$dir/disks" """)
-    assert not (folder / "disks").exists()
-
-
-def test_disk_copy_does_not_start_without_free_space(folder):
-    (folder / "disks").mkdir()
-    with pytest.raises(Failed, match="needs another .*, but only 5.12 kB is free"):
-        call(folder, ONE_DISK + """
-            head -c 100000 /dev/urandom >"$dir/data/storage-1/segment"; df() { echo 5; }
-            copy_disks "$dir/disks" """)
-    assert not list((folder / "disks").iterdir())
 
 
 def test_expiry_deletes_only_backups(folder):

@@ -157,9 +157,9 @@ def purge(host, survive):
 def backup(host, survive):
     host.create()
     folder = host.other.path / "backup"
-    host.packhouse("backup", folder, "--disks")
+    host.packhouse("backup", folder)
     host.push()
-    survive("backup", folder, "--disks", before=lambda: (host.packhouse("backup", "verify", folder), host.up()))
+    survive("backup", folder, before=lambda: (host.packhouse("backup", "verify", folder), host.up()))
     result, = json.loads(host.packhouse("backup", "verify", folder, "--json").splitlines()[-1])["backups"]
     assert result["complete"] == 2 and not [*folder.glob("*.part")]
 
@@ -169,7 +169,7 @@ def restore(host, survive):
     host.create("--tls", "--keys")
     host.push(5 << 20)
     identity = host.identity()
-    host.packhouse("backup", host.other.path / "backup", "--disks")
+    host.packhouse("backup", host.other.path / "backup")
     host.packhouse("down", "--purge", "--yes")
     host.sync()
     survive("restore", host.other.path / "backup", "--yes", *host.build_options,

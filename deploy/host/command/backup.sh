@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# `packhouse backup`: saves the database, configuration and keys in a new directory per run. With --disks, it also
-# updates a copy of the layers that all runs share.
+# `packhouse backup`: saves the database, configuration and keys in a new directory per run. It also updates a copy
+# of the layers that all runs share, unless they would survive the loss of a disk anyway. It restarts nothing.
 #
 #   DIR/2026-01-02T030000Z/  database.dump about.json packhouse.{options,env,ports} links tls/ keys/ SHA256SUMS
 #   DIR/disks/storage-1/     a storage daemon's data directory (backup_disks.sh)
@@ -14,7 +14,8 @@
 marker=SHA256SUMS
 default_keep=7
 layers=none # which layers this run has copied: none, some, all, bucket (all are there) or bucket_incomplete
-degraded=   # why --disks could not copy any
+omitted=    # why a backup to a directory lacks layers
+needed=     # set if it is incomplete without them
 incomplete= # set after a report that layers are missing or unprotected
 
 # lock_registry [SECONDS]: keeps other commands from starting or stopping processes, until unlock_registry
@@ -53,19 +54,19 @@ hold_lease() {
 	lease_pid=$!
 }
 
-# raise_deletion_delay DAYS: keeps deleted layers for longer than backups, so that every backup finds its own
+# raise_deletion_delay DAYS: keeps deleted layers for longer than backups, so that every backup finds its own. The
+# backup reports its delay as a keeper would, so all keepers apply it until this backup has expired.
 raise_deletion_delay() {
-	local window
-	window=$(metadb --dump | sed -nE 's/^keeper\.trash_window = ([0-9]+[a-z]+)$/\1/p')
-	[ -n "$window" ] || die "cannot read keeper.trash_window from the configuration; run \`$up\` first"
-	(($(seconds_of "$window") < ($1 + 1) * 86400)) || return 0
-	say "raising the deletion delay (keeper.trash_window) from $window to $(($1 + 1)) days, so that the disks" \
-		"keep the layers that the backups refer to; this uses more disk space"
-	restart_registry --set "keeper.trash_window=$(($1 + 1))d" && return
-	(($? < 128)) || exit 130
-	say "$program: the deletion delay may not have been raised. The backup continues, but counts as incomplete:" \
-		"correct the error above, run \`$up\`, and repeat it"
-	incomplete=yes
+	local delay="$(($1 + 1)) days" raised
+	if ! raised=$(run_query "SELECT deletion_delay('0') < '$delay'") ||
+		! run_query "SELECT deletion_delay_report('backup for $delay', '$delay')" >/dev/null; then
+		say "$program: the deletion delay could not be raised. The backup continues, but counts as" \
+			"incomplete: correct the error above, and repeat it"
+		incomplete=yes
+	elif [ "$raised" = t ]; then
+		say "raising the deletion delay to $delay, so that the disks keep the layers that the backups refer" \
+			"to; this uses more disk space"
+	fi
 }
 
 # check_destination DIRECTORY: rejects a directory inside the registry's, or one with backups of another registry. That
@@ -156,7 +157,7 @@ delete_backup() {
 		die "cannot delete $1"
 }
 
-# last_with_layers DIRECTORY: the newest of `finished` that is complete and was made with --disks, or may have been
+# last_with_layers DIRECTORY: the newest of `finished` that is complete and has layers, or may have them
 last_with_layers() {
 	local from copied format
 	[ ! -d "$1/disks" ] || for from in "${finished[@]}"; do
@@ -193,8 +194,7 @@ expire_backups() {
 # disk
 backup_to_pipe() {
 	local folder
-	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot write to a pipe: specify a directory. Each disk is" \
-		"copied in two passes, so that its storage daemon has to stop only briefly"
+	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot write to a pipe: specify a directory"
 	make_scratch
 	dump_into "$folder"
 	write_checksums "$folder"
@@ -223,7 +223,7 @@ open_destination() {
 backup_to_directory() {
 	local new also=
 	open_destination "$1"
-	[ -n "$(list_backups "$1")" ] || [ "$(stat -Lc %d "$1")" != "$(stat -Lc %d "$dir/data")" ] ||
+	[ -n "$(list_backups "$1")" ] || ! shares_disk "$1" ||
 		say "$program: warning: $1 is on the same file system as the registry. Check that the backup disk" \
 			"is mounted, or copy the backups to another machine."
 	[ "$protection" = encrypted ] || ! ls "$1"/*/config.tar.age &>/dev/null ||
@@ -241,8 +241,7 @@ backup_to_directory() {
 	[ $EUID != 0 ] || chown 1:1 "$new.part/probe" 2>/dev/null || cp_options=(--no-preserve=ownership)
 	rmdir "$new.part/probe"
 	dump_into "$new.part" "$(list_backups "$1" -not -name '*.part' | tail -n 1)"
-	[ -z "${flag[disks]-}" ] || copy_disks "$1/disks"
-	[ $layers != all ] || ! has_cold_blobs || layers=some # evicted during the copy
+	! choose_layers || copy_disks "$1/disks"
 	write_checksums "$new.part"
 	sync_tree "$new.part" && durably mv -T "$new.part" "$new" || die "cannot write to $1"
 	expire_backups "$1" "$keep"
@@ -252,6 +251,18 @@ backup_to_directory() {
 	show_done "saved $(format_usage "$new") in $new$also"
 }
 
+report_omitted_layers() {
+	local which=the
+	[ -n "$omitted" ] || return 0
+	[ $layers = none ] || which=all
+	if [ -z "$needed" ]; then
+		say "This backup does not contain $which layers: $omitted."
+	else
+		say "$program: the database is saved, but this backup does not contain $which layers: $omitted."
+		incomplete=yes
+	fi
+}
+
 backup() {
 	local keep='' folder
 	if [ -n "${flag[keep]+set}" ]; then
@@ -259,6 +270,7 @@ backup() {
 	fi
 	[ $# -gt 0 ] || [ -n "${flag[bucket]-}" ] || usage_error "DIR is missing"
 	[ $# = 0 ] || [ -z "${flag[bucket]-}" ] || usage_error "specify either DIR or --bucket"
+	[ -z "${flag[disks]-}" ] || [ -z "${flag[no-disks]-}" ] || usage_error "specify either --disks or --no-disks"
 	[[ ${1-} != @(s3|azure)://* ]] ||
 		usage_error "DIR cannot be a bucket's URL ($1): to back up to the registry's bucket, use --bucket"
 	choose_protection
@@ -285,11 +297,8 @@ backup() {
 	-) backup_to_pipe ;;
 	*) backup_to_directory "$folder" ;;
 	esac
+	[ -n "$incomplete" ] || record_backup "${flag[bucket]:-no}" now \
+		"$([[ $layers = @(all|bucket) || ($layers = some && -z $needed) ]] && echo yes || echo no)"
+	report_omitted_layers
 	[ -z "$incomplete" ] || exit 2
-	record_backup "${flag[bucket]:-no}" now "$([[ $layers = @(all|bucket) ]] && echo yes || echo no)"
-	[ -n "$degraded" ] || return 0
-	say "$program: the layers were not copied: $degraded." \
-		"The database, the configuration and the keys are saved, and the layers of earlier backups are" \
-		"unchanged. Repair the registry, then repeat the backup."
-	exit 2
 }

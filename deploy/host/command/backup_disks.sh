@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# `packhouse backup --disks`: updates DIR/disks/NAME, the backup's copy of a storage daemon's data directory.
+# Decides whether a backup needs the layers, and updates DIR/disks/NAME, its copy of a storage daemon's disk.
 #
 # All backups in DIR share these copies, so a run never changes one in place. It builds the next version in
 # disks/.part/NAME, starting from hard links. Renaming .part to .new commits all daemons at once: from then on
@@ -25,119 +25,47 @@ install_copies() {
 	durably rmdir "$1/.new" || die "cannot write to $1"
 }
 
-# list_files DIRECTORY: prints size, time and path of each file, sorted for `comm`. A running daemon may rename some.
-list_files() {
-	(cd "$1" && find . -ignore_readdir_race -type f -printf '%s %T@ %p\n') | sed 's/\.[0-9]* / /' | LC_ALL=C sort
-}
-
-# delete_stale_files FROM TO: deletes files in TO that match no file in FROM. A partly copied file is newer than its
-# original, so `cp -u` would never replace it. A file that the listing of FROM omits is only copied again.
-delete_stale_files() {
-	list_files "$2" | LC_ALL=C comm -13 <(list_files "$1") - | cut -d ' ' -f 3- |
-		(cd "$2" && xargs -r -d '\n' rm -f --)
-}
-
-# copy_while_running FROM TO: tolerates files that the running daemon deletes or replaces
-copy_while_running() {
-	local complaints
-	complaints=$(LC_ALL=C cp -au "${cp_options[@]}" --remove-destination "$1/." "$2/" 2>&1 |
-		grep -vE 'No such file or directory$|replaced while being copied$')
-	[ -z "$complaints" ] || say "$complaints"
-	[ -z "$complaints" ]
-}
-
-# copy_while_stopped FROM TO SECONDS: copies every file modified since that time, and applies deletions. Size and time
-# cannot show a change: appending does not resize a segment, and its time may equal that of its copy.
-copy_while_stopped() {
-	delete_stale_files "$1" "$2" || return
-	(cd "$1" && find . -type f -newermt "@$3" -print0 |
-		xargs -0r cp -a "${cp_options[@]}" --remove-destination --parents -t "$2") &&
-		cp -au "${cp_options[@]}" --remove-destination "$1/." "$2/"
-}
-
-# has_free_space FROM TO: leaves a reserve, because the destination may share a disk with the database
-has_free_space() {
-	local needed free
-	needed=$(($(du -skx "$1/" 2>/dev/null | cut -f 1) - $(du -skx "$2/" | cut -f 1)))
-	free=$(df --output=avail -k "$2" | tail -n 1)
-	((needed <= free * 9 / 10)) || {
-		say "$2 needs another $(format_size $((needed * 1024))), but only" \
-			"$(format_size $((free * 1024))) is free"
-		return 1
-	}
-}
-
-# list_stopped: the storage daemons of this host that have no process, on one line
-list_stopped() {
-	local name
-	for name in "${known[@]}"; do
-		[ -n "$(pids_of "$name")" ] || echo "$name"
-	done | paste -sd ' '
-}
-
-# can_stop_daemon NAME: succeeds if the data is fully replicated, and otherwise sets `degraded` to the reason. It also
-# checks the directory's owner: the service account could replace it with a link to root's files.
-can_stop_daemon() {
-	local stopped
-	[ -z "$(list_stopped)" ] || flock -w 60 "$dir/.lock" true # deploy/up may be restarting it
-	stopped=$(list_stopped)
-	if [ -n "$stopped" ]; then
-		degraded="${stopped// /, } must be running (\`packhouse up\` starts stopped daemons)"
-		return 1
+# choose_layers: succeeds if a backup to a directory is to copy the layers, and otherwise sets `omitted`. It sets
+# `needed` if the backup is incomplete without them.
+choose_layers() {
+	needed=
+	if [ -n "${flag[no-disks]-}" ]; then
+		omitted="--no-disks was given"
+	elif [ -z "${flag[disks]-}" ] && ! needs_layers; then
+		omitted="they are in the bucket, or have replicas on separate disks (--disks copies them)"
+	else
+		needed=yes
+		if [[ $("$dir/bin/packhouse-storage" --help) != *copy-disk* ]]; then
+			omitted="the registry's programs are older than this command. Run \`$up$(dir_option)\`, then"
+			omitted+=" repeat the backup"
+		elif [ -z "${flag[disks]-}" ] && [ "$protection" = encrypted ]; then
+			omitted="they cannot be encrypted. Add --disks to copy them unencrypted, or --no-disks"
+		fi
 	fi
-	! has_failing_disk "$1" || {
-		degraded="$1 has a failing disk (see \`packhouse status\`)"
-		return 1
-	}
-	"${as_owner[@]}" test -O "$dir/data/$1/" || {
-		say "cannot copy $(realpath "$dir/data/$1"): it is not owned by $owner"
-		return 1
-	}
-	(await_whole "$1") || {
-		degraded="a storage daemon is not ready, or replicas are missing (see \`packhouse status\`)"
-		return 1
-	}
+	[ -z "$omitted" ]
 }
 
-# repair_copy NEW PREVIOUS: restores the chunks that were damaged on the disk after the previous backup. The registry's
-# programs may be older than this script.
-repair_copy() {
-	local storage=$dir/bin/packhouse-storage
-	[[ ! -d $2/segments || $("$storage" --help) != *repair-copy* ]] || "$storage" repair-copy "$1" "$2"
+# needs_layers: also succeeds if the database cannot tell
+needs_layers() {
+	[ "$(run_query 'SELECT backup_needs_layers()' 2>/dev/null)" != f ]
 }
 
-# copy_disk NAME DIRECTORY: copies most files while the daemon runs, and the rest while it is briefly stopped. Only the
-# second phase holds the registry lock. Ctrl-C aborts the copy and restarts the daemon. An unhealthy daemon never
-# replaces its good copy.
+# shares_disk DIRECTORY: succeeds if it is on a file system that the registry uses
+shares_disk() {
+	grep -qFx "$(stat -Lc %d "$1")" <(stat -Lc %d "$dir"/data/{.,postgres,storage-*} 2>/dev/null)
+}
+
+# copy_disk NAME DIRECTORY: only an explicit --disks may use most of the free space of the registry's own disk
 copy_disk() {
-	local name=$1 from=$dir/data/$1 to=$2/.part/$1 begin copied=yes
-	can_stop_daemon "$name" && mkdir -p "$to" || return 1
-	[ ! -d "$2/$name" ] || cp -al "${cp_options[@]}" "$2/$name/." "$to/" 2>/dev/null ||
-		say "cannot create hard links in $2, so the disk of $name will be copied in full"
-	delete_stale_files "$from" "$to"
-	has_free_space "$from" "$to" || return 1
-	begin=$(($(date +%s) - 2))
-	say "copying the disk of $name"
-	start_progress "$name" measure_copy "$to" "$from"
-	copy_while_running "$from" "$to"
-	end_progress && can_stop_daemon "$name" || return 1
-	lock_registry 600
-	read_registry
-	if ! process_runs "$name"; then
-		unlock_registry
-		degraded="$name was stopped during the backup (\`packhouse up\` starts it)"
-		return 1
+	local from=$dir/data/$1 to=$2/.part/$1 floor options=(--owner "$(id -u "$owner")")
+	if [ -z "${flag[disks]-}" ] && shares_disk "$2"; then
+		floor=$(read_setting storage.floor)
+		options+=(--floor "${floor:-256M}")
 	fi
-	trap '' INT TERM HUP
-	stop_processes TERM 60 "$name"
-	trap : INT TERM HUP
-	copy_while_stopped "$from" "$to" "$begin" || copied=no
-	start_one "$name" 8<&-
-	wait_until "$name" 600 process_ready "$name"
-	trap - INT TERM HUP
-	unlock_registry
-	touch "$to"
-	[ $copied = yes ] && repair_copy "$to" "$2/$name"
+	say "copying the disk of $1"
+	start_progress "$1" measure_copy "$to" "$from"
+	"$dir/bin/packhouse-storage" copy-disk "$from" "$to" "$2/$1" "${options[@]}"
+	end_progress
 }
 
 # await_ready NAME: allows a busy daemon some time to respond
@@ -149,51 +77,93 @@ await_ready() {
 	done
 }
 
-# choose_disks DIRECTORY: sets `names` and `layers`. It chooses one daemon that has all layers, preferably the same as
-# last time, or else all local daemons.
-choose_disks() {
-	local list name
-	list=$(run_metadb_as_owner nodes --json) ||
-		die "cannot list the storage daemons; if an upgrade was interrupted, run \`$up\` first"
-	names=() layers=all
-	while read -r name; do
-		await_ready "$name" || continue # it can be ready before its heartbeat reaches the keeper
-		[ ${#names[@]} -gt 0 ] && [ ! -d "$1/$name" ] || names=("$name")
-	done < <(jq -r '.nodes[] | select(.places == 16384) | .name' <<<"$list" |
-		grep -Fx "$(printf '%s\n' "${known[@]}")")
-	[ ${#names[@]} = 0 ] || return 0
-	for name in "${known[@]}"; do
-		has_failing_disk "$name" && is_rebuilt "$name" || names+=("$name")
-	done
-	name=$(jq -r '.nodes[] | select(.places > 0) | .name' <<<"$list" |
-		grep -vFx "$(printf '%s\n' "${known[@]}")" | paste -sd ' ')
-	[ -n "$name" ] || return 0
-	say "this backup does not include the layers on other hosts: $name"
-	layers=some
+is_healthy() {
+	await_ready "$1" && ! has_failing_disk "$1"
 }
 
-# copy_disks DIRECTORY: updates the copies of all chosen daemons, or of none. In a degraded registry it updates none:
-# stopping another daemon could cause an outage, and a disk that lacks layers must not replace a complete copy.
-copy_disks() {
-	local name names
-	install_copies "$1"
-	if [ -e "$1/.part" ]; then
-		say "deleting $1/.part: it is incomplete"
-		rm -rf "$1/.part" || die "cannot write to $1"
-	fi
-	scratch+=("$1/.part")
-	choose_disks "$1"
-	[ ${#names[@]} -gt 0 ] || return 0
-	say_what_fails
-	for name in "${names[@]}"; do
-		copy_disk "$name" "$1" && continue
-		[ -n "$degraded" ] ||
-			die "the backup failed: cannot copy the layers of $name. Earlier backups are unchanged"
-		layers=none
-		return
+# list_places: prints the name of each storage daemon that holds replicas, and the number of its partitions
+list_places() {
+	run_metadb_as_owner nodes --json | jq -r '.nodes[] | select(.places > 0) | "\(.name) \(.places)"'
+}
+
+# choose_disks DIRECTORY: sets `names` from `places`. It chooses one daemon that has all layers, preferably the same as
+# last time, or else all local daemons. It sets `remote` to the others that would be needed, and `unhealthy`.
+choose_disks() {
+	local name count whole=
+	while read -r name count; do
+		if [[ " ${known[*]} " != *" $name "* ]]; then
+			remote+=${remote:+, }$name
+		elif ! is_healthy "$name"; then
+			unhealthy+=${unhealthy:+, }$name
+		else
+			names+=("$name")
+			[[ $count != 16384 || (-n $whole && ! -d $1/$name) ]] || whole=$name
+		fi
+	done <<<"$places"
+	[ -z "$whole" ] || { names=("$whole") remote='' && return; }
+	[ -z "$unhealthy" ] && [ ${#names[@]} -gt 0 ]
+}
+
+# await_replicas: waits until the daemons in `names` have the chunks of the dump, because a push does not wait for its
+# slowest replica. Repairs that were queued later do not count, so a busy registry cannot prolong the wait.
+await_replicas() {
+	local now begin=$SECONDS limit=$whole_limit told=
+	[ -z "$unhealthy" ] || limit=$unready_limit # the repairs may depend on that daemon
+	now=$(run_query 'SELECT now()') || return
+	until [ "$(run_query "SELECT adoption_backlog() = 0 AND NOT EXISTS (SELECT FROM partition_owes
+		WHERE urgent AND since <= '$now' AND (node = 0 OR node IN
+			(SELECT id FROM node WHERE name = ANY (string_to_array('${names[*]}', ' ')))))")" = t ]; do
+		((SECONDS - begin < limit)) || return 1
+		((SECONDS - begin < 10)) || [ -n "$told" ] || { told=yes && say "waiting for missing replicas"; }
+		sleep 1
 	done
-	sync_tree "$1/.part" && durably mv -T "$1/.part" "$1/.new" || die "cannot write to $1"
+}
+
+# update_copies DIRECTORY: updates those of all chosen daemons, or fails with the reason in `omitted`. A disk that may
+# lack layers never replaces a complete copy.
+update_copies() {
+	local name names=() places unhealthy='' status="See \`packhouse$(dir_option) status\`, then repeat the backup"
+	omitted="the storage daemons cannot be listed. $status"
+	places=$(list_places) && [ -n "$places" ] || return
+	choose_disks "$1" || {
+		omitted="this host has no storage daemon with replicas"
+		[ -z "$unhealthy" ] || omitted="these daemons are stopped or have a failing disk: $unhealthy. $status"
+		return 1
+	}
+	omitted="replicas are missing. $status"
+	await_replicas || return
+	omitted="they could not be copied. Correct the error above, then repeat the backup"
+	rm -rf "$1/.part" && mkdir -p "$1/.part" || return
+	for name in "${names[@]}"; do
+		copy_disk "$name" "$1" || return
+	done
+	sync_tree "$1/.part" || return
+	for name in "${names[@]}"; do
+		[ "$(list_places | grep "^$name ")" = "$(grep "^$name " <<<"$places")" ] && continue
+		omitted="replicas were moved during the copy. $status"
+		return 1
+	done
+	durably mv -T "$1/.part" "$1/.new" && omitted=
+}
+
+# copy_disks DIRECTORY: sets `layers`, and `omitted` unless it has copied all of them. A failure keeps the dump.
+copy_disks() {
+	local remote=
 	install_copies "$1"
+	scratch+=("$1/.part")
+	if ! update_copies "$1"; then
+		rm -rf "$1/.part"
+		rmdir "$1" 2>/dev/null
+		return
+	fi
+	install_copies "$1"
+	layers=all
+	if [ -n "$remote" ]; then
+		layers=some omitted="some are only on other hosts ($remote)"
+		needs_layers || needed=
+	elif has_cold_blobs; then
+		layers=some omitted="some are only in the bucket" needed=
+	fi
 }
 
 # expire_disk_copies DIRECTORY DAYS: deletes copies that no run has updated for so long

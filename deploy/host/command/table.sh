@@ -39,13 +39,14 @@ backup schedule [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipie
 	takes a backup with these arguments, and repeats it every night; without arguments, shows the schedule
 	--off turn off the nightly backup
 	$ backup schedule /srv/backup
-backup [DIR] [--bucket] [--disks] [--keep DAYS] [--recipient KEY]…
-	backs up the registry to DIR, `-` (stdout) or the bucket; --disks adds the layers; KEY is an age public key
+backup [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]…
+	backs up the registry to DIR, `-` (stdout) or the bucket; exits with 2 if DIR lacks layers that a restore needs
 	--bucket store the backup in the registry's bucket
-	--disks also copy the layers
+	--disks copy the layers even if a bucket or separate disks protect them, and even with --recipient
+	--no-disks do not copy the layers
 	--keep delete backups that are older (default: the directory's last value, or 7)
 	--recipient encrypt the backup with this age public key
-	$ backup /srv/backup --disks
+	$ backup /srv/backup
 restore FROM [--identity FILE] [--without-key] [--port N] [--set KEY=VALUE]…
   [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or bucket URL

@@ -149,7 +149,7 @@ lacks_layers() {
 	jq -e 'any(.incomplete[]; .lost | not)' <<<"$report" >/dev/null
 }
 
-# promises_layers: earlier releases did not record whether a backup was made with --disks
+# promises_layers: earlier releases did not record whether a backup has them
 promises_layers() {
 	case $(backup_field layers) in
 	all) true ;;
@@ -177,8 +177,7 @@ verify_backup() {
 			state=missing_layers problem='layers are missing or damaged'
 		elif lacks_layers; then
 			state=database_only
-			problem='it was taken without --disks, the registry was degraded, '
-			problem+='or some layers are on other hosts'
+			problem='it was taken without the layers, or some are on other hosts'
 		fi
 		[ "$(jq .in_bucket <<<"$report")" = null ] || problem+=${problem:+; }$unchecked
 	fi

@@ -196,15 +196,24 @@ why_not_ready() {
 	[ -z "${ports[$1.private]-}" ] || read_private "$1" /readyz | sed -n '1{/ 503/!q}; 1,/^\r$/d; p; q' | printable
 }
 
+# rebuild_seconds NAME: the time that a storage daemon gets to rebuild its index, as after a restore, at 10 MB/s
+rebuild_seconds() {
+	local size=0
+	[[ $1 != storage-* ]] || size=$("${as_owner[@]}" du -smx "$dir/data/$1/" 2>/dev/null | cut -f 1)
+	[[ $size =~ ^[0-9]{1,12}$ ]] || size=0
+	echo $((size / 10))
+}
+
 # wait_until NAME SECONDS COMMAND...: until COMMAND succeeds; dies when the process ends before or time is up.
 wait_until() {
-	local name=$1 limit=$2 begin=$SECONDS told=$SECONDS reason
+	local name=$1 limit=$2 begin=$SECONDS told=$SECONDS reason extra=
 	shift 2
 	until "$@"; do
 		if has_ended "$name"; then
 			die_with_log "$name" "exited before it became ready"
 		fi
-		((SECONDS - begin < limit)) || die_with_log "$name" "is not ready after $limit seconds"
+		((SECONDS - begin < limit)) || ((SECONDS - begin < limit + ${extra:=$(rebuild_seconds "$name")})) ||
+			die_with_log "$name" "is not ready after $((limit + extra)) seconds"
 		if ((SECONDS - told >= 10)); then
 			reason=$(why_not_ready "$name")
 			say "still waiting for $name${reason:+: $reason}"

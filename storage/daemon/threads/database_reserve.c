@@ -16,6 +16,12 @@
 #define RESERVE_MIN (2ULL << 30) /* twice max_wal_size */
 #define RESERVE_MAX (10ULL << 30)
 
+uint64_t database_reserve_size(uint64_t size)
+{
+	/* An eighth is less than the chunk cache leaves free, so the cache stops first. */
+	return MIN(size / 8, MIN(MAX(size / 20, RESERVE_MIN), RESERVE_MAX));
+}
+
 void database_reserve_update(struct chunkstore *store)
 {
 	const char *dir = settings()->storage_dir;
@@ -31,6 +37,5 @@ void database_reserve_update(struct chunkstore *store)
 	if (stat(path, &database) == 0 && stat(dir, &own) == 0 &&
 	    own.st_dev == database.st_dev && statvfs(dir, &fs) == 0)
 		size = (uint64_t)fs.f_blocks * fs.f_frsize;
-	/* An eighth is less than the chunk cache leaves free, so the cache stops first. */
-	chunkstore_reserve(store, MIN(size / 8, MIN(MAX(size / 20, RESERVE_MIN), RESERVE_MAX)));
+	chunkstore_reserve(store, database_reserve_size(size));
 }
