@@ -308,7 +308,7 @@ def test_schedule_prints_a_cron_line_in_a_clone(cluster, tmp_path):
                            ([target, "--recipient", "age1typo"], "schedule was not changed")):
         with pytest.raises(Failed, match=message):
             host.call("backup", "schedule", *words)
-    output = host.call("backup", "schedule", target, "--disks", "--keep", "3")
+    output = host.call("backup", "schedule", target, "--keep", "3")
     assert "Nothing is scheduled yet" in output and "backup_old" not in list_problems(cluster)
     [command] = re.findall(r"^0 3 \* \* \* ((?:\\%|[^%\n])*)$", output, flags=re.M)  # cron ends it at a bare %
     run("env", "-i", "PATH=/usr/bin:/bin", "sh", "-c", command.replace(r"\%", "%"))

@@ -23,12 +23,10 @@ quote_words() {
 	echo "${quoted[*]}"
 }
 
-# take_first_backup ARGUMENT…: exits unless the backup is complete, or lacks only what --no-disks omits. Verification
-# would need the private key of an encrypted backup.
+# take_first_backup ARGUMENT…: exits unless it succeeds. Verification would need the private key of an encrypted one.
 take_first_backup() {
 	local status=0
 	"$0" --dir "$dir" backup "$@" >&2 || status=$?
-	[[ $status != 2 || -z ${flag[no-disks]-} ]] || status=0
 	if [[ $status = 0 && $1 = /* && -z ${flag[recipient]-} ]]; then
 		"$0" --dir "$dir" backup verify "$1" >&2 || (($? == 2)) || status=1 # 2: intact, but without layers
 	fi
