@@ -6,7 +6,7 @@
 #include "metadb/packages/versions.h"
 #include "metadb/registry/deletes.h"
 #include "metadb/registry/manifests.h"
-#include "metadb/retention/rules.h"
+#include "metadb/retention/policy.h"
 #include "tests/db/harness.h"
 
 #define TAGS "metadata.container.tags:json_text"
@@ -449,12 +449,12 @@ static void await_is(int64_t package, int64_t id, enum version_variety variety, 
 
 	assert_int_equal(await_version_find(h_db, a, package, id, &v), 0);
 	assert_int_equal(row_int(v.row, "kind:version_kind"), variety);
-	assert_int_equal(
-		await_h_int(arena_printf(a,
-					 "SELECT kinds FROM image_versions(%lld, '{%lld}', "
-					 "now(), 'infinity', true)",
-					 (long long)package, (long long)id)),
-		bits);
+	assert_int_equal(await_h_int(arena_printf(
+				 a,
+				 "SELECT kinds & ~%u FROM image_versions(%lld, '{%lld}', "
+				 "now(), 'infinity', true)",
+				 RETENTION_RESTORED, (long long)package, (long long)id)),
+			 bits);
 	arena_free(a);
 }
 

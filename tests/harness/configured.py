@@ -113,5 +113,5 @@ class Configuration:
         self.push(f"shop/app:{recent}")
         self.cluster.query("UPDATE retention_place SET seen_at = '-infinity'")  # ends the claim of a replaced keeper
         run_rules(self.cluster, lambda: set(registry.tags("shop/app")) == {"v1", "pr-kept", recent})
-        other = ok(registry.manifest("shop/app", recent)).content
+        other = ok(registry.manifest("shop/app", "pr-kept")).content
         assert "immutable" in ok(registry.put_manifest("shop/app", "v1", other), 403).text

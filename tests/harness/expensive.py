@@ -73,8 +73,8 @@ class ExpensiveAccount:
             for push in pushes:
                 status, body = self.send(connection, *push)
                 assert status == 201, (status, body)
-            _, body = self.send(connection, *self.rest("POST", "large", "versions/delete",
-                                                       {"untagged": True, "dry_run": True}))
+            _, body = self.send(connection, *self.rest("POST", "large", "versions/delete", {
+                "untagged": True, "older_than": "2100-01-01T00:00:00Z", "dry_run": True}))
         untagged = {"minimum_age": "1h", "at": "2100-01-01T00:00:00Z",
                     "rules": [{"name": "all", "untagged": True, "keep": {"pushed_within": "1d"}}]}
         return {

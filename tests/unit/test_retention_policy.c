@@ -194,18 +194,17 @@ static void pull_within_the_minimum_age_keeps_an_image(void **state)
 	      {"p3", 2, RETENTION_YOUNG, 0, 0});
 }
 
-#define NEWEST_ONE                                                                       \
-	"{\"rules\": [{\"name\": \"r\", \"tags\": [\"*\"], \"keep\": {\"newest\": 1}}, " \
-	"{\"name\": \"u\", \"untagged\": true, \"keep\": {\"newest\": 1}}]}"
-
 static void versions_that_may_await_their_index_displace_nothing(void **state)
 {
+	const char *rules =
+		"{\"rules\": [{\"name\": \"r\", \"tags\": [\"*\"], \"keep\": {\"newest\": 1}}, "
+		"{\"name\": \"u\", \"untagged\": true, \"keep\": {\"newest\": 1}}]}";
+
 	(void)state;
-	CHECK(NEWEST_ONE, NULL, {"v3-linux", 0, RETENTION_YOUNG, 0, 0},
+	CHECK(rules, NULL, {"v3-linux", 0, RETENTION_YOUNG, 0, 0},
 	      {"", 0, RETENTION_YOUNG, 0, 0}, {"v2", 5, RETENTION_NEWEST, 0, RETENTION_INDEX},
 	      {"", 5, RETENTION_NEWEST, 0, 0}, {"v1", 6, RETENTION_DELETE, 0, RETENTION_INDEX});
-	CHECK(NEWEST_ONE, NULL, {"v3", 0, RETENTION_YOUNG, 0, 0},
-	      {"v2", 5, RETENTION_DELETE, 0, 0});
+	CHECK(rules, NULL, {"v3", 0, RETENTION_YOUNG, 0, 0}, {"v2", 5, RETENTION_DELETE, 0, 0});
 }
 
 static void platform_tags(void **state)
