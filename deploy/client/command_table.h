@@ -139,8 +139,10 @@ COMMAND("package pulls [TARGET] [--digest DIGEST] " PULL_SYNOPSIS,
 	"--digest only the image with this full digest, under any name\n" PULL_OPTIONS
 	"$ package pulls acme/web --totals\n"
 	"$ package pulls acme --token-last-eight 3dK9x2Ab --from 7d")
-COMMAND("package delete OWNER/NAME [--dry-run]", "deletes a package with all of its versions",
-	package_delete, "$ package delete acme/web")
+COMMAND("package delete OWNER/NAME [--force] [--dry-run]",
+	"deletes a package with all of its versions", package_delete,
+	"--force override holds and protected tags\n"
+	"$ package delete acme/web")
 COMMAND("package restore OWNER/NAME", "restores the most recently deleted package of that name",
 	package_restore, "$ package restore acme/web")
 
@@ -162,12 +164,10 @@ COMMAND("version pulls OWNER/NAME[:VERSION] " PULL_SYNOPSIS,
 	"lists who pulled a version; name a deleted one by its full digest", version_pulls,
 	PULL_OPTIONS "$ version pulls acme/web:1.4 --jq '.records[].last_address'")
 COMMAND("version delete OWNER/NAME:VERSION… [--with-parts] [--force] [--revoke] [--dry-run]",
-	"deletes versions with all of their tags; --force also deletes the last tagged "
-	"version",
-	version_delete,
+	"deletes versions with all of their tags", version_delete,
 	"--with-parts also delete the platform images and attachments that no other image "
 	"needs\n"
-	"--force also delete the package's last tagged version\n"
+	"--force also delete held, protected and the package's last tagged versions\n"
 	"--revoke delete a protected signature or attestation now, even if it is deferred\n"
 	"$ version delete acme/web:1.0 acme/web:1.1 --with-parts")
 COMMAND("version prune OWNER/NAME [--untagged] [--tag PATTERN]… [--older-than DURATION] "
@@ -199,7 +199,7 @@ COMMAND("version restore " DELETED_SYNOPSIS "[--dry-run]",
 COMMAND("version purge " DELETED_SYNOPSIS "[--force] [--dry-run]",
 	"permanently deletes deleted images with their parts, to free their space sooner",
 	version_purge,
-	DELETED_OPTIONS "--force also purge images that a hold or a block protects\n"
+	DELETED_OPTIONS "--force also purge held, protected and blocked images\n"
 			"$ version purge acme/web --tag 'pr-*' --dry-run")
 
 COMMAND("tag list OWNER/NAME [--all] [--search TEXT] [--sort ORDER] [--reverse] "
@@ -223,8 +223,10 @@ COMMAND("tag rollback OWNER/NAME:TAG [--dry-run]",
 COMMAND("tag release OWNER/NAME:TAG [DIGEST] [--dry-run]",
 	"ends a cache's delay for the tag's newest waiting image, or for DIGEST", tag_release,
 	"$ tag release hub/library/alpine:3")
-COMMAND("tag delete OWNER/NAME:TAG… [--dry-run]", "deletes tags and keeps their versions",
-	tag_delete, "$ tag delete acme/web:pr-17 acme/web:pr-18")
+COMMAND("tag delete OWNER/NAME:TAG… [--force] [--dry-run]",
+	"deletes tags and keeps their versions", tag_delete,
+	"--force override holds and protected tags\n"
+	"$ tag delete acme/web:pr-17 acme/web:pr-18")
 COMMAND("copy OWNER/NAME:VERSION OTHER [--check-policy]",
 	"copies a version with its platforms, signatures and SBOMs to another package of the "
 	"registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag",
@@ -320,12 +322,12 @@ COMMAND("retention set TARGET [--file FILE] [--protect PATTERN]… [--no-protect
 	"for standard input",
 	retention_set,
 	"--file a document as `retention show --json` prints it\n"
-	"--protect the tags that no rule deletes\n"
+	"--protect the tags that only a forced deletion removes\n"
 	"--no-protect protect no tags\n"
 	"--immutable the tags that cannot be moved or deleted; !PATTERN excludes\n"
 	"--no-immutable make no tags immutable\n"
 	"--minimum-age rules never delete an image that is newer\n"
-	"--protect-referrers on defers the deletion of tagged images' signatures; or off\n"
+	"--protect-referrers has no effect, because signatures are always protected\n"
 	"$ retention set acme --protect latest --immutable 'v*'")
 COMMAND("retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
 	"lists images that the saved rules (or FILE) would delete now or after "
@@ -448,10 +450,11 @@ COMMAND("remote packages OWNER ID [--state STATE] [-L|--limit COUNT]",
 	remote_packages,
 	"--state waiting, running, done or failing\n"
 	"$ remote packages acme 2 --state failing")
-COMMAND("remote delete OWNER ID [--purge] [--dry-run]",
+COMMAND("remote delete OWNER ID [--purge] [--force] [--dry-run]",
 	"deletes a remote; --purge also permanently deletes the packages of a cache",
 	remote_remove,
 	"--purge also permanently delete the packages of a cache\n"
+	"--force override holds and protected tags\n"
 	"$ remote delete hub 2 --purge")
 
 COMMAND("mirror list", "lists the registries for which this one is a mirror", mirror_list,
@@ -847,8 +850,9 @@ COMMAND("user demote USERNAME [--auditor]", "removes the site administrator role
 	user_demote,
 	"--auditor remove the auditor role instead\n"
 	"$ user demote ada")
-COMMAND("user delete USERNAME [--dry-run]",
+COMMAND("user delete USERNAME [--force] [--dry-run]",
 	"permanently deletes a user and the user's packages", user_remove,
+	"--force override holds and protected tags\n"
 	"$ user delete bob --dry-run")
 
 COMMAND("org list", "lists all organizations", org_list, "$ org list")
@@ -898,8 +902,10 @@ COMMAND("org uninvite ORG ID", "revokes an invitation", org_uninvite, "$ org uni
 COMMAND("org limits ORG [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	"shows or changes an organization's time limits; `none` removes a limit", org_limits,
 	LIMIT_OPTIONS "$ org limits acme --max-token-lifetime 90d")
-COMMAND("org delete ORG [--dry-run]", "permanently deletes an organization and its packages",
-	org_remove, "$ org delete acme --dry-run")
+COMMAND("org delete ORG [--force] [--dry-run]",
+	"permanently deletes an organization and its packages", org_remove,
+	"--force override holds and protected tags\n"
+	"$ org delete acme --dry-run")
 
 COMMAND("team list ORG", "lists the teams of an organization", team_list, "$ team list acme")
 COMMAND("team add ORG/TEAM [--secret] [--slug SLUG]",

@@ -227,6 +227,7 @@ static struct response send_once(const char *method, const char *path, const cha
 		.next_page = url_next_page(invocation.arena, response_header("Link")),
 		.scopes = response_header("X-OAuth-Scopes"),
 		.accepted_scopes = response_header("X-Accepted-OAuth-Scopes"),
+		.deletion = response_header("X-Packhouse-Deletion"),
 		.location = response_header("Location")};
 }
 
@@ -599,4 +600,9 @@ const char *with_query(const char *path, const char *name, const char *value)
 		return path;
 	return format("%s%c%s=%s", path, strchr(path, '?') != NULL ? '&' : '?', encoded(name),
 		      encoded(value));
+}
+
+const char *with_force(const char *path)
+{
+	return with_query(path, "force", option("--force") != NULL ? "true" : NULL);
 }

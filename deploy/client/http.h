@@ -15,8 +15,9 @@ struct response {
 	const char *scopes;    /* X-OAuth-Scopes */
 	const char *accepted_scopes;
 	const char *location;
-	long retry_after;  /* seconds, or 0 */
-	const char *error; /* why the status is 0 */
+	const char *deletion; /* X-Packhouse-Deletion */
+	long retry_after;     /* seconds, or 0 */
+	const char *error;    /* why the status is 0 */
 };
 
 /* Fails only if there is no response. `headers` is an array of lines, or NULL. */
@@ -89,3 +90,5 @@ void label_field(const char *field, const char *argument);
 const char *encoded(const char *text);
 /* Appends a query parameter, unless `value` is NULL. */
 const char *with_query(const char *path, const char *name, const char *value);
+/* Adds force=true if the command has --force. */
+const char *with_force(const char *path);

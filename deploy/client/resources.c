@@ -382,7 +382,7 @@ static bool add_unless_deleted(json_t *found, const char *package, const char *r
 		json_array_append(found, lookup_version(package, reference, true));
 	else if (deferred)
 		notice("packhouse: skipping %s, whose deletion is deferred; to revoke a "
-		       "signature, add --revoke",
+		       "signature, add --revoke, and for a held image also --force",
 		       reference);
 	else if (deleted != NULL)
 		notice("packhouse: skipping %s, which is already deleted", reference);

@@ -494,13 +494,16 @@ static int check_registry(struct request *rq)
 
 	if (!request_is(rq, METHOD_DELETE) || access->action != ACTION_DELETE)
 		return 0;
-	for (unsigned i = 0; i < rq->query.count; i++)
-		if (strcmp(rq->query.pairs[i].name, "ns") != 0)
-			return reply_error(
-				rq, REQUEST_INVALID,
-				"unknown parameter %s, so nothing was deleted: this request "
-				"accepts no parameters",
-				rq->query.pairs[i].name);
+	for (unsigned i = 0; i < rq->query.count; i++) {
+		const char *name = rq->query.pairs[i].name;
+		bool ours = strcmp(name, "force") == 0 || strcmp(name, "dependents") == 0;
+
+		if (strcmp(name, "ns") != 0 &&
+		    !(ours && strstr(rq->match.route->pattern, "/manifests/") != NULL))
+			return reply_error(rq, REQUEST_INVALID,
+					   "unknown parameter %s, so nothing was deleted",
+					   name);
+	}
 	return 0;
 }
 

@@ -30,12 +30,13 @@ int await_auditor_set(struct metadb *db, const struct actor *who, int64_t user, 
 			       results, 3);
 }
 
-int await_organization_delete(struct metadb *db, const struct actor *who, int64_t organization)
+int await_organization_delete(struct metadb *db, const struct actor *who, int64_t organization,
+			      bool force)
 {
-	return await_db_status(
-		db,
-		DB_WRITE("SELECT organization_delete(" ACTOR_SQL ", $5)", who, organization),
-		results, 3);
+	return await_db_status(db,
+			       DB_WRITE("SELECT organization_delete(" ACTOR_SQL ", $5, $6)",
+					who, organization, force),
+			       results, 3);
 }
 
 int await_profile_set(struct metadb *db, const struct actor *who, int64_t account,
@@ -88,14 +89,15 @@ int await_login_release(struct metadb *db, struct arena *a, const struct actor *
 }
 
 int await_user_delete(struct metadb *db, struct arena *a, const struct actor *who, int64_t user,
-		      const char **sole)
+		      bool force, const char **sole)
 {
 	json_t *row;
 	int64_t status;
-	int rc = await_db_object(
-		db, a,
-		DB_WRITE("SELECT status, sole FROM user_delete(" ACTOR_SQL ", $5)", who, user),
-		&row);
+	int rc = await_db_object(db, a,
+				 DB_WRITE("SELECT status, sole FROM user_delete(" ACTOR_SQL
+					  ", $5, $6)",
+					  who, user, force),
+				 &row);
 
 	if (rc < 0)
 		return rc;

@@ -45,9 +45,9 @@ int await_site_admin_set(struct metadb *db, const struct actor *who, int64_t use
  * organization would be left without an owner, *sole (in the arena) is its login.
  */
 int await_user_delete(struct metadb *db, struct arena *a, const struct actor *who, int64_t user,
-		      const char **sole) MUST_CHECK;
-int await_organization_delete(struct metadb *db, const struct actor *who,
-			      int64_t organization) MUST_CHECK;
+		      bool force, const char **sole) MUST_CHECK;
+int await_organization_delete(struct metadb *db, const struct actor *who, int64_t organization,
+			      bool force) MUST_CHECK;
 
 /* `changes`: see organization_edit() in schema/functions/organizations.sql. ERR_CONFLICT: the
  * default visibility is not one of those that are allowed. ERR_SYNTAX: a maximum age without

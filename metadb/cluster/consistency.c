@@ -116,7 +116,10 @@ static const struct {
 	 "SELECT FROM manifest_child c JOIN manifest i ON i.id = c.manifest_id "
 	 "WHERE c.package_id = m.package_id AND c.algorithm = m.algorithm "
 	 "AND c.digest = m.digest AND i.deleted_at IS NULL AND m.deleted_at IS NULL) "
-	 "AND NOT (m.deleted_at IS NULL AND version_serves(m.package_id, m.id, '{}'))"},
+	 "AND NOT (m.deleted_at IS NULL AND (version_serves(m.package_id, m.id, '{}') "
+	 "OR versions_below(ARRAY[m.id], 25000) && ARRAY(SELECT manifest_id FROM ended_hold "
+	 "UNION ALL SELECT k.id FROM retention_hold h JOIN manifest k "
+	 "USING (package_id, algorithm, digest) WHERE h.package_id = m.package_id)))"},
 	{"manifest_bytes_of_another_digest",
 	 "SELECT count(*) FROM manifest WHERE length(bytes) <> size OR digest <> "
 	 "CASE algorithm WHEN 1 THEN sha256(bytes) ELSE sha512(bytes) END"},

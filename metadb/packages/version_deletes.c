@@ -87,13 +87,13 @@ static void read_purge(void *out, struct pg_rows *r, int row)
 }
 
 int await_version_purge(struct metadb *db, const struct actor *who, int64_t package_id,
-			int64_t id, struct digest *needed_by)
+			int64_t id, bool force, struct digest *needed_by)
 {
 	struct purge_result result = {.needed_by = needed_by};
 	int rc = await_db_value(db,
 				DB_WRITE("SELECT status, needed_by_algorithm, needed_by_digest "
-					 "FROM version_purge(" ACTOR_SQL ", $5, $6)",
-					 who, package_id, id),
+					 "FROM version_purge(" ACTOR_SQL ", $5, $6, $7)",
+					 who, package_id, id, force),
 				read_purge, &result);
 
 	return rc < 0 ? rc : result.rc;

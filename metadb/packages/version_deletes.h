@@ -7,8 +7,9 @@
  * same transaction as the last such index. Signatures and other referrers of a deleted version
  * stay, unless VERSION_CASCADE deletes them as well.
  *
- * Under the owner's protect_referrers, a tagged or held image needs its referrers too. Only
- * VERSION_REVOKE deletes such a referrer before its subject; VERSION_CASCADE defers it.
+ * A tagged or held image needs its referrers too. Only VERSION_REVOKE deletes such a referrer
+ * before its subject; VERSION_CASCADE defers it. A hold likewise defers the deletion of an
+ * untagged version. Other protections refuse it: see metadb/retention/protections.h.
  */
 #pragma once
 
@@ -22,13 +23,14 @@ enum version_mode {
 	VERSION_CASCADE = 2, /* they are deleted as well, with all their referrers and those of
 				the version */
 	VERSION_REVOKE = 3,  /* like VERSION_REFUSE, but a referrer is not protected */
+	VERSION_DEFER_UNLISTED = 4, /* they keep it, but it waits for a subject or a hold */
 };
 
 struct version_removal {
 	int64_t package_id;
 	int64_t id;
 	enum version_mode mode;
-	bool force;   /* also when no tagged version is left */
+	bool force;   /* also the last tagged version, and a held or protected one */
 	bool dry_run; /* changes nothing, only answers the effects; versions in `assume_deleted`
 			 then count as deleted */
 	const int64_t *assume_deleted;
@@ -42,6 +44,7 @@ struct version_effect {
 		EFFECT_NEEDS = 3,    /* a live index that needs it */
 		EFFECT_ABOUT = 4,    /* a referrer of a deleted version, which stays */
 		EFFECT_PROTECTS = 5, /* the image that needs it as a referrer */
+		EFFECT_HELD = 6,     /* the version itself, which waits for a hold */
 	} what;
 	int64_t id;
 	struct digest digest;
@@ -77,8 +80,8 @@ int await_version_restore(struct metadb *db, const struct actor *who, int64_t pa
 /*
  * Deletes a deleted version for good: it cannot be restored, and the collector takes it at
  * once. ERR_NOT_FOUND; ERR_DENIED: the actor does not own the namespace; ERR_CONFLICT: an index
- * that is live or can be restored needs it, *needed_by; ERR_PRECONDITION: it is a deferred
- * referrer.
+ * that is live or can be restored needs it, *needed_by; ERR_PRECONDITION: it is deferred for a
+ * subject or a hold.
  */
 int await_version_purge(struct metadb *db, const struct actor *who, int64_t package_id,
-			int64_t id, struct digest *needed_by) MUST_CHECK;
+			int64_t id, bool force, struct digest *needed_by) MUST_CHECK;

@@ -161,7 +161,6 @@
 {"replication_conflicts", "the remote {id} of {owner} ({mode}, {url}) has conflicting tags: {count}"},
 {"holds_not_renewed", "the cluster {cluster} of {login} last renewed its holds at {time}; their expiry is {expiry}"},
 {"holds_incomplete", "the cluster {cluster} of {login} runs images without a hold: {count}"},
-{"referrers_unprotected", "{owner} has signers, and has not set protect_referrers"},
 {"scanner_missing", "{}these pull policies need one: {policies}"},
 {"scanner_starting", "the scanner {name} has not connected yet"},
 {"scanner_starting_database", "the scanner {name} has no vulnerability database{}"},

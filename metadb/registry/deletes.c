@@ -1,71 +1,71 @@
 /* Each function is one call of an SQL function of schema/functions/manifests.sql. */
 #include "metadb/registry/deletes.h"
 
-#include <string.h>
-
 #include "metadb/core/metadb_private.h"
+
+struct outcome {
+	int rc;
+	struct digest *needed_by;
+};
+
+static void read_outcome(void *out, struct pg_rows *r, int row)
+{
+	static const int answer[] = {0, ERR_NOT_FOUND, ERR_CONFLICT, MANIFEST_DEFERRED};
+	struct outcome *outcome = out;
+	uint64_t status = (uint64_t)pg_int(r, row, 0);
+
+	outcome->rc =
+		status < sizeof(answer) / sizeof(answer[0]) ? answer[status] : ERR_PROTOCOL;
+	if (outcome->rc == ERR_CONFLICT)
+		pg_digest(r, row, 1, outcome->needed_by);
+}
 
 /* Runs a deletion by digest. It answers a status and, with status 2, the digest of what needs
  * the object. */
-static int await_by_digest(struct metadb *db, const char *sql, const struct actor *who,
-			   int64_t package_id, const struct digest *d, struct digest *needed_by)
+static int await_by_digest(struct metadb *db, const struct db_query *query,
+			   struct digest *needed_by)
 {
-	static const int answer[] = {0, ERR_NOT_FOUND, ERR_CONFLICT};
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct pg_stmt *s = pg_tx_add(tx, sql);
-	int rc;
+	struct outcome outcome = {.needed_by = needed_by};
+	int rc = await_db_value(db, query, read_outcome, &outcome);
 
-	pg_bind_actor(s, who);
-	pg_bind_int8(s, package_id);
-	pg_bind_digest(s, d);
-	rc = await_pg_tx(tx);
-	if (rc == 0) {
-		struct pg_rows *r = pg_tx_rows(tx, 0);
-		int64_t status = pg_int(r, 0, 0);
-
-		if (status == 2)
-			pg_digest(r, 0, 1, needed_by);
-		rc = pg_tx_error(tx);
-		if (rc == 0)
-			rc = status < 0 || status > 2 ? ERR_PROTOCOL : answer[status];
-	}
-	arena_free(a);
-	return rc;
+	return rc < 0 ? rc : outcome.rc;
 }
 
 int await_manifest_delete(struct metadb *db, const struct actor *who, int64_t package_id,
-			  const struct digest *d, struct digest *needed_by)
+			  const struct digest *d, unsigned flags, struct digest *needed_by)
 {
+	bool revoke = (flags & DELETE_REVOKE) != 0;
+	bool force = (flags & DELETE_FORCE) != 0;
+
 	return await_by_digest(db,
-			       "SELECT status, needed_by_algorithm, needed_by_digest "
-			       "FROM manifest_delete(" ACTOR_SQL ", $5, $6, $7)",
-			       who, package_id, d, needed_by);
+			       DB_WRITE("SELECT status, needed_by_algorithm, needed_by_digest "
+					"FROM manifest_delete(" ACTOR_SQL
+					", $5, $6, $7, $8, $9)",
+					who, package_id, d, revoke, force),
+			       needed_by);
 }
 
 int await_link_delete(struct metadb *db, const struct actor *who, int64_t package_id,
 		      const struct digest *d, struct digest *needed_by)
 {
 	return await_by_digest(db,
-			       "SELECT status, needed_by_algorithm, needed_by_digest "
-			       "FROM link_delete(" ACTOR_SQL ", $5, $6, $7)",
-			       who, package_id, d, needed_by);
+			       DB_WRITE("SELECT status, needed_by_algorithm, needed_by_digest "
+					"FROM link_delete(" ACTOR_SQL ", $5, $6, $7)",
+					who, package_id, d),
+			       needed_by);
 }
 
 int await_tag_delete(struct metadb *db, const struct actor *who, int64_t package_id,
-		     const char *tag, const struct manifest_precondition *precondition)
+		     const char *tag, const struct manifest_precondition *precondition,
+		     bool force)
 {
-	if (precondition == NULL)
-		return await_db_yes(db,
-				    DB_WRITE("SELECT tag_delete(" ACTOR_SQL ", $5, $6)", who,
-					     package_id, tag),
-				    ERR_NOT_FOUND);
-	return await_db_yes(
-		db,
-		DB_WRITE("SELECT tag_delete_guarded(" ACTOR_SQL ", $5, $6, $7, $8)", who,
-			 package_id, tag,
-			 db_texts(precondition->if_match, precondition->if_match_count),
-			 db_texts(precondition->if_none_match,
-				  precondition->if_none_match_count)),
-		ERR_NOT_FOUND);
+	static const struct manifest_precondition none;
+	const struct manifest_precondition *p = precondition != NULL ? precondition : &none;
+
+	return await_db_yes(db,
+			    DB_WRITE("SELECT tag_delete(" ACTOR_SQL ", $5, $6, $7, $8, $9)",
+				     who, package_id, tag,
+				     db_texts(p->if_match, p->if_match_count),
+				     db_texts(p->if_none_match, p->if_none_match_count), force),
+			    ERR_NOT_FOUND);
 }

@@ -71,11 +71,13 @@ int await_catalog_list(struct metadb *db, struct arena *a, int64_t account_id, i
 	return await_name_list(tx, a, limit, out);
 }
 
-int await_package_delete(struct metadb *db, const struct actor *who, int64_t package_id)
+int await_package_delete(struct metadb *db, const struct actor *who, int64_t package_id,
+			 bool force)
 {
-	return await_db_yes(
-		db, DB_WRITE("SELECT package_delete(" ACTOR_SQL ", $5)", who, package_id),
-		ERR_NOT_FOUND);
+	return await_db_yes(db,
+			    DB_WRITE("SELECT package_delete(" ACTOR_SQL ", $5, $6)", who,
+				     package_id, force),
+			    ERR_NOT_FOUND);
 }
 
 int await_package_restore(struct metadb *db, const struct actor *who, int64_t package_id)
@@ -88,12 +90,14 @@ int await_package_restore(struct metadb *db, const struct actor *who, int64_t pa
 		3);
 }
 
-int await_package_purge(struct metadb *db, const struct actor *who, int64_t package_id)
+int await_package_purge(struct metadb *db, const struct actor *who, int64_t package_id,
+			bool force)
 {
 	static const int answer[] = {0, ERR_NOT_FOUND, ERR_DENIED};
 
 	return await_db_status(
-		db, DB_WRITE("SELECT package_purge(" ACTOR_SQL ", $5)", who, package_id),
+		db,
+		DB_WRITE("SELECT package_purge(" ACTOR_SQL ", $5, $6)", who, package_id, force),
 		answer, 3);
 }
 

@@ -61,8 +61,8 @@ int await_package_get(struct metadb *db, struct arena *a, int64_t package_id,
  * keeper's restore window is over. ERR_NOT_FOUND: there is none, or it is deleted
  * already; ERR_UNAVAILABLE also from a server that was not adopted after a restore.
  */
-int await_package_delete(struct metadb *db, const struct actor *who,
-			 int64_t package_id) MUST_CHECK;
+int await_package_delete(struct metadb *db, const struct actor *who, int64_t package_id,
+			 bool force) MUST_CHECK;
 /* Restores a package with all its tags and manifests; a push of its name that has made no
  * package yet is cancelled. ERR_NOT_FOUND: there is nothing to restore (any more), or the
  * account is gone; ERR_CONFLICT: another package has its name now. */
@@ -74,8 +74,8 @@ int await_package_restore(struct metadb *db, const struct actor *who,
  * once. ERR_NOT_FOUND: there is nothing to restore; ERR_DENIED: the actor does not own the
  * namespace.
  */
-int await_package_purge(struct metadb *db, const struct actor *who,
-			int64_t package_id) MUST_CHECK;
+int await_package_purge(struct metadb *db, const struct actor *who, int64_t package_id,
+			bool force) MUST_CHECK;
 
 /*
  * The package of that name that was deleted last and can be restored, and the account's role on

@@ -72,14 +72,16 @@ int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who
 	return (int)row_int(row, "refusal");
 }
 
-int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, bool purge)
+int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, bool purge,
+			bool force)
 {
 	enum { DELETED, HAS_PACKAGES, UNFINISHED, MIRRORED };
 	int rc;
 
 	do
-		rc = await_db_count(db, DB_WRITE("SELECT remote_delete(" ACTOR_SQL ", $5, $6)",
-						 who, id, purge));
+		rc = await_db_count(db,
+				    DB_WRITE("SELECT remote_delete(" ACTOR_SQL ", $5, $6, $7)",
+					     who, id, purge, force));
 	while (rc == UNFINISHED && !task_caller()->dry_run);
 	if (rc == UNFINISHED) /* a dry run would repeat its first batch forever */
 		return 0;

@@ -55,5 +55,5 @@ int await_remote_set(struct metadb *db, struct arena *a, const struct actor *who
  * purge that is interrupted leaves the cache inactive, and can be repeated. ERR_PRECONDITION:
  * it is a cache that a mirror uses.
  */
-int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id,
-			bool purge) MUST_CHECK;
+int await_remote_delete(struct metadb *db, const struct actor *who, int64_t id, bool purge,
+			bool force) MUST_CHECK;

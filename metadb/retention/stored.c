@@ -54,11 +54,6 @@ int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64
 			       row);
 }
 
-int await_referrers_protected(struct metadb *db, int64_t account_id)
-{
-	return await_db_bool(db, DB_READ("SELECT referrers_protected($1)", account_id));
-}
-
 static void read_fixed_tag(void *tag, struct pg_rows *r, int row)
 {
 	struct fixed_tag *out = tag;

@@ -42,9 +42,6 @@ int await_retention_other_rules(struct metadb *db, const struct retention_owner 
 int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64_t account_id,
 				       const char *document, json_t **row) MUST_CHECK;
 
-/* Returns the effective protect_referrers of an account, 0 or 1. */
-int await_referrers_protected(struct metadb *db, int64_t account_id) MUST_CHECK;
-
 /* The immutable tag that caused a request to be rejected. */
 struct fixed_tag {
 	const char *name; /* NULL: there is none, or no longer */

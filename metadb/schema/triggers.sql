@@ -59,6 +59,8 @@ CREATE OR REPLACE TRIGGER version_comes_back AFTER UPDATE OF deleted_at, deferre
 FOR EACH ROW WHEN (NEW.deleted_at IS NULL AND NEW.deferred_at IS NULL
 	AND (OLD.deleted_at IS NOT NULL OR OLD.deferred_at IS NOT NULL))
 EXECUTE FUNCTION version_comes_back();
+CREATE OR REPLACE TRIGGER hold_removed AFTER DELETE ON retention_hold FOR EACH ROW WHEN (OLD.cluster <> 'restored')
+EXECUTE FUNCTION hold_removed();
 CREATE OR REPLACE TRIGGER tag_moved AFTER UPDATE OF manifest_id ON tag FOR EACH ROW EXECUTE FUNCTION tag_moved();
 CREATE OR REPLACE TRIGGER manifest_downloads AFTER DELETE ON manifest REFERENCING OLD TABLE AS gone
 FOR EACH STATEMENT EXECUTE FUNCTION downloads_forget();

@@ -138,7 +138,6 @@ PROBLEM(REPLICATION_CONFLICTS, "replication_conflicts", "info", "A replication r
 /* Holds. Any account can report a cluster, so these are not faults of the registry either. */
 PROBLEM(HOLDS_NOT_RENEWED, "holds_not_renewed", "warning", "A cluster has stopped renewing its holds. Cleanup keeps the images that it last reported, but can delete those that it has started since", "The log of the cluster's `hold renew` job shows the error. If the cluster no longer exists, run `packhouse hold retire CLUSTER`")
 PROBLEM(HOLDS_INCOMPLETE, "holds_incomplete", "info", "A cluster runs images on which it could not place holds", "The log of the cluster's `hold renew` job names them. Its account needs a role on each package, also in a public cache")
-PROBLEM(REFERRERS_UNPROTECTED, "referrers_unprotected", "info", "Cleanup scripts can delete the signatures of tagged images", "An owner can prevent this with `packhouse retention set OWNER --protect-referrers on`, or accept it with `off` (see deleting.md in the manual)")
 
 /* Scanners */
 PROBLEM(SCANNER_MISSING, "scanner_missing", "warning", "Pull policies need a scanner, but none is registered", "Add a scanner (see scanner.md in the manual), or remove the rules `signers`, `provenance` and `vulnerabilities`")

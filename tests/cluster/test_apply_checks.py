@@ -19,7 +19,7 @@ CHECK = ("--dry-run", "--skip-secrets")
     ("webhooks: [{config: {url: example.org/hook}}]", "url"),
     ("teams: {a: {}, b: {parent_team_slug: a, members: [first]}}", "secret"),
     ("robots: {r: {tokens: {a: {scopes: [read:packages], file: t, expires_at: 2127-06-01}}}}", "expires_at"),
-    ("retention: {protect_referrers: true}\n    signers: {a: {type: key, public_key: cosign.pub}}", "public_key"),
+    ("signers: {a: {type: key, public_key: cosign.pub}}", "public_key"),
     ("policy: {mode: enforce, vulnerabilities: {severity: high}}", "scanner"),
     ("repositories: {a: &a {source_url: 'https://example.org/a/a'}, b: *a}", "source_url"),
     ("cache: {url: example.org, username: me}", "password"),

@@ -175,7 +175,6 @@ def test_key_files_and_input_errors(org, client, tmp_path):
     assert "cannot read the file key.pub" in org.error(signers=signers)
     key = Key().public_pem
     (tmp_path / "key.pub").write_text(key)
-    client.apply(org.document(signers=signers), "--name", org.name, warning="but not retention.protect_referrers")
     exported = org.apply(signers=signers, retention={"protect_referrers": False})
     assert exported["signers"]["release"]["public_key"].strip() == key.strip()
     assert 'write `platform-team: {name: "Platform Team"}`' in org.error(teams={"Platform Team": {}})

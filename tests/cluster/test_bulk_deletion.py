@@ -284,7 +284,7 @@ def test_renewing_a_hold_reports_a_deleted_image(package):
     image = package.image("v1")
     path, hold = f"{package.path}/holds/prod", {"digests": [digest_of(image)]}
     assert ok(package.owner.ask("PUT", path, hold), 200).json() == {"unknown": []}
-    package.delete(image)
+    ok(package.registry.call("DELETE", f"/v2/{package.name}/manifests/{digest_of(image)}?force=true"), 202)
     assert ok(package.owner.ask("PUT", path, hold), 200).json() == {"unknown": [digest_of(image)]}
 
 

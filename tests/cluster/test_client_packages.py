@@ -149,7 +149,7 @@ def test_version_delete_with_parts_deletes_what_no_other_image_needs(packhouse, 
     before, delete = package.versions(), ("version", "delete", package.name)
 
     # A hold on one platform protects all parts of the image.
-    plan = packhouse.attempt(*delete, "1", "--with-parts", "--dry-run", **token)
+    plan = packhouse.attempt(*delete, "1", "--with-parts", "--force", "--dry-run", **token)
     assert "is held" in plan.stderr and "1 version of" in plan.stdout
     assert plan.stdout.count("keep (protected or pushed again)") == 3
     ok(package.owner.ask("DELETE", f"{package.path}/holds/prod"))

@@ -182,18 +182,20 @@ def test_a_silent_site_pauses_deletion_by_last_pull(cluster, packhouse, owner):
     run_rules(cluster, lambda: owner.registry().tags(package) == ["stable"])
 
 
-def test_version_delete_warns_about_holds_and_revokes_signatures(packhouse, cluster):
+def test_version_delete_respects_holds_and_revokes_signatures(packhouse, cluster):
     package = Package(cluster)
     image, token = package.image("v1"), {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": package.owner.token}
     signature = f"{package.name}@{package.refer(image)['digest']}"
     plan = ("version", "delete", f"{package.name}:v1", "--dry-run")
     assert "is held" not in packhouse.attempt(*plan, **token).stderr
     package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [image["digest"]], "days": 1})
-    assert "is held: the cluster prod is running it" in packhouse.attempt(*plan, **token).stderr
+    assert "--force" in packhouse.error(*plan, **token)
+    assert "is held: the cluster prod is running it" in packhouse.attempt(*plan, "--force", **token).stderr
     held = [image["digest"], package.image("v2")["digest"]]
     package.image("v3")
     package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": held, "days": 1})
-    warnings = packhouse.attempt("version", "delete", package.name, "v1", "v3", *held, "--dry-run", **token).stderr
+    warnings = packhouse.attempt("version", "delete", package.name, "v1", "v3", *held, "--dry-run", "--force",
+                                 **token).stderr
     assert sorted(re.findall(r"@(\S+) is held", warnings)) == sorted(held)
 
     done = packhouse.attempt("version", "delete", signature, "--yes", **token)
@@ -202,9 +204,15 @@ def test_version_delete_warns_about_holds_and_revokes_signatures(packhouse, clus
     packhouse("version", "delete", signature, "--revoke", "--yes", **token)
     assert "deferred" not in packhouse("version", "list", package.name, "--deleted", **token)
 
-    assert re.search(r"Protect referrers: +yes", packhouse("retention", "show", package.owner.login, **token))
-    packhouse("retention", "set", package.owner.login, "--protect-referrers", "off", "--yes", **token)
-    assert re.search(r"Protect referrers: +no", packhouse("retention", "show", package.name, **token))
+    assert "--revoke" in packhouse.error("retention", "set", package.owner.login, "--protect-referrers", "off", **token)
+
+    untagged = package.image()["digest"]
+    package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [untagged], "days": 1})
+    output = packhouse("version", "delete", package.name, untagged, "--yes", **token)
+    assert "keep until its hold ends" in output and f"deferred the deletion of {package.name}@" in output
+    for command in (("tag", "delete", f"{package.name}:v2"), ("package", "delete", package.name)):
+        assert "has a hold" in packhouse.error(*command, "--yes", **token)
+        packhouse(*command, "--force", "--yes", **token)
 
 
 def test_exclusions_and_package_patterns_survive_export_and_apply(packhouse, owner):
@@ -217,7 +225,7 @@ def test_exclusions_and_package_patterns_survive_export_and_apply(packhouse, own
     states = []
     for _ in range(2):
         states.append((packhouse("export", owner.org), packhouse.json("retention", "show", owner.org)))
-        packhouse("retention", "set", owner.org, "--protect-referrers", "off", "--no-immutable", "--yes")
+        packhouse("retention", "set", owner.org, "--protect-referrers", "on", "--no-immutable", "--yes")
     for exported, document in states:
         file.write_text(exported)
         packhouse("apply", file)

@@ -61,7 +61,7 @@ def test_purge_respects_holds_and_blocks_unless_forced(package):
     ok(package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [held["digest"]], "days": 7}), 200)
     ok(package.owner.ask("PUT", f"user/policy/blocks/{blocked['digest']}", {"reason": "malware"}))
     for image in (held, blocked, restored):
-        package.delete(image)
+        package.delete(image, force=image is held)
     assert reasons(post(package, "purge", all=True)) == {held["digest"]: "held", blocked["digest"]: "blocked"}
     assert deleted(package) == digests(held, blocked)
     post(package, "purge", all=True, force=True)

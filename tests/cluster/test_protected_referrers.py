@@ -4,7 +4,7 @@ import pytest
 
 from harness import whole
 from harness.manifests import COSIGN, Package
-from harness.people import invalid, refused
+from harness.people import refused
 from harness.registry import INDEX, ok
 
 SHARES_CLUSTER = True
@@ -103,16 +103,12 @@ def test_deferred_signature_is_listed_again_when_its_tag_moves(package):
     assert not served(package, first["digest"])
 
 
-def test_only_the_owner_has_the_setting(package):
-    image, ask = package.image("v1"), package.owner.ask
-    invalid(ask("PUT", f"{package.path}/retention", {"protect_referrers": False}), "protect_referrers", "invalid")
-    invalid(ask("PUT", "user/retention", {"protect_referrers": "no"}), "protect_referrers", "invalid")
-    for value, protects in ((False, False), (None, True)):
-        ok(ask("PUT", "user/retention", {"protect_referrers": value}), 200)
-        assert ask("PUT", "user/retention", {"minimum_age": "5m"}).json().get("protect_referrers") is value
-        assert package.owner.get(f"{package.path}/storage?include=retention")["protect_referrers"] is protects
-        package.delete(package.refer(image))
-        assert bool(referrers(package, image)) is protects
+def test_former_setting_is_accepted_and_has_no_effect(package):
+    image = package.image("v1")
+    response = ok(package.owner.ask("PUT", "user/retention", {"protect_referrers": False}), 200)
+    assert "no effect" in response.headers["Warning"]
+    package.delete(package.refer(image))
+    assert referrers(package, image)
 
 
 def test_buildkit_attestation_is_deleted_with_its_index(package):

@@ -208,7 +208,7 @@ def test_referrers(user, one):
     assert referrers(two, name, digest_of(image), artifactType=SBOM) == wanted[:1]
     assert referrers(two, name, digest_of(image), artifactType="x/y") == []
     # a referrer is deleted; the subject is deleted
-    ok(registry.call("DELETE", f"/v2/{name}/manifests/{digest_of(sbom)}"), 202)
+    ok(registry.call("DELETE", f"/v2/{name}/manifests/{digest_of(sbom)}?dependents=revoke"), 202)
     assert referrers(two, name, digest_of(image)) == wanted[1:]
     ok(registry.call("DELETE", f"/v2/{name}/manifests/{digest_of(image)}"), 202)
     assert referrers(two, name, digest_of(image)) == wanted[1:]

@@ -112,21 +112,14 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
     assert_accepts_pushes_and_is_clean(cluster)
 
 
-def test_upgraded_registry_protects_referrers_only_on_request(cluster):
+def test_upgraded_registry_protects_referrers(cluster):
     """Uses the registry that the previous test has upgraded."""
     cluster.env["PACKHOUSE_ADMIN_TOKEN"] = cluster.metadb("admin-token", "--login", "site-admin").strip()
     cluster.users = 9000  # lower numbers are taken
     package = Package(cluster)
     image = package.image("v1")
-
-    def status_after_deletion():
-        package.delete(signature := package.refer(image))
-        return package.registry.call("HEAD", f"/v2/{package.name}/manifests/{signature['digest']}").status_code
-
-    assert status_after_deletion() == 404
-    for settings in {"protect_referrers": True}, {"minimum_age": "5m"}:
-        ok(package.owner.ask("PUT", "user/retention", settings), 200)
-    assert status_after_deletion() == 200
+    package.delete(signature := package.refer(image))
+    ok(package.registry.call("HEAD", f"/v2/{package.name}/manifests/{signature['digest']}"), 200)
 
 
 def assert_third_release(cluster):

@@ -56,8 +56,7 @@ def test_restore_includes_all_signature_formats(package, delete):
 
 
 def test_attachment_of_two_images_is_restored_with_either(package):
-    ok(package.owner.ask("PUT", "user/retention", {"protect_referrers": False}), 200)  # or the other image keeps it
-    images = [package.image("v1"), package.image("v2")]
+    images = [package.image(), package.image()]  # untagged, or the other image keeps it
     tags = [image["digest"].replace(":", "-") + ".sbom" for image in images]
     sbom = package.image(tags[0], "text/spdx")
     ok(package.owner.ask("PUT", f"{package.path}/tags/{tags[1]}", {"digest": sbom["digest"]}))

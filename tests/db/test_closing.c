@@ -74,9 +74,9 @@ H_TEST(public_names_are_not_given_away)
 		    "(SELECT id FROM account WHERE login = 'louder')");
 	await_h_sql("UPDATE package SET visibility = 0");
 	assert_int_equal(await_account_rename(h_db, &admin, loud, "loudest"), 0);
-	assert_int_equal(await_user_delete(h_db, a, &admin, quiet, &sole), 0);
-	assert_int_equal(await_user_delete(h_db, a, &admin, loud, &sole), 0);
-	assert_int_equal(await_user_delete(h_db, a, &admin, loud, &sole), ERR_NOT_FOUND);
+	assert_int_equal(await_user_delete(h_db, a, &admin, quiet, false, &sole), 0);
+	assert_int_equal(await_user_delete(h_db, a, &admin, loud, false, &sole), 0);
+	assert_int_equal(await_user_delete(h_db, a, &admin, loud, false, &sole), ERR_NOT_FOUND);
 	assert_int_equal(await_create("quiet"), 0);
 	assert_int_equal(await_create("quieter"), 0);
 	assert_int_equal(await_create("loud"), ERR_CONFLICT);
@@ -220,13 +220,14 @@ H_TEST(deleted_is_gone_with_all)
 	await_h_blob(id, "app", "a blob");
 	assert_int_equal(
 		await_organization_create(h_db, a, &admin, "widow", NULL, "gone", &org), 0);
-	assert_int_equal(await_user_delete(h_db, a, &admin, id, &sole), ERR_CONFLICT);
+	assert_int_equal(await_user_delete(h_db, a, &admin, id, false, &sole), ERR_CONFLICT);
 	assert_string_equal(sole, "widow");
 	assert_int_equal(await_state(&t), CALLER_ACTIVE);
 	assert_int_equal(await_membership_set(h_db, NULL, org.id, admin_id, MEMBERSHIP_OWNER),
 			 0);
-	assert_int_equal(await_user_delete(h_db, a, &admin, admin_id, &sole), ERR_DENIED);
-	assert_int_equal(await_user_delete(h_db, a, &admin, id, &sole), 0);
+	assert_int_equal(await_user_delete(h_db, a, &admin, admin_id, false, &sole),
+			 ERR_DENIED);
+	assert_int_equal(await_user_delete(h_db, a, &admin, id, false, &sole), 0);
 	assert_int_equal(await_state(&t), CALLER_UNKNOWN);
 	assert_int_equal(await_account_by_login(h_db, a, "gone", &found), ERR_NOT_FOUND);
 	assert_int_equal(await_h_int("SELECT count(*) FROM membership m LEFT JOIN account a "
@@ -260,10 +261,10 @@ H_TEST(an_organization_ends_for_all)
 	assert_int_equal(
 		await_membership_set(h_db, NULL, org.id, member.account_id, MEMBERSHIP_MEMBER),
 		0);
-	assert_int_equal(await_organization_delete(h_db, &member, org.id), ERR_DENIED);
-	assert_int_equal(await_organization_delete(h_db, &admin, member.account_id),
+	assert_int_equal(await_organization_delete(h_db, &member, org.id, false), ERR_DENIED);
+	assert_int_equal(await_organization_delete(h_db, &admin, member.account_id, false),
 			 ERR_NOT_FOUND);
-	assert_int_equal(await_organization_delete(h_db, &admin, org.id), 0);
+	assert_int_equal(await_organization_delete(h_db, &admin, org.id, false), 0);
 	assert_int_equal(await_membership_get(h_db, org.id, member.account_id, &role), 0);
 	assert_int_equal(role, MEMBERSHIP_NONE);
 	assert_int_equal(
@@ -316,7 +317,7 @@ static void delete_or_push(void *arg)
 	const char *sole;
 
 	if (m->deletes) {
-		m->rc = await_user_delete(h_db, a, &admin, m->user, &sole);
+		m->rc = await_user_delete(h_db, a, &admin, m->user, false, &sole);
 	} else {
 		struct actor who = {.account_id = m->user};
 		struct package_target target = {.namespace_id = m->user, .name = "late"};
@@ -358,7 +359,7 @@ H_TEST(a_large_account_goes_in_batches)
 		"INSERT INTO package (namespace_id, name, publisher_id, published_at) "
 		"SELECT a.id, 'p' || i, a.id, now() FROM account a, generate_series(1, 1300) i "
 		"WHERE a.login = 'large'");
-	assert_int_equal(await_user_delete(h_db, a, &admin, id, &sole), 0);
+	assert_int_equal(await_user_delete(h_db, a, &admin, id, false, &sole), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM package p JOIN account a "
 				     "ON a.id = p.namespace_id WHERE a.login = 'large' "
 				     "AND p.deleted_at IS NULL"),
@@ -424,8 +425,8 @@ H_TEST(a_package_comes_back_as_it_was)
 	struct collected c;
 
 	assert_int_equal(await_package_restore(h_db, &who, package), ERR_NOT_FOUND);
-	assert_int_equal(await_package_delete(h_db, &who, package), 0);
-	assert_int_equal(await_package_delete(h_db, &who, package), ERR_NOT_FOUND);
+	assert_int_equal(await_package_delete(h_db, &who, package, false), 0);
+	assert_int_equal(await_package_delete(h_db, &who, package, false), ERR_NOT_FOUND);
 	assert_int_equal(await_packages_collect(h_db, 3600000, &c), 0);
 	assert_int_equal(c.seen, 0);
 	await_h_sql("INSERT INTO package (namespace_id, name, publisher_id, published_at) "
@@ -465,7 +466,7 @@ H_TEST(a_deleted_package_is_taken_apart)
 
 	assert_int_equal(await_account_by_login(h_db, a, "keeper", &keeper), 0);
 	package = await_h_int("SELECT id FROM package WHERE name = 'full'");
-	assert_int_equal(await_package_delete(h_db, NULL, package), 0);
+	assert_int_equal(await_package_delete(h_db, NULL, package, false), 0);
 	await_h_sql("UPDATE package_blob SET protect_until = now(), review_at = now()");
 	await_collect_all();
 	assert_int_equal(await_h_int("SELECT (SELECT count(*) FROM tag) + "

@@ -54,13 +54,14 @@ static void make_move(void *arg)
 		v->rc = await_manifest_put(h_db, a, &alice, &v->m, &put);
 		break;
 	case DELETE_MANIFEST:
-		v->rc = await_manifest_delete(h_db, &alice, v->package, &v->m.digest, &by);
+		v->rc = await_manifest_delete(h_db, &alice, v->package, &v->m.digest,
+					      DELETE_REVOKE, &by);
 		break;
 	case DELETE_LINK:
 		v->rc = await_link_delete(h_db, &alice, v->package, &v->link, &by);
 		break;
 	case DELETE_TAG:
-		v->rc = await_tag_delete(h_db, &alice, v->package, v->tag, NULL);
+		v->rc = await_tag_delete(h_db, &alice, v->package, v->tag, NULL, false);
 		break;
 	}
 	arena_free(a);
@@ -220,7 +221,8 @@ H_TEST(a_deleted_manifest_keeps_what_it_refers_to)
 	assert_int_equal(await_put(&m), 0);
 	assert_int_equal(await_link_delete(h_db, &alice, package, &blob, &by), ERR_CONFLICT);
 	assert_true(digest_equal(&by, &m.digest));
-	assert_int_equal(await_manifest_delete(h_db, &alice, package, &m.digest, &by), 0);
+	assert_int_equal(
+		await_manifest_delete(h_db, &alice, package, &m.digest, DELETE_REVOKE, &by), 0);
 	assert_int_equal(await_link_delete(h_db, &alice, package, &blob, &by), 0);
 	assert_int_equal(
 		await_h_int("SELECT count(*) FROM manifest m "
@@ -247,12 +249,15 @@ H_TEST(a_foreign_server_deletes_nothing)
 	assert_int_equal(await_put(&m), 0);
 	await_h_sql("UPDATE cluster SET adopted_system = adopted_system + 1");
 	assert_int_equal(await_link_delete(h_db, &alice, package, &blob, &by), ERR_NOT_ADOPTED);
-	assert_int_equal(await_manifest_delete(h_db, &alice, package, &m.digest, &by),
+	assert_int_equal(
+		await_manifest_delete(h_db, &alice, package, &m.digest, DELETE_REVOKE, &by),
+		ERR_NOT_ADOPTED);
+	assert_int_equal(await_tag_delete(h_db, &alice, package, "v1", NULL, false),
 			 ERR_NOT_ADOPTED);
-	assert_int_equal(await_tag_delete(h_db, &alice, package, "v1", NULL), ERR_NOT_ADOPTED);
 	await_h_sql("UPDATE cluster SET adopted_system = adopted_system - 1");
-	assert_int_equal(await_tag_delete(h_db, &alice, package, "v1", NULL), 0);
-	assert_int_equal(await_manifest_delete(h_db, &alice, package, &m.digest, &by), 0);
+	assert_int_equal(await_tag_delete(h_db, &alice, package, "v1", NULL, false), 0);
+	assert_int_equal(
+		await_manifest_delete(h_db, &alice, package, &m.digest, DELETE_REVOKE, &by), 0);
 	assert_int_equal(await_link_delete(h_db, &alice, package, &blob, &by), 0);
 }
 

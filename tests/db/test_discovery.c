@@ -84,7 +84,8 @@ H_TEST(a_referrer_comes_and_goes_with_its_manifest)
 	q.artifact_type = "a/none";
 	assert_int_equal(await_list(a, q).count, 0);
 	q.artifact_type = NULL;
-	assert_int_equal(await_manifest_delete(h_db, &alice, package, &sbom, &by), 0);
+	assert_int_equal(
+		await_manifest_delete(h_db, &alice, package, &sbom, DELETE_REVOKE, &by), 0);
 	assert_int_equal(await_list(a, q).count, 2);
 	await_refer("refer", "{sbom}", &subject, "a/sbom", NULL); /* pushed again */
 	assert_int_equal(await_list(a, q).count, 3);

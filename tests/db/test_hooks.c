@@ -566,7 +566,7 @@ H_TEST(package_change_events_and_harbor_format)
 	changes = await_hook(&registry, "https://changes.test/", "package_change", HOOK_GITHUB);
 	assert_int_equal(await_hook_delete(h_db, &owner, 0), 0);
 	await_push("app", "{7}", "harbor");
-	assert_int_equal(await_package_delete(h_db, &owner, package), 0);
+	assert_int_equal(await_package_delete(h_db, &owner, package, false), 0);
 	await_read();
 	for (int i = 0; i < 2; i++) {
 		assert_true(await_next(a, &m));

@@ -100,15 +100,18 @@ H_TEST(no_other_operation_moves_or_deletes_the_tag)
 	assert_int_equal(await_tag_put(h_db, &owner, &put), ERR_FIXED_TAG);
 	put.digest = &one;
 	assert_int_equal(await_tag_put(h_db, &owner, &put), 0);
-	assert_int_equal(await_tag_delete(h_db, &owner, package, "1.0", NULL), ERR_FIXED_TAG);
-	assert_int_equal(await_tag_delete(h_db, &owner, package, "1.0", &there), ERR_FIXED_TAG);
-	assert_int_equal(await_manifest_delete(h_db, &owner, package, &one, &needed_by),
+	assert_int_equal(await_tag_delete(h_db, &owner, package, "1.0", NULL, false),
 			 ERR_FIXED_TAG);
+	assert_int_equal(await_tag_delete(h_db, &owner, package, "1.0", &there, false),
+			 ERR_FIXED_TAG);
+	assert_int_equal(
+		await_manifest_delete(h_db, &owner, package, &one, DELETE_REVOKE, &needed_by),
+		ERR_FIXED_TAG);
 	for (enum version_mode mode = VERSION_DEFER; mode <= VERSION_CASCADE; mode++) {
 		assert_int_equal(await_remove(first, mode, true), ERR_FIXED_TAG);
 		assert_int_equal(await_remove(first, mode, false), ERR_FIXED_TAG);
 	}
-	assert_int_equal(await_package_delete(h_db, &owner, package), ERR_FIXED_TAG);
+	assert_int_equal(await_package_delete(h_db, &owner, package, false), ERR_FIXED_TAG);
 	assert_int_equal(await_h_int("SELECT count(*) FROM tag WHERE name = '1.0'"), 1);
 }
 
@@ -148,7 +151,7 @@ H_TEST(signature_tags_are_never_immutable)
 	await_fix(true, "*", "%");
 	assert_int_equal(await_push("{s1}", tag, NULL), 0);
 	assert_int_equal(await_push("{s2}", tag, NULL), 0);
-	assert_int_equal(await_tag_delete(h_db, &owner, package, tag, NULL), 0);
+	assert_int_equal(await_tag_delete(h_db, &owner, package, tag, NULL, false), 0);
 	assert_int_equal(await_push("{3}", "latest", NULL), ERR_FIXED_TAG);
 	await_fix(true, NULL, NULL);
 	assert_int_equal(await_push("{3}", "latest", NULL), 0);
@@ -173,8 +176,8 @@ H_TEST(only_owners_can_transfer_the_package)
 	assert_int_equal(await_push("{4}", "1.0", NULL), ERR_FIXED_TAG);
 }
 
-/* An account's tags are deleted with it, and those of a deleted package can be collected. */
-H_TEST(deleting_the_account_deletes_immutable_tags)
+/* The tags of a deleted package can be collected, whatever the rules say. */
+H_TEST(immutable_tags_stop_the_deletion_of_the_account)
 {
 	struct collected c = {.seen = 1};
 	struct actor admin = {.account_id = await_h_user("admin")};
@@ -182,7 +185,10 @@ H_TEST(deleting_the_account_deletes_immutable_tags)
 	const char *sole;
 
 	await_h_sql("UPDATE account SET site_admin = true WHERE login = 'admin'");
-	assert_int_equal(await_user_delete(h_db, a, &admin, other.account_id, &sole), 0);
+	assert_int_equal(await_user_delete(h_db, a, &admin, other.account_id, true, &sole),
+			 ERR_FIXED_TAG);
+	await_h_sql("SELECT package_drop(NULL, id) FROM package");
+	assert_int_equal(await_user_delete(h_db, a, &admin, other.account_id, false, &sole), 0);
 	while (c.seen > 0)
 		assert_int_equal(await_packages_collect(h_db, 0, &c), 0);
 	assert_int_equal(await_h_int("SELECT count(*) FROM tag"), 0);
@@ -198,7 +204,7 @@ int main(void)
 		cmocka_unit_test(blocking_tag_and_rule_are_reported),
 		cmocka_unit_test(signature_tags_are_never_immutable),
 		cmocka_unit_test(only_owners_can_transfer_the_package),
-		cmocka_unit_test(deleting_the_account_deletes_immutable_tags),
+		cmocka_unit_test(immutable_tags_stop_the_deletion_of_the_account),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -26,6 +26,8 @@ static const struct {
 	{WORK_GARBAGE, "INSERT INTO blob_review VALUES (1, '')", "DELETE FROM blob_review"},
 	{WORK_GARBAGE, "INSERT INTO version_size_due (manifest_id) VALUES (0)",
 	 "DELETE FROM version_size_due"},
+	{WORK_RETENTION, "INSERT INTO ended_hold (manifest_id) VALUES (0)",
+	 "DELETE FROM ended_hold"},
 	{WORK_GARBAGE, "UPDATE instance SET dead_at = " LONG_AGO,
 	 "UPDATE instance SET dead_at = now()"},
 	{WORK_GARBAGE, "UPDATE manifest SET variety = NULL", "UPDATE manifest SET variety = 1"},

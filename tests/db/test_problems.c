@@ -221,12 +221,6 @@ static const struct {
 	{"holds_incomplete", "without a hold: 2",
 	 "PERFORM hold_cluster_report(-1, 'b', 7, 1, 2)",
 	 "PERFORM hold_cluster_report(-1, 'b', 7, 3, 0)"},
-	{"referrers_unprotected", "signing has signers",
-	 "INSERT INTO retention_default VALUES (true, false);"
-	 "WITH a AS (INSERT INTO account (kind, login) VALUES (2, 'signing') RETURNING id) "
-	 "INSERT INTO signer (account_id, name, document) SELECT id, 'k', '{}' FROM a",
-	 "INSERT INTO account_retention SELECT id, '{}', '{}', "
-	 "jsonb_build_object('protect_referrers', false) FROM account WHERE login = 'signing'"},
 	{"cleanup_paused", "g may have lost",
 	 "PERFORM pulls_report(1, 'g', '', 0, 0, true, true);"
 	 "UPDATE pull_reporter SET reported_at = NULL",

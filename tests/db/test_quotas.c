@@ -470,7 +470,7 @@ static int64_t await_used(void)
 
 static void await_delete(int64_t package)
 {
-	assert_int_equal(await_package_delete(h_db, &owner, package), 0);
+	assert_int_equal(await_package_delete(h_db, &owner, package, false), 0);
 	await_h_usage_totals();
 }
 
@@ -493,7 +493,7 @@ H_TEST(large_package_is_restored_only_if_it_fits)
 	await_h_usage_totals();
 	assert_int_equal(await_used(), full);
 	for (int counted = 0; counted < 2; counted++) {
-		assert_int_equal(await_package_delete(h_db, &owner, large), 0);
+		assert_int_equal(await_package_delete(h_db, &owner, large, false), 0);
 		await_h_sql("SELECT usage_step(usage_accounts(-2, 32), 100)");
 		if (counted)
 			await_h_usage_totals();
@@ -518,7 +518,7 @@ H_TEST(restored_package_counts_at_every_step)
 	twin = await_large("twin", 1, 300);
 	await_bound(large, 1000000, -1);
 	await_delete(large);
-	assert_int_equal(await_package_delete(h_db, &owner, twin), 0);
+	assert_int_equal(await_package_delete(h_db, &owner, twin, false), 0);
 	assert_int_equal(await_package_restore(h_db, &owner, large), 0);
 	while (more) {
 		assert_in_range(await_used(), full, full + 10);

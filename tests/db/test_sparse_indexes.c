@@ -64,7 +64,8 @@ static void make_move(void *arg)
 	if (v->what == PUT)
 		v->rc = await_manifest_put(h_db, a, &alice, &v->m, &v->put);
 	else if (v->what == DELETE)
-		v->rc = await_manifest_delete(h_db, &alice, v->package, &v->m.digest, &by);
+		v->rc = await_manifest_delete(h_db, &alice, v->package, &v->m.digest,
+					      DELETE_REVOKE, &by);
 	else
 		v->rc = await_version_restore(h_db, &alice, v->package, v->id);
 	arena_free(a);

@@ -262,8 +262,9 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	await_remove(&user[2], package, kept);
 	await_h_usage_totals();
 	await_remove(&user[2], package, purged);
-	assert_int_equal(
-		await_version_purge(h_db, &user[2], package, purged, &(struct digest){0}), 0);
+	assert_int_equal(await_version_purge(h_db, &user[2], package, purged, false,
+					     &(struct digest){0}),
+			 0);
 	assert_int_equal(await_manifests_collect(h_db, INT32_MAX, &c), 0);
 	assert_int_equal(c.gone, 1);
 	await_compare();
@@ -285,8 +286,9 @@ H_TEST(locked_link_of_a_purged_version_is_counted_later)
 		await_image(&user[2], "locked", "{l}", (const char *[]){"locked"}, 1, &version);
 	await_h_usage_totals();
 	await_remove(&user[2], package, version);
-	assert_int_equal(
-		await_version_purge(h_db, &user[2], package, version, &(struct digest){0}), 0);
+	assert_int_equal(await_version_purge(h_db, &user[2], package, version, false,
+					     &(struct digest){0}),
+			 0);
 	assert_int_equal(await_manifests_collect(h_db, INT32_MAX, &c), 0);
 	assert_int_equal(c.gone, 1);
 	assert_int_equal(await_pg_begin(tx), 0);
@@ -367,7 +369,7 @@ static void await_change_package(void)
 	int rc;
 
 	if (await_column("(deleted_at IS NOT NULL)::int", "package", id) == 0)
-		rc = await_package_delete(h_db, &user[0], id);
+		rc = await_package_delete(h_db, &user[0], id, false);
 	else
 		rc = await_package_restore(h_db, &user[0], id);
 	assert_true(rc == 0 || rc == ERR_CONFLICT || rc == ERR_NOT_FOUND);

@@ -125,7 +125,7 @@ static void remove_one(void *arg)
 	r->deleted = r->deferred = 0;
 	if (r->by_registry != NULL) {
 		d = h_digest(r->by_registry);
-		r->rc = await_manifest_delete(h_db, &alice, r->package, &d, &by);
+		r->rc = await_manifest_delete(h_db, &alice, r->package, &d, DELETE_REVOKE, &by);
 	} else {
 		r->rc = await_version_remove(h_db, a, &alice, &v, &found);
 		for (size_t i = 0; r->rc == 0 && i < found.count; i++) {
@@ -326,19 +326,24 @@ H_TEST(what_is_purged_is_not_restored)
 	int64_t index = await_push("purged", &package, "{index}", "a", "{child}");
 	struct digest by;
 
-	assert_int_equal(await_version_purge(h_db, &alice, package, index, &by), ERR_NOT_FOUND);
+	assert_int_equal(await_version_purge(h_db, &alice, package, index, false, &by),
+			 ERR_NOT_FOUND);
 	assert_int_equal(await_remove(package, child, VERSION_DEFER).deferred, 1);
-	assert_int_equal(await_version_purge(h_db, &alice, package, child, &by), ERR_CONFLICT);
+	assert_int_equal(await_version_purge(h_db, &alice, package, child, false, &by),
+			 ERR_CONFLICT);
 	assert_int_equal(await_remove(package, index, VERSION_DEFER).deleted, 2);
-	assert_int_equal(await_version_purge(h_db, &alice, package, child, &by), ERR_CONFLICT);
+	assert_int_equal(await_version_purge(h_db, &alice, package, child, false, &by),
+			 ERR_CONFLICT);
 	assert_int_equal(await_collected(), 0);
-	assert_int_equal(await_version_purge(h_db, &stranger, package, index, &by), ERR_DENIED);
-	assert_int_equal(await_version_purge(h_db, &alice, package, index, &by), 0);
-	assert_int_equal(await_version_purge(h_db, &alice, package, index, &by), ERR_NOT_FOUND);
+	assert_int_equal(await_version_purge(h_db, &stranger, package, index, false, &by),
+			 ERR_DENIED);
+	assert_int_equal(await_version_purge(h_db, &alice, package, index, false, &by), 0);
+	assert_int_equal(await_version_purge(h_db, &alice, package, index, false, &by),
+			 ERR_NOT_FOUND);
 	assert_int_equal(await_version_restore(h_db, &alice, package, index), ERR_NOT_FOUND);
 	assert_int_equal(await_count(package, true), 1);
 	assert_int_equal(await_collected(), 1);
-	assert_int_equal(await_version_purge(h_db, &alice, package, child, &by), 0);
+	assert_int_equal(await_version_purge(h_db, &alice, package, child, false, &by), 0);
 	assert_int_equal(await_collected(), 1);
 }
 
@@ -351,10 +356,10 @@ H_TEST(a_purged_package_takes_its_deleted_versions_along)
 	await_push("whole", &package, "{child}", NULL, NULL);
 	await_push("whole", &package, "{index}", "v1", "{child}");
 	assert_int_equal(await_remove(package, old, VERSION_DEFER).deleted, 1);
-	assert_int_equal(await_package_purge(h_db, &alice, package), ERR_NOT_FOUND);
-	assert_int_equal(await_package_delete(h_db, &alice, package), 0);
-	assert_int_equal(await_package_purge(h_db, &stranger, package), ERR_DENIED);
-	assert_int_equal(await_package_purge(h_db, &alice, package), 0);
+	assert_int_equal(await_package_purge(h_db, &alice, package, false), ERR_NOT_FOUND);
+	assert_int_equal(await_package_delete(h_db, &alice, package, false), 0);
+	assert_int_equal(await_package_purge(h_db, &stranger, package, false), ERR_DENIED);
+	assert_int_equal(await_package_purge(h_db, &alice, package, false), 0);
 	assert_int_equal(await_package_restore(h_db, &alice, package), ERR_NOT_FOUND);
 	for (int i = 0; i < 4; i++)
 		assert_int_equal(await_packages_collect(h_db, HOUR, &c), 0);

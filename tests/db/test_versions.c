@@ -356,7 +356,8 @@ H_TEST(pages_of_some_kinds)
 	assert_true(json_array_size(list.rows) == 1 &&
 		    strcmp(digest_str(a, &d), row_text(json_array_get(list.rows, 0), "name")) ==
 			    0);
-	assert_int_equal(await_manifest_delete(h_db, &alice, package, &d, &by), 0);
+	assert_int_equal(await_manifest_delete(h_db, &alice, package, &d, DELETE_REVOKE, &by),
+			 0);
 	assert_int_equal(await_version_resolve(h_db, a, package, NULL, &d, &list.rows), 0);
 	assert_int_equal(json_array_size(list.rows), 0);
 	f = (struct version_filter){package, true, 1u << VERSION_ARTIFACT, TAGGED_ANY};

@@ -10,12 +10,16 @@ BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
 
 
 class Package:
-    """A package of a new user, with an image `latest` that no test deletes."""
+    """A package of a new user, or of that user's new organization, with an image `latest` that no test deletes."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, in_organization=False):
         self.cluster, self.owner = cluster, Person(cluster)
         self.registry, self.name = self.owner.registry(), f"{self.owner.login}/app"
         self.path = "user/packages/container/app"
+        if in_organization:
+            org = f"{self.owner.login}-org"
+            cluster.new_organization(org, self.owner.login)
+            self.name, self.path = f"{org}/app", f"orgs/{org}/packages/container/app"
         self.registry.push_blob(self.name, b"{}")
         self.count = 0
         self.image("latest")
@@ -48,10 +52,11 @@ class Package:
         return {one["name"]: (one["id"], set(one["metadata"]["container"]["tags"]))
                 for one in self.owner.get(f"{self.path}/versions?per_page=100")}
 
-    def delete(self, manifest, dependents="defer"):
+    def delete(self, manifest, dependents="defer", force=False):
         """Returns the version's id."""
         number = self.versions()[manifest["digest"]][0]
-        ok(self.owner.ask("DELETE", f"{self.path}/versions/{number}?dependents={dependents}"), 204)
+        query = f"dependents={dependents}&force={str(force).lower()}"
+        ok(self.owner.ask("DELETE", f"{self.path}/versions/{number}?{query}"), 204)
         return number
 
     def restore(self, number):

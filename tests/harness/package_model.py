@@ -195,12 +195,15 @@ class Package:
         return None
 
     def delete_manifest(self, digest):
-        """By the registry: what an index needs is refused, the last tagged one is not."""
+        """By the registry: what an index needs is refused, the last tagged one is not. A signature waits."""
         if not self.there(digest):
             return UNKNOWN
         if self.parents(digest):
             return NEEDED
-        self.take(self.released({digest}), set())
+        if self.is_protected(digest):
+            self.take(set(), {digest})
+        else:
+            self.take(self.released({digest}), set())
         return None
 
     def released(self, goes):

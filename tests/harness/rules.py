@@ -34,8 +34,10 @@ class Side:
         ok(self.registry.put_manifest(name, tag, image.manifest, image.media), 201)
 
     def delete(self, name, image):
-        """Deletes the manifest with all its tags."""
-        self.delete_tag(name, image.digest)
+        """Deletes the manifest with all its tags, even if it is a signature."""
+        path = f"/v2/{self.path}/{name}/manifests/{image.digest}"
+        if "X-Packhouse-Deletion" in ok(self.client.call("DELETE", path), 202).headers:
+            ok(self.client.call("DELETE", f"{path}?dependents=revoke"), 202)
 
     def delete_tag(self, name, tag):
         ok(self.client.call("DELETE", f"/v2/{self.path}/{name}/manifests/{tag}"), 202)

@@ -170,25 +170,6 @@ size_t team_depth(const struct object *team)
 	return depth;
 }
 
-/* The default depends on the registry's age, so the same files could behave differently. */
-static void check_referrer_protection(const struct object *org)
-{
-	bool has_signers = false, is_declared = false;
-
-	FOR_EACH_OBJECT(o) {
-		if (o->parent != org || o->at == NULL)
-			continue;
-		has_signers |= kind_is(o->kind, "signers");
-		is_declared |= member(o->fields, "protect_referrers") != NULL;
-	}
-	if (has_signers && !is_declared)
-		notice("packhouse: warning: %s declares signers, but not "
-		       "retention.protect_referrers. It is on in a new registry, where a "
-		       "deleted signature stays in effect unless it is revoked. Declare it as "
-		       "true or false, along with any existing retention rules",
-		       org->id);
-}
-
 static void check_organization(struct object *org)
 {
 	struct object *own = membership(org, text_at(caller(), "login"));
@@ -200,7 +181,6 @@ static void check_organization(struct object *org)
 		reject(org->at, "the new organization %s needs owners", org->name);
 	if (!is_site_admin() && own->at != NULL && !is_declared_owner(own))
 		reject(own->at, "you would no longer be an owner of %s", org->name);
-	check_referrer_protection(org);
 	for (struct object *o = objects_of(kind_named("package_roles")); o != NULL; o = o->next)
 		if (o->parent == org && o->at != NULL)
 			warn_if_owner_repeated(org->name, text_at(o->fields, "pattern"));

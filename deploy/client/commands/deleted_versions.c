@@ -132,6 +132,7 @@ static const char *as_remark(const json_t *image)
 		{"needed", "a live or restorable index lists it"},
 		{"deferred", "its deletion is deferred"},
 		{"held", "a cluster holds it; --force overrides this"},
+		{"protected", "it had a protected tag; --force overrides this"},
 		{"blocked", "a block keeps it; --force overrides this"},
 	};
 

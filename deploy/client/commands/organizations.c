@@ -163,12 +163,12 @@ void org_remove(void)
 {
 	const char *path = org_path(operand(0));
 
-	rehearse("DELETE", path, NULL);
+	rehearse("DELETE", with_force(path), NULL);
 	confirm(get(path),
 		"The organization %s and all of its packages will be permanently deleted. "
 		"If it has ever had public packages, its name can never be used again.",
 		operand(0));
-	show_result(request("DELETE", path, NULL), "deleted %s", operand(0));
+	show_result(request("DELETE", with_force(path), NULL), "deleted %s", operand(0));
 }
 
 static const char *named_team(void)

@@ -230,11 +230,11 @@ void package_delete(void)
 	const char *path = package_path(operand(0));
 	const json_t *package = get(path);
 
-	rehearse("DELETE", path, NULL);
+	rehearse("DELETE", with_force(path), NULL);
 	confirm(package, "The package %s and its %s will be deleted.", package_name(package),
 		counted((size_t)json_integer_value(member(package, "version_count")),
 			"version"));
-	show_result(request("DELETE", path, NULL), "deleted %s", operand(0));
+	show_result(request("DELETE", with_force(path), NULL), "deleted %s", operand(0));
 }
 
 void package_restore(void)

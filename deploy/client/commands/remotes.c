@@ -453,7 +453,7 @@ void remote_remove(void)
 		     mirror);
 	if (!purge && json_is_true(member(remote, "has_packages")))
 		fail("the cache has packages; add --purge to delete them permanently");
-	path = with_query(path, "purge", purge ? "true" : NULL);
+	path = with_force(with_query(path, "purge", purge ? "true" : NULL));
 	rehearse("DELETE", path, NULL);
 	confirm(remote, "The %s%s %s of %s for %s will be deleted%s.", text_at(remote, "mode"),
 		is_cache(remote) ? "" : " rule", operand(1), operand(0), text_at(remote, "url"),

@@ -95,18 +95,14 @@ void retention_show(void)
 				      ? NULL
 				      : try_get(format("%s/storage?include=retention",
 						       target_path(operand(0))));
-	bool is_unset = !adds_namespace && member(document, "protect_referrers") == NULL;
 
-	json_object_update(document, pack("{sO*}", "protect_referrers",
-					  member(state, "protect_referrers")));
 	if (adds_namespace)
 		json_object_set(
 			document, "minimum_age",
 			pack("s", effective_age(path, member(document, "minimum_age"))));
 	show_fields(document, COLUMNS({"Minimum age", "minimum_age", as_setting},
 				      COLUMN("Protected tags", "protect"),
-				      COLUMN("Immutable tags", "fixed_tags"),
-				      COLUMN("Protect referrers", "protect_referrers")));
+				      COLUMN("Immutable tags", "fixed_tags")));
 	if (option("--json") == NULL)
 		print_table(member(document, "rules"),
 			    COLUMNS(COLUMN("RULE", "name"), COLUMN("TAGS", "tags"),
@@ -116,11 +112,6 @@ void retention_show(void)
 	if (adds_namespace)
 		mention_namespace(split_package(operand(0)).owner);
 	mention_cleanup_pause(state);
-	if (is_unset && json_is_false(member(state, "protect_referrers")))
-		notice("Cleanup scripts can delete the signatures of tagged images. To prevent "
-		       "this, run `packhouse retention set %s "
-		       "--protect-referrers on`.",
-		       operand(0));
 }
 
 struct preview {
@@ -476,11 +467,12 @@ void retention_set(void)
 	json_t *changes = document_from_file();
 	const char *path, *referrers = option("--protect-referrers");
 
-	if (referrers != NULL && !equal(referrers, "on") && !equal(referrers, "off"))
-		usage_error("--protect-referrers must be on or off");
+	if (referrers != NULL && !equal(referrers, "on"))
+		usage_error(
+			"--protect-referrers must be on, because signatures are always "
+			"protected; to delete one, run `packhouse version delete --revoke`");
 	if (referrers != NULL)
-		json_object_set(changes, "protect_referrers",
-				json_boolean(equal(referrers, "on")));
+		json_object_set(changes, "protect_referrers", json_true());
 	json_object_update(changes,
 			   pack("{sO* sO* ss*}", "protect",
 				pattern_option("--protect", "--no-protect"), "fixed_tags",

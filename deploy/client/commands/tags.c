@@ -374,10 +374,12 @@ void tag_delete(void)
 		reject_immutable(tag);
 	set_hint(NULL);
 	json_array_foreach(tags, i, tag)
-		rehearse("DELETE", tag_path_in(package, text_at(tag, "name")), NULL);
+		rehearse("DELETE", with_force(tag_path_in(package, text_at(tag, "name"))),
+			 NULL);
 	confirm_deletion(tags);
 	json_array_foreach(tags, i, tag) {
-		const char *name = text_at(tag, "name"), *path = tag_path_in(package, name);
+		const char *name = text_at(tag, "name"),
+			   *path = with_force(tag_path_in(package, name));
 
 		if (option("--yes") == NULL)
 			path = with_query(path, "base_digest", text_at(tag, "digest"));

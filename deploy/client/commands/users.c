@@ -195,10 +195,12 @@ void user_demote(void)
 
 void user_remove(void)
 {
-	rehearse("DELETE", format("admin/users/%s", user_segment(operand(0))), NULL);
+	rehearse("DELETE", with_force(format("admin/users/%s", user_segment(operand(0)))),
+		 NULL);
 	confirm(find_user(operand(0)),
 		"The user %s and all of the user's packages will be permanently deleted. "
 		"If the user has ever had public packages, the name can never be used again.",
 		operand(0));
-	show_result(user_request("DELETE", "admin/users", "", NULL), "deleted %s", operand(0));
+	show_result(user_request("DELETE", "admin/users", with_force(""), NULL), "deleted %s",
+		    operand(0));
 }

@@ -260,8 +260,11 @@ static void print_outcome(const json_t *outcome)
 	}
 	json_array_foreach(member(outcome, "deferred"), i, version)
 		add_row(rows, version,
-			format("keep until its %s is deleted",
-			       json_is_true(member(version, "attached")) ? "image" : "index"));
+			json_is_true(member(version, "held"))
+				? "keep until its hold ends"
+				: format("keep until its %s is deleted",
+					 json_is_true(member(version, "attached")) ? "image"
+										   : "index"));
 	json_array_foreach(member(outcome, "refused"), i, version) {
 		char *reason = format("%s", text_at(version, "reason")),
 		     *gap = strchr(reason, '_');
@@ -289,8 +292,8 @@ static const char *deletion_path(const char *package, const json_t *version)
 {
 	const char *path = format("%s/versions/%s", package, encoded(text_at(version, "id")));
 
-	path = with_query(path, "dependents", option("--revoke") != NULL ? "revoke" : NULL);
-	return with_query(path, "force", option("--force") != NULL ? "true" : NULL);
+	return with_force(
+		with_query(path, "dependents", option("--revoke") != NULL ? "revoke" : NULL));
 }
 
 /* Signature tags do not count when the registry looks for the last tagged version. */
@@ -438,6 +441,9 @@ static json_t *deletion_plan(const char *package, json_t *deletions, json_t *ima
 		if (member(effects, "attached_to") != NULL)
 			json_object_set(json_array_get(member(effects, "deferred"), 0),
 					"attached", json_true());
+		if (member(effects, "held") != NULL)
+			json_object_set(json_array_get(member(effects, "deferred"), 0), "held",
+					json_true());
 		if (json_object_get(included, text_at(version, "id")) == NULL)
 			add_outcome(plan, effects);
 		if (images != NULL && json_array_size(member(effects, "deleted")) > 0) {
@@ -486,7 +492,7 @@ static const char *why_held(const json_t *holds, const char *digest)
 	return why ?: "a cluster is running it, it was restored recently, or a block keeps it";
 }
 
-/* Deleting a single version ignores holds and protected tags. */
+/* Says what defers a deletion, or what --force overrides. */
 static void warn_if_in_use(const json_t *outcome)
 {
 	json_t *version, *holds = NULL;
@@ -524,7 +530,11 @@ static void delete_single(const char *package, const json_t *version)
 
 	if (r.status != 404) /* it was deleted together with an earlier one */
 		http_check(&r);
-	report_version(version, member(version, TAGS));
+	if (equal(r.deletion, "deferred"))
+		report_deletion(format("deferred the deletion of %s@%s", operand(0),
+				       text_at(version, "name")));
+	else
+		report_version(version, member(version, TAGS));
 }
 
 /* Also updates the parts of `image` to those that were deleted. */

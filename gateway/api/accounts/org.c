@@ -19,6 +19,7 @@
 #include "gateway/api/query.h"
 #include "gateway/api/viewer.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
@@ -255,8 +256,12 @@ int api_org_patch(struct request *rq)
 int api_org_delete(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	int rc = await_organization_delete(rq->worker->metadb, &who, rq->org->account.id);
+	int rc = await_organization_delete(rq->worker->metadb, &who, rq->org->account.id,
+					   request_forced(rq));
 
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.account_id = rq->org->account.id});
 	if (rc < 0)
 		return api_org_refused(rq, rc, "deleting an organization");
 	return api_json_reply(rq, 202, json_object());

@@ -70,10 +70,8 @@ static int await_add_included(struct request *rq, const struct retention_owner *
 		rc = await_retention(rq->worker->metadb, rq->arena, of, &document);
 		json_object_set_new(json, "retention",
 				    rc == 0 ? json_loads(document, 0, NULL) : json_null());
+		json_object_set_new(json, "protect_referrers", json_true());
 		if (rc == 0)
-			rc = await_referrers_protected(rq->worker->metadb, of->account_id);
-		json_object_set_new(json, "protect_referrers", json_boolean(rc > 0));
-		if (rc >= 0)
 			rc = await_cleanup_pause_into(rq->worker->metadb, json);
 	}
 	return rc < 0 ? reply_failure(rq, rc, "looking up quota and rules") : 0;

@@ -10,6 +10,7 @@
 #include "gateway/api/packages/settings.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -101,7 +102,9 @@ static int await_purge(struct request *rq, const struct account *owner)
 
 	if (status != 0)
 		return status;
-	rc = await_package_purge(rq->worker->metadb, &actor, id);
+	rc = await_package_purge(rq->worker->metadb, &actor, id, request_forced(rq));
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(rq, &(struct deletion_target){.package_id = id});
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_DENIED)

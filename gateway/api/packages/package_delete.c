@@ -3,8 +3,8 @@
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
-#include "gateway/request/immutable_tag.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/registry/packages.h"
@@ -16,11 +16,12 @@ int api_package_delete(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_package_delete(rq->worker->metadb, &who, rq->package_id);
+	rc = await_package_delete(rq->worker->metadb, &who, rq->package_id, request_forced(rq));
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_FIXED_TAG)
-		return await_reject_immutable_tag(rq, NULL, 0, NULL);
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.package_id = rq->package_id});
 	return rc < 0 ? reply_failure(rq, rc, "deleting the package") : reply(rq, 204);
 }
 
@@ -109,7 +110,10 @@ int api_package_purge(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_package_purge(rq->worker->metadb, &who, package_id);
+	rc = await_package_purge(rq->worker->metadb, &who, package_id, request_forced(rq));
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.package_id = package_id});
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_DENIED)

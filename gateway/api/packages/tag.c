@@ -4,6 +4,7 @@
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
@@ -174,13 +175,15 @@ int api_tag_delete(struct request *rq)
 	if (status != 0)
 		return status;
 	rc = await_tag_delete(rq->worker->metadb, &who, rq->package_id, name,
-			      base != NULL ? &unchanged : NULL);
+			      base != NULL ? &unchanged : NULL, request_forced(rq));
 	if (rc == ERR_PRECONDITION && base != NULL)
 		return await_reply_base_mismatch(rq, base);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404, "Tag not found.");
 	if (rc == ERR_FIXED_TAG)
-		return await_reject_immutable_tag(rq, &name, 1, NULL);
+		return await_refuse_deletion(
+			rq,
+			&(struct deletion_target){.package_id = rq->package_id, .tag = name});
 	return rc < 0 ? reply_failure(rq, rc, "deleting a tag") : reply(rq, 204);
 }
 

@@ -8,8 +8,8 @@
 #include "gateway/api/packages/version.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
-#include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -67,6 +67,8 @@ static int reply_effects(struct request *rq, const struct version_effects *found
 	if (protecting_image(found) != NULL)
 		json_object_set_new(json, "attached_to",
 				    api_version_effects_json(rq, found, EFFECT_PROTECTS));
+	if (found->count > 0 && found->effect[found->count - 1].what == EFFECT_HELD)
+		json_object_set_new(json, "held", json_true());
 	return api_json_reply(rq, 200, json);
 }
 
@@ -92,14 +94,6 @@ static int refuse_needed(struct request *rq, const struct version_effects *found
 		digest_str(rq->arena, &first->digest), first->tags,
 		found->count == 1 ? ""
 				  : arena_printf(rq->arena, " and %zu more", found->count - 1));
-}
-
-static int await_refuse_fixed(struct request *rq, int64_t id)
-{
-	struct version v;
-	int rc = await_version_find(rq->worker->metadb, rq->arena, rq->package_id, id, &v);
-
-	return await_reject_immutable_tag(rq, NULL, 0, rc < 0 ? NULL : &v.digest);
 }
 
 static int end_change(struct request *rq, int rc, const char *doing)
@@ -174,11 +168,14 @@ int api_version_delete(struct request *rq)
 	if (rc == ERR_CONFLICT && found.count > 0)
 		return refuse_needed(rq, &found);
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_fixed(rq, v.id);
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.package_id = v.package_id,
+						      .version_id = v.id,
+						      .cascade = v.mode == VERSION_CASCADE});
 	if (rc == 0 && v.dry_run)
 		return reply_effects(rq, &found);
 	if (rc == 0 && found.count > 0 && found.effect[0].what == EFFECT_DEFERRED)
-		reply_header(rq, "X-Packhouse-Deletion", "deferred");
+		reply_deletion_deferred(rq);
 	for (size_t i = 0; rc == 0 && i < found.count; i++)
 		int64_list_add(rq->arena, &ids, &found.effect[i].id, 1);
 	await_api_deletion_run(rq, &ids);
@@ -201,8 +198,12 @@ int api_version_purge(struct request *rq)
 	struct actor who = auth_actor(rq);
 	struct digest needed_by;
 	int rc = await_version_purge(rq->worker->metadb, &who, rq->package_id,
-				     api_version_id(rq), &needed_by);
+				     api_version_id(rq), request_forced(rq), &needed_by);
 
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.package_id = rq->package_id,
+						      .version_id = api_version_id(rq)});
 	if (rc == ERR_DENIED)
 		return api_refuse_purge(rq, rq->repo.namespace);
 	if (rc == ERR_CONFLICT)
@@ -214,7 +215,7 @@ int api_version_purge(struct request *rq)
 	if (rc == ERR_PRECONDITION)
 		return reply_api_error(rq, 409,
 				       "[referrer_deferred] This version is still attached "
-				       "to an image, because its deletion was deferred. "
+				       "to an image or held, so its deletion was deferred. "
 				       "First delete it with dependents=revoke.");
 	return end_change(rq, rc, "purging a version");
 }

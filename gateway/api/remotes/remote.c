@@ -7,6 +7,7 @@
 #include "gateway/api/remotes/fields.h"
 #include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -196,7 +197,11 @@ int api_remote_delete(struct request *rq)
 		status = auth_require_scopes(rq, SCOPE_DELETE_PACKAGES);
 	if (status != 0)
 		return status;
-	rc = await_remote_delete(rq->worker->metadb, &who, remote.id, purge);
+	rc = await_remote_delete(rq->worker->metadb, &who, remote.id, purge,
+				 request_forced(rq));
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(
+			rq, &(struct deletion_target){.account_id = remote.account_id});
 	if (rc == ERR_PRECONDITION)
 		return reply_api_error(rq, 409,
 				       "[cache_in_use] A mirror uses the cache. A site "

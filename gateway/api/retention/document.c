@@ -49,6 +49,9 @@ int await_api_retention_read(struct request *rq, const struct retention_owner *o
 		return api_json_wrong(rq, "Retention", out->owner_field,
 				      "[retention_owner_only] has a value that only an "
 				      "organization or user can set, not a package");
+	if (json_is_false(json_object_get(document, "protect_referrers")))
+		reply_warning(rq, "protect_referrers has no effect: signatures are always "
+				  "protected, unless a deletion has dependents=revoke");
 	return out->owner_field != NULL
 		       ? await_check_package_patterns(rq, of->account_id, document)
 		       : 0;

@@ -14,6 +14,7 @@
 #include "gateway/api/page.h"
 #include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"
@@ -171,7 +172,11 @@ int api_admin_user_delete(struct request *rq)
 
 	if (status != 0)
 		return status;
-	rc = await_user_delete(rq->worker->metadb, rq->arena, &who, user.id, &sole);
+	rc = await_user_delete(rq->worker->metadb, rq->arena, &who, user.id, request_forced(rq),
+			       &sole);
+	if (rc == ERR_FIXED_TAG)
+		return await_refuse_deletion(rq,
+					     &(struct deletion_target){.account_id = user.id});
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(rq, 409,
 				       "[sole_owner organization] This user is the only "

@@ -117,8 +117,8 @@ static int await_prune(struct lookup *l, const char *tag)
 	if (l->source.response->anonymous && !l->source.anonymous &&
 	    l->remote.username[0] != '\0')
 		return ERR_NOT_FOUND;
-	rc = await_tag_delete(l->source.worker->metadb, &owner, l->result.package_id, tag,
-			      NULL);
+	rc = await_tag_delete(l->source.worker->metadb, &owner, l->result.package_id, tag, NULL,
+			      false);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		log_info("cannot prune a cached tag", "remote=%lld tag=%s why=\"%s\"",
 			 (long long)l->remote.id, tag, err_text(rc));

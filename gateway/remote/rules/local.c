@@ -273,7 +273,7 @@ static int await_delete(struct rule *r, struct arena *a, const char *tag, const 
 	(void)a;
 	return conflict_or(
 		await_tag_delete(r->db, &(struct actor){.account_id = r->run->job.account_id},
-				 r->package_id, tag, &unchanged));
+				 r->package_id, tag, &unchanged, false));
 }
 
 static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
@@ -282,7 +282,7 @@ static int await_delete_manifest(struct rule *r, struct arena *a, const struct d
 	(void)a;
 	return conflict_or(await_manifest_delete(
 		r->db, &(struct actor){.account_id = r->run->job.account_id}, r->package_id, d,
-		needed_by));
+		DELETE_REVOKE, needed_by));
 }
 
 const struct side local_side = {await_resolve, await_read,	     await_referrers,

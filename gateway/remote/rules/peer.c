@@ -293,11 +293,20 @@ static int await_delete(struct rule *r, struct arena *a, const char *tag, const 
 	(void)current; /* the protocol has no conditional requests */
 	if (status < 0 || status / 100 == 2)
 		return status < 0 ? status : 0;
-	if (is_immutable(response))
+	/* Packhouse offers force=true for a protected tag or a held image. */
+	if (is_immutable(response) ||
+	    (status == 403 && strstr(response->message, "force=true") != NULL))
 		return ERR_CONFLICT;
 	if (status == 400 || status == 405)
 		return await_delete_by_placeholder(r, a, tag);
 	return status == 404 ? ERR_NOT_FOUND : rule_fail_response(r, 0, response);
+}
+
+static bool is_deferred(struct upstream_response *response)
+{
+	const char *header = upstream_header(response, "X-Packhouse-Deletion");
+
+	return header != NULL && strcmp(header, "deferred") == 0;
 }
 
 static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
@@ -307,6 +316,12 @@ static int await_delete_manifest(struct rule *r, struct arena *a, const struct d
 	int status = await_delete_reference(r, a, digest_str(a, d), &response);
 
 	(void)needed_by;
+	/* Packhouse keeps a signature unless it is revoked. Other registries lack the
+	 * parameter. */
+	if (status / 100 == 2 && is_deferred(response))
+		status = await_delete_reference(
+			r, a, arena_printf(a, "%s?dependents=revoke", digest_str(a, d)),
+			&response);
 	if (status < 0 || status / 100 == 2)
 		return status < 0 ? status : 0;
 	return status == 404 && !peer_ignored_login(r, response)

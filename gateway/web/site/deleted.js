@@ -4,6 +4,7 @@ import {
 	ago,
 	api,
 	ApiError,
+	deleteOrForce,
 	el,
 	fill,
 	icon,
@@ -39,7 +40,7 @@ function purge(one, {again}) {
 		texts.purgeIt,
 		async () => {
 			if (name.value.trim() !== one.name) throw new ApiError(texts.otherName, 0);
-			await api(`${path}/${one.id}/purge`, {method: "POST"});
+			await deleteOrForce(api, `${path}/${one.id}/purge`, "POST");
 		},
 		{danger: true},
 	).then(again);

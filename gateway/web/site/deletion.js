@@ -1,6 +1,6 @@
 // The dialogs that delete, restore and purge versions. A dry run first shows which versions will be affected or kept,
 // and why.
-import {ago, api, ApiError, command, confirmDialog, count, el, fill, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, size, spellDuration, splitList, t, whileBusy} from "./core.js";
+import {ago, api, ApiError, command, confirmDialog, count, deleteOrForce, el, fill, isForcible, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, size, spellDuration, splitList, t, whileBusy} from "./core.js";
 import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
 
 const SHOWN = 50;
@@ -10,7 +10,7 @@ const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 /** Groups the requests of one deletion, so that they can be undone together. The page reloads after a deletion. */
 const headers = {"X-Packhouse-Run": crypto.getRandomValues(new BigUint64Array(1))[0].toString(16)};
 
-/** @typedef {{id: number, name: string, tags: string[], reason?: string, code?: string, parts?: Brief[], partCount?: number, attached?: boolean}} Brief */
+/** @typedef {{id: number, name: string, tags: string[], reason?: string, parts?: Brief[], partCount?: number, attached?: boolean, held?: boolean}} Brief */
 /** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches, freed?: Freed}} Effects */
 /** @typedef {{bytes: number, at: string}} Freed */
 
@@ -65,7 +65,8 @@ function effectsOf({deleted, deferred, refused, pause, freed}, restorable) {
 	return [
 		pauseNotice(pause),
 		group(t.goesNow, deleted, ""),
-		group(t.waits, deferred.filter(one => !one.attached), t.waitsWhy),
+		group(t.waits, deferred.filter(one => !one.attached && !one.held), t.waitsWhy),
+		group(texts.held, deferred.filter(one => one.held && !one.attached), texts.heldWhy),
 		group(texts.attached, deferred.filter(one => one.attached), texts.attachedWhy),
 		group(t.refused, refused, ""),
 		deleted.length > 0 && freedNote(freed),
@@ -99,8 +100,8 @@ async function listedVersions(path, indexes) {
 }
 
 /**
- * The route for a single version decides whether a version can be deleted. The bulk route adds the parts of `images`,
- * and finds the `guarded` versions, which are held or protected and are deleted without their parts.
+ * The route for a single version decides whether a version can be deleted. The bulk route adds the parts of `images`.
+ * The `guarded` versions are held or protected: they are deleted only by force, and without their parts.
  * @param {string} path of the package @param {Api.PackageVersion[]} versions
  */
 async function preview(path, versions) {
@@ -108,17 +109,20 @@ async function preview(path, versions) {
 	const effects = {deleted: [], deferred: [], refused: []};
 	const allowed = /** @type {Api.PackageVersion[]} */ ([]),
 		attachments = /** @type {Brief[]} */ ([]),
-		kept = /** @type {Brief[]} */ ([]);
+		kept = /** @type {Brief[]} */ ([]),
+		guarded = /** @type {Brief[]} */ ([]);
 	for (const version of versions) {
 		try {
 			const {data} = await api(`${path}/versions/${version.id}?dry_run=true`, {method: "DELETE"});
 			add(effects.deleted, data.deleted);
-			add(effects.deferred, data.attached_to ? [{...data.deferred[0], attached: true}] : data.deferred);
+			add(effects.deferred, data.deferred.map((/** @type {Brief} */ one) =>
+				({...one, attached: Boolean(data.attached_to), held: data.held})));
 			add(attachments, data.about);
 			allowed.push(version);
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error;
-			effects.refused.push({...briefOf(version), reason: error.message});
+			if (!isForcible(error)) effects.refused.push({...briefOf(version), reason: error.message});
+			else guarded.push({...briefOf(version), reason: t.reasons[error.code.replace("deletion_", "")]});
 		}
 	}
 	const bulk = await bulkDeleteVersions(path, {kinds: [...IMAGE_KINDS, "child"], force: true, dry_run: true}, allowed);
@@ -132,7 +136,7 @@ async function preview(path, versions) {
 		listed = idsWithParts([...effects.deleted, ...effects.deferred, ...effects.refused]);
 	for (const part of [...(await listedVersions(path, indexes)), ...attachments])
 		if (!listed.has(part.id)) add(kept, [{reason: texts.partProtected, ...part}]);
-	return {effects, images, kept, guarded: bulk.refused.filter(one => one.code === "held" || one.code === "protected")};
+	return {effects, images, kept, guarded};
 }
 
 /**
@@ -151,7 +155,7 @@ function tagRemoval(path, versions, matches) {
 	const remove = async (/** @type {string[]} */ tags) => {
 		for (const tag of tags) {
 			const digest = versions.find(one => one.metadata.container.tags.includes(tag))?.name;
-			await api(`${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`, {method: "DELETE"}).catch(error => {
+			await deleteOrForce(api, `${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`).catch(error => {
 				if (error.status === 409) throw new ApiError(texts.tagMoved(tag), 409);
 				nullIfNotFound(error);
 			});
@@ -199,15 +203,16 @@ async function deleteWithParts(path, image) {
  * Deletes the versions, and returns those that failed. The images are first, in the order of the preview: a shared part
  * is deleted with the last of its images, and a signature that is deleted before its image counts as revoked.
  * @param {string} path @param {Api.PackageVersion[]} versions @param {Brief[]} images from preview()
- * @param {number[]} revoked IDs of protected referrers
+ * @param {number[]} revoked IDs of protected referrers @param {Brief[]} forced
  */
-async function deleteEach(path, versions, images, revoked) {
+async function deleteEach(path, versions, images, revoked, forced) {
 	const failed = /** @type {Brief[]} */ ([]);
 	const first = images.flatMap(image => versions.filter(one => one.id === image.id));
 	for (const version of new Set([...first, ...versions])) {
 		const {id} = version,
 			hasParts = images.some(one => one.id === id && one.parts),
-			single = `${path}/versions/${id}${revoked.includes(id) ? "?dependents=revoke" : ""}`;
+			query = [revoked.includes(id) && "dependents=revoke", forced.some(one => one.id === id) && "force=true"],
+			single = [`${path}/versions/${id}`, query.filter(Boolean).join("&")].filter(Boolean).join("?");
 		await (hasParts ? deleteWithParts(path, version) : api(single, {method: "DELETE", headers}))
 			// If the package is still accessible, 404 means that the version is already deleted.
 			.catch(error => (error.status === 404 ? api(path) : Promise.reject(error)))
@@ -234,7 +239,10 @@ export async function deletion(path, versions, matches, done, changed) {
 		partial = false;
 	if (left.length === 0) return void showInfo(t.nothingToDelete, [changed, ...content]);
 	const total = left.length,
-		warning = guarded.length > 0 && el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy)),
+		forces = el("input", {type: "checkbox", id: "force"}),
+		warning = guarded.length > 0 && el("div", null,
+			el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy)),
+			el("label", null, forces, t.deleteAnyway)),
 		shown = el("div", {class: "content"}, changed, warning, ...content);
 	showDialog(
 		t.deleteTitle,
@@ -249,12 +257,13 @@ export async function deletion(path, versions, matches, done, changed) {
 				await deletion(path, current, matches, done, notice("warning", why));
 				return false;
 			}
-			const failed = await deleteEach(path, left, images, revokes.checked ? attached : []);
+			const failed = await deleteEach(path, left, images, revokes.checked ? attached : [], forces.checked ? guarded : []);
 			if (failed.length === 0) return true;
 			left = left.filter(one => failed.some(({id}) => id === one.id));
 			if (left.length < total) {
 				partial = true;
-				fill(shown, notice("warning", texts.partly(total - left.length, left.length)), group(texts.notDeleted, failed, ""));
+				fill(shown, notice("warning", texts.partly(total - left.length, left.length)), group(texts.notDeleted, failed, ""),
+					warning);
 				fill(/** @type {Element} */ (shown.closest("form")?.querySelector("[type=submit]")), t.deleteVersions(left.length));
 			}
 			throw new ApiError([...new Set(failed.map(one => one.reason))].slice(0, 3).join(" "), 409);
@@ -319,7 +328,7 @@ export async function restoreOrPurge(path, verb, query, name) {
 /** Completes the deferred deletion of a referrer. @param {string} path @param {Api.PackageVersion} version */
 export function revoke(path, version) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.revokeWhy);
-	const send = () => api(`${path}/versions/${version.id}?dependents=revoke`, {method: "DELETE"});
+	const send = () => deleteOrForce(api, `${path}/versions/${version.id}?dependents=revoke`);
 	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true}).then(() => location.reload());
 }
 
@@ -373,7 +382,6 @@ async function bulkDelete(path, rules, goesOn) {
 			effects.refused,
 			data.refused.map((/** @type {Brief} */ one) => ({
 				...one,
-				code: one.reason,
 				reason: t.reasons[one.reason ?? ""],
 			})),
 		);

@@ -254,3 +254,23 @@ export function confirmDialog(title, content, action, work, {name, errors} = {})
 		{danger: true, errors},
 	);
 }
+
+/** Can force=true override this refusal of a deletion? @param {any} error */
+export const isForcible = error => ["deletion_held", "deletion_protected"].includes(error.code);
+
+/**
+ * Sends a deletion. If a hold or a protected tag refuses it, asks whether to force it.
+ * @param {typeof api} call @param {string} path @param {string} [method]
+ */
+export async function deleteOrForce(call, path, method = "DELETE") {
+	try {
+		return await call(path, {method});
+	} catch (error) {
+		if (!(error instanceof ApiError) || !isForcible(error)) throw error;
+		const force = () => call(`${path}${path.includes("?") ? "&" : "?"}force=true`, {method});
+		return new Promise((resolve, reject) => {
+			const options = {danger: true, cancelled: () => reject(error)};
+			showDialog(t.guarded, el("p", null, error.message), t.deleteAnyway, force, options).then(resolve);
+		});
+	}
+}

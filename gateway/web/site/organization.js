@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {accountAddress, api, autocompleteField, avatar, badge, confirmDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
+import {accountAddress, api, autocompleteField, avatar, badge, confirmDialog, deleteOrForce, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
 import {allPages} from "./paging.js";
 import {newLoginOf} from "./renamed.js";
 
@@ -185,7 +185,7 @@ export function organizationPage(here, load, draw, nameOf) {
 
 /** @param {string} login @param {typeof api} call */
 export function deleteOrganization(login, call) {
-	return confirmDialog(texts.deleteTitle(login), texts.deleteWhy, texts.delete, () => call(`orgs/${login}`, {method: "DELETE"}), {
+	return confirmDialog(texts.deleteTitle(login), texts.deleteWhy, texts.delete, () => deleteOrForce(call, `orgs/${login}`), {
 		name: login,
 	});
 }

@@ -9,6 +9,7 @@ import {
 	confirmDialog,
 	count,
 	dangerZone,
+	deleteOrForce,
 	el,
 	field,
 	fill,
@@ -177,7 +178,7 @@ function stoppedNotice(path, {active, disabled, creator, mode, url}, mayChange) 
 function deletion(path, {mode, owner}, listAddress) {
 	const cache = mode === "cache",
 		[action, why] = cache ? [texts.deleteCache, texts.deleteCacheWhy(owner.login)] : [texts.deleteRule, texts.deleteRuleWhy];
-	const remove = () => api(cache ? `${path}?purge=true` : path, {method: "DELETE"});
+	const remove = () => deleteOrForce(api, cache ? `${path}?purge=true` : path);
 	const click = () =>
 		confirmDialog(texts.deleteTitle, why, action, remove, cache ? {name: owner.login} : {}).then(() => location.assign(listAddress));
 	return dangerZone(settingRow(action, why, el("button", {type: "button", class: "danger", click}, action)));

@@ -92,9 +92,8 @@ async function confirmSave(path, now, previewed, store) {
 
 /**
  * @param {string} path the account or package @param {Rules} now as they are stored @param {boolean} mayChange
- * @param {boolean} protects referrers, in effect
  */
-export function retentionForm(path, now, mayChange, protects) {
+export function retentionForm(path, now, mayChange) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
@@ -107,16 +106,8 @@ export function retentionForm(path, now, mayChange, protects) {
 		/** @type {(keyof Rules)[]} */ (Object.keys({...now, ...other})).filter(key => differ(now[key], other[key]));
 	const edits = () => differences(draft);
 	guardUnsaved(() => edits().length > 0);
-	const toggle = () => {
-		draft.protect_referrers = referrers.checked;
-		changed();
-	};
-	const referrers = el("input", {type: "checkbox", id: "protect_referrers", change: toggle}),
-		advice = el("span");
 	const changed = () => {
 		fill(seen);
-		referrers.checked = draft.protect_referrers ?? protects;
-		fill(advice, !referrers.checked && badge(texts.recommended, "warning"));
 		save.disabled = edits().length === 0;
 		if (!save.disabled) showToast("");
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
@@ -206,8 +197,6 @@ export function retentionForm(path, now, mayChange, protects) {
 			setting("protect", "latest, stable"),
 			setting("fixed_tags", "v*.*.*"),
 			el("p", {class: "quiet"}, texts.exclusionsWhy, !OF_PACKAGE && texts.qualifiedWhy),
-			!OF_PACKAGE && el("label", null, referrers, texts.protect_referrers, " ", advice),
-			!OF_PACKAGE && el("p", {class: "quiet"}, texts.hints.protect_referrers),
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
 			conflict,
 			wrong,

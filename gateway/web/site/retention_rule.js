@@ -6,8 +6,7 @@ import {
 
 /** @typedef {{name: string, packages?: string[], tags?: string[], untagged?: boolean, kinds?: string[],
  *	keep: Record<string, any>}} Rule */
-/** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[],
- *	protect_referrers?: boolean}} Rules */
+/** @typedef {{fixed_tags: string[], protect: string[], minimum_age: string, rules: Rule[]}} Rules */
 
 const OF_PACKAGE = location.pathname.includes("/packages/container/");
 const TAG_PATTERN = /^!?[\w.*?-]{1,128}$/,

@@ -8,6 +8,7 @@ import {
 	choice,
 	confirmDialog,
 	dangerZone,
+	deleteOrForce,
 	el,
 	field,
 	fieldError,
@@ -300,7 +301,7 @@ function deletion() {
 			`${s.deleteIt}?`,
 			[el("p", null, facts), el("p", null, s.deleteWhy), reason && el("p", {class: "soon"}, reason)],
 			s.deleteIt,
-			() => api(`${path}${parameters ? `?${parameters}` : ""}`, {method: "DELETE"}),
+			() => deleteOrForce(api, `${path}${parameters ? `?${parameters}` : ""}`),
 			{name},
 		).then(gone);
 	const refused = !allowed && !parameters;

@@ -109,7 +109,7 @@ function draw(used, mayChange, inherited) {
 	const usage = card(texts.storage, usageSummary(used), mayChange && quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
 		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
-	const form = retentionForm(path, used.retention, mayChange, used.protect_referrers);
+	const form = retentionForm(path, used.retention, mayChange);
 	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form];
 	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }

@@ -2,7 +2,7 @@
 import {stateBadge} from "./account_state.js";
 import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
 import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
-import {ago, badge, choice, command, confirmDialog, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
+import {ago, badge, choice, command, confirmDialog, deleteOrForce, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
 import {groupsOf} from "./identity_groups.js";
 import {askQuota} from "./quota.js";
 
@@ -44,7 +44,7 @@ function newUser() {
 
 /** @param {string} login */
 async function deleteUser(login) {
-	await confirmDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, () => admin(`admin/users/${login}`, {method: "DELETE"}), {
+	await confirmDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, () => deleteOrForce(admin, `admin/users/${login}`), {
 		name: login,
 	});
 	location.reload();

@@ -7,6 +7,7 @@ import {
 	choice,
 	command,
 	count,
+	deleteOrForce,
 	el,
 	fill,
 	icon,
@@ -83,7 +84,7 @@ function removeTag(tag, digest) {
 		el("p", null, t.removeTagWhy),
 		t.remove,
 		() =>
-			api(`${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`, {method: "DELETE"}).catch(error => {
+			deleteOrForce(api, `${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`).catch(error => {
 				throw error.status === 409 ? new ApiError(texts.tagMoved(tag), 409) : error;
 			}),
 		{danger: true},

@@ -42,7 +42,7 @@ const log = {
 		"manifest.push:remote": "fetched {version} of {package} from another registry",
 		"manifest.push:retag": "pointed the tag {version} of {package} to {digest}",
 		"manifest.delete": "deleted {version} from {package}",
-		"manifest.defer": "marked {version} of {package} to be deleted when its parent image is deleted",
+		"manifest.defer": "marked {version} of {package} to be deleted when nothing needs it",
 		"manifest.restore": "restored {version} in {package}",
 		"manifest.evict": "evicted {version} from {package}",
 		"manifest.purge": "permanently deleted {version} from {package}",

@@ -45,7 +45,7 @@ const log = {
 		"manifest.push:remote": "从另一个镜像仓库获取了 {package} 的 {version}",
 		"manifest.push:retag": "将 {package} 的标签 {version} 指向了 {digest}",
 		"manifest.delete": "从 {package} 删除了 {version}",
-		"manifest.defer": "将 {package} 的 {version} 标记为随父镜像删除",
+		"manifest.defer": "将 {package} 的 {version} 标记为不再需要时删除",
 		"manifest.restore": "在 {package} 中恢复了 {version}",
 		"manifest.evict": "从 {package} 中淘汰了 {version}",
 		"manifest.purge": "从 {package} 永久删除了 {version}",

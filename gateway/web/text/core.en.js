@@ -199,7 +199,7 @@ const t = {
 	changes: words({set: "Set to", removed: "Deleted; last pointed to"}),
 	deferred: "Still referenced",
 	revokeNow: "Revoke now",
-	deferredWhy: "An image still uses this version, so it remains in effect. It will be deleted with the last image that references it.",
+	deferredWhy: "An image or a cluster still uses this version, so it remains in effect. It will be deleted when nothing needs it.",
 	choose: (/** @type {string} */ name) => `Select ${name}`,
 	chooseAll: "Select all on this page",
 
@@ -223,7 +223,8 @@ const t = {
 	waitsWhy: "A multi-platform image still references these versions. You can continue to pull that image.",
 	refused: "Will be kept",
 	guarded: "Warning: held or protected",
-	guardedWhy: "If you continue, these versions will be deleted too, but not their platform images and signatures.",
+	guardedWhy: "These versions are deleted only if you select “Delete anyway”, and their platform images and signatures remain.",
+	deleteAnyway: "Delete anyway",
 	nothingToDelete: "None of these versions can be deleted",
 	andMore: (/** @type {number} */ n) => `and ${n.toLocaleString("en")} more`,
 	withParts: (/** @type {number} */ n) => `with ${plural(n, "platform image or signature", "platform images and signatures")}`,

@@ -16,12 +16,9 @@ const texts = {
 	minimum_age: "Minimum age",
 	protect: "Protected tags",
 	fixed_tags: "Immutable tags",
-	protect_referrers: "Protect signatures and attestations from cleanup scripts",
-	recommended: "Recommended",
 	hints: words({
-		protect_referrers: "Those of a tagged or held image remain in effect until you delete the image or revoke them.",
 		minimum_age: "Rules never delete an image that was pushed or tagged within this time, and by default none that was pulled. Choose a duration longer than your slowest push.",
-		protect: "Rules and bulk deletion never delete images with these tags. Separate patterns with commas.",
+		protect: "Only a forced deletion removes these tags or their images. Separate patterns with commas.",
 		fixed_tags: "These tags cannot be moved or deleted. Separate patterns with commas.",
 	}),
 	errors: {minimum_age: "Enter a duration from 0s to 3650d, such as 24h or 7d. There is no unit for months: write three months as 90d."},

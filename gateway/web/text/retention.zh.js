@@ -15,12 +15,9 @@ const texts = {
 	minimum_age: "最短保留时间",
 	protect: "受保护的标签",
 	fixed_tags: "不可变标签",
-	protect_referrers: "防止清理脚本删除签名和证明",
-	recommended: "建议开启",
 	hints: words({
-		protect_referrers: "带标签或被锁定的镜像的签名和证明将一直有效，直到您删除该镜像或撤销它们。",
 		minimum_age: "规则不会删除在此时间内推送或打过标签的镜像，默认也不会删除被拉取过的镜像。请设置为长于最慢一次推送的时间。",
-		protect: "规则不会删除带有这些标签的镜像。多个通配符用逗号分隔。",
+		protect: "只有强制删除才能删除这些标签或其镜像。多个通配符用逗号分隔。",
 		fixed_tags: "这些标签不能移动或删除。多个通配符用逗号分隔。",
 	}),
 	errors: {minimum_age: "请输入 0s 到 3650d 之间的时长，例如 24h 或 7d。没有表示月的单位：三个月请写作 90d。"},

@@ -313,11 +313,12 @@ BEGIN
 END $$;
 
 -- status: 0 done, 1 no such user, 2 denied, 3 an organization (`sole`) would be left without an owner
-CREATE OR REPLACE FUNCTION user_delete(who actor, which bigint, OUT status smallint, OUT sole text)
+CREATE OR REPLACE FUNCTION user_delete(who actor, which bigint, p_force boolean, OUT status smallint, OUT sole text)
 LANGUAGE plpgsql AS $$
 DECLARE
 	organizations bigint[];
 	its_login text;
+	forced jsonb;
 BEGIN
 	PERFORM deletion_check();
 	PERFORM logins_lock();
@@ -346,11 +347,12 @@ BEGIN
 		status := 3;
 		RETURN;
 	END IF;
+	forced := account_deletion_admit(which, p_force);
 	DELETE FROM membership WHERE account_id = which;
 	DELETE FROM team_member WHERE account_id = which;
 	DELETE FROM repository_grant WHERE account_id = which;
 	PERFORM account_close(who, which);
-	PERFORM record(who, 'user.delete', which, NULL, jsonb_build_object('login', its_login));
+	PERFORM record(who, 'user.delete', which, NULL, forced || jsonb_build_object('login', its_login));
 	status := 0;
 END $$;
 

@@ -62,15 +62,11 @@ BEGIN
 		ORDER BY q.id DESC);
 END $$;
 
--- Why a deleted version must stay restorable, or NULL. The hold that a restore places guards only against cleanup.
+-- Why a deleted version must stay restorable, or NULL.
 CREATE OR REPLACE FUNCTION purge_protection(m manifest) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE WHEN blocks_apply(version_owner(m.id)) AND block_keeps_version(m.package_id, m.id) THEN 'blocked'
-		WHEN EXISTS (SELECT FROM unnest(versions_below(ARRAY[m.id], 20000)) AS v(id)
-			CROSS JOIN LATERAL (SELECT l.algorithm, l.digest FROM manifest l WHERE l.id = v.id LIMIT 1) k
-			CROSS JOIN LATERAL (SELECT FROM retention_hold h WHERE h.package_id = m.package_id
-				AND h.algorithm = k.algorithm AND h.digest = k.digest AND h.cluster <> 'restored'
-				AND hold_in_force(h, now()) LIMIT 1) h) THEN 'held' END;
+		ELSE (deletion_obstacle(m.package_id, ARRAY[m.id], NULL)).kind END;
 END $$;
 
 -- The image and the deleted parts that have no other holder, treating p_without as purged.
@@ -107,6 +103,7 @@ RETURNS TABLE (refusal text, ids bigint[], name text, tags text[], tags_in_use t
 DECLARE
 	namespace bigint := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
 	m manifest;
+	forced jsonb;
 BEGIN
 	IF NOT p_dry THEN
 		PERFORM deletion_check();
@@ -128,8 +125,9 @@ BEGIN
 	ELSIF p_purge THEN
 		SELECT p.refusal, p.ids INTO refusal, ids FROM purge_plan(m, p_force, p_without) p;
 		IF NOT p_dry THEN
+			forced := deletion_admit(p_package, ids, NULL, p_force);
 			UPDATE manifest l SET deleted_at = to_timestamp(0) WHERE l.id = ANY (ids);
-			PERFORM record(p_who, 'manifest.purge', namespace, p_package, jsonb_build_object(
+			PERFORM record(p_who, 'manifest.purge', namespace, p_package, forced || jsonb_build_object(
 				'tags', l.deleted_tags, 'digest', digest_text(l.algorithm, l.digest)))
 			FROM manifest l WHERE l.id = ANY (ids);
 		END IF;

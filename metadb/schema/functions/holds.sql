@@ -1,4 +1,4 @@
--- Holds: images that a cluster reports as running, which retention rules must not delete.
+-- Holds: images that a cluster reports as running, which must not be deleted (protections.sql).
 --
 -- A hold counts against the account that created it, and stays in force when that account loses access. Other accounts
 -- can extend it but never shorten it.

@@ -123,7 +123,7 @@ BEGIN
 	cost := greatest(cost, p_most + 1);
 END $$;
 
--- The tagged or held image for which protect_referrers keeps this version, or NULL. The version is attached to that
+-- The tagged or held image that keeps this version as its referrer, or NULL. The version is attached to that
 -- image or to one of its parts. p_without count as deleted. A subject with too many holders to check counts as tagged.
 CREATE OR REPLACE FUNCTION referrer_protected_by(p_version bigint, p_without bigint[])
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
@@ -134,7 +134,7 @@ DECLARE
 		WHERE s.id IS NOT NULL AND s.id <> ALL (p_without));
 	walk record;
 BEGIN
-	IF subjects = '{}' OR NOT referrers_protected((SELECT namespace_id FROM package WHERE id = in_package)) THEN
+	IF subjects = '{}' THEN
 		RETURN NULL;
 	END IF;
 	walk := versions_related(in_package, subjects, false, true, 'infinity', most);

@@ -57,16 +57,17 @@ BEGIN
 END $$;
 
 -- Deletes a manifest for the registry API, which allows deleting the last tagged version.
--- status: 0 done, 1 no such manifest, 2 a live index references it (needed_by)
-CREATE OR REPLACE FUNCTION manifest_delete(who actor, in_package bigint, alg smallint, dig bytea,
-	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
+-- status: 0 done, 1 no such manifest, 2 a live index references it (needed_by), 3 deferred
+CREATE OR REPLACE FUNCTION manifest_delete(who actor, in_package bigint, alg smallint, dig bytea, p_revoke boolean,
+	p_force boolean, OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
 LANGUAGE plpgsql AS $$
 DECLARE
 	needs bigint[];
 BEGIN
-	SELECT d.status, d.needs INTO status, needs FROM versions_delete(who, in_package,
-		(SELECT m.id FROM manifest m WHERE m.package_id = in_package AND m.algorithm = alg
-		AND m.digest = dig), :VERSION_REVOKE::smallint, true) d;
+	SELECT CASE WHEN d.waits = '{}' THEN d.status ELSE 3 END, d.needs INTO status, needs
+	FROM versions_delete(who, in_package, (SELECT m.id FROM manifest m WHERE m.package_id = in_package
+		AND m.algorithm = alg AND m.digest = dig),
+		CASE WHEN p_revoke THEN :VERSION_REVOKE ELSE :VERSION_DEFER_UNLISTED END::smallint, true, p_force) d;
 	IF status = 2 THEN
 		SELECT m.algorithm, m.digest INTO needed_by_algorithm, needed_by_digest
 		FROM manifest m WHERE m.id = needs[cardinality(needs)];

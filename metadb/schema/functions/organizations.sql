@@ -105,8 +105,10 @@ BEGIN
 END $$;
 
 -- 0 done, 1 no such organization, 2 denied
-CREATE OR REPLACE FUNCTION organization_delete(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION organization_delete(who actor, which bigint, p_force boolean)
+RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
+	forced jsonb;
 	its_login text;
 BEGIN
 	PERFORM deletion_check();
@@ -119,10 +121,11 @@ BEGIN
 	ELSIF NOT is_owner(who, which) THEN
 		RETURN 2;
 	END IF;
+	forced := account_deletion_admit(which, p_force);
 	DELETE FROM team_member m USING team t WHERE t.organization_id = which AND m.team_id = t.id;
 	DELETE FROM membership WHERE organization_id = which;
 	PERFORM account_close(who, which);
-	PERFORM record(who, 'org.delete', which, NULL, jsonb_build_object('login', its_login));
+	PERFORM record(who, 'org.delete', which, NULL, forced || jsonb_build_object('login', its_login));
 	RETURN 0;
 END $$;
 

@@ -133,14 +133,20 @@ CREATE OR REPLACE FUNCTION pushes_lock(p_package bigint) RETURNS void LANGUAGE s
 $$;
 
 -- Returns false if there is no such package.
-CREATE OR REPLACE FUNCTION package_delete(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION package_delete(who actor, which bigint, p_force boolean)
+RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM tags_stay(which, true);
-	RETURN package_drop(who, which);
+	PERFORM deletions_lock(which);
+	PERFORM pushes_lock(which);
+	IF NOT EXISTS (SELECT FROM package p WHERE p.id = which AND p.deleted_at IS NULL) THEN
+		RETURN false;
+	END IF;
+	RETURN package_drop(who, which, deletion_admit(which, NULL, NULL, p_force));
 END $$;
 
--- Like package_delete(), but ignores immutable tags.
-CREATE OR REPLACE FUNCTION package_drop(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+-- Like package_delete(), for a caller that has checked the protections. p_details: more for the audit log.
+CREATE OR REPLACE FUNCTION package_drop(who actor, which bigint, p_details jsonb)
+RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
 BEGIN
@@ -149,10 +155,14 @@ BEGIN
 	WHERE id = which AND deleted_at IS NULL RETURNING * INTO p;
 	IF FOUND THEN
 		PERFORM record(who, 'package.delete', p.namespace_id, which,
-			       jsonb_build_object('name', p.name));
+			       p_details || jsonb_build_object('name', p.name));
 	END IF;
 	RETURN p.id IS NOT NULL;
 END $$;
+
+CREATE OR REPLACE FUNCTION package_drop(who actor, which bigint) RETURNS boolean LANGUAGE sql AS $$
+	SELECT package_drop(who, which, '{}')
+$$;
 
 -- Restores a package with all its tags and manifests. An unpublished package with the same name holds only the blobs of
 -- unfinished pushes, and is deleted; if it is published concurrently, it keeps the name.
@@ -335,7 +345,8 @@ BEGIN
 END $$;
 
 -- 0 done, 1 no such restorable package, 2 denied
-CREATE OR REPLACE FUNCTION package_purge(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION package_purge(who actor, which bigint, p_force boolean)
+RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
 BEGIN
@@ -348,6 +359,7 @@ BEGIN
 		RETURN 2;
 	END IF;
 	UPDATE package SET emptied = true, purged_at = now(), collect_at = to_timestamp(0) WHERE id = which;
-	PERFORM record(who, 'package.purge', p.namespace_id, which, jsonb_build_object('name', p.name));
+	PERFORM record(who, 'package.purge', p.namespace_id, which,
+		deletion_admit(which, NULL, NULL, p_force) || jsonb_build_object('name', p.name));
 	RETURN 0;
 END $$;

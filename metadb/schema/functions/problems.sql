@@ -467,7 +467,6 @@ BEGIN
 			UNION SELECT * FROM problems_of_clock()
 			UNION SELECT * FROM problems_of_groups()
 			UNION SELECT * FROM problems_of_remotes()
-			UNION SELECT * FROM problems_of_retention()
 			UNION SELECT * FROM problems_of_holds()
 			UNION SELECT * FROM problems_of_directories()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)

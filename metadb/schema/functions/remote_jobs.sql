@@ -261,7 +261,7 @@ BEGIN
 	FOR r IN SELECT * FROM remote l WHERE l.packages IN ('{packhouse-import}', '{packhouse-export}')
 		AND rule_import_expired(l) FOR UPDATE SKIP LOCKED
 	LOOP
-		PERFORM remote_delete(ROW(NULL, NULL, NULL, NULL)::actor, r.id, false);
+		PERFORM remote_delete(ROW(NULL, NULL, NULL, NULL)::actor, r.id, false, false);
 	END LOOP;
 	FOR r IN WITH running AS (SELECT l.id, l.account_id FROM remote_job j JOIN remote l ON l.id = j.remote_id
 			WHERE j.lease IS NOT NULL AND j.due_at > now())

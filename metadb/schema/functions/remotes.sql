@@ -298,7 +298,7 @@ END $$;
 -- Deletes a remote. Returns 0 if it is gone, and 1 for a cache that has packages unless p_purge is set. With p_purge it
 -- stops the cache and permanently deletes up to 200 of its packages; 2 means that it must be called again. It returns 3
 -- for a cache that a mirror uses, because the organization's members could then push images under the mirrored names.
-CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean) RETURNS integer
+CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean, p_force boolean) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
 	r remote;
@@ -312,9 +312,10 @@ BEGIN
 	ELSIF r.mode = :REMOTE_CACHE AND NOT p_purge AND account_has_packages(r.account_id) THEN
 		RETURN 1;
 	ELSIF r.mode = :REMOTE_CACHE AND p_purge THEN
+		PERFORM account_deletion_admit(r.account_id, p_force);
 		ids := ARRAY(SELECT p.id FROM package p WHERE p.namespace_id = r.account_id AND p.deleted_at IS NULL
 			ORDER BY p.name LIMIT 200);
-		PERFORM package_drop(p_who, i) FROM unnest(ids) i;
+		PERFORM package_drop(p_who, i, deletion_admit(i, NULL, NULL, p_force)) FROM unnest(ids) i;
 		UPDATE package p SET emptied = true, purged_at = now(), collect_at = to_timestamp(0)
 		WHERE p.id = ANY (ids);
 		IF cardinality(ids) = 200 THEN
@@ -338,7 +339,7 @@ BEGIN
 		updated_at = now()
 	WHERE r.id = p_id AND r.mode = :REMOTE_CACHE;
 	IF NOT FOUND THEN
-		PERFORM remote_delete(p_who, p_id, false);
+		PERFORM remote_delete(p_who, p_id, false, false);
 	END IF;
 END $$;
 

@@ -2,11 +2,10 @@
 --
 -- An immutable ("fixed") tag always points to the same version. The trigger tag_stays() raises PH423 for any operation
 -- that would move or delete it, such as a push, a deletion by digest or a cleanup. Operations that do not touch tag
--- rows, such as deleting or transferring a package, call tags_stay(). Tags that clients create for signatures and
--- referrers are never immutable.
+-- rows call tags_stay(), as a transfer does, or deletion_admit(). Tags that clients create for signatures and referrers
+-- are never immutable.
 --
--- Anyone who may change a rule may also remove it: the account's owners or the package's admins. Deleting an account
--- does not check for immutable tags.
+-- Anyone who may change a rule may also remove it: the account's owners or the package's admins.
 
 -- The entries of one list that make tags immutable in a package of this name. Each has the list's exclusions, as LIKE
 -- patterns. An entry is [!][PACKAGE:]TAG, and p_patterns has the LIKE form of each TAG.
@@ -117,25 +116,6 @@ END $$;
 CREATE OR REPLACE FUNCTION versions_fixed(in_package bigint, ids bigint[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN EXISTS (SELECT FROM versions_immutable_tags(in_package, ids, 1));
-END $$;
-
--- The effective protect_referrers of an account.
-CREATE OR REPLACE FUNCTION referrers_protected(p_account_id bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN coalesce((SELECT r.more ->> 'protect_referrers' FROM account_retention r
-			WHERE r.account_id = p_account_id)::boolean,
-		(SELECT d.protect_referrers FROM retention_default d), true);
-END $$;
-
--- Recommends the setting to owners who verify signatures and have not chosen a value.
-CREATE OR REPLACE FUNCTION problems_of_retention() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN QUERY SELECT 'referrers_unprotected', format('%s has signers, and has not set protect_referrers',
-		a.login COLLATE "default")
-	FROM (SELECT DISTINCT l.account_id FROM signer l) s
-	CROSS JOIN LATERAL (SELECT * FROM account l WHERE l.id = s.account_id LIMIT 1) a
-	WHERE NOT (SELECT d.protect_referrers FROM retention_default d) AND a.deleted_at IS NULL
-	AND NOT EXISTS (SELECT FROM account_retention r WHERE r.account_id = a.id AND r.more ? 'protect_referrers');
 END $$;
 
 -- A stored document as the user wrote it: see retention_rules_to_store() in metadb/retention/rules.h.

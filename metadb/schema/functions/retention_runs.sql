@@ -36,10 +36,9 @@ BEGIN
 			AND NOT version_needed(k.id, gone)
 			AND (SELECT l.deferred_at IS NOT NULL AND referrer_protected_by(k.id, gone) IS NULL
 				OR ((l.pushed_again_at > pushed) IS NOT TRUE
-				AND NOT version_serves(in_package, k.id, gone) AND NOT version_popular(k.id)
-				AND NOT (holds AND versions_running(in_package,
-					versions_below(ARRAY[k.id], 5000), now())))
+				AND NOT version_serves(in_package, k.id, gone) AND NOT version_popular(k.id))
 				FROM manifest l WHERE l.id = k.id)
+			AND NOT (holds AND cluster_holds(in_package, ARRAY[k.id]))
 			LIMIT most);
 		EXIT WHEN cardinality(goes) = most OR cardinality(about) < ahead OR ahead >= 3000;
 		ahead := least(4 * ahead, 3000);
@@ -221,6 +220,7 @@ BEGIN
 	IF deletion_paused() THEN
 		RETURN NULL;
 	END IF;
+	PERFORM held_deletions_complete(100);
 	-- A claim lasts for one round. Any keeper may start the next, such as one that was restarted.
 	SELECT * INTO place FROM retention_place p
 	WHERE CASE WHEN p.account_id IS NULL THEN p.began_at <= now() - make_interval(secs => pause)

@@ -4,3 +4,90 @@
 -- The table backup_failure goes with it.
 CREATE OR REPLACE FUNCTION backup_record_failure(p_lacks_layers boolean) RETURNS void LANGUAGE sql AS $$
 $$;
+
+-- The table retention_default goes with these two.
+CREATE OR REPLACE FUNCTION referrers_protected(p_account_id bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT true
+$$;
+
+CREATE OR REPLACE FUNCTION problems_of_retention() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
+	SELECT '', '' WHERE false
+$$;
+
+-- The deletions without p_force. Where a gateway of 0.7.0 does not expect PH423, it gets a refusal that it knows.
+CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[])
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM versions_take(who, in_package, goes, waits, '{}');
+END $$;
+
+CREATE OR REPLACE FUNCTION versions_delete(who actor, in_package bigint, which bigint, mode smallint,
+	anyway boolean, OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
+LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO status, goes, waits, needs
+	FROM versions_delete(who, in_package, which, mode, anyway, false);
+END $$;
+
+CREATE OR REPLACE FUNCTION manifest_delete(who actor, in_package bigint, alg smallint, dig bytea,
+	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea) LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO status, needed_by_algorithm, needed_by_digest
+	FROM manifest_delete(who, in_package, alg, dig, true, false);
+END $$;
+
+CREATE OR REPLACE FUNCTION tag_delete(who actor, in_package bigint, its_name text)
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN tag_delete(who, in_package, its_name, NULL, NULL, false);
+END $$;
+
+CREATE OR REPLACE FUNCTION tag_delete_guarded(who actor, in_package bigint, its_name text, only_if text[],
+	unless text[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN tag_delete(who, in_package, its_name, only_if, unless, false);
+END $$;
+
+CREATE OR REPLACE FUNCTION package_delete(who actor, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN package_delete(who, which, false);
+END $$;
+
+CREATE OR REPLACE FUNCTION version_purge(who actor, in_package bigint, which bigint,
+	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea) LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO status, needed_by_algorithm, needed_by_digest
+	FROM version_purge(who, in_package, which, false);
+EXCEPTION WHEN SQLSTATE 'PH423' THEN
+	status := 2;
+END $$;
+
+CREATE OR REPLACE FUNCTION package_purge(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN package_purge(who, which, false);
+EXCEPTION WHEN SQLSTATE 'PH423' THEN
+	RETURN 2;
+END $$;
+
+CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean) RETURNS integer LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN remote_delete(p_who, p_id, p_purge, false);
+EXCEPTION WHEN SQLSTATE 'PH423' THEN
+	RETURN 1;
+END $$;
+
+CREATE OR REPLACE FUNCTION organization_delete(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN organization_delete(who, which, false);
+EXCEPTION WHEN SQLSTATE 'PH423' THEN
+	RETURN 2;
+END $$;
+
+CREATE OR REPLACE FUNCTION user_delete(who actor, which bigint, OUT status smallint, OUT sole text)
+LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO status, sole FROM user_delete(who, which, false);
+EXCEPTION WHEN SQLSTATE 'PH423' THEN
+	status := 2;
+END $$;

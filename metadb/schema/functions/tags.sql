@@ -61,26 +61,6 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Deletes a tag but not its manifest. Returns false if there is no such tag.
-CREATE OR REPLACE FUNCTION tag_delete(who actor, in_package bigint, its_name text)
-RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
-	target bigint;
-	tagged timestamptz;
-BEGIN
-	PERFORM deletion_check();
-	DELETE FROM tag WHERE package_id = in_package AND name = its_name
-	RETURNING manifest_id, updated_at INTO target, tagged;
-	IF NOT FOUND THEN
-		RETURN false;
-	END IF;
-	PERFORM tag_loss_record(target, its_name, tagged);
-	PERFORM record(who, 'tag.delete', (SELECT namespace_id FROM package WHERE id = in_package),
-		       in_package, (SELECT jsonb_build_object('tag', its_name, 'digest',
-		       digest_text(m.algorithm, m.digest)) FROM manifest m WHERE m.id = target));
-	RETURN true;
-END $$;
-
 CREATE OR REPLACE FUNCTION list_tags(in_package bigint, after text, most bigint)
 RETURNS SETOF text LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
@@ -352,16 +332,28 @@ BEGIN
 	END LOOP;
 END $$;
 
--- Returns false if there is no such tag.
-CREATE OR REPLACE FUNCTION tag_delete_guarded(who actor, in_package bigint, its_name text, only_if text[],
-	unless text[])
+-- Deletes a tag but not its manifest, under the preconditions of push_guard. Returns false if there is no such tag.
+CREATE OR REPLACE FUNCTION tag_delete(who actor, in_package bigint, its_name text, only_if text[], unless text[],
+	p_force boolean)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-	there text := tag_leads_to(in_package, its_name);
+	there text;
+	forced jsonb;
+	target bigint;
+	tagged timestamptz;
 BEGIN
+	PERFORM deletion_check();
+	PERFORM deletions_lock(in_package);
+	there := tag_leads_to(in_package, its_name);
 	IF there IS NULL THEN
 		RETURN false;
 	END IF;
 	PERFORM guard_check(ROW(true, only_if, unless)::push_guard, there);
-	RETURN tag_delete(who, in_package, its_name);
+	forced := deletion_admit(in_package, NULL, its_name, p_force);
+	DELETE FROM tag WHERE package_id = in_package AND name = its_name
+	RETURNING manifest_id, updated_at INTO target, tagged;
+	PERFORM tag_loss_record(target, its_name, tagged);
+	PERFORM record(who, 'tag.delete', (SELECT namespace_id FROM package WHERE id = in_package), in_package,
+		forced || jsonb_build_object('tag', its_name, 'digest', there));
+	RETURN true;
 END $$;

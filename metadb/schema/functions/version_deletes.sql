@@ -1,5 +1,6 @@
 -- Deletes and restores versions by ID. A version that a live index references is deleted with the last such index.
 -- A protected referrer (referrer_protected_by()) is likewise deleted with its subject, and keeps its signature tags.
+-- A held version without a tag is deleted when its hold ends (protections.sql).
 --
 --   deferred   deleted_at NULL, deferred_at set: untagged, and hidden from lists and from lookups by ID. All other code
 --              treats it as live, so clients that pull the index still get it
@@ -10,7 +11,7 @@
 -- indexes as pushes do, and then plans again in a NEW statement, which accounts for an index that was pushed meanwhile.
 
 -- An attachment is revoked if it was deleted while its subject was live. Cleanup scripts delete an untagged image and
--- its referrers in any order. Under protect_referrers, a referrer that was deleted without VERSION_REVOKE
+-- its referrers in any order. A referrer that was deleted with VERSION_DEFER
 -- (deleted_unused) therefore counts as deleted with its subject, once that is deleted too. A purge erases the subject's
 -- time, so every other deletion then counts as a revocation.
 CREATE OR REPLACE FUNCTION attachment_revoked(a manifest, p_subject_deleted timestamptz)
@@ -180,7 +181,7 @@ BEGIN
 	RETURN QUERY SELECT versions_about(in_package, ids, 3000);
 END $$;
 
--- The deferred versions that neither an index nor a subject needs once `gone` are deleted. `without` count as already
+-- The deferred versions that no index, subject or hold needs once `gone` are deleted. `without` count as already
 -- deleted, and release nothing themselves.
 CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
@@ -204,7 +205,8 @@ BEGIN
 			WHERE l.id = q.id LIMIT 1) m) k
 	-- Filtered outside the probes, or they might scan the index of all deferred versions.
 	WHERE k.deleted_at IS NULL AND k.deferred_at IS NOT NULL AND k.id NOT IN (SELECT unnest(all_gone)) OFFSET 0) d
-	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL;
+	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL
+	AND NOT cluster_holds(in_package, ARRAY[d.id]);
 END $$;
 
 -- Would deleting these remove the package's last tagged version?
@@ -217,18 +219,31 @@ BEGIN
 			AND t.manifest_id <> ALL (gone));
 END $$;
 
+-- Does a hold defer its deletion? A deferred version loses its tags, by which the cluster may pull it.
+CREATE OR REPLACE FUNCTION version_waits_for_hold(p_package bigint, p_version bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = p_version AND NOT t.aside)
+		AND cluster_holds(p_package, ARRAY[p_version]);
+END $$;
+
 -- Plans the deletion of a version, treating `without` as already deleted. mode: see enum version_mode.
 --
 -- status: 0 done, 1 no such version, 2 live indexes (`needs`) reference it or it is a protected referrer, 3 no tagged
 -- version would be left and `anyway` is not set, 4 more than `most` would be deleted. goes: deleted; waits: deferred.
+-- p_force: a hold does not defer the deletion. deletion_admit() may still refuse the plan.
 CREATE OR REPLACE FUNCTION version_plan(in_package bigint, which bigint, mode smallint, anyway boolean,
-	without bigint[], OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
+	without bigint[], p_force boolean, OUT status smallint, OUT goes bigint[], OUT waits bigint[],
+	OUT needs bigint[])
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	most CONSTANT integer := 1000;
 	protected boolean := mode <> :VERSION_REVOKE AND referrer_protected_by(which, without) IS NOT NULL;
+	held boolean := mode NOT IN (:VERSION_REFUSE, :VERSION_REVOKE)
+		AND version_waits_for_hold(in_package, which);
 	more bigint[];
 BEGIN
+	protected := protected OR held AND NOT p_force;
 	IF protected AND mode = :VERSION_CASCADE THEN
 		mode := :VERSION_DEFER;
 	END IF;
@@ -237,7 +252,7 @@ BEGIN
 	needs := '{}';
 	status := 1;
 	PERFORM FROM manifest l WHERE l.id = which AND l.package_id = in_package AND l.deleted_at IS NULL
-	AND (l.deferred_at IS NULL OR mode > :VERSION_DEFER) AND l.id <> ALL (without);
+	AND (l.deferred_at IS NULL OR mode > :VERSION_DEFER OR held AND p_force) AND l.id <> ALL (without);
 	IF NOT FOUND THEN
 		goes := '{}';
 		RETURN;
@@ -261,7 +276,7 @@ BEGIN
 			WHERE n.id <> ALL (without) ORDER BY n.id DESC LIMIT most);
 	END IF;
 	IF protected OR cardinality(needs) > 0 THEN
-		IF mode = :VERSION_DEFER THEN
+		IF mode = :VERSION_DEFER OR mode = :VERSION_DEFER_UNLISTED AND needs = '{}' THEN
 			waits := goes;
 		ELSE
 			status := 2;
@@ -278,6 +293,22 @@ BEGIN
 		goes := '{}';
 		waits := '{}';
 	END IF;
+END $$;
+
+-- The same for a selection, which has skipped the held versions.
+CREATE OR REPLACE FUNCTION version_plan(in_package bigint, which bigint, mode smallint, anyway boolean,
+	without bigint[], OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT p.* INTO status, goes, waits, needs FROM version_plan(in_package, which, mode, anyway, without, true) p;
+END $$;
+
+-- deletion_admit() for a plan. A version that is only deferred stays pullable, unless it loses a tag.
+CREATE OR REPLACE FUNCTION plan_admit(p_package bigint, p_goes bigint[], p_waits bigint[], p_force boolean)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN deletion_admit(p_package, p_goes || ARRAY(SELECT w FROM unnest(p_waits) w
+		WHERE EXISTS (SELECT FROM tag t WHERE t.manifest_id = w AND NOT t.aside OFFSET 0)), NULL, p_force);
 END $$;
 
 -- Locks children before their indexes, and otherwise in key order. Each level costs a pass over all IDs, so levels
@@ -303,7 +334,8 @@ END $$;
 
 -- Deletes `goes`, defers `waits`, and updates the version count. Each version stores the tags that it loses. A version
 -- that was deferred earlier keeps its deleted_by. why: more details for the audit log.
-CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[], why jsonb)
+CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[], why jsonb,
+	p_force boolean)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	m record;
@@ -312,6 +344,7 @@ DECLARE
 	run text := CASE WHEN who.account_id IS NOT NULL THEN who.request_id ELSE (SELECT 'cleanup-'
 		|| to_char(p.began_at AT TIME ZONE 'UTC', 'YYYYMMDD-HH24MISS') FROM retention_place p) END;
 BEGIN
+	why := why || plan_admit(in_package, goes, waits, p_force);
 	UPDATE version_count c SET versions = c.versions - (SELECT count(*) FROM manifest l
 		WHERE l.id = ANY (goes || waits) AND l.id <= c.upto AND l.deleted_at IS NULL AND is_live(l.deferred_at))
 	WHERE c.package_id = in_package;
@@ -338,14 +371,14 @@ BEGIN
 	END LOOP;
 END $$;
 
-CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[])
+CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[], why jsonb)
 RETURNS void LANGUAGE sql AS $$
-	SELECT versions_take(who, in_package, goes, waits, '{}')
+	SELECT versions_take(who, in_package, goes, waits, why, false)
 $$;
 
 -- Executes version_plan(), and plans again after locking to account for concurrent pushes.
 CREATE OR REPLACE FUNCTION versions_delete(who actor, in_package bigint, which bigint, mode smallint,
-	anyway boolean, OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
+	anyway boolean, p_force boolean, OUT status smallint, OUT goes bigint[], OUT waits bigint[], OUT needs bigint[])
 LANGUAGE plpgsql AS $$
 DECLARE
 	locked bigint[] := '{}';
@@ -354,14 +387,13 @@ BEGIN
 	PERFORM deletions_lock(in_package);
 	FOR attempt IN 1 .. 4 LOOP
 		SELECT p.* INTO status, goes, waits, needs
-		FROM version_plan(in_package, which, mode, anyway, '{}') p;
+		FROM version_plan(in_package, which, mode, anyway, '{}', p_force) p;
 		IF status <> 0 THEN
 			RETURN;
 		ELSIF goes || waits <@ locked THEN
-			PERFORM versions_take(who, in_package, goes, waits);
+			PERFORM versions_take(who, in_package, goes, waits, '{}', p_force);
 			UPDATE manifest m SET deleted_unused = true
-			WHERE m.id = which AND mode = :VERSION_DEFER AND waits = '{}' AND m.subject_digest IS NOT NULL
-			AND referrers_protected((SELECT p.namespace_id FROM package p WHERE p.id = in_package));
+			WHERE m.id = which AND mode = :VERSION_DEFER AND waits = '{}' AND m.subject_digest IS NOT NULL;
 			PERFORM vex_withdraw(in_package, which)
 			WHERE waits = '{}' OR referrer_protected_by(which, '{}') IS NULL;
 			RETURN;
@@ -374,7 +406,7 @@ END $$;
 
 -- The same for the REST API, with one row per version. The first row has the status. effect: 1 deleted, 2 deferred, 3
 -- an index that references it and keeps it, 4 an attachment of a deleted version that stays, 5 the image that protects
--- it as a referrer. `dry` changes nothing.
+-- it as a referrer, 6 the version itself if it waits for a hold. `anyway` also forces it. `dry` changes nothing.
 CREATE OR REPLACE FUNCTION version_remove(who actor, in_package bigint, which bigint, mode smallint,
 	anyway boolean, dry boolean, without bigint[])
 RETURNS TABLE (status smallint, effect smallint, id bigint, algorithm smallint, digest bytea, tags text) LANGUAGE
@@ -385,13 +417,10 @@ DECLARE
 	stays bigint[] := '{}';
 BEGIN
 	IF dry THEN
-		SELECT * INTO p FROM version_plan(in_package, which, mode, anyway, without);
-		IF p.status = 0 AND versions_fixed(in_package, p.goes || p.waits) THEN
-			RAISE EXCEPTION 'deleting version % would delete an immutable tag', which
-				USING ERRCODE = 'PH423';
-		END IF;
+		SELECT * INTO p FROM version_plan(in_package, which, mode, anyway, without, anyway);
+		PERFORM plan_admit(in_package, p.goes, p.waits, anyway);
 	ELSE
-		SELECT * INTO p FROM versions_delete(who, in_package, which, mode, anyway);
+		SELECT * INTO p FROM versions_delete(who, in_package, which, mode, anyway, anyway);
 	END IF;
 	IF cardinality(p.goes) > 0 THEN
 		stays := ARRAY(SELECT r.id FROM versions_about(in_package, p.goes) AS r(id)
@@ -405,18 +434,21 @@ BEGIN
 	FROM (SELECT 1 AS effect, unnest(p.goes) AS id UNION ALL SELECT 2, unnest(p.waits)
 		UNION ALL SELECT 3, unnest(p.needs) UNION ALL SELECT 4, unnest(stays)
 		UNION ALL SELECT 5, referrer_protected_by(which, without)
-			WHERE mode <> :VERSION_REVOKE AND (p.status = 2 OR p.waits <> '{}')) e
+			WHERE mode <> :VERSION_REVOKE AND (p.status = 2 OR p.waits <> '{}')
+		UNION ALL SELECT 6, which WHERE p.waits <> '{}' AND NOT anyway
+			AND version_waits_for_hold(in_package, which)) e
 	CROSS JOIN LATERAL (SELECT * FROM manifest WHERE manifest.id = e.id LIMIT 1) m
 	ORDER BY e.effect, m.id DESC;
 END $$;
 
 -- status: 0 done, 1 no such deleted version, 2 denied, 3 a live or restorable index (needed_by) references it
-CREATE OR REPLACE FUNCTION version_purge(who actor, in_package bigint, which bigint, OUT status smallint,
-	OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
+CREATE OR REPLACE FUNCTION version_purge(who actor, in_package bigint, which bigint, p_force boolean,
+	OUT status smallint, OUT needed_by_algorithm smallint, OUT needed_by_digest bytea)
 LANGUAGE plpgsql AS $$
 DECLARE
 	namespace bigint := (SELECT p.namespace_id FROM package p WHERE p.id = in_package);
 	m record;
+	forced jsonb;
 BEGIN
 	PERFORM deletion_check();
 	PERFORM deletions_lock(in_package);
@@ -436,14 +468,15 @@ BEGIN
 	WHERE c.package_id = in_package AND c.algorithm = m.algorithm AND c.digest = m.digest
 	AND (i.deleted_at IS NULL OR i.deleted_at > to_timestamp(0)) ORDER BY i.id LIMIT 1;
 	IF NOT FOUND AND m.deferred_at IS NOT NULL THEN
-		RAISE EXCEPTION 'version % is a deferred referrer', which USING ERRCODE = 'PH412';
+		RAISE EXCEPTION 'version % is deferred', which USING ERRCODE = 'PH412';
 	ELSIF FOUND THEN
 		status := 3;
 		RETURN;
 	END IF;
+	forced := deletion_admit(in_package, ARRAY[which], NULL, p_force);
 	UPDATE manifest l SET deleted_at = to_timestamp(0) WHERE l.id = which;
 	PERFORM record(who, 'manifest.purge', namespace, in_package,
-		jsonb_build_object('tags', m.deleted_tags, 'digest',
+		forced || jsonb_build_object('tags', m.deleted_tags, 'digest',
 		       digest_text(m.algorithm, m.digest)));
 	status := 0;
 END $$;

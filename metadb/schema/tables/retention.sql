@@ -18,13 +18,13 @@ CREATE TABLE package_retention (
 );
 CREATE INDEX package_retention_rules ON package_retention (package_id) WHERE more -> 'rules' <> '[]';
 
--- Applies to owners whose document omits the setting. Only a registry that was created before 0.5.0 has a row.
+-- Unused. The previous release's functions read it while `migrate` replaces them. The next release drops it.
 CREATE TABLE retention_default (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	protect_referrers boolean NOT NULL
 );
 
--- Images that clusters run. No rule deletes them before `until`, because a node does not pull an image that it has.
+-- Images that clusters run. They are not deleted before `until`, because a node does not pull an image that it has.
 CREATE TABLE retention_hold (
 	package_id bigint NOT NULL REFERENCES package,
 	algorithm smallint NOT NULL,
@@ -37,6 +37,12 @@ CREATE TABLE retention_hold (
 	PRIMARY KEY (package_id, algorithm, digest, cluster)
 );
 CREATE INDEX retention_hold_until ON retention_hold (until);
+
+-- The queue of held_deletions_complete(): versions that have lost a hold.
+CREATE TABLE ended_hold (
+	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	manifest_id bigint NOT NULL
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
 -- The last complete report of each cluster that renews its holds periodically. A row outlives its account, because a
 -- deleted robot is one reason why renewals stop.

@@ -75,13 +75,11 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("td >> text=!ci/base");
 				await page.fill("#fixed_tags", "prod/*:*, !latest");
-				await page.uncheck("#protect_referrers");
-				await page.waitForSelector("text=Recommended");
 				await page.click("main button:text-is('Save')");
 				await page.click("text=Save rules");
 				await page.waitForSelector("main :text-is('Unsaved changes')", {state: "detached"});
-				const {fixed_tags, protect_referrers, rules} = await read(page, "user/retention");
-				assert.deepEqual([fixed_tags, protect_referrers], [["prod/*:*", "!latest"], false]);
+				const {fixed_tags, rules} = await read(page, "user/retention");
+				assert.deepEqual(fixed_tags, ["prod/*:*", "!latest"]);
 				assert.deepEqual([rules[0].packages, rules[0].tags], [["ci/*", "!ci/base"], ["*", "!main"]]);
 			},
 			{login},

@@ -181,7 +181,7 @@ await tests({
 		);
 	},
 
-	async "deleting selected images warns about held and protected ones"() {
+	async "deleting selected images needs an explicit choice for held and protected ones"() {
 		await open(
 			async page => {
 				await go(page, `${GUARDED}/versions`);
@@ -193,7 +193,12 @@ await tests({
 				assert.match(warning, /^Warning: held or protected \(2\)/);
 				assert.match(warning, /held held by a cluster/);
 				assert.match(warning, /stable has a protected tag/);
-				assert.match(await words(page, "dialog"), /but not their platform images.*Will be deleted \(3\)/s);
+				assert.match(await words(page, "dialog"), /signatures remain.*Will be deleted \(1\)/s);
+				await page.click("dialog button[type=submit]");
+				await page.waitForSelector("dialog >> text=1 deleted, 2 failed");
+				await page.check("dialog #force");
+				await page.click("dialog button[type=submit]");
+				await page.waitForSelector("tbody tr:has-text('stable')", {state: "detached"});
 			},
 			{login},
 		);
