@@ -167,6 +167,14 @@ def test_busy_daemon_does_not_change_the_disk_to_copy(folder):
     assert [path.name for path in (folder / "disks").iterdir()] == ["storage-2"]
 
 
+def test_daemon_gets_time_to_rebuild_the_index_of_a_large_disk(folder):
+    """As after a restore, because a backup has no index."""
+    words = """as_owner=(); du() { echo 100000; }; has_ended() { false; }; die_with_log() { echo "$@"; exit; }
+        asked=0; is_ready() { ((asked++ > 1)); }; wait_until %s 0 is_ready; echo ready"""
+    assert call(folder, words % "storage-1") == "ready\n"
+    assert call(folder, words % "metadb") == "metadb is not ready after 0 seconds\n"
+
+
 def test_expiry_deletes_only_backups(folder):
     names = ["2020-01-02T030000Z", "2020-01-02T030001Z.part", *(f"2020-01-0{day}T030000Z" for day in (3, 4, 5)),
              "2020-Zagreb", "notes"]

@@ -122,7 +122,8 @@ await_replicas() {
 # update_copies DIRECTORY: updates those of all chosen daemons, or fails with the reason in `omitted`. A disk that may
 # lack layers never replaces a complete copy.
 update_copies() {
-	local name names=() places unhealthy='' status="See \`packhouse$(dir_option) status\`, then repeat the backup"
+	local name names=() places unhealthy='' status
+	status="See \`packhouse$(dir_option) status\`, then repeat the backup"
 	omitted="the storage daemons cannot be listed. $status"
 	places=$(list_places) && [ -n "$places" ] || return
 	choose_disks "$1" || {
