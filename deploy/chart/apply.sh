@@ -54,6 +54,6 @@ for_each_secret() {
 curl -s -m 10 --insecure --retry 1000 --retry-delay 2 --retry-all-errors -o /dev/null "$REGISTRY_URL/v2/"
 for_each_secret load
 result=0
-packhouse apply "$@" || result=$?
+packhouse apply --yes "$@" || result=$?
 for_each_secret store # also after an error, because apply may already have revoked the previous token
 exit $result

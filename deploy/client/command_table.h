@@ -1057,7 +1057,7 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"$ import ghcr.io/acme --login login.txt --dry-run")
 
 COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip-secrets] "
-	"[--require-validation]",
+	"[--allow-unchecked] [--require-validation]",
 	"configures the registry from YAML or JSON files, directories or `-`; --prune deletes "
 	"what the configuration NAME no longer declares; --dry-run exits with 2 if there are "
 	"changes",
@@ -1066,7 +1066,8 @@ COMMAND("apply FILE… [--name NAME] [--prune] [--take-over] [--dry-run] [--skip
 	"--prune delete the objects that this configuration no longer declares\n"
 	"--take-over change or prune objects that another configuration manages or needs\n"
 	"--skip-secrets in a dry run, neither read nor compare secrets\n"
-	"--require-validation change nothing if the registry's trial run does not finish\n"
+	"--allow-unchecked continue if the registry's trial run does not finish\n"
+	"--require-validation change nothing in that case, which is the default\n"
 	"$ apply registry.yaml --dry-run")
 COMMAND("export [ORG]… [--packages] [--schema]",
 	"prints the configuration as a file for `apply`; --packages adds the settings of "

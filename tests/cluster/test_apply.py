@@ -102,11 +102,11 @@ class Client:
 
     def apply(self, text, *words, **options):
         """The action of each object that has one."""
-        steps = json.loads(self("apply", "-", "--json", *words, text=text, **options))
+        steps = json.loads(self("apply", "-", "--json", "--yes", *words, text=text, **options))
         return {step["object"].removeprefix("organizations/"): step["action"] for step in steps}
 
     def error(self, text, *words, **options):
-        return self("apply", "-", *words, text=text, status=1, **options)
+        return self("apply", "-", "--yes", *words, text=text, status=1, **options)
 
 
 class Proxy(Mock):

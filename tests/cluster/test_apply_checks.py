@@ -72,7 +72,7 @@ def test_the_plan_shows_changed_paths_and_incomplete_previews(cluster, client, u
     assert "unchecked organizations/plan/packages/later" in plan and "3 unchecked" in plan
 
 
-def test_changes_are_unchecked_if_the_gateway_cannot_try_them(cluster, client):
+def test_apply_stops_if_the_gateway_cannot_try_the_changes(cluster, client):
     class OlderGateway(Proxy):
         def answer(self, request):
             if request.path.endswith("/dry-runs"):
@@ -83,10 +83,11 @@ def test_changes_are_unchecked_if_the_gateway_cannot_try_them(cluster, client):
 
     with contextlib.closing(OlderGateway(cluster)) as proxy:
         proxy.last, proxy.is_busy = -1, False
-        plan = client("apply", "-", "--dry-run", "--name", "old", text="users: {old}", status=2,
-                      PACKHOUSE_URL=proxy.url)
-        client("apply", "-", "--require-validation", "--name", "old", text="users: {old}", status=1,
-               PACKHOUSE_URL=proxy.url)
-    assert cluster.admin("GET", "users/old").status_code == 404
-    client("apply", "-", "--require-validation", "--name", "old", text="users: {old}")
+        words, options = ("apply", "-", "--name", "old"), {"text": "users: {old}", "PACKHOUSE_URL": proxy.url}
+        assert "add --allow-unchecked" in client(*words, status=1, **options)
+        plan = client(*words, "--dry-run", "--allow-unchecked", status=2, **options)
+        assert cluster.admin("GET", "users/old").status_code == 404
+        client(*words, "--allow-unchecked", warning="could not be validated", **options)
+    assert cluster.admin("GET", "users/old").status_code == 200
+    client(*words, "--require-validation", text="users: {old: {email: old@example.org}}")
     assert "unchecked users/old (not validated: the registry is older" in plan

@@ -485,6 +485,8 @@ def test_prune_and_org_leave_ask_on_a_terminal(packhouse, owner, user):
     packhouse("org", "join", owner.org, user.login)
     packhouse("apply", "-", "--name", "ask", stdin=f"organizations: {{{owner.org}: {{robots: {{ci}}}}}}")
     (packhouse.home / "a.yaml").write_text(f"organizations: {{{owner.org}}}")
+    message = packhouse.error("apply", "a.yaml", "--name", "ask", "--prune")
+    assert f"delete organizations/{owner.org}/robots/ci" in message and "Confirm with --yes" in message
     for words, path in ((("apply", "a.yaml", "--name", "ask", "--prune"), "robots/ci"),
                         (("org", "leave", owner.org, user.login), f"memberships/{user.login}")):
         for reply, status in (("no", 1), ("yes", 0)):

@@ -1,7 +1,6 @@
 /* `packhouse apply`. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "deploy/client/apply/plan.h"
 #include "deploy/client/apply/schema.h"
@@ -44,21 +43,21 @@ static void plan(void)
 	}
 }
 
-/* Scripts do not need --yes. */
 static void confirm_removals(void)
 {
 	size_t count = 0;
 
-	if (!isatty(STDIN_FILENO) || option("--yes") != NULL)
+	if (option("--yes") != NULL)
 		return;
 	FOR_EACH_OBJECT(o)
 		if (is_pruned(o)) {
 			notice("%s %s", o->action == ACTION_RESET ? "reset" : "delete", o->id);
 			count++;
 		}
+	if (count == 0)
+		return;
 	registry_close(); /* an interruption at the prompt must leave no token */
-	if (count > 0)
-		confirm(NULL, "This prunes %s.", counted(count, "object"));
+	confirm(NULL, "This prunes %s.", counted(count, "object"));
 }
 
 void command_apply(void)
@@ -75,6 +74,8 @@ void command_apply(void)
 	}
 	if (option("--skip-secrets") != NULL && !is_dry_run())
 		usage_error("--skip-secrets needs --dry-run");
+	if (option("--allow-unchecked") != NULL && option("--require-validation") != NULL)
+		usage_error("--allow-unchecked cannot be combined with --require-validation");
 	registry_open(!is_dry_run());
 	if (has_read_only_token() && option("--skip-secrets") == NULL)
 		fail("the token is read-only, so it needs --dry-run --skip-secrets");

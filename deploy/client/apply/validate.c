@@ -127,12 +127,14 @@ void validate_plan(void)
 			check_result(c, json_array_get(results, i), failed);
 		else
 			mark_unchecked(c->object, format("not validated: %s", why));
-	if (i <= json_array_size(results))
+	if (i <= json_array_size(results) || rejections != NULL)
 		return;
 	why = format("%s could not be validated in advance: %s",
 		     counted(i - json_array_size(results), "request"), why);
-	if (option("--require-validation") != NULL)
-		reject(NULL, "%s; try again, or omit --require-validation", why);
-	else if (!is_dry_run())
-		notice("packhouse: warning: %s (--require-validation would stop here)", why);
+	if (option("--allow-unchecked") == NULL) {
+		set_hint("Try again, or add --allow-unchecked to continue without that check.");
+		fail("%s; nothing was changed", why);
+	}
+	if (!is_dry_run())
+		notice("packhouse: warning: %s", why);
 }
