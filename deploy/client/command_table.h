@@ -1024,7 +1024,7 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"[--api-prefix PATH] [--in-place ROOT] [--create-users] [--accept-user NAME]… "
 	"[--issuer URL] [--write-config FILE] "
 	"[--robot-secrets FILE] [--robot-tokens FILE] [--replace] "
-	"[--untagged] [--signatures REPOSITORY]… [--prune] [--keep-access] "
+	"[--tagged-only] [--untagged] [--signatures REPOSITORY]… [--prune] [--keep-access] "
 	"[--former-host HOST] [--verify] [--accept-unchecked IDS]… [--dry-run]",
 	"copies images and settings from ghcr.io, Docker Hub, Harbor or another registry; "
 	"reruns copy only what is new",
@@ -1045,7 +1045,8 @@ COMMAND("import SOURCE… [--to OWNER] [--login FILE] [--kind KIND] [--api URL] 
 	"with this export of their hashes\n"
 	"--robot-tokens write the new tokens of imported robots to this file\n"
 	"--replace overwrite tags that differ here\n"
-	"--untagged also copy the untagged images of GitHub or Harbor\n"
+	"--tagged-only omit the untagged images of GitHub or Harbor\n"
+	"--untagged fail unless the source can list its untagged images\n"
 	"--signatures search this repository of the source "
 	"for signatures of images in the others\n"
 	"--prune remove the access that the source has revoked; no image is deleted\n"

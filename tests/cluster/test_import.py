@@ -58,11 +58,11 @@ class House:
 @pytest.fixture(name="move")
 def command(cluster, front, tmp_path):
     """move(SOURCE, OPTION…) returns the output of a client that has only a token. With `on_host`, it runs the host's
-    command, which ignores tokens. Pauses take no time, and are listed in the file `pauses`."""
+    command, without a token. Pauses take no time, and are listed in the file `pauses`."""
     def call(source, *options, terminal=False, on_host=False):
         environment = {**os.environ, **virtual_sleep(cluster, tmp_path / "pauses"), "PACKHOUSE_URL": cluster.url(),
                        "PACKHOUSE_IMPORT_LOGIN": front.LOGIN, "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", ""),
-                       "PACKHOUSE_TOKEN": "another" if on_host else cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
+                       "PACKHOUSE_TOKEN": "" if on_host else cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
         program = [ROOT / "deploy/packhouse", "--dir", cluster.dir] if on_host else [
             cluster.build_dir / "deploy/client/packhouse-client"]
         return run(*program, "import", source, *options, env=environment, terminal=terminal)
@@ -717,6 +717,7 @@ def test_push_order_and_untagged_images(cluster, docker_registry, front, move, k
         f"{hub}/app/tags?page_size=100": {
             "results": [{"name": tags[0], "tag_last_pushed": at} for _, tags, at in versions[1:]]}}
     arguments = (f"{front.url}/{house.login}", "--kind", kind, "--api", front.url + "/api/v2.0" * (kind != "hub"))
+    complete, arguments = arguments, (*arguments, "--tagged-only")
     if kind == "harbor":  # the next import repairs the order
         refuse, front.refuse = front.refuse, lambda method, path: (403, {}) if "/artifacts" in path else None
         assert "cannot list the push times" in move(*arguments)
@@ -734,17 +735,18 @@ def test_push_order_and_untagged_images(cluster, docker_registry, front, move, k
     assert {image["tags"][0] for image in preview["images"]} == set("a" if kind == "github" else "ac"), "a rollback"
     if kind == "hub":
         with pytest.raises(Failed, match="only GitHub and Harbor list.*--kind github --api"):
-            move(*arguments, "--untagged")
+            move(*complete, "--untagged")
+        assert "Untagged images cannot be listed" in move(*complete, "--json")
         return
     assert not [path for _, path in front.asked if untagged in path]
-    assert "were left out: 1. Pass --untagged" in output and "cannot be listed" not in output
-    output = move(*arguments, "--untagged", "--jq", ".untagged")
+    assert "were left out: 1. Omit --tagged-only" in output and "cannot be listed" not in output
+    output = move(*complete, "--jq", ".untagged")
     assert output.splitlines()[-1] == "1" and "1 of 1 untagged images left" in output
     house.registry.pull_image(f"{house.login}/{name}", untagged)
     assert move(*arguments, "--jq", ".untagged_skipped") == "0\n"
     front.refuse = lambda method, path: (403, {}) if re.search("/versions|/artifacts", path) else None
     with pytest.raises(Failed, match="cannot list the push times and the untagged images"):
-        move(*arguments, "--untagged")
+        move(*complete)
 
 
 def test_top_level_repository_needs_an_owner(cluster, docker_registry, front, move):
@@ -788,11 +790,13 @@ def test_rate_limit_of_the_source_api_is_waited_out(front, move, tmp_path):
 
 
 def test_older_registry_and_missing_permission_are_explained(cluster, front):
+    """The cluster is also the local registry, which must replace neither the URL nor the token."""
     with contextlib.closing(Recorder()) as older:
         for url, message in ((older.url, "older than this client"), (cluster.url(), "site administrator's token")):
             with pytest.raises(Failed, match=message):
                 run(cluster.build_dir / "deploy/client/packhouse-client", "import", front.url,
                     env={**os.environ, "PACKHOUSE_URL": url, "PACKHOUSE_TOKEN": cluster.new_user().token,
+                         "PACKHOUSE_DEFAULT_DIR": str(cluster.dir),
                          "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", "")})
 
 

@@ -444,12 +444,12 @@ def test_late_referrers_of_every_part_are_found(site):
     site.create()
     index, untagged = harbor.add_index(site.app, "1"), harbor.add_image(site.app)
     sbom = harbor.add_referrer(site.app, index.digest)
-    site.run("--untagged")
+    site.run()
     site.run("--verify")
     late = [harbor.add_referrer(site.app, digest).digest
             for digest in (index.children[0]["digest"], untagged.digest, sbom.digest)]
     assert sorted(re.findall(r"@(\S+) +is missing", site.fail("--verify"))) == sorted(late)
-    site.run("--untagged")
+    site.run()
     assert [site.status(digest, site.owner.login, site.owner.token) for digest in late] == [200] * 3
     site.run("--verify")
     for refused in ("/referrers/", "/artifacts", "/manifests/", "/users"):
@@ -466,7 +466,7 @@ def test_image_whose_tag_was_pushed_here_is_kept_by_digest(site):
     site.owner.registry().push_image(site.app, "1", [b"local"])
     theirs = site.harbor.add_image(site.app, "1").digest
     assert re.search(f"{theirs} +is missing", site.fail("--verify"))
-    site.run("--untagged")
+    site.run()
     assert re.search("(?s)Different here:.*pushed to this registry", site.run("--verify"))
 
 
@@ -498,7 +498,7 @@ def test_new_project_does_not_take_over_what_exists(cluster, site):
         harbor.add_project(site.name, creation_time="2100-01-01T00:00:00.000Z")
         harbor.set_member(site.name, user.login, "guest")
         digest = harbor.add_image(site.app).digest
-        assert "is older than this project" in site.fail("--untagged")
+        assert "is older than this project" in site.fail()
         assert site.status("1", user.login, user.token) == 403
         assert site.status(digest, site.owner.login, site.owner.token) == 404
         site.run(path=f"/{site.name}")
@@ -680,7 +680,7 @@ class Inventory:
             site.project.charts["web"] = ["1.0.0"]
         self.comments = site.translate()[0]
         site.client("apply", site.file)
-        site.run("--untagged", *site.secrets())
+        site.run(*site.secrets())
         token = site.cluster.admin("POST", f"admin/users/{site.cluster.env['PACKHOUSE_ADMIN_LOGIN']}/authorizations",
                                    {"note": name, "scopes": ["write:packages", "delete:packages"]}).json()["token"]
         self.here = Registry(site.cluster.url(), "owner", token)
@@ -786,7 +786,7 @@ def test_check_names_each_kind_of_missing_content(site, version, kinds):
         assert not report["passed"]
         accepted = accepted[0], ",".join(one["id"] for one in report["unchecked"])
         if "unchecked" not in pattern:
-            site.run("--untagged", path=f"/{name}" if re.match(rf"{name}[:@\[]", pattern) else "")
+            site.run(path=f"/{name}" if re.match(rf"{name}[:@\[]", pattern) else "")
     assert site.verify()["totals"]["other_problems"] == 0
     for name, repository in stored.items():
         assert all(inventory.here.manifest(name, digest).ok for digest in repository.artifacts)
@@ -875,7 +875,7 @@ def test_old_harbor_lists_replaced_signatures_only_in_its_api(site):
         site.harbor.add_signature(site.app, subject or replaced[-2])
     site.run()
     assert {one["image"] for one in site.verify()["failed"]} == {f"{site.app}@{digest}" for digest in replaced}
-    site.run("--untagged")
+    site.run()
     assert "--signatures" not in site.run("--verify")
     site.harbor.refuse = lambda method, path: (403, {}) if "/artifacts/" in path else None
     assert "the accessories of" in site.fail("--verify")
@@ -959,7 +959,7 @@ def test_check_names_what_harbor_has_deleted_and_logins_that_it_ignores(site):
     bare, index = harbor.add_image(f"{name}/bare").digest, harbor.add_index(site.app).digest
     signature = harbor.add_referrer(site.app, harbor.repositories[site.app].tags["1"]["digest"]).digest
     harbor.add_referrer(site.app, index)
-    site.run("--untagged")
+    site.run()
     site.owner.registry().push_image(site.app, "3", [b"local"])
     tags = harbor.repositories[site.app].tags
     del harbor.repositories[f"{name}/gone"], harbor.repositories[f"{name}/bare"], tags["2"]

@@ -109,6 +109,7 @@ static void reject_combinations(void)
 		const char *option, *others[7];
 	} conflicts[] = {
 		{"--prune", {"--keep-access"}},
+		{"--tagged-only", {"--untagged", "--in-place", "--verify"}},
 		{"--verify",
 		 {"--prune", "--keep-access", "--create-users", "--robot-tokens",
 		  "--robot-secrets", "--replace"}},

@@ -93,10 +93,16 @@ static inline bool writes_config(void)
 	return option("--write-config") != NULL;
 }
 
+static inline bool source_lists_untagged(void)
+{
+	return source.kind == KIND_GITHUB || source.kind == KIND_HARBOR;
+}
+
 /* Whether the untagged images that the source's API lists are included. */
 static inline bool wants_untagged(void)
 {
-	return option("--untagged") != NULL || is_verification();
+	return (source_lists_untagged() && option("--tagged-only") == NULL) ||
+	       is_verification();
 }
 
 static inline bool copies_untagged(void)
@@ -113,7 +119,6 @@ static inline bool estimates_sizes(void)
 
 /* source.c */
 
-bool source_lists_untagged(void);
 /* The visibility of a package, repository or project in the source's API, or NULL. */
 const char *visibility_of(const json_t *object);
 /* Call this before failing because the source has rejected the login. */
@@ -121,7 +126,7 @@ void hint_at_padded_login(void);
 
 /* session.c */
 
-/* Selects the registry and takes the lock. `cleanup` runs before the lock is released. */
+/* Takes the lock. `cleanup` runs before the lock is released. */
 void begin_session(void (*cleanup)(void));
 /* Only handles signals and outages. The export uses it. */
 void begin_unlocked_session(void (*cleanup)(void));

@@ -239,7 +239,7 @@ static void acquire_lock(void)
 		     "its own `packhouse import` on its host");
 	if (reply.status == 403 || reply.status == 404)
 		set_hint("An import requires a site administrator's token "
-			 "with the site_admin scope.");
+			 "with the site_admin scope. On the registry's host, add --as-admin.");
 	state = require_reply(reply);
 	if (!true_at(state, "held") && has_exited(member(state, "holder")))
 		state = require_reply(send_state(pack("{ss sO}", "lock", "acquire", "replaces",
@@ -251,22 +251,8 @@ static void acquire_lock(void)
 	}
 }
 
-/* On a registry's host, the command acts as its site administrator, whatever the login is. */
-static void prefer_local_registry(void)
-{
-	const char *dir =
-		or_else(option("--dir"), or_else(environment("PACKHOUSE_DIR"),
-						 environment("PACKHOUSE_DEFAULT_DIR")));
-
-	if (dir == NULL || access(format("%s/packhouse.env", dir), R_OK) < 0)
-		return;
-	unsetenv("PACKHOUSE_URL");
-	setenv("PACKHOUSE_TOKEN", "", 1);
-}
-
 void begin_session(void (*cleanup)(void))
 {
-	prefer_local_registry();
 	acquire_lock();
 	begin_unlocked_session(cleanup);
 	http_set_retry_policy(retry_in_session);

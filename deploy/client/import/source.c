@@ -18,11 +18,6 @@ void hint_at_padded_login(void)
 			 "Remove it unless it is part of the login.");
 }
 
-bool source_lists_untagged(void)
-{
-	return source.kind == KIND_GITHUB || source.kind == KIND_HARBOR;
-}
-
 const char *visibility_of(const json_t *object)
 {
 	if (source.kind == KIND_HARBOR)
