@@ -469,13 +469,14 @@ COMMAND("mirror set HOST [ORG] [--local] [--server-name SERVER-NAME]",
 COMMAND("mirror delete HOST [--dry-run]", "deletes a mirror and keeps its organization",
 	mirror_remove, "$ mirror delete docker.io")
 
-COMMAND("image report OWNER/NAME[:VERSION] [--wait] [--timeout DURATION]",
+COMMAND("image report OWNER/NAME[:VERSION] [--wait] [--timeout DURATION] [--allow-unchecked]",
 	"shows an image's scan, signatures and policy verdict; --wait waits for them, and "
-	"fails if the scan fails or pulls are refused",
+	"exits with 1 if the scan fails or pulls are refused, and with 2 if the image is not completely scanned",
 	image_report,
 	"--wait wait for the scan, if there is a scanner, and the verdict; vulnerabilities "
 	"cause a failure only through an enforced policy\n"
 	"--timeout how long to wait (default 20m)\n"
+	"--allow-unchecked exit with 0 even if the image is not scanned, or only partly\n"
 	"$ image report acme/web:1.4 --wait")
 COMMAND("image vulnerabilities OWNER/NAME[:VERSION] [--severity WORD] [--fixable] "
 	"[-L|--limit COUNT]",
@@ -505,15 +506,16 @@ COMMAND("compare OWNER/NAME:VERSION OTHER [--platform PLATFORM] [--no-files] "
 	"$ compare acme/web:1.4 1.5 --no-files --jq .verdict")
 
 COMMAND("find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
-	"[--running] [--tagged] [--pulled-within DURATION]",
+	"[--running] [--tagged] [--pulled-within DURATION] [--allow-unchecked]",
 	"lists the images that contain the component or vulnerability NAME (exact match); "
-	"vulnerability IDs other than CVE and GHSA need --vulnerability",
+	"vulnerability IDs other than CVE and GHSA need --vulnerability; exits with 2 if a scan is missing, partial or outdated",
 	command_find,
 	"--owner search only this account or package (default: the packages that you can "
 	"read, or all for a site administrator)\n"
 	"--below only versions of the component that are lower\n"
 	"--type only components of this type, such as deb\n"
 	"--vulnerability NAME is the ID of a vulnerability\n" IN_USE_OPTIONS
+	"--allow-unchecked exit with 0 even if the search may have missed a match\n"
 	"$ find CVE-2021-44228 --running\n"
 	"$ find log4j-core --below 2.17.0 --owner acme")
 COMMAND("security [--owner LOGIN]",

@@ -35,6 +35,21 @@ def scanner(cluster):
     played.remove()
 
 
+def unchecked_message(packhouse, *words, **login):
+    done = packhouse.attempt(*words, **login)
+    assert done.returncode == 2, done
+    packhouse(*words, "--allow-unchecked", **login)
+    return done.stderr
+
+
+def test_nothing_passes_without_a_scanner(packhouse, owner):
+    push(owner, f"{owner.org}/app", "1")
+    assert "no scanner" in unchecked_message(packhouse, "image", "report", f"{owner.org}/app:1", "--wait")
+    message = unchecked_message(packhouse, "find", "CVE-2021-44228", "--owner", owner.org, "--json")
+    assert "in 1 image without a complete scan; no scanner" in message
+    packhouse("package", "delete", f"{owner.org}/app", "--yes")
+
+
 def test_scanner_commands(cluster, packhouse):
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     token = packhouse("scanner", "add", "one")
@@ -42,7 +57,7 @@ def test_scanner_commands(cluster, packhouse):
     assert "already" in packhouse.error("scanner", "add", "one")
     assert packhouse("scanner", "add", "one", "--replace") != token
     assert re.search(r"^one +unreachable +never .*\nImages to scan: \d", packhouse("scanner", "list"), flags=re.M)
-    assert packhouse.json("find", "absent")["matches"] == []
+    assert packhouse.json("find", "absent", "--allow-unchecked")["matches"] == []
     assert "last scanner" in packhouse("scanner", "remove", "one", "--dry-run")
     packhouse("scanner", "remove", "one", "--yes")
     assert packhouse.json("scanner", "list")["scanners"] == []
@@ -101,7 +116,9 @@ def test_image_reports_and_find(packhouse, owner, scanner):
     digest = push(owner, package, "1")
     assert "still waiting" in packhouse.error("image", "report", image, "--wait", "--timeout", "0s")
     assert "scan" in packhouse.error("image", "vulnerabilities", image)
-    assert "miss matches in 1 image" in packhouse.attempt("find", "log4j-core", "--owner", owner.org).stderr
+    message = unchecked_message(packhouse, "find", "log4j-core", "--owner", owner.org)
+    listing = re.search("miss matches in 1 image .*`packhouse api '(.*)'`", message)[1]
+    wait_for("the image is not listed", lambda: digest in packhouse("api", listing))
     scanner.read(digest, [LOG4J, component("bash", "5.2")])
 
     report = packhouse("image", "report", f"{package}@{digest}", "--wait")
@@ -171,6 +188,7 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     scanner.read(digest, [component("trimmed")], {}, unreadable_files=1, unreadable_paths=["/cut.jar"])
     unchecked = "1 system package, because no /etc/os-release names the distribution; 1 unreadable file (/cut.jar)"
     assert unchecked in packhouse("image", "report", image)
+    assert unchecked in unchecked_message(packhouse, "image", "report", image, "--wait")
     assert unchecked in packhouse.attempt("image", "vulnerabilities", image).stderr
     with without_keeper(cluster):
         other = attach(owner.registry(), package, digest, [Key().sig_layer(simple_signing(digest))], "att")
@@ -190,7 +208,7 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     packhouse("policy", "set", owner.org, "--file", "-", "--mode", "audit", stdin='{"signers": ["release"]}')
     packhouse("policy", "set", owner.org, "--file", "-", stdin=packhouse("policy", "show", owner.org))
     assert "may also apply" in packhouse.attempt("policy", "show", package).stderr
-    assert packhouse.json("image", "report", image, "--wait")["policy"]["state"] == "audit"
+    assert packhouse.json("image", "report", image, "--wait", "--allow-unchecked")["policy"]["state"] == "audit"
     assert re.search(r"audit +not signed by release", packhouse("policy", "violations", owner.org))
     packhouse("policy", "set", owner.org, "--mode", "enforce")
     assert "policy refuses" in packhouse.error("image", "report", image, "--wait")
@@ -209,7 +227,7 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
 
     signature = attach(owner.registry(), package, digest, [key.sig_layer(simple_signing(digest))], "sig")
     scanner.verify(signature["digest"], signers=["release"])
-    report = packhouse("image", "report", image, "--wait")
+    report = packhouse("image", "report", image, "--wait", "--allow-unchecked")
     assert re.search(r"Signed by: +release\n.*Policy: +passed\n.* tag +verified +release", report, flags=re.S)
 
     narrow = cluster.new_token(owner.login, ["write:packages"])
@@ -235,5 +253,7 @@ def test_find_follows_the_cursor_past_empty_pages(packhouse, server):
     server.responses[path] = 200, {"matches": [], "unscanned": 1, "stale": True, "cursor": "next"}, {}
     server.responses[f"{path}&cursor=next"] = 200, {"matches": [{"version_id": 1}], "unscanned": 2, "cursor": None}, {}
     words, login = ("find", "bash", "--owner", "ada/app"), {"PACKHOUSE_URL": server.url, "PACKHOUSE_TOKEN": "token"}
-    assert packhouse.json(*words, **login) == {"matches": [{"version_id": 1}], "unscanned": 2, "stale": True}
-    assert "database is outdated" in packhouse.attempt(*words, **login).stderr
+    assert packhouse.json(*words, "--allow-unchecked", **login) == {
+        "matches": [{"version_id": 1}], "unscanned": 2, "stale": True}
+    server.responses[path] = 200, {"matches": [], "unscanned": 0, "stale": True, "cursor": None}, {}
+    assert "database is outdated" in unchecked_message(packhouse, *words, **login)

@@ -102,8 +102,10 @@ def test_members_see_only_what_they_can_read(cluster, org):
     assert [match["running"] for match in matches(member, search)] == [None, None, ["production"], ["production"]]
     assert tags(member, f"{search}&running=true") == ["granted:2", "granted:1"]
 
+    for name in ("granted", "secret"):
+        org.owner.registry().push_image(f"{org.login}/{name}", "unscanned", [name.encode()])
     seen = list(pages(member, search))
-    assert {page["unscanned"] for page in seen} == {None}
+    assert seen[-1]["unscanned"] == 1
     ok(org.owner.ask("DELETE", org.package("secret")), 204)
     assert list(pages(member, search)) == seen
 

@@ -1,4 +1,5 @@
 /* `packhouse image`: the scan results, signatures and policy verdict of one version. */
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -8,7 +9,8 @@
 #include "deploy/client/resources.h"
 #include "proto/settings/value.h"
 
-#define WAIT_MAX_MS DAY_MS
+#define WAIT_MAX_MS    DAY_MS
+#define EXIT_UNCHECKED 2
 
 /* The path of a resource below the version that the operands name. */
 static const char *image_path(const char *resource)
@@ -151,6 +153,18 @@ static json_t *poll_report(const char *path)
 	return report;
 }
 
+void end_unchecked(const char *why)
+{
+	flush_output();
+	if (option("--allow-unchecked") != NULL) {
+		notice("packhouse: warning: %s", why);
+		return;
+	}
+	notice("packhouse: %s", why);
+	notice("To accept an unchecked result, add --allow-unchecked.");
+	exit(EXIT_UNCHECKED);
+}
+
 void image_report(void)
 {
 	bool waits = option("--wait") != NULL;
@@ -182,6 +196,11 @@ void image_report(void)
 		fail("a pull policy refuses %s", image_name());
 	if (waits && equal(string_at(report, "scan.state"), "failed"))
 		fail("the scan of %s failed", image_name());
+	if (waits && !equal(string_at(report, "scan.state"), "done"))
+		end_unchecked(
+			format("%s is %s", image_name(), as_scan(member(report, "scan"))));
+	else if (waits && json_is_true(member(report, "scan.partial")))
+		end_unchecked(format("%s is only partly scanned", image_name()));
 }
 
 static const char *as_notes(const json_t *finding)

@@ -9,6 +9,8 @@
 #include "deploy/client/resources.h"
 
 #define UNSCANNED_MAX 1000 /* the registry stops counting here */
+#define OUTDATED \
+	"the vulnerability database is outdated, so recent vulnerabilities may be missing"
 
 const char *with_flag(const char *path, const char *name, const char *option_name)
 {
@@ -137,13 +139,6 @@ static const char *inventory_path(void)
 		       : readable_path("inventory");
 }
 
-static void warn_if_stale(const json_t *result)
-{
-	if (json_is_true(member(result, "stale")))
-		notice("packhouse: warning: the vulnerability database is outdated, so recent "
-		       "vulnerabilities may be missing");
-}
-
 static void suggest_components(void)
 {
 	const char *owner = option("--owner"), *path = readable_path("security/components");
@@ -157,32 +152,15 @@ static void suggest_components(void)
 		notice("Components with a similar name: %s", as_enumeration(names));
 }
 
-void command_find(void)
+static void show_matches(const json_t *matches, bool by_id)
 {
-	bool by_id = option("--vulnerability") != NULL || is_vulnerability_id(operand(0));
-	const char *field = by_id ? "vulnerability" : "component", *path;
-	const json_t *result;
-	json_int_t unscanned;
-
-	if (by_id && (option("--below") != NULL || option("--type") != NULL))
-		usage_error("--below and --type apply only to a component");
-	label_field(field, "NAME");
-	path = with_query(inventory_path(), field, operand(0));
-	path = with_query(with_query(path, "below", option("--below")), "type",
-			  option("--type"));
-	result = search(path);
-	if (option("--json") != NULL) {
-		show_list(result, NULL);
-		return;
-	}
-	show_list(member(result, "matches"),
+	show_list(matches,
 		  COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
 			  COLUMN("TAGS", "tags"), {"COMPONENTS", "", as_components},
 			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
 			  COLUMN("RUNNING", "running")));
-	if (json_array_size(member(result, "matches")) > 0) {
-		notice("Found %s.",
-		       counted(json_array_size(member(result, "matches")), "image"));
+	if (json_array_size(matches) > 0) {
+		notice("Found %s.", counted(json_array_size(matches), "image"));
 	} else if (by_id) {
 		notice("No image matches in %s.",
 		       or_else(option("--owner"), "the packages that this token can read"));
@@ -192,16 +170,47 @@ void command_find(void)
 		       option("--type") != NULL ? ", and --type must be its exact type" : "");
 		suggest_components();
 	}
-	warn_if_stale(result);
-	unscanned = json_integer_value(member(result, "unscanned"));
-	if (unscanned > 0)
-		notice("packhouse: warning: the search may miss matches in %s%s without a "
-		       "complete scan",
-		       unscanned >= UNSCANNED_MAX ? "at least " : "",
-		       counted((size_t)unscanned, "image"));
-	else if (!json_is_integer(member(result, "unscanned")))
-		notice("The search omits images without a completed scan. Only owners can see "
-		       "how many there are.");
+}
+
+/* Why the search may have missed a match, or NULL. */
+static const char *search_gap(const json_t *result)
+{
+	const json_int_t unscanned = json_integer_value(member(result, "unscanned"));
+	const bool stale = json_is_true(member(result, "stale"));
+
+	if (!json_is_integer(member(result, "unscanned")))
+		return "the registry did not report how many images lack a complete scan";
+	if (unscanned == 0)
+		return stale ? OUTDATED : NULL;
+	return format("%sthe search may miss matches in %s%s without a complete scan; %s",
+		      stale ? OUTDATED "; also, " : "",
+		      unscanned >= UNSCANNED_MAX ? "at least " : "",
+		      counted((size_t)unscanned, "image"),
+		      json_is_false(member(try_get(readable_path("security")), "scanner"))
+			      ? "no scanner is registered"
+			      : format("`packhouse api '%s?state=unscanned'` lists such images",
+				       readable_path("security/images")));
+}
+
+void command_find(void)
+{
+	bool by_id = option("--vulnerability") != NULL || is_vulnerability_id(operand(0));
+	const char *field = by_id ? "vulnerability" : "component", *path, *gap;
+	const json_t *result;
+
+	if (by_id && (option("--below") != NULL || option("--type") != NULL))
+		usage_error("--below and --type apply only to a component");
+	label_field(field, "NAME");
+	path = with_query(inventory_path(), field, operand(0));
+	path = with_query(with_query(path, "below", option("--below")), "type",
+			  option("--type"));
+	result = search(path);
+	if (option("--json") != NULL)
+		show_list(result, NULL);
+	else
+		show_matches(member(result, "matches"), by_id);
+	if ((gap = search_gap(result)) != NULL)
+		end_unchecked(gap);
 }
 
 static const char *as_severity_counts(const json_t *counts)
@@ -300,7 +309,8 @@ void command_security(void)
 		       "versions.");
 	if (json_is_true(member(summary, "pending")))
 		notice("The registry is still processing recent changes.");
-	warn_if_stale(summary);
+	if (json_is_true(member(summary, "stale")))
+		notice("packhouse: warning: " OUTDATED);
 }
 
 void policy_violations(void)

@@ -293,7 +293,6 @@ static void release_json(void *json)
 
 static int await_search(struct request *rq, scope_reader *await_scope, bool violations)
 {
-	bool counts = !violations && (rq->org == NULL || rq->org->role == MEMBERSHIP_OWNER);
 	struct page_job job = {.rq = rq, .violations = violations};
 	struct inventory_query q;
 	json_t *search = json_object();
@@ -306,7 +305,7 @@ static int await_search(struct request *rq, scope_reader *await_scope, bool viol
 	if (status == 0)
 		status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
 	if (status == 0)
-		status = read_cursor(rq, counts, &job.next);
+		status = read_cursor(rq, !violations, &job.next);
 	if (status == 0)
 		status = await_scope(rq, search, &q);
 	if (status == 0)
