@@ -214,12 +214,14 @@ COMMAND("tag list OWNER/NAME [--all] [--search TEXT] [--sort ORDER] [--reverse] 
 COMMAND("tag history OWNER/NAME:TAG",
 	"lists the versions that a tag has pointed to, newest first", tag_history,
 	"$ tag history acme/web:latest")
-COMMAND("tag set OWNER/NAME:TAG VERSION [--dry-run]",
+#define FORCE_MOVE_OPTION \
+	"--force move the tag even if a policy or block would then refuse its pulls\n"
+COMMAND("tag set OWNER/NAME:TAG VERSION [--force] [--dry-run]",
 	"creates a tag, or moves it to another version", tag_set,
-	"$ tag set acme/web:stable 1.4")
-COMMAND("tag rollback OWNER/NAME:TAG [--dry-run]",
+	FORCE_MOVE_OPTION "$ tag set acme/web:stable 1.4")
+COMMAND("tag rollback OWNER/NAME:TAG [--force] [--dry-run]",
 	"moves a tag back to its previous version, or re-creates a deleted tag", tag_rollback,
-	"$ tag rollback acme/web:stable")
+	FORCE_MOVE_OPTION "$ tag rollback acme/web:stable")
 COMMAND("tag release OWNER/NAME:TAG [DIGEST] [--dry-run]",
 	"ends a cache's delay for the tag's newest waiting image, or for DIGEST", tag_release,
 	"$ tag release hub/library/alpine:3")
@@ -227,12 +229,12 @@ COMMAND("tag delete OWNER/NAME:TAG… [--force] [--dry-run]",
 	"deletes tags and keeps their versions", tag_delete,
 	"--force override holds and protected tags\n"
 	"$ tag delete acme/web:pr-17 acme/web:pr-18")
-COMMAND("copy OWNER/NAME:VERSION OTHER [--check-policy]",
+COMMAND("copy OWNER/NAME:VERSION OTHER [--force] [--check-policy]",
 	"copies a version with its platforms, signatures and SBOMs to another package of the "
 	"registry. OTHER is OWNER/NAME:TAG, or OWNER/NAME to use the source's tag",
 	copy_version,
-	"--check-policy wait up to 10 minutes for the target's pull policy, and fail without "
-	"setting the tag unless it accepts the copy\n"
+	FORCE_MOVE_OPTION
+	"--check-policy fail if the target refuses pulls of the copy, even if the tag is new\n"
 	"$ copy acme/staging/web:1.2 acme/web:1.2")
 
 COMMAND("access list OWNER/NAME",

@@ -488,17 +488,22 @@ void rehearse(const char *method, const char *path, const json_t *body)
 		http_check(&r);
 }
 
+json_t *result_if_unchanged(const struct response *r, const char *what)
+{
+	if (r->status == 409) {
+		set_hint("Check the current state, and run the command again.");
+		fail("another client has just changed %s, so your change was not saved (409)",
+		     what);
+	}
+	return http_result(r);
+}
+
 json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
 			     const char *what)
 {
 	struct response r = http_send(method, path, body != NULL ? as_json(body) : NULL, NULL);
 
-	if (r.status == 409) {
-		set_hint("Check the current state, and run the command again.");
-		fail("another client has just changed %s, so your change was not saved (409)",
-		     what);
-	}
-	return http_result(&r);
+	return result_if_unchanged(&r, what);
 }
 
 json_t *get(const char *path)

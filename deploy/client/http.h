@@ -57,6 +57,7 @@ void rehearse(const char *method, const char *path, const json_t *body);
 /* A request with a precondition. After a 409, the error names `what` as changed. */
 json_t *request_if_unchanged(const char *method, const char *path, const json_t *body,
 			     const char *what);
+json_t *result_if_unchanged(const struct response *r, const char *what);
 json_t *get(const char *path);
 /* The same, but NULL instead of an error response. */
 json_t *try_get(const char *path);

@@ -17,7 +17,8 @@ def test_copy_dialog(cluster, web_program):
     workflows = [{"repository": f"{source.owner.login}/source"}]
     developer = Registry(cluster.url(), source.owner.login, cluster.new_token(source.owner.login, ["repo"]))
     ok(developer.call("POST", "/api/v3/user/repos", json={"name": "source"}), 201)
-    source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release/*"], "workflows": workflows})
+    source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release/*"], "workflows": workflows,
+                                           "exceptions": [{"digest": replaced, "reason": "approved"}]})
     labels = source_label(f"{cluster.url()}/{source.owner.login}/source")
     treat_as_earlier_copies(cluster, Side(source.registry, source.owner.login).put_image("linked", "v1", labels=labels))
     web_program("copy", source.owner, version=version, replaced=replaced)

@@ -345,6 +345,7 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert all(",blocked" in packhouse(what, "list", name) for what in ("tag", "version"))
     assert "malware" in packhouse.attempt("tag", "set", name, "2", bad, "--yes").stderr
     owner.registry().push_image(name, "1", [random_bytes(9)])
+    assert "malware" in packhouse.error("tag", "rollback", name, "1", "--yes")
     assert "may be the fix" in packhouse.attempt("block", "show", f"{name}:1", *scope).stderr
     packhouse("block", "lift", other, *scope, "--yes")
     packhouse("block", "lift", *given, "--yes")

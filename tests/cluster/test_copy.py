@@ -225,53 +225,64 @@ def test_source_policy_exempts_no_pusher(project):
     assert warning.startswith("would be refused by the policy")
 
 
-def test_copy_warns_if_the_target_refuses_pulls(cluster, project, packhouse):
-    target = f"{project.org}/release"
+def test_only_force_moves_a_working_tag_to_a_refused_version(cluster, project, packhouse):
+    """The owner who moves the tag is exempt from the policy."""
+    target, path = f"{project.org}/release", project.package_path("release")
     login = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": project.owner.token}
-
-    def refusal():
-        return ok(copy_tag(project.registry, project.path, "built", target), 201).json()["pull_refusal"]
-
-    assert refusal() is None
-    policy = {"packages": ["release"], "workflows": project.workflows}
-    project.owner.do("PUT", project.policy_path, {"mode": "audit", **policy})
-    assert refusal() is None
-    project.owner.do("PUT", project.policy_path, {"mode": "enforce", **policy})
-    project.push("built")
-    assert refusal()["rule"] == "workflows"
-    command = "copy", f"{project.name}:built", target
+    good, bad = project.push("built", project.job, target), project.push("built")
+    policy = {"packages": ["release"], "workflows": project.workflows, "exempt": [project.owner.login]}
+    copy = "copy", f"{project.name}:built", target, "--yes"
+    moves = copy, ("tag", "set", f"{target}:built", bad, "--yes"), ("tag", "rollback", f"{target}:built", "--yes")
 
     def tagged():
-        return project.owner.get(f"{project.package_path('release')}/tags/built")["digest"]
+        return project.owner.get(f"{path}/tags/built")["digest"]
 
-    old, new = tagged(), project.push("built")
-    assert "not pushed by" in packhouse.error(*command, "--yes", "--check-policy", **login)
-    status, screen = packhouse.on_terminal(*command, prompt="Type yes", reply="yes\nno", **login)
-    assert status == 1 and "its pulls will fail" in screen and tagged() == old
-    status, screen = packhouse.on_terminal(*command, prompt="Type yes", reply="yes\nyes", **login)
-    assert status == 0 and f"tag rollback {target}:built" in screen and tagged() == new
-    new = project.push("built")
-    assert packhouse.attempt(*command, "--yes", **login).returncode == 0 and tagged() == new
-    assert "warning: a pull policy" in packhouse.error("tag", "rollback", f"{target}:built", **login)
-    project.push("built")
-    assert "--check-policy" in packhouse.error(*command, **login)
+    project.owner.do("PUT", project.policy_path, {"mode": "audit", **policy})
+    assert packhouse.json(*copy, **login)["pull_refusal"] is None and tagged() == bad
+    project.owner.do("PUT", project.policy_path, {"mode": "enforce", **policy})
+    for move in moves:
+        assert "pull_refusal" not in ok(project.owner.ask("PUT", f"{path}/tags/built", {"digest": good}), 200).json()
+        for words in [move] + [(*move, "--dry-run")] * (move != copy):
+            message = packhouse.error(*words, **login)
+            assert "not pushed by" in message and "force" in message and tagged() == good
+        done = packhouse.attempt(*move, "--force", **login)
+        assert done.returncode == 0 and "pulls are refused: not pushed by" in done.stderr and tagged() == bad
+
+    # A tag that is new or already refused has no pulls to lose.
+    worse = project.push("built")
+    assert "not pushed by" in packhouse.error(*copy, "--check-policy", **login) and tagged() == bad
+    assert packhouse.json(*copy, **login)["pull_refusal"]["rule"] == "workflows" and tagged() == worse
+    assert ok(project.owner.ask("PUT", f"{path}/tags/new", {"digest": bad}), 201).json()["pull_refusal"]
 
 
-def test_check_policy_waits_for_the_verdict(start_cluster, packhouse):
+def test_tag_does_not_move_to_an_index_with_a_blocked_platform(source):
+    """The platform inherits the block of another index, so the new index itself is served."""
+    good, platform = source.image("stable"), source.image()
+    blocked = source.put(INDEX, None, manifests=[platform])
+    ok(source.owner.ask("POST", "user/policy/blocks", {"images": [blocked["digest"]], "reason": "malware"}), 200, 201)
+    index = source.put(INDEX, "next", manifests=[good, platform])
+    ok(source.registry.manifest(source.name, "next"), 200)
+    refused(source.owner.ask("PUT", f"{source.path}/tags/stable", {"digest": index["digest"]}), 409, "malware")
+
+
+def test_copy_waits_for_the_verdict_before_it_moves_a_tag(start_cluster, packhouse):
     cluster = start_cluster(storage=1, workers=1)  # a scanner would affect the shared cluster
     source, scanner = Source(cluster), Scanner(cluster)
     scanner.poll()
     ok(source.owner.ask("PUT", "user/signers/ci", new_signer()), 201)
+    old = digest_of(source.registry.push_image(source.target, "v1", [tar_of(("old", b""))]))
     source.owner.do("PUT", "user/policy", {"mode": "enforce", "packages": ["release"], "signers": ["ci"],
+                                           "exceptions": [{"digest": old, "reason": "approved"}],
                                            "vulnerabilities": {"severity": "high", "unscanned": "refuse"}})
     digest = digest_of(source.registry.push_image(source.name, "v1", [tar_of(("file", b""))]))
     attach(source.registry, source.name, digest, [Key().sig_layer(simple_signing(digest))], "sig")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        copy = pool.submit(packhouse, "copy", f"{source.name}:v1", source.target, "--check-policy",
+        copy = pool.submit(packhouse, "copy", f"{source.name}:v1", source.target, "--yes",
                            PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=source.owner.token)
         wait_for("the copy is not stored",
                  lambda: copy.done() or digest in source.owner.ask("GET", f"{TARGET}/versions").text)
-        assert "v1" not in source.target_tags()
+        assert source.target_tags()["v1"] == old
+        refused(source.owner.ask("PUT", f"{TARGET}/tags/v1", {"digest": digest}), 409, "until the pull policy has")
 
         def scan():
             for job in scanner.jobs("read"):

@@ -95,23 +95,48 @@ void tag_history(void)
 				   COLUMN("BY", "changed_by.login")));
 }
 
-static void warn_if_refused(const json_t *version)
+static bool has_code(const struct response *r, const char *codes)
 {
-	const json_t *report = try_get(format("%s/versions/%s/trust", package_path(operand(0)),
-					      text_at(version, "id")));
-	const char *state = string_at(report, "policy.state");
+	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
 
-	if (string_at(version, "block") != NULL)
-		notice("packhouse: warning: pulls of the tag will fail, because this version "
-		       "is %s",
-		       text_at(version, "block"));
-	else if (equal(state, "refused") || equal(state, "waiting"))
-		notice("packhouse: warning: a pull policy %s fail. "
-		       "For details, run `packhouse image report %s@%s --wait`",
-		       equal(state, "refused")
-			       ? "refuses this version, so pulls of the tag will"
-			       : "has not checked this version yet, so pulls of the tag may",
-		       operand(0), text_at(version, "name"));
+	return has_word(codes, or_else(string_at(body, "message_code"), "none"));
+}
+
+/* True for an option that was given, and otherwise NULL, which omits the field. */
+static json_t *true_if_given(const char *name)
+{
+	return option(name) != NULL ? json_true() : NULL;
+}
+
+/* Sends a request that sets a tag, and repeats it while the version awaits its verdict. */
+static struct response send_move(const char *method, const char *path, const json_t *body)
+{
+	const time_t deadline = time(NULL) + VERDICT_WAIT_S;
+
+	for (bool first = true;; first = false) {
+		struct response r = http_send(method, path, as_json(body), NULL);
+
+		if (has_code(&r, "tag_target_refused tag_target_unchecked"))
+			set_hint("To move the tag anyway, add --force.");
+		if (!has_code(&r, "tag_target_unchecked copy_unchecked") ||
+		    time(NULL) >= deadline)
+			return r;
+		if (first)
+			notice("Waiting up to %d minutes for the pull policy's verdict.",
+			       VERDICT_WAIT_S / 60);
+		sleep(2);
+		set_hint(NULL);
+	}
+}
+
+/* A tag that is new, was already refused or was forced can be set to a refused version. */
+static void warn_if_refused(const json_t *result, const char *package)
+{
+	if (string_at(result, "pull_refusal.message") != NULL)
+		notice("packhouse: warning: pulls are refused: %s. "
+		       "For details, run `packhouse image report %s@%s`",
+		       text_at(result, "pull_refusal.message"), package,
+		       text_at(result, "digest"));
 }
 
 /* With `if_unchanged`, fails if the tag has changed since `tag` was read. */
@@ -120,19 +145,25 @@ static void move_tag(const char *path, const json_t *tag, const json_t *version,
 {
 	const char *from = string_at(tag, "digest"), *to = text_at(version, "name");
 	bool moves = from != NULL && !equal(from, to);
-	json_t *body = pack("{ss ss*}", "digest", to, "base_digest",
-			    if_unchanged ? or_else(from, "") : NULL);
+	json_t *body = pack("{ss ss* so*}", "digest", to, "base_digest",
+			    if_unchanged ? or_else(from, "") : NULL, "force",
+			    true_if_given("--force"));
+	struct response r;
+	const json_t *result;
 
 	rehearse("PUT", path, body);
-	warn_if_refused(version);
 	if (is_dry_run() && from != NULL && !moves)
 		confirm(version, "The tag %s:%s already points to %s.", operand(0), operand(1),
 			to);
 	else if (moves || is_dry_run())
 		confirm(version, "The tag %s:%s will point to %s%s.", operand(0), operand(1),
 			to, from != NULL ? format(" instead of %s", from) : "");
-	show_result(request_if_unchanged("PUT", path, body, tag_description(operand(1))),
-		    "%s:%s points to %s", operand(0), operand(1), to);
+	r = send_move("PUT", path, body);
+	result = has_code(&r, "edit_conflict tag_exists")
+			 ? result_if_unchanged(&r, tag_description(operand(1)))
+			 : http_result(&r);
+	warn_if_refused(result, operand(0));
+	show_result(result, "%s:%s points to %s", operand(0), operand(1), to);
 }
 
 void tag_set(void)
@@ -143,51 +174,19 @@ void tag_set(void)
 	move_tag(path, current_tag(path), version, option("--yes") == NULL);
 }
 
-static bool has_code(const struct response *r, const char *code)
-{
-	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
-
-	return equal(string_at(body, "message_code"), code);
-}
-
-/* With `asks`, the user decides whether a tag moves to a copy that the target refuses. */
-static json_t *send_copy(const char *path, json_t *body, bool asks)
-{
-	const bool strict = option("--check-policy") != NULL;
-	const time_t deadline = time(NULL) + VERDICT_WAIT_S;
-	json_t *checked = pack("{sb}", "check_policy", true);
-	struct response r;
-
-	if (!strict && !asks)
-		return request("POST", path, body);
-	json_object_update(checked, body);
-	r = http_send("POST", path, as_json(checked), NULL);
-	while (strict && has_code(&r, "copy_unchecked") && time(NULL) < deadline) {
-		sleep(2);
-		r = http_send("POST", path, as_json(checked), NULL);
-	}
-	if (strict)
-		return http_result(&r);
-	if (has_code(&r, "copy_target_refused") || has_code(&r, "copy_unchecked")) {
-		if (!user_types_yes(format("%s If you move the tag now, its pulls will fail.",
-					   error_message(&r))))
-			fail("canceled; the tag was not moved");
-	} else {
-		return http_result(&r);
-	}
-	return request("POST", path, body);
-}
-
 void copy_version(void)
 {
 	const char *package = operand(2), *tag = split_version(&package);
 	const json_t *version, *result, *item, *current = NULL;
 	const char *path, *from, *base = NULL, *replaced = "";
 	struct full_name target;
+	struct response r;
 	size_t i;
 
 	if (strchr(operand(2), '@') != NULL || (tag == NULL && !equal(package, operand(2))))
 		usage_error("%s: expected OWNER/NAME:TAG or OWNER/NAME", operand(2));
+	if (option("--force") != NULL && option("--check-policy") != NULL)
+		usage_error("--force cannot be combined with --check-policy");
 	target = split_package(package); /* rejects the host of another registry */
 	version = find_version(operand(0), operand(1), false);
 	if (tag == NULL && strchr(operand(1), ':') == NULL && current_tag(tag_path()) != NULL)
@@ -200,21 +199,18 @@ void copy_version(void)
 	from = string_at(current, "digest");
 	if (from != NULL && !equal(from, text_at(version, "name"))) {
 		reject_immutable(current);
-		if (option("--check-policy") == NULL && !isatty(STDIN_FILENO))
-			set_hint("Add --check-policy to keep the tag unless the target's "
-				 "pull policy accepts the copy.");
 		confirm(version, "The tag %s:%s will point to %s instead of %s.", package, tag,
 			text_at(version, "name"), from);
-		set_hint(NULL);
 		replaced = format(", replacing %s", from);
 	}
 	if (tag != NULL && option("--yes") == NULL)
 		base = or_else(from, "");
 	path = format("%s/versions/%s/copy", package_path(operand(0)), text_at(version, "id"));
-	result = send_copy(path,
-			   pack("{ss ss* ss*}", "package", without_host(package), "tag", tag,
-				"base_digest", base),
-			   base != NULL && *replaced != '\0');
+	r = send_move("POST", path,
+		      pack("{ss ss* ss* so* so*}", "package", without_host(package), "tag", tag,
+			   "base_digest", base, "force", true_if_given("--force"),
+			   "check_policy", true_if_given("--check-policy")));
+	result = http_result(&r);
 	json_array_foreach(member(result, "revoked"), i, item)
 		notice("packhouse: warning: the attachment %s was not copied, because %s has "
 		       "revoked it or a signature in it; "
@@ -226,14 +222,7 @@ void copy_version(void)
 		       as_text(item));
 	json_array_foreach(member(result, "warnings"), i, item)
 		notice("packhouse: warning: %s", as_text(item));
-	if (string_at(result, "pull_refusal.message") != NULL)
-		notice("packhouse: warning: the target's policy now refuses pulls of the copy: "
-		       "%s. Run `packhouse image report %s@%s --wait`%s",
-		       text_at(result, "pull_refusal.message"), package,
-		       text_at(result, "digest"),
-		       *replaced != '\0'
-			       ? format(", or `packhouse tag rollback %s:%s`", package, tag)
-			       : "");
+	warn_if_refused(result, package);
 	show_result(result, "copied %s to %s%s", text_at(result, "digest"), package,
 		    tag != NULL ? format(":%s%s", tag, replaced) : " without a tag");
 }

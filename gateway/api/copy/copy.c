@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/packages/tag_check.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
@@ -22,15 +23,10 @@
 #include "metadb/packages/copies.h"
 #include "metadb/registry/mounts.h"
 #include "metadb/retention/stored.h"
-#include "metadb/trust/policies.h"
-#include "proto/async/loop.h"
-#include "proto/async/task.h"
-#include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
 
 #define WARNINGS_MAX	10
 #define VERDICT_WAIT_MS 10000
-#define VERDICT_POLL_MS 250
 
 struct copy {
 	struct request *rq; /* its package is the source */
@@ -39,7 +35,8 @@ struct copy {
 	const char *base; /* the digest that the tag must have; "": none; NULL: any */
 	json_t *plan;	  /* metadb/packages/copies.h */
 	json_t *warnings;
-	bool withhold_tag;     /* until the target's policy has accepted the copy */
+	bool force, strict;    /* the request's force and check_policy */
+	bool withhold_tag;     /* until the stored copy has passed await_tag_check() */
 	size_t current, count; /* of the plan's manifests */
 	int64_t version_id;    /* of the manifest that was stored last */
 };
@@ -129,6 +126,14 @@ static int await_check_base(struct copy *c, struct request *sub)
 	return reply_api_error(
 		sub, 409, "[edit_conflict] the tag %s has changed; check it, and try again",
 		c->tag);
+}
+
+static int await_plan_tag_check(struct copy *c, struct request *sub)
+{
+	int rc = await_tag_can_break(sub->worker->metadb, sub->package_id, c->tag);
+
+	c->withhold_tag = rc == 1;
+	return rc < 0 ? reply_step_failure(sub, rc) : 0;
 }
 
 static int await_check_quota(struct copy *c, struct request *sub)
@@ -301,7 +306,8 @@ static int await_read_target(struct request *rq, struct copy *c)
 		return api_json_invalid(rq, "Copy", "package", "invalid");
 	if (status == 0 && c->tag != NULL && !tag_valid(c->tag, strlen(c->tag)))
 		return api_json_invalid(rq, "Copy", "tag", "invalid");
-	c->withhold_tag = json_is_true(json_object_get(body, "check_policy"));
+	c->force = json_is_true(json_object_get(body, "force"));
+	c->withhold_tag = c->strict = json_is_true(json_object_get(body, "check_policy"));
 	c->base = json_string_value(json_object_get(body, "base_digest"));
 	if (status == 0 && c->base != NULL && *c->base != '\0' &&
 	    digest_parse(c->base, strlen(c->base), &(struct digest){0}) < 0)
@@ -311,43 +317,17 @@ static int await_read_target(struct request *rq, struct copy *c)
 	return status;
 }
 
-/* Why the target refuses a reader without exemptions. ERR_NOT_FOUND: it does not. */
-static int await_find_refusal(struct copy *c, struct pull_refusal *out)
-{
-	struct pull pull = {.manifest_id = c->version_id,
-			    .as_attachment = c->tag == NULL || has_prefix(c->tag, "sha256-"),
-			    .silence_ms = c->rq->worker->set->gateway_scan_lease};
-	int rc = await_pull_refusal(c->rq->worker->metadb, c->rq->arena, &pull, out);
-
-	return rc == 0 && !out->enforced ? ERR_NOT_FOUND : rc;
-}
-
-/* Waits for the verdict on the stored copy, and sets its tag if it can be pulled. */
+/* Waits for the verdict on the stored copy, and sets its tag if the check allows that. */
 static int await_tag_if_accepted(struct copy *c)
 {
-	const int64_t deadline = clock_now_ms() + VERDICT_WAIT_MS;
-	struct pull_refusal refusal;
-	int rc = await_find_refusal(c, &refusal);
+	struct tag_check check = {.move = {.tag = c->tag, .version_id = c->version_id},
+				  .strict_for = c->strict ? c->target.full : NULL,
+				  .wait_ms = VERDICT_WAIT_MS};
+	json_t *refusal;
+	int status = await_tag_check(c->rq, &check, &refusal);
 
-	while (rc == 0 && refusal.pending && clock_now_ms() < deadline) {
-		rc = await_sleep(VERDICT_POLL_MS);
-		if (rc == 0)
-			rc = await_find_refusal(c, &refusal);
-	}
-	if (rc == 0 && refusal.pending)
-		return reply_api_error(c->rq, 409,
-				       "[copy_unchecked package] "
-				       "The policy of %s refuses pulls until the copy has been "
-				       "checked. The tag was not set; try again shortly.",
-				       c->target.full);
-	if (rc == 0)
-		return reply_api_error(c->rq, 409,
-				       "[copy_target_refused package detail] "
-				       "The policy of %s refuses pulls of the copy: %s. "
-				       "The copy is stored, but the tag was not set.",
-				       c->target.full, refusal.message);
-	if (rc != ERR_NOT_FOUND)
-		return reply_failure(c->rq, rc, "checking the target's pull policy");
+	if (status != 0)
+		return status;
 	c->withhold_tag = false;
 	c->current = c->count - 1;
 	return await_subrequest(c, &target_route, await_store_manifest);
@@ -356,15 +336,15 @@ static int await_tag_if_accepted(struct copy *c)
 /* The response's pull_refusal. The tag is already set, so a failure is only a warning. */
 static json_t *await_target_refusal(struct copy *c)
 {
-	struct pull_refusal refusal;
-	int rc = await_find_refusal(c, &refusal);
+	struct tag_move move = {.tag = c->tag, .version_id = c->version_id};
+	json_t *refusal;
 
-	if (rc < 0 && rc != ERR_NOT_FOUND)
-		json_array_append_new(c->warnings,
-				      json_string("could not check the target's pull policy"));
-	if (rc < 0)
-		return NULL;
-	return json_pack("{s:s, s:s}", "rule", refusal.rule, "message", refusal.message);
+	if (await_tag_move_refusal(c->rq->worker->metadb, c->rq->arena, &move,
+				   c->rq->worker->set->gateway_scan_lease, &refusal) == 0)
+		return api_pull_refusal_json(refusal);
+	json_array_append_new(c->warnings,
+			      json_string("could not check the target's pull policy"));
+	return NULL;
 }
 
 int api_version_copy(struct request *rq)
@@ -379,6 +359,8 @@ int api_version_copy(struct request *rq)
 		status = await_subrequest(&c, &target_route, await_plan);
 	if (status == 0 && c.base != NULL)
 		status = await_subrequest(&c, &target_route, await_check_base);
+	if (status == 0 && c.tag != NULL && !c.force && !c.strict)
+		status = await_subrequest(&c, &target_route, await_plan_tag_check);
 	/* The version comes first, so that a refusal links to its page. */
 	for (c.current = c.count; status == 0 && c.current-- > 0;)
 		status = await_subrequest(&c, &source_route, await_check_policy);

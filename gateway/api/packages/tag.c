@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "gateway/api/packages/package.h"
+#include "gateway/api/packages/tag_check.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/deletion.h"
@@ -16,8 +17,8 @@
 #include "metadb/remotes/cache_refs.h"
 #include "proto/json/strict_json.h"
 
-/* Answers with the current state of the tag. */
-static int await_tag_reply(struct request *rq, int status)
+/* Answers with the current state of the tag. `refusal` is from await_tag_check(), or NULL. */
+static int await_tag_reply(struct request *rq, int status, const json_t *refusal)
 {
 	const char *name = request_param(rq, "tag");
 	json_t *package, *found, *list, *json;
@@ -33,13 +34,15 @@ static int await_tag_reply(struct request *rq, int status)
 		return refused;
 	json = json_incref(json_array_get(list, 0));
 	json_decref(list);
+	if (json != NULL && refusal != NULL)
+		json_object_set_new(json, "pull_refusal", api_pull_refusal_json(refusal));
 	return json == NULL ? reply_api_error(rq, 404, "Tag not found.")
 			    : api_json_reply(rq, status, json);
 }
 
 int api_tag_get(struct request *rq)
 {
-	return await_tag_reply(rq, 200);
+	return await_tag_reply(rq, 200, NULL);
 }
 
 /* {"digest": …}, {"version_id": …} or both: 0, or the status of an error answer. */
@@ -128,7 +131,7 @@ int api_tag_put(struct request *rq)
 		.pusher_role = rq->permissions.role,
 	};
 	struct digest room;
-	json_t *body;
+	json_t *body, *refusal = NULL;
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0 && !tag_valid(name, strlen(name)))
@@ -142,6 +145,13 @@ int api_tag_put(struct request *rq)
 		status = read_base(rq, body, true, &put.base);
 	if (status == 0 && put.version != 0 && put.digest != NULL)
 		status = await_same_version(rq, &put);
+	if (status == 0)
+		status = await_tag_check(
+			rq,
+			&(struct tag_check){
+				.move = {put.package_id, name, put.version, put.digest},
+				.force = json_is_true(json_object_get(body, "force"))},
+			&refusal);
 	if (status != 0)
 		return status;
 	rc = await_tag_put(rq->worker->metadb, &who, &put);
@@ -157,7 +167,7 @@ int api_tag_put(struct request *rq)
 		return reply_failure(rq, rc, "setting a tag");
 	if (rq->dry_run) /* there may be no tag to read */
 		return reply(rq, 204);
-	return await_tag_reply(rq, rc == TAG_CREATED ? 201 : 200);
+	return await_tag_reply(rq, rc == TAG_CREATED ? 201 : 200, refusal);
 }
 
 int api_tag_delete(struct request *rq)
@@ -211,7 +221,7 @@ int api_tag_release(struct request *rq)
 		return await_reject_immutable_tag(rq, &name, 1, NULL);
 	default: /* after RELEASE_MISSING, the reply is 404 */
 		return rc < 0 ? reply_failure(rq, rc, "releasing a tag")
-			      : await_tag_reply(rq, 200);
+			      : await_tag_reply(rq, 200, NULL);
 	}
 }
 
@@ -227,5 +237,6 @@ int api_tag_rollback(struct request *rq)
 				       "must be a mutable tag of a cache that points to a "
 				       "blocked image, and an earlier image that is not "
 				       "blocked must still be stored.");
-	return rc < 0 ? reply_failure(rq, rc, "rolling back a tag") : await_tag_reply(rq, 200);
+	return rc < 0 ? reply_failure(rq, rc, "rolling back a tag")
+		      : await_tag_reply(rq, 200, NULL);
 }

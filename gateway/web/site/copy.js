@@ -1,5 +1,6 @@
 // The dialog that copies a version to another package.
 import {api, confirmDialog, el, field, notice, showDialog, showInfo} from "./core.js";
+import {moveTag} from "./tag_force.js";
 
 /** @param {string} fullName OWNER/NAME */
 function packagePath(fullName) {
@@ -40,13 +41,7 @@ export function copyDialog(path, owner, tag = "") {
 		// The server explains the rule. The empty base prevents an unconfirmed move if the rule was just removed.
 		if (current && current.data.fixed_by) return send({base_digest: ""});
 		const warning = el("p", null, texts.moveWhy(`${body.package}:${body.tag}`, base.slice(0, 19)));
-		const move = () =>
-			send({check_policy: true}).catch(error => {
-				if (!["copy_target_refused", "copy_unchecked"].includes(error.code)) throw error;
-				const reasons = [notice("warning", error.message), el("p", null, texts.forceWhy)];
-				return {confirm: () => confirmDialog(texts.forceTitle, reasons, texts.force, () => send())};
-			});
-		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, move).then(confirmed)};
+		return {confirm: () => confirmDialog(texts.moveTitle, warning, texts.move, () => moveTag(send))};
 	};
 	const errors = {package: texts.invalidPackage, tag: texts.invalidTag};
 	showDialog(texts.title, content, texts.copy, submit, {errors})

@@ -13,18 +13,16 @@ const compareAddress = (base, head) => `${location.pathname}?${new URLSearchPara
 
 /** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {string} digest */
 async function rollBack(path, tag, current, digest) {
-	const found = await api(`${path}/versions?digest=${digest}&include=trust`).catch(() => null);
-	const policy = found?.data[0]?.trust?.policy;
+	const {moveTag} = await import("./tag_force.js");
+	const send = (more = {}) =>
+		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest, base_digest: current ?? "", ...more}});
 	const content = [
-		policy === "waiting" && notice("warning", texts.rollBackUnchecked(tag)),
-		policy === "refused"
-			? notice("danger", texts.rollBackRefused(tag, short(digest)))
-			: el("p", null, texts.rollBackWhy(tag, short(digest))),
+		el("p", null, texts.rollBackWhy(tag, short(digest))),
 		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),
 	];
 	await confirmDialog(texts.rollBackTitle(tag), content, texts.rollBack, () =>
-		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest, base_digest: current ?? ""}}).catch(error => {
-			if (error.status === 409) throw new ApiError(texts.tagChanged(tag), 409);
+		moveTag(send).catch(error => {
+			if (["edit_conflict", "tag_exists"].includes(error.code)) throw new ApiError(texts.tagChanged(tag), 409);
 			throw error.code === "version_not_found" ? new ApiError(texts.versionDeleted, 404) : error;
 		}),
 	);

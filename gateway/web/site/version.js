@@ -72,9 +72,10 @@ function addTag() {
 		el("p", null, t.addTagWhy),
 		el("div", {class: "field"}, el("label", {for: "tag"}, t.tag), input),
 	];
-	showDialog(t.addTag, content, t.addTag, () =>
-		api(`${path}/tags/${encodeURIComponent(input.value)}`, {method: "PUT", body: {version_id: Number(id)}}),
-	).then(() => location.reload());
+	const send = (more = {}) =>
+		api(`${path}/tags/${encodeURIComponent(input.value)}`, {method: "PUT", body: {version_id: Number(id), ...more}});
+	const submit = async () => (await import("./tag_force.js")).moveTag(send);
+	showDialog(t.addTag, content, t.addTag, submit).then(() => location.reload());
 }
 
 /** @param {string} tag @param {string} digest of the version on this page */

@@ -309,6 +309,8 @@ const messages = {
 	tag_not_waiting: "该标签没有等待中的镜像。如果上游刚刚变更了它，请指定新的摘要。",
 	tag_pattern_invalid: "标签通配符只能包含英文字母、数字、句点、连字符、下划线和最多 8 个 * 或 ?。",
 	tag_release_blocked: "该镜像已被封禁。请先解除封禁。",
+	tag_target_refused: "未移动标签 {tag}，因为移动后拉取将会失败：{detail}。请选择可以拉取的版本，或强制移动。",
+	tag_target_unchecked: "未移动标签 {tag}，因为拉取策略检查完此版本之前，拉取将会失败。请稍后重试，或强制移动。",
 	tags_and_untagged: "不能同时按标签和“无标签”筛选。",
 	team_cycle: "上级团队不能是该团队自身或其下级团队。",
 	team_has_children: "只有组织的所有者可以删除含有子团队的团队。",

@@ -4,10 +4,6 @@ const texts = {
 	rollBack: "Roll back",
 	rollBackTitle: (/** @type {string} */ tag) => `Roll back ${tag}?`,
 	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `The tag ${tag} will point to ${digest}, and clients will get that version with their next pull. No version is deleted.`,
-	rollBackRefused: (/** @type {string} */ tag, /** @type {string} */ digest) =>
-		`A pull policy refuses ${digest}. If you roll back, pulls of ${tag} will fail.`,
-	rollBackUnchecked: (/** @type {string} */ tag) =>
-		`A pull policy has not checked this version yet, so pulls of ${tag} may fail.`,
 	compareFirst: (/** @type {string} */ digest) => `Compare with the current version (${digest})`,
 	tagChanged: (/** @type {string} */ tag) => `Not rolled back: ${tag} has changed since you opened this page. Reload the page to see its current version.`,
 	versionDeleted: "This version has been deleted. Restore it before you roll back.",

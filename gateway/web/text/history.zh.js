@@ -4,10 +4,6 @@ const texts = {
 	rollBack: "回滚",
 	rollBackTitle: (/** @type {string} */ tag) => `回滚 ${tag}？`,
 	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `标签 ${tag} 将指向 ${digest}，客户端下次拉取时会得到该版本。不会删除任何版本。`,
-	rollBackRefused: (/** @type {string} */ tag, /** @type {string} */ digest) =>
-		`拉取策略拒绝 ${digest}。回滚后，拉取 ${tag} 将会失败。`,
-	rollBackUnchecked: (/** @type {string} */ tag) =>
-		`拉取策略尚未检查该版本，拉取 ${tag} 可能会失败。`,
 	compareFirst: (/** @type {string} */ digest) => `与当前版本（${digest}）比较`,
 	tagChanged: (/** @type {string} */ tag) => `未回滚：${tag} 在您打开本页后已被更改。请刷新页面以查看其当前版本。`,
 	versionDeleted: "该版本已被删除。请先恢复，再回滚。",

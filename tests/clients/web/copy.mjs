@@ -24,7 +24,7 @@ function copy(locale, button, denial) {
 			await page.waitForSelector(`dialog >> text=instead of ${replaced.slice(0, 19)}`);
 			assert.deepEqual(await layoutFaults(page), []);
 			await page.click("text=Copy and move tag");
-			await page.waitForSelector("dialog >> text=its pulls will fail");
+			await page.waitForSelector("dialog >> text=its pulls would fail");
 			assert.deepEqual(await layoutFaults(page), []);
 			const tag = "/api/v3/user/packages/container/release%252Fen/tags/latest";
 			assert.equal(await page.evaluate(async url => (await (await fetch(url)).json()).digest, tag), replaced);
@@ -54,14 +54,26 @@ async function keepLink(page) {
 }
 
 async function rollBack(page) {
-	await go(page, `/users/${login}/packages/container/release%2Fen/versions?tag=latest#history`);
-	await page.click("button:text-is('Roll back')");
-	await page.waitForSelector("dialog >> text=/pulls of latest (will|may) fail/");
+	const submit = async () => {
+		await go(page, `/users/${login}/packages/container/release%2Fen/versions?tag=latest`);
+		await page.click("details.history summary");
+		await page.click("button:text-is('Roll back')");
+		await page.click("dialog [type=submit]");
+	};
+	await submit();
+	await page.waitForSelector("dialog", {state: "detached"});
+	await submit();
+	await page.click("dialog:has-text('Move tag anyway') >> text=Cancel");
+	await page.waitForSelector("dialog .wrong >> text=its pulls would fail");
+	await page.click("dialog [type=submit]");
+	await page.click("text=Move tag anyway");
+	await page.waitForSelector("dialog", {state: "detached"});
 }
 
 await tests({
 	"the dashboard leads to the link of an earlier copy": () => open(keepLink, {login}),
 	"the dialog explains refusals and links to the copy": () => copy("en", "Copy to…", "no user or organization"),
-	"a rollback to a refused version warns": () => open(rollBack, {login}),
+	"a rollback to a refused version must be forced": () =>
+		open(rollBack, {login, refused: response => response.url().endsWith("/tags/latest")}),
 	"refusals are translated": () => copy("zh", "复制到…", "无权推送"),
 });

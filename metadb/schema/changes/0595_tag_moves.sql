@@ -1,0 +1,1 @@
+-- Adds the functions of tag_moves.sql.
