@@ -452,6 +452,8 @@ def test_github_visibility_and_repositories_are_imported(cluster, docker_registr
         {"id": 1, "name": "web", "visibility": "public", "repository": source, **common},
         {"id": 2, "name": "tools/cli", "visibility": "internal", **common},
         {"id": 3, "name": "Old___name", "visibility": "private", **common}]
+    for name in ("web", "tools%2Fcli"):
+        front.api[f"/api/v3/orgs/octo/packages/container/{name}/versions?per_page=100"] = []
     said = move(f"{front.url}/Octo", "--to", house.login, "--kind", "github", "--api", f"{front.url}/api/v3")
     assert "Copied 2 tags. 0 were already imported, 0 failed." in said
     assert "moved-hubbers/Old___name is not a valid package name" in said

@@ -135,6 +135,8 @@ def harbor_project(front, name, number, members=(), robots=(), repositories=("ap
         f"/api/v2.0/projects/{name}/immutabletagrules?page_size=100": [],
         f"/api/v2.0/projects/{name}/webhook/policies?page_size=100": [],
         f"/api/v2.0/robots?q=Level%3Dproject%2CProjectID%3D{number}&page_size=100": list(robots)}
+    for one in repositories:
+        front.api[f"/api/v2.0/projects/{name}/repositories/{one.replace('/', '%252F')}/artifacts?page_size=100"] = []
     return project
 
 
