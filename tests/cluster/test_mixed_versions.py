@@ -13,7 +13,7 @@ import requests
 
 import harness.cluster
 from harness import openapi, releases
-from harness.cluster import ROOT, free_ports
+from harness.cluster import ROOT, WITHOUT_PROBE, free_ports
 from harness.configured import configured
 from harness.load import Load, Resting
 from harness.old_process import old_process
@@ -46,7 +46,8 @@ def cluster(start_cluster, previous):
         patch.setattr(openapi, "check", lambda *_: None)  # the current schema does not apply to released gateways
         with patch.context() as start:
             start.setattr(harness.cluster, "ROOT", previous[0])
-            made = start_cluster(storage=3, gateways=2, workers=1, template=False, build_dir=previous[1])
+            made = start_cluster(storage=3, gateways=2, workers=1, template=False, build_dir=previous[1],
+                                 settings=dict.fromkeys(WITHOUT_PROBE))
         yield made
         made.stop()
 
