@@ -91,3 +91,8 @@ BEGIN
 EXCEPTION WHEN SQLSTATE 'PH423' THEN
 	status := 2;
 END $$;
+
+CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM tag_loss_record(p_version, p_name, NULL);
+END $$;
