@@ -37,9 +37,8 @@ install(CODE [[
 		file(WRITE "${units}/${name}" "${text}")
 	endforeach()
 	file(COPY "${source}/host/systemd/sandbox.conf" DESTINATION "${units}/packhouse-.service.d" NO_SOURCE_PERMISSIONS)
-	foreach(name backup refresh)
-		file(WRITE "${units}/packhouse-${name}.service.d/sandbox.conf" "# Hides the shared drop-in of this name.\n")
-	endforeach()
+	file(WRITE "${units}/packhouse-backup.service.d/sandbox.conf" "# Hides the shared drop-in of this name.\n")
+	file(WRITE "${units}/packhouse-refresh.service.d/sandbox.conf" "# Hides the shared drop-in of this name.\n")
 	file(READ "${source}/host/systemd/scanner.conf" text)
 	file(WRITE "${units}/packhouse-scanner@.service.d/scanner.conf" "${text}")
 	file(WRITE "${units}/packhouse-scanner.service.d/scanner.conf"

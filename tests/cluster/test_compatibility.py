@@ -1,4 +1,4 @@
-"""Every name that users of the previous release could depend on still exists.
+"""Every name that users of the previous release could depend on still exists, or has an upgrade step.
 
 Each reader lists the names in a source tree, so nothing is built or started. The reference pages are generated, and
 unit_generated_files keeps them equal to the programs.
@@ -15,6 +15,9 @@ from harness import openapi_document, releases
 from harness.cluster import ROOT
 
 REQUIRED, ANY_VALUE = " must be sent", " can be anything"
+# What this release removes on purpose. The next release starts with an empty set.
+WITHDRAWN = {"backup_failed", "backup_stopped", "packhouse-storage repair-copy", "public_address_unchecked",
+             "referrers_unprotected"}
 
 
 @pytest.fixture(name="sources", scope="module")
@@ -143,11 +146,16 @@ def installed_paths(root):
 def test_nothing_is_removed_or_becomes_required(sources, reader, at_least):
     before, now = set(reader(sources(releases.PREVIOUS))), set(reader(ROOT))
     assert len(before) >= at_least, f"{reader.__name__}() no longer understands the previous release's files"
-    removed = [name for name in before - now if not name.endswith((REQUIRED, ANY_VALUE))
+    removed = [name for name in before - now - WITHDRAWN if not name.endswith((REQUIRED, ANY_VALUE))
                and re.sub(" can be .*", ANY_VALUE, name) not in now]
     # A new operation or a new optional object may have required fields.
     required = [name for name in now - before if name.endswith(REQUIRED) and name.rpartition(".")[0] in before]
     assert not removed + required, "\n".join(["incompatible changes:", *sorted(removed + required)[:50]])
+
+
+def test_upgrade_steps_name_what_is_withdrawn():
+    steps = read(ROOT, "deploy/docs/upgrading.md").split(f"\n### Release {releases.PREVIOUS}\n")[0]
+    assert not {name for name in WITHDRAWN if f"`{name}`" not in steps}
 
 
 @pytest.mark.parametrize("release", list(releases.COMMITS)[3:])

@@ -112,14 +112,22 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
     assert_accepts_pushes_and_is_clean(cluster)
 
 
-def test_upgraded_registry_protects_referrers(cluster):
-    """Uses the registry that the previous test has upgraded."""
-    cluster.env["PACKHOUSE_ADMIN_TOKEN"] = cluster.metadb("admin-token", "--login", "site-admin").strip()
+def assert_protects_by_default(cluster):
     cluster.users = 9000  # lower numbers are taken
     package = Package(cluster)
     image = package.image("v1")
+    manifests = f"/v2/{package.name}/manifests"
     package.delete(signature := package.refer(image))
-    ok(package.registry.call("HEAD", f"/v2/{package.name}/manifests/{signature['digest']}"), 200)
+    ok(package.registry.call("HEAD", f"{manifests}/{signature['digest']}"), 200)
+    package.owner.do("PUT", f"{package.path}/holds/production", {"digests": [image["digest"]]})
+    assert "has a hold" in ok(package.registry.call("DELETE", f"{manifests}/{image['digest']}"), 403).text
+    ok(package.registry.manifest(package.name, "v1"), 200)
+
+
+def test_upgraded_registry_protects_referrers_and_held_images(cluster):
+    """Uses the registry that the previous test has upgraded."""
+    cluster.env["PACKHOUSE_ADMIN_TOKEN"] = cluster.metadb("admin-token", "--login", "site-admin").strip()
+    assert_protects_by_default(cluster)
 
 
 def assert_third_release(cluster):
@@ -201,5 +209,6 @@ def test_released_backup_is_restored(request, release):
         if release >= "0.7.0":
             assert_seventh_release(other)
         assert_accepts_pushes_and_is_clean(other)
+        assert_protects_by_default(other)
     finally:
         other.down(purge=True)
