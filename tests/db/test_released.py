@@ -260,6 +260,14 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("changes", "SELECT subject FROM rights_change WHERE xid = '7'"), ["0"])
 
     @pytest.mark.large
+    def test_backups_of_0_7_0_still_count_and_their_problem_stays_dismissed(self):
+        released("backups", RELEASED[6])
+        sql("backups", "SELECT backup_record(false, false, now()), problem_dismiss(NULL, 'backup_stopped', '[\"\"]')")
+        migrate("backups")
+        self.assertEqual(sql("backups", "SELECT backup_overdue()"), ["backups are not checked"])
+        sql("backups", "SELECT problem_dismiss(NULL, 'backup_old', NULL), backup_record_failure(false)")
+        self.assertEqual(sql("backups", "SELECT backup_overdue() IS NULL"), ["t"])
+
     def test_fallback_key_of_0_4_0_becomes_read_only(self):
         released("keys", RELEASED[3])
         sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")
