@@ -146,6 +146,26 @@ COMMAND("package delete OWNER/NAME [--force] [--dry-run]",
 COMMAND("package restore OWNER/NAME", "restores the most recently deleted package of that name",
 	package_restore, "$ package restore acme/web")
 
+#define ORPHAN_OPTIONS                                                        \
+	"--owner-id the account, if several deleted accounts had this name\n" \
+	"--id the package, if several deleted packages had this name\n"
+COMMAND("orphan list [OWNER]",
+	"lists the packages of deleted users and organizations that can be restored",
+	orphan_list, "$ orphan list acme")
+COMMAND("orphan restore SOURCE NEW-OWNER [--name NAME] [--force] [--owner-id ID] [--id ID] "
+	"[--dry-run]",
+	"restores a deleted account's packages to another owner; SOURCE is OWNER/NAME, or "
+	"OWNER for all that were deleted with the account",
+	orphan_restore,
+	"--name a new name for the package\n"
+	"--force even if the deleted account had blocked some of the images\n" ORPHAN_OPTIONS
+	"$ orphan restore acme tools\n"
+	"$ orphan restore acme/web tools --name acme-web")
+COMMAND("orphan purge SOURCE [--force] [--owner-id ID] [--id ID] [--dry-run]",
+	"permanently deletes a deleted account's packages; SOURCE is OWNER or OWNER/NAME",
+	orphan_purge,
+	"--force override holds and protected tags\n" ORPHAN_OPTIONS "$ orphan purge acme")
+
 COMMAND("version list OWNER/NAME [--all] [--untagged] [--deleted] [--sort ORDER] "
 	"[--reverse] [-L|--limit COUNT]",
 	"lists the versions of a package, newest first; --deleted lists those that can be "
@@ -854,8 +874,8 @@ COMMAND("user demote USERNAME [--auditor]", "removes the site administrator role
 	user_demote,
 	"--auditor remove the auditor role instead\n"
 	"$ user demote ada")
-COMMAND("user delete USERNAME [--force] [--dry-run]",
-	"permanently deletes a user and the user's packages", user_remove,
+COMMAND("user delete USERNAME [--force] [--dry-run]", "deletes a user and the user's packages",
+	user_remove,
 	"--force override holds and protected tags\n"
 	"$ user delete bob --dry-run")
 
@@ -906,8 +926,8 @@ COMMAND("org uninvite ORG ID", "revokes an invitation", org_uninvite, "$ org uni
 COMMAND("org limits ORG [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
 	"shows or changes an organization's time limits; `none` removes a limit", org_limits,
 	LIMIT_OPTIONS "$ org limits acme --max-token-lifetime 90d")
-COMMAND("org delete ORG [--force] [--dry-run]",
-	"permanently deletes an organization and its packages", org_remove,
+COMMAND("org delete ORG [--force] [--dry-run]", "deletes an organization and its packages",
+	org_remove,
 	"--force override holds and protected tags\n"
 	"$ org delete acme --dry-run")
 

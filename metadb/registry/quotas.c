@@ -241,7 +241,8 @@ int await_quota_admit(struct metadb *db, const struct actor *who, int64_t packag
 		db,
 		DB_READ("SELECT id FROM (SELECT namespace_id AS id FROM package "
 			"WHERE id = $1 AND $2 IS NULL UNION ALL SELECT id FROM account "
-			"WHERE login = $2 AND deleted_at IS NULL AND may_create_in($3, id) "
+			"WHERE login = $2 AND deleted_at IS NULL AND (may_create_in($3, id) "
+			"OR (SELECT p.deleted_at IS NOT NULL FROM package p WHERE p.id = $1)) "
 			"OFFSET 0) a WHERE quota_needs_steps($1, id)",
 			package_id, login, who == NULL ? 0 : who->account_id),
 		&home);

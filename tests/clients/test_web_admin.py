@@ -46,9 +46,11 @@ def test_operations_are_started_and_settings_are_listed(web_program, cluster):
 
 def test_accounts_repositories_webhooks_and_ci_are_managed(web_program, cluster):
     admin, owner = new_person(cluster, site_admin=True), Person(cluster, SCOPES)
-    for org in ("globex", "spare"):
+    for org in ("globex", "spare", "closed"):
         cluster.new_organization(org, owner.login)
-    owner.registry().push_image("globex/web", "1", [b"web"])
+    for name in ("globex/web", "closed/web", "closed/lib", "closed/junk"):
+        owner.registry().push_image(name, "1", [b"web"])
+    owner.do("DELETE", "orgs/closed")
     admin.registry().push_image(f"{admin.login}/own", "1", [b"own"])
     ok(owner.ask("POST", "orgs/globex/repos", {"name": "api"}), 201)
     ok(owner.ask("POST", "orgs/globex/teams", {"name": "ops"}), 201)
@@ -65,6 +67,7 @@ def test_accounts_repositories_webhooks_and_ci_are_managed(web_program, cluster)
     try:
         web_program("admin", owner, admin=admin.login, org="globex", spare="spare", issuer=issuer.url,
                     stranger=cluster.new_user().login, leaver=cluster.new_user().login)
+        assert {"lib", "closed-web"} < {one["name"] for one in owner.get("orgs/globex/packages?package_type=container")}
         # The rules that the form wrote: only the main branch can push, and only for the right owner ID.
         for job, owner_id, ref in (({"repository": "globex/api"}, "repository_owner_id", "ref"),
                                    ({"project_path": "group/sub/api"}, "namespace_id", "ref_path")):

@@ -37,6 +37,7 @@ TABLE = {
     "POST {package}/versions/purge": "skips skips skips deletes skips",
     "POST {package}/purge": "refuses refuses refuses deletes deletes",
     "POST {owner}/deleted-packages/{package_id}/purge": "refuses refuses refuses deletes deletes",
+    "POST /api/v3/admin/orphaned-packages/{package_id}/purge": "refuses refuses refuses - deletes",
 }
 
 # The routes that remove something other than images, by the collection that they remove it from.
@@ -84,7 +85,9 @@ class Scene:
             self.owner.do("PUT", f"{self.path}/holds/prod", {"digests": [self.digest]})
         elif protection == "protected":
             self.owner.do("PUT", f"{self.path}/retention", {"protect": ["v*"]})
-        if route.endswith("purge"):
+        if "orphaned" in route:
+            self.owner.do("DELETE", f"{self.account}?force=true")
+        elif route.endswith("purge"):
             self.owner.do("DELETE", f"{self.path}{f'/versions/{self.id}' if 'versions' in route else ''}?force=true")
         if protection == "immutable":
             settings = "user" if "admin/users" in route else self.account

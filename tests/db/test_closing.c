@@ -5,6 +5,7 @@
 #include "metadb/accounts/account_changes.h"
 #include "metadb/cluster/collect.h"
 #include "metadb/credentials/tokens.h"
+#include "metadb/packages/orphans.h"
 #include "metadb/registry/packages.h"
 #include "tests/db/harness.h"
 
@@ -381,6 +382,43 @@ H_TEST(a_large_account_goes_in_batches)
 	arena_free(a);
 }
 
+/* The packages that the keeper has not reached are listed, and it spares a restored one. */
+H_TEST(a_closing_account_gives_up_a_package)
+{
+	struct arena *a = arena_new();
+	struct package_cursor at = {0, ""};
+	struct collected c = {.seen = 1};
+	int64_t id = await_h_user("slow"), last = 0, count = 0;
+	const char *sole;
+	json_t *page;
+
+	await_h_user("heir");
+	await_h_sql("INSERT INTO package (namespace_id, name, publisher_id, published_at) "
+		    "SELECT a.id, 'p' || i, a.id, now() FROM account a, "
+		    "generate_series(1001, 1520) i WHERE a.login = 'slow' ORDER BY i");
+	assert_int_equal(await_user_delete(h_db, a, &admin, id, false, &sole), 0);
+	do {
+		assert_int_equal(await_orphan_list(h_db, a, "slow", 100, &page, &at), 0);
+		for (size_t i = 0; i < json_array_size(page); i++, count++)
+			last = row_int(json_array_get(page, i), "id");
+	} while (at.id != 0);
+	assert_int_equal(count, 520);
+	assert_int_equal(await_orphan_restore(h_db, &(struct actor){.account_id = id}, last,
+					      &(struct orphan_target){.login = "heir"}),
+			 ERR_NOT_FOUND);
+	assert_int_equal(await_orphan_restore(h_db, &admin, last,
+					      &(struct orphan_target){.login = "heir"}),
+			 0);
+	while (c.seen > 0)
+		assert_int_equal(await_accounts_collect(h_db, &c), 0);
+	assert_int_equal(
+		await_h_int("SELECT count(*) FROM package p JOIN account a "
+			    "ON a.id = p.namespace_id WHERE a.login IN ('slow', 'heir') "
+			    "AND p.deleted_at IS NULL"),
+		1);
+	arena_free(a);
+}
+
 static void await_manifest(int64_t package, const char *digit, int kind, const char *child)
 {
 	struct arena *a = arena_new();
@@ -504,6 +542,7 @@ int main(void)
 		cmocka_unit_test(an_organizations_rules),
 		cmocka_unit_test(a_package_is_not_made_in_a_deleted_account),
 		cmocka_unit_test(a_large_account_goes_in_batches),
+		cmocka_unit_test(a_closing_account_gives_up_a_package),
 		cmocka_unit_test(a_package_comes_back_as_it_was),
 		cmocka_unit_test(a_deleted_package_is_taken_apart),
 	};

@@ -46,8 +46,8 @@ class Site(dict):
                          layer=b"layer", layer_digest=digest_of(b"layer"), signer=SigningKey().signer)
         self["host"] = cluster.url().partition("//")[2]  # image names and labels must mean the same to both gateways
         self.add_actor("root", cluster.env["PACKHOUSE_ADMIN_TOKEN"])
-        for step in (self.add_accounts, self.add_repositories, self.add_packages, self.add_receivers,
-                     self.add_issuer, self.add_sessions):
+        for step in (self.add_accounts, self.add_repositories, self.add_packages, self.add_orphan,
+                     self.add_receivers, self.add_issuer, self.add_sessions):
             step()
         # Nothing may expire during a long run, and no request may start the background update of last_used_at.
         cluster.query("DELETE FROM sign_in_try")
@@ -171,6 +171,14 @@ class Site(dict):
         [(self["dormant_grant"],)] = self.cluster.query(
             "INSERT INTO dormant_grant (organization_id, account_id, team_id, role) SELECT organization_id,"
             " (SELECT id FROM account WHERE login = 'stranger'), id, 1 FROM team WHERE slug = 'dev' RETURNING id")
+
+    def add_orphan(self):
+        self.do("root", "POST admin/organizations", {"login": "closed", "admin": "founder"})
+        registry = Registry(self.cluster.url(), "founder", self["founder_secret"])
+        registry.push_blob("closed/left", CONFIG)
+        ok(registry.put_manifest("closed/left", "1", self["image"]), 201)
+        self.add("orphan", "founder", "GET orgs/closed/packages/container/left")
+        self.do("founder", "DELETE orgs/closed")
 
     def add_receivers(self):
         hook = {"config": {"url": "{url}"}}

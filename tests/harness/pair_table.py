@@ -79,6 +79,9 @@ REQUESTS = {
     "package-restore-by-id": gives("manager", f"POST {ORG}/deleted-packages/{{old}}/restore"),
     "package-purge": takes("old", "owner", f"POST {OLD}/purge"),
     "package-purge-by-id": takes("old", "owner", f"POST {ORG}/deleted-packages/{{old}}/purge"),
+    "orphan-restore": both("orphan", "staff", "POST admin/orphaned-packages/{orphan}/restore", {
+        "new_owner": "acme", "name": "new"}),
+    "orphan-purge": takes("orphan", "staff", "POST admin/orphaned-packages/{orphan}/purge"),
     "package-publish": gives("manager", f"PUT {APP}/visibility", {"visibility": "public"}),
     "package-hide": takes("lib", "guest", f"PUT {LIB}/visibility", {"visibility": "private"}),
     "package-settings": both("app", "manager", f"PATCH {APP}/settings", {"repository": "code", "inherits": True}),

@@ -142,6 +142,7 @@ ROUTES = {
     "/setup": {"GET": ("page", 200)},
     "/join": {"GET": ("page", 200)},
     "/admin/blocks": {"GET": ("page", 200)},
+    "/admin/orphaned-packages": {"GET": ("page", 200)},
     "/admin/sign-in": {"GET": ("page", 200)},
     "/login/device": {"GET": ("page", 200)},
     "/login/device/code": {"POST": ("oauth", 400)},  # done in test_device_login.py
@@ -348,6 +349,9 @@ ROUTES = {
     "/api/v3/packages": {"GET": ("search", 200)},
     "/api/v3/search": {"GET": ("search", 422)},
     "/api/v3/admin/packages": {"GET": ("site", 200)},
+    "/api/v3/admin/orphaned-packages": {"GET": ("site", 200)},
+    "/api/v3/admin/orphaned-packages/{package_id}/restore": {"POST": ("site", 422)},
+    "/api/v3/admin/orphaned-packages/{package_id}/purge": {"POST": ("site", 404)},
     REPO + "/workflow-tokens": {"POST": ("acting", 201)},
     REPO + "/ci-identities": {"GET": ("repo admin", 200), "PUT": ("acting", 422)},
     REPO + "/codespace-tokens": {"POST": ("acting", 201)},

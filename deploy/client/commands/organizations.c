@@ -165,7 +165,9 @@ void org_remove(void)
 
 	rehearse("DELETE", with_force(path), NULL);
 	confirm(get(path),
-		"The organization %s and all of its packages will be permanently deleted. "
+		"The organization %s will be permanently deleted. Its packages will be "
+		"deleted too, but a site administrator can restore them to another owner "
+		"during the restore window. "
 		"If it has ever had public packages, its name can never be used again.",
 		operand(0));
 	show_result(request("DELETE", with_force(path), NULL), "deleted %s", operand(0));

@@ -198,7 +198,9 @@ void user_remove(void)
 	rehearse("DELETE", with_force(format("admin/users/%s", user_segment(operand(0)))),
 		 NULL);
 	confirm(find_user(operand(0)),
-		"The user %s and all of the user's packages will be permanently deleted. "
+		"The user %s will be permanently deleted. The user's packages will be "
+		"deleted too, but a site administrator can restore them to another owner "
+		"during the restore window. "
 		"If the user has ever had public packages, the name can never be used again.",
 		operand(0));
 	show_result(user_request("DELETE", "admin/users", with_force(""), NULL), "deleted %s",

@@ -22,7 +22,7 @@ static const struct area {
 } AREAS[] = {
 	{"packages",
 	 "Packages and versions",
-	 {"packages.json", "versions.json", "contents.json"}},
+	 {"packages.json", "versions.json", "orphans.json", "contents.json"}},
 	{"tags", "Tags", {"tags.json", "copies.json"}},
 	{"access", "Package access", {"package_access.json", "effective_access.json"}},
 	{"retention", "Retention rules and holds", {"retention.json", "hold_clusters.json"}},

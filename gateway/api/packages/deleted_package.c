@@ -37,8 +37,7 @@ static int await_list(struct request *rq, const struct account *owner)
 			       at.id == 0 ? NULL : &(struct cursor){at.id, ""});
 }
 
-/* {package_id}; 0, which no package has, if it is no number. */
-static int64_t package_id(struct request *rq)
+int64_t api_package_id(struct request *rq)
 {
 	const char *text = request_param(rq, "package_id");
 	int64_t id = 0;
@@ -60,7 +59,7 @@ static int await_find(struct request *rq, const struct account *owner, enum acti
 	enum role role = ROLE_NONE;
 	int rc;
 
-	*id = package_id(rq);
+	*id = api_package_id(rq);
 	rc = await_deleted_package_role(rq->worker->metadb, &who, owner->id, *id, &role);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up a deleted package");

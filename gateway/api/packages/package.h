@@ -43,3 +43,6 @@ int await_api_aliases(struct request *rq, json_t **out) MUST_CHECK;
 
 /* Whose access limits a list of this owner's objects. An auditor lists what the owner would. */
 struct package_reader api_package_reader(const struct request *rq, int64_t owner);
+
+/* The path's {package_id}; 0, which no package has, if it is no number. */
+int64_t api_package_id(struct request *rq);

@@ -236,9 +236,7 @@ int api_package_transfer(struct request *rq)
 	if (rc == SETTINGS_BLOCKED)
 		return await_refuse_blocked(rq, login);
 	if (rc == SETTINGS_UNKNOWN)
-		return api_json_wrong(rq, "Package", "new_owner",
-				      "[owner_not_found] must be the name of an existing "
-				      "user or organization");
+		return settings_refuse_new_owner(rq);
 	status = await_settings_end(rq, rc, &change);
 	return status != 0 ? status : await_api_package_reply(rq);
 }

@@ -137,6 +137,13 @@ int settings_refuse_quota(struct request *rq, const char *what, const char *owne
 			       what, owner);
 }
 
+int settings_refuse_new_owner(struct request *rq)
+{
+	return api_json_wrong(rq, "Package", "new_owner",
+			      "[owner_not_found] must be the name of an existing "
+			      "user or organization");
+}
+
 int await_settings_end(struct request *rq, int rc, const struct settings_change *c)
 {
 	int status;

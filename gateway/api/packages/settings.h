@@ -33,3 +33,5 @@ int await_settings_end(struct request *rq, int rc, const struct settings_change 
 
 /* 403 for a "package" or "version" whose transfer or restore has failed with ERR_DENIED. */
 int settings_refuse_quota(struct request *rq, const char *what, const char *owner);
+/* 422 for a transfer or restore that has failed with SETTINGS_UNKNOWN. */
+int settings_refuse_new_owner(struct request *rq);

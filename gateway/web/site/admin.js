@@ -29,7 +29,8 @@ const MENU = [
 	[t.menuGroups.access, [["/admin/users", a.users], ["/admin/organizations", a.organizations],
 		["/admin/access", t.accountPages.access], ["/admin/delegations", t.accountPages.delegations]]],
 	[t.menuGroups.signIn, [["/admin/sign-in", a.signIn], ["/admin/github", "GitHub"], ["/admin/issuers", a.issuers], ["/admin/directories", a.directories], ["/admin/groups", a.groups]]],
-	[t.packages, [["/admin/packages", a.allPackages], ["/admin/security", t.security], ["/admin/blocks", a.blocks]]],
+	[t.packages, [["/admin/packages", a.allPackages], ["/admin/security", t.security], ["/admin/blocks", a.blocks],
+		["/admin/orphaned-packages", a.orphans]]],
 	[t.menuGroups.integrations, [["/admin/remotes", t.accountPages.remotes], ["/admin/hooks", t.accountPages.hooks]]],
 ];
 

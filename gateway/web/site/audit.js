@@ -18,6 +18,7 @@ function valuesOf({action, data, names, org, user, package: name}) {
 	if (/\P{ASCII}/u.test(names?.team ?? "")) values.team = names?.team;
 	for (const key of ["account", "robot", "repository", "issuer", "from", "to"])
 		if (typeof values[key] === "number") values[key] = names?.[key];
+	values.from ??= data.former_owner; // a deleted account has no entry in `names`
 	for (const key of ["role", "visibility"]) values[key] = log.values[values[key]] ?? values[key];
 	if (action === "group_mapping.set" && data.role === "admin") values.role = log.values.owner ?? "owner";
 	name ??= action.startsWith("package.") ? values.name : null;

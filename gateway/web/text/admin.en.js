@@ -7,6 +7,7 @@ const a = {
 	issuers: "Identity providers",
 	signIn: "Sign-in rules",
 	allPackages: "All packages",
+	orphans: "Orphaned packages",
 	groups: "Admin groups",
 	scanners: "Scanners",
 	directories: "LDAP directories",

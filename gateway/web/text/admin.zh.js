@@ -7,6 +7,7 @@ const a = {
 	issuers: "身份提供商",
 	signIn: "登录规则",
 	allPackages: "所有软件包",
+	orphans: "无主软件包",
 	groups: "管理员用户组",
 	scanners: "扫描器",
 	directories: "LDAP 目录",

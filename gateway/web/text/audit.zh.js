@@ -19,6 +19,7 @@ const log = {
 		owner: "所有者", package: "软件包", account: "账户", team: "团队", repository: "代码仓库", robot: "机器人", issuer: "身份提供商", role: "角色",
 		name: "名称", login: "用户名", visibility: "可见性", digest: "摘要", tag: "标签", tags: "标签", size: "大小", warn_size: "警告阈值",
 		versions: "版本数", mode: "模式", url: "URL", fixed_tags: "不可变标签", from: "从", to: "到",
+		former_owner: "原所有者", unblocked: "解除封禁",
 	}),
 	none: "无",
 	nothingYet: "已搜索的记录中没有匹配项。请点击“下一页”继续搜索更早的记录。",

@@ -5,6 +5,6 @@ const texts = {
 	description: "Description",
 	renameWhy: "To change the organization name that appears in image references, a site admin must use Administration → Organizations.",
 	delete: "Delete this organization",
-	deleteWhy: "Permanently deletes the organization and all of its packages.",
+	deleteWhy: "Deletes the organization and all of its packages. Only a site administrator can restore the packages.",
 	deleteIt: "Delete organization…",
 };

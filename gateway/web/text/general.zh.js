@@ -5,6 +5,6 @@ const texts = {
 	description: "说明",
 	renameWhy: "站点管理员可以在“站点管理 → 组织”中更改镜像地址里的名称。",
 	delete: "删除此组织",
-	deleteWhy: "永久删除该组织及其所有软件包。",
+	deleteWhy: "删除该组织及其所有软件包。只有站点管理员可以恢复这些软件包。",
 	deleteIt: "删除组织…",
 };

@@ -54,5 +54,5 @@ const u = {
 	demoteWhy: "Their packages and organization memberships are not affected.",
 	delete: "Delete user",
 	deleteQuestion: (/** @type {string} */ login) => `Delete the user ${login}?`,
-	deleteWhy: "Their packages, repositories, tokens and memberships are deleted immediately and cannot be restored. If the user has ever had public packages, the name can never be used again. To block access and keep the data, suspend the user instead.",
+	deleteWhy: "Their packages, repositories, tokens and memberships are deleted immediately. Only the packages can be restored: a site administrator can give them to another owner during the restore window. If the user has ever had public packages, the name can never be used again. To block access and keep the data, suspend the user instead.",
 };

@@ -231,13 +231,15 @@ BEGIN
 	PERFORM pushes_lock(p.id);	-- a policy for the new name must apply to their versions too
 	BEGIN
 		UPDATE package SET namespace_id = to_namespace, name = to_name WHERE id = p.id;
-	EXCEPTION WHEN unique_violation THEN
-		RETURN 11;
+		IF package_aliased(to_namespace, to_name) <> p.id OR alias_reserves(to_namespace, to_name, p.id) THEN
+			RAISE EXCEPTION 'the name % is reserved', to_name USING ERRCODE = 'PH423';
+		END IF;
+	EXCEPTION
+		WHEN unique_violation THEN
+			RETURN 11;
+		WHEN SQLSTATE 'PH423' THEN
+			RETURN 12;
 	END;
-	IF package_aliased(to_namespace, to_name) <> p.id OR alias_reserves(to_namespace, to_name, p.id) THEN
-		UPDATE package SET namespace_id = p.namespace_id, name = p.name WHERE id = p.id;
-		RETURN 12;
-	END IF;
 	-- The package has entered a policy, or left an exception, if moving it back would escape from the policy.
 	UPDATE package l SET moved_at = now(), covered_at = CASE WHEN package_escapes_policy(l, p.namespace_id, p.name)
 		THEN now() ELSE l.covered_at END
@@ -282,6 +284,12 @@ BEGIN
 	RETURN refused;
 END $$;
 
+-- The account with this login, if it can receive a package. The lock keeps it from being deleted.
+CREATE OR REPLACE FUNCTION package_recipient(p_login text) RETURNS bigint LANGUAGE sql AS $$
+	SELECT n.id FROM account n WHERE n.login = p_login AND n.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION)
+	AND n.deleted_at IS NULL AND n.suspended_at IS NULL FOR KEY SHARE
+$$;
+
 -- Transfers a package. It loses its link, its teams, and the robots, users and repositories that do not belong to the
 -- new organization. The actor becomes an admin, as if publishing it there.
 CREATE OR REPLACE FUNCTION package_transfer(who actor, which bigint, its_login text)
@@ -290,13 +298,10 @@ DECLARE
 	p package := package_lock(who, which);
 	former package := p;
 	origin bigint := p.namespace_id;
-	namespace bigint;
+	namespace bigint := package_recipient(its_login);
 	refused smallint;
 BEGIN
-	SELECT n.id INTO namespace FROM account n
-	WHERE n.login = its_login AND n.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION) AND n.deleted_at IS NULL
-	AND n.suspended_at IS NULL FOR KEY SHARE;
-	IF NOT FOUND THEN
+	IF namespace IS NULL THEN
 		RETURN :SETTINGS_UNKNOWN;
 	ELSIF namespace = origin THEN
 		RETURN 0;
@@ -344,6 +349,14 @@ BEGIN
 	RETURN 0;
 END $$;
 
+-- Ends the restore window of a deleted package, which the caller has locked.
+CREATE OR REPLACE FUNCTION package_discard(who actor, p package, p_force boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE package SET emptied = true, purged_at = now(), collect_at = to_timestamp(0) WHERE id = p.id;
+	PERFORM record(who, 'package.purge', p.namespace_id, p.id,
+		deletion_admit(p.id, NULL, NULL, p_force) || jsonb_build_object('name', p.name));
+END $$;
+
 -- 0 done, 1 no such restorable package, 2 denied
 CREATE OR REPLACE FUNCTION package_purge(who actor, which bigint, p_force boolean)
 RETURNS smallint LANGUAGE plpgsql AS $$
@@ -358,8 +371,6 @@ BEGIN
 	ELSIF NOT may_purge(who, p.namespace_id) THEN
 		RETURN 2;
 	END IF;
-	UPDATE package SET emptied = true, purged_at = now(), collect_at = to_timestamp(0) WHERE id = which;
-	PERFORM record(who, 'package.purge', p.namespace_id, which,
-		deletion_admit(which, NULL, NULL, p_force) || jsonb_build_object('name', p.name));
+	PERFORM package_discard(who, p, p_force);
 	RETURN 0;
 END $$;

@@ -176,6 +176,7 @@ END $$;
 CREATE OR REPLACE FUNCTION package_trust_forget() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	DELETE FROM policy WHERE package_id = NEW.id;
+	PERFORM orphan_blocks_forget(NEW.namespace_id);
 	DELETE FROM vulnerability_event WHERE package_id = NEW.id;
 	PERFORM security_mark(s.package_id) FROM package_security s WHERE s.package_id = NEW.id;
 	RETURN NULL;
@@ -184,7 +185,7 @@ END $$;
 CREATE OR REPLACE FUNCTION account_trust_forget() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	DELETE FROM policy WHERE account_id = NEW.id;
-	DELETE FROM digest_block WHERE account_id = NEW.id;
+	PERFORM orphan_blocks_forget(NEW.id);
 	DELETE FROM vex_document WHERE signer_id = ANY (ARRAY(SELECT id FROM signer WHERE account_id = NEW.id));
 	DELETE FROM signer WHERE account_id = NEW.id;
 	RETURN NULL;

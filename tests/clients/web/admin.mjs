@@ -242,4 +242,32 @@ await tests({
 			{login, refused: invalid},
 		);
 	},
+
+	async "a site admin restores and purges the packages of a deleted account"() {
+		await open(
+			async page => {
+				const choose = async (name, text) => {
+					await page.click(`tr:has-text('closed/${name}') summary`);
+					await page.click(`tr:has-text('closed/${name}') button:text-is('${text}')`);
+				};
+				await go(page, "/admin/orphaned-packages?q=closed");
+				await choose("junk", "Purge…");
+				await page.fill("#confirm", "junk");
+				await submitAndLoad(page);
+
+				await choose("lib", "Restore all of this account…");
+				await page.fill("#new-owner", org);
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog >> text=/Restored 1 of 2. web: .* Choose another name/");
+				await Promise.all([page.waitForEvent("load"), page.click("dialog >> text=Cancel")]);
+
+				await choose("web", "Restore…");
+				await page.fill("#new-owner", org);
+				await page.fill("#name", "closed-web");
+				await submitAndLoad(page);
+				assert.match(await words(page), /No orphaned packages/);
+			},
+			{login: admin, refused: answer => answer.status() === 409},
+		);
+	},
 });

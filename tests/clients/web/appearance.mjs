@@ -66,6 +66,7 @@ const PAGES = {
 	"/admin/settings": given.admin,
 	"/admin/sites": given.admin,
 	"/admin/blocks": given.admin,
+	"/admin/orphaned-packages": given.admin,
 	"/admin/directories": given.admin,
 	"/admin/github": given.admin,
 	"/admin/hooks": given.admin,
