@@ -70,7 +70,7 @@ def test_checks_of_a_rule_are_not_counted_as_use(registries, upstream):
     assert west.here.tags("checked") == {"v1"} and not checks("v1")
 
 
-def test_immutable_tag_at_the_target_is_a_conflict(registries, upstream):
+def test_immutable_or_protected_tag_at_the_target_is_a_conflict(registries, upstream):
     west, east = Rule(registries[0], upstream, "push"), Rule(registries[1], upstream, "push", active=False)
     connect(west, east, replace=True, prune=True)
     first = west.here.put_image("app", "v1")
@@ -82,6 +82,9 @@ def test_immutable_tag_at_the_target_is_a_conflict(registries, upstream):
     job = west.run()["app"]
     assert (job["state"], job["conflicts"]) == ("done", ["v1", "v2"])
     assert east.here.digest("app", "v1") == first.digest
+    ok(east.owner.ask("PUT", f"orgs/{east.org}/retention", {"fixed_tags": [], "protect": ["v2"]}), 200)
+    job = west.run()["app"]
+    assert (job["state"], job["conflicts"]) == ("done", ["v2"])
 
 
 def test_pull_rule_reads_the_catalog_and_new_referrers(registries, upstream):

@@ -111,16 +111,13 @@ class Package:
     def subjects(self, digest):
         return {one.digest for one in self.versions.values() if one.there and digest in self.about(one.digest)}
 
-    def is_held(self, digest):
-        return self.versions[digest].held or any(map(self.is_held, self.versions[digest].manifest.children))
-
     def is_protected(self, digest, without=frozenset()):
-        """Is it attached to a tagged or held image, or to one of its parts?"""
+        """Is it attached to a tagged image, or to one of its parts?"""
         holders, more = set(), self.subjects(digest) - without
         while more:
             holders |= more
             more = {other for one in more for other in self.parents(one) | self.subjects(one)} - holders
-        return any(self.is_held(one) or not all(map(ASIDE.match, self.tags_of(one))) for one in holders - without)
+        return any(not all(map(ASIDE.match, self.tags_of(one))) for one in holders - without)
 
     def vacate(self, tag):
         """A deferred signature that loses its tag is listed again."""

@@ -141,7 +141,7 @@ REQUESTS = {
     # Organizations and teams
     "org-create": gives("staff", "POST admin/organizations", {"login": "fresh", "admin": "stranger"}),
     "org-rename": both("acme fresh", "staff", "PATCH admin/organizations/acme", {"login": "fresh"}),
-    "org-delete": takes("acme", "founder", f"DELETE {ORG}"),
+    "org-delete": takes("acme", "founder", f"DELETE {ORG}?force=true"),
     "other-delete": takes("other", "founder", "DELETE orgs/other"),
     "org-restrict": takes("new draft visibility", "owner", f"PATCH {ORG}", {
         "members_can_create_packages": False, "package_visibilities": ["private"]}),

@@ -46,15 +46,6 @@ BEGIN
 			AND hold_in_force(l, p_at) LIMIT 1) h);
 END $$;
 
--- Does this version, or one that it lists at any depth, have a hold? An index with too many entries to check is kept.
-CREATE OR REPLACE FUNCTION version_held(in_package bigint, which bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	tree bigint[] := CASE (SELECT l.kind FROM manifest l WHERE l.id = which)
-		WHEN 2 THEN versions_below(ARRAY[which], 5000) ELSE ARRAY[which] END;
-BEGIN
-	RETURN tree IS NULL OR versions_held(in_package, tree, now());
-END $$;
-
 -- Deletes at most `most` expired holds and returns their number.
 CREATE OR REPLACE FUNCTION retention_holds_end(most integer) RETURNS integer LANGUAGE plpgsql SET enable_sort = off
 SET enable_bitmapscan = off AS $$

@@ -140,8 +140,7 @@ BEGIN
 	walk := versions_related(in_package, subjects, false, true, 'infinity', most);
 	RETURN (SELECT q.id FROM unnest(walk.ids) AS q(id) WHERE q.id <> ALL (p_without) AND (walk.cost > most
 		OR EXISTS (SELECT FROM tag t WHERE t.manifest_id = q.id AND NOT t.aside OFFSET 0)
-		OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package AND hold_in_force(h, now()))
-			AND version_held(in_package, q.id)) LIMIT 1);
+		OR cluster_holds(in_package, ARRAY[q.id])) LIMIT 1);
 END $$;
 
 -- One row with the last use of a version, other than a push. pulled: by a GET or a HEAD request; a request that the

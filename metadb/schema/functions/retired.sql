@@ -70,7 +70,8 @@ EXCEPTION WHEN SQLSTATE 'PH423' THEN
 	RETURN 2;
 END $$;
 
-CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean) RETURNS integer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION remote_delete(p_who actor, p_id bigint, p_purge boolean)
+RETURNS integer LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN remote_delete(p_who, p_id, p_purge, false);
 EXCEPTION WHEN SQLSTATE 'PH423' THEN
@@ -96,3 +97,7 @@ CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text) RETURN
 BEGIN
 	PERFORM tag_loss_record(p_version, p_name, NULL);
 END $$;
+
+CREATE OR REPLACE FUNCTION version_held(in_package bigint, which bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT cluster_holds(in_package, ARRAY[which])
+$$;
