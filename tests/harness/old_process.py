@@ -18,7 +18,8 @@ POLLS = {
     "0.3.0": ["SELECT secret_report(3, '{}', false)"],
     "0.4.0": ["SELECT c.uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster c",
               "SELECT process_report(4, '0.4.0', '{}', false, 'gateway-1', 'host', now())"],
-    **{release: ["SELECT adopted()", f"SELECT process_report(5, '{release}', '{{}}', false, 'gateway-1', 'host', now())"]
+    **{release: ["SELECT adopted()",
+                 f"SELECT process_report(5, '{release}', '{{}}', false, 'gateway-1', 'host', now())"]
        for release in ("0.5.0", "0.6.0")},
 }
 
