@@ -475,21 +475,16 @@ static void mention_remaining_parts(const json_t *plan, json_t *images)
 /* A hold on a part, or one that `holds` lacks, gets the general explanation. */
 static const char *why_held(const json_t *holds, const char *digest)
 {
-	const char *why = NULL;
 	const json_t *hold;
 	size_t i;
 
 	json_array_foreach(holds, i, hold) {
 		const char *cluster = text_at(hold, "cluster");
 
-		if (!equal(text_at(hold, "digest"), digest))
-			continue;
-		if (!equal(cluster, "restored"))
+		if (equal(text_at(hold, "digest"), digest) && !equal(cluster, "restored"))
 			return format("the cluster %s is running it", cluster);
-		if (json_array_size(holds) < HOLDS_READ)
-			why = "it was restored in the past week";
 	}
-	return why ?: "a cluster is running it, it was restored recently, or a block keeps it";
+	return "a cluster is running it, or a block keeps it";
 }
 
 /* Says what defers a deletion, or what --force overrides. */
