@@ -36,6 +36,7 @@ static const struct topic COMMON_COMMANDS[] = {
 	{"policy", "which images may be pulled", false},
 	{"block", "stop a bad image", false},
 	{"scanner", "vulnerability scanners", false},
+	{"signer", "trusted signing keys", false},
 	{"audit", "who changed what", false},
 	{NULL, "Accounts and access", false},
 	{"access", "roles on one package", false},
