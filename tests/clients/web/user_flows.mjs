@@ -200,7 +200,23 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("tbody tr:has-text('stable')", {state: "detached"});
 			},
-			{login},
+			{login, refused: answer => answer.status() === 403},
+		);
+	},
+
+	async "removing a protected tag asks whether to force it"() {
+		await open(
+			async page => {
+				await go(page, `${GUARDED}/versions`);
+				await call(page, "PUT", "retention", {protect: ["pr-2"]});
+				await go(page, `${GUARDED}/${(await call(page, "GET", "tags/pr-2")).version_id}`);
+				await page.click("[aria-label='Remove tag pr-2']");
+				await page.click("dialog button[type=submit]");
+				await page.waitForSelector("dialog >> text=protected tag (pr-2)");
+				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Delete anyway')")]);
+				assert.deepEqual((await call(page, "GET", "tags")).map(one => one.name), ["pr-4"]);
+			},
+			{login, refused: answer => answer.status() === 403},
 		);
 	},
 
