@@ -186,7 +186,8 @@ static void nightly_builds_do_not_displace_a_release_candidate(void **state)
 static void pull_within_the_minimum_age_keeps_an_image(void **state)
 {
 	(void)state;
-	CHECK("{\"minimum_age\": \"3d\", \"rules\": [{\"name\": \"polled\", \"tags\": [\"p*\"], "
+	CHECK("{\"minimum_age\": \"3d\", \"rules\": [{\"name\": \"polled\", "
+	      "\"tags\": [\"p*\"], "
 	      "\"keep\": {\"pulled_within\": \"0s\"}}, {\"name\": \"all\", \"tags\": [\"*\"], "
 	      "\"keep\": {\"pulled_within\": \"1h\"}}]}",
 	      NULL, {"a", 9, RETENTION_IN_USE, 2, 0}, {"b", 9, RETENTION_DELETE, 3, 0},
