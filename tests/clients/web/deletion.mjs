@@ -41,16 +41,16 @@ await tests({
 		);
 	},
 
-	async "a held image is deleted without its parts, and several images with those that they share"() {
+	async "a restored image is deleted with its parts, and several images with those that they share"() {
 		await open(
 			async page => {
-				// The restore has placed a hold on a.
-				assert.match(await select(page, "a"), /Warning: held or protected \(1\).*Will be kept \(3\).*held, protected/s);
+				const dialog = await select(page, "a");
+				assert.match(dialog, /a with 3 platform images and signatures/);
+				assert.doesNotMatch(dialog, /Warning/);
 				await follow(page, "dialog [type=submit]");
 				assert.doesNotMatch(await select(page, "b", "c"), /Will be kept/);
 				await follow(page, "dialog [type=submit]");
-				// base-arm64, and the platform and two signatures of a
-				assert.equal((await live(page)).length, 4);
+				assert.equal((await live(page)).length, 1); // base-arm64
 			},
 			{login},
 		);
