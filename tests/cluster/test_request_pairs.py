@@ -26,6 +26,7 @@ SAMPLE = """
     founder-remove+owner-remove member-add+owner-demote admin-demote+admin-promote team-member-add+writer-remove
     grant-team+team-delete invitation-accept+invitation-revoke outsider-remove+workflow-token push+writer-remove
     package-protect+tag-delete org-protect+push-move-tag org-protect+package-delete package-transfer+push-immutable
+    hold+package-delete
     hold+version-delete org-restrict+package-publish package-purge+package-restore issuer-disable+token-exchange
     sessions-end+token-create-in-session password-set+sign-in sign-in-oidc+user-suspend
     ci-identity-accept+token-exchange repo-transfer+token-exchange issuer-delete+sso-authorize package-rename+push

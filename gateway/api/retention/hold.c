@@ -99,6 +99,8 @@ int api_hold_put(struct request *rq)
 			"Your account's holds on this package already use 100 cluster names, "
 			"which is the limit. Reuse one of those names, or ask a package "
 			"admin to remove some holds");
+	if (rc == ERR_NOT_FOUND)
+		return reply_package_not_found(rq);
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing a hold");
 	unknown = json_array();

@@ -72,7 +72,13 @@ DECLARE
 	expiry timestamptz := now() + make_interval(secs => p_seconds);
 	changed bigint;
 BEGIN
+	-- Waits for the deletion of the account or the package, which has found no hold.
+	PERFORM FROM account a WHERE a.id = (SELECT p.namespace_id FROM package p WHERE p.id = p_package_id)
+	FOR KEY SHARE;
 	PERFORM deletions_lock(p_package_id);
+	IF NOT EXISTS (SELECT FROM package p WHERE p.id = p_package_id AND p.deleted_at IS NULL) THEN
+		RAISE EXCEPTION 'package % no longer exists', p_package_id USING ERRCODE = 'PH404';
+	END IF;
 	DELETE FROM retention_hold h WHERE h.package_id = p_package_id AND NOT hold_in_force(h, now());
 	IF NOT p_admin AND (SELECT count(DISTINCT h.cluster) FROM retention_hold h WHERE h.package_id = p_package_id
 		AND h.creator_id IS NOT DISTINCT FROM p_who.account_id AND h.cluster <> p_cluster) >= 100 THEN
