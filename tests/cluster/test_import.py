@@ -575,6 +575,7 @@ def test_harbor_proxy_caches_numeric_names_and_pull_policies(cluster, docker_reg
             {"project_id": 4, "name": "2024", "metadata": {"public": "false"}},
             {"project_id": 5, "name": "cache", "registry_id": 1, "metadata": {"public": "true"}}],
         "/api/v2.0/projects/2024/members?page_size=100": [],
+        "/api/v2.0/projects/2024/repositories/app/artifacts?page_size=100": [],
         "/api/v2.0/projects/2024/repositories?page_size=100": [{"id": 1, "name": "2024/app"}]}
     front.refuse = lambda method, path: (412, {}) if path.endswith("/manifests/blocked") else None
     with pytest.raises(Failed) as failed:
@@ -738,7 +739,7 @@ def test_push_order_and_untagged_images(cluster, docker_registry, front, move, k
     if kind == "hub":
         with pytest.raises(Failed, match="only GitHub and Harbor list.*--kind github --api"):
             move(*complete, "--untagged")
-        assert "Untagged images cannot be listed" in move(*complete, "--json")
+        assert "Untagged images cannot be listed" in move(*complete)
         return
     assert not [path for _, path in front.asked if untagged in path]
     assert "were left out: 1. Omit --tagged-only" in output and "cannot be listed" not in output

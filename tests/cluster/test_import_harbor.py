@@ -693,7 +693,7 @@ class Inventory:
         return self.harbor.add_manifest(repository, tag, json.dumps(manifest).encode(), [config, archive])
 
     def remove(self, repository, reference):
-        ok(self.here.call("DELETE", f"/v2/{repository}/manifests/{reference}"))
+        ok(self.here.call("DELETE", f"/v2/{repository}/manifests/{reference}?dependents=revoke"))
         return f"{repository}[:@]{reference} is missing"
 
     def lose_tag(self, repository):
@@ -873,7 +873,7 @@ def test_old_harbor_lists_replaced_signatures_only_in_its_api(site):
     for subject in (image.digest, platform, None):  # the last one is a signature
         replaced.append(site.harbor.add_signature(site.app, subject or replaced[-1]).digest)
         site.harbor.add_signature(site.app, subject or replaced[-2])
-    site.run()
+    site.run("--tagged-only")
     assert {one["image"] for one in site.verify()["failed"]} == {f"{site.app}@{digest}" for digest in replaced}
     site.run()
     assert "--signatures" not in site.run("--verify")

@@ -4,8 +4,6 @@
 
 #define EXAMPLES_MAX 3
 #define ID_DIGITS    12
-#define UNTAGGED_UNLISTED \
-	"Untagged images cannot be listed. They are copied only if a tagged image refers to them."
 
 static const char *const NOT_IMPORTED[] = {
 	[KIND_GITHUB] = ("per-package permissions and download counts, "
@@ -265,7 +263,8 @@ static void print_untagged(void)
 			   "indexes: %lld.",
 			   is_dry_run() ? "would be" : "were", totals.untagged);
 	else if (!source_lists_untagged())
-		puts(UNTAGGED_UNLISTED);
+		puts("Untagged images cannot be listed. They are copied only if a tagged image "
+		     "refers to them.");
 	else if (totals.untagged_skipped > 0)
 		print_line("Untagged manifests that %s %lld. Omit --tagged-only to copy them.",
 			   is_dry_run() ? "would be left out: up to" : "were left out:",
@@ -473,8 +472,6 @@ bool print_report(void)
 	    json_array_size(revoked) > 0)
 		notice("revoked at the source: %s",
 		       as_json(revoked)); /* the plan is an array */
-	if (option("--json") != NULL && !source_lists_untagged() && !copies_untagged())
-		notice(UNTAGGED_UNLISTED);
 	flush_output();
 	return passed;
 }
