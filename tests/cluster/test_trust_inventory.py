@@ -106,7 +106,7 @@ def test_members_see_only_what_they_can_read(cluster, org):
         org.owner.registry().push_image(f"{org.login}/{name}", "unscanned", [name.encode()])
     seen = list(pages(member, search))
     assert seen[-1]["unscanned"] == 1
-    ok(org.owner.ask("DELETE", org.package("secret")), 204)
+    ok(org.owner.ask("DELETE", org.package("secret") + "?force=true"), 204)
     assert list(pages(member, search)) == seen
 
     stranger.get(search, 404)
