@@ -177,16 +177,18 @@ static const char *search_gap(const json_t *result)
 {
 	const json_int_t unscanned = json_integer_value(member(result, "unscanned"));
 	const bool stale = json_is_true(member(result, "stale"));
+	const json_t *scanner;
 
 	if (!json_is_integer(member(result, "unscanned")))
 		return "the registry did not report how many images lack a complete scan";
 	if (unscanned == 0)
 		return stale ? OUTDATED : NULL;
+	scanner = member(try_get(readable_path("security")), "scanner");
 	return format("%sthe search may miss matches in %s%s without a complete scan; %s",
 		      stale ? OUTDATED "; also, " : "",
 		      unscanned >= UNSCANNED_MAX ? "at least " : "",
 		      counted((size_t)unscanned, "image"),
-		      json_is_false(member(try_get(readable_path("security")), "scanner"))
+		      json_is_false(scanner)
 			      ? "no scanner is registered"
 			      : format("`packhouse api '%s?state=unscanned'` lists such images",
 				       readable_path("security/images")));
