@@ -493,7 +493,8 @@ COMMAND("mirror delete HOST [--dry-run]", "deletes a mirror and keeps its organi
 
 COMMAND("image report OWNER/NAME[:VERSION] [--wait] [--timeout DURATION] [--allow-unchecked]",
 	"shows an image's scan, signatures and policy verdict; --wait waits for them, and "
-	"exits with 1 if the scan fails or pulls are refused, and with 2 if the image is not completely scanned",
+	"exits with 1 if the scan fails or pulls are refused, "
+	"and with 2 if the image is not completely scanned",
 	image_report,
 	"--wait wait for the scan, if there is a scanner, and the verdict; vulnerabilities "
 	"cause a failure only through an enforced policy\n"
@@ -530,7 +531,8 @@ COMMAND("compare OWNER/NAME:VERSION OTHER [--platform PLATFORM] [--no-files] "
 COMMAND("find NAME [--owner TARGET] [--below NUMBER] [--type TYPE] [--vulnerability] "
 	"[--running] [--tagged] [--pulled-within DURATION] [--allow-unchecked]",
 	"lists the images that contain the component or vulnerability NAME (exact match); "
-	"vulnerability IDs other than CVE and GHSA need --vulnerability; exits with 2 if a scan is missing, partial or outdated",
+	"vulnerability IDs other than CVE and GHSA need --vulnerability; "
+	"exits with 2 if a scan is missing, partial or outdated",
 	command_find,
 	"--owner search only this account or package (default: the packages that you can "
 	"read, or all for a site administrator)\n"
