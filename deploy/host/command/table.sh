@@ -37,6 +37,11 @@ backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-ins
 	$ backup verify /srv/backup
 backup schedule [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]… [--off]
 	takes a backup with these arguments, and repeats it every night; without arguments, shows the schedule
+	--bucket store the backups in the registry's bucket
+	--disks copy the layers even if a bucket or separate disks protect them, and even with --recipient
+	--no-disks do not copy the layers
+	--keep delete backups that are older (default: the directory's last value, or 7)
+	--recipient encrypt the backups with this age public key
 	--off turn off the nightly backup
 	$ backup schedule /srv/backup
 backup [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]…
