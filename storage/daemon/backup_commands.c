@@ -228,8 +228,8 @@ static int copy_directory(const struct arguments *args)
 		print_copy_error(&copy, rc);
 	else if (copy.repaired > 0)
 		fprintf(stderr,
-			"warning: %s has damaged segments (%u), so the backup keeps its earlier "
-			"copy of the damaged data. Check that disk.\n",
+			"warning: %s has damaged segments (%u), so the backup keeps its "
+			"earlier copy of the damaged data. Check that disk.\n",
 			copy.from, copy.repaired);
 	return rc < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -315,7 +315,8 @@ def test_a_pull_within_the_minimum_age_keeps_an_image(package):
 
 
 def test_a_push_in_progress_is_neither_deleted_nor_counted(package):
-    old, _kept = package.image(), package.image()
+    old = package.image()
+    package.image()
     package.age(2)
     platform = package.image()
     assert package.bulk(untagged=True, keep=1) == package.by_rule({"newest": 1}, untagged=True) == digests(old)
