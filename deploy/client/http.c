@@ -428,6 +428,14 @@ static void suggest_scopes(const struct response *r)
 		set_hint(format("To add the scope, run `%s --scope %s`.", command, list));
 }
 
+/* Has a hold, or a protected or immutable tag, refused a deletion? */
+static bool is_protected(const struct response *r)
+{
+	const json_t *body = owned(json_loadb(r->body.data, r->body.len, 0, NULL));
+
+	return fnmatch("deletion_*", text_at(body, "message_code"), 0) == 0;
+}
+
 void http_check(const struct response *r)
 {
 	const struct credentials *c = credentials();
@@ -452,7 +460,7 @@ void http_check(const struct response *r)
 	    strstr(error_message(r), " scope ") != NULL)
 		suggest_scopes(r);
 	/* The site administrator's token cannot help where a package scope is required. */
-	if (r->status == 403 && c->dir != NULL && !c->is_local_admin &&
+	if (r->status == 403 && c->dir != NULL && !c->is_local_admin && !is_protected(r) &&
 	    strstr(r->accepted_scopes, ":packages") == NULL)
 		set_hint("To act as the site administrator, run the command with --as-admin.");
 	fail("%s (%ld)", error_message(r), r->status);

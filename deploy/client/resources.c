@@ -367,6 +367,15 @@ json_t *find_version(const char *package, const char *reference, bool deleted)
 	     package);
 }
 
+/* Does --force apply to this deferred version? The registry finds it only if it is held. */
+static bool is_forced(const char *package, const json_t *version)
+{
+	const char *path = format("%s/versions/%s?force=true&dry_run=true",
+				  package_path(package), encoded(text_at(version, "id")));
+
+	return option("--force") != NULL && http_send("DELETE", path, NULL, NULL).status != 404;
+}
+
 /* Adds the version to `found`. Returns false if no version matches, not even a deleted one. */
 static bool add_unless_deleted(json_t *found, const char *package, const char *reference)
 {
@@ -378,11 +387,11 @@ static bool add_unless_deleted(json_t *found, const char *package, const char *r
 
 	if (version != NULL)
 		json_array_append(found, version);
-	else if (deferred && option("--revoke") != NULL)
+	else if (deferred && (option("--revoke") != NULL || is_forced(package, deleted)))
 		json_array_append(found, lookup_version(package, reference, true));
 	else if (deferred)
-		notice("packhouse: skipping %s, whose deletion is deferred; to revoke a "
-		       "signature, add --revoke, and for a held image also --force",
+		notice("packhouse: skipping %s, whose deletion is deferred; --force "
+		       "overrides a hold, and --revoke revokes a signature",
 		       reference);
 	else if (deleted != NULL)
 		notice("packhouse: skipping %s, which is already deleted", reference);

@@ -16,14 +16,16 @@ bool request_forced(const struct request *rq)
 	return json_is_true(json_object_get(rq->said, "force"));
 }
 
-/* Names the protected package of an account, if the caller can read it. */
+/* Names the protected package of an account and its tag, if the caller can read it. */
 static const char *package_note(struct request *rq, const json_t *row)
 {
-	const char *package = json_string_value(json_object_get(row, "package"));
+	const char *package = json_string_value(json_object_get(row, "package")),
+		   *tag = json_string_value(json_object_get(row, "tag"));
 
-	return package != NULL && auth_has_scopes(rq, SCOPE_READ_PACKAGES)
-		       ? arena_printf(rq->arena, " (%s)", package)
-		       : "";
+	if (package == NULL || !auth_has_scopes(rq, SCOPE_READ_PACKAGES))
+		return "";
+	return tag != NULL ? arena_printf(rq->arena, " (%s:%s)", package, tag)
+			   : arena_printf(rq->arena, " (%s)", package);
 }
 
 static const char *await_reason(struct request *rq, const struct deletion_target *target,
@@ -34,14 +36,12 @@ static const char *await_reason(struct request *rq, const struct deletion_target
 		   *where = package_note(rq, row);
 	bool own = target->account_id == 0 && target->package_id == rq->package_id;
 
-	if (kind == NULL)
-		return reply_constant(
-			rq, "[deletion_changed] A protection has just changed. Try again");
 	if (strcmp(kind, "held") == 0)
 		return reply_message(
 			rq,
 			"[deletion_held package] A cluster has a hold on an image that "
-			"this deletion affects%s. Release the hold" OR_FORCE,
+			"this deletion affects%s. Release the hold on the package's Retention "
+			"tab in the web UI" OR_FORCE,
 			where);
 	if (strcmp(kind, "immutable") == 0)
 		return own ? await_immutable_tag_message(rq, &tag, 1, NULL)
@@ -58,18 +58,36 @@ static const char *await_reason(struct request *rq, const struct deletion_target
 		own ? arena_printf(rq->arena, " (%s)", tag) : where);
 }
 
-int await_refuse_deletion(struct request *rq, const struct deletion_target *target)
+int await_deletion_obstacle(struct request *rq, const struct deletion_target *target,
+			    struct deletion_obstacle *out)
 {
 	struct actor who = auth_actor(rq);
-	const char *message;
+	const char *kind;
 	json_t *row;
 	int rc = await_deletion_refusal(rq->worker->metadb, rq->arena, &who, target, &row);
 
+	*out = (struct deletion_obstacle){};
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up what protects an image");
-	message = await_reason(rq, target, row);
-	return rq->api_kind == API_REGISTRY ? reply_error(rq, DENIED, "%s", message)
-					    : reply_api_error(rq, 403, "%s", message);
+	kind = json_string_value(json_object_get(row, "kind"));
+	if (kind != NULL)
+		*out = (struct deletion_obstacle){.message = await_reason(rq, target, row),
+						  .forcible = strcmp(kind, "immutable") != 0};
+	return 0;
+}
+
+int await_refuse_deletion(struct request *rq, const struct deletion_target *target)
+{
+	struct deletion_obstacle found;
+	int status = await_deletion_obstacle(rq, target, &found);
+
+	if (status != 0)
+		return status;
+	if (found.message == NULL)
+		found.message = reply_constant(
+			rq, "[deletion_changed] A protection has just changed. Try again");
+	return rq->api_kind == API_REGISTRY ? reply_error(rq, DENIED, "%s", found.message)
+					    : reply_api_error(rq, 403, "%s", found.message);
 }
 
 void reply_deletion_deferred(struct request *rq)

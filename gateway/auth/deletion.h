@@ -7,6 +7,15 @@
 /* The parameter `force` of a REST request. */
 bool request_forced(const struct request *rq);
 
+struct deletion_obstacle {
+	const char *message; /* names the protection and the remedy; NULL if there is none */
+	bool forcible;
+};
+
+/* Finds the target's strongest protection. Returns 0, or the status of an error response. */
+int await_deletion_obstacle(struct request *rq, const struct deletion_target *target,
+			    struct deletion_obstacle *out) MUST_CHECK;
+
 /*
  * Responds to ERR_FIXED_TAG with 403, naming the protection and the remedy. Tags are named only
  * if the target is the request's own package.

@@ -10,6 +10,7 @@ from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.manifests import Package
 from harness.mock import body_of, send
 from harness.problems import wait_for_problem
+from harness.registry import ok
 from harness.retention import make_older, run_rules
 from harness.run import wait_for
 
@@ -200,6 +201,7 @@ def test_version_delete_respects_holds_and_revokes_signatures(packhouse, cluster
 
     done = packhouse.attempt("version", "delete", signature, "--yes", **token)
     assert "1 deferred, and still served" in done.stdout and "add --revoke" in done.stderr
+    assert "nothing to delete" in packhouse("version", "delete", signature, "--force", "--yes", **token)
     assert "deferred" in packhouse("version", "list", package.name, "--deleted", **token)
     packhouse("version", "delete", signature, "--revoke", "--yes", **token)
     assert "deferred" not in packhouse("version", "list", package.name, "--deleted", **token)
@@ -210,9 +212,28 @@ def test_version_delete_respects_holds_and_revokes_signatures(packhouse, cluster
     package.owner.ask("PUT", f"{package.path}/holds/prod", {"digests": [untagged], "days": 1})
     output = packhouse("version", "delete", package.name, untagged, "--yes", **token)
     assert "keep until its hold ends" in output and f"deferred the deletion of {package.name}@" in output
+    again = ("version", "delete", package.name, untagged, "--yes")
+    assert "--force overrides a hold" in packhouse.attempt(*again, **token).stderr
+    ok(package.registry.manifest(package.name, untagged), 200)
+    assert "deleted 1 version of" in packhouse(*again, "--force", **token)
+    ok(package.registry.manifest(package.name, untagged), 404)
     for command in (("tag", "delete", f"{package.name}:v2"), ("package", "delete", package.name)):
         assert "has a hold" in packhouse.error(*command, "--yes", **token)
         packhouse(*command, "--force", "--yes", **token)
+
+
+def test_version_delete_reports_a_protection_before_the_last_tagged_version(packhouse, cluster):
+    package = Package(cluster)
+    token = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": package.owner.token}
+    tagged, untagged = package.image("latest")["digest"], package.image()["digest"]
+    delete = ("version", "delete", package.name, "latest")
+    package.owner.do("PUT", f"{package.path}/holds/prod", {"digests": [untagged]})
+    assert re.search(f"{untagged} is held.*last tagged", packhouse.error(*delete, untagged, "--yes", **token), re.S)
+    package.owner.do("PUT", f"{package.path}/holds/prod", {"digests": [tagged]})
+    for option in ("--dry-run", "--yes"):
+        assert re.search("has a hold.*Retention tab", packhouse.error(*delete, option, **token))
+    plan = packhouse.attempt(*delete, "--with-parts", "--force", "--dry-run", **token)
+    assert "is held" in plan.stderr and "frees" not in plan.stderr
 
 
 def test_exclusions_and_package_patterns_survive_export_and_apply(packhouse, owner):

@@ -42,6 +42,18 @@ def unchecked_message(packhouse, *words, **login):
     return done.stderr
 
 
+def test_report_of_a_blocked_image_fails(packhouse, owner):
+    image = f"{owner.org}/app:1"
+    report = ("image", "report", image, "--wait", "--allow-unchecked")
+    push(owner, f"{owner.org}/app", "1")
+    assert packhouse.json(*report)["block"] is None
+    packhouse("block", "add", image, "--owner", owner.org, "--reason", "malware", "--yes")
+    done = packhouse.attempt(*report)
+    assert done.returncode == 1 and "a block refuses" in done.stderr and re.search("Block: .*malware", done.stdout)
+    assert "malware" in packhouse.json("image", "report", image)["block"]
+    packhouse("package", "delete", f"{owner.org}/app", "--yes")
+
+
 def test_nothing_passes_without_a_scanner(packhouse, owner):
     push(owner, f"{owner.org}/app", "1")
     assert "no scanner" in unchecked_message(packhouse, "image", "report", f"{owner.org}/app:1", "--wait")
@@ -87,6 +99,14 @@ def test_missing_package_scope_does_not_suggest_the_site_administrator(cluster, 
     reader = {"PACKHOUSE_TOKEN": cluster.new_token(owner.login, ["read:packages"])}
     assert "site administrator, run" not in on_server(cluster, "image", "scan", f"{owner.org}/app:1", **reader)
     assert "site administrator, run" in on_server(cluster, "scanner", "list", **reader)
+
+
+def test_protection_does_not_suggest_the_site_administrator(packhouse, cluster, owner):
+    push(owner, f"{owner.org}/app", "1")
+    packhouse("retention", "set", owner.org, "--protect", "1", "--yes")
+    refusal = on_server(cluster, "org", "delete", owner.org, "--yes", PACKHOUSE_TOKEN=owner.token)
+    assert "protected tag (app:1)" in refusal and "--as-admin" not in refusal
+    packhouse("package", "delete", f"{owner.org}/app", "--force", "--yes")
 
 
 def test_compare_says_what_it_could_not_compare(packhouse, owner, scanner):

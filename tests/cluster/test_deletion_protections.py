@@ -145,6 +145,26 @@ def test_protection_binds_route(cluster, request, route, protection, outcome):
     assert last == (True,) or not forced
 
 
+@pytest.mark.parametrize("protection", ["held", "protected", "immutable"])
+def test_protection_is_reported_before_milder_refusals(cluster, request, protection):
+    scene = Scene(cluster, "DELETE {package}/versions/{package_version_id}", protection, request)
+    scene.owner.do("DELETE", f"{scene.path}/tags/latest")
+    version = f"{scene.path}/versions/{scene.id}"
+    for path in (version, f"{version}?dry_run=true", f"{version}?dependents=cascade"):
+        refused(scene.owner.ask("DELETE", path), 403, WORDS[protection])
+    predicted = str(scene.owner.get(f"{version}?include=viewer")["viewer"]["actions"]["delete"])
+    assert WORDS[protection] in predicted and ("force=true" in predicted) == (protection != "immutable")
+
+    scene.owner.do("PUT", f"{scene.path}/visibility", {"visibility": "public"})
+    cluster.query("INSERT INTO download_version (manifest_id, package_id, downloads, last_at, popular) "
+                  "VALUES (%s, %s, 5001, now(), true)", scene.id, scene.package_id)
+    for path in (version, f"{version}?dry_run=true", scene.path):
+        refused(scene.owner.ask("DELETE", path), 403, WORDS[protection])
+    for path in (version, scene.path) if protection != "immutable" else ():
+        refused(scene.owner.ask("DELETE", f"{path}?force=true"), 400, "popular=true")
+    assert scene.survives()
+
+
 @pytest.mark.parametrize("held", ["index", "platform"])
 def test_deferred_image_stays_whole_until_its_hold_ends(cluster, held):
     package = Package(cluster)
@@ -182,7 +202,7 @@ def test_refusal_names_only_a_package_that_the_caller_can_read(cluster):
     package = Package(cluster, in_organization=True)
     org = f"orgs/{package.name.split('/')[0]}"
     package.owner.do("PUT", f"{org}/retention", {"protect": ["latest"]})
-    refused(package.owner.ask("DELETE", org), 403, "protected tag (app)")
+    refused(package.owner.ask("DELETE", org), 403, "protected tag (app:latest)")
     package.owner.token = cluster.new_token(package.owner.login, ["admin:org"])
     refused(package.owner.ask("DELETE", org), 403, "protected tag. ")
 

@@ -12,11 +12,16 @@
 #define WAIT_MAX_MS    DAY_MS
 #define EXIT_UNCHECKED 2
 
-/* The path of a resource below the version that the operands name. */
+/* The path of the version that the operands name. */
+static const char *version_path(void)
+{
+	return format("%s/versions/%s", package_path(operand(0)),
+		      text_at(find_version(operand(0), operand(1), false), "id"));
+}
+
 static const char *image_path(const char *resource)
 {
-	return format("%s/versions/%s/%s", package_path(operand(0)),
-		      text_at(find_version(operand(0), operand(1), false), "id"), resource);
+	return format("%s/%s", version_path(), resource);
 }
 
 /* The operands as one reference, for messages. */
@@ -125,8 +130,19 @@ static const char *as_attachment_details(const json_t *attachment)
 		      or_else(string_at(built, "builder"), "unknown"));
 }
 
+/* Adds the block, which is a field of the version. */
+static json_t *get_report(const char *version)
+{
+	json_t *report = get(format("%s/trust", version));
+
+	json_object_set(report, "block", member(get(version), "block") ?: json_null());
+	return report;
+}
+
 static bool is_waiting(const json_t *report)
 {
+	if (string_at(report, "block") != NULL)
+		return false;
 	return equal(string_at(report, "scan.state"), "waiting") ||
 	       json_is_true(member(report, "scan.pending")) ||
 	       json_is_true(member(report, "verifying")) ||
@@ -143,7 +159,7 @@ static json_t *poll_report(const char *path)
 	if (duration_parse(timeout, 0, &ms) < 0 || ms > WAIT_MAX_MS)
 		usage_error("--timeout must be a duration of at most 1d, such as 20m");
 	deadline = time(NULL) + ms / 1000;
-	while (is_waiting(report = get(path))) {
+	while (is_waiting(report = get_report(path))) {
 		if (time(NULL) >= deadline)
 			fail("%s is still waiting after %s; run `packhouse status` on the "
 			     "server to check the keeper and the scanners",
@@ -173,8 +189,8 @@ void image_report(void)
 
 	if (!waits && option("--timeout") != NULL)
 		usage_error("--timeout requires --wait");
-	path = image_path("trust");
-	report = waits ? poll_report(path) : get(path);
+	path = version_path();
+	report = waits ? poll_report(path) : get_report(path);
 	show_fields(report,
 		    COLUMNS({"Scan", "scan", as_scan}, {"Vulnerabilities", "", as_counts},
 			    COLUMN("Distribution", "scan.distributions"),
@@ -182,7 +198,7 @@ void image_report(void)
 			    COLUMN("Database built", "scan.database_built_at"),
 			    COLUMN("Signed by", "signed_by"),
 			    {"Pushed by", "origin", as_origin}, COLUMN("Running in", "running"),
-			    COLUMN("Policy", "policy.state"),
+			    COLUMN("Block", "block"), COLUMN("Policy", "policy.state"),
 			    {"Violations", "policy.violations", as_violations}));
 	if (option("--json") == NULL && json_array_size(member(report, "attachments")) > 0)
 		print_table(member(report, "attachments"),
@@ -192,6 +208,8 @@ void image_report(void)
 				    COLUMN("TYPE", "predicate_type"),
 				    {"DETAILS", "", as_attachment_details}));
 	warn_about_coverage(member(report, "scan"));
+	if (waits && string_at(report, "block") != NULL)
+		fail("a block refuses pulls of %s", image_name());
 	if (waits && equal(string_at(report, "policy.state"), "refused"))
 		fail("a pull policy refuses %s", image_name());
 	if (waits && equal(string_at(report, "scan.state"), "failed"))

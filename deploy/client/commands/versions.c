@@ -549,6 +549,27 @@ static void delete_with_parts(const char *package, json_t *image)
 	json_object_update_missing(image, json_array_get(member(done, "deleted"), 0));
 }
 
+/* Protections are reported first, because --force would override them too. */
+static void refuse_last_tagged(const char *package, const json_t *versions)
+{
+	json_t *version;
+	size_t i;
+
+	json_array_foreach(versions, i, version) {
+		struct response r = http_send(
+			"DELETE",
+			with_query(deletion_path(package, version), "dry_run", "true"), NULL,
+			NULL);
+
+		if (r.status != 400)
+			http_check(&r);
+	}
+	warn_if_in_use(bulk_plan(package, versions)); /* a hold that would only defer */
+	fail("this would delete the last tagged version of %s; add --force, or run "
+	     "`packhouse package delete`",
+	     operand(0));
+}
+
 void version_delete(void)
 {
 	const char *package = package_path(operand(0)), *tags = format("%s/tags", package),
@@ -571,9 +592,7 @@ void version_delete(void)
 	if (option("--force") == NULL &&
 	    find_first(tags, is_remaining_tag, deletions) == NULL &&
 	    find_first(tags, is_regular_tag, NULL) != NULL)
-		fail("this would delete the last tagged version of %s; add --force, or run "
-		     "`packhouse package delete`",
-		     operand(0));
+		refuse_last_tagged(package, versions);
 	bulk = bulk_plan(package, versions);
 	images = whole_images(bulk, deletions);
 	plan = deletion_plan(package, deletions, with_parts ? images : NULL);
@@ -581,7 +600,8 @@ void version_delete(void)
 	rehearse("DELETE", deletion_path(package, json_array_get(versions, 0)), NULL);
 	print_outcome(plan);
 	warn_if_in_use(bulk);
-	if (with_parts)
+	/* The estimate omits the versions that bulk deletion would keep. */
+	if (with_parts && json_array_size(member(bulk, "refused")) == 0)
 		mention_freed(bulk);
 	mention_remaining_parts(plan, images);
 	json_array_foreach(member(plan, "deferred"), i, version)

@@ -46,7 +46,7 @@ const char *api_popular_words(struct request *rq, bool versions)
 			     DOWNLOADS_POPULAR, rq->repo.namespace);
 }
 
-int await_api_popular(struct request *rq, const int64_t *version, size_t versions)
+int await_api_popular(struct request *rq, const int64_t *version, size_t versions, bool *stays)
 {
 	bool insists = false;
 	int rc = api_query_flag(rq, "Package", "popular", &insists);
@@ -56,9 +56,8 @@ int await_api_popular(struct request *rq, const int64_t *version, size_t version
 	rc = await_api_popular_stays(rq, version, versions, insists);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up downloads");
-	if (rc == 0)
-		return 0;
-	return reply_api_error(rq, 400, "%s", api_popular_words(rq, versions > 0));
+	*stays = rc != 0;
+	return 0;
 }
 
 int await_api_downloads(struct request *rq, int64_t version, json_t **out)

@@ -13,9 +13,11 @@ int await_api_downloads(struct request *rq, int64_t version, json_t **out) MUST_
 /*
  * GitHub does not delete what is public and was pulled more than 5,000 times. Here an owner of
  * the namespace may, with popular=true. Checks some versions or, without any, the whole
- * package: 0, or the status of an error answer.
+ * package, and sets `stays` if the rule forbids the deletion. Returns 0, or the status of an
+ * error response.
  */
-int await_api_popular(struct request *rq, const int64_t *version, size_t versions) MUST_CHECK;
+int await_api_popular(struct request *rq, const int64_t *version, size_t versions,
+		      bool *stays) MUST_CHECK;
 /* The message of that refusal. */
 const char *api_popular_words(struct request *rq, bool versions);
 /*

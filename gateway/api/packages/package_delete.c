@@ -9,10 +9,28 @@
 #include "gateway/request/worker.h"
 #include "metadb/registry/packages.h"
 
+/* Refuses to delete a popular package. A protection is the more serious reason. */
+static int await_check_popular(struct request *rq)
+{
+	struct deletion_target target = {.package_id = rq->package_id};
+	struct deletion_obstacle found;
+	bool stays = false;
+	int status = await_api_popular(rq, NULL, 0, &stays);
+
+	if (status != 0 || !stays)
+		return status;
+	status = await_deletion_obstacle(rq, &target, &found);
+	if (status != 0)
+		return status;
+	if (found.message != NULL && !(found.forcible && request_forced(rq)))
+		return reply_api_error(rq, 403, "%s", found.message);
+	return reply_api_error(rq, 400, "%s", api_popular_words(rq, false));
+}
+
 int api_package_delete(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	int rc, status = await_api_popular(rq, NULL, 0);
+	int rc, status = await_check_popular(rq);
 
 	if (status != 0)
 		return status;

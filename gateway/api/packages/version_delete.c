@@ -103,6 +103,24 @@ static int end_change(struct request *rq, int rc, const char *doing)
 	return rc < 0 ? reply_failure(rq, rc, doing) : reply(rq, 204);
 }
 
+static int await_dry_run(struct request *rq, struct version_removal v,
+			 struct version_effects *found)
+{
+	struct actor who = auth_actor(rq);
+
+	v.dry_run = true;
+	return await_version_remove(rq->worker->metadb, rq->arena, &who, &v, found);
+}
+
+static int await_refuse_protected(struct request *rq, const struct version_removal *v)
+{
+	struct deletion_target target = {.package_id = v->package_id,
+					 .version_id = v->id,
+					 .cascade = v->mode == VERSION_CASCADE};
+
+	return await_refuse_deletion(rq, &target);
+}
+
 /*
  * The ids of all versions that a deletion would delete, the requested one first. Only that one
  * if the deletion will be refused for another reason.
@@ -110,14 +128,10 @@ static int end_change(struct request *rq, int rc, const char *doing)
 static size_t await_going(struct request *rq, const struct version_removal *wanted,
 			  int64_t **ids)
 {
-	struct actor who = auth_actor(rq);
-	struct version_removal dry = *wanted;
 	struct version_effects found = {.count = 0};
 	size_t count = 0;
 
-	dry.dry_run = true;
-	if (dry.mode == VERSION_CASCADE &&
-	    await_version_remove(rq->worker->metadb, rq->arena, &who, &dry, &found) != 0)
+	if (wanted->mode == VERSION_CASCADE && await_dry_run(rq, *wanted, &found) != 0)
 		found.count = 0;
 	*ids = arena_alloc(rq->arena, (found.count + 1) * sizeof(**ids));
 	(*ids)[count++] = wanted->id;
@@ -129,13 +143,21 @@ static size_t await_going(struct request *rq, const struct version_removal *want
 
 /*
  * A popular version is not deleted along with another one either, unless the client insists.
+ * A protection is the more serious reason for a refusal.
  */
 static int await_check_popular(struct request *rq, const struct version_removal *wanted)
 {
 	int64_t *ids;
 	size_t count = await_going(rq, wanted, &ids);
+	struct version_effects found;
+	bool stays = false;
+	int status = await_api_popular(rq, ids, count, &stays);
 
-	return await_api_popular(rq, ids, count);
+	if (status != 0 || !stays)
+		return status;
+	if (await_dry_run(rq, *wanted, &found) == ERR_FIXED_TAG)
+		return await_refuse_protected(rq, wanted);
+	return reply_api_error(rq, 400, "%s", api_popular_words(rq, true));
 }
 
 int api_version_delete(struct request *rq)
@@ -168,10 +190,7 @@ int api_version_delete(struct request *rq)
 	if (rc == ERR_CONFLICT && found.count > 0)
 		return refuse_needed(rq, &found);
 	if (rc == ERR_FIXED_TAG)
-		return await_refuse_deletion(
-			rq, &(struct deletion_target){.package_id = v.package_id,
-						      .version_id = v.id,
-						      .cascade = v.mode == VERSION_CASCADE});
+		return await_refuse_protected(rq, &v);
 	if (rc == 0 && v.dry_run)
 		return reply_effects(rq, &found);
 	if (rc == 0 && found.count > 0 && found.effect[0].what == EFFECT_DEFERRED)

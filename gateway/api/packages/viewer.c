@@ -12,6 +12,7 @@
 #include "gateway/api/packages/version.h"
 #include "gateway/api/viewer.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/deletion.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -19,13 +20,15 @@
 
 /* Conditions other than permissions that can block a change. */
 struct obstacles {
-	const char *mode; /* why the registry rejects changes, or NULL */
-	json_t *limits;	  /* of await_package_limits() */
+	const char *mode;		     /* why the registry rejects changes, or NULL */
+	json_t *limits;			     /* of await_package_limits() */
+	struct deletion_obstacle protection; /* only of the last tagged version */
 };
 
 static int await_load_obstacles(struct request *rq, int64_t version, struct obstacles *out)
 {
 	int64_t person = rq->caller->repository_id == 0 ? rq->caller->account_id : 0;
+	struct deletion_target target = {.package_id = rq->package_id, .version_id = version};
 	int rc = await_auth_changes_stopped(rq, &out->mode);
 
 	if (rc == 0)
@@ -33,7 +36,12 @@ static int await_load_obstacles(struct request *rq, int64_t version, struct obst
 					  version, person, &out->limits);
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
-	return rc < 0 ? reply_failure(rq, rc, "looking up the caller's permissions") : 0;
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the caller's permissions");
+	out->protection = (struct deletion_obstacle){};
+	if (!row_bool(out->limits, "last_tagged"))
+		return 0;
+	return await_deletion_obstacle(rq, &target, &out->protection);
 }
 
 static const char *denial_reason(struct request *rq, const struct obstacles *o,
@@ -55,6 +63,10 @@ static void add_delete(struct request *rq, json_t *actions, const struct obstacl
 	if (row_bool(o->limits, "last_tagged") && (why == NULL || with != NULL)) {
 		with = why == NULL ? "force=true" : "popular=true&force=true";
 		why = why == NULL ? API_LAST_TAGGED : why;
+		if (o->protection.message != NULL) {
+			why = o->protection.message;
+			with = o->protection.forcible ? with : NULL;
+		}
 	}
 	api_viewer_add(rq, actions, "delete", why, with);
 }

@@ -422,6 +422,11 @@ BEGIN
 	ELSE
 		SELECT * INTO p FROM versions_delete(who, in_package, which, mode, anyway, anyway);
 	END IF;
+	-- A protection is reported first, because the remedy for the last tagged version would override it too.
+	IF p.status = 3 THEN
+		PERFORM plan_admit(in_package, q.goes, q.waits, false)
+		FROM version_plan(in_package, which, mode, true, without, false) q;
+	END IF;
 	IF cardinality(p.goes) > 0 THEN
 		stays := ARRAY(SELECT r.id FROM versions_about(in_package, p.goes) AS r(id)
 			WHERE r.id <> ALL (p.goes || without) LIMIT 1000);
