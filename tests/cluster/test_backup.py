@@ -113,7 +113,8 @@ def test_restore_recovers_deleted_images(cluster, folder):
     assert key_file.read_text(encoding="ascii").split() == keys
     assert "problem:" not in packhouse(cluster, "secrets")
     assert cluster.metrics("metadb")["packhouse_keeper_adopted"] == 0  # nothing is deleted before the adoption
-    for words in (["delete", f"{user.login}/kept:v0"], ["prune", f"{user.login}/kept", "--tag", "v0"]):
+    for words in (["delete", f"{user.login}/kept:v0"],
+                  ["prune", f"{user.login}/kept", "--tag", "v0", "--ignore-pulls"]):
         with pytest.raises(Failed, match=r"adopt.*\(503\)"):
             run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "version", *words, "--dry-run",
                 env={**os.environ, "PACKHOUSE_TOKEN": user.token})

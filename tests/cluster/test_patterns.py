@@ -135,7 +135,7 @@ def test_mistaken_package_patterns_get_a_correction(org):
             assert f"use {corrected}" in ok(response, 422).text
     org.push(base, "v1")
     ok(org.put(protect=[f"{base}:v*"]), 200)
-    ok(org.owner.ask("DELETE", org.path(base)), 204)
+    ok(org.owner.ask("DELETE", org.path(base) + "?force=true"), 204)
     ok(org.put(minimum_age="2d"), 200)
 
 

@@ -20,6 +20,7 @@ SCENARIOS = {}  # function → the commands, and the options of `up`, that it te
 NO_FILES = {
     **dict.fromkeys(["status", "logs", "backup verify", "check"], "only reads"),
     **dict.fromkeys(["nodes", "sync", "adopt", "migrate"], "changes only the database"),
+    "backup schedule": "without systemd, changes no other files than backup",
     **dict.fromkeys(["--dir", "--build-dir", "--no-build", "--no-install", "--no-wait", "--detach"], "is not saved"),
     **dict.fromkeys(["--port", "--bind", "--replicas", "--gateways", "--workers", "--monitor", "--unset", "--no-tls",
                      "--no-keys", "--scanner"], "changes no other files than --set or a tested option"),

@@ -117,6 +117,7 @@ export function withManualLinks(text) {
 const GUIDES = {
 	access: "access.md#reviewing-access",
 	admin: "problems.md",
+	"admin/orphaned-packages": "access.md#restoring-a-deleted-accounts-packages",
 	"admin/packages": "packages.md",
 	"admin/settings": "configuration.md",
 	"audit-log": "audit-log.md",
