@@ -119,6 +119,18 @@ static void print_bucket(struct arena *a, const json_t *bucket, bool at_second_s
 	putchar('\n');
 }
 
+static void print_backup(struct arena *a, const json_t *backup)
+{
+	const json_t *complete = json_object_get(backup, "complete_at");
+
+	report_print(a, "Last backup: %s",
+		     json_is_null(backup) ? "never" : report_text(a, backup, "made_at"));
+	if (complete != NULL && !json_equal(complete, json_object_get(backup, "made_at")))
+		report_print(a, ", without layers. Last complete backup: %s",
+			     json_is_null(complete) ? "never" : report_string(a, complete));
+	report_print(a, "\n\n");
+}
+
 static void print_storage(struct arena *a, const json_t *status)
 {
 	const json_t *disks = json_object_get(status, "disks"), *part;
@@ -143,8 +155,7 @@ static void print_storage(struct arena *a, const json_t *status)
 			"This site's bucket was not checked. Run `packhouse bucket check`, or "
 			"`packhouse promote --dry-run` if the first site is down.\n\n");
 	if ((part = json_object_get(status, "backup")) != NULL)
-		report_print(a, "Last backup: %s\n\n",
-			     json_is_null(part) ? "never" : report_text(a, part, "made_at"));
+		print_backup(a, part);
 }
 
 static void print_probe(struct arena *a, const json_t *probe)
@@ -162,7 +173,7 @@ static void print_probe(struct arena *a, const json_t *probe)
 				     : "token; no write, and no layer to read");
 	else
 		report_print(a, "Probe of %s: %s at the step %s: %s\n", target,
-			     field_is(probe, "state", "unused") ? "not in use; it fails"
+			     field_is(probe, "state", "unused") ? "not counted; it fails"
 								: "failing",
 			     report_text(a, probe, "step"), report_text(a, probe, "error"));
 }

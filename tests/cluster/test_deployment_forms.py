@@ -73,7 +73,8 @@ def test_status_has_common_fields_and_text(cluster, packhouse):
         assert report["components"][0]["kind"] == "database"
         assert any(one["code"] == "backup_unencrypted" and one["summary"] for one in report["findings"])
         assert all(one["what"] and one["help"] for one in report["problems"])
-        assert re.search(r"(?sm)^PROCESS +NAME.*^storage-2 +active.*^Last backup: 20.*\(backup_unencrypted\)$",
+        assert re.search(r"(?sm)^PROCESS +NAME.*^storage-2 +active.*^Last backup: 20\S*, without layers. "
+                         r"Last complete backup: never$.*\(backup_unencrypted\)$",
                          packhouse(form, "status")[1]), form
 
 

@@ -133,6 +133,14 @@ def test_status_warns_of_a_failure_that_is_not_yet_a_problem(cluster):
         cluster.query("DELETE FROM self_probe WHERE target = 'other'")
 
 
+def test_former_address_is_not_listed(cluster):
+    cluster.query("""
+        INSERT INTO self_probe (target, is_public, site, identity, expires_at, checked_at, passed_at, operation)
+        VALUES ('https://z.test', true, '', database_identity(), 'infinity', now(), now(), 'write')""")
+    assert "z.test" not in str(probes(cluster))
+    cluster.query("DELETE FROM self_probe WHERE target = 'https://z.test'")
+
+
 @pytest.mark.parametrize("reset", [
     "DELETE FROM self_probe",  # as for a new address
     "UPDATE self_probe SET identity = 'the original'",

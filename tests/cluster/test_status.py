@@ -73,7 +73,9 @@ def test_terminal_gets_one_list_of_processes(cluster):
     assert re.search(r"(?s)ON THIS HOST.*\nmetadb +ready.*\nPROCESS +NAME", tables(False))
     shown = tables(True)
     assert shown.count("gateway-1") == shown.count("keeper") == 1 and "metadb" not in shown, shown
+    run(PACKHOUSE, "--dir", cluster.dir, "problem", "dismiss", "backup_old")  # which lists it
     narrow = status_text(True, 66).partition("\n")[2]  # too narrow for both tables and for the hint about backups
+    run(PACKHOUSE, "--dir", cluster.dir, "problem", "undismiss", "backup_old")
     assert max(map(len, narrow.splitlines())) <= 66 and "(see backup.md in the manual)" in " ".join(narrow.split())
     cluster.kill("gateway-1")
     try:
@@ -101,7 +103,9 @@ def test_every_process_and_the_last_backup_are_listed(cluster):
     assert [one["name"] for one in processes()[1:4]] == ["gateway-1", "old", "stopped"]
     assert report()["backup"] is None
     cluster.query("SELECT backup_record(true, true, '2020-01-02Z'), backup_record(false, false, '2020-01-01Z')")
-    assert report()["backup"] == {"kind": "bucket", "made_at": "2020-01-02T00:00:00Z"}
+    assert report()["backup"] == {"kind": "bucket", "made_at": "2020-01-02T00:00:00Z", "complete_at": None}
+    cluster.query("SELECT backup_record_layers(false)")
+    assert report()["backup"]["complete_at"] == "2020-01-01T00:00:00Z"
     cluster.query("DELETE FROM last_backup")
 
 

@@ -22,7 +22,7 @@ void problem_fix(void)
 
 void problem_dismiss(void)
 {
-	show_result(post_action("dismiss"), "dismissed %s until it recurs or gets worse",
+	show_result(post_action("dismiss"), "dismissed %s; `problem undismiss` undoes this",
 		    operand(0));
 }
 

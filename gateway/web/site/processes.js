@@ -34,7 +34,9 @@ function processTile(kind, {processes, problems}) {
 /** @param {Api.Status} status */
 function backupTile({backup, problems}) {
 	const overdue = problems.some(problem => problem.code === "backup_old" && !problem.dismissed),
-		mark = backup ? badge(texts.backups[backup.kind], overdue ? "warning" : "good", overdue ? "clock" : "done") : badge(backup === null ? texts.noBackup : texts.notChecked, "warning", "warning");
+		mark = backup && backup.complete_at !== undefined && backup.complete_at !== backup.made_at
+			? badge(texts.withoutLayers, "warning", "warning")
+			: backup ? badge(texts.backups[backup.kind], overdue ? "warning" : "good", overdue ? "clock" : "done") : badge(backup === null ? texts.noBackup : texts.notChecked, "warning", "warning");
 	return tile(texts.backup, backup ? ago(backup.made_at) : backup === null ? texts.none : texts.states.unknown, null, el("div", null, mark));
 }
 

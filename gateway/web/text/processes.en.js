@@ -13,6 +13,7 @@ const texts = {
 	notScanned: "Images are not scanned",
 	backup: "Last backup",
 	backups: {files: "In files", bucket: "In the bucket", wal: "WAL archive"},
+	withoutLayers: "Without layers",
 	noBackup: "No backup is recorded",
 	probe: "Probe",
 	probeAbout: "The gateways regularly test the registry as a client does.",
@@ -21,7 +22,7 @@ const texts = {
 	probeTarget: "Address",
 	probeChecked: "Checked",
 	probeKinds: {public: "Public address", listener: "Gateway's own listener"},
-	probeStates: {passed: "Passed", failing: "Failing", unused: "Not in use"},
+	probeStates: {passed: "Passed", failing: "Failing", unused: "Fails, but is not counted"},
 	probeOperations: {
 		write: "Token, write and read",
 		read: "Token and read; no write",

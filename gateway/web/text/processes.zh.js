@@ -13,6 +13,7 @@ const texts = {
 	notScanned: "镜像不会被扫描",
 	backup: "上次备份",
 	backups: {files: "保存为文件", bucket: "保存在存储桶中", wal: "WAL 归档"},
+	withoutLayers: "不含镜像层",
 	noBackup: "没有备份记录",
 	probe: "自检",
 	probeAbout: "网关会定期以客户端的方式测试镜像仓库。",
@@ -21,7 +22,7 @@ const texts = {
 	probeTarget: "地址",
 	probeChecked: "检查时间",
 	probeKinds: {public: "公开地址", listener: "网关自身的监听端口"},
-	probeStates: {passed: "已通过", failing: "失败", unused: "未采用"},
+	probeStates: {passed: "已通过", failing: "失败", unused: "失败，但不计入"},
 	probeOperations: {
 		write: "令牌、写入和读取",
 		read: "令牌和读取；未写入",

@@ -50,6 +50,13 @@ BEGIN
 	ORDER BY 2 DESC LIMIT 1 INTO kind, made_at;
 END $$;
 
+-- The time of the last backup that lacked no needed layers, or NULL. A WAL archive counts as a dump.
+CREATE OR REPLACE FUNCTION backup_complete_at() RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN greatest((SELECT max(least(made_at, complete_at)) FROM last_backup WHERE complete_at IS NOT NULL),
+		(SELECT last_archived_time FROM pg_stat_archiver WHERE NOT backup_needs_layers()));
+END $$;
+
 -- The heartbeats that belong to another database. A standby cannot tell, because it has its own settings.
 CREATE OR REPLACE FUNCTION heartbeats_stopped() RETURNS SETOF hook LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -109,15 +116,13 @@ BEGIN
 	WHERE ended + skipped > 0;
 END $$;
 
--- The detail of backup_old, or NULL. A WAL archive counts as a dump. A cache can fetch its images again, so they do not
--- count. A dismissed problem stays listed, so that an occasional backup does not end the dismissal.
+-- The detail of backup_old, or NULL. A cache can fetch its images again, so they do not count.
+-- A dismissed problem stays listed, so that an occasional backup does not end the dismissal.
 CREATE OR REPLACE FUNCTION backup_overdue() RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	due timestamptz := now() - interval '2 days';
 	latest timestamptz := (backup_latest()).made_at;
-	complete timestamptz := greatest(
-		(SELECT max(least(made_at, complete_at)) FROM last_backup WHERE complete_at IS NOT NULL),
-		(SELECT last_archived_time FROM pg_stat_archiver WHERE NOT backup_needs_layers()));
+	complete timestamptz := backup_complete_at();
 BEGIN
 	IF EXISTS (SELECT FROM problem_object WHERE (account_id, code) = (0, 'backup_old') AND dismissed) THEN
 		RETURN 'backups are not checked';

@@ -81,6 +81,7 @@ BEGIN
 				OR EXISTS (SELECT FROM process_reports() r
 					WHERE r.stopping AND (r.host, r.seen_at) = (p.host, p.seen_at))))),
 		'probes', self_probe_status(),
-		'backup', (SELECT json_build_object('kind', b.kind, 'made_at', rfc3339(b.made_at))
+		'backup', (SELECT json_build_object('kind', b.kind, 'made_at', rfc3339(b.made_at),
+				'complete_at', rfc3339(backup_complete_at()))
 			FROM backup_latest() b WHERE b.made_at IS NOT NULL));
 END $$;

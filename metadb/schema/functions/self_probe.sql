@@ -54,18 +54,16 @@ BEGIN
 	END IF;
 END $$;
 
--- The public addresses of running gateways through which neither the probe nor a client has come. They are taken from
--- the settings, so that an address is listed before its first check.
-CREATE OR REPLACE FUNCTION public_addresses_unconfirmed() RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
+-- The public addresses that running gateways probe. They are taken from the settings, so that a new address is known
+-- before its first check, and a former one is not.
+CREATE OR REPLACE FUNCTION public_addresses() RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF NOT pg_is_in_recovery() THEN
-		RETURN QUERY SELECT origin FROM process_reports() r JOIN process_settings s USING (instance),
+		RETURN QUERY SELECT DISTINCT origin FROM process_reports() r JOIN process_settings s USING (instance),
 			substring(s.settings ->> 'gateway.public_url' FROM '^[^/]*//[^/]*') origin
-		WHERE NOT r.stopping AND r.seen_at > now() - interval '15 seconds'
+		WHERE NOT r.stopping AND r.seen_at > now() - interval '1 minute'
 		AND origin IS NOT NULL AND s.settings ->> 'gateway.probe_public_url' = 'on'
-		AND s.settings ->> 'gateway.probe_interval' !~ '^0'
-		EXCEPT SELECT p.target COLLATE "default" FROM self_probe p
-		WHERE p.identity = database_identity() AND (p.passed_at IS NOT NULL OR p.client_seen);
+		AND s.settings ->> 'gateway.probe_interval' !~ '^0';
 	END IF;
 END $$;
 
@@ -161,7 +159,8 @@ CREATE OR REPLACE FUNCTION problems_of_probe() RETURNS TABLE (code text, detail 
 	UNION ALL
 	SELECT 'public_address_unconfirmed', CASE WHEN p.step IS NULL THEN format('%s has not been probed yet', origin)
 		ELSE format('the probe of %s fails at the step %s: %s', origin, p.step, p.error) END
-	FROM public_addresses_unconfirmed() origin LEFT JOIN self_probe_results() p ON p.target = origin
+	FROM public_addresses() origin LEFT JOIN self_probe p ON p.target = origin AND p.identity = database_identity()
+	WHERE p.passed_at IS NULL AND p.client_seen IS NOT TRUE
 $$;
 
 -- The member `probes` of the OpenAPI schema `Status`.
@@ -171,5 +170,5 @@ CREATE OR REPLACE FUNCTION self_probe_status() RETURNS json LANGUAGE sql STABLE 
 			WHEN failing_since IS NULL THEN 'unused' ELSE 'failing' END,
 		'operation', operation, 'checked_at', rfc3339(checked_at), 'step', step, 'error', error)
 		ORDER BY NOT is_public, target), '[]')
-	FROM self_probe_results()
+	FROM self_probe_results() WHERE NOT is_public OR failed OR target IN (SELECT public_addresses())
 $$;
