@@ -122,7 +122,7 @@ async function preview(path, versions) {
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error;
 			if (!isForcible(error)) effects.refused.push({...briefOf(version), reason: error.message});
-			else guarded.push({...briefOf(version), reason: t.reasons[error.code.replace("deletion_", "")]});
+			else guarded.push({...briefOf(version), reason: error.code === "deletion_held" ? texts.reasons.held : t.reasons.protected});
 		}
 	}
 	const bulk = await bulkDeleteVersions(path, {kinds: [...IMAGE_KINDS, "child"], force: true, dry_run: true}, allowed);
@@ -233,22 +233,45 @@ export async function deletion(path, versions, matches, done, changed) {
 	const attached = effects.deferred.filter(one => one.attached).map(one => one.id),
 		revokes = el("input", {type: "checkbox", id: "revoke"}),
 		revocation = attached.length > 0 && el("label", null, revokes, texts.revokeNow);
-	const content = [effectsOf({...effects, refused: [...effects.refused, ...kept]}, restorable), revocation, tagRemoval(path, versions, matches)].flat();
-	const refused = new Set(effects.refused.map(one => one.id));
+	const refused = new Set(effects.refused.map(one => one.id)),
+		removal = tagRemoval(path, versions, matches);
+	const planned = (/** @type {Brief[]} */ forced) => effectsOf({
+		...effects,
+		deleted: [...effects.deleted, ...forced.map(one => ({...one, reason: undefined}))],
+		refused: [...effects.refused, ...kept],
+		freed: forced.length > 0 ? undefined : effects.freed, // the preview is not forced
+	}, restorable);
 	let left = versions.filter(one => !refused.has(one.id)),
+		failed = /** @type {Brief[]} */ ([]),
+		gone = 0,
 		partial = false;
-	if (left.length === 0) return void showInfo(t.nothingToDelete, [changed, ...content]);
-	const total = left.length,
-		forces = el("input", {type: "checkbox", id: "force"}),
-		warning = guarded.length > 0 && el("div", null,
-			el("div", {class: "wrong", role: "alert"}, group(t.guarded, guarded, t.guardedWhy)),
-			el("label", null, forces, t.deleteAnyway)),
-		shown = el("div", {class: "content"}, changed, warning, ...content);
+	if (left.length === 0) return void showInfo(t.nothingToDelete, [changed, ...planned([]), removal]);
+	const forces = el("input", {type: "checkbox", id: "force", change: () => update()}),
+		warning = el("div", {class: "wrong", role: "alert"}),
+		override = guarded.length > 0 && el("div", null, warning, el("label", null, forces, t.deleteAnyway)),
+		outcome = el("div", {class: "content"}),
+		shown = el("div", {class: "content"}, changed, override, outcome, revocation, removal);
+	const stillGuarded = () => guarded.filter(one => left.some(({id}) => id === one.id)),
+		forced = () => (forces.checked ? stillGuarded() : []),
+		chosen = () => left.filter(one => forces.checked || !guarded.some(({id}) => id === one.id));
+	/** Makes the lists and the button show what a confirmation deletes. */
+	const update = () => {
+		const submit = /** @type {HTMLButtonElement | undefined} */ (shown.closest("form")?.querySelector("[type=submit]"));
+		if (stillGuarded().length === 0 && override) override.remove();
+		fill(warning, group(t.guarded, stillGuarded(), t.guardedWhy));
+		fill(outcome, gone === 0 ? planned(forced()) : group(texts.notDeleted, failed, ""));
+		if (!submit) return;
+		fill(submit, t.deleteVersions(chosen().length));
+		submit.disabled = chosen().length === 0;
+	};
+	update(); // showDialog() needs the content to place the focus
 	showDialog(
 		t.deleteTitle,
 		shown,
-		t.deleteVersions(left.length),
+		t.deleteVersions(chosen().length),
 		async () => {
+			const wanted = chosen(),
+				overridden = forced();
 			const {current, added} = await reread(path, left, effects);
 			if (added.length > 0) {
 				const names = added.slice(0, 20).join(", ") + (added.length > 20 ? ` ${t.andMore(added.length - 20)}` : "");
@@ -257,22 +280,22 @@ export async function deletion(path, versions, matches, done, changed) {
 				await deletion(path, current, matches, done, notice("warning", why));
 				return false;
 			}
-			const failed = await deleteEach(path, left, images, revokes.checked ? attached : [], forces.checked ? guarded : []);
+			failed = await deleteEach(path, wanted, images, revokes.checked ? attached : [], overridden);
 			if (failed.length === 0) return true;
-			left = left.filter(one => failed.some(({id}) => id === one.id));
-			if (left.length < total) {
-				partial = true;
-				fill(shown, notice("warning", texts.partly(total - left.length, left.length)), group(texts.notDeleted, failed, ""),
-					warning);
-				fill(/** @type {Element} */ (shown.closest("form")?.querySelector("[type=submit]")), t.deleteVersions(left.length));
-			}
-			throw new ApiError([...new Set(failed.map(one => one.reason))].slice(0, 3).join(" "), 409);
+			left = left.filter(one => !wanted.includes(one) || failed.some(({id}) => id === one.id));
+			gone += wanted.length - failed.length;
+			if (gone === 0) throw new ApiError([...new Set(failed.map(one => one.reason))].slice(0, 3).join(" "), 409);
+			partial = true;
+			if (removal) removal.remove();
+			update();
+			throw new ApiError(texts.partly(gone, failed.length), 409);
 		},
 		{danger: true, cancelled: () => partial && done()}, // the page still lists the versions that were deleted
 	).then(deleted => {
 		partial = false;
 		if (deleted) done();
 	});
+	update();
 	return undefined;
 }
 
@@ -330,6 +353,18 @@ export function revoke(path, version) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.revokeWhy);
 	const send = () => deleteOrForce(api, `${path}/versions/${version.id}?dependents=revoke`);
 	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true}).then(() => location.reload());
+}
+
+/** Completes a deletion that waits for a hold. @param {string} path @param {Api.PackageVersion} version */
+export function overrideHold(path, version) {
+	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.overrideWhy),
+		address = `${path}/versions/${version.id}`;
+	const send = async () => {
+		// If it has been restored, it may have tags and protections that the dialog does not name.
+		if (await api(address).catch(nullIfNotFound)) throw new ApiError(texts.restoredMeanwhile, 409);
+		await api(`${address}?dependents=refuse&force=true`, {method: "DELETE", headers}).catch(nullIfNotFound);
+	};
+	showDialog(texts.overrideTitle, content, t.deleteAnyway, send, {danger: true}).then(() => location.reload());
 }
 
 /** Spells out the valid durations of the form. @param {FormData} form */

@@ -171,6 +171,10 @@ async function recentDeletions() {
 }
 
 /** @param {Version} version */
+const isAttachment = version =>
+	version.subject !== null || ["signature", "attestation"].includes(version.kind) || tagsOf(version).some(digestInTag);
+
+/** @param {Version} version */
 function lastCell(version) {
 	const [first] = shownTags(version);
 	if (view === "tags" && first) return copyButton(`${location.host}/${full}:${first}`, t.copyReference(first));
@@ -181,10 +185,13 @@ function lastCell(version) {
 		t.restore,
 	);
 	if (version.deferred) {
-		const click = async () => (await deleting()).revoke(path, version);
-		const actions = [" ", button, " ", el("button", {type: "button", class: "danger", click}, t.revokeNow)];
-		return [el("span", {class: "quiet", title: t.deferredWhy}, t.deferred),
-			version.parents.length === 0 && actions];
+		// Only an index, a subject or a hold defers a deletion.
+		const held = version.parents.length === 0 && !isAttachment(version);
+		const [state, title, action] =
+			held ? [texts.held, texts.heldWhy, texts.deleteNow] : [t.deferred, t.deferredWhy, t.revokeNow];
+		const click = async () => (await deleting())[held ? "overrideHold" : "revoke"](path, version);
+		const actions = [" ", button, " ", el("button", {type: "button", class: "danger", click}, action)];
+		return [el("span", {class: "quiet", title}, state), version.parents.length === 0 && actions];
 	}
 	return [button, purges && [" ", deletedButton("purge", t.purge, () => ({ids: [version.id]}))]];
 }

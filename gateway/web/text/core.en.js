@@ -74,6 +74,8 @@ const t = {
 	messages: words({
 		team_or_robot: "Enter either a team or a robot.",
 		authentication_required: "Sign in to continue.",
+		deletion_held: "A cluster has a hold on an image that this deletion affects{package}. Release the hold on the package's Retention tab, or force the deletion.",
+		deletion_protected: "This deletion affects a protected tag{name}. Remove its pattern from the retention settings, or force the deletion.",
 		not_found: "This item does not exist, or you do not have access to it.",
 		package_not_found: "The package has been deleted, or you no longer have access to it.",
 		package_role_required: "You need the {role} role on {package}. A package admin can grant it.",
@@ -199,7 +201,7 @@ const t = {
 	changes: words({set: "Set to", removed: "Deleted; last pointed to"}),
 	deferred: "Still referenced",
 	revokeNow: "Revoke now",
-	deferredWhy: "An image or a cluster still uses this version, so it remains in effect. It will be deleted when nothing needs it.",
+	deferredWhy: "An image still uses this version, so it remains in effect. It will be deleted when nothing needs it.",
 	choose: (/** @type {string} */ name) => `Select ${name}`,
 	chooseAll: "Select all on this page",
 
@@ -223,7 +225,7 @@ const t = {
 	waitsWhy: "A multi-platform image still references these versions. You can continue to pull that image.",
 	refused: "Will be kept",
 	guarded: "Warning: held or protected",
-	guardedWhy: "These versions are deleted only if you select “Delete anyway”, and their platform images and signatures remain.",
+	guardedWhy: "These versions are deleted only if you select “Delete anyway”. That overrides their holds and protected tags, even if it leaves no tagged version. Their platform images and signatures remain.",
 	deleteAnyway: "Delete anyway",
 	nothingToDelete: "None of these versions can be deleted",
 	andMore: (/** @type {number} */ n) => `and ${n.toLocaleString("en")} more`,

@@ -181,7 +181,7 @@ const t = {
 	changes: words({set: "指向", removed: "已删除，此前指向"}),
 	deferred: "仍被需要",
 	revokeNow: "立即撤销",
-	deferredWhy: "有镜像或集群需要它，因此它仍然有效。不再需要时，它会被删除。",
+	deferredWhy: "有镜像需要它，因此它仍然有效。不再需要时，它会被删除。",
 	choose: (/** @type {string} */ name) => `选择 ${name}`,
 	chooseAll: "选择本页全部",
 
@@ -205,7 +205,7 @@ const t = {
 	waitsWhy: "有多平台镜像需要它们。该镜像仍可照常拉取。",
 	refused: "保留",
 	guarded: "警告：使用中或受保护",
-	guardedWhy: "只有勾选“仍然删除”才会删除这些版本，其平台镜像和签名会保留。",
+	guardedWhy: "只有勾选“仍然删除”才会删除这些版本。这会忽略其锁定和受保护的标签，即使之后不再有带标签的版本。其平台镜像和签名会保留。",
 	deleteAnyway: "仍然删除",
 	nothingToDelete: "这些版本都不能删除",
 	andMore: (/** @type {number} */ n) => `还有 ${n} 个`,

@@ -183,7 +183,7 @@ await tests({
 
 	async "deleting selected images needs an explicit choice for held and protected ones"() {
 		await open(
-			async page => {
+			async (page, requests) => {
 				await go(page, `${GUARDED}/versions`);
 				await call(page, "PUT", "holds/production", {digests: [(await call(page, "GET", "tags/held")).digest]});
 				await call(page, "PUT", "retention", {protect: ["stable"]});
@@ -194,10 +194,21 @@ await tests({
 				assert.match(warning, /held held by a cluster/);
 				assert.match(warning, /stable has a protected tag/);
 				assert.match(await words(page, "dialog"), /signatures remain.*Will be deleted \(1\)/s);
-				await page.click("dialog button[type=submit]");
-				await page.waitForSelector("dialog >> text=1 deleted, 2 failed");
+				const submit = page.locator("dialog button[type=submit]");
 				await page.check("dialog #force");
-				await page.click("dialog button[type=submit]");
+				assert.match(await words(page, "dialog"), /Will be deleted \(3\).*Delete 3 versions$/s);
+				await page.uncheck("dialog #force");
+				assert.match(await words(page, "dialog"), /Will be deleted \(1\).*Delete 1 version$/s);
+				await Promise.all([page.waitForEvent("load"), submit.click()]);
+				await settled(page);
+				const deletions = requests.filter(one => one.method() === "DELETE" && !one.url().includes("dry_run"));
+				assert.deepEqual(deletions.map(one => new URL(one.url()).search), [""]);
+
+				for (const tag of ["held", "stable"]) await page.check(`tbody tr:has-text('${tag}') input`);
+				await page.click(".selection button");
+				assert.ok(await submit.isDisabled());
+				await page.check("dialog #force");
+				await submit.click();
 				await page.waitForSelector("tbody tr:has-text('stable')", {state: "detached"});
 			},
 			{login, refused: answer => answer.status() === 403},
@@ -213,6 +224,7 @@ await tests({
 				await page.click("[aria-label='Remove tag pr-2']");
 				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("dialog >> text=protected tag (pr-2)");
+				assert.doesNotMatch(await words(page, "dialog:has-text('Delete anyway')"), /force=true|--force/);
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Delete anyway')")]);
 				assert.deepEqual((await call(page, "GET", "tags")).map(one => one.name), ["pr-4"]);
 			},
