@@ -76,7 +76,8 @@ def test_terminal_gets_one_list_of_processes(cluster):
     run(PACKHOUSE, "--dir", cluster.dir, "problem", "dismiss", "backup_old")  # which lists it
     narrow = status_text(True, 66).partition("\n")[2]  # too narrow for both tables and for the hint about backups
     run(PACKHOUSE, "--dir", cluster.dir, "problem", "undismiss", "backup_old")
-    assert max(map(len, narrow.splitlines())) <= 66 and "(see backup.md in the manual)" in " ".join(narrow.split())
+    assert all(len(line) <= 66 or re.fullmatch(r" *`[^`]+`[.,]?", line) for line in narrow.splitlines())  # a command
+    assert "(see backup.md in the manual)" in " ".join(narrow.split())
     cluster.kill("gateway-1")
     try:
         assert re.search(r"(?s)ON THIS HOST.*\nkeeper +ready.*\ngateway-1 +stopped", tables(True))
