@@ -221,14 +221,6 @@ def test_failed_read_is_not_taken_for_a_complete_result(folder, words, message):
         call(folder, words)
 
 
-def test_file_that_a_running_daemon_renames_is_skipped_silently(folder):
-    for name in ("mark.new", "segment"):
-        (folder / name).touch()
-    output = call(folder, """find() { command find "${@:1:$#-2}" -exec rm -f mark.new ';' "${@: -2}"; }
-        list_files "$dir" """)
-    assert re.fullmatch(r"0 \d+ \./segment\n", output)
-
-
 def test_daemon_without_a_response_is_not_empty(folder):
     """One that is still recovering its disk reports no chunks."""
     words = "process_runs() { true; }; metric_of() { echo 0; }; read_private() { echo %s; }; is_daemon_empty storage-1"

@@ -123,18 +123,25 @@ DECLARE
 	due timestamptz := now() - interval '2 days';
 	latest timestamptz := (backup_latest()).made_at;
 	complete timestamptz := backup_complete_at();
+	owner bigint := 0;
 BEGIN
 	IF EXISTS (SELECT FROM problem_object WHERE (account_id, code) = (0, 'backup_old') AND dismissed) THEN
 		RETURN 'backups are not checked';
 	ELSIF complete >= due THEN
 		RETURN NULL;
 	END IF;
-	PERFORM FROM account a, LATERAL (SELECT FROM package p WHERE p.namespace_id = a.id AND p.deleted_at IS NULL
-		AND p.published_at < CASE WHEN complete IS NULL THEN due ELSE 'infinity' END LIMIT 1) p
-	WHERE a.deleted_at IS NULL
-	AND NOT EXISTS (SELECT FROM remote r WHERE r.account_id = a.id AND r.mode = :REMOTE_CACHE) LIMIT 1;
-	RETURN CASE WHEN NOT FOUND THEN NULL
-		WHEN latest IS NULL THEN 'there is no backup yet'
+	LOOP	-- visits only the accounts that have packages
+		SELECT p.namespace_id INTO owner FROM package p WHERE p.deleted_at IS NULL AND p.namespace_id > owner
+		ORDER BY p.namespace_id LIMIT 1;
+		IF NOT FOUND THEN
+			RETURN NULL;
+		END IF;
+		CONTINUE WHEN (SELECT a.deleted_at IS NOT NULL FROM account a WHERE a.id = owner)
+			OR EXISTS (SELECT FROM remote r WHERE r.account_id = owner AND r.mode = :REMOTE_CACHE);
+		EXIT WHEN EXISTS (SELECT FROM package p WHERE p.namespace_id = owner AND p.deleted_at IS NULL
+			AND p.published_at < CASE WHEN complete IS NULL THEN due ELSE 'infinity' END);
+	END LOOP;
+	RETURN CASE WHEN latest IS NULL THEN 'there is no backup yet'
 		WHEN latest >= due THEN 'the last backup lacks the layers, which one disk failure can destroy'
 		ELSE format('the last backup is %s days old', extract(day FROM now() - latest)) END;
 END $$;

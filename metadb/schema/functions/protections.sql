@@ -75,8 +75,8 @@ BEGIN
 	RETURN jsonb_strip_nulls(jsonb_build_object('forced', kind));
 END $$;
 
--- The live package of an account with the strongest protection, or NULL. Packages without any setting or hold cost a
--- few index probes each.
+-- The live package of an account with the strongest protection, or NULL. Unless the account has patterns, only the
+-- packages with a hold or with patterns of their own are read.
 CREATE OR REPLACE FUNCTION account_obstacle(p_account bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	patterns boolean := EXISTS (SELECT FROM account_retention r WHERE r.account_id = p_account
@@ -85,10 +85,14 @@ DECLARE
 	forcible bigint;
 	kind text;
 BEGIN
-	FOR candidate IN SELECT p.id FROM package p WHERE p.namespace_id = p_account AND p.deleted_at IS NULL
-		AND (patterns OR EXISTS (SELECT FROM retention_hold h WHERE h.package_id = p.id OFFSET 0)
-			OR EXISTS (SELECT FROM package_retention r WHERE r.package_id = p.id OFFSET 0)
-			OR EXISTS (SELECT FROM package_alias a WHERE a.package_id = p.id OFFSET 0)) ORDER BY p.name
+	FOR candidate IN SELECT p.id FROM (
+			SELECT l.id FROM package l WHERE patterns AND l.namespace_id = p_account AND l.deleted_at IS NULL
+			UNION SELECT h.package_id FROM retention_hold h WHERE h.cluster <> 'restored'
+			UNION SELECT r.package_id FROM package_retention r
+			WHERE r.fixed_tags <> '{}' OR r.more -> 'protect' <> '[]'
+			UNION SELECT a.package_id FROM package_alias a WHERE a.fixed_tags <> '{}') c (id)
+		CROSS JOIN LATERAL (SELECT * FROM package l WHERE l.id = c.id LIMIT 1) p
+		WHERE p.namespace_id = p_account AND p.deleted_at IS NULL ORDER BY p.name
 	LOOP
 		kind := (deletion_obstacle(candidate, NULL, NULL)).kind;
 		IF kind = 'immutable' THEN
