@@ -86,7 +86,8 @@ DECLARE
 	kind text;
 BEGIN
 	FOR candidate IN SELECT p.id FROM (
-			SELECT l.id FROM package l WHERE patterns AND l.namespace_id = p_account AND l.deleted_at IS NULL
+			SELECT l.id FROM package l
+			WHERE patterns AND l.namespace_id = p_account AND l.deleted_at IS NULL
 			UNION SELECT h.package_id FROM retention_hold h WHERE h.cluster <> 'restored'
 			UNION SELECT r.package_id FROM package_retention r
 			WHERE r.fixed_tags <> '{}' OR r.more -> 'protect' <> '[]'
