@@ -1,4 +1,4 @@
-"""Cluster keys: enabling, rotating, revoking and disabling them online, and rejecting unauthenticated peers."""
+"""Cluster keys: enabling, rotating and revoking them online, and rejecting unauthenticated peers."""
 
 import contextlib
 import pathlib
@@ -10,8 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+import harness.cluster
+from harness import releases
 from harness.cable import may_lay
 from harness.cluster import ROOT, Stopped, free_ports
+from harness.extra_daemon import Beside
 from harness.load import Load, Resting
 from harness.problems import run_status
 from harness.registry import random_bytes
@@ -27,11 +30,17 @@ GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00%s" + bytes(32)
 READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
 
 
+def start_without_keys(start_cluster, **settings):
+    """Release 0.7.0's scripts start the current programs. test_mixed_versions.py also has its programs."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(harness.cluster, "ROOT", releases.build("0.7.0"))
+        return start_cluster(storage=3, template=False, settings={"cluster.peer_timeout": "10s", **settings})
+
+
 @pytest.fixture(scope="module")
 def cluster(start_cluster):
-    """Without keys at first, as those of older versions. The gateway reads as if it were on another machine."""
-    made = start_cluster(storage=3, gateways=1, keys=False, settings={
-        "storage.local_reads": "off", "cluster.peer_timeout": "10s"})
+    """Without keys at first. The gateway reads and writes as if it were on another machine."""
+    made = start_without_keys(start_cluster, **{"storage.local_reads": "off"})
     yield made
     made.stop()
 
@@ -39,7 +48,7 @@ def cluster(start_cluster):
 def expose_cluster():
     """These options expose a cluster to other machines. Without a private network, tests only enable keys."""
     if not may_lay():
-        return ["--keys"]
+        return []
     run("ip", "address", "add", f"{HERE}/32", "dev", "lo")
     keeper = f"{HERE}:{free_ports(1)}"
     settings = {"storage.bind": "0.0.0.0", "storage.advertise": HERE, "keeper.bind": keeper, "keeper.announce": keeper}
@@ -265,26 +274,38 @@ def test_all_keys_are_rotated_without_downtime(cluster, user):
 
 
 @pytest.mark.large
-def test_keys_are_disabled_without_downtime(cluster, user):
-    """Chunks that a daemon missed during its restart come from daemons that still require a key."""
-    with Load(user, clients=2, largest=300_000, kind=Resting) as load:
-        load.await_more(pushed=3, pulled=3)
-        run(ROOT / "deploy/up", *cluster.common, "--no-keys", timeout=900)
-        load.await_more(pushed=3, pulled=3)
-    assert load.counts()["refused"] == 0
-    assert all(map(accepts_without_key, addresses(cluster)))
-    load.pull_everything()
-    wait_until_whole(cluster)
-    assert_clean(cluster)
+def test_interrupted_conversion_keeps_the_daemons_of_the_operator(start_cluster):
+    mixed = start_without_keys(start_cluster)
+    up = (ROOT / "deploy/up", *mixed.common)
+    with Beside(mixed, "own", "own"):
+        wait_for("it is not registered", lambda: number(mixed, "SELECT count(*) FROM node WHERE name = 'own'"))
+        mixed.metadb("nodes", "admit", "own")
+        with Load(mixed.new_user(), clients=2, largest=300_000, kind=Resting) as load:
+            with subprocess.Popen([str(word) for word in up], stdin=subprocess.DEVNULL) as first:
+                wait_for("no daemon has a key", lambda: has_keys(mixed, DAEMONS[0]) and mixed.is_ready(DAEMONS[0]), 900)
+                first.kill()
+            assert "accepts storage daemons without a key, for own" in run(*up, timeout=900)
+            load.await_more(pushed=3, pulled=3)
+        assert load.counts()["refused"] == 0 and all(has_keys(mixed, name) for name in DAEMONS)
+        mixed.stop()
+        mixed.up()
+        assert "cluster_keys_missing" in run_status(mixed.dir)
+        run(*up, "--keys", timeout=900)
+    with Beside(mixed, "own", "own"):
+        wait_for("it has no key", lambda: number(mixed, "SELECT count(key) FROM node") == 4)
+        assert not any(map(accepts_without_key, addresses(mixed)))
+        assert "cluster_keys_missing" not in run_status(mixed.dir)
+        load.pull_everything()
+    mixed.stop()
 
 
 @pytest.mark.quick
-def test_a_new_cluster_with_keys_serves_layers_over_encrypted_links(start_cluster):
-    keyed = start_cluster(storage=1, workers=1, keys=True, settings={"storage.local_reads": "off"})
+def test_a_new_cluster_has_keys_and_serves_layers_over_encrypted_links(start_cluster):
+    keyed = start_cluster(storage=1, workers=1, settings={"storage.local_reads": "off"})
     user, layers = keyed.new_user(), [random_bytes(300_000)]
     manifest = user.registry().push_image(f"{user.login}/keyed", "v1", layers)
     assert user.registry().pull_image(f"{user.login}/keyed", "v1") == (manifest, layers)
-    assert has_keys(keyed, "storage-1")
+    assert not any(map(accepts_without_key, addresses(keyed)))
     (keyed.dir / "data/keys/metadb.next").touch()  # as after an interrupted `up --new-keeper-key`
     assert "key_rotation_unfinished" in run_status(keyed.dir)
     keyed.stop()

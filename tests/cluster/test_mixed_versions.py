@@ -157,6 +157,8 @@ def test_upgrade_and_downgrade_fail_no_request(cluster, previous, current, confi
             assert_accepted(cluster, token)
             load.await_more(pushed=5, pulled=5)
         configuration.assert_in_force(release[1])
+        assert cluster.query("SELECT count(key) FROM node") == [(3,)] and "metadb.open" not in cluster.ports()
+        assert "cluster.keeper_keys" in (cluster.dir / "packhouse.conf").read_text(encoding="utf-8")
         wait_for("the probe does not pass", lambda: cluster.query("SELECT FROM self_probe WHERE passed_at IS NOT NULL"))
         wait_for_no_problem(cluster, "upgrade_unfinished")
         assert not {"probe_failed", "gateway_down"} & list_problems(cluster).keys()

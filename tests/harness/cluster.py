@@ -64,7 +64,8 @@ class Cluster:
     def __init__(self, build_dir, storage=3, replicas=0, gateways=1, workers=2, settings=None, tls=False,
                  bind=None, keys=False, on_disk=False, hosts=None, port=None, shared_account=False):
         """`{dir}` in a setting is the cluster's folder. on_disk: for tests of durability, and for large amounts of
-        data; other clusters are on a tmpfs if tests/runner/isolate has mounted one."""
+        data; other clusters are on a tmpfs if tests/runner/isolate has mounted one. keys: matters only to
+        older releases."""
         self.tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-cluster-", dir=self.tmpfs or "/var/tmp"))
         self.dir.chmod(0o755)
@@ -74,7 +75,7 @@ class Cluster:
         self.port = port or free_ports(gateways)
         self.first = ["--port", self.port, "--storage", storage, "--replicas", replicas, "--gateways", gateways,
                       "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
-                      *(["--keys"] if keys or DEPLOYED else []), *(["--hosts", hosts] if hosts else []),
+                      *(["--keys"] if keys else []), *(["--hosts", hosts] if hosts else []),
                       *(["--no-gateway-account"] if shared_account else [])]
         defaults = {**SETTINGS, **(WITHOUT_PROBE if (ROOT / "gateway/probe").exists() else {})}
         for key, value in {**defaults, **(DEPLOYED or {}), **(settings or {})}.items():

@@ -23,7 +23,7 @@ NO_FILES = {
     "backup schedule": "without systemd, changes no other files than backup",
     **dict.fromkeys(["--dir", "--build-dir", "--no-build", "--no-install", "--no-wait", "--detach"], "is not saved"),
     **dict.fromkeys(["--port", "--bind", "--replicas", "--gateways", "--workers", "--monitor", "--unset", "--no-tls",
-                     "--no-keys", "--scanner"], "changes no other files than --set or a tested option"),
+                     "--scanner"], "changes no other files than --set or a tested option"),
 }
 
 

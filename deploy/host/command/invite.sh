@@ -22,7 +22,8 @@ check_may_invite() {
 		die "other hosts cannot reach this registry yet: run \`$up --hosts ADDRESS\` with an address of this" \
 			"host ($(list_reachable_addresses))"
 	! is_site || die "run this command at the first site"
-	[ "${option[keys]}" = yes ] || die "adding hosts requires cluster keys: run \`$up --keys\`"
+	[[ ${option[keys]} = yes && -z ${ports[metadb.open]-} ]] ||
+		die "adding hosts requires cluster keys on all storage daemons: run \`$up --keys\`"
 	! is_joined || has_external_database || die "run this command on the host that runs the registry's database"
 	[ -z "${flag[keeper]-}" ] || runs_keeper ||
 		die "--keeper: run this command on a host with a keeper, because the new host needs the keeper's key"

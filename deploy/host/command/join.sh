@@ -181,7 +181,7 @@ apply_invitation() {
 	option[joined]=$(invitation_field number)
 	option[keeper]=$(invitation_field keeper)
 	option[hosts]=$address
-	option[storage]=0 option[gateways]=0 option[keys]=yes
+	option[storage]=0 option[gateways]=0
 	! is_site || option[gateways]=1
 	setting[storage.zone]=$name
 	given[hosts]=$address

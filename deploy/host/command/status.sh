@@ -90,7 +90,10 @@ inspect_process() {
 }
 
 inspect_keeper_key() {
-	[ "${option[keys]}" = yes ] && "${as_owner[@]}" test -e "$dir/data/keys/metadb.next" || return 0
+	[ -z "${ports[metadb.open]-}" ] || report_finding warning cluster_keys_missing \
+		"the keeper accepts storage daemons without a cluster key, so other programs can read and change layers" \
+		"run \`packhouse up\`; see \"Daemons without a key\" in the manual (keys.md)"
+	"${as_owner[@]}" test -e "$dir/data/keys/metadb.next" || return 0
 	report_finding info key_rotation_unfinished \
 		"the rotation of the keeper key is unfinished, and the old key is still in use" \
 		"run \`packhouse up\`; with several hosts, see \"Keeper key rotation\" in the manual (keys.md)"

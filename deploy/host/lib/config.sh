@@ -134,7 +134,7 @@ write_config() {
 		value[$key]=${until_keys[$key]}
 		[ -n "${value[$key]}" ] || unset 'value[$key]'
 	done
-	if [ "${option[keys]}" = yes ] && [ -n "${ports[metadb.open]-}" ]; then
+	if [ -n "${ports[metadb.open]-}" ]; then
 		value[keeper.bind]=$(keeper_host):${ports[metadb]}
 		value[keeper.announce]=$(keyed_keeper_address)
 	fi

@@ -2,29 +2,17 @@
 # Manages the cluster keys with which storage daemons, keepers and gateways authenticate each other. They are in
 # DIR/data/keys, except that each storage daemon has its key in its data directory.
 #
-# Keys are enabled by --keys, or automatically when other machines can first reach the cluster. A running cluster gets
-# them in rolling restarts:
+# A registry that a release up to 0.7.0 ran without keys gets them in its rolling restart. Its gateways already have
+# registered keys.
 #
-#  1. All processes are upgraded to this version. The gateways now have keys and register them in the database.
-#  2. The keeper accepts daemons with keys on a new port and the others on the old port, while each daemon restarts.
-#  3. The old port is closed, and the processes start to listen on their public addresses.
+#  1. The keeper accepts daemons with keys on a new port and the others on the old port, while each daemon restarts.
+#  2. The old port is closed, and the processes start to listen on their public addresses.
 
 keeper_key=
 declare -A until_keys=() # loopback values that override the public addresses until keys are enabled
 
 is_loopback() {
 	[[ $1 = 127.* || $1 = ::1 || $1 = \[::1\]* ]]
-}
-
-# is_reachable: succeeds if other machines can connect to the keeper or the storage daemons
-is_reachable() {
-	! is_loopback "${setting[storage.bind]-127.0.0.1}" || ! is_loopback "${setting[keeper.bind]-127.0.0.1}"
-}
-
-# enable_keys_if_exposed WAS_REACHABLE: turns on --keys for a cluster that is becoming reachable
-enable_keys_if_exposed() {
-	[ -z "${given[keys]+x}" ] && [ "$1" = no ] && is_reachable || return 0
-	option[keys]=yes
 }
 
 # ensure_keeper_keys: creates the keeper's key pair and the cluster token, if they are missing
@@ -59,7 +47,7 @@ ensure_gateway_keys() {
 # allow_daemon_key NAME: lets a daemon that was just started enroll its key, if enrollment is closed
 allow_daemon_key() {
 	local file=$dir/data/$1/key key=(run_clean "$dir/bin/packhouse-metadb" key "--config=$dir/packhouse.conf")
-	[ "${option[keys]}" = yes ] && [ -z "${outage-}" ] || return 0
+	[ -z "${outage-}" ] || return 0
 	[ "$("${key[@]}" enrollment 2>/dev/null)" = closed ] || return 0
 	wait_until "$1" 600 test_data -s "$file"
 	"${key[@]}" allow "$(print_public_key "$file")" || say "warning: the keeper may reject $1"
@@ -69,7 +57,6 @@ allow_daemon_key() {
 print_key_settings() {
 	echo "cluster.key_file = $dir/data/keys/metadb"
 	print_secrets_setting
-	[ "${option[keys]}" = yes ] || return 0
 	echo "cluster.keeper_keys = $keeper_key"
 	echo "cluster.token = $("${as_owner[@]}" cat "$dir/data/keys/token")"
 	[ -z "${ports[metadb.open]-}" ] || echo "keeper.open_bind = $(keeper_host):${ports[metadb.open]}"
@@ -113,25 +100,44 @@ defer_public_addresses() {
 	[ -z "${until_keys[storage.bind]-}" ] || until_keys[storage.advertise]=$(read_applied_setting storage.advertise)
 }
 
-# roll_out_keys: performs steps 1 and 2 above, if --keys is on and a daemon runs without keys
-roll_out_keys() {
+# keep_open_port: prepares step 1 above, or its continuation, if the registry has run without keys
+keep_open_port() {
 	local bind
-	[ "${option[keys]}" = yes ] && daemons_lack_keys || return 0
+	[ -e "$dir/packhouse.conf" ] || return 0
+	[ -n "${ports[metadb.open]-}" ] || option_changed keys || daemons_lack_keys || return 0
 	defer_public_addresses
 	if [ -z "${ports[metadb.open]-}" ]; then
-		option[keys]=no
-		write_config
-		start_cluster
-		option[keys]=yes
+		say "enabling cluster keys on the storage daemons, one at a time"
 		bind=${until_keys[keeper.bind]-${setting[keeper.bind]-:${ports[metadb]}}}
 		ports[metadb.open]=${bind##*:}
 		unset "ports[metadb]"
 	fi
 	settle_ports metadb
-	say "enabling cluster keys on the storage daemons, one at a time"
+}
+
+# list_keyless_daemons: those in use that lack a key. Local ones get it at their next start.
+list_keyless_daemons() {
+	query_registry "SELECT string_agg(name, ', ' ORDER BY name) FROM node WHERE key IS NULL AND retired_at IS NULL
+		AND state IN (1, 2) AND name <> ALL (string_to_array('${known[*]}', ' '))"
+}
+
+# close_open_port: step 2 above. Only --keys cuts off daemons that the operator started, which may hold most layers.
+close_open_port() {
+	local names
+	[ -n "${ports[metadb.open]-}" ] || return 0
+	if [ -z "${given[keys]-}" ]; then
+		names=$(list_keyless_daemons) || die "cannot list the storage daemons; run $up again"
+		if [ -n "$names" ] || daemons_lack_keys; then
+			say "warning: the keeper still accepts storage daemons without a key${names:+, for $names};" \
+				"see \"Daemons without a key\" in the manual (keys.md)"
+			return
+		fi
+	fi
+	unset "ports[metadb.open]"
+	until_keys=()
+	settle_ports
 	write_config
 	start_cluster
-	until_keys=()
 }
 
 # all_daemons_are_local: succeeds if this deploy/up manages all of the registry's storage daemons
@@ -186,7 +192,6 @@ begin_key_rotation() {
 # The old key is then revoked, so that it is rejected even by processes whose settings still list it.
 rotate_keeper_key() {
 	local file=$dir/data/keys/metadb next begun=no
-	[ "${option[keys]}" = yes ] || return 0
 	if ! test_data -e "$file.next"; then
 		[ "$new_keeper_key" = yes ] || return 0
 		begin_key_rotation
@@ -216,17 +221,4 @@ revoke_keeper_key() {
 	old=$(print_public_key "$1") || exit
 	run_clean "$dir/bin/packhouse-metadb" key revoke "$old" "--config=$dir/packhouse.conf" \
 		"--cluster.key_file=$1.next" || die "could not revoke the keeper's old key"
-}
-
-# close_open_port: closes the keeper's port for daemons without keys, once none is left
-close_open_port() {
-	[ "${option[keys]}" = yes ] && [ -n "${ports[metadb.open]-}" ] || return 0
-	unset "ports[metadb.open]"
-	settle_ports
-}
-
-warn_if_keys_disabled() {
-	[ "${option[keys]}" = no ] && is_reachable || return 0
-	say "WARNING: cluster keys are disabled, so any program that can reach the storage daemons' ports can read," \
-		"write and delete layers; enable them with $up --keys"
 }

@@ -45,10 +45,9 @@ a rolling restart, without failing a push or pull.
   --workers N      worker processes per gateway (default: 2)
   --tls            serve HTTPS with a certificate from a generated private CA
   --no-tls         stop using the generated certificate
-  --keys           authenticate processes with cluster keys (enabled automatically when other machines can connect)
-  --no-keys        disable cluster keys, so that storage daemons accept requests from any program
+  --keys           also reject storage daemons that you started without a cluster key before an upgrade
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
-  --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign, and enables --keys
+  --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign
   --scanner-tools DIR  the directory of syft, grype and cosign (default: search PATH); implies --scanner
   --no-scanner     stop and unregister the scanner, and delete its vulnerability database
   --gateway-account     run gateways as the user packhouse-gateway (the default of a new registry that root starts)
@@ -70,7 +69,7 @@ TEXT
 }
 
 up_options='[--dir DIR] [--port N] [--bind ADDR] [--storage N] [--disk DIR] [--no-disk DIR] [--replicas N]
-	[--gateways N] [--workers N] [--tls] [--no-tls] [--keys] [--no-keys] [--new-keeper-key] [--monitor ADDR]
+	[--gateways N] [--workers N] [--tls] [--no-tls] [--keys] [--new-keeper-key] [--monitor ADDR]
 	[--hosts ADDR] [--set KEY=VALUE] [--unset KEY] [--build-dir DIR] [--no-build] [--no-install] [--no-wait]
 	[--scanner] [--scanner-tools DIR] [--no-scanner] [--gateway-account] [--no-gateway-account] [--recover]
 	[--detach]'
@@ -107,7 +106,6 @@ parse_up_options() {
 		--tls) given[tls]=yes ;;
 		--no-tls) given[tls]=no ;;
 		--keys) given[keys]=yes ;;
-		--no-keys) given[keys]=no ;;
 		--scanner) given[scanner]=yes ;;
 		--no-scanner) given[scanner]=no ;;
 		--gateway-account) given[gateway-account]=yes ;;
@@ -160,7 +158,6 @@ read_options() {
 	[ -f "$dir/packhouse.options" ] || return 0
 	[ -r "$dir/packhouse.options" ] ||
 		die "cannot read $dir/packhouse.options: run this command as the user who started the registry"
-	option[keys]=no # versions before did not write it
 	while read_pair; do
 		case $name in
 		set)
@@ -220,7 +217,7 @@ write_options() {
 
 # Sets option and setting from what is remembered and what is given.
 settle_options() {
-	local name reachable=no
+	local name
 	read_options
 	for name in "${!option[@]}"; do
 		saved_option[$name]=${option[$name]}
@@ -228,9 +225,7 @@ settle_options() {
 	for name in "${!setting[@]}"; do
 		saved_setting[$name]=${setting[$name]}
 	done
-	! is_reachable || reachable=yes
-	# Without keys, a compromised scanner could read and delete layers through the ports of the storage daemons.
-	[[ ${option[scanner]} = yes || ${given[scanner]-} != yes ]] || option[keys]=yes
+	option[keys]=yes # still saved, because release 0.7.0 would otherwise turn keys off
 	for name in "${settings_given[@]}"; do
 		if [[ $name = *=* ]]; then
 			setting[${name%%=*}]=${name#*=}
@@ -245,7 +240,6 @@ settle_options() {
 		option[$name]=${given[$name]}
 	done
 	apply_hosts_option
-	enable_keys_if_exposed "$reachable"
 	choose_gateway_account
 }
 
@@ -298,7 +292,6 @@ check_options() {
 	((option[port] + option[gateways] - 1 <= 65535)) ||
 		complain_of port "the last of ${option[gateways]} gateways would have a port above 65535"
 	[[ ${option[tls]} = yes || ${option[tls]} = no ]] || complain_of tls "expected yes or no"
-	[[ ${option[keys]} = yes || ${option[keys]} = no ]] || complain_of keys "expected yes or no"
 	[[ ${option[scanner]} = @(yes|no) ]] || complain_of scanner "expected yes or no"
 	check_bind
 	check_monitor

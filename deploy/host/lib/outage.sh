@@ -19,8 +19,7 @@ detect_outage() {
 		[ -n "${setting[database.standby_url]-}" ] && ! is_site && primary_is_down || return 0
 	say "the primary PostgreSQL server is unreachable: ${outage#psql: error: }"
 	if [ "$new_keeper_key" = yes ] || option_changed hosts || [ -n "$(list_bucket_changes)" ] ||
-		option_changed gateway-account ||
-		option_changed keys || { [ "${option[keys]}" = yes ] && daemons_lack_keys; }; then
+		option_changed gateway-account || option_changed keys || daemons_lack_keys; then
 		die "changes to the gateways' account, the cluster keys, --hosts or the bucket need the primary;" \
 			"nothing was changed"
 	fi
