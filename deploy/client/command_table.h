@@ -27,7 +27,7 @@
 	"--keep-days cache: evict images that were not pulled for N days\n"             \
 	"--max-size cache: evict the least recently pulled images above this size\n"    \
 	"--default-path cache: the path for names without a slash, such as library\n"   \
-	"--share-private cache: let public and internal packages hold private images\n" \
+	"--share-private allow copies of private images that other people can pull\n"   \
 	"--prefetch cache: platforms to fetch in advance, such as linux/arm64\n"
 #define DIRECTORY_OPTIONS                                                                  \
 	"--base-dn where users are searched\n"                                             \
@@ -904,11 +904,10 @@ COMMAND("org set ORG [--name NAME] [--description TEXT] [--email ADDRESS] [--bas
 	"$ org set acme --description 'Our images' --members-create off")
 COMMAND("org members ORG", "lists the members of an organization and their roles", org_members,
 	"$ org members acme")
-COMMAND("org join ORG USERNAME [--owner]",
-	"adds a user to an organization as a member, or as an owner with --owner; "
-	"without --owner, demotes an existing owner to member",
-	org_join,
+COMMAND("org join ORG USERNAME [--owner] [--member]",
+	"adds a user to an organization as a member, or as an owner with --owner", org_join,
 	"--owner make the user an owner\n"
+	"--member demote an owner to member\n"
 	"$ org join acme bob")
 COMMAND("org leave ORG USERNAME",
 	"removes a user from an organization, with all access that the membership granted",
@@ -945,11 +944,10 @@ COMMAND("team show ORG/TEAM", "shows a team's name, visibility and size", team_s
 	"$ team show acme/frontend")
 COMMAND("team members ORG/TEAM", "lists the members of a team and their roles", team_members,
 	"$ team members acme/frontend")
-COMMAND("team join ORG/TEAM USERNAME [--maintainer]",
-	"adds a user to a team and to its organization; without --maintainer, "
-	"demotes an existing maintainer to member",
-	team_join,
+COMMAND("team join ORG/TEAM USERNAME [--maintainer] [--member]",
+	"adds a user to a team and to its organization", team_join,
 	"--maintainer let the user manage the team's members\n"
+	"--member demote a maintainer to member\n"
 	"$ team join acme/frontend bob")
 COMMAND("team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave,
 	"$ team leave acme/frontend bob")

@@ -132,9 +132,14 @@ static struct credentials select_registry(const char *origin, const char *token)
 	const char *chosen_dir = or_else(option("--dir"), environment("PACKHOUSE_DIR"));
 	const char *dir = or_else(chosen_dir, environment("PACKHOUSE_DEFAULT_DIR"));
 	struct credentials local = read_local(dir), login = {0};
-	bool wants_admin = option("--as-admin") != NULL ||
-			   (token == NULL && getenv("PACKHOUSE_TOKEN") != NULL);
+	bool wants_admin = option("--as-admin") != NULL;
 
+	if (token == NULL && getenv("PACKHOUSE_TOKEN") != NULL && !wants_admin) {
+		set_hint(
+			"Set it to a token, or unset it. On the server, --as-admin acts as the "
+			"site administrator.");
+		fail("PACKHOUSE_TOKEN is empty");
+	}
 	if (chosen_dir != NULL) {
 		if (local.origin == NULL)
 			fail_without_registry(dir);

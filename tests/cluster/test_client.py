@@ -323,13 +323,14 @@ def test_sorted_list_says_that_it_is_cut(packhouse, server):
     assert len(packhouse.json("package", "list", "--sort", "size", "--limit", "200", **login)) == 2
 
 
-def test_join_reports_a_demotion(cluster, packhouse, owner):
+def test_join_demotes_only_on_request(cluster, packhouse, owner):
     user = cluster.new_user().login
     packhouse("team", "add", f"{owner.org}/core")
-    for kind, group, role in (("org", owner.org, "owner"), ("team", f"{owner.org}/core", "maintainer")):
-        results = [packhouse.attempt(kind, "join", group, user, *options) for options in ([f"--{role}"], [], [])]
-        assert [(done.returncode, done.stderr) for done in results] == [
-            (0, ""), (0, f"packhouse: warning: {user} was demoted from {role} to member in {group}\n"), (0, "")]
+    for kind, group, flag, role in (("org", owner.org, "--owner", "admin"),
+                                    ("team", f"{owner.org}/core", "--maintainer", "maintainer")):
+        roles = [packhouse.json(kind, "join", group, user, *options)["role"] for options in ([flag], [], ["--member"])]
+        assert roles == [role, role, "member"]
+        assert "either" in packhouse.error(kind, "join", group, user, flag, "--member")
 
 
 def test_completion_offers_values(packhouse):

@@ -66,7 +66,8 @@ def test_default_directory_yields_to_a_login_or_a_token(cluster, packhouse, owne
     assert "there is no token" in whoami(PACKHOUSE_URL=server.url).stderr and not server.requests
     packhouse("login", server.url, stdin="mock-token")
     assert whoami(HOME=packhouse.home).stdout.split()[0] == "mock"
-    assert whoami(HOME=packhouse.home, PACKHOUSE_TOKEN="").stdout.split()[0] == admin
+    for done in whoami(PACKHOUSE_TOKEN=""), whoami(HOME=packhouse.home, PACKHOUSE_TOKEN=""):
+        assert (done.returncode, done.stdout) == (1, "") and "PACKHOUSE_TOKEN is empty" in done.stderr
     assert "set PACKHOUSE_URL" in whoami(HOME=packhouse.home, PACKHOUSE_TOKEN=owner.token).stderr
 
 

@@ -162,7 +162,7 @@ def test_as_admin_overrides_the_token_only_for_the_local_registry(cluster, packh
         return run("env", f"HOME={packhouse.home}", f"PACKHOUSE_TOKEN={owner.token}",
                    *(f"{name}={value}" for name, value in variables.items()), ROOT / "deploy/packhouse", *words)
 
-    admin = on_server("--dir", cluster.dir, "api", "user", "-q", ".login", PACKHOUSE_TOKEN="")
+    admin = on_server("--dir", cluster.dir, "--as-admin", "api", "user", "-q", ".login", PACKHOUSE_TOKEN="")
     assert admin != on_server("--dir", cluster.dir, "api", "user", "-q", ".login") == f"{owner.login}\n"
     assert admin == on_server("--as-admin", "api", "user", "-q", ".login", PACKHOUSE_DIR=cluster.dir,
                               PACKHOUSE_URL="http://other.invalid")

@@ -27,7 +27,7 @@ def test_new_user_and_token_can_push(cluster, packhouse):
     packhouse("user", "add", "cmd-bob")
     assert "cmd-bob is a member of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob")
     assert "cmd-bob is an owner of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob", "--owner")
-    assert "cmd-bob is a member of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob")
+    assert "cmd-bob is a member of cmd-acme" in packhouse("org", "join", "cmd-acme", "cmd-bob", "--member")
     assert "created the team cmd-acme/core" in packhouse("team", "add", "cmd-acme/Core")
     packhouse("team", "join", "cmd-acme/core", "cmd-bob")
     packhouse("repo", "add", "cmd-acme/web", "--source", "https://git.example/cmd/web", "--team", "core=maintain")

@@ -62,7 +62,7 @@ def command(cluster, front, tmp_path):
     def call(source, *options, terminal=False, on_host=False):
         environment = {**os.environ, **virtual_sleep(cluster, tmp_path / "pauses"), "PACKHOUSE_URL": cluster.url(),
                        "PACKHOUSE_IMPORT_LOGIN": front.LOGIN, "PACKHOUSE_CA": cluster.env.get("PACKHOUSE_CA", ""),
-                       "PACKHOUSE_TOKEN": "" if on_host else cluster.env["PACKHOUSE_ADMIN_TOKEN"]}
+                       **({} if on_host else {"PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"]})}
         program = [ROOT / "deploy/packhouse", "--dir", cluster.dir] if on_host else [
             cluster.build_dir / "deploy/client/packhouse-client"]
         return run(*program, "import", source, *options, env=environment, terminal=terminal)

@@ -81,18 +81,19 @@ static const char *member_path(const char *path, const char *collection)
 	return format("%s/%s/%s", path, collection, user_segment(operand(1)));
 }
 
-/* Adds a member or changes a member's role, and warns if that is a demotion. */
-static json_t *set_membership(const char *group, const char *role)
+/* Adds a member, or gives one the `role` that `flag` asks for. Only --member demotes. */
+static json_t *set_membership(const char *group, const char *flag, const char *role)
 {
 	const char *path = member_path(group, "memberships");
-	const json_t *before = member(try_get(path), "role");
-	json_t *membership = request("PUT", path, pack("{ss}", "role", role));
+	json_t *before;
 
-	if (before != NULL && !equal(as_text(before), "member") &&
-	    equal(string_at(membership, "role"), "member"))
-		notice("packhouse: warning: %s was demoted from %s to member in %s", operand(1),
-		       as_member_role(before), operand(0));
-	return membership;
+	if (option(flag) != NULL && option("--member") != NULL)
+		usage_error("give either %s or --member", flag);
+	if (option(flag) == NULL && option("--member") == NULL &&
+	    equal(string_at(before = try_get(path), "role"), role))
+		return before;
+	return request("PUT", path,
+		       pack("{ss}", "role", option(flag) != NULL ? role : "member"));
 }
 
 void org_members(void)
@@ -102,10 +103,11 @@ void org_members(void)
 
 void org_join(void)
 {
-	bool owner = option("--owner") != NULL;
+	json_t *membership = set_membership(org_path(operand(0)), "--owner", "admin");
 
-	show_result(set_membership(org_path(operand(0)), owner ? "admin" : "member"),
-		    "%s is %s of %s", operand(1), owner ? "an owner" : "a member", operand(0));
+	show_result(membership, "%s is %s of %s", operand(1),
+		    equal(string_at(membership, "role"), "admin") ? "an owner" : "a member",
+		    operand(0));
 }
 
 void org_leave(void)
@@ -221,8 +223,7 @@ void team_members(void)
 
 void team_join(void)
 {
-	show_result(set_membership(named_team(),
-				   option("--maintainer") != NULL ? "maintainer" : "member"),
+	show_result(set_membership(named_team(), "--maintainer", "maintainer"),
 		    "added %s to the team %s", operand(1), operand(0));
 }
 
