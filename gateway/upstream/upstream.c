@@ -257,7 +257,7 @@ int await_call(struct worker *w, struct arena *a, const struct upstream_request 
 	if (r->state == REMOTE_LIMITED && call_avoids_login(c))
 		r->message = arena_printf(
 			a,
-			"%s. The limit is that of anonymous requests, with which the cache "
+			"%s. The limit is that of anonymous requests, with which Packhouse "
 			"checks that an image is public; share_private turns the check off",
 			r->message);
 	if (rc < 0 || r->status >= 400 || r->length == 0 || c->request.method == METHOD_HEAD)

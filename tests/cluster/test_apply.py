@@ -68,7 +68,7 @@ organizations:
     replication:
       - {mode: pull, url: "https://Other.example.org/x/", packages: [a], active: false}
       - {mode: pull, url: "https://other.example.org/x", packages: [b], active: false}
-      - {mode: push, url: "https://other.example.org/y", active: false}
+      - {mode: push, url: "https://other.example.org/y", active: false, share_private: true}
     signers:
       release: {type: key, public_key: KEY}
     policy: {mode: audit, workflows: [{repository: linked}], exempt: [acme+ci]}

@@ -142,7 +142,7 @@ def test_run_reports_typos(packhouse, owner, upstream):
 def test_run_waits_and_reports_failures(packhouse, owner, upstream):
     digest = push(owner, f"{owner.login}/app", "1")
     export = packhouse.json("remote", "add", owner.login, "--push", upstream.url, "--interval", "0", "--login", "-",
-                            stdin=f"{upstream.username}:{upstream.password}")
+                            "--share-private", stdin=f"{upstream.username}:{upstream.password}")
     assert [one["id"] for one in packhouse.json("remote", "list")] == [export["id"]]
     assert packhouse("remote", "test", owner.login, export["id"]) == "ok (write access was not tested)\n"
     assert re.search(r"^app +done +1 ", packhouse("remote", "run", owner.login, export["id"], "--wait"), flags=re.M)

@@ -51,6 +51,44 @@ def test_push_and_pull_keep_platforms_referrers_and_digests(cluster, upstream):
     assert not upstream.seen("PUT")
 
 
+def set_visibility(rule, name, visibility):
+    ok(rule.owner.ask("PUT", f"orgs/{rule.org}/packages/container/{name}/visibility", {"visibility": visibility}), 200)
+
+
+def test_pull_rule_keeps_private_images_private(cluster, upstream):
+    rule = Rule(cluster, upstream, "pull", interval=0, packages=["open", "secret"])
+    ok(rule.owner.ask("PATCH", f"orgs/{rule.org}", {"default_package_visibility": "public"}), 200)
+    upstream.private.add(f"{rule.org}/secret")
+    for name in "open", "secret":
+        rule.there.put_image(name, "v1")
+    assert {job["state"] for job in rule.run().values()} == {"done"}
+    assert {one["name"]: one["visibility"] for one in rule.owner.get(
+        f"orgs/{rule.org}/packages?package_type=container")} == {"open": "public", "secret": "private"}
+
+    set_visibility(rule, "secret", "internal")
+    newer = rule.there.put_image("secret", "v2")
+    assert "make it private, or set `share_private`" in rule.run()["secret"]["message"]
+    assert rule.here.tags("secret") == {"v1"} and not upstream.seen(pattern=newer.layer_digests[0])
+    assert rule.update(share_private=True)["share_private"]
+    assert rule.run()["secret"]["state"] == "done" and rule.here.digest("secret", "v2") == newer.digest
+
+
+def test_push_rule_stops_when_its_target_becomes_public(cluster, upstream):
+    rule = Rule(cluster, upstream, "push", interval=0, share_private=False)
+    upstream.private.add(f"{rule.org}/app")
+    first = rule.here.put_image("app", "v1")
+    assert rule.run()["app"]["state"] == "done"
+
+    upstream.private.clear()
+    upstream.tokens.clear()
+    rule.here.put_tag("app", "alias", first)
+    newer = rule.here.put_image("app", "v2")
+    assert "restrict the repository there, or set `share_private`" in rule.run()["app"]["message"]
+    assert rule.there.tags("app") == {"v1"} and not upstream.seen(pattern=newer.layer_digests[0])
+    set_visibility(rule, "app", "public")
+    assert rule.run()["app"]["state"] == "done" and rule.there.tags("app") == {"v1", "v2", "alias"}
+
+
 def test_index_that_lists_blobs_is_copied(cluster, upstream):
     """BuildKit stores its cache in this form."""
     push, layer = Rule(cluster, upstream, "push"), random_bytes(100)

@@ -25,7 +25,7 @@ def two_registries(start_cluster):
 def connect(rule, other, **fields):
     """Points the rule at the organization of another rule."""
     rule.update(url=f"{other.cluster.url()}/{other.org}", username=other.owner.login, password=other.owner.token,
-                **fields)
+                share_private=False, **fields)
     rule.there = Side(other.owner.registry(), other.org)
 
 
@@ -53,6 +53,19 @@ def test_two_registries_push_to_each_other_without_a_loop(registries, upstream):
         job = rule.run()["app"]
         assert (job["state"], job["conflicts"]) == ("done", [])
     assert [pushes(west), pushes(east)] == before
+
+
+def test_push_rule_sends_nothing_to_a_repository_that_would_be_public(registries, upstream):
+    west = Rule(registries[0], upstream, "push", interval=0)
+    east = Rule(registries[1], upstream, "push", active=False)
+    ok(east.owner.ask("PATCH", f"orgs/{east.org}", {"default_package_visibility": "public"}), 200)
+    connect(west, east)
+    image = west.here.put_image("app", "v1")
+    assert "the target serves its repository without a login" in west.run()["app"]["message"]
+    assert east.here.digest("app", image.digest) is None
+    assert east.here.registry.blob("app", image.layer_digests[0]).status_code == 404
+    ok(east.owner.ask("PUT", f"orgs/{east.org}/packages/container/app/visibility", {"visibility": "private"}), 200)
+    assert west.run()["app"]["state"] == "done" and east.here.digest("app", "v1") == image.digest
 
 
 def test_checks_of_a_rule_are_not_counted_as_use(registries, upstream):

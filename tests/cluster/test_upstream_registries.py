@@ -95,7 +95,7 @@ def test_quay(cluster, upstream):
 def test_quay_deletes_with_the_push_action(cluster, upstream):
     upstream.actions["DELETE"] = "push"
     override_tokens(upstream, quay_refusal)
-    rule = Remote(cluster, upstream, "push", prune=True, **upstream.login)
+    rule = Remote(cluster, upstream, "push", prune=True, share_private=True, **upstream.login)
     registry = rule.owner.registry()
     registry.push_image(f"{rule.org}/app", "v1", [b"layer"])
     wait_for("not pushed", lambda: any(package["copied_tags"] for package in rule.owner.get(rule.path + "/packages")))

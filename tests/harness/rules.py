@@ -58,12 +58,16 @@ class Side:
 
 
 class Rule(Remote):
-    """`.here` is a new organization, and `.there` the upstream's `path`: by default the organization's name."""
+    """`.here` is a new organization, and `.there` the upstream's `path`: by default the organization's name.
+
+    The upstream's repositories are public unless a test lists them, so a push rule has `share_private` by default.
+    """
 
     def __init__(self, cluster, upstream, mode, path=None, **fields):
         super().__init__(cluster, upstream, mode, **{**fields, "active": False, "interval": 0})
         path = path or self.org
-        self.update(**{"url": f"{upstream.url}/{path}", "active": True, "interval": 3600, **upstream.login, **fields})
+        self.update(**{"url": f"{upstream.url}/{path}", "active": True, "interval": 3600,
+                       "share_private": mode == "push", **upstream.login, **fields})
         self.here, self.there = Side(self.owner.registry(), self.org), Side(upstream.registry, path)
         self.source, self.target = (self.here, self.there) if mode == "push" else (self.there, self.here)
 

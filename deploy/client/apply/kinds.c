@@ -271,7 +271,7 @@ const struct kind kinds[] = {
 	 .omit = "tags interval replace", .references = {{"team", "teams"}},
 	 .adjust = adjust_remote},
 	{REMOTE("replication"), .shape = SHAPE_LIST, .identity = "mode url", .may_repeat = true,
-	 .omit = "max_age keep_days max_size default_path team share_private prefetch delay delay_tags",
+	 .omit = "max_age keep_days max_size default_path team prefetch delay delay_tags",
 	 .adjust = adjust_rule},
 	{.key = "mirrors", .list = "admin/mirrors", .item = "admin/mirrors/{name}",
 	 .name_at = "host", .pattern = "^[][a-z0-9._:-]+$", .name_rule = "HOST or HOST:PORT",

@@ -63,9 +63,9 @@ static bool creates_organization(const struct form *f)
 
 static int read_mode(struct form *f)
 {
-	static const char *const cache_fields[] = {
-		"max_age",	 "keep_days", "max_size", "team",	"default_path",
-		"share_private", "prefetch",  "delay",	  "delay_tags", NULL};
+	static const char *const cache_fields[] = {"max_age", "keep_days",    "max_size",
+						   "team",    "default_path", "prefetch",
+						   "delay",   "delay_tags",   NULL};
 	static const char *const rule_fields[] = {"tags", "interval", "replace", NULL};
 	const char *mode = text_of(f, "mode");
 	bool cache;

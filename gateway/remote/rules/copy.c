@@ -167,8 +167,10 @@ static int await_copy_missing(struct copy *c, struct arena *a, const struct mani
 {
 	struct rule *r = c->rule;
 	const char *digest = digest_str(a, &m->digest);
-	int rc = await_copy_parts(c, &m->parsed, depth);
+	int rc = await_check_audience(r, a, &m->digest, false);
 
+	if (rc == 0)
+		rc = await_copy_parts(c, &m->parsed, depth);
 	if (rc == 0 && r->planned_blobs == NULL)
 		rc = await_write_by_digest(r, a, m);
 	if (rc == 0)
@@ -330,6 +332,8 @@ int await_copy_tag(struct rule *r, struct arena *a, const char *tag, const struc
 
 	if (rc == 0)
 		rc = await_check_block(r, a, &m);
+	if (rc == 0)
+		rc = await_check_audience(r, a, d, true);
 	if (rc == 0)
 		rc = r->target->await_write(r, a, &m, tag, current);
 	r->run->result.copied_tags += rc == 0;

@@ -112,7 +112,7 @@ static int await_tags(struct rule *r, struct paged_list *list)
 	return rc;
 }
 
-static struct manifest_source local_package(struct rule *r, struct arena *a)
+struct manifest_source local_package(struct rule *r, struct arena *a)
 {
 	return (struct manifest_source){.worker = r->run->worker,
 					.arena = a,

@@ -27,10 +27,9 @@ bool peer_ignored_login(const struct rule *r, const struct upstream_response *re
 	return response->anonymous && *r->run->remote.username != '\0';
 }
 
-/* A request to manifests/REFERENCE whose response has no body of interest. */
-static int await_manifest_request(struct rule *r, struct arena *a, enum method method,
-				  const char *reference, const struct manifest_body *m,
-				  struct upstream_response **out)
+int await_peer_manifest(struct rule *r, struct arena *a, enum method method,
+			const char *reference, const struct manifest_body *m,
+			struct upstream_response **out)
 {
 	struct upstream_request request = {.method = method,
 					   .name = r->peer_name,
@@ -46,7 +45,7 @@ static int await_manifest_request(struct rule *r, struct arena *a, enum method m
 	return await_peer(r, a, &request, out);
 }
 
-static struct manifest_source peer_package(struct rule *r, struct arena *a)
+struct manifest_source peer_package(struct rule *r, struct arena *a)
 {
 	return (struct manifest_source){.worker = r->run->worker,
 					.arena = a,
@@ -143,10 +142,10 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 	int rc;
 
 	if (r->target == &peer_side) {
-		rc = await_manifest_request(r, a, METHOD_HEAD,
-					    ref->is_digest ? digest_str(a, &ref->digest)
-							   : ref->tag,
-					    NULL, &response);
+		rc = await_peer_manifest(r, a, METHOD_HEAD,
+					 ref->is_digest ? digest_str(a, &ref->digest)
+							: ref->tag,
+					 NULL, &response);
 		if (rc < 0 || (response->status == 404 && !peer_ignored_login(r, response)))
 			return rc < 0 ? rc : ERR_NOT_FOUND;
 		if (response->status == 412)
@@ -212,7 +211,7 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 {
 	struct upstream_response *response;
 	struct digest stored;
-	int rc = await_manifest_request(
+	int rc = await_peer_manifest(
 		r, a, METHOD_PUT, tag != NULL ? tag : digest_str(a, &m->digest), m, &response);
 
 	if (rc < 0)
@@ -234,7 +233,7 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 static int await_delete_reference(struct rule *r, struct arena *a, const char *reference,
 				  struct upstream_response **out)
 {
-	int rc = await_manifest_request(r, a, METHOD_DELETE, reference, NULL, out);
+	int rc = await_peer_manifest(r, a, METHOD_DELETE, reference, NULL, out);
 
 	upstream_close(*out);
 	return rc < 0 ? rc : (*out)->status;

@@ -36,6 +36,7 @@ struct rule {
 	bool referrers_refused; /* that API exists, but the login may not use it */
 	bool updating;		/* the tag exists at the source, and is being copied */
 	bool exporting;		/* pull policies apply to what is read here */
+	bool target_private;	/* this run has seen the peer refuse an anonymous pull */
 	uint64_t body_max;	/* of a request, after the peer's 413; 0: no limit is known */
 	int downloads;		/* of manifests from the peer */
 	json_t *planned_blobs;	/* {digest: size}; if set, this is a dry run */
@@ -126,6 +127,14 @@ int await_copy_referrers(struct copy *c) MUST_CHECK;
 int await_copy_tag(struct rule *r, struct arena *a, const char *tag, const struct digest *d,
 		   const char *current) MUST_CHECK;
 
+/* audience.c: fails if copying or tagging the manifest would publish a private image.
+ * `present`: the target already has it. */
+int await_check_audience(struct rule *r, struct arena *a, const struct digest *d,
+			 bool present) MUST_CHECK;
+
+/* local.c */
+struct manifest_source local_package(struct rule *r, struct arena *a);
+
 /* foreign.c: copies a foreign layer if the source has it. `present`: the target already has
  * its manifest. A peer's refusal of the layer only sets r->warning. */
 int await_copy_foreign_layer(struct rule *r, struct arena *a, const struct manifest_ref *layer,
@@ -144,6 +153,11 @@ int await_copy_order(struct rule *r, const struct digest *d, const json_t *image
 /* peer.c: a request for the rule's package. Returns 0 for a status below 500 other than 429. */
 int await_peer(struct rule *r, struct arena *a, struct upstream_request *request,
 	       struct upstream_response **out) MUST_CHECK;
+/* A request to manifests/REFERENCE whose response has no body of interest. */
+int await_peer_manifest(struct rule *r, struct arena *a, enum method method,
+			const char *reference, const struct manifest_body *m,
+			struct upstream_response **out) MUST_CHECK;
+struct manifest_source peer_package(struct rule *r, struct arena *a);
 /* Sets the fields that all requests of the rule share. */
 void peer_prepare(const struct rule *r, struct upstream_request *request);
 /* Whether the rule has a login, but the request had to go without it. */

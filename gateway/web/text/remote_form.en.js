@@ -77,7 +77,7 @@ const texts = {
 		api_prefix: "The path before /v2/, such as /repository/docker. Most registries have none.",
 		token_url: "Needed only if another host issues the tokens, such as https://gitlab.com. That host receives the password.",
 		ca_certificate: "In PEM format, for a registry with a private CA.",
-		share_private: "Anyone who can pull from this cache can also pull the private images that it fetches with its stored credentials.",
+		share_private: "Anyone who can pull the copies gets private images too, even without access to their source.",
 		replace: "Otherwise, such tags are kept and listed as conflicts.",
 		allow_private_network: "Only site admins can turn this on.",
 	}),

@@ -77,7 +77,7 @@ const texts = {
 		api_prefix: "/v2/ 之前的路径，例如 /repository/docker。大多数镜像仓库没有此前缀。",
 		token_url: "仅当令牌由另一主机签发时才需要，例如 https://gitlab.com。该主机会收到密码。",
 		ca_certificate: "PEM 格式，用于使用私有 CA 的镜像仓库。",
-		share_private: "能从此缓存拉取的任何人，也能获得需要登录才能访问的镜像。",
+		share_private: "能拉取副本的任何人，即使无权访问来源，也能获得私有镜像。",
 		replace: "否则这些标签保持不变，并列为冲突。",
 		allow_private_network: "只有站点管理员可以开启。",
 	}),

@@ -66,11 +66,11 @@ BEGIN
 		'has_ca_certificate', r.ca_certificate IS NOT NULL,
 		'allow_private_network', r.allow_private_network
 			AND creator_standing(r.creator_id) = :CREATOR_SITE_ADMIN,
-		'packages', r.packages, 'active', r.active, 'prune', r.prune)
+		'packages', r.packages, 'active', r.active, 'prune', r.prune, 'share_private', r.share_private)
 	|| CASE r.mode WHEN :REMOTE_CACHE THEN jsonb_build_object('max_age', r.max_age, 'keep_days', r.keep_days,
 			'max_size', r.max_size, 'default_path', r.default_path, 'prefetch', r.prefetch,
 			'delay', r.delay, 'delay_tags', r.delay_tags,
-			'team', (SELECT t.slug FROM team t WHERE t.id = r.team_id), 'share_private', r.share_private)
+			'team', (SELECT t.slug FROM team t WHERE t.id = r.team_id))
 		ELSE jsonb_build_object('tags', r.tags, 'interval', r.interval_seconds, 'replace', r.replace) END;
 END $$;
 

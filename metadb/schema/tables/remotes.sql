@@ -22,7 +22,7 @@ CREATE TABLE remote (
 	max_size bigint,			-- bytes; NULL: no limit
 	default_path text COLLATE "C",		-- prefix of names without a slash, such as library
 	team_id bigint REFERENCES team ON DELETE SET NULL,	-- may read each new package
-	share_private boolean NOT NULL DEFAULT false,
+	share_private boolean NOT NULL DEFAULT false,	-- rules too
 	prefetch text[] COLLATE "C" NOT NULL DEFAULT '{}',	-- platforms; see cache_prefetch_images()
 	-- rules only
 	tags text[] COLLATE "C" NOT NULL DEFAULT '{*}',
