@@ -5,6 +5,12 @@ set -eu
 cd "${1:-/backup}"
 dump=$(printf '%s\n' packhouse-2*Z.dump packhouse-2*Z.dump.age | grep -vF '*' | sort | tail -n 1)
 
+# Only a job that has uploaded before may continue with neither choice.
+if [ -n "${NO_RECIPIENT-}" ] && ! packhouse-metadb bucket list | grep -q '^packhouse-2.*\.dump'; then
+	echo "the dump was not uploaded: set backup.recipients, or backup.unencrypted" >&2
+	exit 1
+fi
+
 # A dump is only useful if the bucket also has its layers. Status 1 reports lost layers, which waiting cannot fix.
 record=--record
 packhouse-metadb bucket wait || incomplete=$? record=

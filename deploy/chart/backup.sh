@@ -261,7 +261,7 @@ dump_to_volume() {
 	[ "$(query_registry 'SELECT EXISTS (SELECT FROM cluster_map)
 		AND (EXISTS (SELECT FROM package) OR (SELECT count(*) FROM account) > 1)')" = t ] ||
 		fail "the database is empty; no dump was created or deleted"
-	write_dump >"$part"
+	write_dump ${NO_RECIPIENT:+--exclude-table-data=signing_key} >"$part"
 	sync "$part"
 	mv "$part" "$file"
 	sync .
@@ -287,6 +287,9 @@ dump() {
 		FROM secret_state WHERE key_id <> ''" >&2
 	[ -n "${TO_BUCKET-}" ] || query "SELECT backup_record(false, '${RECIPIENTS:+y}' = 'y', now())" >/dev/null ||
 		echo "backup: warning: cannot record the dump for the list of problems" >&2
+	[ -z "${TO_BUCKET-}" ] ||
+		query "SELECT backup_record_recipient('bucket', '${NO_RECIPIENT-}' = '')" >/dev/null ||
+		echo "backup: warning: cannot record whether the dump has a recipient" >&2
 	[ "$(query 'SELECT backup_needs_layers()' 2>/dev/null)" != t ] || echo "backup: warning: this dump is not a" \
 		"complete backup: it lacks the layers, which are neither in a bucket nor on separate disks" >&2
 }

@@ -263,8 +263,9 @@ backup: # scheduled database dumps, on a separate volume; without backups, `pack
   enabled: false
   schedule: "0 3 * * *"
   keep: 7 # days to keep dumps, of which at least three remain; deleted layers stay on disk one day longer than this
-  toBucket: false # also uploads each dump to the bucket; without recipients, it reveals metadata and password hashes
+  toBucket: false # also uploads each dump to the bucket; needs recipients or unencrypted
   recipients: [] # age public keys (age1…) to which dumps are encrypted
+  unencrypted: false # uploads dumps without recipients, which reveals metadata and password hashes
   size: 20Gi
   storageClassName: ""
   image: "" # needs a pg_dump at least as new as the server; default: database.embedded.image

@@ -13,21 +13,21 @@
 	"--ca the certificate of the other registry's private CA\n"                        \
 	"--allow-private-network allow HTTP and private addresses (site administrators)\n" \
 	"--api-prefix the path before /v2/ in the other registry\n"
-#define REMOTE_OPTIONS                                                                  \
-	CONNECTION_OPTIONS                                                              \
-	"--packages only packages whose name matches\n"                                 \
-	"--tags rule: only tags that match\n"                                           \
-	"--prune delete tags that are gone at the source\n"                             \
-	"--replace rule: overwrite tags that the rule did not set\n"                    \
-	"--interval rule: the time between full comparisons\n"                          \
-	"--team cache: a team that can pull its packages\n"                             \
-	"--max-age cache: how long a tag is served without a new check\n"               \
-	"--delay cache: how long a moved tag keeps its stored image; 0 turns it off\n"  \
-	"--delay-tags cache: delay only tags that match TAG or NAME:TAG\n"              \
-	"--keep-days cache: evict images that were not pulled for N days\n"             \
-	"--max-size cache: evict the least recently pulled images above this size\n"    \
-	"--default-path cache: the path for names without a slash, such as library\n"   \
-	"--share-private allow copies of private images that other people can pull\n"   \
+#define REMOTE_OPTIONS                                                                 \
+	CONNECTION_OPTIONS                                                             \
+	"--packages only packages whose name matches\n"                                \
+	"--tags rule: only tags that match\n"                                          \
+	"--prune delete tags that are gone at the source\n"                            \
+	"--replace rule: overwrite tags that the rule did not set\n"                   \
+	"--interval rule: the time between full comparisons\n"                         \
+	"--team cache: a team that can pull its packages\n"                            \
+	"--max-age cache: how long a tag is served without a new check\n"              \
+	"--delay cache: how long a moved tag keeps its stored image; 0 turns it off\n" \
+	"--delay-tags cache: delay only tags that match TAG or NAME:TAG\n"             \
+	"--keep-days cache: evict images that were not pulled for N days\n"            \
+	"--max-size cache: evict the least recently pulled images above this size\n"   \
+	"--default-path cache: the path for names without a slash, such as library\n"  \
+	"--share-private allow copies of private images that other people can pull\n"  \
 	"--prefetch cache: platforms to fetch in advance, such as linux/arm64\n"
 #define DIRECTORY_OPTIONS                                                                  \
 	"--base-dn where users are searched\n"                                             \

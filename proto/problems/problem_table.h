@@ -90,7 +90,7 @@ PROBLEM(BUCKET_BACKLOG, "bucket_backlog", "warning", "A layer was pushed more th
 
 /* Backups */
 PROBLEM(BACKUP_OLD, "backup_old", "warning", "No complete backup was recorded in the last two days", "Check the log of the backup job, or schedule one (see backup.md in the manual). If another tool makes the backups, run `packhouse problem dismiss backup_old`, which lasts until you undo it. On a host, `packhouse backup schedule DIR` schedules them")
-PROBLEM(BACKUP_UNENCRYPTED, "backup_unencrypted", "info", "Backups in the bucket are not encrypted, so they reveal metadata, password hashes and any keys that they contain", "Encrypt them with an age public key, which the chart takes in `backup.recipients`. On a host, run `packhouse backup --bucket --recipient KEY`")
+PROBLEM(BACKUP_NO_RECIPIENT, "backup_no_recipient", "warning", "Backups have no recipient, so they omit all keys, and reveal metadata and password hashes", "Encrypt them with an age public key, or accept plain text. The chart takes `backup.recipients` or `backup.unencrypted`. On a host, pass `--recipient KEY` to one backup, or `--unencrypted` to all")
 PROBLEM(DIRECT_URL_MISSING, "direct_url_missing", "info", "The registry connects through a pooler, and backups have no direct connection to PostgreSQL", "Set `database.direct_url` (see postgresql.md in the manual)")
 PROBLEM(DISABLED_BY_RESTORE, "disabled_by_restore", "warning", "A restore has disabled webhooks or push rules, because this registry may be a copy", "If the original registry no longer runs, enable them with `packhouse problem fix disabled_by_restore`. To leave them disabled, run `packhouse problem dismiss disabled_by_restore`")
 

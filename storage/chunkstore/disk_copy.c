@@ -32,7 +32,8 @@
 #define ID_DIGITS  16
 #define DIRECTORY  (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
-static const char *const state_files[] = {"identity", "key", "keys", "epoch", "mark"};
+/* Without `key`, the daemon's private key: a restored daemon enrolls a new one. */
+static const char *const state_files[] = {"identity", "keys", "epoch", "mark"};
 
 struct copier {
 	struct disk_copy *copy;

@@ -63,9 +63,15 @@ def days_ago(days):
     return run("date", "-u", "-d", f"{days} days ago", "+%Y-%m-%dT%H%M%SZ").strip()
 
 
+def newest_backup(store):
+    return store.read(max(key for key in store.list("backups/") if key.endswith("Z.tar")))
+
+
 def test_invalid_arguments_are_rejected(cluster, store, tmp_path):
     for words, message in (
             (("backup",), "DIR is missing"), (("backup", tmp_path, "--bucket"), "either DIR or --bucket"),
+            (("backup", "--bucket"), "needs --recipient"), (("backup", "schedule", "--bucket"), "needs --recipient"),
+            (("backup", "--bucket", "--unencrypted", "--recipient", "age1"), "either --recipient or --unencrypted"),
             (("backup", store.url), "use --bucket"), (("backup", "--bucket", "--disks"), "cannot be combined"),
             (("backup", tmp_path, "--disks"), "would miss the layers that are only in the bucket"),
             (("restore", store.url, "--set", "gateway.port=1"), "expected a setting of the bucket"),
@@ -86,9 +92,9 @@ def test_backups_expire_and_pass_on_their_retention_period(cluster, store):
     assert "backup_old" in list_problems(cluster)
     assert "deleting" not in packhouse(cluster, "backup", "--bucket", "--keep", 30, "--recipient", key.recipient)
     assert UNCHECKED in packhouse(cluster, "backup", "verify", store.url, "--identity", key.file)
-    assert not {"backup_old", "backup_unencrypted"} & set(list_problems(cluster))
+    assert not {"backup_old", "backup_no_recipient"} & set(list_problems(cluster))
     assert f"deleting {old}" in packhouse(cluster, "backup", "--bucket")
-    assert "backup_unencrypted" in list_problems(cluster)
+    assert "./config.tar.age" in tarfile.open(fileobj=io.BytesIO(newest_backup(store))).getnames()
     assert {recent, foreign} < set(store.list("backups/")) and store.read(old) is None
     with pytest.raises(Failed, match=f"{recent} is truncated, or is not a backup"):
         packhouse(cluster, "backup", "verify", f"{store.url}/{recent}")
@@ -99,7 +105,7 @@ def test_verify_reports_a_loss_that_the_backup_discovered(cluster, store):
     key = object_key(cluster, digest_of(layer))
     store.delete(key)
     with pytest.raises(Failed, match="the backup is incomplete"):
-        packhouse(cluster, "backup", "--bucket")
+        packhouse(cluster, "backup", "--bucket", "--unencrypted")
     with pytest.raises(Failed, match="0 of 1 images are complete; some layers were lost"):
         packhouse(cluster, "backup", "verify", store.url)
     store.write(key, layer)
@@ -137,9 +143,10 @@ def test_copy_restored_from_a_file_serves_cold_layers_and_leaves_the_bucket_alon
         packhouse(other, "restore", tmp_path, "--identity", key.file, "--yes")
 
 
-def assert_has_no_recreated_credentials(cluster, archive):
+def assert_has_no_keys(cluster, archive):
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
         dump = tar.extractfile("./database.dump").read()
+        assert not [name for name in tar.getnames() if re.match(r"\./(keys/|tls)", name)]
     sql = subprocess.run(["pg_restore", "--file=-"], input=dump, stdout=subprocess.PIPE, timeout=300, check=True).stdout
     assert not re.search(rb"^COPY \S+\.signing_key ", sql, flags=re.M)
     for secret in cluster.env["PACKHOUSE_ADMIN_TOKEN"], urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"]).password:
@@ -160,10 +167,13 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     saved = options.read_text()
     options.write_text(saved + "".join(f"set=database.{key}={cluster.env['PACKHOUSE_DATABASE_URL']}\n"
                                        for key in ("url", "direct_url")))
-    assert "This backup is not encrypted" in packhouse(cluster, "backup", "--bucket")
+    for record in cluster.dir.glob("backup-recipients-*"):  # release 0.7.0 kept none
+        record.unlink()
+    assert "omits all keys" in packhouse(cluster, "backup", "--bucket")
     options.write_text(saved)
-    newest = max(key for key in store.list("backups/") if key.endswith("Z.tar"))
-    assert_has_no_recreated_credentials(cluster, store.read(newest))
+    assert list_problems(cluster)["backup_no_recipient"]["severity"] == "warning"
+    assert_has_no_keys(cluster, newest_backup(store))
+    encryption_key = (cluster.dir / "data/keys/secrets").read_text()
     later = random_bytes(1234)
     cluster.user.registry().push_blob(name, later)
     cluster.stop()
@@ -171,6 +181,12 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
 
     with pytest.raises(Failed, match="check the bucket's name"):
         packhouse(cluster, "restore", "s3://mistyped/prod", *access(store))
+    with pytest.raises(Failed, match="the dump needs the encryption key"):
+        packhouse(cluster, "restore", store.url, *access(store))
+    key_file, owner = cluster.dir / "data/keys/secrets", (cluster.dir / "data/keys").stat()
+    key_file.touch(0o600)
+    key_file.write_text(encryption_key)
+    os.chown(key_file, owner.st_uid, owner.st_gid)
     output = packhouse(cluster, "restore", store.url, *access(store))
     assert "reads their layers from the bucket" in output and f"run `packhouse --dir {cluster.dir} adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine

@@ -71,7 +71,7 @@ def test_acknowledged_pushes_survive_the_loss_of_all_disks(start_with_store, rea
     assert_bucket_clean(cluster)
     verify(cluster, user, journal)
 
-    packhouse(cluster, "backup", "--bucket")
+    packhouse(cluster, "backup", "--bucket", "--unencrypted")
     cluster.stop()
     restored = Cluster(cluster.build_dir, on_disk=True)
     restored.dir.rmdir()

@@ -17,7 +17,7 @@ def bucket_variables(container):
 
 def test_every_container_that_uses_the_bucket_has_its_settings_and_secrets():
     objects = objects_with(bucket=KEYS, settings={"bucket.addressing": "path", "bucket.read_only": False},
-                           backup={"enabled": True, "toBucket": True}, secrets={"create": False})
+                           backup={"enabled": True, "toBucket": True, "unencrypted": True}, secrets={"create": False})
     check_objects(objects)
     for kind, name, wanted in (("Deployment", "gateway", "gateway"), ("Deployment", "keeper", "keeper"),
                                ("Deployment", "backup", "bucket"), ("CronJob", "backup", "bucket"),
@@ -39,7 +39,7 @@ def test_every_container_that_uses_the_bucket_has_its_settings_and_secrets():
 def test_pods_that_use_the_bucket_ask_aks_for_workload_identity(url, expected):
     objects = objects_with(bucket={"url": url, "credentials": "web_identity"},
                            serviceAccount={"annotations": {"azure.workload.identity/client-id": "id"}},
-                           backup={"enabled": True, "toBucket": True})
+                           backup={"enabled": True, "toBucket": True, "unencrypted": True})
     check_objects(objects)
 
     def label(kind, name):
@@ -122,3 +122,11 @@ def test_ephemeral_storage_has_no_claims_and_a_bounded_cache():
     ((r"settings.bucket\.tasks=8",), "requires the chart value bucket.url")])
 def test_invalid_values_are_rejected(values, message):
     assert message in render_error(*values)
+
+
+def test_only_an_upgrade_may_upload_dumps_without_a_choice_of_encryption():
+    values = *URL, "backup.enabled=true", "backup.toBucket=true"
+    assert "backup.recipients, or backup.unencrypted" in render_error(*values)
+    upgrade = "--is-upgrade", f"--set={','.join(values)}"
+    assert render(HELM, None, *upgrade).count("name: NO_RECIPIENT") == 2
+    assert "name: NO_RECIPIENT" not in render(HELM, None, *upgrade, "--set=backup.unencrypted=true")

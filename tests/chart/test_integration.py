@@ -59,7 +59,7 @@ def test_objects_have_the_namespace_of_the_release():
 
 def test_separate_keys_and_extra_cas_reach_every_container_that_needs_them():
     objects = objects_with(
-        **ALL_JOBS, scanner={"enabled": True}, backup={"enabled": True, "toBucket": True},
+        **ALL_JOBS, scanner={"enabled": True}, backup={"enabled": True, "toBucket": True, "unencrypted": True},
         extraCAs=[{"secret": "a"}, {"configMap": "b", "key": "bundle.pem"}],
         bucket={"url": "s3://layers", "existingSecret": "s3", "keys": {"accessKeyId": "id", "secretAccessKey": "key"}},
         database={"existingSecret": "db", "url": "postgresql://$(host)/x", "userKey": "login", "passwordKey": "word",

@@ -19,7 +19,8 @@ ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes"
          "ephemeral", "toBucket", "recipients", "scanner", "standby", "site", "apply", "commonLabels", "extraObjects",
          "topologySpreadConstraints", "clusterIP", "externalTrafficPolicy", "evictable", "directKey", "readKey",
          "readFromStandby", "instanceOverride", "jobs", "extraCAs", "url", "userKey", "passwordKey", "parameters",
-         "shmSize", "extraHosts", "loadBalancerClass", "loadBalancerSourceRanges", "caKey", "trafficDistribution"}
+         "shmSize", "extraHosts", "loadBalancerClass", "loadBalancerSourceRanges", "caKey", "trafficDistribution",
+         "unencrypted"}
 
 
 def objects_with(**values):

@@ -271,7 +271,9 @@ def test_restore_spares_dependent_objects_and_serves_the_role_of_the_gateways(cl
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
 def test_dump_for_the_bucket_is_not_recorded_before_its_upload(cluster, tmp_path):
     cluster.query("DELETE FROM last_backup")
-    Chart(cluster, tmp_path).call("dump", TO_BUCKET="yes")
+    for lacks_recipient in "yes", "":
+        Chart(cluster, tmp_path).call("dump", TO_BUCKET="yes", NO_RECIPIENT=lacks_recipient)
+        assert ("backup_no_recipient" in list_problems(cluster)) == bool(lacks_recipient)
     assert not cluster.query("TABLE last_backup")
 
 

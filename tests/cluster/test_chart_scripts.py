@@ -136,6 +136,8 @@ def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(cluster, st
         pod.run('packhouse-metadb bucket delete "$1"', key.removeprefix("backups/"), **settings)
     for name in (new, recent):
         (pod.directory / name).write_text(name)
+    with pytest.raises(Failed, match="set backup.recipients, or backup.unencrypted"):
+        pod.run(script("backup-upload"), pod.directory, DAYS="7", NO_RECIPIENT="yes", **settings)
     for name in (recent, old, f"{old}.age"):
         store.write(f"backups/{name}", b"earlier")
     before = set(store.list("backups/"))
@@ -143,7 +145,7 @@ def test_backup_job_uploads_the_newest_dump_and_deletes_expired_ones(cluster, st
     with store.refuse(403, "AccessDenied", op="put", key="backups/"), pytest.raises(Failed, match="AccessDenied"):
         pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
     assert not cluster.query("TABLE last_backup")
-    pod.run(script("backup-upload"), pod.directory, DAYS="7", **settings)
+    pod.run(script("backup-upload"), pod.directory, DAYS="7", NO_RECIPIENT="yes", **settings)
     assert set(store.list("backups/")) == before - {f"backups/{old}"} | {f"backups/{new}"}
     assert store.read(f"backups/{new}") == new.encode()
     assert cluster.query("SELECT in_bucket, encrypted FROM last_backup") == [(True, False)]

@@ -63,7 +63,7 @@ def test_results_are_the_same_in_every_form(packhouse, words, status, text):
 
 def test_status_has_common_fields_and_text(cluster, packhouse):
     assert "\nLast backup: never\n" in packhouse("host", "status")[1]
-    cluster.query("SELECT backup_record(true, false, now())")
+    cluster.query("SELECT backup_record(true, false, now()), backup_record_recipient('bucket', false)")
     for form in FORMS:
         status, output = packhouse(form, "status", "--jq", ".")
         report = json.loads(output)
@@ -71,10 +71,10 @@ def test_status_has_common_fields_and_text(cluster, packhouse):
         assert (report["copies"], len(report["disks"]), report["bucket"]) == (1, 2, None)
         assert report["backup"]["kind"] == "bucket"
         assert report["components"][0]["kind"] == "database"
-        assert any(one["code"] == "backup_unencrypted" and one["summary"] for one in report["findings"])
+        assert any(one["code"] == "backup_no_recipient" and one["summary"] for one in report["findings"])
         assert all(one["what"] and one["help"] for one in report["problems"])
         assert re.search(r"(?sm)^PROCESS +NAME.*^storage-2 +active.*^Last backup: 20\S*, without layers. "
-                         r"Last complete backup: never$.*\(backup_unencrypted\)$",
+                         r"Last complete backup: never$.*\(backup_no_recipient\)$",
                          packhouse(form, "status")[1]), form
 
 

@@ -34,7 +34,7 @@ def release(store, operator):
     try:
         installed.kubectl("create", "secret", "generic", "bucket", f"--from-file=credentials={store.credentials_file}")
         installed.upgrade(bucket__url=store.url, bucket__endpoint=store.endpoint, bucket__mode="primary",
-                          bucket__existingSecret="bucket", backup__toBucket="true")
+                          bucket__existingSecret="bucket", backup__toBucket="true", backup__unencrypted="true")
         installed.push_images(*TAGS)
         yield installed
     finally:

@@ -45,5 +45,5 @@ def test_pushes_upgrades_and_backups_use_separate_keys_and_extra_cas(tmp_path):
             PGPASSWORD=$PASSWORD psql -h localhost -U packhouse -At -c 'SHOW work_mem' -c 'SHOW huge_pages'
             df -Pm /dev/shm | awk 'END { print $2 }'""")
         assert server.split() == ["5MB", "off", "128"]
-        operator.install({**values, "backup": {"enabled": True, "toBucket": True, "size": "1Gi"}})
+        operator.install({**values, "backup": {"enabled": True, "toBucket": True, "unencrypted": True, "size": "1Gi"}})
         upload_dump(release)

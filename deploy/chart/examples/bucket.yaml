@@ -13,5 +13,6 @@ storage:
 backup:
   enabled: true
   toBucket: true
+  recipients: [age1xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx] # replace with your age public key
 database:
   existingSecret: packhouse-postgresql

@@ -1,3 +1,7 @@
+{{- define "packhouse.lacksRecipient" -}}
+{{- with .Values.backup }}{{ if and .toBucket (not .recipients) (not .unencrypted) }}true{{ end }}{{ end }}
+{{- end }}
+
 {{/* (dict "root" $ "component" … "values" .Values.backup "container" FIELDS "upload" COMMAND), optionally with "affinity" */}}
 {{- define "packhouse.backupPod" -}}
 {{- $ := .root }}
@@ -9,6 +13,7 @@
 automountServiceAccountToken: false
 {{- $restores := eq .component "backup-tools" }}
 {{- $dumpsFirst := and .values.toBucket (eq .component "backup") }}
+{{- $noRecipient := and $dumpsFirst (include "packhouse.lacksRecipient" $) }}
 {{- $trust := and .values.toBucket (include "packhouse.trustInit" $) }}
 {{- $relay := and (include "packhouse.pooled" $) (not $.Values.database.directKey) }}
 {{- if or $dumpsFirst $trust $relay .values.recipients }}
@@ -49,6 +54,9 @@ containers:
   - {name: TO_BUCKET, value: "yes"}
   {{- else if .values.toBucket }}
   - {name: UPLOAD_JOB, value: cronjob/{{ $name }}-backup}
+  {{- end }}
+  {{- if $noRecipient }}
+  - {name: NO_RECIPIENT, value: "yes"}
   {{- end }}
   {{- if $restores }}
   - {name: DAEMONS, value: {{ include "packhouse.daemons" $ | quote }}}
@@ -92,6 +100,9 @@ containers:
   {{- include "packhouse.smallResources" $ | nindent 2 }}
   env:
   - {name: DAYS, value: {{ .values.keep | quote }}}
+  {{- if $noRecipient }}
+  - {name: NO_RECIPIENT, value: "yes"}
+  {{- end }}
   {{- include "packhouse.databaseUrl" $ | nindent 2 }}
   {{- if include "packhouse.pooled" $ }}
   - {name: PACKHOUSE_DATABASE_POOLED, value: "on"}

@@ -33,6 +33,9 @@
 {{- if and .Values.backup.toBucket (not (and $bucket.url .Values.backup.enabled)) }}
 {{- fail "backup.toBucket requires backup.enabled and bucket.url" }}
 {{- end }}
+{{- if and .Release.IsInstall (include "packhouse.lacksRecipient" .) }}
+{{- fail "backup.toBucket requires age public keys in backup.recipients, or backup.unencrypted=true if readers of the bucket may have the metadata and password hashes" }}
+{{- end }}
 {{- if include "packhouse.hasAccounts" . }}
 {{- /* Each component has its own account, because only the keepers may delete pods. With OnDelete, rollout.yaml has theirs. */}}
 {{- $components := list "gateway" }}

@@ -226,9 +226,6 @@ backup_to_directory() {
 	[ -n "$(list_backups "$1")" ] || ! shares_disk "$1" ||
 		say "$program: warning: $1 is on the same file system as the registry. Check that the backup disk" \
 			"is mounted, or copy the backups to another machine."
-	[ "$protection" = encrypted ] || ! ls "$1"/*/config.tar.age &>/dev/null ||
-		say "$program: warning: $1 contains encrypted backups, but this one is not encrypted: it has the" \
-			"registry's keys and passwords in plain text. Pass --recipient on every run."
 	while IFS= read -r new; do
 		delete_backup "$new" "it is incomplete"
 	done < <(list_backups "$1" -name '*.part')
@@ -264,7 +261,7 @@ report_omitted_layers() {
 }
 
 backup() {
-	local keep='' folder
+	local keep='' destination=${1-bucket}
 	if [ -n "${flag[keep]+set}" ]; then
 		keep=$(duration_option keep days 364) || exit
 	fi
@@ -273,7 +270,8 @@ backup() {
 	[ -z "${flag[disks]-}" ] || [ -z "${flag[no-disks]-}" ] || usage_error "specify either --disks or --no-disks"
 	[[ ${1-} != @(s3|azure)://* ]] ||
 		usage_error "DIR cannot be a bucket's URL ($1): to back up to the registry's bucket, use --bucket"
-	choose_protection
+	[[ $# = 0 || $1 = - ]] || destination=$(absolute_path "$1") || exit
+	choose_protection "$destination"
 	settle_account
 	settle_postgres
 	exec 8<"$dir" && flock -w 1 8 || die "another backup of $dir is in progress"
@@ -283,20 +281,21 @@ backup() {
 		check_bucket_destination
 		[ -n "$keep" ] || keep=$(read_bucket_keep) || exit
 	elif [ "$1" != - ]; then
-		folder=$(absolute_path "$1") || exit
-		check_destination "$folder"
-		[ -n "$keep" ] || keep=$(read_saved_keep "$folder") || exit
+		check_destination "$destination"
+		[ -n "$keep" ] || keep=$(read_saved_keep "$destination") || exit
 	fi
 	[ -z "${flag[disks]-}" ] || ! has_cold_blobs || die "--disks would miss the layers that are only in the" \
 		"bucket: omit it, or set bucket.mode=copy and run \`packhouse bucket wait\` first"
 	raise_deletion_delay "${keep:-$default_keep}"
 	hold_lease
 	umask 077
+	remember_recipients "$destination"
 	case ${1-} in
 	'') backup_to_bucket ;;
 	-) backup_to_pipe ;;
-	*) backup_to_directory "$folder" ;;
+	*) backup_to_directory "$destination" ;;
 	esac
+	report_protection "$destination"
 	[ -n "$incomplete" ] || record_backup "${flag[bucket]:-no}" now \
 		"$([[ $layers = @(all|bucket) || ($layers = some && -z $needed) ]] && echo yes || echo no)"
 	report_omitted_layers

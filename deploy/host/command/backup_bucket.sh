@@ -21,6 +21,7 @@ has_cold_blobs() {
 }
 
 check_bucket_destination() {
+	local names
 	[ -z "${flag[disks]-}" ] || usage_error "--disks cannot be combined with --bucket: the bucket has the layers"
 	[ -n "$(read_setting bucket.url)" ] || die "this registry has no bucket: set bucket.url, or specify a directory"
 	case $(metadb --dump) in
@@ -28,6 +29,10 @@ check_bucket_destination() {
 	*$'\nbucket.mode = drain'*) die "cannot store a backup in the bucket while bucket.mode is drain," \
 		"because new layers are not copied to the bucket. Specify a directory" ;;
 	esac
+	[ "$protection" = redacted ] || return 0
+	names=$(list_bucket_backups metadb) ||
+		die "cannot list the backups in the bucket: run \`packhouse bucket test\`"
+	[ -n "$names" ] || require_recipient
 }
 
 # read_bucket_keep: prints the --keep that the newest backup passes on, as backups in a directory do
@@ -75,8 +80,6 @@ backup_to_bucket() {
 	address=$(read_setting bucket.url | sed 's|/*$||')/backups/$name
 	answer=$(json_object "path=$address")
 	show_done "saved $(format_usage "$folder/$name") in $address"
-	[ "$protection" = encrypted ] || say "This backup is not encrypted: anyone who can read the bucket gets the" \
-		"registry's keys, stored secrets and password hashes. To encrypt it, add --recipient."
 	if [ "$layers" = bucket ]; then
 		expire_bucket_backups "$name" "${keep:-$default_keep}"
 	else

@@ -38,7 +38,7 @@ choose_layers() {
 		if [[ $("$dir/bin/packhouse-storage" --help) != *copy-disk* ]]; then
 			omitted="the registry's programs are older than this command. Run \`$up$(dir_option)\`, then"
 			omitted+=" repeat the backup"
-		elif [ -z "${flag[disks]-}" ] && [ "$protection" = encrypted ]; then
+		elif [ -z "${flag[disks]-}" ] && [ "$protection" != none ]; then
 			omitted="they cannot be encrypted. Add --disks to copy them unencrypted, or --no-disks"
 		fi
 	fi

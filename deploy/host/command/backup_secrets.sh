@@ -4,23 +4,60 @@
 #   none       The backup has all secrets in plain text.
 #   encrypted  It has database.dump.age, and config.tar.age with the configuration and keys. Both are encrypted and
 #              decrypted as streams. about.json stays readable, so retention works without the private key.
-#   redacted   For the bucket. It omits only what `restore` recreates: the administrator's token, the database password
-#              and the token signing keys. `restore` never uses the saved database URLs, so those are omitted
-#              as a whole.
+#   redacted   It should be encrypted, but no recipient is known. It omits all keys, the administrator's token and the
+#              settings with passwords. Up to 0.7.0, this was the default for the bucket, and omitted only the
+#              token signing keys.
+#
+# The registry's directory remembers the recipients of each destination, because whoever can write to the destination
+# could replace a record there with their own key. An empty record means that they are unknown.
 
 protection=none
 config_from= # the directory with the backup's configuration and keys: `from`, or their decrypted copy
 
-# choose_protection: sets `protection` from the options of `packhouse backup`
+# recipients_file DESTINATION: a directory, or `bucket`
+recipients_file() {
+	echo "$dir/backup-recipients-$(sha256sum <<<"$1" | cut -c -16)"
+}
+
+# choose_protection DESTINATION: sets `protection` from the options, or else from the earlier backups to it
 choose_protection() {
-	local keys
-	if [ -n "${flag[recipient]+given}" ]; then
+	local keys=() file
+	file=$(recipients_file "$1")
+	if [ -n "${flag[unencrypted]-}" ]; then
+		[ -z "${flag[recipient]+given}" ] || usage_error "specify either --recipient or --unencrypted"
+		return
+	elif [ -n "${flag[recipient]+given}" ]; then
 		mapfile -t keys <<<"${flag[recipient]}"
-		use_recipients "${keys[@]}"
-		protection=encrypted
-	elif [ -n "${flag[bucket]-}" ]; then
-		protection=redacted
+	elif [ -e "$file" ]; then
+		mapfile -t keys <"$file" || die "cannot read $file"
+	elif [[ $1 != bucket ]] &&
+		{ [ "$1" = - ] || ! grep -qsE -- '"protection" *: *"(encrypted|redacted)"' "$1"/*/about.json; }; then
+		return
 	fi
+	use_recipients "${keys[@]}"
+	if [ ${#keys[@]} = 0 ]; then protection=redacted; else protection=encrypted; fi
+}
+
+# require_recipient: only a job that already exists may continue without keys
+require_recipient() {
+	[ "$protection" != redacted ] || die "this backup needs --recipient KEY, an age public key, so that it does" \
+		"not reveal the registry's keys. To store them and the administrator's token in plain text," \
+		"specify --unencrypted"
+}
+
+# remember_recipients DESTINATION: runs before the backup is written, so that no interruption loses them
+remember_recipients() {
+	[[ $1 = - || $protection = none ]] ||
+		printf %s "${recipients[@]/%/$'\n'}" | install_file "$(recipients_file "$1")" 0600 "$caller"
+}
+
+# report_protection DESTINATION: begins or ends the problem backup_no_recipient, which an older release lacks
+report_protection() {
+	[ "$1" = - ] ||
+		run_query "SELECT backup_record_recipient('${1//\'/\'\'}', '$protection' <> 'redacted')" &>/dev/null
+	[ "$protection" != redacted ] || say "$program: warning: no recipient is known for this destination, so the" \
+		"dump is not encrypted, and the backup omits all keys. Save $dir/data/keys/secrets for a restore," \
+		"and pass --recipient KEY once, or --unencrypted on every run."
 }
 
 # save_configuration DIRECTORY
@@ -34,9 +71,11 @@ save_configuration() {
 	none) cp -a "${cp_options[@]}" "${files[@]}" "$1/" ;;
 	encrypted) tar -c "${members[@]}" | encrypt_stream >"$1/config.tar.age" ;;
 	redacted)
-		cp -a "${cp_options[@]}" "${files[@]}" "$1/" &&
-			sed -Ei '/^(PACKHOUSE_(ADMIN_TOKEN|DATABASE_URL)|set=database\.(standby_|direct_)?url)=/d' \
-				"$1"/packhouse.{env,options}
+		for file in "$dir"/packhouse.{options,env,ports}; do
+			[ ! -e "$file" ] || sed -E -e '/^PACKHOUSE_(ADMIN_TOKEN|DATABASE_URL)=/d' \
+				-e '/^set=(cluster\.token=|database\.[a-z_]*urls?=|[a-z_.]*proxy=.*@)/d' \
+				"$file" >"$1/${file##*/}" || die "cannot write to $1"
+		done
 		;;
 	esac || die "cannot copy the configuration and keys to $1"
 }

@@ -92,6 +92,7 @@ restore_configuration() {
 		settle_ports postgres metadb.private gateway-1.private
 		write_environment
 	fi
+	[ -d "$config_from/keys" ] || make_private_directory "$dir/data/keys" # a backup without a recipient has none
 	"${as_owner[@]}" test -e "$dir/data/keys" || restore_directory "$config_from/keys" "$dir/data/keys"
 	restore_empty_keys
 	restore_secrets_keys

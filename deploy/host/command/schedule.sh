@@ -25,9 +25,11 @@ quote_words() {
 
 # take_first_backup ARGUMENT…: exits unless it succeeds. Verification would need the private key of an encrypted one.
 take_first_backup() {
-	local status=0
-	"$0" --dir "$dir" backup "$@" >&2 || status=$?
-	if [[ $status = 0 && $1 = /* && -z ${flag[recipient]-} ]]; then
+	local status=0 destination=$1
+	[[ $1 = /* || -z ${flag[bucket]-} ]] || destination=bucket
+	(choose_protection "$destination"; require_recipient) || status=1
+	((status != 0)) || "$0" --dir "$dir" backup "$@" >&2 || status=$?
+	if [[ $status = 0 && $1 = /* && ! -e $(list_backups "$1" | tail -n 1)/config.tar.age ]]; then
 		"$0" --dir "$dir" backup verify "$1" >&2 || (($? == 2)) || status=1 # 2: intact, but without layers
 	fi
 	((status != 0)) || return 0

@@ -35,22 +35,24 @@ backup verify FROM [--identity FILE] [--set KEY=VALUE]… [--no-build] [--no-ins
 	--identity the age private key of an encrypted backup
 	--set a setting of the bucket that has the backup
 	$ backup verify /srv/backup
-backup schedule [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]… [--off]
+backup schedule [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]… [--unencrypted] [--off]
 	takes a backup with these arguments, and repeats it every night; without arguments, shows the schedule
 	--bucket store the backups in the registry's bucket
 	--disks copy the layers even if a bucket or separate disks protect them, and even with --recipient
 	--no-disks do not copy the layers
 	--keep delete backups that are older (default: the directory's last value, or 7)
-	--recipient encrypt the backups with this age public key
+	--recipient encrypt the backups with this age public key (default: the destination's last keys)
+	--unencrypted store all keys and the administrator's token in plain text, even in the bucket
 	--off turn off the nightly backup
 	$ backup schedule /srv/backup
-backup [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]…
+backup [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]… [--unencrypted]
 	backs up the registry to DIR, `-` (stdout) or the bucket; exits with 2 if DIR lacks layers that a restore needs
 	--bucket store the backup in the registry's bucket
 	--disks copy the layers even if a bucket or separate disks protect them, and even with --recipient
 	--no-disks do not copy the layers
 	--keep delete backups that are older (default: the directory's last value, or 7)
-	--recipient encrypt the backup with this age public key
+	--recipient encrypt the backup with this age public key (default: the destination's last keys)
+	--unencrypted store all keys and the administrator's token in plain text, even in the bucket
 	$ backup /srv/backup
 restore FROM [--identity FILE] [--without-key] [--port N] [--set KEY=VALUE]…
   [--no-build] [--no-install] [--build-dir DIR]

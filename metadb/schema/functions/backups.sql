@@ -28,6 +28,13 @@ CREATE OR REPLACE FUNCTION backup_record_layers(p_in_bucket boolean) RETURNS voi
 	UPDATE last_backup SET complete_at = made_at WHERE in_bucket = p_in_bucket
 $$;
 
+-- p_settled: the backup was encrypted, or its destination needs no encryption.
+CREATE OR REPLACE FUNCTION backup_record_recipient(p_destination text, p_settled boolean)
+RETURNS void LANGUAGE sql AS $$
+	DELETE FROM backup_without_recipient WHERE destination = p_destination OR made_at < now() - interval '9 days';
+	INSERT INTO backup_without_recipient (destination, made_at) SELECT p_destination, now() WHERE NOT p_settled
+$$;
+
 CREATE OR REPLACE FUNCTION backup_lease_set(p_id bigint, p_running boolean) RETURNS void LANGUAGE sql AS $$
 	DELETE FROM backup_lease WHERE id = p_id OR renewed_at < now() - interval '1 day';
 	INSERT INTO backup_lease (id, renewed_at) SELECT p_id, now() WHERE p_running
@@ -146,12 +153,13 @@ BEGIN
 		ELSE format('the last backup is %s days old', extract(day FROM now() - latest)) END;
 END $$;
 
--- The advice to encrypt ends a week after the last backup to the bucket.
+-- A destination without a backup for eight days, which covers a weekly job, is no longer in use.
 CREATE OR REPLACE FUNCTION problems_of_backups() RETURNS TABLE (code text, detail text) LANGUAGE sql STABLE AS $$
 	SELECT 'backup_old', detail FROM backup_overdue() detail WHERE detail IS NOT NULL
 	UNION ALL
-	SELECT 'backup_unencrypted', 'the last backup in the bucket is not encrypted'
-	FROM last_backup WHERE in_bucket AND NOT encrypted AND made_at > now() - interval '7 days'
+	SELECT 'backup_no_recipient', format('the last backup to %s has no recipient',
+		CASE destination WHEN 'bucket' THEN 'the bucket' ELSE destination END)
+	FROM backup_without_recipient WHERE made_at > now() - interval '8 days'
 	UNION ALL
 	SELECT 'disabled_by_restore', restore_disabled_list()
 $$;

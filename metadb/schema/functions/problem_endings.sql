@@ -74,6 +74,8 @@ BEGIN
 			WHERE p.passed_at > o.since AND (p.is_public OR o.object IN (p.target, '')))
 		WHEN 'public_address_unconfirmed' THEN EXISTS (SELECT FROM self_probe_results() p
 			WHERE p.is_public AND (p.passed_at > o.since OR p.client_seen))
+		WHEN 'backup_no_recipient' THEN NOT EXISTS (SELECT FROM backup_without_recipient b
+			WHERE b.destination = coalesce(nullif(o.object, ''), 'bucket'))
 		WHEN 'clock_set_back' THEN (SELECT c.accepted FROM clock c)
 		WHEN 'sign_in_renewal_failing' THEN EXISTS (SELECT FROM issuer x
 			JOIN account_identity i ON i.issuer_id = x.id

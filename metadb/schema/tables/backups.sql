@@ -6,6 +6,12 @@ CREATE TABLE last_backup (
 	complete_at timestamptz		-- of the last one that lacked no needed layers
 );
 
+-- The destinations whose last backup should have been encrypted. See backup_record_recipient().
+CREATE TABLE backup_without_recipient (
+	destination text PRIMARY KEY,	-- a directory, or `bucket`
+	made_at timestamptz NOT NULL
+);
+
 -- The deletion delay of each keeper. See deletion_delay().
 CREATE TABLE keeper_delay (
 	address text PRIMARY KEY,	-- keeper.bind, which survives a restart

@@ -49,7 +49,7 @@ bucket: # keeps the layers and the dumps outside the cluster
 backup:
   enabled: true
   toBucket: true
-  recipients: [] # add your age public keys, or readers of the bucket get the metadata and password hashes
+  recipients: [age1xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx] # replace with your age public key
 monitoring:
   serviceMonitor: true
   rules: true
