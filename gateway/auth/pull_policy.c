@@ -12,6 +12,8 @@
 #include "proto/base/prefix.h"
 
 #define REASON_MAX 500 /* characters before the URL */
+#define READ_BACK_HINT \
+	"to read back your push, use crane, buildx or buildah, or list the account in `exempt`"
 
 static bool can_push(const struct request *rq)
 {
@@ -30,6 +32,25 @@ static bool is_publisher(struct request *rq)
 {
 	return can_push(rq) && (rq->caller->kind == TOKEN_WORKFLOW ||
 				has_prefix(request_header(rq, "User-Agent"), "cosign/"));
+}
+
+/*
+ * Whether the client is a tool that signs or assembles images. buildx and manifest-tool use
+ * containerd's library and its User-Agent, from which containerd's own build removes
+ * "+unknown". `podman manifest` cannot be told from `podman pull`.
+ */
+static bool is_publishing_tool(struct request *rq)
+{
+	static const char *const agents[] = {
+		"notation/", "crane/",	       "go-containerregistry",
+		"buildkit/", "Docker-Client/", "oras/",
+		"Buildah/",  "regclient/"};
+	const char *agent = request_header(rq, "User-Agent");
+
+	for (size_t i = 0; i < sizeof(agents) / sizeof(agents[0]); i++)
+		if (has_prefix(agent, agents[i]))
+			return true;
+	return has_prefix(agent, "containerd/") && strstr(agent, "+unknown") != NULL;
 }
 
 /* A repository's token carries the ID of the repository's owner, but is not exempt with it. */
@@ -124,16 +145,24 @@ int await_block_check(struct request *rq, const struct manifest_info *m)
 int await_policy_refusal(struct request *rq, const struct reference *ref,
 			 const struct manifest_info *m, struct pull_refusal *out)
 {
+	struct pull_refusal of_tool;
 	struct pull pull;
+	int rc;
 
 	if (!m->violates_policy || is_publisher(rq))
 		return ERR_NOT_FOUND;
 	pull = (struct pull){.manifest_id = m->id,
 			     .account_id = exemptible_account(rq),
 			     .as_attachment = ref->is_digest || has_prefix(ref->tag, "sha256-"),
-			     .can_push = can_push(rq),
+			     .reads_back = can_push(rq) && is_publishing_tool(rq),
 			     .silence_ms = rq->worker->set->gateway_scan_lease};
-	return await_pull_refusal(rq->worker->metadb, rq->arena, &pull, out);
+	rc = await_pull_refusal(rq->worker->metadb, rq->arena, &pull, out);
+	if (rc < 0 || pull.reads_back || !can_push(rq))
+		return rc;
+	pull.reads_back = true;
+	if (await_pull_refusal(rq->worker->metadb, rq->arena, &pull, &of_tool) == ERR_NOT_FOUND)
+		out->message = arena_printf(rq->arena, "%s; %s", out->message, READ_BACK_HINT);
+	return rc;
 }
 
 int await_policy_check(struct request *rq, const struct reference *ref,

@@ -29,7 +29,7 @@ int policy_respond(struct request *rq, int rc, const struct pull_refusal *r,
 
 /*
  * A client that pushes skips the PUT if a HEAD finds the manifest. Such a HEAD therefore counts
- * as a push, after which the account can read the manifest back.
+ * as a push, after which the account's tools can read the manifest back.
  */
 void await_policy_note_head(struct request *rq, const struct manifest_info *m);
 

@@ -143,7 +143,7 @@ int await_pull_refusal(struct metadb *db, struct arena *a, const struct pull *pu
 			    DB_READ("SELECT * FROM manifest_refusal($1, $2, $3, $4, "
 				    "$5 * interval '1 millisecond')",
 				    pull->manifest_id, db_id(pull->account_id),
-				    pull->as_attachment, pull->can_push, pull->silence_ms),
+				    pull->as_attachment, pull->reads_back, pull->silence_ms),
 			    read_refusal, out);
 }
 

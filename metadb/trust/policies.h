@@ -66,7 +66,7 @@ struct pull {
 	int64_t manifest_id;
 	int64_t account_id; /* is compared with `exempt`, and may be 0 */
 	bool as_attachment; /* serve the manifest if it is an attachment */
-	bool can_push;	    /* serve it if the account has just pushed it */
+	bool reads_back;    /* serve it if the account has just pushed it */
 	int64_t silence_ms; /* how long after its last request a scanner counts as running */
 };
 

@@ -23,6 +23,7 @@ REFUSALS = 'packhouse_gateway_policy_refusals_total{mode="%s"}'
 BUNDLE = "application/vnd.dev.sigstore.bundle.v0.3+json"
 SLSA = "https://slsa.dev/provenance/v1"
 KEY = Key()
+CRANE = "crane/0.21.6 go-containerregistry/v0.21.6"
 
 
 @pytest.fixture(scope="module")
@@ -171,6 +172,8 @@ def test_account_reads_back_what_it_has_just_pushed(cluster, project):
     colleague = Person(cluster)
     enroll(cluster, project.org, colleague.login, "admin")
     other = colleague.registry()
+    for registry in (other, project.registry, project.reader):
+        registry.session.headers["User-Agent"] = CRANE
     project.set_policy()
     new = project.push("new")
 
@@ -192,6 +195,22 @@ def test_account_reads_back_what_it_has_just_pushed(cluster, project):
         ok(project.pull(new, other), 200)
         denied(project.pull(new, project.registry), "workflows")
     assert not cluster.query("SELECT FROM recent_push WHERE until <= now()")
+
+
+def test_only_tools_that_sign_or_assemble_read_back_a_push(project):
+    project.set_policy()
+    new = project.push("new")
+    for agent in (CRANE, "go-containerregistry/v0.20.2", "notation/1.3.2", "oras/1.2.3", "regclient/regctl (v0.9.0)",
+                  "buildkit/v0.25", "containerd/2.2.3+unknown", "Docker-Client/28.2.2 (linux)", "Buildah/1.28.2"):
+        ok(get(project, "new", project.registry, **{"User-Agent": agent}), 200)
+    for agent in (None, "containerd/v2.1.4", "containerd/1.6.20~ds1", "cri-o/1.33.0 go/go1.24 os/linux arch/amd64",
+                  "containers/5.23.1 (github.com/containers/image)",
+                  "docker/28.2.2 containerd-client/2.1.1+unknown UpstreamClient(Docker-Client/28.2.2 \\(linux\\))"):
+        for reference in ("new", new):
+            message = denied(get(project, reference, project.registry, **{"User-Agent": agent}), "workflows")
+            assert "use crane, buildx or buildah" in message
+    for refusal in (project.pull("manual", project.registry), project.pull("new")):
+        assert "crane" not in denied(refusal, "workflows")
 
 
 def test_job_of_an_exempt_user_is_not_exempt(cluster, jobs):
@@ -806,6 +825,7 @@ def test_image_is_refused_until_a_scan_finds_it_clean(cluster, project, scanner)
     assert "could not be scanned: " in denied(project.pull("built"), "unscanned")
     pushed = ok(project.pull(project.manual, project.job), 200).content
     ok(project.registry.put_manifest(project.name, "manual", pushed), 201)
+    project.registry.session.headers["User-Agent"] = CRANE
     ok(project.registry.manifest(project.name, project.manual), 200)
     denied(project.registry.manifest(project.name, "manual"), "vulnerabilities")
     reason = denied(project.pull("manual"), "vulnerabilities").partition("; see ")[0]

@@ -50,7 +50,6 @@ class Project:
         self.policy_path, self.path = f"orgs/{self.org}/policy", self.package_path("app")
         self.workflows = [{"repository": self.repository}]
         self.registry = self.owner.registry()
-        # A token that can push would be served what the owner has just pushed.
         self.read_token = cluster.new_token(self.owner.login, ["read:packages"])
         self.reader = Registry(cluster.url(), self.owner.login, self.read_token)
         self.job_token = jobs.registry_token(self.repository)

@@ -72,7 +72,7 @@ END $$;
 -- If the keeper's verdict is not current, this evaluates the version, so a looser policy applies at the next request.
 -- scope and rule are those of the first violation. The message has all of them, shortened to about 320 characters.
 -- p_as_attachment: the request names a digest or a tag such as sha256-HEX.sig.
--- p_can_push: the credential can push to the package.
+-- p_can_push: the credential can push to the package, and the client is a tool that signs or assembles.
 -- p_silence: how long after its last request a scanner counts as running; NULL: do not check.
 -- pending: a running scanner can still lift the refusal. lookups: cache_attachments_due(), separated by spaces.
 CREATE OR REPLACE FUNCTION manifest_refusal(p_manifest_id bigint, p_account_id bigint, p_as_attachment boolean,
