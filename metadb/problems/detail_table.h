@@ -163,6 +163,7 @@
 {"holds_not_renewed", "the cluster {cluster} of {login} last renewed its holds at {time}; their expiry is {expiry}"},
 {"holds_incomplete", "the cluster {cluster} of {login} runs images without a hold: {count}"},
 {"scanner_missing", "{}these pull policies need one: {policies}"},
+{"signer_restricted", "the signer {name} no longer accepts a signature of {image}"},
 {"scanner_starting", "the scanner {name} has not connected yet"},
 {"scanner_starting_database", "the scanner {name} has no vulnerability database{}"},
 {"scanner_silent_never", "the scanner {name} has not connected yet"},

@@ -15,7 +15,7 @@ struct signer_stored {
 	const char *document;
 };
 
-/* ERR_CONFLICT: the account has 20 other signers. */
+/* ERR_CONFLICT: the account has 20 other signers. ERR_PRECONDITION: it needs a source. */
 int await_signer_put(struct metadb *db, struct arena *a, const struct actor *who,
 		     int64_t account_id, const char *name, const char *document,
 		     struct signer_stored *out) MUST_CHECK;

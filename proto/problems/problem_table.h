@@ -141,6 +141,7 @@ PROBLEM(HOLDS_INCOMPLETE, "holds_incomplete", "info", "A cluster runs images on 
 
 /* Scanners */
 PROBLEM(SCANNER_MISSING, "scanner_missing", "warning", "Pull policies need a scanner, but none is registered", "Add a scanner (see scanner.md in the manual), or remove the rules `signers`, `provenance` and `vulnerabilities`")
+PROBLEM(SIGNER_RESTRICTED, "signer_restricted", "warning", "Since the upgrade gave it a default source, a keyless signer rejects signatures that it had accepted, so policies may refuse those images", "Find out which repository signed the image in the details. Then set the signer again with `--source` for each repository or owner that may sign (see signatures.md in the manual)")
 PROBLEM(SCANNER_STARTING, "scanner_starting", "info", "A new scanner is not ready yet", "Check its log. In a closed network, import a database with `packhouse scanner database FILE`")
 PROBLEM(SCANNER_SILENT, "scanner_silent", "warning", "A scanner sends no requests", "Check its log. If it no longer exists, run `packhouse scanner delete NAME`")
 PROBLEM(SCANNER_DATABASE_STALE, "scanner_database_stale", "warning", "A scanner has no current vulnerability database", "Its log shows failed downloads. In a closed network, run `packhouse scanner database FILE`")

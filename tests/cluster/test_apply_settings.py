@@ -162,6 +162,8 @@ def test_signer_with_a_source_and_a_policy_that_requires_its_provenance(cluster,
     try:
         exported = org.apply(signers={"ci": signer | {"source": source}}, **rest)
         assert (exported["signers"]["ci"]["source"], exported["policy"]["provenance"]) == (source, ["ci"])
+        assert "source" not in org.apply(signers={"ci": signer}, **rest)["signers"]["ci"]
+        assert org.client.apply(org.document(signers={"ci": signer}, **rest), "--name", org.name) == {}
         narrower = {"repository_ids": ["1001"]}
         assert org.apply(signers={"ci": signer | {"source": narrower}}, **rest)["signers"]["ci"]["source"] == narrower
         assert "signers/ci (a declared object needs it)" in org.client(

@@ -201,6 +201,12 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     packhouse(*words, "4242", stdin=json.dumps(keyless["trusted_root"]))
     assert re.search(r"https://a/\*, ?https://b/\*\n.* 1001\n.* 4242\n.* refs/tags",
                      packhouse("signer", "show", owner.org, "ci"))
+    workflow = ("signer", "set", owner.org, "actions", "--issuer", "https://token.actions.githubusercontent.com",
+                "--trusted-root", "-", "--identity")
+    root = json.dumps(keyless["trusted_root"])
+    assert "--source" in packhouse.error(*workflow, "https://github.com/*", stdin=root)
+    assert "for jobs of https://github.com/acme/*" in packhouse(*workflow, "https://github.com/acme/a/*", stdin=root)
+    packhouse("signer", "delete", owner.org, "actions", "--yes")
     assert re.search(r"ci +keyless .*ci@example.org\nrelease +key", packhouse("signer", "list", owner.org))
 
     assert "recognized no component" in packhouse.attempt("image", "report", image).stderr

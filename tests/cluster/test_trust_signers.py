@@ -6,9 +6,11 @@ import uuid
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
+from harness.cluster import ROOT
 from harness.manifests import BUNDLE, Package
 from harness.people import OWNER_SCOPES, Person, enroll, refused, walk
 from harness.policy import start_upgrade_grace
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
@@ -18,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 KEY = Key()
 OPENVEX = "https://openvex.dev/ns/v0.2.0"
+GITHUB = "https://token.actions.githubusercontent.com"
 
 
 @pytest.fixture(scope="module")
@@ -549,9 +552,64 @@ def test_source_counts_only_if_the_scanner_has_checked_it(cluster, package, imag
     assert (attachment["signers"], attachment["error"]) == (["ci"], None)
 
 
-def test_signer_that_is_stored_without_its_source_loses_it(cluster, tmp_path):
-    owner, source = Person(cluster), {"repository_ids": ["1001"]}
-    signer = Authority(tmp_path).signer("https://github.com/acme/*")
-    ok(owner.ask("PUT", "user/signers/ci", signer | {"source": source}), 201)
-    assert owner.get("user/signers/ci")["source"] == source
-    assert "source" not in ok(owner.ask("PUT", "user/signers/ci", signer), 200).json()
+def test_source_of_a_workflow_defaults_to_the_owner_in_its_identity(cluster, tmp_path):
+    owner, authority = Person(cluster), Authority(tmp_path)
+
+    def put(issuer, identity, source=None):
+        return owner.ask("PUT", "user/signers/ci", authority.signer(identity, issuer) | {"source": source})
+
+    for issuer, identity, source, pattern in [
+        (GITHUB, "https://github.com/Acme/*/.github/workflows/a.yml@*", None, "https://github.com/Acme/*"),
+        (GITHUB, "https://github.com/*", {"repository_ids": ["1001"]}, None),
+        (GITHUB, "https://github.com/acme/*", {"refs": ["refs/tags/*"]}, "https://github.com/acme/*"),
+        ("https://ghe.example/_services/token", "https://ghe.example/acme/*", None, "https://ghe.example/acme/*"),
+        ("https://gitlab.com", "https://gitlab.com/acme/team/app//ci.yml@*", None, "https://gitlab.com/acme/*"),
+        ("https://a.example/git", "https://a.example/git/acme/*", None, "https://a.example/git/acme/*"),
+        ("https://gitlab.example", "*@acme.example", None, None),
+        ("https://oidc.example", "https://kubernetes.io/namespaces/ci/*", None, None),
+    ]:
+        stored = ok(put(issuer, identity, source), 200, 201).json()
+        assert (stored.get("source"), stored.get("default_source")) == (source, pattern and {"repositories": [pattern]})
+        assert ok(owner.ask("PUT", "user/signers/ci", stored), 200).json() == stored
+    for identity in ("*", "https://github.com/*/app/*", "https://github.com/acme*", "https://*/acme/*", "*@refs/*"):
+        [error] = refused(put(GITHUB, identity), 422)["errors"]
+        assert error["field"] == "source.repositories" and "one owner" in error["message"]
+    assert owner.get("user/signers/ci") == stored
+
+
+def test_upgrade_restricts_a_stored_signer_and_names_it_if_that_rejects_a_signature(cluster, package, tmp_path):
+    owner, scanner = package.owner, package.scanner
+    signer = Authority(tmp_path).signer("https://github.com/shared/ci/.github/workflows/sign.yml@v1", GITHUB)
+    ok(owner.ask("PUT", "user/signers/ci", signer), 201)
+    cluster.query("UPDATE signer SET default_source = NULL WHERE document ->> 'identity' = %s", signer["identity"])
+    owner.token = cluster.new_token(owner.login, [*OWNER_SCOPES, "repo"])
+    for name, url in (("app", "https://github.com/Acme/app.git"), ("elsewhere", "https://gitlab.com/other/app")):
+        ok(owner.ask("POST", "user/repos", {"name": name, "source_url": url}), 201)
+    ok(owner.ask("PUT", f"{package.path}/policy", {"mode": "enforce", "signers": ["ci"]}), 200)
+    ours, unlucky, held, foreign = images = [subject_of(package, package.image(tag)) for tag in "abcd"]
+    signatures = {one: one.attach(KEY.bundle(statement(one.digest))) for one in images}
+    for one in images:
+        scanner.verify(signatures[one], signers=["ci"])
+        one.wait_for_pull(200)
+    ok(owner.ask("PUT", f"{package.path}/holds/production", {"digests": [held.digest]}), 200)
+
+    def pulls():
+        wait_for("the keeper still has work", lambda: not cluster.query("SELECT trust_pending()")[0][0])
+        return [one.reader.manifest(one.package, one.digest).status_code for one in images]
+
+    cluster.query((ROOT / "metadb/schema/changes/0631_fill_default_source.sql").read_text())
+    source = {"repositories": ["https://github.com/shared/*", "https://github.com/Acme/*"]}
+    assert pulls() == [200] * 4
+    job = scanner.verify(signatures[ours], signers=["ci"], source_checked=True)
+    assert [one.get("source") for one in job["signers"]] == [None, source]
+    scanner.verify(signatures[unlucky], error="the disk is full")
+    assert not cluster.query("SELECT FROM problems_of_signers()")
+    for one in (held, foreign):
+        scanner.verify(signatures[one], signers=[], source_checked=True)
+    assert pulls() == [200, 200, 200, 403]
+    wait_for_problem(cluster, "signer_restricted", f"{owner.login}/ci no longer accepts a signature of {package.name}")
+
+    for same_owner in (signer, signer | {"identity": signer["identity"].replace("v1", "v2")}):
+        assert ok(owner.ask("PUT", "user/signers/ci", same_owner), 200).json()["default_source"] == source
+    assert "default_source" not in ok(owner.ask("PUT", "user/signers/ci", signer | {"source": source}), 200).json()
+    wait_for_no_problem(cluster, "signer_restricted")

@@ -247,6 +247,10 @@ static const struct {
 	 "INSERT INTO rule_tag (remote_id, name, reference, "
 	 "conflict) SELECT id, 'app', 'v', true FROM remote",
 	 "UPDATE rule_tag SET conflict = false"},
+	{"signer_restricted", "signer ada/ci no longer accepts a signature of ada/app@sha256:0",
+	 "INSERT INTO signer (account_id, name, document, rejected_image) "
+	 "SELECT id, 'ci', '{}', 'app@sha256:0' FROM account WHERE login = 'ada'",
+	 "DELETE FROM signer"},
 	{"scanner_missing", "need one: ada", "DELETE FROM scanner", "DELETE FROM policy"},
 	{"scanner_starting", "not connected",
 	 "INSERT INTO scanner (name, token_hash) VALUES ('s', '')",

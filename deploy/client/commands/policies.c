@@ -207,6 +207,7 @@ void signer_show(void)
 			    COLUMN("SHA-256", "sha256"), COLUMN("Updated", "updated_at"),
 			    COLUMN("Issuer", "issuer"), COLUMN("Identity", "identity"),
 			    COLUMN("Source", "source.repositories"),
+			    COLUMN("Default source", "default_source.repositories"),
 			    COLUMN("Source IDs", "source.repository_ids"),
 			    COLUMN("Source owner IDs", "source.owner_ids"),
 			    COLUMN("Source refs", "source.refs")));
@@ -268,9 +269,13 @@ void signer_set(void)
 {
 	const char *signer = as_json(signer_from_options());
 	struct response r = http_send("PUT", signer_path(), signer, NULL);
+	const json_t *stored = http_result(&r);
+	const json_t *sources = member(stored, "default_source.repositories");
 
-	show_result(http_result(&r), "%s the signer %s of %s",
-		    r.status == 201 ? "created" : "replaced", operand(1), operand(0));
+	show_result(stored, "%s the signer %s of %s%s%s",
+		    r.status == 201 ? "created" : "replaced", operand(1), operand(0),
+		    json_array_size(sources) > 0 ? ", for jobs of " : "",
+		    json_array_size(sources) > 0 ? as_enumeration(sources) : "");
 }
 
 void signer_remove(void)

@@ -246,8 +246,7 @@ static int check_source(struct request *rq, json_t *source)
 	if (json_object_size(source) == 0)
 		return api_json_wrong(rq, "Signer", "source",
 				      "[value_required] must have at least one list, "
-				      "such as repositories; omit it to accept "
-				      "every repository");
+				      "such as repositories");
 	json_object_foreach(source, name, list) {
 		const char *problem = NULL;
 
@@ -383,6 +382,11 @@ int api_signer_put(struct request *rq)
 		return api_json_refuse(rq, "Signer", "name", "custom",
 				       "[signer_limit] An owner can have at most 20 signers. "
 				       "Delete one first");
+	if (rc == ERR_PRECONDITION)
+		return api_json_wrong(rq, "Signer", "source.repositories",
+				      "[signer_source_required] is required, because the "
+				      "identity does not name one owner. List the repositories "
+				      "whose jobs may sign, such as https://github.com/acme/*");
 	if (rc < 0)
 		return reply_failure(rq, rc, "storing a signer");
 	return api_json_reply_text(rq, stored.created ? 201 : 200, stored.document,

@@ -16,8 +16,9 @@ function sourceFields(stored) {
 }
 
 /** @param {Api.Signer} signer @returns {string[]} one line for each list of its source */
-function sourceLines({source}) {
-	return Object.entries(source ?? {}).map(([list, entries]) => `${texts.source[list][0]}: ${entries.join(", ")}`);
+function sourceLines({source, default_source}) {
+	const lists = Object.entries({...source, ...default_source});
+	return lists.map(([list, entries]) => `${texts.source[list][0]}: ${entries.join(", ") || texts.noSource}`);
 }
 
 /** @param {string} path of the list @param {string[]} taken the existing names @param {Api.Signer} [old] */

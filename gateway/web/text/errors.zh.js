@@ -284,6 +284,7 @@ const messages = {
 	signer_limit: "每个所有者最多 20 个签名者。请先删除一个。",
 	signer_name_invalid: "请使用 1 到 {limit} 个小写字母、数字、句点、连字符或下划线，并以字母或数字开头。",
 	signer_not_found: "所有者没有此签名者。",
+	signer_source_required: "此身份没有指明唯一的所有者，请填写允许其作业签名的代码仓库，例如 https://github.com/acme/*。",
 	source_id_invalid: "请输入数字 ID，例如 4242。",
 	source_list_invalid: "请输入 1 到 {limit} 项。",
 	source_ref_invalid: "请输入完整的 Git 引用，例如 refs/heads/main 或 refs/tags/v*。",

@@ -21,12 +21,13 @@ const texts = {
 		repositories: [
 			"Source repositories",
 			"Whose jobs may sign, such as https://github.com/acme/*, separated by commas. " +
-				"Without a source, any repository that calls a matching reusable workflow can sign.",
+				"For a workflow, the default is all repositories of the owner in its identity.",
 		],
 		owner_ids: ["Source owner IDs", "Optional. Unlike a name, an organization's numeric ID is never reused."],
 		repository_ids: ["Source repository IDs", "Optional. The numeric IDs of the repositories."],
 		refs: ["Source refs", "Optional. Patterns such as refs/heads/main or refs/tags/v*."],
 	},
+	noSource: "none, so no signature is accepted",
 	root: "Trusted root",
 	rootWhy: "The JSON document that “cosign trusted-root create” writes; for the public instance, add “--with-default-services”. The registry never fetches one.",
 	invalidRoot: "This is not valid JSON.",

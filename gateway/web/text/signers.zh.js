@@ -21,12 +21,13 @@ const texts = {
 		repositories: [
 			"来源代码仓库",
 			"允许其作业签名的代码仓库，例如 https://github.com/acme/*，用逗号分隔。" +
-				"如果不限制来源，任何调用了匹配的可复用工作流的代码仓库都可以签名。",
+				"对于工作流，默认为其身份中的所有者的全部代码仓库。",
 		],
 		owner_ids: ["来源所有者 ID", "可选。与名称不同，组织的数字 ID 不会被重新使用。"],
 		repository_ids: ["来源代码仓库 ID", "可选。代码仓库的数字 ID。"],
 		refs: ["来源引用", "可选。通配符，例如 refs/heads/main 或 refs/tags/v*。"],
 	},
+	noSource: "无，因此不接受任何签名",
 	root: "信任根",
 	rootWhy: "“cosign trusted-root create”生成的 JSON 文档；使用公共实例时请加上“--with-default-services”。镜像仓库不会自行获取。",
 	invalidRoot: "这不是有效的 JSON。",

@@ -173,7 +173,8 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	SELECT coalesce(array_agg(s.revision ORDER BY s.revision), '{}'),
-		coalesce(jsonb_agg(s.document || jsonb_build_object('id', s.id, 'name', s.name) ORDER BY s.id), '[]')
+		coalesce(jsonb_agg(signer_effective(s) || jsonb_build_object('id', s.id, 'name', s.name) ORDER BY s.id),
+			'[]')
 	INTO revisions, signers FROM package_signers(a.package_id) s WHERE a.format <> 'buildkit';
 	UPDATE version_attachment l SET claimed_with = revisions WHERE l.manifest_id = p_manifest_id;
 	RETURN jsonb_build_object('subject', a.subject, 'format', a.format, 'signers', signers);
@@ -212,6 +213,13 @@ BEGIN
 		AND coalesce(isfinite(s."timestamp"), true));
 END $$;
 
+-- Whether a stored result counts a signer, for the attachment or for one of its VEX statements.
+CREATE OR REPLACE FUNCTION attachment_relies_on(p_attachment version_attachment, p_signer_id bigint)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT p_signer_id = ANY (p_attachment.signer_ids) OR coalesce(p_attachment.vex, '[]')
+		@> jsonb_build_array(jsonb_build_object('signers', ARRAY[p_signer_id]))
+$$;
+
 -- Stores the result of a verify job: {"predicate_type", "signers", "source_checked", "reason", "provenance", "vex"} or
 -- {"error"}. If the signers or the subject have changed since the job was leased, the result is dropped and the
 -- attachment is queued again.
@@ -219,10 +227,11 @@ END $$;
 -- A scanner may not know a signer's `source`, so such a signer counts only in a result that has `source_checked`.
 --
 -- After an error, a previous result stands if its signers are unchanged. Otherwise a broken scanner would revoke all
--- signatures as soon as an owner adds a signer.
+-- signatures as soon as an owner adds a signer, or an upgrade gives one a default source.
 CREATE OR REPLACE FUNCTION attachment_finish(p_manifest_id bigint, p_result jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	a version_attachment;
+	previous version_attachment;
 	problem text := p_result ->> 'error';
 	signers bigint[];
 	unchecked bigint[];
@@ -238,7 +247,8 @@ BEGIN
 	IF problem IS NULL AND a.format <> 'buildkit' THEN
 		BEGIN
 			unchecked := ARRAY(SELECT s.id FROM package_signers(a.package_id) s
-				WHERE s.document ? 'source' AND p_result -> 'source_checked' IS DISTINCT FROM 'true');
+				WHERE signer_effective(s) ? 'source'
+				AND p_result -> 'source_checked' IS DISTINCT FROM 'true');
 			signers := attachment_signers(a.package_id, p_result -> 'signers', unchecked);
 			statements := attachment_statements(a.package_id, nullif(p_result -> 'vex', 'null'),
 				unchecked);
@@ -247,6 +257,7 @@ BEGIN
 		END;
 	END IF;
 	IF problem IS NULL THEN
+		previous := a;
 		a.state := CASE WHEN a.format = 'buildkit' THEN 'unsigned'
 			WHEN signers = '{}' THEN 'untrusted' ELSE 'verified' END;
 		a.predicate_type := left(p_result ->> 'predicate_type', 500);
@@ -258,9 +269,13 @@ BEGIN
 		problem := CASE WHEN attachment_signers(a.package_id, p_result -> 'signers') && unchecked
 			THEN 'the scanner did not check the signer''s source; upgrade it, and scan the version again'
 			WHEN a.state = 'untrusted' THEN p_result ->> 'reason' END;
+		UPDATE signer s SET rejected_image = p.name || '@' || a.subject FROM package p
+		WHERE p.id = a.package_id AND s.account_id = p.namespace_id AND s.rejected_image IS NULL
+		AND s.unrestricted_revision = ANY (a.checked_with)
+		AND attachment_relies_on(previous, s.id) AND NOT attachment_relies_on(a, s.id);
 	ELSIF a.state <> 'verified' OR a.checked_with IS NULL OR EXISTS (SELECT FROM package_signers(a.package_id) s
-		WHERE s.revision <> ALL (a.checked_with) AND (s.id = ANY (a.signer_ids)
-			OR a.vex @> jsonb_build_array(jsonb_build_object('signers', ARRAY[s.id])))) THEN
+		WHERE NOT ARRAY[s.revision, s.unrestricted_revision] && a.checked_with
+		AND attachment_relies_on(a, s.id)) THEN
 		a.state := 'failed';
 		a.signer_ids := '{}';
 		a.provenance := NULL;

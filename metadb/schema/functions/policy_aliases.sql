@@ -26,8 +26,8 @@ END $$;
 -- Signatures are verified with the signers of the package's current owner. Returns those that equal one of p_ids.
 CREATE OR REPLACE FUNCTION signers_equal(p_ids jsonb, p_account_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN to_jsonb(ARRAY(SELECT s.id FROM signer s WHERE s.account_id = p_account_id AND s.document IN (
-		SELECT l.document FROM signer l
+	RETURN to_jsonb(ARRAY(SELECT s.id FROM signer s WHERE s.account_id = p_account_id AND signer_effective(s) IN (
+		SELECT signer_effective(l) FROM signer l
 		WHERE l.id = ANY (ARRAY(SELECT jsonb_array_elements_text(p_ids)::bigint)))));
 END $$;
 

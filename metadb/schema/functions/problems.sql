@@ -391,6 +391,14 @@ BEGIN
 	FROM scan_job WHERE priority <= :PRIORITY_PUSH HAVING min(due_at) < now() - interval '30 minutes';
 END $$;
 
+CREATE OR REPLACE FUNCTION problems_of_signers() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN QUERY SELECT 'signer_restricted', format('the signer %s/%s no longer accepts a signature of %s/%s',
+		a.login, s.name, a.login, s.rejected_image) COLLATE "default"
+	FROM signer s, LATERAL (SELECT l.login FROM account l WHERE l.id = s.account_id LIMIT 1) a
+	WHERE s.rejected_image IS NOT NULL;
+END $$;
+
 CREATE OR REPLACE FUNCTION problems_of_sites() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT 'site_silent', format('the site %s has been silent since %s; retention by last pull '
@@ -470,6 +478,7 @@ BEGIN
 			UNION SELECT * FROM problems_of_holds()
 			UNION SELECT * FROM problems_of_directories()
 			UNION SELECT * FROM problems_of_scanners(p_scan_lease, p_scan_stale)
+			UNION SELECT * FROM problems_of_signers()
 			UNION SELECT r.code, concat(r.detail, CASE WHEN r.code = 'disk_full'
 				THEN (SELECT reclaimable_text()) END) FROM problems_reported() r
 			-- A proxy may present its own certificate, and ignore the gateway's.

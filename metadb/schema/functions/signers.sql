@@ -11,12 +11,38 @@ BEGIN
 	WHERE s.account_id = (SELECT p.namespace_id FROM package p WHERE p.id = p_package_id);
 END $$;
 
+-- Whether a document is that of a CI workflow at a forge, and does not restrict whose jobs may sign. The identity then
+-- names only a workflow file, which a stranger's repository can call. Other certificates have no source repository.
+CREATE OR REPLACE FUNCTION signer_needs_source(p_document jsonb) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(NOT coalesce(p_document -> 'source', '{}') ?| '{repositories,repository_ids,owner_ids}'
+		AND p_document ->> 'identity' !~ '^[^/]+@[^/]+\.[a-z]+$'
+		AND (p_document ->> 'issuer' ~ '^https://(token\.actions|gitlab)\.|/_services/token(/|$)'
+			OR p_document ->> 'identity' ~ '^https://git(hub|lab)\.com/|/\.github/workflows/|\.gitlab-ci\.'
+			OR forge_host(p_document ->> 'issuer') = split_part(p_document ->> 'identity', '/', 3)), false)
+$$;
+
+-- The pattern for all repositories of the owner in a signer's identity; NULL unless that names one owner. A forge may
+-- be installed under a path, which its issuer then has too.
+CREATE OR REPLACE FUNCTION signer_owner_pattern(p_document jsonb) RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT f.base || substring(substr(d.identity, length(f.base) + 1) FROM '^/[^/*]+/') || '*'
+	FROM (SELECT p_document ->> 'identity', p_document ->> 'issuer') AS d(identity, issuer),
+	LATERAL (SELECT CASE WHEN starts_with(d.identity, d.issuer || '/') THEN d.issuer
+		ELSE substring(d.identity FROM '^https?://[^/*]+') END) AS f(base)
+$$;
+
+-- The document that signatures are verified with.
+CREATE OR REPLACE FUNCTION signer_effective(p_signer signer) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT p_signer.document || jsonb_strip_nulls(jsonb_build_object('source',
+		coalesce(p_signer.document -> 'source', '{}') || p_signer.default_source))
+$$;
+
 -- `sha256` identifies the key or the trusted root.
 CREATE OR REPLACE FUNCTION signer_json(p_signer signer) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT p_signer.document || jsonb_build_object('name', p_signer.name,
 		'sha256', encode(sha256(convert_to(coalesce(p_signer.document ->> 'public_key',
 			p_signer.document ->> 'trusted_root'), 'UTF8')), 'hex'),
 		'updated_at', to_char(p_signer.updated_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
+		|| jsonb_strip_nulls(jsonb_build_object('default_source', p_signer.default_source))
 $$;
 
 -- Audits a change and queues the account's packages.
@@ -31,7 +57,9 @@ BEGIN
 END $$;
 
 -- Creates or replaces a signer. Storing the same document again changes nothing. Raises PH409 if the account already
--- has 20 other signers.
+-- has 20 other signers, and PH412 if the signer needs a source and none follows from its identity.
+--
+-- A default source may have more owners from the upgrade. It stays while the issuer and the identity's owner do.
 --
 -- A gateway sends `"source": null` for a keyless signer without one.
 CREATE OR REPLACE FUNCTION signer_put(p_who actor, p_account_id bigint, p_name text, p_document jsonb,
@@ -39,6 +67,7 @@ CREATE OR REPLACE FUNCTION signer_put(p_who actor, p_account_id bigint, p_name t
 LANGUAGE plpgsql AS $$
 DECLARE
 	s signer;
+	owned text := signer_owner_pattern(p_document);
 BEGIN
 	PERFORM FROM account a WHERE a.id = p_account_id FOR NO KEY UPDATE;
 	SELECT * INTO s FROM signer l WHERE l.account_id = p_account_id AND l.name = p_name FOR NO KEY UPDATE;
@@ -50,9 +79,22 @@ BEGIN
 		p_document := p_document - 'source';
 	END IF;
 	IF s.document IS DISTINCT FROM p_document THEN
-		INSERT INTO signer (account_id, name, document) VALUES (p_account_id, p_name, p_document)
+		IF NOT signer_needs_source(p_document) THEN
+			s.default_source := NULL;
+		ELSIF s.default_source IS NULL OR s.document -> 'issuer' <> p_document -> 'issuer'
+			OR coalesce(signer_owner_pattern(s.document), s.document ->> 'identity')
+				<> coalesce(owned, p_document ->> 'identity') THEN
+			IF owned IS NULL THEN
+				RAISE EXCEPTION 'the signer % needs a source', p_name USING ERRCODE = 'PH412';
+			END IF;
+			s.default_source := jsonb_build_object('repositories', ARRAY[owned]);
+		END IF;
+		INSERT INTO signer AS l (account_id, name, document, default_source)
+		VALUES (p_account_id, p_name, p_document, s.default_source)
 		ON CONFLICT (account_id, name) DO UPDATE
-		SET document = excluded.document, revision = excluded.revision, updated_at = excluded.updated_at
+		SET document = excluded.document, revision = excluded.revision, updated_at = excluded.updated_at,
+			default_source = excluded.default_source, unrestricted_revision = NULL,
+			rejected_image = CASE WHEN l.default_source = excluded.default_source THEN l.rejected_image END
 		RETURNING * INTO s;
 		PERFORM signer_changed(p_who, s, 'signer_set');
 	END IF;

@@ -6,8 +6,12 @@ CREATE TABLE signer (
 	document jsonb NOT NULL,	-- as in the REST API
 	revision bigint NOT NULL DEFAULT nextval('policy_stamp'),	-- renewed when the document changes
 	updated_at timestamptz NOT NULL DEFAULT now(),
+	default_source jsonb,	-- added to the document's `source` if that names no repository or owner
+	unrestricted_revision bigint,	-- the revision that had no default_source, until the document changes
+	rejected_image text,	-- PACKAGE@DIGEST with a signature that only that revision accepted
 	UNIQUE (account_id, name)
 );
+CREATE INDEX signer_rejecting ON signer (id) WHERE rejected_image IS NOT NULL;
 
 CREATE TABLE version_attachment (
 	manifest_id bigint PRIMARY KEY,	-- of the attachment

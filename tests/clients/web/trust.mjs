@@ -102,6 +102,11 @@ const withoutScanner = {
 			await page.fill("#identity", "https://git.example.org/acme/*");
 			await submitDialog(page);
 			assert.match(await words(page, "tbody"), /acme\/\*[^]*IDs: 4242[^]*a.example\/\*, https:\/\/b.example/);
+			await page.click("tbody tr:first-child >> text=Edit");
+			await page.fill("#identity", "https://github.com/acme/app/*");
+			for (const list of ["repositories", "owner_ids"]) await page.fill(`[id='source.${list}']`, "");
+			await submitDialog(page);
+			assert.match(await words(page, "tbody"), /repositories: https:\/\/github.com\/acme\/\*/);
 			await page.click("tbody tr:first-child >> text=Delete");
 			await submitDialog(page);
 		}, refusing(422)),
