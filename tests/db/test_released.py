@@ -268,6 +268,22 @@ class Released(unittest.TestCase):
         sql("backups", "SELECT problem_dismiss(NULL, 'backup_old', NULL), backup_record_failure(false)")
         self.assertEqual(sql("backups", "SELECT backup_overdue() IS NULL"), ["t"])
 
+    def test_workflow_signers_of_0_7_0_get_the_owners_whose_jobs_have_run(self):
+        released("signers", HERE / "released/0.7.0.sql.gz")
+        sql("signers", """
+            CREATE TEMP TABLE r AS SELECT *, 'https://token.actions.ghe.example' AS issuer FROM repository
+            WHERE deleted_at IS NULL LIMIT 1;
+            INSERT INTO ci_identity SELECT 'repository', coalesce(public_id, id), issuer, 'one/app', '1' FROM r;
+            INSERT INTO version_origin SELECT -1, id, issuer, '{"repository": "Two/app"}' FROM r;
+            INSERT INTO signer (account_id, name, document)
+            SELECT owner_id, v.name, jsonb_build_object('issuer', coalesce(v.issuer, r.issuer), 'identity', identity)
+            FROM r, (VALUES ('t1', NULL, 'https://ghe.example/*'), ('t2', 'https://gitlab.example', '*'),
+                ('t3', 'https://accounts.example', 'ci@acme.example')) v (name, issuer, identity)""")
+        migrate("signers")
+        self.assertEqual(
+            sql("signers", "SELECT default_source -> 'repositories' FROM signer WHERE name ~ '^t[1-3]$' ORDER BY name"),
+            ['["https://ghe.example/Two/*", "https://ghe.example/one/*"]', "[]", ""])
+
     def test_fallback_key_of_0_4_0_becomes_read_only(self):
         released("keys", RELEASED[3])
         sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")
