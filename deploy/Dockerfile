@@ -31,6 +31,7 @@ RUN xargs -a /tmp/packages /usr/local/lib/packhouse/deploy/host/lib/install-quie
 	&& apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/packages \
 	&& ln -s /usr/lib/postgresql/*/bin/* /usr/local/bin/
 COPY --from=source /src/deploy/chart/database-start.sh /src/deploy/chart/backup.sh /usr/lib/packhouse/deploy/chart/
+COPY --from=source /src/deploy/chart/sql /usr/lib/packhouse/deploy/chart/sql
 COPY --from=source /src/deploy/host/lib/common.sh /usr/lib/packhouse/deploy/host/lib/
 COPY --from=source /src/deploy/compose/database /usr/local/bin/
 USER 65532:65532

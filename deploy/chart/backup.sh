@@ -11,9 +11,10 @@
 # These options precede the command:
 #   --identity          read the dump's private key from standard input instead of $BACKUP_IDENTITY
 #   --without-key       restore a dump whose encryption key is lost
-#   --original          resume heartbeats, and keep webhooks and push rules active in a new database
+#   --original          resume heartbeats, and let `adopt` enable webhooks and push rules also in a new database
 #   --copy              for a rehearsal: refuse the dumped database and a writable bucket
-# Without either, a restore into another database disables them. `adopt` enables them if the dump's daemons have joined.
+#   --no-carry-over     also undo the blocks, revocations and other removals of access since the dump
+#   --dry-run           list those removals instead of restoring
 # shellcheck shell=sh
 set -eu
 registry_password=${PGPASSWORD-} # use_url overwrites it
@@ -189,7 +190,7 @@ check_key() {
 			"manual). If it is lost, specify --without-key, and enter the stored secrets again"
 }
 
-# check_target: also sets copy and undecided, unless an option has set copy
+# check_target: also sets copy, unless an option has set copy
 check_target() {
 	[ "$(query "SELECT has_schema_privilege(current_schema(), 'CREATE')")" = t ] ||
 		fail "the database role does not own the schema $schema; set database.direct_url to the owner's URL"
@@ -213,7 +214,7 @@ check_target() {
 		[ -z "${WRITABLE_BUCKET-}" ] || fail "--copy: a copy must not write to the bucket; set bucket.read_only"
 	fi
 	copy=${copy:-${REHEARSAL-}}
-	[ "$target" = "$origin" ] || [ -n "$copy" ] || copy=yes undecided=yes
+	[ "$target" = "$origin" ] || [ -n "$copy" ] || copy=yes
 }
 
 # Gateways and keepers report every five to seven seconds. Only a new report proves that one is running: old reports and
@@ -357,10 +358,40 @@ adapt_settings() {
 	LC_ALL=C sed "1,/^SET row_security/s/^SET transaction_timeout = 0;/$if_known/"
 }
 
+# print_compare_sql: prints what the restore carries over, and sets the variable `changes` of psql
+print_compare_sql() {
+	if [ -n "$no_carry_over" ]; then
+		printf '%s\n' '\echo Warning: access that was removed after the backup is valid again.' '\set changes'
+		return
+	fi
+	echo 'SAVEPOINT comparison; SET LOCAL client_min_messages = error;'
+	echo 'SET LOCAL idle_in_transaction_session_timeout = 0; SET LOCAL statement_timeout = 0;'
+	cat "$sql_dir/compare-access.sql"
+	set --
+	for table in team_member package_grant package_team package_actions package_codespace repository_grant \
+		repository_team $(grep -oE 'dumped_[a-z_]+' "$sql_dir/compare-access.sql" | cut -c 8- | sort -u)
+	do
+		echo "CALL carry_table('$table', 'id');"
+		set -- "$@" --table="$table"
+	done
+	read_dump --data-only "$@" | LC_ALL=C sed -n -e '/^COPY /,/^\\\.$/!d' -e \
+		"s/^COPY .*\.\([a-z_]*\) (\(.*\)) FROM/CALL carry_table('\1', '\2');\nCOPY dumped_\1 (\2) FROM/; p"
+	cat <<-'SQL'
+		SELECT coalesce(changes::text, '') AS changes, report FROM carry_find() \gset
+		ROLLBACK TO comparison;
+		\echo :report
+	SQL
+}
+
+print_preview_sql() {
+	echo "BEGIN; SET LOCAL lock_timeout = '10s';" && print_compare_sql && printf '%s\n' 'ROLLBACK;' '\quit'
+}
+
 # One transaction, which changes nothing without its final COMMIT. The role may be unable to create its schema again, so
 # only the objects in it are dropped.
 print_restore_sql() {
 	print_lock_sql
+	print_compare_sql
 	cat <<-'SQL'
 		SET client_min_messages = error; SET lock_timeout = '10min';
 		SELECT format('DROP %s IF EXISTS %s CASCADE', o.type, string_agg(o.identity, ', '))
@@ -388,25 +419,19 @@ print_restore_sql() {
 		AND NOT EXISTS (SELECT FROM node WHERE name = ANY (:'daemons') AND retired_at IS NULL);
 		-- An empty disk replaces a lost one without the wait of keeper.replace_after.
 		UPDATE node SET seen_at = 'epoch' WHERE name = ANY (:'daemons');
-		\if :copy
-			CREATE TABLE IF NOT EXISTS restore_disabled (kind text, id bigint,
-				updated_at timestamptz NOT NULL, daemons integer[], PRIMARY KEY (kind, id));
-			UPDATE restore_disabled SET daemons = NULL;
-		\endif
+		SELECT set_config('packhouse.carried', :'changes', true),
+			set_config('packhouse.original', CASE WHEN :'copy' THEN 'off' ELSE 'on' END, true);
+	SQL
+	cat "$sql_dir/finish-restore.sql"
+	cat <<-'SQL'
 		SELECT role_serve(:'serving_role') WHERE :'serving_role' <> user;
 		\o
-		SELECT format($$WITH u AS (UPDATE %1$I SET active = false WHERE %2$s RETURNING id, updated_at),
-			saved AS (INSERT INTO restore_disabled SELECT %1$L, id, updated_at, %3$L FROM u
-				ON CONFLICT (kind, id) DO UPDATE SET updated_at = excluded.updated_at, daemons = %3$L)
-			SELECT format(%4$L, string_agg(id::text, ', ' ORDER BY id)) FROM u HAVING count(*) > 0$$,
-			name, filter,
-			(SELECT array_agg(id) FROM node WHERE :'undecided' AND retired_at IS NULL AND state IN (1, 2)),
-			message || CASE WHEN :'undecided' THEN ' (IDs: %s). The adoption enables them if most '
-				'of the dump''s storage daemons have joined' ELSE ' in this copy (IDs: %s). If the '
-				'original registry no longer runs, run `packhouse problem fix disabled_by_restore`' END)
-		FROM (VALUES ('hook', 'active', 'webhooks are disabled'),
-			('remote', 'active AND mode = 3', 'push rules are inactive')) t (name, filter, message)
-		WHERE :'copy' AND to_regclass(name) IS NOT NULL \gexec
+		SELECT format(CASE WHEN daemons IS NULL THEN '%s in this copy (IDs: %s). If the original registry no '
+			'longer runs, run `packhouse problem fix disabled_by_restore`'
+			ELSE '%s until the adoption (IDs: %s)' END,
+			CASE kind WHEN 'hook' THEN 'webhooks are disabled' ELSE 'push rules are inactive' END,
+			string_agg(id::text, ', ' ORDER BY id))
+		FROM restore_disabled GROUP BY kind, daemons ORDER BY kind;
 		RESET ALL; -- a pooler would pass the dump's settings on to its other clients
 		COMMIT;
 		\quit
@@ -418,8 +443,7 @@ print_restore_sql() {
 run_script() {
 	{ "$1" | cat && printf '\n%s\n' '\.' '\.'; } | $run_as psql -XqAt -v ON_ERROR_STOP=1 -v schema="$schema" \
 		-v copy="${copy:-no}" -v daemons="{${DAEMONS-}}" -v all_daemons="${ALL_DAEMONS:-no}" \
-		-v serving_role="${serving_role-}" -v undecided="$undecided" "$url" >&2 ||
-		fail "the dump was not restored"
+		-v serving_role="${serving_role-}" "$url" >&2 || fail "the dump was not restored"
 }
 
 load() {
@@ -447,13 +471,16 @@ resume_heartbeats() {
 
 print_trial_sql() { print_lock_sql && printf '%s\n' 'ROLLBACK;' '\quit'; }
 
+sql_dir=${SQL_DIR:-$(cd "$(dirname "$0")" && pwd)/sql}
 cd "${BACKUP_DIR:-/backup}"
-identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' undecided=no
+identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' no_carry_over='' dry_run=''
 unset BACKUP_IDENTITY
 while action=${1-} && shift $(($# > 0)); do
 	case $action in
 	--identity) identity=$(cat) ;;
 	--without-key) without_key=yes ;;
+	--no-carry-over) no_carry_over=yes ;;
+	--dry-run) dry_run=yes ;;
 	--copy) copy=yes${copy#yes} ;;
 	--original) copy=${copy%no}no ;;
 	*) break ;;
@@ -466,14 +493,16 @@ dump) dump "$@" ;;
 list) for file in *.dump *.dump.age; do [ ! -f "$file" ] || { open_dump "$file"; describe; }; done ;;
 export) choose "$@"; is_locked || check_dump; cat "$file" ;;
 verify) connect; choose "$@"; check_dump; check_target; echo "the dump is complete" >&2; echo "$file" ;;
-restore) connect; choose "$@"; check_dump; check_target; load; record_dump; resume_heartbeats
-	echo "restored $(describe)" ;;
+restore) connect; choose "$@"; check_dump; check_target
+	[ -z "$dry_run" ] || { run_script print_preview_sql; exit; }
+	load; record_dump; resume_heartbeats; echo "restored $(describe)" ;;
 server) use_url "$PACKHOUSE_DATABASE_URL"; echo "$url" ;;
 record) connect; record_volumes "$1" ;;
 key-ids) print_key_ids ;;
 write) connect; write_dump "$@" ;;
 read) choose "$1"; shift; read_dump "$@" ;;
 check) choose "$1"; check_integrity ;;
+preview) connect; choose "$1"; run_script print_preview_sql ;;
 prepare) connect; choose "$1"; check_target; run_script print_trial_sql ;;
 load) connect; choose "$1"; load ;;
 *) fail "usage: backup [OPTION]... dump | list | export [DUMP] | verify [DUMP] | restore [DUMP] | key-ids" ;;

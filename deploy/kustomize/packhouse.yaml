@@ -428,6 +428,13 @@ data:
     printf "ALTER ROLE packhouse $attribute PASSWORD '%s'\n" "$(printf %s "$PASSWORD" | sed "s/'/''/g")" |
     	run "$folder" "$@" postgres
     
+    # Docker Compose leaves this file when it restores the volume.
+    if [ -e /data/restored.sql ]; then
+    	run "$folder" -j "$@" packhouse </data/restored.sql
+    	rm /data/restored.sql
+    	sync /data
+    fi
+    
     exec postgres -D "$folder" --listen_addresses='*' --unix_socket_directories='' --wal_compression=lz4 \
     	--idle_in_transaction_session_timeout=60s --jit=off --huge_pages=off "$@"
 ---

@@ -26,6 +26,7 @@ make_compose_layers() {
 	local home=$work/scripts/usr/lib/packhouse/deploy
 	install -D -m 0755 -t "$work/scripts/usr/bin" "$root"/deploy/compose/* &&
 		install -D -m 0644 -t "$home/chart" "$root"/deploy/chart/{backup,database-start}.sh &&
+		install -D -m 0644 -t "$home/chart/sql" "$root"/deploy/chart/sql/* &&
 		install -D -m 0644 -t "$home/host/lib" "$root"/deploy/host/lib/{age,common}.sh &&
 		mkdir -p "$work"/volumes/{data,token,volumes/{database,keeper,gateway,storage-{1..3}}} ||
 		die "could not copy the scripts"

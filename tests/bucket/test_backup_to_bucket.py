@@ -182,12 +182,12 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
     with pytest.raises(Failed, match="check the bucket's name"):
         packhouse(cluster, "restore", "s3://mistyped/prod", *access(store))
     with pytest.raises(Failed, match="the dump needs the encryption key"):
-        packhouse(cluster, "restore", store.url, *access(store))
+        packhouse(cluster, "restore", store.url, "--original", *access(store))
     key_file, owner = cluster.dir / "data/keys/secrets", (cluster.dir / "data/keys").stat()
     key_file.touch(0o600)
     key_file.write_text(encryption_key)
     os.chown(key_file, owner.st_uid, owner.st_gid)
-    output = packhouse(cluster, "restore", store.url, *access(store))
+    output = packhouse(cluster, "restore", store.url, "--original", *access(store))
     assert "reads their layers from the bucket" in output and f"run `packhouse --dir {cluster.dir} adopt`" in output
     assert "The bucket is read-only in this copy" in output  # the original may run on another machine
     packhouse(cluster, "restore", store.url, "--yes")  # the dump lacks the new token of the administrator

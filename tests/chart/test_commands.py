@@ -95,8 +95,9 @@ def chart_commands():
     postgres = {name for pod, name in restore if pod == "backup"}
     for thing in objects:
         if thing["kind"] == "ConfigMap" and not thing["metadata"]["name"].endswith(("-apply", "-daemons")):
-            scripts += thing["data"].values()
-            postgres.update(*map(script_commands, thing["data"].values()))
+            mounted = [text for name, text in thing["data"].items() if not name.endswith(".sql")]
+            scripts += mounted
+            postgres.update(*map(script_commands, mounted))
         for container in rules.containers_of(rules.pod_of(thing)) if rules.pod_of(thing) else []:
             for node in nodes_of(container):  # the container itself, its probes and its lifecycle hooks
                 if "command" in node:
@@ -123,7 +124,8 @@ def test_compose_image_has_the_commands_of_its_services_and_scripts(stage, comma
     files = [ROOT / name for name in re.findall(r"/src/(deploy/\S+)", instructions)]
     assert files
     called = set()
-    for script in (file.read_text() for file in files if file.name != "age.sh"):  # parsed where it is included
+    # age.sh is parsed where it is included.
+    for script in (file.read_text() for file in files if file.name not in ("age.sh", "sql")):
         called |= script_commands(re.sub(r"^\. \$root/(\S+)$", lambda found: (ROOT / found[1]).read_text(), script,
                                          flags=re.M))
     for file in ROOT.glob("deploy/compose*.yaml"):

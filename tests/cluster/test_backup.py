@@ -105,7 +105,7 @@ def test_restore_recovers_deleted_images(cluster, folder):
     key_file.write_text(keys[-1], encoding="ascii")  # the key of the backup is removed
     with pytest.raises(Failed, match="The database of .* will be replaced. Confirm with --yes") as failed:
         packhouse(cluster, "restore", folder)
-    assert "1\tuser.delete" in failed.value.output
+    assert "1\tuser.delete" in failed.value.output and f"{user.login} was deleted, and returns" in failed.value.output
     restored = packhouse(cluster, "restore", folder, "--yes", terminal=True)
     assert f"run `packhouse --dir {cluster.dir} adopt`" in restored
     assert "\x1b[K" in said and "\x1b[K" in restored, "a progress bar was erased"
@@ -222,7 +222,7 @@ def test_restore_into_an_empty_directory_is_isolated_from_the_original(cluster, 
     with open(backup / "packhouse.options", "a", encoding="ascii") as options:
         options.write(f"set=database.url={cluster.env['PACKHOUSE_DATABASE_URL']}\n"
                       f"set=database.direct_url={cluster.env['PACKHOUSE_DATABASE_URL']}\n"
-                      f"set=keeper.announce=127.0.0.1:{cluster.ports()['metadb']}\n")
+                      f"set=keeper.announce=127.0.0.1:{cluster.ports()['metadb']}\nbind=127.0.0.1,127.0.0.2\n")
     reseal(backup)
     later = cluster.new_user()
     before = epochs(cluster), logins(cluster)
@@ -233,7 +233,8 @@ def test_restore_into_an_empty_directory_is_isolated_from_the_original(cluster, 
         with pytest.raises(Failed, match=f"port {cluster.port}, needed for gateway-1, is in use"):
             packhouse(other, "restore", backup)
         output = packhouse(other, "restore", backup, "--port", other.port)
-        assert "direct_url" not in (other.dir / "packhouse.options").read_text(encoding="ascii")
+        options = (other.dir / "packhouse.options").read_text(encoding="ascii")
+        assert "direct_url" not in options and "127.0.0.2" not in options and "--bind 127.0.0.1,127.0.0.2" in output
         assert "webhooks are disabled in this copy" in output and "push rules are inactive in this copy" in output
         packhouse(other, "adopt")
         other.up()

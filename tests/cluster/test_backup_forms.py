@@ -28,6 +28,7 @@ pytestmark = pytest.mark.slow
 
 ACTIVE = "SELECT active FROM hook UNION SELECT active FROM remote WHERE mode = 3"
 NEIGHBOR = "CREATE SCHEMA neighbor; CREATE TABLE neighbor.package AS SELECT 7"
+BLOCK = "blocks_add(ROW(1, NULL, NULL, NULL), 0, to_jsonb(ARRAY['sha256:' || repeat('a', 64)]), 'it''s', '[]', '{}')"
 TRICKY_TEXT = "COPY public.hook (packhouse.hook) FROM stdin;"
 
 
@@ -154,9 +155,11 @@ def empty_database_of_the_other_kind(cluster):
 def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluster, kind, tmp_path):
     form, name = kind(cluster, tmp_path), f"{cluster.user.login}/app"
     cluster.query("DELETE FROM last_backup")
+    leaver = cluster.new_user()
     dump = form.dump()
     assert cluster.query("TABLE last_backup")
     cluster.user.registry().push_image(name, "later", [secrets.token_bytes()])
+    ok(cluster.admin("PUT", f"users/{leaver.login}/suspended"), 204)
 
     data, keys, pids = dump.read_bytes(), form.keys, cluster.pids()
     dump.write_bytes(data[:-100])
@@ -171,6 +174,7 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     form.keys = keys
     form.restore_registry(dump)
     cluster.idle.clear()
+    assert cluster.query(ACTIVE) == [(False,)] and cluster.admin("GET", f"users/{leaver.login}").json()["suspended_at"]
     assert "adopted:" in cluster.metadb("adopt")
     registry = cluster.user.registry()
     assert registry.pull_image(name, "saved")[1] == [b"saved"] and registry.manifest(name, "later").status_code == 404
@@ -195,6 +199,120 @@ def test_dump_restored_on_the_same_server_is_detected_without_disks_or_keeper(cl
     with pytest.raises(psycopg2.Error, match="has not been adopted"):
         assert query(other, start_upload) != [(later,)]
     assert query(other, f"SELECT cluster_adopt(); {start_upload}")[0][0] > later
+
+
+# Ann (101), Bob (102) and Cy (103) have every kind of access in an organization (100).
+OBJECTS = """
+    INSERT INTO account (id, kind, login, site_admin, auditor) OVERRIDING SYSTEM VALUE
+    VALUES (100, 2, 'acme', false, false), (101, 1, 'ann', true, true), (102, 1, 'bob', true, false),
+        (103, 1, 'cy', false, false);
+    INSERT INTO team (id, organization_id, slug, name) OVERRIDING SYSTEM VALUE VALUES (100, 100, 'a', 'a');
+    INSERT INTO repository (id, owner_id, name, visibility) OVERRIDING SYSTEM VALUE VALUES (100, 100, 'a', 2);
+    INSERT INTO package (id, namespace_id, name, visibility, publisher_id, repository_id, linked_by, inherits)
+    OVERRIDING SYSTEM VALUE VALUES (100, 100, 'a', 2, 101, 100, 3, true);
+    INSERT INTO issuer (id, url, audience, algorithms) OVERRIDING SYSTEM VALUE VALUES (100, 'https://a', 'a', 1)"""
+ACCESS = """
+    INSERT INTO membership SELECT 100, id, 2 FROM account WHERE id > 100;
+    INSERT INTO team_member SELECT 100, id, 2 FROM account WHERE id > 100;
+    INSERT INTO package_grant SELECT 100, id, 3 FROM account WHERE id > 100;
+    INSERT INTO repository_grant SELECT 100, id, 5 FROM account WHERE id > 100;
+    INSERT INTO package_team VALUES (100, 100, 3); INSERT INTO repository_team VALUES (100, 100, 5);
+    INSERT INTO package_actions VALUES (100, 100, 3); INSERT INTO package_codespace VALUES (100, 100);
+    INSERT INTO package_role (organization_id, team_id, role, pattern) VALUES (100, 100, 3, '*'), (100, 100, 3, 'b');
+    INSERT INTO token (account_id, kind, hash, hint, scopes)
+    SELECT id, 1, sha256((login || n)::bytea), '', 0 FROM account, generate_series(1, 3) n WHERE id > 100;
+    INSERT INTO account_password SELECT id, 'old' FROM account WHERE id > 100;
+    INSERT INTO two_factor SELECT id, 'old', '{}', '{old}' FROM account WHERE id > 100;
+    INSERT INTO account_identity (issuer_id, subject, account_id, groups)
+    SELECT 100, login, id, '{a,b}' FROM account WHERE id > 100;
+    INSERT INTO password_setup VALUES (103, sha256('a'), 'infinity');
+    INSERT INTO invitation (organization_id, role, team_ids, hash, creator_id, expires_at)
+    VALUES (100, 1, '{}', sha256('a'), 103, 'infinity');
+    INSERT INTO scanner (name, token_hash) VALUES ('a', 'a'), ('b', 'b');
+    SELECT cluster_adopt(), peer_key_add(sha256('a'), 1, 'a', NULL)"""
+REMOVALS = f"""
+    UPDATE account SET site_admin = false, auditor = false WHERE id = 101;
+    UPDATE account SET suspended_at = now() WHERE id = 102; UPDATE account SET base_role = 0 WHERE id = 100;
+    UPDATE package SET visibility = 1, inherits = false WHERE id = 100; UPDATE repository SET visibility = 0;
+    SELECT membership_end(100, 101), {BLOCK}, key_revoke(sha256('a')), enrollment_set(false),
+        account_block_add(103, 'sign_in_ended'), two_factor_remove(NULL, 101);
+    UPDATE membership SET role = 1 WHERE account_id = 102; UPDATE team_member SET role = 1;
+    UPDATE package_grant SET role = 1 WHERE account_id = 102; UPDATE repository_grant SET role = 1;
+    DELETE FROM package_team; UPDATE repository_team SET role = 1; UPDATE package_actions SET role = 1;
+    DELETE FROM package_codespace; DELETE FROM package_role WHERE pattern = 'b'; UPDATE package_role SET role = 1;
+    UPDATE token SET revoked_at = now() WHERE hash = sha256('cy1'); DELETE FROM token WHERE hash = sha256('cy2');
+    UPDATE token SET expires_at = now() WHERE hash = sha256('cy3');
+    UPDATE account_password SET secret = 'new', changed_at = now() WHERE account_id = 102;
+    DELETE FROM account_password WHERE account_id = 101; DELETE FROM password_setup; DELETE FROM invitation;
+    UPDATE two_factor SET secret = 'new', recovery_hashes = '{{new}}' WHERE account_id = 102;
+    DELETE FROM account_identity WHERE account_id = 101; UPDATE account_identity SET groups = '{{a}}';
+    DELETE FROM scanner WHERE name = 'a'; UPDATE scanner SET token_hash = 'c'"""
+ACCESS_TABLES = {
+    "account": "id, site_admin, auditor, suspended_at IS NULL, base_role", "package": "id, visibility, inherits",
+    "repository": "visibility", "token WHERE revoked_at IS NULL": "hash::text, expires_at", "account_password": "*",
+    "two_factor": "*", "account_identity": "id, groups", "account_block": "*", "password_setup": "account_id",
+    "invitation": "id", "scanner": "name, token_hash::text", "peer_key WHERE kind = 0": "name",
+    "cluster": "enrollment_open", "digest_block": "digest::text, reason, created_by",
+    **dict.fromkeys(["membership", "team_member", "package_grant", "package_team", "package_role", "package_actions",
+                     "package_codespace", "repository_grant", "repository_team"], "*")}
+
+
+def read_access(url):
+    return {table: query(url, f"SELECT {columns} FROM {table} ORDER BY 1{', 2' * (columns == '*')}")
+            for table, columns in ACCESS_TABLES.items()}
+
+
+@pytest.fixture(name="acme")
+def database_with_every_kind_of_access(cluster, other, tmp_path):
+    """The form for that database, and its dump. older.dump has the objects without the access."""
+    form = Chart(cluster, tmp_path, other)
+    assert "nothing is carried over" in form.restore(Chart(cluster, tmp_path).dump())
+    for name, statements in ("older", OBJECTS), ("acme", ACCESS):
+        administer(cluster, "other", f"SET search_path = packhouse; {statements}")
+        form.call("write", f"--file={tmp_path}/{name}.dump")
+    return form, tmp_path / "acme.dump"
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+def test_restore_carries_over_every_removal_of_access_also_when_repeated(cluster, other, acme):
+    form, dump = acme
+    granted = read_access(other)
+    administer(cluster, "other", f"SET search_path = packhouse; {REMOVALS}; DELETE FROM audit")
+    removed = read_access(other)
+    assert not [table for table in granted if granted[table] == removed[table]]
+    preview = form.restore(dump, "--dry-run")
+    assert "  ann is not a member of acme\n" in preview and "Warning" not in preview
+    for _ in range(2):
+        form.restore(dump)
+        assert read_access(other) == removed
+    assert ("bob is suspended",) in query(
+        other, "SELECT detail ->> 'change' FROM audit WHERE action = 'registry.restore_carry'")
+    assert "valid again" in form.restore(dump, "--no-carry-over") and read_access(other) == granted
+
+
+@pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+def test_restore_skips_deletions_strangers_and_the_last_administrator_and_owner(cluster, other, acme, tmp_path):
+    """Bob's ID has been reused, Cy and the team are deleted, and a table is lost."""
+    form, dump = acme
+    granted = read_access(other)
+    administer(cluster, "other", """SET search_path = packhouse;
+        UPDATE account SET created_at = now(), suspended_at = now() WHERE id = 102;
+        DELETE FROM package_grant WHERE account_id = 102; DELETE FROM membership WHERE account_id = 103;
+        SELECT account_close(NULL, 103); DELETE FROM team; DROP TABLE scanner CASCADE""")
+    output = form.restore(dump)
+    assert "cy was deleted, and returns" in output and "scanners cannot be read" in output
+    assert read_access(other) == granted
+
+    form.restore(tmp_path / "older.dump")
+    assert "restored from an older backup" in form.restore(dump)
+    assert read_access(other) == granted | {"password_setup": [(1,)]}  # a link has no creation time
+
+    administer(cluster, "other", """SET search_path = packhouse;
+        UPDATE account SET site_admin = false, suspended_at = now() WHERE kind = 1; DELETE FROM membership""")
+    assert form.restore(dump).count("because no other would remain") == 2
+    assert query(other, "SELECT login FROM account WHERE site_admin OR kind = 1 AND suspended_at IS NULL") == [
+        ("site-admin",)]
+    assert query(other, "SELECT account_id, role FROM membership") == [(101, 2)]
 
 
 def test_restore_refuses_a_database_in_use(cluster, tmp_path):
@@ -230,7 +348,7 @@ def test_dump_of_a_host_becomes_a_paused_copy_in_another_schema(cluster, other, 
         output = form.restore(dump, "--without-key")
         assert query(other, ACTIVE) == [(False,)]
         assert "webhooks are disabled" in output and "push rules are inactive" in output
-        assert "(IDs: 1)" in output and "The adoption enables them if" in output
+        assert "(IDs: 1)" in output and "problem fix disabled_by_restore" in output
         assert query(other, "SELECT control FROM node") != cluster.query("SELECT control FROM node")
     assert query(other, "SELECT origin FROM hook") == [(TRICKY_TEXT,)]
     functions = ("SELECT proname, prosrc, replace(proconfig::text, '=' || current_schema(), '') FROM pg_proc"

@@ -36,7 +36,7 @@ class Backups:
     def __call__(self, url, *arguments, status=0, stdin="", **variables):
         script = (ROOT / "deploy/chart/backup.sh").read_text()
         environment = {"PATH": str(self.programs), "DAYS": "7", "PACKHOUSE_DATABASE_URL": url,
-                       "BACKUP_DIR": self.directory,
+                       "BACKUP_DIR": self.directory, "SQL_DIR": ROOT / "deploy/chart/sql",
                        "PACKHOUSE_CLUSTER_SECRETS_KEY_FILE": self.cluster.dir / "data/keys/secrets", **variables}
         done = subprocess.run(["sh", "-c", script, "backup", *arguments], stdout=subprocess.PIPE, text=True,
                               stderr=subprocess.STDOUT, timeout=600, check=False, env=environment, input=stdin)
@@ -102,7 +102,8 @@ def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
 
     report = backup(backup.scratch, "--original", "restore")
     [(accounts, packages)] = counts = backup.sql("SELECT (SELECT count(*) FROM account), count(*) FROM package")
-    assert packages > 0 and report == f"restored {good} (accounts: {accounts}, packages: {packages})\n"
+    assert packages > 0 and report.endswith(f"\nrestored {good} (accounts: {accounts}, packages: {packages})\n")
+    assert report.startswith("Warning: nothing is carried over from the replaced database (it is empty)")
     assert "empty database" in backup(backup.scratch, "restore", empty, status=1)
     assert "damaged" in backup(backup.scratch, "restore", "truncated.dump", status=1)
     assert backup(backup.scratch, "verify", good) == f"the dump is complete\n{good}\n"

@@ -4,6 +4,7 @@ Directories replace the volumes, and loopback addresses replace the network. tes
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -133,3 +134,14 @@ def test_services_start_accept_a_push_and_restore_a_dump(project, tmp_path):
         project.exec("database", "database", "restore", data=dump)
     assert project.exec(*with_key, "restore", data=dump).endswith(b"(accounts: 2, packages: 1)\n")
     assert not re.findall(".*not found$", "".join(map(project.log, DAEMONS)), flags=re.M)
+
+
+def test_restored_full_backup_starts_without_webhooks(project):
+    project.exec("keeper", "packhouse", "webhook", "add", "admin", "https://receiver.test/never")
+    project.stop(*reversed(DAEMONS))
+    archive = project.exec("volumes", "volumes", "backup")
+    run("find", project.root / "volumes", "-mindepth", 2, "-delete")
+    project.exec("volumes", "volumes", "restore", data=archive)
+    project.up()
+    enabled = project.exec("keeper", "packhouse", "problem", "fix", "disabled_by_restore", "--json")
+    assert json.loads(enabled)["count"] == 1

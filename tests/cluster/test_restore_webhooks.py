@@ -1,11 +1,11 @@
-"""A restore into another database disables webhooks and push rules, and an adoption or an operator enables them."""
+"""A restore disables webhooks and push rules, and an adoption or an operator enables them."""
 
 import json
 import urllib.parse
 
 import pytest
 
-from cluster.test_backup_forms import ACTIVE, Chart, administer, query
+from cluster.test_backup_forms import ACTIVE, BLOCK, Chart, administer, query
 from cluster.test_hooks import Receiver
 from harness.client import new_shell  # noqa: F401
 from harness.cluster import ROOT
@@ -40,13 +40,13 @@ def add_hook(cluster, receiver, active=True):
     return owner, org, f"orgs/{org}/hooks/{ok(owner.ask('POST', f'orgs/{org}/hooks', hook), 201).json()['id']}"
 
 
-def restore(cluster, directory, running=("gateway-1", "metadb"), **variables):
+def restore(cluster, directory, *options, running=("gateway-1", "metadb"), **variables):
     """Restores a dump that appears to come from another server."""
     for name in running:
         cluster.kill(name)
     cluster.query("UPDATE cluster SET adopted_system = 1")
     form = Chart(cluster, directory)
-    output = form.restore(form.dump(), PRIVATE_SERVER="yes", **variables)
+    output = form.restore(form.dump(), *options, PRIVATE_SERVER="yes", **variables)
     cluster.up()
     cluster.idle.clear()
     return output
@@ -63,7 +63,7 @@ def test_adoption_enables_them_and_delivers_waiting_events_once(cluster, tmp_pat
     wait_for("it was not sent", lambda: [one["status"] for one in owner.get(f"{path}/deliveries")] == ["OK"] * 2)
     cluster.kill("metadb")
     owner.registry().push_image(f"{org}/app", "waiting", [b"layer"])
-    restore(cluster, tmp_path, ["gateway-1"])
+    restore(cluster, tmp_path, "--original", running=["gateway-1"])
     wait_for("it was not queued", lambda: len(owner.get(f"{path}/deliveries")) == 3)
     assert cluster.query(ACTIVE) == [(False,)] and tags() == ["sent"]
 
@@ -79,7 +79,7 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
     cluster.query(f"DELETE FROM hook; DELETE FROM remote; {RULE}")
     receiver = Receiver()
     kept, changed, suspended, revoked, _ = (add_hook(cluster, receiver, active) for active in [True] * 4 + [False])
-    assert "problem fix disabled_by_restore" in restore(cluster, tmp_path, REHEARSAL="yes")
+    assert "problem fix disabled_by_restore" in restore(cluster, tmp_path)
     assert "may be a copy: 5." in cluster.metadb("adopt")
     wait_for_problem(cluster, "disabled_by_restore")
     ok(changed[0].ask("PATCH", changed[2], {"active": False}), 200)
@@ -95,7 +95,7 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
     assert cluster.query("SELECT active FROM hook ORDER BY id") == [(True,)] + [(False,)] * 4
     wait_for_no_problem(cluster, "disabled_by_restore")
 
-    restore(cluster, tmp_path)
+    restore(cluster, tmp_path, "--original")
     packhouse("problem", "dismiss", "disabled_by_restore")
     assert "enabled again" not in cluster.metadb("adopt")
     assert cluster.query(ACTIVE) == [(False,)] and list_problems(cluster)["disabled_by_restore"]["dismissed"]
@@ -104,9 +104,8 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
 
 
 @pytest.mark.parametrize("release", [pytest.param("0.2.0", marks=pytest.mark.large), "0.5.0"])
-def test_adoption_of_an_older_dump_needs_most_of_its_daemons(cluster, release, tmp_path):
-    add_nodes = ("INSERT INTO node (uuid, name, zone, control, bulk, state) "
-                 "SELECT gen_random_uuid(), '{}' || n, '', '', '', 1 FROM generate_series(1, 4) n").format
+def test_older_dump_gets_removals_and_webhooks_through_its_migration(cluster, release, tmp_path):
+    """The dump has no table for blocks. The last restore is repeated as after an interruption."""
     name = f"release{release.replace('.', '')}"
     url = urllib.parse.urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"])._replace(path=f"/{name}").geturl()
     administer(cluster, "postgres", f"CREATE DATABASE {name} OWNER packhouse")
@@ -115,10 +114,13 @@ def test_adoption_of_an_older_dump_needs_most_of_its_daemons(cluster, release, t
     identity = "".join(file.read_text() for file in tmp_path.glob("identity"))
     form = Chart(cluster, tmp_path, url)
     form.restore(dump, "--original", "--without-key", BACKUP_IDENTITY=identity)
-    administer(cluster, name, f"UPDATE node SET retired_at = now(); {add_nodes('old')}; {HOOK}")
+    administer(cluster, name, HOOK)
     form.call("write", f"--file={dump}")
-    form.restore(dump, "--without-key")
     cluster.metadb("migrate", f"--database.url={url}")
-    for joined in 2, 3:  # each is rolled back
-        assert query(url, f"""UPDATE node SET control = '' WHERE name BETWEEN 'old1' AND 'old{joined}';
-            {add_nodes('new')}; SELECT cluster_adopt(); SELECT bool_or(active) FROM hook""") == [(joined == 3,)]
+    administer(cluster, name, f"SELECT {BLOCK}; UPDATE token SET revoked_at = now()")
+    for _ in range(2):
+        assert "the site blocks sha256:" in form.restore(dump, "--original", "--without-key")
+    cluster.metadb("migrate", f"--database.url={url}")
+    assert query(url, """SELECT (SELECT count(*) FROM digest_block), (SELECT active FROM hook ORDER BY id DESC LIMIT 1),
+        (SELECT bool_and(revoked_at IS NOT NULL OR expires_at < now()) FROM token)""") == [(1, False, True)]
+    assert query(url, "SELECT cluster_adopt(); SELECT bool_or(active) FROM hook") == [(True,)]

@@ -68,6 +68,19 @@ def test_restored_registry_keeps_no_address_of_the_original(folder):
     assert "unbound variable" not in said
 
 
+@pytest.mark.parametrize("setup, replaces", [
+    (":", False), ("flag[original]=yes", True), ('mkdir "$dir/data/storage-1"', True)])
+def test_new_registry_is_a_rehearsal_unless_it_is_a_known_replacement(folder, setup, replaces):
+    addresses = {"bind=0.0.0.0", "set=gateway.public_url=https://first.test"}
+    backup = make_backup(folder, folder / "var", f"port={free_ports(1)}", *addresses)
+    words = f"from={backup} config_from={backup}; open_registry_directory; "
+    call(folder / "var", f"{words}{setup}; restore_configuration")
+    options = (folder / "var/packhouse.options").read_text(encoding="ascii").splitlines()
+    assert addresses & {*options} == (addresses if replaces else set())
+    repeated = call(folder / "var", words + "restore_configuration; is_rehearsal || echo replacement")
+    assert ("replacement" in repeated) == replaces
+
+
 def test_restore_replaces_only_empty_keys(folder):
     backup = make_backup(folder, folder / "var", f"port={free_ports(1)}")
     keys, words = folder / "var/data/keys", f"from={backup} config_from={backup}; open_registry_directory; "

@@ -173,7 +173,7 @@ def restore(host, survive):
     host.packhouse("backup", host.other.path / "backup")
     host.packhouse("down", "--purge", "--yes")
     host.sync()
-    survive("restore", host.other.path / "backup", "--yes", *host.build_options,
+    survive("restore", host.other.path / "backup", "--yes", "--original", *host.build_options,
             settle=lambda: (host.packhouse("adopt", "--yes"), host.push()))
     host.boot()
     assert {name: file[2] for name, file in host.identity().items()} == {

@@ -61,6 +61,7 @@ containers:
   {{- if $restores }}
   - {name: DAEMONS, value: {{ include "packhouse.daemons" $ | quote }}}
   - {name: ALL_DAEMONS, value: "yes"}
+  - {name: SQL_DIR, value: /script}
   {{- if and (include "packhouse.bucketUrl" $) (not (include "packhouse.bucketReadOnly" $)) }}
   - {name: WRITABLE_BUCKET, value: "yes"}
   {{- end }}
@@ -87,6 +88,9 @@ containers:
   - {name: relay, mountPath: /usr/local/bin/packhouse-metadb, subPath: run, readOnly: true}
   {{- end }}
   - {name: script, mountPath: /usr/local/bin/backup, subPath: backup, readOnly: true}
+  {{- if $restores }}
+  - {name: script, mountPath: /script, readOnly: true}
+  {{- end }}
   {{- with and $restores (include "packhouse.encryptionMount" $) }}{{ . | nindent 2 }}{{ end }}
   {{- with include "packhouse.databaseMount" $ }}{{ . | nindent 2 }}{{ end }}
   {{- with .values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
@@ -165,6 +169,7 @@ data:
   backup: |
     #!/bin/sh
     {{- .Files.Get "backup.sh" | trim | nindent 4 }}
+  {{- (.Files.Glob "sql/*").AsConfig | nindent 2 }}
 ---
 # An idle pod in which operators list, export and restore dumps. It also binds a volume that waits for its first consumer.
 {{- $tools := dict "root" $ "component" "backup-tools" "values" .Values.backup "annotations" (dict "checksum/script" (.Files.Get "backup.sh" | sha256sum) "kubectl.kubernetes.io/default-container" "backup") }}

@@ -2,7 +2,8 @@
 # `packhouse restore`: restores the database from a backup. Existing files are kept, and missing ones come from the
 # backup (restore_files.sh), so an interrupted restore can simply be run again.
 #
-# chart/backup.sh replaces the data in one transaction. A new registry directory always gets the bundled PostgreSQL.
+# chart/backup.sh replaces the data and carries over removed access in one transaction.
+# A new registry directory always gets the bundled PostgreSQL.
 
 # has_surviving_disks: does this host still have layers, in the registry's directory or on the disks of its daemons?
 # Those that an interrupted restore has copied do not count.
@@ -95,9 +96,10 @@ trap_interrupts() {
 run_restore_step() {
 	local session role=--copy
 	[ $interrupted = no ] || return 1
-	# `prepare` would refuse --copy in a registry whose directory has moved since the backup.
-	[ "$1" = load ] && [ "$(backup_field dir)" != "$dir" ] || role=--original
-	exec_backup_script $role ${flag[without-key]+--without-key} "$1" "$(dump_path)" 9>&- &
+	# `prepare` would refuse --copy in the database that was dumped.
+	[ "$1" = load ] && is_rehearsal || role=--original
+	exec_backup_script $role ${flag[without-key]+--without-key} ${flag[no-carry-over]+--no-carry-over} "$1" \
+		"$(dump_path)" 9>&- &
 	session=$!
 	wait "$session" && return
 	[ $interrupted = yes ] || return 1
@@ -186,6 +188,7 @@ restore() {
 	if has_registry_data; then
 		had=yes
 		print_lost_changes
+		[ -n "${flag[yes]-}" ] || run_restore_step preview || say "cannot list the removals of access"
 		confirm "The database of $dir will be replaced."
 	else
 		require_restore
@@ -196,7 +199,8 @@ restore() {
 	restore_bucket_settings $had
 	replace_database $had
 	forget_unknown_admin_token
-	durably rm -f "$dir"/run/{restoring,needs-restore} || die "cannot write to $dir/run"
+	durably rm -f "$dir"/run/{restoring,needs-restore} ${flag[original]+"$dir/run/rehearsal"} ||
+		die "cannot write to $dir/run"
 	unlock_registry
 	[ $had = yes ] || replace_missing_certificate
 	say "starting the registry"

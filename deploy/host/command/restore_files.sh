@@ -27,6 +27,26 @@ replaces_original() {
 	[ "$(backup_field dir)" = "$dir" ] && [ -n "${option[hosts]}" ] && is_own_address "${option[hosts]}"
 }
 
+# is_rehearsal: succeeds unless this registry is known to replace the backup's
+is_rehearsal() {
+	[ -z "${flag[original]-}" ] && [[ $(backup_field dir) != "$dir" || -e $dir/run/rehearsal ]]
+}
+
+# isolate_rehearsal: keeps a new registry on loopback, unless it is known to be a replacement. The directory alone does
+# not show that, because a rehearsal on another machine usually has the same one.
+isolate_rehearsal() {
+	local addresses
+	is_rehearsal || { [ -z "${flag[original]-}" ] && ! has_surviving_disks && ! replaces_original; } || return 0
+	durably "${as_owner[@]}" touch "$dir/run/rehearsal" || die "cannot write to $dir/run"
+	say "this registry counts as a rehearsal, because --original is missing: it listens only on loopback, and" \
+		"\`adopt\` does not enable its webhooks and push rules"
+	addresses=${option[bind]:+ --bind ${option[bind]}}${option[monitor]:+ --monitor ${option[monitor]}}
+	addresses+=${setting[gateway.public_url]:+ --set gateway.public_url=${setting[gateway.public_url]}}
+	[ -z "$addresses" ] || say "if it does replace the original, run \`$up$(dir_option)$addresses\` afterward"
+	option[bind]='' option[monitor]=''
+	unset 'setting[gateway.public_url]'
+}
+
 # drop_original_addresses: drops the settings that connect this registry to other machines or databases
 drop_original_addresses() {
 	local key left=() others=(keeper.{bind,announce} storage.{bind,advertise})
@@ -54,8 +74,6 @@ drop_original_disks() {
 			"registry in $(backup_field dir). This restore creates a copy of that registry. To restore" \
 			"the original instead, specify --dir $(backup_field dir)"
 		disk=()
-		option[monitor]=
-		unset 'setting[gateway.public_url]'
 	fi
 	for name in "${!disk[@]}"; do
 		[ -d "${disk[$name]}" ] || die "${disk[$name]}, which holds the layers of $name, is missing: mount" \
@@ -77,6 +95,7 @@ restore_configuration() {
 		read_ports
 		drop_original_disks
 		drop_original_addresses
+		isolate_rehearsal
 		option[port]=${flag[port]-${option[port]}}
 		check_number port 1 65535
 		check_ports

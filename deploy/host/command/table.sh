@@ -54,11 +54,13 @@ backup [DIR] [--bucket] [--disks] [--no-disks] [--keep DAYS] [--recipient KEY]�
 	--recipient encrypt the backup with this age public key (default: the destination's last keys)
 	--unencrypted store all keys and the administrator's token in plain text, even in the bucket
 	$ backup /srv/backup
-restore FROM [--identity FILE] [--without-key] [--port N] [--set KEY=VALUE]…
-  [--no-build] [--no-install] [--build-dir DIR]
+restore FROM [--identity FILE] [--without-key] [--original] [--no-carry-over] [--port N]
+  [--set KEY=VALUE]… [--no-build] [--no-install] [--build-dir DIR]
 	restores the database and any missing configuration and layers; FROM is a directory, archive, `-` or bucket URL
 	--identity the age private key of an encrypted backup
 	--without-key restore a backup whose encryption key is lost
+	--original replace the original registry, which no longer runs; otherwise a new machine gets a rehearsal
+	--no-carry-over also undo the blocks, revocations and other removals of access since the backup
 	--port the port of the restored registry
 	--set a setting of the bucket that has the backup
 	$ restore /srv/backup

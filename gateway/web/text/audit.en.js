@@ -208,6 +208,7 @@ const log = {
 		"registry.read_only:off": "turned off read-only mode",
 		"registry.maintenance": "turned on maintenance mode",
 		"registry.maintenance:off": "turned off maintenance mode",
+		"registry.restore_carry": "carried over a removal of access in a restore: {change}",
 		"registry.problem_fix": "fixed the problem {code}",
 		"registry.problem_dismiss": "dismissed the problem {code}",
 		"registry.problem_undismiss": "undid the dismissal of the problem {code}",

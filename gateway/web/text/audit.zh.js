@@ -212,6 +212,7 @@ const log = {
 		"registry.read_only:off": "关闭了只读模式",
 		"registry.maintenance": "开启了维护模式",
 		"registry.maintenance:off": "关闭了维护模式",
+		"registry.restore_carry": "在恢复备份时保留了一项权限撤销：{change}",
 		"registry.problem_fix": "修复了问题 {code}",
 		"registry.problem_dismiss": "忽略了问题 {code}",
 		"registry.problem_undismiss": "取消忽略了问题 {code}",

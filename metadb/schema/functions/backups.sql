@@ -83,8 +83,7 @@ BEGIN
 END $$;
 
 -- Empties that list and enables the objects, but skips those whose creator has lost the permission.
--- An adoption does so only if more than half of the dump's storage daemons have replaced the address that the restore
--- gave them. The original registry has then lost them, whereas a copy has new disks, which are other nodes.
+-- An adoption does so only in a replacement of the original registry.
 CREATE OR REPLACE FUNCTION restore_disabled_end(p_who actor, p_adoption boolean,
 	OUT ended integer, OUT skipped integer) LANGUAGE plpgsql AS $$
 DECLARE
@@ -94,10 +93,7 @@ DECLARE
 	enabled boolean;
 BEGIN
 	SELECT count(*), 0 INTO ended, skipped FROM heartbeats_stopped() WHERE NOT p_adoption;
-	FOR d IN DELETE FROM restore_disabled l WHERE NOT p_adoption OR cardinality(l.daemons)
-		< 2 * (SELECT count(*) FROM node n WHERE n.id = ANY (l.daemons) AND n.control <> '127.0.0.1:1')
-		RETURNING l.*
-	LOOP
+	FOR d IN DELETE FROM restore_disabled l WHERE NOT p_adoption OR l.daemons = '{}' RETURNING l.* LOOP
 		IF d.kind = 'hook' THEN
 			UPDATE hook l SET active = hook_enabled(l)
 			WHERE l.id = d.id AND l.updated_at = d.updated_at AND NOT l.active RETURNING * INTO h;
@@ -117,7 +113,6 @@ BEGIN
 	-- Only an operator resumes heartbeats, because those of a copy would hide the original's failure.
 	UPDATE hook l SET database_identity = database_identity() FROM heartbeats_stopped() s
 	WHERE l.id = s.id AND NOT p_adoption;
-	UPDATE restore_disabled SET daemons = NULL WHERE daemons IS NOT NULL;	-- only the first adoption decides
 	PERFORM record(p_who, 'registry.problem_fix', NULL, NULL,
 		jsonb_build_object('code', 'disabled_by_restore', 'count', ended, 'skipped', skipped))
 	WHERE ended + skipped > 0;

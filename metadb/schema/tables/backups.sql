@@ -19,13 +19,13 @@ CREATE TABLE keeper_delay (
 	reported_at timestamptz NOT NULL
 );
 
--- The webhooks and push rules that a restore has disabled. deploy/chart/backup.sh fills this table before the
--- migration, and creates it if the dump is older.
+-- The webhooks and push rules that a restore has disabled. deploy/chart/sql/finish-restore.sql fills this table before
+-- the migration, and creates it if the dump is older.
 CREATE TABLE restore_disabled (
 	kind text,				-- the table: hook or remote
 	id bigint,
 	updated_at timestamptz NOT NULL,	-- the object's; this row is void once they differ
-	daemons integer[],			-- the dump's nodes, if the next adoption may enable the object
+	daemons integer[],			-- empty if the adoption enables the object; otherwise NULL
 	PRIMARY KEY (kind, id)
 );
 
