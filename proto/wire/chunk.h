@@ -52,7 +52,13 @@ struct wire_put {
 	 */
 	bool encrypted;
 	struct chunk_cipher cipher;
+	bool loopback; /* the payload takes that way too, but as plaintext */
 };
+
+static inline bool wire_put_uses_write_port(const struct wire_put *put)
+{
+	return put->encrypted || put->loopback;
+}
 
 /* Reads a range that starts on a WIRE_BLOCK boundary and ends on one or at the chunk's end. */
 struct wire_get {

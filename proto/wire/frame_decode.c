@@ -93,6 +93,9 @@ static bool take_put(struct wire_put *to, const Wire__Put *from)
 		to->midstates = (const struct sha256_midstate *)from->midstates.data;
 	}
 	to->encrypted = from->cipher.len > 0;
+	to->loopback = from->loopback;
+	if (to->loopback)
+		return to->ticket == 0 && !to->encrypted && to->pair.len > 0;
 	if (to->encrypted) {
 		if (from->cipher.len != sizeof(to->cipher))
 			return false;
@@ -251,6 +254,7 @@ static bool take_write_offer(struct wire_write_offer *to, const Wire__Pong *from
 	if (from->write_port > UINT16_MAX || from->write_token.len != sizeof(to->token))
 		return false;
 	to->port = (uint16_t)from->write_port;
+	to->loopback = from->write_loopback;
 	memcpy(to->token, from->write_token.data, sizeof(to->token));
 	return true;
 }

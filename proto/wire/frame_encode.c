@@ -122,6 +122,7 @@ static void fill_chunk_request(Wire__Request *out, struct request_parts *p,
 			p->put.midstates = (ProtobufCBinaryData){
 				m->put.pair.len / WIRE_BLOCK * sizeof(*m->put.midstates),
 				(uint8_t *)(uintptr_t)m->put.midstates};
+		p->put.loopback = m->put.loopback;
 		if (m->put.encrypted)
 			p->put.cipher = (ProtobufCBinaryData){
 				sizeof(m->put.cipher), (uint8_t *)(uintptr_t)&m->put.cipher};
@@ -266,6 +267,7 @@ static void fill_pong(Wire__Pong *to, const struct wire_pong *from)
 	to->read_secret.data = (uint8_t *)(uintptr_t)from->reads.secret;
 	to->read_secret.len = from->reads.keyed ? sizeof(from->reads.secret) : 0;
 	to->write_port = from->writes.port;
+	to->write_loopback = from->writes.loopback;
 	to->write_token.data = (uint8_t *)(uintptr_t)from->writes.token;
 	to->write_token.len = from->writes.port != 0 ? sizeof(from->writes.token) : 0;
 }

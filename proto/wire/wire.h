@@ -75,6 +75,7 @@ struct wire_ping {
 struct wire_write_offer {
 	uint16_t port;			       /* 0: none */
 	unsigned char token[PEER_TOKEN_BYTES]; /* valid for one connection */
+	bool loopback; /* only this machine can connect, so payloads need no encryption */
 };
 struct wire_pong {
 	char uuid[WIRE_UUID_MAX]; /* of the daemon: another one may have this address now */

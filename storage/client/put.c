@@ -18,6 +18,7 @@
  *
  * A large chunk is encrypted once for all daemons with a write link. The put then keeps
  * only the ciphertext, and decrypts it again if a replica must use the bulk link after all.
+ * A write link over loopback carries plaintext.
  *
  * A put lives until its owner has ended it and no copy is in flight. After store_put_end()
  * nothing is reported through the handle.
@@ -38,6 +39,9 @@
 #define PUT_SLOW_MS 1000
 /* How long a put waits for the new map after a refusal. */
 #define PUT_MAP_WAIT_MS peer_timeout_ms(5000)
+/* Over loopback, a write link's round trip costs less than CURVE does for more bytes than this.
+ */
+#define PUT_LOOPBACK_MIN (64 << 10)
 
 struct listener {
 	void (*fn)(void *arg, int rc);
@@ -64,7 +68,7 @@ struct store_put {
 	char rq[LOG_RQ_MAX];
 	struct blocks plaintext, ciphertext;
 	struct chunk_cipher cipher;
-	bool sent_plaintext; /* on a bulk link */
+	bool sent_plaintext; /* so the put keeps it */
 	int64_t epoch;
 	int64_t deadline_ms;
 	unsigned replicas;
@@ -85,7 +89,7 @@ struct store_put {
 };
 
 static void advance(struct store_put *p);
-static void start_copy(struct store_put *p, int i, bool may_encrypt);
+static void start_copy(struct store_put *p, int i, bool may_use_write_link);
 
 static void release_blocks(struct blocks *b)
 {
@@ -187,7 +191,8 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 		c->state = COPY_ACKED;
 		if (a->req.put.encrypted)
 			metric_inc(M_STORE_PUT_ENCRYPTED);
-	} else if (a->req.put.encrypted && (rc == -ECONNRESET || rc == ERR_CORRUPT)) {
+	} else if (wire_put_uses_write_port(&a->req.put) &&
+		   (rc == -ECONNRESET || rc == ERR_CORRUPT)) {
 		if (rc == ERR_CORRUPT)
 			log_warn("a chunk was damaged on its way to a write port; sending it "
 				 "again through the bulk port",
@@ -207,11 +212,17 @@ static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struc
 	advance(p);
 }
 
-static void start_copy(struct store_put *p, int i, bool may_encrypt)
+static void start_copy(struct store_put *p, int i, bool may_use_write_link)
 {
 	struct node *n = client_node(p->client, p->copies[i].node);
 	struct rpc *a = &p->targets[i].rpc;
-	bool encrypted = may_encrypt && p->chunk.len > WIRE_INLINE_MAX && write_link_usable(n);
+	bool large = p->chunk.len > WIRE_INLINE_MAX;
+	bool linked = may_use_write_link &&
+		      (large || (p->chunk.len > PUT_LOOPBACK_MIN &&
+				 address_is_loopback(n->self.bulk))) &&
+		      write_link_usable(n);
+	bool loopback = linked && n->write_link.loopback;
+	bool encrypted = linked && large && !loopback;
 	const struct blocks *blocks = get_blocks(p, encrypted);
 	/* The other replicas know the key, and could forge data with the same tag and CRCs. */
 	bool by_crcs = !encrypted && !p->unhashed && map_write_quorum(p->replicas) > 1;
@@ -221,6 +232,7 @@ static void start_copy(struct store_put *p, int i, bool may_encrypt)
 	a->req.epoch = p->epoch;
 	a->req.put.pair = p->chunk;
 	a->req.put.encrypted = encrypted;
+	a->req.put.loopback = loopback;
 	a->req.put.cipher = p->cipher;
 	p->sent_plaintext = p->sent_plaintext || !encrypted;
 	a->req.put.crcs = by_crcs ? p->crc_count : 0;

@@ -5,7 +5,7 @@
  *                         │ └──────────▶ RESERVING: waits for the answer to RESERVE
  *                         └─ the pipe was full ─┘ (keeps its ticket)
  *
- * An encrypted PUT is its own reservation: it is RESERVING until the daemon's interim reply,
+ * A write link's PUT is its own reservation: it is RESERVING until the daemon's interim reply,
  * and then sends its payload on the write link.
  *
  * When a request leaves its lane, the next ones are sent. A request that finds the pipe full
@@ -23,7 +23,8 @@ static enum lane_kind lane_of(const struct wire_request *req)
 {
 	switch (req->op) {
 	case WIRE_PUT:
-		return req->put.pair.len > WIRE_INLINE_MAX ? LANE_CHUNK : LANE_SMALL;
+		return req->put.pair.len > WIRE_INLINE_MAX || req->put.loopback ? LANE_CHUNK
+										: LANE_SMALL;
 	case WIRE_GET:
 		return LANE_PIECE;
 	default:
@@ -164,22 +165,22 @@ static void on_interim_reply(struct call *c, int rc, const struct wire_reply *re
 	link_continue(n->control, c, on_reply);
 }
 
-static bool is_encrypted(const struct rpc *a)
+static bool uses_write_link(const struct rpc *a)
 {
-	return a->req.op == WIRE_PUT && a->req.put.encrypted;
+	return a->req.op == WIRE_PUT && wire_put_uses_write_port(&a->req.put);
 }
 
 /* Do its request and its reply use the control link? */
 static bool uses_control(const struct rpc *a)
 {
-	return a->lane == LANE_CONTROL || is_encrypted(a);
+	return a->lane == LANE_CONTROL || uses_write_link(a);
 }
 
 static int reserve(struct rpc *a, int64_t left_ms)
 {
 	struct wire_request req;
 
-	if (is_encrypted(a))
+	if (uses_write_link(a))
 		return link_call(a->node->control, &a->call, &a->req, NULL, 0, left_ms,
 				 on_interim_reply);
 	client_request(a->node->client, WIRE_RESERVE, &req);
@@ -219,7 +220,7 @@ static int send_payload(struct rpc *a, int64_t left_ms)
 /* Starts connecting if it returns false. */
 static bool has_connection(const struct rpc *a, int64_t now_ms)
 {
-	if (is_encrypted(a))
+	if (uses_write_link(a))
 		return write_link_up(a->node);
 	if (uses_control(a) || uses_read_link(a))
 		return true;
@@ -335,12 +336,12 @@ void rpc_requeue_all(struct node *n)
 	}
 }
 
-void rpc_fail_encrypted(struct node *n)
+void rpc_fail_write_link(struct node *n)
 {
 	struct rpc *a = TAILQ_FIRST(&n->rpcs);
 
 	while (a != NULL) {
-		if (!is_encrypted(a)) {
+		if (!uses_write_link(a)) {
 			a = TAILQ_NEXT(a, link);
 			continue;
 		}

@@ -74,5 +74,5 @@ void rpc_pump(struct node *n);
 void rpc_fail_all(struct node *n, int rc);
 /* Before a reconnection: queues the requests in flight again, without their reservations. */
 void rpc_requeue_all(struct node *n);
-/* The write link has broken: ends the encrypted PUTs with -ECONNRESET. */
-void rpc_fail_encrypted(struct node *n);
+/* The write link has broken: ends its PUTs with -ECONNRESET. */
+void rpc_fail_write_link(struct node *n);

@@ -42,7 +42,7 @@ bool write_link_usable(struct node *n)
 static void fall_back(struct node *n)
 {
 	n->write_link.waiting = false;
-	rpc_fail_encrypted(n);
+	rpc_fail_write_link(n);
 }
 
 /* Daemons send nothing here, and nothing that arrives here is authenticated. */
@@ -96,6 +96,7 @@ void write_link_connect(struct node *n, const struct wire_write_offer *offer)
 	at.port = offer->port;
 	address_text(&at, address);
 	l->wants_offer = false;
+	l->loopback = offer->loopback && address_is_loopback(at.host);
 	l->opened_ms = clock_now_ms();
 	rc = zsock_dealer(n->client->loop, n->client->pool, address, &options, &handler, n,
 			  &l->socket);

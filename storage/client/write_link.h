@@ -1,5 +1,5 @@
 /*
- * The connection to a daemon's write port, which carries the payloads of encrypted PUTs
+ * The connection to a daemon's write port, which carries the payloads of large PUTs
  * (proto/wire/README.md).
  *
  * It is opened on the first large write to a daemon that has a cluster key. PUTs wait briefly
@@ -20,6 +20,7 @@ struct write_link {
 	bool broken;	      /* its token is spent, so the next tick closes it */
 	bool in_doubt;	      /* the last attempt to connect has not succeeded in time */
 	bool waiting;	      /* PUTs wait for this attempt */
+	bool loopback;	      /* it stays on this machine, and carries plaintext */
 	int64_t opened_ms;    /* when `socket` was created */
 	int64_t retry_ms;     /* the earliest time to reconnect */
 	int64_t wait_until_ms;
@@ -30,7 +31,7 @@ bool write_link_up(const struct node *n);
 bool write_link_usable(struct node *n);
 /* Connects, if an offer was requested and the daemon has made one. */
 void write_link_connect(struct node *n, const struct wire_write_offer *offer);
-/* No encrypted PUT may be in flight. Do not call it from this link's callbacks. */
+/* None of its PUTs may be in flight. Do not call it from this link's callbacks. */
 void write_link_close(struct node *n);
 /* paused_ms: as for node_tick(). */
 void write_link_tick(struct node *n, int64_t now_ms, int64_t paused_ms);

@@ -4,8 +4,8 @@
  *   RESERVE ─▶ memory ─▶ ticket ─▶ RELEASE, or
  *   PUT (with a ticket, or small) ─▶ thread pool: CRCs or SHA-256 ─▶ committer ─▶ answer
  *
- * An encrypted PUT makes its own reservation, sends the ticket in an interim reply, and waits
- * for its payload (write_port.c). The thread pool decrypts that in place.
+ * A PUT for the write port makes its own reservation, sends the ticket in an interim reply, and
+ * waits for its payload (write_port.c). The thread pool decrypts an encrypted one in place.
  *
  * Of few bytes the checksums cost less than it takes to wake a thread: the loop computes them.
  *
@@ -191,7 +191,7 @@ void job_store_chunk(struct job *j, const struct wire_put *put)
 		len += j->part[i]->len;
 	}
 	if (len != pair->len) {
-		job_status(j, put->encrypted ? ERR_CORRUPT : ERR_PROTOCOL,
+		job_status(j, wire_put_uses_write_port(put) ? ERR_CORRUPT : ERR_PROTOCOL,
 			   "the payload length does not match the header");
 		return;
 	}
@@ -213,7 +213,7 @@ void job_store_chunk(struct job *j, const struct wire_put *put)
 	on_verified(&j->work);
 }
 
-static void on_encrypted_reserved(void *arg, int rc, uint64_t ticket)
+static void on_detached_reserved(void *arg, int rc, uint64_t ticket)
 {
 	struct job *j = arg;
 	struct server *s = j->server;
@@ -229,26 +229,26 @@ static void on_encrypted_reserved(void *arg, int rc, uint64_t ticket)
 		write_port_cancel(s->write_port, ticket);
 }
 
-static void begin_encrypted(struct job *j)
+static void begin_detached(struct job *j)
 {
 	struct server *s = j->server;
 	int rc = disk_refuses(s);
 
 	if (s->write_port == NULL || j->parts > 0)
-		job_status(j, ERR_PROTOCOL, "an encrypted payload must use the write port");
+		job_status(j, ERR_PROTOCOL, "this payload must use the write port");
 	else if (rc < 0)
 		job_status(j, rc, "not accepting writes");
 	else
 		reservation_request(s->reservations, &j->wait, j->req.put.pair.len,
-				    j->deadline_ms, on_encrypted_reserved, j);
+				    j->deadline_ms, on_detached_reserved, j);
 }
 
 void on_put(struct job *j)
 {
 	const struct wire_put *put = &j->req.put;
 
-	if (put->encrypted) {
-		begin_encrypted(j);
+	if (wire_put_uses_write_port(put)) {
+		begin_detached(j);
 		return;
 	}
 	/* The bytes are here and count themselves, also when their reservation has run out. */

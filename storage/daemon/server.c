@@ -232,11 +232,11 @@ static void dispatch(struct job *j, enum socket_kind kind)
 {
 	struct server *s = j->server;
 	const struct operation *o = &operations[j->req.op];
-	bool encrypted = j->req.op == WIRE_PUT && j->req.put.encrypted;
+	bool detached = j->req.op == WIRE_PUT && wire_put_uses_write_port(&j->req.put);
 	const char *why;
 	int status;
 
-	if (o->handle == NULL || (encrypted ? CONTROL : o->socket) != kind) {
+	if (o->handle == NULL || (detached ? CONTROL : o->socket) != kind) {
 		log_warn("request received on the wrong socket", "op=%s",
 			 wire_op_name(j->req.op));
 		job_drop(j);

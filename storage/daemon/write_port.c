@@ -57,6 +57,8 @@ void write_port_offer(struct write_port *p, const struct peer_key *key,
 		fatal("cannot generate random bytes");
 	t->owner = *key;
 	out->port = p->port;
+	out->loopback = settings()->storage_local_reads &&
+			address_is_loopback(settings()->storage_bind);
 	memcpy(out->token, t->bytes, sizeof(t->bytes));
 }
 

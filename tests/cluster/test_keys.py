@@ -299,6 +299,25 @@ def test_interrupted_conversion_keeps_the_daemons_of_the_operator(start_cluster)
     mixed.stop()
 
 
+def test_writes_over_loopback_are_not_encrypted(start_cluster):
+    """Other users cannot see that traffic. The write port still requires a token."""
+    local = start_cluster(storage=1, workers=1)
+    user, port = local.new_user(), local.ports()["storage-1.write"]
+
+    def push(size):
+        """Returns how many bytes the write port has received."""
+        data = random_bytes(size)
+        digest = user.registry().push_blob(f"{user.login}/layer", data)
+        assert user.registry().blob(f"{user.login}/layer", digest).content == data
+        return sum(map(int, re.findall(r"bytes_received:(\d+)", run("ss", "-tni", f"sport = :{port}"))))
+
+    before = wait_for("small chunks do not use the write port", lambda: (got := push(100_000)) > 100_000 and got)
+    assert push(300_000) > before + 300_000
+    assert local.metrics()["packhouse_process_store_encrypted_writes_total"] == 0
+    assert not any(map(accepts_without_key, [*addresses(local), ("127.0.0.1", port)]))
+    local.stop()
+
+
 @pytest.mark.quick
 def test_a_new_cluster_has_keys_and_serves_layers_over_encrypted_links(start_cluster):
     keyed = start_cluster(storage=1, workers=1, settings={"storage.local_reads": "off"})

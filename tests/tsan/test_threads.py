@@ -33,10 +33,9 @@ def push_and_pull(user, name, blobs):
         assert ok(registry.blob(name, digest), 200).content == data
 
 
-@pytest.mark.parametrize("keys, settings", [(False, {}), (False, REMOTE), (True, REMOTE)],
-                         ids=["local", "remote", "encrypted"])
-def test_no_data_race_during_pushes_pulls_scrub_and_compaction(start_cluster, keys, settings):
-    cluster = start_cluster(storage=len(DAEMONS), workers=1, keys=keys, on_disk=True, settings=SETTINGS | settings)
+@pytest.mark.parametrize("settings", [{}, REMOTE], ids=["local", "encrypted"])
+def test_no_data_race_during_pushes_pulls_scrub_and_compaction(start_cluster, settings):
+    cluster = start_cluster(storage=len(DAEMONS), workers=1, on_disk=True, settings=SETTINGS | settings)
     user = cluster.new_user()
     packages = {f"{user.login}/app-{n}": collections.deque(maxlen=3 * len(SIZES)) for n in range(CLIENTS)}
 

@@ -289,13 +289,21 @@ static void test_encrypted_put(void **state)
 	req.put.crcs = 0;
 	req.put.ticket = 1;
 	assert_int_equal(there_and_back(&req, &out), ERR_PROTOCOL);
+	req.put.ticket = 0;
+	req.put.loopback = true;
+	assert_int_equal(there_and_back(&req, &out), ERR_PROTOCOL);
+	req.put.encrypted = false;
+	assert_int_equal(there_and_back(&req, &out), 0);
+	assert_true(out.put.loopback);
 
 	assert_int_equal(reply_there_and_back(&m, &reply), 0);
 	assert_int_equal(reply.reserved.ticket, 7);
-	m = (struct wire_reply){.op = WIRE_PING, .pong.writes = {7004, {[15] = 9}}};
+	m = (struct wire_reply){.op = WIRE_PING, .pong.writes = {7004, {[15] = 9}, true}};
 	m.pong.pg_position.adoption = 3;
 	assert_int_equal(reply_there_and_back(&m, &reply), 0);
-	assert_memory_equal(&reply.pong.writes, &m.pong.writes, sizeof(m.pong.writes));
+	assert_int_equal(reply.pong.writes.port, 7004);
+	assert_memory_equal(reply.pong.writes.token, m.pong.writes.token, PEER_TOKEN_BYTES);
+	assert_true(reply.pong.writes.loopback);
 	assert_int_equal(reply.pong.pg_position.adoption, 3);
 }
 
