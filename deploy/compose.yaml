@@ -36,6 +36,7 @@ x-packhouse: &packhouse
   environment:
     PACKHOUSE_DEPLOYMENT: compose
     PACKHOUSE_DIR: /data
+    PACKHOUSE_BIND: ${PACKHOUSE_BIND:-127.0.0.1}
     PACKHOUSE_URL: ${PACKHOUSE_GATEWAY_PUBLIC_URL:-http://localhost:${PACKHOUSE_PORT:-5080}}
   healthcheck: *healthcheck
 

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "gateway/auth/bearer_cache.h"
+#include "gateway/auth/plain_http.h"
 #include "gateway/bad_copy_reports.h"
 #include "gateway/certificate_problems.h"
 #include "gateway/channel.h"
@@ -238,6 +239,9 @@ static void report_problems(struct worker_process *p)
 		    no_quorum ? "too few storage daemons are available for a push" : NULL);
 	if (p->tls != NULL)
 		certificate_report_validity(p->tls);
+	problem_set(PROBLEM_TLS_MISSING, plain_http_unconfirmed(w->set)
+						 ? "it serves plain HTTP on a public address"
+						 : NULL);
 	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE, bucket_key_file_reload(w->bucket));
 	problem_set(PROBLEM_BUCKET_SAS_EXPIRING, bucket_sas_warning(w->bucket));
 }

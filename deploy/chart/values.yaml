@@ -209,9 +209,7 @@ database:
 
 secrets:
   create: true # false: create the Secrets yourself; there is then no setup job and no `helm test`
-  # A Secret with the cluster keys, used only if `create` is false.
-  # If `create` is false and you name no Secret, storage daemons accept every client.
-  cluster: ""
+  cluster: "" # a Secret with the cluster keys; used only if `create` is false, which requires it and `encryption`
   encryption: "" # an existing Secret whose `keys` encrypt the secrets in the database; by default one is created
 
 tls:
@@ -239,7 +237,7 @@ route: # a Gateway API HTTPRoute
     caConfigMap: "" # a ConfigMap whose ca.crt signed the certificate; default: the system's CAs
 
 service:
-  type: ClusterIP # or LoadBalancer, NodePort
+  type: ClusterIP # or LoadBalancer or NodePort, which require tls.secretName or publicUrl
   nodePort: 0 # 0: Kubernetes chooses the port
   clusterIP: "" # a fixed address; it cannot change after installation
   externalTrafficPolicy: "" # Local preserves the clients' addresses for the audit log and the rate limits

@@ -768,6 +768,7 @@ spec:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - {name: PACKHOUSE_CLUSTER_KEY_TEMPORARY, value: "on"}
+        - {name: PACKHOUSE_GATEWAY_PLAIN_HTTP, value: "on"} # the chart itself checks how the Service is exposed
         - {name: PACKHOUSE_GATEWAY_STORAGE_DOMAIN, value: packhouse-storage}
         - name: RELEASE_NAMESPACE
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}

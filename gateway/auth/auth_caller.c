@@ -3,6 +3,7 @@
  * restrictions.
  */
 #include "gateway/auth/auth_private.h"
+#include "gateway/auth/plain_http.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -74,6 +75,9 @@ int auth_set_caller(struct request *rq, const struct caller *c)
 	*rq->caller = *c;
 	rq->caller_name = rq->caller->login;
 	rq->token_id = rq->caller->token_id;
+	status = plain_http_check(rq, c);
+	if (status != 0)
+		return status;
 	if (rq->match.route->access.free_when_authenticated)
 		rq->rate_counted = true; /* exempt from rate limits */
 	status = rate_limit(rq, c->account_id);

@@ -222,6 +222,7 @@ static void start_request(struct http_conn *c, const struct http_head *parsed)
 	c->stream = (struct http_stream){
 		.ops = &conn_stream_ops,
 		.remote = c->remote,
+		.exposed = c->exposed,
 		.secure = c->server->tls != NULL,
 		.sends_files = c->transport->ops->send_file != NULL,
 	};

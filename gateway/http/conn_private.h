@@ -84,6 +84,7 @@ struct http_conn {
 			   */
 	struct deferred again;
 	char remote[HTTP_REMOTE_MAX];
+	bool exposed; /* as in struct http_stream */
 	TAILQ_ENTRY(http_conn) link;
 	uint64_t ticket; /* of the server's admission */
 	bool handshaking;

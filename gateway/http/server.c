@@ -173,11 +173,12 @@ static void begin_handshake(struct http_server *s, struct http_conn *c)
 	conn_free(oldest);
 }
 
-static void serve(struct http_server *s, struct transport *t, const char *remote,
+static void serve(struct http_server *s, struct transport *t, const char *remote, bool exposed,
 		  uint64_t ticket)
 {
 	struct http_conn *c = conn_new(s, t, remote);
 
+	c->exposed = exposed;
 	c->ticket = ticket;
 	TAILQ_INSERT_TAIL(&s->conns, c, link);
 	s->count++;
@@ -191,7 +192,7 @@ static void serve(struct http_server *s, struct transport *t, const char *remote
 
 void http_server_serve(struct http_server *s, struct transport *t, const char *remote)
 {
-	serve(s, t, remote, 0);
+	serve(s, t, remote, false, 0);
 }
 
 /* Close with RST: no answer and no FIN, so nothing is kept for this connection. */
@@ -226,6 +227,20 @@ static void remote_text(const struct sockaddr_storage *ss, char *buf)
 		a.port = ntohs(in4->sin_port);
 	}
 	address_text(&a, buf);
+}
+
+/* A local client of a public address gets that same address as its own. */
+static bool is_from_this_machine(int fd, const char *remote)
+{
+	struct sockaddr_storage ss = {};
+	char own[ADDRESS_TEXT_MAX];
+
+	if (address_is_loopback(remote))
+		return true;
+	if (getsockname(fd, (struct sockaddr *)&ss, &(socklen_t){sizeof(ss)}) < 0)
+		return false;
+	remote_text(&ss, own);
+	return strncmp(own, remote, (size_t)(strrchr(own, ':') + 1 - own)) == 0;
 }
 
 /* Nothing was sent yet, so the kernel counts from the end of the TCP handshake. */
@@ -270,7 +285,7 @@ static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 			   : transport_plain_new(s->loop, fd);
 	if (s->count >= UNLIMITED_SOCKETS)
 		transport_limit_unsent(t, fd);
-	serve(s, t, remote, ticket);
+	serve(s, t, remote, s->tls == NULL && !is_from_this_machine(fd, remote), ticket);
 	return 1;
 }
 

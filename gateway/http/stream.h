@@ -94,6 +94,7 @@ struct http_stream {
 		*task; /* set by the service in on_request; cancelled when the client goes */
 	const char *remote; /* "ADDR:PORT" of the client */
 	bool secure;	    /* over TLS */
+	bool exposed;	    /* without TLS, and from another machine */
 	bool sends_files;   /* await_send_file() is possible */
 	bool read_nowait; /* set by the task: await_read() returns -EAGAIN instead of waiting */
 	/* clock_now_ms() until which reads may wait, set by the task; 0: no such limit */

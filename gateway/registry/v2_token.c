@@ -21,6 +21,7 @@
 #include "gateway/auth/auth_cached.h"
 #include "gateway/auth/auth_header.h"
 #include "gateway/auth/imported_secret.h"
+#include "gateway/auth/plain_http.h"
 #include "gateway/auth/rate_limit.h"
 #include "gateway/oidc/workload.h"
 #include "gateway/registry/handlers.h"
@@ -185,6 +186,8 @@ static int await_issue(struct request *rq, const struct credential *cred,
 	    (rq->login_error != NULL && !continues_anonymously(rq, any_public)))
 		return auth_refuse_basic(rq, who.state);
 	rc = rate_limit(rq, who.account_id);
+	if (rc == 0)
+		rc = plain_http_check(rq, &who);
 	if (rc != 0)
 		return rc;
 	rq->caller_name = arena_strdup(rq->arena, who.login);

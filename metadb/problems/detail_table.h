@@ -39,6 +39,7 @@
 {"read_only_prolonged", "read-only mode has been on since {time}"},
 {"cluster_key_revoked", "its key is revoked"},
 {"certificate_expiring", "its TLS certificate is valid until {time}"},
+{"tls_missing", "it serves plain HTTP on a public address"},
 {"certificate_reload_failed", "cannot reload its TLS certificate: {error}"},
 {"certificate_invalid", "its TLS certificate chain is valid only from {from} to {time}"},
 {"restart_pending", "{process} on {host} needs a restart: {error}"},

@@ -128,7 +128,7 @@ SETTING_TIME(storage_scrub_age, "storage.scrub_age", (), BY_STORAGE, ADVANCED, 1
 SETTING_SIZE(storage_scrub_rate, "storage.scrub_rate", (), BY_STORAGE, ADVANCED, 20 * MIB, 64 * KIB, 64 * GIB, "5M", "Maximum bytes per second that the scrub reads.")
 SETTING_TIME(storage_disk_timeout, "storage.disk_timeout", (), BY_STORAGE, ADVANCED, 30000, 3000, 3600000, "2m", "A disk that finishes no write for this long is reported as [failing](disks.md#failing-disks). The daemon also tests its disk three times in this period.")
 SETTING_INT(storage_threads, "storage.threads", (), BY_STORAGE, ADVANCED, 4, 1, 256, "8", "Number of threads that read and verify chunks.")
-SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, ADVANCED, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account, or as `packhouse` and `packhouse-gateway`. This saves the CPU time of sending the data through a socket.")
+SETTING_BOOL(storage_local_reads, "storage.local_reads", (), BY_STORAGE, ADVANCED, true, "off", "Lets a gateway read the daemon's files directly if both run on the same machine and under the same user account, or as `packhouse` and `packhouse-gateway`. This saves the CPU time of sending the data through a socket. A daemon on loopback then also receives large writes unencrypted.")
 
 SETTING_SECTION("bucket")
 SETTING_FORM(bucket_url, "bucket.url", (), BY_GATEWAY | BY_KEEPER, COMMON, "", form_bucket_url, "s3://layers/prod", "[Bucket](bucket.md) for layers, as `s3://NAME/PREFIX` or `azure://ACCOUNT/CONTAINER/PREFIX`. The bucket must exist, and the prefix is optional. Empty: layers are stored only on the disks.")
@@ -171,6 +171,7 @@ SETTING_FORM(gateway_handover, "gateway.handover", (), BY_GATEWAY, DEPLOYMENT, "
 SETTING_SECTION("tls")
 SETTING_FORM(gateway_tls_certificate, "gateway.tls_certificate", (), BY_GATEWAY, COMMON, "", form_path, "/etc/packhouse/tls.crt", "PEM file with the certificate and its chain up to the CA. If it is set, the gateway serves HTTPS instead of HTTP. SIGHUP reloads the file.")
 SETTING_FORM(gateway_tls_key, "gateway.tls_key", (), BY_GATEWAY, COMMON, "", form_path, "/etc/packhouse/tls.key", "PEM file with the certificate's private key, without a passphrase.")
+SETTING_BOOL(gateway_plain_http, "gateway.plain_http", (), BY_GATEWAY, DEPLOYMENT, false, "on", "Confirms that [plain HTTP](networking.md#plain-http) on a public address is intended. Otherwise, a gateway without a certificate or a trusted proxy reports a problem, and refuses site administrators on other machines.")
 SETTING_TIME(gateway_hsts_max_age, "gateway.hsts_max_age", (), BY_GATEWAY, ADVANCED, 0, 0, 730 * 86400000LL, "365d", "How long browsers must use only HTTPS for the registry's host name, on all ports (HSTS). Responses then have `Strict-Transport-Security`, also behind a proxy that terminates TLS. 0 omits the header; to make browsers forget an earlier value, use `1s`.")
 SETTING_BOOL(gateway_http2, "gateway.http2", (), BY_GATEWAY, ADVANCED, true, "off", "Lets clients use HTTP/2 over TLS.")
 SETTING_FORM(gateway_public_url, "gateway.public_url", (), BY_GATEWAY, COMMON, "", form_url, "https://registry.example.org", "URL at which users reach the registry. By default, it is taken from the headers of a trusted proxy or from the request's `Host` header.")

@@ -17,7 +17,7 @@ def test_invitation_carries_the_bucket_settings(cluster, hosts, start_store):
 
     with pytest.raises(Failed, match="the file does not exist"):
         two.join(invitation, "--gateways", 1, "--set", absent)
-    two.join(invitation, "--gateways", 1, "--bind", two.address)
+    two.join(invitation, "--gateways", 1, "--bind", two.address, "--no-tls")
     for process, unread in ("metadb", {}), ("gateway-1", {"watch_time": None}):
         started = (two.dir / f"run/{process}.started").read_text(encoding="utf-8")
         assert all(f"{key} = {value}\n" in started for key, value in store.settings("tier", **unread).items())

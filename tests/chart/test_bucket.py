@@ -17,7 +17,8 @@ def bucket_variables(container):
 
 def test_every_container_that_uses_the_bucket_has_its_settings_and_secrets():
     objects = objects_with(bucket=KEYS, settings={"bucket.addressing": "path", "bucket.read_only": False},
-                           backup={"enabled": True, "toBucket": True, "unencrypted": True}, secrets={"create": False})
+                           backup={"enabled": True, "toBucket": True, "unencrypted": True},
+                           secrets={"create": False, "cluster": "c", "encryption": "e"})
     check_objects(objects)
     for kind, name, wanted in (("Deployment", "gateway", "gateway"), ("Deployment", "keeper", "keeper"),
                                ("Deployment", "backup", "bucket"), ("CronJob", "backup", "bucket"),

@@ -159,7 +159,7 @@ def test_running_images_job_requires_url_and_token():
 
 @pytest.mark.parametrize("values, secret, created", [
     ((), "packhouse-encryption", True), (("secrets.encryption=ours",), "ours", False),
-    (("secrets.create=false", "secrets.encryption=ours"), "ours", False), (("secrets.create=false",), None, False)])
+    (("secrets.create=false", "secrets.cluster=c", "secrets.encryption=ours"), "ours", False)])
 def test_gateways_and_keepers_get_the_encryption_key(values, secret, created):
     text = render(VERSIONS[-1], None, "--no-hooks", *(f"--set={value}" for value in values))
     pods = [thing["spec"]["template"]["spec"] for thing in objects_of(text) if thing["kind"] == "Deployment"]
@@ -168,7 +168,7 @@ def test_gateways_and_keepers_get_the_encryption_key(values, secret, created):
         volumes = {volume["name"]: volume for volume in pod.get("volumes", [])}
         assert volumes.get("encryption", {}).get("secret", {}).get("secretName") == secret
     assert text.count("PACKHOUSE_CLUSTER_SECRETS_KEY_FILE") == text.count("mountPath: /etc/packhouse/encryption")
-    assert text.count("PACKHOUSE_CLUSTER_SECRETS_KEY_FILE") == (2 if secret else 0)
+    assert text.count("PACKHOUSE_CLUSTER_SECRETS_KEY_FILE") == 2
     assert ("- encryption\n" in text) == created
 
 

@@ -87,6 +87,7 @@ def test_further_hosts_route_defaults_and_load_balancer_fields():
     entry = {"enabled": True, "host": "a", "annotations": {"x": "y"}}
     hosts = [{"host": "*.b"}, {"host": "c", "tlsSecretName": "own"}]
     objects = objects_with(service=service, ingress={**entry, "tlsSecretName": "main", "extraHosts": hosts},
+                           publicUrl="https://a",
                            route={**entry, "extraHosts": ["b"], "parentRefs": [{"name": "p"}]})
     check_objects(objects)
     assert find(objects, "Service", "packhouse-gateway")["spec"].items() >= service.items()
@@ -160,6 +161,9 @@ def test_parent_chart_has_several_aliases_with_conditions(tmp_path, version):
     ("extraCAs[0].secret=a,outgoing.caSecret=b", "move that Secret"), ("extraCAs[0].key=a", "configMap"),
     ("database.embedded.parameters.port=1", "cannot contain port"),
     ("route.timeouts.request=1d", "timeouts/request"),
+    ("secrets.create=false,secrets.encryption=e", "requires secrets.cluster"),
+    ("secrets.create=false,secrets.cluster=c", "requires secrets.encryption"),
+    ("service.type=LoadBalancer", "requires tls.secretName"), ("service.type=NodePort", "requires tls.secretName"),
     ("service.loadBalancerClass=a", "requires service.type LoadBalancer")])
 def test_incomplete_or_conflicting_values_are_rejected(values, message):
     assert message in render_error(values)

@@ -75,7 +75,7 @@ def test_an_existing_token_secret_replaces_the_generated_one():
 
 
 @pytest.mark.parametrize("value, message", [
-    ("secrets.create=false", "requires scanner.tokenSecret"),
+    ("secrets.create=false,secrets.cluster=c,secrets.encryption=e", "requires scanner.tokenSecret"),
     ("tls.secretName=tls", "requires publicUrl or scanner.url"),
     ("image.digest=sha256:" + "0" * 64, "set scanner.image"),
     ("outgoing.proxySecret=proxy", "allow the proxy in scanner.egress"),

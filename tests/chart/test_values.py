@@ -21,6 +21,7 @@ ADDED = {"fullnameOverride", "zoneLabel", "affinity", "extraEnv", "extraVolumes"
          "readFromStandby", "instanceOverride", "jobs", "extraCAs", "url", "userKey", "passwordKey", "parameters",
          "shmSize", "extraHosts", "loadBalancerClass", "loadBalancerSourceRanges", "caKey", "trafficDistribution",
          "unencrypted"}
+OWN_SECRETS = {"create": False, "cluster": "c", "encryption": "e"}
 
 
 def objects_with(**values):
@@ -125,6 +126,7 @@ def test_labels_spread_service_budgets_and_extra_objects():
         commonLabels={"team": "platform"}, topologySpreadConstraints=[spread], database={"evictable": False},
         keeper={"podLabels": {"team": "own"}, "topologySpreadConstraints": [{**spread, "labelSelector": {}}]},
         service={"type": "NodePort", "externalTrafficPolicy": "Local", "clusterIP": "10.96.0.50"},
+        publicUrl="http://a.example:30500",
         extraObjects=[{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"x": "{{ . }}"}},
                       "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: {{ .Release.Name }}-b}"])
     check_objects(objects)
@@ -255,7 +257,8 @@ def test_route_to_a_tls_port_has_a_backend_tls_policy(tmp_path):
 
 
 def test_service_node_port_and_load_balancer_address():
-    objects = objects_with(service={"type": "LoadBalancer", "nodePort": 30500, "loadBalancerIP": "192.0.2.7"})
+    objects = objects_with(service={"type": "LoadBalancer", "nodePort": 30500, "loadBalancerIP": "192.0.2.7"},
+                           tls={"secretName": "tls"})
     service = find(objects, "Service", "packhouse-gateway")["spec"]
     assert (service["ports"][0]["nodePort"], service["loadBalancerIP"]) == (30500, "192.0.2.7")
     assert "requires service.type" in render_error("service.nodePort=30500")
@@ -376,8 +379,8 @@ def test_chart_is_self_contained():
 
 
 @pytest.mark.parametrize("values, managed", [
-    ({}, True), ({"storage.updateStrategy": "RollingUpdate"}, False), ({"secrets.create": False}, False),
-    ({"secrets.create": False, "storage.updateStrategy": "OnDelete"}, True)])
+    ({}, True), ({"storage.updateStrategy": "RollingUpdate"}, False), ({"secrets": OWN_SECRETS}, False),
+    ({"secrets": OWN_SECRETS, "storage.updateStrategy": "OnDelete"}, True)])
 def test_keepers_may_delete_only_storage_pods_and_only_if_they_update_them(values, managed, tmp_path):
     values = {**values, "storage.zones": ["a", "b"], "storage.replicas": 1}
     objects = objects_with(**values)
@@ -405,7 +408,7 @@ def test_rehearsal_has_its_own_database_and_no_writable_bucket(example):
 
 def test_recipients_are_checked_and_reach_the_backup_container_with_age():
     key = "age1" + "q" * 58
-    objects = objects_with(backup={"enabled": True, "recipients": [key, key]}, secrets={"create": False})
+    objects = objects_with(backup={"enabled": True, "recipients": [key, key]}, secrets=OWN_SECRETS)
     check_objects(objects)
     for kind in "Deployment", "CronJob":
         pod = pod_spec(objects, kind, "backup")

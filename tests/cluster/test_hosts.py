@@ -152,7 +152,7 @@ def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts)
     clock.unlink()
 
     with pytest.raises(Failed, match="has no permission to listen on port 80"):
-        two.join(good, *disk, "--gateways", 1, "--bind", two.address, "--port", 80)
+        two.join(good, *disk, "--gateways", 1, "--bind", two.address, "--no-tls", "--port", 80)
     with pytest.raises(Failed, match="this host has already joined"):
         two.join(good, *disk)
     said = two.packhouse("up", "--port", 5000, *two.options)  # which knows all else
@@ -336,7 +336,7 @@ def test_first_host_changes_its_address(cluster, hosts):
 def test_joined_host_changes_its_address(cluster, hosts):
     """The replicas that it has missed cannot be repaired before its daemon restarts."""
     two, user = hosts[0], cluster.new_user()
-    two.packhouse("up", "--bind", two.address, "--monitor", f"{two.address}:9200", *two.options)
+    two.packhouse("up", "--bind", two.address, "--no-tls", "--monitor", f"{two.address}:9200", *two.options)
     run(*two.prefix, "ip", "address", "delete", f"{two.address}/24", "dev", "eth")
     two.address = "10.78.0.12"
     run(*two.prefix, "ip", "address", "add", f"{two.address}/24", "dev", "eth")

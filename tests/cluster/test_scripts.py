@@ -81,6 +81,17 @@ def test_new_registry_is_a_rehearsal_unless_it_is_a_known_replacement(folder, se
     assert ("replacement" in repeated) == replaces
 
 
+@pytest.mark.parametrize("saved, words, expected", [
+    ("", "--bind 127.0.0.2,localhost,::1", "no no"), ("", "--bind localhost,::", "yes no"),
+    ("", "--bind 0.0.0.0 --no-tls", "no yes"), ("", "--bind :: --set gateway.trusted_proxies=::1", "no no"),
+    ("", "--bind :: --no-tls --set gateway.tls_certificate=/a", "no no"), ("bind=::", "--bind 0.0.0.0", "no no"),
+    ("bind=:: set=gateway.trusted_proxies=::1", "--unset gateway.trusted_proxies", "yes no")])
+def test_public_address_needs_tls_or_a_choice(folder, saved, words, expected):
+    (folder / "packhouse.options").write_text("\n".join(["tls=no", *saved.split(), ""]), encoding="ascii")
+    assert call(folder, f'parse_up_options {words}; settle_options; echo "${{option[tls]}} $plain_http"'
+                ).strip() == expected
+
+
 def test_restore_replaces_only_empty_keys(folder):
     backup = make_backup(folder, folder / "var", f"port={free_ports(1)}")
     keys, words = folder / "var/data/keys", f"from={backup} config_from={backup}; open_registry_directory; "

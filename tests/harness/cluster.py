@@ -74,7 +74,8 @@ class Cluster:
         self.gateways = gateways
         self.port = port or free_ports(gateways)
         self.first = ["--port", self.port, "--storage", storage, "--replicas", replicas, "--gateways", gateways,
-                      "--workers", workers, *(["--tls"] if tls else []), *(["--bind", bind] if bind else []),
+                      "--workers", workers, *(["--bind", bind] if bind else []),
+                      *(["--tls"] if tls else ["--no-tls"] if bind else []),
                       *(["--keys"] if keys else []), *(["--hosts", hosts] if hosts else []),
                       *(["--no-gateway-account"] if shared_account else [])]
         defaults = {**SETTINGS, **(WITHOUT_PROBE if (ROOT / "gateway/probe").exists() else {})}

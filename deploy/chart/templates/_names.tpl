@@ -72,14 +72,12 @@ app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 {{- .Values.database.existingSecret | default (printf "%s-database" (include "packhouse.name" .)) }}
 {{- end }}
 
-{{/* The name of the Secret with the cluster keys. Empty if the registry has no cluster keys. */}}
 {{- define "packhouse.clusterSecret" -}}
-{{- ternary (printf "%s-cluster" (include "packhouse.name" .)) .Values.secrets.cluster .Values.secrets.create }}
+{{- ternary (printf "%s-cluster" (include "packhouse.name" .)) .Values.secrets.cluster .Values.secrets.create | required "secrets.create: false requires secrets.cluster, a Secret with the cluster keys; examples/airgapped.yaml shows how to create it" }}
 {{- end }}
 
-{{/* The name of the Secret with the encryption key. Empty if secrets in the database are not encrypted. */}}
 {{- define "packhouse.encryptionSecret" -}}
-{{- .Values.secrets.encryption | default (ternary (printf "%s-encryption" (include "packhouse.name" .)) "" .Values.secrets.create) }}
+{{- .Values.secrets.encryption | default (ternary (printf "%s-encryption" (include "packhouse.name" .)) "" .Values.secrets.create) | required "secrets.create: false requires secrets.encryption, a Secret with the encryption key; examples/airgapped.yaml shows how to create it" }}
 {{- end }}
 
 {{/* The StatefulSets of storage daemons: a JSON object that maps each name to its zone. */}}

@@ -136,15 +136,11 @@ resources:
 
 {{/* The encryption key. Its path is a variable so that commands in the pod find it, and it is mounted so that a new key needs no restart. */}}
 {{- define "packhouse.encryptionEnv" -}}
-{{- if include "packhouse.encryptionSecret" . -}}
 - {name: PACKHOUSE_CLUSTER_SECRETS_KEY_FILE, value: /etc/packhouse/encryption/keys}
-{{- end }}
 {{- end }}
 
 {{- define "packhouse.encryptionMount" -}}
-{{- if include "packhouse.encryptionSecret" . -}}
 - {name: encryption, mountPath: /etc/packhouse/encryption, readOnly: true}
-{{- end }}
 {{- end }}
 
 {{/* Optional, so that pods start and serve pulls while the Secret is missing. */}}

@@ -69,7 +69,7 @@ containers:
   {{- if and (include "packhouse.bucketReadOnly" $) (eq .values.schedule "0 0 31 2 *") }}
   - {name: REHEARSAL, value: "yes"}
   {{- end }}
-  - {name: KEY_PLACE, value: the Secret {{ include "packhouse.encryptionSecret" $ | default "in secrets.encryption" }}}
+  - {name: KEY_PLACE, value: the Secret {{ include "packhouse.encryptionSecret" $ }}}
   {{- with include "packhouse.encryptionEnv" $ }}{{ . | nindent 2 }}{{ end }}
   {{- end }}
   {{- include "packhouse.databaseUrl" $ | nindent 2 }}

@@ -33,6 +33,9 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
+  {{- if not (or (eq .Values.service.type "ClusterIP") .Values.tls.secretName .Values.publicUrl) }}
+  {{- fail (printf "service.type %s requires tls.secretName. If a load balancer terminates TLS, or to confirm plain HTTP, set publicUrl instead" .Values.service.type) }}
+  {{- end }}
   type: {{ .Values.service.type }}
   {{- range $key := list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" }}
   {{- with get $.Values.service $key }}
@@ -127,6 +130,7 @@ spec:
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
         - {name: PACKHOUSE_CLUSTER_KEY_TEMPORARY, value: "on"}
+        - {name: PACKHOUSE_GATEWAY_PLAIN_HTTP, value: "on"} # the chart itself checks how the Service is exposed
         - {name: PACKHOUSE_GATEWAY_STORAGE_DOMAIN, value: {{ $name }}-storage}
         {{- include "packhouse.deploymentEnv" . | nindent 8 }}
         {{- include "packhouse.databaseUrl" . | nindent 8 }}

@@ -77,10 +77,8 @@ spec:
         {{- with include "packhouse.encryptionEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.outgoingEnv" . }}{{ . | nindent 8 }}{{ end }}
         {{- with include "packhouse.bucketEnv" (dict "root" $ "reader" "keeper") }}{{ . | nindent 8 }}{{ end }}
-        {{- with include "packhouse.keys" . }}
         - {name: PACKHOUSE_CLUSTER_KEY_FILE, value: /etc/packhouse/keys/keeper.key}
-        {{- . | nindent 8 }}
-        {{- end }}
+        {{- include "packhouse.keys" . | nindent 8 }}
         {{- with .Values.keeper.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
         ports:
         - {name: announce, containerPort: 7000, protocol: TCP}
@@ -91,12 +89,8 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 3
         resources: {{- toYaml .Values.keeper.resources | nindent 10 }}
-        {{- $keys := include "packhouse.clusterSecret" . }}
-        {{- if or $keys (include "packhouse.encryptionSecret" .) (include "packhouse.bucketSecrets" .) .Values.database.caSecret .Values.outgoing.caSecret .Values.extraCAs .Values.keeper.forgesSecret .Values.keeper.extraVolumes }}
         volumeMounts:
-        {{- if $keys }}
         - {name: keys, mountPath: /etc/packhouse/keys, readOnly: true}
-        {{- end }}
         {{- if .Values.keeper.forgesSecret }}
         - {name: forges, mountPath: /etc/packhouse/forges, readOnly: true}
         {{- end }}
@@ -107,10 +101,8 @@ spec:
         {{- with include "packhouse.bucketMount" . }}{{ trim . | nindent 8 }}{{ end }}
         {{- with .Values.keeper.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
-      {{- with $keys }}
       - name: keys
-        secret: {secretName: {{ . }}, items: [{key: keeper.key, path: keeper.key}]}
-      {{- end }}
+        secret: {secretName: {{ include "packhouse.clusterSecret" . }}, items: [{key: keeper.key, path: keeper.key}]}
       {{- with .Values.keeper.forgesSecret }}
       - name: forges
         secret: {secretName: {{ . }}}
@@ -121,5 +113,4 @@ spec:
       {{- with include "packhouse.trustVolumes" . }}{{ . | nindent 6 }}{{ end }}
       {{- with include "packhouse.bucketVolume" . }}{{ trim . | nindent 6 }}{{ end }}
       {{- with .Values.keeper.extraVolumes }}{{ toYaml . | nindent 6 }}{{ end }}
-      {{- end }}
 {{- end }}

@@ -91,7 +91,7 @@ inspect_process() {
 
 inspect_keeper_key() {
 	[ -z "${ports[metadb.open]-}" ] || report_finding warning cluster_keys_missing \
-		"the keeper accepts storage daemons without a cluster key, so other programs can read and change layers" \
+		"the keeper accepts storage daemons without a key, so other programs can read and change layers" \
 		"run \`packhouse up\`; see \"Daemons without a key\" in the manual (keys.md)"
 	"${as_owner[@]}" test -e "$dir/data/keys/metadb.next" || return 0
 	report_finding info key_rotation_unfinished \

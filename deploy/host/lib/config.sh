@@ -105,6 +105,11 @@ url_for_links() {
 	fi
 }
 
+# knows_setting KEY: a backup or restore restarts the installed programs, which may be too old for it
+knows_setting() {
+	[[ $(run_clean "$dir/bin/packhouse-metadb" --dump) = *"$1"* ]]
+}
+
 # Settings that all processes of the cluster share; what differs from one to the next are flags (see deploy/up).
 write_config() {
 	write_targets
@@ -125,6 +130,7 @@ write_config() {
 		value[gateway.tls_certificate]=$dir/tls/server.crt
 		value[gateway.tls_key]=$dir/tls/server.key
 	fi
+	[ "$plain_http" = no ] || ! knows_setting gateway.plain_http || value[gateway.plain_http]=on
 	! uses_gateway_role || value[database.serving_role]=$gateway_role
 	! runs_standby || value[database.standby_url]=$(pg_url_of_programs)
 	for key in "${!setting[@]}"; do

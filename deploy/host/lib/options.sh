@@ -25,6 +25,10 @@ want_recovery=no
 detach=no
 new_keeper_key=no
 
+# `tls=no` was also the default of earlier releases. The choice is saved as a comment, which a downgrade tolerates.
+plain_http=no
+plain_http_line='# --no-tls has confirmed plain HTTP. Keep this line.'
+
 usage_up() {
 	cat <<TEXT
 usage: $up [OPTION]...
@@ -43,8 +47,8 @@ a rolling restart, without failing a push or pull.
   --replicas N     replicas of each chunk; 0, the default, means one per storage daemon, up to 3
   --gateways N     number of gateways (default: 1)
   --workers N      worker processes per gateway (default: 2)
-  --tls            serve HTTPS with a certificate from a generated private CA
-  --no-tls         stop using the generated certificate
+  --tls            serve HTTPS with a certificate from a generated private CA (the default for a public --bind)
+  --no-tls         do not use the generated certificate; without another one or a proxy, serve plain HTTP
   --keys           also reject storage daemons that you started without a cluster key before an upgrade
   --new-keeper-key rotate the keeper's key; the keys of the other processes rotate automatically
   --scanner        run a scanner for vulnerabilities and signatures; requires syft, grype and cosign
@@ -158,6 +162,7 @@ read_options() {
 	[ -f "$dir/packhouse.options" ] || return 0
 	[ -r "$dir/packhouse.options" ] ||
 		die "cannot read $dir/packhouse.options: run this command as the user who started the registry"
+	! grep -qF "$plain_http_line" "$dir/packhouse.options" || plain_http=yes
 	while read_pair; do
 		case $name in
 		set)
@@ -204,6 +209,7 @@ write_options() {
 			*) echo "$name=${option[$name]}" ;;
 			esac
 		done
+		[ "$plain_http" = no ] || echo "$plain_http_line"
 		[ "${known[*]}" = "$(list_default_names "${option[storage]}" | paste -sd ' ')" ] ||
 			echo "daemons=$(paste -sd , < <(printf '%s\n' "${known[@]}"))"
 		for name in "${!disk[@]}"; do
@@ -217,8 +223,9 @@ write_options() {
 
 # Sets option and setting from what is remembered and what is given.
 settle_options() {
-	local name
+	local name lacked_tls=no
 	read_options
+	! lacks_tls || lacked_tls=yes
 	for name in "${!option[@]}"; do
 		saved_option[$name]=${option[$name]}
 	done
@@ -240,6 +247,7 @@ settle_options() {
 		option[$name]=${given[$name]}
 	done
 	apply_hosts_option
+	choose_tls $lacked_tls
 	choose_gateway_account
 }
 

@@ -31,10 +31,8 @@ make_secrets_key() {
 	esac
 }
 
-# print_secrets_setting: a backup or restore restarts the installed programs, which may be too old to know the setting
 print_secrets_setting() {
-	[[ $(run_clean "$dir/bin/packhouse-metadb" --dump) != *cluster.secrets_key_file* ]] ||
-		echo "cluster.secrets_key_file = $dir/data/keys/secrets"
+	! knows_setting cluster.secrets_key_file || echo "cluster.secrets_key_file = $dir/data/keys/secrets"
 }
 
 # read_secrets_keys: prints nothing if the file is missing

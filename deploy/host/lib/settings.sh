@@ -8,6 +8,7 @@ declare -A option_of_setting=([gateway.bind]=bind [gateway.workers]=workers [clu
 declare -A instead_of_setting=(
 	[pidfile]="the pid files are in DIR/run"
 	[gateway.port]="choose the port with --port"
+	[gateway.plain_http]="confirm plain HTTP with --no-tls"
 	[gateway.name]="gateways are named gateway-1 and so on"
 	[gateway.handover]="each gateway has a socket in DIR/run"
 	[gateway.cache_dir]="the chunk cache is in DIR/cache; mount another disk there, or set gateway.cache_size"

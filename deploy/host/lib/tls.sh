@@ -15,6 +15,33 @@ speaks_tls() {
 	[ "${option[tls]}" = yes ] || [ -n "${setting[gateway.tls_certificate]-}" ]
 }
 
+# lacks_tls: succeeds if other machines can reach the gateways, which have neither a certificate nor a trusted proxy
+lacks_tls() {
+	local address
+	! speaks_tls && [ -z "${setting[gateway.trusted_proxies]-}" ] || return 1
+	for address in ${option[bind]//,/ }; do
+		[ "$address" = localhost ] || is_loopback "$address" || return 0
+	done
+	return 1
+}
+
+# choose_tls LACKED_TLS: a registry that already served plain HTTP keeps doing so, because its clients would fail
+choose_tls() {
+	if ! lacks_tls; then
+		plain_http=no
+	elif [ "${given[tls]-}" = no ]; then
+		plain_http=yes
+	elif [ "$1" = no ]; then
+		option[tls]=yes
+	fi
+}
+
+warn_if_tls_is_missing() {
+	lacks_tls && [ "$plain_http" = no ] || return 0
+	say "warning: the registry serves plain HTTP on a public address, and refuses site administrators on other" \
+		"machines. Run \`$up$(dir_option) --tls\`, or confirm plain HTTP with --no-tls"
+}
+
 # tls_names: what users on this machine and elsewhere may call the gateways, as a certificate lists it
 tls_names() {
 	local address list=DNS:localhost,IP:127.0.0.1,IP:::1

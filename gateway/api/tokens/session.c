@@ -16,6 +16,7 @@
 #include "gateway/api/tokens/token.h"
 #include "gateway/api/tokens/two_factor.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/plain_http.h"
 #include "gateway/auth/session.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -46,11 +47,25 @@ static int await_refuse_sign_in(struct request *rq, const char *login)
 			       "use your identity provider");
 }
 
+/* The session would be refused as well, but only after it has used up a second factor. */
+static int await_check_transport(struct request *rq, int64_t account_id)
+{
+	struct account a;
+	int rc;
+
+	if (!plain_http_exposes(rq))
+		return 0;
+	rc = await_account_by_id(rq->worker->metadb, rq->arena, account_id, &a);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the account");
+	return a.site_admin ? plain_http_refuse(rq) : 0;
+}
+
 static int await_open(struct request *rq, const struct password_attempt *attempt)
 {
 	const struct password_row *row = &attempt->row;
 	const char *login = attempt->login;
-	struct second_factor factor;
+	struct second_factor factor = {};
 	struct actor who = {.account_id = row->account_id, .remote = rq->client.remote};
 	struct session_new wanted = session_wanted(rq);
 	unsigned char hash[TOKEN_HASH_BYTES];
@@ -69,7 +84,9 @@ static int await_open(struct request *rq, const struct password_attempt *attempt
 	wanted.login = login;
 	session_text_make(text);
 	token_hash(text, SESSION_TEXT_LEN, hash);
-	status = await_second_factor(rq, attempt->body, row->account_id, &factor);
+	status = await_check_transport(rq, row->account_id);
+	if (status == 0)
+		status = await_second_factor(rq, attempt->body, row->account_id, &factor);
 	wanted.proof = factor.proof;
 	if (status == 0)
 		rc = await_session_open(rq->worker->metadb, &who, &wanted, row->secret, hash);
@@ -319,7 +336,9 @@ static int await_setup_token(struct request *rq, json_t **body,
 		rc = await_account_by_id(rq->worker->metadb, rq->arena, id, user);
 	if (rc == ERR_NOT_FOUND)
 		return refuse_setup_token(rq);
-	return rc < 0 ? reply_failure(rq, rc, "looking up a password setup token") : 0;
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up a password setup token");
+	return user->site_admin && plain_http_exposes(rq) ? plain_http_refuse(rq) : 0;
 }
 
 int api_password_check(struct request *rq)

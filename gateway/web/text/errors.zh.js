@@ -100,6 +100,7 @@ const messages = {
 	duration_zero: "时长不能为零。如不限制，请留空。",
 	ecr_url_required: "AWS 认证需要 ECR 地址，例如 https://ACCOUNT.dkr.ecr.REGION.amazonaws.com。",
 	edit_conflict: "其他人刚刚修改了此内容。请刷新后重试。",
+	tls_missing: "站点管理员不能从其他机器使用明文 HTTP。请在服务器上运行 packhouse up --tls，或运行 packhouse up --no-tls 予以允许。在容器中，请设置 gateway.tls_certificate 或 gateway.plain_http。",
 	emergency_accounts_only: "密码未被接受。只有应急账户可以使用本地密码，请通过身份提供商登录。",
 	endpoints_incomplete: "授权 URL 和令牌 URL 必须同时填写。",
 	exception_subject_required: "请输入漏洞编号或摘要。",
