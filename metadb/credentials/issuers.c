@@ -11,6 +11,8 @@
 	"(4, 'EdDSA')) a(mask, name) WHERE algorithms & mask <> 0) AS algorithms, "       \
 	"EXISTS (SELECT FROM account_identity n WHERE n.issuer_id = issuer.id OFFSET 0) " \
 	"AS has_identities, "                                                             \
+	"(SELECT coalesce(json_agg(to_jsonb(h) - 'differs'), '[]') "                      \
+	"FROM issuer_hidden_rules(id) h) AS hidden_rules, "                               \
 	"issuer_rules(id) AS rules, enabled, created_at, updated_at, version AS _version"
 /* Directories and the connection to GitHub are issuers too, but have their own routes. */
 #define FROM_PROVIDERS \
@@ -70,6 +72,17 @@ int await_issuer_robot_rules(struct metadb *db, struct arena *a, int64_t id, jso
 			"ORDER BY ordinal",
 			id),
 		out);
+}
+
+int await_issuer_open_rule(struct metadb *db, const char *url, const json_t *rules,
+			   int64_t issuer_id)
+{
+	return await_db_count(
+		db,
+		DB_READ("SELECT coalesce(min(rule), 0) FROM issuer_open_rules($1, $2::jsonb) "
+			"WHERE body NOT IN "
+			"(SELECT jsonb_array_elements(issuer_rules($3)::jsonb))",
+			url, rules, issuer_id));
 }
 
 int await_issuer_list(struct metadb *db, struct arena *a, int64_t skip, int64_t max,

@@ -50,3 +50,10 @@ int await_issuer_create(struct metadb *db, const struct actor *who, const json_t
 int await_issuer_change(struct metadb *db, const struct actor *who, int64_t id, int64_t version,
 			const json_t *fields) MUST_CHECK;
 int await_issuer_delete(struct metadb *db, const struct actor *who, int64_t id) MUST_CHECK;
+
+/*
+ * The number, from 1, of the first of these checked rules that would accept the jobs of
+ * strangers and that the issuer does not have yet; 0 if there is none.
+ */
+int await_issuer_open_rule(struct metadb *db, const char *url, const json_t *rules,
+			   int64_t issuer_id) MUST_CHECK;

@@ -134,6 +134,8 @@
 {"users_outside_creation_rule", "{url}: affected users: {count}, including {usernames}"},
 {"claim_exclusion_ignored_issuer", "the issuer {url} has the pattern {pattern}"},
 {"claim_exclusion_ignored_policy", "the pull policy of {name} has the pattern {pattern}"},
+{"issuer_rules_too_wide_hidden", "rule {rule} of the issuer {id} ({url}) is hidden by rule {earlier}"},
+{"issuer_rules_too_wide_open", "rule {rule} of the issuer {id} ({url}) accepts the jobs of any owner"},
 {"refresh_token_missing", "{url}: no refresh token; affected users: {count}"},
 {"sign_ins_due", "{}: {count}, such as {login}; the first deadline is {time}"},
 {"accounts_not_verified_due", "{}: {count}, such as {login}; the first deadline is {time}"},

@@ -147,6 +147,9 @@ FOR EACH ROW WHEN ((OLD.deleted_at IS NULL, OLD.namespace_id)
 	IS DISTINCT FROM (NEW.deleted_at IS NULL, NEW.namespace_id))
 EXECUTE FUNCTION usage_package_changed();
 
+CREATE OR REPLACE TRIGGER ci_distrust AFTER DELETE ON github_organization
+FOR EACH ROW EXECUTE FUNCTION github_ci_distrust();
+
 -- Record permission changes in rights_change. Gateways cache only results for a valid token within its limits, and a
 -- live package under its current name. Creating a token, name, account or limit therefore invalidates nothing, nor does
 -- extending a token's lifetime.

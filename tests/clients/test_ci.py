@@ -217,12 +217,12 @@ class Wizard:
                                  "result": str(result)})
         return json.loads(result.read_text())
 
-    def run_job(self, shown, repository, tag=""):
+    def run_job(self, shown, repository, tag="", branch="main"):
         """Runs a job for a new commit or a tag in a checkout that has only a Dockerfile. Returns (status, log)."""
         folder, workflow, commit = self.folders.mktemp("job"), yaml.safe_load(shown["workflow"]), secrets.token_hex(20)
         (folder / "source").mkdir()
         (folder / "source/Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
-        ref = f"refs/tags/{tag}" if tag else "refs/heads/main"
+        ref = f"refs/tags/{tag}" if tag else f"refs/heads/{branch}"
         number = str(zlib.crc32(repository.encode()))
         if self.platform == "GitHub Actions":
             self.forge.job = {"repository_owner_id": "42", "repository": repository, "repository_id": number,
@@ -281,6 +281,24 @@ def test_first_job_after_the_wizard_pushes(wizard):
     status, log = wizard.run_job(shown, f"{org}/later")
     assert status != 0 and f"packhouse repo add {org}/later" in log, log
     wizard.assert_pushes(wizard.complete(source=f"{org}/*", register=True), f"{org}/later", f"{org}/later")
+
+
+@pytest.mark.parametrize("wizard", ["GitHub Actions"], indirect=True)
+def test_wizard_restricts_pushes_despite_earlier_rules(wizard):
+    """The rules are that of `github connect`, and those of an earlier run with another branch and a mistyped ID."""
+    app = f"{wizard.org}/app"
+    earlier = [{"repository_owner_id": "42", "repository": app, "ref": ["refs/heads/old", "refs/tags/v*"]},
+               {"repository_owner_id": "43", "repository": app, "ref": ["refs/heads/main", "refs/tags/v*"]},
+               {"repository_owner_id": "42", "repository": f"{wizard.org}/*"}]
+    issuer = ok(wizard.cluster.admin("POST", "admin/issuers", {
+        "issuer": wizard.forge.url, "audience": "packhouse",
+        "rules": [{"match": match, "repository": "{repository}", "packages": "write"} for match in earlier]}), 201)
+    shown = wizard.complete(source=app)
+    rules = ok(wizard.cluster.admin("GET", f"admin/issuers/{issuer.json()['id']}"), 200).json()["rules"]
+    assert [rule["match"] for rule in rules[2:]] == earlier[2:]
+    wizard.assert_pushes(shown, app, app)
+    status, log = wizard.run_job(shown, app, branch="old")
+    assert status != 0 and "Login Succeeded" in log and "denied" in log, log
 
 
 @pytest.mark.parametrize("wizard", ["GitLab CI"], indirect=True)

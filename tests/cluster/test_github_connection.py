@@ -130,8 +130,7 @@ def test_connect_sets_up_the_organization_and_its_jobs(cluster, github, packhous
 
     def rules():
         [issuer] = [one for one in ok(cluster.admin("GET", "admin/issuers?per_page=100"), 200).json()
-                    if one["issuer"].startswith(github.url)]
-        assert issuer["issuer"] == f"{github.url}/_services/token"
+                    if one["issuer"] == f"{github.url}/_services/token"]
         assert issuer["audience"] == urlsplit(cluster.url()).netloc
         return issuer["rules"]
 
@@ -144,11 +143,18 @@ def test_connect_sets_up_the_organization_and_its_jobs(cluster, github, packhous
     admin("github", "connect", github.name, second, "--no-ci")
     assert len(rules()) == 1 and second in admin("github", "test")
     admin("github", "connect", github.name, second)
-    assert re.search(f"keep their roles in {second}.*jobs keep their access.*--yes",
+    assert re.search(f"keep their roles in {second}.*its jobs will be deleted.*--yes",
                      admin("github", "connect", github.name, status=1))
+    admin("github", "connect", github.name, "--yes")
+    [connected_rule] = rules()
+    own_rule = {**connected_rule, "match": {**connected_rule["match"], "repository": f"{github.name}/app"}}
+    cluster.query("UPDATE issuer SET rules = %s WHERE url = %s", json.dumps([own_rule, connected_rule]),
+                  f"{github.url}/_services/token")
     admin("github", "disconnect", "--dry-run")
     browser = github.signed_in(cluster, login := new_member(github))
+    assert len(rules()) == 2
     admin("github", "disconnect", "--yes")
+    assert rules() == [own_rule]
     ok(browser.call("GET", "user"), 401)
     ok(Browser(cluster).get("/login/oidc/github"), 404)
     assert re.search("already exists.*owners: .*--yes", admin(*connect, stdin=CLIENT_SECRET, status=1))

@@ -1,5 +1,6 @@
 """The usernames of new accounts, reused usernames, and accounts that pass to another person."""
 
+import json
 import re
 import uuid
 
@@ -327,6 +328,40 @@ def test_users_who_no_longer_match_the_rule_are_reported(cluster, issuer):
     sign_in(cluster, provider, "moved", sub="moved", hd="example.org", **roles)
     ok(cluster.admin("PUT", "users/regrouped/suspended"), 204)
     wait_for_no_problem(cluster, "users_outside_creation_rule")
+
+
+def test_hidden_rules_and_rules_for_any_owner_are_reported(cluster):
+    def rule(packages, path="acme/app", owner="7", branch=None):
+        refs = {"ref": [f"refs/heads/{branch}", "refs/tags/v*"]} if branch else {}
+        return {"match": {"repository_owner_id": owner, "repository": path, **refs}, "repository": "{repository}",
+                "packages": packages}
+
+    def hidden(*rules):
+        stored = ok(cluster.admin("PATCH", path, {"rules": rules}), 200).json()
+        return [(one["rule"], one["hidden_by"]) for one in stored["hidden_rules"]]
+
+    body = {"issuer": "https://token.actions.githubusercontent.com", "audience": "hidden-rules"}
+    number = ok(cluster.admin("POST", "admin/issuers", body), 201).json()["id"]
+    path, main, read = f"admin/issuers/{number}", rule("write", branch="main"), rule("read")
+    try:
+        assert hidden(main, read, rule("write", "acme/*")) == []
+        assert hidden(rule("write", "acme/a_p"), rule("write", "acme/*", "8"), read, rule("read", "acme/a*")) == []
+        # Release 0.7.0's form left these, after a change of the branch or of the owner's ID.
+        assert hidden(rule("write", branch="release"), main, read) == [(3, 2)]
+        assert hidden(rule("write", owner="8", branch="main"), main, read, rule("read", owner="8")) == [(4, 2)]
+        assert hidden(main, rule("write", "acme/*"), read) == [(3, 2)]
+        wait_for_problem(cluster, "issuer_rules_too_wide", f"rule 3 of the issuer {number} ")
+
+        for match in {"ref": "refs/heads/main"}, {"repository": ["acme/app", "*/app"]}, {"sub": "repo:*"}:
+            anyone = {**read, "match": match}
+            assert "any owner" in ok(cluster.admin("PATCH", path, {"rules": [main, anyone]}), 422).text
+        cluster.query("UPDATE issuer SET rules = %s WHERE id = %s", json.dumps([anyone]), number)
+        assert hidden(anyone, {**read, "match": {"sub": "repo:acme/*"}}) == [(2, 1)]
+        wait_for_problem(cluster, "issuer_rules_too_wide", "accepts the jobs of any owner")
+        assert hidden(read, read) == [(2, 1)]
+        wait_for_no_problem(cluster, "issuer_rules_too_wide")
+    finally:
+        ok(cluster.admin("DELETE", path), 204)
 
 
 @pytest.mark.parametrize("table, column", [("issuer", "rules"), ("issuer_sign_in", "creates"), ("policy", "document")])

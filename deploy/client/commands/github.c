@@ -156,8 +156,8 @@ void github_disconnect(void)
 	rehearse("DELETE", GITHUB, NULL);
 	confirm(connection,
 		"The users from %s will be signed out. Their accounts, tokens and roles "
-		"remain, also when they leave the organization, and so do the rules for CI "
-		"jobs.",
+		"remain, also when they leave the organization. The rules for CI jobs that "
+		"connecting added will be deleted; those that you added or changed remain.",
 		text_at(connection, "url"));
 	show_result(request("DELETE", GITHUB, NULL), "disconnected %s",
 		    text_at(connection, "url"));

@@ -38,6 +38,18 @@ static json_t *with_rule_list(json_t *body)
 	return body;
 }
 
+static json_t *warn_of_hidden_rules(json_t *issuer)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(member(issuer, "hidden_rules"), i, one)
+		notice("packhouse: warning: rule %s is hidden by rule %s, because the first "
+		       "matching rule applies",
+		       text_at(one, "rule"), text_at(one, "hidden_by"));
+	return issuer;
+}
+
 void issuer_list(void)
 {
 	show_list(get_all(ISSUERS),
@@ -48,7 +60,7 @@ void issuer_list(void)
 
 void issuer_show(void)
 {
-	json_t *issuer = get(issuer_path());
+	json_t *issuer = warn_of_hidden_rules(get(issuer_path()));
 	struct response r = http_send("GET", format("%s/sign-in", issuer_path()), NULL, NULL);
 
 	json_object_set(issuer, "sign_in", r.status == 404 ? json_null() : http_result(&r));
@@ -66,7 +78,7 @@ void issuer_add(void)
 
 	json_object_set(body, "issuer", pack("s", operand(0)));
 	label_field("issuer", "URL");
-	issuer = request("POST", ISSUERS, body);
+	issuer = warn_of_hidden_rules(request("POST", ISSUERS, body));
 	show_result(issuer, "added the issuer %s", text_at(issuer, "id"));
 }
 
@@ -86,7 +98,8 @@ void issuer_set(void)
 
 	if (json_is_false(member(body, "enabled")))
 		confirm_revocation("disabled");
-	show_result(request("PATCH", issuer_path(), body), "updated the issuer %s", operand(0));
+	show_result(warn_of_hidden_rules(request("PATCH", issuer_path(), body)),
+		    "updated the issuer %s", operand(0));
 }
 
 void issuer_remove(void)

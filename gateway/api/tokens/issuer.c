@@ -185,6 +185,21 @@ static int check_pod_audience(struct request *rq, const json_t *body, const json
 	return 0;
 }
 
+static int await_refuse_open_rule(struct request *rq, const json_t *body, const json_t *current,
+				  int64_t id)
+{
+	const char *url = strict_json_text(current != NULL ? current : body, "issuer");
+	const json_t *rules = json_object_get(body, "rules");
+	int rc = rules == NULL ? 0 : await_issuer_open_rule(rq->worker->metadb, url, rules, id);
+
+	if (rc <= 0)
+		return rc < 0 ? reply_failure(rq, rc, "checking an issuer's rules") : 0;
+	return refuse_field(rq, arena_printf(rq->arena, "rules[%d].match", rc - 1),
+			    "[issuer_rule_open] would accept the jobs of any owner on this "
+			    "platform; add your repository_owner_id, or on GitLab your "
+			    "namespace_id");
+}
+
 /*
  * Converts the body to the columns that it sets. `current` is NULL for a new issuer. Returns 0,
  * or the status of an error response.
@@ -209,6 +224,8 @@ static int await_read_issuer(struct request *rq, const json_t *body, const json_
 		status = read_keys(rq, body, *fields);
 	if (status == 0)
 		status = await_read_rules(rq, json_object_get(body, "rules"), *fields);
+	if (status == 0)
+		status = await_refuse_open_rule(rq, body, current, of.issuer_id);
 	return status != 0 ? status
 			   : await_refuse_claim_exclusions(rq, body, RESOURCE, "rules", of);
 }

@@ -94,13 +94,46 @@ const PLATFORMS = {
 };
 
 /**
- * The first matching rule applies. The new write rule therefore comes first and the new read rule last, so that no
- * job loses access that it already has.
- * @param {any[]} rules the issuer's rules @param {object} write @param {object} read
+ * Does a rule's condition hold for the text?
+ * @param {string | string[] | undefined} patterns @param {string} text
  */
-function mergeRules(rules, write, read) {
-	const key = (/** @type {any} */ rule) => quote([rule.repository, rule.packages, Object.entries(rule.match).sort()]);
-	return [write, ...rules.filter(rule => ![key(write), key(read)].includes(key(rule))), read];
+const allows = (patterns, text, flags = "") =>
+	[patterns ?? "*"].flat().some(pattern =>
+		new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`, flags).test(text));
+
+/**
+ * Do the form's rules replace this one? They replace those for the same repositories that have no other conditions,
+ * whatever their owner ID and branch. A pattern does not replace the rule that gives one of its repositories another
+ * name here.
+ * @param {any} rule @param {typeof PLATFORMS.github.claims} claims @param {string} source @param {string} repository
+ */
+function isReplaced(rule, claims, source, repository) {
+	const path = rule.match[claims.path];
+	return !rule.robot && typeof path === "string" && allows(source, path, "i") &&
+		(path === source || rule.repository === repository) &&
+		Object.keys(rule.match).every(claim => Object.values(claims).includes(claim));
+}
+
+/**
+ * Warns about the rules that the form's two hide, and about write rules that those cannot restrict: the rules of the
+ * platform's other issuers, and those that spell the repository or its owner's ID differently.
+ * @param {Api.Issuer} saved @param {Api.Issuer[]} issuers @param {typeof PLATFORMS.github.claims} claims
+ */
+function ruleWarnings(saved, issuers, claims) {
+	const {[claims.id]: id, [claims.path]: source} = /** @type {Record<string, string>} */ (saved.rules[0].match),
+		others = issuers.filter(one => one.id !== saved.id && one.enabled);
+	const escapes = (/** @type {any} */ {packages, match}, /** @type {Api.Issuer} */ issuer) => {
+		const sameOwner = allows(match[claims.id], id);
+		if (packages !== "write" || !allows(match[claims.path], source, "i")) return false;
+		if (!match[claims.path] && !sameOwner) return false;
+		return issuer !== saved || !sameOwner || !allows(match[claims.path], source);
+	};
+	return [
+		...(saved.hidden_rules ?? []).filter(one => one.hidden_by <= 2).map(one => texts.hides(one.rule)),
+		...[saved, ...others].flatMap(issuer =>
+			issuer.rules.flatMap((rule, at) =>
+				escapes(rule, issuer) ? texts.stillPushes(at + 1, issuer.audience) : [])),
+	].map(text => notice("warning", text));
 }
 
 /**
@@ -171,7 +204,7 @@ function showWorkflow(platform, job, notices) {
 }
 
 /**
- * Adds the rules to the platform's issuer, and creates the issuer if it does not exist.
+ * Writes the rules to the platform's issuer, and creates the issuer if it does not exist.
  * @param {Api.Issuer[]} issuers @param {Call} call
  */
 export async function setUpCi(issuers, call) {
@@ -211,7 +244,8 @@ export async function setUpCi(issuers, call) {
 	const save = async () => {
 		const {claims} = PLATFORMS[kind],
 			issuer = url.value.trim().replace(/\/+$/, ""),
-			old = issuers.find(one => one.issuer === issuer),
+			known = issuers.filter(one => one.issuer === issuer),
+			old = known.find(one => one.audience === location.host) ?? known[0],
 			match = {[claims.id]: id.value, [claims.path]: source.value},
 			repository = target.value || `{${claims.path}}`,
 			refs = [`refs/heads/${branch.value}`, "refs/tags/v*"],
@@ -220,16 +254,23 @@ export async function setUpCi(issuers, call) {
 			owner = (await call(`users/${login}`).catch(nullIfNotFound))?.data;
 		if (!owner?.login) throw fieldError(target.id, texts.noOwner(login));
 		// Another site admin may have changed the rules since the page was loaded.
-		const rules = mergeRules(
-			old ? (await call(`admin/issuers/${old.id}`)).data.rules : [],
+		const stored = old ? (await call(`admin/issuers/${old.id}`)).data.rules : [],
+			kept = stored.filter((/** @type {any} */ rule) => !isReplaced(rule, claims, source.value, repository));
+		// The first matching rule applies.
+		const rules = [
 			{match: {...match, [claims.ref]: refs}, repository, packages: "write", ...options},
 			{match, repository, packages: "read", ...options},
-		);
+			...kept,
+		];
 		const {data} = await (old
 			? call(`admin/issuers/${old.id}`, {method: "PATCH", body: {rules}})
 			: call("admin/issuers", {method: "POST", body: {issuer, audience: location.host, rules}}));
 		/** @type {import("./core.js").Child[]} */
-		const notices = [!data.enabled && notice("warning", texts.disabled)];
+		const notices = [
+			!data.enabled && notice("warning", texts.disabled),
+			kept.length < stored.length && el("p", null, texts.replaced(stored.length - kept.length)),
+			...ruleWarnings(data, known, claims),
+		];
 		for (const one of isPattern() ? new Set(splitList(names.value)) : [name])
 			notices.push(await prepareRepository(owner, one, call));
 		if (isPattern())

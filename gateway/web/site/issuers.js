@@ -77,7 +77,7 @@ function edit(issuer) {
 				rows: "6",
 				value: issuer?.rules.length ? JSON.stringify(issuer.rules, null, 2) : "",
 				placeholder:
-					'[{"match": {"repository_owner": "acme"},\n  "repository": "{repository}", "packages": "write"}]',
+					'[{"match": {"repository_owner_id": "4242"},\n  "repository": "{repository}", "packages": "write"}]',
 			},
 			"textarea",
 		),
@@ -292,6 +292,7 @@ adminPage(async ({sign_in: ways}) => {
 				el("span", {class: "name"}, el("bdi", null, issuer.issuer)),
 				!issuer.enabled && el("span", {class: "soon"}, ` ${i.disabled}`),
 				el("span", {class: "about"}, i.audienceIs, el("bdi", null, issuer.audience)),
+				issuer.hidden_rules?.map(one => el("span", {class: "about soon"}, i.hidden(one.rule, one.hidden_by))),
 			),
 			el(
 				"td",

@@ -38,5 +38,5 @@ const texts = {
 	disconnect: "Disconnect",
 	disconnectTitle: "Disconnect GitHub?",
 	disconnectWhy:
-		"Its users will be signed out. Their accounts, tokens and roles remain, also when they leave the organization, and so do the rules for CI jobs.",
+		"Its users will be signed out. Their accounts, tokens and roles remain, also when they leave the organization. The rules for CI jobs that connecting added will be deleted; those that you added or changed remain.",
 };

@@ -36,5 +36,5 @@ const texts = {
 	edit: "编辑",
 	disconnect: "断开连接",
 	disconnectTitle: "断开与 GitHub 的连接？",
-	disconnectWhy: "其用户将被退出登录。即使他们离开组织，其账户、令牌和角色仍会保留，CI 作业的规则也会保留。",
+	disconnectWhy: "其用户将被退出登录。即使他们离开组织，其账户、令牌和角色仍会保留。连接时添加的 CI 作业规则将被删除；您添加或更改过的规则会保留。",
 };

@@ -17,7 +17,12 @@ const texts = {
 	target: "Repository in this registry",
 	targetWhy: "OWNER/NAME. Leave empty if the name is the same as on the platform.",
 	branch: "Branch that can push",
-	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull.",
+	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull. This replaces the earlier rules for these repositories.",
+	replaced: (/** @type {number} */ n) => (n === 1 ? "1 earlier rule was replaced." : `${n} earlier rules were replaced.`),
+	hides: (/** @type {number} */ rule) =>
+		`Rule ${rule} of this identity provider no longer applies, because the new rules come first. Move it up or delete it.`,
+	stillPushes: (/** @type {number} */ rule, /** @type {string} */ audience) =>
+		`Rule ${rule} for the audience ${audience} may still let other jobs push. Check the owner ID and the case of the repository's name, or edit that rule.`,
 	register: "Register each new repository at its first job",
 	names: "Repositories to register",
 	namesWhy: "Names without the owner, such as web, api. You can then grant them access to existing packages.",

@@ -17,7 +17,11 @@ const texts = {
 	target: "本镜像仓库中的代码仓库",
 	targetWhy: "OWNER/NAME。如果与平台上的名称相同，请留空。",
 	branch: "可以推送的分支",
-	branchWhy: "此分支以及以 v 开头的标签上的作业可以推送，其他作业只能拉取。",
+	branchWhy: "此分支以及以 v 开头的标签上的作业可以推送，其他作业只能拉取。这将替换这些代码仓库的原有规则。",
+	replaced: (/** @type {number} */ n) => `已替换 ${n} 条原有规则。`,
+	hides: (/** @type {number} */ rule) => `新规则排在最前，因此该身份提供商的第 ${rule} 条规则不再生效。请将其上移或删除。`,
+	stillPushes: (/** @type {number} */ rule, /** @type {string} */ audience) =>
+		`受众 ${audience} 的第 ${rule} 条规则可能仍允许其他作业推送。请检查所有者 ID 和代码仓库名称的大小写，或编辑该规则。`,
 	register: "在新代码仓库首次运行作业时自动注册",
 	names: "要注册的代码仓库",
 	namesWhy: "不含所有者的名称，例如 web, api。随后可以授予它们对现有软件包的访问权限。",

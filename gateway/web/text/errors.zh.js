@@ -135,6 +135,7 @@ const messages = {
 	invitations_off: "邀请功能已关闭。站点管理员可以在“登录规则”中开启。",
 	issuer_not_found: "请选择已配置且可用于登录的身份提供商或目录。",
 	issuer_register_invalid: "要启用 register，repository 必须仅为 repository 声明的占位符，且 match 须包含数字形式的 repository_owner_id 和形如 acme/* 的 repository。GitLab 请使用 project_path 和 namespace_id。",
+	issuer_rule_open: "此规则会接受该平台上任何所有者的作业。请添加您的 repository_owner_id；在 GitLab 上则添加 namespace_id。",
 	issuer_rules_invalid: "规则过多或格式有误。每条规则包含 match 和 robot，或包含 match、repository 和 packages（read 或 write）。",
 	issuer_unknown: "请输入已注册的身份提供商的 URL。",
 	issuer_url_in_use: "用户已通过另一个使用此 URL 的身份提供商登录。请先移除其登录设置。",

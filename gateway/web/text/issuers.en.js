@@ -16,6 +16,7 @@ const i = {
 	rulesWrong: (/** @type {string} */ why) => `The rules are not valid JSON: ${why}`,
 	changed: "Not saved: this provider has changed since you opened the page. Copy your changes, and reload the page.",
 	ruleCount: (/** @type {number} */ n) => (n === 1 ? "1 rule" : `${n} rules`),
+	hidden: (/** @type {number} */ rule, /** @type {number} */ by) => `Rule ${rule} is hidden by rule ${by}.`,
 	forPeople: "User sign-in",
 	forJobs: "CI jobs",
 	signIn: "Enabled",

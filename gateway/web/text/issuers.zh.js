@@ -21,6 +21,7 @@ const i = {
 	rulesWrong: (/** @type {string} */ why) => `规则${invalidJson(why)}`,
 	changed: "未保存：该身份提供商在您打开本页后已被更改。请复制您的修改，然后刷新页面。",
 	ruleCount: (/** @type {number} */ n) => `${n} 条规则`,
+	hidden: (/** @type {number} */ rule, /** @type {number} */ by) => `第 ${rule} 条规则被第 ${by} 条规则遮蔽。`,
 	forPeople: "人员",
 	forJobs: "CI 作业",
 	signIn: "登录",

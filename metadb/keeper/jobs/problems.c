@@ -106,7 +106,8 @@ static int await_check_accounts(struct keeper *k, struct problems_job *j, struct
 {
 	json_t *row;
 	int rc = await_db_object(k->db, a,
-				 DB_READ("SELECT *, claim_exclusions_stored() AS exclusions "
+				 DB_READ("SELECT *, claim_exclusions_stored() AS exclusions, "
+					 "issuer_rule_problems() AS issuer_rules "
 					 "FROM account_problems()"),
 				 &row);
 
@@ -117,6 +118,7 @@ static int await_check_accounts(struct keeper *k, struct problems_job *j, struct
 	problem_set(PROBLEM_OWNERS_INACTIVE, row_text(row, "ownerless"));
 	problem_set(PROBLEM_USERS_OUTSIDE_CREATION_RULE, row_text(row, "unmatched"));
 	problem_set(PROBLEM_CLAIM_EXCLUSION_IGNORED, row_text(row, "exclusions"));
+	problem_set(PROBLEM_ISSUER_RULES_TOO_WIDE, row_text(row, "issuer_rules"));
 	j->accounts_due_ms = clock_now_ms() + row_int(row, "pause_ms");
 	return 0;
 }

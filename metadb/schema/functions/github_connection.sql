@@ -7,6 +7,39 @@ LANGUAGE sql STABLE AS $$
 	WHERE r -> 'match' -> 'repository_owner_id' @> to_jsonb(p_owner::text)
 $$;
 
+-- The rule that connecting adds for an organization.
+CREATE OR REPLACE FUNCTION github_ci_rule(p_owner bigint, p_name text) RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT jsonb_build_object('match',
+		jsonb_build_object('repository_owner_id', p_owner::text, 'repository', p_name || '/*'),
+		'repository', '{repository}', 'packages', 'write', 'register', true)
+$$;
+
+-- Is this that rule, unchanged except for a rename?
+CREATE OR REPLACE FUNCTION github_ci_rule_added(g github_organization, p_rule jsonb) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT p_rule IN (github_ci_rule(g.github_id, g.name), github_ci_rule(g.github_id, g.original_name))
+$$;
+
+-- Runs when an organization leaves the connection, or the connection ends. Deletes the rule that connecting added, and
+-- revokes the tokens of running jobs unless another rule names the organization.
+CREATE OR REPLACE FUNCTION github_ci_distrust() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+DECLARE
+	i issuer;
+BEGIN
+	FOR i IN SELECT * FROM issuer x WHERE EXISTS (SELECT FROM github_ci_rules(x, OLD.github_id) r
+		WHERE github_ci_rule_added(OLD, r)) ORDER BY x.id FOR NO KEY UPDATE
+	LOOP
+		i.rules := (SELECT coalesce(jsonb_agg(e.rule ORDER BY e.place), '[]')::text
+			FROM jsonb_array_elements(i.rules::jsonb) WITH ORDINALITY e (rule, place)
+			WHERE NOT github_ci_rule_added(OLD, e.rule));
+		PERFORM issuer_update(NULL, i.id, i.version, jsonb_build_object('rules', i.rules));
+		UPDATE token t SET revoked_at = now() WHERE t.issuer_id = i.id AND t.expires_at > now()
+		AND t.account_id = OLD.organization_id AND t.revoked_at IS NULL
+		AND NOT EXISTS (SELECT FROM github_ci_rules(i, OLD.github_id));
+	END LOOP;
+	RETURN NULL;
+END $$;
+
 -- Does a rule of this issuer register the organization's repositories under a name that its jobs match?
 CREATE OR REPLACE FUNCTION github_ci_registers(g github_organization, p_url text) RETURNS boolean
 LANGUAGE sql STABLE AS $$
@@ -65,7 +98,9 @@ CREATE OR REPLACE FUNCTION github_connect_warnings(p_organizations jsonb) RETURN
 		'blocked. The others keep their roles in %s until you remove them.', g.name, a.login)
 		|| coalesce((SELECT ' Its jobs keep their access until you delete their rules from the issuer '
 			|| string_agg(DISTINCT i.id::text, ', ') || '.'
-			FROM issuer i, github_ci_rules(i, g.github_id) r), '')
+			FROM issuer i, github_ci_rules(i, g.github_id) r WHERE NOT github_ci_rule_added(g, r)), '')
+		|| coalesce((SELECT ' The rule that connecting added for its jobs will be deleted.'
+			FROM issuer i, github_ci_rules(i, g.github_id) r WHERE github_ci_rule_added(g, r) LIMIT 1), '')
 	FROM github_organization g JOIN account a ON a.id = g.organization_id AND a.deleted_at IS NULL
 	WHERE NOT p_organizations @> jsonb_build_array(jsonb_build_object('id', g.github_id))
 $$;
@@ -78,9 +113,7 @@ DECLARE
 	added jsonb;
 BEGIN
 	SELECT * INTO i FROM issuer WHERE url = p_url AND audience = p_audience FOR NO KEY UPDATE;
-	SELECT jsonb_agg(jsonb_build_object('match', jsonb_build_object('repository_owner_id', g.github_id::text,
-		'repository', coalesce(g.original_name, g.name) || '/*'),
-		'repository', '{repository}', 'packages', 'write', 'register', true) ORDER BY g.name)
+	SELECT jsonb_agg(github_ci_rule(g.github_id, coalesce(g.original_name, g.name)) ORDER BY g.name)
 	INTO added FROM github_organization g JOIN account o ON o.id = g.organization_id
 	WHERE o.deleted_at IS NULL AND NOT EXISTS (SELECT FROM issuer x, github_ci_rules(x, g.github_id)
 		WHERE x.url = p_url);
