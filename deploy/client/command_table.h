@@ -675,7 +675,8 @@ COMMAND("github connect [ORG]… [--app-id ID] [--client-id ID] [--client-secret
 COMMAND("github show", "shows the connection to GitHub", github_show, "$ github show")
 COMMAND("github test", "checks the connection to GitHub, and names whatever is missing",
 	github_test, "$ github test")
-COMMAND("github disconnect [--dry-run]", "ends sign-in with GitHub and the sync from it",
+COMMAND("github disconnect [--dry-run]",
+	"ends sign-in with GitHub and the sync from it, and deletes its rules for CI jobs",
 	github_disconnect, "$ github disconnect")
 
 COMMAND("directory list", "lists the LDAP directories and the state of their sync",
@@ -997,8 +998,12 @@ COMMAND("token add [USERNAME] [--scope SCOPE]… [--note TEXT] [--days N]",
 	"creates and prints a token, which is the password for `docker login`; the default "
 	"scope is write:packages",
 	token_add, TOKEN_OPTIONS "$ token add --note laptop --days 90")
-COMMAND("token revoke ID", "revokes a token; `packhouse token list` shows the IDs",
-	token_revoke, "$ token revoke 12")
+COMMAND("token revoke ID [--keep-derived] [--dry-run]",
+	"revokes a token and those that it created for the same account, and lists the others "
+	"that it created; `packhouse token list` shows the IDs",
+	token_revoke,
+	"--keep-derived revoke only this token, for example because you have replaced it\n"
+	"$ token revoke 12")
 
 COMMAND("delegation list [--org ORG] [--user USERNAME] [--creator USERNAME] [--state STATE] "
 	"[--kind KIND]",

@@ -38,6 +38,10 @@
 #define ACCESS_ELEVATION       {.need = NEED_CALLER, .allow_in_any_mode = true}
 #define ACCESS_ADMIN_PAGE      {.need = NEED_NOTHING, .free_when_anonymous = true, .allow_in_any_mode = true}
 #define ACCESS_MODE_SWITCH     {.need = NEED_SITE_ADMIN, .allow_in_any_mode = true}
+/* No mode keeps anybody signed in. */
+#define ACCESS_SIGN_OUT        {.need = NEED_CALLER, .allow_in_any_mode = true}
+#define ACCESS_ADMIN_SIGN_OUT  {.need = NEED_SITE_ADMIN, .allow_in_any_mode = true}
+#define ACCESS_DEVICE_SIGN_OUT {.need = NEED_NOTHING, .allow_in_any_mode = true}
 #define ACCESS_ORG_MEMBER      {.need = NEED_ORG_MEMBER}
 #define ACCESS_ORG_ADMIN       {.need = NEED_ORG_ADMIN}
 /* The handler checks what this member may change. */
@@ -291,7 +295,7 @@ ROUTE(GET,    "/login/oidc/{id}",                   NOTHING,         login_oidc_
 ROUTE(GET,    "/login/oidc/{id}/callback",          OIDC_CALLBACK,   login_oidc_callback)
 ROUTE(POST,   "/login/device/code",                 EXCHANGE,        login_device_code)
 ROUTE(POST,   "/login/oauth/access_token",          EXCHANGE,        login_device_token)
-ROUTE(POST,   "/login/oauth/revoke",                EXCHANGE,        login_device_revoke)
+ROUTE(POST,   "/login/oauth/revoke",                DEVICE_SIGN_OUT, login_device_revoke)
 ROUTE(GET,    "/orgs/{org}/sso",                    NOTHING,         login_org_sso)
 
 ROUTE(GET,    "/assets/avatars/{id}",               AVATAR,          avatar_get)
@@ -411,7 +415,7 @@ ROUTE(GET,    "/api/v3/user/teams",                 CALLER,          api_user_te
 ROUTE(GET,    "/api/v3/user/tokens",                CALLER,          api_user_token_list)
 ROUTE(POST,   "/api/v3/user/tokens",                CALLER,          api_user_token_create)
 ROUTE(GET,    "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_get)
-ROUTE(DELETE, "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_delete)
+ROUTE(DELETE, "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_delete, HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/user/identities",            OWN_PROFILE,     api_identity_list)
 ROUTE(GET,    "/api/v3/user/sso",                   CALLER,          api_user_sso_list)
 ROUTE(PUT,    "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_token_sso_put)
@@ -460,7 +464,7 @@ ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_p
 ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/imported-secrets", SITE_ADMIN, api_robot_secret_import)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
@@ -622,7 +626,7 @@ ROUTE(POST,   "/api/v3/credentials/revoke",         VALID,           api_credent
 
 ROUTE(POST,   "/api/v3/session",                    SIGN_IN,         api_session_create)
 ROUTE(GET,    "/api/v3/session",                    SESSION,         api_session_get)
-ROUTE(DELETE, "/api/v3/session",                    CALLER,          api_session_delete)
+ROUTE(DELETE, "/api/v3/session",                    SIGN_OUT,        api_session_delete)
 ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session_elevate)
 ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_login_review)
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
@@ -632,8 +636,8 @@ ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in
 ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
 ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
 ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list)
-ROUTE(DELETE, "/api/v3/user/sessions",              CALLER,          api_user_sessions_delete)
-ROUTE(DELETE, "/api/v3/user/sessions/{id}",         CALLER,          api_user_session_delete)
+ROUTE(DELETE, "/api/v3/user/sessions",              SIGN_OUT,        api_user_sessions_delete)
+ROUTE(DELETE, "/api/v3/user/sessions/{id}",         SIGN_OUT,        api_user_session_delete)
 ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_password_put)
 ROUTE(POST,   "/api/v3/session/two-factor-secret",  SIGN_IN,         api_two_factor_secret_create)
 ROUTE(GET,    "/api/v3/user/two-factor",            CALLER,          api_two_factor_get)
@@ -642,7 +646,7 @@ ROUTE(DELETE, "/api/v3/user/two-factor",            CALLER,          api_two_fac
 ROUTE(POST,   "/api/v3/user/two-factor/recovery-codes", CALLER,      api_two_factor_codes_create)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/two-factor", SITE_ADMIN, api_admin_two_factor_delete)
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
-ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", SITE_ADMIN, api_admin_sessions_delete)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", ADMIN_SIGN_OUT, api_admin_sessions_delete)
 
 ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set, CHANGES_CONFIG)
@@ -691,7 +695,7 @@ ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_a
 ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
 ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list, AUDITORS)
 ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get, AUDITORS)
-ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete)
+ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete, HAS_DRY_RUN)
 
 ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list, AUDITORS)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix, UNGUARDED)

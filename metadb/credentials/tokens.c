@@ -198,6 +198,18 @@ int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organiz
 	return 0;
 }
 
+int await_token_revoke(struct metadb *db, struct arena *a, const struct actor *who,
+		       int64_t account_id, enum token_kind kind, int64_t token_id, bool cascade,
+		       json_t **out)
+{
+	return await_db_object(db, a,
+			       DB_WRITE("SELECT * FROM token_revocation(" ACTOR_SQL
+					", $5, nullif($6, 0)::smallint, $7, $8)",
+					who, db_id(account_id), db_int2(kind), token_id,
+					cascade),
+			       out);
+}
+
 int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct actor *who,
 			       const unsigned char (*hash)[TOKEN_HASH_BYTES], size_t count,
 			       int64_t **ids)
@@ -208,9 +220,9 @@ int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct 
 	pg_array_init(&hashes, a, PG_BYTEA, count);
 	for (size_t i = 0; i < count; i++)
 		pg_array_bytes(&hashes, hash[i], TOKEN_HASH_BYTES);
-	*ids = await_db_rows(
-		db, a,
-		DB_WRITE("SELECT f FROM tokens_found(" ACTOR_SQL ", $5) f", who, &hashes),
-		db_read_int64, sizeof(**ids), &rc);
+	*ids = await_db_rows(db, a,
+			     DB_WRITE("SELECT id FROM tokens_revoke_exposed(" ACTOR_SQL ", $5)",
+				      who, &hashes),
+			     db_read_int64, sizeof(**ids), &rc);
 	return rc;
 }

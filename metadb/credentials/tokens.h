@@ -124,6 +124,13 @@ int await_token_restriction(struct metadb *db, int64_t token_id, int64_t organiz
  * no such valid token. account_id 0: of any account, kind 0: of any kind. */
 int await_token_revoke_valid(struct metadb *db, const struct actor *who, int64_t account_id,
 			     enum token_kind kind, int64_t token_id) MUST_CHECK;
+/*
+ * The same, but *out describes the derived tokens as the schema TokenRevocation does. Without
+ * `cascade` they remain, and the actor's own token always does.
+ */
+int await_token_revoke(struct metadb *db, struct arena *a, const struct actor *who,
+		       int64_t account_id, enum token_kind kind, int64_t token_id, bool cascade,
+		       json_t **out) MUST_CHECK;
 
 /* An account's personal or robot tokens that are not revoked, newest first. */
 int await_token_list(struct metadb *db, struct arena *a, int64_t account_id,
@@ -168,7 +175,7 @@ int await_token_list_by_ids(struct metadb *db, struct arena *a, const int64_t *i
 
 /*
  * Revokes leaked tokens, of any kind: to know the text of a token is enough to end it. *ids:
- * those that were valid. Returns their number.
+ * those that this revoked, and the derived tokens that remain. Returns their number.
  */
 int await_leaked_tokens_revoke(struct metadb *db, struct arena *a, const struct actor *who,
 			       const unsigned char (*hash)[TOKEN_HASH_BYTES], size_t count,

@@ -221,7 +221,7 @@ def changing_routes(name):
              if right == "OIDC_CALLBACK"
              or (method not in ("GET", "HEAD")
                  and right not in ("NOTHING", "GRAPHQL", "MARKDOWN", "MODE_SWITCH", "SIGN_IN", "ELEVATION", "PROBE")
-                 and not right.endswith("_TRIAL"))]
+                 and not right.endswith(("_TRIAL", "SIGN_OUT")))]
     assert len(found) > 10
     return found
 

@@ -52,7 +52,7 @@ def sweep(site, browser, token=None, changes=True):
     headers = {"Authorization": f"Bearer {token}"} if token else {"Sec-Fetch-Site": "same-origin"}
     responses = {}
     for method, pattern, right in api_routes():
-        if right in ("NOTHING", "EXCHANGE", "OIDC_CALLBACK") or right.startswith("OWN_") or (
+        if right in ("NOTHING", "EXCHANGE", "DEVICE_SIGN_OUT", "OIDC_CALLBACK") or right.startswith("OWN_") or (
                 method != "GET" and (not changes or re.match(r"/api/v3/(user|session|installation)\b", pattern))):
             continue
         path = pattern.format_map(collections.defaultdict(lambda: "1", site.values))

@@ -112,6 +112,13 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
     own = packhouse.json("token", "add", "--note", "laptop", "--days", "30")
     assert re.search(rf"^{own['id']} +{owner.login} +laptop .* {own['expires_at']} +active$",
                      packhouse("token", "list"), flags=re.M)
+    parent = packhouse.json("token", "add", "--scope", "user")
+    packhouse("token", "add", "--scope", "user", "--note", "derived", PACKHOUSE_URL=cluster.url(),
+              PACKHOUSE_TOKEN=parent["token"])
+    for option, heading in ("--dry-run", "revoked with it"), ("--keep-derived", "still valid"):
+        output = packhouse("token", "revoke", parent["id"], option)
+        assert re.search(rf"(?s){heading} \(1\).* personal +derived", output)
+    assert "revoked with it (1)" in packhouse("token", "revoke", parent["id"])
     packhouse("token", "revoke", own["id"])
     assert "laptop" not in packhouse("token", "list")
     assert packhouse.json("delegation", "list") == []

@@ -270,7 +270,7 @@ NARROW = {
     "workflow": lambda w: w.workflow(permissions={"packages": "write"}),
 }
 # Route classes that grant nothing to the caller's credential, or that only evaluate a request.
-NO_AUTHORITY = {"NOTHING", "EXCHANGE", "SIGN_IN", "VALID", "GRAPHQL", "MARKDOWN"}
+NO_AUTHORITY = {"NOTHING", "EXCHANGE", "DEVICE_SIGN_OUT", "SIGN_IN", "VALID", "GRAPHQL", "MARKDOWN"}
 PERMITTED = {
     "limited": re.compile(r"POST /api/v3/user/tokens$|PUT /api/v3/holds/"),
     "robot": re.compile(r"PUT /api/v3/holds/"),

@@ -142,6 +142,21 @@ def test_a_browser_ends_maintenance(cluster, person):
         ok(cluster.admin("POST", "manage/v1/maintenance", {"enabled": False, "maintenance_mode_message": ""}), 200)
 
 
+@pytest.mark.parametrize("mode", ["maintenance", "read-only"])
+def test_signing_out_works_in_every_mode(cluster, person, mode):
+    browser = signed_in(cluster, person)
+    ok(cluster.admin("POST", f"manage/v1/{mode}", {"enabled": True}), 200)
+    try:
+        ok(browser.call("DELETE", "session"), 204)
+        ok(rest(cluster, "DELETE", "user/sessions", person.token), 204)
+        ok(cluster.admin("DELETE", f"admin/users/{person.login}/sessions"), 204)
+        ok(requests.post(f"{cluster.url()}/login/oauth/revoke", {"token": person.token}, timeout=60), 200)
+    finally:
+        ok(cluster.admin("POST", f"manage/v1/{mode}", {"enabled": False}), 200)
+    assert not cluster.query("SELECT 1 FROM token t JOIN account a ON a.id = t.account_id "
+                             "WHERE a.login = %s AND t.revoked_at IS NULL", person.login)
+
+
 def test_browsers_open_no_password_window_for_our_pages(cluster):
     """They do where an answer has a challenge; over plain http only Referer tells who asks."""
     url = f"{cluster.url()}/api/v3/user/tokens"

@@ -327,6 +327,59 @@ def test_whoever_finds_a_token_ends_it(cluster, owner, person):
         refused(rest(cluster, "POST", "credentials/revoke", json=wrong), 422, "Validation Failed")
 
 
+def alive(cluster, *tokens):
+    return [rest(cluster, *NOBODY, one["token"]).status_code != 401 for one in tokens]
+
+
+def ids(tokens):
+    return sorted(one["id"] for one in tokens)
+
+
+@pytest.mark.parametrize("route", ["user", "itself", "admin", "leaked", "logged out"])
+def test_revocation_reaches_the_derived_tokens_of_the_account(cluster, owner, route):
+    name = route.replace(" ", "-")
+    ok(robots(cluster, owner, "POST", json={"name": name}), 201)
+    ok(rest(cluster, "POST", f"orgs/{owner.org}/repos", cluster.new_token(owner.login, ["repo"]), json={"name": name}),
+       201)
+    scopes = ["user", "admin:org", "write:packages", "delete:packages", "repo"]
+    root = ok(cluster.admin("POST", f"admin/users/{owner.login}/authorizations", {"scopes": scopes}), 201).json()
+    middle, child = (make(cluster, root["token"], scopes=scopes) for _ in range(2))
+    leaf = make(cluster, middle["token"])
+    job = make(cluster, child["token"], path=f"repos/{owner.org}/{name}/workflow-tokens")
+    robot = make(cluster, middle["token"], path=f"orgs/{owner.org}/robots/{name}/tokens", scopes=["read:packages"])
+    for token in (middle, root) if route == "logged out" else (middle,):
+        ok(cluster.anonymous().call("POST", "/login/oauth/revoke", data={"token": token["token"]}), 200)
+    path = f"user/tokens/{root['id']}"
+    preview = ok(rest(cluster, "DELETE", f"dry-run/{path}", owner.token), 200).json()
+    assert (ids(preview["revoked"]), ids(preview["remaining"])) == (ids([child, leaf, job]), [robot["id"]])
+    assert all(alive(cluster, child, leaf, job))
+    ok(rest(cluster, "DELETE", path, cluster.new_user(("user",)).token), 404)
+
+    if route == "leaked":
+        result = ok(cluster.admin("POST", "credentials/revoke", {"credentials": [root["token"]]}), 202).json()
+        assert (ids(result["revoked"]), ids(result["remaining"])) == (ids([root, child, leaf, job]), [robot["id"]])
+    elif route == "admin":
+        assert ok(cluster.admin("DELETE", f"admin/tokens/{root['id']}"), 200).json() == preview
+    else:
+        assert ok(rest(cluster, "DELETE", path, root["token"] if route == "itself" else owner.token),
+                  200).json() == preview
+    assert alive(cluster, root, child, leaf, job, robot) == [False, False, False, False, True]
+    ok(rest(cluster, "DELETE", path, owner.token), 404)
+
+
+def test_rotation_keeps_derived_tokens_for_a_later_revocation(cluster, person):
+    first = make(cluster, person.token, scopes=["user"])
+    second, other = (make(cluster, first["token"], scopes=["user"]) for _ in range(2))
+    path = f"user/tokens/{first['id']}"
+    result = ok(rest(cluster, "DELETE", f"{path}?keep_derived=true", first["token"]), 200).json()
+    assert (result["revoked_count"], ids(result["remaining"])) == (0, ids([second, other]))
+    assert alive(cluster, first, second, other) == [False, True, True]
+    result = ok(rest(cluster, "DELETE", path, second["token"]), 200).json()
+    assert (ids(result["revoked"]), ids(result["remaining"])) == ([other["id"]], [second["id"]])
+    ok(rest(cluster, "POST", "credentials/revoke", second["token"], json={"credentials": [first["token"]]}), 202)
+    assert alive(cluster, second, other) == [False, False]
+
+
 def test_what_an_operator_sees_of_all_tokens(cluster, owner, person):
     """Robots' too; expired ones, those of suspended people, and what nobody has used."""
     ok(robots(cluster, owner, "POST", json={"name": "seen"}), 201)

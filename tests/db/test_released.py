@@ -350,6 +350,21 @@ class Released(unittest.TestCase):
         migrate("links")
         self.assertEqual(sql("links", "SELECT account_id, creator_id FROM password_setup ORDER BY 1"), ["1|", "266|1"])
 
+    def test_tokens_get_their_parent_from_the_audit_log(self):
+        """Token 1 created 2 and the deleted 3, which created 4. The event of 5 has expired."""
+        released("parents", RELEASED[-1])
+        sql("parents", """
+            INSERT INTO token (id, account_id, kind, hash, hint, scopes) OVERRIDING SYSTEM VALUE
+            SELECT 900000 + n, (SELECT min(id) FROM account), 1, sha256(n::text::bytea), '', 0
+            FROM unnest('{1, 2, 4, 5}'::int[]) n;
+            WITH made AS (INSERT INTO audit (action, token_id, detail)
+                SELECT 'token.create', 900000 + parent, jsonb_build_object('token', 900000 + n)
+                FROM (VALUES (1, NULL), (2, 1), (3, 1), (4, 3)) v(n, parent) RETURNING id, detail)
+            INSERT INTO token_made SELECT (detail ->> 'token')::bigint, id FROM made""")
+        migrate("parents")
+        self.assertEqual(sql("parents", "SELECT id % 10, parent_id % 10 FROM token WHERE id > 900000 ORDER BY id"),
+                         ["1|", "2|1", "4|1", "5|"])
+
     @pytest.mark.large
     def test_tokens_and_webhooks_get_their_creator_from_the_audit_log(self):
         """Webhook 1 was only edited by another account, 2 was redirected by it, and 3 has no audit row."""

@@ -480,6 +480,57 @@ static void await_expiry_pass(void)
 	while (past != 0);
 }
 
+struct racer {
+	struct token root, parent;
+	bool revokes;
+};
+
+/* The creation commits only after the revocation has begun to wait for its parent. */
+static void await_race(void *arg)
+{
+	struct racer *r = arg;
+	struct arena *a = arena_new();
+
+	if (r->revokes) {
+		while (await_h_int("SELECT count(*) FROM pg_stat_activity WHERE datname = "
+				   "current_database() AND wait_event = 'PgSleep'") == 0)
+			;
+		assert_int_equal(await_token_revoke_valid(h_db, NULL, 0, 0, r->root.id), 0);
+	} else {
+		await_h_sql(arena_printf(
+			a,
+			"DO $$ BEGIN "
+			"ASSERT (token_issue(ROW(%1$lld, %2$lld, NULL, NULL)::actor, "
+			"ROW(-1, false, false)::token_bounds, %1$lld, 1::smallint, NULL, "
+			"sha256('racer'), '', 0, 'racer', NULL, '{}', '{}', 9)).status = 0; "
+			"WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND "
+			"pg_backend_pid() = ANY (pg_blocking_pids(pid))) "
+			"LOOP PERFORM pg_sleep(0.05); END LOOP; END $$",
+			(long long)r->root.account_id, (long long)r->parent.id));
+	}
+	arena_free(a);
+}
+
+H_TEST(revocation_reaches_a_token_that_is_being_created_below_an_old_one)
+{
+	struct arena *a = arena_new();
+	struct racer r[2] = {{.root = plain(a, await_h_user("racer"), SCOPE_USER, 0, NULL, 0)}};
+	struct token_new wanted = {.scopes = SCOPE_USER, .note = "middle"};
+	struct token middle;
+
+	assert_int_equal(with(a, &r[0].root, wanted, &middle), 0);
+	wanted.note = "racer";
+	assert_int_equal(with(a, &middle, wanted, &r[0].parent), 0);
+	await_h_sql("UPDATE token SET expires_at = 'epoch' WHERE note = 'middle'");
+	await_expiry_pass();
+	r[1] = r[0];
+	r[1].revokes = true;
+	await_h_all(await_race, r, sizeof(*r), 2);
+	assert_int_equal(
+		await_h_int("SELECT count(revoked_at) FROM token WHERE note = 'racer'"), 2);
+	arena_free(a);
+}
+
 H_TEST(expiry_deletes_only_tokens_that_nothing_needs)
 {
 	int64_t user = await_h_user("expiry");
@@ -538,6 +589,8 @@ int main(void)
 		cmocka_unit_test(keys_come_in_two_generations),
 		cmocka_unit_test(keys_that_somebody_has_read_are_replaced_at_once),
 		cmocka_unit_test(signing_continues_after_all_keys_have_expired),
+		cmocka_unit_test(
+			revocation_reaches_a_token_that_is_being_created_below_an_old_one),
 		cmocka_unit_test(expiry_deletes_only_tokens_that_nothing_needs),
 	};
 

@@ -221,10 +221,10 @@ static void replace_token(struct object *o)
 		fail("cannot write the token to %s: %s", file, strerror(-rc));
 	json_array_foreach(older, i, one)
 		if (o->kind->adjust(one) && strcasecmp(text_at(one, "note"), o->name) == 0)
-			send_change(
-				o, "DELETE",
-				format("%s/%s", path_of(o, o->kind->list), text_at(one, "id")),
-				NULL);
+			send_change(o, "DELETE",
+				    format("%s/%s%s", path_of(o, o->kind->list),
+					   text_at(one, "id"), rotation_query()),
+				    NULL);
 	if (string_at(o->fields, "expires_at") == NULL &&
 	    string_at(o->live, "expires_at") != NULL)
 		notice("packhouse: warning: %s expires at %s, "

@@ -21,6 +21,7 @@ static json_t *mapped;	  /* members whose role a group mapping raises, by path a
 static json_t *helper_token;
 static const char *helper_renewal; /* when to replace it */
 static struct credentials own;
+static bool revokes_derived_tokens;
 static bool only_inspects; /* nothing is changed, and the registry lets site_admin read in dry
 			      runs */
 static volatile sig_atomic_t pending_signal;
@@ -53,8 +54,15 @@ void registry_open(bool changes)
 	set_error_cleanup(registry_close);
 	description = get("openapi.json");
 	only_inspects = !changes && member(description, "paths./dry-runs") != NULL;
+	revokes_derived_tokens =
+		member(description, "components.parameters.keepDerived") != NULL;
 	schema_load(description);
 	forget_lists();
+}
+
+const char *rotation_query(void)
+{
+	return revokes_derived_tokens ? "?keep_derived=true" : "";
 }
 
 void registry_close(void)

@@ -17,6 +17,8 @@
 void registry_open(bool changes);
 /* Revokes the token that act_for() may have created. fail() also calls this. */
 void registry_close(void);
+/* The query with which a replaced token is revoked, so that running jobs keep theirs. */
+const char *rotation_query(void);
 /* Selects the token for requests about `o`, or the caller's own if it is NULL. */
 void act_for(const struct object *o);
 

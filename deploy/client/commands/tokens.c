@@ -101,12 +101,33 @@ void token_add(void)
 	show_new_token(request("POST", tokens_path(login), body), login);
 }
 
+/* Prints one list of a revocation's result. */
+static void print_derived(const json_t *result, const char *list, const char *heading)
+{
+	const json_t *tokens = member(result, list);
+
+	if (json_array_size(tokens) == 0 || option("--json") != NULL)
+		return;
+	print_line("\n%s (%s):", heading, text_at(result, format("%s_count", list)));
+	print_table(tokens, COLUMNS(COLUMN("ID", "id"), COLUMN("USERNAME", "login"),
+				    COLUMN("KIND", "kind"), COLUMN("NOTE", "note"),
+				    COLUMN("ENDS-WITH", "token_last_eight")));
+}
+
 void token_revoke(void)
 {
-	const char *path = depends_on(format("%s/%s", tokens_path(NULL), encoded(operand(0))),
+	bool previews = is_dry_run();
+	const char *path = depends_on(format("%s%s/%s", previews ? "dry-run/" : "",
+					     tokens_path(NULL), encoded(operand(0))),
 				      format("the token %s", operand(0)));
+	const char *query = option("--keep-derived") != NULL ? "?keep_derived=true" : "";
+	const json_t *result = request("DELETE", format("%s%s", path, query), NULL);
 
-	show_result(request("DELETE", path, NULL), "revoked token %s", operand(0));
+	show_result(result,
+		    previews ? "Dry run: token %s would be revoked." : "revoked token %s",
+		    operand(0));
+	print_derived(result, "revoked", "Created with it, and revoked with it");
+	print_derived(result, "remaining", "Created with it, and still valid");
 }
 
 /* Accepts ORG/NAME, and the robot's username ORG+NAME. */

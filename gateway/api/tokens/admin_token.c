@@ -164,9 +164,9 @@ int api_credentials_revoke(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	unsigned char(*hash)[TOKEN_HASH_BYTES] = NULL;
-	size_t count = 0;
+	size_t count = 0, i;
 	int64_t *ids;
-	json_t *body, *rows;
+	json_t *body, *rows, *row, *result;
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0)
@@ -181,5 +181,13 @@ int api_credentials_revoke(struct request *rq)
 	rc = await_token_list_by_ids(rq->worker->metadb, rq->arena, ids, (size_t)rc, &rows);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up tokens");
-	return api_json_reply(rq, 202, json_pack("{s:o}", "revoked", api_objects(rq, rows)));
+	result = json_pack("{s:[], s:[]}", "revoked", "remaining");
+	json_array_foreach(rows, i, row) {
+		bool revoked = strcmp(row_text(row, "state"), "revoked") == 0;
+
+		json_array_append_new(
+			json_object_get(result, revoked ? "revoked" : "remaining"),
+			api_object(rq, row));
+	}
+	return api_json_reply(rq, 202, result);
 }

@@ -232,14 +232,17 @@ int api_user_session_list(struct request *rq)
 
 int api_user_session_delete(struct request *rq)
 {
+	struct actor who = auth_actor(rq);
 	int64_t id;
-	int status = api_token_manager(rq);
+	int rc, status = api_token_manager(rq);
 
 	if (status == 0)
 		status = api_token_id(rq, "id", &id);
-	return status != 0
-		       ? status
-		       : await_api_token_revoke(rq, rq->caller->account_id, TOKEN_SESSION, id);
+	if (status != 0)
+		return status;
+	rc = await_token_revoke_valid(rq->worker->metadb, &who, rq->caller->account_id,
+				      TOKEN_SESSION, id);
+	return rc < 0 ? api_failure(rq, rc, "ending a session") : reply(rq, 204);
 }
 
 static int await_sign_out_everywhere(struct request *rq, int64_t account_id)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
@@ -246,12 +247,19 @@ int await_api_token_revoke(struct request *rq, int64_t account_id, enum token_ki
 			   int64_t id)
 {
 	struct actor who = auth_actor(rq);
-	int rc = await_token_revoke_valid(rq->worker->metadb, &who, account_id, kind, id);
+	bool keep = false;
+	json_t *row;
+	int rc = api_query_flag(rq, RESOURCE, "keep_derived", &keep);
 
-	if (rc == 0)
+	if (rc != 0)
+		return rc;
+	rc = await_token_revoke(rq->worker->metadb, rq->arena, &who, account_id, kind, id,
+				!keep, &row);
+	if (rc < 0)
+		return api_failure(rq, rc, "revoking a token");
+	if (row_int(row, "revoked_count") + row_int(row, "remaining_count") == 0)
 		return reply(rq, 204);
-	return api_failure(rq, rc,
-			   kind == TOKEN_SESSION ? "ending a session" : "revoking a token");
+	return api_json_reply(rq, 200, api_object(rq, row));
 }
 
 int api_token_id(struct request *rq, const char *param, int64_t *out)

@@ -49,7 +49,7 @@ int await_api_token_issue(struct request *rq, const struct token_new *wanted,
 /* Responds with 201, the row of a new token and its text. */
 int api_token_reply(struct request *rq, const json_t *row, const char *text);
 
-/* Revokes a token as await_token_revoke_valid() does, and responds with 204 or 404. */
+/* Revokes a token as await_token_revoke() does. The response lists any derived tokens. */
 int await_api_token_revoke(struct request *rq, int64_t account_id, enum token_kind kind,
 			   int64_t id) MUST_CHECK;
 

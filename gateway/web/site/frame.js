@@ -196,8 +196,13 @@ function sections({user}) {
 /** @param {Session} state */
 function accountMenu({user, organizations}) {
 	const out = async () => {
-		await api("session", {method: "DELETE"}).catch(() => null);
-		location.assign("/");
+		try {
+			await api("session", {method: "DELETE", anonymous: true});
+		} catch (/** @type {any} */ error) {
+			// After 401, the session has already ended.
+			if (error.status !== 401) return showInfo(t.stillSignedIn, el("p", {role: "alert"}, error.message));
+		}
+		return location.assign("/");
 	};
 	return el(
 		"details",

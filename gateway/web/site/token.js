@@ -1,7 +1,10 @@
 // Token management, shared by users and robots: the token table, the creation form, and the one-time display of a new
 // token.
 import {clientChoice, clientSetup, loginCommand} from "./commands.js";
-import {ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showToast, splitList, t, table, whileBusy} from "./core.js";
+import {
+	ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showInfo, showToast, splitList, t, table,
+	whileBusy,
+} from "./core.js";
 
 /**
  * The holder of tokens: their `path` in the API, the username for docker, and the scopes other than package scopes.
@@ -38,26 +41,54 @@ function lastUseOf(token) {
 	return el("span", {class: old ? "soon" : ""}, token.last_used_at === null ? t.never : ago(token.last_used_at));
 }
 
+/** @param {Api.TokenRevocation | null} result @param {"revoked" | "remaining"} list */
+function derivedTokens(result, list) {
+	if (!result?.[list].length) return null;
+	const item = (/** @type {Api.DerivedToken} */ {login, note, token_last_eight}) =>
+		el("li", null, `${login}: `, el("bdi", null, note || t.noNote), " ", el("code", null, `…${token_last_eight}`));
+	return [el("p", null, `${t.derived[list]} (${result[`${list}_count`]})`), el("ul", null, result[list].map(item))];
+}
+
+/**
+ * Shows the effect that the server computes, and revokes the token once the user confirms it.
+ * @param {string} path @param {string} name @returns {Promise<number[]>} the derived tokens that were revoked too
+ */
+async function revokeToken(path, name) {
+	const {data: preview} = await api(`dry-run/${path}`, {method: "DELETE"}),
+		keep = el("input", {type: "checkbox", id: "keep-derived"});
+	const content = [
+		el("p", null, t.revokeWhy(name)),
+		derivedTokens(preview, "revoked"),
+		preview?.revoked_count > 0 && el("label", null, keep, t.derived.keep),
+		derivedTokens(preview, "remaining"),
+	];
+	const send = () => api(keep.checked ? `${path}?keep_derived=true` : path, {method: "DELETE"});
+	/** @type {{data: Api.TokenRevocation | null}} */
+	const {data} = await showDialog(t.revokeTitle, content, t.revoke, send, {danger: true});
+	// The token may have created more while the dialog was open.
+	if (data && JSON.stringify(data) !== JSON.stringify(preview))
+		showInfo(t.revoked, [derivedTokens(data, "revoked"), derivedTokens(data, "remaining")]);
+	return data?.revoked.map(one => one.id) ?? [];
+}
+
 /** @param {Api.Token} token @param {Holder} holder @param {any} [more] shown below its name */
 function tokenRow(token, holder, more) {
 	const label = token.imported_username ?? `…${token.token_last_eight}`;
 	const revoke = () =>
-		showDialog(
-			t.revokeTitle,
-			el("p", null, t.revokeWhy(token.note || label)),
-			t.revoke,
-			() => api(`${holder.path}/${token.id}`, {method: "DELETE"}),
-			{danger: true},
-		).then(() => {
-			line.remove();
-			showToast(t.revoked);
-		});
+		revokeToken(`${holder.path}/${token.id}`, token.note || label).then(
+			ids => {
+				for (const id of ids) document.querySelector(`[data-token="${id}"]`)?.remove();
+				line.remove();
+				showToast(t.revoked);
+			},
+			error => showToast(error.message),
+		);
 	const places = token.limits.map(limit =>
 		limit.package ? `${limit.namespace}/${limit.package}` : `${limit.namespace}/…`,
 	);
 	const line = el(
 		"tr",
-		{"data-row": true},
+		{"data-row": true, "data-token": token.id},
 		el(
 			"td",
 			{class: "wide"},

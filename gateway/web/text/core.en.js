@@ -12,6 +12,7 @@ const t = {
 	searchPackages: "Search packages",
 	signIn: "Sign in",
 	signOut: "Sign out",
+	stillSignedIn: "You are still signed in",
 	menu: "Menu",
 	ownPackages: "Your packages",
 	help: "Help",
@@ -296,4 +297,9 @@ const t = {
 	revokeWhy: (/** @type {string} */ note) =>
 		`Any client that uses “${note}” will lose access immediately. This cannot be undone.`,
 	revoked: "Revoked",
+	derived: {
+		revoked: "Tokens that were created with it, and are revoked with it",
+		remaining: "Tokens that were created with it, and remain valid",
+		keep: "Keep them: I replaced this token, and it has not leaked",
+	},
 };

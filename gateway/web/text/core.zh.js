@@ -9,6 +9,7 @@ const t = {
 	searchPackages: "搜索软件包",
 	signIn: "登录",
 	signOut: "退出登录",
+	stillSignedIn: "您尚未退出登录",
 	menu: "菜单",
 	ownPackages: "我的软件包",
 	help: "帮助",
@@ -275,4 +276,9 @@ const t = {
 	revokeTitle: "撤销此令牌？",
 	revokeWhy: (/** @type {string} */ note) => `使用“${note}”的程序会立即无法工作。此操作不能撤消。`,
 	revoked: "已撤销",
+	derived: {
+		revoked: "用它创建并随它一起撤销的令牌",
+		remaining: "用它创建且仍然有效的令牌",
+		keep: "保留这些令牌：我已更换此令牌，且它没有泄露",
+	},
 };

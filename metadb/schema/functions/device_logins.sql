@@ -98,8 +98,8 @@ BEGIN
 	WHERE m.account_id = who.account_id AND status = :DEVICE_OK;
 END $$;
 
--- Unlike tokens_found(), this does not audit the token as exposed.
+-- Unlike tokens_revoke_exposed(), this leaves the tokens that were created with it.
 CREATE OR REPLACE FUNCTION device_logout(who actor, p_hash bytea) RETURNS boolean LANGUAGE sql AS $$
-	SELECT token_take_back(ROW(t.account_id, t.id, who.request_id, who.remote), t.account_id, NULL, t.id)
+	SELECT token_end(ROW(t.account_id, t.id, who.request_id, who.remote), t.id, '{}')
 	FROM token t WHERE t.hash = p_hash
 $$;

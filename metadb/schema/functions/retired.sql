@@ -101,3 +101,7 @@ END $$;
 CREATE OR REPLACE FUNCTION version_held(in_package bigint, which bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT cluster_holds(in_package, ARRAY[which])
 $$;
+
+CREATE OR REPLACE FUNCTION tokens_found(who actor, hashes bytea[]) RETURNS SETOF bigint LANGUAGE sql AS $$
+	SELECT r.id FROM tokens_revoke_exposed(who, hashes) r WHERE r.revoked
+$$;

@@ -1,4 +1,4 @@
--- Lists tokens, and finds and revokes a leaked token by its full text or its last eight characters.
+-- Lists tokens, and finds a leaked token by its last eight characters.
 
 -- Lists tokens, newest first. With its_hint, it lists those that end with these characters, including revoked ones.
 -- Otherwise it lists personal and robot tokens, or those of one kind. its_state: active, expired or suspended. unused:
@@ -51,20 +51,4 @@ BEGIN
 	END IF;
 	id := NULL;
 	RETURN NEXT;
-END $$;
-
--- Revokes leaked tokens; anyone who presents a token may do so. Returns those that were not already revoked.
-CREATE OR REPLACE FUNCTION tokens_found(who actor, hashes bytea[]) RETURNS SETOF bigint LANGUAGE plpgsql AS $$
-DECLARE
-	t token;
-BEGIN
-	FOR t IN SELECT * FROM token k WHERE k.hash = ANY (hashes) AND k.kind <> :TOKEN_SESSION AND k.revoked_at IS NULL
-		ORDER BY k.id FOR NO KEY UPDATE
-	LOOP
-		UPDATE token SET revoked_at = now() WHERE id = t.id;
-		PERFORM record(who, 'token.revoke', token_home(t.account_id, t.repository_id), NULL,
-			       jsonb_build_object('token', t.id, 'account', t.account_id, 'kind', t.kind,
-						  'token_last_eight', t.hint, 'reason', 'exposed'));
-		RETURN NEXT t.id;
-	END LOOP;
 END $$;

@@ -1,4 +1,4 @@
--- Creates and revokes the tokens that users and organizations manage themselves.
+-- Creates the tokens that users and organizations manage themselves, and deletes old ones.
 --
 -- A new token never has a scope or a package that the token used to create it lacks. A stolen token can therefore pass
 -- on only the access that it already has.
@@ -56,25 +56,6 @@ BEGIN
 	SELECT m.status, m.id, m.created_at INTO status, id, created_at
 	FROM token_make(who, bounds, owner, of_kind, of_repository, its_hash, its_hint, its_scopes, its_note,
 			ends, logins, names, most, '{}') m;
-END $$;
-
--- Revokes a token. Returns false unless it is an unrevoked one of this account and one of these kinds (NULL: any).
-CREATE OR REPLACE FUNCTION token_take_back(who actor, owner bigint, kinds smallint[], which bigint)
-RETURNS boolean LANGUAGE plpgsql AS $$
-DECLARE
-	t token;
-BEGIN
-	UPDATE token SET revoked_at = now()
-	WHERE id = which AND account_id = coalesce(owner, account_id)
-	AND coalesce(kind = ANY (kinds), true)
-	AND revoked_at IS NULL
-	RETURNING * INTO t;
-	IF NOT FOUND THEN
-		RETURN false;
-	END IF;
-	PERFORM record(who, 'token.revoke', token_home(t.account_id, t.repository_id), NULL,
-		       jsonb_build_object('token', which, 'account', t.account_id, 'kind', t.kind));
-	RETURN true;
 END $$;
 
 -- Counts the valid tokens of one kind, of a repository or else of an account. A repository gets a token for every job,
@@ -174,12 +155,12 @@ BEGIN
 	END IF;
 	-- A site admin who issued a user's token may have kept it, so derived tokens depend on that admin too.
 	INSERT INTO token (account_id, kind, repository_id, hash, hint, scopes, note, expires_at, limited, creator_id,
-		lifetime_from)
+		lifetime_from, parent_id)
 	VALUES (owner, of_kind, of_repository, its_hash, its_hint, its_scopes, coalesce(its_note, ''),
 		ends, cardinality(namespaces) > 0,
 		coalesce(CASE WHEN of_kind = :TOKEN_PERSONAL AND owner = who.account_id THEN maker.creator_id END,
 			who.account_id),
-		CASE WHEN owner = who.account_id THEN token_lifetime_end(maker, 0) END)
+		CASE WHEN owner = who.account_id THEN token_lifetime_end(maker, 0) END, maker.id)
 	RETURNING token.id, token.created_at INTO id, created_at;
 	INSERT INTO token_limit (token_id, namespace_id, name)
 	SELECT DISTINCT token_make.id, w.namespace_id, w.name
@@ -237,7 +218,7 @@ BEGIN
 		uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()), '', p_scopes, p_note, p_expires_at,
 		'{}', '{}', p_most + active::integer, jsonb_build_object('imported_username', p_username)) m;
 	IF status = :TOKEN_MADE THEN
-		PERFORM token_take_back(who, NULL, NULL, earlier.id);
+		PERFORM token_end(who, earlier.id, '{}');
 		INSERT INTO imported_secret (token_id, username, salt, hash) VALUES (id, p_username, p_salt, p_hash);
 	END IF;
 END $$;
@@ -266,6 +247,8 @@ BEGIN
 		-- The token of a robot rule is expired only while its issuer is disabled.
 		AND (t.revoked_at IS NOT NULL
 			OR NOT EXISTS (SELECT FROM issuer_robot_rule r WHERE r.token_id = t.id OFFSET 0))
+		-- A later revocation must reach its descendants.
+		AND NOT EXISTS (SELECT FROM token c WHERE c.parent_id = t.id OFFSET 0)
 		-- Its audit events must not lose the hint.
 		AND (t.hint = '' OR (SELECT m.hint IS NOT NULL FROM token_made m WHERE m.token_id = t.id)
 			OR least(t.revoked_at, t.expires_at) < ALL (SELECT a.at FROM audit a ORDER BY a.id LIMIT 1))

@@ -24,6 +24,8 @@ CREATE TABLE token (
 	creator_id bigint,
 	-- maximum lifetimes count from here if the user created it with another personal token; NULL: from created_at
 	lifetime_from timestamptz,
+	-- the token or session that created it (token_revocation.sql). No foreign key: sessions are deleted
+	parent_id bigint,
 	CONSTRAINT token_kind_check CHECK (kind BETWEEN 1 AND 5
 		AND (kind IN (3, 4)) = (repository_id IS NOT NULL))
 ) WITH (fillfactor = 80);
@@ -32,6 +34,7 @@ CREATE INDEX token_account_id ON token (account_id, id);
 CREATE INDEX token_repository_end ON token (repository_id, expires_at) WHERE repository_id IS NOT NULL;
 CREATE INDEX token_issuer ON token (issuer_id, expires_at) WHERE issuer_id IS NOT NULL;
 CREATE INDEX token_creator ON token (creator_id) WHERE creator_id <> account_id AND revoked_at IS NULL;
+CREATE INDEX token_parent ON token (parent_id) WHERE parent_id IS NOT NULL;
 -- Token lists scan one of these: personal and robot tokens, or repository tokens. None includes last_used_at, so that
 -- recording a use writes no index.
 CREATE INDEX token_hint ON token (hint, id) WHERE hint <> '';

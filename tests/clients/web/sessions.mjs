@@ -32,12 +32,20 @@ await tests({
 				await page.waitForURL(`${given.url}/settings/tokens`);
 				await settled(page);
 				await page.click(".menu summary");
+				await page.route("**/api/v3/session", route => route.fulfill({status: 503, json: {message: "No database"}}), {
+					times: 1,
+				});
+				await page.click("text=Sign out");
+				await page.waitForSelector("dialog:has-text('You are still signed in') >> text=No database");
+				await page.reload();
+				await settled(page);
+				await page.click(".menu summary");
 				await page.click("text=Sign out");
 				await page.waitForURL(`${given.url}/`);
 				await settled(page);
 				assert.match(await words(page, "header"), /Sign in/);
 			},
-			{refused: unauthorized},
+			{refused: answer => unauthorized(answer) || answer.status() === 503},
 		);
 	},
 

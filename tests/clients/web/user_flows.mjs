@@ -306,6 +306,21 @@ await tests({
 				await page.waitForSelector("tr:has-text('build-3')", {state: "detached"});
 				assert.equal((await asked()).status, 401);
 				assert.doesNotMatch(page.url(), /ph_/);
+
+				const create = ([note, headers]) =>
+					fetch("/api/v3/user/tokens", {
+						method: "POST",
+						headers,
+						credentials: headers ? "omit" : "include",
+						body: JSON.stringify({note, scopes: ["user"]}),
+					}).then(response => response.json());
+				const parent = await page.evaluate(create, ["build-4"]);
+				await page.evaluate(create, ["offspring", {Authorization: `Bearer ${parent.token}`}]);
+				await go(page, "/settings/tokens");
+				await page.click("tr:has-text('build-4') >> text=Revoke");
+				await page.waitForSelector("dialog:has-text('are revoked with it (1)') li:has-text('offspring')");
+				await page.click("dialog [type=submit]");
+				await page.waitForSelector("tr:has-text('offspring')", {state: "detached"});
 			},
 			{login, permissions: ["clipboard-write", "clipboard-read"]},
 		);

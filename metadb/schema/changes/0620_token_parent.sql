@@ -1,0 +1,2 @@
+-- Records the token that created a token.
+ALTER TABLE token ADD COLUMN parent_id bigint;
