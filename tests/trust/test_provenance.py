@@ -106,7 +106,7 @@ def test_every_list_of_a_source_must_match_the_certificate(cluster, tmp_path):
     for name, source in {
             "all": {"repositories": [f"{APP}2", "https://*/a*e/*p"], "refs": ["refs/tags/v*"],
                     "repository_ids": ["1001"], "owner_ids": ["1", "4242"]},
-            "none": None, "prefix": {"repositories": [APP[:-1]]}, "longer": {"repositories": [f"{APP}*x"]},
+            "default": None, "prefix": {"repositories": [APP[:-1]]}, "longer": {"repositories": [f"{APP}*x"]},
             "ref": {"repositories": [APP], "refs": ["refs/heads/*"]},
             "id": {"repository_ids": ["100", "4242"]}}.items():
         ok(owner.ask("PUT", f"user/signers/{name}", authority.signer(WORKFLOW) | {"source": source}), 201)
@@ -124,5 +124,6 @@ def test_every_list_of_a_source_must_match_the_certificate(cluster, tmp_path):
         material = bundle["verificationMaterial"]
         material |= {name: {"certificates": [material["certificate"]]}, "certificate": matching}
         image.attach((json.dumps(bundle).encode(), media, notes))
-    assert [one["signers"] for one in image.wait(*["verified"] * 4, "untrusted", "untrusted")["attachments"]] == [
-        ["all", "none"], ["all", "none"], ["none"], ["none"], [], []]
+    report = image.wait("verified", "verified", "untrusted", "verified", "untrusted", "untrusted")
+    assert [one["signers"] for one in report["attachments"]] == [
+        ["all", "default"], ["all", "default"], [], ["default"], [], []]
