@@ -54,16 +54,24 @@ static bool has_text(const json_t *object, const char *member, const char *wante
 	return text != NULL && strcmp(text, wanted) == 0;
 }
 
-/* Both IDs must agree, because a name can pass to another. */
+/* Both IDs must agree, because a name can pass to another. A billing manager has an active
+ * membership too, but is no member. */
 static void add_role(struct arena *a, const json_t *membership, json_int_t user,
 		     const json_t *organization, json_t *roles)
 {
-	if (has_text(membership, "state", "active") && id_of(membership, "user") == user &&
-	    id_of(membership, "organization") == row_int(organization, "id"))
-		json_object_set_new(
-			roles, arena_printf(a, "%lld", id_of(membership, "organization")),
-			json_string(has_text(membership, "role", "admin") ? "admin"
-									  : "member"));
+	const char *role = strict_json_text(membership, "role");
+
+	if (!has_text(membership, "state", "active") || id_of(membership, "user") != user ||
+	    id_of(membership, "organization") != row_int(organization, "id"))
+		return;
+	if (has_text(membership, "role", "admin") || has_text(membership, "role", "member"))
+		json_object_set_new(roles,
+				    arena_printf(a, "%lld", id_of(membership, "organization")),
+				    json_string(role));
+	else
+		log_warn("GitHub user's role is neither admin nor member, and grants nothing",
+			 "user_id=%lld organization=\"%s\" role=\"%.40s\"", user,
+			 row_text(organization, "name"), role != NULL ? role : "");
 }
 
 static int await_membership(const struct api *api, const char *login, json_int_t id,

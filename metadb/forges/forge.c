@@ -25,6 +25,19 @@ void reader_warn(struct reader *r, const char *kind, const char *name, const cha
 	json_array_append_new(r->warnings, json_string(valid));
 }
 
+bool reader_known(struct reader *r, const char *kind, const char *name, const char *field,
+		  const char *value, const char *known)
+{
+	if (*value == '\0' ||
+	    (strchr(value, ' ') == NULL && strstr(arena_printf(r->a, " %s ", known),
+						  arena_printf(r->a, " %s ", value)) != NULL))
+		return true;
+	reader_warn(r, kind, name,
+		    arena_printf(r->a, "the %s \"%.40s\" is unknown, and grants nothing", field,
+				 value));
+	return false;
+}
+
 int reader_skip(struct reader *r, int rc, const char *kind, const char *name)
 {
 	long status = fetch_status(r->f);
@@ -65,7 +78,10 @@ const char *reader_person(struct reader *r, const json_t *user)
 		json_object_set_new(
 			r->subject, login,
 			json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(id)));
-	if (!suspended(r, user))
+	if (reader_known(r, "user", login, "state", reader_text(user, "state"),
+			 "active deactivated blocked ldap_blocked banned "
+			 "blocked_pending_approval") &&
+	    !suspended(r, user))
 		return login;
 	json_object_set_new(r->suspended, login, json_string("member"));
 	return NULL;

@@ -18,7 +18,8 @@
 #define SLUG_MAX 100 /* TEAM_NAME_MAX of metadb/accounts */
 
 /* Maps a Gitea permission to ours. Returns NULL for no access. */
-static const char *permission_of(const char *word)
+static const char *permission_of(struct reader *r, const char *kind, const char *name,
+				 const char *word)
 {
 	static const char *const words[][2] = {
 		{"read", "pull"}, {"write", "push"}, {"admin", "admin"}, {"owner", "admin"}};
@@ -26,16 +27,19 @@ static const char *permission_of(const char *word)
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (strcmp(words[i][0], word) == 0)
 			return words[i][1];
+	reader_known(r, kind, name, "permission", word, "none");
 	return NULL;
 }
 
 /* If a team has a permission per unit, the one for the code unit applies. */
-static const char *permission_of_team(const json_t *team)
+static const char *permission_of_team(struct reader *r, const json_t *team)
 {
-	const char *all = reader_text(team, "permission");
-	const char *code = reader_text(json_object_get(team, "units_map"), "repo.code");
+	const char *word = reader_text(team, "permission");
+	const json_t *units = json_object_get(team, "units_map");
 
-	return permission_of(strcmp(all, "admin") == 0 || *code == '\0' ? all : code);
+	if (strcmp(word, "admin") != 0 && json_object_size(units) > 0)
+		word = reader_text(units, "repo.code");
+	return permission_of(r, "team", reader_text(team, "name"), word);
 }
 
 static int await_check_owner(struct reader *r)
@@ -94,7 +98,7 @@ static int await_read_people(struct reader *r, const char *team, const char *rol
 static int await_add_grants(struct reader *r, const char *path, const json_t *team,
 			    const char *slug, const json_t *repositories, json_t *grants)
 {
-	const char *permission = permission_of_team(team);
+	const char *permission = permission_of_team(r, team);
 	json_t *own, *each;
 	size_t i;
 	int rc = 0;
@@ -178,7 +182,9 @@ static int await_read_collaborators(struct reader *r, const char *name, json_t *
 					arena_printf(r->a, "%s/collaborators/%s/permission",
 						     path, outgoing_url_escape(r->a, login)),
 					&role);
-		permission = rc < 0 ? NULL : permission_of(reader_text(role, "permission"));
+		permission = rc < 0 ? NULL
+				    : permission_of(r, "user", login,
+						    reader_text(role, "permission"));
 		if (rc < 0 || permission != NULL)
 			json_array_append_new(out, json_pack("{s:s, s:s*}", "login", login,
 							     "permission", permission));
@@ -205,7 +211,7 @@ static int await_add_repository(struct reader *r, const json_t *from, json_t *gr
 				  "description", reader_text(from, "description"), "homepage",
 				  reader_text(from, "website"), "source_url",
 				  reader_text(from, "html_url"), "visibility",
-				  json_is_true(json_object_get(from, "private"))    ? "private"
+				  !json_is_false(json_object_get(from, "private"))  ? "private"
 				  : json_is_true(json_object_get(from, "internal")) ? "internal"
 										    : "public",
 				  "collaborators", readable ? people : NULL, "teams",

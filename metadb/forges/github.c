@@ -32,7 +32,8 @@ static const char *permission_of(const json_t *object)
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (json_is_true(json_object_get(permissions, names[i])))
 			return names[i];
-	return reader_text(object, "permission");
+	return json_object_size(permissions) > 0 ? "unknown"
+						 : reader_text(object, "permission");
 }
 
 static json_t *people_of(struct reader *r, const json_t *list)
@@ -153,7 +154,9 @@ static int await_add_team(struct reader *r, const json_t *from)
 	const char *path = arena_printf(r->a, "orgs/%s/teams/%s", r->name,
 					outgoing_url_escape(r->a, slug));
 	const char *parent = reader_text(json_object_get(from, "parent"), "slug");
-	bool secret = strcmp(reader_text(from, "privacy"), "secret") == 0;
+	const char *privacy = reader_text(from, "privacy");
+	bool secret = !reader_known(r, "team", slug, "privacy", privacy, "closed secret") ||
+		      strcmp(privacy, "secret") == 0;
 	json_t *members = json_object();
 	int rc = await_add_members(r, path, "member", members);
 

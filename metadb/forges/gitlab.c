@@ -27,7 +27,7 @@
 
 /* Guests cannot pull from private projects, so they get no role. */
 static const struct level {
-	int from;
+	int access;
 	const char *team, *permission;
 } levels[] = {{20, "reporters", "pull"},
 	      {30, "developers", "push"},
@@ -55,20 +55,22 @@ static const char *key_of(struct gitlab *g, json_int_t id)
 }
 
 /* Returns the member's position in `levels`, from 1, or 0 for no role. */
-static int level_of(const struct gitlab *g, const json_t *member)
+static int level_of(struct gitlab *g, const json_t *member)
 {
 	json_int_t access = number_of(member, "access_level");
 	const char *ends = reader_text(member, "expires_at");
 	const char *state = reader_text(member, "membership_state");
-	int level = 0;
+	const char *login = reader_text(member, "username");
 
 	if ((*ends != '\0' && strncmp(ends, g->today, 10) <= 0) ||
-	    strcmp(state, "awaiting") == 0)
+	    strcmp(state, "awaiting") == 0 ||
+	    !reader_known(g->r, "user", login, "membership state", state, "active"))
 		return 0;
 	for (size_t i = 0; i < LEVELS; i++)
-		if (access >= levels[i].from)
-			level = (int)i + 1;
-	return level;
+		if (access == levels[i].access)
+			return (int)i + 1;
+	reader_known(g->r, "user", login, "access level", key_of(g, access), "0 5 10 15");
+	return 0;
 }
 
 /* Reads the members as an object that maps logins to levels. */

@@ -26,6 +26,10 @@ const char *reader_text(const json_t *object, const char *key);
 
 /* Adds a warning to the document: "KIND NAME: TEXT". */
 void reader_warn(struct reader *r, const char *kind, const char *name, const char *text);
+/* Whether `value` is among the `known` words, which are separated by spaces, or is empty. If
+ * not, it adds a warning, and the caller must grant nothing for it. */
+bool reader_known(struct reader *r, const char *kind, const char *name, const char *field,
+		  const char *value, const char *known);
 /*
  * Handles the result of a request for the roles of one team or repository. If the error affects
  * only that object, it adds a warning and returns 0; the caller then omits the roles from the

@@ -95,6 +95,30 @@ def test_known_objects_that_become_unmappable_still_lose_roles(world, github):
     assert world.shares("tools") == {world.b: "read"}
 
 
+def test_unknown_github_values_grant_nothing(world, github):
+    github.base, github.extra = "read", {"web": {"visibility": "public"}}
+    world.follow(github)
+    github.base, github.extra = "inspect", {"web": {"visibility": "partners"}, "core": {"privacy": "hidden"}}
+    github.extra[world.b] = {"permissions": {"pull": False, "inspect": True}}
+    world.follow(github, "--org", world.org, "--removals=3")
+    assert (world.shares("tools"), world.repositories()["web"]["visibility"]) == ({}, "private")
+    assert world.owner.get(f"orgs/{world.org}")["default_repository_permission"] == "none"
+    assert world.owner.get(f"orgs/{world.org}/teams/core")["privacy"] == "secret"
+    assert all(word in world.status(github) for word in ("forge_permission", "visibility", world.b, '"hidden"'))
+
+
+def test_gitea_team_needs_a_known_permission_on_code(world, gitea):
+    gitea.teams["Build"]["units"], gitea.teams["Readers"]["permission"] = {"repo.issues": "write"}, "audit"
+    world.follow(gitea)
+    assert world.shares("web") == {} and '"audit" is unknown' in world.status(gitea)
+
+
+def test_unknown_gitlab_level_grants_nothing(world, gitlab):
+    gitlab.groups[world.org][world.c] = 55
+    world.follow(gitlab)
+    assert world.c not in world.members() and '"55" is unknown' in world.status(gitlab)
+
+
 @pytest.mark.parametrize("status, message", [(451, "Repository access blocked"), (403, "Repository access blocked"),
                                              (404, "Not Found"), (500, "")])
 def test_unreadable_repository_and_team_keep_their_roles(world, github, status, message):

@@ -219,6 +219,7 @@ def test_only_active_members_sign_in(cluster, connected):
     assert "different identity provider" in refusal(login, 400, iss="https://other.example")
     membership = connected.membership(None, None, login)
     for response, status in (((200, {**membership, "state": "pending"}), 403),
+                             ((200, {**membership, "role": "billing_manager"}), 403),
                              ((200, {**membership, "user": {"id": 1}}), 403),
                              ((200, {**membership, "organization": {"id": 1}}), 403), ((200, b"{"), 503),
                              ((429, {}), 503), ((500, {}), 503)):

@@ -229,6 +229,15 @@ def test_sign_in_during_a_sync_is_not_ended(app):
     assert not [line for line in app.sync() if "sign-in" in line] and works(app.cluster, new.token)
 
 
+def test_billing_manager_loses_the_membership_of_an_earlier_sign_in(app):
+    accountant = app.cluster.new_user(())
+    app.sync()
+    app.sign_in("accountant", accountant.login)  # GitHub lists no billing managers among the members
+    assert accountant.login in app.world.members()
+    app.sync()
+    assert accountant.login not in app.world.members() and not works(app.cluster, accountant.token)
+
+
 def test_mass_departure_blocks_nobody_until_confirmed(app):
     app.sync()
     app.github.members[:] = ["a", "b", "c"]

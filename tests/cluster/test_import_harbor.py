@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from harness.cluster import free_ports
-from harness.harbor import PASSWORD, Harbor
+from harness.harbor import PASSWORD, ROLES, Harbor
 from harness.mock import Mock, body_of, send
 from harness.registry import Registry, digest_of, manifest_of, ok, open_connection
 from harness.run import SEED, Failed, run, wait_for
@@ -529,6 +529,19 @@ def test_robot_survives_an_interruption_but_not_an_owners_removal(site):
         site.harbor.robots[robot]["disable"] = disable
         site.run(*site.secrets())
     assert site.status("1", *login) == 403
+
+
+def test_unknown_role_and_effect_grant_nothing(cluster, site, monkeypatch):
+    user = cluster.new_user()
+    site.create()
+    monkeypatch.setitem(ROLES, "inspector", 9)
+    site.harbor.set_member(site.name, user.login, "inspector")
+    [permission] = site.harbor.add_robot(f"{site.name}+ci", {site.name: "pull"})["permissions"]
+    permission["access"] = [{"resource": "repository", "action": "pull", "effect": "audit"}]
+    site.harbor.add_image(site.app, "1")
+    assert "role 9 or type u is unknown" in site.run(*site.secrets())
+    assert site.status("1", user.login, user.token) == 403
+    assert site.status("1", f"robot${site.name}+ci", PASSWORD) in (401, 403)
 
 
 def test_revocation_follows_a_renamed_user(cluster, site):

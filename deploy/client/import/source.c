@@ -23,6 +23,6 @@ const char *visibility_of(const json_t *object)
 	if (source.kind == KIND_HARBOR)
 		return equal(text_at(object, "metadata.public"), "true") ? "public" : "private";
 	if (source.kind == KIND_HUB)
-		return true_at(object, "is_private") ? "private" : "public";
+		return json_is_false(member(object, "is_private")) ? "public" : "private";
 	return string_at(object, "visibility");
 }

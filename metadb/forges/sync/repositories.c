@@ -183,7 +183,7 @@ static int await_one(const struct share *h, const struct wanted_role *w)
 {
 	const struct role_row *now = role_of(h, w->name);
 	struct sync *s = h->t->s;
-	enum sync_kind kind = w->name_conflict || w->role == ROLE_UNKNOWN || *w->name == '\0'
+	enum sync_kind kind = w->name_conflict || w->role <= REPOSITORY_NONE || *w->name == '\0'
 				      ? SYNC_SKIP
 				      : sync_change_of(s, now, w->role);
 	bool person = h->await_set == await_set_person;
@@ -207,7 +207,8 @@ static int await_one(const struct share *h, const struct wanted_role *w)
 static bool wants(const struct wanted_roles *roles, const char *name)
 {
 	for (size_t i = 0; i < roles->count; i++)
-		if (strcmp(roles->at[i].name, name) == 0)
+		if (strcmp(roles->at[i].name, name) == 0 &&
+		    roles->at[i].role != REPOSITORY_NONE)
 			return true;
 	return false;
 }

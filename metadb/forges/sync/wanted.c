@@ -280,7 +280,7 @@ static int permission_of(struct reading *r, const char *place, const json_t *obj
 	if (*text != '\0')
 		mistake(r, below(r, place, "permission"),
 			"must be pull, triage, push, maintain or admin");
-	return ROLE_UNKNOWN;
+	return *text == '\0' ? ROLE_UNKNOWN : REPOSITORY_NONE;
 }
 
 /* `key` of an object: names under `naming`, and their roles. */
@@ -371,12 +371,14 @@ static void read_repository(struct reading *r, const char *place, const json_t *
 			"must be a repository URL, such as https://git.example/acme/web");
 		f->url = f->source = NULL;
 	}
-	if (visibility != NULL &&
-	    visibility_parse(lowered(r, visibility), &out->visibility) == 0)
+	if (visibility != NULL)
 		f->visibility = &out->visibility;
-	else if (visibility != NULL)
+	if (visibility != NULL &&
+	    visibility_parse(lowered(r, visibility), &out->visibility) < 0) {
 		mistake(r, below(r, place, "visibility"),
 			"must be private, internal or public");
+		out->visibility = VISIBILITY_PRIVATE;
+	}
 	read_roles(r, place, object, "collaborators", &collaborator_keys, permission_of,
 		   &out->people);
 	read_roles(r, place, object, "teams", &team_role_keys, permission_of, &out->teams);
@@ -394,7 +396,7 @@ static int base_role_of(struct reading *r, const char *place, const json_t *obje
 	if (strcmp(text, "none") == 0 || repository_role_parse(text, &role) == 0)
 		return role;
 	mistake(r, below(r, place, "forge_permission"), "must be none, read, write or admin");
-	return -1;
+	return REPOSITORY_NONE;
 }
 
 static void read_teams(struct reading *r, const char *place, const json_t *object,

@@ -15,7 +15,7 @@
 
 #define SYNC_FILE_MAX (64 * 1024 * 1024)
 
-#define ROLE_UNKNOWN  (-1) /* an API gave no valid role: the current one stays */
+#define ROLE_UNKNOWN  (-1) /* the role could not be read: the current one stays */
 
 /* A person or team, and a role. */
 struct wanted_role {

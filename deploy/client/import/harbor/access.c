@@ -410,9 +410,17 @@ bool translate_members(const struct project *p)
 
 	if (option("--issuer") != NULL)
 		set_source_record("issuer", option("--issuer"));
-	json_array_foreach(members, i, entity)
-		has_guests |=
-			has_word(TEAMS[GUESTS].harbor_role_ids, text_at(entity, "role_id"));
+	json_array_foreach(members, i, entity) {
+		const char *role = text_at(entity, "role_id"),
+			   *type = text_at(entity, "entity_type");
+
+		has_guests |= has_word(TEAMS[GUESTS].harbor_role_ids, role);
+		if (!has_word("1 2 3 4 5", role) || !has_word("u g", type))
+			note(p,
+			     "the member %s gets no access, because its role %s "
+			     "or type %s is unknown",
+			     text_at(entity, "entity_name"), role, type);
+	}
 	restrict_members(p, has_guests);
 	if (p->pattern == NULL)
 		note(p, "the teams get no role on future packages, because %s", p->obstacle);
@@ -438,7 +446,7 @@ bool translate_members(const struct project *p)
 				continue;
 			if (equal(text_at(entity, "entity_type"), "u"))
 				translate_user(p, team, entity, &has_all_users);
-			else
+			else if (equal(text_at(entity, "entity_type"), "g"))
 				translate_group(p, team, entity, &has_all_groups);
 		}
 	}

@@ -17,11 +17,12 @@ static void read_permission(const struct project *p, const json_t *permission,
 
 	json_array_foreach(member(permission, "access"), i, access) {
 		const char *action = or_else(string_at(access, "action"), "");
+		const char *effect = or_else(string_at(access, "effect"), "");
 		bool is_image = equal(string_at(access, "resource"), "repository");
 		bool pulls = is_image && has_word("pull *", action),
 		     pushes = is_image && has_word("push *", action);
 
-		if (equal(string_at(access, "effect"), "deny")) {
+		if (*effect != '\0' && !equal(effect, "allow")) {
 			robot->is_denied |= applies && (pulls || pushes);
 			continue;
 		}
