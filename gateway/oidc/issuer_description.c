@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/base/log.h"
+#include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
@@ -113,27 +114,46 @@ int await_issuer_description(struct worker *w, struct arena *a, const struct iss
 	return ERR_UNAVAILABLE;
 }
 
+static bool lists(const json_t *description, const char *member, const char *value)
+{
+	size_t i;
+	json_t *one;
+
+	json_array_foreach(json_object_get(description, member), i, one)
+		if (json_is_string(one) && strcmp(json_string_value(one), value) == 0)
+			return true;
+	return false;
+}
+
+json_t *await_issuer_renewal_offer(struct worker *w, struct arena *a, const struct issuer *i)
+{
+	const char *token_url;
+	bool offline, is_gitea;
+	json_t *json;
+
+	if (await_issuer_description(w, a, i, &json) < 0)
+		return NULL;
+	offline = lists(json, "scopes_supported", "offline_access");
+	token_url = strict_json_text(json, "token_endpoint");
+	/* Gitea renews disabled users too, which would only defeat a maximum age. */
+	is_gitea = token_url != NULL && strstr(token_url, "/login/oauth/access_token") != NULL;
+	if (is_gitea || (!offline && !lists(json, "grant_types_supported", "refresh_token")))
+		return NULL;
+	return arena_own_json(a, json_pack("{s:b, s:s, s:b}", "renewal", true, "scopes",
+					   offline ? "offline_access" : "", "renewal_consent",
+					   strcmp(i->url, "https://accounts.google.com") == 0));
+}
+
 /*
  * Does the issuer take the client secret in the form only? Every server must support Basic,
  * and it is the default.
  */
 static bool posts_secret(const json_t *description)
 {
-	const json_t *list =
-		json_object_get(description, "token_endpoint_auth_methods_supported");
-	bool post = false;
-	size_t i;
-	json_t *one;
+	const char *methods = "token_endpoint_auth_methods_supported";
 
-	json_array_foreach(list, i, one) {
-		const char *name = json_is_string(one) ? json_string_value(one) : "";
-
-		if (strcmp(name, "client_secret_basic") == 0)
-			return false;
-		if (strcmp(name, "client_secret_post") == 0)
-			post = true;
-	}
-	return post;
+	return lists(description, methods, "client_secret_post") &&
+	       !lists(description, methods, "client_secret_basic");
 }
 
 static int await_described(struct worker *w, struct arena *a, const struct issuer *i,

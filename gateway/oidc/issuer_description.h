@@ -19,6 +19,12 @@
 int await_issuer_description(struct worker *w, struct arena *a, const struct issuer *i,
 			     json_t **out) MUST_CHECK;
 
+/*
+ * The columns of issuer_sign_in with which the issuer renews sign-ins, in the arena. NULL if
+ * its document offers no renewal, or cannot be fetched.
+ */
+json_t *await_issuer_renewal_offer(struct worker *w, struct arena *a, const struct issuer *i);
+
 struct issuer_places; /* of a worker */
 
 struct issuer_places *issuer_places_new(void);

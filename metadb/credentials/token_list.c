@@ -19,7 +19,8 @@
 /* For its user, or the owners of its robot. */
 #define OWNER_COLUMNS \
 	TOKEN_COLUMNS("CASE WHEN a.organization_id IS NULL THEN '/api/v3/user' " \
-		      "ELSE " ROBOT_PATH " END || '/tokens/'")
+		      "ELSE " ROBOT_PATH " END || '/tokens/'") \
+	", token_sign_in_due(t) AS sign_in_due_at"
 
 /* As GitHub's site admins see it. `token` is empty except in the response to its creation. */
 #define AUTHORIZATION_COLUMNS(base) \

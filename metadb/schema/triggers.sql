@@ -262,6 +262,8 @@ EXECUTE FUNCTION sign_in_issuer_unique();
 -- The queue of sign-in renewals.
 CREATE OR REPLACE TRIGGER renewal_settings_changed AFTER INSERT OR UPDATE OR DELETE ON issuer_sign_in FOR EACH ROW
 EXECUTE FUNCTION renewal_settings_changed();
+CREATE OR REPLACE TRIGGER issuer_enabled AFTER UPDATE OF enabled ON issuer FOR EACH ROW
+WHEN (NEW.enabled AND NOT OLD.enabled) EXECUTE FUNCTION issuer_enabled();
 -- Dormant grants that can no longer return.
 CREATE OR REPLACE TRIGGER dormant_target_changed AFTER UPDATE OF namespace_id, inherits, visibility ON package
 FOR EACH ROW EXECUTE FUNCTION dormant_target_changed();

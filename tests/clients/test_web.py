@@ -122,7 +122,7 @@ class World:
     def guard(self):
         """An organization that requires single sign-on, through an issuer that is never contacted."""
         self.guarded, issuer = f"guarded-{self.user.login}", "http://127.0.0.1:9"
-        self.add_issuer(issuer, {"client_id": "registry"})
+        self.add_issuer(issuer, {"client_id": "registry", "renewal": False})
         self.cluster.new_organization(self.guarded, self.user.login)
         for org in (self.guarded, self.house):
             ok(self.cluster.admin("PUT", f"orgs/{org}/sso", {"issuer": issuer}), 200)

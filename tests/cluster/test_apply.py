@@ -27,7 +27,7 @@ suspended_users: [no]
 issuers:
   - issuer: https://id.example.org
     audience: packhouse
-    sign_in: {client_id: 0123, client_secret: {env: CLIENT}, scopes: [openid, email]}
+    sign_in: {client_id: 0123, client_secret: {env: CLIENT}, scopes: [openid, email], renewal: false}
     rules: [{match: {sub: "system:serviceaccount:*"}, robot: acme+ci}]
   - {issuer: https://id.example.org, audience: second, enabled: off}
 directories:

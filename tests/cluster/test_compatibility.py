@@ -17,7 +17,7 @@ from harness.cluster import ROOT
 REQUIRED, ANY_VALUE = " must be sent", " can be anything"
 # What this release removes on purpose. The next release starts with an empty set.
 WITHDRAWN = {"backup_failed", "backup_stopped", "packhouse-storage repair-copy", "public_address_unchecked",
-             "referrers_unprotected", "deploy/up --no-keys", "backup_unencrypted"}
+             "referrers_unprotected", "deploy/up --no-keys", "backup_unencrypted", "accounts_not_verified"}
 
 
 @pytest.fixture(name="sources", scope="module")

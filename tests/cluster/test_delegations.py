@@ -198,7 +198,7 @@ def transferred(w, pattern):
 def group_mapping(w, pattern):
     issuer, path = f"https://{next(serial)}.example.org", pattern.format(org=w.org)
     issuer_id = w.create("POST", "admin/issuers", {"issuer": issuer, "audience": "x"})["id"]
-    w.create("PUT", f"admin/issuers/{issuer_id}/sign-in", {"client_id": "x"})
+    w.create("PUT", f"admin/issuers/{issuer_id}/sign-in", {"client_id": "x", "renewal": False})
     made = w.create("POST", path, {"issuer": issuer, "group": "staff"})
     return (path.removesuffix("/group-mappings"), f"mapping-{made['id']}",
             lambda: made in w.cluster.admin("GET", path).json())

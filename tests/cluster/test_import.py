@@ -508,7 +508,7 @@ def test_harbor_groups_robots_and_quotas_are_imported_once(cluster, docker_regis
     docks, yards = House(cluster, "docks"), House(cluster, "yards")
     issuer = "https://127.0.0.1:1/harbor"
     created = ok(cluster.admin("POST", "admin/issuers", {"issuer": issuer, "audience": "x"}), 201).json()
-    ok(cluster.admin("PUT", f"admin/issuers/{created['id']}/sign-in", {"client_id": "x"}), 200)
+    ok(cluster.admin("PUT", f"admin/issuers/{created['id']}/sign-in", {"client_id": "x", "renewal": False}), 200)
     guest = cluster.new_user()
     docker_registry.registry.push_image("docks/app", "1", [random_bytes(100)])
     robots = [harbor_robot(11, "robot$docks+ci_1", "docks", "pull", "push", "delete", expires_at=4102444800),

@@ -21,6 +21,7 @@ import pytest
 from harness.clone import make_clone
 from harness.cluster import ROOT
 from harness.dockerd import Dockerd
+from harness.proxy import Proxy
 
 TAKES_LONG = True
 
@@ -97,12 +98,14 @@ class Reader:
 
 @pytest.fixture(name="new_reader", scope="module")
 def make_reader(start_cluster, docker, tmp_path_factory):
-    return lambda: Reader(start_cluster(storage=3), docker, tmp_path_factory.mktemp("reader"))
+    return lambda **options: Reader(start_cluster(storage=3, **options), docker, tmp_path_factory.mktemp("reader"))
 
 
 @pytest.fixture(name="reader", scope="module")
 def reader_of_most_pages(new_reader):
-    return functools.cache(new_reader)
+    with Proxy() as proxy:  # it refuses the example hosts, such as the identity provider
+        yield functools.cache(lambda: new_reader(settings={"gateway.outgoing_proxy": proxy.url,
+                                                           "gateway.outgoing_no_proxy": "localhost,127.0.0.1"}))
 
 
 def needs_a_registry_of_its_own(page):

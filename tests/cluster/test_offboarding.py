@@ -37,8 +37,9 @@ def key():
 def providers(cluster, key):
     created = []
 
-    def create(**settings):
+    def create(offers=None, **settings):
         provider = Provider([key])
+        provider.offers = offers or {}
         provider.id = ok(cluster.admin("POST", "admin/issuers", {"issuer": provider.url, "audience": "jobs"}),
                          201).json()["id"]
         created.append(provider)
@@ -156,7 +157,7 @@ def test_organization_requires_a_recent_sign_in(cluster, providers):
     assert response.headers["X-GitHub-SSO"] == f"required; url={url}"
     refused(ada.browser.call("GET", f"orgs/{ada.org}/members"), 403, url)
     assert ok(ada.rest("GET", f"orgs/{ada.org}/packages?package_type=container"), 200).json() == []
-    assert "disabled" in ok(token_status(cluster, workflow), 401).text
+    ok(token_status(cluster, workflow), 200)
     ok(token_status(cluster, robot["token"]), 200)
 
     set_up(cluster, ada.login)
@@ -164,7 +165,6 @@ def test_organization_requires_a_recent_sign_in(cluster, providers):
     ok(ada.pull(), 403)
     ada.sign_in()
     ok(ada.pull(), 200)
-    ok(token_status(cluster, workflow), 200)
 
     # No write marks the deadline, so the cached authorization must expire by itself. The trigger for a sign-in that
     # is moved back runs before the result is cached.
@@ -195,7 +195,7 @@ def test_site_blocks_all_credentials_of_a_user(cluster, providers):
     refused(ada.browser.call("GET", "user"), 401, url)
     refused(Browser(cluster).call("POST", "session", {"login": ada.login, "password": PASSWORD}), 403,
             "identity provider")
-    ok(token_status(cluster, workflow), 401)
+    ok(token_status(cluster, workflow), 200)
     assert ok(cluster.admin("GET", f"admin/tokens/{ada.token_id}"), 200).json()["state"] == "suspended"
     ok(token_status(cluster, local.token), 200)
 
@@ -279,15 +279,78 @@ def test_renewal_extends_a_sign_in_until_it_is_refused(cluster, providers):
     assert cluster.query("SELECT groups FROM account_identity WHERE id = %s", ada.identity) == [(["ops"],)]
     ada.backdate(31 * DAY, ["last_used_at"])
     ok(ada.pull(), 403)
-    configure(cluster, provider)
-    assert ada.renewal("id") is None
+    configure(cluster, provider, renewal=False)
+    assert ada.wait_for_end() == "renewal_limit"
+
+
+@pytest.mark.parametrize("offers, settings, expected", [
+    ({"scopes_supported": ["offline_access"]}, {}, (True, ["openid", "email", "offline_access"])),
+    ({"grant_types_supported": ["refresh_token"]}, {}, (True, ["openid", "email"])),
+    ({"grant_types_supported": ["refresh_token"], "token_endpoint": "http://127.0.0.1/login/oauth/access_token"}, {},
+     (False, ["openid", "email"])),
+    ({"scopes_supported": ["offline_access"]}, {"renewal": False}, (False, ["openid", "email"])),
+    ({}, {}, (False, ["openid", "email"]))])
+def test_only_a_new_provider_starts_renewal_by_itself(cluster, providers, tmp_path, offers, settings, expected):
+    provider = providers(offers, scopes=["openid", "email"], **settings)
+    provider.offers = {"scopes_supported": ["offline_access"]}
+    shown = configure(cluster, provider, scopes=["openid", "email"])
+    assert (shown["renewal"], shown["scopes"]) == expected
+    file = tmp_path / "issuer.json"
+    file.write_text(json.dumps({"issuers": [{"issuer": provider.url, "audience": "jobs", "sign_in": {
+        "client_id": provider.client_id, "scopes": ["openid", "email"]}}]}))
+    assert not any(word in output(cluster, "apply", file, "--dry-run") for word in ("renewal", "scopes"))
+
+
+def test_limit_without_renewal_is_announced_and_ends_only_personal_credentials(cluster, providers):
+    provider = providers()
+    ada = Employee(cluster, provider)
+    workflow = ada.workflow_token()
+    ok(ada.rest("POST", "user/repos", {"name": "own"}), 201)
+    own = ok(ada.rest("POST", f"repos/{ada.login}/own/workflow-tokens", {}), 201).json()["token"]
+    ok(ada.rest("POST", f"orgs/{ada.org}/hooks", {"active": False, "config": {"url": provider.url}}), 201)
+
+    def due():
+        return ok(ada.rest("GET", f"user/tokens/{ada.token_id}"), 200).json()["sign_in_due_at"]
+
+    def delegations():
+        return {one["state"] for one in ok(cluster.admin("GET", f"orgs/{ada.org}/delegations"), 200).json()}
+
+    assert (due(), ada.state(), delegations()) == (None, ("active", None), {"active"})
+    ada.backdate(90 * DAY)
+    ada.backdate(24 * DAY, ["limit_from"])
+    ada.make_due()
+    ada.wait_for_renewal()
+    [token] = ok(ada.browser.call("GET", "dashboard"), 200).json()["tokens"]
+    assert token["sign_in_due"] and token["expires_at"] == due()
+    wait_for_problem(cluster, "sign_in_limit_near", ada.login)
+    assert not cluster.query("SELECT * FROM problems_of_renewals()")
+    ok(ada.pull(), 200)
+
+    ada.backdate(31 * DAY, ["limit_from"])
+    with cluster.pooled_connection() as connection, connection.cursor() as cursor:
+        cursor.execute("BEGIN; UPDATE account SET site_admin = (login = %s) WHERE site_admin OR login = %s;"
+                       "SELECT renewal_finish(%s, 3, NULL, NULL, 0, NULL);"
+                       "SELECT (account_state(id)).state FROM account WHERE site_admin",
+                       (ada.login, ada.login, *ada.renewal("id")))
+        last_admin = cursor.fetchall()
+        cursor.execute("ROLLBACK")
+    assert last_admin == [("active",)]
+    ada.make_due()
+    assert ada.wait_for_end() == "renewal_limit"
+    ok(token_status(cluster, workflow), 200)
+    ok(token_status(cluster, own), 401)
+    assert delegations() == {"inherited"}
+    wait_for_no_problem(cluster, "sign_in_limit_near")
+    ada.sign_in()
+    ok(ada.pull(), 200)
+    assert (due(), delegations()) == (None, {"active"})
 
 
 def test_refusal_outlasts_other_identities_and_shows_in_reviews(cluster, providers):
     old, new = providers(), providers(**RENEWAL)
     ada = Employee(cluster, old)
-    assert ada.state() == ("active", "not_verified")
-    wait_for_problem(cluster, "accounts_not_verified")
+    workflow = ada.workflow_token()
+    assert cluster.new_user().login in output(cluster, "user", "list", "--state", "not_verified")
     ada.link(new)
     ada.sign_in()
     assert ada.state() == ("active", None)
@@ -295,6 +358,7 @@ def test_refusal_outlasts_other_identities_and_shows_in_reviews(cluster, provide
     del new.people[ada.login]
     ada.make_due()
     assert ada.wait_for_end() == "invalid_grant"
+    assert "disabled" in ok(token_status(cluster, workflow), 401).text
 
     wait_for_problem(cluster, "owners_inactive")
     for words in ("user", "list", ada.login), ("org", "members", ada.org):
@@ -320,6 +384,7 @@ def test_refusal_outlasts_other_identities_and_shows_in_reviews(cluster, provide
 def test_sign_ins_that_cannot_be_renewed_end_at_the_limit(cluster, providers):
     provider = providers()
     early = Employee(cluster, provider)
+    ok(cluster.admin("DELETE", f"admin/issuers/{provider.id}/sign-in"), 204)
     early.backdate(90 * DAY)
     configure(cluster, provider, **RENEWAL)
     wait_for_problem(cluster, "refresh_token_missing", provider.url)
@@ -454,5 +519,5 @@ def test_slow_provider_delays_only_its_own_users(cluster, providers):
         ada.make_due()
         ada.wait_for_renewal()
     finally:
-        configure(cluster, slow)
+        configure(cluster, slow, renewal=False)
         slow.gate.set()

@@ -31,6 +31,7 @@ def providers(cluster, key):
 
     def make(creates=None, **sign_in):
         provider = Provider([key])
+        provider.offers = {}
         made.append(provider)
         row = {"issuer": provider.url, "audience": "jobs", "algorithms": ["ES256"]}
         provider.id = ok(cluster.admin("POST", "admin/issuers", row), 201).json()["id"]
@@ -332,7 +333,7 @@ def test_an_issuer_that_is_down(cluster, provider, providers):
     for one in (down, huge, strange, lying):
         for _ in range(5):
             told(browser.get(f"/login/oidc/{one.id}"), 503, "returned an invalid response")
-        assert one.asked["/.well-known/openid-configuration"] <= 4  # once a worker and gateway
+        assert one.asked["/.well-known/openid-configuration"] <= 5  # for the settings, and once a worker
     down.close()
     ok(cluster.admin("PATCH", down.path, {"algorithms": ["ES256", "EdDSA"]}), 200)
     told(browser.get(f"/login/oidc/{down.id}"), 503, "returned an invalid response")

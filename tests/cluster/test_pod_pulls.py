@@ -166,8 +166,8 @@ def test_clusters_with_one_url_are_distinct(cluster, kubernetes):
         assert status(pod_session(cluster.url(), token, APP)) == 200
     assert "another issuer" in ok(cluster.admin("PATCH", path, {"audience": "production"}), 422).text
 
-    ok(cluster.admin("PUT", f"{path}/sign-in", {"client_id": "web"}))
-    ok(cluster.admin("PUT", f"{kubernetes.path}/sign-in", {"client_id": "web"}), 409)
+    ok(cluster.admin("PUT", f"{path}/sign-in", {"client_id": "web", "renewal": False}))
+    ok(cluster.admin("PUT", f"{kubernetes.path}/sign-in", {"client_id": "web", "renewal": False}), 409)
     ok(cluster.admin("POST", f"admin/users/{cluster.owner.login}/identities", {"issuer": staging.url, "subject": "1"}))
     assert cluster.query("SELECT audience FROM account_identity JOIN issuer i ON i.id = issuer_id") == [("staging",)]
 

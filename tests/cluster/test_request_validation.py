@@ -44,7 +44,7 @@ class Site:
             owner.registry().push_image(f"{namespace}/app", "v1", [b"layer"])
         self.create(f"orgs/{self.org}/repos", {"name": "app"})
         self.create(f"orgs/{self.org}/robots", {"name": "app"})
-        issuer = self.create("admin/issuers", {"issuer": f"https://{self.org}.invalid", "audience": "registry"})
+        issuer = self.create("admin/issuers", {"issuer": f"{cluster.url()}/{self.org}", "audience": "registry"})
         self.words = {"org": self.org, "owner": self.org, "username": owner.login, "member": owner.login,
                       "package_type": "container", "id": issuer["id"], "org_id": owner.get(f"orgs/{self.org}")["id"],
                       "team_id": self.create(f"orgs/{self.org}/teams", {"name": "app"})["id"], "node": "storage-1",

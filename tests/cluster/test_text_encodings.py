@@ -69,7 +69,7 @@ def an_organization(cluster):
 
 @pytest.fixture(name="places", scope="module")
 def documents_to_change(cluster, org):
-    issuer = ok(cluster.admin("POST", "admin/issuers", {"issuer": f"https://{org[0]}.invalid", "audience": "a"}), 201)
+    issuer = ok(cluster.admin("POST", "admin/issuers", {"issuer": f"{cluster.url()}/{org[0]}", "audience": "a"}), 201)
     hook = ok(cluster.admin("POST", f"orgs/{org[0]}/hooks", {"config": {"url": "http://127.0.0.1:1/"}}), 201)
     places = {"issuer": f"admin/issuers/{issuer.json()['id']}", "hook": f"orgs/{org[0]}/hooks/{hook.json()['id']}"}
     yield {**places, "org": f"orgs/{org[0]}"}

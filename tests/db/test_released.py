@@ -155,6 +155,9 @@ class Released(unittest.TestCase):
                 columns.pop("package_word")  # and adds the endings of names to the search index
                 if "version_count_place" in columns:  # and restarts versions_reclassify()
                     columns["version_count_place"] = "id"
+                columns["account_identity"] = columns["account_identity"].replace(", limit_from", "")  # and limits
+                if "identity_renewal" in columns:
+                    [last_renewal] = sql("old", "SELECT max(id) FROM identity_renewal")
                 [began] = sql("old", "SELECT now()")
                 before = rows("old", columns)
                 self.assertEqual([table for table, said in before.items() if said.startswith("0|")], [])
@@ -164,6 +167,8 @@ class Released(unittest.TestCase):
                     sql("old", "DELETE FROM trust_due WHERE due_at >= (SELECT min(upgraded_at) FROM policy)")
                 sql("old", f"DELETE FROM trust_due WHERE due_at BETWEEN '{began}' AND now()")
                 sql("old", f"DELETE FROM account_identity WHERE issuer_id IS NULL AND created_at >= '{began}'")
+                if "identity_renewal" in columns:
+                    sql("old", f"DELETE FROM identity_renewal WHERE id > {last_renewal}")
                 self.assertEqual(rows("old", columns), before)
                 self.assert_like_new("old")
                 words = rows("old", {"package_word": "*"})
@@ -318,10 +323,31 @@ class Released(unittest.TestCase):
             "ended|blocked|", "moved|active|168", "renewed|active|", "synced|active|720", "tokenless|active|24"])
         self.assertEqual(sql("limits", "SELECT shadow_grace_until > now() + '29 days' FROM directory_limit"), ["t"])
         self.assertRegex("".join(sql("limits", "SELECT * FROM problems_of_accounts()")),
-                         "sign_ins_due.users who must sign in: 3")
+                         "(?=.*sign_in_limit_near.users who must sign in: 2).*sign_ins_due.users who must sign in: 2")
         sql("limits", "UPDATE account_identity SET limit_from = limit_from - interval '31 days'")
         self.assertEqual(sql("limits", "SELECT (account_state(id)).state FROM account WHERE login = 'synced'"),
                          ["blocked"])
+
+    def test_limit_without_renewal_starts_at_the_upgrade(self):
+        """`lapsed` is beyond the maximum age, so the upgrade must not revive its delegations."""
+        released("unrenewed", next(dump for dump in RELEASED if dump.name.startswith("0.7.0")))
+        sql("unrenewed", """
+            DELETE FROM account_identity; UPDATE issuer SET enabled = true;
+            UPDATE issuer_sign_in SET renewal = false, renewal_limit = 3600;
+            UPDATE sign_in_policy SET max_sign_in_age = 100 * 86400;
+            INSERT INTO account (kind, login) VALUES (1, 'idle'), (1, 'lapsed');
+            INSERT INTO account_identity (issuer_id, subject, account_id, last_used_at)
+            SELECT (SELECT min(issuer_id) FROM issuer_sign_in WHERE scopes <> ''), login, id,
+                now() - CASE login WHEN 'idle' THEN 60 ELSE 200 END * interval '1 day'
+            FROM account WHERE login IN ('idle', 'lapsed')""")
+        settings = "SELECT scopes, renewal, renewal_limit FROM issuer_sign_in ORDER BY issuer_id"
+        before = sql("unrenewed", settings)
+        migrate("unrenewed")
+        self.assertEqual(sql("unrenewed", settings), before)
+        self.assertEqual(sql("unrenewed", """
+            SELECT i.subject, creator_standing(i.account_id), round(extract(epoch FROM r.due_at - now()) / 86400)
+            FROM account_identity i JOIN identity_renewal r ON r.identity_id = i.id ORDER BY 1"""),
+                         ["idle|1|30", "lapsed|0|30"])
 
     @pytest.mark.large
     def test_former_identities_and_public_logins_come_from_the_audit_log(self):

@@ -34,7 +34,6 @@ class Link:
     """What the registry has learned about an entry."""
     entry: Entry
     started: int  # the last sign-in, or else the link
-    limit_from: int = 0  # when renewal was last turned on
     verified: float = -inf
     verified_since_sign_in: bool = False  # since the account's latest, through any source
     has_refresh_token: bool = False
@@ -87,7 +86,7 @@ class Model:
 
     def is_current(self, link):
         """Whether the link satisfies the maximum age. Verifications extend a sign-in only up to the renewal limit."""
-        limit = max(link.started, link.limit_from) + RENEWAL_LIMIT
+        limit = link.started + RENEWAL_LIMIT
         return not link.ended and self.now < max(link.started + self.max_age, min(link.verified + self.max_age, limit))
 
     def may_be_active(self, account):
@@ -176,14 +175,14 @@ class Model:
     def set_renewal(self, source, on):
         source.renewal = on
         for _, link in self.links_at(source):
-            link.has_refresh_token, link.limit_from = False, self.now if on else link.limit_from
+            link.has_refresh_token = False
 
     def advance(self, days):
         """Ends the sign-ins that reach the renewal limit."""
         self.now += days
         for account in self.accounts:
-            expired = [link for link in account.links if not link.ended and link.entry.source.renewal
-                       and self.now >= max(link.started, link.limit_from) + RENEWAL_LIMIT]
+            expired = [link for link in account.links if not link.ended and not link.entry.source.is_directory
+                       and self.now >= link.started + RENEWAL_LIMIT]
             for link in expired:
                 self.seen["limit without a refresh token"] += link is account.latest and not link.has_refresh_token
                 link.ended, link.has_refresh_token = True, False

@@ -28,6 +28,7 @@ class Provider(Issuer):
         self.person = {"sub": "somebody"}
         self.claims, self.header, self.key = {}, None, None
         self.methods = None  # token_endpoint_auth_methods_supported
+        self.offers = {"scopes_supported": ["openid", "offline_access"]}  # in the discovery document
         self.spoil = lambda answer: answer
         self.codes, self.forms = {}, []
         self.refresh_tokens, self.people, self.failures, self.gate = {}, {}, {}, None
@@ -37,7 +38,7 @@ class Provider(Issuer):
     def description(self):
         more = {} if self.methods is None else {"token_endpoint_auth_methods_supported": self.methods}
         return {**super().description(), "authorization_endpoint": self.url + "/authorize?tenant=1",
-                "token_endpoint": self.url + "/token", **more}
+                "token_endpoint": self.url + "/token", **self.offers, **more}
 
     def answer(self, request):
         path = urlsplit(request.path).path

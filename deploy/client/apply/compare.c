@@ -59,6 +59,29 @@ static json_t *scope_set(const json_t *scopes)
 	return set;
 }
 
+/* A PUT without `renewal` keeps active renewal, and what the provider needs for it. */
+static void keep_renewal(json_t *declared, const json_t *live)
+{
+	json_t *scopes = json_copy(member(declared, "scopes")), *one;
+	bool is_missing = false;
+	size_t i;
+
+	if (json_is_boolean(member(declared, "renewal")))
+		return;
+	set_member(declared, "renewal", member(live, "renewal"));
+	if (!json_is_true(member(live, "renewal")))
+		return;
+	json_object_update_missing(
+		declared,
+		pack("{sb}", "renewal_consent", json_is_true(member(live, "renewal_consent"))));
+	json_array_foreach(member(live, "scopes"), i, one)
+		is_missing |= equal(as_text(one), "offline_access");
+	json_array_foreach(scopes, i, one)
+		is_missing &= !equal(as_text(one), "offline_access");
+	if (is_missing && json_array_append(scopes, pack("s", "offline_access")) == 0)
+		set_member(declared, "scopes", scopes);
+}
+
 json_t *differences(const struct object *o)
 {
 	const json_t *schema = schema_of_fields(o->kind);
@@ -68,6 +91,8 @@ json_t *differences(const struct object *o)
 	const char *key;
 
 	json_object_update(declared, o->fields);
+	if (kind_is(o->kind, "sign_in") && o->live != NULL)
+		keep_renewal(declared, live);
 	wanted = schema_project(schema, declared);
 	json_object_foreach(member(schema, "properties"), key, one) {
 		json_t *from = value_of(live, key, one), *to = value_of(wanted, key, one);

@@ -34,7 +34,10 @@ static const char *token_state(const json_t *token)
 {
 	const char *expiry = string_at(token, "expires_at");
 	bool expired = expiry != NULL && strcmp(expiry, time_from_now(0)) <= 0;
+	const char *due = string_at(token, "sign_in_due_at");
 
+	if (due != NULL && !expired)
+		return format("active; sign in before %s", due);
 	return or_else(string_at(token, "state"), expired ? "expired" : "active");
 }
 

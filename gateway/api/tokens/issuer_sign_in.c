@@ -7,6 +7,7 @@
 #include "gateway/api/tokens/issuer.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/oidc/issuer_description.h"
 #include "gateway/oidc/oidc_accounts.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -152,6 +153,28 @@ static int read_body(struct request *rq, const json_t *body, bool partial, json_
 			   : read_creates(rq, json_object_get(body, "creates"), *fields);
 }
 
+/* Asks a new provider whether it renews sign-ins, unless the request decides that, or replaces
+ * the provider's discovery document. */
+static int await_add_offer(struct request *rq, int64_t id, json_t *fields)
+{
+	struct metadb *db = rq->worker->metadb;
+	struct issuer issuer;
+	json_t *found;
+	int rc;
+
+	if (json_object_get(fields, "renewal") != NULL ||
+	    json_object_get(fields, "token_url") != NULL)
+		return 0;
+	rc = await_issuer_sign_in_get(db, rq->arena, id, &found);
+	if (rc != ERR_NOT_FOUND)
+		return rc;
+	rc = await_issuer_find(db, rq->arena, id, NULL, &issuer);
+	if (rc == 0 && fetch_url_allowed(issuer.url) &&
+	    (found = await_issuer_renewal_offer(rq->worker, rq->arena, &issuer)) != NULL)
+		json_object_set(fields, "offered", found);
+	return rc;
+}
+
 static int await_store(struct request *rq, bool partial)
 {
 	struct actor who = auth_actor(rq);
@@ -170,8 +193,10 @@ static int await_store(struct request *rq, bool partial)
 			(struct claim_rules_owner){.issuer_id = id});
 	if (status != 0)
 		return status;
-	rc = await_issuer_sign_in_set(rq->worker->metadb, rq->arena, &who, id, fields, secret,
-				      partial);
+	rc = partial ? 0 : await_add_offer(rq, id, fields);
+	if (rc == 0)
+		rc = await_issuer_sign_in_set(rq->worker->metadb, rq->arena, &who, id, fields,
+					      secret, partial);
 	if (rc == ERR_CONFLICT)
 		return reply_api_error(rq, 409,
 				       "[issuer_url_in_use] Users already sign in through "

@@ -93,10 +93,11 @@ function accountProblems({quotas, remotes, tokens, webhooks = [], links = []}, l
 		detail: [el("bdi", null, url), " · ", texts.remoteProblems[problem]],
 	});
 	/** @param {Api.DashboardToken} token @returns {Problem} */
-	const ofToken = ({owner, robot, organization, note, expires_at, expired}) => ({
+	const ofToken = ({owner, robot, organization, note, expires_at, expired, sign_in_due}) => ({
 		tone: expired ? "danger" : "warning",
 		symbol: "key",
-		title: robot === null ? texts.ownToken(expired, organization) : texts.robotToken(robot, expired),
+		title: sign_in_due ? texts.signInDue
+			: robot === null ? texts.ownToken(expired, organization) : texts.robotToken(robot, expired),
 		href: robot === null ? "/settings/tokens" : `${settings(owner)}/robots?robot=${robot.split("+")[1]}`,
 		detail: [note !== "" && [el("bdi", null, note), " · "], expired ? texts.expired : texts.expires, ago(expires_at)].flat(),
 	});

@@ -102,9 +102,10 @@ function edit(issuer) {
 /** The fields for renewing sign-ins, and a function that adds their values to a request. @param {Api.IssuerSignIn} [now] */
 function renewalFields(now) {
 	const offline = now?.scopes.includes("offline_access");
-	const before = !now?.renewal ? "off" : !now.renewal_consent ? "on" : offline ? "consent" : "google";
+	const before = !now ? "offered" : !now.renewal ? "off" : !now.renewal_consent ? "on" : offline ? "consent" : "google";
 	let mode = before;
-	const select = choice(i.renewal, Object.entries(i.renewalChoices), mode, value => {
+	const modes = Object.entries(i.renewalChoices).filter(([name]) => !now || name !== "offered");
+	const select = choice(i.renewal, modes, mode, value => {
 		mode = value;
 	});
 	const nodes = [
@@ -119,8 +120,7 @@ function renewalFields(now) {
 		return {
 			...body,
 			scopes: mode === before ? body.scopes : scopes,
-			renewal: mode !== "off",
-			renewal_consent: mode === "consent" || mode === "google",
+			...(mode !== "offered" && {renewal: mode !== "off", renewal_consent: ["consent", "google"].includes(mode)}),
 			renewal_interval: valueOf(nodes[1], "renewal_interval") || null,
 			renewal_limit: normalizeDuration(valueOf(nodes[2], "renewal_limit")) || null,
 		};

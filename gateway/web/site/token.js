@@ -29,6 +29,9 @@ function describeScopes(scopes) {
 
 /** @param {Api.Token} token */
 function expirationOf(token) {
+	const due = token.sign_in_due_at;
+	if (due && (token.expires_at === null || due < token.expires_at))
+		return el("span", {class: "soon"}, t.signInDue, ago(due));
 	if (token.expires_at === null) return t.endNever;
 	const soon = new Date(token.expires_at).getTime() - Date.now() < 14 * DAY;
 	return el("span", {class: soon ? "soon" : ""}, ago(token.expires_at));

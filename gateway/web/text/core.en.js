@@ -275,6 +275,7 @@ const t = {
 	chooseScopes: "Select scopes…",
 	end: "Expiration",
 	endNever: "Never",
+	signInDue: "Unless you sign in again: ",
 	use: "Last used",
 	days: (/** @type {number} */ n) => plural(n, "day", "days"),
 	oneYear: "1 year",

@@ -255,6 +255,7 @@ const t = {
 	chooseScopes: "选择权限范围…",
 	end: "到期",
 	endNever: "永不",
+	signInDue: "如不重新登录：",
 	use: "使用情况",
 	days: (/** @type {number} */ n) => `${n} 天后`,
 	oneYear: "1 年后",

@@ -28,6 +28,7 @@ const texts = {
 		failing: "Some packages were not copied",
 		conflicts: "Some tags conflict",
 	},
+	signInDue: "Sign in again through your identity provider, or your token stops working",
 	ownToken: (/** @type {boolean} */ expired, /** @type {string | null | undefined} */ org) =>
 		`One of your tokens ${expired ? "has expired" : "expires soon"}${org ? ` in the organization ${org}` : ""}`,
 	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>

@@ -27,6 +27,7 @@ const texts = {
 		failing: "部分软件包未能复制",
 		conflicts: "部分标签存在冲突",
 	},
+	signInDue: "请通过身份提供商重新登录，否则您的令牌将停止工作",
 	ownToken: (/** @type {boolean} */ expired, /** @type {string | null | undefined} */ org) =>
 		`您的一个令牌${org ? `在组织 ${org} 中` : ""}${expired ? "已" : "即将"}过期`,
 	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>

@@ -45,7 +45,7 @@ const i = {
 	linksEmail: "By matching email address",
 	linksSubject: "By matching the subject to the username",
 	renewal: "Renew sign-ins in the background",
-	renewalChoices: {off: "No", on: "Yes (Entra ID, Okta, Keycloak)", consent: "Yes, with a consent prompt", google: "Yes (Google)"},
+	renewalChoices: {offered: "If the provider offers it", off: "No", on: "Yes (Entra ID, Okta, Keycloak)", consent: "Yes, with a consent prompt", google: "Yes (Google)"},
 	renewalInterval: "Renewal interval (seconds, or a duration such as 30m)",
 	renewalLimit: "Require a new sign-in after (seconds, or a duration such as 30d)",
 	verifies: "Does the provider verify email addresses?",

@@ -50,7 +50,7 @@ const i = {
 	linksEmail: "邮件地址相同的账户",
 	linksSubject: "用户名与 subject 相同的账户",
 	renewal: "在后台续期登录",
-	renewalChoices: {off: "否", on: "是（Entra ID、Okta、Keycloak）", consent: "是，需要用户同意", google: "是（Google）"},
+	renewalChoices: {offered: "身份提供商支持时启用", off: "否", on: "是（Entra ID、Okta、Keycloak）", consent: "是，需要用户同意", google: "是（Google）"},
 	renewalInterval: "续期间隔（秒，或 30m 这样的时长）",
 	renewalLimit: "多久后必须重新登录（秒，或 30d 这样的时长）",
 	verifies: "身份提供商是否验证邮箱地址？",

@@ -108,13 +108,13 @@ static int await_check_accounts(struct keeper *k, struct problems_job *j, struct
 	int rc = await_db_object(k->db, a,
 				 DB_READ("SELECT *, claim_exclusions_stored() AS exclusions, "
 					 "issuer_rule_problems() AS issuer_rules "
-					 "FROM account_problems()"),
+					 "FROM account_review()"),
 				 &row);
 
 	if (rc < 0)
 		return rc;
 	problem_set(PROBLEM_SIGN_INS_DUE, row_text(row, "due"));
-	problem_set(PROBLEM_ACCOUNTS_NOT_VERIFIED, row_text(row, "unverified"));
+	problem_set(PROBLEM_SIGN_IN_LIMIT_NEAR, row_text(row, "near"));
 	problem_set(PROBLEM_OWNERS_INACTIVE, row_text(row, "ownerless"));
 	problem_set(PROBLEM_USERS_OUTSIDE_CREATION_RULE, row_text(row, "unmatched"));
 	problem_set(PROBLEM_CLAIM_EXCLUSION_IGNORED, row_text(row, "exclusions"));

@@ -43,17 +43,31 @@ CREATE OR REPLACE FUNCTION site_deadline(p_account bigint) RETURNS timestamptz L
 	SELECT (account_state(p_account)).deadline
 $$;
 
+-- Whether the renewal limit applies to an issuer's sign-ins. GitHub, which has no scopes, offboards through its sync.
+CREATE OR REPLACE FUNCTION sign_ins_limited(s issuer_sign_in) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+	SELECT s.renewal OR s.scopes <> ''
+$$;
+
+-- Whether an account has a sign-in, at this issuer or (NULL) at any, that at worst has grown too old.
+CREATE OR REPLACE FUNCTION sign_in_unrefused(p_account bigint, p_issuer bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM account_identity i WHERE i.account_id = p_account
+		AND i.issuer_id = coalesce(p_issuer, i.issuer_id) AND NOT i.ends_delegations);
+END $$;
+
 -- The enabled issuers that keep verifying their users, by renewals or by a directory sync.
 CREATE OR REPLACE FUNCTION verifying_issuers() RETURNS SETOF bigint LANGUAGE sql STABLE AS $$
 	SELECT x.id FROM issuer x WHERE x.enabled AND x.id IN (
 		SELECT s.issuer_id FROM issuer_sign_in s WHERE s.renewal UNION ALL SELECT d.issuer_id FROM directory d)
 $$;
 
--- Blocks an account until its next sign-in. The first reason stays.
+-- Blocks an account until its next sign-in. The first reason stays, unless a refusal follows.
 CREATE OR REPLACE FUNCTION account_block_add(p_account bigint, p_reason text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO account_block AS b VALUES (p_account, p_reason)
-	ON CONFLICT (account_id) DO UPDATE SET reason = p_reason, starts_at = DEFAULT WHERE b.starts_at > now();
+	ON CONFLICT (account_id) DO UPDATE SET reason = p_reason, starts_at = DEFAULT
+	WHERE b.starts_at > now() OR p_reason = 'provider_refused';
 	UPDATE sign_in_policy SET sign_ins_end = true WHERE NOT sign_ins_end;
 END $$;
 
@@ -142,7 +156,7 @@ END $$;
 CREATE OR REPLACE FUNCTION identity_started() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	DELETE FROM account_block WHERE account_id = NEW.account_id AND NEW.last_used_at IS NOT NULL;
-	PERFORM renewal_expect(NEW, s) FROM issuer_sign_in s WHERE s.issuer_id = NEW.issuer_id AND s.renewal;
+	PERFORM renewal_expect(NEW, s) FROM issuer_sign_in s WHERE s.issuer_id = NEW.issuer_id AND sign_ins_limited(s);
 	RETURN NULL;
 END $$;
 

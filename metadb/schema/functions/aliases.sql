@@ -22,7 +22,7 @@ BEGIN
 	RETURN CASE WHEN a.needs_owner THEN namespace_owned(a.namespace_id, a.creator_id)
 			ELSE grant_counts(a.namespace_id, :VISIBILITY_PRIVATE::smallint, a.creator_id) END
 		AND (a.creator_id = a.namespace_id OR creator_standing(a.creator_id) > :CREATOR_INACTIVE
-			AND NOT sso_lapsed(a.creator_id, a.namespace_id));
+			AND NOT sso_refused(a.creator_id, a.namespace_id));
 END $$;
 
 -- Does the namespace still have a rule that followed the package?

@@ -118,13 +118,15 @@ BEGIN
 	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('id', t.id, 'note', t.note, 'owner', o.login,
 			'robot', nullif(a.login, o.login), 'expires_at', rfc3339(t.expiry),
 			'expired', t.expiry <= now(), 'in_use', t.in_use, 'organization', t.organization)
+			|| CASE WHEN t.expiry = t.due THEN '{"sign_in_due": true}' ELSE '{}' END::jsonb
 		FROM account o CROSS JOIN LATERAL (SELECT o.id, o.login UNION ALL SELECT l.id, l.login FROM account l
 			WHERE l.organization_id = o.id AND l.deleted_at IS NULL) a
 		CROSS JOIN LATERAL (SELECT l.id, l.note, l.created_at, least(own, m.deadline) AS expiry, m.organization,
+				due,
 				coalesce(l.last_used_at > now() - interval '40 days', false) AS in_use,
 				l.note <> '' AND l.id < max(l.id) OVER same_note
 					AND l.last_used_at < max(l.created_at) OVER same_note AS replaced
-			FROM token l CROSS JOIN token_expiry(l) own
+			FROM token l CROSS JOIN token_sign_in_due(l) due CROSS JOIN least(token_expiry(l), due) own
 			LEFT JOIN token_member_limit(l, now() - notice) m ON m.deadline < coalesce(own, 'infinity')
 			WHERE l.account_id = a.id AND l.kind IN (:TOKEN_PERSONAL, :TOKEN_ROBOT)
 			AND l.revoked_at IS NULL AND l.issuer_id IS NULL

@@ -3,23 +3,30 @@
 -- Each kind is checked where it is used, by token_enabled(), hook_enabled(), remote_enabled(), alias_active(),
 -- password_setup_valid() and invitation_valid(). The list only reports what those functions return.
 
--- Whether an account is active, and is a site admin or an owner of the namespace.
+-- Whether an account has a creator_standing(), and is a site admin or an owner of the namespace.
 CREATE OR REPLACE FUNCTION creator_manages(p_creator bigint, p_namespace bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN true
 		WHEN :CREATOR_ACTIVE THEN namespace_owned(p_namespace, p_creator)
-			AND NOT sso_lapsed(p_creator, p_namespace)
+			AND NOT sso_refused(p_creator, p_namespace)
 		ELSE false END;
 END $$;
 
--- An account's role on a package; admin for a site admin, and none if the account is not active.
+-- An account's role on a package; admin for a site admin, and none without a creator_standing().
 CREATE OR REPLACE FUNCTION creator_role(p_creator bigint, p package) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN :ROLE_ADMIN
-		WHEN :CREATOR_ACTIVE THEN CASE WHEN sso_lapsed(p_creator, p.namespace_id) THEN :ROLE_NONE
+		WHEN :CREATOR_ACTIVE THEN CASE WHEN sso_refused(p_creator, p.namespace_id) THEN :ROLE_NONE
 			ELSE person_role(p_creator, p) END
 		ELSE :ROLE_NONE END;
+END $$;
+
+-- The state of a delegation that works. It passes to the owners while its creator's sign-in is too old.
+CREATE OR REPLACE FUNCTION delegation_state(p_creator bigint, p_owner bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN CASE WHEN p_creator IS NOT NULL AND sign_in_lapsed(p_creator, p_owner)
+		THEN 'inherited' ELSE 'active' END;
 END $$;
 
 -- The delegations of an organization or user, or (0) of the registry. `number` and `name` identify the underlying row.
@@ -32,7 +39,8 @@ LANGUAGE sql STABLE AS $$
 	SELECT 'token-' || t.id, CASE t.kind WHEN :TOKEN_WORKFLOW THEN 'workflow_token' ELSE 'codespace_token' END,
 		t.id, '',
 		t.creator_id, r.name COLLATE "default", t.hint, t.created_at, t.expires_at,
-		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, r.id) THEN 'active' ELSE 'disabled' END
+		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, r.id)
+			THEN delegation_state(t.creator_id, p_owner) ELSE 'disabled' END
 	FROM repository r JOIN token t ON t.repository_id = r.id
 	WHERE r.owner_id = p_owner AND r.deleted_at IS NULL AND t.issuer_id IS NULL AND t.revoked_at IS NULL
 	AND t.expires_at > now()
@@ -42,15 +50,16 @@ LANGUAGE sql STABLE AS $$
 		coalesce((SELECT (i.url || ' ' || i.audience) COLLATE "default" FROM issuer i WHERE i.id = t.issuer_id),
 			concat_ws(' ', coalesce((SELECT s.username COLLATE "default" FROM imported_secret s
 				WHERE s.token_id = t.id), t.hint), nullif(t.note, ''))), t.created_at, t.expires_at,
-		CASE WHEN t.creator_id IS NULL OR creator_manages(t.creator_id, p_owner) THEN 'active'
-			ELSE 'inherited' END
+		CASE WHEN t.creator_id IS NULL OR creator_manages(t.creator_id, p_owner)
+			THEN delegation_state(t.creator_id, p_owner) ELSE 'inherited' END
 	FROM account a JOIN token t ON t.account_id = a.id
 	WHERE a.organization_id = p_owner AND t.kind = :TOKEN_ROBOT AND t.revoked_at IS NULL
 	AND coalesce(t.expires_at > now(), true)
 	UNION ALL
 	SELECT 'token-' || t.id, 'personal_token', t.id, '', t.creator_id, a.login COLLATE "default",
 		concat_ws(' ', t.hint, nullif(t.note, '')), t.created_at, token_expiry(t),
-		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, NULL) THEN 'active' ELSE 'disabled' END
+		CASE WHEN token_enabled(t.kind, t.account_id, t.creator_id, NULL)
+			THEN delegation_state(t.creator_id, p_owner) ELSE 'disabled' END
 	FROM token t JOIN account a ON a.id = t.account_id
 	WHERE p_owner = 0 AND t.kind = :TOKEN_PERSONAL AND t.revoked_at IS NULL AND t.creator_id <> t.account_id
 	AND coalesce(token_expiry(t) > now(), true)
@@ -67,20 +76,21 @@ LANGUAGE sql STABLE AS $$
 	UNION ALL
 	SELECT 'webhook-' || h.id, 'webhook', h.id, '', h.creator_id, p.name COLLATE "default",
 		h.receiver COLLATE "default", h.created_at, NULL,
-		CASE WHEN hook_enabled(h) THEN 'active' ELSE 'disabled' END
+		CASE WHEN hook_enabled(h) THEN delegation_state(h.creator_id, p_owner) ELSE 'disabled' END
 	FROM hook h LEFT JOIN package p ON p.id = h.package_id
 	WHERE (h.account_id = p_owner OR (p_owner = 0 AND h.account_id IS NULL))
 	AND (p.id IS NULL OR (p.namespace_id = p_owner AND p.deleted_at IS NULL))
 	UNION ALL
 	SELECT 'remote-' || r.id, 'remote', r.id, '', r.creator_id, r.url, remote_mode_name(r.mode), r.created_at, NULL,
-		CASE WHEN remote_permitted(r.creator_id, r.account_id, r.mode) THEN 'active' ELSE 'disabled' END
+		CASE WHEN remote_permitted(r.creator_id, r.account_id, r.mode)
+			THEN delegation_state(r.creator_id, p_owner) ELSE 'disabled' END
 	FROM remote r WHERE r.account_id = p_owner AND (r.active OR r.mode <> :REMOTE_CACHE OR r.password <> '')
 	UNION ALL
 	SELECT 'mapping-' || g.id, 'group_mapping', g.id, '', g.creator_id, g.group_name COLLATE "default",
 		concat_ws(' of ', group_mapping_role(g), (SELECT t.slug FROM team t WHERE t.id = g.team_id))
 			COLLATE "default", g.created_at, NULL,
-		CASE WHEN g.creator_id IS NULL OR creator_manages(g.creator_id, p_owner) THEN 'active'
-			ELSE 'inherited' END
+		CASE WHEN g.creator_id IS NULL OR creator_manages(g.creator_id, p_owner)
+			THEN delegation_state(g.creator_id, p_owner) ELSE 'inherited' END
 	FROM group_mapping g
 	WHERE coalesce(g.organization_id, 0) IN (p_owner, CASE p_owner WHEN 0 THEN :AUDITORS_ORGANIZATION END)
 	UNION ALL
@@ -92,14 +102,14 @@ LANGUAGE sql STABLE AS $$
 		CASE WHEN NOT alias_active(l) THEN 'disabled'
 			WHEN l.creator_id IS NULL OR creator_role(l.creator_id, p) = :ROLE_ADMIN
 			OR p.namespace_id <> p_owner
-			THEN 'active' ELSE 'inherited' END
+			THEN delegation_state(l.creator_id, p_owner) ELSE 'inherited' END
 	FROM package_alias l JOIN package p ON p.id = l.package_id
 	WHERE l.namespace_id = p_owner AND NOT l.disabled AND p.deleted_at IS NULL
 	UNION ALL
 	SELECT concat_ws('-', 'hold', p.id, coalesce(h.creator_id, 0), h.cluster COLLATE "default"), 'hold', p.id,
 		h.cluster COLLATE "default", h.creator_id, p.name COLLATE "default", h.cluster COLLATE "default", NULL,
-		max(h.until), CASE WHEN h.creator_id IS NULL OR creator_role(h.creator_id, p) > :ROLE_NONE THEN 'active'
-			ELSE 'inherited' END
+		max(h.until), CASE WHEN h.creator_id IS NULL OR creator_role(h.creator_id, p) > :ROLE_NONE
+			THEN delegation_state(h.creator_id, p_owner) ELSE 'inherited' END
 	FROM package p JOIN retention_hold h ON h.package_id = p.id
 	WHERE p.namespace_id = p_owner AND p.deleted_at IS NULL AND hold_in_force(h, now())
 	GROUP BY p.id, h.cluster, h.creator_id

@@ -135,7 +135,7 @@ BEGIN
 		UPDATE mapped_admin SET retained = true WHERE account_id = p_account AND NOT retained;
 		PERFORM record(who, 'user.admin_retain', p_account, NULL, '{}') WHERE FOUND;
 	ELSIF EXISTS (SELECT FROM membership m WHERE m.organization_id = p_organization AND m.role = :MEMBERSHIP_OWNER
-			AND m.account_id <> p_account AND creator_standing(m.account_id) <> :CREATOR_INACTIVE) THEN
+			AND m.account_id <> p_account AND (account_state(m.account_id)).state = 'active') THEN
 		RETURN false;
 	-- An UPDATE of membership invalidates the authorization caches even if it matches no row.
 	ELSIF EXISTS (SELECT FROM membership WHERE organization_id = p_organization AND account_id = p_account

@@ -480,7 +480,8 @@ BEGIN
 			AND (account_state(i.account_id)).state = 'blocked' THEN
 		PERFORM credentials_revoke(who, i.account_id, 'new_identity');
 	END IF;
-	UPDATE account_identity SET last_used_at = now(), verified_at = now(), ended_at = NULL WHERE id = i.id;
+	UPDATE account_identity SET last_used_at = now(), verified_at = now(), ended_at = NULL, ends_delegations = false
+	WHERE id = i.id;
 	UPDATE account_identity SET creates_matches = its_login IS NOT NULL
 	WHERE id = i.id AND coalesce(creates_matches, false) <> (its_login IS NOT NULL)
 	AND EXISTS (SELECT FROM issuer_sign_in s WHERE s.issuer_id = which AND s.creates <> 'null');
@@ -579,7 +580,9 @@ BEGIN
 END $$;
 
 -- Replaces an issuer's sign-in settings, including how its users are matched to existing accounts, with the columns in
--- p_fields or their defaults. A NULL p_secret keeps the secret. Returns false if there is no such issuer.
+-- p_fields or their defaults. A NULL p_secret keeps the secret. Without `renewal`, renewal stays as it is, together
+-- with what the provider needs for it; a new provider takes these from the member `offered`. Returns false if there is
+-- no such issuer.
 CREATE OR REPLACE FUNCTION issuer_sign_in_store(who actor, p_issuer_id bigint, p_fields jsonb, p_secret text)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -588,12 +591,22 @@ DECLARE
 		'verifies_email', false, 'groups_claim', 'groups', 'renewal', false, 'renewal_consent', false,
 		'renewal_interval', 1800, 'renewal_limit', 2592000) || p_fields);
 	was issuer_sign_in;
+	usual issuer_sign_in;
 BEGIN
 	PERFORM 1 FROM issuer WHERE id = p_issuer_id AND url !~ '^ldap' FOR NO KEY UPDATE;
 	IF NOT FOUND OR EXISTS (SELECT FROM github_app WHERE issuer_id = p_issuer_id) THEN
 		RETURN false;
 	END IF;
 	SELECT * INTO was FROM issuer_sign_in WHERE issuer_id = p_issuer_id;
+	usual := CASE WHEN FOUND THEN was ELSE jsonb_populate_record(was, p_fields -> 'offered') END;
+	IF usual.renewal AND NOT p_fields ? 'renewal' THEN
+		s.renewal := true;
+		s.renewal_consent := coalesce((p_fields ->> 'renewal_consent')::boolean, usual.renewal_consent);
+		IF 'offline_access' = ANY (string_to_array(usual.scopes, ' '))
+			AND 'offline_access' <> ALL (string_to_array(s.scopes, ' ')) THEN
+			s.scopes := s.scopes || ' offline_access';
+		END IF;
+	END IF;
 	INSERT INTO issuer_sign_in AS n (issuer_id, client_id, client_secret, authorization_url, token_url,
 					 scopes, subject_claim, creates, links, verifies_email, groups_claim,
 					 renewal, renewal_consent, renewal_interval, renewal_limit, subjects_since)

@@ -2,11 +2,13 @@
 -- The statuses are those of enum invitation_status.
 
 -- An invitation works only while the site allows invitations and its creator may manage the organization.
+-- It would let a leaver back in, so it does not outlast its creator's sign-in.
 CREATE OR REPLACE FUNCTION invitation_valid(p invitation) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN p.expires_at > now() AND (SELECT s.owner_invitations FROM sign_in_policy s)
 		AND EXISTS (SELECT FROM account o WHERE o.id = p.organization_id AND o.deleted_at IS NULL)
-		AND creator_manages(p.creator_id, p.organization_id);
+		AND creator_manages(p.creator_id, p.organization_id) AND NOT sign_in_lapsed(p.creator_id,
+			CASE WHEN creator_standing(p.creator_id) <> :CREATOR_SITE_ADMIN THEN p.organization_id END);
 END $$;
 
 -- The teams that still exist.

@@ -1,4 +1,5 @@
--- The renewal of sign-ins with refresh tokens, for metadb/keeper/jobs/renewal.c.
+-- The renewal of sign-ins with refresh tokens, and their end at the renewal limit, for metadb/keeper/jobs/renewal.c.
+-- A sign-in that is not renewed waits in the same queue, without a token.
 --
 -- Many providers rotate refresh tokens, and revoke the whole grant if an old one is used again. A keeper therefore
 -- claims a row before it contacts the provider, and no keeper uses a token that may be outdated or that belongs to
@@ -26,6 +27,16 @@ BEGIN
 	VALUES (i.id, i.issuer_id, '', '', '', false, renewal_limit_at(i, s)) ON CONFLICT DO NOTHING;
 END $$;
 
+-- Starts the limit for those sign-ins of an issuer that have none.
+CREATE OR REPLACE FUNCTION renewal_limits_start(s issuer_sign_in) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	WITH started AS (UPDATE account_identity i SET limit_from = now()
+		WHERE i.issuer_id = s.issuer_id AND i.ended_at IS NULL AND sign_ins_limited(s)
+		AND NOT EXISTS (SELECT FROM identity_renewal r WHERE r.identity_id = i.id) RETURNING i.id, i)
+	INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form, due_at)
+	SELECT n.id, s.issuer_id, '', '', '', false, renewal_limit_at(n.i, s) FROM started n ON CONFLICT DO NOTHING;
+END $$;
+
 -- Stores the refresh token ('': none) of the sign-in that opened the session with this hash, if there is one.
 CREATE OR REPLACE FUNCTION renewal_start(p_session bytea, p_refresh_token text, p_expires_in integer, p_subject text,
 	p_token_url text, p_secret_in_form boolean)
@@ -36,10 +47,12 @@ BEGIN
 	SELECT l.* INTO i FROM token t JOIN session s ON s.token_id = t.id
 	JOIN account_identity l ON l.id = s.identity_id WHERE t.hash = p_session;
 	DELETE FROM identity_renewal WHERE identity_id = i.id;
+	p_refresh_token := CASE WHEN (SELECT s.renewal FROM issuer_sign_in s WHERE s.issuer_id = i.issuer_id)
+		THEN p_refresh_token ELSE '' END;
 	INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form, due_at)
 	SELECT i.id, i.issuer_id, p_refresh_token, p_subject, p_token_url, p_secret_in_form,
 		CASE p_refresh_token WHEN '' THEN renewal_limit_at(i, s) ELSE renewal_due(i, s, p_expires_in) END
-	FROM issuer_sign_in s WHERE s.issuer_id = i.issuer_id AND s.renewal;
+	FROM issuer_sign_in s WHERE s.issuer_id = i.issuer_id AND sign_ins_limited(s);
 END $$;
 
 -- Discards the refresh tokens of an issuer, or (NULL) of all. The sign-ins still end at the renewal limit.
@@ -52,32 +65,31 @@ END $$;
 CREATE OR REPLACE FUNCTION renewal_settings_changed()
 RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	IF NEW.renewal IS NOT TRUE THEN
+	IF TG_OP = 'DELETE' THEN
 		DELETE FROM identity_renewal WHERE issuer_id = OLD.issuer_id;
-		PERFORM issuer_accounts_recheck(OLD.issuer_id) WHERE OLD.renewal;
-	ELSIF OLD.renewal IS NOT TRUE THEN
-		-- In RETURNING, PostgreSQL 18 gives NEW a second meaning.
-		WITH started AS (UPDATE account_identity i SET limit_from = now()
-			WHERE i.issuer_id = NEW.issuer_id AND i.ended_at IS NULL RETURNING i.id, i)
-		INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form,
-			due_at)
-		SELECT s.id, NEW.issuer_id, '', '', '', false, renewal_limit_at(s.i, NEW) FROM started s
-		ON CONFLICT DO NOTHING;
-	ELSE
+	ELSIF TG_OP = 'UPDATE' THEN
 		-- The provider would refuse the tokens of another client, which would end every sign-in.
-		PERFORM renewals_discard(NEW.issuer_id) WHERE NEW.client_id <> OLD.client_id;
+		PERFORM renewals_discard(NEW.issuer_id) WHERE NEW.client_id <> OLD.client_id OR NOT NEW.renewal;
 		-- Applies a shorter interval or limit, and retries failures with what may be the corrected settings.
 		UPDATE identity_renewal r SET token_url = coalesce(nullif(NEW.token_url, ''), r.token_url),
 			due_at = least(r.due_at, renewal_limit_at(i, NEW), now() + make_interval(secs =>
 				CASE WHEN r.failures > 0 THEN 30 ELSE NEW.renewal_interval END * (1 - random() / 2)))
 		FROM account_identity i WHERE r.issuer_id = NEW.issuer_id AND i.id = r.identity_id;
 	END IF;
+	PERFORM renewal_limits_start(NEW) FROM issuer x WHERE x.id = NEW.issuer_id AND (x.enabled OR NEW.renewal);
+	PERFORM issuer_accounts_recheck(OLD.issuer_id) WHERE OLD.renewal AND NEW.renewal IS NOT TRUE;
+	RETURN NULL;
+END $$;
+
+CREATE OR REPLACE FUNCTION issuer_enabled() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+BEGIN
+	PERFORM renewal_limits_start(s) FROM issuer_sign_in s WHERE s.issuer_id = NEW.id;
 	RETURN NULL;
 END $$;
 
 CREATE OR REPLACE FUNCTION renewals_pending() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN EXISTS (SELECT FROM issuer_sign_in s WHERE s.renewal AND (SELECT true FROM identity_renewal r
+	RETURN EXISTS (SELECT FROM issuer_sign_in s WHERE (SELECT true FROM identity_renewal r
 		WHERE r.issuer_id = s.issuer_id AND r.due_at <= now() ORDER BY r.due_at LIMIT 1));
 END $$;
 
@@ -98,7 +110,7 @@ BEGIN
 			WHERE l.issuer_id = s.issuer_id AND l.due_at <= now() ORDER BY l.due_at
 			LIMIT greatest(p_per_issuer - cardinality(array_positions(p_busy, s.issuer_id)), 0)
 			FOR UPDATE SKIP LOCKED) d
-		WHERE s.renewal LIMIT p_most))
+		LIMIT p_most))
 	RETURNING r.* LOOP
 		IF (SELECT x.enabled FROM issuer x WHERE x.id = claimed.issuer_id) IS NOT TRUE THEN
 			claimed.refresh_token := '';
@@ -117,6 +129,14 @@ BEGIN
 			AND i.verified_at > greatest(i.last_used_at, now() - interval '6 minutes'))
 		AND (SELECT count(*) FILTER (WHERE l.failures > 0) <= greatest(2, count(*) / 10)
 			FROM identity_renewal l WHERE l.issuer_id = r.issuer_id);
+END $$;
+
+-- Whether no other site admin is active. The lock keeps two of them from counting on each other.
+CREATE OR REPLACE FUNCTION is_last_site_admin(p_account bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM logins_lock();
+	RETURN (account_state(p_account)).site_admin IS TRUE AND NOT EXISTS (SELECT FROM account a
+		WHERE a.site_admin AND a.id <> p_account AND (account_state(a.id)).state = 'active');
 END $$;
 
 -- Records the outcome of a claim, an enum renewal_outcome. p_refresh_token replaces the stored one unless it is NULL.
@@ -139,7 +159,10 @@ BEGIN
 	END IF;
 	SELECT * INTO s FROM issuer_sign_in WHERE issuer_id = i.issuer_id;
 	IF renewal_limit_at(i, s) <= deletion_time() THEN
-		PERFORM identity_sign_in_end(i.id, 'renewal_limit');
+		-- Without renewal, nothing shows that the provider still works, so the last site admin is spared.
+		PERFORM identity_sign_in_end(i.id, 'renewal_limit')
+		WHERE s.renewal OR NOT is_last_site_admin(i.account_id);
+		UPDATE identity_renewal SET due_at = now() WHERE id = p_id;
 	ELSIF p_outcome = :RENEWAL_REFUSED THEN
 		PERFORM identity_sign_in_end(i.id, p_detail);
 	ELSIF p_outcome = :RENEWAL_SKIPPED THEN
@@ -158,7 +181,7 @@ BEGIN
 		PERFORM identity_verified(i.id);
 		PERFORM identity_groups_set(i.id, p_groups);
 	END IF;
-	-- While deletion is paused, the limit may have passed only by a fast clock.
+	-- The limit has passed, but for the last site admin, or possibly only by a fast clock.
 	UPDATE identity_renewal SET due_at = now() + interval '5 minutes' WHERE id = p_id AND due_at <= now();
 END $$;
 
@@ -168,6 +191,7 @@ BEGIN
 	RETURN QUERY SELECT CASE WHEN r.error IS NULL THEN 'refresh_token_missing' ELSE 'sign_in_renewal_failing' END,
 		format('%s: %s; affected users: %s', x.url, coalesce(r.error, 'no refresh token'), r.users)
 	FROM (SELECT l.issuer_id, l.error, count(*) AS users FROM identity_renewal l
-		WHERE (l.failures > 0 OR l.refresh_token = '') AND l.failures <> 1 GROUP BY 1, 2) r
+		WHERE (l.failures > 0 OR l.refresh_token = '') AND l.failures <> 1
+		AND l.issuer_id = ANY (ARRAY(SELECT s.issuer_id FROM issuer_sign_in s WHERE s.renewal)) GROUP BY 1, 2) r
 	JOIN issuer x ON x.id = r.issuer_id AND x.enabled;
 END $$;

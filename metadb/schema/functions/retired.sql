@@ -105,3 +105,10 @@ $$;
 CREATE OR REPLACE FUNCTION tokens_found(who actor, hashes bytea[]) RETURNS SETOF bigint LANGUAGE sql AS $$
 	SELECT r.id FROM tokens_revoke_exposed(who, hashes) r WHERE r.revoked
 $$;
+
+-- Keepers of release 0.7.0 call this instead of account_review().
+CREATE OR REPLACE FUNCTION account_problems(OUT due text, OUT unverified text, OUT ownerless text,
+	OUT unmatched text, OUT pause_ms bigint)
+LANGUAGE sql STABLE AS $$
+	SELECT r.due, NULL, r.ownerless, r.unmatched, r.pause_ms FROM account_review() r
+$$;

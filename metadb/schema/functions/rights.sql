@@ -648,13 +648,33 @@ BEGIN
 			WHERE m.account_id = person)), 0);
 END $$;
 
--- The permission level of the creator of a token or webhook: an enum creator_standing.
+-- The permission level of the creator of a token or webhook: an enum creator_standing. A block that only
+-- the age of a sign-in has caused does not lower it.
 CREATE OR REPLACE FUNCTION creator_standing(p_account bigint) RETURNS integer LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	a record := account_state(p_account);
 BEGIN
+	IF a.state = 'blocked' AND a.reason <> 'provider_refused' AND sign_in_unrefused(p_account, NULL) THEN
+		a.state := 'active';
+	END IF;
 	RETURN CASE WHEN a.state IS DISTINCT FROM 'active' THEN :CREATOR_INACTIVE
 		WHEN a.site_admin THEN :CREATOR_SITE_ADMIN ELSE :CREATOR_ACTIVE END;
+END $$;
+
+-- token_enabled() for a repository's token. In the creator's own namespace, it ends like a personal token.
+CREATE OR REPLACE FUNCTION repository_token_enabled(p_creator bigint, p_repository bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	standing integer := creator_standing(p_creator);
+	owner record;
+BEGIN
+	SELECT o.id, o.sso_required INTO owner FROM account o
+	WHERE o.id = (SELECT r.owner_id FROM repository r WHERE r.id = p_repository);
+	IF standing = :CREATOR_INACTIVE OR owner.id = p_creator AND site_deadline(p_creator) <= now() THEN
+		RETURN false;
+	END IF;
+	RETURN standing = :CREATOR_SITE_ADMIN OR repository_role(p_creator, p_repository) = :REPOSITORY_ADMIN
+		AND NOT (owner.sso_required AND sso_refused(p_creator, owner.id));
 END $$;
 
 -- Whether the creator of a token still has the permission to create it: admin of the repository for a workflow or
@@ -663,11 +683,8 @@ CREATE OR REPLACE FUNCTION token_enabled(p_kind smallint, p_account bigint, p_cr
 RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT CASE WHEN p_creator IS NULL OR p_kind = :TOKEN_ROBOT
 		OR (p_kind = :TOKEN_PERSONAL AND p_creator = p_account) THEN true
-		ELSE CASE creator_standing(p_creator) WHEN :CREATOR_SITE_ADMIN THEN true
-			WHEN :CREATOR_ACTIVE THEN p_repository IS NOT NULL
-			AND repository_role(p_creator, p_repository) = :REPOSITORY_ADMIN
-			AND coalesce(repository_sso_deadline(p_creator, p_repository) > now(), true)
-			ELSE false END END
+		WHEN p_repository IS NULL THEN creator_standing(p_creator) = :CREATOR_SITE_ADMIN
+		ELSE repository_token_enabled(p_creator, p_repository) END
 $$;
 
 -- Does the token act for its user in this namespace? True for NULL, which means that there is no token.

@@ -170,7 +170,8 @@ END $$;
 CREATE OR REPLACE FUNCTION password_setup_valid(p_link password_setup) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN p_link.ends_at > now() AND (p_link.creator_id IS NULL
-		OR creator_standing(p_link.creator_id) = :CREATOR_SITE_ADMIN);
+		OR creator_standing(p_link.creator_id) = :CREATOR_SITE_ADMIN
+		AND NOT sign_in_lapsed(p_link.creator_id, NULL));
 END $$;
 
 -- Runs when an account is suspended, resumed, promoted, demoted or deleted, and ends what was granted under the

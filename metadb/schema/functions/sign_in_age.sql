@@ -40,6 +40,20 @@ CREATE OR REPLACE FUNCTION sso_lapsed(p_account bigint, p_organization bigint) R
 	SELECT coalesce(sso_deadline(p_account, p_organization) <= now(), false)
 $$;
 
+-- sso_lapsed() for another reason than age. Only that disables the user's delegations.
+CREATE OR REPLACE FUNCTION sso_refused(p_account bigint, p_organization bigint)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN sso_lapsed(p_account, p_organization) AND NOT sign_in_unrefused(p_account,
+		(SELECT s.issuer_id FROM organization_sso s WHERE s.organization_id = p_organization));
+END $$;
+
+-- Whether a user must sign in again, for the site or for this namespace.
+CREATE OR REPLACE FUNCTION sign_in_lapsed(p_account bigint, p_namespace bigint)
+RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT coalesce(site_deadline(p_account) <= now(), false) OR sso_lapsed(p_account, p_namespace)
+$$;
+
 -- sso_deadline() for a repository's owner.
 CREATE OR REPLACE FUNCTION repository_sso_deadline(p_account bigint, p_repository bigint)
 RETURNS timestamptz LANGUAGE plpgsql STABLE STRICT AS $$
@@ -105,12 +119,14 @@ BEGIN
 END $$;
 
 -- Revokes an identity's sessions. Until the user signs in again, every check of its age fails, and its groups give no
--- site admin role. A refusal also blocks the account, whatever other identities it has.
+-- site admin role. A refusal also blocks the account, whatever other identities it has. An account that age has
+-- blocked keeps that role, because its delegations depend on it.
 CREATE OR REPLACE FUNCTION identity_sign_in_end(p_identity bigint, p_reason text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	i account_identity;
 BEGIN
-	UPDATE account_identity SET ended_at = now() WHERE id = p_identity AND ended_at IS NULL RETURNING * INTO i;
+	UPDATE account_identity SET ended_at = now(), ends_delegations = ends_delegations OR p_reason <> 'renewal_limit'
+	WHERE id = p_identity AND ended_at IS NULL RETURNING * INTO i;
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
@@ -126,7 +142,9 @@ BEGIN
 	AND id IN (SELECT s.token_id FROM session s WHERE s.identity_id = p_identity);
 	PERFORM record(NULL, 'user.sign_in_end', i.account_id, NULL,
 		jsonb_build_object('identity', i.id, 'issuer', i.issuer_id, 'reason', p_reason));
-	IF EXISTS (SELECT FROM mapped_admin WHERE account_id = i.account_id)
+	IF NOT i.ends_delegations AND site_deadline(i.account_id) <= now() THEN
+		RETURN;
+	ELSIF EXISTS (SELECT FROM mapped_admin WHERE account_id = i.account_id)
 		OR (SELECT a.auditor_mapped FROM account a WHERE a.id = i.account_id) THEN
 		PERFORM groups_reconcile(NULL, i.account_id, false);
 	END IF;

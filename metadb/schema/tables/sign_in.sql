@@ -52,7 +52,7 @@ CREATE TABLE issuer_sign_in (
 	renewal boolean NOT NULL DEFAULT false,	-- the keeper renews sign-ins with refresh tokens
 	renewal_consent boolean NOT NULL DEFAULT false,	-- the provider issues them only after a consent prompt
 	renewal_interval integer NOT NULL DEFAULT 1800,	-- in seconds
-	renewal_limit integer NOT NULL DEFAULT 2592000,	-- in seconds since the last interactive sign-in
+	renewal_limit integer NOT NULL DEFAULT 2592000,	-- seconds since the last sign-in, renewed or not
 	-- when subject_claim or client_id last changed, either of which can give the same person another subject
 	subjects_since timestamptz NOT NULL DEFAULT 'epoch'
 );
@@ -72,6 +72,8 @@ CREATE TABLE account_identity (
 	ended_at timestamptz,	-- see identity_sign_in_end()
 	limit_from timestamptz,	-- when the renewal limit began to apply; it counts from here, or from a later sign-in
 	creates_matches boolean,	-- whether the last sign-in satisfied issuer_sign_in.creates; NULL: none has
+	-- the provider has refused the user since the last sign-in, or that sign-in had lapsed before release 0.8.0
+	ends_delegations boolean NOT NULL DEFAULT false,
 	UNIQUE (issuer_id, subject)
 );
 CREATE INDEX account_identity_account ON account_identity (account_id, id);
@@ -86,8 +88,8 @@ CREATE TABLE account_block (
 	starts_at timestamptz NOT NULL DEFAULT 'epoch'	-- only an upgrade sets a later time
 );
 
--- The sign-ins that the keeper renews. Each interactive sign-in replaces the row, and the new ID makes the keeper
--- discard the result of a renewal that was in progress.
+-- The sign-ins that the keeper ends at their limit, and renews until then if it can. Each interactive sign-in replaces
+-- the row, and the new ID makes the keeper discard the result of a renewal that was in progress.
 CREATE TABLE identity_renewal (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	identity_id bigint NOT NULL UNIQUE REFERENCES account_identity ON DELETE CASCADE,
