@@ -410,6 +410,11 @@ print_restore_sql() {
 		SET search_path = :"schema";
 		-- A dump of release 0.4.0 or older cannot detect by itself that it was restored on the same server.
 		UPDATE cluster SET behind = true;
+		-- A dump without a recipient has no signing key, and a keeper without the encryption key creates none.
+		-- A row without a seed makes the gateways sign with temporary keys instead of waiting.
+		SELECT $$SELECT signing_key_insert('', sha256(uuid_send(gen_random_uuid())), now(), now() + '1 day')
+			WHERE NOT EXISTS (SELECT FROM signing_key)$$
+		WHERE to_regproc('signing_key_insert') IS NOT NULL \gexec
 		-- The original's daemons may still be running. `adopt` waits until each has replaced this address.
 		UPDATE node SET control = '127.0.0.1:1', bulk = '127.0.0.1:1';
 		-- In a move between deployment forms, the new daemons take the places of the old ones.
