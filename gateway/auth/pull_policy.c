@@ -131,12 +131,43 @@ int block_respond(struct request *rq, int rc, const char *message)
 	return reply_error_with(rq, 403, DENIED, "{\"rule\":\"block\"}", "%s", message);
 }
 
+bool block_spares_head(const struct request *rq)
+{
+	return request_is(rq, METHOD_HEAD) && rq->api_kind == API_REGISTRY &&
+	       (auth_may(rq, ACTION_PUSH) || auth_may(rq, ACTION_DELETE));
+}
+
+bool block_spares_admin(const struct request *rq)
+{
+	return rq->api_kind == API_REST && rq->permissions.role == ROLE_ADMIN &&
+	       auth_has_package_role(rq);
+}
+
+int await_blob_check(struct request *rq, int64_t package_id, const struct blob_info *blob,
+		     const char **block)
+{
+	bool own = package_id == rq->package_id;
+	int rc;
+
+	if (!blob->in_doubt)
+		return 0;
+	rc = await_link_state(rq->worker->metadb, rq->arena, package_id, blob,
+			      own && rq->former_name ? rq->repo.namespace : NULL,
+			      rq->remote_id != 0 && rq->cache.read_only, block);
+	if (rc == LINK_BLOCKED)
+		return own && (block_spares_head(rq) || block_spares_admin(rq)) ? 0
+										: ERR_DENIED;
+	if (rc == LINK_WITHDRAWN || (rc == LINK_UPLOADED && !(own && can_push(rq))))
+		return ERR_NOT_FOUND;
+	return rc < 0 ? rc : 0;
+}
+
 int await_block_check(struct request *rq, const struct manifest_info *m)
 {
 	const char *message = NULL;
 	int rc = ERR_NOT_FOUND;
 
-	if (m->may_be_blocked || rq->former_name)
+	if ((m->may_be_blocked || rq->former_name) && !block_spares_head(rq))
 		rc = await_version_block(rq->worker->metadb, rq->arena, m->id,
 					 rq->former_name ? rq->repo.namespace : NULL, &message);
 	return block_respond(rq, rc, message);

@@ -1,7 +1,7 @@
 /*
  * Applies blocks and pull policies to a GET of a manifest. The checks return 0 if the manifest
- * may be sent, possibly after adding a warning, or else 403 or an error code. A HEAD is never
- * refused, because its response could not show the reason. Only a block refuses a 304.
+ * may be sent, possibly after adding a warning, or else 403 or an error code. Only a block
+ * refuses a HEAD or a 304, so that a new vulnerability does not stop running pods.
  */
 #pragma once
 
@@ -10,8 +10,21 @@
 #include "metadb/trust/blocks.h"
 #include "metadb/trust/policies.h"
 
-/* Blocks exempt nobody. Sends no statement unless m->may_be_blocked or rq->former_name is set.
+/* Whether this is a HEAD with a token for pushing or deleting, which a block does not refuse.
  */
+bool block_spares_head(const struct request *rq);
+/* Whether an admin of the package asks through the REST API, and may read blocked blobs. */
+bool block_spares_admin(const struct request *rq);
+
+/*
+ * Every route that serves a blob calls this after its lookup. Returns 0, ERR_NOT_FOUND, another
+ * error code, or ERR_DENIED with the message in *block. Sends no statement unless
+ * blob->in_doubt is set.
+ */
+int await_blob_check(struct request *rq, int64_t package_id, const struct blob_info *blob,
+		     const char **block) MUST_CHECK;
+
+/* Sends no statement unless m->may_be_blocked or rq->former_name is set. */
 int await_block_check(struct request *rq, const struct manifest_info *m) MUST_CHECK;
 /* Takes the result of await_manifest_block(), or of a function in metadb/trust/blocks.h. */
 int block_respond(struct request *rq, int rc, const char *message) MUST_CHECK;

@@ -51,9 +51,11 @@ struct blob_pull {
 	struct blob_info blob;
 	bool cached;
 	struct slice bytes; /* if cached */
+	const char *block;  /* with ERR_DENIED */
 };
 
-/* Finds the request's blob in its package. ERR_SYNTAX: the digest is invalid. ERR_NOT_FOUND. */
+/* Finds the request's blob in its package. ERR_SYNTAX: the digest is invalid. Otherwise as
+ * await_blob_check(). */
 int await_blob_pull_find(struct request *rq, struct blob_pull *out) MUST_CHECK;
 /* Responds after that function has returned `rc`. Returns the HTTP status. */
 int await_blob_pull_reply(struct request *rq, const struct blob_pull *pull, int rc);

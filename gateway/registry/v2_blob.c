@@ -4,13 +4,14 @@
  *
  * Small blobs that were pulled before come from the worker's memory.
  *
- * The right to read comes from the package's link to the digest, which is checked at every
- * request. HEAD from a client that may push extends the blob's retention guarantee: it is kept
- * long enough to push a manifest that needs it (metadb/registry/blobs.h).
+ * Every request checks that the package has a link to the digest, and serves it
+ * (await_blob_check()). HEAD from a client that may push extends the blob's retention
+ * guarantee: it is kept long enough to push a manifest that needs it (metadb/registry/blobs.h).
  */
 #include <string.h>
 
 #include "gateway/auth/auth.h"
+#include "gateway/auth/pull_policy.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/registry/redirect.h"
 #include "gateway/request/reply.h"
@@ -282,6 +283,7 @@ int await_blob_pull_find(struct request *rq, struct blob_pull *out)
 	if (c == NULL)
 		return ERR_SYNTAX;
 	out->digest = c->ref.digest;
+	out->block = NULL;
 	out->cached = c->blob_bytes.data != NULL;
 	metric_add(M_HTTP_BLOBS_CACHED, out->cached);
 	out->bytes = out->cached ? c->blob_bytes : (struct slice){"", 0};
@@ -294,7 +296,7 @@ int await_blob_pull_find(struct request *rq, struct blob_pull *out)
 	}
 	rc = await_content_find(db, rq->package_id, c);
 	out->blob = c->blob;
-	return rc;
+	return rc < 0 ? rc : await_blob_check(rq, rq->package_id, &out->blob, &out->block);
 }
 
 int await_blob_pull_reply(struct request *rq, const struct blob_pull *pull, int rc)
@@ -306,6 +308,8 @@ int await_blob_pull_reply(struct request *rq, const struct blob_pull *pull, int 
 				   "invalid digest, or unsupported digest algorithm");
 	if (rc == ERR_NOT_FOUND)
 		return reply_error(rq, BLOB_UNKNOWN, NULL);
+	if (rc == ERR_DENIED && pull->block != NULL)
+		return block_respond(rq, 0, pull->block);
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the blob");
 	if (pull->blob.lost)

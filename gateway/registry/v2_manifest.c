@@ -134,11 +134,8 @@ int await_v2_manifest_send(struct request *rq, const struct reference *ref,
 {
 	bool send = sends_body(rq, &m->digest);
 	struct slice bytes = {"", m->size};
-	int rc = 0;
+	int rc = send ? await_v2_manifest_admit(rq, ref, m, cache) : await_block_check(rq, m);
 
-	if (request_is(rq, METHOD_GET))
-		rc = send ? await_v2_manifest_admit(rq, ref, m, cache)
-			  : await_block_check(rq, m);
 	if (rc == 0 && send)
 		rc = await_manifest_bytes(rq->worker->metadb, rq->arena, m, &bytes);
 	if (rc != 0)
@@ -153,10 +150,9 @@ int await_v2_manifest_relay(struct request *rq, const struct manifest_body *body
 			    bool has_policy)
 {
 	const char *message = NULL;
-	int rc = request_is(rq, METHOD_GET)
-			 ? await_manifest_block(rq->worker->metadb, rq->arena, rq->namespace_id,
-						body, &message)
-			 : ERR_NOT_FOUND;
+	int rc = !block_spares_head(rq) ? await_manifest_block(rq->worker->metadb, rq->arena,
+							       rq->namespace_id, body, &message)
+					: ERR_NOT_FOUND;
 
 	rc = block_respond(rq, rc, message);
 	if (rc == 0 && has_policy && sends_body(rq, &body->digest))

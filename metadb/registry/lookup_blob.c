@@ -78,6 +78,7 @@ static int take_find(struct lookup *l, struct pg_rows *r, int row, int column)
 	out->size = (uint64_t)pg_int(r, row, column + 1);
 	out->lost = pg_bool(r, row, column + 2);
 	out->cold = pg_bool(r, row, column + 3);
+	out->in_doubt = pg_bool(r, row, column + 5);
 	if (!needs_chunks(c) || r->error != 0)
 		return r->error;
 	out->chunks =
@@ -102,13 +103,15 @@ const struct lookup_part blob_part = {
 	.from = "LEFT JOIN LATERAL (SELECT b.gen, b.size, b.lost_at IS NOT NULL, b.cold, "
 		"CASE WHEN q.with_chunks AND b.size <= 67108864 THEN "
 		"(SELECT string_agg(k.entry, '') FROM (SELECT int4send(len) || digest "
-		"FROM chunk WHERE gen = b.gen ORDER BY idx) k(entry)) END "
-		"FROM blob b WHERE b.algorithm = q.algorithm AND b.digest = q.digest "
-		"AND (SELECT l.algorithm = q.algorithm AND l.digest = q.digest "
-		"AND l.deleted_at IS NULL FROM package_blob l "
+		"FROM chunk WHERE gen = b.gen ORDER BY idx) k(entry)) END, "
+		"l.withdrawn IS NOT NULL OR EXISTS (SELECT FROM digest_block) "
+		"FROM (SELECT l.algorithm = q.algorithm AND l.digest = q.digest "
+		"AND l.deleted_at IS NULL AS found, l.withdrawn FROM package_blob l "
 		"WHERE (l.package_id, l.algorithm, l.digest) "
 		">= (in_package, q.algorithm, q.digest) AND l.package_id <= in_package "
-		"ORDER BY l.package_id, l.algorithm, l.digest LIMIT 1) OFFSET 0) c ON true",
+		"ORDER BY l.package_id, l.algorithm, l.digest LIMIT 1) l, blob b "
+		"WHERE l.found AND b.algorithm = q.algorithm AND b.digest = q.digest "
+		"OFFSET 0) c ON true",
 	.bind = bind_find,
 	.take = take_find,
 };

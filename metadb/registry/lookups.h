@@ -164,12 +164,31 @@ struct blob_info {
 	bool lost; /* no good replica exists: GET is answered 503, HEAD of a caller who may push
 		      404 */
 	bool cold; /* its bytes are only in the bucket, so `chunks` is NULL */
+	bool in_doubt;	     /* the package may not serve it: await_link_state() decides */
+	uint64_t auth_entry; /* the cached authorization under which it was found, or 0 */
 	const struct chunk_list *chunks; /* NULL unless asked for; valid as long as the arena */
 };
 /* The blob with that digest in this package; ERR_NOT_FOUND when the package has no link to it.
  */
 int await_blob_find(struct metadb *db, struct arena *a, int64_t package_id,
 		    const struct digest *d, bool with_chunks, struct blob_info *out) MUST_CHECK;
+
+/* Who may have a blob of a package: schema/functions/served_blobs.sql. */
+enum link_state {
+	LINK_LIVE = 0,	    /* readers: a live, unblocked version uses it */
+	LINK_UNUSED = 1,    /* readers: no version has used it yet, or a cache may relay one */
+	LINK_UPLOADED = 2,  /* pushers: it was withdrawn, and then uploaded again */
+	LINK_WITHDRAWN = 3, /* nobody: all versions that used it are deleted */
+	LINK_BLOCKED = 4,   /* it is blocked, or all its live versions are */
+};
+/*
+ * Returns an enum link_state, or an error code. *block is the message for LINK_BLOCKED. `login`
+ * may be NULL, or name another owner whose blocks count too. `relaying`: the package belongs to
+ * a cache that cannot store manifests now.
+ */
+int await_link_state(struct metadb *db, struct arena *a, int64_t package_id,
+		     const struct blob_info *blob, const char *login, bool relaying,
+		     const char **block) MUST_CHECK;
 
 /* The manifest or blob of a pull, which the statement that authorizes the pull also finds. */
 enum content_kind { CONTENT_NONE, CONTENT_TAG, CONTENT_MANIFEST, CONTENT_BLOB, CONTENT_KINDS };

@@ -288,3 +288,11 @@ CREATE OR REPLACE TRIGGER block_added AFTER INSERT ON digest_block FOR EACH STAT
 EXECUTE FUNCTION block_stamp_renew();
 CREATE OR REPLACE TRIGGER block_owner_changed AFTER UPDATE OF namespace_id ON package FOR EACH ROW
 WHEN (OLD.namespace_id <> NEW.namespace_id) EXECUTE FUNCTION block_stamp_renew();
+
+-- Which blobs are served. Gateways remember the result with a cached authorization.
+CREATE OR REPLACE TRIGGER version_withdraws_blobs AFTER UPDATE OF deleted_at ON manifest FOR EACH ROW
+WHEN (OLD.deleted_at IS NULL AND NEW.deleted_at IS NOT NULL) EXECUTE FUNCTION version_withdraws_blobs();
+CREATE OR REPLACE TRIGGER index_may_block_blobs AFTER INSERT ON manifest_child REFERENCING NEW TABLE AS added
+FOR EACH STATEMENT EXECUTE FUNCTION index_may_block_blobs();
+CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT ON digest_block FOR EACH STATEMENT
+EXECUTE FUNCTION rights_changed();

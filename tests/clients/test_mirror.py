@@ -261,7 +261,8 @@ class Incident:
 
     def expect_refusal(self, reference):
         for pull, name in self.pulls(reference):
-            with pytest.raises(Failed, match="steals secrets"):
+            # containerd shows the reason for a refused HEAD only since July 2026.
+            with pytest.raises(Failed, match="steals secrets" + "|403 Forbidden" * (pull == self.with_containerd)):
                 pull(name)
 
 

@@ -151,13 +151,12 @@ def test_permissions_and_deletion_apply_to_cached_blobs(blobs):
     ok(blobs.user.registry().blob(blobs.name, digest), 404)
 
 
-def test_a_layer_of_a_deleted_version_is_served_until_it_is_deleted_too(blobs):
+def test_a_layer_of_a_deleted_version_is_not_served_from_the_cache(blobs):
     registry, layer = blobs.user.registry(), random_bytes(MIB)
     manifest = registry.push_image(blobs.name, "1", [layer])
     registry.push_image(blobs.name, "2", [b"another layer"])
-    ok(registry.call("DELETE", f"/v2/{blobs.name}/manifests/{digest_of(manifest)}"), 202)
     ok(registry.blob(blobs.name, digest_of(layer)), 200)
-    ok(registry.call("DELETE", f"/v2/{blobs.name}/blobs/{digest_of(layer)}"), 202)
+    ok(registry.call("DELETE", f"/v2/{blobs.name}/manifests/{digest_of(manifest)}"), 202)
     ok(registry.blob(blobs.name, digest_of(layer)), 404)
 
 

@@ -289,6 +289,23 @@ class Released(unittest.TestCase):
             sql("signers", "SELECT default_source -> 'repositories' FROM signer WHERE name ~ '^t[1-3]$' ORDER BY name"),
             ['["https://ghe.example/Two/*", "https://ghe.example/one/*"]', "[]", ""])
 
+    def test_blobs_of_deleted_and_purged_versions_are_withdrawn(self):
+        """Versions 1 and 2 are deleted, and 3 is live. A purged one has left `purged` behind."""
+        released("withdrawn", RELEASED[6])
+        sql("withdrawn", """
+            INSERT INTO package_blob (package_id, algorithm, digest, protect_until, released_at, reused_at)
+            SELECT -1, 1, d::bytea, now(), CASE WHEN d = 'purged' THEN now() END, CASE WHEN d = 'pushing' THEN now() END
+            FROM unnest('{deleted,purged,pushing,shared,unused}'::text[]) d;
+            INSERT INTO manifest (id, package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes, deleted_at)
+            OVERRIDING SYSTEM VALUE SELECT -n, -1, 1, int4send(n), 1, '', 0, 0, '', CASE WHEN n < 3 THEN now() END
+            FROM generate_series(1, 3) n;
+            INSERT INTO manifest_blob VALUES (-1, -1, 1, 'deleted'), (-2, -1, 1, 'pushing'), (-2, -1, 1, 'shared'),
+                (-3, -1, 1, 'shared')""")
+        migrate("withdrawn")
+        self.assertEqual(sql("withdrawn", "SELECT encode(digest, 'escape'), link_withdrawn(l), link_served(l)"
+                             " FROM package_blob l WHERE package_id = -1 ORDER BY 1"),
+                         ["deleted|t|f", "purged|t|f", "pushing|f|f", "shared|f|t", "unused|f|t"])
+
     def test_fallback_key_of_0_4_0_becomes_read_only(self):
         released("keys", RELEASED[3])
         sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")

@@ -77,6 +77,7 @@ class Package:
         self.tags = {}  # name → digest
         self.blobs = set()  # that a manifest may name
         self.loose = set()  # of these, what was deleted and came back with a version: only versions hold it
+        self.purged = set()  # of these, what a purge has unlinked unless a push had reused it
         self.deletions = 0  # a logical clock
         self.clock = 0  # of pushes and tag changes
         self.tagged_at = {}  # name → clock
@@ -132,14 +133,15 @@ class Package:
         return {version.manifest.kind} | ({"child"} if self.parents(version.digest) else set())
 
     def unsure(self):
-        """Blobs that the keeper takes away sooner or later."""
-        return self.loose - {blob for one in self.versions.values() if one.state != State.PURGED
-                             for blob in one.manifest.blobs}
+        """Blobs that a purge may have unlinked, or that the keeper takes away sooner or later."""
+        return self.purged | self.loose - {blob for one in self.versions.values() if one.state != State.PURGED
+                                           for blob in one.manifest.blobs}
 
     # pushing
 
     def push_blobs(self, digests):
         self.blobs |= digests
+        self.purged -= digests
         self.loose -= digests
 
     def push(self, manifest, tags):
@@ -300,6 +302,7 @@ class Package:
                 one.state = State.LIVE
                 self.loose |= one.manifest.blobs - self.blobs
                 self.blobs |= one.manifest.blobs
+                self.purged -= one.manifest.blobs
                 for tag in one.lost:
                     if tag not in self.tags:
                         self.tags[tag], self.tagged_at[tag] = one.digest, one.created
@@ -317,6 +320,8 @@ class Package:
         if version.state == State.DEFERRED:
             return conflict("dependents=revoke")
         version.state = State.PURGED
+        self.purged |= version.manifest.blobs & self.blobs - {
+            blob for one in self.versions.values() if one.there for blob in one.manifest.blobs}
         return None
 
     def copy(self):

@@ -294,9 +294,8 @@ static size_t report_effects(const json_t *result)
 		       "caught up.",
 		       equal(string_at(one, "kind"), "site") ? "second site" : "standby",
 		       or_else(string_at(one, "name"), "that is not connected"));
-	notice("A node that has an image can still start it, "
-	       "a mirror's client can fall back to upstream, "
-	       "and layers stay readable by digest.");
+	notice("A node that has an image can still start it without asking the registry, "
+	       "and a mirror's client can fall back to upstream.");
 	return failed;
 }
 

@@ -278,20 +278,22 @@ static int await_add_included(struct request *rq, unsigned wanted, const struct 
 	return status;
 }
 
-static int await_add_block(struct request *rq, const struct version *v, json_t *answer)
+/* Sets *out to the message of a block, if there is one. Returns 0, or an error's status. */
+static int await_load_block(struct request *rq, const struct version *v, const char **out)
 {
-	const char *message;
-	int rc = await_version_block(rq->worker->metadb, rq->arena, v->id, NULL, &message);
+	int rc = await_version_block(rq->worker->metadb, rq->arena, v->id,
+				     rq->former_name ? rq->repo.namespace : NULL, out);
 
-	if (rc == 0)
-		json_object_set_new(answer, "block", json_string(message));
+	if (rc == ERR_NOT_FOUND)
+		*out = NULL;
 	return rc == 0 || rc == ERR_NOT_FOUND ? 0 : reply_failure(rq, rc, "reading blocks");
 }
 
 int api_version_contents(struct request *rq)
 {
 	static const char *const parts[] = {"version", "attached", "downloads", "trust"};
-	json_t *manifest, *config, *answer, *layers, *annotations, *config_digest;
+	json_t *manifest, *config = NULL, *answer, *layers, *annotations, *config_digest;
+	const char *block = NULL;
 	struct version v;
 	unsigned wanted = 0;
 	int status = api_query_words(rq, "PackageVersion", "include", parts, 4, &wanted);
@@ -299,6 +301,8 @@ int api_version_contents(struct request *rq)
 	if (status == 0)
 		status = await_contents_manifest(rq, api_version_id(rq), &v, &manifest);
 	if (status == 0)
+		status = await_load_block(rq, &v, &block);
+	if (status == 0 && (block == NULL || block_spares_admin(rq)))
 		status = await_load_config(rq, manifest, &config);
 	if (status != 0)
 		return status;
@@ -314,9 +318,9 @@ int api_version_contents(struct request *rq)
 	json_object_set(answer, "config_digest",
 			config_digest != NULL ? config_digest : json_null());
 	contents_config_add(answer, config, layers);
-	status = await_add_block(rq, &v, answer);
-	if (status == 0)
-		status = await_add_manifests(rq, &v, manifest, answer);
+	if (block != NULL)
+		json_object_set_new(answer, "block", json_string(block));
+	status = await_add_manifests(rq, &v, manifest, answer);
 	if (status == 0)
 		status = await_add_included(rq, wanted, &v, answer);
 	if (status != 0) {

@@ -12,6 +12,7 @@
 #include "gateway/api/contents/contents.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/slots.h"
+#include "gateway/auth/pull_policy.h"
 #include "gateway/registry/pull_recorder.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
@@ -32,6 +33,7 @@ static struct api_slots comparisons = {
 
 static const struct layer_fault not_stored = {"not_stored",
 					      "The registry does not store the layer."},
+				blocked = {"blocked", "The layer belongs to a blocked image."},
 				too_many = {"too_many",
 					    "The two images have too many files to compare."};
 
@@ -161,12 +163,19 @@ static int await_read_layer(struct comparison *c, const struct layer *layer, str
 	struct blob_info *blob = arena_alloc(a, sizeof(*blob));
 	struct layer_reader *r;
 	struct layer_entry e;
+	const char *block;
 	struct digest d;
 	int rc = digest_parse(layer->digest, strlen(layer->digest), &d);
 
 	if (rc == 0)
 		rc = await_blob_find(c->rq->worker->metadb, a, layer->package_id, &d, true,
 				     blob);
+	if (rc == 0)
+		rc = await_blob_check(c->rq, layer->package_id, blob, &block);
+	if (rc == ERR_DENIED) {
+		c->fault = &blocked;
+		return rc;
+	}
 	if (rc == ERR_NOT_FOUND || rc == ERR_SYNTAX || blob->lost) {
 		c->fault = &not_stored;
 		return ERR_NOT_FOUND;

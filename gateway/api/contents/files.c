@@ -1,12 +1,13 @@
 /*
  * Handlers of GET …/blobs/DIGEST, …/blobs/DIGEST/files and …/blobs/DIGEST/files/INDEX, which
  * download a blob, list the entries of a tar layer, and download one entry. Each request checks
- * that the package has the blob. None counts as a download, but they leave pull records.
+ * that the package serves the blob. None counts as a download, but they leave pull records.
  */
 #include <string.h>
 
 #include "gateway/api/contents/contents.h"
 #include "gateway/api/slots.h"
+#include "gateway/auth/pull_policy.h"
 #include "gateway/registry/pull_recorder.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/reply.h"
@@ -24,7 +25,7 @@ static struct api_slots readers = {
 /* Loads the blob named in the path. Returns 0, or the status of an error response. */
 static int await_load_blob(struct request *rq, struct blob_info *out)
 {
-	const char *text = request_param(rq, "digest");
+	const char *text = request_param(rq, "digest"), *block = NULL;
 	struct digest d;
 	int rc = ERR_NOT_FOUND;
 
@@ -32,6 +33,10 @@ static int await_load_blob(struct request *rq, struct blob_info *out)
 	if (digest_parse(text, strlen(text), &d) == 0)
 		rc = await_blob_find(rq->worker->metadb, rq->arena, rq->package_id, &d, true,
 				     out);
+	if (rc == 0)
+		rc = await_blob_check(rq, rq->package_id, out, &block);
+	if (rc == ERR_DENIED && block != NULL)
+		return block_respond(rq, 0, block);
 	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 404,
 				       "[blob_not_found] Blob not found in this package.");

@@ -33,7 +33,7 @@ static int await_head(struct blob_miss *m, bool client_has)
 static int await_fill_spec(struct request *rq, const struct digest *digest,
 			   struct cache_access *access, struct fill_spec *out)
 {
-	const char *block;
+	const char *block = NULL;
 	int rc, status = await_cache_blob_access(rq, digest, access);
 
 	if (status != 0)
@@ -46,7 +46,15 @@ static int await_fill_spec(struct request *rq, const struct digest *digest,
 	rc = await_fill_block(rq->worker, rq->arena, out, &block);
 	if (rc == 0)
 		return block_respond(rq, 0, block);
-	if (rc == ERR_NOT_FOUND)
+	if (rc == ERR_NOT_FOUND && out->package_id != 0) { /* a blocked image may lack it */
+		struct blob_info blob = {.digest = *digest,
+					 .in_doubt = access->remote.has_blocks};
+
+		rc = await_blob_check(rq, out->package_id, &blob, &block);
+	}
+	if (rc == ERR_DENIED && block != NULL)
+		return block_respond(rq, 0, block);
+	if (rc == 0 || rc == ERR_NOT_FOUND)
 		rc = await_missing_blob_size(rq->worker->metadb, out->package_id, digest,
 					     &out->size);
 	return rc < 0 ? reply_failure(rq, rc, "looking up the blob") : 0;
@@ -89,7 +97,7 @@ int cache_blob_get(struct request *rq)
 	struct blob_pull pull;
 	int rc = await_blob_pull_find(rq, &pull);
 
-	/* A fill also replaces a blob whose replicas were all lost. */
+	/* A fill also replaces a blob whose replicas were all lost, or that is withdrawn. */
 	if (rc == ERR_NOT_FOUND || (rc == 0 && pull.blob.lost))
 		return await_miss(rq, &pull.digest);
 	if (rc == 0)

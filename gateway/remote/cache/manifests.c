@@ -172,7 +172,7 @@ static int await_store_blocked_index(struct lookup *l)
 
 /*
  * Returns 1 and sets the result if a block forbids fetching the manifest. Upstream's HEAD
- * supplies the response to a client's HEAD, after which its GET shows the reason.
+ * supplies the response to a HEAD that the block spares.
  */
 static int await_skip_blocked(struct lookup *l, const struct reference *ref)
 {
@@ -313,7 +313,7 @@ static int refuse_blocked(struct request *rq, const struct lookup_result *result
 {
 	const struct manifest_body *m = &result->manifest;
 
-	if (request_is(rq, METHOD_GET) || m->bytes.len == 0)
+	if (!block_spares_head(rq) || m->bytes.len == 0)
 		return block_respond(rq, 0, result->block);
 	if (rq->cache.hidden)
 		return auth_refuse_private(rq);

@@ -42,8 +42,8 @@ const texts = {
 	unnamed: "that is not connected",
 	lagging: (/** @type {string} */ kind, /** @type {string} */ name) =>
 		`Gateways that read from the ${kind} ${name} refuse the images only once it has caught up.`,
-	limits: "A node that has an image can still start it, a mirror's client can fall back to upstream, and layers stay " +
-		"readable by digest.",
+	limits: "A node that has an image can still start it without asking the registry, and a mirror's client can fall " +
+		"back to upstream.",
 	since: "Blocked",
 	affected: "Affected images",
 	lift: "Lift",

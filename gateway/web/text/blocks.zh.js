@@ -39,7 +39,7 @@ const texts = {
 	unnamed: "（未连接）",
 	lagging: (/** @type {string} */ kind, /** @type {string} */ name) =>
 		`从${kind} ${name} 读取数据的网关要等它追上进度后才会拒绝这些镜像。`,
-	limits: "已有镜像的节点仍可启动它，镜像源的客户端可能回退到上游，各层仍可按摘要读取。",
+	limits: "已有镜像的节点仍可不经本镜像仓库直接启动它，镜像源的客户端也可能回退到上游。",
 	since: "封禁时间",
 	affected: "受影响的镜像",
 	lift: "解除",

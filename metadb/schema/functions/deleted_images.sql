@@ -127,6 +127,7 @@ BEGIN
 		IF NOT p_dry THEN
 			forced := deletion_admit(p_package, ids, NULL, p_force);
 			UPDATE manifest l SET deleted_at = to_timestamp(0) WHERE l.id = ANY (ids);
+			PERFORM purged_blobs_unlink(p_package, ids);
 			PERFORM record(p_who, 'manifest.purge', namespace, p_package, forced || jsonb_build_object(
 				'tags', l.deleted_tags, 'digest', digest_text(l.algorithm, l.digest)))
 			FROM manifest l WHERE l.id = ANY (ids);

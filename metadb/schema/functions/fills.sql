@@ -67,9 +67,9 @@ BEGIN
 	UPDATE fill SET upload_id = started WHERE id = fill_id;
 	IF r.mode = :REMOTE_CACHE OR remote_importing(r) THEN
 		SELECT l.package_id INTO sibling FROM package_blob l
-		WHERE l.algorithm = p_algorithm AND l.digest = p_digest AND l.deleted_at IS NULL
-		AND (SELECT p.namespace_id = r.account_id AND p.deleted_at IS NULL FROM package p
-			WHERE p.id = l.package_id) LIMIT 1;
+		WHERE l.algorithm = p_algorithm AND l.digest = p_digest
+		AND CASE WHEN (SELECT p.namespace_id = r.account_id AND p.deleted_at IS NULL FROM package p
+			WHERE p.id = l.package_id) THEN link_served(l) END LIMIT 1;
 	END IF;
 	PERFORM fills_clean();
 END $$;

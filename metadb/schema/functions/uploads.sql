@@ -100,8 +100,10 @@ BEGIN
 	VALUES (into_package, alg, dig, now() + protection * 2, now() + protection * 2)
 	ON CONFLICT (package_id, algorithm, digest)
 	DO UPDATE SET protect_until = excluded.protect_until, reused_at = now(),
-		review_at = coalesce(l.review_at, excluded.review_at), deleted_at = NULL
-	WHERE l.deleted_at IS NOT NULL OR promise_due(l.protect_until, protection) OR reuse_due(l.reused_at);
+		review_at = coalesce(l.review_at, excluded.review_at), deleted_at = NULL,
+		withdrawn = CASE WHEN l.withdrawn IS NOT NULL THEN false END
+	WHERE l.deleted_at IS NOT NULL OR l.withdrawn OR promise_due(l.protect_until, protection)
+		OR reuse_due(l.reused_at);
 END $$;
 
 -- Commits an upload. The statement that deletes its row is the compare-and-set. A sealed upload takes no chunks.
@@ -275,8 +277,8 @@ RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT protect_until < now() + protection * 1.25
 $$;
 
--- Looks up a blob for a client that may push, and renews its guarantee. Returns NULLs if the package has no such link.
--- The second statement takes a new snapshot, so it omits a link that was collected while the renewal waited.
+-- Looks up a blob for a client that may push, and renews its guarantee. Returns NULLs if the link is absent or
+-- withdrawn. The second statement takes a new snapshot, so it omits a link that was collected while the renewal waited.
 CREATE OR REPLACE FUNCTION blob_promise(in_package bigint, alg smallint, dig bytea, protection interval,
 	OUT gen bigint, OUT size bigint, OUT lost boolean)
 LANGUAGE plpgsql AS $$
@@ -285,15 +287,16 @@ BEGIN
 	UPDATE package_blob l SET protect_until = now() + protection * 2, reused_at = now()
 	WHERE l.package_id = in_package AND l.algorithm = alg AND l.digest = dig
 	AND l.deleted_at IS NULL AND (promise_due(l.protect_until, protection) OR reuse_due(l.reused_at)
-		AND (l.created_at < now() - interval '10 seconds' OR l.released_at IS NOT NULL OR link_referenced(l)));
+		AND (l.created_at < now() - interval '10 seconds' OR l.released_at IS NOT NULL OR link_referenced(l)))
+	AND NOT link_withdrawn(l);
 	SELECT b.gen, b.size, b.lost_at IS NOT NULL INTO gen, size, lost
 	FROM package_blob l JOIN blob b USING (algorithm, digest)
 	WHERE l.package_id = in_package AND l.algorithm = alg AND l.digest = dig
-	AND l.deleted_at IS NULL;
+	AND l.deleted_at IS NULL AND NOT link_withdrawn(l);
 END $$;
 
 -- Mounts a blob and returns the target package's ID, creating the package if necessary. Returns NULL if the source
--- lacks the blob or it is lost. The blob's row is locked against collection until the new link exists.
+-- does not serve the blob or it is lost. The blob's row is locked against collection until the new link exists.
 CREATE OR REPLACE FUNCTION blob_mount(who actor, in_namespace bigint, its_name text, known bigint,
 	was_published boolean, from_package bigint, alg smallint, dig bytea, protection interval)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -304,8 +307,8 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;
-	PERFORM FROM package_blob WHERE package_id = from_package AND algorithm = alg
-	AND digest = dig AND deleted_at IS NULL;
+	PERFORM FROM package_blob l WHERE l.package_id = from_package AND l.algorithm = alg
+	AND l.digest = dig AND link_served(l);
 	IF NOT FOUND THEN
 		RETURN NULL;
 	END IF;

@@ -480,6 +480,7 @@ BEGIN
 	END IF;
 	forced := deletion_admit(in_package, ARRAY[which], NULL, p_force);
 	UPDATE manifest l SET deleted_at = to_timestamp(0) WHERE l.id = which;
+	PERFORM purged_blobs_unlink(in_package, ARRAY[which]);
 	PERFORM record(who, 'manifest.purge', namespace, in_package,
 		forced || jsonb_build_object('tags', m.deleted_tags, 'digest',
 		       digest_text(m.algorithm, m.digest)));
