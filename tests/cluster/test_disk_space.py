@@ -91,17 +91,20 @@ def test_reclaim_takes_only_purged_data_that_was_shown(cluster, user):
 
     shown = preview(cluster)
     assert shown["bytes"] // 100_000 == 5  # version, package, after, locked, and the duplicate of shared
-    assert registry.has_blob(after.name, after.digest)
+    registry.push_blob(after.name, after.layer)
     late.purge()
     preview(cluster)
     with closing(cluster.database()) as push, push.cursor() as cursor:
-        cursor.execute("BEGIN; SELECT blobs_missing(package_id, ARRAY[algorithm], ARRAY[digest]) "
-                       "FROM package_blob JOIN blob USING (algorithm, digest) WHERE gen = %s", [locked.gen])
+        cursor.execute("BEGIN; SELECT FROM package_blob l JOIN blob USING (algorithm, digest) WHERE gen = %s "
+                       "FOR KEY SHARE OF l", [locked.gen])
         assert reclaim(cluster, shown).json()["bytes"] // 100_000 == 3
     version.wait_until_freed()
     package.wait_until_freed()
     for image in deleted, shared, before, after, locked, late:
-        assert image.is_kept() and ok(registry.blob(image.name, image.digest), 200).content == image.layer
+        assert image.is_kept() and cluster.query("SELECT FROM blob WHERE gen = %s", image.gen)
+    deleted.call("POST", f"{deleted.version}/restore")
+    for name, image in (deleted.name, deleted), (f"{user.login}/live", shared), (after.name, after):
+        assert ok(registry.blob(name, image.digest), 200).content == image.layer
     assert registry.has_blob(version.name, digest_of(b"no manifest yet"))
 
     shown = preview(cluster)

@@ -246,6 +246,7 @@ class Sequence:
                 for package in self.packages:
                     if package is changed or changed and step in ("block", "lift") and package.org == changed.org:
                         self.check(package)
+            self.cluster.query("DELETE FROM remote_ref WHERE manifest_id IS NULL")  # forgets those responses
 
 
 @pytest.mark.parametrize("seed", [SEED, *(pytest.param(f"{SEED}.{n}", marks=pytest.mark.large) for n in range(9))])
