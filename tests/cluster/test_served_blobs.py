@@ -17,8 +17,8 @@ from harness.run import SEED, wait_for
 from harness.standbys import first_server
 from harness.upstream import Cache, Upstream
 
-STEPS = int(os.environ.get("PACKHOUSE_TEST_STEPS", 30))
-WEIGHTS = {"push": 5, "delete": 5, "restore": 2, "purge": 3, "block": 3, "lift": 2, "copy": 2, "mount": 2, "upload": 2}
+STEPS = int(os.environ.get("PACKHOUSE_TEST_STEPS", 25))
+WEIGHTS = {"push": 4, "delete": 6, "restore": 2, "purge": 3, "block": 3, "lift": 2, "copy": 2, "mount": 1, "upload": 2}
 REDIRECTED = layer_of({"large": bytes(1 << 20)})
 ON_STANDBY = 'packhouse_gateway_database_lookups_total{server="standby"}'
 
@@ -120,7 +120,8 @@ class Sequence:
         self.blobs = {digest: blob for image in self.images for digest, blob in blobs_of(image).items()}
         self.layers = {digest for image in self.images for digest in image.layer_digests}
         for package in self.packages:
-            package.push(self.images[2])
+            for image in self.images[2:]:
+                package.push(image)
             package.publish()
         wait_until_stored(cluster, digest_of(REDIRECTED))
         ok(cluster.admin("PUT", f"admin/mirrors/{self.mirror}", {"organization": cache.org}), 200, 201)
@@ -160,9 +161,9 @@ class Sequence:
         return None
 
     def block(self):
-        package = self.random.choice(self.packages)
-        digest = self.random.choice([*(image.digest for image in self.images), *sorted(self.layers)])
-        if (package.org, digest) in self.blocks:
+        package, image = self.pick(deleted=False)
+        digest = image and self.random.choice([image.digest, image.digest, *image.layer_digests])
+        if not image or (package.org, digest) in self.blocks:
             return None
         package.block(digest)
         self.blocks.append((package.org, digest))
@@ -239,12 +240,19 @@ class Sequence:
             assert self.mounts(self.callers[0], f"{self.reader.login}/mine", package, digest) == expected
 
     def run(self):
-        for step in self.random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=STEPS):
+        """Steps are drawn like cards, so that all kinds occur. One that is not possible yet is put back once."""
+        cards = list(collections.Counter(WEIGHTS).elements())
+        steps = [step for _ in range(0, STEPS, len(cards)) for step in self.random.sample(cards, len(cards))]
+        drawn = len(steps)
+        for number, step in enumerate(steps):
             changed = getattr(self, step)()
             print(step, changed and changed.name)
+            if not changed:
+                steps += [step] * (number < drawn)
+                continue
             with self.upstream.fault("/v2/app/", status=404):  # the cache can serve only what it has stored
                 for package in self.packages:
-                    if package is changed or changed and step in ("block", "lift") and package.org == changed.org:
+                    if package is changed or step in ("block", "lift") and package.org == changed.org:
                         self.check(package)
             self.cluster.query("DELETE FROM remote_ref WHERE manifest_id IS NULL")  # forgets those responses
 
@@ -254,7 +262,7 @@ def test_bytes_follow_versions(cluster, upstream, seed):
     sequence = Sequence(cluster, upstream, seed)
     sequence.run()
     print(f"occurred: {dict(+sequence.counts)}")
-    assert sequence.counts[307] > 0 and cluster.metrics()[ON_STANDBY] > 0
+    assert all(sequence.counts[status] for status in (200, 307, 403, 404)) and cluster.metrics()[ON_STANDBY] > 0
 
 
 @pytest.fixture
