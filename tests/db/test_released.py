@@ -296,8 +296,9 @@ class Released(unittest.TestCase):
             INSERT INTO package_blob (package_id, algorithm, digest, protect_until, released_at, reused_at)
             SELECT -1, 1, d::bytea, now(), CASE WHEN d = 'purged' THEN now() END, CASE WHEN d = 'pushing' THEN now() END
             FROM unnest('{deleted,purged,pushing,shared,unused}'::text[]) d;
-            INSERT INTO manifest (id, package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes, deleted_at)
-            OVERRIDING SYSTEM VALUE SELECT -n, -1, 1, int4send(n), 1, '', 0, 0, '', CASE WHEN n < 3 THEN now() END
+            INSERT INTO manifest (id, package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes,
+                deleted_at) OVERRIDING SYSTEM VALUE
+            SELECT -n, -1, 1, int4send(n), 1, '', 0, 0, '', CASE WHEN n < 3 THEN now() END
             FROM generate_series(1, 3) n;
             INSERT INTO manifest_blob VALUES (-1, -1, 1, 'deleted'), (-2, -1, 1, 'pushing'), (-2, -1, 1, 'shared'),
                 (-3, -1, 1, 'shared')""")

@@ -133,8 +133,9 @@ BEGIN
 	ELSIF p_relaying OR EXISTS (SELECT FROM quota q
 			WHERE (q.kind, q.id) IN ((:USAGE_PACKAGE, p_package), (:USAGE_ACCOUNT, p.namespace_id)))
 		AND EXISTS (SELECT FROM remote_ref r WHERE r.remote_id = p.cache_id AND r.name = p.name
-			AND CASE WHEN r.outcome = :CACHE_UNSTORED AND r.digest IS NOT NULL THEN cache_fetch_refusal(
-				p.namespace_id, p_package, digest_algorithm(r.digest), digest_bytes(r.digest)) IS NULL END)
+			AND CASE WHEN r.outcome = :CACHE_UNSTORED AND r.digest IS NOT NULL
+			THEN cache_fetch_refusal(p.namespace_id, p_package, digest_algorithm(r.digest),
+				digest_bytes(r.digest)) IS NULL END)
 	THEN
 		state := :LINK_UNUSED;
 		block := NULL;
