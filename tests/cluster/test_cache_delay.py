@@ -305,13 +305,11 @@ def test_blocked_blob_is_not_downloaded(cache, upstream):
     config, (layer, other, unrequested) = json.loads(bad.manifest)["config"]["digest"], bad.layer_digests
     cache.block(config, layer)
     assert cache.served() == good.digest
-    for digest in config, layer:
+    for digest in config, layer, other:
         assert "steals secrets" in ok(cache.owner.registry().blob(f"{cache.org}/app", digest), 403).text
-    ok(cache.owner.registry().blob(f"{cache.org}/app", other), 200)
     wait_for("the image is being completed", lambda: not cache.cluster.query(
-        "SELECT FROM remote_job WHERE remote_id = %s UNION ALL SELECT FROM manifest_missing_blob "
-        f"WHERE package_id IN ({PACKAGES}) AND digest = digest_bytes(%s)", cache.id, cache.org, other), 20)
-    assert upstream.count(None, f"{config}|{layer}|{unrequested}") == 0
+        "SELECT FROM remote_job WHERE remote_id = %s", cache.id), 20)
+    assert upstream.count(None, f"{config}|{layer}|{other}|{unrequested}") == 0
 
 
 def test_blocked_index_is_not_compared_with_the_previous_image(cache, upstream):
