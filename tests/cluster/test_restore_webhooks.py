@@ -103,9 +103,10 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
                          "ORDER BY id") == [("registry.problem_fix",), ("registry.problem_dismiss",)]
 
 
-@pytest.mark.parametrize("release", [pytest.param("0.2.0", marks=pytest.mark.large), "0.5.0"])
+@pytest.mark.parametrize("release", ["0.5.0", *(pytest.param(one, marks=pytest.mark.large)
+                                                for one in ("0.2.0", "0.7.0"))])
 def test_older_dump_gets_removals_and_webhooks_through_its_migration(cluster, release, tmp_path):
-    """The dump has no table for blocks. The last restore is repeated as after an interruption."""
+    """Dumps before 0.7.0 have no table for blocks. The last restore is repeated as after an interruption."""
     name = f"release{release.replace('.', '')}"
     url = urllib.parse.urlsplit(cluster.env["PACKHOUSE_DATABASE_URL"])._replace(path=f"/{name}").geturl()
     administer(cluster, "postgres", f"CREATE DATABASE {name} OWNER packhouse")
@@ -116,11 +117,13 @@ def test_older_dump_gets_removals_and_webhooks_through_its_migration(cluster, re
     form.restore(dump, "--original", "--without-key", BACKUP_IDENTITY=identity)
     administer(cluster, name, HOOK)
     form.call("write", f"--file={dump}")
-    cluster.metadb("migrate", f"--database.url={url}")
+    if release < "0.7.0":
+        cluster.metadb("migrate", f"--database.url={url}")
     administer(cluster, name, f"SELECT {BLOCK}; UPDATE token SET revoked_at = now()")
     for _ in range(2):
         assert "the site blocks sha256:" in form.restore(dump, "--original", "--without-key")
     cluster.metadb("migrate", f"--database.url={url}")
-    assert query(url, """SELECT (SELECT count(*) FROM digest_block), (SELECT active FROM hook ORDER BY id DESC LIMIT 1),
+    assert query(url, """SELECT (SELECT count(*) FROM digest_block WHERE reason = 'it''s'),
+        (SELECT active FROM hook ORDER BY id DESC LIMIT 1),
         (SELECT bool_and(revoked_at IS NOT NULL OR expires_at < now()) FROM token)""") == [(1, False, True)]
     assert query(url, "SELECT cluster_adopt(); SELECT bool_or(active) FROM hook") == [(True,)]
