@@ -284,6 +284,7 @@ def test_interrupted_conversion_keeps_the_daemons_of_the_operator(start_cluster)
             with subprocess.Popen([str(word) for word in up], stdin=subprocess.DEVNULL) as first:
                 wait_for("no daemon has a key", lambda: has_keys(mixed, DAEMONS[0]) and mixed.is_ready(DAEMONS[0]), 900)
                 first.kill()
+            run("flock", mixed.dir / ".lock", "true")  # its children inherit the lock
             assert "accepts storage daemons without a key, for own" in run(*up, timeout=900)
             load.await_more(pushed=3, pulled=3)
         assert load.counts()["refused"] == 0 and all(has_keys(mixed, name) for name in DAEMONS)
