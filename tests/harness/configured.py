@@ -53,7 +53,8 @@ class Configuration:
     def __init__(self, cluster, server, home, release):
         self.cluster, self.server, self.home = cluster, server, home
         self.old_build = releases.build(release, [releases.CLIENT]) / "programs"
-        for name, content in ("registry", document(server)), ("policy", POLICY), ("retention", RETENTION):
+        audited = {**POLICY, "mode": "audit"}  # the load pulls its own images
+        for name, content in ("registry", document(server)), ("policy", audited), ("retention", RETENTION):
             (home / f"{name}.json").write_text(json.dumps(content))
         self.client("apply registry.json --name upgrade")
         self.directory = f"admin/directories/{ok(cluster.admin('GET', 'admin/directories')).json()[0]['id']}"
