@@ -246,11 +246,13 @@ REMOVALS = f"""
     DELETE FROM account_password WHERE account_id = 101; DELETE FROM password_setup; DELETE FROM invitation;
     UPDATE two_factor SET secret = 'new', recovery_hashes = '{{new}}' WHERE account_id = 102;
     DELETE FROM account_identity WHERE account_id = 101; UPDATE account_identity SET groups = '{{a}}';
+    UPDATE account_identity SET ended_at = now(), ends_delegations = true WHERE account_id = 103;
     DELETE FROM scanner WHERE name = 'a'; UPDATE scanner SET token_hash = 'c'"""
 ACCESS_TABLES = {
     "account": "id, site_admin, auditor, suspended_at IS NULL, base_role", "package": "id, visibility, inherits",
     "repository": "visibility", "token WHERE revoked_at IS NULL": "hash::text, expires_at", "account_password": "*",
-    "two_factor": "*", "account_identity": "id, groups", "account_block": "*", "password_setup": "account_id",
+    "two_factor": "*", "account_identity": "id, groups, ended_at, ends_delegations", "account_block": "*",
+    "password_setup": "account_id",
     "invitation": "id", "scanner": "name, token_hash::text", "peer_key WHERE kind = 0": "name",
     "cluster": "enrollment_open", "digest_block": "digest::text, reason, created_by",
     **dict.fromkeys(["membership", "team_member", "package_grant", "package_team", "package_role", "package_actions",

@@ -183,6 +183,14 @@ BEGIN
 		FROM account_block l JOIN carry_object a ON (a.kind, a.id) = ('account', l.account_id)
 		WHERE l.starts_at <= now() AND NOT EXISTS (SELECT FROM dumped_account_block d
 			WHERE d.account_id = a.id AND d.starts_at <= now())$q$);
+	-- Up to release 0.7.0, every ended sign-in also ends what its user has delegated.
+	CALL carry_add('sign-ins of identities', $q$
+		SELECT format('a sign-in of %s has ended', a.name),
+			format('UPDATE account_identity SET ended_at = %L, ends_delegations = %L WHERE id = %s',
+				l.ended_at, coalesce(to_jsonb(l) ->> 'ends_delegations', 'true'), d.id)
+		FROM dumped_account_identity d JOIN account_identity l USING (issuer_id, subject, account_id)
+		JOIN carry_object a ON (a.kind, a.id) = ('account', d.account_id)
+		WHERE d.ended_at IS NULL AND l.ended_at > coalesce(d.last_used_at, d.created_at)$q$);
 END $$;
 
 CREATE PROCEDURE carry_roles() LANGUAGE plpgsql AS $$
