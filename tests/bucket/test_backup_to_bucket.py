@@ -169,7 +169,8 @@ def test_restore_from_the_bucket_after_the_loss_of_the_machine(cluster, store):
                                        for key in ("url", "direct_url")))
     for record in cluster.dir.glob("backup-recipients-*"):  # release 0.7.0 kept none
         record.unlink()
-    assert "omits all keys" in packhouse(cluster, "backup", "--bucket")
+    store.write(f"backups/{days_ago(1)}.tar", b"an earlier run of the job")
+    assert "omits all keys" in packhouse(cluster, "backup", "--bucket", "--keep", 30)
     options.write_text(saved)
     assert list_problems(cluster)["backup_no_recipient"]["severity"] == "warning"
     assert_has_no_keys(cluster, newest_backup(store))
