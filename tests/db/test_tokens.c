@@ -503,9 +503,9 @@ static void await_race(void *arg)
 			"ASSERT (token_issue(ROW(%1$lld, %2$lld, NULL, NULL)::actor, "
 			"ROW(-1, false, false)::token_bounds, %1$lld, 1::smallint, NULL, "
 			"sha256('racer'), '', 0, 'racer', NULL, '{}', '{}', 9)).status = 0; "
-			"WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND "
-			"pg_backend_pid() = ANY (pg_blocking_pids(pid))) "
-			"LOOP PERFORM pg_sleep(0.05); END LOOP; END $$",
+			"FOR i IN 1..600 LOOP PERFORM pg_sleep(0.05); "
+			"EXIT WHEN EXISTS (SELECT FROM pg_locks WHERE NOT granted AND "
+			"pg_backend_pid() = ANY (pg_blocking_pids(pid))); END LOOP; END $$",
 			(long long)r->root.account_id, (long long)r->parent.id));
 	}
 	arena_free(a);
