@@ -13,10 +13,10 @@ SHARES_CLUSTER = True
 
 @pytest.fixture(name="api")
 def api_command(cluster):
-    def call(*arguments, token="", stdin=""):
+    def call(*arguments, token=None, stdin=""):
+        environment = {**os.environ, **({"PACKHOUSE_TOKEN": token} if token else {})}
         return subprocess.run([ROOT / "deploy/packhouse", "--dir", cluster.dir, "api", *arguments], input=stdin,
-                              env={**os.environ, "PACKHOUSE_TOKEN": token}, capture_output=True, text=True,
-                              timeout=120, check=False)
+                              env=environment, capture_output=True, text=True, timeout=120, check=False)
     return call
 
 
