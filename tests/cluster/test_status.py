@@ -98,6 +98,10 @@ def test_every_process_and_the_last_backup_are_listed(cluster):
         SELECT i, n, key_ids, now() - interval '5 minutes', v, false, l, host
         FROM (SELECT * FROM secret_process LIMIT 1) p,
         (VALUES (2, '', '1', 'gateway-1'), (4, '', '1', 'stopped'), (6, 'old/0', NULL, NULL)) x (i, n, v, l)""")
+    # The keeper from before a change of its port, which is not listed.
+    cluster.query("""INSERT INTO secret_process (instance, name, key_ids, seen_at, version, keeper, label, host)
+        SELECT 8, '', key_ids, started_at - interval '5 seconds', '1', true, '127.0.0.1:1', host
+        FROM secret_process WHERE keeper ORDER BY seen_at DESC LIMIT 1""")
     expected = [("database", "running"), ("gateway", "running"), ("gateway", "silent"), ("gateway", "silent"),
                 ("keeper", "running"), *[("storage", "running")] * 3]
     wait_for("the states differ", lambda: [(one["kind"], one["state"]) for one in processes()] == expected)

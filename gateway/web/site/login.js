@@ -99,7 +99,7 @@ function badLink(title, why) {
 async function setUp(secret) {
 	if (secret === "") return badLink(texts.noSetup, texts.noSetupWhy);
 	const checked = await api("password/check", {method: "POST", anonymous: true, body: {setup_token: secret}}).catch(
-		error => (error.status === 403 ? null : Promise.reject(error)),
+		error => (error.status === 403 && error.code !== "tls_missing" ? null : Promise.reject(error)),
 	);
 	if (checked === null) return badLink(texts.usedSetup, texts.usedSetupWhy);
 	const {login} = checked.data;

@@ -58,7 +58,7 @@ END $$;
 -- Returns NULL on a standby, which cannot read unlogged tables and sees outdated heartbeats.
 --
 -- Omits gateways that were shut down, and replaced containers. A container's replacement has another host name, and
--- starts shortly before the old container stops, or later.
+-- starts shortly before the old container stops, or later. On a host, a keeper's replacement may have another port.
 CREATE OR REPLACE FUNCTION registry_status(p_heartbeat interval, p_scan_lease interval, p_containers boolean)
 RETURNS json LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -78,6 +78,8 @@ BEGIN
 			WHERE NOT (p.state = 'silent' AND p.kind IN ('gateway', 'keeper') AND (p_containers AND
 				EXISTS (SELECT FROM process n WHERE n.kind = p.kind AND n.seen_at > p.seen_at
 					AND n.started_at > greatest(p.started_at, p.seen_at - interval '5 minutes'))
+				OR p.kind = 'keeper' AND EXISTS (SELECT FROM process n
+					WHERE (n.kind, n.host) = (p.kind, p.host) AND n.started_at > p.seen_at)
 				OR EXISTS (SELECT FROM process_reports() r
 					WHERE r.stopping AND (r.host, r.seen_at) = (p.host, p.seen_at))))),
 		'probes', self_probe_status(),

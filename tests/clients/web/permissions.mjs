@@ -32,6 +32,11 @@ await tests({
 				await go(page, `/setup#${given.setup}`);
 				assert.equal(await words(page, "h1"), "This link is no longer valid");
 				assert.equal(await page.locator("main input").count(), 0);
+				const json = {message: "Use TLS", message_code: "tls_missing"};
+				await page.route("**/password/check", route => route.fulfill({status: 403, json}));
+				await go(page, "/login");
+				await go(page, `/setup#${given.setup}`);
+				assert.match(await words(page), /Use TLS/);
 			},
 			{refused: answer => answer.status() === 403},
 		);
