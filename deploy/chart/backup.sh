@@ -358,12 +358,8 @@ adapt_settings() {
 	LC_ALL=C sed "1,/^SET row_security/s/^SET transaction_timeout = 0;/$if_known/"
 }
 
-# print_compare_sql: prints what the restore carries over, and sets the variable `changes` of psql
+# print_compare_sql: prints the removals of access since the dump, and sets the variable `changes` of psql
 print_compare_sql() {
-	if [ -n "$no_carry_over" ]; then
-		printf '%s\n' '\echo Warning: access that was removed after the backup is valid again.' '\set changes'
-		return
-	fi
 	echo 'SAVEPOINT comparison; SET LOCAL client_min_messages = error;'
 	echo 'SET LOCAL idle_in_transaction_session_timeout = 0; SET LOCAL statement_timeout = 0;'
 	cat "$sql_dir/compare-access.sql"
@@ -377,7 +373,7 @@ print_compare_sql() {
 	read_dump --data-only "$@" | LC_ALL=C sed -n -e '/^COPY /,/^\\\.$/!d' -e \
 		"s/^COPY .*\.\([a-z_]*\) (\(.*\)) FROM/CALL carry_table('\1', '\2');\nCOPY dumped_\1 (\2) FROM/; p"
 	cat <<-'SQL'
-		SELECT coalesce(changes::text, '') AS changes, report FROM carry_find() \gset
+		SELECT coalesce(changes::text, '') AS changes, report FROM carry_find(:'carries') \gset
 		ROLLBACK TO comparison;
 		\echo :report
 	SQL
@@ -391,7 +387,7 @@ print_preview_sql() {
 # only the objects in it are dropped.
 print_restore_sql() {
 	print_lock_sql
-	print_compare_sql
+	if [ "$carries" = yes ]; then print_compare_sql; else printf '%s\n' '\set changes'; fi
 	cat <<-'SQL'
 		SET client_min_messages = error; SET lock_timeout = '10min';
 		SELECT format('DROP %s IF EXISTS %s CASCADE', o.type, string_agg(o.identity, ', '))
@@ -443,17 +439,22 @@ print_restore_sql() {
 	SQL
 }
 
-# run_script FUNCTION: runs the SQL that it prints, and fails if that ends before its \quit. psql is a direct child, so
+# try_script FUNCTION: runs the SQL that it prints, and fails if that ends before its \quit. psql is a direct child, so
 # that $RUN_AS can make it end with this script.
-run_script() {
+try_script() {
 	{ "$1" | cat && printf '\n%s\n' '\.' '\.'; } | $run_as psql -XqAt -v ON_ERROR_STOP=1 -v schema="$schema" \
 		-v copy="${copy:-no}" -v daemons="{${DAEMONS-}}" -v all_daemons="${ALL_DAEMONS:-no}" \
-		-v serving_role="${serving_role-}" "$url" >&2 || fail "the dump was not restored"
+		-v serving_role="${serving_role-}" -v carries="$carries" "$url" >&2
 }
+
+run_script() { try_script "$1" || fail "the dump was not restored"; }
 
 load() {
 	[ -n "${PRIVATE_SERVER-}" ] || check_unused
 	serving_role=$(query_as_registry 'SELECT user')
+	# A separate transaction, so that --no-carry-over also replaces a database that cannot be compared.
+	[ "$carries" = yes ] || try_script print_preview_sql ||
+		echo "Warning: access that was removed after the backup becomes valid again, and cannot be listed." >&2
 	run_script print_restore_sql
 	# A pooler's connections have prepared statements for the dropped types. The query ends its own connection last.
 	[ -z "${POOLED-}" ] || query_as_registry 'SELECT pg_terminate_backend(pid) FROM pg_stat_activity
@@ -478,13 +479,13 @@ print_trial_sql() { print_lock_sql && printf '%s\n' 'ROLLBACK;' '\quit'; }
 
 sql_dir=${SQL_DIR:-$(cd "$(dirname "$0")" && pwd)/sql}
 cd "${BACKUP_DIR:-/backup}"
-identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' no_carry_over='' dry_run=''
+identity=${BACKUP_IDENTITY-} run_as=${RUN_AS-} schema='' copy='' without_key='' carries=yes dry_run=''
 unset BACKUP_IDENTITY
 while action=${1-} && shift $(($# > 0)); do
 	case $action in
 	--identity) identity=$(cat) ;;
 	--without-key) without_key=yes ;;
-	--no-carry-over) no_carry_over=yes ;;
+	--no-carry-over) carries=no ;;
 	--dry-run) dry_run=yes ;;
 	--copy) copy=yes${copy#yes} ;;
 	--original) copy=${copy%no}no ;;

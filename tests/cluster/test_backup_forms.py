@@ -162,6 +162,10 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
     ok(cluster.admin("PUT", f"users/{leaver.login}/suspended"), 204)
 
     data, keys, pids = dump.read_bytes(), form.keys, cluster.pids()
+    if kind is Host:
+        for options, preview in ([], "except the.*are carried over"), (["--no-carry-over"], "including the.*undone"):
+            with pytest.raises(Failed, match=f"(?s)undo them, {preview}.*  {leaver.login} is suspended"):
+                form.call("restore", dump.parent, *options)
     dump.write_bytes(data[:-100])
     with pytest.raises(Failed, match="damaged"):
         form.restore(dump)
@@ -289,7 +293,12 @@ def test_restore_carries_over_every_removal_of_access_also_when_repeated(cluster
         assert read_access(other) == removed
     assert ("bob is suspended",) in query(
         other, "SELECT detail ->> 'change' FROM audit WHERE action = 'registry.restore_carry'")
-    assert "valid again" in form.restore(dump, "--no-carry-over") and read_access(other) == granted
+    for options, access in (["--dry-run"], removed), ([], granted):
+        output = form.restore(dump, "--no-carry-over", *options)
+        assert "valid again:\n" in output and "  bob is suspended\n" in output and "are carried over" not in output
+        assert read_access(other) == access
+    administer(cluster, "other", "SET ROLE packhouse; CREATE TABLE carry_change ()")  # the comparison then fails
+    assert "cannot be listed" in form.restore(dump, "--no-carry-over")
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)

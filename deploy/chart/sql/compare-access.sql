@@ -279,8 +279,8 @@ BEGIN
 		AND d.inherits AND NOT (l.inherits AND l.repository_id IS NOT DISTINCT FROM d.repository_id)$q$);
 END $$;
 
--- Returns the rows of carry_change, and a report for the operator.
-CREATE FUNCTION carry_find(OUT changes jsonb, OUT report text) LANGUAGE plpgsql AS $$
+-- Returns the rows of carry_change, and a report for the operator. p_carries is false with --no-carry-over.
+CREATE FUNCTION carry_find(p_carries boolean, OUT changes jsonb, OUT report text) LANGUAGE plpgsql AS $$
 BEGIN
 	IF to_regclass('cluster') IS NULL THEN
 		RAISE 'it is empty';
@@ -301,7 +301,9 @@ BEGIN
 		CALL carry_add('an interrupted restore', 'SELECT change, statement FROM restore_pending');
 	END IF;
 	SELECT jsonb_agg(c ORDER BY id) FILTER (WHERE statement IS NOT NULL), concat_ws(E'\n',
-		coalesce(E'These removals of access are carried over from the replaced database:\n'
+		coalesce(CASE WHEN p_carries
+			THEN E'These removals of access are carried over from the replaced database:\n'
+			ELSE E'Warning: these removals of access are undone, so the access becomes valid again:\n' END
 			|| string_agg('  ' || change, E'\n' ORDER BY id) FILTER (WHERE statement IS NOT NULL),
 			'No removal of access was found in the replaced database.'),
 		E'Warning: this is not carried over:\n'

@@ -70,7 +70,8 @@ has_registry_data() {
 
 # print_lost_changes: summarizes the audit events since the backup
 print_lost_changes() {
-	local events statement
+	local events statement except=', except the removals of access that it carries over'
+	[ -z "${flag[no-carry-over]-}" ] || except=', including the removals of access'
 	statement="SELECT count(*), action FROM audit WHERE id > $(backup_field last_event)"
 	statement+=" OR at > '$(backup_field time)'"
 	say "the backup was taken at $(backup_field time)"
