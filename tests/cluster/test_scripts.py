@@ -160,6 +160,7 @@ ONE_DISK = r"""
     ("flag[no-disks]=yes", "none", "", "does not contain the layers: --no-disks was given"),
     ("run_query() { echo f; }", "none", "", "does not contain the layers: they are in the bucket, or have replicas"),
     ("protection=encrypted", "none", "yes", "they cannot be encrypted. Add --disks"),
+    ("protection=redacted", "none", "yes", "earlier backups in this directory were encrypted"),
     ('run_query() { false; }; echo >"$dir/bin/packhouse-storage"', "none", "yes", "programs are older"),
     ('has_failing_disk() { [ "$1" = storage-1 ]; }', "all", "", "copying the disk of storage-2"),
     ("process_ready() { false; }", "none", "yes", "stopped or have a failing disk: storage-1, storage-2"),

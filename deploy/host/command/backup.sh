@@ -202,10 +202,15 @@ backup_to_pipe() {
 		die "could not write the backup"
 }
 
+# mount_link DIR: the link to the mount point that DIR was on during its last backup
+mount_link() {
+	echo "$dir/run/backup-mount-$(md5sum <<<"$1" | cut -c -12)"
+}
+
 # open_destination DIR: creates it, unless it is on a disk that held earlier backups and is not mounted
 open_destination() {
 	local link mount own
-	own=$dir/run/backup-mount-$(md5sum <<<"$1" | cut -c -12)
+	own=$(mount_link "$1")
 	for link in "$dir"/run/backup-mount-*; do
 		mount=$(readlink "$link") && [[ $link = "$own" || $1/ = "$mount"/* ]] || continue
 		[ "$mount" = / ] || mountpoint -q "$mount" ||

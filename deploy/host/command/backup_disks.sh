@@ -38,8 +38,11 @@ choose_layers() {
 		if [[ $("$dir/bin/packhouse-storage" --help) != *copy-disk* ]]; then
 			omitted="the registry's programs are older than this command. Run \`$up$(dir_option)\`, then"
 			omitted+=" repeat the backup"
-		elif [ -z "${flag[disks]-}" ] && [ "$protection" != none ]; then
+		elif [ -z "${flag[disks]-}" ] && [ "$protection" = encrypted ]; then
 			omitted="they cannot be encrypted. Add --disks to copy them unencrypted, or --no-disks"
+		elif [ -z "${flag[disks]-}" ] && [ "$protection" = redacted ]; then
+			omitted="earlier backups in this directory were encrypted, so it gets layers only on request."
+			omitted+=" Add --disks to copy them unencrypted, or --no-disks"
 		fi
 	fi
 	[ -z "$omitted" ]

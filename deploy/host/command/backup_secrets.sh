@@ -9,7 +9,8 @@
 #              token signing keys.
 #
 # The registry's directory remembers the recipients of each destination, because whoever can write to the destination
-# could replace a record there with their own key. An empty record means that they are unknown.
+# could replace a record there with their own key. An empty record means that they are unknown. A restore takes the
+# records only from config.tar.age, whose keys it has to trust anyway.
 
 protection=none
 config_from= # the directory with the backup's configuration and keys: `from`, or their decrypted copy
@@ -47,14 +48,60 @@ require_recipient() {
 
 # remember_recipients DESTINATION: runs before the backup is written, so that no interruption loses them
 remember_recipients() {
-	[[ $1 = - || $protection = none ]] ||
-		printf %s "${recipients[@]/%/$'\n'}" | install_file "$(recipients_file "$1")" 0600 "$caller"
+	local file dropped
+	[[ $1 != - && $protection != none ]] || return 0
+	file=$(recipients_file "$1")
+	dropped=$(grep -svxFf <(printf '%s\n' "${recipients[@]}") "$file")
+	printf %s "${recipients[@]/%/$'\n'}" | install_file "$file" 0600 "$caller"
+	[ -z "$dropped" ] || say "$program: warning: --recipient replaces this destination's recipients, so this" \
+		"backup and later ones cannot be opened with ${dropped//$'\n'/ or }. To keep a key, repeat the" \
+		"backup with one --recipient for each key."
 }
 
-# report_protection DESTINATION: begins or ends the problem backup_no_recipient, which an older release lacks
+# restore_recipients: keeps those that the registry knows, because they may be newer
+restore_recipients() {
+	local file
+	[ "$(backup_field protection)" != encrypted ] || for file in "$config_from"/backup-recipients-*; do
+		[[ ! -s $file || -s $dir/${file##*/} ]] || install_file "$dir/${file##*/}" 0600 "$caller" <"$file"
+	done
+}
+
+# report_recipients: tells how the next backup to the source of the restore will be protected
+report_recipients() {
+	local destination=bucket name='the bucket' file
+	[[ $(backup_field protection) = @(encrypted|redacted) ]] || return 0
+	if [[ $archive != @(s3|azure)://* ]]; then
+		[ -z "$archive" ] && destination=$(absolute_path "${from%/*}") || return 0
+		name=$destination
+	fi
+	file=$(recipients_file "$destination")
+	if [ -s "$file" ]; then
+		say "Later backups to $name are encrypted to $(paste -sd ' ' "$file")."
+	else
+		say "Warning: this registry knows no recipient for $name. Pass --recipient KEY to the next backup," \
+			"or it will not be encrypted, and will omit all keys."
+	fi
+}
+
+# record_protection DESTINATION SETTLED: begins or ends the problem backup_no_recipient, which an older release lacks
+record_protection() {
+	run_query "SELECT backup_record_recipient('${1//\'/\'\'}', $2)" &>/dev/null
+}
+
+# forget_missing_destinations: ends that problem for directories that were moved or deleted. The mount link rules out
+# those of other hosts, and those on a disk that is only unmounted.
+forget_missing_destinations() {
+	local path mount
+	run_query 'SELECT destination FROM backup_without_recipient' 2>/dev/null | while IFS= read -r path; do
+		mount=$(readlink "$(mount_link "$path")") && mountpoint -q -- "$mount" || continue
+		[ -e "$path" ] || record_protection "$path" true
+	done
+}
+
+# report_protection DESTINATION
 report_protection() {
-	[ "$1" = - ] ||
-		run_query "SELECT backup_record_recipient('${1//\'/\'\'}', '$protection' <> 'redacted')" &>/dev/null
+	[ "$1" = - ] || record_protection "$1" "'$protection' <> 'redacted'"
+	forget_missing_destinations
 	[ "$protection" != redacted ] || say "$program: warning: no recipient is known for this destination, so the" \
 		"dump is not encrypted, and the backup omits all keys. Save $dir/data/keys/secrets for a restore," \
 		"and pass --recipient KEY once, or --unencrypted on every run."
@@ -63,7 +110,8 @@ report_protection() {
 # save_configuration DIRECTORY
 save_configuration() {
 	local file files=() members=()
-	for file in "$dir"/{packhouse.{options,env,ports},tls,data/keys}; do
+	for file in "$dir"/{packhouse.{options,env,ports},tls,data/keys,backup-recipients-*}; do
+		[[ $protection = encrypted || ${file##*/} != backup-recipients-* ]] || continue
 		[[ -e $file || $file = *.@(options|env) ]] || continue # `restore` needs these two
 		files+=("$file") members+=(-C "${file%/*}" "${file##*/}")
 	done

@@ -80,7 +80,7 @@ print_lost_changes() {
 	elif [ -z "$events" ]; then
 		say "nothing has changed since the backup"
 	else
-		say "the restore will undo these changes, which were made after the backup:"
+		say "these changes were made after the backup. The restore will undo them$except:"
 		say "$events"
 	fi
 }
@@ -212,6 +212,7 @@ restore() {
 	record_backup no "$(backup_field time)" "$([[ $(backup_field layers) = @(all|bucket) ]] && echo yes || echo no)"
 	show_done "restored the database from the backup of $(backup_field time)"
 	report_read_only_bucket
+	report_recipients
 	# The registry's programs may be older than this script.
 	if [[ $(run_metadb_as_owner --help) = *'adopt [--take-over] [--dry-run]'* ]] &&
 		! run_metadb_as_owner adopt --dry-run --timeout=5m >/dev/null; then

@@ -201,6 +201,7 @@ restore_missing_files() {
 	if [ -d "$config_from/tls" ] && [ ! -e "$dir/tls" ]; then
 		restore_directory "$config_from/tls" "$dir/tls" take_ca_key
 	fi
+	restore_recipients
 	for name in "${known[@]}"; do
 		restore_disk "$name"
 	done

@@ -82,7 +82,7 @@ const problemTexts = {
 	bucket_error: ["keeper 对存储桶的部分请求失败", "`packhouse bucket test` 可检查对存储桶的访问"],
 	bucket_backlog: ["有层在一个多小时前推送，但仍未进入存储桶", "首次复制期间属正常现象。如果存储桶没有报错，请提高 `bucket.tasks` 或 `bucket.rate`"],
 	backup_old: ["最近两天没有记录到完整的备份", "请检查备份任务的日志，或安排备份任务（参见手册中的 backup.md）。如果由其他工具备份，请运行 `packhouse problem dismiss backup_old`，其效果会保持到您撤销为止。在主机上，`packhouse backup schedule DIR` 可安排备份"],
-	backup_no_recipient: ["备份没有加密公钥，因此不含任何密钥，且会暴露元数据和密码哈希", "请用 age 公钥加密备份，或明确接受明文。chart 中对应的值是 `backup.recipients` 或 `backup.unencrypted`。在主机上，请为一次备份传入 `--recipient KEY`，或为每次备份传入 `--unencrypted`"],
+	backup_no_recipient: ["备份没有加密公钥，因此不含任何密钥，且会暴露元数据和密码哈希", "请用 age 公钥加密备份，或明确接受明文。chart 中对应的值是 `backup.recipients` 或 `backup.unencrypted`。在主机上，请为一次备份传入 `--recipient KEY`，或为每次备份传入 `--unencrypted`。此问题会在某个目标位置最近一次备份的八天后结束；如果其目录已被移动或删除，则在主机下一次备份时结束"],
 	direct_url_missing: ["镜像仓库通过连接池连接数据库，而备份没有直连 PostgreSQL 的地址", "请设置 `database.direct_url`（参见手册中的 postgresql.md）"],
 	disabled_by_restore: ["此镜像仓库可能是副本，因此恢复备份时停用了 Webhook 或推送规则", "如果原镜像仓库已不再运行，请运行 `packhouse problem fix disabled_by_restore` 启用它们。如需保持停用，请运行 `packhouse problem dismiss disabled_by_restore`"],
 	secrets_key_missing: ["有进程缺少解密机密所需的密钥", "请从其他主机或备份复制 `cluster.secrets_key_file`，参见手册 keys.md"],
