@@ -259,8 +259,8 @@ EXECUTE FUNCTION subject_rights_changed('owner_id');
 -- One sign-in per issuer URL.
 CREATE OR REPLACE TRIGGER sign_in_issuer_unique BEFORE INSERT ON issuer_sign_in FOR EACH ROW
 EXECUTE FUNCTION sign_in_issuer_unique();
--- The queue of sign-in renewals.
-CREATE OR REPLACE TRIGGER renewal_settings_changed AFTER INSERT OR UPDATE OR DELETE ON issuer_sign_in FOR EACH ROW
+-- The queue of sign-in renewals. An insertion fills none, because it may be that of a restore, which has its own rows.
+CREATE OR REPLACE TRIGGER renewal_settings_changed AFTER UPDATE OR DELETE ON issuer_sign_in FOR EACH ROW
 EXECUTE FUNCTION renewal_settings_changed();
 CREATE OR REPLACE TRIGGER issuer_enabled AFTER UPDATE OF enabled ON issuer FOR EACH ROW
 WHEN (NEW.enabled AND NOT OLD.enabled) EXECUTE FUNCTION issuer_enabled();

@@ -16,7 +16,7 @@ UNWATCHED = (r"rights_change|secret_process|process_settings|problem_report|pull
              r"|download(_source)?")
 # Columns whose values are random, or that only describe a change.
 RANDOM = (r"hint|secret|password|recovery_hashes|used_steps|guid|stamp|revision|xact|seen|request_id|remote|detail"
-          r"|deletion_run|payload|origin")
+          r"|deletion_run|payload|origin|refresh_token")
 FIRST_ID = 10**6
 
 # statuses: {request: status}. rows: the added (+) and removed (-) rows. access, protected: see pair_runner.sql.

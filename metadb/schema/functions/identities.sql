@@ -621,6 +621,8 @@ BEGIN
 		renewal_limit = s.renewal_limit, updated_at = now(),
 		subjects_since = CASE WHEN (n.subject_claim, n.client_id) = (s.subject_claim, s.client_id)
 			THEN n.subjects_since ELSE now() END;
+	PERFORM renewal_limits_start(n) FROM issuer_sign_in n JOIN issuer x ON x.id = n.issuer_id
+	WHERE was.issuer_id IS NULL AND x.id = p_issuer_id AND (x.enabled OR n.renewal);
 	PERFORM record(who, 'issuer.sign_in_set', NULL, NULL, jsonb_build_object('issuer', p_issuer_id, 'client_id',
 		s.client_id, 'secret', p_secret IS NOT NULL, 'subject_claim', s.subject_claim,
 		'creates', s.creates, 'links', s.links, 'groups_claim', s.groups_claim, 'renewal', s.renewal));

@@ -67,7 +67,7 @@ RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	IF TG_OP = 'DELETE' THEN
 		DELETE FROM identity_renewal WHERE issuer_id = OLD.issuer_id;
-	ELSIF TG_OP = 'UPDATE' THEN
+	ELSE
 		-- The provider would refuse the tokens of another client, which would end every sign-in.
 		PERFORM renewals_discard(NEW.issuer_id) WHERE NEW.client_id <> OLD.client_id OR NOT NEW.renewal;
 		-- Applies a shorter interval or limit, and retries failures with what may be the corrected settings.
