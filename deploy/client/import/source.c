@@ -22,7 +22,9 @@ const char *visibility_of(const json_t *object)
 {
 	if (source.kind == KIND_HARBOR)
 		return equal(text_at(object, "metadata.public"), "true") ? "public" : "private";
+	if (source.kind == KIND_HUB && !json_is_boolean(member(object, "is_private")))
+		return NULL;
 	if (source.kind == KIND_HUB)
-		return json_is_false(member(object, "is_private")) ? "public" : "private";
+		return true_at(object, "is_private") ? "private" : "public";
 	return string_at(object, "visibility");
 }
