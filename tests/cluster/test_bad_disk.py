@@ -42,8 +42,10 @@ def test_a_failed_sync_ends_writing_until_the_daemon_restarts_itself(cluster, us
             wait_for_problem(cluster, "disk_write_failed", "storage-2")
             assert number(cluster, "SELECT count(*) FROM partition_owes") > 0
             disk.set()
-            wait_for("the daemon did not recover", lambda: cluster.is_ready("storage-2"))
-        assert "the disk works again after a failed sync" in cluster.log("storage-2")
+            # It is still ready until its next check of the disk.
+            wait_for("the daemon did not restart",
+                     lambda: "the disk works again after a failed sync" in cluster.log("storage-2"))
+            wait_for("the daemon did not recover", lambda: cluster.is_ready("storage-2") and not poisoned(cluster))
         load.await_more(pushed=3, pulled=3)
     assert load.counts()["refused"] == load.counts()["broken"] == 0
     assert not poisoned(cluster)
