@@ -115,11 +115,13 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
     parent = packhouse.json("token", "add", "--scope", "user")
     packhouse("token", "add", "--scope", "user", "--note", "derived", PACKHOUSE_URL=cluster.url(),
               PACKHOUSE_TOKEN=parent["token"])
+    status, screen = packhouse.on_terminal("token", "revoke", str(parent["id"]), prompt="with it (1)", reply="no")
+    assert status == 1 and re.search(r"(?s) personal +derived.*Type yes", screen), screen
     for option, heading in ("--dry-run", "revoked with it"), ("--keep-derived", "still valid"):
         output = packhouse("token", "revoke", parent["id"], option)
-        assert re.search(rf"(?s){heading} \(1\).* personal +derived", output)
+        assert re.search(rf"(?s)\n\nCreated with it, and {heading} \(1\).* personal +derived", output)
     assert "revoked with it (1)" in packhouse("token", "revoke", parent["id"])
-    packhouse("token", "revoke", own["id"])
+    assert packhouse.on_terminal("token", "revoke", str(own["id"]), prompt="revoked", reply="no")[0] == 0
     assert "laptop" not in packhouse("token", "list")
     assert packhouse.json("delegation", "list") == []
 

@@ -1,5 +1,6 @@
 /* `packhouse token` and `robot`. Only site administrators use the routes below admin/. */
 #include <string.h>
+#include <unistd.h>
 
 #include "deploy/client/credentials.h"
 #include "deploy/client/handlers.h"
@@ -111,10 +112,26 @@ static void print_derived(const json_t *result, const char *list, const char *he
 
 	if (json_array_size(tokens) == 0 || option("--json") != NULL)
 		return;
-	print_line("\n%s (%s):", heading, text_at(result, format("%s_count", list)));
+	putchar('\n');
+	print_line("%s (%s):", heading, text_at(result, format("%s_count", list)));
 	print_table(tokens, COLUMNS(COLUMN("ID", "id"), COLUMN("USERNAME", "login"),
 				    COLUMN("KIND", "kind"), COLUMN("NOTE", "note"),
 				    COLUMN("ENDS-WITH", "token_last_eight")));
+}
+
+/* Lists the tokens that would be revoked too, and asks if there are any. */
+static void confirm_derived(const char *path)
+{
+	struct response r = http_send("DELETE", format("dry-run/%s", path), NULL, NULL);
+	/* An older registry has no such dry run. The real request reports a missing token. */
+	const json_t *preview = r.status == 404 ? NULL : http_result(&r);
+	size_t count = (size_t)json_integer_value(member(preview, "revoked_count"));
+
+	if (count == 0)
+		return;
+	print_derived(preview, "revoked", "Created with it, and to be revoked with it");
+	confirm(preview, "This revokes token %s and, unless you pass --keep-derived, %s.",
+		operand(0), counted(count, "derived token"));
 }
 
 void token_revoke(void)
@@ -124,8 +141,12 @@ void token_revoke(void)
 					     tokens_path(NULL), encoded(operand(0))),
 				      format("the token %s", operand(0)));
 	const char *query = option("--keep-derived") != NULL ? "?keep_derived=true" : "";
-	const json_t *result = request("DELETE", format("%s%s", path, query), NULL);
+	const json_t *result;
 
+	/* Scripts do not need --yes. */
+	if (isatty(STDIN_FILENO) && !previews && *query == '\0' && option("--yes") == NULL)
+		confirm_derived(path);
+	result = request("DELETE", format("%s%s", path, query), NULL);
 	show_result(result,
 		    previews ? "Dry run: token %s would be revoked." : "revoked token %s",
 		    operand(0));
