@@ -265,7 +265,7 @@ def new_wizard(request, production_site, chromium, docker, tmp_path_factory):
 
 def test_first_job_after_the_wizard_pushes(wizard):
     org = wizard.org
-    shown = wizard.complete(source=f"{org}/Web")
+    shown = wizard.complete(source=f"{org}/Web", branch="refs/heads/main")
     assert (shown["granted"], shown["commands"]) == (0, [])
     for tag in "", "v1.2.0":
         wizard.assert_pushes(shown, f"{org}/Web", f"{org}/web", tag)
@@ -293,9 +293,19 @@ def test_wizard_restricts_pushes_despite_earlier_rules(wizard):
     issuer = ok(wizard.cluster.admin("POST", "admin/issuers", {
         "issuer": wizard.forge.url, "audience": "packhouse",
         "rules": [{"match": match, "repository": "{repository}", "packages": "write"} for match in earlier]}), 201)
+
+    def matches():
+        rules = ok(wizard.cluster.admin("GET", f"admin/issuers/{issuer.json()['id']}"), 200).json()["rules"]
+        return [rule["match"] for rule in rules]
+
     shown = wizard.complete(source=app)
-    rules = ok(wizard.cluster.admin("GET", f"admin/issuers/{issuer.json()['id']}"), 200).json()["rules"]
-    assert [rule["match"] for rule in rules[2:]] == earlier[2:]
+    own = matches()[:2]
+    assert matches()[2:] == earlier[2:]
+    # Neither another spelling nor a pattern replaces or hides the repository's own rules.
+    assert "the case of the repository's name" in wizard.complete(source=f"{wizard.org}/App")["text"]
+    assert matches()[2:4] == own
+    assert f"{app} still apply" in wizard.complete(source=f"{wizard.org}/*", names="app", branch="old")["text"]
+    assert matches()[2:4] == own and len(matches()) == 6
     wizard.assert_pushes(shown, app, app)
     status, log = wizard.run_job(shown, app, branch="old")
     assert status != 0 and "Login Succeeded" in log and "denied" in log, log
@@ -308,6 +318,7 @@ def test_wizard_shows_the_commands_that_only_an_owner_can_run(wizard):
     cluster.new_organization(org, owner.login)
     owner.registry().push_image(f"{org}/my-api", "1", [b"by hand"])
     shown = wizard.complete(source="group/sub/api", target=f"{org}/my-api")
+    assert f"could not check whether the jobs of {org}/my-api can push" in shown["text"]
     for command in shown["commands"]:
         run(cluster.dir / "bin/packhouse-client", *command.split()[1:],
             env={"PACKHOUSE_URL": wizard.url, "PACKHOUSE_TOKEN": owner.token})

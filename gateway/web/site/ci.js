@@ -102,25 +102,42 @@ const allows = (patterns, text, flags = "") =>
 		new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`, flags).test(text));
 
 /**
- * Do the form's rules replace this one? They replace those for the same repositories that have no other conditions,
- * whatever their owner ID and branch. A pattern does not replace the rule that gives one of its repositories another
- * name here.
- * @param {any} rule @param {typeof PLATFORMS.github.claims} claims @param {string} source @param {string} repository
+ * Do the form's rules replace this one? They replace those for the same name or pattern that have no other conditions,
+ * whatever their owner ID and branch.
+ * @param {any} rule @param {typeof PLATFORMS.github.claims} claims @param {string} source
  */
-function isReplaced(rule, claims, source, repository) {
-	const path = rule.match[claims.path];
-	return !rule.robot && typeof path === "string" && allows(source, path, "i") &&
-		(path === source || rule.repository === repository) &&
+function isReplaced(rule, claims, source) {
+	return !rule.robot && rule.match[claims.path] === source &&
 		Object.keys(rule.match).every(claim => Object.values(claims).includes(claim));
+}
+
+/**
+ * Finds the position of the form's rules: after those for some of its repositories, which they would hide, but before
+ * any that covers them all. Also returns the names in those narrower rules.
+ * @param {any[]} rules @param {typeof PLATFORMS.github.claims} claims @param {string} source @param {string} id
+ */
+function placeRules(rules, claims, source, id) {
+	const narrower = new Set();
+	let position = 0;
+	for (const [at, {match}] of rules.entries()) {
+		if (!allows(match[claims.id], id)) continue;
+		if (allows(match[claims.path], source)) break;
+		for (const path of [match[claims.path]].flat().filter(one => allows(source, one))) {
+			narrower.add(path);
+			position = at + 1;
+		}
+	}
+	return {position, narrower: [...narrower]};
 }
 
 /**
  * Warns about the rules that the form's two hide, and about write rules that those cannot restrict: the rules of the
  * platform's other issuers, and those that spell the repository or its owner's ID differently.
  * @param {Api.Issuer} saved @param {Api.Issuer[]} issuers @param {typeof PLATFORMS.github.claims} claims
+ * @param {number} first the index of the form's first rule
  */
-function ruleWarnings(saved, issuers, claims) {
-	const {[claims.id]: id, [claims.path]: source} = /** @type {Record<string, string>} */ (saved.rules[0].match),
+function ruleWarnings(saved, issuers, claims, first) {
+	const {[claims.id]: id, [claims.path]: source} = /** @type {Record<string, string>} */ (saved.rules[first].match),
 		others = issuers.filter(one => one.id !== saved.id && one.enabled);
 	const escapes = (/** @type {any} */ {packages, match}, /** @type {Api.Issuer} */ issuer) => {
 		const sameOwner = allows(match[claims.id], id);
@@ -129,7 +146,9 @@ function ruleWarnings(saved, issuers, claims) {
 		return issuer !== saved || !sameOwner || !allows(match[claims.path], source);
 	};
 	return [
-		...(saved.hidden_rules ?? []).filter(one => one.hidden_by <= 2).map(one => texts.hides(one.rule)),
+		...(saved.hidden_rules ?? [])
+			.filter(one => [first + 1, first + 2].includes(one.hidden_by))
+			.map(one => texts.hides(one.rule)),
 		...[saved, ...others].flatMap(issuer =>
 			issuer.rules.flatMap((rule, at) =>
 				escapes(rule, issuer) ? texts.stillPushes(at + 1, issuer.audience) : [])),
@@ -212,14 +231,21 @@ export async function setUpCi(issuers, call) {
 	const input = (/** @type {string} */ id, /** @type {object} */ more) =>
 		el("input", {id, required: true, autocomplete: "off", spellcheck: "false", maxlength: "200", ...more});
 	const url = input("issuer", {type: "url", value: PLATFORMS[kind].issuer}),
-		source = input("ci-source", {pattern: "([\\w.\\-]+\\/)+[\\w.\\-]+|[\\w.\\-]+\\/\\*", title: texts.sourceWhy}),
+		source = input("ci-source", {
+			pattern: "([\\w.\\-]+\\/)+[\\w.\\-]+(?<!\\.git)|[\\w.\\-]+\\/\\*",
+			title: texts.sourceWhy,
+		}),
 		id = input("ci-id", {pattern: "\\d+", inputmode: "numeric", title: texts.idRule}),
 		target = input("ci-target", {required: false, pattern: "[\\w\\-]+\\/[\\w.\\-]+", title: texts.targetWhy}),
 		names = input("ci-names", {pattern: "\\s*\\w[\\w.\\-,，、\\s]*", title: texts.namesWhy}),
 		namesField = field(texts.names, names, texts.namesWhy),
 		automatic = el("input", {id: "ci-register", type: "checkbox"}),
 		automaticField = el("p", null, el("label", null, automatic, texts.register)),
-		branch = input("ci-branch", {value: "main", pattern: "[\\w.\\-\\/]+", title: texts.branchRule}),
+		branch = input("ci-branch", {
+			value: "main",
+			pattern: "(refs\\/heads\\/)?(?!refs\\/)[\\w.\\-]+(\\/[\\w.\\-]+)*",
+			title: texts.branchRule,
+		}),
 		idHint = el("p", {class: "hint"}, texts.idWhy[kind]);
 	const isPattern = () => !target.value && source.value.endsWith("*");
 	const update = () => {
@@ -248,19 +274,22 @@ export async function setUpCi(issuers, call) {
 			old = known.find(one => one.audience === location.host) ?? known[0],
 			match = {[claims.id]: id.value, [claims.path]: source.value},
 			repository = target.value || `{${claims.path}}`,
-			refs = [`refs/heads/${branch.value}`, "refs/tags/v*"],
+			branchName = branch.value.replace(/^refs\/heads\//, ""),
+			refs = [`refs/heads/${branchName}`, "refs/tags/v*"],
 			options = isPattern() && automatic.checked ? {register: true} : {},
 			[login, name] = (target.value || source.value).split("/"),
 			owner = (await call(`users/${login}`).catch(nullIfNotFound))?.data;
 		if (!owner?.login) throw fieldError(target.id, texts.noOwner(login));
 		// Another site admin may have changed the rules since the page was loaded.
 		const stored = old ? (await call(`admin/issuers/${old.id}`)).data.rules : [],
-			kept = stored.filter((/** @type {any} */ rule) => !isReplaced(rule, claims, source.value, repository));
+			kept = stored.filter((/** @type {any} */ rule) => !isReplaced(rule, claims, source.value)),
+			{position, narrower} = placeRules(kept, claims, source.value, id.value);
 		// The first matching rule applies.
 		const rules = [
+			...kept.slice(0, position),
 			{match: {...match, [claims.ref]: refs}, repository, packages: "write", ...options},
 			{match, repository, packages: "read", ...options},
-			...kept,
+			...kept.slice(position),
 		];
 		const {data} = await (old
 			? call(`admin/issuers/${old.id}`, {method: "PATCH", body: {rules}})
@@ -269,14 +298,15 @@ export async function setUpCi(issuers, call) {
 		const notices = [
 			!data.enabled && notice("warning", texts.disabled),
 			kept.length < stored.length && el("p", null, texts.replaced(stored.length - kept.length)),
-			...ruleWarnings(data, known, claims),
+			narrower.length > 0 && notice("warning", texts.narrower(narrower.join(", "))),
+			...ruleWarnings(data, known, claims, position),
 		];
 		for (const one of isPattern() ? new Set(splitList(names.value)) : [name])
 			notices.push(await prepareRepository(owner, one, call));
 		if (isPattern())
 			notices.push(el("p", null, (options.register ? texts.automatic : texts.others)(owner.login)));
 		const image = isPattern() ? null : `${owner.login}/${name}`.toLowerCase();
-		return {job: {audience: data.audience, name: image, branch: branch.value}, notices};
+		return {job: {audience: data.audience, name: image, branch: branchName}, notices};
 	};
 	const {job, notices} = await showDialog(
 		texts.title,

@@ -6,9 +6,9 @@ const texts = {
 	issuer: "Issuer URL",
 	issuerWhy: "Change this only for a self-hosted server: https://HOST/_services/token for GitHub, or https://HOST for GitLab.",
 	source: "Repository on the platform",
-	sourceWhy: "For example, acme/web. Enter acme/* for all repositories of acme.",
+	sourceWhy: "For example, acme/web, in the same case as on the platform and without .git. Enter acme/* for all repositories of acme.",
 	id: "Numeric ID of the repository's owner",
-	branchRule: "Use letters, digits, underscores, periods, hyphens and slashes.",
+	branchRule: "Enter a branch name, such as main or release/1.0, not a tag or a pattern.",
 	idRule: "Enter the numeric ID, not the name.",
 	idWhy: {
 		github: "The id field at https://api.github.com/users/OWNER. Checking the ID prevents access by anyone who later registers the same name.",
@@ -17,8 +17,10 @@ const texts = {
 	target: "Repository in this registry",
 	targetWhy: "OWNER/NAME. Leave empty if the name is the same as on the platform.",
 	branch: "Branch that can push",
-	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull. This replaces the earlier rules for these repositories.",
+	branchWhy: "Jobs on this branch and on tags that begin with v can push. All other jobs can only pull. This replaces the earlier rules for the same name or pattern.",
 	replaced: (/** @type {number} */ n) => (n === 1 ? "1 earlier rule was replaced." : `${n} earlier rules were replaced.`),
+	narrower: (/** @type {string} */ names) =>
+		`The earlier rules for ${names} still apply, and take precedence. To change them, repeat this setup with that name.`,
 	hides: (/** @type {number} */ rule) =>
 		`Rule ${rule} of this identity provider no longer applies, because the new rules come first. Move it up or delete it.`,
 	stillPushes: (/** @type {number} */ rule, /** @type {string} */ audience) =>
@@ -35,7 +37,7 @@ const texts = {
 	grant: "Grant write access",
 	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `The jobs of ${repository} can now push to ${name}.`,
 	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
-		`You could not complete the setup of ${repository}. Unless that is already done, someone who manages ${owner} must run:`,
+		`The rules are saved, but your account could not check whether the jobs of ${repository} can push. If they cannot, someone who manages ${owner} must run:`,
 	others: (/** @type {string} */ owner) =>
 		`The same file works in each repository. To add another one, repeat this setup or run “packhouse repo add ${owner}/NAME”.`,
 	automatic: (/** @type {string} */ owner) =>

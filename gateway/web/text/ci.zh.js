@@ -6,9 +6,9 @@ const texts = {
 	issuer: "签发者 URL",
 	issuerWhy: "仅自托管服务器需要更改：GitHub 为 https://HOST/_services/token，GitLab 为 https://HOST。",
 	source: "平台上的代码仓库",
-	sourceWhy: "例如 acme/web。输入 acme/* 表示 acme 的所有代码仓库。",
+	sourceWhy: "例如 acme/web，大小写须与平台上一致，且不含 .git。输入 acme/* 表示 acme 的所有代码仓库。",
 	id: "其所有者的数字 ID",
-	branchRule: "只能使用英文字母、数字、下划线、句点、连字符和斜杠。",
+	branchRule: "请输入分支名称，例如 main 或 release/1.0，而不是标签或通配符。",
 	idRule: "请输入数字 ID，而不是名称。",
 	idWhy: {
 		github: "即 https://api.github.com/users/OWNER 中的 id 字段。该 ID 可防止他人日后冒用同一名称。",
@@ -17,8 +17,9 @@ const texts = {
 	target: "本镜像仓库中的代码仓库",
 	targetWhy: "OWNER/NAME。如果与平台上的名称相同，请留空。",
 	branch: "可以推送的分支",
-	branchWhy: "此分支以及以 v 开头的标签上的作业可以推送，其他作业只能拉取。这将替换这些代码仓库的原有规则。",
+	branchWhy: "此分支以及以 v 开头的标签上的作业可以推送，其他作业只能拉取。这将替换同一名称或通配符的原有规则。",
 	replaced: (/** @type {number} */ n) => `已替换 ${n} 条原有规则。`,
+	narrower: (/** @type {string} */ names) => `${names} 的原有规则仍然有效，且优先适用。如需更改，请使用该名称重复此设置。`,
 	hides: (/** @type {number} */ rule) => `新规则排在最前，因此该身份提供商的第 ${rule} 条规则不再生效。请将其上移或删除。`,
 	stillPushes: (/** @type {number} */ rule, /** @type {string} */ audience) =>
 		`受众 ${audience} 的第 ${rule} 条规则可能仍允许其他作业推送。请检查所有者 ID 和代码仓库名称的大小写，或编辑该规则。`,
@@ -32,7 +33,7 @@ const texts = {
 	grant: "授予写入权限",
 	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `${repository} 的作业现在可以向 ${name} 推送。`,
 	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
-		`您未能完成 ${repository} 的设置。如果尚未完成，${owner} 的管理者必须运行：`,
+		`规则已保存，但您的账户无法确认 ${repository} 的作业能否推送。如果不能，${owner} 的管理者必须运行：`,
 	others: (/** @type {string} */ owner) =>
 		`同一文件适用于每个代码仓库。如需添加其他代码仓库，请重复此设置，或运行“packhouse repo add ${owner}/NAME”。`,
 	automatic: (/** @type {string} */ owner) =>

@@ -11,7 +11,14 @@ await open(
 		await page.selectOption("#ci-platform", given.platform);
 		await page.fill("#issuer", given.issuer);
 		await page.fill("#ci-id", "42");
-		await page.fill("#ci-source", "no-such-owner/app");
+		for (const [id, wrong, right] of [
+			["#ci-branch", "refs/tags/v1", "main"],
+			["#ci-source", "acme/app.git", "no-such-owner/app"],
+		]) {
+			await page.fill(id, wrong);
+			assert.equal(await page.locator(`${id}:invalid`).count(), 1, wrong);
+			await page.fill(id, right);
+		}
 		await page.click(SUBMIT);
 		assert.match(await words(page, "#ci-target-error"), /no organization or user named no-such-owner/);
 		for (const [id, value] of Object.entries(given.fields))
@@ -26,7 +33,7 @@ await open(
 			await offers.nth(left - 1).waitFor({state: "detached"});
 		}
 		const commands = await page.locator("dialog .command code").allInnerTexts();
-		writeFileSync(given.result, JSON.stringify({workflow, granted, commands}));
+		writeFileSync(given.result, JSON.stringify({workflow, granted, commands, text: await words(page, "dialog")}));
 	},
 	{login: given.login, refused: answer => [403, 404].includes(answer.status())},
 );
