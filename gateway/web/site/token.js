@@ -49,7 +49,10 @@ function derivedTokens(result, list) {
 	if (!result?.[list].length) return null;
 	const item = (/** @type {Api.DerivedToken} */ {login, note, token_last_eight}) =>
 		el("li", null, `${login}: `, el("bdi", null, note || t.noNote), " ", el("code", null, `…${token_last_eight}`));
-	return [el("p", null, `${t.derived[list]} (${result[`${list}_count`]})`), el("ul", null, result[list].map(item))];
+	return [
+		el("p", null, `${t.derived[list]} (${result[`${list}_count`]})`),
+		el("ul", {class: "scrolling", tabindex: "0"}, result[list].map(item)),
+	];
 }
 
 /**

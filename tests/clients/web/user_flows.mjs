@@ -315,10 +315,12 @@ await tests({
 						body: JSON.stringify({note, scopes: ["user"]}),
 					}).then(response => response.json());
 				const parent = await page.evaluate(create, ["build-4"]);
-				await page.evaluate(create, ["offspring", {Authorization: `Bearer ${parent.token}`}]);
+				for (let i = 0; i < 40; i++)
+					await page.evaluate(create, ["offspring", {Authorization: `Bearer ${parent.token}`}]);
 				await go(page, "/settings/tokens");
 				await page.click("tr:has-text('build-4') >> text=Revoke");
-				await page.waitForSelector("dialog:has-text('are revoked with it (1)') li:has-text('offspring')");
+				await page.waitForSelector("dialog:has-text('are revoked with it (40)') li:has-text('offspring')");
+				assert.ok(await page.$eval("dialog", one => one.scrollHeight <= one.clientHeight), "the dialog scrolls");
 				await page.click("dialog [type=submit]");
 				await page.waitForSelector("tr:has-text('offspring')", {state: "detached"});
 			},
