@@ -37,13 +37,11 @@ static int plain_text_field(const struct request *rq)
 	return -1;
 }
 
-static void translate(struct request *rq)
+static void translate(struct request *rq, const json_t *message)
 {
 	const char *out = "", *text, *open, *close;
-	json_t *message, *params;
+	const json_t *params = json_object_get(message, "message_params");
 
-	message = arena_own_json(rq->arena, api_json_message_code(rq, rq->answer.message));
-	params = json_object_get(message, "message_params");
 	text = find_text(rq, strict_json_text(message, "message_code"));
 	if (text == NULL)
 		return;
@@ -71,12 +69,12 @@ static const char *escape_attribute(struct arena *a, const char *text, size_t le
 	return out;
 }
 
-static void show_as_page(struct request *rq, int type_field)
+static void show_as_page(struct request *rq, int type_field, const char *script)
 {
 	struct arena *a = rq->arena;
 	const char *base = request_base_url(rq);
 	const char *html = web_page_html(
-		rq, "sign_in_failed",
+		rq, script,
 		arena_printf(a, "<meta name=\"message\" content=\"%s\" data-base=\"%s\">\n",
 			     escape_attribute(a, rq->answer.body, (size_t)rq->answer.length),
 			     escape_attribute(a, base, strlen(base))));
@@ -90,14 +88,21 @@ void web_translate_message(struct request *rq)
 {
 	const char *accept = request_header(rq, "Accept");
 	int type_field = plain_text_field(rq);
+	json_t *message = NULL;
 
 	if (type_field < 0 || accept == NULL || strstr(accept, "text/html") == NULL)
 		return;
-	if (rq->answer.message != NULL)
-		translate(rq);
-	if (rq->answer.status >= 400 && rq->answer.body != NULL && rq->match.route != NULL &&
-	    (rq->match.route->handler == login_oidc_begin ||
-	     rq->match.route->handler == login_oidc_callback ||
-	     rq->match.route->handler == login_org_sso))
-		show_as_page(rq, type_field);
+	if (rq->answer.message != NULL) {
+		message = arena_own_json(rq->arena,
+					 api_json_message_code(rq, rq->answer.message));
+		translate(rq, message);
+	}
+	if (rq->answer.status < 400 || rq->answer.body == NULL)
+		return;
+	if (rq->match.route != NULL && (rq->match.route->handler == login_oidc_begin ||
+					rq->match.route->handler == login_oidc_callback ||
+					rq->match.route->handler == login_org_sso))
+		show_as_page(rq, type_field, "sign_in_failed");
+	else if (strcmp(strict_json_text(message, "message_code") ?: "", "maintenance") == 0)
+		show_as_page(rq, type_field, "maintenance");
 }

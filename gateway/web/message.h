@@ -9,5 +9,5 @@ const char *web_language(struct request *rq);
  */
 const char *web_page_html(struct request *rq, const char *script, const char *head);
 /* Translates a browser's unsent plain-text response, if its message has a code, and turns the
- * error of a sign-in into a page. */
+ * error of a sign-in or of maintenance mode into a page. */
 void web_translate_message(struct request *rq);

@@ -298,6 +298,8 @@ def test_maintenance_stops_all_but_its_switch(cluster, user, switches):
             ask = functools.partial(cluster.anonymous(gateway).call, method, path)
             wait_for(f"{method} {path} is let in", lambda: ask().status_code == 503)
             refused_by_mode(ask(), words)
+    page = cluster.anonymous().call("GET", "/settings/tokens", headers={"Accept": "text/html"})
+    assert page.status_code == 503 and "/maintenance.js" in page.text, page.text
     refused_by_mode(cluster.admin("POST", "admin/users", {"login": "too-late"}), "maintenance")
     refused(rest(cluster, "POST", MAINTENANCE, json={"enabled": False}), 401, "Requires authentication")
     refused(rest(cluster, "POST", MAINTENANCE, user.token, json={"enabled": False}), 403, "site admin")
