@@ -60,7 +60,8 @@ function section(title, content) {
 	return content && el("section", {class: "part tidy"}, el("h2", null, title), content);
 }
 
-function addTag() {
+async function addTag() {
+	const {moveTag} = await import("./tag_force.js");
 	const input = el("input", {
 		id: "tag",
 		required: true,
@@ -74,8 +75,7 @@ function addTag() {
 	];
 	const send = (more = {}) =>
 		api(`${path}/tags/${encodeURIComponent(input.value)}`, {method: "PUT", body: {version_id: Number(id), ...more}});
-	const submit = async () => (await import("./tag_force.js")).moveTag(send);
-	showDialog(t.addTag, content, t.addTag, submit).then(() => location.reload());
+	showDialog(t.addTag, content, t.addTag, () => moveTag(send)).then(() => location.reload());
 }
 
 /** @param {string} tag @param {string} digest of the version on this page */
