@@ -78,8 +78,8 @@ BEGIN
 			WHERE NOT (p.state = 'silent' AND p.kind IN ('gateway', 'keeper') AND (p_containers AND
 				EXISTS (SELECT FROM process n WHERE n.kind = p.kind AND n.seen_at > p.seen_at
 					AND n.started_at > greatest(p.started_at, p.seen_at - interval '5 minutes'))
-				OR p.kind = 'keeper' AND EXISTS (SELECT FROM process n
-					WHERE (n.kind, n.host) = (p.kind, p.host) AND n.started_at > p.seen_at)
+				OR p.kind = 'keeper' AND EXISTS (SELECT FROM process n WHERE n.state = 'running'
+					AND (n.kind, n.host) = (p.kind, p.host) AND n.started_at > p.seen_at)
 				OR EXISTS (SELECT FROM process_reports() r
 					WHERE r.stopping AND (r.host, r.seen_at) = (p.host, p.seen_at))))),
 		'probes', self_probe_status(),
