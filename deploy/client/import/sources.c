@@ -237,7 +237,7 @@ static json_t *list_hub(void)
 					     text_at(entry, "namespace"), "/", name, "api_path",
 					     base, "/", encoded(name), "readme",
 					     string_at(entry, "description"), "visibility",
-					     visibility_of(entry)));
+					     or_else(visibility_of(entry), "private")));
 	}
 	return list;
 }
