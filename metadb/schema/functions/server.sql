@@ -64,13 +64,16 @@ END $$;
 -- Raises an error unless this server is adopted. After a failover, the error asks for an operator only once a keeper
 -- has found that it cannot adopt the server automatically; until then clients are told to try again.
 CREATE OR REPLACE FUNCTION deletion_check() RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	pending boolean;
 BEGIN
 	IF adopted() THEN
 		RETURN;
 	END IF;
-	IF (SELECT server_has_position(0, 0) AND (replicated OR server_has_everything(0, 0, true))
-		AND examined_timeline <> server_timeline() FROM cluster)
-	   OR adopted() THEN	-- a keeper adopted it between the two statements
+	pending := (SELECT server_has_position(0, 0) AND (replicated OR server_has_everything(0, 0, true))
+		AND examined_timeline <> server_timeline() FROM cluster);
+	-- Those volatile functions may have seen a keeper's adoption, which adopted() sees only in a new statement.
+	IF pending OR adopted() THEN
 		RAISE EXCEPTION 'no keeper has verified this server since the failover' USING ERRCODE = '57000';
 	END IF;
 	RAISE EXCEPTION 'this server has not been adopted; run `packhouse-metadb adopt`' USING ERRCODE = 'PH503';
