@@ -302,6 +302,7 @@ def test_restore_carries_over_every_removal_of_access_also_when_repeated(cluster
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
+@pytest.mark.large
 def test_restore_skips_deletions_strangers_and_the_last_administrator_and_owner(cluster, other, acme, tmp_path):
     """Bob's ID has been reused, Cy and the team are deleted, and a table is lost."""
     form, dump = acme
@@ -432,6 +433,7 @@ def test_only_the_full_backup_of_compose_is_complete(cluster, tmp_path):
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
 @pytest.mark.usefixtures("overdue")
+@pytest.mark.large
 def test_schedule_prints_a_cron_line_in_a_clone(cluster, tmp_path):
     host, target = Host(cluster, tmp_path), tmp_path / "it's 100% $HOME"
     for words, message in (([], "crontab -l"), (["-"], "pipe"), ([target, "--off"], "no other"),

@@ -408,6 +408,7 @@ def test_backup_files(cluster, store, tmp_path):
 
 
 @pytest.mark.usefixtures("attached")
+@pytest.mark.large
 def test_failed_push_appears_in_the_status(cluster, store):
     configure(cluster, {"bucket.mode": "primary"})
     wait_for_status(cluster, mode="primary", writable=True, error=None)

@@ -112,6 +112,7 @@ def test_restore_skips_or_refuses_empty_damaged_and_foreign_dumps(backup):
     assert backup.sql("SELECT (SELECT count(*) FROM account), count(*) FROM package") == counts
 
 
+@pytest.mark.large
 def test_only_an_explicit_original_resumes_heartbeats(backup):
     body = {"active": False, "config": {"url": "http://127.0.0.1/never", "format": "heartbeat"}}
     hook = backup.cluster.admin("POST", "admin/hooks", body).json()["id"]

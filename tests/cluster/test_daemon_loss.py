@@ -157,6 +157,7 @@ class Names:
 
 
 @pytest.mark.skipif(os.geteuid(), reason="only root mounts a file")
+@pytest.mark.large
 def test_keepers_that_share_a_name(cluster, user, tmp_path):
     """Each of them hears every daemon, wherever it is by now, and they share the work."""
     port = cluster.ports()["metadb"]

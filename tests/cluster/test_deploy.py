@@ -345,6 +345,7 @@ def test_a_process_that_dies_while_up_waits_for_it(cluster):
     cluster.up()
 
 
+@pytest.mark.large
 def test_a_first_start_that_was_interrupted_goes_on_with_other_settings(cluster, folder):
     """Its keeper is not ready before there are storage daemons, which are started after it."""
     port = free_ports(2)

@@ -68,6 +68,7 @@ def test_backup_without_a_direct_url_leaves_pooled_sessions_unchanged(cluster, t
     assert "set_config('search_path', '', false)" in text and f"\t{cluster.user.login}\t" in text
 
 
+@pytest.mark.large
 def test_chart_dumps_and_restores_through_the_pooler_and_leaves_its_sessions_unchanged(cluster, tmp_path):
     def backup(command, pooled="yes"):
         return run("sh", ROOT / "deploy/chart/backup.sh", command, *tmp_path.glob("*.dump"), env={

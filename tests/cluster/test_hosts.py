@@ -118,6 +118,7 @@ def changed(invitation, **values):
 
 
 @pytest.mark.quick
+@pytest.mark.large
 def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts):
     """And the invitation is still good."""
     two = hosts[0]
@@ -270,6 +271,7 @@ def test_up_refuses_to_disconnect_a_joined_host(cluster):
         up(cluster, "--hosts", "")
 
 
+@pytest.mark.large
 def test_host_leaves_once_its_disk_is_not_needed(cluster, hosts):
     """Not as long as its disk is needed. Then nothing of it is left, and it can come back."""
     two = hosts[0]

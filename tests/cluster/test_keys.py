@@ -251,6 +251,7 @@ def test_daemon_with_a_revoked_key_counts_as_unreachable(cluster, user):
                                      if line.split()[1] == "storage")
 
 
+@pytest.mark.large
 def test_all_keys_are_rotated_without_downtime(cluster, user):
     """One storage daemon after the other; the gateway's old key goes when all its workers have noticed."""
     def keys():

@@ -335,6 +335,7 @@ def simulate_long_outage(cluster, names, what, happened):
     wait_for(what, look)
 
 
+@pytest.mark.large
 def test_majority_outage_starts_no_rebalancing(cluster):
     """Two of three daemons are unreachable. Nothing moves, and the keeper reports why."""
     epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")

@@ -111,6 +111,7 @@ def test_every_step_of_the_page_works(cluster, shell, tmp_path):
         assert shell(f"packhouse retention preview acme --in {days}d --jq '.[].tags[]'").strip() == deleted
 
 
+@pytest.mark.large
 def test_restore_works_without_the_certificate(cluster, shell, tmp_path):
     copies, restored = cluster.dir / "tls/copies", cluster.dir.with_name(f"{cluster.dir.name}-restored")
     shell(f"packhouse backup {tmp_path}")

@@ -547,6 +547,7 @@ def test_stalled_account_does_not_delay_another(cluster, upstream):
         ok(stalled.owner.ask("DELETE", stalled.path), 204)
 
 
+@pytest.mark.large
 def test_change_in_a_package_with_2000_tags_costs_a_few_requests(cluster, upstream):
     rule = Rule(cluster, upstream, "push", active=False)
     image = rule.here.put_image("app", "first")
