@@ -118,7 +118,6 @@ def changed(invitation, **values):
 
 
 @pytest.mark.quick
-@pytest.mark.large
 def test_failed_join_is_explained_and_keeps_the_invitation_valid(cluster, hosts):
     """And the invitation is still good."""
     two = hosts[0]
