@@ -109,6 +109,7 @@ def test_audit_log_does_not_name_private_repositories_of_other_owners(cluster):
     assert ok(cluster.admin("GET", f"admin/{query}"), 200).json()[-1]["names"] == {"repository": "vault/tools"}
 
 
+@pytest.mark.large
 def test_site_admins_are_warned_of_an_unreachable_disk(web_program, cluster):
     admin, user = new_person(cluster, site_admin=True), new_person(cluster)
     path = "session?include=storage_problems"

@@ -154,6 +154,7 @@ def test_full_disks(cluster, disks, user):
     wait_for_no_problem(cluster, "disk_full")
 
 
+@pytest.mark.large
 def test_a_full_disk_gives_places_away(cluster, disks, user):
     """Other programs fill one of four. The others get what it cannot have, and then nothing is owed to it."""
     registry, name = user.registry(), f"{user.login}/many"

@@ -81,6 +81,7 @@ def progress(cluster):
     return ok(cluster.admin("GET", "manage/v1/status"), 200).json().get("rebuild")
 
 
+@pytest.mark.large
 def test_progress_of_a_drain_survives_a_restart_and_shows_a_stall(cluster, user, points, packhouse):
     require_failpoints(cluster)
     for _ in range(40):

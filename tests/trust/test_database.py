@@ -102,6 +102,7 @@ def test_damaged_database_fails_no_image(cluster, person):
         image.wait()
 
 
+@pytest.mark.large
 def test_database_is_downloaded_from_a_web_server(cluster, person):
     def restart_until(message):
         worker.stop()
