@@ -67,7 +67,7 @@ def sweep(site, browser, token=None, changes=True):
     return responses
 
 
-@pytest.mark.parametrize("credential", ["session", "token"])
+@pytest.mark.parametrize("credential", [pytest.param("session", marks=pytest.mark.large), "token"])
 def test_role_opens_only_the_expected_reads(site, credential):
     browser = new_auditor(site, f"by-{credential}")
     token = new_token(browser) if credential == "token" else None

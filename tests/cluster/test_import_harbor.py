@@ -770,7 +770,8 @@ KINDS = [kind for kind in vars(Inventory) if kind.startswith("lose_")]
 
 
 @pytest.mark.parametrize("version, kinds", [
-    ((2, 14), [kind for kind in KINDS if kind != "lose_chart"]), ((2, 7), ["lose_chart"]),
+    pytest.param((2, 14), [kind for kind in KINDS if kind != "lose_chart"], marks=pytest.mark.large),
+    ((2, 7), ["lose_chart"]),
     *(pytest.param((2, minor), KINDS, marks=pytest.mark.large) for minor in (3, 7))])
 def test_check_names_each_kind_of_missing_content(site, version, kinds):
     site.harbor.version, generator = version, random.Random(f"{SEED} {version}")

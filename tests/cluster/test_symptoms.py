@@ -141,6 +141,7 @@ def test_blocked_writes_are_named_and_heartbeats_are_unknown(cluster, setting, v
         wait_for_no_problem(cluster, code)
 
 
+@pytest.mark.large
 def test_up_names_a_missing_synchronous_standby(cluster):
     with server_setting(cluster, "synchronous_standby_names", "gone"):
         cluster.kill("metadb")
@@ -151,6 +152,7 @@ def test_up_names_a_missing_synchronous_standby(cluster):
     cluster.up()
 
 
+@pytest.mark.large
 def test_frozen_worker_is_reported_but_a_stopped_gateway_is_not(cluster):
     gateway = cluster.pid("gateway-2")
     worker = children_of(gateway)[0]

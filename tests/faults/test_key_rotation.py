@@ -18,7 +18,7 @@ def daemons_keys(cluster):
     return {line.split()[0] for line in cluster.metadb("key", "list").splitlines() if line.split()[1] == "storage"}
 
 
-@pytest.mark.parametrize("point", ["storage.key.made", "storage.key.replaced"])
+@pytest.mark.parametrize("point", ["storage.key.made", pytest.param("storage.key.replaced", marks=pytest.mark.large)])
 def test_daemon_survives_a_crash_during_key_rotation(cluster, points, point):
     user, before = cluster.new_user(), daemons_keys(cluster)
     assert len(before) == 3
