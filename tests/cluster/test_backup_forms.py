@@ -302,7 +302,6 @@ def test_restore_carries_over_every_removal_of_access_also_when_repeated(cluster
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
-@pytest.mark.large
 def test_restore_skips_deletions_strangers_and_the_last_administrator_and_owner(cluster, other, acme, tmp_path):
     """Bob's ID has been reused, Cy and the team are deleted, and a table is lost."""
     form, dump = acme
