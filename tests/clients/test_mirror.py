@@ -298,7 +298,8 @@ def test_one_command_stops_a_bad_image_and_lists_its_pullers(cluster, upstream, 
     for reference in ":latest", f"@{bad.digest}", f"@{bad.children[1].digest}", ":0.69.5":
         incident.expect_refusal(reference)
     incident.expect_refusal(f"@{unseen.children[0].digest}")
-    assert upstream.count("GET", f"{unseen.digest}|0.69.5") == 1
+    fetched = [request.path for request in upstream.seen("GET", f"{unseen.digest}|/0[.]69[.]5$")]
+    assert fetched == [f"/v2/app/manifests/{unseen.digest}"]
     assert upstream.count("GET", "|".join(image.digest for image in unseen.children)) == 0
     packhouse("tag", "rollback", f"{cache.org}/app:latest", "--yes")
     incident.expect(":latest", incident.good)
