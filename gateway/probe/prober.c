@@ -25,6 +25,7 @@
 #include "proto/base/log.h"
 #include "proto/base/utf8.h"
 #include "proto/json/strict_json.h"
+#include "proto/model/base64.h"
 #include "proto/outgoing/outgoing.h"
 #include "proto/problems/problems.h"
 
@@ -98,15 +99,21 @@ static bool fail_with_status(struct check *c, const char *step)
 				 message != NULL ? ": " : "", message ?: ""));
 }
 
-/* Sends a request with up to two further headers. Returns false if there is no response. */
+/* Only a request with `authorization` has the credential. Returns false without a response. */
 static bool await_request(struct check *c, const char *step, struct outgoing_request request,
-			  const char *header, const char *other_header)
+			  const char *authorization)
 {
+	const char *headers[5] = {arena_printf(c->arena, PROBE_CHALLENGE_HEADER ": %s",
+					       row_text(c->attempt, "challenge")),
+				  "Content-Type: application/octet-stream"};
+
+	if (authorization != NULL) {
+		headers[2] = arena_printf(c->arena, "Authorization: %s", authorization);
+		headers[3] = arena_printf(c->arena, PROBE_CREDENTIAL_HEADER ": %s",
+					  row_text(c->attempt, "credential"));
+	}
 	request.url = arena_printf(c->arena, "%s%s", c->url, request.url);
-	request.headers = (const char *[]){arena_printf(c->arena, PROBE_CHALLENGE_HEADER ": %s",
-							row_text(c->attempt, "challenge")),
-					   "Content-Type: application/octet-stream", header,
-					   other_header, NULL};
+	request.headers = headers;
 	request.networks = OUTGOING_ANY_NETWORK;
 	request.pool_name = row_text(c->attempt, "challenge");
 	request.total_ms = peer_timeout_ms(request.total_ms ?: REQUEST_MS);
@@ -134,7 +141,7 @@ static bool await_request(struct check *c, const char *step, struct outgoing_req
 
 static bool await_ping(struct check *c)
 {
-	if (!await_request(c, "ping", (struct outgoing_request){.url = "/v2/"}, NULL, NULL))
+	if (!await_request(c, "ping", (struct outgoing_request){.url = "/v2/"}, NULL))
 		return false;
 	if (c->response->status != 200 && c->response->status != 401)
 		return fail_with_status(c, "ping");
@@ -147,21 +154,47 @@ static bool await_ping(struct check *c)
 	return true;
 }
 
-/* Returns NULL after a failure. */
-static const char *await_token(struct check *c)
+/* Returns the value of Authorization for the following requests, or NULL after a failure. */
+static const char *await_token(struct check *c, bool logs_in)
 {
+	const char *pair =
+		arena_printf(c->arena, "_probe:%s", row_text(c->attempt, "credential"));
+	const char *basic =
+		arena_printf(c->arena, "Basic %s",
+			     base64_encode(c->arena, BASE64_STANDARD, pair, strlen(pair)));
 	const char *token;
 
-	if (!await_request(c, "token", (struct outgoing_request){.url = "/token"}, NULL, NULL))
+	if (!await_request(c, "token", (struct outgoing_request){.url = "/token"},
+			   logs_in ? basic : NULL))
 		return NULL;
 	token = json_string_value(json_object_get(body_json(c), "token"));
-	if (c->response->status == 200 && token != NULL)
-		return token;
+	if (c->response->status == 200 && token != NULL && (!logs_in || has_proof(c)))
+		return arena_printf(c->arena, "Bearer %s", token);
 	fail_with_status(c, "token");
 	return NULL;
 }
 
-static bool await_storage(struct check *c, const char *token)
+static bool await_get(struct check *c, const char *step, const char *reference,
+		      const char *bearer)
+{
+	const char *path = arena_printf(c->arena, "/v2/_probe/%ss/%s", step, reference);
+
+	return await_request(c, step, (struct outgoing_request){.url = path}, bearer) &&
+	       ((c->response->status == 204 && has_proof(c)) || fail_with_status(c, step));
+}
+
+/* The paths differ in each check, so that a caching proxy must forward them. */
+static bool await_pull(struct check *c, const char *bearer)
+{
+	const char *challenge = row_text(c->attempt, "challenge");
+	struct digest d;
+
+	digest_of(DIGEST_SHA256, challenge, strlen(challenge), &d);
+	return await_get(c, "manifest", challenge, bearer) &&
+	       await_get(c, "blob", digest_str(c->arena, &d), bearer);
+}
+
+static bool await_storage(struct check *c, const char *bearer)
 {
 	char bytes[PROBE_BYTES] = {0};
 	struct outgoing_request request = {.method = "POST",
@@ -173,10 +206,7 @@ static bool await_storage(struct check *c, const char *token)
 
 	/* The digest selects the partition, so each check uses other disks. */
 	RAND_bytes((unsigned char *)bytes, sizeof(bytes));
-	if (!await_request(c, "storage", request,
-			   arena_printf(c->arena, "Authorization: Bearer %s", token),
-			   arena_printf(c->arena, PROBE_CREDENTIAL_HEADER ": %s",
-					row_text(c->attempt, "credential"))))
+	if (!await_request(c, "storage", request, bearer))
 		return false;
 	status = c->response->status;
 	if (status / 100 != 2 || !has_proof(c))
@@ -192,17 +222,21 @@ static int await_check(struct check *c)
 {
 	struct worker *w = c->worker;
 	int64_t interval_ms = w->set->gateway_probe_interval;
-	const char *token;
+	const char *bearer;
+	bool logs_in;
 	int rc = await_db_object(
 		w->metadb, c->arena,
-		DB_WRITE("SELECT * FROM self_probe_begin($1, $2, $3, $4 * interval '1 ms')",
+		DB_WRITE("SELECT *, self_probe_can_log_in() AS logs_in "
+			 "FROM self_probe_begin($1, $2, $3, $4 * interval '1 ms')",
 			 c->target, c->public, w->set->site_name, interval_ms),
 		&c->attempt);
 
 	if (rc < 0 || *row_text(c->attempt, "challenge") == '\0')
 		return rc < 0 ? rc : row_bool(c->attempt, "counts");
-	if (await_ping(c) && (token = await_token(c)) != NULL)
-		await_storage(c, token);
+	logs_in = row_bool(c->attempt, "logs_in");
+	if (await_ping(c) && (bearer = await_token(c, logs_in)) != NULL &&
+	    (!logs_in || await_pull(c, bearer)))
+		await_storage(c, bearer);
 	rc = await_db_bool(
 		w->metadb,
 		DB_WRITE("SELECT self_probe_finish($1, $2, $3 * interval '1 ms', $4, $5)",

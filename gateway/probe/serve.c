@@ -1,9 +1,10 @@
-/* Recognizes the probe's requests, and performs its write or read. */
+/* Recognizes the probe's requests, and performs its reads and its write. */
 #include "gateway/probe/serve.h"
 
 #include <string.h>
 #include <sys/param.h>
 
+#include "gateway/auth/auth_header.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
@@ -21,24 +22,54 @@ static const char *uuid_header(struct request *rq, const char *name)
 	return text != NULL && uuid_parse(text, uuid) == 0 ? text : NULL;
 }
 
+/* Returns 1 if the check's credential is new to this route, 0 if not, or an error code. */
+static int await_use_credential(struct request *rq, const char *challenge,
+				const char *authorization)
+{
+	const char *credential = uuid_header(rq, PROBE_CREDENTIAL_HEADER);
+	struct auth_header h;
+
+	if (credential == NULL)
+		return 0;
+	if (rq->match.route->handler == v2_token_get &&
+	    (auth_header_parse(rq->arena, authorization, strlen(authorization), &h) < 0 ||
+	     h.kind != AUTH_KIND_CREDENTIAL || strcmp(h.secret, credential) != 0))
+		return 0;
+	return await_db_bool(rq->worker->metadb,
+			     DB_WRITE("SELECT self_probe_use($1, $2, $3)", challenge,
+				      credential, rq->match.route->pattern));
+}
+
 int await_probe_recognize(struct request *rq)
 {
 	const char *challenge = uuid_header(rq, PROBE_CHALLENGE_HEADER), *proof;
+	const char *authorization = request_header(rq, "Authorization");
 	int rc;
 
-	if (challenge == NULL ||
-	    (request_header(rq, "Authorization") != NULL && !request_is(rq, METHOD_POST)))
+	if (challenge == NULL)
 		return 0;
 	task_caller()->may_use_standby = false;
 	rc = await_db_text(rq->worker->metadb, rq->arena,
 			   DB_READ("SELECT self_probe_proof($1)", challenge), &proof);
-	if (rc < 0)
-		return reply_failure(rq, rc, "looking up the probe");
-	if (*proof != '\0') {
-		rq->from_probe = rq->rate_counted = true;
-		reply_header(rq, PROBE_PROOF_HEADER, "%s", proof);
-	}
+	if (rc == 0 && *proof != '\0')
+		rc = authorization == NULL || request_is(rq, METHOD_POST)
+			     ? 1
+			     : await_use_credential(rq, challenge, authorization);
+	if (rc <= 0)
+		return rc < 0 ? reply_failure(rq, rc, "looking up the probe") : 0;
+	rq->from_probe = rq->rate_counted = true;
+	reply_header(rq, PROBE_PROOF_HEADER, "%s", proof);
+	/* The challenge alone suffices only for routes that anybody may use. */
+	if (authorization == NULL && (rq->match.route->access.need == NEED_VALID ||
+				      request_header(rq, PROBE_CREDENTIAL_HEADER) != NULL))
+		return reply_error(rq, DENIED,
+				   "the Authorization header did not reach the gateway");
 	return 0;
+}
+
+static int refuse_stranger(struct request *rq)
+{
+	return reply_error(rq, DENIED, "only the registry's own probe may use this path");
 }
 
 /* Unlike a client, the probe may learn the cause. */
@@ -96,15 +127,40 @@ static int await_read_layer(struct request *rq, int64_t package_id, const char *
 	return rc < 0 ? reply_cause(rq, rc, "cannot read a stored layer") : reply(rq, 204);
 }
 
+/* Reads a manifest with the lookups of a pull. A registry need not have one. */
+int v2_probe_manifest(struct request *rq)
+{
+	struct metadb *db = rq->worker->metadb;
+	struct manifest_info manifest;
+	struct slice discarded;
+	json_t *tag;
+	int rc;
+
+	if (!rq->from_probe)
+		return refuse_stranger(rq);
+	rc = await_db_object(db, rq->arena, DB_READ("SELECT * FROM self_probe_tag()"), &tag);
+	if (rc == 0)
+		rc = await_manifest_find(db, rq->arena, row_int(tag, "package_id"),
+					 &(struct reference){.tag = row_text(tag, "name")},
+					 &manifest);
+	if (rc == 0)
+		rc = await_manifest_bytes(db, rq->arena, &manifest, &discarded);
+	return rc < 0 && rc != ERR_NOT_FOUND ? reply_cause(rq, rc, "cannot read a manifest")
+					     : reply(rq, 204);
+}
+
+/* Shows only that the path of a blob arrives. v2_probe() tests the storage. */
+int v2_probe_blob(struct request *rq)
+{
+	return rq->from_probe ? reply(rq, 204) : refuse_stranger(rq);
+}
+
 int v2_probe(struct request *rq)
 {
 	const char *credential = uuid_header(rq, PROBE_CREDENTIAL_HEADER);
 	json_t *access;
 	int rc = ERR_NOT_FOUND;
 
-	if (rq->from_probe && request_header(rq, "Authorization") == NULL)
-		return reply_error(rq, DENIED,
-				   "the Authorization header did not reach the gateway");
 	if (rq->from_probe && credential != NULL && request_body_length(rq) == PROBE_BYTES)
 		rc = await_db_object(rq->worker->metadb, rq->arena,
 				     DB_WRITE("SELECT * FROM self_probe_access($1, $2, $3)",
@@ -112,8 +168,7 @@ int v2_probe(struct request *rq)
 					      credential, at_second_site(rq->worker)),
 				     &access);
 	if (rc == ERR_NOT_FOUND)
-		return reply_error(rq, DENIED,
-				   "only the registry's own probe may use this path");
+		return refuse_stranger(rq);
 	if (rc < 0)
 		return reply_failure(rq, rc, "starting the probe's request");
 	if (row_int(access, "gen") != 0)

@@ -296,6 +296,9 @@ int v2_token_get(struct request *rq)
 
 	for (unsigned i = 0; (scope = uri_query_get(&rq->query, "scope", i)) != NULL; i++)
 		scopes_read(rq->arena, scope, &claims);
+	/* The probe's credential has been checked, and buys only an anonymous token. */
+	if (rq->from_probe)
+		return await_issue(rq, &(struct credential){0}, &claims);
 	rc = await_header_credential(rq, &cred);
 	return await_respond(rq, rc, password, &cred, &claims);
 }

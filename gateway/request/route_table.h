@@ -272,6 +272,8 @@
 
 ROUTE(GET,    "/v2/",                               PING,            v2_base_get, PROBED)
 ROUTE(POST,   "/v2/_probe",                         PROBE,           v2_probe, PROBED)
+ROUTE(GET,    "/v2/_probe/manifests/{reference}",   PROBE,           v2_probe_manifest, PROBED)
+ROUTE(GET,    "/v2/_probe/blobs/{digest}",          PROBE,           v2_probe_blob, PROBED)
 ROUTE(GET,    "/token",                             NOTHING,         v2_token_get, PROBED)
 ROUTE(POST,   "/token",                             NOTHING,         v2_token_post)
 ROUTE(GET,    "/service/token",                     NOTHING,         v2_token_get)

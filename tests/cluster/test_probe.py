@@ -1,5 +1,6 @@
 """The gateways test the registry as a client does. test_claims.py compares the outcome with a real client."""
 
+import base64
 import contextlib
 import json
 import re
@@ -106,8 +107,12 @@ def test_charts_restore_script_knows_the_size_of_the_probes_chunks(cluster):
     ("ping", lambda front: front.responding("/", 502), "HTTP status 502"),
     ("identity", lambda front: front.responding("/", 401), "does not use this registry's database"),
     ("token", lambda front: front.responding("/token", 404), "HTTP status 404"),
-    ("write", lambda front: front.dropping("Authorization"), "the Authorization header did not reach"),
-    ("write", lambda front: front.responding("/v2/_", 204, b""), "HTTP status 204"),
+    ("token", lambda front: front.dropping("Authorization", "/token"), "the Authorization header did not reach"),
+    ("manifest", lambda front: front.dropping("Authorization", "/v2/"), "the Authorization header did not reach"),
+    ("manifest", lambda front: front.responding("/v2/_", 204, b""), "HTTP status 204"),
+    ("blob", lambda front: front.refusing("/blobs/"), "HTTP status 403"),
+    ("write", lambda front: front.changed("intercept", lambda request: request.command == "POST" and not send(
+        request, 204, b"")), "HTTP status 204"),
 ])
 def test_failure_names_its_step(cluster, front, step, fault, error):
     wait_for_probes(cluster, public="passed")
@@ -117,6 +122,31 @@ def test_failure_names_its_step(cluster, front, step, fault, error):
         assert problem["severity"] == "critical" and error in problem["details"][0]
         assert problem["detail_codes"][0]["message_params"]["url"] == front.url
     wait_for_no_problem(cluster, "probe_failed")
+
+
+def test_probe_fails_while_tags_are_locked(cluster):
+    wait_for_probes(cluster, public="passed")
+    with contextlib.closing(cluster.database()) as database, database.cursor() as cursor:
+        cursor.execute("BEGIN; LOCK tag")
+        wait_for("the probe passes", lambda: cluster.query(
+            "SELECT FROM self_probe WHERE step = 'manifest' AND failing_since IS NOT NULL"))
+    wait_for_probes(cluster, public="passed")
+    wait_for_no_problem(cluster, "probe_failed")
+
+
+def test_gateway_of_the_previous_release_is_sent_only_what_it_knows(cluster, front):
+    def previous_gateway(request):
+        return request.command == "GET" and "Authorization" in request.headers and not send(request, 401, {})
+
+    cluster.query("INSERT INTO secret_process (instance, name, version, keeper, seen_at)"
+                  " VALUES (1, 'old', '0.7.0', false, now() + interval '1 hour')")
+    try:
+        wait_for_rounds(cluster)
+        with front.changed("intercept", previous_gateway):
+            wait_for_rounds(cluster)
+            wait_for_probes(cluster, public="passed")
+    finally:
+        cluster.query("DELETE FROM secret_process WHERE instance = 1")
 
 
 def test_status_warns_of_a_failure_that_is_not_yet_a_problem(cluster):
@@ -165,6 +195,7 @@ def test_another_registry_gets_no_credential_and_leaves_the_address_unconfirmed(
         with pytest.raises(Failed, match="warning: .*public_address_unconfirmed"):
             run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
         assert {path for path, _ in front.seen} == {"/v2/"} and "Credential" not in str(front.seen)
+        assert "Authorization" not in str(front.seen)
     wait_for_probes(cluster, public="passed")
     assert is_seen_to_end()
     wait_for_no_problem(cluster, "public_address_unconfirmed")
@@ -195,9 +226,20 @@ def test_challenge_and_credential_are_good_for_nothing_else(cluster):
     bearer = {"Authorization": "Bearer " + ok(call("GET", "/token"), 200).json()["token"]}
     assert "Packhouse-Probe-Proof" not in call("GET", "/v2/_catalog").headers
     assert "Packhouse-Probe-Proof" not in call("GET", "/token", Authorization="Basic eDp4").headers
+    secret = {"Packhouse-Probe-Credential": credential}
+    login = {"Authorization": "Basic " + base64.b64encode(f"_probe:{credential}".encode()).decode(), **secret}
+    assert "Packhouse-Probe-Proof" not in call("GET", "/token", Authorization="Basic eDp4", **secret).headers
+    token = ok(call("GET", "/token?scope=registry:catalog:*", **login), 200).json()["token"]
+    assert call("GET", "/token", **login).status_code in (401, 429)
+    assert call("GET", "/v2/_catalog", Authorization=f"Bearer {token}", **secret).status_code in (401, 429)
+    for path in ("/v2/_probe/manifests/x", "/v2/_probe/blobs/x"):
+        assert call("GET", path).status_code == 403
+        assert call("GET", path, **bearer, **{"Packhouse-Probe-Credential": challenge}).status_code in (403, 429)
+        ok(call("GET", path, **bearer, **secret), 204)
+        assert call("GET", path, **bearer, **secret).status_code in (403, 429)
     assert call("GET", "/api/v3/user", Authorization=f"Bearer {credential}").status_code in (401, 429)
-    assert [call("POST", "/v2/_probe", **bearer, **{"Packhouse-Probe-Credential": secret}).status_code
-            for secret in (challenge, credential, credential)] == [403, 200, 403]
+    assert [call("POST", "/v2/_probe", **bearer, **{"Packhouse-Probe-Credential": one}).status_code
+            for one in (challenge, credential, credential)] == [403, 200, 403]
 
 
 def test_read_only_mode_only_reads_and_does_not_end_a_failure_of_writes(cluster, front):

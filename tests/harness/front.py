@@ -106,8 +106,13 @@ class Front(Mock):
         return self.changed("intercept", lambda request: request.path.startswith(prefix) and not send(
             request, status, body))
 
-    def dropping(self, header):
-        return self.changed("intercept", lambda request: request.headers.__delitem__(header))
+    def refusing(self, part):
+        """The proxy responds with 403 to the paths that contain `part`."""
+        return self.changed("intercept", lambda request: part in request.path and not send(request, 403, b"<html>"))
+
+    def dropping(self, header, prefix="/"):
+        return self.changed("intercept", lambda request: request.path.startswith(prefix)
+                            and request.headers.__delitem__(header))
 
     @contextlib.contextmanager
     def stopped(self):

@@ -124,6 +124,8 @@ ROUTES = {
 
     "/v2/": {"GET": ("account", 200)},
     "/v2/_probe": {"POST": ("valid", 403)},  # test_probe.py has the probe's credential
+    "/v2/_probe/manifests/{reference}": {"GET": ("valid", 403)},
+    "/v2/_probe/blobs/{digest}": {"GET": ("valid", 403)},
     "/v2/_catalog": {"GET": ("catalog", 200)},
     "/token": {"GET": ("token", 200), "POST": ("token", 200)},
     "/service/token": {"GET": ("token", 200), "POST": ("token", 200)},

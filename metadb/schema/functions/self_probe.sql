@@ -72,6 +72,32 @@ CREATE OR REPLACE FUNCTION self_probe_proof(p_challenge text) RETURNS text LANGU
 	SELECT proof FROM self_probe_attempt WHERE challenge = p_challenge AND started_at > now() - interval '1 minute'
 $$;
 
+-- A gateway of 0.7.0 refuses the probe's login and its pull, and a proxy may pass any request to it.
+CREATE OR REPLACE FUNCTION self_probe_can_log_in() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF pg_is_in_recovery() THEN
+		RETURN false;
+	END IF;
+	RETURN NOT EXISTS (SELECT FROM process_reports() r
+		WHERE NOT r.keeper AND r.version ^@ '0.7.' AND r.seen_at > now() - interval '1 minute');
+END $$;
+
+-- Accepts a check's credential once for each route that precedes self_probe_access().
+CREATE OR REPLACE FUNCTION self_probe_use(p_challenge text, p_credential text, p_route text) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE self_probe_attempt SET routes = routes || p_route
+	WHERE challenge = p_challenge AND credential = p_credential AND p_route <> ALL (routes);
+	RETURN FOUND;
+END $$;
+
+-- The tag whose manifest a check reads. It is a random one, for the same reason as the layer below.
+CREATE OR REPLACE FUNCTION self_probe_tag() RETURNS TABLE (package_id bigint, name text) LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN QUERY SELECT * FROM (SELECT t.package_id, t.name FROM tag t ORDER BY t.package_id, t.name LIMIT 20) f
+	ORDER BY random() LIMIT 1;
+END $$;
+
 -- Accepts a check's credential once, and returns the upload to write or the layer to read. Returns no row for any other
 -- credential. The layer is a random one, so that a single damaged layer does not fail consecutive checks.
 CREATE OR REPLACE FUNCTION self_probe_access(p_challenge text, p_credential text, p_second_site boolean)

@@ -67,5 +67,6 @@ CREATE UNLOGGED TABLE self_probe_attempt (
 	credential text DEFAULT gen_random_uuid(),	-- NULL: it has been used
 	operation text NOT NULL,
 	gen bigint,					-- of its upload
-	started_at timestamptz NOT NULL DEFAULT now()
+	started_at timestamptz NOT NULL DEFAULT now(),
+	routes text[] NOT NULL DEFAULT '{}'		-- those that have accepted the credential
 );
