@@ -1,7 +1,6 @@
 """tests/run selects shards, repeats failed jobs and keeps its budget, and the linters' cache hides no finding."""
 
 import importlib
-import json
 import os
 import shutil
 import subprocess
@@ -17,7 +16,8 @@ SUITES = f"""
 def first_jobs(suites, beside_asan):
     script = 'echo $0 >>started; [ ! -e $0 ] || . ./$0'
     return [Job("build", "dev", ["true"], then=lambda: [
-        Job(suite, name, ["sh", "-c", script, name]) for suite in suites for name in {NAMES}])]
+        Job(suite, name, ["sh", "-c", script, name, ROOT / "tests" / (name + ".py")])
+        for suite in suites for name in (["unit_clang_tidy"] if suite == "db" else {NAMES})])]
 """
 
 
@@ -82,17 +82,53 @@ def test_recording_keeps_the_costs_of_failed_jobs_and_other_suites(runner, tmp_p
     (tmp_path / "job5").write_text("exit 1")
     runner("unit", "--record-costs", status=1)
     rows = (tmp_path / "tests/runner/costs.txt").read_text().splitlines()[1:]
-    assert [row.split() for row in rows] == [["fuzz/other", "7"], ["unit/job5", "50"]]
+    assert [row.split() for row in rows] == [["fuzz/other", "7", "0"], ["unit/job5", "50", "0"]]
 
 
-def test_costs_are_recorded_in_reference_seconds(runner, tmp_path):
-    with open(tmp_path / "tests/runner/budget.py", "a", encoding="utf-8") as file:
-        file.write("def time_reference_job():\n    return REFERENCE_SECONDS / 4\n")
+def set_speed(directory, factor):
+    """Every job then takes 10 CPU seconds, which are `factor` times as many reference seconds."""
+    with open(directory / "tests/runner/budget.py", "a", encoding="utf-8") as file:
+        file.write(f"def time_reference_job():\n    return REFERENCE_SECONDS / {factor}\n")
+    with open(directory / "tests/runner/jobs.py", "a", encoding="utf-8") as file:
+        file.write("Job.cpu_seconds = property(lambda job: 10, lambda job, seconds: None)\n")
+
+
+def read_costs(directory):
+    lines = (directory / "tests/runner/costs.txt").read_text().splitlines()[1:]
+    return {key: int(seconds) for key, seconds, _ in map(str.split, lines)}
+
+
+def test_each_cost_is_scaled_by_the_speed_of_the_run_that_measured_it(runner, tmp_path):
+    set_speed(tmp_path, 4)
     runner("unit")
-    result = tmp_path / "build/reports/unit/job2.passed"
-    result.write_text(json.dumps({**json.loads(result.read_text()), "cost": 10}))
     runner("unit", "--rerun", "--record-costs")
-    assert (tmp_path / "tests/runner/costs.txt").read_text().split()[-4:] == ["fuzz/other", "7", "unit/job2", "40"]
+    assert read_costs(tmp_path) == {"fuzz/other": 7, "unit/job1": 40, "unit/job3": 90, "unit/job5": 50}
+    (tmp_path / "job2").write_text("exit 1")
+    runner("unit", "--record-costs", status=1)
+    (tmp_path / "job2").unlink()
+    set_speed(tmp_path, 2)
+    assert runner("--rerun", "--record-costs") == ["job2"]
+    assert read_costs(tmp_path) == {"fuzz/other": 7, **{f"unit/{name}": 40 for name in NAMES}, "unit/job2": 20}
+
+
+def test_clang_tidy_is_recorded_without_its_cache(runner, tmp_path):
+    set_speed(tmp_path, 1)
+    (tmp_path / "unit_clang_tidy").write_text('mkdir -p "$XDG_CACHE_HOME/a" || echo uncached >>started')
+    assert runner("db", XDG_CACHE_HOME=tmp_path) == ["unit_clang_tidy"]
+    assert runner("--rerun", "--record-costs", XDG_CACHE_HOME=tmp_path) == ["unit_clang_tidy", "uncached"]
+
+
+def test_grown_tests_fail_the_budget_until_they_are_recorded_again(runner, tmp_path):
+    set_speed(tmp_path, 1)
+    (tmp_path / "tests/web").mkdir()
+    (tmp_path / "tests/job1.py").write_text('"page"'.ljust(100))
+    runner("all", "--record-costs")
+    for size, status in (20, 0), (21, 1):
+        (tmp_path / "tests/web/page.mjs").write_text(" " * size)
+        runner("all", "--rerun", status=status)
+    assert "the tests of unit/job1 have grown from 100 to 121 bytes" in runner.output
+    runner("all", "--rerun", "--record-costs", status=1)  # nothing was measured
+    runner("all", "--record-costs")
 
 
 def test_budget_counts_the_full_run_and_its_unrecorded_jobs(runner, tmp_path):

@@ -8,6 +8,7 @@ import sys
 import time
 
 BUDGET = 9000
+MAX_GROWTH = 0.2  # of a job's tests since its cost was recorded
 # The reference job starts processes and interprets Python, as tests do. It must never run code of the product.
 REFERENCE_JOB = """
 import json, subprocess

@@ -7,22 +7,32 @@ import json
 import os
 import pathlib
 import re
+import typing
 import zlib
 
 from jobs import REPORTS, Job
 from suites import ALL
 
 COSTS = pathlib.Path(__file__).with_name("costs.txt")
-COSTS_HEADER = "# Reference seconds of each job that takes at least 2, from `tests/run SUITE --record-costs`.\n"
+COSTS_HEADER = "# From `tests/run SUITE --record-costs`: each job's reference seconds (at least 2) and bytes of tests.\n"
 SMALLEST_COST = 2
 # Variables that change what a test does. The excepted ones name the temporary server of one run.
 TEST_VARIABLE = re.compile(r"PACKHOUSE_(?!TEST_(POSTGRES|POSTGRES_CONTROL|DATABASE_URL)$)")
 
 
+class Row(typing.NamedTuple):
+    seconds: int
+    size: int = 0  # Job.size at that time; 0 if it is unknown
+
+
 @functools.cache
-def recorded_costs() -> dict[str, int]:
+def recorded_rows() -> dict[str, Row]:
     rows = [line.split() for line in COSTS.read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
-    return {key: int(seconds) for key, seconds in rows}
+    return {key: Row(*map(int, numbers)) for key, *numbers in rows}
+
+
+def recorded_costs() -> dict[str, int]:
+    return {key: row.seconds for key, row in recorded_rows().items()}
 
 
 def cost_of(job: Job) -> float:
@@ -37,19 +47,20 @@ def full_run_cost() -> int:
     return sum(seconds for key, seconds in recorded_costs().items() if key.partition("/")[0] in ALL)
 
 
-def measured_costs(jobs: list[Job], factor: float) -> dict[str, int]:
-    """The reference seconds of those jobs that have a successful result."""
-    return {job.key: round(result["cost"] * factor) for job in jobs if (result := last_success(job))}
+def measured_rows(jobs: list[Job]) -> dict[str, Row]:
+    """The rows of those jobs that passed in a run that measured the host's speed."""
+    return {job.key: Row(*row) for job in jobs if (row := last_success(job).get("row"))}
 
 
-def record_costs(suites: list[str], jobs: list[Job], factor: float) -> None:
-    """Replaces the rows of these suites. A job that has no successful result keeps its row."""
-    before = recorded_costs()
-    costs = {key: seconds for key, seconds in before.items() if key.partition("/")[0] not in suites}
-    costs |= {job.key: before.get(job.key, 0) for job in jobs} | measured_costs(jobs, factor)
-    rows = [f"{key:50} {seconds:5}\n" for key, seconds in sorted(costs.items()) if seconds >= SMALLEST_COST]
-    COSTS.write_text(COSTS_HEADER + "".join(rows), encoding="utf-8")
-    recorded_costs.cache_clear()
+def record_costs(suites: list[str], jobs: list[Job]) -> None:
+    """Replaces the rows of these suites. A job that has no measured result keeps its row."""
+    before = recorded_rows()
+    rows = {key: row for key, row in before.items() if key.partition("/")[0] not in suites}
+    rows |= {job.key: before.get(job.key, Row(0)) for job in jobs} | measured_rows(jobs)
+    lines = [f"{key:50} {seconds:5} {size:7}\n" for key, (seconds, size) in sorted(rows.items())
+             if seconds >= SMALLEST_COST]
+    COSTS.write_text(COSTS_HEADER + "".join(lines), encoding="utf-8")
+    recorded_rows.cache_clear()
 
 
 def fingerprint(job: Job) -> str:
@@ -59,9 +70,11 @@ def fingerprint(job: Job) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
 
-def save_result(job: Job) -> None:
+def save_result(job: Job, factor: float | None = None) -> None:
+    """factor: reference seconds per CPU second, if this run measures it."""
     if not job.failed and not job.then:
-        result = {"fingerprint": fingerprint(job), "cost": job.cpu_seconds, "skipped": job.skipped}
+        row = factor and Row(round(job.cpu_seconds * factor), job.size)
+        result = {"fingerprint": fingerprint(job), "row": row, "skipped": job.skipped}
         job.result_file.write_text(json.dumps(result), encoding="utf-8")
 
 
@@ -92,6 +105,7 @@ class Selection:
     shard: int = 1
     shards: int = 1
     rerun: bool = False
+    record: bool = False
     other_shards: list[Job] = dataclasses.field(default_factory=list)
     passed_before: list[Job] = dataclasses.field(default_factory=list)
 
@@ -121,6 +135,8 @@ class Selection:
     def select(self, jobs: list[Job]) -> list[Job]:
         selected = []
         for job in jobs:
+            if self.record and job.name == "unit_clang_tidy":  # with lint/cache.py, it would check only changed files
+                job.environment = {**job.environment, "XDG_CACHE_HOME": os.devnull}
             if job.then:
                 selected.append(job)
             elif not self.is_in_shard(job.key):

@@ -54,6 +54,20 @@ class Job:
         return [word for word in words if word.suffix == ".py" and words[0].name == "pytest"]
 
     @property
+    def size(self) -> int:
+        """The bytes of the job's tests: its Python files, the browser programs that they name, or its C file."""
+        files = set()
+        for word in map(pathlib.Path, self.command):
+            if word.is_relative_to(ROOT / "build"):
+                directory = ROOT.joinpath(*word.relative_to(ROOT / "build").parts[1:-1])
+                files.add(directory / f"{word.name.replace('test_db_', 'test_')}.c")
+            elif word.is_relative_to(ROOT / "tests"):
+                files |= {word} if word.suffix == ".py" else set(word.glob("test_*.py"))
+        text = b"".join(file.read_bytes() for file in files if file.is_file())
+        programs = [program for directory in {file.parent for file in files} for program in directory.glob("web/*.mjs")]
+        return len(text) + sum(one.stat().st_size for one in programs if f'"{one.stem}"'.encode() in text)
+
+    @property
     def shares_postgres(self) -> bool:
         return pathlib.Path(self.command[0]).name == "with_postgres"
 

@@ -94,10 +94,13 @@ def require_node() -> None:
 
 
 def check_budget(jobs: list[Job], factor: float) -> int:
-    """Adds the jobs of the full run that costs.txt lacks to its total. Returns 1 if that exceeds the budget."""
-    measured = history.measured_costs([job for job in jobs if job.suite in ALL], factor)
+    """Returns 1 if the recorded costs and the jobs without a row exceed the budget, or if a row is out of date."""
+    jobs, recorded = [job for job in jobs if job.suite in ALL], history.recorded_rows()
+    measured = {key: row.seconds for key, row in history.measured_rows(jobs).items()}
     missing = {key: seconds for key, seconds in measured.items()
-               if seconds >= history.SMALLEST_COST and key not in history.recorded_costs()}
+               if seconds >= history.SMALLEST_COST and key not in recorded}
+    grown = [job for job in jobs
+             if job.key in recorded and 0 < recorded[job.key].size * (1 + budget.MAX_GROWTH) < job.size]
     print(f"\n==== budget, in reference seconds; one CPU second of this host is {factor:.2f}")
     print(f"recorded for the full run: {history.full_run_cost()} of {budget.BUDGET}")
     print(f"measured for those of its jobs that passed now: {sum(measured.values())}")
@@ -105,7 +108,10 @@ def check_budget(jobs: list[Job], factor: float) -> int:
         print(f"missing in tests/runner/costs.txt: {key} {seconds}")
     if message := budget.describe_excess(history.full_run_cost() + sum(missing.values())):
         print(f"FAILED: {message}")
-    return int(bool(message))
+    for job in grown:
+        print(f"FAILED: the tests of {job.key} have grown from {recorded[job.key].size} to {job.size} bytes since "
+              f"their cost was recorded: run `tests/run {job.suite} --record-costs`")
+    return int(bool(message or grown))
 
 
 def print_summary(selection: history.Selection, jobs: list[Job], seconds: float, failed: int) -> int:
@@ -154,7 +160,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     if options.pauses is not None:
         os.environ["PACKHOUSE_TEST_PAUSES"] = str(options.pauses)
-    selection = history.Selection(suites, *options.shard, options.rerun)
+    selection = history.Selection(suites, *options.shard, options.rerun, options.record_costs)
     history.remember_arguments([*suites, f"--shard={selection.shard}/{selection.shards}"])
     if not options.rerun:
         selection.delete_reports()
@@ -167,7 +173,7 @@ def main() -> int:
     is_budgeted, speed = options.record_costs or set(ALL) <= set(suites), budget.HostSpeed()
 
     def on_end(job: Job) -> None:
-        history.save_result(job)
+        history.save_result(job, speed.factor() if is_budgeted else None)  # in case the run is interrupted
         if is_budgeted:
             speed.sample()
 
@@ -177,10 +183,12 @@ def main() -> int:
         jobs += run_jobs(first_jobs([suite], False), selection.select, history.save_result)
         if jobs[-1].suite == suite and not jobs[-1].failed:
             print(jobs[-1].log.read_text(encoding="utf-8", errors="replace"))
+    for job in jobs if is_budgeted else []:
+        history.save_result(job, speed.factor())
     if options.record_costs and any(job.then and job.failed for job in jobs):
         print("no costs were recorded, because a build or a download failed")
     elif options.record_costs:
-        history.record_costs(suites, jobs + selection.passed_before, speed.factor())
+        history.record_costs(suites, jobs + selection.passed_before)
     failed = check_budget(jobs + selection.passed_before, speed.factor()) if is_budgeted else 0
     return 1 if print_summary(selection, jobs, time.monotonic() - began, failed) else 0
 
