@@ -1,5 +1,6 @@
 /* The shares of the connection pool. Statements block on an advisory lock that the test holds.
  */
+#include "metadb/core/pg_tx.h"
 #include "metadb/core/query.h"
 #include "proto/async/task.h"
 #include "proto/base/metrics.h"
@@ -69,9 +70,50 @@ H_TEST(writes_that_wait_for_locks_get_half_of_the_pool)
 	effect = PG_READ;
 }
 
-H_TEST(hot_paths_get_all_connections_but_one)
+H_TEST(hot_paths_leave_a_connection_to_other_callers)
 {
-	await_check(&(struct task_caller){.id = 1, .hot_path = true}, 1, H_CONNECTIONS - 1);
+	await_check(&(struct task_caller){.id = 1, .hot_path = true}, 1, H_CONNECTIONS - 2);
+}
+
+/* It polls, because a group gives up when it waits for a lock. */
+static void TASK_ENTRY upload_step(void *db)
+{
+	struct arena *a = arena_new();
+	struct pg_tx *tx;
+
+	*task_caller() = (struct task_caller){.id = 1, .hot_path = true};
+	tx = pg_tx_new(db, a, PG_WRITE);
+	pg_tx_allow_group(tx, PG_GROUP_UPLOADS);
+	pg_tx_add(tx, "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM released) LOOP "
+		      "PERFORM pg_sleep(0.05); END LOOP; END $$");
+	finished += await_pg_tx(tx) == 0;
+	arena_free(a);
+}
+
+H_TEST(backlog_of_upload_steps_gets_all_write_connections_of_a_gateway)
+{
+	struct metadb_options options;
+	struct metadb *gateway;
+
+	metadb_options_load_command(&options, "gateway");
+	options.url = h_url;
+	options.timeout_ms = H_WAIT_MS;
+	options.connections = H_CONNECTIONS;
+	options.waiting_max = 1;
+	gateway = metadb_open(h_loop, &options);
+	await_h_sql("CREATE TABLE released ()");
+	finished = 0;
+	for (int i = 0; i < 2 * JOBS; i++)
+		assert_non_null(task_spawn(h_loop, "step", NULL, upload_step, gateway));
+	while (await_h_int("SELECT count(*) FROM pg_stat_activity WHERE state = 'active' "
+			   "AND datname = current_database() AND query LIKE 'DO %'") <
+	       H_CONNECTIONS - 2)
+		assert_int_equal(await_sleep(10), 0);
+	await_h_sql("INSERT INTO released DEFAULT VALUES");
+	while (task_count() > 1)
+		assert_int_equal(await_sleep(10), 0);
+	assert_int_equal(finished, 2 * JOBS);
+	metadb_close(gateway);
 }
 
 H_TEST(many_callers_leave_one_connection_to_lookups)
@@ -85,7 +127,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_caller_gets_a_quarter_of_the_pool),
 		cmocka_unit_test(writes_that_wait_for_locks_get_half_of_the_pool),
-		cmocka_unit_test(hot_paths_get_all_connections_but_one),
+		cmocka_unit_test(hot_paths_leave_a_connection_to_other_callers),
+		cmocka_unit_test(
+			backlog_of_upload_steps_gets_all_write_connections_of_a_gateway),
 		cmocka_unit_test(many_callers_leave_one_connection_to_lookups),
 	};
 

@@ -19,9 +19,28 @@ static int running_writes(const struct pg_pool *p)
 	return n;
 }
 
+/* However small the pool, each limit allows one connection. */
+static bool reaches(int used, int limit)
+{
+	return used > 0 && used >= limit;
+}
+
+/* A group of upload steps is always short: its work is bounded, and it waits for no lock. */
+static bool starts_upload_group(const struct pg_job *job)
+{
+	const struct pg_job *other = job;
+
+	while (job->group == PG_GROUP_UPLOADS && (other = TAILQ_NEXT(other, link)) != NULL)
+		if (may_share(job, other))
+			return true;
+	return false;
+}
+
 /*
  * Returns the number of connections that the caller occupies, or -1 if it may not take another.
- * All callers together leave one connection to the batched lookups, which serve pulls. Outside
+ *
+ * All callers together leave one connection to the batched lookups, which serve pulls. Each
+ * caller leaves one more to the other callers, and one of those that writes may use. Outside
  * the hot paths, a caller gets a quarter of the pool, because each statement can keep a core
  * busy; with writes that wait for locks, half of it.
  */
@@ -29,9 +48,10 @@ static int share_used(const struct pg_pool *p, const struct pg_job *next)
 {
 	const struct task_caller *caller = &next->caller;
 	bool writes = next->work.effect == PG_WRITE;
-	int all = 0, own = 0, slow = 0, busy = 0;
+	int writes_max = p->count - p->options.reserved_for_reads;
+	int all = 0, own = 0, own_writes = 0, slow = 0, busy = 0;
 
-	if (writes && running_writes(p) >= p->count - p->options.reserved_for_reads)
+	if (writes && running_writes(p) >= writes_max)
 		return -1;
 	if (caller->id == 0)
 		return 0;
@@ -41,15 +61,19 @@ static int share_used(const struct pg_pool *p, const struct pg_job *next)
 		if (job == NULL || job->caller.id == 0)
 			continue;
 		all++;
-		own += job->caller.id == caller->id;
-		if (job->caller.id != caller->id || job->caller.hot_path || caller->hot_path)
+		if (job->caller.id != caller->id)
+			continue;
+		own++;
+		own_writes += job->work.effect == PG_WRITE;
+		if (job->caller.hot_path || caller->hot_path)
 			continue;
 		slow++;
 		busy += job->work.effect == PG_READ ||
 			clock_now_ms() - job->started_ms < LOCK_WAIT_MS;
 	}
-	if ((all > 0 && all >= p->count - 1) || (writes && slow > 0 && slow >= p->count / 2) ||
-	    (busy > 0 && busy >= p->count / 4))
+	if (reaches(all, p->count - 1) || reaches(own, p->count - 2) ||
+	    reaches(busy, p->count / 4) || (writes && reaches(slow, p->count / 2)) ||
+	    (writes && reaches(own_writes, writes_max - 1) && !starts_upload_group(next)))
 		return -1;
 	return own;
 }
@@ -104,7 +128,7 @@ struct pg_job *pg_schedule_next(struct pg_pool *p)
 		}
 		if (last == NULL || job->caller.id != last->caller.id ||
 		    job->caller.hot_path != last->caller.hot_path ||
-		    job->work.effect != last->work.effect)
+		    job->work.effect != last->work.effect || job->group != last->group)
 			used = share_used(p, job);
 		last = job;
 		if (used < 0) {
