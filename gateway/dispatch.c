@@ -172,21 +172,11 @@ static int await_check_route(struct request *rq, const char *fault)
 	return 0;
 }
 
-/* Sets the caller whose share of the database pool and the compute thread the handler uses. */
-static void set_task_caller(struct request *rq)
+static bool is_hot_path(const struct request *rq)
 {
-	struct task_caller *caller = task_caller();
-
-	caller->hot_path = rq->api_kind == API_REGISTRY && !request_is(rq, METHOD_DELETE) &&
-			   (strstr(rq->match.route->pattern, "/manifests/") != NULL ||
-			    strstr(rq->match.route->pattern, "/blobs/") != NULL);
-	caller->id = rq->caller != NULL ? (uint64_t)rq->caller->account_id : 0;
-	if (caller->id != 0)
-		return;
-	/* Clients with an unknown address share one id. No account id has the top bit. */
-	if (rq->client.net_count > 0)
-		caller->id = rq->client.net[0].word[0] ^ rq->client.net[0].word[1];
-	caller->id |= UINT64_C(1) << 63;
+	return rq->api_kind == API_REGISTRY && !request_is(rq, METHOD_DELETE) &&
+	       (strstr(rq->match.route->pattern, "/manifests/") != NULL ||
+		strstr(rq->match.route->pattern, "/blobs/") != NULL);
 }
 
 /* A scanner's credential is not subject to the standby's lag limit, so it needs the primary. */
@@ -219,6 +209,8 @@ static void await_serve(struct request *rq)
 	const char *fault = find_route(rq);
 	int rc;
 
+	auth_set_share(rq);
+	task_caller()->hot_path = true; /* the statements of authorization are short, too */
 	task_caller()->waits_for_database = true;
 	task_caller()->may_use_standby = may_use_standby(rq);
 	rq->inspects_config = rq->api_kind == API_REST && has_flag(rq, READS_CONFIG);
@@ -239,7 +231,7 @@ static void await_serve(struct request *rq)
 		rc = await_request_authorize(rq, &rq->match.route->access);
 	}
 	if (rc == 0) {
-		set_task_caller(rq);
+		task_caller()->hot_path = is_hot_path(rq);
 		auth_guard_changes(rq);
 		rc = await_request_params(rq);
 	}

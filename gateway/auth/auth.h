@@ -52,6 +52,8 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
  * repository and package of its route.
  */
 void auth_guard_changes(struct request *rq);
+/* Sets task_caller()->id: to the account once that is known, otherwise to the address. */
+void auth_set_share(const struct request *rq);
 /* Adds a repository on which the handler itself has found that the caller has `role`. */
 void auth_guard_repository(const struct repository *r, enum repository_role role);
 /*

@@ -7,6 +7,11 @@
 #include "gateway/auth/rate_limit.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "proto/async/task.h"
+
+/* No account ID has these bits. */
+#define SHARE_OF_ADDRESS     (UINT64_C(1) << 63)
+#define SHARE_OF_REVOCATIONS (UINT64_C(1) << 62)
 
 bool auth_caller_valid(const struct caller *c)
 {
@@ -62,6 +67,18 @@ static void lend_scopes(struct request *rq)
 	rq->caller->scopes |= scopes;
 }
 
+void auth_set_share(const struct request *rq)
+{
+	uint64_t id = rq->caller != NULL ? (uint64_t)rq->caller->account_id : 0;
+
+	/* The revocation of a stolen token must not queue behind that token's requests. */
+	if (id != 0 && auth_revokes(rq))
+		id |= SHARE_OF_REVOCATIONS;
+	else if (id == 0 && rq->client.net_count > 0)
+		id = (rq->client.net[0].word[0] ^ rq->client.net[0].word[1]) | SHARE_OF_ADDRESS;
+	task_caller()->id = id != 0 ? id : SHARE_OF_ADDRESS;
+}
+
 int auth_set_caller(struct request *rq, const struct caller *c)
 {
 	int status;
@@ -75,6 +92,7 @@ int auth_set_caller(struct request *rq, const struct caller *c)
 	*rq->caller = *c;
 	rq->caller_name = rq->caller->login;
 	rq->token_id = rq->caller->token_id;
+	auth_set_share(rq);
 	status = plain_http_check(rq, c);
 	if (status != 0)
 		return status;

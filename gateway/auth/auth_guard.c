@@ -1,7 +1,7 @@
 /* Guards an administrative change with what authorization has found. */
 #include <string.h>
 
-#include "gateway/auth/auth.h"
+#include "gateway/auth/auth_private.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/accounts/audit_log.h"
@@ -14,6 +14,12 @@ static bool is_administrative(const struct request *rq)
 	return rq->api_kind == API_REST && rq->caller != NULL && !rq->dry_run &&
 	       route_changes(rq->match.route, rq->head->method) &&
 	       (rq->match.route->flags & UNGUARDED) == 0;
+}
+
+bool auth_revokes(const struct request *rq)
+{
+	return rq->match.route != NULL && (rq->match.route->flags & REVOKES) != 0 &&
+	       !rq->dry_run && !rq->in_sequence;
 }
 
 void auth_guard_repository(const struct repository *r, enum repository_role role)
@@ -37,6 +43,7 @@ void auth_guard_changes(struct request *rq)
 	g->token_id = rq->caller->token_id;
 	g->site_admin = auth_site_admin(rq);
 	g->locks = (rq->match.route->flags & UNLOCKED) == 0;
+	g->revokes = auth_revokes(rq);
 	for (size_t i = 0; i < sizeof(account_params) / sizeof(account_params[0]); i++) {
 		const char *login = request_param_maybe(rq, account_params[i]);
 

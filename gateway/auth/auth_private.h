@@ -50,6 +50,8 @@ bool auth_ignores_ended_session(struct request *rq, const struct route_access *a
  * answer.
  */
 int auth_set_caller(struct request *rq, const struct caller *c) MUST_CHECK;
+/* True if the route has the flag REVOKES, and the request is no dry run. */
+bool auth_revokes(const struct request *rq);
 
 /* The bit of a bearer token that an action needs. */
 unsigned auth_action_bit(enum action action);

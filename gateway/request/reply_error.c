@@ -459,6 +459,10 @@ static const char *excuse(const struct request *rq, int rc)
 		       "the registry's primary database is unreachable: existing tokens can "
 		       "still pull, but you cannot sign in, create access tokens or make other "
 		       "changes until it returns";
+	if (rc == ERR_STALE_RIGHTS && task_caller()->guard != NULL)
+		return "[change_interrupted] "
+		       "the change was rolled back, because revocations or other changes of "
+		       "access kept interrupting it; try again when they have finished";
 	if (rc == ERR_NOT_ADOPTED)
 		return not_adopted;
 	if (rc == ERR_STANDBY_LAG)

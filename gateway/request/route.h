@@ -114,6 +114,9 @@ enum route_flag {
 	UNLOCKED = 1 << 5,
 	/* The probe requests it (gateway/probe/README.md). */
 	PROBED = 1 << 6,
+	/* The change is short, and only takes access away. It preempts other changes of its
+	 * accounts (metadb/README.md). */
+	REVOKES = 1 << 7,
 };
 
 struct route {

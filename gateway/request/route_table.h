@@ -161,19 +161,19 @@
 	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
 	ROUTE(GET,    P "/access/roles",                  SETTINGS,        api_access_roles, AUDITORS) \
 	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
 	ROUTE(GET,    P "/access/actions",                SETTINGS,       api_access_actions, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
 	      CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
-	      CHANGES_CONFIG | HAS_DRY_RUN) \
+	      CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
 	ROUTE(GET,    P "/access/codespaces",             SETTINGS,    api_access_codespaces, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG | REVOKES) \
 	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/repository",                    PACKAGE_READ, api_package_link_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put) \
@@ -235,11 +235,11 @@
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
 	ROUTE(GET,    P "/group-mappings",                RIGHT,      api_group_mapping_list, READS_CONFIG | AUDITORS) \
 	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
 
 #define ROUTES_DELEGATIONS(P, RIGHT) \
 	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list, AUDITORS) \
-	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke, HAS_DRY_RUN) \
+	ROUTE(POST,   P "/delegations/revoke",            RIGHT,           api_delegation_revoke, HAS_DRY_RUN | REVOKES) \
 	ROUTE(POST,   P "/delegations/take-over",         RIGHT,           api_delegation_take_over)
 
 /* Names may have slashes. A package that is itself called `package` has only the long form of its subpages. */
@@ -263,12 +263,12 @@
 	ROUTE(GET,    P "/invitations",                   ORG_MEMBER,      api_team_invitation_list) \
 	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get, AUDITORS) \
 	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG) \
+	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG | REVOKES) \
 	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list, AUDITORS) \
 	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list, AUDITORS) \
 	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get, AUDITORS) \
 	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG)
+	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG | REVOKES)
 
 ROUTE(GET,    "/v2/",                               PING,            v2_base_get, PROBED)
 ROUTE(POST,   "/v2/_probe",                         PROBE,           v2_probe, PROBED)
@@ -417,7 +417,7 @@ ROUTE(GET,    "/api/v3/user/teams",                 CALLER,          api_user_te
 ROUTE(GET,    "/api/v3/user/tokens",                CALLER,          api_user_token_list)
 ROUTE(POST,   "/api/v3/user/tokens",                CALLER,          api_user_token_create)
 ROUTE(GET,    "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_get)
-ROUTE(DELETE, "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_delete, HAS_DRY_RUN)
+ROUTE(DELETE, "/api/v3/user/tokens/{id}",           CALLER,          api_user_token_delete, HAS_DRY_RUN | REVOKES)
 ROUTE(GET,    "/api/v3/user/identities",            OWN_PROFILE,     api_identity_list)
 ROUTE(GET,    "/api/v3/user/sso",                   CALLER,          api_user_sso_list)
 ROUTE(PUT,    "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_token_sso_put)
@@ -425,12 +425,12 @@ ROUTE(DELETE, "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_to
 ROUTE(GET,    "/api/v3/users",                      CALLER,          api_user_list)
 ROUTE(GET,    "/api/v3/users/{username}",           PROFILE,         api_user_get)
 ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list, AUDITORS)
-ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG)
+ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG | REVOKES)
 ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend, CHANGES_CONFIG)
 ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG | REVOKES)
 ROUTE(PUT,    "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG | REVOKES)
 
 ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get, READS_CONFIG | AUDITORS)
@@ -439,23 +439,23 @@ ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_pat
 ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete, HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get, AUDITORS)
-ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG | REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list, AUDITORS)
-ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put)
-ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete)
+ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put, REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete, REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG)
+ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG | REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list, AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_create)
-ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete)
+ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete, REVOKES)
 ROUTE(POST,   "/api/v3/invitation/check",           EXCHANGE,        api_invitation_check)
 ROUTE(POST,   "/api/v3/invitation/sign-up",         EXCHANGE,        api_invitation_sign_up)
 ROUTE(POST,   "/api/v3/invitation/accept",          CALLER,          api_invitation_accept)
 
 ROUTE(GET,    "/api/v3/orgs/{org}/credential-authorizations", ORG_ADMIN, api_org_credential_list,
       READS_CONFIG | AUDITORS)
-ROUTE(DELETE, "/api/v3/orgs/{org}/credential-authorizations/{credential_id}", ORG_ADMIN, api_org_credential_delete)
+ROUTE(DELETE, "/api/v3/orgs/{org}/credential-authorizations/{credential_id}", ORG_ADMIN, api_org_credential_delete, REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/orgs/{org}/sso",             ORG_ADMIN,       api_org_sso_delete, CHANGES_CONFIG)
@@ -463,10 +463,10 @@ ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_l
 ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/imported-secrets", SITE_ADMIN, api_robot_secret_import)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
@@ -490,12 +490,12 @@ ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_coll
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get, AUDITORS)
 ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete,
-      CHANGES_CONFIG)
+      CHANGES_CONFIG | REVOKES)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission,
       AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
 ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete)
 ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete)
 ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list, READS_CONFIG | AUDITORS)
@@ -622,13 +622,13 @@ ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/workflow-tokens", CALLER, api_workfl
 ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/codespace-tokens", CALLER, api_codespace_token_create)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/ci-identities", REPO_ADMIN, api_ci_identity_list, AUDITORS)
 ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/ci-identities", CALLER, api_ci_identity_accept, HAS_DRY_RUN)
-ROUTE(DELETE, "/api/v3/installation/token",         VALID,           api_installation_token_delete)
+ROUTE(DELETE, "/api/v3/installation/token",         VALID,           api_installation_token_delete, REVOKES)
 ROUTE(POST,   "/api/v3/oidc/token",                 EXCHANGE,        api_oidc_token)
-ROUTE(POST,   "/api/v3/credentials/revoke",         VALID,           api_credentials_revoke)
+ROUTE(POST,   "/api/v3/credentials/revoke",         VALID,           api_credentials_revoke, REVOKES)
 
 ROUTE(POST,   "/api/v3/session",                    SIGN_IN,         api_session_create)
 ROUTE(GET,    "/api/v3/session",                    SESSION,         api_session_get)
-ROUTE(DELETE, "/api/v3/session",                    SIGN_OUT,        api_session_delete)
+ROUTE(DELETE, "/api/v3/session",                    SIGN_OUT,        api_session_delete, REVOKES)
 ROUTE(POST,   "/api/v3/session/elevation",          ELEVATION,       api_session_elevate)
 ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_login_review)
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
@@ -638,8 +638,8 @@ ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in
 ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
 ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
 ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list)
-ROUTE(DELETE, "/api/v3/user/sessions",              SIGN_OUT,        api_user_sessions_delete)
-ROUTE(DELETE, "/api/v3/user/sessions/{id}",         SIGN_OUT,        api_user_session_delete)
+ROUTE(DELETE, "/api/v3/user/sessions",              SIGN_OUT,        api_user_sessions_delete, REVOKES)
+ROUTE(DELETE, "/api/v3/user/sessions/{id}",         SIGN_OUT,        api_user_session_delete, REVOKES)
 ROUTE(PUT,    "/api/v3/user/password",              CALLER,          api_user_password_put)
 ROUTE(POST,   "/api/v3/session/two-factor-secret",  SIGN_IN,         api_two_factor_secret_create)
 ROUTE(GET,    "/api/v3/user/two-factor",            CALLER,          api_two_factor_get)
@@ -648,7 +648,7 @@ ROUTE(DELETE, "/api/v3/user/two-factor",            CALLER,          api_two_fac
 ROUTE(POST,   "/api/v3/user/two-factor/recovery-codes", CALLER,      api_two_factor_codes_create)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/two-factor", SITE_ADMIN, api_admin_two_factor_delete)
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
-ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", ADMIN_SIGN_OUT, api_admin_sessions_delete)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", ADMIN_SIGN_OUT, api_admin_sessions_delete, REVOKES)
 
 ROUTE(GET,    "/api/v3/admin/mirrors",              SITE_ADMIN,      api_mirror_list, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/admin/mirrors/{host}",       SITE_ADMIN,      api_mirror_set, CHANGES_CONFIG)
@@ -697,7 +697,7 @@ ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_a
 ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
 ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list, AUDITORS)
 ROUTE(GET,    "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_get, AUDITORS)
-ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete, HAS_DRY_RUN)
+ROUTE(DELETE, "/api/v3/admin/tokens/{id}",          SITE_ADMIN,      api_admin_token_delete, HAS_DRY_RUN | REVOKES)
 
 ROUTE(GET,    "/api/v3/manage/v1/problems",         MODE_SWITCH,     api_problem_list, AUDITORS)
 ROUTE(POST,   "/api/v3/manage/v1/problems/{code}/fix", SITE_ADMIN,   api_problem_fix, UNGUARDED)

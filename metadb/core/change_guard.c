@@ -26,7 +26,9 @@ void change_guard_statement(const struct change_guard *g, bool yields, struct ar
 {
 	pg_stmt_init(s, a,
 		     "SELECT change_guard($1, $2, $3, $4, $5, $6, ROW($7, $8, $9, $10), "
-		     "ROW($11, $12, $13, $14), ROW($15, $16, $17, $18))");
+		     "ROW($11, $12, $13, $14), ROW($15, $16, $17, $18)) "
+		     "FROM (SELECT CASE WHEN $4 THEN change_enqueue($1, $3, $5, $19) END "
+		     "OFFSET 0) queued");
 	pg_bind_int8(s, g->account_id);
 	pg_bind_int8(s, g->token_id);
 	pg_bind_bool(s, g->site_admin);
@@ -36,4 +38,5 @@ void change_guard_statement(const struct change_guard *g, bool yields, struct ar
 	bind_object(s, &g->organization);
 	bind_object(s, &g->repository);
 	bind_object(s, &g->package);
+	pg_bind_bool(s, g->revokes);
 }

@@ -23,7 +23,8 @@ struct guarded_object {
 struct change_guard {
 	int64_t account_id, token_id;
 	bool site_admin;
-	bool locks; /* otherwise it only checks */
+	bool locks;   /* otherwise it only checks */
+	bool revokes; /* it preempts changes that lock the same accounts */
 	struct guarded_object organization, repository, package;
 	/* The accounts to lock, apart from the caller's. */
 	const char *login[GUARD_ACCOUNTS_MAX];

@@ -16,13 +16,17 @@
 #include "proto/async/task.h"
 #include "proto/settings/settings.h"
 
+/* How often a transaction is repeated after revocations have preempted it. */
+#define PREEMPTIONS_MAX 3
+
 struct pg_tx {
 	struct metadb *db;
 	struct arena *arena;
 	enum pg_effect effect;
 	int error;
 	unsigned count;
-	bool guarded; /* stmt[0] is the statement of the task's guard */
+	bool guarded;	  /* stmt[0] is the statement of the task's guard */
+	bool preemptible; /* the transaction has a guard that yields to revocations */
 	struct pg_stmt stmt[PG_STATEMENTS_MAX];
 	struct pg_rows rows[PG_STATEMENTS_MAX];
 	struct pg_job *job;
@@ -31,6 +35,7 @@ struct pg_tx {
 	bool idempotent;
 	bool outcome_was_unknown;
 	bool yielded;
+	bool preempted;
 	enum pg_group_kind group;
 	struct waiter waiter;
 };
@@ -61,6 +66,8 @@ static void start_statements(struct pg_tx *tx, bool guarded)
 	tx->ran = false;
 	tx->guarded = guarded && guard != NULL;
 	tx->count = 0;
+	if (tx->guarded || !tx->open)
+		tx->preemptible = tx->guarded && guard->locks && !guard->revokes;
 	if (tx->guarded)
 		change_guard_statement(guard, !tx->open, tx->arena, &tx->stmt[tx->count++]);
 }
@@ -117,6 +124,7 @@ static int prepare(struct pg_tx *tx, struct pg_pool *pool)
 	tx->job->work.effect = tx->effect;
 	tx->job->work.open_transaction = tx->open;
 	tx->job->work.yields = tx->guarded && !tx->open;
+	tx->job->work.preemptible = tx->preemptible;
 	tx->job->hold = tx->open;
 	tx->job->group = tx->count == 1 && !tx->open && tx->job->caller.hot_path
 				 ? tx->group
@@ -139,6 +147,7 @@ static int await_attempt(void *arg, struct pg_pool *pool, bool *outage)
 	}
 	tx->outcome_was_unknown |= rc == ERR_UNKNOWN_OUTCOME;
 	tx->yielded = rc == ERR_UNAVAILABLE && tx->job->work.yielded;
+	tx->preempted = rc == ERR_STALE_RIGHTS && tx->job->work.preempted;
 	if (rc < 0)
 		tx_fini(tx);
 	return rc;
@@ -152,6 +161,8 @@ static int await_attempt(void *arg, struct pg_pool *pool, bool *outage)
 static const char replication_barrier[] =
 	"SELECT FROM registry_mode WHERE one AND pg_current_xact_id_if_assigned() IS NULL "
 	"AND current_setting('synchronous_standby_names') <> '' FOR KEY SHARE";
+
+static const char seal[] = "SELECT change_seal()";
 
 /* Any change that a client requests may be a repetition. See pg_tx_allow_group() for the
  * exception. */
@@ -178,14 +189,15 @@ static int await_replication(const struct pg_tx *repeated)
 static int await_start(struct pg_tx *tx)
 {
 	int64_t end_ms = clock_now_ms() + settings()->database_timeout;
-	int rc;
+	int rc, preemptions = 0;
 
 	tx_fini(tx);
 	do {
-		tx->yielded = false;
+		tx->yielded = tx->preempted = false;
 		rc = await_pg_routed(&tx->db->router, tx->effect, tx->idempotent, await_attempt,
 				     tx);
-	} while (tx->yielded && clock_now_ms() < end_ms);
+	} while (tx->preempted ? ++preemptions <= PREEMPTIONS_MAX
+			       : tx->yielded && clock_now_ms() < end_ms);
 	return rc;
 }
 
@@ -210,10 +222,13 @@ int await_pg_tx(struct pg_tx *tx)
 		add_rollback(tx);
 	else if (needs_barrier(tx))
 		pg_tx_add(tx, replication_barrier);
+	if (tx->preemptible && !tx->open)
+		pg_tx_add(tx, seal);
 	tx->ran = true;
 	/* An open transaction must continue on its connection. */
 	rc = tx->open && tx->job != NULL ? await_attempt(tx, NULL, &outage) : await_start(tx);
-	if (rc == ERR_STALE_RIGHTS && tx->guarded)
+	/* Only a new start of the request can repeat an open transaction. */
+	if (tx->preempted ? tx->open : rc == ERR_STALE_RIGHTS && tx->guarded)
 		task_caller()->guard->failed = true;
 	if (tx->outcome_was_unknown && rc != ERR_UNKNOWN_OUTCOME && rc != -ECANCELED &&
 	    await_replication(tx) < 0)
@@ -271,6 +286,7 @@ int await_pg_begin(struct pg_tx *tx)
 	assert(!tx->open);
 	tx_fini(tx);
 	tx->open = true;
+	tx->preemptible = false;
 	pg_tx_add(tx, "BEGIN");
 	return await_pg_tx(tx);
 }
@@ -287,6 +303,11 @@ int await_pg_commit(struct pg_tx *tx)
 	if (tx->error != 0)
 		return tx->error;
 	assert(tx->open);
+	if (tx->preemptible) {
+		pg_tx_add(tx, seal);
+		if (await_pg_tx(tx) < 0)
+			return tx->error;
+	}
 	pg_tx_add(tx, task_caller()->dry_run ? "ROLLBACK" : "COMMIT");
 	/* The transaction ends at this Sync: if the answer is lost, the outcome is unknown. */
 	tx->ran = true;
@@ -295,7 +316,7 @@ int await_pg_commit(struct pg_tx *tx)
 	pg_work_clear(&tx->job->work);
 	tx->job->work.stmt = tx->stmt;
 	tx->job->work.count = tx->count;
-	tx->job->work.open_transaction = false;
+	tx->job->work.open_transaction = tx->job->work.preemptible = false;
 	tx->job->hold = false;
 	tx->open = false;
 	waiter_init(&tx->waiter);

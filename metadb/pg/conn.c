@@ -48,6 +48,7 @@ struct pg_conn {
 	struct deferred kick; /* reports a failure inside pg_conn_run() or pg_conn_open() in the
 				 next loop turn */
 	struct pg_work *work;
+	int64_t started_ms;
 	struct pg_session session;
 	struct pg_prepared prepared;
 	bool prepared_invalid;	/* the work has failed because of a prepared statement */
@@ -148,7 +149,7 @@ void pg_work_clear(struct pg_work *w)
 		w->result[i] = NULL;
 	}
 	w->rc = 0;
-	w->retry = false;
+	w->retry = w->preempted = false;
 	w->not_ready = w->read_only = w->foreign = w->lacks_schema = w->yielded = false;
 }
 
@@ -403,6 +404,7 @@ void pg_conn_run(struct pg_conn *c, struct pg_work *w)
 	assert(w->count > 0 && w->count <= PG_STATEMENTS_MAX);
 	c->state = BUSY;
 	c->work = w;
+	c->started_ms = clock_now_ms();
 	c->steps = c->prepare_steps = 0;
 	c->prepared_invalid = false;
 	c->answered = 0;
@@ -469,7 +471,12 @@ static void statement_failed(struct pg_conn *c, PGresult *res)
 	w->not_ready = w->read_only || field_is(res, PG_DIAG_SQLSTATE, "57000");
 	w->lacks_schema = state != NULL && strncmp(state, "42", 2) == 0;
 	w->yielded = w->yields && field_is(res, PG_DIAG_SQLSTATE, "55P03");
-	w->rc = pg_error_code(state, &w->retry);
+	/* Only the time tells a cancellation from statement_timeout: the message is translated.
+	 */
+	w->preempted =
+		w->preemptible && field_is(res, PG_DIAG_SQLSTATE, "57014") &&
+		clock_now_ms() - c->started_ms < c->options->statement_timeout_ms * 99 / 100;
+	w->rc = w->preempted ? ERR_STALE_RIGHTS : pg_error_code(state, &w->retry);
 	if (state != NULL && !w->retry && !w->tentative && !w->yielded &&
 	    pg_error_unexpected(w->rc)) {
 		const char *text = PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY);

@@ -36,11 +36,12 @@ struct pg_work {
 	enum pg_effect effect;
 	bool open_transaction; /* part of an explicit transaction, which does not end at the
 				  Sync */
-	bool continues; /* that transaction has begun, and may have failed: no preamble */
-	bool tentative; /* repeated in another form if it fails, so errors are not logged */
-	bool yields;	/* repeated after a lock timeout, which is therefore not logged */
-	bool lookup;	/* if it only reads, it may rely on the role's settings (session.c) */
-	bool fallback;	/* set for a retry: applies the settings, and prepares no statement */
+	bool continues;	  /* that transaction has begun, and may have failed: no preamble */
+	bool tentative;	  /* repeated in another form if it fails, so errors are not logged */
+	bool yields;	  /* repeated after a lock timeout, which is therefore not logged */
+	bool preemptible; /* a revocation may have it canceled (pool/preempt.c) */
+	bool lookup;	  /* if it only reads, it may rely on the role's settings (session.c) */
+	bool fallback;	  /* set for a retry: applies the settings, and prepares no statement */
 	int64_t deadline_ms; /* on the loop's clock */
 	struct pg_result *result[PG_STATEMENTS_MAX];
 	/* 0 or the first error. `retry`: it was rolled back by a deadlock or a serialization
@@ -52,6 +53,7 @@ struct pg_work {
 	bool foreign;	   /* with not_ready: it has failed the check of cluster_uuid */
 	bool lacks_schema; /* an object is missing or inaccessible */
 	bool yielded;	   /* with `yields`: a lock timeout has rolled it back */
+	bool preempted;	   /* with `preemptible`: it was canceled, and nothing is committed */
 };
 
 struct pg_conn_handler {

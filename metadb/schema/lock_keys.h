@@ -21,7 +21,9 @@ enum lock_class {
 	LOCK_CLASS_ACCOUNT_USAGE = 1885430698, /* account: its usage queue */
 	LOCK_CLASS_PACKAGE_USAGE = 1885430699, /* package: counting its blobs */
 	LOCK_CLASS_BLOB_USAGE = 1885430700,    /* digest: its rows in usage_share */
-	LOCK_CLASS_SCANS = 1935892846,	       /* enum scan_lock */
+	LOCK_CLASS_CHANGES = 1885430710, /* account, or 0: revocations against other changes */
+	LOCK_CLASS_COMMIT = 1885430711,	 /* server process: its commit against preemption */
+	LOCK_CLASS_SCANS = 1935892846,	 /* enum scan_lock */
 };
 
 enum site_lock {

@@ -45,10 +45,33 @@ class Organization:
         """Starts a request that waits for the statement's locks until the block ends. Yields its future."""
         with ThreadPoolExecutor(1) as pool, self.holding(statement) as holder:
             future = pool.submit(request)
-            wait_for("the request to wait", lambda: future.done() or self.cluster.query(
-                "SELECT 1 FROM pg_locks WHERE NOT granted AND %s = ANY (pg_blocking_pids(pid))", holder))
+            self.wait_until_blocked(future, holder)
             assert not future.done(), future.result().text
             yield future
+
+    def wait_until_blocked(self, future, holder):
+        wait_for("the request to wait", lambda: future.done() or self.cluster.query(
+            "SELECT 1 FROM pg_locks WHERE NOT granted AND %s = ANY (pg_blocking_pids(pid))", holder))
+
+    @contextlib.contextmanager
+    def slow_changes(self, deferred=False):
+        """Until the block ends, changes of the package neither finish nor yield, as if they were computing.
+
+        Yields a function that starts a request, and one that waits until a request is in that state, or done.
+        """
+        wait = f"SET LOCAL lock_timeout = 0; PERFORM pg_advisory_xact_lock_shared({self.id})"
+        with (trigger(self.cluster, "audit", f"NEW.package_id = {self.package}", wait, deferred),
+              ThreadPoolExecutor(8) as pool, self.holding(f"SELECT pg_advisory_xact_lock({self.id})") as holder):
+            yield pool.submit, lambda future: self.wait_until_blocked(future, holder)
+
+    def publish(self, gateway=1):
+        return self.second.ask("PUT", f"{self.path}/visibility", {"visibility": "internal"}, gateway)
+
+    def new_member(self):
+        """Returns the path whose deletion removes the member."""
+        login = self.cluster.new_user().login
+        enroll(self.cluster, self.login, login)
+        return f"orgs/{self.login}/members/{login}"
 
     @contextlib.contextmanager
     def holding(self, statement):
@@ -75,16 +98,58 @@ def test_pulls_and_ordinary_pushes_lock_no_account(org):
 
 @pytest.mark.parametrize(("removed", "status", "visibility"), [(True, 404, "private"), (False, 200, "internal")])
 def test_waiting_change_does_not_delay_a_revocation(org, removed, status, visibility):
-    def change():
-        return org.second.ask("PUT", f"{org.path}/visibility", {"visibility": "internal"})
-
-    with org.blocked(f"SELECT FROM package WHERE id = {org.package} FOR UPDATE", change) as response:
+    with org.blocked(f"SELECT FROM package WHERE id = {org.package} FOR UPDATE", org.publish) as response:
         if removed:
             org.remove_second()
         else:
             enroll(org.cluster, org.login, Person(org.cluster).login)
     ok(response.result(), status)
     assert org.first.get(org.path)["visibility"] == visibility
+
+
+@pytest.mark.parametrize(("revocation", "status"), [("removal", 404), ("suspension", 401), ("own token", 401)])
+def test_revocation_preempts_many_slow_changes(cluster, org, revocation, status):
+    [(token,)] = cluster.query("SELECT id FROM token WHERE account_id = (namespace_find(%s)).id", org.second.login)
+    with org.slow_changes() as (start, wait_until_slow):
+        responses = [start(org.publish, 1 + number % 2) for number in range(8)]
+        wait_until_slow(responses[0])
+        wait_for("both gateways to use the account's share", lambda: cluster.query(
+            "SELECT count(*) >= 6 FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' "
+            "AND classid <> 0 AND objid = %s", org.id)[0][0])
+        if revocation == "removal":
+            org.remove_second()
+        elif revocation == "suspension":
+            ok(cluster.admin("PUT", f"users/{org.second.login}/suspended", {"reason": "test"}), 204)
+        else:
+            org.second.do("DELETE", f"user/tokens/{token}")
+        assert {response.result().status_code for response in responses} == {status}
+    assert org.first.get(org.path)["visibility"] == "private"
+
+
+@pytest.mark.parametrize(("revocations", "status", "visibility"), [(1, 200, "internal"), (4, 503, "private")])
+def test_preempted_change_is_repeated_three_times(org, revocations, status, visibility):
+    members = [org.new_member() for _ in range(revocations)]
+    with org.slow_changes() as (start, wait_until_slow):
+        response = start(org.publish, 2)
+        for member in members:
+            wait_until_slow(response)
+            org.first.do("DELETE", member)
+    assert ("the change was rolled back" in ok(response.result(), status).text.lower()) == (status == 503)
+    assert org.first.get(org.path)["visibility"] == visibility
+
+
+def test_commit_is_not_preempted(cluster, org):
+    with org.slow_changes(deferred=True) as (start, wait_until_slow):
+        response = start(org.publish)
+        wait_until_slow(response)
+        removal = start(org.remove_second)
+        wait_for("an overdue change", lambda: removal.done() or cluster.query("SELECT changes_overdue()"))
+        with contextlib.closing(cluster.database(superuser=True, name="packhouse")) as connection:
+            [(schema,)] = cluster.query("SELECT current_schema()")
+            connection.cursor().execute(f"SET search_path = {schema}; SELECT changes_preempt()")
+    removal.result()
+    ok(response.result(), 200, 202)
+    assert org.first.get(org.path)["visibility"] == "internal"
 
 
 def test_bulk_deletion_stops_after_a_revocation_without_delaying_it(org):
@@ -140,14 +205,26 @@ def test_collaborator_cannot_undo_a_removal_by_a_sync(org):
     ok(response.result(), 404)
 
 
-def test_transfer_of_a_large_package_checks_its_actor_again(org):
+def test_transfer_of_a_large_package_checks_its_actor_again_and_survives_preemption(org):
     """Under a quota, it measures the package in steps, in an open transaction."""
     org.first.registry().push_image(org.image, "large", [b"%d" % n for n in range(200)])
     ok(org.cluster.admin("PUT", f"users/{org.second.login}/quota", {"size": 10**9}), 200)
-    with org.blocked(org.sync_of_second(NONE), lambda: org.second.ask(
-            "POST", f"{org.path}/transfer", {"new_owner": org.second.login})) as response:
+
+    def transfer():
+        return org.second.ask("POST", f"{org.path}/transfer", {"new_owner": org.second.login})
+
+    with org.blocked(org.sync_of_second(NONE), transfer) as response:
         pass
     ok(response.result(), 404)
+
+    enroll(org.cluster, org.login, org.second.login, "admin")
+    member = org.new_member()
+    with org.slow_changes() as (start, wait_until_slow):
+        response = start(transfer)
+        wait_until_slow(response)
+        org.first.do("DELETE", member)
+    ok(response.result(), 200, 202)
+    org.second.get("user/packages/container/app")
 
 
 @pytest.mark.parametrize("kind", ["package", "repository"])

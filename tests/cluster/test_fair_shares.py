@@ -1,6 +1,7 @@
 """One account's expensive requests do not stall another account's pulls."""
 
 import contextlib
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -79,6 +80,46 @@ def test_blocked_statements_of_one_account_leave_connections_to_others(cluster, 
             wait_for("the queued requests", lambda: statuses[0, 200] >= 32)
     assert statuses.keys() == {(0, 200)}
     assert cluster.metrics()["packhouse_process_database_throttled_total"] >= 29
+
+
+@contextlib.contextmanager
+def exceeding_share(cluster, statement, request, connections):
+    """Sends eight requests, which wait for the statement's locks until the block ends, and must then succeed."""
+    def throttled():
+        return cluster.metrics()["packhouse_process_database_throttled_total"]
+
+    def waiting():
+        return cluster.query("SELECT count(*) FROM pg_locks WHERE NOT granted AND pid IN "
+                             "(SELECT pid FROM pg_stat_get_activity(NULL) WHERE application_name ~ 'gateway')")[0][0]
+
+    with ThreadPoolExecutor(8) as pool, contextlib.closing(cluster.database()) as connection:
+        connection.cursor().execute(f"BEGIN; {statement}")
+        before, responses = throttled(), [pool.submit(request) for _ in range(8)]
+        wait_for("a full share", lambda: throttled() > before and waiting() >= connections)
+        yield
+        assert not any(response.done() for response in responses)
+    for response in responses:
+        ok(response.result(), 200, 201)
+
+
+def test_blocked_pushes_of_one_account_leave_a_write_connection_to_others(cluster, person):
+    other = Person(cluster)
+
+    def push():
+        return person.registry().put_manifest(f"{person.login}/p", "v1", index_of(), INDEX)
+
+    ok(push(), 201)
+    package = person.get("user/packages/container/p")["id"]
+    with exceeding_share(cluster, f"SELECT FROM manifest WHERE package_id = {package} FOR UPDATE", push, 3):
+        other.registry().push_image(f"{other.login}/app", "v1", [b"layer"])
+        other.do("PUT", "user/packages/container/app/visibility", {"visibility": "public"})
+
+
+def test_statements_of_authorization_count_against_the_share(cluster, person):
+    other, organization = Person(cluster), f"{person.login}-org"
+    cluster.new_organization(organization, person.login)
+    with exceeding_share(cluster, "LOCK TABLE membership", lambda: person.ask("GET", f"orgs/{organization}/hooks"), 4):
+        other.get("user/tokens")
 
 
 def test_unfinished_request_bodies_of_one_account_leave_memory_to_others(cluster, person, account, pull):

@@ -38,10 +38,11 @@ def transaction(cluster):
 
 
 @contextlib.contextmanager
-def trigger(cluster, table, condition, statement):
+def trigger(cluster, table, condition, statement, deferred=False):
+    kind, when = ("CONSTRAINT TRIGGER", "INITIALLY DEFERRED") if deferred else ("TRIGGER", "")
     cluster.query("CREATE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER "
                   f"AS $$BEGIN {statement}; RETURN NULL; END$$;"
-                  f"CREATE TRIGGER fault AFTER INSERT ON {table} FOR EACH ROW WHEN ({condition}) "
+                  f"CREATE {kind} fault AFTER INSERT ON {table} {when} FOR EACH ROW WHEN ({condition}) "
                   "EXECUTE FUNCTION fault()")
     try:
         yield

@@ -98,11 +98,17 @@ int api_membership_delete(struct request *rq)
 	struct account user;
 	int status = await_api_account(rq, "username", ACCOUNT_USER, &user);
 
-	/* Only a former member has dormant grants. */
+	/* Only a former member has dormant grants. A member's removal is one transaction,
+	 * because each may have to preempt other changes. */
 	if (status == 0 && rq->org->role == MEMBERSHIP_OWNER) {
-		int rc = await_dormant_grants_delete(rq->worker->metadb, &who,
-						     rq->org->account.id, 0, user.id);
+		struct metadb *db = rq->worker->metadb;
+		int rc = await_membership_get(db, rq->org->account.id, user.id, &role);
 
+		if (rc == 0 && role != MEMBERSHIP_NONE)
+			rc = ERR_NOT_FOUND;
+		else if (rc == 0)
+			rc = await_dormant_grants_delete(db, &who, rq->org->account.id, 0,
+							 user.id);
 		if (rc != ERR_NOT_FOUND)
 			return rc < 0 ? api_org_refused(rq, rc, "removing a member")
 				      : reply(rq, 204);

@@ -38,6 +38,7 @@ const messages = {
 	cache_needs_own_organization: "缓存需要独占一个组织，其中不能有软件包或其他远程仓库。请使用新的组织。",
 	cache_not_empty: "此缓存中还有软件包。请一并永久删除，或改为停用缓存。",
 	cache_read_only: "{owner} 是缓存，不接受推送或标签修改。",
+	change_interrupted: "此更改多次被撤销操作或其他权限变更打断，已回滚。请在这些操作完成后重试。",
 	ci_id_invalid: "请输入不含空格和斜杠的 ID，例如 2002。",
 	ci_name_unknown: "该签发者没有此名称的 ID。请复制作业错误信息中的命令。",
 	claim_exclusion: "声明的通配符不支持排除，{pattern} 不会排除任何值。请只列出应有访问权限的值。",

@@ -325,6 +325,8 @@ static void run(struct pg_slot *slot, struct pg_job *job)
 		pg_watchdog_begin(slot->pool->watchdog);
 	if (!timer_running(&slot->pool->check))
 		timer_start(&slot->pool->check, CHECK_MS);
+	if (job->work.preemptible)
+		pg_preempt_watch(slot->pool);
 	if (slot->group.count > 1)
 		pg_group_run(&slot->group, slot->conn);
 	else
@@ -603,6 +605,7 @@ struct pg_pool *pg_pool_new(struct loop *l, const struct pg_conn_options *o, int
 	timer_init(&p->gather, l, on_look, p);
 	timer_init(&p->check, l, on_check, p);
 	timer_init(&p->idle, l, on_idle, p);
+	pg_preempt_init(p);
 	deferred_init(&p->look, l, on_look, p);
 	snprintf(p->why, sizeof(p->why), "not connected yet");
 	p->servers = pg_servers_new(l, o->url);
@@ -632,6 +635,7 @@ void pg_pool_free(struct pg_pool *p)
 	timer_fini(&p->gather);
 	timer_fini(&p->check);
 	timer_fini(&p->idle);
+	timer_fini(&p->preemption.timer);
 	deferred_cancel(&p->look);
 	pg_watchdog_free(p->watchdog);
 	pg_survey_free(p->survey);

@@ -15,6 +15,12 @@ struct pg_write_gate {
 	int abandoned; /* sessions whose writes have timed out, and which may still exist */
 };
 
+struct pg_preemption {
+	struct timer timer;
+	struct pg_job job;
+	struct pg_stmt stmt;
+};
+
 struct pg_slot {
 	struct pg_pool *pool;
 	struct pg_conn *conn;
@@ -42,6 +48,7 @@ struct pg_pool {
 	struct pg_servers *servers;
 	struct pg_watchdog *watchdog; /* NULL behind a pgbouncer */
 	struct pg_write_gate gate;
+	struct pg_preemption preemption;
 	struct pg_lineage lineage;
 	struct pg_survey *survey;	/* NULL in a standby's pool */
 	int64_t orphan[PG_ORPHANS_MAX]; /* the latest sessions that may have outlived their
@@ -111,6 +118,10 @@ bool pg_gate_admits(struct pg_pool *p);
 void pg_gate_suspect(struct pg_pool *p);
 /* Starts a check if one is due. */
 void pg_gate_poll(struct pg_pool *p);
+
+void pg_preempt_init(struct pg_pool *p);
+/* Call it when preemptible work starts. */
+void pg_preempt_watch(struct pg_pool *p);
 
 /* Occupies an idle connection with its verification, and returns true, if one is due. */
 bool pg_verify_start(struct pg_slot *slot);

@@ -36,3 +36,58 @@ BEGIN
 	END IF;
 	PERFORM set_config('lock_timeout', '250ms', true) WHERE p_yields;
 END $$;
+
+-- Precedes change_guard(), and lets a revocation go first. Other changes share these locks, so those that arrive later
+-- wait behind the revocation, and changes_preempt() finds the earlier ones. The key 0 stands for the site.
+CREATE OR REPLACE FUNCTION change_enqueue(p_account bigint, p_site_admin boolean, p_logins text[], p_revokes boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	key integer;
+BEGIN
+	FOR key IN
+		SELECT DISTINCT a.id % 2147483648
+		FROM unnest(ARRAY[p_account, CASE WHEN p_site_admin THEN 0 END]
+			|| ARRAY(SELECT (namespace_find(l)).id FROM unnest(p_logins) l)) a(id)
+		WHERE a.id IS NOT NULL ORDER BY 1
+	LOOP
+		IF p_revokes THEN
+			PERFORM pg_advisory_xact_lock(:LOCK_CLASS_CHANGES, key);
+		ELSE
+			PERFORM pg_advisory_xact_lock_shared(:LOCK_CLASS_CHANGES, key);
+		END IF;
+	END LOOP;
+END $$;
+
+-- The last statement of a change that may be preempted. A cancellation must not reach its commit, where it would end
+-- the wait for a synchronous standby, or the session's next transaction.
+CREATE OR REPLACE FUNCTION change_seal() RETURNS void LANGUAGE sql AS $$
+	SELECT pg_advisory_xact_lock(:LOCK_CLASS_COMMIT, pg_backend_pid())
+$$;
+
+-- The server processes whose changes have kept a revocation waiting for 400 ms.
+CREATE OR REPLACE FUNCTION changes_overdue() RETURNS SETOF integer LANGUAGE sql AS $$
+	WITH l AS MATERIALIZED (
+		SELECT k.pid, k.objid, k.mode, k.granted, k.waitstart FROM pg_locks k
+		WHERE k.locktype = 'advisory' AND k.classid = :LOCK_CLASS_CHANGES
+		AND k.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
+	SELECT DISTINCT holder.pid FROM l holder JOIN l waiter USING (objid)
+	WHERE holder.granted AND holder.mode = 'ShareLock' AND waiter.mode = 'ExclusiveLock'
+	AND waiter.waitstart < clock_timestamp() - interval '400 ms'
+$$;
+
+-- Cancels those changes, unless they are sealed. Hosts can have different roles, and a role may signal only its own
+-- processes, so the gateway that runs a change calls this (metadb/pg/pool/preempt.c), and not the one that waits.
+CREATE OR REPLACE FUNCTION changes_preempt() RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	holder integer;
+BEGIN
+	FOR holder IN SELECT changes_overdue() LOOP
+		CONTINUE WHEN NOT pg_try_advisory_xact_lock(:LOCK_CLASS_COMMIT, holder);
+		BEGIN
+			-- It can no longer commit, but may have done so before the lock was taken.
+			PERFORM pg_cancel_backend(holder) WHERE holder IN (SELECT changes_overdue());
+		EXCEPTION WHEN insufficient_privilege THEN
+			NULL;
+		END;
+	END LOOP;
+END $$;

@@ -1,0 +1,1 @@
+-- Revocations preempt other administrative changes. Only functions change.
