@@ -58,16 +58,36 @@ static int await_result(struct metadb *db, struct arena *a, const struct db_quer
 	return rc;
 }
 
-int await_blocks_add(struct metadb *db, struct arena *a, const struct actor *who,
-		     int64_t owner_id, const json_t *request, json_t **out)
+int await_block_list_resolve(struct metadb *db, struct arena *a, int64_t owner_id,
+			     const json_t *request, int64_t viewer_id, json_t **out)
 {
 	return await_result(db, a,
-			    DB_WRITE("SELECT blocks_add(" ACTOR_SQL ", $5, r -> 'images', "
-				     "r ->> 'reason', nullif(r -> 'revert', 'null'), " HOSTS
-				     ") AS result "
-				     "FROM CAST($6 AS jsonb) r",
-				     who, owner_id, request),
+			    DB_READ("SELECT block_list_resolve($1, r -> 'images', " HOSTS
+				    ", $3) AS result FROM CAST($2 AS jsonb) r",
+				    owner_id, request, db_id(viewer_id)),
 			    out);
+}
+
+int await_blocks_store(struct metadb *db, const struct actor *who, int64_t owner_id,
+		       const json_t *digests, const char *reason)
+{
+	return await_db_yes(db,
+			    DB_WRITE("SELECT blocks_store(" ACTOR_SQL ", $5, $6::jsonb, $7)",
+				     who, owner_id, digests, reason),
+			    ERR_FULL);
+}
+
+int await_block_tags_revert(struct metadb *db, struct arena *a, const struct actor *who,
+			    int64_t owner_id, const json_t *request, json_t **out)
+{
+	return await_result(
+		db, a,
+		DB_WRITE("SELECT to_jsonb(ARRAY(SELECT block_tag_revert(" ACTOR_SQL
+			 ", $5, t, " HOSTS ") "
+			 "FROM jsonb_array_elements_text(r -> 'revert') t)) AS result "
+			 "FROM CAST($6 AS jsonb) r",
+			 who, owner_id, request),
+		out);
 }
 
 int await_block_preview(struct metadb *db, struct arena *a, int64_t owner_id,

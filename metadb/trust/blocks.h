@@ -23,14 +23,23 @@ int await_block_list(struct metadb *db, struct arena *a, int64_t owner_id, int64
 		     int64_t max, struct db_page *out) MUST_CHECK;
 
 /*
- * These read `images`, `reason` and `revert` from the REST request. *out is the REST response,
- * or has a `fault` and possibly a `text`. A `viewer_id` of 0 sees all details of pull records.
+ * These read `images` and `hosts` from the REST request. *out is the REST response, for an
+ * addition without `reverted`, or has a `fault` and possibly a `text` and `candidates`. A
+ * `viewer_id` of 0 sees all details of pull records.
  */
-int await_blocks_add(struct metadb *db, struct arena *a, const struct actor *who,
-		     int64_t owner_id, const json_t *request, json_t **out) MUST_CHECK;
+int await_block_list_resolve(struct metadb *db, struct arena *a, int64_t owner_id,
+			     const json_t *request, int64_t viewer_id, json_t **out) MUST_CHECK;
 int await_block_preview(struct metadb *db, struct arena *a, int64_t owner_id,
 			const json_t *request, int64_t after, int64_t viewer_id,
 			json_t **out) MUST_CHECK;
+
+/* Blocks the `digests` of a resolved list. ERR_FULL: the owner would have too many blocks. */
+int await_blocks_store(struct metadb *db, const struct actor *who, int64_t owner_id,
+		       const json_t *digests, const char *reason) MUST_CHECK;
+
+/* Returns the tags in the request's `revert`. *out is the response's `reverted`. */
+int await_block_tags_revert(struct metadb *db, struct arena *a, const struct actor *who,
+			    int64_t owner_id, const json_t *request, json_t **out) MUST_CHECK;
 
 /* ERR_NOT_FOUND: the owner has no such block. */
 int await_block_lift(struct metadb *db, const struct actor *who, int64_t owner_id,

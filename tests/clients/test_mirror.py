@@ -290,7 +290,8 @@ def test_one_command_stops_a_bad_image_and_lists_its_pullers(cluster, upstream, 
     cache, bad, unseen = incident.cache, incident.bad, upstream.put_index("app", "0.69.5")
     incident.expect(":latest", bad)
     packhouse("login", f"http://127.0.0.1:{cluster.port}", stdin=cache.owner.token)
-    images = f"{cache.org}/app:latest", unseen.digest, "--owner", cache.org
+    assert cache.candidates() == [(bad.digest, "current"), (incident.good.digest, "former")]
+    images = bad.digest, unseen.digest, "--owner", cache.org
     wait_for("the pulls are not recorded", lambda: all(
         user.login in packhouse("block", "show", *images) for user in incident.users))
     output = packhouse("block", "add", *images, "--reason", "steals secrets", "--yes")

@@ -241,7 +241,7 @@ def test_upstreams_tag_is_resolved_through_its_cache(cluster, org, upstream):
     # The change is rolled back, so no gateway sees this URL.
     cluster.query("""DO $$ DECLARE owner bigint := (SELECT id FROM account WHERE login = %s); list record; BEGIN
         UPDATE remote SET url = 'https://registry-1.docker.io', default_path = 'library' WHERE account_id = owner;
-        list := block_list_read(owner, %s, '{}');
+        list := block_list_read(owner, %s, '{}', NULL);
         ASSERT list.digests = ARRAY[%s] AND list.unresolved = '{quay.io/named:1}', list::text;
         RAISE no_data_found; EXCEPTION WHEN no_data_found THEN END $$""", cache.org, json.dumps(names), image.digest)
 
@@ -324,9 +324,9 @@ def test_command_shows_who_has_a_cached_image_and_returns_its_tag(cluster, upstr
     assert digest_of(ok(owner.registry().manifest(name, "latest"), 200).content) == good.digest
     assert bad.digest in packhouse("block", "list", *scope)
     again = packhouse.attempt(*add, "--revert", "--yes", stdin=f"{name}:latest")
-    assert again.returncode == 0 and "has returned" in again.stderr and "changes nothing" in again.stderr, again.stderr
+    assert again.returncode != 0, again.stderr
     ok(owner.registry().manifest(name, good.digest), 200)
-    packhouse("block", "lift", f"{name}:latest", *scope, "--yes")
+    packhouse("block", "lift", bad.digest, *scope, "--yes")
     ok(owner.registry().manifest(name, bad.digest), 200)
 
 
@@ -346,7 +346,7 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert "malware" in packhouse.attempt("tag", "set", name, "2", bad, "--yes").stderr
     owner.registry().push_image(name, "1", [random_bytes(9)])
     assert "malware" in packhouse.error("tag", "rollback", name, "1", "--yes")
-    assert "may be the fix" in packhouse.attempt("block", "show", f"{name}:1", *scope).stderr
+    assert packhouse.attempt("block", "add", f"{name}:1", *scope, "--reason", "again", "--yes").returncode != 0
     packhouse("block", "lift", other, *scope, "--yes")
     packhouse("block", "lift", *given, "--yes")
     ok(owner.registry().manifest(name, bad), 200)

@@ -70,6 +70,101 @@ def test_withdrawn_image_is_never_promoted(cache, upstream, how):
     assert cache.served() == fixed.digest
 
 
+@pytest.mark.parametrize("known_as", ["latest", "1.0", "digest"])
+def test_move_back_to_any_known_image_withdraws_the_waiting_one(cache, upstream, known_as):
+    old = upstream.put_image("app", None) if known_as == "digest" else cache.move(known_as)
+    cache.served(old.digest)
+    held = cache.move()
+    cache.pass_time(3 * DAY)
+    assert cache.served() == held.digest
+    cache.move()
+    cache.pass_time(DAY)
+    cache.point(old)
+    cache.served()
+    cache.pass_time(2 * DAY)
+    assert (cache.served(), [one["digest"] for one in cache.waiting()]) == (held.digest, [old.digest])
+
+
+def test_tag_that_follows_another_one_advances(cache):
+    cache.update(delay_tags=["latest"])
+    cache.move()
+    images = [cache.move("edge") for _ in range(2)]
+    for image in images:
+        cache.point(image)
+        cache.served()
+        cache.pass_time(2 * DAY)
+    assert cache.served() == images[0].digest
+
+
+@pytest.mark.parametrize("delay", [0, DAY])
+def test_tag_that_has_moved_is_blocked_only_by_a_digest(cache, delay):
+    cache.update(delay=delay)
+    name, good, other = f"{cache.org}/app:latest", cache.move(), cache.move("other")
+    assert cache.preview(name)["digests"] == [good.digest]
+    bad = cache.move()
+    assert cache.candidates() == ([(bad.digest, "waiting"), (good.digest, "current")] if delay else
+                                  [(bad.digest, "current"), (good.digest, "former")])
+    cache.point(good)
+    cache.served()
+    assert cache.candidates() == [(good.digest, "current"), (bad.digest, "withdrawn")]
+    message = ok(cache.try_block(name, revert=[name]), 422).text
+    assert good.digest in message and bad.digest in message
+    result = ok(cache.try_block(name, f"{cache.org}/app:other", f"- {name}", revert=[name]), 200).json()
+    assert result["digests"] == [one["digest"] for one in result["sources"]] == [other.digest]
+    [entry] = result["ambiguous"]
+    assert (entry["line"], entry["tag"]) == (name, name)
+    assert [(one["until"] is None, one["blocked"]) for one in entry["candidates"]] == [(True, False), (False, False)]
+    assert cache.served() == good.digest
+    cache.age_history(31)
+    assert cache.preview(name)["digests"] == [good.digest]
+
+
+def test_repeated_block_of_a_tag_spares_the_image_to_which_it_has_returned(cache):
+    cache.update(delay=0)
+    name, good, bad = f"{cache.org}/app:latest", cache.move(), cache.move()
+    wait_for("the pull is not recorded", lambda: [cache.owner.login] == [
+        one["account"] for one in cache.preview(name)["ambiguous"][0]["candidates"][0]["pullers"]], 60)
+    cache.age_history(31)
+    result = ok(cache.try_block(name, revert=[f"{name}{n}" for n in range(20)] + [name]), 200).json()
+    assert result["digests"] == [bad.digest]
+    assert [one["digest"] for one in result["reverted"]] == [None] * 20 + [good.digest]
+    ok(cache.try_block(name, revert=[name]), 422)
+    cache.point(good)
+    assert cache.served() == good.digest
+    cache.age_history(31)
+    assert ok(cache.try_block(name, revert=[name]), 200).json()["digests"] == [bad.digest]
+
+
+@pytest.mark.parametrize("how", ["tag returned", "tag deleted", "later than the blocked image"])
+def test_tag_never_returns_to_a_withdrawn_image(cache, upstream, how):
+    cache.update(delay=0)
+    name, first, second, bad = f"{cache.org}/app:latest", cache.move(), cache.move(), cache.move()
+    if how == "tag deleted":
+        with upstream.fault("/manifests/latest", status=404):
+            cache.served()
+    else:
+        cache.point(second)
+        cache.served()
+    blocked = [second] if how == "later than the blocked image" else [second, cache.move()]
+    cache.block(*(image.digest for image in blocked))
+    assert cache.preview(blocked[-1].digest)["packages"][0]["revertible"] == [{"tag": name, "digest": first.digest}]
+    cache.block(first.digest)
+    refused(cache.owner.ask("POST", cache.tag_path() + "/rollback"), 409, "withdrawn")
+    assert ok(cache.try_block(first.digest, revert=[name]), 200).json()["reverted"][0]["digest"] is None
+    cache.lift(first.digest)
+    assert ok(cache.owner.ask("POST", cache.tag_path() + "/rollback"), 200).json()["digest"] == first.digest
+    assert cache.served(bad.digest) == bad.digest
+
+
+def test_withdrawn_image_is_no_fallback(cache, upstream):
+    cache.update(delay=0)
+    good, _ = cache.move(), cache.move()
+    cache.owner.registry().pull_image(f"{cache.org}/app", "latest")
+    cache.point(good)
+    with upstream.fault("/blobs/", status=503):
+        assert cache.served() == good.digest
+
+
 def test_pruning_waits_too(cache):
     cache.update(prune=True)
     image = cache.move()
@@ -323,6 +418,30 @@ def test_blocked_index_is_not_compared_with_the_previous_image(cache, upstream):
     requests = upstream.count(None, new.children[0].digest)
     ok(cache.get(method="HEAD"), 200)
     assert upstream.count(None, new.children[0].digest) == requests
+
+
+def test_nothing_in_an_advisory_is_dropped_silently(cache):
+    image, name = cache.move("1.4"), f"{cache.org}/app:1.4"
+    a, b, c, d = (f"sha256:{digit * 64}" for digit in "abcd")
+
+    def read(text):
+        found = cache.preview(text, d)
+        return found["digests"][:-1], found["unresolved"]
+
+    assert read(json.dumps({"details": f"Affected:\n{a}\n{b[7:]}\t<b>{c[7:]}\n{name}\n"}).replace(">", "\\u003e")) == (
+        [a, b, c, image.digest], [])
+    assert read(json.dumps([name, {a: 1, "fixed": f"{name}.1"}])) == ([image.digest, a], [f"{name}.1"])
+    assert read(f'{{"id": "{a}", "id": "{b}", "fixed": "{name}"}}') == ([a, b], [name])
+    for text in f'{{"cut": "x\\n{a[7:]}', f'["\\u0000", "{a}"]', "[" * 40 + f'"{a}"' + "]" * 40, "[" * 100000 + a:
+        assert read(text) == ([a], [])
+    for line in ("{} # comment", "- {} (malicious)", "1. {}", "• {}", "| {} | x |", "docker pull {}", "{}\u00a0",
+                 "Upgrade to {}.", "请升级到：{}"):
+        assert read(line.format(name)) == ([], [name]), line
+    assert read(f"{name}, app:1.5 {a} x/y:1@{b}") == ([a, b], [name, "app:1.5"])
+    assert read(f"ID {a[7:19]}, {b[7:-1]} and {c}c") == ([], [a[7:19], b[7:-1], c + "c"])
+    prose = "Note: 2026-03-19T18:24:00Z, CVSS:3.1/AV:N/AC:L, https://example.com/a, 123456789012"
+    assert (read(prose), cache.preview(prose, d)["ignored"]) == (([], []), [prose])
+    assert "split the list" in ok(cache.try_block("a b\n" * 10001 + a), 422).text
 
 
 def test_refusal_of_a_blocked_tag_names_the_waiting_fix(cache):

@@ -48,6 +48,23 @@ class DelayingCache(Cache):
     def block(self, *digests):
         self.owner.do("POST", f"orgs/{self.org}/policy/blocks", {"images": digests, "reason": "steals secrets"})
 
+    def try_block(self, *images, revert=()):
+        return self.owner.ask("POST", f"orgs/{self.org}/policy/blocks",
+                              {"images": images, "reason": "steals secrets", "revert": revert})
+
+    def preview(self, *images):
+        return ok(self.owner.ask("POST", f"orgs/{self.org}/policy/blocks/preview", {"images": images}), 200).json()
+
+    def candidates(self, tag="latest"):
+        """The digests and states of the images that the tag can mean, if it is ambiguous."""
+        return [(one["digest"], one["state"]) for entry in self.preview(f"{self.org}/app:{tag}")["ambiguous"]
+                for one in entry["candidates"]]
+
+    def age_history(self, days):
+        for table, columns in ("upstream_image", ("first_at", "since", "until")), ("tag_loss", ("lost_at",)):
+            changes = ", ".join(f"{column} = {column} - interval '{days} days'" for column in columns)
+            self.cluster.query(f"UPDATE {table} SET {changes} WHERE package_id IN ({PACKAGES})", self.org)
+
     def lift(self, digest):
         self.owner.do("DELETE", f"orgs/{self.org}/policy/blocks/{digest}")
 

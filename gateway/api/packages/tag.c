@@ -235,8 +235,8 @@ int api_tag_rollback(struct request *rq)
 		return reply_api_error(rq, 409,
 				       "[tag_not_revertible] The tag cannot be rolled back. It "
 				       "must be a mutable tag of a cache that points to a "
-				       "blocked image, and an earlier image that is not "
-				       "blocked must still be stored.");
+				       "blocked image, and an earlier image that is neither "
+				       "blocked nor withdrawn must still be stored.");
 	return rc < 0 ? reply_failure(rq, rc, "rolling back a tag")
 		      : await_tag_reply(rq, 200, NULL);
 }

@@ -17,10 +17,13 @@
 
 #define RESOURCE "Block"
 
+/* Tags that one transaction returns, so that it holds the change guard only briefly. */
+#define REVERT_BATCH 20
+
 static struct api_slots lists = {
 	.what = "block requests", .total = 2, .per_caller = 1, .wait_ms = 30000};
 
-/* Sends the result of await_blocks_add() or await_block_preview(). */
+/* Sends the result of await_block_list_resolve() or await_block_preview(). */
 static int reply_result(struct request *rq, json_t *result)
 {
 	const char *fault = json_string_value(json_object_get(result, "fault"));
@@ -28,9 +31,11 @@ static int reply_result(struct request *rq, json_t *result)
 
 	if (fault == NULL)
 		return api_json_reply(rq, 200, json_incref(result));
-	if (strcmp(fault, "full") == 0)
-		return reply_api_error(
-			rq, 409, "[block_limit] The limit is 50000 blocks. Lift some first.");
+	if (strcmp(fault, "ambiguous") == 0)
+		return api_json_wrong(rq, RESOURCE, "images",
+				      "[block_tag_ambiguous text candidates] has %s, which can "
+				      "mean several images: %s; give the digest of the bad one",
+				      text, strict_json_text(result, "candidates"));
 	if (strcmp(fault, "digest") == 0)
 		return api_json_wrong(rq, RESOURCE, "images",
 				      "[block_digest_incomplete text] has %s, which is not a "
@@ -41,12 +46,13 @@ static int reply_result(struct request *rq, json_t *result)
 			rq, RESOURCE, "images",
 			"[block_tag_unknown text] has %s, which is not a tag that this "
 			"block would cover; write OWNER/NAME:TAG as it is named in this "
-			"registry, or give the digest",
+			"registry, alone on a line, or give the digest",
 			text);
 	if (strcmp(fault, "long") == 0)
 		return api_json_wrong(rq, RESOURCE, "images",
 				      "[block_list_long] has more than 10000 digests or other "
-				      "lines; split the list");
+				      "lines, or more tags than can be looked up in time; "
+				      "split the list");
 	return api_json_wrong(rq, RESOURCE, "images",
 			      "[block_list_empty] has no digest, and no line with only a tag");
 }
@@ -81,17 +87,63 @@ static int read_digest(struct request *rq, struct digest *out)
 			      "[digest_invalid] must be a digest such as sha256:9f86d08…");
 }
 
+static int64_t viewer(const struct request *rq)
+{
+	return auth_reads_site(rq) ? 0 : rq->caller->account_id;
+}
+
+/* Appends the outcome of each tag in the request's `revert` to `reverted`. */
+static int await_revert(struct request *rq, int64_t owner_id, const json_t *body,
+			json_t *reverted)
+{
+	const struct actor who = auth_actor(rq);
+	const json_t *tags = json_object_get(body, "revert");
+
+	for (size_t i = 0; i < json_array_size(tags);) {
+		json_t *batch = arena_own_json(rq->arena, json_array()), *done;
+		json_t *request = json_pack("{sO sO}", "revert", batch, "hosts",
+					    json_object_get(body, "hosts"));
+		int rc;
+
+		do
+			json_array_append(batch, json_array_get(tags, i));
+		while (++i % REVERT_BATCH != 0 && i < json_array_size(tags));
+		rc = await_block_tags_revert(rq->worker->metadb, rq->arena, &who, owner_id,
+					     arena_own_json(rq->arena, request), &done);
+		if (rc < 0)
+			return rc;
+		json_array_extend(reverted, done);
+	}
+	return 0;
+}
+
+/* The list is resolved by a read, which does not hold the change guard. */
 static int await_add(struct request *rq, int64_t owner_id, const json_t *body)
 {
 	const struct actor who = auth_actor(rq);
 	json_t *result;
 	int rc, status = 0;
+	const char *reason = api_json_text(rq, body, RESOURCE, "reason", true, &status);
 
-	api_json_text(rq, body, RESOURCE, "reason", true, &status);
 	if (status != 0)
 		return status;
-	rc = await_blocks_add(rq->worker->metadb, rq->arena, &who, owner_id, body, &result);
-	return rc < 0 ? reply_failure(rq, rc, "storing blocks") : reply_result(rq, result);
+	rc = await_block_list_resolve(rq->worker->metadb, rq->arena, owner_id, body, viewer(rq),
+				      &result);
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading a list of images");
+	if (json_object_get(result, "fault") != NULL)
+		return reply_result(rq, result);
+	rc = await_blocks_store(rq->worker->metadb, &who, owner_id,
+				json_object_get(result, "digests"), reason);
+	if (rc == ERR_FULL)
+		return reply_api_error(
+			rq, 409, "[block_limit] The limit is 50000 blocks. Lift some first.");
+	if (rc < 0)
+		return reply_failure(rq, rc, "storing blocks");
+	json_object_set_new(result, "reverted", json_array());
+	rc = await_revert(rq, owner_id, body, json_object_get(result, "reverted"));
+	return rc < 0 ? reply_failure(rq, rc, "returning tags after storing their blocks")
+		      : reply_result(rq, result);
 }
 
 int api_block_add(struct request *rq)
@@ -136,8 +188,7 @@ int api_block_preview(struct request *rq)
 	if (cursor[strspn(cursor, "0123456789")] != '\0')
 		return api_json_invalid(rq, RESOURCE, "cursor", "invalid");
 	rc = await_block_preview(rq->worker->metadb, rq->arena, of.account_id, body,
-				 strtoll(cursor, NULL, 10),
-				 auth_reads_site(rq) ? 0 : rq->caller->account_id, &result);
+				 strtoll(cursor, NULL, 10), viewer(rq), &result);
 	return rc < 0 ? reply_failure(rq, rc, "previewing blocks") : reply_result(rq, result);
 }
 

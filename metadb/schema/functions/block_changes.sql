@@ -44,80 +44,229 @@ BEGIN
 	END IF;
 END $$;
 
--- The digest that a tag stands for in a list. If the tag has returned from a blocked image to an older one, that is
--- the blocked image, so that repeating a command does not block the good one. Only recent versions are searched.
+-- The version that a tag has left last, other than its current one, if that version is blocked and the current is not.
+CREATE OR REPLACE FUNCTION block_tag_former(p_tag tag, OUT id bigint, OUT digest text, OUT lost_at timestamptz)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT * INTO id, digest, lost_at FROM (SELECT * FROM tag_former_versions(p_tag.package_id, p_tag.name, 10) l
+		WHERE l.id <> p_tag.manifest_id LIMIT 1) f
+	WHERE version_blocked(f.id) AND NOT version_blocked(p_tag.manifest_id);
+END $$;
+
+-- The digest that an unambiguous tag stands for in a list. If the tag has returned from a blocked image to an older
+-- one, that is the blocked image, so that repeating a command does not block the good one.
 CREATE OR REPLACE FUNCTION block_tag_source(p_tag tag) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	target text := (SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = p_tag.manifest_id);
-	former record;
+	former record := block_tag_former(p_tag);
 BEGIN
-	SELECT m.id, digest_text(m.algorithm, m.digest) AS digest INTO former
-	FROM (SELECT l.id, l.algorithm, l.digest FROM manifest l WHERE l.package_id = p_tag.package_id
-		AND l.deleted_at IS NULL ORDER BY l.id DESC LIMIT 1000) m
-	CROSS JOIN LATERAL (SELECT l.lost_at FROM tag_loss l
-		WHERE l.manifest_id = m.id AND l.name = p_tag.name LIMIT 1) t
-	WHERE m.id <> p_tag.manifest_id ORDER BY t.lost_at DESC LIMIT 1;
-	IF NOT FOUND OR NOT version_blocked(former.id) OR version_blocked(p_tag.manifest_id) THEN
-		RETURN jsonb_build_object('digest', target);
-	END IF;
-	RETURN CASE WHEN former.id > p_tag.manifest_id
-		THEN jsonb_build_object('digest', former.digest, 'returned_to', target)
+	RETURN CASE WHEN former.id IS NULL THEN jsonb_build_object('digest', target)
+		WHEN former.id > p_tag.manifest_id THEN jsonb_build_object('digest', former.digest, 'returned_to', target)
 		ELSE jsonb_build_object('digest', target, 'moved_from', former.digest) END;
 END $$;
 
--- Finds the digests in text that was copied from an advisory, a manifest or the output of a client. A line is either
--- one tag, or has any number of digests among other words. Other lines are ignored. Incomplete digests and unknown
--- tags are listed apart, because the user could take them for blocked. They are a fault if there is nothing else.
-CREATE OR REPLACE FUNCTION block_list_read(p_owner bigint, p_images jsonb, p_hosts text[], OUT digests text[],
-	OUT sources jsonb[], OUT ignored text[], OUT unresolved text[], OUT fault jsonb)
+-- The images that an advisory can mean by a tag, the latest first. With more than one, the tag is ambiguous.
+--
+--   current    the tag points to it here
+--   waiting    upstream's tag has moved to it, but the cache delays it, blocks it or cannot store it
+--   former     a cached tag has left it within 30 days, here or upstream; or it is blocked, and any tag has moved from
+--              it to a newer image within 30 days, which may be the fix
+--   withdrawn  like `former`, and upstream has withdrawn it (see cache_history.sql)
+--
+-- `since` and `until` are the last period in which the cache saw upstream's tag point to it. Outside a cache, they are
+-- the time at which the current image received the tag, and that at which the former one lost it.
+CREATE OR REPLACE FUNCTION block_tag_candidates(p_tag tag)
+RETURNS TABLE (digest text, state text, since timestamptz, until timestamptz) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	recent CONSTANT timestamptz := now() - interval '30 days';
+	cached boolean := (SELECT a.cache_id IS NOT NULL FROM package p JOIN account a ON a.id = p.namespace_id
+		WHERE p.id = p_tag.package_id);
+BEGIN
+	RETURN QUERY SELECT c.digest COLLATE "default",
+		CASE min(c.rank) WHEN 1 THEN 'current' WHEN 2 THEN 'waiting'
+			ELSE CASE WHEN bool_or(h.abandoned OR h.deleted) THEN 'withdrawn' ELSE 'former' END END,
+		coalesce(min(h.since), min(c.since)), CASE count(h.since) WHEN 0 THEN min(c.until) ELSE min(h.until) END
+	FROM (SELECT digest_text(m.algorithm, m.digest) COLLATE "C", 1, p_tag.updated_at, NULL::timestamptz
+		FROM manifest m WHERE m.id = p_tag.manifest_id
+		UNION ALL SELECT w.digest, 2, w.seen_at, NULL FROM waiting_image w
+		WHERE w.package_id = p_tag.package_id AND w.tag = p_tag.name AND w.digest <> ''
+		UNION ALL SELECT l.digest, CASE WHEN l.until IS NULL THEN 2 ELSE 3 END, NULL, NULL FROM upstream_image l
+		WHERE cached AND l.package_id = p_tag.package_id AND l.tag = p_tag.name
+		AND coalesce(l.until, 'infinity') > recent
+		UNION ALL SELECT l.digest, 3, NULL, l.lost_at FROM tag_former_versions(p_tag.package_id, p_tag.name, 200) l
+		WHERE cached AND l.lost_at > recent
+		UNION ALL SELECT l.digest, 3, NULL, l.lost_at FROM block_tag_former(p_tag) l
+		WHERE NOT cached AND l.id < p_tag.manifest_id AND l.lost_at > recent) AS c(digest, rank, since, until)
+	LEFT JOIN upstream_image h ON cached AND h.package_id = p_tag.package_id AND h.tag = p_tag.name
+		AND h.digest = c.digest
+	GROUP BY c.digest ORDER BY 3 DESC NULLS LAST, 1;
+END $$;
+
+-- An element of `ambiguous` without its line, or NULL if the tag is not ambiguous. p_viewer is as in
+-- pull_record_redact().
+CREATE OR REPLACE FUNCTION block_tag_ambiguity(p_tag tag, p_viewer bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	p package;
+BEGIN
+	IF (SELECT count(*) FROM block_tag_candidates(p_tag)) < 2 THEN
+		RETURN NULL;
+	END IF;
+	SELECT * INTO p FROM package l WHERE l.id = p_tag.package_id;
+	RETURN jsonb_build_object(
+		'tag', (SELECT a.login FROM account a WHERE a.id = p.namespace_id) || '/' || p.name || ':' || p_tag.name,
+		'candidates', ARRAY(SELECT (WITH puller AS (
+				SELECT r.account_id, r.address, sum(r.pulls) AS pulls, sum(r.checks) AS checks,
+					max(r.last_at) AS last_at
+				FROM pull_record l CROSS JOIN LATERAL pull_record_redact(l, p.namespace_id, p_viewer) r
+				WHERE l.package_id = p.id AND l.digest = c.digest GROUP BY 1, 2)
+			SELECT jsonb_build_object('digest', c.digest, 'state', c.state, 'since', rfc3339(c.since),
+				'until', rfc3339(c.until), 'blocked', cache_digest_blocked(p.id, c.digest),
+				'puller_count', (SELECT count(*) FROM puller),
+				'pullers', ARRAY(SELECT jsonb_build_object(
+						'account', (SELECT a.login FROM account a WHERE a.id = r.account_id),
+						'address', nullif(r.address, ''), 'pull_count', r.pulls,
+						'check_count', r.checks, 'last_at', rfc3339(r.last_at))
+					FROM puller r ORDER BY r.last_at DESC LIMIT 5)))
+			FROM block_tag_candidates(p_tag) c));
+END $$;
+
+-- The text of an advisory. If it is JSON, that is its decoded values, a member as KEY: VALUE, without those that can
+-- contain no digest or tag. The type json keeps repeated keys. What is nested too deeply stays encoded.
+CREATE OR REPLACE FUNCTION block_list_texts(p_text text) RETURNS text[] LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+	deepest CONSTANT integer := 16;
+BEGIN
+	IF p_text !~ '^\s*[[{"]' THEN
+		RETURN ARRAY[p_text];
+	END IF;
+	BEGIN
+		RETURN ARRAY(WITH RECURSIVE node (path, key, value) AS (
+				SELECT '{}'::bigint[], NULL::text, p_text::json
+				UNION ALL SELECT n.path || c.ordinality, c.key, c.value FROM node n CROSS JOIN LATERAL (
+					SELECT * FROM json_each(CASE json_typeof(n.value) WHEN 'object' THEN n.value END)
+						WITH ORDINALITY
+					UNION ALL SELECT NULL, * FROM json_array_elements(
+						CASE json_typeof(n.value) WHEN 'array' THEN n.value END) WITH ORDINALITY) c
+				WHERE cardinality(n.path) < deepest AND json_typeof(n.value) IN ('object', 'array'))
+			SELECT concat_ws(': ', n.key, v.text) FROM node n CROSS JOIN LATERAL (SELECT CASE
+				WHEN json_typeof(n.value) NOT IN ('object', 'array') OR cardinality(n.path) = deepest
+				THEN n.value #>> '{}' END) AS v(text)
+			WHERE concat(n.key, ' ', v.text) ~* ':|[0-9a-f]{12}' ORDER BY n.path);
+	EXCEPTION WHEN data_exception OR statement_too_complex THEN
+		RETURN ARRAY[p_text];
+	END;
+END $$;
+
+-- What looks like a digest or a tag in a line: runs of at least 12 hexadecimal digits or with an algorithm, and words
+-- of the form NAME:TAG that no digest follows. `complete` is true for a whole digest, which is then normalized.
+CREATE OR REPLACE FUNCTION block_line_entries(p_line text) RETURNS TABLE (entry text, complete boolean)
+LANGUAGE sql IMMUTABLE ROWS 2 AS $$
+	SELECT CASE WHEN length(m[3]) = 64 THEN 'sha256:' || m[3] ELSE coalesce(m[1] || ':' || m[2], m[3]) END,
+		length(coalesce(m[2], m[3])) = CASE m[1] WHEN 'sha512' THEN 128 ELSE 64 END
+	FROM regexp_matches(lower(p_line),
+		'(sha256|sha512)(?:: ?|%3a|-(?=[0-9a-f]{12}))([0-9a-f]+)|([0-9a-f]{12,})', 'g') m
+	WHERE m[3] IS NULL OR m[3] ~ '[a-f]' OR length(m[3]) >= 32
+	UNION ALL SELECT w, false FROM regexp_split_to_table(p_line, '[^A-Za-z0-9_.:/@-]+') s, btrim(s, '.:-') w
+	WHERE p_line LIKE '%:%' AND w !~* 'sha(256|512):[0-9a-f]'
+	AND right(w, 600) ~ '(^|[/:])[a-z0-9._-]*[a-z][a-z0-9._-]*:[A-Za-z0-9_][A-Za-z0-9_.-]*/?$'
+$$;
+
+-- Finds the digests in text that was copied from an advisory, a manifest or the output of a client.
+--
+--   digests, sources  the complete digests anywhere in a line, and the tags that are alone on their lines
+--   ambiguous         such tags with several block_tag_candidates(), each once. They add nothing to `digests`.
+--   unresolved        incomplete digests, unknown tags, and every NAME:TAG among other words, whether it is stored or
+--                     not: prose also names the fixed release. They are a fault if there is nothing else.
+--   ignored           the lines with none of these
+--
+-- Looking up tags takes time, so call this outside the change guard.
+CREATE OR REPLACE FUNCTION block_list_read(p_owner bigint, p_images jsonb, p_hosts text[], p_viewer bigint,
+	OUT digests text[], OUT sources jsonb[], OUT ignored text[], OUT unresolved text[], OUT ambiguous jsonb[],
+	OUT fault jsonb)
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
+	deadline CONSTANT timestamptz := clock_timestamp() + make_interval(secs => least(5, (
+		SELECT nullif(extract(epoch FROM current_setting('statement_timeout')::interval), 0) / 2)));
+	candidates integer := 0;
 	line text;
 	word text;
-	in_line jsonb[];
-	source jsonb;
+	complete boolean;
+	ambiguity jsonb;
+	t tag;
 BEGIN
 	sources := '{}';
 	ignored := '{}';
 	unresolved := '{}';
+	ambiguous := '{}';
 	FOR line IN SELECT btrim(l, E' \t') FROM jsonb_array_elements_text(p_images) AS i(text),
-		regexp_split_to_table(i.text, '[\r\n]+') l WHERE l ~ '\S'
+		unnest(block_list_texts(i.text)) AS d(text), regexp_split_to_table(d.text, '[\r\n]+') l WHERE l ~ '\S'
 	LOOP
-		word := substring(left(line, 600) FROM
-			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*:\w[\w.-]*)["''`]?,?$');
-		in_line := CASE WHEN word !~* '^sha(256|512):'
-			THEN ARRAY(SELECT block_tag_source(t) FROM block_tags(p_owner, word, p_hosts) t) ELSE '{}' END;
-		IF in_line = '{}' THEN
-			in_line := ARRAY(SELECT jsonb_build_object('digest',
-					coalesce(m[1], 'sha256') || ':' || coalesce(m[2], m[3]))
-				FROM regexp_matches(lower(line), '(sha256|sha512)(?:: ?|%3a|-(?=[0-9a-f]{12}))'
-					'([0-9a-f]+)|\m([0-9a-f]{64})\M', 'g') m);
-		END IF;
-		line := left(line, 200);
-		IF in_line = '{}' AND word IS NOT NULL THEN
-			unresolved := array_append(unresolved, message_part(word, 200));
-		ELSIF in_line = '{}' THEN
-			ignored := array_append(ignored, line);
-		END IF;
-		FOREACH source IN ARRAY in_line LOOP
-			word := source ->> 'digest';
-			IF length(word) = (CASE WHEN word LIKE 'sha256:%' THEN 71 ELSE 135 END) THEN
-				sources := array_append(sources, source || jsonb_build_object('line', line));
-			ELSE
-				unresolved := array_append(unresolved, message_part(word, 80));
+		word := CASE WHEN length(line) <= 600 AND line !~* '(^|[^\w/.-])sha(256|512):' THEN substring(line FROM
+			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*:\w[\w.-]*)["''`]?,?$') END;
+		FOR t IN SELECT l.* FROM block_tags(p_owner, word, p_hosts) l WHERE word IS NOT NULL LOOP
+			ambiguity := block_tag_ambiguity(t, p_viewer);
+			IF ambiguity IS NULL THEN
+				sources := array_append(sources,
+					block_tag_source(t) || jsonb_build_object('line', left(line, 200)));
+			ELSIF NOT EXISTS (SELECT FROM unnest(ambiguous) a WHERE a -> 'tag' = ambiguity -> 'tag') THEN
+				ambiguous := array_append(ambiguous,
+					ambiguity || jsonb_build_object('line', left(line, 200)));
+				candidates := candidates + jsonb_array_length(ambiguity -> 'candidates');
 			END IF;
 		END LOOP;
-		IF cardinality(sources) > 10000 OR cardinality(ignored) + cardinality(unresolved) > 10000 THEN
+		IF FOUND THEN
+			NULL;
+		ELSIF word IS NOT NULL AND word !~* '[0-9a-f]{64}' THEN
+			unresolved := array_append(unresolved, message_part(word, 200));
+		ELSE
+			FOR word, complete IN SELECT * FROM block_line_entries(line) LOOP
+				IF complete THEN
+					sources := array_append(sources,
+						jsonb_build_object('digest', word, 'line', left(line, 200)));
+				ELSE
+					unresolved := array_append(unresolved, message_part(word, 200));
+				END IF;
+			END LOOP;
+			IF NOT FOUND THEN
+				ignored := array_append(ignored, left(line, 200));
+			END IF;
+		END IF;
+		IF cardinality(sources) + candidates > 10000 OR cardinality(ignored) + cardinality(unresolved) > 10000
+		   OR clock_timestamp() > deadline THEN
 			fault := '{"fault": "long"}';
 			EXIT;
 		END IF;
 	END LOOP;
 	digests := ARRAY(SELECT s ->> 'digest' FROM unnest(sources) WITH ORDINALITY AS l(s, n)
 		GROUP BY 1 ORDER BY min(n));
-	IF fault IS NULL AND digests = '{}' THEN
+	IF fault IS NULL AND digests = '{}' AND ambiguous = '{}' THEN
 		fault := jsonb_build_object('text', unresolved[1], 'fault', CASE WHEN unresolved = '{}' THEN 'empty'
-			WHEN unresolved[1] ~* '^sha(256|512):' THEN 'digest' ELSE 'tag' END);
+			WHEN unresolved[1] ~* '^sha(256|512):|^[^:]*$' THEN 'digest' ELSE 'tag' END);
 	END IF;
+END $$;
+
+-- The `sources` of a response, with the reasons of p_owner's existing blocks.
+CREATE OR REPLACE FUNCTION block_list_sources(p_owner bigint, p_sources jsonb[]) RETURNS jsonb[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN ARRAY(SELECT s || jsonb_build_object('reason', (SELECT b.reason FROM digest_block b
+		WHERE b.digest = digest_bytes(s ->> 'digest') AND b.account_id + 0 = p_owner)) FROM unnest(p_sources) s);
+END $$;
+
+-- The part of the response to an addition that describes its list, or an object with a `fault`.
+CREATE OR REPLACE FUNCTION block_list_resolve(p_owner bigint, p_images jsonb, p_hosts text[], p_viewer bigint)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	list record := block_list_read(p_owner, p_images, p_hosts, p_viewer);
+BEGIN
+	RETURN CASE WHEN list.fault IS NOT NULL THEN list.fault
+		WHEN list.digests = '{}' THEN jsonb_build_object('fault', 'ambiguous', 'text', list.ambiguous[1] -> 'tag',
+			'candidates', (SELECT string_agg(format('%s (%s)', c ->> 'digest', c ->> 'state'), ', ')
+					FILTER (WHERE n <= 5) || CASE WHEN count(*) > 5 THEN ', ...' ELSE '' END
+				FROM jsonb_array_elements(list.ambiguous[1] -> 'candidates') WITH ORDINALITY AS l(c, n)))
+		ELSE jsonb_build_object('digests', list.digests, 'sources', block_list_sources(p_owner, list.sources),
+			'ignored', list.ignored, 'unresolved', list.unresolved, 'ambiguous', list.ambiguous,
+			'lagging', block_lagging()) END;
 END $$;
 
 CREATE OR REPLACE FUNCTION block_record(p_who actor, p_action text, p_block digest_block) RETURNS void
@@ -143,40 +292,52 @@ BEGIN
 		UNION ALL SELECT jsonb_build_object('kind', 'standby', 'name', unnest(standbys))));
 END $$;
 
--- Blocks the digests in p_images, or changes their reason, and then returns the cached tags in p_revert to their
--- previous images. Returns the REST response, or an object with a `fault`, in which case nothing has changed.
-CREATE OR REPLACE FUNCTION blocks_add(p_who actor, p_owner bigint, p_images jsonb, p_reason text, p_revert jsonb,
-	p_hosts text[])
-RETURNS jsonb LANGUAGE plpgsql AS $$
+-- Blocks an array of complete, distinct digests, or changes their reason. Returns false, and changes nothing, if the
+-- owner would have too many blocks.
+CREATE OR REPLACE FUNCTION blocks_store(p_who actor, p_owner bigint, p_digests jsonb, p_reason text) RETURNS boolean
+LANGUAGE plpgsql AS $$
 DECLARE
-	list record := block_list_read(p_owner, p_images, p_hosts);
-	reverted jsonb[] := '{}';
-	reference text;
-	previous bigint;
 	b digest_block;
-	t tag;
 BEGIN
-	IF list.fault IS NOT NULL THEN
-		RETURN list.fault;
-	ELSIF (SELECT count(*) FROM (SELECT l.digest FROM digest_block l WHERE l.account_id = p_owner
-		UNION SELECT digest_bytes(unnest(list.digests))) n) > 50000 THEN
-		RETURN '{"fault": "full"}';
+	IF (SELECT count(*) FROM (SELECT l.digest FROM digest_block l WHERE l.account_id = p_owner
+		UNION SELECT digest_bytes(jsonb_array_elements_text(p_digests))) n) > 50000 THEN
+		RETURN false;
 	END IF;
 	FOR b IN INSERT INTO digest_block AS l (account_id, algorithm, digest, reason, created_by)
-		SELECT p_owner, digest_algorithm(d), digest_bytes(d), p_reason,
-			p_who.account_id FROM unnest(list.digests) d
+		SELECT p_owner, digest_algorithm(d), digest_bytes(d), p_reason, p_who.account_id
+		FROM jsonb_array_elements_text(p_digests) d
 		ON CONFLICT (digest, account_id) DO UPDATE SET reason = p_reason WHERE l.reason <> p_reason RETURNING *
 	LOOP
 		PERFORM block_record(p_who, 'block_set', b);
 	END LOOP;
-	FOR reference IN SELECT jsonb_array_elements_text(p_revert) LOOP
-		SELECT * INTO t FROM block_tags(p_owner, left(reference, 600), p_hosts);
-		previous := CASE WHEN t.name IS NOT NULL THEN cache_tag_revert(p_who, t.package_id, t.name) END;
-		reverted := reverted || jsonb_build_object('tag', reference, 'digest',
-			(SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = previous));
-	END LOOP;
-	RETURN jsonb_build_object('digests', list.digests, 'ignored', list.ignored, 'unresolved', list.unresolved,
-		'reverted', reverted, 'lagging', block_lagging());
+	RETURN true;
+END $$;
+
+-- Returns a cached tag to its previous image. The result is an element of the response's `reverted`.
+CREATE OR REPLACE FUNCTION block_tag_revert(p_who actor, p_owner bigint, p_reference text, p_hosts text[])
+RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	t tag := (SELECT l FROM block_tags(p_owner, left(p_reference, 600), p_hosts) l LIMIT 1);
+	previous bigint := CASE WHEN t.name IS NOT NULL THEN cache_tag_revert(p_who, t.package_id, t.name) END;
+BEGIN
+	RETURN jsonb_build_object('tag', p_reference, 'digest',
+		(SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = previous));
+END $$;
+
+-- A whole addition in one statement, for a restore that carries blocks over.
+CREATE OR REPLACE FUNCTION blocks_add(p_who actor, p_owner bigint, p_images jsonb, p_reason text, p_revert jsonb,
+	p_hosts text[])
+RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	list jsonb := block_list_resolve(p_owner, p_images, p_hosts, p_who.account_id);
+BEGIN
+	IF list ? 'fault' THEN
+		RETURN list;
+	ELSIF NOT blocks_store(p_who, p_owner, list -> 'digests', p_reason) THEN
+		RETURN '{"fault": "full"}';
+	END IF;
+	RETURN list || jsonb_build_object('reverted',
+		ARRAY(SELECT block_tag_revert(p_who, p_owner, r, p_hosts) FROM jsonb_array_elements_text(p_revert) r));
 END $$;
 
 -- Returns false if p_owner has no such block.

@@ -120,7 +120,7 @@ CREATE OR REPLACE FUNCTION block_preview(p_owner bigint, p_images jsonb, p_after
 	p_hosts text[])
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	list record := block_list_read(p_owner, p_images, p_hosts);
+	list record := block_list_read(p_owner, p_images, p_hosts, p_viewer);
 	deadline timestamptz := clock_timestamp() + interval '500 milliseconds';
 	candidates bigint[] := CASE p_owner
 		WHEN 0 THEN ARRAY(SELECT p.id FROM package p WHERE p.id > p_after ORDER BY p.id LIMIT 10001)
@@ -133,6 +133,8 @@ DECLARE
 BEGIN
 	IF list.fault IS NOT NULL THEN
 		RETURN list.fault;
+	ELSIF list.digests = '{}' THEN
+		candidates := '{}';
 	END IF;
 	SELECT array_agg(digest_algorithm(d)), array_agg(digest_bytes(d))
 	INTO algorithms, digests FROM unnest(list.digests) d;
@@ -143,9 +145,8 @@ BEGIN
 		EXIT WHEN jsonb_array_length(packages) = 20 OR clock_timestamp() > deadline;
 	END LOOP;
 	RETURN jsonb_build_object('digests', list.digests, 'ignored', list.ignored, 'unresolved', list.unresolved,
-		'sources', ARRAY(SELECT s || jsonb_build_object('reason', (SELECT b.reason FROM digest_block b
-				WHERE b.digest = digest_bytes(s ->> 'digest') AND b.account_id + 0 = p_owner))
-			FROM unnest(list.sources) s WHERE p_after = 0),
+		'sources', block_list_sources(p_owner, CASE WHEN p_after = 0 THEN list.sources END),
+		'ambiguous', list.ambiguous,
 		'packages', packages,
 		'pulls_since', (SELECT rfc3339(s.since) FROM pull_state s),
 		'pulls_complete', pull_gaps(candidates[:examined])::jsonb = '[]',

@@ -117,6 +117,7 @@ DECLARE
 	most CONSTANT integer := 100;
 	stored text := (SELECT digest_text(m.algorithm, m.digest) FROM tag t JOIN manifest m ON m.id = t.manifest_id
 		WHERE t.package_id = p_package AND t.name = p_tag);
+	withdrawn text[];
 	newest record;
 BEGIN
 	target := p_digest;
@@ -128,11 +129,14 @@ BEGIN
 	IF stored IS NULL THEN
 		RETURN;
 	END IF;
-	-- A publisher withdraws images by deleting the tag, or by returning it to an earlier image. After a deletion,
-	-- blocked entries remain, so that the tag keeps the last good image.
+	withdrawn := cache_history_record(p_package, p_tag, p_digest) || p_withdrawn;
+	UPDATE upstream_image h SET deleted = true
+	WHERE h.package_id = p_package AND h.tag = p_tag AND h.digest = p_withdrawn;
+	-- Withdrawn images leave the queue. After the deletion of the tag, blocked entries remain, so that the tag keeps
+	-- the last good image.
 	DELETE FROM waiting_image w USING cache_tag_queue(p_package, p_tag) q
 	WHERE w.package_id = p_package AND w.tag = p_tag AND w.id = q.id AND (p_digest = stored
-		OR w.digest = p_withdrawn
+		OR w.digest = ANY (withdrawn)
 		OR w.digest <> p_digest AND (w.released OR w.digest = '' OR p_digest = '' AND q.due_at IS NOT NULL)
 		OR w.id > (SELECT l.id FROM waiting_image l WHERE l.package_id = p_package AND l.tag = p_tag
 			AND l.digest = p_digest));
@@ -199,18 +203,6 @@ BEGIN
 	PERFORM record(p_who, 'tag.release', (SELECT p.namespace_id FROM package p WHERE p.id = p_package), p_package,
 		jsonb_build_object('tag', p_tag, 'digest', p_digest));
 	RETURN 0;
-END $$;
-
--- The last version that the tag has left and that is neither deleted nor blocked, or NULL.
-CREATE OR REPLACE FUNCTION cache_tag_previous(p_package bigint, p_tag text) RETURNS bigint
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN (SELECT s.id FROM (SELECT m.id, l.lost_at
-			FROM manifest m JOIN tag_loss l ON l.manifest_id = m.id AND l.name = p_tag
-			WHERE m.package_id = p_package AND m.deleted_at IS NULL AND m.deferred_at IS NULL
-			AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id AND t.name = p_tag)
-			ORDER BY l.lost_at DESC OFFSET 0) s
-		WHERE NOT version_blocked(s.id) ORDER BY s.lost_at DESC LIMIT 1);
 END $$;
 
 -- Returns a cached tag from a blocked version to cache_tag_previous(), and returns that version, or NULL if it cannot.

@@ -45,8 +45,8 @@ DECLARE
 	had text[];
 	has text[];
 BEGIN
-	IF former.id IS NULL OR tag_rule(former.package_id, p_tag) IS NOT NULL OR version_blocked(former.id)
-	   OR version_blocked(p_version) THEN
+	IF former.id IS NULL OR tag_rule(former.package_id, p_tag) IS NOT NULL
+	   OR NOT cache_tag_may_return(p_tag, p_version, former.id) OR version_blocked(p_version) THEN
 		RETURN;
 	END IF;
 	had := ARRAY(SELECT i.platform FROM cache_images(former.id) i WHERE i.complete);

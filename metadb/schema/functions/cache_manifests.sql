@@ -381,6 +381,12 @@ BEGIN
 		AND m.algorithm = CASE WHEN p_reference LIKE '%/sha256:%' THEN 1 ELSE 2 END::smallint
 		AND m.digest = decode(split_part(p_reference, ':', 2), 'hex');
 	ELSE
+		-- With a message, the tag is held, and cache_tag_observe() has recorded upstream's digest.
+		PERFORM cache_history_record(package, p_reference,
+			CASE p_outcome WHEN :CACHE_ABSENT THEN '' ELSE p_digest END)
+		WHERE package IS NOT NULL AND p_reference NOT LIKE '%:%' AND (p_outcome = :CACHE_ABSENT
+			OR p_outcome IN (:CACHE_UNCHANGED, :CACHE_FETCHED, :CACHE_UNSTORED)
+			AND p_message IS NULL AND p_digest IS NOT NULL);
 		PERFORM cache_prefetch(p_remote, package, p_reference)
 		WHERE p_outcome IN (:CACHE_UNCHANGED, :CACHE_FETCHED);
 		SELECT t.manifest_id INTO owner FROM tag t WHERE t.package_id = package AND t.name = p_reference;

@@ -112,3 +112,11 @@ CREATE OR REPLACE FUNCTION account_problems(OUT due text, OUT unverified text, O
 LANGUAGE sql STABLE AS $$
 	SELECT r.due, NULL, r.ownerless, r.unmatched, r.pause_ms FROM account_review() r
 $$;
+
+CREATE OR REPLACE FUNCTION block_list_read(p_owner bigint, p_images jsonb, p_hosts text[], OUT digests text[],
+	OUT sources jsonb[], OUT ignored text[], OUT unresolved text[], OUT fault jsonb)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT l.digests, l.sources, l.ignored, l.unresolved, l.fault INTO digests, sources, ignored, unresolved, fault
+	FROM block_list_read(p_owner, p_images, p_hosts, 0) l;
+END $$;

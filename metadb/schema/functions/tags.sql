@@ -43,9 +43,10 @@ END $$;
 CREATE OR REPLACE FUNCTION tag_loss_record(p_version bigint, p_name text, p_tagged timestamptz)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO tag_loss AS l (manifest_id, name, lost_at, tagged_at)
-	VALUES (p_version, p_name, now(), (SELECT p_tagged FROM manifest m WHERE m.id = p_version
-		AND p_tagged > greatest(m.created_at, m.pushed_again_at) AND tag_counts(p_name)))
+	INSERT INTO tag_loss AS l (manifest_id, name, lost_at, package_id, tagged_at)
+	SELECT p_version, p_name, now(), m.package_id,
+		CASE WHEN p_tagged > greatest(m.created_at, m.pushed_again_at) AND tag_counts(p_name) THEN p_tagged END
+	FROM manifest m WHERE m.id = p_version
 	ON CONFLICT (manifest_id, name) DO UPDATE SET lost_at = excluded.lost_at,
 		tagged_at = greatest(l.tagged_at, excluded.tagged_at);
 	-- Without its tag, a deferred signature has no subject to be deleted with, so cleanup must see it again.
@@ -53,6 +54,17 @@ BEGIN
 		UPDATE manifest m SET deferred_at = NULL
 		WHERE m.id = p_version AND NOT is_live(m.deferred_at) AND m.subject_digest IS NULL;
 	END IF;
+END $$;
+
+-- The live versions among the last p_most that a tag has left, the latest first. One of them may have the tag again.
+CREATE OR REPLACE FUNCTION tag_former_versions(p_package bigint, p_tag text, p_most integer)
+RETURNS TABLE (id bigint, digest text, lost_at timestamptz) LANGUAGE plpgsql STABLE ROWS 2 SET enable_sort = off AS $$
+BEGIN
+	RETURN QUERY SELECT m.id, digest_text(m.algorithm, m.digest), l.lost_at
+	FROM (SELECT * FROM tag_loss f WHERE f.package_id = p_package AND f.name = p_tag
+		ORDER BY f.lost_at DESC LIMIT p_most) l
+	CROSS JOIN LATERAL (SELECT v.id, v.algorithm, v.digest FROM manifest v WHERE v.id = l.manifest_id
+		AND v.deleted_at IS NULL AND v.deferred_at IS NULL LIMIT 1) m;
 END $$;
 
 CREATE OR REPLACE FUNCTION tag_moved() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$

@@ -81,7 +81,7 @@ LANGUAGE sql IMMUTABLE AS $$
 		schema_state(applied_at) schema_version(applied_at) second_site(created_at)
 		secret_process(started_at) signer(updated_at) signing_key(created_at) tag(updated_at created_at)
 		tag_loss(lost_at tagged_at) team(created_at updated_at) team_member(since) token(created_at revoked_at)
-		upload(created_at) usage_place(since)
+		upload(created_at) upstream_image(first_at since until) usage_place(since)
 		version_copy(copied_at source_at moved_at tagged_before pushed_here_at) vex_document(pushed_at)
 		vulnerability(described_with)')
 	) k (kind, list), regexp_matches(k.list, '(\w+)\(([^)]+)\)', 'g') m

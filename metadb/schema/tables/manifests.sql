@@ -136,8 +136,10 @@ CREATE TABLE tag_loss (
 	name text COLLATE "C" NOT NULL,
 	lost_at timestamptz NOT NULL,
 	tagged_at timestamptz,		-- when it received the tag, if that was after its last push, as in a rollback
+	package_id bigint,
 	PRIMARY KEY (manifest_id, name)
 );
+CREATE INDEX tag_loss_name ON tag_loss (package_id, name, lost_at);
 
 -- Version counts of large packages, up to an ID.
 CREATE TABLE version_count (

@@ -38,6 +38,20 @@ CREATE TABLE waiting_image (
 	FOREIGN KEY (package_id, tag) REFERENCES tag ON DELETE CASCADE
 );
 
+-- The images to which a cached tag has pointed upstream; see functions/cache_history.sql.
+CREATE TABLE upstream_image (
+	package_id bigint NOT NULL REFERENCES package ON DELETE CASCADE,
+	tag text COLLATE "C" NOT NULL,
+	digest text COLLATE "C" NOT NULL,	-- ALGORITHM:HEX
+	first_at timestamptz NOT NULL DEFAULT now(),
+	since timestamptz NOT NULL DEFAULT now(),	-- when upstream's tag last moved to it
+	until timestamptz,			-- NULL: upstream's tag points to it
+	abandoned boolean NOT NULL DEFAULT false,	-- upstream has once returned the tag to an earlier image
+	deleted boolean NOT NULL DEFAULT false,	-- upstream has deleted it or its tag, and has not tagged it again
+	PRIMARY KEY (package_id, tag, digest)
+);
+CREATE INDEX upstream_image_digest ON upstream_image (digest, package_id);
+
 -- The last manifest of a delayed tag that was evicted, pruned or deleted by a retention rule.
 CREATE TABLE former_tag (
 	package_id bigint NOT NULL REFERENCES package ON DELETE CASCADE,
