@@ -165,14 +165,33 @@ struct digest *await_cache_images_wanted(struct metadb *db, struct arena *a, int
 			     read_digest, sizeof(struct digest), rc);
 }
 
-int await_cache_tag_revert(struct metadb *db, const struct actor *who, int64_t package_id,
-			   const char *tag)
+static void read_return_target(void *out, struct pg_rows *r, int row)
 {
-	return await_db_yes(db,
-			    DB_WRITE("SELECT cache_tag_revert(" ACTOR_SQL
-				     ", $5, $6) IS NOT NULL",
-				     who, package_id, tag),
-			    ERR_CONFLICT);
+	*(struct return_target *)out =
+		(struct return_target){pg_int(r, row, 0), pg_text(r, row, 1),
+				       (int)pg_int(r, row, 2), pg_text(r, row, 3)};
+}
+
+int await_cache_tag_return_target(struct metadb *db, struct arena *a, int64_t package_id,
+				  const char *tag, struct return_target *out)
+{
+	return await_db_row(db, a,
+			    DB_READ("SELECT remote_id, name, visibility, digest "
+				    "FROM cache_tag_return_target($1, $2)",
+				    package_id, tag),
+			    read_return_target, out);
+}
+
+int await_cache_tag_revert(struct metadb *db, struct arena *a, const struct actor *who,
+			   int64_t package_id, const char *tag, const char **digest)
+{
+	return await_db_text(
+		db, a,
+		DB_WRITE("SELECT (SELECT digest_text(m.algorithm, m.digest) "
+			 "FROM manifest m WHERE m.id = v) FROM cache_tag_revert(" ACTOR_SQL
+			 ", $5, $6) v WHERE v IS NOT NULL",
+			 who, package_id, tag),
+		digest);
 }
 
 int await_cache_tag_release(struct metadb *db, const struct actor *who, int64_t package_id,

@@ -77,17 +77,15 @@ int await_blocks_store(struct metadb *db, const struct actor *who, int64_t owner
 			    ERR_FULL);
 }
 
-int await_block_tags_revert(struct metadb *db, struct arena *a, const struct actor *who,
-			    int64_t owner_id, const json_t *request, json_t **out)
+int await_block_revert_tags(struct metadb *db, struct arena *a, int64_t owner_id,
+			    const json_t *request, json_t **out)
 {
-	return await_result(
-		db, a,
-		DB_WRITE("SELECT to_jsonb(ARRAY(SELECT block_tag_revert(" ACTOR_SQL
-			 ", $5, t, " HOSTS ") "
-			 "FROM jsonb_array_elements_text(r -> 'revert') t)) AS result "
-			 "FROM CAST($6 AS jsonb) r",
-			 who, owner_id, request),
-		out);
+	return await_result(db, a,
+			    DB_READ("SELECT to_jsonb(ARRAY(SELECT l FROM block_revert_tags($1, "
+				    "r -> 'revert', " HOSTS
+				    ") l)) AS result FROM CAST($2 AS jsonb) r",
+				    owner_id, request),
+			    out);
 }
 
 int await_block_preview(struct metadb *db, struct arena *a, int64_t owner_id,

@@ -37,9 +37,9 @@ int await_block_preview(struct metadb *db, struct arena *a, int64_t owner_id,
 int await_blocks_store(struct metadb *db, const struct actor *who, int64_t owner_id,
 		       const json_t *digests, const char *reason) MUST_CHECK;
 
-/* Returns the tags in the request's `revert`. *out is the response's `reverted`. */
-int await_block_tags_revert(struct metadb *db, struct arena *a, const struct actor *who,
-			    int64_t owner_id, const json_t *request, json_t **out) MUST_CHECK;
+/* For each `tag` in the request's `revert`, its `package_id` and `name`, which may be null. */
+int await_block_revert_tags(struct metadb *db, struct arena *a, int64_t owner_id,
+			    const json_t *request, json_t **out) MUST_CHECK;
 
 /* ERR_NOT_FOUND: the owner has no such block. */
 int await_block_lift(struct metadb *db, const struct actor *who, int64_t owner_id,

@@ -1,6 +1,7 @@
 """Random sequences of pushes, moved tags, blocks, copies, replication, restores, eviction and time.
 
 No blocked manifest is served or spread, no cached tag advances early, and every cached tag advances in the end.
+No tag advances or returns to a withdrawn image, and a block by tag stops only an image that the operator was shown.
 """
 
 import collections
@@ -17,8 +18,8 @@ SHARES_CLUSTER = "workers"
 STEPS = int(os.environ.get("PACKHOUSE_TEST_STEPS", 60))
 FULL_RUN_SEEDS = 13, 20  # together, they have the most kinds of outcome
 DELAYS = {"latest": 3 * DAY, "edge": 0}
-WEIGHTS = {"move": 16, "move_back": 3, "withdraw": 3, "wait": 12, "release": 2, "block": 9, "lift": 4, "roll_back": 4,
-           "push": 7, "copy": 4, "replicate": 3, "delete": 2, "restore": 3, "evict": 1}
+WEIGHTS = {"move": 16, "move_back": 6, "withdraw": 3, "wait": 12, "release": 2, "block": 7, "block_tag": 6, "lift": 4,
+           "roll_back": 4, "push": 7, "copy": 4, "replicate": 3, "delete": 2, "restore": 3, "evict": 1}
 
 
 def digests(image, deep=True):
@@ -35,6 +36,20 @@ class Tag:
         self.history, self.served = [], set()
         self.seen = {}  # digest: when a pull first found it upstream
         self.steady = None, 0  # the digest that all pulls have found upstream since that time
+        self.observed, self.order = None, []  # what lookups have found upstream: last, and by first appearance
+        self.withdrawn = set()  # the digests from which they have seen the tag return, until it points to them again
+
+    def observe(self):
+        digest = self.upstream and self.upstream.digest
+        if digest != self.observed:
+            if digest in self.order:
+                self.withdrawn |= set(self.order[self.order.index(digest):])
+            elif digest:
+                self.order.append(digest)
+            else:
+                self.withdrawn.add(self.observed)
+            self.withdrawn.discard(digest)
+            self.observed = digest
 
 
 class Sequence:
@@ -100,13 +115,18 @@ class Sequence:
         else:
             tag.seen.setdefault(newest, self.now)
         served, before, tag.cached = self.pull(self.cache, "app", tag.name), tag.cached, self.cached(tag)
+        if before or tag.cached:
+            tag.observe()
+        else:  # the cache need not record a tag that it does not store
+            tag.observed, tag.order, tag.withdrawn = None, [], set()
         tag.served.add(tag.cached)
         assert served in tag.served or not tag.cached
         last, tag.last = before or tag.last, tag.cached or before or tag.last
         if (before or tag.delay and last) and tag.cached not in (last, None):
             image = self.images[tag.cached]
             assert self.now - tag.seen.pop(tag.cached) >= tag.delay or tag.released == tag.cached == newest, "early"
-            assert tag.cached not in self.gone and not self.is_blocked(self.cache, image, deep=False)
+            assert tag.cached not in self.gone | tag.withdrawn, "withdrawn"
+            assert not self.is_blocked(self.cache, image, deep=False)
             self.counts[f"{tag.name} advanced"] += 1
         elif before and not tag.cached:
             assert newest is None and self.now - tag.steady[1] >= tag.delay, "pruned early"
@@ -124,8 +144,10 @@ class Sequence:
         tag.history.append(tag.upstream)
 
     def move_back(self):
-        tag = self.random.choice(self.tags)
-        if images := [image for image in tag.history[-4:] if image.digest not in self.gone]:
+        """To any earlier image, sometimes one of the other tag."""
+        tag = self.random.choice(self.tags + self.tags[:1])
+        source = self.random.choice(self.tags + [tag] * 4)
+        if images := [image for image in source.history if image.digest not in self.gone]:
             tag.upstream = self.random.choice(images)
             self.cache.point(tag.upstream, tag.name)
 
@@ -135,7 +157,8 @@ class Sequence:
             image = self.random.choice(images)
             self.cache.withdraw(image)
             self.gone.add(image.digest)
-            tag.upstream = None if tag.upstream is image else tag.upstream
+            for one in self.tags:
+                one.upstream = None if one.upstream is image else one.upstream
 
     def wait(self, seconds=None):
         seconds = seconds or self.random.choice((DAY // 8, DAY, 2 * DAY, 3 * DAY))
@@ -165,14 +188,45 @@ class Sequence:
             ok(self.blocks_request(block[0], "DELETE", f"/{block[1]}"), 204)
             self.blocks.remove(block)
 
+    def block_tag(self):
+        """Blocks the tag as an advisory names it. If that is ambiguous, blocks one of the candidates."""
+        tag = self.random.choice(self.tags + self.tags[1:])
+        name, before = f"{self.cache.org}/app:{tag.name}", self.cached(tag)
+        if not before:
+            return
+        shown = dict(self.cache.candidates(tag.name))
+        assert set(tag.order) - {before} <= set(shown), "a candidate is missing"
+        assert not {digest for digest, state in shown.items() if state == "former"} & tag.withdrawn
+        if shown:
+            ok(self.cache.try_block(name, revert=[name]), 422)
+            assert shown[before] == "current" and self.cached(tag) == before
+        digest = self.random.choice([before] * max(len(shown), 1) + list(shown))
+        result = ok(self.cache.try_block(digest if shown else name, revert=[name]), 200).json()
+        self.blocks.add((self.cache, digest))
+        assert {one["digest"] for one in self.cache.owner.get(f"orgs/{self.cache.org}/policy/blocks?per_page=100")} == {
+            blocked for owner, blocked in self.blocks if owner is self.cache}
+        self.counts["ambiguous" if shown else "blocked by tag"] += 1
+        self.check_return(tag, result["reverted"][0]["digest"])
+
+    def check_return(self, tag, digest):
+        """A request has tried to return the tag, and may have asked upstream about it."""
+        if tag.upstream and tag.upstream.digest in dict(self.cache.candidates(tag.name)):
+            tag.seen.setdefault(tag.upstream.digest, self.now)
+        if digest:
+            tag.observe()
+            assert self.is_blocked(self.cache, self.images[tag.cached])
+            assert digest in tag.served and not self.is_blocked(self.cache, self.images[digest], False)
+            assert digest not in self.gone | tag.withdrawn, "returned to a withdrawn image"
+            assert not {digest, tag.cached} <= set(tag.order[tag.order.index(tag.cached):]
+                                                   if tag.cached in tag.order else ()), "returned to a later image"
+            tag.seen[tag.cached], tag.steady, tag.cached = self.now, (None, self.now), digest
+            self.counts["rolled back"] += 1
+
     def roll_back(self):
         for tag in self.tags:
             response = self.cache.owner.ask("POST", self.cache.tag_path(tag.name) + "/rollback")
-            if ok(response, 200, 404, 409).status_code == 200:
-                assert self.is_blocked(self.cache, self.images[tag.cached])
-                tag.seen[tag.cached], tag.steady, tag.cached = self.now, (None, self.now), response.json()["digest"]
-                assert tag.cached in tag.served and not self.is_blocked(self.cache, self.images[tag.cached], False)
-                self.counts["rolled back"] += 1
+            if ok(response, 200, 404, 409).status_code != 404 and tag.cached:
+                self.check_return(tag, response.json().get("digest"))
 
     def push(self):
         self.pushed.append(self.new_image(self.work.here, f"v{len(self.pushed)}"))
@@ -253,7 +307,7 @@ class Sequence:
 
 
 @pytest.mark.parametrize("seed", [
-    pytest.param(seed, marks=() if seed in FULL_RUN_SEEDS else pytest.mark.large) for seed in range(1, 21)])
+    pytest.param(seed, marks=() if seed in FULL_RUN_SEEDS else pytest.mark.large) for seed in range(1, 31)])
 def test_blocks_and_delays_hold(cluster, upstream, seed):
     sequence = Sequence(cluster, upstream, seed)
     sequence.run()

@@ -1,6 +1,8 @@
 """A cached tag stays on its stored image while the new one is delayed or blocked. Time passes in the stored rows."""
 
+import contextlib
 import json
+from pathlib import Path
 
 import pytest
 
@@ -11,6 +13,7 @@ from harness.registry import ok
 from harness.run import wait_for
 
 SHARES_CLUSTER = "workers"
+CHANGES = Path(__file__).resolve().parents[2] / "metadb/schema/changes"
 
 
 @pytest.fixture
@@ -125,9 +128,9 @@ def test_repeated_block_of_a_tag_spares_the_image_to_which_it_has_returned(cache
     wait_for("the pull is not recorded", lambda: [cache.owner.login] == [
         one["account"] for one in cache.preview(name)["ambiguous"][0]["candidates"][0]["pullers"]], 60)
     cache.age_history(31)
-    result = ok(cache.try_block(name, revert=[f"{name}{n}" for n in range(20)] + [name]), 200).json()
+    result = ok(cache.try_block(name, revert=[f"{name}-unknown", name]), 200).json()
     assert result["digests"] == [bad.digest]
-    assert [one["digest"] for one in result["reverted"]] == [None] * 20 + [good.digest]
+    assert [one["digest"] for one in result["reverted"]] == [None, good.digest]
     ok(cache.try_block(name, revert=[name]), 422)
     cache.point(good)
     assert cache.served() == good.digest
@@ -154,6 +157,22 @@ def test_tag_never_returns_to_a_withdrawn_image(cache, upstream, how):
     cache.lift(first.digest)
     assert ok(cache.owner.ask("POST", cache.tag_path() + "/rollback"), 200).json()["digest"] == first.digest
     assert cache.served(bad.digest) == bad.digest
+
+
+@pytest.mark.parametrize("route", ["rollback", "revert"])
+@pytest.mark.parametrize("how", ["deleted", "tag returned", "unreachable"])
+def test_upstream_is_asked_before_a_tag_returns(cache, upstream, route, how):
+    cache.update(delay=0)
+    good, _, also_bad, bad = images = [cache.move() for _ in range(4)]
+    cache.block(bad.digest)
+    if how == "deleted":
+        cache.withdraw(images[1]), cache.withdraw(also_bad)
+    else:
+        cache.point(good)
+    with upstream.fault("/manifests/", status=503) if how == "unreachable" else contextlib.nullcontext():
+        ok(cache.owner.ask("POST", cache.tag_path() + "/rollback") if route == "rollback" else
+           cache.try_block(bad.digest, revert=[f"{cache.org}/app:latest"]), 200)
+    assert cache.owner.get(cache.tag_path())["digest"] == (also_bad if how == "unreachable" else good).digest
 
 
 def test_withdrawn_image_is_no_fallback(cache, upstream):
@@ -468,10 +487,34 @@ def test_blocked_image_is_no_fallback(cache, upstream):
 def test_eviction_keeps_held_images_evidence_and_the_last_good_image(cache):
     cache.update(delay_tags=["held"])
     held, _ = cache.move("held"), cache.move("held")
-    _, _, good, bad = cache.move("unused"), cache.move(), cache.move(), cache.move()
+    _, _, good, withdrawn = cache.move("unused"), cache.move(), cache.move(), cache.move()
+    with cache.upstream.fault("/manifests/latest", status=404):
+        cache.served()
+    bad = cache.move()
     cache.block(bad.digest)
     cache.move("newer")  # otherwise cleanup keeps the package's newest good tag
-    kept = {held.digest, good.digest, bad.digest}
+    kept = {held.digest, good.digest, withdrawn.digest, bad.digest}
     wait_for("too much is stored", lambda: cache.evict() or cache.stored() <= kept)
     cache.evict()
     assert cache.stored() == kept
+
+
+def test_upgrade_reconstructs_the_history_of_tags(cluster, cache):
+    """Runs the migrations' statements for this package, as if 0.7.0 had moved its tag."""
+    cache.update(delay=0)
+    first, good, _ = cache.move(), cache.move(), cache.move()
+    cache.point(good)
+    cache.served()
+    cache.update(delay=DAY)
+    cache.move()
+    candidates = cache.candidates()
+    assert [state for _, state in candidates] == ["waiting", "current", "withdrawn", "former"]
+    (package,), = cluster.query(PACKAGES, cache.org)
+    cluster.query("DELETE FROM upstream_image WHERE package_id = %s", package)
+    cluster.query("UPDATE tag_loss SET package_id = NULL WHERE package_id = %s", package)
+    for name in "0641_fill_tag_loss_package.sql", "0643_fill_upstream_images.sql":
+        for statement, in cluster.query((CHANGES / name).read_text().replace("%", "%%")):
+            if statement.startswith("UPDATE") or f"package_id = {package} AND" in statement:
+                cluster.query(statement)
+    assert cache.candidates() == candidates
+    assert cache.preview(good.digest)["packages"][0]["revertible"][0]["digest"] == first.digest

@@ -6,6 +6,7 @@
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/deletion.h"
+#include "gateway/remote/cache/delay.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/immutable_tag.h"
 #include "gateway/request/json.h"
@@ -227,11 +228,14 @@ int api_tag_release(struct request *rq)
 
 int api_tag_rollback(struct request *rq)
 {
+	const char *name = request_param(rq, "tag"), *digest;
 	struct actor who = auth_actor(rq);
-	int rc = await_cache_tag_revert(rq->worker->metadb, &who, rq->package_id,
-					request_param(rq, "tag"));
+	int rc = await_delay_check_return(rq, rq->package_id, name);
 
-	if (rc == ERR_CONFLICT)
+	if (rc == 0)
+		rc = await_cache_tag_revert(rq->worker->metadb, rq->arena, &who, rq->package_id,
+					    name, &digest);
+	if (rc == ERR_NOT_FOUND)
 		return reply_api_error(rq, 409,
 				       "[tag_not_revertible] The tag cannot be rolled back. It "
 				       "must be a mutable tag of a cache that points to a "

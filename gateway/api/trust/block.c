@@ -7,18 +7,20 @@
 #include "gateway/api/owner.h"
 #include "gateway/api/slots.h"
 #include "gateway/auth/auth.h"
+#include "gateway/remote/cache/delay.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/remotes/cache_refs.h"
 #include "metadb/trust/blocks.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
 #define RESOURCE "Block"
 
-/* Tags that one transaction returns, so that it holds the change guard only briefly. */
-#define REVERT_BATCH 20
+/* For how long one request asks upstream registries about the tags that it returns. */
+#define UPSTREAM_CHECKS_MS 15000
 
 static struct api_slots lists = {
 	.what = "block requests", .total = 2, .per_caller = 1, .wait_ms = 30000};
@@ -92,27 +94,40 @@ static int64_t viewer(const struct request *rq)
 	return auth_reads_site(rq) ? 0 : rq->caller->account_id;
 }
 
-/* Appends the outcome of each tag in the request's `revert` to `reverted`. */
+/*
+ * Appends the outcome of each tag in the request's `revert` to `reverted`. Each tag has its own
+ * transaction, which holds the change guard only briefly.
+ */
 static int await_revert(struct request *rq, int64_t owner_id, const json_t *body,
 			json_t *reverted)
 {
+	const int64_t deadline = clock_now_ms() + UPSTREAM_CHECKS_MS;
 	const struct actor who = auth_actor(rq);
-	const json_t *tags = json_object_get(body, "revert");
+	json_t *tags, *tag;
+	size_t i;
+	int rc;
 
-	for (size_t i = 0; i < json_array_size(tags);) {
-		json_t *batch = arena_own_json(rq->arena, json_array()), *done;
-		json_t *request = json_pack("{sO sO}", "revert", batch, "hosts",
-					    json_object_get(body, "hosts"));
-		int rc;
+	if (json_array_size(json_object_get(body, "revert")) == 0)
+		return 0;
+	if ((rc = await_block_revert_tags(rq->worker->metadb, rq->arena, owner_id, body,
+					  &tags)) < 0)
+		return rc;
+	json_array_foreach(tags, i, tag) {
+		const int64_t package_id =
+			json_integer_value(json_object_get(tag, "package_id"));
+		const char *name = strict_json_text(tag, "name"), *digest = NULL;
 
-		do
-			json_array_append(batch, json_array_get(tags, i));
-		while (++i % REVERT_BATCH != 0 && i < json_array_size(tags));
-		rc = await_block_tags_revert(rq->worker->metadb, rq->arena, &who, owner_id,
-					     arena_own_json(rq->arena, request), &done);
-		if (rc < 0)
+		rc = name != NULL && clock_now_ms() < deadline
+			     ? await_delay_check_return(rq, package_id, name)
+			     : 0;
+		if (name != NULL && rc == 0)
+			rc = await_cache_tag_revert(rq->worker->metadb, rq->arena, &who,
+						    package_id, name, &digest);
+		if (rc < 0 && rc != ERR_NOT_FOUND)
 			return rc;
-		json_array_extend(reverted, done);
+		json_array_append_new(reverted,
+				      json_pack("{sO ss?}", "tag", json_object_get(tag, "tag"),
+						"digest", digest));
 	}
 	return 0;
 }

@@ -5,11 +5,17 @@
 #include "gateway/remote/cache/delay.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "gateway/request/worker.h"
+#include "proto/async/task.h"
 
 /* Images that one lookup examines. The next lookup continues with the others. */
 #define CANDIDATES_MAX 8
+
+#define RETURN_PREFIX  "return/"
+/* As many images as cache_tag_previous() considers. */
+#define RETURN_TARGETS_MAX 200
 
 static bool may_hold(const struct lookup *l)
 {
@@ -134,6 +140,75 @@ int await_delay_deletion(struct lookup *l, const char *tag)
 	int rc = may_hold(l) ? await_observe(l, tag, "", NULL, &target) : 0;
 
 	return rc < 0 ? rc : *target == '\0';
+}
+
+/* Returns 1 if upstream has the reference, 0 after a 404, or an error as await_fetch does. */
+static int await_exists(struct lookup *l, const char *text, struct manifest_body *m)
+{
+	struct reference ref;
+	int rc = reference_parse(l->source.arena, text, strlen(text), &ref);
+
+	if (rc == 0)
+		rc = await_manifest_resolve(&l->source, &ref, m);
+	if (rc == ERR_NOT_FOUND && l->source.response->status == 404)
+		return 0;
+	return rc < 0 ? rc : 1;
+}
+
+/* Each round that finds an image missing takes it out of the tag's history. */
+static int await_fetch_withdrawals(struct lookup *l)
+{
+	const char *tag = l->query.reference + strlen(RETURN_PREFIX), *upstream, *target;
+	struct return_target previous = {0};
+	struct manifest_body m;
+	int rc = await_exists(l, tag, &m);
+
+	if (rc < 0)
+		return rc;
+	upstream = rc == 1 ? digest_str(l->source.arena, &m.digest) : "";
+	l->result.package_id = l->query.package_id;
+	for (int i = 0; i <= RETURN_TARGETS_MAX; i++) {
+		rc = await_observe(l, tag, upstream, previous.digest, &target);
+		if (rc == 0)
+			rc = await_cache_tag_return_target(l->source.worker->metadb,
+							   l->source.arena, l->query.package_id,
+							   tag, &previous);
+		if (rc < 0)
+			return rc == ERR_NOT_FOUND ? 0 : rc;
+		if ((rc = await_exists(l, previous.digest, &m)) != 0)
+			break;
+	}
+	return MIN(rc, 0);
+}
+
+int await_delay_check_return(struct request *rq, int64_t package_id, const char *tag)
+{
+	struct change_guard *guard = task_caller()->guard;
+	struct request pull = *rq;
+	struct lookup_result result;
+	struct return_target previous;
+	int rc;
+
+	if (rq->dry_run)
+		return 0;
+	rc = await_cache_tag_return_target(rq->worker->metadb, rq->arena, package_id, tag,
+					   &previous);
+	if (rc < 0)
+		return rc == ERR_NOT_FOUND ? 0 : rc;
+	pull.remote_id = previous.remote_id;
+	pull.cache = (typeof(pull.cache)){.name = previous.name};
+	pull.permissions.visibility = previous.visibility;
+	task_caller()->guard = NULL; /* the lookup may outlive the request */
+	rc = await_lookup(&pull,
+			  &(struct lookup_query){
+				  .reference = arena_printf(rq->arena, RETURN_PREFIX "%s", tag),
+				  .stored = previous.digest,
+				  .package_id = package_id,
+				  .unrecorded = true,
+				  .await_fetch = await_fetch_withdrawals},
+			  &result);
+	task_caller()->guard = guard;
+	return rc < 0 ? rc : result.error;
 }
 
 int await_delay_explain_missing(struct request *rq, const struct digest *digest,

@@ -14,6 +14,14 @@ int await_delay_select(struct lookup *l, const char *tag) MUST_CHECK;
 int await_delay_deletion(struct lookup *l, const char *tag) MUST_CHECK;
 
 /*
+ * Called before a REST request returns a blocked tag. Asks upstream about the tag and the image
+ * to which it would return, and records what upstream has withdrawn. If upstream does not
+ * respond within 3 seconds, earlier lookups decide. Returns 0 or an error code.
+ */
+int await_delay_check_return(struct request *rq, int64_t package_id,
+			     const char *tag) MUST_CHECK;
+
+/*
  * Responds with 410 if upstream's missing manifest or blob belongs to an image on which a tag
  * is held, because containerd hides the message of a 404. Returns 0 otherwise.
  */

@@ -19,6 +19,7 @@ struct lookup_query {
 	const char *reference; /* as in struct cache_key */
 	const char *stored;    /* the digest that the tag points to here, or NULL */
 	int64_t version_id;    /* of `stored`, if await_fetch needs it */
+	int64_t package_id;    /* likewise */
 	bool unrecorded;       /* it has no row in remote_ref, so each worker runs its own */
 	/*
 	 * Contacts upstream and sets lookup->result. Returns 0, ERR_NOT_FOUND or ERR_UPSTREAM

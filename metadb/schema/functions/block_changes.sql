@@ -313,16 +313,12 @@ BEGIN
 	RETURN true;
 END $$;
 
--- Returns a cached tag to its previous image. The result is an element of the response's `reverted`.
-CREATE OR REPLACE FUNCTION block_tag_revert(p_who actor, p_owner bigint, p_reference text, p_hosts text[])
-RETURNS jsonb LANGUAGE plpgsql AS $$
-DECLARE
-	t tag := (SELECT l FROM block_tags(p_owner, left(p_reference, 600), p_hosts) l LIMIT 1);
-	previous bigint := CASE WHEN t.name IS NOT NULL THEN cache_tag_revert(p_who, t.package_id, t.name) END;
-BEGIN
-	RETURN jsonb_build_object('tag', p_reference, 'digest',
-		(SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = previous));
-END $$;
+-- The stored tag that each reference in a request's `revert` names, or NULLs.
+CREATE OR REPLACE FUNCTION block_revert_tags(p_owner bigint, p_revert jsonb, p_hosts text[])
+RETURNS TABLE (tag text, package_id bigint, name text) LANGUAGE sql STABLE AS $$
+	SELECT r.tag, t.package_id, t.name FROM jsonb_array_elements_text(p_revert) AS r(tag)
+	LEFT JOIN LATERAL (SELECT * FROM block_tags(p_owner, left(r.tag, 600), p_hosts) LIMIT 1) t ON true
+$$;
 
 -- A whole addition in one statement, for a restore that carries blocks over.
 CREATE OR REPLACE FUNCTION blocks_add(p_who actor, p_owner bigint, p_images jsonb, p_reason text, p_revert jsonb,
@@ -337,7 +333,11 @@ BEGIN
 		RETURN '{"fault": "full"}';
 	END IF;
 	RETURN list || jsonb_build_object('reverted',
-		ARRAY(SELECT block_tag_revert(p_who, p_owner, r, p_hosts) FROM jsonb_array_elements_text(p_revert) r));
+		ARRAY(SELECT jsonb_build_object('tag', t.tag, 'digest',
+				(SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = v.id))
+			FROM block_revert_tags(p_owner, p_revert, p_hosts) t
+			LEFT JOIN LATERAL (SELECT cache_tag_revert(p_who, t.package_id, t.name)
+				WHERE t.name IS NOT NULL) AS v(id) ON true));
 END $$;
 
 -- Returns false if p_owner has no such block.

@@ -209,7 +209,8 @@ BEGIN
 	RETURN version_blocked(p_version) OR EXISTS (SELECT FROM tag_loss l WHERE l.manifest_id = p_version AND CASE
 		WHEN version_blocked((SELECT t.manifest_id FROM tag t
 			WHERE t.package_id = p_package AND t.name = l.name))
-		THEN NOT EXISTS (SELECT FROM (SELECT m.id FROM manifest m WHERE m.package_id = p_package
+		THEN p_version = cache_tag_previous(p_package, l.name)
+		OR NOT EXISTS (SELECT FROM (SELECT m.id FROM manifest m WHERE m.package_id = p_package
 				AND m.deleted_at IS NULL ORDER BY m.id DESC OFFSET 0) m
 			WHERE CASE WHEN (SELECT n.lost_at FROM tag_loss n WHERE n.manifest_id = m.id
 				AND n.name = l.name) > l.lost_at THEN NOT version_blocked(m.id) END) END);

@@ -121,7 +121,7 @@ DECLARE
 	newest record;
 BEGIN
 	target := p_digest;
-	IF stored IS NULL OR stored = p_digest
+	IF stored IS NULL OR stored = p_digest AND p_withdrawn IS NULL
 	   AND NOT EXISTS (SELECT FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag) THEN
 		RETURN;
 	END IF;

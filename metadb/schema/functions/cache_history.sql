@@ -1,7 +1,8 @@
 -- Remembers what a cached tag has pointed to upstream, in order to know which images upstream has withdrawn.
 --
 -- Upstream withdraws an image by deleting it or its tag, or by moving the tag back to a digest that the package knew
--- before. The cache learns of this only through its lookups. The history outlives the tag and its manifests.
+-- before. The cache learns of this through its lookups, and asks upstream once more before an operator returns a tag.
+-- The history outlives the tag and its manifests.
 
 -- Records that upstream's tag points to p_digest ('': the tag is deleted). If that is a move back, returns the digests
 -- to which the tag has moved since the package first knew p_digest.
@@ -18,7 +19,7 @@ BEGIN
 	IF seen.since IS NOT NULL AND seen.until IS NULL THEN
 		RETURN NULL;
 	END IF;
-	UPDATE upstream_image h SET until = now(), deleted = p_digest = ''
+	UPDATE upstream_image h SET until = now(), deleted = h.deleted OR p_digest = ''
 	WHERE h.package_id = p_package AND h.tag = p_tag AND h.until IS NULL;
 	stored := (SELECT digest_text(m.algorithm, m.digest) FROM tag t JOIN manifest m ON m.id = t.manifest_id
 		WHERE t.package_id = p_package AND t.name = p_tag);
@@ -69,5 +70,17 @@ DECLARE
 	stored bigint := (SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package AND t.name = p_tag);
 BEGIN
 	RETURN (SELECT l.id FROM tag_former_versions(p_package, p_tag, 200) l
-		WHERE cache_tag_may_return(p_tag, stored, l.id) LIMIT 1);
+		WHERE EXISTS (SELECT FROM upstream_image h WHERE h.package_id = p_package AND h.tag = p_tag)
+		AND cache_tag_may_return(p_tag, stored, l.id) LIMIT 1);
+END $$;
+
+-- The image to which a blocked tag would return, and where to ask upstream about it. No row if it cannot return.
+CREATE OR REPLACE FUNCTION cache_tag_return_target(p_package bigint, p_tag text)
+RETURNS TABLE (remote_id bigint, name text, visibility smallint, digest text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT a.cache_id, p.name COLLATE "default", p.visibility, digest_text(m.algorithm, m.digest)
+	FROM package p JOIN account a ON a.id = p.namespace_id JOIN tag t ON t.package_id = p.id AND t.name = p_tag
+	JOIN manifest m ON m.id = (SELECT cache_tag_previous(p_package, p_tag))
+	WHERE p.id = p_package AND a.cache_id IS NOT NULL AND tag_rule(p_package, p_tag) IS NULL
+	AND version_blocked(t.manifest_id);
 END $$;
