@@ -232,6 +232,12 @@ BEGIN
 		GROUP BY g.reason, least(g.n, 10) ORDER BY max(g.until) DESC));
 END $$;
 
+-- The time up to which every pull is either recorded or in a gap.
+CREATE OR REPLACE FUNCTION pull_records_until() RETURNS timestamptz LANGUAGE sql STABLE AS $$
+	SELECT least((SELECT s.checked_at FROM pull_state s), (SELECT min(l.since) FROM pull_batch l),
+		(SELECT min(w.reported_at) FROM pull_source w WHERE w.missed_at IS NULL AND NOT w.exited))
+$$;
+
 -- Removes what the admins of a package, which p_namespace_id owns, may not know about an outsider. A robot appears as
 -- its organization. A NULL p_viewer sees everything.
 CREATE OR REPLACE FUNCTION pull_record_redact(r pull_record, p_namespace_id bigint, p_viewer bigint)
@@ -449,8 +455,7 @@ BEGIN
 	-- Before the oldest of these packages was created, another one may have had the name.
 	since := date_trunc('second', greatest((SELECT s.since FROM pull_state s), (SELECT min(p.created_at)
 		FROM package p WHERE p.id = ANY (packages) AND (p_package_id IS NOT NULL OR p_name IS NOT NULL))));
-	until := greatest(since, least((SELECT s.checked_at FROM pull_state s), (SELECT min(l.since) FROM pull_batch l),
-		(SELECT min(w.reported_at) FROM pull_source w WHERE w.missed_at IS NULL AND NOT w.exited)));
+	until := greatest(since, pull_records_until());
 	gaps := pull_gaps(coalesce(packages, ARRAY(SELECT DISTINCT g.package_id FROM pull_gap g)));
 	digest_unknown := p_digest IS NOT NULL AND (p_at IS NULL OR by_digest_alone) AND examined = 0
 		AND NOT EXISTS (SELECT FROM manifest m WHERE m.package_id = ANY (searched) AND m.algorithm = p_algorithm

@@ -87,6 +87,7 @@ CREATE TABLE manifest_foreign_blob (
 	PRIMARY KEY (manifest_id, algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX manifest_foreign_blob_link ON manifest_foreign_blob (package_id, algorithm, digest);
+CREATE INDEX manifest_foreign_blob_digest ON manifest_foreign_blob (digest, package_id) WHERE digest <> '';
 
 CREATE TABLE manifest_child (
 	manifest_id bigint NOT NULL REFERENCES manifest ON DELETE CASCADE,
@@ -107,6 +108,7 @@ CREATE TABLE manifest_absent (
 	PRIMARY KEY (manifest_id, algorithm, digest)
 );
 CREATE INDEX manifest_absent_link ON manifest_absent (package_id, algorithm, digest);
+CREATE INDEX manifest_absent_digest ON manifest_absent (digest, package_id) WHERE digest <> '';
 
 -- The functions that set a tag validate its name, because a CHECK would be parsed again for every push.
 CREATE TABLE tag (

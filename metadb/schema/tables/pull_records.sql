@@ -27,6 +27,7 @@ CREATE INDEX pull_record_old ON pull_record (day);
 CREATE INDEX pull_record_account ON pull_record (account_id, package_id, client) WHERE account_id <> 0;
 CREATE INDEX pull_record_blob ON pull_record (package_id) WHERE blob;
 CREATE INDEX pull_record_token ON pull_record (token_hint, package_id, client) WHERE token_hint <> '';
+CREATE INDEX pull_record_digest ON pull_record (digest, package_id) WHERE digest <> '';
 
 -- What workers have reported and the keeper has not aggregated yet.
 CREATE TABLE pull_batch (

@@ -37,6 +37,7 @@ CREATE TABLE waiting_image (
 	PRIMARY KEY (package_id, tag, digest),
 	FOREIGN KEY (package_id, tag) REFERENCES tag ON DELETE CASCADE
 );
+CREATE INDEX waiting_image_digest ON waiting_image (digest, package_id) WHERE digest <> '';
 
 -- The images to which a cached tag has pointed upstream; see functions/cache_history.sql.
 CREATE TABLE upstream_image (
@@ -74,3 +75,4 @@ CREATE TABLE manifest_missing_blob (
 	PRIMARY KEY (manifest_id, algorithm, digest)
 );
 CREATE INDEX manifest_missing_blob_link ON manifest_missing_blob (package_id, algorithm, digest);
+CREATE INDEX manifest_missing_blob_digest ON manifest_missing_blob (digest, package_id) WHERE digest <> '';
