@@ -1,13 +1,15 @@
 """Blocks by digest: what they stop, their preview, and who may change them."""
 
 import json
+import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from harness.client import logged_in_owner, new_shell  # noqa: F401
+from harness.client import Interrupter, Shell, logged_in_owner, new_shell  # noqa: F401
 from harness.cluster import children_of
 from harness.people import Person, enroll, refused
 from harness.registry import INDEX, digest_of, ok, random_bytes
@@ -63,6 +65,15 @@ class Org(Side):
 @pytest.fixture
 def org(cluster):
     return Org(cluster)
+
+
+def whole_preview(org, *images):
+    """On a busy machine, a page can end after any package."""
+    whole = page = org.preview(*images)
+    while page["cursor"] is not None:
+        page = ok(org.owner.ask("POST", org.blocks + "/preview", {"images": images, "cursor": page["cursor"]}), 200).json()
+        whole.update({key: whole[key] + page[key] for key in ("packages", "copies")})
+    return whole
 
 
 def test_block_stops_every_get_of_the_manifest_until_it_is_lifted(cluster, org):
@@ -128,6 +139,78 @@ def test_preview_lists_exactly_the_versions_that_the_block_stops(org, target):
     assert {one["digest"] for one in package["images"]} == stopped
     assert package["shared"] == [shared.digest] * inherits
     assert not any(one["block"] for one in package["images"])
+
+
+PULL = """INSERT INTO pull_record (package_id, account_id, repository_id, namespace_id, pulls, checks, first_at, last_at,
+        day, merged, digest, client, address)
+    SELECT p.id, 0, 0, p.namespace_id, 1, 0, now(), now(), current_date, false, %s, 'client', %s
+    FROM package p JOIN account a ON a.id = p.namespace_id WHERE a.login = %s AND p.name LIKE %s"""
+
+
+def test_preview_finds_every_trace_of_a_digest(cluster, org):
+    other, digest = Org(cluster), digest_of(random_bytes(9))
+    names = ["manifest_absent", "manifest_missing_blob", "manifest_foreign_blob", "waiting", "relayed"]
+    images = {name: org.put_image(name, "1") for name in (*names, "unaffected")}
+    other.put_image("relayed", "1")
+    for table in names[:3]:
+        cluster.query(f"INSERT INTO {table} SELECT id, package_id, 1, digest_bytes(%s) {', 9' * ('missing' in table)} "
+                      "FROM manifest WHERE digest = digest_bytes(%s)", digest, images[table].digest)
+    cluster.query("INSERT INTO waiting_image SELECT package_id, '1', %s FROM manifest WHERE digest = digest_bytes(%s)",
+                  digest, images["waiting"].digest)
+    for owner in org, other:
+        cluster.query(PULL, digest, "192.0.2.1", owner.path, "relayed")
+    assert [one["package"] for one in whole_preview(org, digest)["packages"]] == [f"{org.path}/{n}" for n in names]
+    # The digest occurs six times. Beyond the limit, every package of the owner is a candidate.
+    counts = ("SELECT count(*), count(c.digests) FROM account a, block_candidates(a.id, ARRAY[%s], '{}', 0, %s) c "
+              "WHERE a.login = %s")
+    assert [cluster.query(counts, digest, most, org.path) for most in (6, 5)] == [[(5, 5)], [(6, 0)]]
+
+
+def test_preview_reads_no_unaffected_package(cluster, org):
+    index = org.put_index("app", "1")
+    images = json.dumps([index.digest, *(digest_of(bytes([n])) for n in range(50))])
+    with closing(cluster.database()) as session, session.cursor() as cursor:
+        def buffers():
+            for _ in range(2):  # the first run also reads the catalog
+                cursor.execute("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT block_preview(a.id, %s, 0, NULL, '{}') "
+                               "FROM account a WHERE a.login = %s", (images, org.path))
+            plan = cursor.fetchone()[0][0]["Plan"]
+            return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
+
+        cursor.execute("BEGIN")
+        before = buffers()
+        cursor.execute("""
+            WITH p AS (INSERT INTO package (namespace_id, name, publisher_id) SELECT a.id, 'p' || n, a.id
+                FROM account a, generate_series(1, 1000) n WHERE a.login = %s RETURNING id),
+            m AS (INSERT INTO manifest (package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes)
+                SELECT id, 1, sha256(int8send(id)), 1, '', 2, 0, '{}' FROM p RETURNING id, package_id, digest)
+            INSERT INTO manifest_absent SELECT id, package_id, 1, sha256(digest) FROM m""", (org.path,))
+        cursor.execute(PULL, (digest_of(b"other"), "", org.path, "p%"))
+        after = buffers()
+        cursor.execute("ROLLBACK")
+    assert after < before + 1000, "an index may have gained a level, but there is no buffer for each package"
+
+
+def test_preview_lists_the_copies_of_an_indexs_platforms(cluster, org):
+    own, shared, absent = (org.put_image(name, None) for name in ("app", "app", "evicted"))
+    org.put_list("old", shared)
+    index = org.put_list("bad", own, shared, absent)
+    for name, image in ("copy", own), ("good", shared), ("whole", own), ("whole", index):
+        org.put_tag(name, image.digest, image)
+    Org(cluster).put_tag("stranger", "1", own)
+    org.put_image("relayed", "1")
+    cluster.query(PULL, absent.digest, "192.0.2.1", org.path, "relayed")
+
+    def copies():
+        return {one["package"].split("/")[1]: (one["digests"], one["image_count"], one["puller_count"])
+                for one in whole_preview(org, index.digest)["copies"]}
+
+    expected = {"copy": ([own.digest], 1, 0), "evicted": ([absent.digest], 1, 0), "relayed": ([absent.digest], 0, 1)}
+    assert copies() == expected
+    org.block(index.digest)
+    assert copies() == expected
+    org.block(own.digest)
+    assert copies() == {**expected, "copy": ([], 1, 0)}
 
 
 def test_nothing_done_after_the_block_releases_an_image_of_an_index(cluster, org):
@@ -353,6 +436,74 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert "nothing was lifted" in packhouse.error("block", "lift", *given, "--yes")
 
 
+def test_commands_list_the_images_of_an_ambiguous_tag_and_fail(cluster, upstream, packhouse):
+    cache, other = Cache(cluster, upstream, max_age=0, **upstream.login), digest_of(b"other")
+    client, name, images = cache.owner.registry(), f"{cache.org}/moving", []
+    for _ in range(2):
+        images.append(upstream.put_image("moving", "latest").digest)
+        ok(client.manifest(name, "latest"), 200)
+    cluster.query(PULL, images[0], "192.0.2.7", cache.org, "moving")
+    packhouse("login", cluster.url(), stdin=cache.owner.token)
+    add = ("add", "--reason", "malware")
+    for words, blocked in ((("show",), []), ((*add, "--yes"), []), ((*add, other, "--dry-run"), []),
+                           ((*add, other, "--yes"), [other]), (("lift", other, "--yes"), [])):
+        done = packhouse.attempt("block", *words, f"{name}:latest", "--owner", cache.org)
+        assert done.returncode == 1 and "give the digest" in done.stderr, done
+        assert all(text in done.stdout for text in (f"{images[0]} (former", f"{images[1]} (current", "192.0.2.7")), done
+        assert [one["digest"] for one in cache.owner.get(f"orgs/{cache.org}/policy/blocks")] == blocked
+
+
+def test_command_offers_to_block_copies_but_yes_does_not_accept(packhouse, owner):
+    side = Side(owner.registry(), owner.org)
+    indexes = [side.put_index("app", tag) for tag in "12"]
+    for tag, index in zip("12", indexes):
+        side.put_tag("copy", tag, index.children[0])
+    add = ("block", "add", "--owner", owner.org, "--reason", "malware")
+    done = packhouse.attempt(*add, indexes[0].digest, "--yes")
+    assert done.returncode == 0 and f"{owner.org}/copy" in done.stdout, done
+    ok(side.registry.manifest("copy", "1"), 200)
+    packhouse(*done.stderr.partition("run: packhouse ")[2].split(), "--yes")
+    ok(side.registry.manifest("copy", "1"), 403)
+    status, screen = packhouse.on_terminal(*add, indexes[1].digest, earlier=[("Add the copies", "yes")],
+                                           prompt="This blocks 2 digests", reply="yes")
+    assert status == 0, screen
+    ok(side.registry.manifest("copy", "2"), 403)
+
+
+class Recorder(Interrupter):
+    def __init__(self, cluster):
+        self.changes = []
+        super().__init__(cluster, 1000)
+
+    def answer(self, request):
+        if request.command != "GET":
+            self.changes.append(request.path.rpartition("/")[2])
+        super().answer(request)
+
+
+def test_yes_blocks_before_the_preview_and_lifting_reads_one_page(cluster, packhouse, owner):
+    digest, scope = digest_of(random_bytes(9)), ("--owner", owner.org, "--yes", "--json")
+    for name in "ab":
+        owner.registry().push_image(f"{owner.org}/{name}", "1", [random_bytes(9)])
+    cluster.query(PULL, digest, "1" * 1000000, owner.org, "%")  # each of the two fills a page
+    with closing(Recorder(cluster)) as proxy:
+        login = {"PACKHOUSE_URL": proxy.url, "PACKHOUSE_TOKEN": owner.token}
+        done = packhouse.attempt("block", "add", digest, "--reason", "malware", *scope, **login)
+        packhouse("block", "lift", digest, *scope, **login)
+    assert proxy.changes == ["blocks", "preview", "preview", "preview", digest]
+    assert "1 affected package so far; at least 1 more" in done.stderr
+    assert len(json.loads(done.stdout)["packages"]) == 2
+
+
+def test_command_says_until_when_the_pullers_are_complete(cluster, packhouse, owner):
+    with closing(cluster.database()) as session, session.cursor() as cursor:
+        # While this session has the keeper's lock, the batch stays in the queue.
+        cursor.execute("BEGIN; SELECT pull_records_expire(10000)")
+        cluster.query("INSERT INTO pull_batch (since, until) SELECT since, since FROM pull_state")
+        [(since,)] = cluster.query("SELECT rfc3339(since) FROM pull_state")
+        assert f"from {since} to {since}" in packhouse("block", "show", digest_of(b"none"), "--owner", owner.org)
+
+
 def test_apply_declares_blocks(packhouse, owner):
     def apply(blocks, *options):
         packhouse("apply", "-", "--name", "blocks", *options,
@@ -412,4 +563,37 @@ def test_pulls_with_many_blocks_and_versions(start_cluster):
     assert preview["packages"][0]["image_count"] == 100001 and len(waits) > 10
     assert org.served(seed) + other.served(image) == [False, True]
     ok(org.registry.manifest("app", preview["packages"][0]["images"][-1]["digest"]), 403)
+    cluster.stop()
+
+
+@pytest.mark.large
+def test_blocking_long_lists_in_a_large_registry(start_cluster):
+    """Prints the time of `block add --yes` with 20,000 packages, 250,000 versions and a million tags."""
+    cluster = start_cluster(storage=1, workers=1)
+    org, packhouse = Org(cluster), Shell(cluster)
+    cluster.kill("metadb")
+    cluster.query("""
+        WITH p AS (INSERT INTO package (namespace_id, name, publisher_id, published_at)
+            SELECT a.id, 'p' || n, a.id, now() FROM account a, generate_series(1, 20000) n WHERE a.login = %s
+            RETURNING id),
+        m AS (INSERT INTO manifest (package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes, variety)
+            SELECT id, 1, sha256((id || '.' || n)::bytea), 1, '', 2, 0, '{}', 0
+            FROM p, generate_series(1, 12 + id %% 2) n RETURNING id, package_id, digest),
+        b AS (INSERT INTO manifest_blob SELECT id, package_id, 1, sha256(digest) FROM m)
+        INSERT INTO tag (package_id, name, manifest_id, updated_by)
+        SELECT package_id, 't' || id || '-' || n, id, 0 FROM m, generate_series(1, 4) n""", org.path)
+    cluster.query("INSERT INTO package_blob (package_id, algorithm, digest, protect_until, review_at) "
+                  "SELECT package_id, 1, digest, now(), NULL FROM manifest_blob")
+    cluster.query(PULL.replace("%s", "digest_text(1::smallint, sha256((p.id || '.1')::bytea))", 1), "", org.path, "%")
+    cluster.query("ANALYZE")
+    packhouse("login", cluster.url(), stdin=org.owner.token)
+    stored = (digest_of(f"{id}.1".encode()) for id, in cluster.query("SELECT id FROM package"))
+    for listed, affected in ((1, 1),) * 3 + ((5000, 1),) * 3 + ((5000, 5000),):
+        digests = [next(stored) if n < affected else digest_of(random_bytes(9)) for n in range(listed)]
+        start = time.monotonic()
+        result = packhouse.json("block", "add", "--file", "-", "--owner", org.path, "--reason", "list", "--yes",
+                                stdin="\n".join(digests))
+        print(f"{listed} digests, {affected} affected packages: {time.monotonic() - start:.3f} s")
+        assert len(result["packages"]) == affected
+    shutil.rmtree(packhouse.home)
     cluster.stop()

@@ -62,48 +62,57 @@ static json_t *given_images(void)
 	return images;
 }
 
-/* All pages of the preview as one. Tags are resolved once, by the first request. */
-static json_t *fetch_preview(const char *path)
+static json_t *first_page(const char *path, const json_t *images)
 {
-	const char *url = format("%s/preview", path);
-	json_t *all = request("POST", url, pack("{sO}", "images", given_images())), *page = all;
+	return request("POST", format("%s/preview", path), pack("{sO}", "images", images));
+}
+
+/* All pages of the preview as one. Tags are resolved once, by the first request. */
+static json_t *fetch_preview(const char *path, const json_t *images)
+{
+	json_t *all = first_page(path, images), *page = all;
 	size_t pages = 0;
 
 	while (string_at(page, "cursor") != NULL) {
-		page = request("POST", url,
+		notice("Found %s so far; at least %s more to examine.",
+		       counted(json_array_size(member(all, "packages")), "affected package"),
+		       text_at(page, "remaining"));
+		page = request("POST", format("%s/preview", path),
 			       pack("{sO sO}", "images", member(all, "digests"), "cursor",
 				    member(page, "cursor")));
 		json_array_extend(member(all, "packages"), member(page, "packages"));
+		json_array_extend(member(all, "copies"), member(page, "copies"));
 		if (json_is_false(member(page, "pulls_complete")))
 			json_object_set(all, "pulls_complete", json_false());
 		count_page(&pages);
 	}
 	json_object_del(all, "cursor");
+	json_object_del(all, "remaining");
 	return all;
 }
 
-/* Joins one list of each package, and adds the package's name to its objects. */
-static json_t *joined(const json_t *preview, const char *list)
+/* Joins one list of each parent, and adds the parent's member `key` to its objects. */
+static json_t *joined(const json_t *parents, const char *list, const char *key)
 {
-	json_t *rows = pack("[]"), *package, *row;
+	json_t *rows = pack("[]"), *parent, *row;
 	size_t i, k;
 
-	json_array_foreach(member(preview, "packages"), i, package)
-		json_array_foreach(member(package, list), k, row) {
+	json_array_foreach(parents, i, parent)
+		json_array_foreach(member(parent, list), k, row) {
 			row = owned(json_copy(row));
-			json_object_set(row, "package", member(package, "package"));
+			json_object_set(row, key, member(parent, key));
 			json_array_append(rows, row);
 		}
 	return rows;
 }
 
-static size_t total(const json_t *preview, const char *count)
+static size_t total(const json_t *parents, const char *count)
 {
-	json_t *package;
+	json_t *parent;
 	size_t i, sum = 0;
 
-	json_array_foreach(member(preview, "packages"), i, package)
-		sum += (size_t)json_integer_value(member(package, count));
+	json_array_foreach(parents, i, parent)
+		sum += (size_t)json_integer_value(member(parent, count));
 	return sum;
 }
 
@@ -127,44 +136,48 @@ static const char *as_previous(const json_t *digest)
 				      : "an earlier image, if one is not blocked";
 }
 
-static void print_section(const json_t *preview, const char *list, const char *count,
-			  const char *heading, const struct column *columns)
-{
-	const json_t *rows = joined(preview, list);
-	size_t all = total(preview, count);
+#define PULLER_COLUMNS                                                          \
+	{"ACCOUNT", "account", as_puller}, COLUMN("ADDRESS", "address"),        \
+		COLUMN("PULLS", "pull_count"), COLUMN("CHECKS", "check_count"), \
+		COLUMN("LAST", "last_at")
 
+static void print_section(const char *heading, const json_t *rows, size_t all,
+			  const struct column *columns)
+{
 	print_line("%s: %zu%s", heading, all,
-		   all > json_array_size(rows) ? " (at most 100 of each package are shown)"
-					       : "");
+		   all > json_array_size(rows)
+			   ? format(" (%zu are shown)", json_array_size(rows))
+			   : "");
 	if (all > 0)
 		print_table(rows, columns);
 }
 
-static void print_preview(const json_t *preview)
+/* The heading of a list of pullers, with the period that the records cover. */
+static const char *pullers_heading(const json_t *preview)
 {
+	return format("Clients that pulled them from %s to %s%s",
+		      text_at(preview, "pulls_since"),
+		      or_else(string_at(preview, "pulls_until"), "a few seconds ago"),
+		      json_is_true(member(preview, "pulls_complete"))
+			      ? ""
+			      : " (the pull records have gaps)");
+}
+
+/* Prints the `packages` or the `copies` of a preview. */
+static void print_impact(const json_t *preview, const char *list, const char *heading)
+{
+	const json_t *packages = member(preview, list);
 	json_t *one;
 	size_t i, running = 0;
 
-	/* Not a table, which a narrow terminal would cut: the line may say "fixed in". */
-	print_line("Digests: %zu", json_array_size(member(preview, "digests")));
-	json_array_foreach(member(preview, "sources"), i, one)
-		print_line("  %s%s from: %s", as_short_digest(member(one, "digest")),
-			   string_at(one, "reason") != NULL ? " (already blocked)" : "",
-			   text_at(one, "line"));
-	print_section(preview, "images", "image_count", "Affected images",
-		      COLUMNS(COLUMN("PACKAGE", "package"),
-			      {"DIGEST", "digest", as_short_digest}, COLUMN("TAGS", "tags"),
-			      {"STATE", "", as_state}));
-	print_section(preview, "pullers", "puller_count",
-		      format("Clients that pulled them since %s%s",
-			     text_at(preview, "pulls_since"),
-			     json_is_true(member(preview, "pulls_complete"))
-				     ? ""
-				     : " (the pull records have gaps)"),
-		      COLUMNS(COLUMN("PACKAGE", "package"), {"ACCOUNT", "account", as_puller},
-			      COLUMN("ADDRESS", "address"), COLUMN("PULLS", "pull_count"),
-			      COLUMN("CHECKS", "check_count"), COLUMN("LAST", "last_at")));
-	json_array_foreach(member(preview, "packages"), i, one) {
+	print_section(
+		heading, joined(packages, "images", "package"), total(packages, "image_count"),
+		COLUMNS(COLUMN("PACKAGE", "package"), {"DIGEST", "digest", as_short_digest},
+			COLUMN("TAGS", "tags"), {"STATE", "", as_state}));
+	print_section(pullers_heading(preview), joined(packages, "pullers", "package"),
+		      total(packages, "puller_count"),
+		      COLUMNS(COLUMN("PACKAGE", "package"), PULLER_COLUMNS));
+	json_array_foreach(packages, i, one) {
 		const char *name = text_at(one, "package");
 
 		running += json_array_size(member(one, "clusters"));
@@ -191,6 +204,59 @@ static void print_preview(const json_t *preview)
 		print_line("No cluster has reported that it runs them.");
 }
 
+static void print_sources(const json_t *list)
+{
+	json_t *one;
+	size_t i;
+
+	/* Not a table, which a narrow terminal would cut: the line may say "fixed in". */
+	print_line("Digests: %zu", json_array_size(member(list, "digests")));
+	json_array_foreach(member(list, "sources"), i, one)
+		print_line("  %s%s from: %s", as_short_digest(member(one, "digest")),
+			   string_at(one, "reason") != NULL ? " (already blocked)" : "",
+			   text_at(one, "line"));
+}
+
+static const char *as_candidate(const json_t *candidate)
+{
+	const char *since = string_at(candidate, "since"),
+		   *until = string_at(candidate, "until");
+
+	return format("%s%s%s%s", text_at(candidate, "state"),
+		      since != NULL ? format(", since %s", since) : "",
+		      until != NULL ? format(", until %s", until) : "",
+		      json_is_true(member(candidate, "blocked")) ? ", blocked" : "");
+}
+
+/* The digests are complete and not in a table, because the user must copy one. */
+static void print_ambiguous(const json_t *list)
+{
+	json_t *tag, *one;
+	size_t i, k;
+
+	json_array_foreach(member(list, "ambiguous"), i, tag) {
+		const json_t *candidates = member(tag, "candidates");
+
+		print_line("%s is ambiguous. It can mean:", text_at(tag, "tag"));
+		json_array_foreach(candidates, k, one)
+			print_line("  %s (%s)", text_at(one, "digest"), as_candidate(one));
+		print_section("Clients that pulled them",
+			      joined(candidates, "pullers", "digest"),
+			      total(candidates, "puller_count"),
+			      COLUMNS({"DIGEST", "digest", as_short_digest}, PULLER_COLUMNS));
+	}
+}
+
+static void print_report(const json_t *preview)
+{
+	if (option("--json") != NULL || json_array_size(member(preview, "digests")) == 0)
+		return;
+	print_impact(preview, "packages", "Affected images");
+	if (json_array_size(member(preview, "copies")) > 0)
+		print_impact(preview, "copies",
+			     "Copies of the indexes' platforms, which this list does not stop");
+}
+
 /* Warns about the entries that do not mean what the user may expect. */
 static void warn_about_list(const json_t *preview)
 {
@@ -212,44 +278,124 @@ static void warn_about_list(const json_t *preview)
 	}
 	json_array_foreach(member(preview, "unresolved"), i, one)
 		notice("packhouse: warning: SKIPPED %s, which is neither a complete digest "
-		       "nor a tag stored for %s",
+		       "nor a tag that is stored for %s and alone on its line",
 		       as_text(one), scope_name());
 }
 
 /* The end of a summary, so that it does not hide what was left out. */
-static const char *skipped(const json_t *preview)
+static const char *skipped(const json_t *list)
 {
-	size_t count = json_array_size(member(preview, "unresolved"));
+	size_t unresolved = json_array_size(member(list, "unresolved"));
+	size_t ambiguous = json_array_size(member(list, "ambiguous"));
 
-	return count > 0 ? format(" (%s skipped)", counted(count, "unresolved reference")) : "";
+	return format(
+		"%s%s",
+		unresolved > 0
+			? format(" (%s skipped)", counted(unresolved, "unresolved reference"))
+			: "",
+		ambiguous > 0 ? format(" (%s skipped)", counted(ambiguous, "ambiguous tag"))
+			      : "");
 }
 
-static json_t *show_preview(const char *path)
+/* Shows what the registry has made of the list, from a preview or from adding it. */
+static void print_list(const json_t *list)
 {
-	json_t *preview = fetch_preview(path), *line;
+	json_t *line;
 	size_t i;
 
-	json_array_foreach(member(preview, "ignored"), i, line)
+	json_array_foreach(member(list, "ignored"), i, line)
 		notice("packhouse: warning: ignored a line without a digest: %s",
 		       as_text(line));
-	if (option("--json") == NULL)
-		print_preview(preview);
-	warn_about_list(preview);
+	if (option("--json") == NULL) {
+		print_sources(list);
+		print_ambiguous(list);
+	}
+	warn_about_list(list);
+}
+
+static void fail_if_ambiguous(const json_t *list)
+{
+	json_t *tags = pack("[]"), *one;
+	size_t i;
+
+	json_array_foreach(member(list, "ambiguous"), i, one)
+		json_array_append(tags, member(one, "tag"));
+	if (json_array_size(tags) > 0)
+		fail("skipped %s, because a tag that has moved can mean several images; "
+		     "give the digest of the one that you mean",
+		     as_enumeration(tags));
+}
+
+/* Ends a command that cannot or need not go on to change anything. */
+static void stop_if_ambiguous(const json_t *list)
+{
+	if (json_array_size(member(list, "ambiguous")) == 0 ||
+	    (json_array_size(member(list, "digests")) > 0 && !is_dry_run()))
+		return;
+	if (option("--json") != NULL)
+		print_json(list);
+	fail_if_ambiguous(list);
+}
+
+static json_t *show_preview(const char *path, const json_t *images)
+{
+	json_t *preview = fetch_preview(path, images);
+
+	print_list(preview);
+	print_report(preview);
 	return preview;
+}
+
+/* The digests of the platforms' copies that have no block. */
+static json_t *copy_digests(const json_t *preview)
+{
+	json_t *digests = pack("[]"), *seen = pack("{}"), *package, *digest;
+	size_t i, k;
+
+	json_array_foreach(member(preview, "copies"), i, package)
+		json_array_foreach(member(package, "digests"), k, digest)
+			if (json_object_get(seen, as_text(digest)) == NULL) {
+				json_object_set(seen, as_text(digest), json_true());
+				json_array_append(digests, digest);
+			}
+	return digests;
+}
+
+/* Prints the command that blocks the copies. It has no --yes, so it shows its effect first. */
+static void suggest_blocking_copies(const json_t *preview)
+{
+	const json_t *digests = copy_digests(preview);
+	const char *owner = option("--owner");
+	char *words = format("%s", as_text(digests));
+
+	for (char *comma = strchr(words, ','); comma != NULL; comma = strchr(comma, ','))
+		*comma = ' ';
+	if (json_array_size(digests) > 0)
+		notice("Copies of the platforms can still be pulled. To block them too, run: "
+		       "packhouse block add %s --reason TEXT %s",
+		       owner != NULL ? format("--owner %s", owner) : "--site", words);
 }
 
 void block_show(void)
 {
-	const json_t *preview = show_preview(blocks_path());
+	const json_t *preview = show_preview(blocks_path(), given_images());
 
 	if (option("--json") != NULL)
 		print_json(preview);
+	suggest_blocking_copies(preview);
+	fail_if_ambiguous(preview);
+}
+
+static bool may_ask(void)
+{
+	return !is_dry_run() && option("--yes") == NULL && isatty(STDIN_FILENO);
 }
 
 /* The cached tags to return to their previous images, if the user wants that. */
 static json_t *tags_to_revert(const json_t *preview)
 {
-	json_t *tags = pack("[]"), *offered = joined(preview, "revertible"), *one;
+	json_t *tags = pack("[]"), *one;
+	const json_t *offered = joined(member(preview, "packages"), "revertible", "package");
 	const char *offer;
 	size_t i;
 
@@ -266,7 +412,7 @@ static json_t *tags_to_revert(const json_t *preview)
 		return tags;
 	offer = format("These cached tags can return to their previous images: %s.",
 		       as_enumeration(tags));
-	if (is_dry_run() || option("--yes") != NULL || !isatty(STDIN_FILENO))
+	if (!may_ask())
 		notice("%s Add --revert to do that.", offer);
 	else if (user_types_yes(format("%s Return them? Any other answer leaves them.", offer)))
 		return tags;
@@ -299,31 +445,99 @@ static size_t report_effects(const json_t *result)
 	return failed;
 }
 
+static json_t *addition(const json_t *images, const json_t *revert)
+{
+	return pack("{sO ss sO}", "images", images, "reason", or_else(option("--reason"), ""),
+		    "revert", revert);
+}
+
+static const char *summary(const json_t *list)
+{
+	return format("%s for %s%s",
+		      counted(json_array_size(member(list, "digests")), "digest"), scope_name(),
+		      skipped(list));
+}
+
+/* Blocks the digests that the user has seen and confirmed. Returns the preview and the result.
+ */
+static json_t *add_after_preview(const char *path, json_t *images)
+{
+	json_t *preview = show_preview(path, images), *copies = copy_digests(preview), *body;
+
+	if (json_array_size(copies) > 0 && may_ask() &&
+	    user_types_yes(
+		    "Add the copies' digests to the list? Any other answer leaves them.")) {
+		json_array_extend(images, copies);
+		preview = show_preview(path, images);
+	}
+	if (json_array_size(member(preview, "digests")) == 0)
+		stop_if_ambiguous(preview);
+	body = addition(member(preview, "digests"), tags_to_revert(preview));
+	rehearse("POST", path, body);
+	if (is_dry_run())
+		suggest_blocking_copies(preview);
+	stop_if_ambiguous(preview);
+	confirm(preview, "This blocks %s, which stops %s now.", summary(preview),
+		counted(total(member(preview, "packages"), "image_count"), "stored image"));
+	json_object_update_missing(preview, request("POST", path, body));
+	if (option("--json") == NULL)
+		print_line("blocked %s", summary(preview));
+	return preview;
+}
+
+/* Blocks the list at once, and then looks for its effects. Returns the result and the preview.
+ */
+static json_t *add_before_preview(const char *path, const json_t *images)
+{
+	struct response r =
+		http_send("POST", path, as_json(addition(images, pack("[]"))), NULL);
+	json_t *result, *tags;
+
+	/* If the list has only ambiguous tags, the preview has their pullers. */
+	if (r.status == 422) {
+		result = first_page(path, images);
+		if (option("--json") == NULL)
+			print_ambiguous(result);
+		stop_if_ambiguous(result);
+	}
+	result = http_result(&r);
+	record_change(format("blocked %s", summary(result)));
+	print_list(result);
+	if (option("--json") == NULL)
+		print_line("blocked %s", summary(result));
+	json_object_update_missing(result, fetch_preview(path, member(result, "digests")));
+	print_report(result);
+	tags = tags_to_revert(result);
+	if (json_array_size(tags) > 0)
+		json_object_set(
+			result, "reverted",
+			member(request("POST", path, addition(member(result, "digests"), tags)),
+			       "reverted"));
+	return result;
+}
+
 void block_add(void)
 {
 	const char *path = blocks_path();
-	json_t *preview = show_preview(path), *result;
-	const char *digests = counted(json_array_size(member(preview, "digests")), "digest");
-	json_t *body = pack("{sO ss sO}", "images", member(preview, "digests"), "reason",
-			    or_else(option("--reason"), ""), "revert", tags_to_revert(preview));
+	json_t *images = given_images(), *result;
 	size_t failed;
 
-	for (const char *c = text_at(body, "reason"); *c != '\0'; c++)
+	for (const char *c = or_else(option("--reason"), ""); *c != '\0'; c++)
 		if ((unsigned char)*c > 127) {
 			notice("packhouse: warning: clients see a question mark for each "
 			       "character of the reason that is not ASCII");
 			break;
 		}
-	rehearse("POST", path, body);
-	confirm(preview, "This blocks %s for %s%s, which stops %s now.", digests, scope_name(),
-		skipped(preview), counted(total(preview, "image_count"), "stored image"));
-	result = request("POST", path, body);
-	json_object_update_missing(preview, result);
-	show_result(preview, "blocked %s for %s%s", digests, scope_name(), skipped(preview));
+	result = option("--yes") != NULL && !is_dry_run() ? add_before_preview(path, images)
+							  : add_after_preview(path, images);
+	if (option("--json") != NULL)
+		print_json(result);
 	failed = report_effects(result);
+	suggest_blocking_copies(result);
 	if (failed > 0)
 		fail("the blocks are in force, but %s could not be returned",
 		     counted(failed, "tag"));
+	fail_if_ambiguous(result);
 }
 
 void block_list(void)
@@ -361,16 +575,21 @@ static json_t *listed_digests(const json_t *preview)
 void block_lift(void)
 {
 	const char *path = blocks_path();
-	json_t *preview = fetch_preview(path), *digests, *digest;
+	/* The first page resolves the list. The others would only complete a count. */
+	json_t *preview = first_page(path, given_images()), *digests, *digest;
 	size_t i;
 
+	if (option("--json") == NULL)
+		print_ambiguous(preview);
 	warn_about_list(preview);
+	stop_if_ambiguous(preview);
 	digests = listed_digests(preview);
 	json_array_foreach(digests, i, digest)
 		rehearse("DELETE", format("%s/%s", path, as_text(digest)), NULL);
-	confirm(preview, "This lifts the blocks of %s for %s. The list covers %s.",
+	confirm(preview, "This lifts the blocks of %s for %s. The list covers %s%s.",
 		counted(json_array_size(digests), "digest"), scope_name(),
-		counted(total(preview, "image_count"), "stored image"));
+		string_at(preview, "cursor") != NULL ? "at least " : "",
+		counted(total(member(preview, "packages"), "image_count"), "stored image"));
 	json_array_foreach(digests, i, digest) {
 		set_error_context(as_text(digest));
 		request("DELETE", format("%s/%s", path, as_text(digest)), NULL);
@@ -378,4 +597,5 @@ void block_lift(void)
 	}
 	if (option("--json") != NULL)
 		print_json(pack("{sO}", "digests", digests));
+	fail_if_ambiguous(preview);
 }

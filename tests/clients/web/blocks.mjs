@@ -1,8 +1,8 @@
-// An owner blocks a version from its page, and lifts the block in the list.
+// An owner blocks a version from its page, and lifts the block in the list. An ambiguous tag needs a choice.
 import assert from "node:assert/strict";
 import {given, go, layoutFaults, open, tests} from "./client.mjs";
 
-const {login, version} = given;
+const {login, version, cache} = given;
 
 function blockAndLift(locale, button, lift) {
 	const run = async page => {
@@ -26,7 +26,25 @@ function blockAndLift(locale, button, lift) {
 	return open(run, {login, locale});
 }
 
+async function chooseImageAndCopies(page) {
+	await go(page, `/organizations/${cache}/settings/policy?view=blocks`);
+	await page.click("text=Block images");
+	await page.fill("#images", `${cache}/app:latest`);
+	await page.fill("#reason", "malware");
+	await page.press("#reason", "Enter");
+	await page.click("dialog button.danger");
+	await page.waitForSelector("dialog .wrong >> text=Choose the image");
+	await page.click("dialog tr:has-text('Current') button");
+	await page.waitForSelector(`dialog h3 >> text=${cache}/copy`);
+	assert.deepEqual(await layoutFaults(page), []);
+	await page.click("text=Add the copies");
+	await page.waitForSelector("dialog >> text=Digests: 2.");
+	await page.click("dialog button.danger");
+	await page.waitForSelector("text=The blocks are in force");
+}
+
 await tests({
+	"one image of an ambiguous tag is blocked with its copies": () => open(chooseImageAndCopies, {login}),
 	"a version is blocked and released": () => blockAndLift("en", "Block…", "Lift"),
 	"the dialogs are translated": () => blockAndLift("zh", "封禁…", "解除"),
 });
