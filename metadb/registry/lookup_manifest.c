@@ -9,6 +9,7 @@
 
 #include "metadb/registry/lookup.h"
 #include "metadb/registry/registry_private.h"
+#include "metadb/trust/blocks.h"
 
 static struct slice find_bytes(struct metadb *db, struct arena *a, const struct digest *d)
 {
@@ -40,8 +41,8 @@ static size_t tag_key(const struct lookup *l, unsigned char key[CACHE_KEY_MAX])
 }
 
 /*
- * The last result of version_clearance() for each reference. References may share a slot,
- * because a result matches only its own version.
+ * The last clearance at which each reference was not blocked. References may share a slot,
+ * because a clearance matches only its own version.
  */
 static int64_t *clearance_slot(const struct lookup *l)
 {
@@ -90,8 +91,10 @@ static int take_find(struct lookup *l, struct pg_rows *r, int row, int column)
 	out->may_be_blocked = false;
 	l->db->any_block = !pg_null(r, row, column + 8);
 	if (l->db->any_block) {
-		*clearance_slot(l) = pg_int(r, row, column + 8);
-		out->may_be_blocked = *clearance_slot(l) == 0;
+		int64_t clearance = pg_int(r, row, column + 8);
+
+		out->may_be_blocked = clearance == 0;
+		*clearance_slot(l) = clearance ?: version_known_clearance(out->id);
 	}
 	if (r->error != 0 || bytes.data == NULL || bytes.len != out->size)
 		return r->error;

@@ -280,11 +280,15 @@ CREATE OR REPLACE TRIGGER nodes_changed
 AFTER INSERT OR DELETE OR UPDATE OF uuid, name, zone, control, bulk, incarnation, key, state, retired_at ON node
 FOR EACH ROW EXECUTE FUNCTION nodes_changed();
 
--- Blocks: inherited_block() and version_clearance().
+-- Blocks: inherited_blocks() and version_clearance().
 CREATE OR REPLACE TRIGGER index_restored BEFORE UPDATE OF deleted_at ON manifest FOR EACH ROW
 WHEN (NEW.kind = :MANIFEST_INDEX AND OLD.deleted_at IS NOT NULL AND NEW.deleted_at IS NULL)
 EXECUTE FUNCTION index_restored();
-CREATE OR REPLACE TRIGGER block_added AFTER INSERT ON digest_block FOR EACH STATEMENT
+CREATE OR REPLACE TRIGGER index_changed AFTER UPDATE OF deleted_at OR DELETE ON manifest FOR EACH ROW
+WHEN (OLD.kind = :MANIFEST_INDEX) EXECUTE FUNCTION index_changed();
+CREATE OR REPLACE TRIGGER index_entries_added AFTER INSERT ON manifest_child REFERENCING NEW TABLE AS added
+FOR EACH STATEMENT EXECUTE FUNCTION index_entries_added();
+CREATE OR REPLACE TRIGGER block_added AFTER INSERT OR DELETE ON digest_block FOR EACH STATEMENT
 EXECUTE FUNCTION block_stamp_renew();
 CREATE OR REPLACE TRIGGER block_owner_changed AFTER UPDATE OF namespace_id ON package FOR EACH ROW
 WHEN (OLD.namespace_id <> NEW.namespace_id) EXECUTE FUNCTION block_stamp_renew();
@@ -292,7 +296,5 @@ WHEN (OLD.namespace_id <> NEW.namespace_id) EXECUTE FUNCTION block_stamp_renew()
 -- Which blobs are served. Gateways remember the result with a cached authorization.
 CREATE OR REPLACE TRIGGER version_withdraws_blobs AFTER UPDATE OF deleted_at ON manifest FOR EACH ROW
 WHEN (OLD.deleted_at IS NULL AND NEW.deleted_at IS NOT NULL) EXECUTE FUNCTION version_withdraws_blobs();
-CREATE OR REPLACE TRIGGER index_may_block_blobs AFTER INSERT ON manifest_child REFERENCING NEW TABLE AS added
-FOR EACH STATEMENT EXECUTE FUNCTION index_may_block_blobs();
 CREATE OR REPLACE TRIGGER rights_changed AFTER INSERT ON digest_block FOR EACH STATEMENT
 EXECUTE FUNCTION rights_changed();

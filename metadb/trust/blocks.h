@@ -18,6 +18,9 @@ int await_digests_block(struct metadb *db, struct arena *a, int64_t owner_id,
 			const struct digest *const *digests, size_t count,
 			const char **message) MUST_CHECK;
 
+/* The clearance at which await_version_block() last found the version unblocked, or 0. */
+int64_t version_known_clearance(int64_t manifest_id);
+
 /* In the following, the owner 0 is the site. */
 int await_block_list(struct metadb *db, struct arena *a, int64_t owner_id, int64_t skip,
 		     int64_t max, struct db_page *out) MUST_CHECK;

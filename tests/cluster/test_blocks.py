@@ -235,6 +235,33 @@ def test_nothing_done_after_the_block_releases_an_image_of_an_index(cluster, org
     assert org.served(tagged) == [False]
 
 
+def test_restoring_a_good_index_releases_its_shared_image_again(org):
+    """The gateway remembers each of these verdicts."""
+    def served():
+        return org.served(shared, shared, shared), org.registry.blob("app", shared.layer_digests[0]).status_code
+
+    shared, own = org.put_image("app", None), org.put_image("app", None)
+    good, bad = org.version(org.put_list("1.0", shared)), org.put_list("1.1", shared, own)
+    org.block(bad.digest)
+    for n in range(2):
+        assert served() == ([True] * 3, 200)
+        ok(org.owner.ask("DELETE", good), 204)
+        assert served() == ([False] * 3, 403)
+        org.block(digest_of(b"unrelated %d" % n))
+        assert org.served(shared) == [False]
+        ok(org.owner.ask("POST", good + "/restore"), 204)
+    assert org.served(shared, own) == [True, False]
+
+
+def test_cached_index_is_refused_once_its_blocked_image_is_stored(cluster, upstream):
+    cache, index = Cache(cluster, upstream, **upstream.login), upstream.put_index("late", "1")
+    client, name, image = cache.owner.registry(), f"{cache.org}/late", index.children[0]
+    ok(cache.owner.ask("PUT", f"orgs/{cache.org}/policy/blocks/{image.layer_digests[-1]}", {"reason": "bad"}), 200)
+    assert [client.manifest(name, "1").status_code for _ in range(4)] == [200] * 4
+    ok(client.manifest(name, image.digest), 403)
+    assert [client.manifest(name, "1").status_code for _ in range(4)] == [403] * 4
+
+
 def test_tag_that_was_served_is_refused_once_a_blocked_index_lists_its_image(org):
     image = org.put_image("app", "1-amd64")
     index = org.put_list(None, image, name="draft")

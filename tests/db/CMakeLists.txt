@@ -24,6 +24,9 @@ target_sources(test_db_nodes PRIVATE ../../metadb/cli/commands.c ../../metadb/cl
 add_test(NAME db_released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres
 	env PACKHOUSE_TEST_METADB=$<TARGET_FILE:packhouse-metadb>
 	${plain_pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_released.py)
+add_test(NAME db_graph_walks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres
+	env PACKHOUSE_TEST_METADB=$<TARGET_FILE:packhouse-metadb>
+	${plain_pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_graph_walks.py)
 add_test(NAME db_managed COMMAND ${own_server} /usr/bin/python3 -B
 	${CMAKE_CURRENT_SOURCE_DIR}/test_managed.py $<TARGET_FILE:packhouse-metadb>)
 add_test(NAME db_sql_check COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres /usr/bin/python3 -B

@@ -8,6 +8,7 @@
 #include "metadb/registry/lookups.h"
 #include "metadb/registry/manifests.h"
 #include "metadb/registry/registry_private.h"
+#include "metadb/trust/blocks.h"
 #include "tests/db/harness.h"
 
 #define STATEMENT(source, content) lookup_statement(h_db, PACKAGE_##source, CONTENT_##content)
@@ -505,6 +506,55 @@ H_TEST(manifest_lookup_checks_blocks_only_while_one_exists)
 	assert_null(strstr(STATEMENT(KNOWN, TAG)->kind.sql, "block_stamp"));
 }
 
+static int await_verdict(void)
+{
+	struct arena *a = arena_new();
+	int64_t id = await_h_int("SELECT manifest_id FROM tag WHERE package_id = 100 "
+				 "AND name = 't1'");
+	const char *message;
+	int rc = await_version_block(h_db, a, id, NULL, &message);
+
+	arena_free(a);
+	return rc;
+}
+
+/* Adds these indexes above the version that await_may_be_blocked() looks up. */
+static void await_add_parents(int first, int last)
+{
+	struct arena *a = arena_new();
+
+	await_h_sql(arena_printf(
+		a,
+		"WITH i AS (INSERT INTO manifest (package_id, algorithm, digest, kind, "
+		"media_type, size, pushed_by, bytes) SELECT 100, 1, sha256(int4send(n)), 2, "
+		"'x', 2, 1, '{}' FROM generate_series(%d, %d) n RETURNING id) "
+		"INSERT INTO manifest_child SELECT i.id, 100, m.algorithm, m.digest FROM i, "
+		"tag t JOIN manifest m ON m.id = t.manifest_id "
+		"WHERE t.package_id = 100 AND t.name = 't1'",
+		first, last));
+	arena_free(a);
+}
+
+H_TEST(verdict_of_an_image_in_many_indexes_is_remembered_until_it_can_change)
+{
+	await_h_sql(
+		"INSERT INTO digest_block (account_id, algorithm, digest, reason, created_by) "
+		"VALUES (0, 1, sha256(int4send(1000)), 'test', 0)");
+	await_add_parents(1, 600);
+	assert_true(await_may_be_blocked());
+	assert_int_equal(await_verdict(), ERR_NOT_FOUND);
+	assert_true(await_may_be_blocked()); /* this lookup picks up the clearance */
+	assert_false(await_may_be_blocked());
+	await_add_parents(1000, 1000);
+	assert_true(await_may_be_blocked());
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(await_verdict(), 0);
+		assert_true(await_may_be_blocked());
+	}
+	await_h_sql("DELETE FROM digest_block");
+	assert_int_equal(await_verdict(), ERR_NOT_FOUND);
+}
+
 H_TEST(changes_probe_indexes)
 {
 	const char *chunks = "ARRAY[5]::smallint[], ARRAY[sha256('x')], ARRAY[1]::integer[], "
@@ -566,6 +616,8 @@ int main(void)
 		cmocka_unit_test(a_blob_of_many_chunks_comes_whole),
 		cmocka_unit_test(hot_lookups_probe_indexes),
 		cmocka_unit_test(manifest_lookup_checks_blocks_only_while_one_exists),
+		cmocka_unit_test(
+			verdict_of_an_image_in_many_indexes_is_remembered_until_it_can_change),
 		cmocka_unit_test(changes_probe_indexes),
 	};
 

@@ -152,6 +152,7 @@ class Released(unittest.TestCase):
                     " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped"
                     " AND (relname, attname) <> ('bucket_state', 'old_keeper_at') GROUP BY 1"))
                 columns.pop("rights_change", None)  # a migration invalidates the authorization cache
+                columns.pop("block_stamp", None)  # and the gateways' verdicts
                 columns.pop("package_word")  # and adds the endings of names to the search index
                 if "version_count_place" in columns:  # and restarts versions_reclassify()
                     columns["version_count_place"] = "id"
@@ -495,7 +496,7 @@ class Released(unittest.TestCase):
         migrate("source")
         create("target", dump("source", "-s"))
         sql("target", dump("source", "-a"))
-        stamps = ("rights_change", "node_stamp", "block_stamp")
+        stamps = ("rights_change", "node_stamp", "block_stamp", "graph_stamp")
         columns = {table: "*" for table in sql("source", TABLES) if table not in stamps}
         self.assertEqual(rows("target", columns), rows("source", columns))
 

@@ -37,11 +37,11 @@ EMULATOR_FAILURES = {  # tests that the suite arm64 skips, with the evidence
                             "without a binfmt handler",
 }
 # Tests with large or released databases are left to the full run. The basic run also omits those that take long.
-NOT_QUICK = r"db_(\w+_scale|readable|released)"
+NOT_QUICK = r"db_(\w+_scale|graph_walks|readable|released)"
 NOT_BASIC = NOT_QUICK + r"|db_(outage|connections|managed|upgrade)|unit_clang_tidy"
 # The full run leaves these tests, or their rarer variants, to the suite large.
 LARGE = r"db_\w+_scale|net_memory"
-PARTLY_LARGE = "db_readable|db_released"
+PARTLY_LARGE = "db_graph_walks|db_readable|db_released"
 NOT_LARGE = {"PYTEST_ADDOPTS": "-m 'not large'"}
 # The number of clusters for the files of tests/cluster with SHARES_CLUSTER = True. Other layouts, directories and
 # suites have one. A hash of its name assigns a file to one of them, so that a new file changes the group of no other.

@@ -55,16 +55,24 @@ CREATE OR REPLACE FUNCTION block_heirs(p_indexes bigint[], p_stopped bigint[], O
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	level bigint[] := p_indexes;
+	edge record;
+	blocked bigint[];
 BEGIN
 	heirs := '{}';
 	shared := '{}';
+	SELECT array_agg(q.id) AS children, array_agg(i.id) AS parents INTO edge
+	FROM (SELECT unnest(versions_below(p_indexes, 1 << 30)) EXCEPT SELECT unnest(p_indexes)) AS q(id)
+	CROSS JOIN version_parents(ARRAY[q.id], 'infinity', NULL) AS i(id)
+	WHERE i.id NOT IN (SELECT unnest(p_stopped));
+	blocked := versions_blocked(version_owner(edge.parents[1]),
+		ARRAY(SELECT DISTINCT unnest(edge.children || edge.parents)));
 	WHILE level <> '{}' LOOP
 		shared := ARRAY(SELECT unnest(shared) UNION SELECT index_entries(level, 200000)
 			EXCEPT SELECT unnest(p_indexes || heirs));
-		level := ARRAY(SELECT unnest(shared) EXCEPT SELECT q.id FROM unnest(shared) AS q(id)
-			CROSS JOIN version_parents(ARRAY[q.id], 'infinity', NULL) AS i(id)
-			WHERE CASE WHEN i.id NOT IN (SELECT unnest(p_stopped || heirs))
-				THEN NOT version_blocked(i.id) AND NOT version_blocked(q.id) END);
+		level := ARRAY(SELECT unnest(shared) EXCEPT SELECT e.child
+			FROM unnest(edge.children, edge.parents) AS e(child, parent)
+			WHERE e.parent NOT IN (SELECT unnest(blocked || heirs))
+			AND e.child NOT IN (SELECT unnest(blocked)));
 		heirs := heirs || level;
 	END LOOP;
 END $$;
@@ -122,7 +130,9 @@ BEGIN
 		SELECT jsonb_build_object('package', full_name, 'complete', cardinality(ids) < most,
 			'image_count', (SELECT count(*) FROM version),
 			'images', ARRAY(SELECT jsonb_build_object('digest', digest_text(v.algorithm, v.digest),
-					'block', block_message(version_block(p_package.namespace_id, v.id)),
+					'block', block_message(block_by_id(p_package.namespace_id, ((SELECT
+						version_blocks(p_package.namespace_id, ARRAY(SELECT l.id FROM version l
+						ORDER BY l.tagged DESC, l.id DESC LIMIT 100))) -> v.id::text)::bigint)),
 					'deleted', v.deleted, 'tags', ARRAY(SELECT t.name FROM tag t
 						WHERE t.manifest_id = v.id ORDER BY t.name LIMIT 20))
 				FROM (SELECT * FROM version l ORDER BY l.tagged DESC, l.id DESC LIMIT 100) v),

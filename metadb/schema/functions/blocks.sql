@@ -45,41 +45,142 @@ BEGIN
 	RETURN digests_block(p_owner, ARRAY(SELECT * FROM version_digests(versions_below(ARRAY[p_version], 1 << 30))));
 END $$;
 
--- The oldest block that a version inherits from its indexes. Tagging the version, deleting the blocked index, and
--- pushing or restoring another index do not release it.
-CREATE OR REPLACE FUNCTION inherited_block(p_owner bigint, p_version bigint) RETURNS digest_block
+-- Maps the IDs of the versions for which content_block() finds a block, among these and all below them, to the ID of
+-- such a block. Shared children are visited once.
+CREATE OR REPLACE FUNCTION content_blocks(p_owner bigint, p_versions bigint[]) RETURNS jsonb
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	parent record;
-	inherited digest_block;
-	b digest_block;
-	others bigint[] := '{}';
+	tree bigint[] := versions_below(p_versions, 1 << 30);
 BEGIN
-	FOR parent IN SELECT m.* FROM version_parents(ARRAY[p_version], '-infinity', NULL) AS q(id)
-		CROSS JOIN LATERAL (SELECT l.id, l.digest FROM manifest l WHERE l.id = q.id LIMIT 1) m
-	LOOP
-		b := (SELECT c.block FROM (SELECT l AS block FROM digest_block l
-				WHERE l.digest = parent.digest AND l.account_id + 0 IN (0, p_owner)
-				UNION ALL SELECT inherited_block(p_owner, parent.id)) c
-			ORDER BY (c.block).created_at LIMIT 1);
-		IF b.id IS NULL THEN
-			others := array_append(others, parent.id);
-		ELSIF inherited.id IS NULL OR b.created_at < inherited.created_at THEN
-			inherited := b;
-		END IF;
-	END LOOP;
-	IF inherited.id IS NULL THEN
-		RETURN NULL;
-	END IF;
-	RETURN CASE WHEN NOT EXISTS (SELECT FROM unnest(others) AS q(id) WHERE CASE
-		WHEN (SELECT m.deleted_at IS NULL AND coalesce(m.restored_at, m.created_at) < inherited.created_at
-			FROM manifest m WHERE m.id = q.id)
-		THEN (content_block(p_owner, q.id)).id IS NULL END) THEN inherited END;
+	RETURN marks_spread_up(tree, (SELECT jsonb_object_agg(q.id, b.id) FROM unnest(tree) AS q(id)
+		CROSS JOIN digests_block(p_owner, ARRAY(SELECT * FROM version_digests(ARRAY[q.id]))) b
+		WHERE b.id IS NOT NULL));
 END $$;
 
+-- Whether a block made at or after p_since names an index of the package. The cost depends only on those blocks.
+CREATE OR REPLACE FUNCTION package_index_blocked(p_owner bigint, p_package bigint, p_since timestamptz)
+RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM digest_block b WHERE b.account_id IN (0, p_owner) AND b.created_at >= p_since
+		AND (SELECT m.kind = :MANIFEST_INDEX FROM manifest m WHERE m.package_id = p_package
+			AND m.algorithm = b.algorithm AND m.digest = b.digest));
+END $$;
+
+-- The blocks that name the indexes above these versions of one package, oldest first, and those ancestors. If these are
+-- many and the blocks are few, it first looks from the blocks, which are usually unrelated.
+CREATE OR REPLACE FUNCTION ancestor_blocks(p_owner bigint, p_versions bigint[], OUT above bigint[],
+	OUT indexes bigint[], OUT block_ids bigint[], OUT times timestamptz[])
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	few CONSTANT integer := cardinality(p_versions) + 32;
+BEGIN
+	above := version_ancestors(p_versions, few);
+	IF cardinality(above) = few THEN
+		IF NOT EXISTS (SELECT FROM digest_block b WHERE b.account_id IN (0, p_owner) OFFSET 2000) THEN
+			IF NOT package_index_blocked(p_owner,
+				(SELECT m.package_id FROM manifest m WHERE m.id = p_versions[1]), '-infinity') THEN
+				RETURN;
+			END IF;
+		END IF;
+		above := version_ancestors(p_versions, NULL);
+	END IF;
+	SELECT array_agg(n.index_id), array_agg(n.id), array_agg(n.created_at) INTO indexes, block_ids, times
+	FROM (SELECT q.id AS index_id, b.id, b.created_at FROM unnest(above) AS q(id)
+		CROSS JOIN LATERAL (SELECT l.id, l.created_at FROM digest_block l WHERE l.digest = (
+				SELECT m.digest FROM manifest m WHERE m.id = q.id AND m.kind = :MANIFEST_INDEX)
+			AND l.account_id + 0 IN (0, p_owner) ORDER BY l.created_at + '0' LIMIT 1) b
+		ORDER BY b.created_at, b.id) n;
+END $$;
+
+-- The oldest block that each of these versions of one package inherits from its indexes; no row if there is none.
+-- Tagging the version, deleting the blocked index, and pushing another index do not release it. The version 0 stands
+-- for a manifest that is not stored, and that the indexes p_listing list.
+--
+-- The graph is read once, and the blocks then descend in memory, one level in each round. An index releases a version
+-- only if it contains nothing blocked. That is assumed at first, and then checked for one index per released version.
+CREATE OR REPLACE FUNCTION inherited_blocks(p_owner bigint, p_versions bigint[], p_listing bigint[])
+RETURNS TABLE (id bigint, block_id bigint) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+DECLARE
+	named record := ancestor_blocks(p_owner, p_versions || p_listing);
+	times timestamptz[] := named.times;
+	own jsonb;	-- this and the next two map a version to the position of its block in `named`
+	heirs jsonb;
+	former jsonb;
+	edge record;
+	releasing bigint[];
+	stopped jsonb := '{}';
+BEGIN
+	IF times IS NULL THEN
+		RETURN;
+	END IF;
+	own := (SELECT jsonb_object_agg(i.id, i.n) FROM unnest(named.indexes) WITH ORDINALITY AS i(id, n));
+	SELECT array_agg(e.child) AS children, array_agg(e.parent) AS parents, array_agg((SELECT CASE
+		WHEN m.deleted_at IS NULL THEN coalesce(m.restored_at, m.created_at) END
+		FROM manifest m WHERE m.id = e.parent)) AS listed INTO edge
+	FROM (SELECT q.id, c.manifest_id FROM unnest(named.above) AS q(id)
+		CROSS JOIN LATERAL (SELECT l.package_id, l.algorithm, l.digest FROM manifest l
+			WHERE l.id = q.id LIMIT 1) m
+		CROSS JOIN LATERAL (SELECT l.manifest_id FROM manifest_child l WHERE l.package_id = m.package_id
+			AND l.algorithm = m.algorithm AND l.digest = m.digest OFFSET 0) c
+		UNION ALL SELECT 0, unnest(p_listing)) AS e(child, parent);
+	LOOP
+		LOOP
+			former := heirs;
+			SELECT jsonb_object_agg(v.child, v.oldest)
+					FILTER (WHERE (v.listed < times[v.oldest]) IS NOT TRUE),
+				coalesce(array_agg(DISTINCT v.parent) FILTER (WHERE v.listed < times[v.oldest]), '{}')
+			INTO heirs, releasing
+			FROM (SELECT e.child, min(e.block) AS oldest, min(e.listed) FILTER (WHERE e.good) AS listed,
+					(array_agg(e.parent ORDER BY e.listed) FILTER (WHERE e.good))[1] AS parent
+				FROM (SELECT l.*, b.block, b.block IS NULL AND NOT stopped ? l.parent::text AS good
+					FROM unnest(edge.children, edge.parents, edge.listed) l(child, parent, listed),
+					LATERAL (SELECT least((own -> l.parent::text)::integer,
+						(former -> l.parent::text)::integer)) AS b(block)) e
+				GROUP BY e.child) v WHERE v.oldest IS NOT NULL;
+			EXIT WHEN heirs IS NOT DISTINCT FROM former;
+		END LOOP;
+		EXIT WHEN stopped <> '{}' OR content_blocks(p_owner, releasing) = '{}';
+		stopped := content_blocks(p_owner, named.above);
+	END LOOP;
+	RETURN QUERY SELECT q.id, named.block_ids[(heirs -> q.id::text)::integer]
+	FROM unnest(p_versions || 0::bigint) AS q(id) WHERE heirs ? q.id::text;
+END $$;
+
+-- A block of the site or of p_owner. All fields are NULL if there is none.
+CREATE OR REPLACE FUNCTION block_by_id(p_owner bigint, p_id bigint) RETURNS digest_block
+LANGUAGE plpgsql STABLE STRICT AS $$
+BEGIN
+	RETURN (SELECT b FROM digest_block b WHERE b.account_id IN (0, p_owner) AND b.id = p_id);
+END $$;
+
+-- Maps the ID of each of these versions of one package that is blocked to the ID of a block. It may have other versions
+-- too. Calling version_block() for each of them would read their shared relatives again and again.
+CREATE OR REPLACE FUNCTION version_blocks(p_owner bigint, p_versions bigint[]) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_owner IS NULL OR NOT blocks_apply(p_owner) THEN
+		RETURN '{}';
+	END IF;
+	RETURN (SELECT coalesce(jsonb_object_agg(i.id, i.block_id), '{}')
+		FROM inherited_blocks(p_owner, p_versions, '{}') i) || content_blocks(p_owner, p_versions);
+END $$;
+
+-- Those of these versions of one package that are blocked.
+CREATE OR REPLACE FUNCTION versions_blocked(p_owner bigint, p_versions bigint[]) RETURNS bigint[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	blocks jsonb := version_blocks(p_owner, p_versions);
+BEGIN
+	RETURN ARRAY(SELECT q.id FROM unnest(p_versions) AS q(id) WHERE blocks ? q.id::text);
+END $$;
+
+-- An index that was deleted when another index of its package was blocked counts as new, so that restoring it releases
+-- no image of that one. Any other restore only undoes the deletion.
 CREATE OR REPLACE FUNCTION index_restored() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
-	NEW.restored_at := now();
+	IF package_index_blocked(version_owner(OLD.id), OLD.package_id, OLD.deleted_at) THEN
+		NEW.restored_at := now();
+	END IF;
 	RETURN NEW;
 END $$;
 
@@ -93,7 +194,10 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	b := content_block(p_owner, p_version);
-	RETURN CASE WHEN b.id IS NOT NULL THEN b ELSE inherited_block(p_owner, p_version) END;
+	IF b.id IS NOT NULL THEN
+		RETURN b;
+	END IF;
+	RETURN block_by_id(p_owner, (SELECT i.block_id FROM inherited_blocks(p_owner, ARRAY[p_version], '{}') i));
 END $$;
 
 CREATE OR REPLACE FUNCTION version_owner(p_version bigint) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
@@ -115,44 +219,81 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- The check of the manifest lookup. Returns 0 if version_block() must decide. The pulls of all accounts share that
+-- Ends the verdicts that gateways remember for a package's indexes, their images and their blobs. It never waits:
+-- concurrent transactions change different rows of graph_stamp.
+CREATE OR REPLACE FUNCTION graph_stamp_renew(p_package bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	fresh bigint := uuid_hash_extended(gen_random_uuid(), 0);
+BEGIN
+	IF EXISTS (SELECT FROM graph_stamp s WHERE s.package_id = p_package AND s.xmin = pg_current_xact_id()::xid) THEN
+		RETURN;
+	END IF;
+	UPDATE graph_stamp s SET stamp = fresh WHERE s.package_id = p_package AND s.id = (
+		SELECT l.id FROM graph_stamp l WHERE l.package_id = p_package LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED);
+	IF NOT FOUND THEN
+		INSERT INTO graph_stamp (package_id, id, stamp) VALUES (p_package, fresh, fresh);
+	END IF;
+	IF EXISTS (SELECT FROM digest_block) THEN
+		PERFORM rights_change_add(:SUBJECT_PACKAGE, p.id) FROM package p
+		WHERE p.id = p_package AND blocks_apply(p.namespace_id);
+	END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION index_entries_added() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+BEGIN
+	PERFORM graph_stamp_renew(c.package_id) FROM (SELECT DISTINCT l.package_id FROM added l) c;
+	RETURN NULL;
+END $$;
+
+CREATE OR REPLACE FUNCTION index_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+BEGIN
+	PERFORM graph_stamp_renew(OLD.package_id);
+	RETURN NULL;
+END $$;
+
+-- A clearance identifies what a verdict depends on. block_stamp XOR the version's ID suffices if no index lists the
+-- version, and all that it lists is stored. This function extends such a clearance to cover the package's indexes.
+CREATE OR REPLACE FUNCTION graph_clearance(p_clear bigint, p_package bigint) RETURNS bigint
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN p_clear # (SELECT coalesce(bit_xor(s.stamp), 1::bigint << 62) FROM graph_stamp s
+		WHERE s.package_id = p_package);
+END $$;
+
+-- The check of the manifest lookup. Returns 0 if block_verdict() must decide. The pulls of all accounts share that
 -- statement, so this is also the result for a version with many relatives or blobs, or in a nested index.
 --
--- Any other result means that the version is not blocked, and the gateway passes it as p_known with the next pull.
--- p_clear identifies the version and block_stamp. It is the result for a version that no index lists; otherwise the
--- result also covers those indexes. An index whose images can still be pushed gets 1, which is never accepted. That
--- is unnecessary in a cache, which stores no blocked image.
+-- Any other result is a clearance at which the version is not blocked. The gateway passes the last such clearance,
+-- from either function, as p_known. p_clear is block_stamp XOR p_version.
 CREATE OR REPLACE FUNCTION version_clearance(p_version bigint, p_package bigint, p_algorithm smallint, p_digest bytea,
 	p_clear bigint, p_known bigint)
 RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
+	in_graph bigint := graph_clearance(p_clear, p_package);
 	owner bigint;
 	tree bigint[];
+	parents bytea[];
 	digests bytea[];
 BEGIN
-	digests := ARRAY(SELECT (SELECT m.digest FROM manifest m WHERE m.id = c.manifest_id AND NOT EXISTS (
+	IF p_known = in_graph THEN
+		RETURN in_graph;
+	END IF;
+	owner := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
+	parents := ARRAY(SELECT (SELECT m.digest FROM manifest m WHERE m.id = c.manifest_id AND NOT EXISTS (
 			SELECT FROM manifest_child g WHERE g.package_id = p_package
 			AND g.algorithm = m.algorithm AND g.digest = m.digest OFFSET 0))
 		FROM manifest_child c WHERE c.package_id = p_package AND c.algorithm = p_algorithm
-		AND c.digest = p_digest LIMIT 501);
-	IF digests <> '{}' THEN
-		p_clear := p_clear # hash_array_extended(digests, 0);
+		AND c.digest = p_digest LIMIT 33);
+	IF blocks_apply(owner) THEN
+		tree := versions_below(ARRAY[p_version], 64);
+		digests := parents || ARRAY(SELECT * FROM version_digests(tree) LIMIT 501);
+		IF tree IS NULL OR cardinality(parents) > 32 OR cardinality(digests) > 500
+		   OR array_position(parents, NULL) IS NOT NULL OR (digests_block(owner, digests)).id IS NOT NULL THEN
+			RETURN 0;
+		END IF;
 	END IF;
-	IF p_clear = p_known THEN
-		RETURN p_clear;
-	END IF;
-	owner := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
-	IF NOT blocks_apply(owner) THEN
-		RETURN p_clear;
-	END IF;
-	tree := versions_below(ARRAY[p_version], 64);
-	digests := digests || ARRAY(SELECT * FROM version_digests(tree) LIMIT 501);
-	IF tree IS NULL OR cardinality(digests) > 500 OR array_position(digests, NULL) IS NOT NULL
-	   OR (digests_block(owner, digests)).id IS NOT NULL THEN
-		RETURN 0;
-	END IF;
-	RETURN CASE WHEN EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = ANY (tree))
-		AND (SELECT a.cache_id IS NULL FROM account a WHERE a.id = owner) THEN 1 ELSE p_clear END;
+	RETURN CASE WHEN parents <> '{}' OR EXISTS (SELECT FROM manifest_absent a WHERE a.manifest_id = ANY (tree))
+		THEN in_graph ELSE p_clear END;
 END $$;
 
 -- What a client is told, in printable ASCII. NULL if there is no block.
@@ -163,14 +304,36 @@ BEGIN
 		|| digest_text(p_block.algorithm, p_block.digest) || ')';
 END $$;
 
--- The reason to refuse a version, or NULL. The blocks of p_login count too: it is the owner in a former name of the
--- package, or that of a copy's target.
-CREATE OR REPLACE FUNCTION block_refusal(p_version bigint, p_login text) RETURNS text LANGUAGE plpgsql STABLE AS $$
+-- Decides about a version, unless `clearance` equals p_known: p_known_block then still holds. block_id is 0 and
+-- `message` NULL if the version is not blocked. The blocks of p_login count too: it is the owner in a former name of
+-- the package, or that of a copy's target.
+CREATE OR REPLACE FUNCTION block_verdict(p_version bigint, p_login text, p_known bigint, p_known_block bigint,
+	OUT clearance bigint, OUT block_id bigint, OUT message text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = p_version);
+	owner bigint := (SELECT p.namespace_id FROM package p WHERE p.id = in_package);
+	other bigint := (SELECT n.id FROM namespace_find(p_login) n WHERE n.id <> owner);
+	b digest_block;
 BEGIN
-	RETURN coalesce(block_message(version_block(version_owner(p_version), p_version)),
-		(SELECT block_message(version_block(n.id, p_version)) FROM namespace_find(p_login) n
-			WHERE n.id IS NOT NULL));
+	clearance := coalesce(graph_clearance((SELECT s.stamp FROM block_stamp s WHERE s.one) # p_version, in_package)
+		# coalesce(hashint8extended(other, 0), 0), 0);
+	IF clearance = p_known AND clearance <> 0 AND owner IS NOT NULL THEN
+		b := (SELECT l FROM digest_block l WHERE l.account_id IN (0, owner, other) AND l.id = p_known_block);
+	ELSE
+		b := version_block(owner, p_version);
+		IF b.id IS NULL AND other IS NOT NULL THEN
+			b := version_block(other, p_version);
+		END IF;
+	END IF;
+	block_id := coalesce(b.id, 0);
+	message := block_message(b);
 END $$;
+
+-- The reason to refuse a version, or NULL.
+CREATE OR REPLACE FUNCTION block_refusal(p_version bigint, p_login text) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT (block_verdict(p_version, p_login, 0, 0)).message
+$$;
 
 -- The digest of a block that would stop applying to a package if p_target owned it, or NULL. Deleted versions count,
 -- because they can be restored.
@@ -188,28 +351,34 @@ END $$;
 CREATE OR REPLACE FUNCTION last_good_version(p_package bigint) RETURNS bigint LANGUAGE plpgsql STABLE
 SET enable_sort = off AS $$
 DECLARE
-	id bigint;
-	passed boolean := false;
+	owner bigint := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
+	most integer;
+	newest bigint[];
+	blocked bigint[];
+	good bigint;
 BEGIN
-	FOR id IN SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package AND NOT t.aside
-		ORDER BY t.updated_at DESC LIMIT 1000
-	LOOP
-		IF NOT version_blocked(id) THEN
-			RETURN CASE WHEN passed THEN id END;
-		END IF;
-		passed := true;
+	FOREACH most IN ARRAY '{1, 32, 1000}'::integer[] LOOP
+		newest := ARRAY(SELECT t.manifest_id FROM tag t WHERE t.package_id = p_package AND NOT t.aside
+			ORDER BY t.updated_at DESC LIMIT most);
+		blocked := versions_blocked(owner, ARRAY(SELECT DISTINCT unnest(newest)));
+		good := (SELECT q.id FROM unnest(newest) AS q(id) WHERE q.id <> ALL (blocked) LIMIT 1);
+		EXIT WHEN good IS NOT NULL OR cardinality(newest) < most;
 	END LOOP;
-	RETURN NULL;
+	RETURN nullif(good, newest[1]);
 END $$;
 
--- Whether cleanup keeps a version as evidence, or as the last good image of a tag that now points to a blocked one.
-CREATE OR REPLACE FUNCTION block_keeps_version(p_package bigint, p_version bigint) RETURNS boolean
+-- Those of these versions that are the last good image of a tag that now points to a blocked one. Cleanup keeps them,
+-- and the blocked versions as evidence.
+CREATE OR REPLACE FUNCTION versions_last_good(p_owner bigint, p_package bigint, p_versions bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN version_blocked(p_version) OR EXISTS (SELECT FROM tag_loss l WHERE l.manifest_id = p_version AND CASE
-		WHEN version_blocked((SELECT t.manifest_id FROM tag t
-			WHERE t.package_id = p_package AND t.name = l.name))
-		THEN p_version = cache_tag_previous(p_package, l.name)
+	RETURN ARRAY(WITH loss AS MATERIALIZED (SELECT l.*, (SELECT t.manifest_id FROM tag t
+				WHERE t.package_id = p_package AND t.name = l.name) AS holder
+			FROM unnest(p_versions) AS q(id)
+			CROSS JOIN LATERAL (SELECT * FROM tag_loss k WHERE k.manifest_id = q.id OFFSET 0) l)
+		SELECT l.manifest_id FROM loss l WHERE CASE WHEN l.holder IN (SELECT unnest(versions_blocked(p_owner,
+			ARRAY(SELECT DISTINCT k.holder FROM loss k WHERE k.holder IS NOT NULL))))
+		THEN l.manifest_id = cache_tag_previous(p_package, l.name)
 		OR NOT EXISTS (SELECT FROM (SELECT m.id FROM manifest m WHERE m.package_id = p_package
 				AND m.deleted_at IS NULL ORDER BY m.id DESC OFFSET 0) m
 			WHERE CASE WHEN (SELECT n.lost_at FROM tag_loss n WHERE n.manifest_id = m.id

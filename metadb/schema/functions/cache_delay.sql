@@ -31,23 +31,14 @@ BEGIN
 END $$;
 
 -- Why a cache must not fetch a manifest, or NULL: a block names it, or it would inherit one once it is stored in
--- p_package. See inherited_block().
+-- p_package. See inherited_blocks().
 CREATE OR REPLACE FUNCTION cache_fetch_refusal(p_owner bigint, p_package bigint, p_algorithm smallint, p_digest bytea)
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce(block_message(digests_block(p_owner, ARRAY[p_digest])), (
-		WITH parent AS MATERIALIZED (SELECT m.id, m.digest, m.deleted_at,
-				coalesce(m.restored_at, m.created_at) AS listed_at
-			FROM manifest_absent a JOIN manifest m ON m.id = a.manifest_id
-			WHERE a.package_id = p_package AND a.algorithm = p_algorithm AND a.digest = p_digest)
-		SELECT block_message(o.block) FROM (SELECT c.block FROM parent p CROSS JOIN LATERAL (
-				SELECT b AS block FROM digest_block b
-				WHERE b.digest = p.digest AND b.account_id + 0 IN (0, p_owner)
-				UNION ALL SELECT inherited_block(p_owner, p.id)) c
-			ORDER BY (c.block).created_at LIMIT 1) o
-		WHERE NOT EXISTS (SELECT FROM parent p WHERE CASE
-			WHEN p.deleted_at IS NULL AND p.listed_at < (o.block).created_at
-			THEN (version_block(p_owner, p.id)).id IS NULL END)));
+		SELECT block_message(block_by_id(p_owner, i.block_id)) FROM inherited_blocks(p_owner, '{}',
+			ARRAY(SELECT a.manifest_id FROM manifest_absent a WHERE a.package_id = p_package
+				AND a.algorithm = p_algorithm AND a.digest = p_digest)) i));
 END $$;
 
 -- The children of a stored index that are not stored, for the platforms that are stored of the tag's version.

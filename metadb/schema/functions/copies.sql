@@ -41,13 +41,20 @@ DECLARE
 	ids bigint[] := '{}';
 	level bigint[] := ARRAY[p_version];
 	attached bigint[];
+	listed bigint[];
+	entries integer := 0;
 	depth integer := 0;
+	edge record;
 BEGIN
 	WHILE level <> '{}' LOOP
 		ids := level || ids;
 		depth := depth + 1;
-		IF cardinality(ids || skipped) > p_most OR depth > 32
-		   OR (SELECT count(*) FROM index_entries(ids, most_entries + 1)) > most_entries THEN
+		IF cardinality(ids || skipped) > p_most OR depth > 32 THEN
+			RETURN;
+		END IF;
+		listed := ARRAY(SELECT index_entries(level, most_entries - entries + 1));
+		entries := entries + cardinality(listed);
+		IF entries > most_entries THEN
 			RETURN;
 		END IF;
 		SELECT array_agg(a.id),
@@ -64,12 +71,14 @@ BEGIN
 			RETURN;
 		END IF;
 		level := ARRAY(SELECT unnest(attached) EXCEPT SELECT unnest(skipped)
-			UNION SELECT index_entries(level, most_entries) EXCEPT SELECT unnest(ids) ORDER BY 1);
+			UNION SELECT unnest(listed) EXCEPT SELECT unnest(ids) ORDER BY 1);
 	END LOOP;
+	edge := index_edges(ids);
 	level := ids;
 	ids := array_remove(ids, p_version);
 	FOR i IN 1 .. 16 LOOP
-		level := ARRAY(SELECT DISTINCT index_entries(level, most_entries) ORDER BY 1);
+		level := ARRAY(SELECT DISTINCT e.child FROM unnest(edge.parents, edge.children) AS e(parent, child)
+			WHERE (e.parent IN (SELECT unnest(level))) IS TRUE ORDER BY 1);
 		ids := level || ids;
 	END LOOP;
 	versions := ARRAY(SELECT q.id FROM unnest(ids) WITH ORDINALITY AS q(id, n) GROUP BY 1 ORDER BY min(q.n))

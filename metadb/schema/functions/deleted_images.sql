@@ -62,35 +62,34 @@ BEGIN
 		ORDER BY q.id DESC);
 END $$;
 
--- Why a deleted version must stay restorable, or NULL.
-CREATE OR REPLACE FUNCTION purge_protection(m manifest) RETURNS text LANGUAGE plpgsql STABLE AS $$
-BEGIN
-	RETURN CASE WHEN blocks_apply(version_owner(m.id)) AND block_keeps_version(m.package_id, m.id) THEN 'blocked'
-		ELSE (deletion_obstacle(m.package_id, ARRAY[m.id], NULL)).kind END;
-END $$;
-
 -- The image and the deleted parts that have no other holder, treating p_without as purged.
 CREATE OR REPLACE FUNCTION purge_plan(p_image manifest, p_force boolean, p_without bigint[], OUT refusal text,
 	OUT ids bigint[])
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
+	owner bigint := version_owner(p_image.id);
 	level bigint[] := ARRAY[p_image.id];
+	family bigint[] := ARRAY(SELECT q.id FROM unnest(version_restore_plan(p_image.package_id, p_image.id)) AS q(id)
+		WHERE NOT p_force AND (SELECT m.deleted_at IS NOT NULL FROM manifest m WHERE m.id = q.id));
+	kept bigint[] := versions_blocked(owner, family) || versions_last_good(owner, p_image.package_id, family);
 BEGIN
 	ids := '{}';
 	refusal := CASE WHEN p_image.deleted_at IS NULL THEN 'deferred'
 		WHEN EXISTS (SELECT FROM version_parents(level, to_timestamp(1), NULL) AS i(id)
 			WHERE i.id <> ALL (p_without)) THEN 'needed'
-		WHEN NOT p_force THEN purge_protection(p_image) END;
+		WHEN p_image.id = ANY (kept) THEN 'blocked'
+		WHEN NOT p_force THEN (deletion_obstacle(p_image.package_id, level, NULL)).kind END;
+	-- A part has no tag that could be protected.
+	kept := kept || versions_under_hold(p_image.package_id, family);
 	WHILE refusal IS NULL AND level <> '{}' LOOP
 		ids := ids || level;
 		p_without := p_without || level;
 		level := ARRAY(SELECT k.id FROM (SELECT index_entries(level, NULL)
 				UNION SELECT version_deleted_attachments(unnest(level), p_image.deleted_at)
-				EXCEPT SELECT unnest(p_without)) AS k(id)
+				EXCEPT SELECT unnest(p_without || kept)) AS k(id)
 			CROSS JOIN LATERAL (SELECT l AS m FROM manifest l WHERE l.id = k.id LIMIT 1) v
 			WHERE (m).deleted_at > to_timestamp(0) AND NOT deleted_tagged((m).deleted_tags)
-			AND NOT EXISTS (SELECT FROM deleted_holders(m) AS h(id) WHERE h.id <> ALL (p_without))
-			AND (p_force OR purge_protection(m) IS NULL));
+			AND NOT EXISTS (SELECT FROM deleted_holders(m) AS h(id) WHERE h.id <> ALL (p_without)));
 	END LOOP;
 END $$;
 

@@ -77,6 +77,45 @@ BEGIN
 	RETURN tree;
 END $$;
 
+-- These versions and the indexes above them, also deleted ones; at most p_most. Each is visited once.
+CREATE OR REPLACE FUNCTION version_ancestors(p_versions bigint[], p_most integer) RETURNS bigint[]
+LANGUAGE plpgsql STABLE SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN ARRAY(WITH RECURSIVE above (id) AS (
+			SELECT unnest(p_versions)
+			UNION SELECT c.manifest_id FROM above q
+			CROSS JOIN LATERAL (SELECT l.package_id, l.algorithm, l.digest FROM manifest l
+				WHERE l.id = q.id LIMIT 1) m
+			CROSS JOIN LATERAL (SELECT l.manifest_id FROM manifest_child l WHERE l.package_id = m.package_id
+				AND l.algorithm = m.algorithm AND l.digest = m.digest OFFSET 0) c)
+		SELECT a.id FROM above a LIMIT p_most);
+END $$;
+
+-- The entries of these indexes, as two arrays of equal length, for walks that would otherwise read them repeatedly.
+CREATE OR REPLACE FUNCTION index_edges(p_indexes bigint[], OUT parents bigint[], OUT children bigint[])
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	SELECT array_agg(q.id), array_agg(c.id) INTO parents, children
+	FROM unnest(p_indexes) AS q(id) CROSS JOIN LATERAL index_entries(ARRAY[q.id], NULL) AS c(id);
+END $$;
+
+-- p_marks maps some IDs of p_tree to values, and may be NULL. Adds the indexes of p_tree that list one of those
+-- versions at any depth, each with the value of a nearest one.
+CREATE OR REPLACE FUNCTION marks_spread_up(p_tree bigint[], p_marks jsonb) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	edge record := index_edges(CASE WHEN p_marks IS NOT NULL THEN p_tree END);
+	level jsonb := p_marks;
+	marks jsonb := '{}';
+BEGIN
+	WHILE level IS NOT NULL LOOP
+		marks := marks || level;
+		level := (SELECT jsonb_object_agg(e.parent, level -> e.child::text)
+			FROM unnest(edge.parents, edge.children) AS e(parent, child)
+			WHERE level ? e.child::text AND NOT marks ? e.parent::text);
+	END LOOP;
+	RETURN marks;
+END $$;
+
 -- The versions with an ordinary tag that an index lists, at any depth, by descending id. Empty for an index that
 -- image_versions() reports as unchecked because of its size.
 CREATE OR REPLACE FUNCTION version_tagged_children(p_index bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
@@ -183,13 +222,18 @@ DECLARE
 		AND p.restored_at > p_at - interval '7 days');
 	any_waiting boolean := EXISTS (SELECT FROM waiting_image w WHERE w.package_id = p_package);
 	any_attachment boolean := EXISTS (SELECT FROM versions_about(p_package, p_versions, 1));
-	any_block boolean := blocks_apply((SELECT p.namespace_id FROM package p WHERE p.id = p_package));
-	last_good bigint := CASE WHEN any_block THEN last_good_version(p_package) END;
+	owner bigint := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
+	any_block boolean := blocks_apply(owner);
+	kept_by_blocks bigint[];
 	spent integer := 0;
 	v record;
 	walk record;
 	tree bigint[];
 BEGIN
+	IF any_block THEN
+		kept_by_blocks := ARRAY(SELECT i.id FROM inherited_blocks(owner, p_versions, '{}') i)
+			|| versions_last_good(owner, p_package, p_versions) || last_good_version(p_package);
+	END IF;
 	FOR v IN SELECT m.id, m.algorithm, m.digest, m.kind, m.artifact_type, t.names, t.aside, u.*, o.*,
 			coalesce(m.variety, variety_undecided(m.id)) AS variety,
 			greatest(m.created_at, m.pushed_again_at, t.newest, CASE WHEN u.untagged IS NOT NULL THEN (
@@ -274,7 +318,7 @@ BEGIN
 		held := (any_hold AND versions_running(p_package, tree, p_at))
 			OR (any_waiting AND cache_version_kept(p_package, v.id));
 		IF any_block AND NOT held THEN
-			held := v.id IS NOT DISTINCT FROM last_good OR block_keeps_version(p_package, v.id);
+			held := (v.id = ANY (kept_by_blocks)) IS TRUE OR (content_block(owner, v.id)).id IS NOT NULL;
 		END IF;
 		IF NOT held AND (restored OR (any_hold AND versions_held(p_package, tree, p_at))) THEN
 			held := true;

@@ -55,6 +55,7 @@ END $$;
 CREATE OR REPLACE FUNCTION orphan_blocks_forget(p_account bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF EXISTS (SELECT FROM account a WHERE a.id = p_account AND a.deleted_at IS NOT NULL)
+	   AND EXISTS (SELECT FROM digest_block b WHERE b.account_id = p_account)
 	   AND restorable_packages(p_account, 0, 1) = '{}' THEN
 		DELETE FROM digest_block WHERE account_id = p_account;
 	END IF;

@@ -121,7 +121,8 @@ BEGIN
 		RETURN NULL;
 	END IF;
 	WHILE level <> '{}' AND cardinality(tree) < most LOOP
-		level := ARRAY(SELECT DISTINCT version_parents(level, 'infinity', most - cardinality(tree)));
+		level := ARRAY(SELECT version_parents(level, 'infinity', most - cardinality(tree))
+			EXCEPT SELECT unnest(tree));
 		tree := tree || level;
 	END LOOP;
 	RETURN (SELECT min(h.since) FROM (

@@ -33,6 +33,25 @@ BEGIN
 	RETURN versions_running(p_package, versions_below(p_versions, 25000), now());
 END $$;
 
+-- Those of these versions for which cluster_holds() is true. Shared children are visited once.
+CREATE OR REPLACE FUNCTION versions_under_hold(p_package bigint, p_versions bigint[])
+RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	tree bigint[];
+	held jsonb;
+BEGIN
+	IF p_versions = '{}' OR NOT cluster_holds(p_package, p_versions) THEN
+		RETURN '{}';
+	END IF;
+	tree := versions_below(p_versions, 25000);
+	IF tree IS NULL THEN	-- the limit applies to each of them
+		RETURN ARRAY(SELECT q.id FROM unnest(p_versions) AS q(id) WHERE cluster_holds(p_package, ARRAY[q.id]));
+	END IF;
+	held := marks_spread_up(tree, (SELECT jsonb_object_agg(q.id, true) FROM unnest(tree) AS q(id)
+		WHERE versions_running(p_package, ARRAY[q.id], now())));
+	RETURN ARRAY(SELECT q.id FROM unnest(p_versions) AS q(id) WHERE held ? q.id::text);
+END $$;
+
 -- The strongest protection against deleting the tag p_tag, or else p_versions, or else the whole package. `kind` is
 -- NULL if there is none. A deleted version is judged by the tags that it had.
 CREATE OR REPLACE FUNCTION deletion_obstacle(p_package bigint, p_versions bigint[], p_tag text,

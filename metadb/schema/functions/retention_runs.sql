@@ -15,36 +15,42 @@ END $$;
 
 -- Returns at most `most` parts that become unused when `gone` are deleted: versions that `roots` list or that are
 -- attached to them. A part that was pushed again after the image is kept, because an upcoming index may need it.
-CREATE OR REPLACE FUNCTION retention_along(in_package bigint, image bigint, roots bigint[], gone bigint[], most integer)
+-- p_unheld: no cluster holds the roots, and therefore none holds what they list.
+CREATE OR REPLACE FUNCTION retention_along(in_package bigint, image bigint, roots bigint[], gone bigint[], most integer,
+	p_unheld boolean)
 RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	holds boolean := EXISTS (SELECT FROM retention_hold h WHERE h.package_id = in_package
-		AND hold_in_force(h, now()));
 	pushed timestamptz := (SELECT greatest(m.created_at, m.pushed_again_at, now() - interval '1 day')
 		FROM manifest m WHERE m.id = image);
 	ahead integer := cardinality(gone) + 2 * most;
+	children bigint[] := ARRAY(SELECT DISTINCT version_children(q.id) FROM unnest(roots) AS q(id));
 	about bigint[];
+	held bigint[];
 	goes bigint[];
 BEGIN
 	-- A version may have thousands of attachments. The first ones usually suffice; more are read only if they stay.
 	LOOP
 		about := ARRAY(SELECT versions_about(in_package, roots, ahead));
-		goes := ARRAY(SELECT k.id FROM (SELECT version_children(q.id) FROM unnest(roots) AS q(id)
-				UNION SELECT unnest(about)) AS k(id)
-			WHERE k.id NOT IN (SELECT unnest(gone))
+		held := versions_under_hold(in_package, about || CASE WHEN NOT p_unheld THEN children END);
+		goes := ARRAY(SELECT k.id FROM (SELECT unnest(children) UNION SELECT unnest(about)) AS k(id)
+			WHERE k.id NOT IN (SELECT unnest(gone || held))
 			AND NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = k.id AND NOT t.aside)
 			AND NOT version_needed(k.id, gone)
 			AND (SELECT l.deferred_at IS NOT NULL AND referrer_protected_by(k.id, gone) IS NULL
 				OR ((l.pushed_again_at > pushed) IS NOT TRUE
 				AND NOT version_serves(in_package, k.id, gone) AND NOT version_popular(k.id))
 				FROM manifest l WHERE l.id = k.id)
-			AND NOT (holds AND cluster_holds(in_package, ARRAY[k.id]))
 			LIMIT most);
 		EXIT WHEN cardinality(goes) = most OR cardinality(about) < ahead OR ahead >= 3000;
 		ahead := least(4 * ahead, 3000);
 	END LOOP;
 	RETURN goes;
 END $$;
+
+CREATE OR REPLACE FUNCTION retention_along(in_package bigint, image bigint, roots bigint[], gone bigint[], most integer)
+RETURNS bigint[] LANGUAGE sql STABLE AS $$
+	SELECT retention_along(in_package, image, roots, gone, most, false)
+$$;
 
 -- version_plan(), extended by the parts of the versions that it deletes; status 5 means that a tag is immutable. If
 -- goes has more than p_most elements, retention_along() may find more parts for each of them.
@@ -61,7 +67,7 @@ BEGIN
 	END IF;
 	latest := goes;
 	WHILE cardinality(latest) > 0 AND cardinality(goes) <= p_most LOOP
-		latest := retention_along(p_package, p_image, latest, goes || p_without, p_most);
+		latest := retention_along(p_package, p_image, latest, goes || p_without, p_most, latest <> goes);
 		goes := goes || latest;
 	END LOOP;
 END $$;

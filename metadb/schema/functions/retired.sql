@@ -120,3 +120,24 @@ BEGIN
 	SELECT l.digests, l.sources, l.ignored, l.unresolved, l.fault INTO digests, sources, ignored, unresolved, fault
 	FROM block_list_read(p_owner, p_images, p_hosts, 0) l;
 END $$;
+
+CREATE OR REPLACE FUNCTION inherited_block(p_owner bigint, p_version bigint) RETURNS digest_block
+LANGUAGE sql STABLE AS $$
+	SELECT block_by_id(p_owner, (SELECT i.block_id FROM inherited_blocks(p_owner, ARRAY[p_version], '{}') i))
+$$;
+
+CREATE OR REPLACE FUNCTION block_keeps_version(p_package bigint, p_version bigint) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT version_blocked(p_version)
+		OR versions_last_good(version_owner(p_version), p_package, ARRAY[p_version]) <> '{}'
+$$;
+
+CREATE OR REPLACE FUNCTION purge_protection(m manifest) RETURNS text LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN block_keeps_version(m.package_id, m.id) THEN 'blocked'
+		ELSE (deletion_obstacle(m.package_id, ARRAY[m.id], NULL)).kind END
+$$;
+
+CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
+RETURNS SETOF bigint LANGUAGE sql STABLE ROWS 10 AS $$
+	SELECT deferred_released(gone, without, false)
+$$;

@@ -55,16 +55,6 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- A new index can pass its block to images whose blobs the gateways remember as served.
-CREATE OR REPLACE FUNCTION index_may_block_blobs() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
-BEGIN
-	IF EXISTS (SELECT FROM digest_block) THEN
-		PERFORM rights_change_add(:SUBJECT_PACKAGE, p.id) FROM package p
-		WHERE p.id = ANY (ARRAY(SELECT DISTINCT c.package_id FROM added c)) AND blocks_apply(p.namespace_id);
-	END IF;
-	RETURN NULL;
-END $$;
-
 -- Deletes the links that no live version uses any longer, so that a manifest cannot name them without an upload. It
 -- spares a link that a push may be using, as link_reclaimable() does. That link stays withdrawn.
 CREATE OR REPLACE FUNCTION purged_blobs_unlink(p_package bigint, p_versions bigint[]) RETURNS void
@@ -94,8 +84,9 @@ DECLARE
 	link package_blob;
 	p record;
 	live bigint;
-	refusal text;
-	cause bytea;
+	most integer := 1;
+	users bigint[];
+	causes bytea[] := '{}';
 BEGIN
 	SELECT * INTO link FROM package_blob l
 	WHERE l.package_id = p_package AND l.algorithm = p_algorithm AND l.digest = p_digest;
@@ -111,22 +102,30 @@ BEGIN
 	IF block IS NOT NULL THEN
 		state := :LINK_BLOCKED;
 		RETURN;
-	ELSIF live IS NOT NULL AND block_refusal(live, p_login) IS NULL THEN
-		RETURN;
+	ELSIF live IS NOT NULL THEN
+		block := block_refusal(live, p_login);
+		IF block IS NULL THEN
+			RETURN;
+		END IF;
 	END IF;
-	FOR live IN SELECT v.id FROM blob_versions(p_package, p_algorithm, p_digest) AS v(id)
-		WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = v.id)
+	-- The batches grow, because an unblocked version is usually among the first. Versions with a layer that has
+	-- blocked another one are skipped unread: there may be very many of them.
 	LOOP
-		-- Many versions are blocked at once only by a layer that they share.
-		CONTINUE WHEN cause IN (SELECT b.digest FROM manifest_blob b WHERE b.manifest_id = live);
-		refusal := block_refusal(live, p_login);
-		IF refusal IS NULL THEN
+		users := ARRAY(SELECT v.id FROM blob_versions(p_package, p_algorithm, p_digest) AS v(id)
+			WHERE (SELECT m.deleted_at IS NULL FROM manifest m WHERE m.id = v.id)
+			AND NOT causes && ARRAY(SELECT b.digest FROM manifest_blob b WHERE b.manifest_id = v.id)
+			LIMIT most);
+		EXIT WHEN users = '{}';
+		IF EXISTS (SELECT unnest(users) EXCEPT SELECT unnest(versions_blocked(p.namespace_id, users)
+			|| versions_blocked((SELECT n.id FROM namespace_find(p_login) n), users))) THEN
 			state := :LINK_LIVE;
 			block := NULL;
 			RETURN;
 		END IF;
-		block := coalesce(block, refusal);
-		cause := (content_block(p.namespace_id, live)).digest;
+		block := coalesce(block, block_refusal(users[1], p_login));
+		EXIT WHEN cardinality(users) < most;
+		causes := causes || (content_block(p.namespace_id, users[most])).digest;
+		most := most * 32;
 	END LOOP;
 	IF block IS NULL THEN
 		RETURN;

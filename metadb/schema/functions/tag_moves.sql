@@ -9,12 +9,13 @@ CREATE OR REPLACE FUNCTION reader_refusal(p_versions bigint[], p_as_attachment b
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	owner bigint := version_owner(p_versions[1]);
+	blocked bigint[] := versions_blocked(owner, p_versions);
 	version bigint;
 	refusal record;
 BEGIN
 	FOREACH version IN ARRAY p_versions LOOP
-		SELECT 'block' AS rule, b.message, false AS pending INTO refusal
-		FROM block_message(version_block(owner, version)) AS b(message) WHERE b.message IS NOT NULL;
+		SELECT 'block' AS rule, block_message(version_block(owner, version)) AS message, false AS pending
+		INTO refusal WHERE version = ANY (blocked);
 		IF NOT FOUND THEN
 			CONTINUE WHEN version <> p_versions[1]
 				AND (SELECT m.refused_from <= now() FROM manifest m WHERE m.id = version) IS NOT TRUE;

@@ -182,12 +182,13 @@ BEGIN
 END $$;
 
 -- The deferred versions that no index, subject or hold needs once `gone` are deleted. `without` count as already
--- deleted, and release nothing themselves.
-CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
+-- deleted, and release nothing themselves. p_unheld: no cluster holds `gone`, and therefore none holds what they list.
+CREATE OR REPLACE FUNCTION deferred_released(gone bigint[], without bigint[], p_unheld boolean)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
 	all_gone bigint[] := gone || without;
 	in_package bigint := (SELECT m.package_id FROM manifest m WHERE m.id = gone[1]);
+	unused record;
 BEGIN
 	-- Most packages have no deferred version, and an image can have thousands of attachments.
 	PERFORM FROM manifest m WHERE m.package_id BETWEEN in_package AND in_package AND m.deferred_at IS NOT NULL
@@ -195,18 +196,23 @@ BEGIN
 	IF NOT FOUND THEN
 		RETURN;
 	END IF;
-	RETURN QUERY SELECT d.id FROM (SELECT DISTINCT k.id FROM (SELECT m.* FROM unnest(gone) AS q(id)
+	SELECT array_agg(d.id) AS ids,
+		coalesce(array_agg(d.id) FILTER (WHERE NOT (p_unheld AND d.listed)), '{}') AS unsure
+	INTO unused FROM (SELECT k.id, bool_or(k.listed) AS listed FROM (
+		SELECT m.*, true AS listed FROM unnest(gone) AS q(id)
 		CROSS JOIN LATERAL (SELECT * FROM manifest_child l WHERE l.manifest_id = q.id OFFSET 0) c
 		CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l
 			WHERE l.package_id = c.package_id AND l.algorithm = c.algorithm AND l.digest = c.digest
 			LIMIT 1) m
-		UNION ALL SELECT m.* FROM versions_about(in_package, gone) AS q(id)
+		UNION ALL SELECT m.*, false FROM versions_about(in_package, gone) AS q(id)
 		CROSS JOIN LATERAL (SELECT l.id, l.deleted_at, l.deferred_at FROM manifest l
 			WHERE l.id = q.id LIMIT 1) m) k
 	-- Filtered outside the probes, or they might scan the index of all deferred versions.
-	WHERE k.deleted_at IS NULL AND k.deferred_at IS NOT NULL AND k.id NOT IN (SELECT unnest(all_gone)) OFFSET 0) d
-	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL
-	AND NOT cluster_holds(in_package, ARRAY[d.id]);
+	WHERE k.deleted_at IS NULL AND k.deferred_at IS NOT NULL AND k.id NOT IN (SELECT unnest(all_gone))
+	GROUP BY k.id OFFSET 0) d
+	WHERE NOT version_needed(d.id, all_gone) AND referrer_protected_by(d.id, all_gone) IS NULL;
+	RETURN QUERY SELECT unnest(unused.ids) EXCEPT SELECT unnest(versions_under_hold(in_package, unused.unsure))
+	ORDER BY 1;
 END $$;
 
 -- Would deleting these remove the package's last tagged version?
@@ -285,7 +291,7 @@ BEGIN
 	END IF;
 	more := goes;
 	WHILE cardinality(more) > 0 LOOP
-		more := ARRAY(SELECT k.id FROM versions_released(more, goes || without) AS k(id));
+		more := ARRAY(SELECT k.id FROM deferred_released(more, goes || without, more <> goes) AS k(id));
 		goes := goes || more;
 	END LOOP;
 	IF NOT anyway AND versions_last(in_package, goes || waits || without) THEN
@@ -315,17 +321,16 @@ END $$;
 -- beyond the limit of index_check_limits(), which older releases accepted, are locked in push order.
 CREATE OR REPLACE FUNCTION versions_lock(ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	now_locked bigint[];
+	edge record := index_edges(ids);
+	waiting bigint[];
 BEGIN
 	FOR level IN 0 .. 16 LOOP
-		now_locked := ARRAY(SELECT m.id FROM manifest m WHERE m.id = ANY (ids)
-			AND NOT EXISTS (SELECT FROM manifest_child c
-				CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = c.package_id
-					AND l.algorithm = c.algorithm AND l.digest = c.digest LIMIT 1) k
-				WHERE c.manifest_id = m.id AND k.id = ANY (ids))
-			ORDER BY m.package_id, m.algorithm, m.digest FOR UPDATE OF m);
-		ids := ARRAY(SELECT unnest(ids) EXCEPT SELECT unnest(now_locked));
-		IF cardinality(ids) = 0 OR cardinality(now_locked) = 0 THEN
+		waiting := ARRAY(SELECT DISTINCT e.parent FROM unnest(edge.parents, edge.children) AS e(parent, child)
+			WHERE (e.child IN (SELECT unnest(ids))) IS TRUE);
+		PERFORM FROM manifest m WHERE m.id = ANY (ARRAY(SELECT unnest(ids) EXCEPT SELECT unnest(waiting)))
+		ORDER BY m.package_id, m.algorithm, m.digest FOR UPDATE;
+		ids := waiting;
+		IF ids = '{}' THEN
 			RETURN;
 		END IF;
 	END LOOP;

@@ -10,9 +10,19 @@ CREATE TABLE digest_block (
 	PRIMARY KEY (digest, account_id)	-- the length implies the algorithm
 );
 CREATE INDEX digest_block_owner ON digest_block (account_id, id);
+CREATE INDEX digest_block_age ON digest_block (account_id, created_at);
 
--- A random number that changes with each new block and each transfer of a package. See version_clearance().
+-- A random number that changes with each change of a block and each transfer of a package. See graph_clearance().
 CREATE TABLE block_stamp (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	stamp bigint NOT NULL
+);
+
+-- Random numbers, of which one changes whenever an index of the package gains a child, or is deleted, restored or
+-- collected. A package has as many rows as it has had such transactions at the same time.
+CREATE TABLE graph_stamp (
+	package_id bigint NOT NULL,
+	id bigint NOT NULL,
+	stamp bigint NOT NULL,
+	PRIMARY KEY (package_id, id)
 );

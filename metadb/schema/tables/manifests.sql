@@ -38,7 +38,7 @@ CREATE TABLE manifest (
 	compressed_size bigint,			-- of version_blobs(); NULL: not measured yet, or too many blobs
 	deleted_unused boolean,			-- with deleted_at: see attachment_revoked()
 	deletion_run text COLLATE "C",		-- with deleted_by: see functions/deleted_images.sql
-	restored_at timestamptz,		-- of an index: the end of its last deletion; see inherited_block()
+	restored_at timestamptz,		-- of an index: see index_restored()
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;
