@@ -542,6 +542,14 @@ def test_apply_declares_blocks(packhouse, owner):
     assert apply({first: "c"}, "--prune", "--yes") == {first: "c"}
 
 
+def cpu_seconds(cluster):
+    stats = [Path(f"/proc/{pid}/schedstat") for name in ("postgres", "gateway-1")
+             for pid in children_of(cluster.pid(name))
+             if name != "postgres" or "gateway" in str(cluster.query(
+                 "SELECT application_name FROM pg_stat_activity WHERE pid = %s", pid))]
+    return {stat: int(stat.read_text().split()[0]) / 1e9 for stat in stats if stat.exists()}
+
+
 @pytest.mark.large
 def test_pulls_with_many_blocks_and_versions(start_cluster):
     """Prints the CPU time of a pull in PostgreSQL and the gateway, with and without blocks."""
@@ -559,20 +567,13 @@ def test_pulls_with_many_blocks_and_versions(start_cluster):
         INSERT INTO manifest_blob SELECT id, package_id, 1, CASE WHEN id %% 10 = 0 THEN digest_bytes(%s)
             ELSE sha256(digest) END FROM added; ANALYZE""", seed.digest, seed.layer_digests[0])
 
-    def cpu_seconds():
-        stats = [Path(f"/proc/{pid}/schedstat") for name in ("postgres", "gateway-1")
-                 for pid in children_of(cluster.pid(name))
-                 if name != "postgres" or "gateway" in str(cluster.query(
-                     "SELECT application_name FROM pg_stat_activity WHERE pid = %s", pid))]
-        return {stat: int(stat.read_text().split()[0]) / 1e9 for stat in stats if stat.exists()}
-
     def measure(label):
         platform = json.loads(index.manifest)["manifests"][0]["digest"]
         for tag in ("image", "index", platform) * 3:
-            before = cpu_seconds()
+            before = cpu_seconds(cluster)
             for _ in range(1500):
                 ok(other.registry.manifest("app", tag), 200)
-            used = sum(now - before.get(stat, 0) for stat, now in cpu_seconds().items())
+            used = sum(now - before.get(stat, 0) for stat, now in cpu_seconds(cluster).items())
             print(f"{label}, {tag[:6]}: {used / 1500 * 1e6:.0f} microseconds")
 
     measure("no blocks")
@@ -617,10 +618,12 @@ def test_blocking_long_lists_in_a_large_registry(start_cluster):
     stored = (digest_of(f"{id}.1".encode()) for id, in cluster.query("SELECT id FROM package"))
     for listed, affected in ((1, 1),) * 3 + ((5000, 1),) * 3 + ((5000, 5000),):
         digests = [next(stored) if n < affected else digest_of(random_bytes(9)) for n in range(listed)]
-        start = time.monotonic()
+        before, start = cpu_seconds(cluster), time.monotonic()
         result = packhouse.json("block", "add", "--file", "-", "--owner", org.path, "--reason", "list", "--yes",
                                 stdin="\n".join(digests))
-        print(f"{listed} digests, {affected} affected packages: {time.monotonic() - start:.3f} s")
+        elapsed = time.monotonic() - start
+        used = sum(now - before.get(stat, 0) for stat, now in cpu_seconds(cluster).items())
+        print(f"{listed} digests, {affected} affected packages: {elapsed:.3f} s, {used:.3f} s of the servers' CPU")
         assert len(result["packages"]) == affected
     shutil.rmtree(packhouse.home)
     cluster.stop()

@@ -201,6 +201,12 @@ BEGIN
 	FOR line IN SELECT btrim(l, E' \t') FROM jsonb_array_elements_text(p_images) AS i(text),
 		unnest(block_list_texts(i.text)) AS d(text), regexp_split_to_table(d.text, '[\r\n]+') l WHERE l ~ '\S'
 	LOOP
+		-- Long lists consist of bare digests, for which the regular expressions would take most of the time.
+		IF length(line) = 71 AND rtrim(line, '0123456789abcdef') = 'sha256:'
+		   AND cardinality(sources) + candidates < 10000 THEN
+			sources := array_append(sources, jsonb_build_object('digest', line, 'line', line));
+			CONTINUE;
+		END IF;
 		word := CASE WHEN length(line) <= 600 AND line !~* '(^|[^\w/.-])sha(256|512):' THEN substring(line FROM
 			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*:\w[\w.-]*)["''`]?,?$') END;
 		FOR t IN SELECT l.* FROM block_tags(p_owner, word, p_hosts) l WHERE word IS NOT NULL LOOP
