@@ -78,9 +78,6 @@ enum package_creators { CREATORS_OWNERS, CREATORS_MEMBERS };
 
 enum key_kind { KEY_REVOKED, KEY_GATEWAY, KEY_READ_ONLY, KEY_ALLOWED };
 
-/* The scripts that start a grace period for pull policies: see upgrade_grace.sql. */
-enum stricter_upgrade { UPGRADE_FROM_0_3_0 = 264 };
-
 enum finding_severity {
 	SEVERITY_UNKNOWN,
 	SEVERITY_LOW,

@@ -560,11 +560,6 @@ COMMAND("policy set TARGET [--file FILE] [--mode MODE] [--dry-run]",
 COMMAND("policy violations TARGET [--running] [--tagged] [--pulled-within DURATION]",
 	"lists the images that violate a pull policy, even if it is in audit mode",
 	policy_violations, IN_USE_OPTIONS "$ policy violations acme --running")
-COMMAND("policy grace TARGET", "shows when the policy's grace period after an upgrade ends",
-	policy_grace, "$ policy grace acme")
-COMMAND("policy end-grace TARGET [--dry-run]",
-	"ends that period, so that the stricter rules apply to older images", policy_end_grace,
-	"$ policy end-grace acme")
 COMMAND("policy delete TARGET [--dry-run]", "deletes the pull policy", policy_delete,
 	"$ policy delete acme")
 

@@ -135,8 +135,6 @@
 	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations, AUDITORS) \
-	ROUTE(GET,    P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_get, AUDITORS) \
-	ROUTE(DELETE, P "/policy/upgrade-grace",          SETTINGS,        api_policy_grace_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/vulnerabilities", PACKAGE_READ, api_trust_vulnerabilities, \
@@ -217,8 +215,6 @@
 	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations, AUDITORS) \
 	ROUTE(GET,    P "/pull-records",                  REVIEW,          api_pull_records, AUDITORS) \
-	ROUTE(GET,    P "/policy/upgrade-grace",          READ,            api_policy_grace_get, AUDITORS) \
-	ROUTE(DELETE, P "/policy/upgrade-grace",          WRITE,           api_policy_grace_delete, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \
 	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get, AUDITORS) \

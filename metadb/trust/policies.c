@@ -105,22 +105,6 @@ int await_guarded_aliases(struct metadb *db, struct arena *a, const struct reten
 			     out);
 }
 
-int await_upgrade_grace(struct metadb *db, struct arena *a, const struct retention_owner *of,
-			const char **out)
-{
-	return await_db_text(db, a,
-			     DB_READ("SELECT upgrade_grace_report($1, $2)::text",
-				     of->account_id, db_id(of->package_id)),
-			     out);
-}
-
-int await_upgrade_grace_stop(struct metadb *db, const struct actor *who,
-			     const struct retention_owner *of)
-{
-	return await_db_exec(db, DB_WRITE("SELECT upgrade_grace_stop(" ACTOR_SQL ", $5, $6)",
-					  who, of->account_id, db_id(of->package_id)));
-}
-
 static void read_refusal(void *out, struct pg_rows *r, int row)
 {
 	*(struct pull_refusal *)out = (struct pull_refusal){

@@ -42,13 +42,6 @@ int await_policy_preview(struct metadb *db, struct arena *a, const struct actor 
 			 const struct retention_owner *of, const char *document,
 			 const char *cursor, const char **out) MUST_CHECK;
 
-/* The policy's grace period after an upgrade, as the REST API returns it. */
-int await_upgrade_grace(struct metadb *db, struct arena *a, const struct retention_owner *of,
-			const char **out) MUST_CHECK;
-/* Ends that period, if the policy has one. The errors are those of await_policy_replace(). */
-int await_upgrade_grace_stop(struct metadb *db, const struct actor *who,
-			     const struct retention_owner *of) MUST_CHECK;
-
 struct pull_refusal {
 	bool enforced;	     /* false: audit mode, so the pull is served with a warning */
 	const char *scope;   /* owner or package */

@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from harness.people import Person, enroll
-from harness.policy import Jobs, Project, start_upgrade_grace
+from harness.policy import Jobs, Project
 from harness.registry import ok
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
@@ -74,5 +74,4 @@ def test_trust_pages(cluster, web_program, tmp_path):
 
     ok(owner.ask("POST", f"{project.path}/rename", {"name": "moved"}))
     project.set_policy(workflows=None, signers=["release"], packages=["app"])
-    start_upgrade_grace(cluster)
-    web_program("trust", owner, stage="after an upgrade", **given)
+    web_program("trust", owner, stage="after a rename", **given)

@@ -12,7 +12,7 @@ from harness.client import logged_in_owner, new_server, new_shell  # noqa: F401
 from harness.cluster import ROOT
 from harness.layers import push_version, tar_of
 from harness.people import enroll
-from harness.policy import start_upgrade_grace, without_keeper
+from harness.policy import without_keeper
 from harness.run import Failed, run, wait_for
 from harness.scanner import Scanner, component, finding
 from harness.signing import Authority, Key, attach, simple_signing
@@ -239,15 +239,9 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     packhouse("policy", "set", owner.org, "--mode", "enforce")
     assert "policy refuses" in packhouse.error("image", "report", image, "--wait")
 
-    assert "no pull policy with a grace period" in packhouse.error("policy", "end-grace", owner.org, "--yes")
     packhouse("package", "rename", package, "moved")
     only_former = {"mode": "enforce", "signers": ["release"], "packages": [package.partition("/")[2]]}
     packhouse("policy", "set", owner.org, "--file", "-", stdin=json.dumps(only_former))
-    start_upgrade_grace(cluster)
-    until = packhouse.json("policy", "grace", owner.org)["until"]
-    assert re.search(f"^{package} .* grace +not signed .*{until}, when the grace period after the upgrade ends",
-                     packhouse("policy", "violations", owner.org), flags=re.M)
-    packhouse("policy", "end-grace", owner.org, "--yes")
     assert re.search(f"^{package} .* refused ", packhouse("policy", "violations", owner.org), flags=re.M)
     packhouse("package", "rename", f"{owner.org}/moved", package.partition("/")[2])
 

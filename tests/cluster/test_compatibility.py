@@ -15,9 +15,10 @@ from harness import openapi_document, releases
 from harness.cluster import ROOT
 
 REQUIRED, ANY_VALUE = " must be sent", " can be anything"
-# What this release removes on purpose. The next release starts with an empty set.
+# What this release removes on purpose, with its fields and options. The next release starts with an empty set.
 WITHDRAWN = {"backup_failed", "backup_stopped", "packhouse-storage repair-copy", "public_address_unchecked",
-             "referrers_unprotected", "deploy/up --no-keys", "backup_unencrypted", "accounts_not_verified"}
+             "referrers_unprotected", "deploy/up --no-keys", "backup_unencrypted", "accounts_not_verified",
+             "policy grace", "policy end-grace", "upgrade-grace", "upgrade_grace"}
 
 
 @pytest.fixture(name="sources", scope="module")
@@ -146,7 +147,8 @@ def installed_paths(root):
 def test_nothing_is_removed_or_becomes_required(sources, reader, at_least):
     before, now = set(reader(sources(releases.PREVIOUS))), set(reader(ROOT))
     assert len(before) >= at_least, f"{reader.__name__}() no longer understands the previous release's files"
-    removed = [name for name in before - now - WITHDRAWN if not name.endswith((REQUIRED, ANY_VALUE))
+    withdrawn = re.compile(rf"(?<![\w-])({'|'.join(map(re.escape, WITHDRAWN))})(?![\w-])")
+    removed = [name for name in before - now if not name.endswith((REQUIRED, ANY_VALUE)) and not withdrawn.search(name)
                and re.sub(" can be .*", ANY_VALUE, name) not in now]
     # A new operation or a new optional object may have required fields.
     required = [name for name in now - before if name.endswith(REQUIRED) and name.rpartition(".")[0] in before]

@@ -47,7 +47,7 @@ OTHERS = re.compile(r"""/( access | aliases | auditor | blocks | collaborators |
     | repos | repository | repository_invitations | robots | scanners | sessions? | signers | site_admin | sites | sso
     | suspended | teams? | tokens? | two-factor | uploads | usernames
     | reclaim  # frees only what was purged before
-    )(/\{\w+\})*(/(upgrade-grace | sign-in | (users | teams | actions | codespaces)(/\{\w+\})+))?$""", re.X)
+    )(/\{\w+\})*(/(sign-in | (users | teams | actions | codespaces)(/\{\w+\})+))?$""", re.X)
 
 
 def test_every_deleting_route_is_in_the_table():

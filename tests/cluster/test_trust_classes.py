@@ -10,7 +10,7 @@ import lzma
 import pytest
 
 from harness.image import LAYER_GZIP, layer_of
-from harness.policy import Jobs, Project, denied, start_upgrade_grace, without_keeper
+from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import Scanner
@@ -208,26 +208,3 @@ def test_cache_inspects_what_upstream_has_published(cluster, upstream):
     for published in (embedded, ambiguous, image):
         ok(pull(published), 403)
     ok(pull(sbom), 200)
-
-
-def test_version_from_before_the_upgrade_gets_a_grace_period(cluster, project):
-    subject = descriptor(ok(project.pull("built"), 200).content, MANIFEST)
-    project.set_policy(vulnerabilities={"severity": "high"})
-    anonymous = reader(project)
-    with without_keeper(cluster):
-        old, refused = (push(project, manifest(project, (ROOTFS, CUSTOM), (TAR, LAYER), **members))
-                        for members in ({"subject": subject}, {}))
-        # The verdicts of release 0.3.0, which refused both by tag and served the attachment by digest.
-        cluster.query("""INSERT INTO version_trust (manifest_id, package_id, attachment, scan_state, violations)
-            SELECT id, package_id, subject_digest IS NOT NULL, 'unsupported', jsonb_build_array(
-                jsonb_build_object('policy', 'owner', 'rule', 'workflows', 'from', created_at, 'message', ''))
-            FROM manifest WHERE id = ANY (%s) RETURNING 1""", [project.version_id(old), project.version_id(refused)])
-        start_upgrade_grace(cluster, project.org)
-        new = push(project, manifest(project, (ROOTFS, CUSTOM), (TAR, LAYER), subject=subject))
-    wait_for("the image is not queued", lambda: scan(project, old)["pending"])
-    wait_for("the keeper still has work", lambda: not cluster.query("SELECT trust_pending()")[0][0])
-    ok(project.pull(old, anonymous), 200)
-    violations = project.owner.get(f"{project.path}/versions/{project.version_id(old)}/trust")["policy"]["violations"]
-    assert {one["rule"] for one in violations} == {"workflows", "waiting"}
-    for digest in (refused, new):
-        denied(project.pull(digest, anonymous), "workflows")

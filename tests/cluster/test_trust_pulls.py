@@ -12,7 +12,7 @@ import time
 import pytest
 
 from harness.people import Person, enroll
-from harness.policy import Jobs, Project, denied, start_upgrade_grace, without_keeper
+from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import INDEX, MANIFEST, Registry, descriptor, digest_of, manifest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import SIGNATURE, Scanner, component, finding
@@ -571,31 +571,6 @@ def test_provenance_and_signers_are_separate_rules(cluster, project, scanner):
     ok(project.pull("manual"), 200)
     project.set_policy(workflows=None, provenance=["ci"], signers=["release"])
     assert "provenance" not in denied(project.pull("manual"), "signers")
-
-
-def test_upgrade_grace_is_shown_and_can_be_ended(cluster, project):
-    former, unheld = project.name, project.push("unheld")
-    project.hold(project.manual)
-    project.set_policy(packages=["prod/*"])
-    move(project, "rename", name="prod/app")
-    project.set_policy(packages=["prod/*", "app"])
-    assert_states(project, refused=[project.manual])
-    path = f"{project.policy_path}/upgrade-grace"
-    assert project.owner.get(path) == {"until": None}
-    start_upgrade_grace(cluster, project.org)
-    project.set_policy(**project.owner.get(project.policy_path) | {"exempt": [Person(cluster).login]})
-    until = project.owner.get(path)["until"]
-    assert_states(project, grace=[project.manual], refused=[unheld])
-    ok(project.registry.manifest(former, "manual"), 200)
-    listed = {one["digest"]: (violation["upgrade_grace"], violation["from"] == until)
-              for one in project.owner.get(f"{project.policy_path}/violations")["matches"]
-              for violation in one["policy"]["violations"]}
-    assert listed == {project.manual: (True, True), unheld: (False, False)}
-    for _ in range(2):
-        ok(project.owner.ask("DELETE", path), 204)
-    assert project.owner.get(path) == {"until": None}
-    assert_states(project, refused=[project.manual])
-    assert len(project.owner.get(f"orgs/{project.org}/audit-log?phrase=action:org.policy_grace_end")) == 1
 
 
 def test_passing_pull_sends_no_more_statements_than_without_a_policy(cluster, project):

@@ -9,7 +9,6 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from harness.cluster import ROOT
 from harness.manifests import BUNDLE, Package
 from harness.people import OWNER_SCOPES, Person, enroll, refused, walk
-from harness.policy import start_upgrade_grace
 from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok
 from harness.run import wait_for
@@ -386,29 +385,6 @@ def test_exception_for_one_cve_excepts_only_that_cve(cluster, scanner):
                           (["GHSA-one", "CVE-2032-5"], False)):
         app.set_policy(*names)
         assert app.served() == served, names
-
-
-def test_exception_for_one_cve_lasts_through_the_upgrade_grace_period(cluster, scanner):
-    app = Vulnerable(cluster, scanner, finding("ELSA-2032-1", aliases=["CVE-2032-1", "CVE-2032-2"]))
-    app.set_policy("ELSA-2032-1")
-    assert app.served()
-    start_upgrade_grace(cluster, app.org)
-    for names, state in ((["CVE-2032-1"], "grace"), ([], "refused"), (["CVE-2032-1"], "refused")):
-        app.set_policy(*names)
-        wait_until_idle(cluster)
-        assert app.image.trust()["policy"]["state"] == state
-        assert not app.owner.get(f"{app.image.path}/vulnerabilities")[0]["excepted"]
-
-
-def test_grace_period_of_a_later_upgrade_does_not_revive_the_exceptions_of_0_3_0(cluster, scanner):
-    app = Vulnerable(cluster, scanner, finding("ELSA-2033-1", aliases=["CVE-2033-1", "CVE-2033-2"]))
-    app.set_policy("ELSA-2033-1")
-    assert app.served()
-    cluster.query("UPDATE policy SET upgraded_at = now() WHERE account_id = (SELECT id FROM account WHERE login = %s)",
-                  app.org)
-    app.set_policy("CVE-2033-1")
-    assert app.owner.get(f"orgs/{app.org}/policy/upgrade-grace")["until"]
-    assert not app.served()
 
 
 def test_retraction_outlives_its_tag_and_its_version(cluster, scanner):

@@ -7,7 +7,7 @@ import secrets
 
 import pytest
 
-from harness.policy import Jobs, Project, denied, start_upgrade_grace, without_keeper
+from harness.policy import Jobs, Project, denied, without_keeper
 from harness.registry import CONFIG, INDEX, LAYER, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
@@ -255,12 +255,7 @@ def test_coverage_of_a_distribution_follows_the_newest_database(cluster, project
     require(project)
     assert f"does not cover debian {library}" in denied(project.pull("built"), "unscanned")
 
-    # Only a version that was stored before the upgrade has its grace period.
-    start_upgrade_grace(cluster, project.org)
-    cluster.query("UPDATE policy SET stamp = DEFAULT WHERE account_id = "
-                  "(SELECT id FROM account WHERE login = %s) RETURNING policy_changed(account_id, NULL)", project.org)
     index = project.push_index("index", [project.built])
-    project.wait_for_state(project.built, "grace")
     project.wait_for_state(index, "refused")
 
     scanner.update_database(distro_covered=True)

@@ -444,33 +444,26 @@ class Released(unittest.TestCase):
         self.assertEqual(sql("rules", "SELECT reference FROM rule_tag WHERE reference LIKE '%/%'"
                              " UNION SELECT digest FROM rule_manifest WHERE media_type = ''"), [])
 
-    @pytest.mark.large
-    def test_version_that_0_3_0_spared_after_a_rename_gets_the_grace_period(self):
-        """Package 141 has unsigned versions. 1462 is held before the rename, and 1461 long before a new violation."""
-        released("grace", RELEASED[2])
+    def test_running_grace_period_ends_and_its_holds_spare_nothing(self):
+        """Version 1461 is unsigned, and has been held since the period's second day."""
+        released("grace", RELEASED[-1])
         sql("grace", """
-            UPDATE policy SET document = document || '{"packages": ["app"]}',
-                enforced_since = now() - interval '9 days';
-            UPDATE manifest SET created_at = now() - interval '8 days' WHERE package_id = 141;
-            INSERT INTO retention_hold (package_id, algorithm, digest, cluster, until, since)
-            SELECT 141, algorithm, digest, 'c', 'infinity', created_at + interval '1 hour' FROM manifest
-            WHERE id IN (1461, 1462);
-            INSERT INTO audit (action, package_id, at, detail)
-            VALUES ('package.rename', 141, now() - interval '7 days', '{"name": "app", "before": "scratch"}');
+            UPDATE policy SET upgraded_at = now() - interval '2 days', grace_ended = false,
+                created_at = now() - interval '9 days', enforced_since = now() - interval '9 days';
+            UPDATE manifest SET created_at = now() - interval '8 days',
+                refused_from = (SELECT max(upgraded_at) + interval '336 hours' FROM policy) WHERE id = 1461;
             UPDATE version_trust SET stamp = policy_stamp_of(141), violations = jsonb_set(violations, '{0,from}',
-                to_jsonb(now() - CASE manifest_id WHEN 1461 THEN interval '1 day' ELSE '167:59:58' END))
-            WHERE package_id = 141""")
-        states = ("SELECT verdict_store(m, 'image') FROM manifest m WHERE package_id = 141 \\g /dev/null\n"
-                  "DELETE FROM trust_due; SELECT policy_state(id) FROM unnest('{1460,1461,1462,1471}'::bigint[]) id")
-        self.assertEqual(sql("grace", states), ["passed", "spared", "spared", "refused"])
+                to_jsonb(refused_from)) FROM manifest WHERE id = manifest_id AND id = 1461;
+            INSERT INTO retention_hold (package_id, algorithm, digest, cluster, until, since)
+            SELECT 141, algorithm, digest, 'c', 'infinity', now() - interval '1 day' FROM manifest WHERE id = 1461;
+            DELETE FROM trust_due""")
+        state = "SELECT policy_state(id), refused_from < now() FROM manifest WHERE id = 1461"
+        self.assertEqual(sql("grace", state), ["grace|f"])
         migrate("grace")
-        self.assertEqual(sql("grace", "SELECT manifest_id FROM trust_due WHERE package_id = 141"), ["0"])
-        self.assertEqual(sql("grace", states), ["passed", "spared", "grace", "refused"])
-        for end in ("UPDATE policy SET upgraded_at = upgraded_at - interval '15 days'",
-                    "UPDATE policy SET upgraded_at = now()",  # the period of a later upgrade
-                    "UPDATE package SET moved_at = now()", "UPDATE policy SET grace_ended = true"):
-            self.assertEqual(sql("grace", f"BEGIN; {end}; {states}; ROLLBACK"),
-                             ["passed", "spared", "refused", "refused"])
+        self.assertIn("141", sql("grace", "DELETE FROM trust_due RETURNING package_id"))
+        self.assertEqual(sql("grace", state), ["refused|t"])
+        sql("grace", "UPDATE retention_hold SET since = since - interval '2 days'")
+        self.assertEqual(sql("grace", state), ["spared|t"])
 
     @pytest.mark.large
     def test_existing_descriptions_are_searchable_in_every_script_and_locale(self):

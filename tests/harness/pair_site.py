@@ -166,8 +166,7 @@ class Site(dict):
         policy = {"mode": "audit", "workflows": [{"repository": "acme/tools"}]}
         self.do("owner", f"PUT {ORG}/policy", {**policy, "packages": ["lib", "new"]})
         self.do("owner", f"PUT {LIB}/policy", policy)
-        # Only an upgrade starts a grace period, and only an identity provider makes a grant dormant.
-        self.cluster.query("UPDATE policy SET upgraded_at = now()")
+        # Only an identity provider makes a grant dormant.
         [(self["dormant_grant"],)] = self.cluster.query(
             "INSERT INTO dormant_grant (organization_id, account_id, team_id, role) SELECT organization_id,"
             " (SELECT id FROM account WHERE login = 'stranger'), id, 1 FROM team WHERE slug = 'dev' RETURNING id")

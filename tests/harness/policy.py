@@ -112,13 +112,6 @@ def without_keeper(cluster):
         wait_for("the keeper is not ready", lambda: cluster.is_ready("metadb"))
 
 
-def start_upgrade_grace(cluster, login=None):
-    """Starts the grace period of the upgrade from release 0.3.0 for an account's policy, or for all policies."""
-    cluster.query("UPDATE schema_version SET applied_at = now() WHERE version = 264;"
-                  "UPDATE policy SET upgraded_at = now() "
-                  "WHERE %s IS NULL OR account_id = (SELECT id FROM account WHERE login = %s)", login, login)
-
-
 def denied(answer, rule, policy="owner"):
     """Asserts that a policy refused the pull, and returns the message."""
     [error] = ok(answer, 403).json()["errors"]

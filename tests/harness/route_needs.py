@@ -45,7 +45,6 @@ PACKAGE = {
     "/policy": {"GET": ("settings", 200), "PUT": ("settings", 422), "DELETE": ("settings", 204)},
     "/policy/violations": {"GET": ("settings", 200)},
     "/policy/preview": {"POST": ("settings", 422)},
-    "/policy/upgrade-grace": {"GET": ("settings", 200), "DELETE": ("settings", 204)},
     "/inventory": {"GET": ("read", 422)},
     **{f"/versions/{{package_version_id}}/{report}": {"GET": ("read", 404)}
        for report in ("trust", "vulnerabilities", "upgrades", "components", "sbom")},
@@ -88,7 +87,6 @@ REMOTES = {
 }
 TRUST = {
     "/policy": {"GET": 200, "PUT": 422, "DELETE": 204},
-    "/policy/upgrade-grace": {"GET": 200, "DELETE": 204},
     "/signers": {"GET": 200},
     "/signers/{signer}": {"GET": 404, "PUT": 422, "DELETE": 404},
 }

@@ -29,11 +29,8 @@ static const char *join(const json_t *list, const char *(*describe)(const json_t
 
 static const char *as_violation(const json_t *violation)
 {
-	return format("%s (%s policy, from %s%s)", text_at(violation, "message"),
-		      text_at(violation, "policy"), text_at(violation, "from"),
-		      json_is_true(member(violation, "upgrade_grace"))
-			      ? ", when the grace period after the upgrade ends"
-			      : "");
+	return format("%s (%s policy, from %s)", text_at(violation, "message"),
+		      text_at(violation, "policy"), text_at(violation, "from"));
 }
 
 const char *as_violations(const json_t *violations)

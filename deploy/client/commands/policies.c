@@ -140,33 +140,6 @@ void policy_delete(void)
 	show_result(request("DELETE", path, NULL), "deleted the pull policy of %s", operand(0));
 }
 
-void policy_grace(void)
-{
-	const json_t *grace = get(format("%s/upgrade-grace", policy_path()));
-
-	if (string_at(grace, "until") == NULL)
-		show_result(grace, "%s has no pull policy with a grace period", operand(0));
-	else
-		show_result(grace, "the grace period of the pull policy of %s ends at %s",
-			    operand(0), text_at(grace, "until"));
-}
-
-void policy_end_grace(void)
-{
-	const char *path = format("%s/upgrade-grace", policy_path());
-	const json_t *grace = get(path);
-
-	if (string_at(grace, "until") == NULL)
-		fail("%s has no pull policy with a grace period", operand(0));
-	rehearse("DELETE", path, NULL);
-	confirm(grace,
-		"The pull policy of %s will refuse the images that it would serve until %s. "
-		"`packhouse policy violations %s` lists them.",
-		operand(0), text_at(grace, "until"), operand(0));
-	show_result(request("DELETE", path, NULL),
-		    "ended the grace period of the pull policy of %s", operand(0));
-}
-
 static const char *signers_path(void)
 {
 	if (strchr(operand(0), '/') != NULL)

@@ -153,30 +153,3 @@ int api_policy_delete(struct request *rq)
 		status = await_replace(rq, &of, NULL);
 	return status != 0 ? status : reply(rq, 204);
 }
-
-int api_policy_grace_get(struct request *rq)
-{
-	struct retention_owner of;
-	const char *text;
-	int rc, status = await_api_owner(rq, &of);
-
-	if (status != 0)
-		return status;
-	rc = await_upgrade_grace(rq->worker->metadb, rq->arena, &of, &text);
-	return rc < 0 ? reply_failure(rq, rc, "reading the grace period")
-		      : await_api_json_reply_text(rq, 200, (struct slice){text, strlen(text)});
-}
-
-int api_policy_grace_delete(struct request *rq)
-{
-	static const struct settings_change change = {.doing = "ending the grace period"};
-	const struct actor who = auth_actor(rq);
-	struct retention_owner of;
-	int status = await_api_owner(rq, &of);
-
-	if (status == 0)
-		status = await_end_change(
-			rq, &of, await_upgrade_grace_stop(rq->worker->metadb, &who, &of),
-			&change);
-	return status != 0 ? status : reply(rq, 204);
-}

@@ -89,7 +89,7 @@ function matchTable(request, {heading, details, empty, above}) {
 export function violationDetails({policy}) {
 	return [
 		policyBadge(policy.state),
-		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, violationText(one.message)), one.upgrade_grace && [" · ", texts.upgradeGrace, ago(one.from)])),
+		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, violationText(one.message)))),
 	];
 }
 

@@ -1,6 +1,6 @@
 // The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers,
 // blocks and violations are loaded on demand.
-import {accountHeader, ago, api, confirmDialog, el, icon, notFoundPage, notice, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {accountHeader, api, el, icon, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
 import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
 import {org, organizationPage} from "./organization.js";
 import {policyForm} from "./policy_form.js";
@@ -12,12 +12,6 @@ const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
 const VIEWS = here ? ["rules", "violations"] : ["rules", "signers", "violations", "blocks"];
 const view = VIEWS.find(one => one === new URLSearchParams(location.search).get("view")) ?? "rules";
 
-/** The notice about the grace period after an upgrade. @param {string | null} until @param {boolean} mayChange */
-function graceNotice(until, mayChange) {
-	const end = () => confirmDialog(texts.endGrace, texts.endGraceWhy, texts.endGrace, () => api(`${path}/policy/upgrade-grace`, {method: "DELETE"})).then(() => location.reload());
-	return until && notice("warning", texts.grace, ago(until), texts.graceAfter, " ", mayChange && el("button", {type: "button", click: end}, texts.endGrace));
-}
-
 /** Loads the view's data, and returns a function that draws it. @returns {Promise<(mayChange: boolean, signersPath: string) => any>} */
 async function load() {
 	if (view === "blocks") return (await import("./blocks.js")).blockList(api, `${path}/policy/blocks`);
@@ -26,12 +20,9 @@ async function load() {
 		return mayChange => signerList(`${path}/signers`, data, mayChange);
 	}
 	const {data} = await api(`${path}/policy`);
-	// An owner's period also covers the policies of its packages.
-	const grace = here && data.mode === "off" ? {until: null} : (await api(`${path}/policy/upgrade-grace`)).data;
-	if (view === "rules")
-		return (mayChange, signersPath) => [graceNotice(grace.until, mayChange), policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here})];
+	if (view === "rules") return (mayChange, signersPath) => policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here});
 	const {violationList} = await import("./matches.js");
-	return mayChange => [graceNotice(grace.until, mayChange), violationList(`${path}/policy/violations`, data)];
+	return () => violationList(`${path}/policy/violations`, data);
 }
 
 /** @param {import("./core.js").Child} [more] */

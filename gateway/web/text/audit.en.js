@@ -78,7 +78,6 @@ const log = {
 		"package.retention_run": "applied the retention rules of {package} (images deleted: {images})",
 		"package.vulnerable": "found new vulnerabilities in {package}: {vulnerabilities} (versions: {versions})",
 		policy_set: "changed the pull policy of {target}",
-		policy_grace_end: "ended the upgrade grace period of the pull policy of {target}",
 		"policy_set:off": "deleted the pull policy of {target}",
 		block_set: "blocked {digest}: {reason}",
 		block_lift: "lifted the block of {digest}",

@@ -82,7 +82,6 @@ const log = {
 		"package.retention_run": "执行了 {package} 的保留规则（删除了 {images} 个镜像）",
 		"package.vulnerable": "在 {package} 的 {versions} 个版本中发现了新漏洞：{vulnerabilities}",
 		policy_set: "更改了 {target} 的拉取策略",
-		policy_grace_end: "结束了 {target} 的拉取策略的升级宽限期",
 		"policy_set:off": "删除了 {target} 的拉取策略",
 		block_set: "封禁了 {digest}：{reason}",
 		block_lift: "解除了对 {digest} 的封禁",

@@ -13,7 +13,6 @@ const texts = {
 	whoPulled: "Who pulled these images?",
 	more: "Search for more",
 	pending: "The registry is still checking versions against the policy, so this list may be incomplete.",
-	upgradeGrace: "New since the upgrade; takes effect ",
 	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
 		`${name} is a former name of ${now ?? "a package of another owner"}. The policy also applies to pulls by that name.`,
 	formerNameIncomplete: "This list may omit violations under that name.",

@@ -13,7 +13,6 @@ const texts = {
 	whoPulled: "谁拉取过这些镜像？",
 	more: "继续搜索",
 	pending: "镜像仓库仍在按策略检查版本，此列表可能不完整。",
-	upgradeGrace: "升级后新增；生效时间：",
 	formerName: (/** @type {string} */ name, /** @type {string | null} */ now) =>
 		`${name} 是 ${now ?? "其他所有者的软件包"} 的旧名称。策略同样适用于按该名称的拉取。`,
 	formerNameIncomplete: "此列表可能遗漏该名称下的违规。",

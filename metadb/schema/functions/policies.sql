@@ -259,13 +259,13 @@ BEGIN
 			'last_pulled_at', rfc3339((versions_used(version_tree(p_manifest.id))).pulled),
 			'already_refused', policy_state(p_manifest.id) = 'refused')
 		FROM (SELECT r.rule, r.message, e.effect
-			FROM rule_violations(p_package, p_manifest.id, policy_with_grace(p_policy)) r
-			CROSS JOIN LATERAL violation_effect(p_package, p_policy, p_manifest.id, r.rule, least(now(),
+			FROM rule_violations(p_package, p_manifest.id, p_policy.document) r
+			CROSS JOIN LATERAL effect_of_violation(p_package, p_policy, p_manifest.id, r.rule, least(now(),
 				(SELECT min(CASE WHEN exception_withdrawn(p_package, p_policy, s)
 						AND NOT p_policy.document ? 'hold_account_ids'
 						THEN p_manifest.created_at ELSE (s ->> 'from')::timestamptz END)
 					FROM jsonb_array_elements(stored) s
-					WHERE s ->> 'policy' = scope AND s ->> 'rule' = r.rule))) e
+					WHERE s ->> 'policy' = scope AND s ->> 'rule' = r.rule))) AS e(effect)
 			WHERE coalesce(r.begins <= now(), true) AND e.effect <> 'grace'
 			ORDER BY e.effect = 'spared', r.rule = 'waiting' LIMIT 1) v);
 END $$;

@@ -31,19 +31,16 @@ BEGIN
 		WHERE l.id = ANY (ARRAY(SELECT jsonb_array_elements_text(p_ids)::bigint)))));
 END $$;
 
--- How a version violates the policy of a guarded alias, the most definite violation first. Release 0.3.0 did not check
--- aliases, so the upgrade's grace period applies to all of them.
-CREATE OR REPLACE FUNCTION alias_violations(a package_alias, p_manifest_id bigint)
-RETURNS TABLE (effect text, rule text, message text, begins timestamptz, upgrade boolean)
+-- How a version violates the policy of a guarded alias, the most definite violation first.
+CREATE OR REPLACE FUNCTION violations_of_alias(a package_alias, p_manifest_id bigint)
+RETURNS TABLE (effect text, rule text, message text, begins timestamptz)
 LANGUAGE plpgsql STABLE ROWS 2 AS $$
 DECLARE
 	p package := alias_package(a);
 	y policy := policy_in_scope(p, 'owner');
-	document jsonb := policy_with_grace(y);
+	document jsonb := y.document;
 	owner_id bigint := (SELECT l.namespace_id FROM package l WHERE l.id = p.id);
-	grace_end timestamptz := upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, document);
-	earliest timestamptz := greatest(y.created_at, grace_end,
-		digest_excepted_until(p_manifest_id, document, a.name));
+	earliest timestamptz := greatest(y.created_at, digest_excepted_until(p_manifest_id, document, a.name));
 BEGIN
 	IF owner_id <> a.namespace_id THEN
 		document := jsonb_set(document || jsonb_build_object(
@@ -51,11 +48,11 @@ BEGIN
 				'provenance_ids', signers_equal(document -> 'provenance_ids', owner_id)),
 			'{vulnerabilities,vex_ids}', signers_equal(document #> '{vulnerabilities,vex_ids}', owner_id));
 	END IF;
-	RETURN QUERY SELECT e.effect, r.rule, coalesce(r.message, 'not scanned or verified'), e.begins,
-		e.begins IS NOT DISTINCT FROM grace_end
+	RETURN QUERY SELECT e.effect, r.rule, coalesce(r.message, 'not scanned or verified'), b.begins
 	FROM rule_violations(p, p_manifest_id, document) r
-	CROSS JOIN LATERAL violation_effect(p, y, p_manifest_id, r.rule, greatest(r.begins, earliest)) e
-	WHERE e.begins < 'infinity' AND violation_shown(r.rule, e.begins)
+	CROSS JOIN LATERAL (SELECT greatest(r.begins, earliest)) AS b(begins)
+	CROSS JOIN LATERAL effect_of_violation(p, y, p_manifest_id, r.rule, b.begins) AS e(effect)
+	WHERE b.begins < 'infinity' AND violation_shown(r.rule, b.begins)
 	ORDER BY array_position('{refused,audit,spared,grace}', e.effect), r.rule = 'waiting', r.rule;
 END $$;
 
@@ -84,7 +81,7 @@ BEGIN
 			(SELECT n.login || '/' || p.name FROM package p JOIN account n ON n.id = p.namespace_id
 				WHERE p.id = a.package_id)),
 		home.login::text, home.kind = :ACCOUNT_ORGANIZATION, p_name
-	FROM alias_violations(a, p_manifest_id) v WHERE v.effect IN ('refused', 'audit') LIMIT 1;
+	FROM violations_of_alias(a, p_manifest_id) v WHERE v.effect IN ('refused', 'audit') LIMIT 1;
 END $$;
 
 -- The violating versions among the newest 100 of an alias's package, in the form of inventory_page(). They are
@@ -111,8 +108,8 @@ BEGIN
 		CONTINUE WHEN manifest_class(m) = 'attachment';
 		SELECT jsonb_build_object('state', (array_agg(v.effect))[1], 'violations', jsonb_agg(
 			jsonb_build_object('policy', 'owner', 'rule', v.rule, 'message', v.message,
-				'from', rfc3339(v.begins), 'upgrade_grace', v.upgrade)))
-		INTO verdict FROM alias_violations(a, m.id) v HAVING count(*) > 0;
+				'from', rfc3339(v.begins))))
+		INTO verdict FROM violations_of_alias(a, m.id) v HAVING count(*) > 0;
 		CONTINUE WHEN verdict IS NULL;
 		matches := matches || (jsonb_build_object('policy', verdict) || inventory_match(m.id,
 			coalesce(version_tree(m.id), ARRAY[m.id]), ARRAY(SELECT version_images(m.id)), true));

@@ -88,7 +88,7 @@ BEGIN
 	SELECT CASE WHEN s.begins <= now() THEN s.begins END AS begins, v.entered, s.withdrawn INTO previous
 	FROM jsonb_array_elements(t.violations) e
 	CROSS JOIN LATERAL jsonb_to_record(e) AS v(policy text, rule text, "from" timestamptz, entered timestamptz)
-	CROSS JOIN LATERAL (SELECT upgrade_grace_undone(y, v."from") AS begins,
+	CROSS JOIN LATERAL (SELECT v."from" AS begins,
 		p_earliest <= now() AND exception_withdrawn(p_package, y, e) AS withdrawn) s
 	WHERE v.policy = p_scope AND (s.begins <= now() OR s.withdrawn)
 	AND (v.rule = p_rule OR ARRAY[v.rule, p_rule] && '{waiting,unscanned}' AND 'workflows' NOT IN (v.rule, p_rule))
@@ -142,7 +142,7 @@ CREATE OR REPLACE FUNCTION hold_spares(p_package package, p_policy policy, p_man
 	p_begins timestamptz, p_held timestamptz)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	deadline timestamptz := greatest(upgrade_grace_undone(p_policy, p_begins), p_policy.created_at);
+	deadline timestamptz := greatest(p_begins, p_policy.created_at);
 BEGIN
 	IF p_policy.document ? 'hold_account_ids' THEN	-- these accounts are trusted in audit mode too
 		deadline := greatest(deadline, coalesce(p_policy.enforced_since, now()));
@@ -160,30 +160,23 @@ BEGIN
 			AND m.refused_from <= now() FROM manifest m WHERE m.id = q.id));
 END $$;
 
--- What a violation means for a caller who is not exempt: grace, spared, audit or refused. `begins` is p_begins, unless
--- release 0.3.0 spared the version, which then gets the upgrade's grace period. A policy in audit mode spares
+-- What a violation means for a caller who is not exempt: grace, spared, audit or refused. A policy in audit mode spares
 -- what it would spare if it were enforced from now on.
-CREATE OR REPLACE FUNCTION violation_effect(p_package package, p_policy policy, p_manifest_id bigint, p_rule text,
-	p_begins timestamptz, OUT effect text, OUT begins timestamptz)
-LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION effect_of_violation(p_package package, p_policy policy, p_manifest_id bigint, p_rule text,
+	p_begins timestamptz)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	held timestamptz;
 BEGIN
-	begins := p_begins;
-	IF begins <= now() AND p_policy.document -> 'spare_running' = 'true' THEN
+	IF p_begins > now() THEN
+		RETURN 'grace';
+	ELSIF p_policy.document -> 'spare_running' = 'true' THEN
 		held := version_held_since(p_package.id, p_manifest_id, p_policy.document -> 'hold_account_ids');
 	END IF;
-	IF held IS NULL THEN
-		NULL;
-	ELSIF hold_spares(p_package, p_policy, p_manifest_id, p_rule, begins, held) THEN
-		effect := 'spared';
-		RETURN;
-	ELSIF held < least(p_policy.upgraded_at, greatest(begins, p_policy.created_at)) THEN
-		begins := coalesce(upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, policy_with_grace(p_policy)),
-			begins);
+	IF held IS NOT NULL AND hold_spares(p_package, p_policy, p_manifest_id, p_rule, p_begins, held) THEN
+		RETURN 'spared';
 	END IF;
-	effect := CASE WHEN begins > now() THEN 'grace' WHEN p_policy.enforced_since IS NULL THEN 'audit'
-		ELSE 'refused' END;
+	RETURN CASE WHEN p_policy.enforced_since IS NULL THEN 'audit' ELSE 'refused' END;
 END $$;
 
 -- Restarts the holds that could spare a restored version, if a policy changed while nobody could review the version.

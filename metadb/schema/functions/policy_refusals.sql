@@ -27,7 +27,7 @@ BEGIN
 		RETURN;
 	END IF;
 	SELECT * INTO p FROM package l WHERE l.id = p_package_id;
-	RETURN QUERY SELECT (violation_effect(p, policy_in_scope(p, y.scope), p_manifest_id, v.rule, v.begins)).effect,
+	RETURN QUERY SELECT effect_of_violation(p, policy_in_scope(p, y.scope), p_manifest_id, v.rule, v.begins),
 		y.scope, v.rule, v.message
 	FROM ROWS FROM (jsonb_to_recordset(p_violations) AS (policy text, rule text, "from" timestamptz, message text))
 		AS v(scope, rule, begins, message)
@@ -210,10 +210,7 @@ BEGIN
 	END IF;
 	RETURN jsonb_build_object('state', state, 'violations', ARRAY(
 		SELECT jsonb_build_object('policy', v.policy, 'rule', v.rule, 'message', v.message,
-			'from', to_char(e.begins AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'),
-			'upgrade_grace', upgrade_grace_active(y) AND e.begins = upgrade_grace_end(y))
+			'from', to_char(v."from" AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
 		FROM jsonb_to_recordset(t.violations) AS v(policy text, rule text, "from" timestamptz, message text)
-		CROSS JOIN LATERAL policy_in_scope(p, v.policy) y
-		CROSS JOIN LATERAL violation_effect(p, y, p_manifest_id, v.rule, v."from") e
 		WHERE violation_shown(v.rule, v."from")));
 END $$;

@@ -141,3 +141,13 @@ CREATE OR REPLACE FUNCTION versions_released(gone bigint[], without bigint[])
 RETURNS SETOF bigint LANGUAGE sql STABLE ROWS 10 AS $$
 	SELECT deferred_released(gone, without, false)
 $$;
+
+-- The columns policy.upgraded_at and policy.grace_ended go with these two.
+CREATE OR REPLACE FUNCTION upgrade_grace_report(p_account_id bigint, p_package_id bigint)
+RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT '{"until": null}'::jsonb
+$$;
+
+CREATE OR REPLACE FUNCTION upgrade_grace_stop(p_who actor, p_account_id bigint, p_package_id bigint)
+RETURNS void LANGUAGE sql AS $$
+$$;

@@ -129,7 +129,7 @@ BEGIN
 				WHERE l.manifest_id = q.id LIMIT 1) s ON true
 			WHERE s.state IS DISTINCT FROM 'done'
 			UNION ALL
-			SELECT c.id, 'unscanned', upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, p_document),
+			SELECT c.id, 'unscanned', NULL,
 				format('%s system package%s could not be checked: %s', c.unmatched,
 					CASE WHEN c.unmatched > 1 THEN 's' END,
 					coalesce('the vulnerability database does not cover ' || c.distribution,

@@ -81,9 +81,9 @@ CREATE OR REPLACE FUNCTION policies_for(p_package package)
 RETURNS TABLE (scope text, document jsonb, stamp bigint, enforced_since timestamptz)
 LANGUAGE plpgsql STABLE ROWS 2 AS $$
 BEGIN
-	RETURN QUERY SELECT 'owner', policy_with_grace(y), y.stamp, y.enforced_since FROM policy y
+	RETURN QUERY SELECT 'owner', y.document, y.stamp, y.enforced_since FROM policy y
 	WHERE y.account_id = p_package.namespace_id AND policy_covers(y.document, p_package.name)
-	UNION ALL SELECT 'package', policy_with_grace(y), y.stamp, y.enforced_since FROM policy y
+	UNION ALL SELECT 'package', y.document, y.stamp, y.enforced_since FROM policy y
 		WHERE y.package_id = p_package.id;
 END $$;
 
@@ -196,27 +196,18 @@ DECLARE
 	findings finding[] := ARRAY(SELECT f FROM finding f
 		WHERE f.component_id = ANY (p_components) AND f.severity >= p_least);
 	whole timestamptz;
-	grace timestamptz;
 BEGIN
 	IF cardinality(findings) = 0 THEN
 		RETURN;
 	END IF;
 	whole := digest_excepted_until(p_image_id, p_document, p_name);
-	grace := exceptions_grace(p_image_id, p_document);
 	RETURN QUERY SELECT f.component_id, f.vulnerability_id, f.severity, f.fixed_in,
 		greatest(f.reached_at[p_least], CASE WHEN fixable THEN f.reached_at[5] END),
-		greatest(whole, e.until, g.until)
+		greatest(whole, e.until)
 	FROM unnest(findings) f
 	LEFT JOIN findings_excepted(findings, p_document, p_name,
 		ARRAY(SELECT d FROM version_vex_documents(p_image_id, p_document) d)) e
-		USING (component_id, vulnerability_id)
-	LEFT JOIN (SELECT n.component_id, n.vulnerability_id, least(grace, max(x.until)) AS until
-		FROM (SELECT l.*, lower(unnest((SELECT v.name || v.aliases FROM vulnerability v
-			WHERE v.id = l.vulnerability_id))) AS name FROM unnest(findings) l) n
-		JOIN image_exceptions(p_image_id, p_document, p_name) x ON x.name = n.name
-		WHERE grace IS NOT NULL AND (x.purls IS NULL OR (SELECT x.purls && ARRAY[split_part(c.purl, '?', 1),
-			split_part(c.purl, '@', 1)] COLLATE "default" FROM component c WHERE c.id = n.component_id))
-		GROUP BY 1, 2) g USING (component_id, vulnerability_id);
+		USING (component_id, vulnerability_id);
 END $$;
 
 -- Makes untrusted text safe for a message: printable ASCII of at most p_most characters.
@@ -295,33 +286,12 @@ BEGIN
 	END IF;
 END $$;
 
--- The end of the upgrade's grace period for a version that contains a manifest which release 0.3.0 misclassified or
--- scanned incompletely. NULL for other versions, and if the stored violations (p_previous) already refuse it.
-CREATE OR REPLACE FUNCTION reclassified_until(p_manifest_id bigint, p_scope text, p_document jsonb, p_previous jsonb)
-RETURNS timestamptz LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	until timestamptz := upgrade_grace_of(:UPGRADE_FROM_0_3_0, p_manifest_id, p_document);
-BEGIN
-	IF until IS NULL OR EXISTS (SELECT FROM jsonb_to_recordset(p_previous) AS v(policy text, "from" timestamptz)
-		WHERE v.policy = p_scope AND v."from" <= now()) THEN
-		RETURN NULL;
-	END IF;
-	RETURN (SELECT until FROM (SELECT version_images(p_manifest_id) UNION SELECT p_manifest_id) AS q(id)
-		WHERE (SELECT manifest_scan_fault(m) IS NOT NULL OR m.kind = :MANIFEST_IMAGE
-			AND manifest_own_class(m) <> manifest_content_class(m.bytes, m.subject_digest IS NOT NULL)
-			FROM manifest m WHERE m.id = q.id) LIMIT 1);
-END $$;
-
 -- Evaluates a version now, without writing. Returns the value for version_trust.violations.
 CREATE OR REPLACE FUNCTION version_violations(p_manifest_id bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
 		WHERE m.id = p_manifest_id));
-	previous jsonb;
-	was_attachment boolean;
 BEGIN
-	SELECT t.violations, t.attachment INTO previous, was_attachment FROM version_trust t
-	WHERE t.manifest_id = p_manifest_id;
 	RETURN (SELECT jsonb_agg(violation_times(p, p_manifest_id, v.scope, v.rule, v.begins)
 			|| jsonb_build_object('policy', v.scope, 'rule', v.rule,
 			'message', coalesce(v.message,
@@ -331,12 +301,10 @@ BEGIN
 				array_position(
 					'{workflows,signers,provenance,vulnerabilities,unscanned,outdated,waiting}',
 					v.rule))
-		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, g.until, '-infinity')) AS begins,
+		FROM (SELECT y.scope, r.rule, min(greatest(r.begins, e.until, '-infinity')) AS begins,
 			min(r.message) AS message
 			FROM policies_for(p) y
 			CROSS JOIN LATERAL digest_excepted_until(p_manifest_id, y.document, p.name) AS e(until)
-			CROSS JOIN LATERAL reclassified_until(p_manifest_id, y.scope, y.document,
-				CASE WHEN NOT was_attachment THEN previous END) AS g(until)
 			CROSS JOIN LATERAL rule_violations(p, p_manifest_id, y.document) r GROUP BY 1, 2) v
 		WHERE v.begins < 'infinity');
 END $$;

@@ -10,8 +10,8 @@ CREATE TABLE policy (
 	enforced_since timestamptz,	-- NULL: audit mode
 	created_at timestamptz NOT NULL DEFAULT now(),
 	changed_at timestamptz NOT NULL DEFAULT now(),
-	upgraded_at timestamptz,	-- the last upgrade that made its rules stricter; see upgrade_grace.sql
-	grace_ended boolean NOT NULL DEFAULT false,	-- an owner has ended the grace period of that upgrade
+	upgraded_at timestamptz,	-- unused; see retired.sql
+	grace_ended boolean NOT NULL DEFAULT false,	-- likewise
 	CHECK ((account_id IS NULL) <> (package_id IS NULL))
 );
 ALTER TABLE policy REPLICA IDENTITY FULL;

@@ -403,17 +403,13 @@ const asPackageAdmin = {
 		}, refusing(403)),
 };
 
-const afterUpgrade = {
-	"an owner sees violations under a former name, and ends the grace period": () =>
+const afterRename = {
+	"an owner sees violations under a former name": () =>
 		signedIn(async page => {
 			await go(page, `${POLICY}?view=violations`);
-			assert.match(await words(page), new RegExp(`An upgrade has made[^]*${org}/app is a former name of ${org}/moved`));
-			assert.match(await words(page, "tbody"), /Grace period\s+not signed by release · New since the upgrade; takes effect in 14 days/);
+			assert.match(await words(page), new RegExp(`${org}/app is a former name of ${org}/moved`));
+			assert.match(await words(page, "tbody"), /Refused\s+not signed by release/);
 			assert.deepEqual(await layoutFaults(page), []);
-			await press(page, "End the grace period");
-			await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
-			await page.waitForSelector("tbody >> text=Refused");
-			assert.doesNotMatch(await words(page), /An upgrade has made/);
 			await go(page, POLICY);
 			await page.fill("#hold_accounts", login);
 			await savePolicy(page);
@@ -422,4 +418,4 @@ const afterUpgrade = {
 };
 
 await tests({"without a scanner": withoutScanner, "as an owner": asOwner, "as a member": asMember,
-	"as a package admin": asPackageAdmin, "after an upgrade": afterUpgrade}[given.stage]);
+	"as a package admin": asPackageAdmin, "after a rename": afterRename}[given.stage]);
