@@ -53,7 +53,6 @@ struct metadb {
 	void *job_arg;
 };
 
-/* migrate/old_processes.c recognizes release 0.2.0 by its wording of this statement. */
 #define SCHEMA_VERSION_SQL "SELECT max(v.version) FROM schema_version v"
 
 /* The registry's mode as a column of a lookup: one index probe for each statement. */

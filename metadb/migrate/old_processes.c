@@ -1,19 +1,10 @@
 /*
- * Releases 0.1.0 to 0.3.0 report the same version and name their sessions alike, but their
- * statements differ. Every gateway worker and keeper polls the cluster map every two seconds,
- * so this module watches the database for a while. Only activity after the start counts,
- * because PgBouncer keeps the sessions of stopped processes open.
+ * Finds processes that are too old for a rolling upgrade: those that report a version before
+ * the previous release, and those that are connected to an older schema than that release's.
+ * Newer programs may already be waiting there, so a session's name can clear it.
  *
- * With the functions of 0.3.0 or later installed, only what the previous release never does is
- * evidence, so a rolling upgrade is never refused:
- *
- *   0.4.0  and later releases report themselves in secret_process, with their version.
- *   0.3.0  reports itself there without a version.
- *   0.2.0  adopted() recognizes its poll, and records it in secret_process as instance 0.
- *   0.1.0  pg_stat_activity shows the last statement of its poll, or an authorization.
- *
- * No release from 0.3.0 on serves an older database. There, every session with the name of
- * a gateway worker or keeper is evidence too, unless the name ends with a version.
+ * A stopped process leaves its report behind, and PgBouncer keeps its sessions. Recent activity
+ * is therefore watched until it either continues or is ten seconds old.
  */
 #include "metadb/migrate/old_processes.h"
 
@@ -21,111 +12,63 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/async/loop.h"
 #include "proto/base/err.h"
 
-/* Matches the versions from 0.4.0 on that must stop. */
-#define OLD_VERSIONS "0[.][4-6][.]0"
+#define PAUSE_US	    100000
+#define SCHEMA_WITH_REPORTS 261
 
-/* A row of secret_process is renewed after five to seven seconds. */
-#define WATCH_MS 10000
-#define PAUSE_US 50000
+/* PostgreSQL hides `query_start` of other roles, such as database.serving_role. */
+#define SESSIONS_SQL                                                                             \
+	"SELECT application_name, client_addr, substring(application_name FROM ' ([\\d.]+)$'), " \
+	"coalesce(query_start, now()) FROM pg_stat_activity WHERE datname = current_database() " \
+	"AND application_name ~ '(^packhouse-metadb|^pooled gateway|/\\d+)( [\\d.]+)?$'"
 
-/* The transaction fixes now(), and keeps PgBouncer from reusing the sessions under watch. */
-#define BEGIN_SQL "BEGIN ISOLATION LEVEL READ COMMITTED"
+/* A report is renewed after five to seven seconds. Its first form had no column `version`. */
+#define REPORTS_SQL \
+	"SELECT name, address, to_jsonb(s) ->> 'version', seen_at FROM secret_process s"
 
-#define SESSIONS_SQL \
-	"FROM pg_stat_activity WHERE datname = current_database() AND usesysid IS NOT NULL "
+/* Returns the names, the time of the last activity, and whether that is later than $1. */
+#define OLD_SQL(processes)                                                                      \
+	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), max(at), "   \
+	"max(at) > $1 FROM (" processes ") p(name, address, version, at) "                      \
+	"WHERE at BETWEEN now() - interval '10 seconds' AND clock_timestamp() AND coalesce("    \
+	"string_to_array(substring(version FROM '^\\d{1,9}(?:\\.\\d{1,9})*'), '.')::integer[] " \
+	"< string_to_array('" PREVIOUS_RELEASE "', '.')::integer[], true)"
 
-/* PostgreSQL hides `query` and `query_start` of other roles, such as database.serving_role. */
-#define ACTIVE_SQL                                           \
-	"SELECT application_name, client_addr " SESSIONS_SQL \
-	"AND coalesce(query_start > now(), true) "
-
-#define FIRST_RELEASE_SQL                                              \
-	"query = 'SELECT (SELECT mode FROM registry_mode WHERE one)' " \
-	"OR query ~ '^SELECT .*\\mfind_(one_)?rights\\(\\$1, ' "
-
-/*
- * Returns the names of `processes`, and whether one could still appear. Behind PgBouncer, which
- * reports another process ID than the server ($1), a client need not have a session.
- */
-#define SAMPLE_SQL(processes)                                                        \
-	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), " \
-	"pg_backend_pid() <> $1 OR EXISTS (SELECT " SESSIONS_SQL                     \
-	"AND application_name !~ ' (?!" OLD_VERSIONS ")\\d+[.]\\d+[.]\\d+$') "       \
-	"FROM (" processes ") p(name, address)"
-
-/* The schema of 0.3.0 lacks the column `version`. */
-static const char recorded_sql[] = SAMPLE_SQL(
-	ACTIVE_SQL "AND (" FIRST_RELEASE_SQL
-		   ") UNION SELECT name, address FROM secret_process s "
-		   "WHERE coalesce(to_jsonb(s) ->> 'version' ~ '^" OLD_VERSIONS "$', true) "
-		   "AND seen_at BETWEEN now() AND clock_timestamp()");
-
-/* The statements identify processes whose database.url overrides application_name. */
-static const char named_sql[] = SAMPLE_SQL(
-	ACTIVE_SQL "AND (application_name ~ '^packhouse-metadb$|/\\d+$' OR " FIRST_RELEASE_SQL
-		   "OR query = 'SELECT max(version) FROM schema_version')");
-
-#define WHAT "looking for processes of older releases"
-
-/* Sets *names, for the caller to free, if there are old processes. */
-static int watch(struct session *s, const char *sql, char **names)
+int report_old_processes(struct session *s, int schema_version,
+			 void (*report)(void *arg, const char *text), void *arg)
 {
-	int64_t until_ms = clock_now_ms() + WATCH_MS;
-	char pid[16];
+	const char *sql = schema_version >= PREVIOUS_SCHEMA ? OLD_SQL(REPORTS_SQL)
+			  : schema_version < SCHEMA_WITH_REPORTS
+				  ? OLD_SQL(SESSIONS_SQL)
+				  : OLD_SQL(SESSIONS_SQL " UNION ALL " REPORTS_SQL);
+	char last_seen[64] = "infinity", *text;
+	PGresult *rows;
 
-	snprintf(pid, sizeof(pid), "%d", PQbackendPID(s->pg));
-	for (;;) {
-		bool is_last = clock_now_ms() >= until_ms;
-		PGresult *rows = session_rows(s, WHAT, sql, pid);
-
+	for (;; usleep(PAUSE_US)) {
+		rows = session_rows(s, "looking for processes of older releases", sql,
+				    last_seen);
 		if (rows == NULL)
 			return session_error(s);
-		if (!PQgetisnull(rows, 0, 0))
-			*names = xstrdup(PQgetvalue(rows, 0, 0));
-		is_last |= *names != NULL || PQgetvalue(rows, 0, 1)[0] == 'f';
-		PQclear(rows);
-		if (is_last)
+		if (PQgetisnull(rows, 0, 0)) {
+			PQclear(rows);
 			return 0;
-		usleep(PAUSE_US);
-		rows = session_rows(s, WHAT, "SELECT pg_stat_clear_snapshot()", NULL);
-		if (rows == NULL)
-			return session_error(s);
+		}
+		if (PQgetvalue(rows, 0, 2)[0] == 't')
+			break;
+		snprintf(last_seen, sizeof(last_seen), "%s", PQgetvalue(rows, 0, 1));
 		PQclear(rows);
 	}
-}
-
-int report_old_processes(struct session *s, void (*report)(void *arg, const char *text),
-			 void *arg)
-{
-	PGresult *rows =
-		session_rows(s, WHAT, "SELECT to_regproc('secret_processes') IS NULL", NULL);
-	char *names = NULL, *text;
-	const char *sql;
-	int rc;
-
-	if (rows == NULL)
-		return session_error(s);
-	sql = PQgetvalue(rows, 0, 0)[0] == 't' ? named_sql : recorded_sql;
-	PQclear(rows);
-	rc = session_run(s, WHAT, BEGIN_SQL);
-	if (rc == 0)
-		rc = watch(s, sql, &names);
-	if (rc == 0)
-		rc = session_run(s, WHAT, "ROLLBACK");
-	if (names == NULL)
-		return rc;
-	text = xasprintf("processes older than release 0.7.0 use the database, and would fail "
-			 "after the migration. Stop all gateways and keepers, then upgrade "
-			 "again. `packhouse up` stops those of its own host; run `packhouse "
-			 "down` on the other hosts first. With Compose, run `docker compose "
-			 "stop`. On Kubernetes, scale both "
-			 "Deployments to 0. Found: %s (there may be others)",
-			 names);
+	/* deploy/up recognizes the first words. */
+	text = xasprintf("processes older than release " PREVIOUS_RELEASE " use the database, "
+			 "and would fail after the migration. Stop all gateways and keepers, "
+			 "then upgrade again. `packhouse up` stops those of its own host; run "
+			 "`packhouse down` on the other hosts first. With Compose, run `docker "
+			 "compose stop`. On Kubernetes, scale both Deployments to 0. "
+			 "Found: %s (there may be others)",
+			 PQgetvalue(rows, 0, 0));
 	report(arg, text);
 	free(text);
-	free(names);
+	PQclear(rows);
 	return 1;
 }

@@ -41,9 +41,9 @@ int each_unmet_requirement(struct session *s, const struct database_state *d,
 	for (int i = 0; i < count; i++)
 		report(arg, PQgetvalue(rows, i, 0));
 	PQclear(rows);
-	if (count > 0 || d->is_new || d->version >= SCHEMA_WITHOUT_OLD_RELEASES)
+	if (count > 0 || d->is_new)
 		return count;
-	return report_old_processes(s, report, arg);
+	return report_old_processes(s, d->version, report, arg);
 }
 
 bool server_reports_wal_position(struct session *s)

@@ -224,22 +224,3 @@ def test_up_forgets_a_daemon_whose_lost_layer_was_given_up(start_cluster):
     assert "storage-1 was removed from the registry" in output and "restarting storage-2" in output
     assert [*cluster.dir.glob("data/storage-1.left-*/segments/*")]
     cluster.stop()
-
-
-@pytest.mark.large
-def test_layer_that_release_0_6_0_lost_returns_after_the_upgrade(start_cluster, request, monkeypatch):
-    release = releases.build("0.6.0")
-    with monkeypatch.context() as patch:
-        patch.setattr(harness.cluster, "ROOT", release)
-        old = start_cluster(storage=1, workers=1, template=False, build_dir=release / "programs")
-    layer = Layer(old)
-    # The segment keeps enough live data, because that release would compact it.
-    layer.data = random_bytes(50_000)
-    layer.registry.push_blob(layer.package, layer.data)
-    flip(old, layer)
-    wait_for("the layer is not lost", lambda: not layer.is_served() and lost(old) == 1)
-    wait_until_whole(old)
-    flip(old, layer)
-    run(ROOT / "deploy/up", *old.common, "--build-dir", os.path.abspath(request.config.getoption("--build-dir")))
-    wait_for("the layer does not return", layer.is_served)
-    old.stop()

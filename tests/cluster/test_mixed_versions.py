@@ -16,7 +16,6 @@ from harness import openapi, releases
 from harness.cluster import ROOT, WITHOUT_PROBE, free_ports
 from harness.configured import configured
 from harness.load import Load, Resting
-from harness.old_process import old_process
 from harness.people import Person
 from harness.pgbouncer import Pooler
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
@@ -102,14 +101,8 @@ def load_without_failures(user):
     assert load.counts()["refused"] == 0
 
 
-def test_older_process_behind_pgbouncer_prevents_the_migration(cluster, current, pooled_url):
-    with old_process("0.6.0", pooled_url), pytest.raises(Failed, match="Found: gateway-1/0"):
-        migrate(cluster, current, f"--database.url={pooled_url}")
-
-
 def test_migration_fails_no_request(cluster, previous, current, pooled_url, configuration):
-    """PgBouncer still has the session of the older process. Functions and triggers are replaced several times,
-    because a request that can fail does so only for a moment."""
+    """Functions and triggers are replaced several times, because a request that can fail does so only for a moment."""
     with extra_gateway(cluster, previous, f"--database.url={pooled_url}", "--database.pooled=on"):
         with load_without_failures(configuration.owner) as load:
             for _ in range(3):

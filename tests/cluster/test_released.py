@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 
 import pytest
@@ -13,7 +14,6 @@ import requests
 from harness import releases
 from harness.cluster import ROOT, Cluster
 from harness.manifests import Package
-from harness.old_process import old_process
 from harness.policy import denied
 from harness.provider import Browser
 from harness.registry import Registry, digest_of, ok, random_bytes
@@ -26,6 +26,15 @@ RELEASED = ROOT / "tests/db/released"
 LOGIN, TOKEN = "user-1", "ph_VZliB9K3srDS2dAH4rBG9aFQGifCdziRNC3Y8tR9"  # of that registry only
 THIRD_OWNER = "user-5001", "ph_xglO8ey9QEXjKZQeHtuCjbBHC8MxpAur7N3Dyono"  # added by release 0.3.0
 PROGRAMS = ("gateway-1", "metadb", "storage-1")
+OLD_GATEWAY = """
+import sys, time, psycopg2
+connection = psycopg2.connect(sys.argv[1], application_name="gateway-1/0")
+connection.autocommit = True
+print("connected", flush=True)
+while True:
+    connection.cursor().execute("SELECT 1")
+    time.sleep(0.2)
+"""
 
 
 @pytest.fixture(scope="module")
@@ -93,11 +102,16 @@ def test_up_stops_old_processes_and_preserves_images_tokens_and_packages(cluster
     pidfile, log = cluster.dir / "run/gateway-1.pid", cluster.gateway_path("log") / "gateway-1.log"
     lines = log.read_bytes()
     os.truncate(log, 201 << 20)  # releases up to 0.5.0 do not limit their logs
-    with old_process("0.1.0", cluster.env["PACKHOUSE_DATABASE_URL"], f"--pidfile={pidfile}") as gateway:
-        pidfile.write_text(f"{gateway.pid}\n")
-        output = cluster.up()
-        assert gateway.poll() == -signal.SIGTERM
-    assert output.index("gateway-1 runs a release older than 0.7.0") < output.index("stopping gateway-1")
+    with subprocess.Popen([sys.executable, "-c", OLD_GATEWAY, cluster.env["PACKHOUSE_DATABASE_URL"],
+                           f"--pidfile={pidfile}"], stdout=subprocess.PIPE) as gateway:
+        try:
+            assert gateway.stdout.readline()
+            pidfile.write_text(f"{gateway.pid}\n")
+            output = cluster.up()
+            assert gateway.poll() == -signal.SIGTERM
+        finally:
+            gateway.kill()
+    assert output.index("too old for a rolling upgrade") < output.index("stopping gateway-1")
     wait_for("the log keeps its size", lambda: log.stat().st_size < 100 << 20)
     with open(f"{log}.saved", "rb") as saved:
         assert saved.read(len(lines)) == lines

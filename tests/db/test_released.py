@@ -18,7 +18,6 @@ import pytest
 from icu import require_icu
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from harness.old_process import POLLS, old_process  # noqa: E402
 from harness.run import wait_for  # noqa: E402
 
 BIN = pathlib.Path(os.environ["PACKHOUSE_TEST_POSTGRES_PROGRAMS"])
@@ -60,6 +59,19 @@ def held(name, statement):
             yield
         finally:
             sql(name, f"SELECT pg_terminate_backend(pid) {OTHERS} AND wait_event = 'PgSleep'")
+
+
+@contextlib.contextmanager
+def polling(name, application, statement):
+    """Another session repeats the statement."""
+    with subprocess.Popen([BIN / "psql", "-Xq", url(name)], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                          text=True, env={**os.environ, "PGAPPNAME": application}) as session:
+        try:
+            print(statement, "\\watch 0.2", file=session.stdin, flush=True)
+            await_other(name, f"application_name = '{application}' AND state = 'idle' AND query <> ''")
+            yield
+        finally:
+            session.kill()
 
 
 def create(name, content="", template="template1"):
@@ -215,48 +227,30 @@ class Released(unittest.TestCase):
             for old, new in zip(before, sql("rights", query.format("permissions_all")), strict=True):
                 self.assertEqual(new.split("|")[:old.count("|") + 1], old.split("|"))
 
-    def assert_prevents_the_migration(self, release, dump):
-        """Whatever the sessions of that release are called."""
-        released("used", dump)
-        version = sql("used", "SELECT max(abs(version)) FROM schema_version")
-        with old_process(release, url("used") + "&application_name=renamed"):
-            self.assertRegex(migrate("used", status=1), "Stop all gateways and keepers.*Found: renamed")
-            migrate("used", "--dry-run", status=1)
-        self.assertEqual(sql("used", "SELECT max(abs(version)) FROM schema_version"), version)
+    def test_only_processes_before_the_previous_release_prevent_the_migration(self):
+        previous, older = (dump.name.removesuffix(".sql.gz") for dump in RELEASED[:-3:-1])
+        report = "SELECT process_report(1, '{}', '{{}}', false, 'gateway-1', 'host', now())".format
+        for dump, name, poll, is_old in (
+                (RELEASED[0], "gateway-1/0", "SELECT 1", True), (RELEASED[0], "gateway-1/0 10.0.0", "SELECT 1", False),
+                (RELEASED[-2], f"packhouse-metadb {older}", "SELECT 1", True),
+                (RELEASED[-1], "renamed", report(older), True), (RELEASED[-1], "exporter/1", report(previous), False)):
+            released("used", dump)
+            with polling("used", name, poll):
+                if is_old:
+                    self.assertRegex(migrate("used", status=1), f"Stop all gateways and keepers.*Found: {name}")
+                migrate("used", "--dry-run", status=int(is_old))
 
-    def test_process_of_0_6_0_prevents_the_migration(self):
-        self.assert_prevents_the_migration("0.6.0", RELEASED[6])
-
-    @pytest.mark.large
-    def test_all_older_processes_prevent_the_migration(self):
-        """Also with a newer schema, as after a downgrade."""
-        for first, release in enumerate(POLLS):
-            for dump in RELEASED[first:max(first + 2, 3)]:  # those that it can use
-                self.assert_prevents_the_migration(release, dump)
+    def test_report_of_a_stopped_process_does_not_prevent_the_migration(self):
+        released("stopped", RELEASED[-1])
+        sql("stopped", "SELECT process_report(1, '0.1.0', '{}', false, 'gateway-1', 'host', now());"
+            "UPDATE secret_process SET seen_at = now() - interval '8 seconds' WHERE instance = 1")
+        migrate("stopped", "--dry-run")
 
     @pytest.mark.large
     def test_releases_between_the_first_and_the_previous_one(self):
         self.test_migrated_database_matches_a_new_one_and_keeps_all_rows(RELEASED[1:-1])
         self.test_released_types_are_unchanged(RELEASED[1:-1])
         self.test_released_authorization_returns_the_same_rows(RELEASED[1:-1])
-
-    @pytest.mark.large
-    def test_older_process_of_a_serving_role_prevents_the_migration(self):
-        """PostgreSQL shows only the name of another role's session."""
-        released("hidden", RELEASED[1])
-        with old_process("0.2.0", url("hidden") + "&user=postgres"):
-            self.assertIn("Found: gateway-1/0", migrate("hidden", status=1))
-
-    def test_older_process_with_a_version_in_its_name_prevents_the_migration(self):
-        released("named", RELEASED[6])
-        with old_process("0.6.0", url("named")):
-            self.assertIn("Found: gateway-1/0 0.6.0", migrate("named", status=1))
-
-    def test_older_releases_cannot_poll_a_migrated_database(self):
-        for release in "0.2.0", "0.4.0", "0.5.0", "0.6.0":
-            name = "renamed" if release < "0.5.0" else f"gateway-1/0 {release}"
-            with self.assertRaisesRegex(AssertionError, "start release 0.7.0 or later"):
-                sql("new", f"SET application_name = '{name}'; {POLLS[release][0]}")
 
     @pytest.mark.large
     def test_rights_changes_of_one_transaction_are_merged(self):

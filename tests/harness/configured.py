@@ -38,11 +38,11 @@ def document(server):
 
 
 @contextlib.contextmanager
-def configured(cluster, home, host="127.0.0.1", release=releases.PREVIOUS):
+def configured(cluster, home, host="127.0.0.1"):
     """The directory listens at `host`, and `release` selects the client."""
     server = slapd.Slapd(slapd.person("lin") + slapd.group(GROUP, slapd.user_dn("lin")), host)
     try:
-        yield Configuration(cluster, server, home, release)
+        yield Configuration(cluster, server, home)
     finally:
         server.stop()
 
@@ -50,9 +50,9 @@ def configured(cluster, home, host="127.0.0.1", release=releases.PREVIOUS):
 class Configuration:
     """`owner` is the account for the load: its own namespace also has a policy, retention rules and a quota."""
 
-    def __init__(self, cluster, server, home, release):
+    def __init__(self, cluster, server, home):
         self.cluster, self.server, self.home = cluster, server, home
-        self.old_build = releases.build(release, [releases.CLIENT]) / "programs"
+        self.old_build = releases.build(releases.PREVIOUS, [releases.CLIENT]) / "programs"
         audited = {**POLICY, "mode": "audit"}  # the load pulls its own images
         for name, content in ("registry", document(server)), ("policy", audited), ("retention", RETENTION):
             (home / f"{name}.json").write_text(json.dumps(content))

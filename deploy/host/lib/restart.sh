@@ -50,31 +50,18 @@ process_ready() {
 	process_runs "$1" && probe "${ports[$1.private]}" /readyz
 }
 
-# is_old_program FILE: succeeds if it predates release 0.7.0. Only the programs of that release and later ones contain
-# this setting. Like why_restart, it also tries as the registry's account.
-is_old_program() {
-	local search=(grep -qsaF storage.disk_timeout "$1")
-	"${search[@]}"
-	case $? in
-	0) return 1 ;;
-	1) return 0 ;;
-	esac
-	"${as_owner[@]}" "${search[@]}"
-	(($? == 1))
-}
-
-# stop_old_release: processes older than 0.7.0 cannot serve during the migration. A backup or restore may restart the
-# installed programs of such a release, which needs no stop.
+# stop_old_release: stops the servers if the new programs refuse to migrate the database beside them
 stop_old_release() {
-	local name pid
-	! is_old_program "$build_dir/${program_paths[0]}" || return 0
-	for name in $(list_process_names gateway- metadb storage-); do
-		if find_pid "$name" && is_old_program "/proc/$pid/exe"; then
-			say "$name runs a release older than 0.7.0, which does not support a rolling upgrade to this" \
-				"one: stopping the registry's processes. Requests fail until the upgrade is complete"
-			stop_servers
-			return
-		fi
+	local name
+	[ -z "$outage" ] || return 0
+	for name in $(list_process_names metadb gateway-); do
+		[ "$(why_changed "$name")" = "new program" ] || continue
+		[[ $(run_clean "$dir/bin/packhouse-metadb" migrate --dry-run "--config=$dir/packhouse.conf" 2>&1) = \
+			*"processes older than release"* ]] || return 0
+		say "the running release is too old for a rolling upgrade: stopping the registry's processes." \
+			"Requests fail until the upgrade is complete"
+		stop_servers
+		return
 	done
 }
 

@@ -84,9 +84,6 @@ END $$;
 --
 -- PostgreSQL reads the system identifier from a file on every call. It cannot change while the server runs, so each
 -- backend caches it. The timeline can change.
---
--- Gateways and keepers of releases 0.2.0 to 0.4.0 load the cluster map with the statements below, which no other
--- release uses. Those of 0.5.0 and 0.6.0 differ only in their name. The error keeps them from becoming ready.
 CREATE OR REPLACE FUNCTION adopted() RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	system text := current_setting('packhouse.system', true);
@@ -94,13 +91,6 @@ DECLARE
 BEGIN
 	IF system IS NULL OR system = '' THEN
 		system := set_config('packhouse.system', server_system()::text, false);
-	END IF;
-	IF right(current_setting('application_name'), 6) IN (' 0.5.0', ' 0.6.0') OR current_query() IN (
-		'SELECT uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster',
-		'SELECT c.uuid::text, CASE WHEN pg_is_in_recovery() THEN true ELSE adopted() END FROM cluster c')
-	THEN
-		RAISE EXCEPTION 'this release cannot use the upgraded database; start release 0.7.0 or later'
-			USING ERRCODE = '57000';
 	END IF;
 	SELECT * INTO c FROM cluster;
 	RETURN NOT c.behind AND c.adopted_system = system::bigint AND c.adopted_table = 'cluster'::regclass
