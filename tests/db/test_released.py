@@ -162,7 +162,8 @@ class Released(unittest.TestCase):
                     "old", "SELECT relname, string_agg(quote_ident(attname), ', ' ORDER BY attnum)"
                     f" FROM ({TABLES}) t JOIN pg_attribute ON attrelid = relname::text::regclass"
                     " WHERE relname NOT LIKE 'schema_%' AND attnum > 0 AND NOT attisdropped"
-                    " AND (relname, attname) <> ('bucket_state', 'old_keeper_at') GROUP BY 1"))
+                    " AND attname NOT IN ('old_keeper_at', 'age_paused_until') GROUP BY 1"))
+                columns.pop("retention_default", None)  # dropped, like those two columns
                 columns.pop("rights_change", None)  # a migration invalidates the authorization cache
                 columns.pop("block_stamp", None)  # and the gateways' verdicts
                 columns.pop("package_word")  # and adds the endings of names to the search index

@@ -5,7 +5,6 @@
 CREATE OR REPLACE FUNCTION backup_record_failure(p_lacks_layers boolean) RETURNS void LANGUAGE sql AS $$
 $$;
 
--- The table retention_default goes with these two.
 CREATE OR REPLACE FUNCTION referrers_protected(p_account_id bigint) RETURNS boolean LANGUAGE sql STABLE AS $$
 	SELECT true
 $$;

@@ -7,7 +7,7 @@ LANGUAGE sql IMMUTABLE AS $$
 	('schedule', '
 		backup_lease(renewed_at) bucket_state(marked_at listed_at counted_at recount_at watched_at
 		watched_since quiet_since foreign_until rival_at paused_until list_at) bucket_token(seen_at)
-		cache_eviction(claimed_until scanned_at age_paused_until) cluster(grown_at keys_from silence_at)
+		cache_eviction(claimed_until scanned_at) cluster(grown_at keys_from silence_at)
 		cluster_map(created_at) device_login(polled_at) directory(sync_due_at sync_started_at synced_at)
 		downtime_clock(counted_at) fill(claimed_until) hook(rests_until claimed_until look_at)
 		hook_delivery(next_at) hook_problem(sent_at) host_refresh(leased_at) identity_renewal(due_at)

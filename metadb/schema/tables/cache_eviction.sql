@@ -6,6 +6,5 @@ CREATE TABLE cache_eviction (
 	scanned_at timestamptz NOT NULL DEFAULT now(),	-- the end of the last scan
 	scan_time interval NOT NULL DEFAULT '0',	-- its duration; 0 if it left work
 	draining boolean NOT NULL DEFAULT false,	-- the size exceeded 90% and has not fallen to 80% since
-	outage_size bigint,				-- the usage when images could first not be fetched again
-	age_paused_until timestamptz NOT NULL DEFAULT '-infinity'	-- unused since 0.6.0
+	outage_size bigint				-- the usage when images could first not be fetched again
 ) WITH (fillfactor = 50);

@@ -18,12 +18,6 @@ CREATE TABLE package_retention (
 );
 CREATE INDEX package_retention_rules ON package_retention (package_id) WHERE more -> 'rules' <> '[]';
 
--- Unused. The previous release's functions read it while `migrate` replaces them. The next release drops it.
-CREATE TABLE retention_default (
-	one boolean PRIMARY KEY DEFAULT true CHECK (one),
-	protect_referrers boolean NOT NULL
-);
-
 -- Images that clusters run. They are not deleted before `until`, because a node does not pull an image that it has.
 CREATE TABLE retention_hold (
 	package_id bigint NOT NULL REFERENCES package,
