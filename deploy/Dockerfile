@@ -74,8 +74,6 @@ COPY --from=build /out/usr/lib/packhouse /usr/lib/packhouse/
 COPY --from=source /src/LICENSE /usr/share/doc/packhouse/
 COPY --from=source /src/deploy/compose/start /src/deploy/compose/volumes /usr/local/bin/
 RUN ln -sf packhouse-client /usr/bin/packhouse
-# The compose.yaml of release 0.4.0 does not set these.
-ENV PACKHOUSE_DEPLOYMENT=compose PACKHOUSE_DIR=/data
 USER 65532:65532
 WORKDIR /data
 CMD ["packhouse-gateway", "--help"]

@@ -21,7 +21,7 @@ list_blob_paths() {
 # print_config IDS HISTORY: prints the image configuration
 print_config() {
 	local environment='"PATH=/usr/bin:/usr/sbin"'
-	[ -z "${compose-}" ] || environment+=', "HOME=/data", "PACKHOUSE_DEPLOYMENT=compose", "PACKHOUSE_DIR=/data"'
+	[ -z "${compose-}" ] || environment+=', "HOME=/data"'
 	cat <<JSON
 {"architecture": "$architecture", "os": "linux", "created": "$(source_time +%Y-%m-%dT%H:%M:%SZ)",
 "config": {"User": "$image_user:$image_user", "Env": [$environment], "WorkingDir": "/${compose:+data}",

@@ -17,7 +17,6 @@
 #define HOUR	       3600
 #define AGE_MAX	       ((int64_t)3650 * 24 * HOUR)
 #define QUOTED_MAX     60 /* bytes of a field name or value in an error */
-#define AS_WRITTEN     "as_written"
 
 struct reader {
 	struct arena *arena;
@@ -358,14 +357,11 @@ static void read_list(struct reader *r, const json_t *list, struct retention_rul
 int retention_rules_read(struct arena *a, const json_t *document, struct retention_rules *out,
 			 const char **field, const char **words)
 {
-	const json_t *written = json_object_get(document, AS_WRITTEN);
 	const json_t *referrers = json_object_get(document, "protect_referrers");
 	struct reader r = {.arena = a, .path = ""};
 
 	*out = (struct retention_rules){
 		.fixed = read_globs(&r, document, "fixed_tags", GLOB_QUALIFIED_TAG)};
-	if (written != NULL)
-		document = written;
 	out->protect = read_globs(&r, document, "protect", GLOB_QUALIFIED_TAG);
 	out->minimum_age = read_span(&r, document, "minimum_age", RETENTION_DEFAULT_AGE);
 	if (json_is_boolean(referrers))
@@ -425,36 +421,12 @@ void retention_rules_narrow(struct arena *a, struct retention_rules *rules, cons
 	narrow_globs(a, &rules->protect, package);
 }
 
-/* The previous release reads only a positive number followed by h, d or w. */
-static void round_up_to_hours(json_t *object, const char *name)
-{
-	const json_t *value = json_object_get(object, name);
-	const char *unit = json_string_value(value);
-	long long hours = (seconds_of(value) + HOUR - 1) / HOUR;
-
-	if (unit == NULL)
-		return;
-	unit += strspn(unit, "0123456789");
-	if (hours == 0 || strlen(unit) != 1 || strchr("hdw", *unit) == NULL)
-		json_object_set_new(object, name, json_sprintf("%lldh", hours > 0 ? hours : 1));
-}
-
 json_t *retention_rules_to_store(const json_t *document)
 {
-	json_t *written = json_deep_copy(document), *stored, *rule;
-	size_t i;
+	json_t *stored = json_deep_copy(document);
 
-	json_object_del(written, "fixed_tags");
-	if (json_is_null(json_object_get(written, "protect_referrers")))
-		json_object_del(written, "protect_referrers");
-	stored = json_deep_copy(written);
-	round_up_to_hours(stored, "minimum_age");
-	json_array_foreach(json_object_get(stored, "rules"), i, rule) {
-		round_up_to_hours(json_object_get(rule, "keep"), "pushed_within");
-		round_up_to_hours(json_object_get(rule, "keep"), "pulled_within");
-	}
-	if (!json_equal(stored, written))
-		json_object_set(stored, AS_WRITTEN, written);
-	json_decref(written);
+	json_object_del(stored, "fixed_tags");
+	if (json_is_null(json_object_get(stored, "protect_referrers")))
+		json_object_del(stored, "protect_referrers");
 	return stored;
 }

@@ -93,10 +93,5 @@ void retention_rules_narrow(struct arena *a, struct retention_rules *rules,
 const char *retention_tags_read(struct arena *a, const json_t *object,
 				struct retention_globs *out);
 
-/*
- * The stored form of a valid document, without fixed_tags, as a new reference. Durations that
- * the previous release cannot read are rounded up to whole hours, so that its keepers delete no
- * more than the rules allow. The original is then kept in the member as_written, which that
- * release ignores and retention_rules_read() prefers.
- */
+/* The stored form of a valid document, without fixed_tags, as a new reference. */
 json_t *retention_rules_to_store(const json_t *document);

@@ -388,16 +388,6 @@ def test_watch_starts_after_a_slow_first_claim(cluster, store):
             "SELECT FROM bucket_state WHERE least(watched_since, quiet_since) > %s", unwritten))
 
 
-def test_marker_of_a_running_old_release_is_a_second_writer(cluster):
-    with contextlib.closing(cluster.database()) as connection:
-        cursor = connection.cursor()
-        cursor.execute("BEGIN")
-        for place, rival in (1, 0), (1, 0), (2, 2):
-            cursor.execute("SELECT FROM cluster, bucket_writer_check(NULL, adoption, %s, NULL, 0, '1h', false, false);"
-                           "SELECT sole, rival FROM bucket_writer_state()", [place])
-            assert cursor.fetchall() == [(False, rival)]
-
-
 def test_copy_pauses_push_rules_and_forge_sync(cluster):
     owner = cluster.new_user().login
     cluster.new_organization("synced", owner)

@@ -23,14 +23,18 @@ def rules(duration):
     return {"minimum_age": duration, "rules": [{"name": "all", "tags": ["*"], "keep": keep}]}
 
 
-@pytest.mark.parametrize("written, stored", [("0s", "1h"), ("30m", "1h"), ("168h0m0s", "168h"), ("14 days", "336h")])
-def test_retention_shows_durations_as_written_and_stores_them_for_the_previous_release(cluster, owner, written, stored):
+@pytest.mark.parametrize("written", ["0s", "30m", "168h0m0s", "14 days"])
+def test_retention_shows_durations_as_written(owner, written):
     expected = {"fixed_tags": [], "protect": [], **rules(written)}
     assert ok(owner.ask("PUT", "user/retention", rules(written)), 200).json() == expected
     assert ok(owner.ask("PUT", "user/retention", {"protect": []}), 200).json() == expected
-    [(document,)] = cluster.query("SELECT more - 'as_written' FROM account_retention r "
-                                  "JOIN account a ON a.id = r.account_id WHERE a.login = %s", owner.login)
-    assert document == {"protect": [], **rules(stored)}
+    ok(owner.ask("PUT", "user/retention", {"rules": []}), 200)
+
+
+def test_rounded_rules_from_a_gateway_of_the_previous_release_are_stored_as_written(cluster, owner):
+    cluster.query("SELECT account_retention_set(NULL, id, '{}', '{}', %s) FROM account WHERE login = %s",
+                  json.dumps({**rules("1h"), "as_written": rules("30m")}), owner.login)
+    assert owner.get("user/retention") == {"fixed_tags": [], "protect": [], **rules("30m")}
     ok(owner.ask("PUT", "user/retention", {"rules": []}), 200)
 
 

@@ -670,9 +670,6 @@ def test_import_that_release_0_4_interrupted_resumes(cluster, docker_registry, f
     (saved / "led").write_text("".join(f"resumed/app:{tag} {digest} {front.address}/resumed/app\n"
                                        for tag, digest in tags) + "resumed/app:moved sha256:12", encoding="ascii")
     (saved / "applied").write_text("".join(f"{front.address} {change}\n" for change in changes), encoding="ascii")
-    with open(saved / "lock", "w", encoding="ascii") as lock, pytest.raises(Failed, match="another import is running"):
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        move(f"{front.url}/resumed", on_host=True)
     assert "ignoring a damaged line" in cluster.up()
     assert "damaged" not in move(f"{front.url}/resumed", "--dry-run", on_host=True), "the files are read only once"
     (saved / "led").unlink()

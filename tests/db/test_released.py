@@ -173,7 +173,9 @@ class Released(unittest.TestCase):
                 if "identity_renewal" in columns:
                     [last_renewal] = sql("old", "SELECT max(id) FROM identity_renewal")
                 [began] = sql("old", "SELECT now()")
-                before = rows("old", columns)
+                written = {table: columns[table].replace(", more", ", coalesce(more -> 'as_written', more)")
+                           for table in columns.keys() & {"account_retention", "package_retention"}}
+                before = rows("old", columns | written)
                 self.assertEqual([table for table, said in before.items() if said.startswith("0|")], [])
                 migrate("old")
                 if dump in RELEASED[:3]:  # the migration requests a recount and new verdicts

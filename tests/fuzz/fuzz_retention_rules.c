@@ -38,7 +38,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json_t *document = json_loadb((const char *)data, size, 0, NULL);
 	struct arena *a = arena_new();
 
-	json_object_del(document, "as_written"); /* the API does not accept it */
 	if (json_is_object(document))
 		check_document(a, document);
 	arena_free(a);

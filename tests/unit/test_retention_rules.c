@@ -129,28 +129,18 @@ static void invalid_documents_are_rejected(void **state)
 	arena_free(a);
 }
 
-/* The previous release reads the top-level members, and only whole hours, days and weeks. */
-static void durations_are_exact_and_stored_rounded_up(void **state)
+static void durations_are_exact(void **state)
 {
 	static const struct {
-		const char *written, *stored;
+		const char *written;
 		int64_t seconds;
 	} cases[] = {
-		{"24h", "24h", 86400},
-		{"007d", "007d", 604800},
-		{"8w", "8w", 4838400},
-		{"0s", "1h", 0},
-		{"0h", "1h", 0},
-		{"30m", "1h", 1800},
-		{"168h0m0s", "168h", 604800},
-		{"14 days", "336h", 1209600},
-		{"1.5h", "2h", 5400},
-		{"2D", "48h", 172800},
-		{"1ms", "1h", 1},
-		{" 1d ", "24h", 86400},
+		{"24h", 86400}, {"007d", 604800}, {"8w", 4838400},	{"0s", 0},
+		{"0h", 0},	{"30m", 1800},	  {"168h0m0s", 604800}, {"14 days", 1209600},
+		{"1.5h", 5400}, {"2D", 172800},	  {"1ms", 1},		{" 1d ", 86400},
 	};
 	struct arena *a = arena_new();
-	const char *field, *words, *age, *pushed, *pulled;
+	const char *field, *words;
 	struct retention_rules r;
 
 	(void)state;
@@ -162,14 +152,7 @@ static void durations_are_exact_and_stored_rounded_up(void **state)
 				  "pushed_within", text, "pulled_within", text);
 		json_t *stored = retention_rules_to_store(document);
 
-		assert_int_equal(json_unpack(stored, "{s:s, s:[{s:{s:s, s:s}}]}", "minimum_age",
-					     &age, "rules", "keep", "pushed_within", &pushed,
-					     "pulled_within", &pulled),
-				 0);
-		assert_string_equal(age, cases[i].stored);
-		assert_string_equal(pushed, age);
-		assert_string_equal(pulled, age);
-		assert_int_equal(json_equal(stored, document), strcmp(age, text) == 0);
+		assert_true(json_equal(stored, document));
 		assert_int_equal(retention_rules_read(a, stored, &r, &field, &words), 0);
 		assert_int_equal(r.minimum_age, cases[i].seconds);
 		assert_int_equal(r.rule[0].pushed_within, cases[i].seconds);
@@ -237,7 +220,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(valid_document_is_parsed),
 		cmocka_unit_test(invalid_documents_are_rejected),
-		cmocka_unit_test(durations_are_exact_and_stored_rounded_up),
+		cmocka_unit_test(durations_are_exact),
 		cmocka_unit_test(tags_are_grouped_into_series),
 	};
 

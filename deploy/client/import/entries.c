@@ -122,10 +122,6 @@ static const char *record_text(const struct entry *e, const char *state)
 static void set_state(const struct entry *e, const char *state)
 {
 	set_source_record(key_of(e), record_text(e, state));
-	/* After a downgrade, the previous release must not repeat the change either. */
-	if (e->former_key != NULL && equal(state, IMPORTED) &&
-	    find_source_record(e->former_key) == NULL)
-		set_source_record(e->former_key, "");
 }
 
 /* Returns NULL for an entry that is new at the source. */

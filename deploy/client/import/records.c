@@ -6,14 +6,12 @@
  *   HOST      visibility PACKAGE          the source's visibility; see visibility.c
  *   HOST      an entry's object and field JSON; see entries.c
  *   HOST      robot ID, teams of …        the names that Harbor's objects have here
- *   HOST      METHOD PATH BODY            nothing; releases up to 0.5.0 read only this form
+ *   HOST      METHOD PATH BODY            nothing; only releases up to 0.7.0 write this form
  *
- * Releases up to 0.4.0 kept the same records in DIR/import/led and DIR/import/applied. Those
- * files stay for a downgrade. The scope MIGRATED_FILES has the size and time of each that was
- * read.
+ * Releases up to 0.4.0 kept the same records in DIR/import/led and DIR/import/applied. The
+ * scope MIGRATED_FILES has the size and time of each file that was read.
  */
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -152,14 +150,9 @@ static void migrate_file(const char *path, line_parser *parse)
 void migrate_records(void)
 {
 	const char *dir = credentials()->dir;
-	int lock;
 
 	if (dir == NULL)
 		return;
-	/* It stays open, which excludes an import of the previous release. */
-	lock = open(format("%s/import/lock", dir), O_RDONLY | O_CLOEXEC);
-	if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
-		fail("another import is running on this host; wait until it ends");
 	migrate_file(format("%s/import/led", dir), parse_tag_record);
 	migrate_file(format("%s/import/applied", dir), parse_change_record);
 }

@@ -67,11 +67,7 @@ static long long ranking_checksum(const struct bulk_request *q)
 	return q->keep > 0 ? sum + 1LL : 0;
 }
 
-/*
- * BEFORE.CHECKSUM.STARTED.LAST, followed by one rank per group if the request has `keep`.
- * Release 0.2.0 writes two or four numbers, with a count as the second and 0 as the third
- * unless there is `keep`. Only their BEFORE is used, and the package is surveyed again.
- */
+/* BEFORE.CHECKSUM.STARTED.LAST, followed by one rank per group if the request has `keep`. */
 static int read_cursor(struct request *rq, const json_t *body, const struct bulk_request *q,
 		       struct bulk_cursor *out)
 {
@@ -88,16 +84,14 @@ static int read_cursor(struct request *rq, const json_t *body, const struct bulk
 			return invalid(rq, "cursor");
 		text += end;
 	} while (*text++ == '.');
-	if (text[-1] != '\0' || (count != 2 && count != 4 && count != CURSOR_PARTS))
+	if (text[-1] != '\0' || (count != 4 && count != CURSOR_PARTS))
 		return invalid(rq, "cursor");
-	if (count == CURSOR_PARTS && n[1] != ranking_checksum(q))
+	if (n[1] != ranking_checksum(q) || (q->keep > 0 && count != CURSOR_PARTS))
 		return api_json_wrong(
 			rq, "PackageVersion", "cursor",
 			"belongs to a request with different conditions; repeat those "
 			"conditions, or start again without a cursor");
-	*out = (struct bulk_cursor){.before = n[0],
-				    .started = q->keep > 0 && count < CURSOR_PARTS ? 0 : n[2],
-				    .last = n[3]};
+	*out = (struct bulk_cursor){.before = n[0], .started = n[2], .last = n[3]};
 	for (int i = 0; i < RETENTION_GROUPS; i++)
 		out->oldest_kept[i] = (struct bulk_rank){n[4 + 2 * i], n[5 + 2 * i]};
 	return 0;

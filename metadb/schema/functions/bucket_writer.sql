@@ -81,7 +81,6 @@ DECLARE
 	s bucket_state;
 	t timestamptz;
 	our_adoption bigint;
-	written uuid := p_token;
 	superseded boolean;
 	in_marker integer := 0;
 	in_claim integer;
@@ -105,17 +104,13 @@ BEGIN
 		s.watched_on := bucket_watch_server();
 	END IF;
 
-	-- A copy that runs release 0.3.0 writes no token, so the position serves as one.
-	IF written IS NULL AND p_adoption > 0 THEN
-		written := md5(concat(p_adoption, ' ', p_place))::uuid;
-	END IF;
-	ours := CASE WHEN written IS NULL THEN s.foreign_until <= t
-		ELSE EXISTS (SELECT FROM bucket_token k WHERE k.token = written AND k.source = 'own') END;
+	ours := CASE WHEN p_token IS NULL THEN s.foreign_until <= t
+		ELSE EXISTS (SELECT FROM bucket_token k WHERE k.token = p_token AND k.source = 'own') END;
 	superseded := p_adoption < s.chosen_adoption;
 	IF ours THEN
 		s.foreign_until := '-infinity';
 	ELSE
-		in_marker := bucket_token_note(written, 'marker', 3 * s.watch_time);
+		in_marker := bucket_token_note(p_token, 'marker', 3 * s.watch_time);
 		IF p_token IS NOT NULL AND NOT superseded THEN
 			s.foreign_until := t + s.watch_time;
 		END IF;
@@ -123,9 +118,7 @@ BEGIN
 	in_claim := bucket_token_note(p_claim, 'claim', 3 * s.watch_time);
 
 	IF in_marker > 0 OR in_claim > 0 THEN
-		-- Release 0.3.0 does not respond to claims, so wait for its next periodic update.
-		s.quiet_since := greatest(s.quiet_since,
-			t + CASE WHEN in_marker > 0 AND p_token IS NULL THEN 2 ELSE 0 END * s.watch_time);
+		s.quiet_since := greatest(s.quiet_since, t);
 		UPDATE cluster c SET seen_adoption = greatest(p_adoption, p_claim_adoption)
 		WHERE greatest(c.adoption, c.seen_adoption) < greatest(p_adoption, p_claim_adoption);
 	END IF;
@@ -156,7 +149,7 @@ BEGIN
 		rival_at = s.rival_at, contested = s.contested, displaced = s.displaced, marked_at = s.marked_at,
 		paused_until = s.paused_until;
 	DELETE FROM bucket_token k WHERE k.seen_at < t - interval '7 days'
-	AND k.token IS DISTINCT FROM written AND k.token IS DISTINCT FROM p_claim;
+	AND k.token IS DISTINCT FROM p_token AND k.token IS DISTINCT FROM p_claim;
 END $$;
 
 -- Returns true to one keeper per p_age, which then writes the marker or the claim.

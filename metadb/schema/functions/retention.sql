@@ -118,7 +118,7 @@ BEGIN
 	RETURN EXISTS (SELECT FROM versions_immutable_tags(in_package, ids, 1));
 END $$;
 
--- A stored document as the user wrote it: see retention_rules_to_store() in metadb/retention/rules.h.
+-- Gateways of release 0.7.0 round durations, and send the original document in a member. The next release drops this.
 CREATE OR REPLACE FUNCTION retention_as_written(p_more jsonb) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
 	SELECT coalesce(p_more -> 'as_written', p_more)
 $$;
@@ -129,38 +129,40 @@ CREATE OR REPLACE FUNCTION account_retention_set(who actor, which bigint, globs 
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	its_kind smallint;
+	written jsonb := retention_as_written(rest::jsonb);
 BEGIN
 	SELECT a.kind INTO its_kind FROM account a WHERE a.id = which AND a.deleted_at IS NULL FOR KEY SHARE;
 	IF NOT FOUND THEN
 		RAISE EXCEPTION 'account % no longer exists', which USING ERRCODE = 'PH404';
 	END IF;
 	INSERT INTO account_retention (account_id, fixed_tags, fixed_patterns, more)
-	VALUES (which, globs, patterns, rest::jsonb)
-	ON CONFLICT (account_id) DO UPDATE SET fixed_tags = globs, fixed_patterns = patterns, more = rest::jsonb,
+	VALUES (which, globs, patterns, written)
+	ON CONFLICT (account_id) DO UPDATE SET fixed_tags = globs, fixed_patterns = patterns, more = written,
 		changed_at = now();
 	PERFORM record(who, CASE its_kind WHEN :ACCOUNT_USER THEN 'user.retention_set' ELSE 'org.retention_set' END,
 		which, NULL,
-		retention_as_written(rest::jsonb) || jsonb_build_object('fixed_tags', globs));
+		written || jsonb_build_object('fixed_tags', globs));
 END $$;
 
 CREATE OR REPLACE FUNCTION package_retention_set(who actor, which bigint, globs text[], patterns text[], rest text)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	p package := package_lock(who, which);
+	written jsonb := retention_as_written(rest::jsonb);
 BEGIN
 	INSERT INTO package_retention (package_id, fixed_tags, fixed_patterns, more)
-	VALUES (which, globs, patterns, rest::jsonb)
-	ON CONFLICT (package_id) DO UPDATE SET fixed_tags = globs, fixed_patterns = patterns, more = rest::jsonb,
+	VALUES (which, globs, patterns, written)
+	ON CONFLICT (package_id) DO UPDATE SET fixed_tags = globs, fixed_patterns = patterns, more = written,
 		changed_at = now();
 	PERFORM record(who, 'package.retention_set', p.namespace_id, which,
-		retention_as_written(rest::jsonb) || jsonb_build_object('name', p.name, 'fixed_tags', globs));
+		written || jsonb_build_object('name', p.name, 'fixed_tags', globs));
 END $$;
 
 -- The document of a package or, if p_package_id is NULL, of an account. Omitted members get their defaults.
 CREATE OR REPLACE FUNCTION retention_document(p_account_id bigint, p_package_id bigint)
 RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT '{"fixed_tags": [], "protect": [], "minimum_age": "24h", "rules": []}'::jsonb || coalesce((
-		SELECT retention_as_written(r.more) || jsonb_build_object('fixed_tags', r.fixed_tags) FROM (
+		SELECT r.more || jsonb_build_object('fixed_tags', r.fixed_tags) FROM (
 			SELECT more, fixed_tags FROM package_retention WHERE package_id = p_package_id
 			UNION ALL
 			SELECT more, fixed_tags FROM account_retention
@@ -199,7 +201,7 @@ BEGIN
 	r.more := jsonb_set(coalesce(r.more, '{}'), '{protect}',
 		to_jsonb(CASE WHEN cardinality(globs) > :RETENTION_GLOBS_MAX THEN '{*}' ELSE globs END));
 	PERFORM package_retention_set(p_who, p.id, coalesce(r.fixed_tags, '{}'), coalesce(r.fixed_patterns, '{}'),
-		jsonb_set(r.more, '{as_written,protect}', r.more -> 'protect')::text);
+		r.more::text);
 END $$;
 
 -- Does a package pattern in the account's document match only one of the two names?
