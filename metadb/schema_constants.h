@@ -78,6 +78,14 @@ enum package_creators { CREATORS_OWNERS, CREATORS_MEMBERS };
 
 enum key_kind { KEY_REVOKED, KEY_GATEWAY, KEY_READ_ONLY, KEY_ALLOWED };
 
+/* Why the database rejects a pull policy. */
+enum policy_fault_code {
+	POLICY_NO_SCANNER = 1,
+	POLICY_UNKNOWN_ACCOUNT,
+	POLICY_UNKNOWN_SIGNER,
+	POLICY_UNKNOWN_REPOSITORY,
+};
+
 enum finding_severity {
 	SEVERITY_UNKNOWN,
 	SEVERITY_LOW,

@@ -370,10 +370,7 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 		m->reinstated > (m->incarnation == e->heard.incarnation ? e->reinstated : 0);
 	e->reinstated = m->reinstated;
 	memset(&e->heard, 0, sizeof(e->heard));
-	/* A daemon of release 0.6.0 reports only the flag. */
-	snprintf(e->heard.disk_error, sizeof(e->heard.disk_error), "%s",
-		 m->disk_error[0] == '\0' && (m->state & WIRE_POISONED) ? "a sync has failed"
-									: m->disk_error);
+	snprintf(e->heard.disk_error, sizeof(e->heard.disk_error), "%s", m->disk_error);
 	snprintf(e->heard.uuid, sizeof(e->heard.uuid), "%s", m->uuid);
 	snprintf(e->heard.name, sizeof(e->heard.name), "%s", m->name);
 	snprintf(e->heard.zone, sizeof(e->heard.zone), "%s", m->zone);

@@ -18,11 +18,15 @@ int await_policy_document(struct metadb *db, struct arena *a, const struct reten
 
 static void read_fault(void *out, struct pg_rows *r, int row)
 {
-	*(struct policy_fault *)out =
-		(struct policy_fault){pg_text(r, row, 0), pg_text(r, row, 1)};
+	*(struct policy_fault *)out = (struct policy_fault){
+		.field = pg_text(r, row, 0),
+		.message = pg_text(r, row, 1),
+		.code = (int)pg_int(r, row, 2),
+		.unknown = pg_text(r, row, 3),
+	};
 }
 
-#define REPLACE_SQL "SELECT * FROM policy_replace(" ACTOR_SQL ", $5, $6, $7::jsonb)"
+#define REPLACE_SQL "SELECT * FROM policy_put(" ACTOR_SQL ", $5, $6, $7::jsonb)"
 
 /* Marks the packages of a large account in several statements of one transaction. */
 static int await_replace_in_steps(struct pg_tx *tx, struct arena *a, const struct actor *who,
@@ -43,8 +47,10 @@ static int await_replace_in_steps(struct pg_tx *tx, struct arena *a, const struc
 	pg_bind_text(s, document);
 	if ((rc = await_pg_tx(tx)) < 0)
 		return rc;
-	*out = (struct policy_fault){arena_strdup(a, pg_text(pg_tx_rows(tx, 1), 0, 0)),
-				     arena_strdup(a, pg_text(pg_tx_rows(tx, 1), 0, 1))};
+	read_fault(out, pg_tx_rows(tx, 1), 0);
+	out->field = arena_strdup(a, out->field);
+	out->message = arena_strdup(a, out->message);
+	out->unknown = arena_strdup(a, out->unknown);
 	do {
 		s = pg_tx_add(tx, "SELECT CASE current_setting('packhouse.policy_steps') "
 				  "WHEN 'due' THEN policy_mark_step($1, $2) END");

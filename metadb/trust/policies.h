@@ -22,6 +22,8 @@ int await_policy_document(struct metadb *db, struct arena *a, const struct reten
 /* Why a document was not stored. `field` is "" if it was. */
 struct policy_fault {
 	const char *field, *message;
+	int code; /* an enum policy_fault_code, if the database has found the fault */
+	const char *unknown; /* the name of the account or signer */
 };
 
 /*

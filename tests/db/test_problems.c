@@ -58,10 +58,10 @@ static const struct {
 	{"upgrade_unfinished", "g/1 runs",
 	 VERSION("1", "1.10.0") ";" VERSION("2", "1.9.0") ", stopping = false",
 	 GATEWAY("3", "g", "1 s", "-1 hour") ";" VERSION("3", "1.10.0")},
-	/* Storage daemons of 0.6.0 report their settings without a version. */
 	{"upgrade_unfinished", "a runs",
 	 "DELETE FROM secret_process WHERE instance > 1;"
-	 "INSERT INTO process_settings VALUES (7, '{}');" NODE("incarnation = 7"),
+	 "INSERT INTO process_settings VALUES (7, '{\"process.version\": \"1.9.0\"}');" NODE(
+		 "incarnation = 7"),
 	 "UPDATE process_settings SET settings = '{\"process.version\": \"1.10.0\"}'"},
 	{"upgrade_unfinished", "gateway-1/1", VERSION("1", "1"),
 	 "DELETE FROM process_settings"},

@@ -12,6 +12,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/schema_constants.h"
 #include "metadb/trust/policies.h"
 
 /* An auditor sees the policy as its owner does. */
@@ -42,22 +43,23 @@ static int await_end_change(struct request *rq, const struct retention_owner *of
 	return rc < 0 ? reply_failure(rq, rc, change->doing) : 0;
 }
 
-/* The messages of policy_replace() have no codes, because release 0.6.0 would print them. */
 static int reject_reference(struct request *rq, const struct policy_fault *fault)
 {
-	const char *text = fault->message;
-
-	if (strstr(text, "needs a scanner") != NULL)
+	switch (fault->code) {
+	case POLICY_NO_SCANNER:
 		reply_constant(rq, "[scanner_missing] ");
-	else if (strstr(text, "has no signer") != NULL)
+		break;
+	case POLICY_UNKNOWN_ACCOUNT:
+		reply_message(rq, "[policy_account_not_found login] %s", fault->unknown);
+		break;
+	case POLICY_UNKNOWN_SIGNER:
 		reply_constant(rq, "[signer_not_found] ");
-	else if (strstr(fault->field, "repository") != NULL)
+		break;
+	case POLICY_UNKNOWN_REPOSITORY:
 		reply_constant(rq, "[workflow_repository_not_found] ");
-	else if (strcmp(fault->field, "exempt") == 0 ||
-		 strcmp(fault->field, "hold_accounts") == 0)
-		reply_message(rq, "[policy_account_not_found login] %.*s",
-			      (int)strcspn(text, " "), text);
-	return api_json_wrong(rq, "Policy", fault->field, "%s", text);
+		break;
+	}
+	return api_json_wrong(rq, "Policy", fault->field, "%s", fault->message);
 }
 
 /* Returns 0, or the status of an error response. */

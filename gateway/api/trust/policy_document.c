@@ -56,10 +56,10 @@ static void reject(const struct object *o, const char *name, const char *message
 
 	if (r->fault->field == NULL)
 		*r->fault = (struct policy_fault){
-			arena_printf(r->arena, "%s%s%s", o->path,
-				     *o->path != '\0' && *name != '\0' ? "." : "",
-				     oidc_cut(r->arena, name, QUOTED_BYTES)),
-			message};
+			.field = arena_printf(r->arena, "%s%s%s", o->path,
+					      *o->path != '\0' && *name != '\0' ? "." : "",
+					      oidc_cut(r->arena, name, QUOTED_BYTES)),
+			.message = message};
 }
 
 static const json_t *member(const struct object *o, const char *name)

@@ -300,11 +300,11 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 					      reply_constant(rq, problem));
 		json_object_set(document, fields[i].name, value);
 	}
-	if (strcmp(type, "keyless") == 0)
-		json_object_set(document, "source", source); /* signer_put() needs a null too */
-	else if (!json_is_null(source))
+	if (!json_is_null(source) && strcmp(type, "keyless") != 0)
 		return api_json_wrong(rq, "Signer", "source",
 				      "[value_invalid] is not allowed for a signer with a key");
+	if (!json_is_null(source))
+		json_object_set(document, "source", source);
 	*out = dump(rq->arena, document);
 	return json_is_null(source) ? 0 : check_source(rq, source);
 }

@@ -22,13 +22,13 @@ BEGIN
 		FOR KEY SHARE) s ON true;
 END $$;
 
--- Adds the IDs to a document. If a name is unknown, returns the field and a message for the user instead.
-CREATE OR REPLACE FUNCTION policy_resolve(p_who actor, p_account_id bigint, p_owned bigint, p_document jsonb,
-	OUT resolved jsonb, OUT field text, OUT message text)
+-- Adds the IDs to a document. If a name is unknown, returns the field, a message for the user, an enum
+-- policy_fault_code and the name instead.
+CREATE OR REPLACE FUNCTION policy_resolve_names(p_who actor, p_account_id bigint, p_owned bigint, p_document jsonb,
+	OUT resolved jsonb, OUT field text, OUT message text, OUT code integer, OUT unknown text)
 LANGUAGE plpgsql AS $$
 DECLARE
 	found_ids jsonb;
-	unknown text;
 	item record;
 	repository_id bigint;
 BEGIN
@@ -44,6 +44,7 @@ BEGIN
 				OR EXISTS (SELECT FROM held_patterns(l.id, p_account_id))) LIMIT 1) a ON true;
 		IF unknown IS NOT NULL THEN
 			field := item.names;
+			code := :POLICY_UNKNOWN_ACCOUNT;
 			message := unknown
 				|| ' is neither a user nor a robot of this owner; check the login, or remove it';
 			RETURN;
@@ -58,6 +59,7 @@ BEGIN
 		SELECT * INTO found_ids, unknown FROM policy_signer_ids(p_account_id, p_document #> item.names);
 		IF unknown IS NOT NULL THEN
 			field := array_to_string(item.names, '.');
+			code := :POLICY_UNKNOWN_SIGNER;
 			message := format('the owner has no signer %s; create the signer first, or remove it', unknown);
 			RETURN;
 		END IF;
@@ -72,6 +74,7 @@ BEGIN
 				split_part(item.name, '/', 2), true));
 		IF item.name LIKE '%/%' AND NOT policy_repository_visible(p_who, p_owned, repository_id) THEN
 			field := format('workflows[%s].repository', item.place);
+			code := :POLICY_UNKNOWN_REPOSITORY;
 			message := format('the repository %s does not exist, or your token cannot read it', item.name);
 			RETURN;
 		END IF;
@@ -81,10 +84,10 @@ BEGIN
 END $$;
 
 -- Replaces the policy of a package, or of the account if p_package_id is NULL. A NULL document deletes the policy. If
--- the document is rejected, returns the field and a message for the user. Storing the same document again does nothing.
+-- the document is rejected, returns the fault as the function above does. Storing the same document again does nothing.
 -- Raises PH404 if the owner no longer exists, and PH409 if the actor is no longer an admin of the package.
-CREATE OR REPLACE FUNCTION policy_replace(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
-	OUT field text, OUT message text)
+CREATE OR REPLACE FUNCTION policy_put(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
+	OUT field text, OUT message text, OUT code integer, OUT unknown text)
 LANGUAGE plpgsql AS $$
 DECLARE
 	owner_id bigint := CASE WHEN p_package_id IS NULL THEN p_account_id END;
@@ -115,10 +118,12 @@ BEGIN
 		SELECT r.name INTO field FROM unnest('{signers,provenance,vulnerabilities}'::text[]) AS r(name)
 		WHERE p_document ? r.name AND (stored ? r.name) IS NOT TRUE AND NOT EXISTS (SELECT FROM scanner);
 		IF field IS NOT NULL THEN
+			code := :POLICY_NO_SCANNER;
 			message := 'this rule needs a scanner, and none is registered; ask a site admin to add one';
 			RETURN;
 		END IF;
-		SELECT * INTO resolved, field, message FROM policy_resolve(p_who, p_account_id, owner_id, p_document);
+		SELECT * INTO resolved, field, message, code, unknown
+		FROM policy_resolve_names(p_who, p_account_id, owner_id, p_document);
 	END IF;
 	IF field IS NOT NULL OR resolved IS NOT DISTINCT FROM stored THEN
 		RETURN;
@@ -294,7 +299,7 @@ DECLARE
 	m manifest;
 BEGIN
 	p_account_id := coalesce((SELECT l.namespace_id FROM package l WHERE l.id = p_package_id), p_account_id);
-	SELECT * INTO trial FROM policy_resolve(p_who, p_account_id,
+	SELECT * INTO trial FROM policy_resolve_names(p_who, p_account_id,
 		CASE WHEN p_package_id IS NULL THEN p_account_id END, p_document);
 	IF p_document IS NULL OR trial.field IS NOT NULL THEN
 		RETURN jsonb_build_object('images', images, 'cursor', NULL, 'incomplete',

@@ -125,7 +125,7 @@ BEGIN
 END $$;
 
 -- The gateway workers, keepers and storage daemons that run an older release than another one of them. A process that
--- is shutting down or has been replaced does not count. Storage daemons of 0.6.0 report no version.
+-- is shutting down or has been replaced does not count.
 CREATE OR REPLACE FUNCTION outdated_processes() RETURNS SETOF text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY WITH report AS (SELECT * FROM process_reports() WHERE seen_at > now() - interval '15 seconds'),
@@ -133,7 +133,7 @@ BEGIN
 			WHERE (n.label, n.host) = (p.label, p.host) AND n.started_at > p.started_at
 			AND n.version <> p.version)
 		UNION ALL
-		SELECT n.name COLLATE "default", coalesce(s.settings ->> 'process.version', '0.6.0')
+		SELECT n.name COLLATE "default", s.settings ->> 'process.version'
 		FROM node n JOIN process_settings s ON s.instance = n.incarnation
 		WHERE n.retired_at IS NULL AND n.seen_at > now() - interval '15 seconds'),
 	numbered AS (SELECT name, string_to_array(substring(version FROM '^\d{1,9}(?:\.\d{1,9})*'), '.')::integer[]

@@ -150,3 +150,10 @@ $$;
 CREATE OR REPLACE FUNCTION upgrade_grace_stop(p_who actor, p_account_id bigint, p_package_id bigint)
 RETURNS void LANGUAGE sql AS $$
 $$;
+
+CREATE OR REPLACE FUNCTION policy_replace(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
+	OUT field text, OUT message text)
+LANGUAGE plpgsql AS $$
+BEGIN
+	SELECT * INTO field, message FROM policy_put(p_who, p_account_id, p_package_id, p_document);
+END $$;

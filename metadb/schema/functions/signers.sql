@@ -61,7 +61,7 @@ END $$;
 --
 -- A default source may have more owners from the upgrade. It stays while the issuer and the identity's owner do.
 --
--- A gateway sends `"source": null` for a keyless signer without one.
+-- A gateway of release 0.7.0 sends `"source": null` for a keyless signer without one.
 CREATE OR REPLACE FUNCTION signer_put(p_who actor, p_account_id bigint, p_name text, p_document jsonb,
 	OUT created boolean, OUT stored jsonb)
 LANGUAGE plpgsql AS $$
