@@ -67,7 +67,7 @@ int await_node_register(struct metadb *db, const struct node_announcement *n, ui
 	pg_bind_int8(s, (int64_t)n->incarnation);
 	pg_bind_int8(s, n->total);
 	pg_bind_int8(s, n->used);
-	pg_bind_bool(s, n->fenced);
+	pg_bind_bool(s, true); /* unused */
 	bind_key(s, &n->key);
 	bind_key(s, &n->next_key);
 	pg_bind_bool(s, !n->lacks_token);

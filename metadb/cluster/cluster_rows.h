@@ -27,7 +27,6 @@ struct node_announcement {
 	int64_t used;
 	int64_t filesystem;   /* equal for daemons that share their free space; 0: unknown */
 	char disk_error[256]; /* "": the disk works */
-	bool fenced;	      /* its program keeps lists true */
 	struct peer_key key;
 	struct peer_key next_key; /* that it will have; others know it already */
 	bool lacks_token;	  /* so `key` must already belong to this disk */

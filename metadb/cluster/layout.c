@@ -83,18 +83,17 @@ static void read_cluster(struct layout *l, struct arena *a, struct pg_rows *r)
 {
 	l->zone_replicas = (unsigned)pg_int(r, 0, 0);
 	l->paused = pg_bool(r, 0, 1);
-	l->older_release = pg_null(r, 0, 2) ? NULL : arena_strdup(a, pg_text(r, 0, 2));
-	l->lost = pg_int(r, 0, 3);
-	l->lost_hot = pg_int(r, 0, 13);
-	l->heartbeats_stale = !pg_bool(r, 0, 14);
-	l->replicas = pg_int(r, 0, 4) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 4);
-	l->extras_kept = pg_bool(r, 0, 5);
-	l->extras_due = pg_bool(r, 0, 6);
-	l->last_round = pg_bool(r, 0, 7);
-	l->out_paused = pg_bool(r, 0, 8);
-	l->mode = (unsigned)pg_int(r, 0, 9);
-	l->extras = l->extras_kept ? (unsigned)pg_int(r, 0, 10) : 0;
-	l->stuck_writer = pg_null(r, 0, 11) ? NULL : arena_strdup(a, pg_text(r, 0, 11));
+	l->lost = pg_int(r, 0, 2);
+	l->lost_hot = pg_int(r, 0, 12);
+	l->heartbeats_stale = !pg_bool(r, 0, 13);
+	l->replicas = pg_int(r, 0, 3) == 0 ? l->map.replicas : (unsigned)pg_int(r, 0, 3);
+	l->extras_kept = pg_bool(r, 0, 4);
+	l->extras_due = pg_bool(r, 0, 5);
+	l->last_round = pg_bool(r, 0, 6);
+	l->out_paused = pg_bool(r, 0, 7);
+	l->mode = (unsigned)pg_int(r, 0, 8);
+	l->extras = l->extras_kept ? (unsigned)pg_int(r, 0, 9) : 0;
+	l->stuck_writer = pg_null(r, 0, 10) ? NULL : arena_strdup(a, pg_text(r, 0, 10));
 }
 
 static int read_map(struct layout *l, struct pg_rows *r)
@@ -142,10 +141,6 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 	s = pg_tx_add(
 		tx,
 		"SELECT zone_copies, coalesce(moves_paused_until > now(), false), "
-		"(SELECT name FROM node WHERE retired_at IS NULL AND state IN (1, 2) "
-		"AND fenced_incarnation <> incarnation "
-		"AND seen_at > now() - interval '1 minute' "
-		"UNION ALL SELECT 'a keeper' FROM keeper WHERE NOT fenced LIMIT 1), "
 		"(SELECT count(*) FROM blob WHERE lost_at IS NOT NULL), replicas, "
 		"coalesce(extras_kept_until > deletion_time(), false), "
 		"coalesce(extras_kept_until <= deletion_time() OR EXISTS (SELECT FROM node n "
@@ -165,7 +160,7 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 	read_cluster(out, a, pg_tx_rows(tx, 3));
 	rc = rc < 0 ? rc : pg_tx_error(tx);
 	if (rc == 0)
-		rc = pg_int(pg_tx_rows(tx, 3), 0, 12) != out->map.epoch;
+		rc = pg_int(pg_tx_rows(tx, 3), 0, 11) != out->map.epoch;
 	if (rc != 0)
 		layout_fini(out);
 	return rc;

@@ -58,10 +58,9 @@ struct layout {
 	bool extras_due;   /* their time is up, or a disk needs the space */
 	bool last_round;   /* all added replicas are complete and are being rechecked */
 	unsigned zone_replicas;
-	bool paused;		   /* by an operator */
-	bool out_paused;	   /* automatic marking out is paused */
-	unsigned mode;		   /* of the registry: enum registry_mode */
-	const char *older_release; /* a daemon or keeper that runs an older release, or NULL */
+	bool paused;	 /* by an operator */
+	bool out_paused; /* automatic marking out is paused */
+	unsigned mode;	 /* of the registry: enum registry_mode */
 	/* the holder of a long write transaction that blocks moves, or NULL */
 	const char *stuck_writer;
 	bool recent;	/* the newest epoch is only a few seconds old */

@@ -118,11 +118,10 @@ static int check_capacity(const struct layout *l, const bool *missing, struct ar
 
 static const char *check_paused(const struct layout *l)
 {
-	return l->out_paused		  ? "an operator has paused automatic marking out"
-	       : l->paused		  ? "an operator has paused rebalancing"
-	       : l->mode != 0		  ? "the registry is in read-only or maintenance mode"
-	       : l->older_release != NULL ? "some processes still run an older release"
-					  : NULL;
+	return l->out_paused  ? "an operator has paused automatic marking out"
+	       : l->paused    ? "an operator has paused rebalancing"
+	       : l->mode != 0 ? "the registry is in read-only or maintenance mode"
+			      : NULL;
 }
 
 int layout_plan_mark_out(const struct layout *l, int64_t out_after_ms, struct arena *a,

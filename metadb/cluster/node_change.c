@@ -49,13 +49,10 @@ const char *layout_blocked_by(const struct layout *l, const struct plan *p, char
 {
 	if (l->paused)
 		return "paused by an operator";
-	if (l->older_release == NULL && l->stuck_writer == NULL)
+	if (l->stuck_writer == NULL)
 		return p->blocked_by;
-	if (l->older_release != NULL)
-		snprintf(text, HELD_MAX, "%s runs an older release", l->older_release);
-	else
-		snprintf(text, HELD_MAX, "a long-running write transaction is still open: %s",
-			 l->stuck_writer);
+	snprintf(text, HELD_MAX, "a long-running write transaction is still open: %s",
+		 l->stuck_writer);
 	return text;
 }
 

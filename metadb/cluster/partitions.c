@@ -74,9 +74,6 @@ int await_keeper_heartbeat(struct metadb *db, int64_t incarnation, const char *e
 	pg_bind_int8(s, incarnation);
 	pg_bind_text(s, endpoint);
 	pg_bind_int8(s, silence_ms);
-	pg_bind_int8(pg_tx_add(tx, "UPDATE keeper SET fenced = true "
-				   "WHERE incarnation = $1 AND NOT fenced"),
-		     incarnation);
 	pg_bind_int8(pg_tx_add(tx, "UPDATE keeper SET writer = w.number, writer_since = now() "
 				   "FROM (SELECT (SELECT x::text::bigint FROM " WRITERS_SQL
 				   " ORDER BY x LIMIT 1) AS number) w "

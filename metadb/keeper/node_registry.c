@@ -388,7 +388,6 @@ static void hear(struct daemon_entry *e, const struct wire_announce *m, int64_t 
 	e->heard.total = (int64_t)m->total;
 	e->heard.used = (int64_t)m->used;
 	e->heard.filesystem = m->filesystem;
-	e->heard.fenced = m->fenced;
 	if (e->id != 0)
 		throttle_observe(throttle_of(&e->registry->keeper->paces, e->id), m->slow_us,
 				 (double)settings()->keeper_move_rate, e->heard_ms);

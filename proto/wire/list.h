@@ -26,10 +26,10 @@ struct wire_list {
 };
 struct wire_listed {
 	struct wire_pairs pairs;
-	unsigned partitions; /* covered, of those requested; older daemons: 1 */
+	unsigned partitions; /* covered, of those requested */
 	bool more;
 	uint64_t incarnation;
-	bool summed; /* has sums instead of pairs; never set by older daemons */
+	bool summed; /* has sums instead of pairs */
 	struct wire_sums sums;
 };
 

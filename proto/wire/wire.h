@@ -84,7 +84,7 @@ struct wire_pong {
 	uint64_t total, used, free, incarnation;
 	struct stream_offer reads; /* where it answers GETs, too */
 	struct wire_write_offer writes;
-	struct wire_pg_position pg_position; /* highest known; older daemons do not send it */
+	struct wire_pg_position pg_position; /* highest known */
 	bool healthy_gateway; /* one has pinged the daemon in the last few seconds */
 	bool padded;
 };
@@ -124,8 +124,8 @@ struct wire_announce {
 	uint64_t bad;	     /* suspect copies */
 	uint64_t reinstated; /* suspect copies that have proved intact, since the start */
 	char disk_error[WIRE_DISK_ERROR_MAX]; /* "": the disk works */
-	struct wire_pg_position pg_position;  /* highest known; older daemons do not send it */
-	bool fenced;			      /* its lists stay true: storage/daemon/fence.h */
+	struct wire_pg_position pg_position;  /* highest known */
+	bool fenced;			      /* only keepers of release 0.7.0 read it */
 	uint32_t slow_us; /* one of twenty users' requests takes longer; 0: not known */
 	int64_t keys;	  /* number of the list of keys that it has */
 	char token[WIRE_NAME_MAX]; /* cluster.token, by which a new key is believed */

@@ -36,7 +36,7 @@ static void copy_sums(struct admin_call *q, const struct wire_listed *from)
 {
 	struct store_sums *to = q->sums;
 
-	to->known = from->summed;
+	to->known = true;
 	to->incarnation = from->incarnation;
 	to->count = from->sums.count;
 	to->sum = arena_alloc(q->arena, to->count * sizeof(to->sum[0]) + 1);
@@ -56,6 +56,8 @@ static void on_answer(struct rpc *a, int rc, const struct wire_reply *reply, str
 		rc = reply->status;
 	if (rc == 0 && q->listing != NULL)
 		copy_listing(q, &reply->listed);
+	if (rc == 0 && q->sums != NULL && !reply->listed.summed)
+		rc = ERR_PROTOCOL;
 	if (rc == 0 && q->sums != NULL)
 		copy_sums(q, &reply->listed);
 	if (rc == 0 && q->dropped != NULL)
@@ -113,7 +115,7 @@ int await_store_sums(struct store_client *c, uint16_t node, int64_t epoch, unsig
 	q.rpc.req.epoch = epoch;
 	q.rpc.req.list.partition = first;
 	q.rpc.req.list.partitions = count;
-	q.rpc.req.list.limit = 1; /* an older daemon answers with pairs */
+	q.rpc.req.list.limit = 1; /* the least that a request may have */
 	q.rpc.req.list.sums = true;
 	q.rpc.req.list.suspects = true;
 	return await_answer(c, node, &q, timeout_ms);

@@ -18,7 +18,7 @@ struct store_listing {
 	struct wire_pair *chunks; /* in the arena, in order of (digest, gen) */
 	size_t count;
 	bool more;	      /* there are more, after the last one */
-	unsigned partitions;  /* covered, of those requested; older daemons: 1 */
+	unsigned partitions;  /* covered, of those requested */
 	uint64_t incarnation; /* of the daemon: all pages of a listing must have the same one */
 };
 
@@ -31,7 +31,7 @@ int await_store_list(struct store_client *c, uint16_t node, int64_t epoch, unsig
 		     int64_t timeout_ms, struct arena *a, struct store_listing *out) MUST_CHECK;
 
 struct store_sums {
-	bool known; /* false: the daemon is of a version that has none */
+	bool known; /* false: the daemon has not responded */
 	uint64_t incarnation;
 	size_t count;
 	struct store_sum { /* in the arena, in order; without partitions that have no copies */

@@ -356,31 +356,6 @@ H_TEST(a_silent_node_is_given_up)
 	await_h_sql("DELETE FROM partition_owes");
 }
 
-/* A disk that died before the upgrade holds up nothing; who does is named. */
-H_TEST(an_older_version_runs)
-{
-	struct arena *a = arena_new();
-	struct layout l;
-
-	await_h_sql("UPDATE node SET state = 1, seen_at = now() - interval '1 day', "
-		    "fenced_incarnation = incarnation - (name = 'storage-2')::integer");
-	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_null(l.older_release);
-	await_h_sql("UPDATE node SET seen_at = now()");
-	layout_fini(&l);
-	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_string_equal(l.older_release, "storage-2");
-	await_h_sql("UPDATE node SET fenced_incarnation = incarnation");
-	await_h_sql("INSERT INTO keeper (incarnation, place) VALUES (77, 'elsewhere')");
-	layout_fini(&l);
-	assert_int_equal(await_layout(h_db, a, &l), 0);
-	assert_string_equal(l.older_release, "a keeper");
-	assert_int_equal(await_moves_switch(h_db, l.map.epoch, 0, &l.map, NULL, 0, 0), 0);
-	await_h_sql("DELETE FROM keeper WHERE incarnation = 77");
-	layout_fini(&l);
-	arena_free(a);
-}
-
 static struct cluster_map copy_of(const struct layout *l)
 {
 	struct cluster_map next = l->map;
@@ -413,7 +388,6 @@ H_TEST(a_place_moves)
 	uint16_t id;
 	bool changed;
 
-	n.fenced = true;
 	assert_int_equal(await_node_register(h_db, &n, &id, &changed), 0);
 	/* Heard, however long this takes. */
 	await_h_sql("UPDATE node SET seen_at = now() + interval '1 hour'");
@@ -668,7 +642,6 @@ int main(void)
 		cmocka_unit_test(copies_are_lacking_when_they_still_are_at_the_next_look),
 		cmocka_unit_test(heartbeat_timeout_decides_when_a_node_is_unreachable),
 		cmocka_unit_test(a_silent_node_is_given_up),
-		cmocka_unit_test(an_older_version_runs),
 		cmocka_unit_test(a_place_moves),
 		cmocka_unit_test(replicas_are_raised),
 		cmocka_unit_test(replicas_are_lowered),

@@ -33,7 +33,6 @@ H_TEST(keys_are_listed_until_revoked)
 				      .control = "127.0.0.1:7005",
 				      .bulk = "127.0.0.1:8005",
 				      .incarnation = 1,
-				      .fenced = true,
 				      .key = key_of(3)};
 	int64_t before, number;
 	uint16_t id;

@@ -19,8 +19,7 @@ static void await_world(void *arg __attribute__((unused)))
 	static const char *const names[] = {"storage-1", "storage-2", "storage-3"};
 
 	for (int i = 1; i <= 5; i++) {
-		struct node_announcement n = {
-			.incarnation = 1, .total = 1000000, .fenced = true};
+		struct node_announcement n = {.incarnation = 1, .total = 1000000};
 		uint16_t id;
 		bool changed;
 

@@ -119,7 +119,6 @@ static const char functions[] =
 	"UPDATE partition_owes SET tries = 1; "
 	"PERFORM partitions_retry(); "
 	"ASSERT NOT EXISTS (SELECT FROM partition_owes WHERE tries > 0); "
-	"UPDATE keeper SET fenced = true; "
 	"PERFORM partitions_settle(few, array_fill(0, ARRAY[many]), "
 	"ARRAY(SELECT stamp FROM partition_owes "
 	"WHERE part = ANY (few) ORDER BY part), "

@@ -27,7 +27,7 @@ static int await_sum(struct net *net, uint16_t node, int64_t epoch, const struct
 				  &sums);
 
 	if (rc == 0) {
-		CHECK(sums.known && sums.count <= 1);
+		CHECK(sums.count <= 1);
 		partition_sum_add(&one, c->digest, c->gen);
 		rc = (int)sums.count;
 	}

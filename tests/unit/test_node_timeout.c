@@ -184,9 +184,6 @@ static void operator_can_pause_marking_out(void **state)
 	s.layout.mode = 1;
 	expect(&s, "the registry is in read-only or maintenance mode");
 	s.layout.mode = 0;
-	s.layout.older_release = "storage-1";
-	expect(&s, "some processes still run an older release");
-	s.layout.older_release = NULL;
 	assert_int_equal(evaluate(&s), 1);
 	end(&s);
 }

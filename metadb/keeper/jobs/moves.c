@@ -431,7 +431,7 @@ static int await_steps(struct round *r)
 	if (rc != 0)
 		return rc;
 	rc = await_cancel_stuck_moves(r);
-	if (rc < 0 || l->older_release != NULL)
+	if (rc < 0)
 		return rc;
 	layout_input(l, r->arena, &r->in);
 	if (l->paused)

@@ -81,7 +81,7 @@ static void choose_partitions(struct restart_check *s, const struct cluster_map 
 			      struct holder *started)
 {
 	s->due_count = s->matching_count = 0;
-	if (!started->sums.known) { /* it is down, or its release has no checksums */
+	if (!started->sums.known) { /* it is down */
 		s->due_count =
 			cluster_parts(&s->keeper->cluster, s->arena, started->life.id, &s->due);
 		return;

@@ -289,7 +289,7 @@ static int await_run_sums(struct cluster *c, struct arena *a, int64_t epoch,
 		struct node_list *list = &out[i][k];
 
 		list->known = true;
-		list->summed = sums.known;
+		list->summed = true;
 		list->incarnation = sums.incarnation;
 		while (at < sums.count && sums.sum[at].part < part[i])
 			at++;

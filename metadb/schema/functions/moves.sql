@@ -3,7 +3,7 @@
 -- The keeper plans without a lock, from what it has read earlier, and writes only if the newest epoch is unchanged.
 -- Epochs are created under LOCK_EPOCHS.
 
--- Calls node_register(), and records whether this incarnation fences its listings (storage/daemon/fence.h).
+-- Calls node_register(), and sets fenced_incarnation, without which release 0.7.0 suspends rebalancing.
 CREATE OR REPLACE FUNCTION node_announce(its_uuid uuid, its_name text, its_zone text, its_control text,
 	its_bulk text, its_incarnation bigint, total bigint, used bigint, fenced boolean, OUT status smallint,
 	OUT node_id integer)
@@ -11,7 +11,7 @@ LANGUAGE plpgsql AS $$
 BEGIN
 	SELECT r.status, r.node_id INTO status, node_id FROM node_register(its_uuid, its_name, its_zone, its_control,
 		its_bulk, its_incarnation, total, used) r;
-	IF fenced AND status < 2 THEN
+	IF status < 2 THEN
 		UPDATE node SET fenced_incarnation = its_incarnation
 		WHERE id = node_id AND fenced_incarnation <> its_incarnation;
 	END IF;
@@ -256,8 +256,8 @@ BEGIN
 END $$;
 
 -- Writes the epoch after `based`, in which these partitions have their new members. Returns NULL after a concurrent
--- change, or while a keeper runs whose commands are not fenced. The next comparison copies what was written since the
--- last one, and then deletes the old replicas. Surplus replicas after a reduction stay for `kept`.
+-- change. The next comparison copies what was written since the last one, and then deletes the old replicas.
+-- Surplus replicas after a reduction stay for `kept`.
 CREATE OR REPLACE FUNCTION moves_switch(based bigint, heard bigint, its_replicas smallint, its_table bytea,
 	moved smallint[], why text, kept interval)
 RETURNS bigint LANGUAGE plpgsql AS $$
@@ -266,8 +266,7 @@ DECLARE
 	fewer smallint;		-- the reduction in the number of replicas
 BEGIN
 	PERFORM pg_advisory_xact_lock(:LOCK_CLASS_SITE, :LOCK_EPOCHS);
-	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map)
-	   OR EXISTS (SELECT FROM keeper WHERE NOT fenced) OR cardinality(moved) <> (
+	IF NOT adopted() OR based <> (SELECT max(epoch) FROM cluster_map) OR cardinality(moved) <> (
 		SELECT count(*) FROM partition_move m JOIN node n ON n.id = m.to_node
 		WHERE m.part = ANY (moved) AND m.filled_at IS NOT NULL AND m.to_incarnation = n.incarnation
 		AND n.state = :NODE_ACTIVE AND n.retired_at IS NULL) THEN

@@ -78,7 +78,7 @@ CREATE TABLE node (
 	leaves boolean NOT NULL DEFAULT false,		-- retired as soon as it is empty
 	host text COLLATE "C" NOT NULL DEFAULT '',	-- set by an operator; '': reported_host, or else its own
 	counted_bytes bigint NOT NULL DEFAULT 0,	-- total_bytes at admission, which determines its share
-	fenced_incarnation bigint NOT NULL DEFAULT 0,	-- the last start that fences its listings
+	fenced_incarnation bigint NOT NULL DEFAULT 0,	-- only release 0.7.0 reads it
 	silent_ms bigint NOT NULL DEFAULT 0,		-- downtime, as counted by keepers
 	out_from smallint NOT NULL DEFAULT 0,		-- its state before it was automatically marked out
 	key bytea,					-- its daemon's public key; NULL: it accepts all peers
@@ -159,7 +159,7 @@ CREATE TABLE keeper (
 	incarnation bigint PRIMARY KEY,	-- random for each start
 	place text NOT NULL,
 	beat_at timestamptz NOT NULL DEFAULT now(),
-	fenced boolean NOT NULL DEFAULT false,	-- its commands carry the epoch of their comparison
+	fenced boolean NOT NULL DEFAULT true,	-- only release 0.7.0 reads it
 	-- The oldest open write transaction, and since when this keeper has seen it: stuck_writer()
 	writer bigint,
 	writer_since timestamptz NOT NULL DEFAULT now(),
