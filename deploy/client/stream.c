@@ -53,15 +53,13 @@ static void print_page(const json_t *page, bool is_first, const struct column *c
 		print_elements(page, is_first);
 }
 
-void stream_list(const char *path, const struct column *columns,
-		 void (*check)(const json_t *element))
+void stream_list(const char *path, const struct column *columns)
 {
 	size_t *widths = arena_alloc(invocation.arena, column_count(columns) * sizeof(*widths));
-	json_t *unprinted = pack("[]"), *page, *element;
+	json_t *unprinted = pack("[]"), *page;
 	struct pager pager = pager_open(path);
 	bool is_first = true;
 	char *next = NULL;
-	size_t i;
 
 	http_retry_when_busy();
 	catch_signal(SIGINT);
@@ -71,8 +69,6 @@ void stream_list(const char *path, const struct column *columns,
 		struct arena *outer = begin_scope();
 
 		page = pager_next(&pager);
-		json_array_foreach(check != NULL ? page : NULL, i, element)
-			check(element);
 		if (filter_input() == FILTER_WHOLE) {
 			json_array_extend(unprinted, page);
 		} else if (json_array_size(page) > 0) {

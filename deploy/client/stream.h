@@ -4,9 +4,7 @@
 #include "deploy/client/output.h"
 
 /*
- * Like show_list(get_all(path), columns), but prints each page as it arrives. `check`, which
- * may be NULL, first receives each element. After an error or a signal, a message states that
- * the list is incomplete, and JSON lacks its closing bracket.
+ * Like show_list(get_all(path), columns), but prints each page as it arrives. After an error or
+ * a signal, a message states that the list is incomplete, and JSON lacks its closing bracket.
  */
-void stream_list(const char *path, const struct column *columns,
-		 void (*check)(const json_t *element));
+void stream_list(const char *path, const struct column *columns);

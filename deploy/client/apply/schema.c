@@ -156,9 +156,6 @@ static void adapt(const struct kind *kind, json_t *schema)
 		const char *field = kind->secrets[i].field, *dot = strchr(field, '.');
 		json_t *secret = parse_json(SECRET, "the schema of a secret");
 
-		if (equal(field, "config.url") &&
-		    member(properties, "config.properties.url_name") == NULL)
-			continue; /* an older registry */
 		if (equal(field, "config.url"))
 			json_object_set(secret, "type", pack("[ss]", "object", "string"));
 		if (equal(field, "ca_certificate"))

@@ -21,8 +21,7 @@ static json_t *send_action(const json_t *body)
 			      body != NULL ? as_json(body) : NULL, NULL);
 	while (r.status >= 500 && --attempts > 0 && sleep(WAIT_S) == 0);
 	if (r.status == 404)
-		set_hint("This command needs a site administrator's token, and release 0.5.0 "
-			 "or later on the server.");
+		set_hint("This command needs a site administrator's token.");
 	if (r.status == 422)
 		set_error_cleanup(exit_with_2);
 	return http_result(&r);

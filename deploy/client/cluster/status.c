@@ -35,8 +35,6 @@ void command_bucket_status(void)
 
 	set_error_cleanup(exit_with_2);
 	bucket = get(BUCKET_PATH);
-	if (member(bucket, "problem") == NULL) /* release 0.4.0 */
-		json_object_set(bucket, "problem", member(bucket, "error"));
 	if (option("--json") != NULL)
 		print_json(bucket);
 	else

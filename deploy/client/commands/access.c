@@ -46,8 +46,7 @@ static void print_roles(const json_t *rows)
 				  COLUMN("ROLE", "role")));
 }
 
-/* Adds the organization's roles whose patterns match the package. Older registries have none.
- */
+/* Adds the organization's roles whose patterns match the package. */
 static void read_pattern_roles(const char *access_path, json_t *access, json_t *rows)
 {
 	json_t *role;
@@ -125,13 +124,6 @@ static const char *review_path(const char *target)
 	return path;
 }
 
-/* An older gateway ignores both parameters, and would silently omit the push rules. */
-static void require_push_rules(const json_t *entry)
-{
-	if (member(entry, "creator") == NULL)
-		fail("--compact and --push-rules need a newer release on all gateways");
-}
-
 void access_review(void)
 {
 	const char *form = option("--compact") != NULL	    ? "compact"
@@ -145,8 +137,7 @@ void access_review(void)
 			    COLUMN("SIGNED IN", "activity.last_sign_in_at"),
 			    COLUMN("TOKEN USED", "activity.last_token_use_at"),
 			    COLUMN("ISSUERS", "activity.issuers"),
-			    COLUMN("ROLE AND REASON", "explanation")),
-		    form != NULL ? require_push_rules : NULL);
+			    COLUMN("ROLE AND REASON", "explanation")));
 }
 
 /* A user, a team or a repository whose role changes. */

@@ -92,13 +92,10 @@ static void warn_about_coverage(const json_t *scan)
 		       "vulnerabilities may be missing");
 }
 
-/* Older registries count only findings. */
 static const char *as_counts(const json_t *report)
 {
 	const json_t *counts = member(report, "distinct_vulnerabilities");
 
-	if (counts == NULL)
-		counts = member(report, "vulnerabilities");
 	if (!json_is_object(counts))
 		return "unknown";
 	return format("%s critical, %s high, %s medium, %s low, %s unknown; %s fixable",

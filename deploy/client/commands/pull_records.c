@@ -117,8 +117,6 @@ static json_t *read_pages(const char *unfiltered)
 
 	do {
 		page = get(with_query(path, "cursor", string_at(page, "cursor")));
-		if (!equal(path, unfiltered) && json_object_get(page, "totals") == NULL)
-			fail("filters and totals require a registry of release 0.7.0 or later");
 		if (until == NULL) /* the first page is the least current */
 			until = member(page, "until");
 		digest_unknown &= json_is_true(member(page, "digest_unknown"));

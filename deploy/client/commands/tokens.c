@@ -203,7 +203,7 @@ static const char *robot_roles(const json_t *robot)
 					     several && !equal(role, "read") ? "up to " : "",
 					     role, count, nouns[i][several]));
 	}
-	return access != NULL && json_array_size(parts) == 0 ? "none" : as_enumeration(parts);
+	return json_array_size(parts) == 0 ? "none" : as_enumeration(parts);
 }
 
 static bool tokens_allow(const json_t *robot, const char *scope)
@@ -222,12 +222,11 @@ static const char *robot_tokens(const json_t *robot)
 		if (tokens_allow(robot, actions[i][0]))
 			json_array_append(allowed, pack("s", actions[i][1]));
 	if (json_array_size(allowed) == 0)
-		return member(robot, "access") != NULL ? "none" : "";
+		return "none";
 	return expiry != NULL ? format("%s until %.10s", as_text(allowed), expiry)
 			      : as_text(allowed);
 }
 
-/* A server of release 0.6.0 does not report what roles and tokens allow. */
 static const char *robot_creates(const json_t *robot)
 {
 	const json_t *patterns = member(robot, "access.creates");
@@ -236,16 +235,9 @@ static const char *robot_creates(const json_t *robot)
 		return "needs a push token";
 	if (json_is_true(member(robot, "may_create_packages")))
 		return "yes";
-	if (patterns == NULL)
-		return "only through a role";
 	return json_array_size(patterns) == 0
 		       ? "no"
 		       : format("yes, through its role on %s", as_enumeration(patterns));
-}
-
-static const char *robot_last_use(const json_t *access)
-{
-	return access == NULL ? "" : as_time_or_never(member(access, "last_used_at"));
 }
 
 void robot_list(void)
@@ -253,7 +245,8 @@ void robot_list(void)
 	show_list(get_all(format("%s/robots", org_path(operand(0)))),
 		  COLUMNS(COLUMN("USERNAME", "login"), {"CREATES-PACKAGES", "", robot_creates},
 			  COLUMN("CREATED", "created_at"), COLUMN("DESCRIPTION", "description"),
-			  {"ROLES", "", robot_roles}, {"LAST-USED", "access", robot_last_use},
+			  {"ROLES", "", robot_roles},
+			  {"LAST-USED", "access.last_used_at", as_time_or_never},
 			  {"TOKENS", "", robot_tokens}));
 }
 

@@ -38,8 +38,7 @@ static json_t *run_operation(const char *kind, const json_t *options)
 
 	response = http_send("GET", path, NULL, NULL);
 	if (response.status == 404)
-		set_hint("This command needs a site admin and a registry of release "
-			 "0.5.0 or later.");
+		set_hint("This command needs a site admin.");
 	last = json_array_get(member(http_result(&response), "operations"), 0);
 	http_retry_when_busy();
 	if (last != NULL && string_at(last, "finished_at") == NULL) {
