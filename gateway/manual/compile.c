@@ -125,17 +125,12 @@ static json_t *convert(struct compiler *c, cmark_node *node, json_t *row)
 		   *url = cmark_node_get_url(node);
 	bool api = starts_with(c->page, "api/");
 	json_t *attributes, *element;
-	char anchor[64];
 
 	for (size_t i = 0; i < sizeof(TAGS) / sizeof(TAGS[0]); i++)
 		if (has_type(node, TAGS[i][0]))
 			tag = TAGS[i][1];
 	if (has_type(node, "html_inline") && starts_with(literal, "<br>"))
 		return json_pack("[s,{}]", "br");
-	if (has_type(node, "html_inline") && starts_with(literal, "</a>"))
-		return json_string("");
-	if (has_type(node, "html_inline") && sscanf(literal, "<a name=\"%63[^\"]", anchor) == 1)
-		return json_pack("[s,{s:s}]", "span", "id", anchor);
 	if (tag == NULL && !has_type(node, "heading"))
 		return json_string(literal == NULL || starts_with(literal, "<!--") ? "\n"
 										   : literal);

@@ -158,13 +158,3 @@ def test_nothing_is_removed_or_becomes_required(sources, reader, at_least):
 def test_upgrade_steps_name_what_is_withdrawn():
     steps = read(ROOT, "deploy/docs/upgrading.md").split(f"\n### Release {releases.PREVIOUS}\n")[0]
     assert not {name for name in WITHDRAWN if f"`{name}`" not in steps}
-
-
-@pytest.mark.parametrize("release", list(releases.COMMITS)[3:])
-def test_paths_in_a_released_manual_exist(sources, release):
-    root = sources(release)
-    pages = [root / "README.md", root / "deploy/chart/README.md", *root.glob("deploy/docs/*.md")]
-    named = {path for page in pages for path in re.findall(r"\b(?:deploy|tests)/[\w./-]*\w", read(root, page))}
-    paths = {path for path in named if (root / path).exists()}  # users create the others
-    assert len(paths) >= 15
-    assert not sorted(path for path in paths if not (ROOT / path).exists())

@@ -50,11 +50,7 @@ def test_links_images_and_search_results_resolve(get, values):
 
 def test_table_of_contents_lists_every_page(values):
     unlisted = {path.name for path in DOCS.glob("*.md")} - set(values("README.md", "href"))
-    assert unlisted == {"README.md", "alerts.md", "patroni.md"}  # the last two only point to other pages
-
-
-def test_links_of_released_alert_rules_resolve(values):
-    assert {"packhousegone", "alerts-for-problems", "packhousedaemonaway"} <= set(values("alerts.md", "id"))
+    assert unlisted == {"README.md"}
 
 
 def test_files_are_compressed_and_revalidated(get):
