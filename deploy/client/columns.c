@@ -7,6 +7,7 @@
 #include <wchar.h>
 
 #include "deploy/client/output.h"
+#include "proto/base/rfc3339.h"
 #include "proto/base/utf8.h"
 
 #define COLUMN_GAP  2
@@ -79,13 +80,13 @@ static const char *as_age(const char *text)
 		long long seconds;
 		char unit;
 	} units[] = {{86400, 'd'}, {3600, 'h'}, {60, 'm'}};
-	struct tm parts = {0};
+	int64_t seconds;
 	long long age;
 	size_t i = 0;
 
-	if (!equal(strptime(text, "%Y-%m-%dT%H:%M:%S", &parts), "Z"))
+	if (strlen(text) != strlen("2026-01-02T03:04:05Z") || rfc3339_parse(text, &seconds) < 0)
 		return NULL;
-	age = time(NULL) - timegm(&parts);
+	age = time(NULL) - seconds;
 	if (llabs(age) < 60) /* also if the server's clock is ahead */
 		return "just now";
 	while (llabs(age) < units[i].seconds)

@@ -13,10 +13,12 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/base/file.h"
 #include "proto/base/log.h"
+#include "proto/base/rfc3339.h"
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
 #define INSTALL_TIMEOUT_MS 3600000
+#define YEAR_2000	   946684800
 #define STATUS_TIMEOUT_MS  600000
 #define ARCHIVE_MAX	   ((int64_t)16 << 30)
 #define FUTURE_MAX_S	   86400 /* the registry rejects a later build time */
@@ -52,9 +54,8 @@ static const char *read_build_time(struct arena *a, const char *database, const 
 				 .database = database,
 				 .deadline_ms = now_ms() + STATUS_TIMEOUT_MS};
 	struct tool_result result;
-	const char *built, *end;
 	const json_t *status;
-	struct tm tm = {0};
+	int64_t built;
 
 	*why = "it does not exist";
 	if (access(database, F_OK) < 0)
@@ -64,14 +65,11 @@ static const char *read_build_time(struct arena *a, const char *database, const 
 		return NULL;
 	}
 	status = arena_own_json(a, json_loads(result.output.data, 0, NULL));
-	built = text_member(status, "built");
-	end = strptime(built, "%Y-%m-%dT%H:%M:%S%z", &tm);
 	*why = "grype reports no valid build time";
-	if (!json_is_true(json_object_get(status, "valid")) || end == NULL || *end != '\0' ||
-	    tm.tm_year < 100)
+	if (!json_is_true(json_object_get(status, "valid")) ||
+	    rfc3339_parse(text_member(status, "built"), &built) < 0 || built < YEAR_2000)
 		return NULL;
-	tm.tm_sec -= (int)tm.tm_gmtoff;
-	return format_time(a, timegm(&tm));
+	return format_time(a, built);
 }
 
 bool database_load(struct arena *a)

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "proto/base/hex.h"
+#include "proto/base/rfc3339.h"
 #include "storage/bucket/bucket_private.h"
 
 #define DIGITS	   "0123456789"
@@ -16,19 +17,14 @@ int64_t s3_parse_time(const char *text)
 {
 	struct tm tm = {0};
 	const char *rest;
-	long offset;
+	int64_t seconds;
 
 	if (text == NULL)
 		return 0;
-	rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-	if (rest != NULL) {
-		rest += *rest == '.' ? 1 + strspn(rest + 1, DIGITS) : 0;
-		rest = strptime(rest, "%z", &tm);
-	} else {
-		rest = strptime(text, "%a, %d %b %Y %H:%M:%S GMT", &tm);
-	}
-	offset = tm.tm_gmtoff; /* timegm() clears it */
-	return rest != NULL && *rest == '\0' && tm.tm_year > 70 ? timegm(&tm) - offset : 0;
+	if (rfc3339_parse(text, &seconds) == 0)
+		return seconds > 0 ? seconds : 0;
+	rest = strptime(text, "%a, %d %b %Y %H:%M:%S GMT", &tm);
+	return rest != NULL && *rest == '\0' && tm.tm_year > 70 ? timegm(&tm) : 0;
 }
 
 bool s3_printable(const char *text, size_t size)

@@ -96,7 +96,8 @@ def test_token(cluster, user):
     assert made["scopes"] == ["write:packages"] and made["note"] == "ci"
     assert made["expires_at"] == "2998-12-31T22:00:00Z"
     for wrong in ({"scopes": ["all"]}, {"scopes": "x"}, {"scopes": ["site_admin"]}, {"expires_at": "tomorrow"},
-                  {"expires_at": "2001-01-01T00:00:00Z"}, {"note": "x" * 300}):
+                  {"expires_at": "2001-01-01T00:00:00Z"}, {"note": "x" * 300}, {"expires_at": "2999-02-31T00:00:00Z"},
+                  {"expires_at": "2999-03-01T00:00:00+99:99"}, {"expires_at": "2999-03-01T00:00:00+-5:00"}):
         refused(cluster.admin("POST", f"admin/users/{user.login}/authorizations", wrong), 422, "Validation Failed")
     refused(cluster.admin("POST", "admin/users/nobody-here/authorizations", {}), 404, "Not Found")
 

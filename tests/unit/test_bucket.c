@@ -329,6 +329,12 @@ static void test_times_and_ranges(void **state)
 	assert_int_equal(s3_parse_time("2013-05-24T02:00:01.123456+02:00"), MAY_24_2013 + 1);
 	assert_int_equal(s3_parse_time("Fri, 24 May 2013 00:00:00 GMT"), MAY_24_2013);
 	assert_int_equal(s3_parse_time("2013-05-24"), 0);
+	assert_int_equal(s3_parse_time("2013-05-23T22:30:00-0130"), MAY_24_2013);
+	assert_int_equal(s3_parse_time("2013-05-23T23:59:60Z"), MAY_24_2013);
+	assert_int_equal(s3_parse_time("2012-02-29T00:00:00Z"), MAY_24_2013 - 450 * 86400);
+	assert_int_equal(s3_parse_time("2013-02-29T00:00:00Z"), 0);
+	assert_int_equal(s3_parse_time("2013-5-24T00:00:00Z"), 0);
+	assert_int_equal(s3_parse_time("2013-05-24T00:00:00+24:00"), 0);
 	assert_true(s3_parse_content_range("bytes 3-9/10", &first, &last, &total));
 	assert_true(first == 3 && last == 9 && total == 10);
 	assert_false(s3_parse_content_range("bytes 3-10/10", &first, &last, &total));

@@ -89,7 +89,7 @@ static int read_selection(struct request *rq, const json_t *body, struct deleted
 	if (error != NULL)
 		return api_json_wrong(rq, "PackageVersion", "tags", "%s",
 				      reply_constant(rq, error));
-	if (since != NULL && api_json_time_parse(since, &s->since) < 0)
+	if (since != NULL && rfc3339_parse(since, &s->since) < 0)
 		return api_json_invalid(rq, "PackageVersion", "deleted_since", "invalid");
 	if (cursor != NULL && ((*before = strtoll(cursor, &end, 10)) <= 0 || *end != '\0'))
 		return api_json_invalid(rq, "PackageVersion", "cursor", "invalid");

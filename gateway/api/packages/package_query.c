@@ -63,7 +63,7 @@ static int read_since(struct request *rq, struct package_query *q)
 {
 	const char *text = request_query(rq, "since");
 
-	if (text == NULL || api_json_time_parse(text, &q->since) == 0)
+	if (text == NULL || rfc3339_parse(text, &q->since) == 0)
 		return 0;
 	return invalid(rq, "since");
 }

@@ -32,7 +32,7 @@ static int read_time(struct request *rq, const char *name, int64_t *out)
 {
 	const char *text = request_query(rq, name);
 
-	if (text == NULL || api_json_time_parse(text, out) == 0)
+	if (text == NULL || rfc3339_parse(text, out) == 0)
 		return 0;
 	return api_json_wrong(rq, RESOURCE, name,
 			      "[time_invalid] must be a time such as 2026-01-31T09:00:00Z");

@@ -131,7 +131,7 @@ static int64_t read_time(struct request *rq, const json_t *body, const char *fie
 
 	if (*status != 0 || text == NULL)
 		return 0;
-	if (api_json_time_parse(text, &at) < 0)
+	if (rfc3339_parse(text, &at) < 0)
 		*status = invalid(rq, field);
 	return at > 0 ? at : 1;
 }

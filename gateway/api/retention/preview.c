@@ -92,7 +92,7 @@ static int await_read_request(struct request *rq, json_t *body, struct preview *
 		status = read_cursor(rq, body, p);
 	p->draft.ignore_pause = at != NULL;
 	p->kept = json_is_true(json_object_get(body, "kept"));
-	if (status == 0 && at != NULL && api_json_time_parse(at, &p->at) < 0)
+	if (status == 0 && at != NULL && rfc3339_parse(at, &p->at) < 0)
 		status = api_json_invalid(rq, "Retention", "at", "invalid");
 	return status;
 }

@@ -70,7 +70,7 @@ int api_scan_job_take(struct request *rq)
 	if (rc != 0)
 		return rc;
 	built = strict_json_text(body, "database_built_at");
-	if (built != NULL && api_json_time_parse(built, &built_at) < 0)
+	if (built != NULL && rfc3339_parse(built, &built_at) < 0)
 		return api_json_invalid(rq, RESOURCE, "database_built_at", "invalid");
 	if (built_at > (int64_t)time(NULL) + DATABASE_AHEAD_SECONDS)
 		return api_json_wrong(rq, RESOURCE, "database_built_at",

@@ -26,7 +26,7 @@ static int read_moment(const char *text, struct moment *out)
 		snprintf(whole, sizeof(whole), "%sT00:00:00Z", text);
 		text = whole;
 	}
-	if (api_json_time_parse(text, &out->first) < 0)
+	if (rfc3339_parse(text, &out->first) < 0)
 		return ERR_SYNTAX;
 	out->end = out->first + (day ? DAY : 1);
 	return 0;

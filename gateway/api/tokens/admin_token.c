@@ -60,7 +60,7 @@ static int read_search(struct request *rq, struct token_search *q)
 	if (kind != 0)
 		q->kind = (enum token_kind)kind;
 	q->state = (enum token_state)state;
-	if (status != 0 || unused == NULL || api_json_time_parse(unused, &q->unused_since) == 0)
+	if (status != 0 || unused == NULL || rfc3339_parse(unused, &q->unused_since) == 0)
 		return status;
 	return api_json_invalid(rq, RESOURCE, "unused_since", "invalid");
 }

@@ -67,7 +67,7 @@ static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 	*out = api_token_expiry(rq, 0);
 	if (text == NULL)
 		return 0;
-	if (api_json_time_parse(text, out) < 0 || *out <= now)
+	if (rfc3339_parse(text, out) < 0 || *out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
 				      "[expiry_in_past] must be a time in the future, such "
 				      "as %s; omit it for the longest lifetime allowed",

@@ -266,7 +266,7 @@ static const char *as_time(struct arena *a, const char *text)
 {
 	int64_t seconds;
 
-	return api_json_time_parse(text, &seconds) == 0 && seconds >= 0 && seconds <= UNTIL_MAX
+	return rfc3339_parse(text, &seconds) == 0 && seconds >= 0 && seconds <= UNTIL_MAX
 		       ? api_json_time(a, seconds)
 		       : NULL;
 }

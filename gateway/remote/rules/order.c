@@ -25,7 +25,7 @@ static int64_t plausible_time(const char *text)
 	const char *digit;
 	int64_t seconds, fraction = 0;
 
-	if (text == NULL || api_json_time_parse(text, &seconds) < 0 || seconds < EARLIEST_S ||
+	if (text == NULL || rfc3339_parse(text, &seconds) < 0 || seconds < EARLIEST_S ||
 	    seconds > time(NULL) + CLOCK_SKEW_S)
 		return 0;
 	digit = strchr(text, '.');
