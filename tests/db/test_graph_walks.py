@@ -65,6 +65,7 @@ OPERATIONS = {  # name: the statements that prepare it, and its expression
     "preview of an index": ("", PREVIEW % "root_digest"),
     "preview of a blocked index": (BLOCK_ROOT, PREVIEW % "root_digest"),
     "preview of a blocked layer": (BLOCK_LAYER, PREVIEW % "sha256('base')"),
+    "platforms of an index": (BLOCK_ROOT, "block_platforms(owner, ARRAY[digest_text(1::smallint, root_digest)])"),
     "fetch of an absent image": (
         f"""{BLOCK_ROOT}; INSERT INTO manifest_absent SELECT DISTINCT c.manifest_id, package, 1, sha256('absent')
             FROM g, manifest_child c WHERE c.package_id = package""",
@@ -123,11 +124,12 @@ def database():
 
 @pytest.mark.parametrize("shape", [*SHAPES, *(pytest.param(one, marks=pytest.mark.large) for one in AT_THE_LIMITS)])
 def test_ten_times_the_edges_cost_at_most_twelve_times_the_buffers(shape):
+    """The large graph comes first, so that the B-trees that it makes deeper are as deep for the small one."""
     few, many, *costs = map(int, sql(
         "".join(build(f"{shape}{n}", *graph) for n, graph in enumerate((SHAPES | AT_THE_LIMITS)[shape]))
         + f"SELECT edges FROM walks.graph WHERE name ~ '^{shape}[01]' ORDER BY name;"
-        + "".join(cost(f"{shape}{n}", *one) for one in OPERATIONS.values() for n in (0, 1))))
-    results = dict(zip(OPERATIONS, zip(costs[::2], costs[1::2], strict=True), strict=True))
+        + "".join(cost(f"{shape}{n}", *one) for one in OPERATIONS.values() for n in (1, 0))))
+    results = dict(zip(OPERATIONS, zip(costs[1::2], costs[::2], strict=True), strict=True))
     growth = {name: round(large / small * 10 * few / many, 1) for name, (small, large) in results.items()}
     for name in sorted(growth, key=growth.get):
         print(f"{shape}, {few} and {many} edges, {name}: {results[name]} buffers, {growth[name]} per tenfold")
@@ -151,6 +153,14 @@ def test_blocks_are_inherited_as_if_every_path_were_followed():
         assert inherited == expected
         assert alone == together == ("t" if expected or content else "f")
     assert 30 < sum(bool(row[0]) for row in rows) < len(rows) - 30
+
+
+def test_preview_applies_the_blocks_of_each_owner_to_its_own_package():
+    """Both packages have an image in two indexes. The other index keeps it served, except where that is blocked."""
+    assert sql(build("owner0", [1, 2]) + build("owner1", [1, 2]) + """
+        SELECT walks.block(owner, walks.digest(2, 1), '-infinity') FROM walks.graph WHERE name = 'owner1';
+        SELECT name FROM walks.graph WHERE leaf = ANY ((SELECT (block_heirs(array_agg(root), array_agg(root))).heirs
+            FROM walks.graph WHERE name LIKE 'owner_')::bigint[])""") == ["owner1"]
 
 
 @pytest.mark.parametrize("name, widths", [("parents", [1, 2000]), ("nested", [4] * 13), ("entries", [600, 1])])

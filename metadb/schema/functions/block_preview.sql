@@ -64,8 +64,10 @@ BEGIN
 	FROM (SELECT unnest(versions_below(p_indexes, 1 << 30)) EXCEPT SELECT unnest(p_indexes)) AS q(id)
 	CROSS JOIN version_parents(ARRAY[q.id], 'infinity', NULL) AS i(id)
 	WHERE i.id NOT IN (SELECT unnest(p_stopped));
-	blocked := versions_blocked(version_owner(edge.parents[1]),
-		ARRAY(SELECT DISTINCT unnest(edge.children || edge.parents)));
+	blocked := ARRAY(SELECT unnest(versions_blocked(version_owner(min(q.id)), array_agg(q.id)))
+		FROM (SELECT DISTINCT unnest(edge.children || edge.parents)) AS q(id)
+		CROSS JOIN LATERAL (SELECT l.package_id FROM manifest l WHERE l.id = q.id LIMIT 1) m
+		GROUP BY m.package_id);
 	WHILE level <> '{}' LOOP
 		shared := ARRAY(SELECT unnest(shared) UNION SELECT index_entries(level, 200000)
 			EXCEPT SELECT unnest(p_indexes || heirs));
