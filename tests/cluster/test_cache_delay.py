@@ -9,7 +9,7 @@ import pytest
 from harness.client import new_shell  # noqa: F401
 from harness.delay import DAY, PACKAGES, DelayingCache
 from harness.people import Person, refused
-from harness.registry import ok
+from harness.registry import digest_of, ok, random_bytes
 from harness.run import wait_for
 
 SHARES_CLUSTER = "workers"
@@ -518,3 +518,33 @@ def test_upgrade_reconstructs_the_history_of_tags(cluster, cache):
                 cluster.query(statement)
     assert cache.candidates() == candidates
     assert cache.preview(good.digest)["packages"][0]["revertible"][0]["digest"] == first.digest
+
+
+def test_list_is_resolved_without_the_lock_on_the_account(cluster, cache):
+    cache.move(), cache.move()
+    with contextlib.closing(cluster.database()) as connection, connection.cursor() as cursor:
+        cursor.execute("BEGIN; SELECT FROM account WHERE login = %s FOR NO KEY UPDATE", [cache.org])
+        ok(cache.try_block(f"{cache.org}/app:latest"), 422)
+
+
+def test_tag_outside_a_cache_remembers_its_blocked_image_among_any_number_of_versions(cluster):
+    owner = Person(cluster, ("user", "write:packages"))
+    registry, name = owner.registry(), f"{owner.login}/app"
+
+    def block(status=200):
+        return ok(owner.ask("POST", "user/policy/blocks", {"images": [f"{name}:1"], "reason": "x"}), status)
+
+    good, bad = (digest_of(registry.push_image(name, "1", [random_bytes(9)])) for _ in range(2))
+    assert block().json()["digests"] == [bad]
+    registry.push_image(name, "1", [random_bytes(9)])
+    assert bad in block(422).text
+    # The versions and the move are rolled back.
+    cluster.query(f"""DO $$ DECLARE t tag; BEGIN
+        UPDATE tag SET manifest_id = (SELECT id FROM manifest WHERE digest = digest_bytes(%s))
+        WHERE name = '1' AND package_id IN ({PACKAGES}) RETURNING * INTO t;
+        DELETE FROM tag_loss WHERE package_id = t.package_id AND lost_at = now();
+        INSERT INTO manifest (package_id, algorithm, digest, kind, media_type, size, pushed_by, bytes, variety)
+        SELECT package_id, 1, sha256(int8send(n)), kind, media_type, 2, pushed_by, '{{}}', variety
+        FROM manifest, generate_series(1, 1100) n WHERE id = t.manifest_id;
+        ASSERT block_tag_source(t) ->> 'digest' = %s;
+        RAISE no_data_found; EXCEPTION WHEN no_data_found THEN END $$""", good, owner.login, bad)
