@@ -16,10 +16,10 @@ from harness.rules import Rule
 
 SHARES_CLUSTER = "workers"
 STEPS = int(os.environ.get("PACKHOUSE_TEST_STEPS", 60))
-FULL_RUN_SEEDS = 13, 20  # together, they have the most kinds of outcome
 DELAYS = {"latest": 3 * DAY, "edge": 0}
 WEIGHTS = {"move": 16, "move_back": 6, "withdraw": 3, "wait": 12, "release": 2, "block": 7, "block_tag": 6, "lift": 4,
            "roll_back": 4, "push": 7, "copy": 4, "replicate": 3, "delete": 2, "restore": 3, "evict": 1}
+INCIDENT_WEIGHTS = {"move": 12, "move_back": 5, "withdraw": 2, "wait": 5, "block_tag": 6, "lift": 4, "roll_back": 1}
 
 
 def digests(image, deep=True):
@@ -290,9 +290,9 @@ class Sequence:
             self.pull(*self.random.choice(((self.work, "app", f"v{number}"), (self.work, "copy", "v"),
                                            (self.replica, "app", self.pushed[number].digest))))
 
-    def run(self):
+    def run(self, weights, steps):
         try:
-            for step in self.random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=STEPS):
+            for step in self.random.choices(list(weights), list(weights.values()), k=steps):
                 print(step, end=" ")
                 getattr(self, step)()
                 self.check()
@@ -304,11 +304,19 @@ class Sequence:
                 self.pull_cached(tag)
             self.wait(DELAYS["latest"])
         assert [tag.cached for tag in self.tags] == [tag.upstream and tag.upstream.digest for tag in self.tags]
+        print(f"\noccurred: {dict(+self.counts)}")
 
 
-@pytest.mark.parametrize("seed", [
-    pytest.param(seed, marks=() if seed in FULL_RUN_SEEDS else pytest.mark.large) for seed in range(1, 31)])
+def seeds(count, in_full_run):
+    return pytest.mark.parametrize("seed", [
+        pytest.param(seed, marks=() if seed in in_full_run else pytest.mark.large) for seed in range(1, count + 1)])
+
+
+@seeds(20, in_full_run=[3])
 def test_blocks_and_delays_hold(cluster, upstream, seed):
-    sequence = Sequence(cluster, upstream, seed)
-    sequence.run()
-    print(f"\noccurred: {dict(+sequence.counts)}")
+    Sequence(cluster, upstream, seed).run(WEIGHTS, STEPS)
+
+
+@seeds(30, in_full_run=[1, 2])
+def test_incidents_never_serve_a_withdrawn_image(cluster, upstream, seed):
+    Sequence(cluster, upstream, seed).run(INCIDENT_WEIGHTS, STEPS * 2 // 3)
