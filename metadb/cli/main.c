@@ -38,17 +38,24 @@ static bool is_in_group(const struct command *c, const char *name)
 /* The help of a group, or of all commands if `name` is NULL. */
 static const char *describe(const char *name)
 {
-	const char *text = "";
+	char *text;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
 
+	if (out == NULL)
+		fatal("out of memory");
 	for (const struct command *c = commands; c->synopsis != NULL; c++) {
 		char *rest = arena_strdup(in.arena, c->description), *line;
 
 		if (name != NULL && !is_in_group(c, name))
 			continue;
-		text = arena_printf(in.arena, "%s  %s\n", text, c->synopsis);
+		fprintf(out, "  %s\n", c->synopsis);
 		while ((line = strsep(&rest, "\n")) != NULL && *line != '\0')
-			text = arena_printf(in.arena, "%s      %s\n", text, line);
+			fprintf(out, "      %s\n", line);
 	}
+	if (fclose(out) != 0)
+		fatal("out of memory");
+	arena_defer(in.arena, free, text);
 	return text;
 }
 
