@@ -11,13 +11,12 @@ import signal
 import sys
 
 import pytest
-import requests
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 sys.dont_write_bytecode = not sys.pycache_prefix
 
-from harness import nginx, openapi  # noqa: E402
+from harness import nginx, openapi, shortcuts  # noqa: E402
 from harness.bucket import VARIANT, VARIANT_SETTINGS, open_store  # noqa: E402
 from harness.chunk_cache import damaging_caches  # noqa: E402
 from harness.cluster import DEPLOYED, SHARED_SETTINGS, Cluster  # noqa: E402
@@ -38,9 +37,7 @@ MAX_FAILED_SECONDS = 1000
 FAILURES = collections.defaultdict(dict)  # {file: {test: seconds}}
 
 openapi.watch()
-# Tests reach only local servers, with explicit credentials. These two lookups take a fifth of each request's time.
-requests.sessions.get_environ_proxies = lambda *_, **__: {}
-requests.sessions.get_netrc_auth = lambda *_: None
+shortcuts.install()
 
 
 def pytest_addoption(parser):

@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import runpy
 import shutil
 import subprocess
 
@@ -133,14 +134,16 @@ def test_grown_tests_fail_the_budget_until_they_are_recorded_again(runner, tmp_p
 
 def test_budget_counts_the_full_run_and_its_unrecorded_jobs(runner, tmp_path):
     shutil.copytree(ROOT / "tests/lint", tmp_path / "tests/lint")
-    for seconds, status in (9001, 1), (9000, 0):
+    budget = runpy.run_path(ROOT / "tests/runner/budget.py")["BUDGET"]
+    for seconds, status in (budget + 1, 1), (budget, 0):
         (tmp_path / "tests/runner/costs.txt").write_text(f"asan/job0 {seconds - 1}\nunit/job0 1\nlarge/job0 50\n")
         done = execute("/usr/bin/python3", "-B", tmp_path / "tests/lint/run.py", "budget")
-        assert (done.returncode, "its budget is 9000" in done.stdout) == (status, bool(status)), done
+        assert (done.returncode, f"its budget is {budget}" in done.stdout) == (status, bool(status)), done
     with open(tmp_path / "tests/runner/budget.py", "a", encoding="utf-8") as file:
         file.write("def time_reference_job():\n    return 1e-9\n")
     runner("all", status=1)
-    assert "missing in tests/runner/costs.txt: unit/job1 " in runner.output and "its budget is 9000" in runner.output
+    assert "missing in tests/runner/costs.txt: unit/job1 " in runner.output
+    assert f"its budget is {budget}" in runner.output
 
 
 def test_new_file_changes_the_shared_cluster_of_no_other(tmp_path, monkeypatch):

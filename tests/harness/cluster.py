@@ -136,7 +136,9 @@ class Cluster:
             assert at is None, f"{log.name}: {words[at.start():][:3000]}"
 
     def down(self, purge):
-        self.stop()
+        if any(map(self.is_ours, self.pids().values())):
+            self.stop()
+        self.assert_sanitizers_quiet()
         if purge:
             run(*PURGE, "--dir", self.dir, timeout=600)
         else:
@@ -285,7 +287,8 @@ class Cluster:
     def metrics(self, name="gateway-1"):
         """{'name{labels}': value} of one process's private listener."""
         lines = requests.get(self.private(name) + "/metrics", timeout=120).text.splitlines()
-        return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in lines if line and line[0] != "#"}
+        pairs = (line.rsplit(" ", 1) for line in lines if line and line[0] != "#")
+        return {key: float(value) for key, value in pairs}
 
     def postgres_socket(self):
         return f"host={self.dir}/run/postgres port={self.ports()['postgres']}"

@@ -17,7 +17,7 @@ import requests
 from . import openapi_document
 
 PREFIX = "/api/v3"
-NUMBER = re.compile(r"[0-9a-f]{12,}|\d{2,}")
+NUMBER = re.compile(r"[0-9a-f](?:[0-9a-f]{11,}|(?<=\d)\d+)")  # [0-9a-f]{12,}|\d{2,}, in a form that is found faster
 
 
 class Undescribed(AssertionError):

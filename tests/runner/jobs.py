@@ -78,7 +78,8 @@ class Job:
         self.began = time.monotonic()
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                self.command, cwd=self.directory, env={**os.environ, **self.environment, "PYTEST_ADDOPTS": options},
+                self.command, cwd=self.directory,  # GOGC: Helm and other Go programs collect garbage less often
+                env={"GOGC": "400", **os.environ, **self.environment, "PYTEST_ADDOPTS": options},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def has_ended(self):
