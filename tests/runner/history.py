@@ -14,7 +14,7 @@ from jobs import REPORTS, Job
 from suites import ALL
 
 COSTS = pathlib.Path(__file__).with_name("costs.txt")
-COSTS_HEADER = "# From `tests/run SUITE --record-costs`: each job's reference seconds (at least 2) and bytes of tests.\n"
+COSTS_HEADER = "# From `tests/run SUITE --record-costs`: each job's reference seconds (2 or more) and test bytes.\n"
 SMALLEST_COST = 2
 # Variables that change what a test does. The excepted ones name the temporary server of one run.
 TEST_VARIABLE = re.compile(r"PACKHOUSE_(?!TEST_(POSTGRES|POSTGRES_CONTROL|DATABASE_URL)$)")
