@@ -62,6 +62,11 @@ EXECUTE FUNCTION version_comes_back();
 CREATE OR REPLACE TRIGGER hold_removed AFTER DELETE ON retention_hold FOR EACH ROW WHEN (OLD.cluster <> 'restored')
 EXECUTE FUNCTION hold_removed();
 CREATE OR REPLACE TRIGGER tag_moved AFTER UPDATE OF manifest_id ON tag FOR EACH ROW EXECUTE FUNCTION tag_moved();
+CREATE OR REPLACE TRIGGER tag_commits_added AFTER INSERT ON tag FOR EACH ROW
+WHEN (NOT NEW.aside AND NEW.name ~ '[0-9a-fA-F]{7}' AND current_setting('search_path') <> '')
+EXECUTE FUNCTION tag_commits_changed();
+CREATE OR REPLACE TRIGGER tag_commits_removed AFTER DELETE ON tag FOR EACH ROW
+WHEN (OLD.name ~ '[0-9a-fA-F]{7}') EXECUTE FUNCTION tag_commits_changed();
 CREATE OR REPLACE TRIGGER manifest_downloads AFTER DELETE ON manifest REFERENCING OLD TABLE AS gone
 FOR EACH STATEMENT EXECUTE FUNCTION downloads_forget();
 CREATE OR REPLACE TRIGGER manifest_blobs_go AFTER DELETE ON manifest REFERENCING OLD TABLE AS gone

@@ -9,6 +9,7 @@ import pytest
 import requests
 
 from harness.client import new_shell  # noqa: F401
+from harness.cluster import ROOT
 from harness.people import Person
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, manifest_of, ok
 
@@ -73,6 +74,27 @@ BY_COMMIT = ["web:2.5.4 commit", "userservice:20240101-4f2a91c tag"]
 ])
 def test_images_are_found(owner, text, expected):
     assert images(owner, text.format(owner=owner.login, digest=owner.digest, hex=owner.digest[7:19])) == expected
+
+
+def test_every_commit_in_a_tag_is_found_also_after_an_upgrade(cluster):
+    person = Person(cluster)
+    commits = {"feedback-form-5e2a91c": "5e2a91c", "build6e2a91c": "6e2a91c", "releaseABCD123": "abcd123",
+               "20260319-7654321": "7654321", "8e2a91c-9e2a91c": "9e2a91c"}
+    push(person, f"{person.login}/app", list(commits))
+    keys = ("tag_commit WHERE package_id = %s", person.get("user/packages/container/app")["id"])
+
+    def assert_found():
+        for tag, commit in commits.items():
+            assert images(person, commit) == images(person, commit + "f" * 33) == [f"app:{tag} tag"]
+
+    assert_found()
+    cluster.query(f"DELETE FROM {keys[0]}", keys[1])
+    script = (ROOT / "metadb/schema/changes/0669_fill_tag_commits.sql").read_text(encoding="utf-8")
+    for (statement,) in cluster.query(script.replace("%", "%%")):
+        cluster.query(statement)
+    assert_found()
+    ok(person.ask("DELETE", "user/packages/container/app/tags/build6e2a91c"), 204)
+    assert not cluster.query(f"SELECT FROM {keys[0]} AND name LIKE 'build%%'", keys[1])
 
 
 def test_packages_are_found_by_part_of_their_name(owner):

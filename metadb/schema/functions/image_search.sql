@@ -1,7 +1,7 @@
 -- Finds images by tag, commit or digest, in all packages that a caller can read.
 --
--- Three indexes map a short key to packages: tag_search, manifest_revision and manifest_search. The key of a commit or
--- a digest is its first seven digits, so that every lookup is an equality, both for one package and for all of them.
+-- Four indexes map a short key to packages: tag_search, tag_commit, manifest_revision and manifest_search. The key of a
+-- commit or a digest is its first seven digits, so that every lookup is an equality, for one package or for all.
 
 -- Repeats the expression of the index tag_search, and the planner inlines it. A commit is preferred to a run of
 -- decimal digits, which may be a date.
@@ -9,6 +9,39 @@ CREATE OR REPLACE FUNCTION tag_search_key(p_name text) RETURNS text LANGUAGE sql
 	SELECT coalesce(substring(lower(p_name) FROM '(?=[0-9]*[a-f])[0-9a-f]{7}'), substring(p_name FROM '[0-9]{7}'),
 		ltrim(lower(p_name), 'v'))
 $$;
+
+-- The other keys of a tag: one for each run of hex digits. The run may begin with the last letters of a word, as in
+-- build4f2a91c, unless it has the length of a full commit. A change needs a script that rebuilds tag_commit.
+CREATE OR REPLACE FUNCTION tag_commit_keys(p_name text) RETURNS SETOF text LANGUAGE plpgsql IMMUTABLE ROWS 1 AS $$
+DECLARE
+	keys text[] := ARRAY[tag_search_key(p_name)];
+	run text;
+BEGIN
+	FOREACH run IN ARRAY regexp_split_to_array(lower(p_name COLLATE "C"), '[^0-9a-f]+') LOOP
+		FOR place IN 1 .. least(length(run) - 6, CASE WHEN length(run) IN (40, 64) THEN 1 ELSE 5 END) LOOP
+			IF substr(run, place, 7) <> ALL (keys) THEN
+				keys := keys || substr(run, place, 7);
+				RETURN NEXT substr(run, place, 7);
+			END IF;
+			EXIT WHEN substr(run, place, 1) BETWEEN '0' AND '9';
+		END LOOP;
+	END LOOP;
+END $$;
+
+CREATE OR REPLACE FUNCTION tag_commits_changed() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+DECLARE
+	found_key text;
+BEGIN
+	FOR found_key IN SELECT tag_commit_keys(coalesce(NEW.name, OLD.name)) LOOP
+		IF TG_OP = 'INSERT' THEN
+			INSERT INTO tag_commit (key, package_id, name) VALUES (found_key, NEW.package_id, NEW.name)
+			ON CONFLICT DO NOTHING;
+		ELSE
+			DELETE FROM tag_commit c WHERE (c.key, c.package_id, c.name) = (found_key, OLD.package_id, OLD.name);
+		END IF;
+	END LOOP;
+	RETURN NULL;
+END $$;
 
 -- The first p_limit entries of each index for a key, in a range of packages, from the highest. package_pages.sql
 -- explains the form of the conditions.
@@ -22,6 +55,10 @@ BEGIN
 	IF p_key !~ '^[0-9a-f]{7}$' THEN
 		RETURN;
 	END IF;
+	RETURN QUERY SELECT c.package_id, (SELECT t.manifest_id FROM tag t
+		WHERE t.package_id = c.package_id AND t.name = c.name), 'tag', c.name
+	FROM tag_commit c WHERE c.key = ANY (ARRAY[p_key]) AND c.package_id BETWEEN p_low AND p_high
+	ORDER BY c.key DESC, c.package_id DESC LIMIT p_limit;
 	RETURN QUERY SELECT m.package_id, m.id, 'commit', m.labels ->> 'org.opencontainers.image.revision'
 	FROM manifest m
 	WHERE lower(left(m.labels ->> 'org.opencontainers.image.revision', 7) COLLATE "C") = ANY (ARRAY[p_key])

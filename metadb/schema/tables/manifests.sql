@@ -177,3 +177,11 @@ CREATE INDEX manifest_revision
 	WHERE labels ? 'org.opencontainers.image.revision' AND deleted_at IS NULL;
 -- Not partial: a plan for any statement with `deleted_at IS NULL` could then scan the whole index.
 CREATE INDEX manifest_search ON manifest ((left(encode(digest, 'hex'), 7)) COLLATE "C", package_id);
+
+-- The keys of a tag besides that of tag_search: tag_commit_keys(). Triggers maintain the rows.
+CREATE TABLE tag_commit (
+	key text COLLATE "C" NOT NULL,
+	package_id bigint NOT NULL,
+	name text COLLATE "C" NOT NULL,
+	PRIMARY KEY (key, package_id, name)
+) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
