@@ -68,10 +68,14 @@ int await_deleted_image_apply(struct metadb *db, struct arena *a,
 			 "'parts', nullif(cardinality(ids), 0) - 1, "
 			 "'tags_in_use', tags_in_use)) AS image "
 			 "FROM deleted_image_apply(" ACTOR_SQL
-			 ", $5, $6, $7, $8, $9, $10, $11)",
+			 ", $5, $6, $7, $8, $9, $10, nullif($11::bigint[], '{}'), $12, "
+			 "to_timestamp($13), CASE WHEN $14 THEN $15::text[] END, $16)",
 			 action->who, s->package_id, id, action->purge, action->force,
-			 (bool)(s->ids.count > 0 || s->run != NULL), action->dry_run,
-			 db_int8s(action->done.id, action->dry_run ? action->done.count : 0)),
+			 action->dry_run,
+			 db_int8s(action->done.id, action->dry_run ? action->done.count : 0),
+			 db_int8s(s->ids.id, s->ids.count), s->run, s->since,
+			 (bool)(s->tags.count > 0), like_patterns(scratch, &s->tags, false),
+			 like_patterns(scratch, &s->tags, true)),
 		row);
 
 	if (rc == 0) {

@@ -77,6 +77,57 @@ def test_broad_selection_undoes_no_revocation(package):
     assert not deleted(package)
 
 
+def tag_digest(package, tag):
+    return package.registry.manifest(package.name, tag).headers.get("Docker-Content-Digest")
+
+
+def set_tag(package, tag, image):
+    content = package.registry.manifest(package.name, image["digest"]).content
+    ok(package.registry.put_manifest(package.name, tag, content), 201)
+
+
+def as_owner(package, packhouse, *arguments):
+    return packhouse.json("version", *arguments, PACKHOUSE_URL=package.cluster.url(),
+                          PACKHOUSE_TOKEN=package.owner.token)
+
+
+def test_tag_returns_to_its_last_selected_holder(package, packhouse):
+    first, second = package.image("stable"), package.image("stable")
+    number = package.delete(second)
+    set_tag(package, "stable", first)
+    package.delete(first)
+    assert "tags_in_use" not in post(package, "restore", ids=[number], dry_run=True)["images"][0]
+    plan = post(package, "restore", all=True, dry_run=True)
+    assert [one.get("tags_in_use") for one in plan["images"]] == [["stable"], None]
+    as_owner(package, packhouse, "restore", package.name, "--since", "1h", "--yes")
+    assert tag_digest(package, "stable") == first["digest"] and not deleted(package)
+
+
+def test_tag_returns_to_the_platform_that_lost_it_last(package, packhouse):
+    platforms = [package.image(), package.image()]
+    indexes = [package.put(INDEX, None, manifests=[platform]) for platform in platforms]
+    for platform in reversed(platforms):
+        set_tag(package, "amd64", platform)
+        package.delete(platform)
+    for index in indexes:
+        package.delete(index)
+    as_owner(package, packhouse, "restore", package.name, "--all", "--yes")
+    assert tag_digest(package, "amd64") == platforms[0]["digest"]
+
+
+def test_undoing_a_run_restores_no_tag_of_another_run(package, packhouse):
+    platform = package.image("amd64")
+    index = package.put(INDEX, "v1", manifests=[platform])
+    package.delete(platform)
+    package.delete(index)
+    later, earlier = (run["id"] for run in package.owner.get(f"{package.path}/versions/deletion-runs"))
+    as_owner(package, packhouse, "restore", package.name, "--run", later, "--yes")
+    assert [tag_digest(package, name) for name in ("v1", platform["digest"], "amd64")] == [
+        index["digest"], platform["digest"], None]
+    post(package, "restore", run=earlier)
+    assert tag_digest(package, "amd64") == platform["digest"] and not deleted(package)
+
+
 def test_selection_and_permissions_are_checked(package, cluster):
     for body, field in (({}, "all"), ({"all": True, "run": "x"}, "all"), ({"deleted_since": "x"}, "deleted_since"),
                         ({"all": True, "cursor": "x"}, "cursor"), ({"ids": []}, "ids")):

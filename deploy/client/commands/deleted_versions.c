@@ -93,7 +93,7 @@ static void send_pages(const char *verb, json_t *body, json_t *total)
 	} while (string_at(body, "cursor") != NULL);
 }
 
-/* Selects `versions`, or uses `conditions` if there are none. */
+/* Selects `versions` in the run of `conditions`, or else uses all of `conditions`. */
 static json_t *send_selection(const char *verb, const json_t *versions, json_t *conditions,
 			      bool dry_run)
 {
@@ -106,7 +106,10 @@ static json_t *send_selection(const char *verb, const json_t *versions, json_t *
 
 		for (size_t end = i + IDS_MAX; i < end && i < json_array_size(versions); i++)
 			json_array_append(ids, member(json_array_get(versions, i), "id"));
-		send_pages(verb, pack("{sO}", "ids", ids), total);
+		send_pages(
+			verb,
+			pack("{sO sO*}", "ids", ids, "run", json_object_get(conditions, "run")),
+			total);
 	}
 	return total;
 }
@@ -145,6 +148,18 @@ static const char *as_remark(const json_t *image)
 		       : text_at(image, "reason");
 }
 
+/* A request does not know the images of the next one, so it would give their tags away. */
+static json_t *last_holders_first(const json_t *images)
+{
+	json_t *first = pack("[]"), *last = pack("[]"), *image;
+	size_t i;
+
+	json_array_foreach(images, i, image)
+		json_array_append(member(image, "tags_in_use") == NULL ? first : last, image);
+	json_array_extend(first, last);
+	return first;
+}
+
 static void apply_to_deleted(const char *verb, const char *warning)
 {
 	json_t *conditions = read_conditions(), *named = pack("[]"), *rows = pack("[]");
@@ -177,7 +192,7 @@ static void apply_to_deleted(const char *verb, const char *warning)
 	confirm(plan, "%s of %s will be %sd.%s", counted(count, "image"), operand(0), verb,
 		warning);
 	/* The IDs ensure that only the confirmed images are affected. */
-	done = send_selection(verb, images, NULL, false);
+	done = send_selection(verb, last_holders_first(images), conditions, false);
 	json_array_extend(member(done, "refused"), member(plan, "refused"));
 	count = json_array_size(member(done, "images"));
 	show_result(done, "%sd %s of %s%s", verb, counted(count, "image"), operand(0),

@@ -102,30 +102,11 @@ static int read_selection(struct request *rq, const json_t *body, struct deleted
 	return 0;
 }
 
-/* In a dry run of a restore, reports the tags that an earlier image of the page would take. */
-static void claim_tags(json_t *image, json_t *claimed)
-{
-	json_t *in_use = json_array(), *tag;
-	size_t i;
-
-	json_array_foreach(json_object_get(image, "tags_in_use"), i, tag)
-		json_object_set(claimed, json_string_value(tag), json_true());
-	json_array_foreach(json_object_get(image, "tags"), i, tag) {
-		if (json_object_get(claimed, json_string_value(tag)) != NULL)
-			json_array_append(in_use, tag);
-		json_object_set(claimed, json_string_value(tag), json_true());
-	}
-	if (json_array_size(in_use) > 0)
-		json_object_set(image, "tags_in_use", in_use);
-	json_decref(in_use);
-}
-
 /* Adds the page at *before to the response's lists, and advances the cursor. */
 static int await_apply_page(struct request *rq, const struct deleted_selection *s,
 			    struct deleted_action *action, int64_t *before, json_t *json)
 {
 	int64_t deadline = clock_now_ms() + PAGE_MS;
-	json_t *claimed = arena_own_json(rq->arena, json_object());
 	struct int64_list ids;
 	size_t tags = 0;
 	int rc = await_deleted_images(rq->worker->metadb, rq->arena, s, before, &ids);
@@ -143,8 +124,6 @@ static int await_apply_page(struct request *rq, const struct deleted_selection *
 		if (rc == 0) {
 			bool refused = json_object_get(image, "reason") != NULL;
 
-			if (action->dry_run && !action->purge && !refused)
-				claim_tags(image, claimed);
 			json_array_append(json_object_get(json, refused ? "refused" : "images"),
 					  image);
 			tags += json_array_size(json_object_get(image, "tags"));

@@ -332,9 +332,11 @@ export async function restoreOrPurge(path, verb, query, name) {
 	if (images.length === 0) return void showInfo(nothing, content).then(() => location.reload());
 	const send = async () => {
 		const late = [];
-		for (let at = 0; at < images.length; at += IDS_MAX) {
-			const ids = images.slice(at, at + IDS_MAX).map(one => one.id);
-			late.push(...(await applyToDeleted(address, {ids})).refused);
+		// An image that cedes a tag must not be restored by an earlier request than the tag's last holder.
+		const ordered = [...images.filter(one => !one.reason), ...images.filter(one => one.reason)];
+		for (let at = 0; at < ordered.length; at += IDS_MAX) {
+			const ids = ordered.slice(at, at + IDS_MAX).map(one => one.id);
+			late.push(...(await applyToDeleted(address, {ids, run: query.run})).refused);
 		}
 		return late;
 	};

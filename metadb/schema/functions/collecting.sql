@@ -254,6 +254,7 @@ BEGIN
 	IF gone > 0 THEN
 		DELETE FROM tag WHERE manifest_id = ANY (ids);
 		UPDATE manifest SET deferred_at = NULL, deleted_by = p.deleted_by, deleted_tags = '{}',
+			untagged_at = NULL,
 			deleted_at = CASE WHEN p.purged_at IS NULL THEN p.deleted_at ELSE to_timestamp(0) END
 		WHERE id = ANY (ids);
 		RETURN;

@@ -62,6 +62,39 @@ BEGIN
 		ORDER BY q.id DESC);
 END $$;
 
+-- The former tags of p_versions that another version had later, if a restore of the selection covers that version or an
+-- index that lists it. The condition repeats the definition of manifest_deleted_tags.
+CREATE OR REPLACE FUNCTION deleted_tags_ceded(p_package bigint, p_versions bigint[], p_ids bigint[], p_run text,
+	p_since timestamptz, p_like text[], p_unlike text[])
+RETURNS text[] LANGUAGE plpgsql STABLE SET enable_bitmapscan = on AS $$
+DECLARE
+	ceded text[] := '{}';
+	lost record;
+	rival manifest;
+BEGIN
+	FOR lost IN SELECT t.name, max(version_untagged_at(v.m)) AS at FROM unnest(p_versions) AS q(id)
+		CROSS JOIN LATERAL (SELECT l AS m FROM manifest l WHERE l.id = q.id LIMIT 1) v,
+			unnest((v.m).deleted_tags) AS t(name) GROUP BY t.name
+	LOOP
+		FOR rival IN SELECT (r.m).* FROM (SELECT l AS m FROM manifest l WHERE l.deleted_tags <> '{}'
+				AND l.deleted_tags || ('/' || l.package_id::text) @> ARRAY[lost.name, '/' || p_package]
+				OFFSET 0) r
+			WHERE version_untagged_at(r.m) > lost.at AND (p_run IS NULL OR (r.m).deletion_run = p_run)
+			AND coalesce((r.m).deleted_at, (r.m).deferred_at) > to_timestamp(0) LIMIT 1000
+		LOOP
+			CONTINUE WHEN p_ids IS NULL AND p_run IS NULL
+				AND EXISTS (SELECT FROM deleted_subjects(rival) s WHERE s.revoked);
+			CONTINUE WHEN (deleted_images(p_package, ARRAY(SELECT c FROM unnest(rival.id
+					|| ARRAY(SELECT version_parents(ARRAY[rival.id], to_timestamp(1), 1000))) c
+					WHERE p_ids IS NULL OR c = ANY (p_ids)),
+				p_run, p_since, p_like, p_unlike, 9223372036854775807, 1001)).ids = '{}';
+			ceded := ceded || lost.name;
+			EXIT;
+		END LOOP;
+	END LOOP;
+	RETURN ceded;
+END $$;
+
 -- The image and the deleted parts that have no other holder, treating p_without as purged.
 CREATE OR REPLACE FUNCTION purge_plan(p_image manifest, p_force boolean, p_without bigint[], OUT refusal text,
 	OUT ids bigint[])
@@ -94,15 +127,19 @@ BEGIN
 END $$;
 
 -- Restores or purges an image with its parts; a dry run treats p_without as done. Returns no row if the image is no
--- longer restorable. A revoked attachment is refused unless p_named, so that a broad selection undoes no revocation.
--- A purge forgets a revocation, which matters only while the subject is live.
+-- longer restorable. The last five parameters are the selection of deleted_images(). A revoked attachment is refused
+-- unless that names IDs or a run, so that a broad selection undoes no revocation. A purge forgets a revocation, which
+-- matters only while the subject is live. The restore of a run defers the parts whose tags another run has deleted.
 CREATE OR REPLACE FUNCTION deleted_image_apply(p_who actor, p_package bigint, p_image bigint, p_purge boolean,
-	p_force boolean, p_named boolean, p_dry boolean, p_without bigint[])
+	p_force boolean, p_dry boolean, p_without bigint[], p_ids bigint[], p_run text, p_since timestamptz,
+	p_like text[], p_unlike text[])
 RETURNS TABLE (refusal text, ids bigint[], name text, tags text[], tags_in_use text[]) LANGUAGE plpgsql ROWS 1 AS $$
 DECLARE
 	namespace bigint := (SELECT p.namespace_id FROM package p WHERE p.id = p_package);
 	m manifest;
 	forced jsonb;
+	deferred bigint[];
+	ceded text[];
 BEGIN
 	IF NOT p_dry THEN
 		PERFORM deletion_check();
@@ -118,7 +155,7 @@ BEGIN
 	name := digest_text(m.algorithm, m.digest);
 	tags := coalesce(m.deleted_tags[1:1000], '{}');
 	ids := '{}';
-	IF NOT p_named AND EXISTS (SELECT FROM deleted_subjects(m) s WHERE s.revoked
+	IF p_ids IS NULL AND p_run IS NULL AND EXISTS (SELECT FROM deleted_subjects(m) s WHERE s.revoked
 			AND NOT (p_purge AND s.restorable IS NOT NULL)) THEN
 		refusal := 'revoked';
 	ELSIF p_purge THEN
@@ -135,10 +172,16 @@ BEGIN
 		ids := version_restore_plan(p_package, p_image);
 		ids := ARRAY(SELECT l.id FROM manifest l WHERE l.id = ANY (ids)
 			AND num_nonnulls(l.deleted_at, l.deferred_at) > 0 EXCEPT SELECT unnest(p_without));
+		deferred := ARRAY(SELECT l.id FROM manifest l WHERE p_run IS NOT NULL AND l.id = ANY (ids)
+			AND l.id <> p_image AND l.deletion_run IS DISTINCT FROM p_run
+			AND deleted_tagged(l.deleted_tags));
+		ids := ARRAY(SELECT unnest(ids) EXCEPT SELECT unnest(deferred));
+		ceded := deleted_tags_ceded(p_package, ids, p_ids, p_run, p_since, p_like, p_unlike);
 		tags_in_use := nullif(ARRAY(SELECT t.name FROM tag t WHERE t.package_id = p_package
-			AND t.name = ANY (tags) AND t.manifest_id <> p_image ORDER BY t.name), '{}');
+			AND t.name = ANY (tags) AND t.manifest_id <> p_image
+			UNION SELECT c FROM unnest(ceded) c WHERE c = ANY (tags) ORDER BY 1), '{}');
 		IF NOT p_dry THEN
-			IF version_restore(p_who, p_package, p_image) <> 0 THEN
+			IF version_restore(p_who, p_package, p_image, deferred, ceded) <> 0 THEN
 				RETURN;
 			END IF;
 		END IF;
@@ -179,11 +222,11 @@ LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
 	page bigint[] := ARRAY(SELECT list_versions(p_package, true, p_reach, 0));
 BEGIN
-	RETURN QUERY SELECT m.deletion_run, max(coalesce(m.deleted_at, m.deferred_at)),
+	RETURN QUERY SELECT m.deletion_run, max(coalesce(m.deferred_at, m.untagged_at, m.deleted_at)),
 		max(m.deleted_by), count(*), coalesce((array_agg(m.deleted_tags[1] ORDER BY q.id DESC)
 			FILTER (WHERE tag_counts(m.deleted_tags[1])))[1:3], '{}'), cardinality(page) < p_reach
 	FROM unnest(page) AS q(id) CROSS JOIN LATERAL (SELECT l.deletion_run, l.deleted_at, l.deferred_at, l.deleted_by,
-		l.deleted_tags FROM manifest l WHERE l.id = q.id LIMIT 1) m
+		l.deleted_tags, l.untagged_at FROM manifest l WHERE l.id = q.id LIMIT 1) m
 	WHERE m.deletion_run IS NOT NULL GROUP BY m.deletion_run ORDER BY 2 DESC LIMIT p_most;
 END $$;
 

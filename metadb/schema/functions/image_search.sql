@@ -37,7 +37,8 @@ BEGIN
 			INSERT INTO tag_commit (key, package_id, name) VALUES (found_key, NEW.package_id, NEW.name)
 			ON CONFLICT DO NOTHING;
 		ELSE
-			DELETE FROM tag_commit c WHERE (c.key, c.package_id, c.name) = (found_key, OLD.package_id, OLD.name);
+			DELETE FROM tag_commit c
+			WHERE (c.key, c.package_id, c.name) = (found_key, OLD.package_id, OLD.name);
 		END IF;
 	END LOOP;
 	RETURN NULL;

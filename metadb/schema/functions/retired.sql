@@ -13,6 +13,15 @@ CREATE OR REPLACE FUNCTION problems_of_retention() RETURNS TABLE (code text, det
 	SELECT '', '' WHERE false
 $$;
 
+-- Without the selection, no other version counts as a part of it.
+CREATE OR REPLACE FUNCTION deleted_image_apply(p_who actor, p_package bigint, p_image bigint, p_purge boolean,
+	p_force boolean, p_named boolean, p_dry boolean, p_without bigint[])
+RETURNS TABLE (refusal text, ids bigint[], name text, tags text[], tags_in_use text[]) LANGUAGE plpgsql ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT * FROM deleted_image_apply(p_who, p_package, p_image, p_purge, p_force, p_dry, p_without,
+		CASE WHEN p_named THEN ARRAY[p_image] END, NULL, 'infinity', NULL, NULL);
+END $$;
+
 -- The deletions without p_force. Where a gateway of 0.7.0 does not expect PH423, it gets a refusal that it knows.
 CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[])
 RETURNS void LANGUAGE plpgsql AS $$

@@ -32,7 +32,7 @@ LANGUAGE sql IMMUTABLE AS $$
 		account_identity(created_at last_used_at verified_at limit_from groups_unknown_since)
 		hold_cluster(renewed_at) hook_delivery(created_at sent_at) instance(dead_at)
 		issuer_sign_in(subjects_since) last_backup(made_at complete_at) backup_without_recipient(made_at)
-		manifest(deleted_at deferred_at)
+		manifest(deleted_at deferred_at untagged_at)
 		node(key_since)
 		object(dead_at) operation(created_at started_at finished_at)
 		package(deleted_at collect_at restored_at covered_at) package_blob(released_at reused_at)

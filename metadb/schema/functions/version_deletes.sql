@@ -65,11 +65,17 @@ BEGIN
 		SELECT n.id FROM needed n);
 END $$;
 
+-- When a deleted or deferred version lost its deleted_tags.
+CREATE OR REPLACE FUNCTION version_untagged_at(m manifest) RETURNS timestamptz LANGUAGE sql IMMUTABLE AS $$
+	SELECT coalesce(m.deferred_at, m.untagged_at, m.deleted_at)
+$$;
+
 -- Restores a version with its children, also deferred ones, the attachments of all these, recursively, and the blob
 -- links that were deleted meanwhile. Tags are restored with their original age, unless they point elsewhere now. If
--- several versions lost the same tag, the requested version gets it, or else the newest one.
+-- several versions lost the same tag, the requested version gets it, or else its last holder.
+-- p_defer: parts that stay or become deferred. p_ceded: tags that are not restored.
 -- 0 done, 1 there is none to be restored
-CREATE OR REPLACE FUNCTION version_restore(who actor, in_package bigint, which bigint)
+CREATE OR REPLACE FUNCTION version_restore(who actor, in_package bigint, which bigint, p_defer bigint[], p_ceded text[])
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	ids bigint[];
@@ -100,7 +106,8 @@ BEGIN
 		SELECT DISTINCT ON (t.name) t.name, l.id, l.pushed_by, l.created_at
 		FROM manifest l CROSS JOIN LATERAL unnest(l.deleted_tags) AS t(name)
 		WHERE l.id = ANY (ids) AND (l.deleted_at IS NOT NULL OR l.deferred_at IS NOT NULL)
-		ORDER BY t.name, l.id <> which, l.id DESC),
+		AND l.id <> ALL (p_defer) AND t.name <> ALL (p_ceded)
+		ORDER BY t.name, l.id <> which, version_untagged_at(l) DESC, l.id DESC),
 	back AS (
 		INSERT INTO tag (package_id, name, manifest_id, updated_by, updated_at, aside)
 		SELECT in_package, b.name, b.id, coalesce(who.account_id, b.pushed_by), b.created_at,
@@ -109,8 +116,10 @@ BEGIN
 		ON CONFLICT (package_id, name) DO NOTHING RETURNING name, manifest_id)
 	SELECT coalesce(array_agg(b.name ORDER BY b.name) FILTER (WHERE b.manifest_id = which), '{}')
 	INTO names FROM back b;
+	UPDATE manifest l SET deleted_at = NULL, deferred_at = version_untagged_at(l)
+	WHERE l.id = ANY (p_defer) AND l.deleted_at IS NOT NULL;
 	UPDATE manifest l SET deleted_at = NULL, deferred_at = NULL, deleted_by = NULL, deleted_tags = NULL
-	WHERE l.id = ANY (ids) AND (l.deleted_at IS NOT NULL OR l.deferred_at IS NOT NULL);
+	WHERE l.id = ANY (ids) AND l.id <> ALL (p_defer) AND (l.deleted_at IS NOT NULL OR l.deferred_at IS NOT NULL);
 	UPDATE version_count c SET counted_at = '-infinity' WHERE c.package_id = in_package;
 	PERFORM quota_admit(in_package, ids);
 	PERFORM retention_spares(in_package, m.algorithm, m.digest);
@@ -119,6 +128,11 @@ BEGIN
 		       digest_text(m.algorithm, m.digest)));
 	RETURN 0;
 END $$;
+
+CREATE OR REPLACE FUNCTION version_restore(who actor, in_package bigint, which bigint)
+RETURNS smallint LANGUAGE sql AS $$
+	SELECT version_restore(who, in_package, which, '{}', '{}')
+$$;
 
 CREATE OR REPLACE FUNCTION deletions_lock(in_package bigint) RETURNS void LANGUAGE sql AS $$
 	SELECT pg_advisory_xact_lock(:LOCK_CLASS_VERSIONS, hashint8(in_package))
@@ -338,7 +352,8 @@ BEGIN
 END $$;
 
 -- Deletes `goes`, defers `waits`, and updates the version count. Each version stores the tags that it loses. A version
--- that was deferred earlier keeps its deleted_by. why: more details for the audit log.
+-- that was deferred earlier keeps its deleted_by and, if it lost ordinary tags then, that run and time.
+-- why: more details for the audit log.
 CREATE OR REPLACE FUNCTION versions_take(who actor, in_package bigint, goes bigint[], waits bigint[], why jsonb,
 	p_force boolean)
 RETURNS void LANGUAGE plpgsql AS $$
@@ -358,7 +373,8 @@ BEGIN
 			AND NOT (t.aside AND t.manifest_id = ANY (attached)) RETURNING t.manifest_id, t.name)
 		SELECT l.id, l.algorithm, l.digest, l.deferred_at, l.id = ANY (waits) AS waiting,
 			ARRAY(SELECT t.name FROM lost t WHERE t.manifest_id = l.id ORDER BY t.name) AS names,
-			l.deleted_tags, l.deleted_by
+			l.deleted_tags, l.deleted_by,
+			CASE WHEN deleted_tagged(l.deleted_tags) THEN l.deferred_at END AS untagged_at
 		FROM manifest l WHERE l.id = ANY (goes || waits) ORDER BY l.id
 	LOOP
 		IF m.deferred_at IS NOT NULL THEN
@@ -368,7 +384,8 @@ BEGIN
 		END IF;
 		UPDATE manifest l SET deleted_at = CASE WHEN NOT m.waiting THEN now() END,
 			deferred_at = CASE WHEN m.waiting THEN now() END, deleted_by = m.deleted_by,
-			deleted_tags = m.names, deleted_unused = NULL, deletion_run = run
+			deleted_tags = m.names, deleted_unused = NULL, untagged_at = m.untagged_at,
+			deletion_run = CASE WHEN m.untagged_at IS NULL THEN run ELSE l.deletion_run END
 		WHERE l.id = m.id;
 		PERFORM record(who, CASE WHEN m.waiting THEN 'manifest.defer' ELSE 'manifest.delete' END, namespace,
 			       in_package, why || jsonb_build_object('tags', m.names, 'digest',

@@ -39,6 +39,7 @@ CREATE TABLE manifest (
 	deleted_unused boolean,			-- with deleted_at: see attachment_revoked()
 	deletion_run text COLLATE "C",		-- with deleted_by: see functions/deleted_images.sql
 	restored_at timestamptz,		-- of an index: see index_restored()
+	untagged_at timestamptz,		-- with deleted_at: when its deferral had removed ordinary tags
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;
@@ -60,6 +61,9 @@ CREATE INDEX manifest_varieties ON manifest (package_id, variety, id)
 CREATE INDEX manifest_deleted_attachments
 	ON manifest (package_id, subject_digest, (deleted_tags[2]), (deleted_tags[1]))
 	WHERE deleted_at IS NOT NULL AND (subject_digest IS NOT NULL OR deleted_tags[1] LIKE 'sha%');
+-- The versions of a package that were deleted with a tag: deleted_tags_ceded(). No tag has a slash.
+CREATE INDEX manifest_deleted_tags ON manifest USING gin ((deleted_tags || ('/' || package_id::text)))
+	WITH (fastupdate = off) WHERE deleted_tags <> '{}';
 CREATE INDEX manifest_undescribed ON manifest (id) WHERE variety IS NULL;
 
 -- The queue of versions_measure(). It allows duplicates, so that writers never wait for each other.
