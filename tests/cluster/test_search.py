@@ -1,5 +1,7 @@
 """The search for images by tag, commit and digest, and for packages by part of their name."""
 
+import collections
+import contextlib
 import json
 import re
 import subprocess
@@ -95,6 +97,18 @@ def test_every_commit_in_a_tag_is_found_also_after_an_upgrade(cluster):
     assert_found()
     ok(person.ask("DELETE", "user/packages/container/app/tags/build6e2a91c"), 204)
     assert not cluster.query(f"SELECT FROM {keys[0]} AND name LIKE 'build%%'", keys[1])
+
+
+def test_indexing_a_package_builds_no_hash_table(cluster, owner):
+    """Its size would follow work_mem, which made publishing a package take 70 ms with 256 MB."""
+    with contextlib.closing(cluster.database()) as database, database.cursor() as cursor:
+        cursor.execute("SET work_mem = '256MB'; SET client_min_messages = log; SET debug_print_plan = on;"
+                       "SET debug_pretty_print = off")
+        database.notices = collections.deque()
+        cursor.execute("SELECT index_package(p) FROM package p WHERE id = %s",
+                       [owner.get("user/packages/container/web")["id"]])
+        plans = " ".join(" ".join(database.notices).split())
+    assert "{UNIQUE" in plans and ":aggstrategy 2" not in plans
 
 
 def test_packages_are_found_by_part_of_their_name(owner):

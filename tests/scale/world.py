@@ -121,7 +121,8 @@ def fill(cluster, people, blobs, packages, owned, rows=ROWS, **sizes):
                   "blobs": [bytes.fromhex(blob.split(":")[1]) for blob in blobs], "repositories": 2000,
                   "small": 4, "medium": packages // 10, "images": packages, "tags": 3, **sizes}
         values["all"] = packages * (3 + values["small"]) + 20 * values["medium"] + values["images"]
-        cursor.execute("SET enable_seqscan = on; SET work_mem = '256MB'")
+        # As in the registry's sessions, JIT is off: the triggers run for each row.
+        cursor.execute("SET enable_seqscan = on; SET work_mem = '256MB'; SET jit = off")
         for name, statement in rows.items():
             begin = time.monotonic()
             cursor.execute(statement, values)

@@ -63,7 +63,8 @@ CREATE OR REPLACE FUNCTION indexed_words(p_text text) RETURNS SETOF text LANGUAG
 		generate_series(1, length(m[1])) i
 $$;
 
-CREATE OR REPLACE FUNCTION index_package(p package) RETURNS void LANGUAGE plpgsql AS $$
+-- The planner expects a million words, and a hash table for them would fill work_mem in every call.
+CREATE OR REPLACE FUNCTION index_package(p package) RETURNS void LANGUAGE plpgsql SET enable_hashagg = off AS $$
 BEGIN
 	-- The order selects the primary key. In a table that was analyzed while empty, all indexes look equally cheap.
 	DELETE FROM package_word WHERE ctid = ANY (ARRAY(SELECT w.ctid FROM package_word w
