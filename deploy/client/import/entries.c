@@ -122,6 +122,10 @@ static const char *record_text(const struct entry *e, const char *state)
 static void set_state(const struct entry *e, const char *state)
 {
 	set_source_record(key_of(e), record_text(e, state));
+	/* exempt_from_quota() recognizes the quotas of earlier imports by these records. */
+	if (e->former_key != NULL && equal(state, IMPORTED) &&
+	    find_source_record(e->former_key) == NULL)
+		set_source_record(e->former_key, "");
 }
 
 /* Returns NULL for an entry that is new at the source. */

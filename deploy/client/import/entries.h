@@ -20,7 +20,7 @@ struct entry {
 	json_t *fields;
 	const char *field;	    /* the entry only sets this one of `fields` */
 	const struct object *needs; /* besides the object's parent */
-	const char *former_key;	    /* of the record that releases up to 0.5.0 wrote for it */
+	const char *former_key;	    /* of its only record up to release 0.5.0 */
 
 	/* These are set for a grant, which the source can revoke. */
 	const char *grantee;

@@ -6,7 +6,7 @@
  *   HOST      visibility PACKAGE          the source's visibility; see visibility.c
  *   HOST      an entry's object and field JSON; see entries.c
  *   HOST      robot ID, teams of …        the names that Harbor's objects have here
- *   HOST      METHOD PATH BODY            nothing; only releases up to 0.7.0 write this form
+ *   HOST      METHOD PATH BODY            nothing; an entry's former_key
  *
  * Releases up to 0.4.0 kept the same records in DIR/import/led and DIR/import/applied. The
  * scope MIGRATED_FILES has the size and time of each file that was read.
