@@ -18,9 +18,10 @@
 #define SCHEMA_WITH_REPORTS 261
 
 /* PostgreSQL hides `query_start` of other roles, such as database.serving_role. */
-#define SESSIONS_SQL                                                                             \
-	"SELECT application_name, client_addr, substring(application_name FROM ' ([\\d.]+)$'), " \
-	"coalesce(query_start, now()) FROM pg_stat_activity WHERE datname = current_database() " \
+#define SESSIONS_SQL                                                                    \
+	"SELECT application_name, client_addr, "                                        \
+	"substring(application_name FROM ' ([\\d.]+)$'), coalesce(query_start, now()) " \
+	"FROM pg_stat_activity WHERE datname = current_database() "                     \
 	"AND application_name ~ '(^packhouse-metadb|^pooled gateway|/\\d+)( [\\d.]+)?$'"
 
 /* A report is renewed after five to seven seconds. Its first form had no column `version`. */
@@ -28,11 +29,12 @@
 	"SELECT name, address, to_jsonb(s) ->> 'version', seen_at FROM secret_process s"
 
 /* Returns the names, the time of the last activity, and whether that is later than $1. */
-#define OLD_SQL(processes)                                                                      \
-	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), max(at), "   \
-	"max(at) > $1 FROM (" processes ") p(name, address, version, at) "                      \
-	"WHERE at BETWEEN now() - interval '10 seconds' AND clock_timestamp() AND coalesce("    \
-	"string_to_array(substring(version FROM '^\\d{1,9}(?:\\.\\d{1,9})*'), '.')::integer[] " \
+#define OLD_SQL(processes)                                                           \
+	"SELECT string_agg(DISTINCT concat_ws(' at ', name, host(address)), ', '), " \
+	"max(at), max(at) > $1 FROM (" processes ") p(name, address, version, at) "  \
+	"WHERE at BETWEEN now() - interval '10 seconds' AND clock_timestamp() "      \
+	"AND coalesce(string_to_array("                                              \
+	"substring(version FROM '^\\d{1,9}(?:\\.\\d{1,9})*'), '.')::integer[] "      \
 	"< string_to_array('" PREVIOUS_RELEASE "', '.')::integer[], true)"
 
 int report_old_processes(struct session *s, int schema_version,

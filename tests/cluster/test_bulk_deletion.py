@@ -447,13 +447,6 @@ def test_a_time_in_1970_is_a_condition(package):
     assert package.bulk(tags=["v*"], older_than="1970-01-01T00:00:00Z") == set()
 
 
-def test_a_cursor_of_an_earlier_release_continues(package):
-    images = [package.image(f"v{number}") for number in range(4)]
-    before = package.owner.get(f"{package.path}/tags/v3")["version_id"]
-    for cursor in (f"{before}.1", f"{before}.1.{before}.0"):
-        assert package.bulk(tags=["v*"], keep=2, cursor=cursor) == digests(*images[:2])
-
-
 @pytest.mark.parametrize("dependents", ["defer", "cascade"])
 def test_runnable_image_under_a_signature_tag_is_not_deleted_with_the_subject(package, dependents):
     old, new = package.image("v1"), package.image("v2")

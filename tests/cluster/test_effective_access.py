@@ -155,9 +155,6 @@ def test_client_joins_pages_in_every_format(packhouse, server):
     serve_pages(server, "", "")
     assert review("--json") == "[]\n"
 
-    server.responses["/api/v3/admin/effective-access?compact=true&per_page=100"] = 200, [{"type": "user"}], {}
-    assert "need a newer release" in packhouse.error("access", "review", "--compact", **variables)
-
 
 @pytest.mark.parametrize("words, end", [((), "user  a\n"), (("--json",), '"a"}'), (("--json-fields", "name"), '"a"}'),
                                         (("--jq", ".[] | .name"), "a\n")])

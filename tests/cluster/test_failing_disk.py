@@ -4,8 +4,6 @@ import os
 
 import pytest
 
-import harness.cluster
-from harness import releases
 from harness.cluster import ROOT
 from harness.disasters import FaultyDisk, Segments
 from harness.problems import list_problems, run_status, wait_for_no_problem, wait_for_problem

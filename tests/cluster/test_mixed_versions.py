@@ -20,7 +20,7 @@ from harness.people import Person
 from harness.pgbouncer import Pooler
 from harness.problems import list_problems, wait_for_no_problem, wait_for_problem
 from harness.registry import Registry, digest_of, ok
-from harness.run import Failed, run, wait_for
+from harness.run import run, wait_for
 from test_pgbouncer import wait_ready
 from test_secrets import assert_accepted, bearer
 
