@@ -45,6 +45,8 @@ static int await_end_change(struct request *rq, const struct retention_owner *of
 
 static int reject_reference(struct request *rq, const struct policy_fault *fault)
 {
+	const char *text = fault->message;
+
 	switch (fault->code) {
 	case POLICY_NO_SCANNER:
 		reply_constant(rq, "[scanner_missing] ");
@@ -59,7 +61,7 @@ static int reject_reference(struct request *rq, const struct policy_fault *fault
 		reply_constant(rq, "[workflow_repository_not_found] ");
 		break;
 	}
-	return api_json_wrong(rq, "Policy", fault->field, "%s", fault->message);
+	return api_json_wrong(rq, "Policy", fault->field, "%s", text);
 }
 
 /* Returns 0, or the status of an error response. */
