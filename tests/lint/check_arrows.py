@@ -80,7 +80,7 @@ ROOMS = {
     "gateway/api/repositories": ["gateway/api/accounts"],
     "gateway/api/tokens": ["gateway/api/accounts", "gateway/oidc"],
     "gateway/api/device": ["gateway/api"],
-    "gateway/api/packages": ["gateway/api/repositories", "gateway/api/tokens"],
+    "gateway/api/packages": ["gateway/api/repositories", "gateway/api/tokens", "gateway/remote/cache"],
     "gateway/api/contents": ["gateway/api/packages", "gateway/registry"],
     "gateway/api/copy": ["gateway/api/packages", "gateway/registry"],
     "gateway/api/teams": ["gateway/api/packages"],

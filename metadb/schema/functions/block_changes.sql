@@ -61,7 +61,8 @@ DECLARE
 	former record := block_tag_former(p_tag);
 BEGIN
 	RETURN CASE WHEN former.id IS NULL THEN jsonb_build_object('digest', target)
-		WHEN former.id > p_tag.manifest_id THEN jsonb_build_object('digest', former.digest, 'returned_to', target)
+		WHEN former.id > p_tag.manifest_id
+		THEN jsonb_build_object('digest', former.digest, 'returned_to', target)
 		ELSE jsonb_build_object('digest', target, 'moved_from', former.digest) END;
 END $$;
 
@@ -93,8 +94,8 @@ BEGIN
 		UNION ALL SELECT l.digest, CASE WHEN l.until IS NULL THEN 2 ELSE 3 END, NULL, NULL FROM upstream_image l
 		WHERE cached AND l.package_id = p_tag.package_id AND l.tag = p_tag.name
 		AND coalesce(l.until, 'infinity') > recent
-		UNION ALL SELECT l.digest, 3, NULL, l.lost_at FROM tag_former_versions(p_tag.package_id, p_tag.name, 200) l
-		WHERE cached AND l.lost_at > recent
+		UNION ALL SELECT l.digest, 3, NULL, l.lost_at
+		FROM tag_former_versions(p_tag.package_id, p_tag.name, 200) l WHERE cached AND l.lost_at > recent
 		UNION ALL SELECT l.digest, 3, NULL, l.lost_at FROM block_tag_former(p_tag) l
 		WHERE NOT cached AND l.id < p_tag.manifest_id AND l.lost_at > recent) AS c(digest, rank, since, until)
 	LEFT JOIN upstream_image h ON cached AND h.package_id = p_tag.package_id AND h.tag = p_tag.name
@@ -113,7 +114,8 @@ BEGIN
 	END IF;
 	SELECT * INTO p FROM package l WHERE l.id = p_tag.package_id;
 	RETURN jsonb_build_object(
-		'tag', (SELECT a.login FROM account a WHERE a.id = p.namespace_id) || '/' || p.name || ':' || p_tag.name,
+		'tag', (SELECT a.login FROM account a WHERE a.id = p.namespace_id)
+			|| '/' || p.name || ':' || p_tag.name,
 		'candidates', ARRAY(SELECT (WITH puller AS (
 				SELECT r.account_id, r.address, sum(r.pulls) AS pulls, sum(r.checks) AS checks,
 					max(r.last_at) AS last_at
@@ -143,10 +145,10 @@ BEGIN
 		RETURN ARRAY(WITH RECURSIVE node (path, key, value) AS (
 				SELECT '{}'::bigint[], NULL::text, p_text::json
 				UNION ALL SELECT n.path || c.ordinality, c.key, c.value FROM node n CROSS JOIN LATERAL (
-					SELECT * FROM json_each(CASE json_typeof(n.value) WHEN 'object' THEN n.value END)
-						WITH ORDINALITY
-					UNION ALL SELECT NULL, * FROM json_array_elements(
-						CASE json_typeof(n.value) WHEN 'array' THEN n.value END) WITH ORDINALITY) c
+					SELECT * FROM json_each(CASE json_typeof(n.value)
+						WHEN 'object' THEN n.value END) WITH ORDINALITY
+					UNION ALL SELECT NULL, * FROM json_array_elements(CASE json_typeof(n.value)
+						WHEN 'array' THEN n.value END) WITH ORDINALITY) c
 				WHERE cardinality(n.path) < deepest AND json_typeof(n.value) IN ('object', 'array'))
 			SELECT concat_ws(': ', n.key, v.text) FROM node n CROSS JOIN LATERAL (SELECT CASE
 				WHEN json_typeof(n.value) NOT IN ('object', 'array') OR cardinality(n.path) = deepest
@@ -256,7 +258,8 @@ CREATE OR REPLACE FUNCTION block_list_sources(p_owner bigint, p_sources jsonb[])
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN ARRAY(SELECT s || jsonb_build_object('reason', (SELECT b.reason FROM digest_block b
-		WHERE b.digest = digest_bytes(s ->> 'digest') AND b.account_id + 0 = p_owner)) FROM unnest(p_sources) s);
+		WHERE b.digest = digest_bytes(s ->> 'digest') AND b.account_id + 0 = p_owner))
+		FROM unnest(p_sources) s);
 END $$;
 
 -- The part of the response to an addition that describes its list, or an object with a `fault`.
@@ -266,10 +269,12 @@ DECLARE
 	list record := block_list_read(p_owner, p_images, p_hosts, p_viewer);
 BEGIN
 	RETURN CASE WHEN list.fault IS NOT NULL THEN list.fault
-		WHEN list.digests = '{}' THEN jsonb_build_object('fault', 'ambiguous', 'text', list.ambiguous[1] -> 'tag',
+		WHEN list.digests = '{}' THEN jsonb_build_object('fault', 'ambiguous',
+			'text', list.ambiguous[1] -> 'tag',
 			'candidates', (SELECT string_agg(format('%s (%s)', c ->> 'digest', c ->> 'state'), ', ')
 					FILTER (WHERE n <= 5) || CASE WHEN count(*) > 5 THEN ', ...' ELSE '' END
-				FROM jsonb_array_elements(list.ambiguous[1] -> 'candidates') WITH ORDINALITY AS l(c, n)))
+				FROM jsonb_array_elements(list.ambiguous[1] -> 'candidates')
+					WITH ORDINALITY AS l(c, n)))
 		ELSE jsonb_build_object('digests', list.digests, 'sources', block_list_sources(p_owner, list.sources),
 			'ignored', list.ignored, 'unresolved', list.unresolved, 'ambiguous', list.ambiguous,
 			'lagging', block_lagging()) END;

@@ -123,8 +123,8 @@ BEGIN
 	withdrawn := cache_history_record(p_package, p_tag, p_digest) || p_withdrawn;
 	UPDATE upstream_image h SET deleted = true
 	WHERE h.package_id = p_package AND h.tag = p_tag AND h.digest = p_withdrawn;
-	-- Withdrawn images leave the queue. After the deletion of the tag, blocked entries remain, so that the tag keeps
-	-- the last good image.
+	-- Withdrawn images leave the queue. After the deletion of the tag, blocked entries remain, so that the tag
+	-- keeps the last good image.
 	DELETE FROM waiting_image w USING cache_tag_queue(p_package, p_tag) q
 	WHERE w.package_id = p_package AND w.tag = p_tag AND w.id = q.id AND (p_digest = stored
 		OR w.digest = ANY (withdrawn)

@@ -58,8 +58,8 @@ BEGIN
 			AND h.digest = digest_text(m.algorithm, m.digest)
 		WHERE m.id = p_to AND p_to <> p_from AND NOT (h.abandoned OR h.deleted)
 		AND h.first_at < coalesce((SELECT f.first_at FROM manifest l JOIN upstream_image f
-			ON f.package_id = l.package_id AND f.tag = p_tag AND f.digest = digest_text(l.algorithm, l.digest)
-			WHERE l.id = p_from), 'infinity'))
+			ON f.package_id = l.package_id AND f.tag = p_tag
+			AND f.digest = digest_text(l.algorithm, l.digest) WHERE l.id = p_from), 'infinity'))
 		AND NOT version_blocked(p_to);
 END $$;
 
