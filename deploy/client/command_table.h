@@ -567,8 +567,9 @@ COMMAND("policy delete TARGET [--dry-run]", "deletes the pull policy", policy_de
 #define BLOCK_FILE  "--file read digests or tags from FILE (or `-`), such as an advisory\n"
 COMMAND("block add [IMAGE]… [--file FILE] [--owner OWNER] [--site] --reason TEXT [--revert] "
 	"[--dry-run]",
-	"shows who has the images, and refuses all further pulls and copies of them; with --yes, "
-	"it blocks first; IMAGE is OWNER/NAME:TAG, or the digest of an index, an image or a layer",
+	"shows who has the images, and refuses all further pulls and copies of them; with "
+	"--yes, it blocks first; IMAGE is OWNER/NAME:TAG, or the digest of an index, an image "
+	"or a layer",
 	block_add,
 	BLOCK_FILE BLOCK_SCOPE
 	"--reason what clients are told\n"

@@ -71,7 +71,8 @@ def whole_preview(org, *images):
     """On a busy machine, a page can end after any package."""
     whole = page = org.preview(*images)
     while page["cursor"] is not None:
-        page = ok(org.owner.ask("POST", org.blocks + "/preview", {"images": images, "cursor": page["cursor"]}), 200).json()
+        request = {"images": images, "cursor": page["cursor"]}
+        page = ok(org.owner.ask("POST", org.blocks + "/preview", request), 200).json()
         whole.update({key: whole[key] + page[key] for key in ("packages", "copies")})
     return whole
 
@@ -141,8 +142,8 @@ def test_preview_lists_exactly_the_versions_that_the_block_stops(org, target):
     assert not any(one["block"] for one in package["images"])
 
 
-PULL = """INSERT INTO pull_record (package_id, account_id, repository_id, namespace_id, pulls, checks, first_at, last_at,
-        day, merged, digest, client, address)
+PULL = """INSERT INTO pull_record (package_id, account_id, repository_id, namespace_id, pulls, checks, first_at,
+        last_at, day, merged, digest, client, address)
     SELECT p.id, 0, 0, p.namespace_id, 1, 0, now(), now(), current_date, false, %s, 'client', %s
     FROM package p JOIN account a ON a.id = p.namespace_id WHERE a.login = %s AND p.name LIKE %s"""
 

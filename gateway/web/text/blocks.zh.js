@@ -32,7 +32,7 @@ const texts = {
 	gaps: "记录存在缺口。",
 	progress: (/** @type {string} */ found, /** @type {string} */ remaining) =>
 		`已找到 ${found} 个受影响的软件包，至少还有 ${remaining} 个待检查。`,
-	ambiguous: (/** @type {string} */ tag) => `${tag} 可能指多个镜像。只有你选择的镜像会被封禁。`,
+	ambiguous: (/** @type {string} */ tag) => `${tag} 可能指多个镜像。只有您选择的镜像会被封禁。`,
 	states: {current: "当前", waiting: "等待中", former: "先前", withdrawn: "上游已撤回"},
 	from: "开始：",
 	until: "结束：",

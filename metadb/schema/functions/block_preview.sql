@@ -13,7 +13,8 @@ DECLARE
 	bytes bytea[] := ARRAY(SELECT digest_bytes(unnest(p_digests)));
 	prefixes text[] := ARRAY(SELECT substr(unnest(p_digests), 8, 7));
 BEGIN
-	RETURN QUERY SELECT s.package_id, digest_text(CASE length(s.digest) WHEN 32 THEN 1 ELSE 2 END::smallint, s.digest)
+	RETURN QUERY SELECT s.package_id,
+		digest_text(CASE length(s.digest) WHEN 32 THEN 1 ELSE 2 END::smallint, s.digest)
 	FROM ((SELECT l.package_id, l.digest FROM manifest l
 			WHERE left(encode(l.digest, 'hex'), 7) COLLATE "C" = ANY (prefixes)
 			ORDER BY left(encode(l.digest, 'hex'), 7) COLLATE "C")
@@ -209,14 +210,16 @@ BEGIN
 	END IF;
 	stopped := versions_naming(p_package.id, p_algorithms, p_digests, 200000);
 	tree := versions_below(ARRAY(SELECT q.id FROM unnest(stopped) AS q(id)
-		WHERE ((SELECT m.digest FROM manifest m WHERE m.id = q.id) IN (SELECT unnest(p_digests))) IS TRUE), 200000);
+		WHERE ((SELECT m.digest FROM manifest m WHERE m.id = q.id) IN (SELECT unnest(p_digests))) IS TRUE),
+		200000);
 	copies := ARRAY(SELECT d FROM (SELECT unnest(p_platforms)
 			EXCEPT SELECT (SELECT digest_text(m.algorithm, m.digest) FROM manifest m WHERE m.id = q.id)
 			FROM unnest(stopped || tree) AS q(id)
 			EXCEPT SELECT digest_text(a.algorithm, a.digest) FROM manifest_absent a
 			WHERE a.manifest_id = ANY (tree)) AS s(d)
 		WHERE versions_naming(p_package.id, ARRAY[digest_algorithm(d)], ARRAY[digest_bytes(d)], 1) <> '{}'
-		OR (SELECT true FROM pull_record r WHERE r.package_id = p_package.id AND r.digest = d LIMIT 1) ORDER BY 1);
+		OR (SELECT true FROM pull_record r WHERE r.package_id = p_package.id AND r.digest = d LIMIT 1)
+		ORDER BY 1);
 	RETURN block_impact(p_package, ARRAY(SELECT digest_algorithm(unnest(copies))),
 			ARRAY(SELECT digest_bytes(unnest(copies))), p_viewer)
 		|| jsonb_build_object('digests', ARRAY(SELECT d FROM unnest(copies) d
@@ -281,7 +284,8 @@ BEGIN
 			FROM unnest(coalesce(candidate.digests, list.digests)) d;
 		END IF;
 		impact := block_impact(p, algorithms, digests, p_viewer);
-		copied := block_copies(p_owner, p, algorithms, digests, coalesce(candidate.platforms, platforms), p_viewer);
+		copied := block_copies(p_owner, p, algorithms, digests, coalesce(candidate.platforms, platforms),
+			p_viewer);
 		packages := array_append(packages, impact);
 		copies := array_append(copies, copied);
 		size := size + length(concat(impact, copied));
