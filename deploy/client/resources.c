@@ -471,6 +471,42 @@ void mention_partial_matches(const json_t *list)
 		       text_at(json_array_get(list, 0), "other_tag"));
 }
 
+void mention_matches(const json_t *patterns)
+{
+	for (size_t i = 0; i < json_array_size(patterns); i++) {
+		const json_t *one = json_array_get(patterns, i);
+		const char *subject =
+			format("%s: %s", text_at(one, "field"), text_at(one, "pattern"));
+		size_t count = (size_t)json_integer_value(member(one, "matches"));
+		bool complete = json_is_true(member(one, "complete"));
+
+		if (string_at(one, "corrected") != NULL)
+			notice("packhouse: warning: %s matches nothing, because patterns omit "
+			       "the owner and the registry; use %s",
+			       subject, text_at(one, "corrected"));
+		else if (option("--json") == NULL)
+			notice("%s%s matches %s%s",
+			       count == 0 && complete ? "packhouse: warning: " : "", subject,
+			       counted(count, format("stored %s", text_at(one, "unit"))),
+			       complete ? "" : " among the first 1,000");
+	}
+}
+
+void mention_saved_patterns(const char *target, const char *setting, const char *name)
+{
+	const char *path = format("%s/patterns?setting=%s", target_path(target), setting);
+
+	if (equal(setting, "role"))
+		path = with_query(path, "pattern",
+				  stored_pattern(or_else(option("--pattern"), "*")));
+	mention_matches(try_get(with_query(path, "name", name)));
+}
+
+const char *stored_pattern(const char *pattern)
+{
+	return strncmp(pattern, "./", 2) == 0 ? pattern + 2 : pattern;
+}
+
 bool repeats_owner(const char *org, const char *pattern)
 {
 	return strncasecmp(pattern, format("%s/", org), strlen(org) + 1) == 0;

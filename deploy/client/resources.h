@@ -79,6 +79,13 @@ void mention_freed(const json_t *preview);
 void mention_cleanup_pause(const json_t *response);
 /* Explains a list of the API's `partial_matches` objects, unless it is empty. */
 void mention_partial_matches(const json_t *list);
+/* Says what each of the API's `Pattern` objects matches. */
+void mention_matches(const json_t *patterns);
+/* The same for a setting of OWNER or OWNER/NAME, if the token may see that. `name` may be NULL.
+ */
+void mention_saved_patterns(const char *target, const char *setting, const char *name);
+/* The registry stores a pattern without the ./ that confirms it. */
+const char *stored_pattern(const char *pattern);
 /* Does a role's pattern begin with ORG/, as if it were a full name? */
 bool repeats_owner(const char *org, const char *pattern);
 void warn_if_owner_repeated(const char *org, const char *pattern);

@@ -107,6 +107,7 @@
 	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview, READS_CONFIG) \
+	ROUTE(GET,    P "/patterns",                      SETTINGS,        api_pattern_list) \
 	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview, READS_CONFIG) \
 	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list, AUDITORS) \
 	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put, UNGUARDED) \
@@ -213,6 +214,7 @@
 	ROUTE(GET,    P "/policy",                        READ,            api_policy_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
+	ROUTE(GET,    P "/patterns",                      REVIEW,          api_pattern_list) \
 	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations, AUDITORS) \
 	ROUTE(GET,    P "/pull-records",                  REVIEW,          api_pull_records, AUDITORS) \
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \

@@ -180,7 +180,8 @@ int await_dashboard(struct metadb *db, struct arena *a, const struct package_rea
 			DB_READ("SELECT r.*, dashboard_webhooks(CASE WHEN $5 "
 				"THEN s.owned END, 10) AS webhooks, "
 				"dashboard_links(CASE WHEN $5 THEN s.owned END, 10) "
-				"AS links FROM " SCOPE_SQL
+				"AS links, dashboard_patterns(CASE WHEN $5 THEN s.owned END, "
+				"10) AS patterns FROM " SCOPE_SQL
 				" s, dashboard_result(s, $5, $6::jsonb) r",
 				who->person, db_id(who->token), db_id(namespace_id), ROLE_READ,
 				manages, state),

@@ -44,16 +44,6 @@ int await_retention_other_rules(struct metadb *db, const struct retention_owner 
 			    of->account_id));
 }
 
-int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64_t account_id,
-				       const char *document, json_t **row)
-{
-	return await_db_object(db, a,
-			       DB_READ("SELECT field, entry, corrected "
-				       "FROM retention_pattern_with_owner($1, $2::jsonb)",
-				       account_id, document),
-			       row);
-}
-
 static void read_fixed_tag(void *tag, struct pg_rows *r, int row)
 {
 	struct fixed_tag *out = tag;

@@ -35,13 +35,6 @@ int await_retention_set(struct metadb *db, const struct actor *who,
  */
 int await_retention_other_rules(struct metadb *db, const struct retention_owner *of) MUST_CHECK;
 
-/*
- * Finds a package pattern in a valid document that begins with the account's name by mistake.
- * The row has `field`, `entry` and `corrected`. ERR_NOT_FOUND: there is none.
- */
-int await_retention_pattern_with_owner(struct metadb *db, struct arena *a, int64_t account_id,
-				       const char *document, json_t **row) MUST_CHECK;
-
 /* The immutable tag that caused a request to be rejected. */
 struct fixed_tag {
 	const char *name; /* NULL: there is none, or no longer */

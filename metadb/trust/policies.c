@@ -94,12 +94,15 @@ int await_policy_preview(struct metadb *db, struct arena *a, const struct actor 
 			 const char *cursor, const char **out)
 {
 	/* It changes nothing, but locks the policy's signers. */
-	return await_db_text(db, a,
-			     DB_WRITE_IDEMPOTENT("SELECT policy_preview(" ACTOR_SQL
-						 ", $5, $6, $7::jsonb, $8, 100)::text",
-						 who, of->account_id, db_id(of->package_id),
-						 document, cursor),
-			     out);
+	return await_db_text(
+		db, a,
+		DB_WRITE_IDEMPOTENT(
+			"SELECT (policy_preview(" ACTOR_SQL
+			", $5, $6, $7::jsonb, $8, 100) || jsonb_build_object('patterns', "
+			"CASE WHEN $8 IS NULL THEN policy_pattern_list($5, $7::jsonb) "
+			"ELSE '[]' END))::text",
+			who, of->account_id, db_id(of->package_id), document, cursor),
+		out);
 }
 
 int await_guarded_aliases(struct metadb *db, struct arena *a, const struct retention_owner *of,

@@ -233,8 +233,11 @@ def test_prune_spares_unmanaged_shared_and_needed_objects(cluster, client):
                  "package_roles: [{team: t, role: read}, {robot: two+r, role: read}]}}", "--name", "roles")
     assert client.apply(teams(""), "--prune", "--name", "base") == {
         f"two/members/{member.login}": "keep", "two/teams/t": "keep", "two/robots/r": "keep"}
-    client.apply("organizations: {two: {package_roles: [{team: t, role: read, pattern: two/web}]}}", "--dry-run",
-                 status=2, warning="matches only two/two/web")
+    role = "organizations: {two: {package_roles: [{team: t, role: read, pattern: %s}]}}"
+    assert "use web, or write ./two/web" in client.error(role % "two/web")
+    assert "create" in client.apply(role % "./two/web", "--name", "literal").values()
+    for pattern in "./two/web", "two/web":
+        assert client.apply(role % pattern, "--name", "literal", "--prune") == {}
     assert "no longer be an owner" in client.error(f"organizations: {{two: {{members: [{owner.login}]}}}}")
     assert "would lose access" in client.error("organizations: {two: {sso: {issuer: x}, sso_required: true}}")
     assert "with the scope repo" in client.error("organizations: {two: {repositories: {a}}}")

@@ -103,7 +103,7 @@ def test_robot_add_creates_the_role_and_the_token(packhouse, owner):
     assert re.search(r"\+read\s+no\s.*read on \*\s+never", packhouse("robot", "list", org))
     for options, message in ((("--role", "read", "--pattern", "a b"), "deleted again"), (("--role", "x"), "expected"),
                              (("--pattern", "x"), "needs --role"),
-                             (("--role", "read", "--pattern", f"{org}/web"), f"match only {org}/{org}/web"),
+                             (("--role", "read", "--pattern", f"{org}/web"), f"write ./{org}/web"),
                              (("--days", "1"), "need --create-token")):
         assert message in packhouse.error("robot", "add", f"{org}/refused", *options)
     assert "refused" not in packhouse("robot", "list", org)
@@ -119,7 +119,7 @@ def test_robot_list_shows_what_a_robot_can_do(packhouse, owner):
     for name, role in ("one", "admin"), ("two", "read"):
         push(owner, f"{org}/{name}", "1")
         packhouse("access", "grant", f"{org}/{name}", role, "--robot", f"{org}+direct")
-    packhouse("role", "grant", org, "read", "--robot", f"{org}+notoken", "--pattern", f"{org}/web")
+    packhouse("role", "grant", org, "read", "--robot", f"{org}+notoken", "--pattern", f"./{org}/web")
     listed = packhouse("robot", "list", org)
     for row in (r"\+narrow +needs a push token .* pull until [\d-]{10}$",
                 r"\+direct .*up to admin on 2 packages .* pull,push$",

@@ -104,7 +104,8 @@ def test_retention_add_names_the_rule_that_it_replaces(packhouse, owner):
 def test_retention_spells_out_durations_and_warns_below_the_minimum_age(packhouse, owner):
     add = ("retention", "add", owner.org, "prs", "--tag", "pr-*", "--yes", "--pushed-within")
     assert "write three months as 90d" in packhouse.error(*add, "3 months")
-    assert "warning" not in packhouse.attempt(*add, "24h").stderr
+    assert re.findall("warning: (.*)", packhouse.attempt(*add, "24h").stderr) == [
+        "rules[0].tags: pr-* matches 0 stored tags"]
     done = packhouse.attempt(*add, "6m")
     assert "The new rule is prs (tags: pr-*; keep: pushed_within=6 minutes)" in done.stdout
     assert "is 6 minutes, which is less than the minimum age of 1 day" in done.stderr

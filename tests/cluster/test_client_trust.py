@@ -223,9 +223,10 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     assert re.search(r"untrusted .* no timestamp", packhouse("image", "report", image))
 
     exception = {"vulnerability": "CVE-2021-1", "until": "2020-01-01T00:00:00Z", "reason": "old"}
-    useless = json.dumps({"mode": "enforce", "packages": ["a?p", package], "exceptions": [exception]})
+    useless = json.dumps({"mode": "enforce", "packages": ["a?p", "prod/*"], "exceptions": [exception]})
     warnings = packhouse.attempt("policy", "set", owner.org, "--file", "-", stdin=useless).stderr
-    assert re.fullmatch(r".*no rule.*\n.*exceptions\[0\] has expired\n.*packages\[1\] matches no.*\n", warnings)
+    assert re.fullmatch(r".*no rule.*\n.*exceptions\[0\] has expired\npackages: a\?p matches 1 stored package\n"
+                        r".*warning: packages: prod/\* matches 0 stored packages\n", warnings)
     assert "one ID" in packhouse.error("policy", "set", owner.org, "--file", "-", stdin=useless.replace("2021-1", "21"))
     packhouse("policy", "delete", owner.org, "--yes")
 

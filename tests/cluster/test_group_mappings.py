@@ -309,8 +309,8 @@ def test_client_commands(cluster, company, packhouse):
     packhouse("group", "unmap", "a b", org, "--yes")
     assert [one["team"] for one in packhouse.json("group", "list", team)] == ["dev"]
     assert company.role() == ("member", True, None)
-    granted = packhouse.attempt("role", "grant", org, "read", "--team=dev", f"--pattern={org}/web/*")
-    assert granted.returncode == 0 and f"matches only {org}/{org}/web/*" in granted.stderr
+    granted = packhouse.attempt("role", "grant", org, "read", "--team=dev", "--pattern=web/*")
+    assert granted.returncode == 0 and "web/* matches 0 stored packages" in granted.stderr
     assert packhouse.json("group", "show") == []
 
 

@@ -1,4 +1,4 @@
-"""Exclusions and package patterns in retention rules, protected tags and immutable tags."""
+"""Exclusions and package patterns in retention settings, and mistaken patterns in every setting that has any."""
 
 import random
 
@@ -137,6 +137,102 @@ def test_mistaken_package_patterns_get_a_correction(org):
     ok(org.put(protect=[f"{base}:v*"]), 200)
     ok(org.owner.ask("DELETE", org.path(base) + "?force=true"), 204)
     ok(org.put(minimum_age="2d"), 200)
+
+
+REMOTE = {"url": "https://upstream.invalid/vendor", "active": False}
+EXCEPTION = {"vulnerability": "CVE-2021-1", "reason": "unused"}
+# The method, the path, the field, what follows the package's pattern, and the body for a pattern.
+SETTINGS = {
+    "policy": ("PUT", "policy", "packages", "", lambda one: {"mode": "audit", "packages": [one]}),
+    "exception": ("PUT", "policy", "exceptions[0].packages", "",
+                  lambda one: {"mode": "audit", "exceptions": [{**EXCEPTION, "packages": [one]}]}),
+    "protect": ("PUT", "retention", "protect", ":v*", lambda one: {"protect": [one]}),
+    "fixed": ("PUT", "retention", "fixed_tags", ":v*", lambda one: {"fixed_tags": [one]}),
+    "rule": ("PUT", "retention", "rules[0].packages", "", lambda one: {"rules": [rule("*", packages=[one])]}),
+    "role": ("POST", "package-roles", "pattern", "", lambda one: {"team": "dev", "role": "read", "pattern": one}),
+    "push": ("POST", "remotes", "packages", "", lambda one: {**REMOTE, "mode": "push", "packages": [one]}),
+}
+
+
+def matches(org, path=None):
+    return {one["pattern"]: one["matches"] for one in org.owner.get(f"{path or org.path()}/patterns")}
+
+
+def reported(org):
+    return [(one["pattern"], one["corrected"]) for one in org.owner.get("dashboard")["patterns"]]
+
+
+@pytest.mark.parametrize("setting", SETTINGS)
+def test_every_setting_refuses_mistaken_patterns_and_reports_stored_ones(cluster, org, setting):
+    method, path, field, tag, body = SETTINGS[setting]
+    org.owner.do("POST", f"{org.path()}/teams", {"name": "dev"})
+    org.push("prod/app", "v1 v2 latest")
+    good, bad = f"prod/*{tag}", f"{org.login}/prod/*{tag}"
+
+    def save(pattern):
+        return org.owner.ask(method, f"{org.path()}/{path}", body(pattern))
+
+    for pattern in bad, f"registry.example.org/{bad}", f"localhost:5000/{bad}", f"registry.example.org/{good}":
+        response = save(pattern)
+        invalid(response, field, "invalid")
+        assert f"use {good}, or write ./{pattern} " in response.text
+    assert "Warning" not in ok(save(good), 200, 201).headers
+    assert matches(org) == {good: 2 if tag else 1}
+
+    saved = ok(save(f"./{bad}"), 200, 201)
+    assert f"{bad} matches no stored" in saved.headers["Warning"] and "./" not in saved.text
+    assert matches(org)[bad] == 0 and reported(org) == []
+    # Without its confirmation, the pattern is what an earlier release has stored.
+    cluster.query("DELETE FROM literal_pattern WHERE entry = %s", bad)
+    assert reported(org) == [(bad, good)]
+    assert Person(cluster).get("dashboard")["patterns"] == []
+    [(notices,)] = cluster.query("SELECT problems_of_account(a) FROM account a WHERE login = %s", org.login)
+    assert [notice["code"] for notice in notices] == ["pattern_has_owner"]
+    if path == "remotes":
+        method, path = "PATCH", f"remotes/{saved.json()['id']}"
+    ok(save(bad), 200)
+    assert matches(org)[bad] == 0 and reported(org) == [(bad, good)]
+    ok(save(f"./{bad}"), 200)
+    assert reported(org) == []
+
+
+def test_cache_patterns_omit_the_cache_and_upstream(cluster, org):
+    login = f"hub-{org.login}"
+    cache = {**REMOTE, "mode": "cache", "login": login, "delay": "3d"}
+    for front in login, "upstream.invalid", "upstream.invalid/vendor", "vendor", f"{login}/upstream.invalid/vendor":
+        for field, tag in ("delay_tags", ":latest"), ("packages", ""):
+            response = cluster.admin("POST", "admin/remotes", {**cache, field: [f"{front}/tool{tag}"]})
+            invalid(response, field, "invalid")
+            assert f"use tool{tag}," in response.text
+    created = ok(cluster.admin("POST", "admin/remotes", {**cache, "delay_tags": [f"./{login}/tool:latest"]}), 201)
+    assert created.json()["delay_tags"] == [f"{login}/tool:latest"]
+    [listed] = ok(cluster.admin("GET", f"orgs/{login}/patterns"), 200).json()
+    assert listed["corrected"] is None
+    invalid(cluster.admin("PUT", f"orgs/{login}/policy", {"mode": "audit", "packages": ["vendor/*"]}),
+            "packages", "invalid")
+
+
+def test_matches_are_shown_to_those_who_manage_the_setting(cluster, org):
+    org.push("prod/app", "v1 v2")
+    org.push("ci", "v3")
+    ok(org.put(protect=["v*", "!v1"], rules=[rule("v?", packages=["ci"])]), 200)
+    assert matches(org) == {"v*": 3, "!v1": 1, "v?": 1, "ci": 1}
+    org.owner.do("PUT", f"{org.path('ci')}/retention", {"protect": ["v*", "V3"]})
+    assert matches(org, org.path("ci")) == {"v*": 1, "V3": 0}
+    assert ok(org.put("ci", protect=list("abcde")), 200).headers["Warning"].count("matches no") == 3
+    member = Person(cluster)
+    enroll(cluster, org.login, member.login)
+    ok(member.ask("GET", f"{org.path()}/patterns"), 403)
+
+    def preview(*packages):
+        policy = {"mode": "audit", "packages": packages}
+        return org.owner.ask("POST", f"{org.path()}/policy/preview", {"policy": policy})
+
+    assert [one["matches"] for one in ok(preview("prod/*", "prd/*"), 200).json()["patterns"]] == [1, 0]
+    assert "use prod/*" in ok(preview(f"{org.login}/prod/*"), 422).text
+    for malformed in 7, None, {"packages": 1}, ["x"], "a/b\\", "./", "!", "%/:":
+        for document in {"packages": [malformed]}, {"exceptions": malformed or 0}, {"exceptions": [malformed]}:
+            ok(org.owner.ask("PUT", f"{org.path()}/policy", {"mode": "audit", **document}), 422)
 
 
 def test_immutable_tags_survive_a_rename_and_a_transfer(cluster, org):

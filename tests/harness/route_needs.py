@@ -43,6 +43,7 @@ PACKAGE = {
     "/holds/{cluster}": {"PUT": ("read", 422), "DELETE": ("settings", 204)},
     "/quota": {"GET": ("settings", 200), "PUT": ("settings", None)},  # by owners: test_quotas.py
     "/policy": {"GET": ("settings", 200), "PUT": ("settings", 422), "DELETE": ("settings", 204)},
+    "/patterns": {"GET": ("settings", 200)},
     "/policy/violations": {"GET": ("settings", 200)},
     "/policy/preview": {"POST": ("settings", 422)},
     "/inventory": {"GET": ("read", 422)},
@@ -298,7 +299,7 @@ ROUTES = {
            ("orgs/{org}", "member", "owner"), ("users/{username}", "site", "site"),
            ("user", "read:packages", "write:packages"))},
     **{f"/api/v3/{owner}/{path}": {"GET": (need, status)}
-       for path, status in (("policy/violations", 200), ("pull-records", 200))
+       for path, status in (("policy/violations", 200), ("pull-records", 200), ("patterns", 200))
        for owner, need in (("orgs/{org}", "owner"), ("users/{username}", "site"), ("user", "read:packages"))},
     **{f"/api/v3/{owner}/inventory": {"GET": (need, 422)} for owner, need in (
         ("orgs/{org}", "member's packages"), ("users/{username}", "site"), ("user", "read:packages"),

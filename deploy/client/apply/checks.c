@@ -181,9 +181,6 @@ static void check_organization(struct object *org)
 		reject(org->at, "the new organization %s needs owners", org->name);
 	if (!is_site_admin() && own->at != NULL && !is_declared_owner(own))
 		reject(own->at, "you would no longer be an owner of %s", org->name);
-	for (struct object *o = objects_of(kind_named("package_roles")); o != NULL; o = o->next)
-		if (o->parent == org && o->at != NULL)
-			warn_if_owner_repeated(org->name, text_at(o->fields, "pattern"));
 	if (!will_require_sso(org))
 		return;
 	if (!exists(object_at(kind_named("sso"), org, "")))

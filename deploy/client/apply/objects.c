@@ -4,6 +4,8 @@
 #include <search.h>
 #include <string.h>
 
+#include "deploy/client/resources.h"
+
 #define KINDS_MAX 64
 
 static void *by_id; /* for tsearch() */
@@ -54,7 +56,8 @@ const char *identity_of(const struct kind *kind, const json_t *fields, json_t *s
 	for (const char *at = kind->identity; *at != '\0'; at += strspn(at, " ")) {
 		value = string_at(fields, format("%.*s", (int)strcspn(at, " "), at));
 		if (value != NULL)
-			name = name == NULL ? value : format("%s %s", name, value);
+			name = name == NULL ? value
+					    : format("%s %s", name, stored_pattern(value));
 		at += strcspn(at, " ");
 	}
 	name = or_else(name, "");

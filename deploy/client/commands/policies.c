@@ -1,5 +1,4 @@
 /* `packhouse policy` and `packhouse signer`: pull policies and the signers that they name. */
-#include <fnmatch.h>
 #include <string.h>
 #include <time.h>
 
@@ -31,20 +30,9 @@ void policy_show(void)
 		mention_owner_policy();
 }
 
-static bool matches_any(const char *pattern, const json_t *packages)
-{
-	for (size_t i = 0; i < json_array_size(packages); i++)
-		if (fnmatch(pattern, text_at(json_array_get(packages, i), "name"), 0) == 0)
-			return true;
-	return false;
-}
-
 /* The registry accepts such a policy, but it may not do what its author intended. */
 static void warn_if_ineffective(const json_t *policy)
 {
-	const char *list =
-		format("%s/packages?package_type=container", target_path(operand(0)));
-	const json_t *patterns = member(policy, "packages"), *packages;
 	char now[32];
 	json_t *one;
 	size_t i;
@@ -58,16 +46,6 @@ static void warn_if_ineffective(const json_t *policy)
 	json_array_foreach(member(policy, "exceptions"), i, one)
 		if (strcmp(or_else(string_at(one, "until"), now), now) < 0)
 			notice("packhouse: warning: exceptions[%zu] has expired", i);
-	/* The token may lack the scope for listing packages. */
-	if (json_array_size(patterns) == 0 ||
-	    try_get(with_query(list, "per_page", "1")) == NULL)
-		return;
-	packages = get_all(list);
-	json_array_foreach(patterns, i, one)
-		if (!matches_any(or_else(json_string_value(one), ""), packages))
-			notice("packhouse: warning: packages[%zu] matches no package of %s; "
-			       "patterns do not include the owner",
-			       i, operand(0));
 }
 
 /* Lists the images that the policy would affect. */
@@ -82,6 +60,7 @@ static void preview_policy(const char *path, json_t *policy)
 			pack("{sO sO*}", "policy", policy, "cursor", member(page, "cursor")));
 		if (string_at(page, "incomplete") != NULL)
 			fail("%s", string_at(page, "incomplete"));
+		mention_matches(member(page, "patterns"));
 		json_array_extend(images, member(page, "images"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
@@ -125,6 +104,7 @@ void policy_set(void)
 	show_result(policy, "saved the pull policy of %s in mode %s", operand(0),
 		    text_at(policy, "mode"));
 	warn_if_ineffective(policy);
+	mention_saved_patterns(operand(0), "policy", NULL);
 }
 
 void policy_delete(void)

@@ -267,6 +267,7 @@ void remote_add(void)
 		put_mirror(mirror, operand(0), NULL);
 	show_result(remote, "%s%s", done,
 		    mirror != NULL ? format(", as the mirror of %s", mirror) : "");
+	mention_saved_patterns(operand(0), "remote", text_at(remote, "id"));
 	if (is_cache(remote) && option("--json") == NULL)
 		print_pull_example(remote);
 }
@@ -278,6 +279,7 @@ void remote_update(void)
 	if (json_object_size(fields) == 0)
 		usage_error("give at least one setting");
 	show_remote(request("PATCH", remote_path(), fields));
+	mention_saved_patterns(operand(0), "remote", operand(1));
 }
 
 void remote_test(void)

@@ -443,6 +443,7 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 	show_result(request_if_unchanged("PUT", path, changes,
 					 format("the retention settings of %s", operand(0))),
 		    "saved the retention settings of %s", operand(0));
+	mention_saved_patterns(operand(0), "retention", NULL);
 }
 
 /* The values of `name`, an empty list if `negation` was given, or NULL. */

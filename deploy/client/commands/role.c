@@ -52,15 +52,16 @@ void role_grant(void)
 	json_object_set_new(role, "role", json_string(operand(1)));
 	label_field("role", "ROLE");
 	role = request("POST", roles_path(), role);
-	warn_if_owner_repeated(operand(0), text_at(role, "pattern"));
 	show_result(role, "granted %s on %s to %s", operand(1), describe_packages(role),
 		    describe_grantee(role));
+	mention_saved_patterns(operand(0), "role",
+			       string_at(role, "team") ?: text_at(role, "robot"));
 }
 
 static bool is_selected(const json_t *role, const void *selected)
 {
 	return strcasecmp(describe_grantee(role), describe_grantee(selected)) == 0 &&
-	       equal(text_at(role, "pattern"), text_at(selected, "pattern"));
+	       equal(text_at(role, "pattern"), stored_pattern(text_at(selected, "pattern")));
 }
 
 void role_revoke(void)

@@ -293,10 +293,6 @@ void robot_add(void)
 		usage_error("--pattern needs --role");
 	if (!creates_token && (option_list("--scope") != NULL || option("--days") != NULL))
 		usage_error("--scope and --days need --create-token");
-	if (repeats_owner(name.owner, pattern))
-		usage_error("--pattern %s would match only %s/%s: omit the organization, "
-			    "or use `packhouse role grant` if you mean that",
-			    pattern, name.owner, pattern);
 	if (try_get(format("%s/robots/%s", org_path(name.owner), encoded(name.name))) != NULL)
 		fail("the robot %s+%s already exists; `packhouse robot token %s` "
 		     "creates another token for it",
@@ -319,8 +315,11 @@ void robot_add(void)
 		notice("packhouse: warning: %s has no role yet; grant one with "
 		       "`packhouse role grant` or `packhouse access grant`",
 		       login);
-	if (role != NULL && option("--json") == NULL)
-		notice("granted %s on %s/%s to %s", role, name.owner, pattern, login);
+	if (role != NULL && option("--json") == NULL) {
+		notice("granted %s on %s/%s to %s", role, name.owner, stored_pattern(pattern),
+		       login);
+		mention_saved_patterns(name.owner, "role", login);
+	}
 	if (token != NULL)
 		json_object_set(robot, "token", token);
 	if (token != NULL && option("--json") == NULL)

@@ -6,6 +6,7 @@
 
 #include "gateway/api/object.h"
 #include "gateway/api/owner.h"
+#include "gateway/api/patterns.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -94,6 +95,7 @@ static int refuse(struct request *rq, enum package_role_result why, const struct
 int api_package_role_set(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
+	struct pattern_setting setting = {.kind = "role"};
 	struct package_role role;
 	struct account org;
 	json_t *body, *row;
@@ -101,14 +103,22 @@ int api_package_role_set(struct request *rq)
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0)
-		status = read_role(rq, body, &role);
-	if (status == 0)
 		status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &org);
 	if (status != 0)
 		return status;
+	setting.of.account_id = org.id;
+	setting.name =
+		read_name(rq, body, "team", &status) ?: read_name(rq, body, "robot", &status);
+	if (status != 0 ||
+	    (status = await_api_patterns_check(rq, RESOURCE, &setting, body)) != 0 ||
+	    (status = read_role(rq, body, &role)) != 0)
+		return status;
+	setting.pattern = role.pattern;
 	rc = await_package_role_set(rq->worker->metadb, &who, org.id, &role, &id);
 	if (rc > PACKAGE_ROLE_REPLACED)
 		return refuse(rq, (enum package_role_result)rc, &org, &role);
+	if (rc >= 0 && (status = await_api_patterns_saved(rq, &setting)) != 0)
+		return status;
 	status = rc == PACKAGE_ROLE_CREATED ? 201 : 200;
 	if (rc >= 0)
 		rc = await_package_role_find(rq->worker->metadb, rq->arena, id, &row);

@@ -12,6 +12,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/text/platform.h"
 #include "gateway/upstream/upstream.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/tag_glob.h"
 #include "proto/outgoing/outgoing.h"
 #include "proto/settings/settings.h"
@@ -282,6 +283,23 @@ static int read_globs(struct form *f, const char *field, bool tags)
 	return 0;
 }
 
+static int await_check_patterns(struct form *f, struct pattern_setting *setting)
+{
+	*setting = (struct pattern_setting){
+		.of.account_id = f->change->account_id,
+		.kind = "remote",
+		.name = arena_printf(f->rq->arena, "%lld", (long long)f->change->id),
+		.url = f->url.url,
+		.login = f->change->organization};
+	/* The body's password must not reach the database in clear text. */
+	return await_api_patterns_check(
+		f->rq, REMOTE_RESOURCE, setting,
+		arena_own_json(f->rq->arena,
+			       json_pack("{s:O*, s:O*}", "packages",
+					 json_object_get(f->body, "packages"), "delay_tags",
+					 json_object_get(f->body, "delay_tags"))));
+}
+
 /* Each pattern is TAG or NAME:TAG. */
 static int read_delay_tags(struct form *f)
 {
@@ -438,7 +456,8 @@ static int check_permissions(struct form *f)
 		       : 0;
 }
 
-int await_api_remote_fields(struct request *rq, json_t *current, struct remote_change *change)
+int await_api_remote_fields(struct request *rq, json_t *current, struct remote_change *change,
+			    struct pattern_setting *patterns)
 {
 	static const char *const optional[] = {"username",	 "password",	 "token_url",
 					       "ca_certificate", "default_path", "team"};
@@ -456,6 +475,7 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 	    (status = read_urls(&f)) != 0 || (status = read_api_prefix(&f)) != 0 ||
 	    (status = read_ca_certificate(&f)) != 0 || (status = read_login(&f)) != 0 ||
 	    (status = read_default_path(&f)) != 0 || (status = read_prefetch(&f)) != 0 ||
+	    (status = await_check_patterns(&f, patterns)) != 0 ||
 	    (status = read_globs(&f, "packages", false)) != 0 ||
 	    (status = read_globs(&f, "tags", true)) != 0 ||
 	    (status = read_delay_tags(&f)) != 0 || (status = check_permissions(&f)) != 0)

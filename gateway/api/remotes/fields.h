@@ -3,7 +3,7 @@
 
 #include <jansson.h>
 
-#include "gateway/request/request.h"
+#include "gateway/api/patterns.h"
 #include "metadb/remotes/manage.h"
 
 #define REMOTE_RESOURCE "Remote"
@@ -14,5 +14,5 @@
  * IDs and the version; without an account, the change creates a cache and its organization.
  * Returns 0, or the status of an error response.
  */
-int await_api_remote_fields(struct request *rq, json_t *current,
-			    struct remote_change *change) MUST_CHECK;
+int await_api_remote_fields(struct request *rq, json_t *current, struct remote_change *change,
+			    struct pattern_setting *patterns) MUST_CHECK;

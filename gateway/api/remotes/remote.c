@@ -119,14 +119,22 @@ static int await_reply_refusal(struct request *rq, const struct remote_change *c
 static int await_store_remote(struct request *rq, json_t *current, struct remote_change *change)
 {
 	struct actor who = auth_actor(rq);
-	int rc, status = await_api_remote_fields(rq, current, change);
+	struct pattern_setting patterns;
+	struct remote stored;
+	int rc, status = await_api_remote_fields(rq, current, change, &patterns);
 
 	if (status != 0)
 		return status;
 	rc = await_remote_set(rq->worker->metadb, rq->arena, &who, change);
+	if (rc > 0)
+		return await_reply_refusal(rq, change, (enum remote_refusal)rc);
+	if (rc == 0 && change->organization != NULL &&
+	    (rc = await_remote_load(rq->worker->metadb, rq->arena, change->id, &stored)) == 0)
+		patterns.of.account_id = stored.account_id;
 	if (rc < 0)
 		return api_failure(rq, rc, "storing a remote");
-	return rc > 0 ? await_reply_refusal(rq, change, (enum remote_refusal)rc) : 0;
+	patterns.name = arena_printf(rq->arena, "%lld", (long long)change->id);
+	return await_api_patterns_saved(rq, &patterns);
 }
 
 int api_remote_create(struct request *rq)
@@ -287,7 +295,9 @@ int api_remote_test_draft(struct request *rq)
 	int rc, status = await_api_owner(rq, &owner);
 
 	change.account_id = owner.account_id;
-	if (status != 0 || (status = await_api_remote_fields(rq, NULL, &change)) != 0 ||
+	if (status != 0 ||
+	    (status = await_api_remote_fields(rq, NULL, &change,
+					      &(struct pattern_setting){0})) != 0 ||
 	    (status = await_api_slot(rq, &tests)) != 0)
 		return status;
 	draft = draft_of(&change);

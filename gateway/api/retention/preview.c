@@ -59,7 +59,9 @@ static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 		return 0;
 	status = await_api_retention_fill_omitted(rq, &p->of, body);
 	if (status == 0)
-		status = await_api_retention_read(rq, &p->of, body, &p->rules);
+		status = await_api_retention_read(
+			rq, &(struct pattern_setting){.of = p->of, .kind = "retention"}, body,
+			&p->rules);
 	if (status != 0)
 		return status;
 	p->draft = (struct retention_draft){.rules = &p->rules,

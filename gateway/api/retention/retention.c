@@ -62,6 +62,7 @@ int api_retention_put(struct request *rq)
 	const char *base = NULL;
 	json_t *body;
 	int rc, status = await_api_owner(rq, &of);
+	struct pattern_setting setting = {.of = of, .kind = "retention"};
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
@@ -70,7 +71,7 @@ int api_retention_put(struct request *rq)
 				 ? take_base(rq, body, &base)
 				 : await_api_retention_fill_omitted(rq, &of, body);
 	if (status == 0)
-		status = await_api_retention_read(rq, &of, body, &rules);
+		status = await_api_retention_read(rq, &setting, body, &rules);
 	if (status == 0)
 		status = await_api_retention_may_set(rq, &of, &rules);
 	if (status != 0)
@@ -94,6 +95,8 @@ int api_retention_put(struct request *rq)
 		status = reply_api_error(rq, 404, "Not Found");
 	else if (rc < 0)
 		status = reply_failure(rq, rc, "setting retention rules");
+	if (status == 0)
+		status = await_api_patterns_saved(rq, &setting);
 	return status != 0 ? status : await_reply_rules(rq, &of);
 }
 

@@ -5,6 +5,7 @@
 
 #include "gateway/api/owner.h"
 #include "gateway/api/packages/settings.h"
+#include "gateway/api/patterns.h"
 #include "gateway/api/tokens/issuer.h"
 #include "gateway/api/trust/policy_document.h"
 #include "gateway/auth/auth.h"
@@ -94,9 +95,12 @@ int api_policy_put(struct request *rq)
 	const char *document;
 	json_t *body;
 	int status = await_api_owner(rq, &of);
+	struct pattern_setting setting = {.of = of, .kind = "policy"};
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
+	if (status == 0)
+		status = await_api_patterns_check(rq, "Policy", &setting, body);
 	if (status != 0)
 		return status;
 	if (policy_document_read(rq->arena, body, of.package_id != 0, &document, &fault) < 0)
@@ -108,6 +112,8 @@ int api_policy_put(struct request *rq)
 					   .package_id = of.package_id});
 	if (status == 0)
 		status = await_replace(rq, &of, document);
+	if (status == 0)
+		status = await_api_patterns_saved(rq, &setting);
 	return status != 0 ? status : await_reply_policy(rq, &of);
 }
 
@@ -138,6 +144,10 @@ int api_policy_preview(struct request *rq)
 		return api_json_invalid(rq, "Policy", "policy", "missing_field");
 	if (cursor != NULL && !is_cursor(cursor))
 		return api_json_invalid(rq, "Policy", "cursor", "invalid");
+	status = await_api_patterns_check(
+		rq, "Policy", &(struct pattern_setting){.of = of, .kind = "policy"}, policy);
+	if (status != 0)
+		return status;
 	if (policy_document_read(rq->arena, policy, of.package_id != 0, &document, &fault) < 0)
 		return api_json_wrong(rq, "Policy",
 				      arena_printf(rq->arena, "policy.%s", fault.field), "%s",

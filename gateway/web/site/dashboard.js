@@ -66,7 +66,7 @@ function securityProblems(security, base) {
 }
 
 /** @param {Api.Dashboard} activity @param {string} login the viewer @returns {Problem[]} */
-function accountProblems({quotas, remotes, tokens, webhooks = [], links = []}, login) {
+function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], patterns = []}, login) {
 	/** @param {string} owner @param {string | null} name a package */
 	const settings = (owner, name = null) => {
 		if (name === null) return owner === login ? "/settings" : `/organizations/${owner}/settings`;
@@ -117,8 +117,18 @@ function accountProblems({quotas, remotes, tokens, webhooks = [], links = []}, l
 		href: `${settings(owner, name)}/settings#source`,
 		detail: texts.linkWhy(repository),
 	});
-	return [links.map(ofLink), quotas.map(ofQuota), remotes.map(ofRemote), tokens.map(ofToken), webhooks.map(ofWebhook)]
-		.flat();
+	/** @param {Api.DashboardPattern} one @returns {Problem} */
+	const ofPattern = ({owner, setting, name, pattern, corrected}) => ({
+		tone: "warning",
+		symbol: "lock",
+		title: texts.pattern(pattern, texts.patternSettings[setting], owner),
+		href: `${settings(owner)}/${{remote: `remotes?remote=${name}`, role: "roles", policy: setting, retention: setting}[setting]}`,
+		detail: texts.patternWhy(corrected),
+	});
+	return [
+		patterns.map(ofPattern), links.map(ofLink), quotas.map(ofQuota), remotes.map(ofRemote), tokens.map(ofToken),
+		webhooks.map(ofWebhook),
+	].flat();
 }
 
 /** Why the absence of findings may prove little. @param {Security} security @param {string} base */
@@ -208,8 +218,8 @@ export function dashboard({org, owned, registry, activity, security}, login, quo
 		findings = org === null ? "/security?affiliated=true&" : `${base}/security?`;
 	const problems = [...registry, ...securityProblems(security, findings), ...accountProblems(activity, login)]
 		.filter(one => one !== false);
-	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks, activity.links ?? []]
-		.some(rows => rows?.length >= 10);
+	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks, activity.links, activity.patterns]
+		.some(rows => (rows?.length ?? 0) >= 10);
 	const attention = attentionCard(problems, coverageCaveat(security, findings), partial);
 	if (activity.package_count === 0) return [problems.length > 0 && attention];
 	const figures = [

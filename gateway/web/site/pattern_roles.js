@@ -1,5 +1,5 @@
 // The roles of teams and robots on all packages that match a pattern, for the pages of roles, teams and robots.
-import {api, confirmDialog, el, field, icon, savedChoice, showDialog, t, table} from "./core.js";
+import {api, confirmDialog, el, field, icon, savedChoice, showDialog, showToast, t, table} from "./core.js";
 import {org, teamField, teamSlug} from "./organization.js";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -54,12 +54,20 @@ function add(grantee) {
 	);
 }
 
+/** @param {Api.PatternRole} role */
+async function showMatches({team, robot, pattern}) {
+	if (pattern === "*") return;
+	const {matchText, storedPatterns} = await import("./patterns.js");
+	const [found] = await storedPatterns(`orgs/${org}`, "role", team ?? robot ?? "", pattern);
+	if (found) showToast(matchText(found));
+}
+
 /**
  * Returns the button that adds a role, and the list.
  * @param {Api.PatternRole[]} roles @param {Scene} scene @param {Grantee} [grantee]
  */
 export function drawRoles(roles, scene, grantee) {
-	const click = () => add(grantee).then(scene.again);
+	const click = () => add(grantee).then(({data}) => Promise.all([scene.again(), showMatches(data)]));
 	const empty = grantee
 		? el("p", {class: "quiet"}, texts.noneHint)
 		: el("div", {class: "empty"}, icon("people"), el("h2", null, texts.none), el("p", null, texts.noneHint));

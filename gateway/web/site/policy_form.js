@@ -224,6 +224,9 @@ export function policyForm(path, stored, options) {
 			draw((await api(path, {method: "PUT", body})).data);
 			place.querySelector("[type=submit]").focus();
 			showToast(t.saved);
+			if (!options.ofOwner) return;
+			const matches = await (await import("./patterns.js")).storedMatches(path.replace(/\/policy$/, ""), "policy");
+			if (matches) place.querySelector("form > .wrong").before(matches);
 		};
 		const remove = () =>
 			confirmDialog(texts.deleteTitle, texts.deleteWhy, texts.delete, () => api(path, {method: "DELETE"})).then(() => draw({mode: "off"}));

@@ -1,5 +1,6 @@
 // The confirmation before a pull policy is enforced. It shows the images that the policy would refuse.
 import {ago, api, chip, el, fill, notice, showDialog, t, table} from "./core.js";
+import {matchesNothing, matchNotice} from "./patterns.js";
 import {violationText} from "./reason.js";
 
 const SHOWN = 8;
@@ -20,8 +21,8 @@ function row({package: name, name: digest, tags, reason, running, last_pulled_at
 	);
 }
 
-/** @param {Image[]} images @param {boolean} complete */
-function effect(images, complete) {
+/** @param {Image[]} images @param {boolean} complete @param {Api.Pattern[]} patterns */
+function effect(images, complete, patterns) {
 	const having = (/** @type {string} */ action) => images.filter(image => image.action === action);
 	const urgency = (/** @type {Image} */ image) => (image.already_refused ? 0 : 4) + (image.running.length > 0 ? 2 : 0) + Number(pulledToday(image));
 	const refused = having("refuse").sort((one, other) => urgency(other) - urgency(one));
@@ -32,10 +33,11 @@ function effect(images, complete) {
 		[refused.filter(image => image.already_refused).length, texts.already],
 	];
 	return [
+		matchNotice(patterns),
 		!complete && el("p", {class: "quiet"}, texts.checking),
 		refused.length > 0
 			? notice("danger", el("strong", null, texts.refused(refused.length, complete)), facts.map(([n, text]) => n > 0 && [" ", text(n)]))
-			: complete && notice("good", texts.none),
+			: complete && notice(patterns.some(matchesNothing) ? "" : "good", texts.none),
 		having("wait").length > 0 && notice("warning", texts.waiting(having("wait").length)),
 		having("spare").length > 0 && notice("", texts.spared(having("spare").length)),
 		refused.length > 0 && table([texts.image, [t.lastPull, "time"]], refused.slice(0, SHOWN).map(row)),
@@ -57,13 +59,14 @@ export async function confirmEnforcement(path, policy) {
 	// The policy names something that does not exist. Saving it reports the field.
 	if (first.incomplete !== null) return true;
 	const images = first.images,
-		place = el("div", {class: "tidy"}, effect(images, first.cursor === null));
+		patterns = first.patterns ?? [],
+		place = el("div", {class: "tidy"}, effect(images, first.cursor === null, patterns));
 	const readRest = async () => {
 		for (let cursor = first.cursor; cursor !== null && place.isConnected; ) {
 			const page = await read(cursor);
 			images.push(...page.images);
 			cursor = page.cursor;
-			fill(place, effect(images, cursor === null));
+			fill(place, effect(images, cursor === null, patterns));
 		}
 	};
 	return new Promise(resolve => {

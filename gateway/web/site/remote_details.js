@@ -232,6 +232,9 @@ export async function remoteDetails(path, listAddress, isOwner) {
 	const refresh = async () => void (remote = await load().catch(error => (showToast(error.message), remote)));
 	remote = await load();
 	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
+	const selects = [remote.packages, remote.tags, remote.delay_tags].some(list => list?.some(one => one !== "*"));
+	const matches =
+		selects && (await (await import("./patterns.js")).storedMatches(path.replace(/\/remotes\/\d+$/, ""), "remote", `${remote.id}`));
 	const run = async () => runDialog(path, remote, refresh);
 	const edit = async () => void (await import("./remote_form.js")).editRemote(path, remote.mode, remote).then(() => location.reload());
 	const deactivate = () => api(path, {method: "PATCH", body: {active: false}}).then(() => location.reload());
@@ -251,6 +254,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 					mayEdit ? button(texts.edit, edit) : remote.active && button(texts.deactivate, deactivate),
 				),
 		),
+		matches,
 		...usage,
 		packages,
 		mayChange && [testCard(path, refresh), deletion(path, remote, listAddress)],

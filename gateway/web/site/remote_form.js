@@ -194,6 +194,7 @@ export async function editRemote(path, mode, old) {
 	const read = () => {
 		const {remove_ca, ...body} = edited();
 		if (body.username === null && body.password) throw fieldError("username", texts.errors.username);
+		if (/^0*[1-9]\d*$/.test(body.delay)) throw fieldError("delay", texts.delayUnit(body.delay));
 		// The API resets these fields when the URL's origin changes, unless they are sent.
 		for (const name of /** @type {const} */ (["api_prefix", "token_url"]))
 			if (body.url && !(name in body) && old?.[name]) body[name] = old[name];

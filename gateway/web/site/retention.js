@@ -99,6 +99,7 @@ export function retentionForm(path, now, mayChange) {
 	const rows = el("div"),
 		seen = el("div", {class: "tidy", "aria-live": "polite"}),
 		conflict = el("div"),
+		matches = el("div"),
 		unsaved = el("span", {role: "status"}),
 		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
@@ -108,6 +109,7 @@ export function retentionForm(path, now, mayChange) {
 	guardUnsaved(() => edits().length > 0);
 	const changed = () => {
 		fill(seen);
+		fill(matches);
 		save.disabled = edits().length === 0;
 		if (!save.disabled) showToast("");
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
@@ -175,6 +177,7 @@ export function retentionForm(path, now, mayChange) {
 			fill(conflict);
 			changed();
 			showToast(t.saved);
+			fill(matches, await (await import("./patterns.js")).storedMatches(path, "retention"));
 		};
 		await confirmSave(path, now, previewed, store);
 	};
@@ -200,6 +203,7 @@ export function retentionForm(path, now, mayChange) {
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
 			conflict,
 			wrong,
+			matches,
 			seen,
 		),
 	);

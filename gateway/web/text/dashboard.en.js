@@ -34,6 +34,10 @@ const texts = {
 	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>
 		`A token of ${robot} ${expired ? "has expired" : "expires soon"}`,
 	webhook: (/** @type {string} */ name) => `A webhook of ${name} is failing`,
+	pattern: (/** @type {string} */ pattern, /** @type {string} */ setting, /** @type {string} */ owner) =>
+		`${pattern} in ${setting} of ${owner} matches nothing`,
+	patternSettings: {policy: "the pull policy", retention: "the retention settings", remote: "a remote", role: "a role"},
+	patternWhy: (/** @type {string} */ corrected) => `Patterns omit the owner and the registry. Use ${corrected}`,
 	link: (/** @type {string} */ name) => `Review the repository link of ${name}`,
 	linkWhy: (/** @type {string} */ name) => `The label of a copied image gave the repository ${name} access.`,
 	expired: "Expired ",
@@ -54,5 +58,5 @@ const texts = {
 	registryUnknown: "The state of the registry could not be loaded",
 	ownVulnerabilities: "Vulnerabilities in your packages",
 	truncated: "The oldest images of very large packages are not counted.",
-	partial: "There may be more: this list shows at most 10 links, 10 quotas, 10 remotes, 10 tokens and 10 webhooks.",
+	partial: "There may be more: this list shows at most 10 entries of each kind.",
 };

@@ -33,6 +33,10 @@ const texts = {
 	robotToken: (/** @type {string} */ robot, /** @type {boolean} */ expired) =>
 		`${robot} 的一个令牌${expired ? "已" : "即将"}过期`,
 	webhook: (/** @type {string} */ name) => `${name} 的一个 Webhook 投递失败`,
+	pattern: (/** @type {string} */ pattern, /** @type {string} */ setting, /** @type {string} */ owner) =>
+		`${owner} 的${setting}中的 ${pattern} 不匹配任何内容`,
+	patternSettings: {policy: "拉取策略", retention: "保留设置", remote: "远程仓库", role: "角色"},
+	patternWhy: (/** @type {string} */ corrected) => `通配符不含所有者和镜像仓库。请使用 ${corrected}`,
 	link: (/** @type {string} */ name) => `请检查 ${name} 关联的代码仓库`,
 	linkWhy: (/** @type {string} */ name) => `复制的镜像中的标注使代码仓库 ${name} 获得了访问权限。`,
 	expired: "过期时间：",
@@ -53,5 +57,5 @@ const texts = {
 	registryUnknown: "无法加载镜像仓库的状态",
 	ownVulnerabilities: "您的软件包中的漏洞",
 	truncated: "超大软件包中最早的镜像未计入。",
-	partial: "可能还有更多：关联、配额、远程仓库、令牌和 Webhook 各最多显示 10 项。",
+	partial: "可能还有更多：每类最多显示 10 项。",
 };

@@ -204,7 +204,7 @@ const messages = {
 	password_wrong: "密码不正确。",
 	passwords_off: "密码登录已关闭。请先在“登录规则”中将 {login} 设为应急账户。",
 	pattern_count: "最多可以输入 20 个通配符。",
-	pattern_has_owner: "{pattern} 不匹配任何软件包，因为通配符不含所有者。请使用 {corrected}。",
+	pattern_has_owner: "{pattern} 不匹配任何软件包，因为通配符不含所有者和镜像仓库。请使用 {corrected}；如果所有者之下的名称确实如此开头，请写成 {literal}。",
 	pattern_invalid: "请输入标签或小写的软件包名称，每项最多包含 {limit} 个通配符（* 和 ?）。",
 	patterns_only_exclude: "不能只有排除项。请添加 * 以匹配其余内容。",
 	period_reversed: "结束时间不能早于开始时间。",

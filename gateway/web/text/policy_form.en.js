@@ -8,7 +8,7 @@ const texts = {
 	mode: "Mode",
 	modes: {audit: "Audit: allow pulls, with a warning", enforce: "Enforce: refuse pulls"},
 	modeWhy: "Before an enforced policy is saved, you see the images that it will refuse.",
-	packagesWhy: "Patterns such as prod/*, separated by commas. Leave empty for all packages.",
+	packagesWhy: "Patterns such as prod/*, without the owner, separated by commas. Leave empty for all packages.",
 	exempt: "Exempt accounts",
 	exemptWhy: "Users and robots, separated by commas, such as the account that another registry uses to copy images. This policy never refuses their pulls.",
 	spare: "Allow versions that a cluster was already running",

@@ -4,6 +4,7 @@ import {words} from "./core.js";
 const DURATION = "Enter a duration from 0s to 365d, such as 5m or 12h.";
 
 const texts = {
+	delayUnit: (/** @type {string} */ n) => `Add a unit, as in ${n}d or ${n}h.`,
 	add: {cache: "Add cache", pull: "Add pull rule", push: "Add push rule"},
 	edit: {cache: "Edit cache", pull: "Edit pull rule", push: "Edit push rule"},
 	about: {

@@ -4,6 +4,7 @@ import {words} from "./core.js";
 const DURATION = "请输入 0s 到 365d 之间的时长，例如 5m 或 12h。";
 
 const texts = {
+	delayUnit: (/** @type {string} */ n) => `请加上单位，例如 ${n}d 或 ${n}h。`,
 	add: {cache: "添加缓存", pull: "添加拉取规则", push: "添加推送规则"},
 	edit: {cache: "编辑缓存", pull: "编辑拉取规则", push: "编辑推送规则"},
 	about: {

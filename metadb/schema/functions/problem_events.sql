@@ -194,6 +194,14 @@ CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE
 		SELECT 'link_unconfirmed', package, false, 'A copied image has given a repository access to a package',
 			format('a copy linked %s/%s to the repository %s', a.login, package, repository)
 		FROM jsonb_to_recordset(dashboard_links(ARRAY[a.id], 1000)) l (package text, repository text)
+		UNION ALL
+		SELECT 'pattern_has_owner', concat_ws(' ', setting, name, pattern), false,
+			'A pattern matches nothing, because it begins with the owner or a registry',
+			format('the pattern %s in the %s of %s should be %s', pattern,
+				concat_ws(' ', setting, name), a.login, corrected)
+		FROM jsonb_to_recordset(dashboard_patterns(ARRAY[a.id], 1000))
+			p (setting text, name text, pattern text, corrected text)
+		GROUP BY setting, name, pattern, corrected
 	) notice (code, object, critical, summary, detail)
 $$;
 

@@ -222,19 +222,6 @@ LANGUAGE sql IMMUTABLE AS $$
 		WHERE strpos(e, ':') > 0) p(field, entry)
 $$;
 
--- A pattern of p_document that begins with the account's name, matches none of its packages, and is not stored yet.
-CREATE OR REPLACE FUNCTION retention_pattern_with_owner(p_account_id bigint, p_document jsonb)
-RETURNS TABLE (field text, entry text, corrected text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
-BEGIN
-	RETURN QUERY SELECT n.field, n.entry, regexp_replace(n.entry, '[^!/]+/', '')
-	FROM retention_package_patterns(p_document) n
-	WHERE starts_with(ltrim(n.entry, '!'),
-		(SELECT lower(a.login COLLATE "C") || '/' FROM account a WHERE a.id = p_account_id))
-	AND n.entry NOT IN (SELECT o.entry FROM retention_package_patterns(retention_document(p_account_id, NULL)) o)
-	AND NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = p_account_id AND p.deleted_at IS NULL
-		AND p.name LIKE n.pattern) LIMIT 1;
-END $$;
-
 -- Does p_rest replace a rule that has `packages` with one that omits them, under any name? An editor that does not know
 -- the field, such as the web UI of 0.4.0, would extend the rule to all packages, even through a newer gateway.
 CREATE OR REPLACE FUNCTION retention_drops_packages(p_account_id bigint, p_package_id bigint, p_rest text)

@@ -166,3 +166,15 @@ LANGUAGE plpgsql AS $$
 BEGIN
 	SELECT * INTO field, message FROM policy_put(p_who, p_account_id, p_package_id, p_document);
 END $$;
+
+CREATE OR REPLACE FUNCTION retention_pattern_with_owner(p_account_id bigint, p_document jsonb)
+RETURNS TABLE (field text, entry text, corrected text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+BEGIN
+	RETURN QUERY SELECT n.field, n.entry, regexp_replace(n.entry, '[^!/]+/', '')
+	FROM retention_package_patterns(p_document) n
+	WHERE starts_with(ltrim(n.entry, '!'),
+		(SELECT lower(a.login COLLATE "C") || '/' FROM account a WHERE a.id = p_account_id))
+	AND n.entry NOT IN (SELECT o.entry FROM retention_package_patterns(retention_document(p_account_id, NULL)) o)
+	AND NOT EXISTS (SELECT FROM package p WHERE p.namespace_id = p_account_id AND p.deleted_at IS NULL
+		AND p.name LIKE n.pattern) LIMIT 1;
+END $$;

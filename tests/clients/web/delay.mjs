@@ -10,10 +10,16 @@ await tests({
 			async page => {
 				await go(page, `/organizations/${org}/settings/remotes?remote=${given.remote}`);
 				await page.click("button:text-is('Edit')");
-				await page.fill("#remote-delay", "3d");
+				await page.fill("#remote-delay_tags", `${org}/app:latest`);
+				for (const [delay, error] of [["3", /Add a unit/], ["3d", /use app:latest/]]) {
+					await page.fill("#remote-delay", `${delay}`);
+					await page.click("dialog[open] [type=submit]");
+					await page.getByText(error).waitFor();
+				}
 				await page.fill("#remote-delay_tags", "latest, app:v*");
 				await submitDialog(page);
 				assert.match(await words(page, ".config"), /Delay of moved tags\s+3d\s*latest\s*app:v\*/);
+				assert.match(await words(page, ".note.warning"), /latest matches 1 stored tag\.\s*app:v\* matches 0 stored/);
 				for (const list of ["package/app", "app/versions"]) {
 					await go(page, `/orgs/${org}/packages/container/${list}`);
 					assert.match(await words(page, ".note.warning"), /waiting for these tags: latest/);
@@ -29,7 +35,7 @@ await tests({
 				await go(page, `/organizations/${org}/settings/audit-log`);
 				assert.match(await words(page), /ended the delay of the tag latest/);
 			},
-			{login},
+			{login, refused: response => response.status() === 422},
 		);
 	},
 });

@@ -133,6 +133,14 @@ const asOwner = {
 			assert.match(await words(page, "#signers-error"), /signer/);
 			await page.fill("#signers", "release");
 			await page.fill("#provenance", "release");
+			await page.fill("#packages", "prd/*");
+			await page.click("main [type=submit]");
+			await page.waitForSelector("dialog >> text=None of the checked images");
+			assert.match(await words(page, "dialog .note.warning"), /prd\/\* matches 0 stored packages/);
+			assert.equal(await page.locator("dialog .note.good").count(), 0);
+			await press(page, "Cancel");
+			await page.waitForSelector("main [aria-busy]", {state: "detached"});
+			await page.fill("#packages", "app, prod/*");
 			await page.click("main [type=submit]");
 			await page.waitForSelector("dialog");
 			assert.match(await words(page, "dialog"), /images will be refused[^]*1 running image violates/);
@@ -141,6 +149,7 @@ const asOwner = {
 			await page.waitForSelector("main [aria-busy]", {state: "detached"});
 			assert.equal((await storedPolicy()).mode, "off");
 			await savePolicy(page);
+			await page.waitForSelector("main >> text=app matches 1 stored package");
 			const {mode, packages, signers, provenance, workflows, vulnerabilities} = await storedPolicy();
 			assert.deepEqual(provenance, ["release"]);
 			assert.deepEqual([mode, packages, signers], ["enforce", ["app", "prod/*"], ["release"]]);
