@@ -46,6 +46,8 @@ DELETE = """DELETE FROM tag WHERE package_id = (SELECT package FROM g);
     UPDATE manifest SET deleted_at = now() WHERE package_id = (SELECT package FROM g)"""
 TAG_ALL = """INSERT INTO tag (package_id, name, manifest_id, updated_by)
     SELECT package, v, v, owner FROM g, unnest(versions) v"""
+# Retention reads the parts of each tagged version anew, up to 25,000 per statement, so nested tags are not linear.
+TAG_IMAGES = TAG_ALL + " WHERE (SELECT kind = 1 AND subject_digest IS NULL FROM manifest WHERE id = v)"
 POLICY = """INSERT INTO policy (package_id, document, enforced_since) SELECT package,
         '{"workflows": [], "signers": ["a"], "signer_ids": [1], "spare_running": true}', now() FROM g;
     UPDATE manifest SET refused_from = now() WHERE package_id = (SELECT package FROM g)"""
@@ -78,7 +80,8 @@ OPERATIONS = {  # name: the statements that prepare it, and its expression
     "holds": ("", "(version_held_since(package, leaf, NULL), cluster_holds(package, ARRAY[root]))"),
     "push": ("", "index_check_limits(root)"),
     "retention": ("", FACTS),
-    "retention below a block": (BLOCK_ROOT, FACTS),
+    "retention below a block": (f"{BLOCK_ROOT}; {TAG_IMAGES}", FACTS),
+    "locks": ("", "versions_lock(versions)"),
     "deletion with parts": ("", "image_plan(package, root, 0::smallint, true, '{}', 100000)"),
     "deletion of a held image": (HOLD_LEAF, "image_plan(package, root, 0::smallint, true, '{}', 100000)"),
     "deletion with holders": ("", REMOVE % ("leaf", 2)),
