@@ -20,7 +20,8 @@ SEED = int(os.environ.get("PACKHOUSE_TEST_SEED", 1))
 SESSION = f"""SET enable_seqscan = off; SET plan_cache_mode = force_generic_plan; SET statement_timeout = '5min';
     DO $$ BEGIN PERFORM setseed(1.0 / {SEED}); END $$;"""
 
-# The arguments of walks.build() for a small and a large graph.
+# The arguments of walks.build() for a small and a large graph. Run them together: in an otherwise empty database, the
+# copy, restore and purge of "chained" are not linear.
 SHAPES = {
     "wide": [([n, 1], 0, False) for n in (10, 100)],
     "shared": [([1, n], 0, False) for n in (35, 350)],
