@@ -25,10 +25,12 @@ void change_guard_statement(const struct change_guard *g, bool yields, struct ar
 			    struct pg_stmt *s)
 {
 	pg_stmt_init(s, a,
-		     "SELECT change_guard($1, $2, $3, $4, $5, $6, ROW($7, $8, $9, $10), "
-		     "ROW($11, $12, $13, $14), ROW($15, $16, $17, $18)) "
-		     "FROM (SELECT CASE WHEN $4 THEN change_enqueue($1, $3, $5, $19) END "
-		     "OFFSET 0) queued");
+		     "SELECT change_guard($1, $2, $3, $4, logins, $6, ROW($7, $8, $9, $10), "
+		     "ROW($11, $12, $13, $14), ROW($15, $16, $17, $18)) FROM (SELECT logins, "
+		     "CASE WHEN $4 THEN change_enqueue($1, $3, logins, $19) END "
+		     "FROM (SELECT CASE WHEN $19 AND NOT $3 "
+		     "THEN revocation_logins($5, coalesce($8, $16, $12)) "
+		     "ELSE $5 END AS logins) named OFFSET 0) queued");
 	pg_bind_int8(s, g->account_id);
 	pg_bind_int8(s, g->token_id);
 	pg_bind_bool(s, g->site_admin);

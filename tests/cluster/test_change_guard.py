@@ -138,6 +138,21 @@ def test_preempted_change_is_repeated_three_times(org, revocations, status, visi
     assert org.first.get(org.path)["visibility"] == visibility
 
 
+def test_revocation_that_names_a_stranger_does_not_preempt(cluster, org):
+    other = Organization(cluster)
+    grant = f"{other.path}/access/users/{org.second.login}"
+    other.first.do("PUT", f"{other.path}/visibility", {"visibility": "public"})
+    other.first.do("PUT", grant, {"role": "write"})
+    holders = "SELECT pid, virtualtransaction FROM pg_locks WHERE locktype = 'advisory' AND NOT granted AND objid = %s"
+    with org.slow_changes() as (start, wait_until_slow):
+        response = start(org.publish)
+        wait_until_slow(response)
+        before = cluster.query(holders, org.id)
+        other.first.do("DELETE", grant)
+        assert cluster.query(holders, org.id) == before != []
+    ok(response.result(), 200)
+
+
 def test_commit_is_not_preempted(cluster, org):
     with org.slow_changes(deferred=True) as (start, wait_until_slow):
         response = start(org.publish)

@@ -37,6 +37,17 @@ BEGIN
 	PERFORM set_config('lock_timeout', '250ms', true) WHERE p_yields;
 END $$;
 
+-- Those of p_logins that a revocation within the account p_owner locks: the owner and its members. Anyone can name a
+-- stranger, and must not be able to cancel the stranger's changes. Their changes within p_owner lock the owner too.
+CREATE OR REPLACE FUNCTION revocation_logins(p_logins text[], p_owner text) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	owner bigint := (namespace_find(p_owner)).id;
+BEGIN
+	RETURN ARRAY(SELECT l FROM unnest(p_logins) l CROSS JOIN namespace_find(l) n WHERE owner IS NULL OR n.id = owner
+		OR EXISTS (SELECT FROM membership m WHERE m.organization_id = owner AND m.account_id = n.id));
+END $$;
+
 -- Precedes change_guard(), and lets a revocation go first. Other changes share these locks, so those that arrive later
 -- wait behind the revocation, and changes_preempt() finds the earlier ones. The key 0 stands for the site.
 CREATE OR REPLACE FUNCTION change_enqueue(p_account bigint, p_site_admin boolean, p_logins text[], p_revokes boolean)
