@@ -70,6 +70,11 @@ void await_auth_guard_confirm(struct request *rq)
 	(void)rq;
 }
 
+void auth_set_share(const struct request *rq)
+{
+	(void)rq;
+}
+
 void auth_guard_changes(struct request *rq)
 {
 	(void)rq;
