@@ -7,6 +7,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/registry/block_verdicts.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/prefix.h"

@@ -7,9 +7,9 @@
  */
 #include <string.h>
 
+#include "metadb/registry/block_verdicts.h"
 #include "metadb/registry/lookup.h"
 #include "metadb/registry/registry_private.h"
-#include "metadb/trust/blocks.h"
 
 static struct slice find_bytes(struct metadb *db, struct arena *a, const struct digest *d)
 {

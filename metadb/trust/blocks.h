@@ -8,18 +8,10 @@
 struct db_page;
 struct digest;
 
-/*
- * These return 0 with the message for the client, or ERR_NOT_FOUND if nothing is blocked.
- * `login` may be NULL, or name another owner whose blocks count too.
- */
-int await_version_block(struct metadb *db, struct arena *a, int64_t manifest_id,
-			const char *login, const char **message) MUST_CHECK;
+/* Returns 0 with the message for the client, or ERR_NOT_FOUND if none of them is blocked. */
 int await_digests_block(struct metadb *db, struct arena *a, int64_t owner_id,
 			const struct digest *const *digests, size_t count,
 			const char **message) MUST_CHECK;
-
-/* The clearance at which await_version_block() last found the version unblocked, or 0. */
-int64_t version_known_clearance(int64_t manifest_id);
 
 /* In the following, the owner 0 is the site. */
 int await_block_list(struct metadb *db, struct arena *a, int64_t owner_id, int64_t skip,

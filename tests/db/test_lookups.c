@@ -4,11 +4,11 @@
 
 #include "metadb/core/metadb_private.h"
 #include "metadb/credentials/tokens.h"
+#include "metadb/registry/block_verdicts.h"
 #include "metadb/registry/lookup.h"
 #include "metadb/registry/lookups.h"
 #include "metadb/registry/manifests.h"
 #include "metadb/registry/registry_private.h"
-#include "metadb/trust/blocks.h"
 #include "tests/db/harness.h"
 
 #define STATEMENT(source, content) lookup_statement(h_db, PACKAGE_##source, CONTENT_##content)

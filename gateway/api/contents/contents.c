@@ -26,6 +26,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/platform.h"
 #include "gateway/transfer/config_read.h"
+#include "metadb/registry/block_verdicts.h"
 #include "metadb/registry/lookups.h"
 #include "proto/base/utf8.h"
 #include "proto/compute/compute.h"

@@ -21,6 +21,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
 #include "metadb/packages/copies.h"
+#include "metadb/registry/block_verdicts.h"
 #include "metadb/registry/mounts.h"
 #include "metadb/retention/stored.h"
 #include "proto/json/json_arena.h"

@@ -14,8 +14,8 @@
 #include "gateway/remote/cache/delay.h"
 #include "gateway/remote/cache/previous.h"
 #include "gateway/request/worker.h"
+#include "metadb/registry/block_verdicts.h"
 #include "metadb/registry/deletes.h"
-#include "metadb/trust/blocks.h"
 #include "proto/base/log.h"
 #include "proto/base/prefix.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "gateway/remote/rules/rule_private.h"
-#include "metadb/trust/blocks.h"
+#include "metadb/registry/block_verdicts.h"
 
 /* As for pushes: index_check_limits(). */
 #define DEPTH_MAX     16

@@ -3,8 +3,9 @@
  * still decides each request, but reads the version's relatives only if the clearance has
  * changed. See block_verdict() in schema/functions/blocks.sql.
  */
+#include "metadb/registry/block_verdicts.h"
+
 #include "metadb/core/query.h"
-#include "metadb/trust/blocks.h"
 
 struct verdict {
 	int64_t clearance;
