@@ -341,6 +341,28 @@ def test_unresolved_references_do_not_stop_the_digests(org):
     assert (result["digests"], result["unresolved"], org.served(good)) == ([digest], others, [True])
 
 
+def test_json_values_are_shown_with_their_keys(org):
+    image, tag = org.put_image("app", "1"), f"{org.path}/app:1"
+    a, b, c, long = *(digest_of(bytes([n])) for n in range(3)), "f" * 128
+    found = org.preview(json.dumps({"fixed": {"digest": a, "sha512": long}, "unaffected": [b], "patched": [tag],
+                                    "image": tag, "k" * 300: {"已修复": f"See\n{'x ' * 200}{c}"}}))
+    assert [(one["digest"], one["line"]) for one in found["sources"]] == [
+        (a, f"fixed.digest: {a}"), (f"sha512:{long}", f"fixed.sha512: {long}"), (b, f"unaffected: {b}"),
+        (c, f"{'k' * 40}.已修复: {'x ' * 100}")]
+    assert found["unresolved"] == [f"patched: {tag}", f"image: {tag}"]
+    assert org.preview(json.dumps([tag]))["digests"] == [image.digest]
+
+
+def test_name_of_a_package_is_unresolved_and_other_values_are_ignored(cluster, org):
+    other, name, digest = Org(cluster), f"{org.path}/app", digest_of(b"bad")
+    org.put_image("app", "1"), other.put_image("app", "1")
+    entries = [{"image": name, "tags": ["1"]}, {"image": f"{other.path}/app", "tags": ["1"]}, {"digest": digest}]
+    found = org.preview(json.dumps({"affected": entries}), f"- {cluster.url()}/{name}")
+    assert found["unresolved"] == [f"affected.image: {name}", f"{cluster.url().partition('//')[2]}/{name}"]
+    assert found["ignored"] == ["affected.tags: 1", f"affected.image: {other.path}/app"]
+    refused(org.owner.ask("POST", org.blocks, {"images": [name], "reason": "x"}), 422, "write OWNER/NAME:TAG")
+
+
 def test_upstreams_tag_is_resolved_through_its_cache(cluster, org, upstream):
     cache, image = Cache(cluster, upstream, **upstream.login), upstream.put_image("library/named", "1")
     ok(cache.owner.registry().manifest(f"{cache.org}/library/named", "1"), 200)

@@ -448,9 +448,9 @@ def test_nothing_in_an_advisory_is_dropped_silently(cache):
         return found["digests"][:-1], found["unresolved"]
 
     assert read(json.dumps({"details": f"Affected:\n{a}\n{b[7:]}\t<b>{c[7:]}\n{name}\n"}).replace(">", "\\u003e")) == (
-        [a, b, c, image.digest], [])
-    assert read(json.dumps([name, {a: 1, "fixed": f"{name}.1"}])) == ([image.digest, a], [f"{name}.1"])
-    assert read(f'{{"id": "{a}", "id": "{b}", "fixed": "{name}"}}') == ([a, b], [name])
+        [a, b, c], [f"details: {name}"])
+    assert read(json.dumps([name, {a: 1, "fixed": f"{name}.1"}])) == ([image.digest, a], [f"fixed: {name}.1"])
+    assert read(f'{{"id": "{a}", "id": "{b}", "fixed": "{name}"}}') == ([a, b], [f"fixed: {name}"])
     for text in f'{{"cut": "x\\n{a[7:]}', f'["\\u0000", "{a}"]', "[" * 40 + f'"{a}"' + "]" * 40, "[" * 100000 + a:
         assert read(text) == ([a], [])
     for line in ("{} # comment", "- {} (malicious)", "1. {}", "• {}", "| {} | x |", "docker pull {}", "{}\u00a0",

@@ -2,16 +2,17 @@
 -- of one owner.
 
 -- The tag NAME:TAG of an account, if p_owner's blocks cover it. A cache completes the name as it does for a pull.
+-- For NAME alone, a row of NULLs says that the package exists.
 CREATE OR REPLACE FUNCTION block_account_tag(p_owner bigint, p_account bigint, p_reference text) RETURNS SETOF tag
 LANGUAGE plpgsql STABLE ROWS 1 AS $$
 DECLARE
-	part text[] := regexp_match(p_reference, '^([^:]+):([^:]+)$');
+	part text[] := regexp_match(p_reference, '^([^:]+)(?::([^:]+))?$');
 	package_name text := concat((SELECT r.default_path || '/' FROM account a JOIN remote r ON r.id = a.cache_id
 		WHERE a.id = p_account AND part[1] NOT LIKE '%/%'), part[1]);
 BEGIN
-	RETURN QUERY SELECT * FROM tag t WHERE p_owner IN (0, p_account) AND t.name = part[2]
-	AND t.package_id = (SELECT p.id FROM package p
-		WHERE p.namespace_id = p_account AND p.name = package_name AND p.deleted_at IS NULL);
+	RETURN QUERY SELECT t.* FROM package p LEFT JOIN tag t ON t.package_id = p.id AND t.name = part[2]
+	WHERE p_owner IN (0, p_account) AND p.namespace_id = p_account AND p.name = package_name
+	AND p.deleted_at IS NULL AND (part[2] IS NULL OR t.name IS NOT NULL);
 END $$;
 
 -- Removes the scheme from a URL or an image name, and gives Docker Hub's hosts one name.
@@ -132,31 +133,40 @@ BEGIN
 			FROM block_tag_candidates(p_tag) c));
 END $$;
 
--- The text of an advisory. If it is JSON, that is its decoded values, a member as KEY: VALUE, without those that can
--- contain no digest or tag. The type json keeps repeated keys. What is nested too deeply stays encoded.
-CREATE OR REPLACE FUNCTION block_list_texts(p_text text) RETURNS text[] LANGUAGE plpgsql IMMUTABLE AS $$
+-- The lines of an advisory. If it is JSON, they are those of its decoded values, each once, and `keys` is the path of
+-- keys above the value, or NULL if it has none. `key` is the value's own, which can hold a digest or its algorithm.
+-- The type json keeps repeated keys. What is nested too deeply stays encoded.
+CREATE OR REPLACE FUNCTION block_list_lines(p_text text) RETURNS TABLE (keys text, key text, line text)
+LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
 	deepest CONSTANT integer := 16;
 BEGIN
-	IF p_text !~ '^\s*[[{"]' THEN
-		RETURN ARRAY[p_text];
-	END IF;
-	BEGIN
-		RETURN ARRAY(WITH RECURSIVE node (path, key, value) AS (
-				SELECT '{}'::bigint[], NULL::text, p_text::json
-				UNION ALL SELECT n.path || c.ordinality, c.key, c.value FROM node n CROSS JOIN LATERAL (
+	IF p_text ~ '^\s*[[{"]' THEN
+		BEGIN
+			RETURN QUERY WITH RECURSIVE node (path, keys, key, value) AS (
+				SELECT '{}'::bigint[], NULL::text, NULL::text, p_text::json
+				UNION ALL SELECT n.path || c.ordinality, CASE WHEN c.key IS NULL THEN n.keys
+					ELSE concat_ws('.', n.keys, translate(left(c.key, 40), E'\r\n', '  ')) END,
+					c.key, c.value
+				FROM node n CROSS JOIN LATERAL (
 					SELECT * FROM json_each(CASE json_typeof(n.value)
 						WHEN 'object' THEN n.value END) WITH ORDINALITY
 					UNION ALL SELECT NULL, * FROM json_array_elements(CASE json_typeof(n.value)
 						WHEN 'array' THEN n.value END) WITH ORDINALITY) c
 				WHERE cardinality(n.path) < deepest AND json_typeof(n.value) IN ('object', 'array'))
-			SELECT concat_ws(': ', n.key, v.text) FROM node n CROSS JOIN LATERAL (SELECT CASE
+			SELECT n.keys, CASE l.n WHEN 1 THEN n.key END, nullif(btrim(l.text, E' \t'), '')
+			FROM node n, regexp_split_to_table(coalesce(CASE
 				WHEN json_typeof(n.value) NOT IN ('object', 'array') OR cardinality(n.path) = deepest
-				THEN n.value #>> '{}' END) AS v(text)
-			WHERE concat(n.key, ' ', v.text) ~* ':|[0-9a-f]{12}' ORDER BY n.path);
-	EXCEPTION WHEN data_exception OR statement_too_complex THEN
-		RETURN ARRAY[p_text];
-	END;
+				THEN n.value #>> '{}' END, ''), '[\r\n]+') WITH ORDINALITY AS l(text, n)
+			WHERE l.text ~ '\S' OR l.n = 1 AND n.key ~* ':|[0-9a-f]{12}'
+			GROUP BY 1, 2, 3 ORDER BY min(n.path || l.n);
+			RETURN;
+		EXCEPTION WHEN data_exception OR statement_too_complex THEN
+			NULL;
+		END;
+	END IF;
+	RETURN QUERY SELECT NULL::text, NULL::text, btrim(l, E' \t')
+	FROM regexp_split_to_table(p_text, '[\r\n]+') l WHERE l ~ '\S';
 END $$;
 
 -- What looks like a digest or a tag in a line: runs of at least 12 hexadecimal digits or with an algorithm, and words
@@ -177,10 +187,12 @@ $$;
 --
 --   digests, sources  the complete digests anywhere in a line, and the tags that are alone on their lines
 --   ambiguous         such tags with several block_tag_candidates(), each once. They add nothing to `digests`.
---   unresolved        incomplete digests, unknown tags, and every NAME:TAG among other words, whether it is stored or
---                     not: prose also names the fixed release. They are a fault if there is nothing else.
+--   unresolved        incomplete digests, unknown tags, a package's name alone, and every NAME:TAG among other words
+--                     or under a key, whether it is stored or not: an advisory also names the fixed release. They are
+--                     a fault if there is nothing else.
 --   ignored           the lines with none of these
 --
+-- What comes from JSON is shown after the path of its keys, which may be all that marks it as the fixed release.
 -- Looking up tags takes time, so call this outside the change guard.
 CREATE OR REPLACE FUNCTION block_list_read(p_owner bigint, p_images jsonb, p_hosts text[], p_viewer bigint,
 	OUT digests text[], OUT sources jsonb[], OUT ignored text[], OUT unresolved text[], OUT ambiguous jsonb[],
@@ -190,7 +202,11 @@ DECLARE
 	deadline CONSTANT timestamptz := clock_timestamp() + make_interval(secs => least(5, (
 		SELECT nullif(extract(epoch FROM current_setting('statement_timeout')::interval), 0) / 2)));
 	candidates integer := 0;
+	keys text;
+	key text;
 	line text;
+	shown text;
+	alone text;
 	word text;
 	complete boolean;
 	ambiguity jsonb;
@@ -200,17 +216,19 @@ BEGIN
 	ignored := '{}';
 	unresolved := '{}';
 	ambiguous := '{}';
-	FOR line IN SELECT btrim(l, E' \t') FROM jsonb_array_elements_text(p_images) AS i(text),
-		unnest(block_list_texts(i.text)) AS d(text), regexp_split_to_table(d.text, '[\r\n]+') l WHERE l ~ '\S'
+	FOR keys, key, line IN SELECT l.* FROM jsonb_array_elements_text(p_images) AS i(text),
+		block_list_lines(i.text) l
 	LOOP
+		shown := concat_ws(': ', keys, left(line, 200));
 		-- Long lists consist of bare digests, for which the regular expressions would take most of the time.
-		IF length(line) = 71 AND rtrim(line, '0123456789abcdef') = 'sha256:'
+		IF length(line) = 71 AND rtrim(line, '0123456789abcdef') = 'sha256:' AND key IS NULL
 		   AND cardinality(sources) + candidates < 10000 THEN
-			sources := array_append(sources, jsonb_build_object('digest', line, 'line', line));
+			sources := array_append(sources, jsonb_build_object('digest', line, 'line', shown));
 			CONTINUE;
 		END IF;
-		word := CASE WHEN length(line) <= 600 AND line !~* '(^|[^\w/.-])sha(256|512):' THEN substring(line FROM
-			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*:\w[\w.-]*)["''`]?,?$') END;
+		alone := CASE WHEN length(line) <= 600 AND line !~* '(^|[^\w/.-])sha(256|512):' THEN substring(line FROM
+			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*)["''`]?,?$') END;
+		word := CASE WHEN keys IS NULL AND alone ~ ':\w[\w.-]*$' THEN alone END;
 		FOR t IN SELECT l.* FROM block_tags(p_owner, word, p_hosts) l WHERE word IS NOT NULL LOOP
 			ambiguity := block_tag_ambiguity(t, p_viewer);
 			IF ambiguity IS NULL THEN
@@ -227,16 +245,21 @@ BEGIN
 		ELSIF word IS NOT NULL AND word !~* '[0-9a-f]{64}' THEN
 			unresolved := array_append(unresolved, message_part(word, 200));
 		ELSE
-			FOR word, complete IN SELECT * FROM block_line_entries(line) LOOP
+			FOR word, complete IN SELECT * FROM block_line_entries(concat_ws(': ', key, line)) LOOP
 				IF complete THEN
 					sources := array_append(sources,
-						jsonb_build_object('digest', word, 'line', left(line, 200)));
+						jsonb_build_object('digest', word, 'line', shown));
 				ELSE
-					unresolved := array_append(unresolved, message_part(word, 200));
+					unresolved := array_append(unresolved,
+						concat_ws(': ', keys, message_part(word, 200)));
 				END IF;
 			END LOOP;
-			IF NOT FOUND THEN
-				ignored := array_append(ignored, left(line, 200));
+			IF FOUND THEN
+				NULL;
+			ELSIF alone IS NOT NULL AND EXISTS (SELECT FROM block_tags(p_owner, alone, p_hosts)) THEN
+				unresolved := array_append(unresolved, concat_ws(': ', keys, message_part(alone, 200)));
+			ELSE
+				ignored := array_append(ignored, shown);
 			END IF;
 		END IF;
 		IF cardinality(sources) + candidates > 10000 OR cardinality(ignored) + cardinality(unresolved) > 10000
@@ -249,7 +272,7 @@ BEGIN
 		GROUP BY 1 ORDER BY min(n));
 	IF fault IS NULL AND digests = '{}' AND ambiguous = '{}' THEN
 		fault := jsonb_build_object('text', unresolved[1], 'fault', CASE WHEN unresolved = '{}' THEN 'empty'
-			WHEN unresolved[1] ~* '^sha(256|512):|^[^:]*$' THEN 'digest' ELSE 'tag' END);
+			WHEN unresolved[1] ~* '(^|: )(sha(256|512):|[0-9a-f]+([.]{3})?$)' THEN 'digest' ELSE 'tag' END);
 	END IF;
 END $$;
 
