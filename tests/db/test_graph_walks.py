@@ -20,13 +20,13 @@ SEED = int(os.environ.get("PACKHOUSE_TEST_SEED", 1))
 SESSION = f"""SET enable_seqscan = off; SET plan_cache_mode = force_generic_plan; SET statement_timeout = '5min';
     DO $$ BEGIN PERFORM setseed(1.0 / {SEED}); END $$;"""
 
-# The arguments of walks.build() for a small and a large graph. Run them together: in an otherwise empty database, the
-# copy, restore and purge of "chained" are not linear.
+# The arguments of walks.build() for a small and a large graph.
 SHAPES = {
     "wide": [([n, 1], 0, False) for n in (10, 100)],
     "shared": [([1, n], 0, False) for n in (35, 350)],
     "deep": [([n] * 16 + [1], 1, False) for n in (2, 12)],
     "taller": [([1] + [4] * n + [1], 30, False) for n in (2, 15)],
+    "hourglass": [([n, 1, n, 1], 0, False) for n in (50, 150)],
     "attached": [([1, n], 0, True) for n in (10, 100)],
     "chained": [([1] + [4] * n, 0, True) for n in (3, 30)],
 }
@@ -47,7 +47,7 @@ DELETE = """DELETE FROM tag WHERE package_id = (SELECT package FROM g);
     UPDATE manifest SET deleted_at = now() WHERE package_id = (SELECT package FROM g)"""
 TAG_ALL = """INSERT INTO tag (package_id, name, manifest_id, updated_by)
     SELECT package, v, v, owner FROM g, unnest(versions) v"""
-# Retention reads the parts of each tagged version anew, up to 25,000 per statement, so nested tags are not linear.
+# Retention reads the parts of each image anew, up to 25,000 per statement, so images that share parts are not linear.
 TAG_IMAGES = TAG_ALL + " WHERE (SELECT kind = 1 AND subject_digest IS NULL FROM manifest WHERE id = v)"
 POLICY = """INSERT INTO policy (package_id, document, enforced_since) SELECT package,
         '{"workflows": [], "signers": ["a"], "signer_ids": [1], "spare_running": true}', now() FROM g;
@@ -57,6 +57,7 @@ LAYER = "link_state(package, 1::smallint, sha256('base'), NULL, false)"
 PREVIEW = "(SELECT block_impact(p, '{1}', ARRAY[%s], owner) FROM package p WHERE p.id = package)"
 MOVE = "ARRAY(SELECT tag_move_refusal(package, 'new', root, NULL, NULL, '1 minute'))"
 FACTS = "ARRAY(SELECT image_versions(package, versions, now(), 'infinity', false))"
+EACH = "ARRAY(SELECT %s FROM manifest m WHERE m.package_id = package)"
 REMOVE = f"ARRAY(SELECT version_remove({WHO}, package, %s, %d::smallint, true, false, '{{}}'))"
 APPLY = f"ARRAY(SELECT deleted_image_apply({WHO}, package, root, %s, false, true, false, '{{}}'))"
 
@@ -82,6 +83,10 @@ OPERATIONS = {  # name: the statements that prepare it, and its expression
     "push": ("", "index_check_limits(root)"),
     "retention": ("", FACTS),
     "retention below a block": (f"{BLOCK_ROOT}; {TAG_IMAGES}", FACTS),
+    "attachments": ("", EACH % "version_attachments(m.id, 100)"),
+    "attachments of a digest": ("", EACH % "versions_attached_to(package, m.algorithm, m.digest, 0, 100)"),
+    "referrers": ("", EACH % "find_referrers(package, m.algorithm, m.digest, NULL, 0, 100, 1 << 20)"),
+    "pending verification": ("", EACH % "CASE WHEN m.subject_digest IS NOT NULL THEN version_verifying(m.id) END"),
     "locks": ("", "versions_lock(versions)"),
     "deletion with parts": ("", "image_plan(package, root, 0::smallint, true, '{}', 100000)"),
     "deletion of a held image": (HOLD_LEAF, "image_plan(package, root, 0::smallint, true, '{}', 100000)"),
@@ -117,11 +122,20 @@ def cost(name, setup, query):
     return f"SELECT walks.cost('{name}', $q${setup}$q$, $q${query}$q$);"
 
 
-@pytest.fixture(scope="module", autouse=True)
-def database():
+@pytest.fixture(scope="module")
+def template():
     sql(f"CREATE DATABASE {DATABASE}", SERVER)
     subprocess.run([PROGRAM, "migrate", f"--database.url={URL}"], check=True, timeout=600)
     sql((HERE / "graph_walks.sql").read_text(encoding="utf-8"))
+    sql(f"ALTER DATABASE {DATABASE} RENAME TO {DATABASE}_empty", SERVER)
+    yield f"{DATABASE}_empty"
+    sql(f"DROP DATABASE {DATABASE}_empty WITH (FORCE)", SERVER)
+
+
+@pytest.fixture(autouse=True)
+def database(template):
+    """Each test starts with empty tables, as a new registry does, so that wrong indexes look cheap to the planner."""
+    sql(f"CREATE DATABASE {DATABASE} TEMPLATE {template}", SERVER)
     yield
     sql(f"DROP DATABASE {DATABASE} WITH (FORCE)", SERVER)
 

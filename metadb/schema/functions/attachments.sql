@@ -395,8 +395,8 @@ BEGIN
 		AND a.checked_with IS DISTINCT FROM attachment_revisions(a.package_id, a.format))
 	OR EXISTS (SELECT FROM (SELECT r.id FROM version_lineage(p_manifest_id) v
 		CROSS JOIN LATERAL ((SELECT l.id FROM manifest l WHERE l.package_id = v.package_id
-				AND l.subject_algorithm = v.algorithm AND l.subject_digest = v.digest
-				AND l.deleted_at IS NULL
+				AND l.subject_algorithm = v.algorithm AND l.subject_digest BETWEEN v.digest AND v.digest
+				AND l.deleted_at IS NULL	-- see subject_referrers()
 				ORDER BY l.package_id DESC, l.subject_algorithm DESC, l.subject_digest DESC, l.id DESC
 				LIMIT 10)
 			UNION ALL SELECT attachment_tags(v.package_id, digest_text(v.algorithm, v.digest))) r
@@ -422,9 +422,7 @@ CREATE OR REPLACE FUNCTION versions_attached_to(p_package_id bigint, p_algorithm
 	p_after bigint, p_most integer)
 RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 5 SET enable_bitmapscan = off AS $$
 BEGIN
-	RETURN QUERY (SELECT r.id FROM manifest r WHERE r.package_id = p_package_id
-		AND r.subject_algorithm = p_algorithm AND r.subject_digest = p_digest AND r.deleted_at IS NULL
-		AND r.id > p_after ORDER BY r.package_id, r.subject_algorithm, r.subject_digest, r.id LIMIT p_most)
+	RETURN QUERY SELECT subject_referrers(p_package_id, p_algorithm, p_digest, p_after, p_most)
 	UNION SELECT t.id FROM attachment_tags(p_package_id, digest_text(p_algorithm, p_digest)) AS t(id)
 		WHERE t.id > p_after AND NOT version_standalone(t.id)
 	ORDER BY 1 LIMIT p_most;

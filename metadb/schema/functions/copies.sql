@@ -64,9 +64,8 @@ BEGIN
 				CROSS JOIN LATERAL copy_attachment_tags(ARRAY[q.id]) t
 			UNION ALL (SELECT r.id, NULL, q.id FROM unnest(level) AS q(id)
 				CROSS JOIN LATERAL (SELECT * FROM manifest l WHERE l.id = q.id LIMIT 1) m
-				CROSS JOIN LATERAL (SELECT l.id FROM manifest l WHERE l.package_id = m.package_id
-					AND l.subject_algorithm = m.algorithm AND l.subject_digest = m.digest
-					AND l.deleted_at IS NULL OFFSET 0) r LIMIT p_most + 1)) a(id, tag, subject);
+				CROSS JOIN subject_referrers(m.package_id, m.algorithm, m.digest, 0, p_most + 1) r(id)
+				LIMIT p_most + 1)) a(id, tag, subject);
 		IF cardinality(skipped) > p_most THEN
 			RETURN;
 		END IF;

@@ -59,6 +59,17 @@ BEGIN
 	WHERE coalesce(i.deleted_at, 'infinity') >= p_since LIMIT p_most;
 END $$;
 
+-- The first p_most live versions after p_after that have this subject. BETWEEN demands an order that only the index
+-- manifest_referrers has. With an equality, a plan that was cached for a small table can read the whole package.
+CREATE OR REPLACE FUNCTION subject_referrers(p_package bigint, p_algorithm smallint, p_digest bytea, p_after bigint,
+	p_most integer)
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN QUERY SELECT r.id FROM manifest r WHERE r.package_id = p_package AND r.subject_algorithm = p_algorithm
+	AND r.subject_digest BETWEEN p_digest AND p_digest AND r.deleted_at IS NULL AND r.id > p_after
+	ORDER BY r.subject_digest, r.id LIMIT p_most;
+END $$;
+
 -- The roots and all versions that they list, at any depth; NULL if that takes more than `most` index entries.
 CREATE OR REPLACE FUNCTION versions_below(roots bigint[], most bigint) RETURNS bigint[] LANGUAGE plpgsql STABLE AS $$
 DECLARE

@@ -43,17 +43,17 @@ BEGIN
 	RETURN QUERY
 	SELECT m.id, m.algorithm, m.digest, m.media_type, m.size, m.artifact_type,
 		m.annotations::text, p.place < p.found
-	FROM (SELECT s.id, row_number() OVER w AS place, count(*) OVER () AS found,
+	FROM (SELECT s.id, s.subject_digest, row_number() OVER w AS place, count(*) OVER () AS found,
 			sum(s.size) OVER w - s.size AS before
-		FROM (SELECT r.id, r.size FROM manifest r WHERE r.package_id = in_package
-			AND r.subject_algorithm = alg AND r.subject_digest = dig
+		FROM (SELECT r.id, r.size, r.subject_digest FROM manifest r WHERE r.package_id = in_package
+			AND r.subject_algorithm = alg AND r.subject_digest BETWEEN dig AND dig
 			AND r.deleted_at IS NULL AND r.id > after
 			AND (its_type IS NULL OR coalesce(r.artifact_type, '') = its_type)
-			ORDER BY r.id LIMIT most + 1) s
-		WINDOW w AS (ORDER BY s.id)) p
+			ORDER BY r.subject_digest, r.id LIMIT most + 1) s	-- as in subject_referrers()
+		WINDOW w AS (ORDER BY s.subject_digest, s.id)) p
 	CROSS JOIN LATERAL (SELECT * FROM manifest WHERE manifest.id = p.id LIMIT 1) m
 	WHERE p.place <= most AND p.before < room
-	ORDER BY p.id;
+	ORDER BY p.subject_digest, p.id;
 END $$;
 
 -- Lists at most `most` packages that have the blob, those of the namespace first. The search is bounded, because some

@@ -24,25 +24,28 @@ $$;
 -- The deleted versions that versions_about() would find for p_version, except those that were revoked before its
 -- deletion was requested. The transaction that began at p_together revoked nothing. At most 3,000, signatures first.
 CREATE OR REPLACE FUNCTION version_deleted_attachments(p_version bigint, p_together timestamptz)
-RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off AS $$
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off SET enable_sort = off SET jit = off AS $$
 DECLARE
 	m record;
 BEGIN
 	SELECT l.package_id, l.digest, coalesce(l.deleted_at, l.deferred_at) AS since,
 		replace(digest_text(l.algorithm, l.digest), ':', '-') AS prefix
 	INTO m FROM manifest l WHERE l.id = p_version;
+	-- Only manifest_deleted_attachments has this order. While the table is small, other indexes look as cheap.
 	RETURN QUERY WITH deleted AS NOT MATERIALIZED (
 		SELECT l.id, l.variety, l.deleted_at, l.subject_digest, l.deleted_tags AS tags,
 			attachment_revoked(l, m.since) AS revoked FROM manifest l
 		WHERE l.package_id = m.package_id AND l.deleted_at IS NOT NULL)
 	SELECT a.id FROM (
-		SELECT * FROM deleted d WHERE d.subject_digest = m.digest
-		UNION ALL SELECT * FROM deleted d WHERE d.subject_digest IS NULL AND d.tags[1] LIKE 'sha%'
+		(SELECT * FROM deleted d WHERE d.subject_digest = m.digest ORDER BY d.tags[2], d.tags[1])
+		UNION ALL (SELECT * FROM deleted d WHERE d.subject_digest IS NULL AND d.tags[1] LIKE 'sha%'
 			AND d.tags[2] IS NULL AND d.tags[1] >= m.prefix AND d.tags[1] < m.prefix || '/'
+			ORDER BY d.subject_digest, d.tags[2])
 		-- rare: the same SBOM is attached to several images
-		UNION ALL SELECT * FROM deleted d WHERE d.subject_digest IS NULL AND d.tags[1] LIKE 'sha%'
+		UNION ALL (SELECT * FROM deleted d WHERE d.subject_digest IS NULL AND d.tags[1] LIKE 'sha%'
 			AND d.tags[2] >= 'sha'
 			AND EXISTS (SELECT FROM unnest(d.tags) AS t(name) WHERE starts_with(t.name, m.prefix))
+			ORDER BY d.subject_digest, d.tags[2])
 		OFFSET 0) a
 	WHERE (NOT a.revoked OR a.deleted_at = p_together)
 	AND (a.subject_digest IS NOT NULL

@@ -395,9 +395,7 @@ DECLARE
 BEGIN
 	SELECT m.package_id, m.algorithm, m.digest, replace(digest_text(m.algorithm, m.digest), ':', '-') AS prefix
 	INTO v FROM manifest m WHERE m.id = p_version;
-	RETURN QUERY (SELECT r.id FROM manifest r WHERE r.package_id = v.package_id
-		AND r.subject_algorithm = v.algorithm AND r.subject_digest = v.digest AND r.deleted_at IS NULL
-		ORDER BY r.package_id, r.subject_algorithm, r.subject_digest, r.id LIMIT p_most)
+	RETURN QUERY SELECT subject_referrers(v.package_id, v.algorithm, v.digest, 0, p_most)
 	UNION SELECT t.manifest_id FROM unnest(ARRAY['.sig', '.att', '.sbom']) AS s(suffix)
 		CROSS JOIN LATERAL (SELECT l.manifest_id FROM tag l WHERE l.package_id = v.package_id
 			AND l.name = v.prefix || s.suffix LIMIT 1) t

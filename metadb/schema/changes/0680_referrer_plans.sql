@@ -1,0 +1,1 @@
+-- Attachments are found by their subject, even with plans that were cached for small tables: functions only.
