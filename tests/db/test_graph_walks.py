@@ -207,3 +207,15 @@ def test_concurrent_changes_of_indexes_do_not_wait_and_each_ends_the_verdicts():
     seen += sql(clearance + change % 2 + clearance)
     assert len(set(seen)) == 4
     assert sql("SELECT count(*) FROM graph_stamp, walks.graph WHERE name = 'busy' AND package_id = package") == ["2"]
+
+
+def test_clearance_of_an_index_ends_when_its_blocked_image_is_stored():
+    """The lookup accepts block_stamp XOR the ID without calling version_clearance(), so that must not be the result."""
+    ask = """SELECT c = 0, c = s.stamp # root FROM walks.graph, block_stamp s, version_clearance(root, package,
+        1::smallint, root_digest, s.stamp # root, %s) c;"""
+    again = ask % "(SELECT clearance FROM walks.known)"
+    assert sql(build("late", [1, 1]) + """SELECT walks.block(owner, sha256('base')) FROM walks.graph;
+        WITH c AS (DELETE FROM manifest_child RETURNING *) INSERT INTO manifest_absent SELECT * FROM c;
+        INSERT INTO walks.known SELECT v.clearance FROM walks.graph, block_verdict(root, NULL, 0, 0) v;"""
+               + ask % 0 + again + "SELECT child_arrives(package, 1::smallint, leaf_digest) FROM walks.graph;"
+               + again) == ["f|f", "f|f", "t|f"]
