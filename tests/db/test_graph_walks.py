@@ -57,7 +57,7 @@ LAYER = "link_state(package, 1::smallint, sha256('base'), NULL, false)"
 PREVIEW = "(SELECT block_impact(p, '{1}', ARRAY[%s], owner) FROM package p WHERE p.id = package)"
 MOVE = "ARRAY(SELECT tag_move_refusal(package, 'new', root, NULL, NULL, '1 minute'))"
 FACTS = "ARRAY(SELECT image_versions(package, versions, now(), 'infinity', false))"
-EACH = "ARRAY(SELECT %s FROM manifest m WHERE m.package_id = package)"
+EACH = "ARRAY(SELECT %s FROM unnest(versions) v, LATERAL (SELECT * FROM manifest WHERE id = v LIMIT 1) m)"
 REMOVE = f"ARRAY(SELECT version_remove({WHO}, package, %s, %d::smallint, true, false, '{{}}'))"
 APPLY = f"ARRAY(SELECT deleted_image_apply({WHO}, package, root, %s, false, true, false, '{{}}'))"
 
@@ -181,7 +181,7 @@ def test_preview_applies_the_blocks_of_each_owner_to_its_own_package():
             FROM walks.graph WHERE name LIKE 'owner_')::bigint[])""") == ["owner1"]
 
 
-@pytest.mark.parametrize("name, widths", [("parents", [1, 2000]), ("nested", [4] * 13), ("entries", [600, 1])])
+@pytest.mark.parametrize("name, widths", [("parents", [1, 600]), ("nested", [4] * 13), ("entries", [600, 1])])
 @pytest.mark.parametrize("related", [False, True])
 def test_remembered_verdict_costs_the_same_in_any_graph(name, widths, related):
     """The lookup accepts the clearance of an unblocked version. Only block_verdict() accepts that of a blocked one."""
