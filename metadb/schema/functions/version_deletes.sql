@@ -24,7 +24,8 @@ $$;
 -- The deleted versions that versions_about() would find for p_version, except those that were revoked before its
 -- deletion was requested. The transaction that began at p_together revoked nothing. At most 3,000, signatures first.
 CREATE OR REPLACE FUNCTION version_deleted_attachments(p_version bigint, p_together timestamptz)
-RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2 SET enable_bitmapscan = off SET enable_sort = off SET jit = off AS $$
+RETURNS SETOF bigint LANGUAGE plpgsql STABLE ROWS 2
+SET enable_bitmapscan = off SET enable_sort = off SET jit = off AS $$
 DECLARE
 	m record;
 BEGIN
