@@ -165,21 +165,21 @@ struct digest *await_cache_images_wanted(struct metadb *db, struct arena *a, int
 			     read_digest, sizeof(struct digest), rc);
 }
 
-static void read_return_target(void *out, struct pg_rows *r, int row)
+static void read_cached_tag(void *out, struct pg_rows *r, int row)
 {
-	*(struct return_target *)out =
-		(struct return_target){pg_int(r, row, 0), pg_text(r, row, 1),
-				       (int)pg_int(r, row, 2), pg_text(r, row, 3)};
+	*(struct cached_tag *)out = (struct cached_tag){pg_int(r, row, 0), pg_text(r, row, 1),
+							(int)pg_int(r, row, 2),
+							pg_text(r, row, 3), pg_text(r, row, 4)};
 }
 
-int await_cache_tag_return_target(struct metadb *db, struct arena *a, int64_t package_id,
-				  const char *tag, struct return_target *out)
+int await_cache_tag_upstream(struct metadb *db, struct arena *a, int64_t package_id,
+			     const char *tag, struct cached_tag *out)
 {
 	return await_db_row(db, a,
-			    DB_READ("SELECT remote_id, name, visibility, digest "
-				    "FROM cache_tag_return_target($1, $2)",
+			    DB_READ("SELECT remote_id, name, visibility, previous, waiting "
+				    "FROM cache_tag_upstream($1, $2)",
 				    package_id, tag),
-			    read_return_target, out);
+			    read_cached_tag, out);
 }
 
 int await_cache_tag_revert(struct metadb *db, struct arena *a, const struct actor *who,

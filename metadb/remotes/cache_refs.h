@@ -114,15 +114,15 @@ int await_cache_held_gap(struct metadb *db, struct arena *a, int64_t package_id,
 /* *rc receives the number of digests, or an error. */
 struct digest *await_cache_images_wanted(struct metadb *db, struct arena *a, int64_t package_id,
 					 const char *tag, const struct digest *index, int *rc);
-struct return_target {
+struct cached_tag {
 	int64_t remote_id;
 	const char *name; /* of the package, within the cache */
 	int visibility;
-	const char *digest;
+	const char *previous, *waiting; /* digests; empty: none */
 };
-/* The image to which a blocked tag would return, or ERR_NOT_FOUND. */
-int await_cache_tag_return_target(struct metadb *db, struct arena *a, int64_t package_id,
-				  const char *tag, struct return_target *out) MUST_CHECK;
+/* ERR_NOT_FOUND: no cache has stored this tag. */
+int await_cache_tag_upstream(struct metadb *db, struct arena *a, int64_t package_id,
+			     const char *tag, struct cached_tag *out) MUST_CHECK;
 /* *digest is the tag's image afterward. ERR_NOT_FOUND: the tag cannot be returned. */
 int await_cache_tag_revert(struct metadb *db, struct arena *a, const struct actor *who,
 			   int64_t package_id, const char *tag, const char **digest) MUST_CHECK;

@@ -1,6 +1,7 @@
 """Random sequences of pushes, moved tags, blocks, copies, replication, restores, eviction and time.
 
 No blocked manifest is served or spread, no cached tag advances early, and every cached tag advances in the end.
+A tag follows at once if upstream moves back to a good image that the tag has served.
 No tag advances or returns to a withdrawn image, and a block by tag stops only an image that the operator was shown.
 """
 
@@ -38,10 +39,17 @@ class Tag:
         self.steady = None, 0  # the digest that all pulls have found upstream since that time
         self.observed, self.order = None, []  # what lookups have found upstream: last, and by first appearance
         self.withdrawn = set()  # the digests from which they have seen the tag return, until it points to them again
+        self.once_withdrawn = set()
+        self.may_return = self.must_return = None  # the served digest to which upstream has moved back
 
-    def observe(self):
+    def observe(self, exact):
+        """`exact`: nothing but this tag's history decides whether it follows a move back."""
         digest = self.upstream and self.upstream.digest
         if digest != self.observed:
+            self.once_withdrawn |= self.withdrawn
+            self.may_return = digest if digest in self.served - self.withdrawn else None
+            earlier = self.order[:self.order.index(self.cached)] if self.cached in self.order else ()
+            self.must_return = self.may_return if exact and digest in set(earlier) - self.once_withdrawn else None
             if digest in self.order:
                 self.withdrawn |= set(self.order[self.order.index(digest):])
             elif digest:
@@ -62,6 +70,7 @@ class Sequence:
         self.tags, self.images, self.gone = [Tag(name) for name in DELAYS], {}, set()
         self.pushed, self.deleted, self.blocks = [], {}, set()  # blocks: (owner or None, digest)
         self.now, self.counts = 0, collections.Counter()
+        self.exact = True  # no tag has taken an image of the other one, and nothing was evicted
 
     def new_image(self, side, tag):
         if self.random.random() < 0.3:
@@ -105,7 +114,8 @@ class Sequence:
     def cached(self, tag):
         return self.cache.owner.ask("GET", self.cache.tag_path(tag.name)).json().get("digest")
 
-    def pull_cached(self, tag):
+    def look_up(self, tag):
+        """A pull or an operator's request asks upstream about the tag."""
         newest = tag.upstream and tag.upstream.digest
         if tag.steady[0] != newest:
             tag.steady = newest, self.now
@@ -114,17 +124,27 @@ class Sequence:
                         if newest is None and self.is_blocked(self.cache, self.images[digest])}
         else:
             tag.seen.setdefault(newest, self.now)
+        tag.observe(self.exact and newest and not self.is_blocked(self.cache, tag.upstream))
+        if tag.released != newest or tag.cached == newest:
+            tag.released = None
+        if tag.cached == newest:
+            tag.may_return = tag.must_return = None
+        return newest
+
+    def pull_cached(self, tag):
+        newest = self.look_up(tag)
         served, before, tag.cached = self.pull(self.cache, "app", tag.name), tag.cached, self.cached(tag)
-        if before or tag.cached:
-            tag.observe()
-        else:  # the cache need not record a tag that it does not store
+        if not before and not tag.cached:  # the cache need not record a tag that it does not store
+            self.exact &= not tag.order
             tag.observed, tag.order, tag.withdrawn = None, [], set()
         tag.served.add(tag.cached)
         assert served in tag.served or not tag.cached
         last, tag.last = before or tag.last, tag.cached or before or tag.last
         if (before or tag.delay and last) and tag.cached not in (last, None):
             image = self.images[tag.cached]
-            assert self.now - tag.seen.pop(tag.cached) >= tag.delay or tag.released == tag.cached == newest, "early"
+            if self.now - tag.seen.pop(tag.cached) < tag.delay:
+                assert tag.cached == newest and newest in (tag.released, tag.may_return), "early"
+                self.counts["followed back"] += newest == tag.may_return
             assert tag.cached not in self.gone | tag.withdrawn, "withdrawn"
             assert not self.is_blocked(self.cache, image, deep=False)
             self.counts[f"{tag.name} advanced"] += 1
@@ -132,11 +152,11 @@ class Sequence:
             assert newest is None and self.now - tag.steady[1] >= tag.delay, "pruned early"
             self.counts["pruned"] += 1
         if newest and not self.is_blocked(self.cache, tag.upstream):
-            if self.now - tag.steady[1] >= tag.delay or tag.released == newest:
+            if self.now - tag.steady[1] >= tag.delay or newest in (tag.released, tag.must_return):
                 assert served == tag.cached == newest, "late"
             self.counts["held"] += tag.cached != newest
-        if tag.released != newest or tag.cached == newest:
-            tag.released = None
+        if tag.cached == newest:
+            tag.released = tag.may_return = tag.must_return = None
 
     def move(self):
         tag = self.random.choice(self.tags + self.tags[:1])
@@ -149,6 +169,7 @@ class Sequence:
         source = self.random.choice(self.tags + [tag] * 4)
         if images := [image for image in source.history if image.digest not in self.gone]:
             tag.upstream = self.random.choice(images)
+            self.exact &= source is tag
             self.cache.point(tag.upstream, tag.name)
 
     def withdraw(self):
@@ -169,6 +190,8 @@ class Sequence:
         tag = self.tags[0]
         if tag.upstream:
             response = self.cache.owner.ask("POST", self.cache.tag_path() + "/release", {"digest": tag.upstream.digest})
+            if tag.cached:
+                self.look_up(tag)
             if ok(response, 200, 404, 409).status_code == 200:
                 tag.released = tag.upstream.digest
 
@@ -194,7 +217,12 @@ class Sequence:
         name, before = f"{self.cache.org}/app:{tag.name}", self.cached(tag)
         if not before:
             return
-        shown = dict(self.cache.candidates(tag.name))
+        preview = self.cache.preview(name)
+        shown = {one["digest"]: one["state"] for entry in preview["ambiguous"] for one in entry["candidates"]}
+        asked = {name, *(one["tag"] for package in preview["packages"] for one in package["revertible"])}
+        for one in self.tags:
+            if f"{self.cache.org}/app:{one.name}" in asked:
+                self.look_up(one)
         assert set(tag.order) - {before} <= set(shown), "a candidate is missing"
         assert not {digest for digest, state in shown.items() if state == "former"} & tag.withdrawn
         if shown:
@@ -209,11 +237,9 @@ class Sequence:
         self.check_return(tag, result["reverted"][0]["digest"])
 
     def check_return(self, tag, digest):
-        """A request has tried to return the tag, and may have asked upstream about it."""
-        if tag.upstream and tag.upstream.digest in dict(self.cache.candidates(tag.name)):
-            tag.seen.setdefault(tag.upstream.digest, self.now)
+        """A request has asked upstream about the tag, and has tried to return it."""
+        self.look_up(tag)
         if digest:
-            tag.observe()
             assert self.is_blocked(self.cache, self.images[tag.cached])
             assert digest in tag.served and not self.is_blocked(self.cache, self.images[digest], False)
             assert digest not in self.gone | tag.withdrawn, "returned to a withdrawn image"
@@ -272,14 +298,15 @@ class Sequence:
         kept = {digest for digest in self.cache.stored()
                 if digest in self.images and self.is_blocked(self.cache, self.images[digest], deep=False)}
         kept |= {tag.cached for tag in self.tags if tag.cached and tag.upstream and tag.steady[0] == tag.upstream.digest
-                 and tag.steady[0] != tag.cached and not tag.released
+                 and tag.steady[0] != tag.cached and not tag.released and not tag.may_return
                  and self.now - tag.seen[tag.steady[0]] < tag.delay}
         before = self.cache.stored()
         self.cache.evict()
+        self.exact = False
         assert kept <= self.cache.stored()
         self.counts["evicted"] += len(before - self.cache.stored())
         for tag in self.tags:
-            tag.cached = self.cached(tag)
+            tag.cached, tag.must_return = self.cached(tag), None
 
     def check(self):
         for tag in self.tags:

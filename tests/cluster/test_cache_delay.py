@@ -73,7 +73,7 @@ def test_withdrawn_image_is_never_promoted(cache, upstream, how):
     assert cache.served() == fixed.digest
 
 
-@pytest.mark.parametrize("known_as", ["latest", "1.0", "digest"])
+@pytest.mark.parametrize("known_as", ["1.0", "digest"])
 def test_move_back_to_any_known_image_withdraws_the_waiting_one(cache, upstream, known_as):
     old = upstream.put_image("app", None) if known_as == "digest" else cache.move(known_as)
     cache.served(old.digest)
@@ -86,6 +86,90 @@ def test_move_back_to_any_known_image_withdraws_the_waiting_one(cache, upstream,
     cache.served()
     cache.pass_time(2 * DAY)
     assert (cache.served(), [one["digest"] for one in cache.waiting()]) == (held.digest, [old.digest])
+
+
+@pytest.mark.parametrize("seen_by", ["pull", "preview"])
+def test_tag_follows_at_once_when_upstream_returns_to_an_image_that_it_has_served(cache, seen_by):
+    good, skipped, bad = cache.move(), cache.move(), cache.move()
+    cache.pass_time(3 * DAY)
+    assert cache.served() == bad.digest
+    cache.served(skipped.digest)
+    cache.point(skipped)
+    assert cache.served() == bad.digest
+    cache.move()
+    cache.point(good)
+    if seen_by == "preview":
+        assert (good.digest, "waiting") in cache.candidates()
+    assert (cache.served(), cache.served(gateway=2), cache.waiting()) == (good.digest, good.digest, [])
+    cache.point(bad)
+    assert cache.served() == good.digest
+
+
+@pytest.mark.parametrize("how", ["tag deleted", "tag returned"])
+def test_return_to_a_withdrawn_image_waits(cache, upstream, how):
+    cache.update(delay=0)
+    good, bad = cache.move(), cache.move()
+    if how == "tag deleted":
+        with upstream.fault("/manifests/latest", status=404):
+            cache.served()
+    else:
+        cache.point(good)
+        cache.served()
+    fixed = cache.move()
+    cache.update(delay=DAY)
+    cache.point(bad)
+    assert cache.served() == cache.served() == fixed.digest
+
+
+@pytest.mark.parametrize("route", ["preview", "add", "ambiguous before"])
+@pytest.mark.parametrize("delay", [0, DAY])
+def test_upstream_is_asked_before_a_tag_is_blocked(cache, upstream, route, delay):
+    cache.update(delay=delay)
+    name, good = f"{cache.org}/app:latest", cache.move()
+    if route == "ambiguous before":
+        cache.move()
+    bad = upstream.put_image("app", "latest")
+    if route == "preview":
+        assert cache.candidates() == [(bad.digest, "waiting"), (good.digest, "current")]
+        cache.point(good)
+        assert cache.candidates() == [(good.digest, "current"), (bad.digest, "withdrawn")]
+    else:
+        message = ok(cache.try_block(name, revert=[name]), 422).text
+        assert good.digest in message and bad.digest in message
+    assert cache.served(good.digest) == good.digest
+    if not delay:
+        cache.served()
+        assert cache.waiting() == []
+
+
+@pytest.mark.parametrize("outage", [{"status": 503}, {"hang": True}])
+def test_outage_of_upstream_does_not_prevent_a_block_by_tag(cache, upstream, outage):
+    image = cache.move()
+    with upstream.fault("/manifests/", **outage):
+        assert ok(cache.try_block(f"{cache.org}/app:latest"), 200).json()["digests"] == [image.digest]
+
+
+def test_line_that_names_different_images_in_two_caches_is_ambiguous(cluster, cache, upstream):
+    def preview():
+        return ok(cluster.admin("POST", "admin/policy/blocks/preview", {"images": [name]}), 200).json()
+
+    tag, other = cache.org, DelayingCache(cluster, upstream)
+    name, old = f"{upstream.url}/app:{tag}", cache.move(tag)
+    other.served(tag)
+    assert preview()["digests"] == [old.digest]
+    other.owner.do("DELETE", f"orgs/{other.org}/packages/container/app")
+    new = other.move(tag)
+    with upstream.fault("/manifests/", status=503):
+        result = preview()
+    [entry] = result["ambiguous"]
+    assert (result["digests"], [one["digest"] for one in entry["candidates"]]) == ([], [new.digest, old.digest])
+
+
+def test_preview_names_the_image_to_which_the_tag_would_return_now(cache):
+    cache.update(delay=0)
+    first, _, bad = cache.move(), cache.move(), cache.move()
+    cache.point(first)
+    assert cache.preview(bad.digest)["packages"][0]["revertible"][0]["digest"] == first.digest
 
 
 def test_tag_that_follows_another_one_advances(cache):
@@ -263,7 +347,8 @@ def test_administrator_releases_the_image_that_upstream_has_now(cluster, cache, 
     replaced = cache.move()
     ok(Person(cluster).ask("POST", release), 403)
     fix = upstream.put_image("app", "latest")
-    assert ok(cache.owner.ask("POST", release), 200).json()["waiting"][0]["released"]
+    with upstream.fault("/manifests/latest", status=400):
+        assert ok(cache.owner.ask("POST", release), 200).json()["waiting"][0]["released"]
     assert cache.served() == old.digest
     cache.update(max_age=DAY)
     assert cache.served() == cache.served(gateway=2) == old.digest
@@ -278,6 +363,15 @@ def test_administrator_releases_the_image_that_upstream_has_now(cluster, cache, 
     assert cluster.query("SELECT e.detail ->> 'digest' FROM audit e JOIN account a ON a.id = e.actor_id "
                          "WHERE a.login = %s AND e.action = 'tag.release' ORDER BY e.id", cache.owner.login) == [
         (image.digest,) for image in (replaced, fix, unseen)]
+
+
+@pytest.mark.parametrize("how", ["deleted", "replaced"])
+def test_image_that_upstream_no_longer_tags_is_not_released(cache, upstream, how):
+    old, new = cache.move(), cache.move()
+    cache.withdraw(new) if how == "deleted" else upstream.put_image("app", "latest")
+    for body in None, {"digest": new.digest}:
+        refused(cache.owner.ask("POST", cache.tag_path() + "/release", body), 409, "does not point to this image")
+    assert cache.served() == old.digest
 
 
 def test_lost_platform_of_the_held_image_is_explained(cache, upstream):
@@ -387,8 +481,23 @@ def test_only_an_older_index_exempts_an_image_that_is_not_stored(cache, upstream
     cache.block(bad.digest)
     cache.get("newer")
     assert cache.served(shared.digest) == shared.digest
-    ok(cache.get(own.digest), 403)
+    assert "is a platform of that blocked index" in ok(cache.get(own.digest), 403).text
     assert upstream.count("GET", own.digest) == 0
+
+
+def test_refusal_of_a_shared_platform_names_its_remedy(cache, upstream):
+    bad = upstream.put_index("app", "latest")
+    shared, own = bad.children
+    cache.served(), cache.served(shared.digest)
+    cache.block(bad.digest)
+    upstream.put_manifest("app", "old", bad.media, {"manifests": [shared.descriptor]})
+    cache.get("old")
+    assert "is a platform of that blocked index" in ok(cache.get(shared.digest), 403).text
+    assert "platform" not in ok(cache.get(bad.digest), 403).text
+    cache.block(own.digest)
+    cache.lift(bad.digest)
+    cache.served("old"), cache.served(shared.digest)
+    ok(cache.get(bad.digest), 403)
 
 
 def test_preview_of_a_block_names_the_tags_that_wait_for_the_image(cluster, cache, packhouse):

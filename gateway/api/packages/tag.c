@@ -202,9 +202,21 @@ int api_tag_release(struct request *rq)
 {
 	const char *name = request_param(rq, "tag");
 	struct actor who = auth_actor(rq);
-	int rc = await_cache_tag_release(rq->worker->metadb, &who, rq->package_id, name,
-					 strict_json_text(rq->said, "digest"));
+	const char *digest = strict_json_text(rq->said, "digest");
+	struct tag_report report = {0};
+	int rc = await_delay_check_tag(rq, rq->package_id, name, &report);
 
+	if (digest == NULL) /* not an image that only the check has found */
+		digest = report.waiting;
+	if (report.upstream != NULL && *digest != '\0' && strcmp(digest, report.upstream) != 0)
+		return reply_api_error(
+			rq, 409,
+			"[tag_release_outdated] Upstream's tag does not point to "
+			"this image, so a release would not serve it. List the "
+			"tag again to see what is waiting.");
+	if (rc == 0)
+		rc = await_cache_tag_release(rq->worker->metadb, &who, rq->package_id, name,
+					     digest);
 	switch (rc) {
 	case RELEASE_NOT_CACHED:
 		return reply_api_error(rq, 409,
@@ -230,7 +242,7 @@ int api_tag_rollback(struct request *rq)
 {
 	const char *name = request_param(rq, "tag"), *digest;
 	struct actor who = auth_actor(rq);
-	int rc = await_delay_check_return(rq, rq->package_id, name);
+	int rc = await_delay_check_tag(rq, rq->package_id, name, NULL);
 
 	if (rc == 0)
 		rc = await_cache_tag_revert(rq->worker->metadb, rq->arena, &who, rq->package_id,

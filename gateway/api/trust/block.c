@@ -12,6 +12,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "metadb/core/standby.h"
 #include "metadb/remotes/cache_refs.h"
 #include "metadb/trust/blocks.h"
 #include "proto/json/json_arena.h"
@@ -19,7 +20,7 @@
 
 #define RESOURCE "Block"
 
-/* For how long one request asks upstream registries about the tags that it returns. */
+/* For how long one request asks upstream registries about a list of tags. */
 #define UPSTREAM_CHECKS_MS 15000
 
 static struct api_slots lists = {
@@ -94,6 +95,59 @@ static int64_t viewer(const struct request *rq)
 	return auth_reads_site(rq) ? 0 : rq->caller->account_id;
 }
 
+/* Adds the member `key` of each object in the array `list` of `parent` to the set `names`. */
+static void collect(json_t *names, const json_t *parent, const char *list, const char *key)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(json_object_get(parent, list), i, one)
+		if (strict_json_text(one, key) != NULL)
+			json_object_set_new(names, strict_json_text(one, key), json_true());
+}
+
+/*
+ * Asks upstream about the cached tags in a resolved list or a preview, because they may have
+ * moved since the last pull. Returns true if `result` may now be outdated. A failure leaves the
+ * decision to earlier lookups, so that it cannot prevent a block.
+ */
+static bool await_check_tags(struct request *rq, int64_t owner_id, const json_t *body,
+			     const json_t *result)
+{
+	const int64_t deadline = clock_now_ms() + UPSTREAM_CHECKS_MS;
+	const bool may_use_standby = task_caller()->may_use_standby;
+	json_t *names = arena_own_json(rq->arena, json_object()), *query, *tags, *one;
+	const char *name;
+	size_t i;
+
+	collect(names, result, "sources", "cached_tag");
+	collect(names, result, "ambiguous", "tag");
+	json_array_foreach(json_object_get(result, "packages"), i, one)
+		collect(names, one, "revertible", "tag");
+	if (json_object_size(names) == 0)
+		return false;
+	if (may_use_standby && !await_metadb_primary(rq->worker->metadb)) {
+		task_caller()->may_use_standby = true;
+		return false;
+	}
+	query = arena_own_json(rq->arena, json_pack("{s[] sO?}", "revert", "hosts",
+						    json_object_get(body, "hosts")));
+	json_object_foreach(names, name, one)
+		json_array_append_new(json_object_get(query, "revert"), json_string(name));
+	if (await_block_revert_tags(rq->worker->metadb, rq->arena, owner_id, query, &tags) < 0)
+		return false;
+	json_array_foreach(tags, i, one) {
+		const int64_t package_id =
+			json_integer_value(json_object_get(one, "package_id"));
+
+		name = strict_json_text(one, "name");
+		if (clock_now_ms() >= deadline ||
+		    (name != NULL && await_delay_check_tag(rq, package_id, name, NULL) < 0))
+			break;
+	}
+	return true;
+}
+
 /*
  * Appends the outcome of each tag in the request's `revert` to `reverted`. Each tag has its own
  * transaction, which holds the change guard only briefly.
@@ -118,7 +172,7 @@ static int await_revert(struct request *rq, int64_t owner_id, const json_t *body
 		const char *name = strict_json_text(tag, "name"), *digest = NULL;
 
 		rc = name != NULL && clock_now_ms() < deadline
-			     ? await_delay_check_return(rq, package_id, name)
+			     ? await_delay_check_tag(rq, package_id, name, NULL)
 			     : 0;
 		if (name != NULL && rc == 0)
 			rc = await_cache_tag_revert(rq->worker->metadb, rq->arena, &who,
@@ -144,6 +198,9 @@ static int await_add(struct request *rq, int64_t owner_id, const json_t *body)
 		return status;
 	rc = await_block_list_resolve(rq->worker->metadb, rq->arena, owner_id, body, viewer(rq),
 				      &result);
+	if (rc == 0 && await_check_tags(rq, owner_id, body, result))
+		rc = await_block_list_resolve(rq->worker->metadb, rq->arena, owner_id, body,
+					      viewer(rq), &result);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading a list of images");
 	if (json_object_get(result, "fault") != NULL)
@@ -204,6 +261,9 @@ int api_block_preview(struct request *rq)
 		return api_json_invalid(rq, RESOURCE, "cursor", "invalid");
 	rc = await_block_preview(rq->worker->metadb, rq->arena, of.account_id, body,
 				 strtoll(cursor, NULL, 10), viewer(rq), &result);
+	if (rc == 0 && await_check_tags(rq, of.account_id, body, result))
+		rc = await_block_preview(rq->worker->metadb, rq->arena, of.account_id, body,
+					 strtoll(cursor, NULL, 10), viewer(rq), &result);
 	return rc < 0 ? reply_failure(rq, rc, "previewing blocks") : reply_result(rq, result);
 }
 

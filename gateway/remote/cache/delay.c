@@ -13,7 +13,7 @@
 /* Images that one lookup examines. The next lookup continues with the others. */
 #define CANDIDATES_MAX 8
 
-#define RETURN_PREFIX  "return/"
+#define CHECK_PREFIX   "check/"
 /* As many images as cache_tag_previous() considers. */
 #define RETURN_TARGETS_MAX 200
 
@@ -158,56 +158,57 @@ static int await_exists(struct lookup *l, const char *text, struct manifest_body
 /* Each round that finds an image missing takes it out of the tag's history. */
 static int await_fetch_withdrawals(struct lookup *l)
 {
-	const char *tag = l->query.reference + strlen(RETURN_PREFIX), *upstream, *target;
-	struct return_target previous = {0};
+	const char *tag = l->query.reference + strlen(CHECK_PREFIX), *target;
+	struct cached_tag cached = {0};
 	struct manifest_body m;
 	int rc = await_exists(l, tag, &m);
 
 	if (rc < 0)
 		return rc;
-	upstream = rc == 1 ? digest_str(l->source.arena, &m.digest) : "";
+	l->result.ref.digest = rc == 1 ? digest_str(l->source.arena, &m.digest) : "";
 	l->result.package_id = l->query.package_id;
 	for (int i = 0; i <= RETURN_TARGETS_MAX; i++) {
-		rc = await_observe(l, tag, upstream, previous.digest, &target);
+		rc = await_observe(l, tag, l->result.ref.digest, cached.previous, &target);
 		if (rc == 0)
-			rc = await_cache_tag_return_target(l->source.worker->metadb,
-							   l->source.arena, l->query.package_id,
-							   tag, &previous);
-		if (rc < 0)
+			rc = await_cache_tag_upstream(l->source.worker->metadb, l->source.arena,
+						      l->query.package_id, tag, &cached);
+		if (rc < 0 || *cached.previous == '\0')
 			return rc == ERR_NOT_FOUND ? 0 : rc;
-		if ((rc = await_exists(l, previous.digest, &m)) != 0)
+		if ((rc = await_exists(l, cached.previous, &m)) != 0)
 			break;
 	}
 	return MIN(rc, 0);
 }
 
-int await_delay_check_return(struct request *rq, int64_t package_id, const char *tag)
+int await_delay_check_tag(struct request *rq, int64_t package_id, const char *tag,
+			  struct tag_report *out)
 {
 	struct change_guard *guard = task_caller()->guard;
 	struct request pull = *rq;
 	struct lookup_result result;
-	struct return_target previous;
+	struct cached_tag cached;
 	int rc;
 
 	if (rq->dry_run)
 		return 0;
-	rc = await_cache_tag_return_target(rq->worker->metadb, rq->arena, package_id, tag,
-					   &previous);
+	rc = await_cache_tag_upstream(rq->worker->metadb, rq->arena, package_id, tag, &cached);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
-	pull.remote_id = previous.remote_id;
-	pull.cache = (typeof(pull.cache)){.name = previous.name};
-	pull.permissions.visibility = previous.visibility;
+	pull.remote_id = cached.remote_id;
+	pull.cache = (typeof(pull.cache)){.name = cached.name};
+	pull.permissions.visibility = cached.visibility;
 	task_caller()->guard = NULL; /* the lookup may outlive the request */
 	rc = await_lookup(&pull,
 			  &(struct lookup_query){
-				  .reference = arena_printf(rq->arena, RETURN_PREFIX "%s", tag),
-				  .stored = previous.digest,
+				  .reference = arena_printf(rq->arena, CHECK_PREFIX "%s", tag),
+				  .stored = cached.previous,
 				  .package_id = package_id,
 				  .unrecorded = true,
 				  .await_fetch = await_fetch_withdrawals},
 			  &result);
 	task_caller()->guard = guard;
+	if (rc == 0 && out != NULL)
+		*out = (struct tag_report){cached.waiting, result.ref.digest};
 	return rc < 0 ? rc : result.error;
 }
 

@@ -316,6 +316,7 @@ const messages = {
 	tag_not_waiting: "该标签没有等待中的镜像。如果上游刚刚变更了它，请指定新的摘要。",
 	tag_pattern_invalid: "标签通配符只能包含英文字母、数字、句点、连字符、下划线和最多 8 个 * 或 ?。",
 	tag_release_blocked: "该镜像已被封禁。请先解除封禁。",
+	tag_release_outdated: "上游的标签并未指向该镜像，因此放行后也不会提供它。请重新查看该标签，确认等待中的镜像。",
 	tag_target_refused: "未移动标签 {tag}，因为移动后拉取将会失败：{detail}。请选择可以拉取的版本，或强制移动。",
 	tag_target_unchecked: "未移动标签 {tag}，因为拉取策略检查完此版本之前，拉取将会失败。请稍后重试，或强制移动。",
 	tags_and_untagged: "不能同时按标签和“无标签”筛选。",

@@ -104,33 +104,41 @@ BEGIN
 	GROUP BY c.digest ORDER BY 3 DESC NULLS LAST, 1;
 END $$;
 
--- An element of `ambiguous` without its line, or NULL if the tag is not ambiguous. p_viewer is as in
--- pull_record_redact().
-CREATE OR REPLACE FUNCTION block_tag_ambiguity(p_tag tag, p_viewer bigint) RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	p package;
+-- An element of `ambiguous` without its line, or NULL if the tags that p_reference names can mean only one image. It
+-- names several if several caches have the same upstream. p_viewer is as in pull_record_redact().
+CREATE OR REPLACE FUNCTION block_tags_ambiguity(p_reference text, p_tags tag[], p_viewer bigint) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	IF (SELECT count(*) FROM block_tag_candidates(p_tag)) < 2 THEN
+	IF (SELECT count(DISTINCT c.digest) FROM unnest(p_tags) t, block_tag_candidates(t) c) < 2
+	   AND (cardinality(p_tags) = 1
+		OR (SELECT count(DISTINCT block_tag_source(t) -> 'digest') FROM unnest(p_tags) t) < 2) THEN
 		RETURN NULL;
 	END IF;
-	SELECT * INTO p FROM package l WHERE l.id = p_tag.package_id;
 	RETURN jsonb_build_object(
-		'tag', (SELECT a.login FROM account a WHERE a.id = p.namespace_id)
-			|| '/' || p.name || ':' || p_tag.name,
+		'tag', CASE WHEN cardinality(p_tags) > 1 THEN p_reference ELSE (
+			SELECT (SELECT a.login FROM account a WHERE a.id = p.namespace_id)
+				|| '/' || p.name || ':' || (p_tags[1]).name
+			FROM package p WHERE p.id = (p_tags[1]).package_id) END,
 		'candidates', ARRAY(SELECT (WITH puller AS (
 				SELECT r.account_id, r.address, sum(r.pulls) AS pulls, sum(r.checks) AS checks,
 					max(r.last_at) AS last_at
-				FROM pull_record l CROSS JOIN LATERAL pull_record_redact(l, p.namespace_id, p_viewer) r
-				WHERE l.package_id = p.id AND l.digest = c.digest GROUP BY 1, 2)
+				FROM unnest(p_tags) t CROSS JOIN LATERAL (SELECT l FROM pull_record l
+					WHERE l.package_id = t.package_id AND l.digest = c.digest OFFSET 0) s
+				CROSS JOIN LATERAL pull_record_redact(s.l,
+					(SELECT p.namespace_id FROM package p WHERE p.id = t.package_id), p_viewer) r
+				GROUP BY 1, 2)
 			SELECT jsonb_build_object('digest', c.digest, 'state', c.state, 'since', rfc3339(c.since),
-				'until', rfc3339(c.until), 'blocked', cache_digest_blocked(p.id, c.digest),
+				'until', rfc3339(c.until), 'blocked', cache_digest_blocked(c.package_id, c.digest),
 				'puller_count', (SELECT count(*) FROM puller),
 				'pullers', ARRAY(SELECT jsonb_build_object(
 						'account', (SELECT a.login FROM account a WHERE a.id = r.account_id),
 						'address', nullif(r.address, ''), 'pull_count', r.pulls,
 						'check_count', r.checks, 'last_at', rfc3339(r.last_at))
 					FROM puller r ORDER BY r.last_at DESC LIMIT 5)))
-			FROM block_tag_candidates(p_tag) c));
+			FROM (SELECT DISTINCT ON (l.digest) l.*, t.package_id
+				FROM unnest(p_tags) t, block_tag_candidates(t) l
+				ORDER BY l.digest, l.state <> 'current', l.since DESC NULLS LAST) c
+			ORDER BY c.since DESC NULLS LAST, c.digest));
 END $$;
 
 -- The lines of an advisory. If it is JSON, they are those of its decoded values, each once, and `keys` is the path of
@@ -186,7 +194,7 @@ $$;
 -- Finds the digests in text that was copied from an advisory, a manifest or the output of a client.
 --
 --   digests, sources  the complete digests anywhere in a line, and the tags that are alone on their lines
---   ambiguous         such tags with several block_tag_candidates(), each once. They add nothing to `digests`.
+--   ambiguous         such tags that can mean several images, each once. They add nothing to `digests`.
 --   unresolved        incomplete digests, unknown tags, a package's name alone, and every NAME:TAG among other words
 --                     or under a key, whether it is stored or not: an advisory also names the fixed release. They are
 --                     a fault if there is nothing else.
@@ -210,7 +218,7 @@ DECLARE
 	word text;
 	complete boolean;
 	ambiguity jsonb;
-	t tag;
+	tags tag[];
 BEGIN
 	sources := '{}';
 	ignored := '{}';
@@ -229,19 +237,19 @@ BEGIN
 		alone := CASE WHEN length(line) <= 600 AND line !~* '(^|[^\w/.-])sha(256|512):' THEN substring(line FROM
 			'^(?:[-*] +)?(?:image: +)?["''`]?(?:[a-z-]+://)?(\w[\w.:/-]*)["''`]?,?$') END;
 		word := CASE WHEN keys IS NULL AND alone ~ ':\w[\w.-]*$' THEN alone END;
-		FOR t IN SELECT l.* FROM block_tags(p_owner, word, p_hosts) l WHERE word IS NOT NULL LOOP
-			ambiguity := block_tag_ambiguity(t, p_viewer);
+		tags := ARRAY(SELECT l FROM block_tags(p_owner, word, p_hosts) l WHERE word IS NOT NULL);
+		IF tags <> '{}' THEN
+			ambiguity := block_tags_ambiguity(word, tags, p_viewer);
 			IF ambiguity IS NULL THEN
-				sources := array_append(sources,
-					block_tag_source(t) || jsonb_build_object('line', left(line, 200)));
+				sources := array_append(sources, block_tag_source(tags[1]) || jsonb_strip_nulls(
+					jsonb_build_object('line', left(line, 200), 'cached_tag', (
+						SELECT word FROM package p JOIN account a ON a.id = p.namespace_id
+						WHERE p.id = (tags[1]).package_id AND a.cache_id IS NOT NULL))));
 			ELSIF NOT EXISTS (SELECT FROM unnest(ambiguous) a WHERE a -> 'tag' = ambiguity -> 'tag') THEN
 				ambiguous := array_append(ambiguous,
 					ambiguity || jsonb_build_object('line', left(line, 200)));
 				candidates := candidates + jsonb_array_length(ambiguity -> 'candidates');
 			END IF;
-		END LOOP;
-		IF FOUND THEN
-			NULL;
 		ELSIF word IS NOT NULL AND word !~* '[0-9a-f]{64}' THEN
 			unresolved := array_append(unresolved, message_part(word, 200));
 		ELSE
@@ -292,7 +300,7 @@ DECLARE
 	list record := block_list_read(p_owner, p_images, p_hosts, p_viewer);
 BEGIN
 	RETURN CASE WHEN list.fault IS NOT NULL THEN list.fault
-		WHEN list.digests = '{}' THEN jsonb_build_object('fault', 'ambiguous',
+		WHEN list.digests = '{}' THEN jsonb_build_object('fault', 'ambiguous', 'ambiguous', list.ambiguous,
 			'text', list.ambiguous[1] -> 'tag',
 			'candidates', (SELECT string_agg(format('%s (%s)', c ->> 'digest', c ->> 'state'), ', ')
 					FILTER (WHERE n <= 5) || CASE WHEN count(*) > 5 THEN ', ...' ELSE '' END
@@ -347,11 +355,11 @@ BEGIN
 	RETURN true;
 END $$;
 
--- The stored tag that each reference in a request's `revert` names, or NULLs.
+-- The stored tags that each reference in the array p_revert names, or NULLs.
 CREATE OR REPLACE FUNCTION block_revert_tags(p_owner bigint, p_revert jsonb, p_hosts text[])
 RETURNS TABLE (tag text, package_id bigint, name text) LANGUAGE sql STABLE AS $$
 	SELECT r.tag, t.package_id, t.name FROM jsonb_array_elements_text(p_revert) AS r(tag)
-	LEFT JOIN LATERAL (SELECT * FROM block_tags(p_owner, left(r.tag, 600), p_hosts) LIMIT 1) t ON true
+	LEFT JOIN block_tags(p_owner, left(r.tag, 600), p_hosts) t ON true
 $$;
 
 -- A whole addition in one statement, for a restore that carries blocks over.

@@ -304,6 +304,13 @@ BEGIN
 		|| digest_text(p_block.algorithm, p_block.digest) || ')';
 END $$;
 
+-- The message for an image that no block names, and that inherits the block of an index.
+CREATE OR REPLACE FUNCTION block_inherited_message(p_block digest_block) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN block_message(p_block) || '; the image is a platform of that blocked index; to allow it, block the '
+		|| 'index''s bad platforms by their digests, and then lift the block of the index';
+END $$;
+
 -- Decides about a version, unless `clearance` equals p_known: p_known_block then still holds. block_id is 0 and
 -- `message` NULL if the version is not blocked. The blocks of p_login count too: it is the owner in a former name of
 -- the package, or that of a copy's target.
@@ -328,6 +335,11 @@ BEGIN
 	END IF;
 	block_id := coalesce(b.id, 0);
 	message := block_message(b);
+	IF b.id IS NOT NULL AND (SELECT m.kind <> :MANIFEST_INDEX FROM manifest m WHERE m.id = p_version)
+	   AND (SELECT m.kind = :MANIFEST_INDEX FROM manifest m WHERE m.package_id = in_package
+		AND m.algorithm = b.algorithm AND m.digest = b.digest) THEN
+		message := block_inherited_message(b);
+	END IF;
 END $$;
 
 -- The reason to refuse a version, or NULL.

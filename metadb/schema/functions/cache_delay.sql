@@ -4,6 +4,7 @@
 -- waiting_image queues what upstream's tag has pointed to since, and the tag advances to the last entry whose time has
 -- passed. Time counts from the first lookup that saw the digest, because the publisher controls every date in an image.
 -- The deletion of the tag waits too: otherwise `prune` would let a publisher skip the delay by recreating the tag.
+-- An image does not wait if upstream moves back to it from the stored one, and the tag has already served it.
 --
 -- When cleanup removes a delayed tag, former_tag keeps its manifest. If upstream's tag differs at the next pull, the
 -- gateway stores that manifest under the tag again, and the new image waits as usual.
@@ -36,7 +37,7 @@ CREATE OR REPLACE FUNCTION cache_fetch_refusal(p_owner bigint, p_package bigint,
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN coalesce(block_message(digests_block(p_owner, ARRAY[p_digest])), (
-		SELECT block_message(block_by_id(p_owner, i.block_id)) FROM inherited_blocks(p_owner, '{}',
+		SELECT block_inherited_message(block_by_id(p_owner, i.block_id)) FROM inherited_blocks(p_owner, '{}',
 			ARRAY(SELECT a.manifest_id FROM manifest_absent a WHERE a.package_id = p_package
 				AND a.algorithm = p_algorithm AND a.digest = p_digest)) i));
 END $$;
@@ -108,11 +109,14 @@ DECLARE
 	most CONSTANT integer := 100;
 	stored text := (SELECT digest_text(m.algorithm, m.digest) FROM tag t JOIN manifest m ON m.id = t.manifest_id
 		WHERE t.package_id = p_package AND t.name = p_tag);
+	unchanged boolean := EXISTS (SELECT FROM upstream_image h WHERE h.package_id = p_package AND h.tag = p_tag
+		AND h.digest = p_digest AND h.until IS NULL);
+	returning_now boolean;
 	withdrawn text[];
 	newest record;
 BEGIN
 	target := p_digest;
-	IF stored IS NULL OR stored = p_digest AND p_withdrawn IS NULL
+	IF stored IS NULL OR stored = p_digest AND unchanged AND p_withdrawn IS NULL
 	   AND NOT EXISTS (SELECT FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag) THEN
 		RETURN;
 	END IF;
@@ -120,6 +124,10 @@ BEGIN
 	IF stored IS NULL THEN
 		RETURN;
 	END IF;
+	-- This comes first, because recording the move forgets that upstream had deleted the image.
+	returning_now := (SELECT cache_tag_may_return(p_tag, t.manifest_id, l.id)
+		FROM tag t, tag_former_versions(p_package, p_tag, 200) l
+		WHERE NOT unchanged AND t.package_id = p_package AND t.name = p_tag AND l.digest = p_digest) IS TRUE;
 	withdrawn := cache_history_record(p_package, p_tag, p_digest) || p_withdrawn;
 	UPDATE upstream_image h SET deleted = true
 	WHERE h.package_id = p_package AND h.tag = p_tag AND h.digest = p_withdrawn;
@@ -131,14 +139,18 @@ BEGIN
 		OR w.digest <> p_digest AND (w.released OR w.digest = '' OR p_digest = '' AND q.due_at IS NOT NULL)
 		OR w.id > (SELECT l.id FROM waiting_image l WHERE l.package_id = p_package AND l.tag = p_tag
 			AND l.digest = p_digest));
-	IF p_digest = stored THEN
+	-- An operator's request also observes tags that nothing holds, and whose queue no pull would empty.
+	IF p_digest = stored OR tag_rule(p_package, p_tag) IS NOT NULL OR NOT (
+		SELECT r.delay > 0 OR blocks_apply(p.namespace_id) FROM package p JOIN remote r
+		ON r.account_id = p.namespace_id AND r.mode = :REMOTE_CACHE WHERE p.id = p_package) THEN
 		RETURN;
 	END IF;
 	-- A full queue loses its newest entry, so that the older ones still become due.
 	DELETE FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag AND w.id IN (
 		SELECT l.id FROM waiting_image l WHERE l.package_id = p_package AND l.tag = p_tag
 		AND l.digest <> p_digest ORDER BY l.id OFFSET most - 1);
-	INSERT INTO waiting_image (package_id, tag, digest) VALUES (p_package, p_tag, p_digest) ON CONFLICT DO NOTHING;
+	INSERT INTO waiting_image (package_id, tag, digest, released) VALUES (p_package, p_tag, p_digest, returning_now)
+	ON CONFLICT (package_id, tag, digest) DO UPDATE SET released = true WHERE returning_now;
 	SELECT coalesce((array_agg(q.digest ORDER BY q.digest = p_digest DESC, q.id DESC)
 			FILTER (WHERE q.due_at <= clock_timestamp()))[1], stored) AS due,
 		min(q.due_at) FILTER (WHERE q.digest = p_digest) AS due_at, bool_or(q.due_at IS NULL) AS has_blocked

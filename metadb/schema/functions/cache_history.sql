@@ -1,7 +1,7 @@
 -- Remembers what a cached tag has pointed to upstream, in order to know which images upstream has withdrawn.
 --
 -- Upstream withdraws an image by deleting it or its tag, or by moving the tag back to a digest that the package knew
--- before. The cache learns of this through its lookups, and asks upstream once more before an operator returns a tag.
+-- before. The cache learns of this through its lookups, and asks upstream once more before an operator acts on a tag.
 -- The history outlives the tag and its manifests.
 
 -- Records that upstream's tag points to p_digest ('': the tag is deleted). If that is a move back, returns the digests
@@ -50,7 +50,7 @@ BEGIN
 END $$;
 
 -- Whether a tag may return from one version to another: that one is not blocked, upstream has not withdrawn it, and it
--- had the tag before p_from first did. Reverting, rolling back and serving the previous image all depend on this.
+-- had the tag before p_from first did. Every route back depends on this, including upstream's own rollback.
 CREATE OR REPLACE FUNCTION cache_tag_may_return(p_tag text, p_from bigint, p_to bigint) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -74,13 +74,17 @@ BEGIN
 		AND cache_tag_may_return(p_tag, stored, l.id) LIMIT 1);
 END $$;
 
--- The image to which a blocked tag would return, and where to ask upstream about it. No row if it cannot return.
-CREATE OR REPLACE FUNCTION cache_tag_return_target(p_package bigint, p_tag text)
-RETURNS TABLE (remote_id bigint, name text, visibility smallint, digest text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+-- Where to ask upstream about a cached tag, the image to which it would return, and the newest one that waits for it
+-- ('': none).
+CREATE OR REPLACE FUNCTION cache_tag_upstream(p_package bigint, p_tag text)
+RETURNS TABLE (remote_id bigint, name text, visibility smallint, previous text, waiting text)
+LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
-	RETURN QUERY SELECT a.cache_id, p.name COLLATE "default", p.visibility, digest_text(m.algorithm, m.digest)
+	RETURN QUERY SELECT a.cache_id, p.name COLLATE "default", p.visibility,
+		coalesce((SELECT digest_text(m.algorithm, m.digest) FROM manifest m
+			WHERE m.id = (SELECT cache_tag_previous(p_package, p_tag))), ''),
+		coalesce((SELECT w.digest COLLATE "default" FROM waiting_image w
+			WHERE w.package_id = p_package AND w.tag = p_tag ORDER BY w.id DESC LIMIT 1), '')
 	FROM package p JOIN account a ON a.id = p.namespace_id JOIN tag t ON t.package_id = p.id AND t.name = p_tag
-	JOIN manifest m ON m.id = (SELECT cache_tag_previous(p_package, p_tag))
-	WHERE p.id = p_package AND a.cache_id IS NOT NULL AND tag_rule(p_package, p_tag) IS NULL
-	AND version_blocked(t.manifest_id);
+	WHERE p.id = p_package AND a.cache_id IS NOT NULL;
 END $$;
