@@ -471,25 +471,39 @@ void mention_partial_matches(const json_t *list)
 		       text_at(json_array_get(list, 0), "other_tag"));
 }
 
+bool matches_nothing(const json_t *pattern)
+{
+	return json_integer_value(member(pattern, "matches")) == 0 &&
+	       json_is_true(member(pattern, "complete"));
+}
+
+const char *describe_matches(const json_t *pattern)
+{
+	const char *subject =
+		format("%s: %s", text_at(pattern, "field"), text_at(pattern, "pattern"));
+	size_t count = (size_t)json_integer_value(member(pattern, "matches"));
+	bool complete = json_is_true(member(pattern, "complete"));
+
+	if (string_at(pattern, "prefix") != NULL)
+		return format("%s begins with %s, but patterns omit the owner and the registry",
+			      subject, text_at(pattern, "prefix"));
+	if (count == 0 && !complete)
+		return format("%s had no match when counting stopped at its limit", subject);
+	return format("%s matches %s%s", subject, complete ? "" : "at least ",
+		      counted(count, format("stored %s", text_at(pattern, "unit"))));
+}
+
 void mention_matches(const json_t *patterns)
 {
-	for (size_t i = 0; i < json_array_size(patterns); i++) {
-		const json_t *one = json_array_get(patterns, i);
-		const char *subject =
-			format("%s: %s", text_at(one, "field"), text_at(one, "pattern"));
-		size_t count = (size_t)json_integer_value(member(one, "matches"));
-		bool complete = json_is_true(member(one, "complete"));
+	json_t *one;
+	size_t i;
 
-		if (string_at(one, "corrected") != NULL)
-			notice("packhouse: warning: %s matches nothing, because patterns omit "
-			       "the owner and the registry; use %s",
-			       subject, text_at(one, "corrected"));
+	json_array_foreach(patterns, i, one)
+		if (string_at(one, "prefix") != NULL ||
+		    (matches_nothing(one) && option("--json") == NULL))
+			notice("packhouse: warning: %s", describe_matches(one));
 		else if (option("--json") == NULL)
-			notice("%s%s matches %s%s",
-			       count == 0 && complete ? "packhouse: warning: " : "", subject,
-			       counted(count, format("stored %s", text_at(one, "unit"))),
-			       complete ? "" : " among the first 1,000");
-	}
+			notice("%s", describe_matches(one));
 }
 
 void mention_saved_patterns(const char *target, const char *setting, const char *name)

@@ -79,7 +79,10 @@ void mention_freed(const json_t *preview);
 void mention_cleanup_pause(const json_t *response);
 /* Explains a list of the API's `partial_matches` objects, unless it is empty. */
 void mention_partial_matches(const json_t *list);
-/* Says what each of the API's `Pattern` objects matches. */
+/* These two take one of the API's `Pattern` objects. */
+bool matches_nothing(const json_t *pattern);
+const char *describe_matches(const json_t *pattern);
+/* Says what each of them matches. */
 void mention_matches(const json_t *patterns);
 /* The same for a setting of OWNER or OWNER/NAME, if the token may see that. `name` may be NULL.
  */

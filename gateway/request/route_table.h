@@ -527,6 +527,8 @@ ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retenti
 ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/policy/preview",    ORG_TRIAL,     api_policy_preview, READS_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/patterns/preview",  ORG_TRIAL,     api_pattern_preview, READS_CONFIG)
+ROUTE(GET,    "/api/v3/orgs/{org}/patterns/literal",  ORG_ADMIN,     api_pattern_list_literal, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/users/{username}/retention/preview", SITE_TRIAL, api_retention_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/users/{username}/policy/preview",    SITE_TRIAL, api_policy_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/user/retention/preview",     OWN_TRIAL,       api_retention_preview, READS_CONFIG)

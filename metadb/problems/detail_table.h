@@ -156,7 +156,7 @@
 {"token_expiring_expired_organization", "the token {token} of {owner} expired at {time} in the organization {organization}"},
 {"token_expiring", "the token {token} of {owner} expires at {time}"},
 {"token_expiring_expired", "the token {token} of {owner} expired at {time}"},
-{"pattern_has_owner", "the pattern {pattern} in the {setting} of {owner} should be {corrected}"},
+{"pattern_has_owner", "the pattern {pattern} in the {setting} of {owner} begins with {prefix}"},
 {"link_unconfirmed", "a copy linked {package} to the repository {repository}"},
 {"remote_failing", "the remote {id} of {owner} ({mode}, {url}) is failing: {error}"},
 {"remote_rate_limited", "the remote {id} of {owner} ({mode}, {url}) is failing: {error}"},

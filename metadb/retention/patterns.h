@@ -11,13 +11,19 @@ struct pattern_setting {
 	const char *pattern; /* of a role, or NULL */
 	const char *url;     /* of a remote, or NULL */
 	const char *login;   /* of an owner that the request creates, or NULL */
+	json_t *draft;	     /* the submitted document without marks, or NULL */
 	json_t *literal;     /* the patterns that the request confirms */
 };
 
-/* The row has `field`, `entry` and `corrected`. ERR_NOT_FOUND: the document adds no mistake. */
+/* The row is that of pattern_mistake(). ERR_NOT_FOUND: the draft adds no mistake. */
 int await_pattern_mistake(struct metadb *db, struct arena *a, const struct pattern_setting *s,
-			  const json_t *document, json_t **row) MUST_CHECK;
+			  json_t **row) MUST_CHECK;
 int await_patterns_confirm(struct metadb *db, const struct pattern_setting *s) MUST_CHECK;
-/* The stored patterns with their matches. A NULL `kind`, `name` or `pattern` selects all. */
+int await_literal_patterns(struct metadb *db, struct arena *a, int64_t account_id,
+			   json_t **rows) MUST_CHECK;
+/*
+ * The patterns of `draft`, or else the stored ones, with their matches. A NULL `kind`, `name`
+ * or `pattern` selects all.
+ */
 int await_pattern_list(struct metadb *db, struct arena *a, const struct pattern_setting *s,
 		       json_t **rows) MUST_CHECK;

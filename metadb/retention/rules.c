@@ -130,12 +130,15 @@ static const char *read_glob(struct reader *r, const char *name, size_t index,
 	like = tag_glob_like(r->arena, tag);
 	if (like == NULL && syntax == GLOB_QUALIFIED_TAG && colon == NULL &&
 	    strchr(tag, '/') != NULL && package_glob_valid(tag))
-		record_error(r, name,
-			     arena_printf(r->arena,
-					  "[qualified_pattern_invalid] "
-					  "%s[%zu] must be TAG or, for an owner, PACKAGE:TAG; "
-					  "for all tags of these packages, use %s:*",
-					  name, index, text));
+		record_error(
+			r, name,
+			arena_printf(
+				r->arena,
+				"[qualified_pattern_invalid] "
+				"%s[%zu] must be TAG or, for an owner, PACKAGE:TAG; "
+				"for all tags of a package, write its name without the owner, "
+				"followed by :*",
+				name, index));
 	else if (like == NULL)
 		reject_value(
 			r, name, value,

@@ -89,6 +89,7 @@ class Client:
     def __init__(self, cluster, directory):
         self.directory, self.program = directory, cluster.dir / "bin/packhouse-client"
         self.env = {"PACKHOUSE_URL": cluster.url(), "PACKHOUSE_TOKEN": cluster.env["PACKHOUSE_ADMIN_TOKEN"], **SECRETS}
+        self.stderr = ""  # of the last command
 
     def __call__(self, *words, text="", status=0, warning="", **env):
         done = subprocess.run([self.program, *words], input=text.encode(), env={**self.env, **env}, check=False,
@@ -96,8 +97,10 @@ class Client:
         output = (done.stderr if status == 1 else done.stdout).decode()
         assert done.returncode == status, (done.stdout.decode(), done.stderr.decode())
         assert b"-secret-" not in done.stdout + done.stderr
-        assert warning in done.stderr.decode()
-        assert status == 1 or warning or words[0] == "export" or not done.stderr, done.stderr.decode()
+        self.stderr = done.stderr.decode()
+        assert warning in self.stderr
+        unexpected = [line for line in self.stderr.splitlines() if " matches 0 stored " not in line]
+        assert status == 1 or warning or words[0] == "export" or not unexpected, unexpected
         return output
 
     def apply(self, text, *words, **options):
@@ -235,7 +238,7 @@ def test_prune_spares_unmanaged_shared_and_needed_objects(cluster, client):
         f"two/members/{member.login}": "keep", "two/teams/t": "keep", "two/robots/r": "keep"}
     role = "organizations: {two: {package_roles: [{team: t, role: read, pattern: %s}]}}"
     assert "use web, or write ./two/web" in client.error(role % "two/web")
-    assert "create" in client.apply(role % "./two/web", "--name", "literal").values()
+    assert "create" in client.apply(role % "./two/web", "--name", "literal", warning="matches 0 stored").values()
     for pattern in "./two/web", "two/web":
         assert client.apply(role % pattern, "--name", "literal", "--prune") == {}
     assert "no longer be an owner" in client.error(f"organizations: {{two: {{members: [{owner.login}]}}}}")
@@ -339,6 +342,40 @@ def test_repeated_entries_and_drift_from_an_export(cluster, client):
                  'webhooks: [{config: {url: "https://example.org/a", insecure_ssl: "1"}}]}}', "--name", "four")
     assert len(client.apply(exported, "--name", "four", **secrets)) == 2
     assert client("export", "four") == exported
+
+
+def test_export_marks_literal_patterns(cluster, client):
+    document = """organizations: {lab: {owners: [site-admin], teams: {t: {}},
+      cache: {url: "https://upstream.invalid/vendor", active: false, packages: [./vendor/*, tools/*]},
+      package_roles: [{team: t, role: read, pattern: ./lab/a/*}],
+      policy: {mode: audit, packages: [./vendor/*]},
+      retention: {fixed_tags: ["./lab/tool:v*", "!./lab/tool:v0"],
+                  rules: [{name: r, tags: ["*"], packages: [./asp.net/*], keep: {newest: 1}}]}}}"""
+    client.apply(document)
+    exported = client("export", "lab")
+    assert exported.count("./") == document.count("./")
+    # Without their records, the objects are like those that were made by hand.
+    cluster.query("DELETE FROM managed_object WHERE starts_with(name, 'organizations/lab')")
+    assert set(client.apply(exported, "--dry-run", "--name", "lab").values()) == {"adopt"}
+    ok(cluster.admin("PUT", "orgs/lab/retention", {"fixed_tags": [], "rules": []}), 200)
+    assert client.apply(exported, warning="matches 0 stored")["lab/retention"] == "update"
+    assert client("export", "lab") == exported
+    client.apply(exported.replace("  lab:", "  lab2:"))
+
+
+def test_apply_warns_of_patterns_that_match_nothing(cluster, client, user):
+    cluster.new_organization("typos", user.login)
+    token = cluster.new_token(user.login, ["admin:org", "write:packages", "delete:packages"])
+    user.registry().push_image("typos/prod/web", "v1", [b"web"])
+    document = """organizations: {typos: {teams: {t: {}}, package_roles: [{team: t, role: read, pattern: NAME/*}],
+      replication: [{mode: push, url: "https://upstream.invalid", active: false, packages: [NAME/*]}],
+      policy: {mode: audit, packages: [NAME/*]}, retention: {fixed_tags: ["NAME/*:v*"]}}}"""
+    for words, status in (["--dry-run"], 2), ([], 0):
+        client.apply(document.replace("NAME", "prdo"), *words, status=status, PACKHOUSE_TOKEN=token,
+                     warning="typos/retention: fixed_tags: prdo/*:v* matches 0 stored tags")
+        assert client.stderr.count("matches 0 stored") == 4
+    client.apply(document.replace("NAME", "prod"), PACKHOUSE_TOKEN=token)
+    assert not client.stderr
 
 
 def test_files_as_people_save_them(client, tmp_path):

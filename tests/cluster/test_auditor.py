@@ -18,7 +18,8 @@ from test_derived_credentials import TOKEN_TEXT, api_routes
 # The reads that the role must not open. It must open all others, so that a new route requires a decision.
 CLOSED = re.compile(r"^/(v2|token|login|orgs)|^/api/v3/(user|session)/|/hooks/|/blobs/|/managed-objects|/(im|ex)port$"
                     r"|/(contents|manifest|comparison|file-changes|sbom|readme|topics|conflicts|deleted-packages)$"
-                    r"|(repo|slug|team_id)\}/invitations|/storage/(bucket|layout|nodes/)|/(checks|syncs)|/dashboard")
+                    r"|(repo|slug|team_id)\}/invitations|/storage/(bucket|layout|nodes/)|/(checks|syncs)|/dashboard"
+                    r"|/patterns$")
 QUERIES = {"{org}/packages": "package_type=container", "{username}/packages": "package_type=container",
            "/search": "q=app", "/inventory": "vulnerability=CVE-2024-1", "/explain": "user=olga",
            "{package_name}": "include=viewer,tags,readme,access,aliases,default_tag,source,trust",

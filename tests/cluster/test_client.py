@@ -253,7 +253,8 @@ def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner, server):
     before = packhouse("export", org, "--packages"), tags_of(packhouse, package), audit()
     for words in accepted:
         done = packhouse.attempt(*words, "--dry-run")
-        assert done.stdout.startswith("Dry run:") and done.stderr == "", done
+        assert done.stdout.startswith("Dry run:") and done.stderr == (
+            "protect: v* matches 1 stored tag\n" if words[0] == "retention" else ""), done
     for words in accepted[:8]:
         assert_rejected("scope", *words, PACKHOUSE_TOKEN=reader)
     assert "already points" in packhouse("tag", "set", package, "v1", "v1", "--dry-run")

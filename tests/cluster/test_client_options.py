@@ -110,6 +110,12 @@ def test_robot_add_creates_the_role_and_the_token(packhouse, owner):
     assert "already exists; `packhouse robot token" in packhouse.error("robot", "add", f"{org}/pusher")
 
 
+def test_role_revoke_names_the_stored_pattern(packhouse, owner):
+    role = "--robot", f"{owner.org}+literal", "--pattern", f"./{owner.org}/later/*"
+    packhouse("robot", "add", f"{owner.org}/literal", "--role", "read", *role[2:])
+    assert f"on {owner.org}/{owner.org}/later/*" in packhouse("role", "revoke", owner.org, *role, "--yes")
+
+
 def test_robot_list_shows_what_a_robot_can_do(packhouse, owner):
     org = owner.org
     packhouse("robot", "add", f"{org}/narrow", "--role", "admin", "--create-token", "--scope", "read:packages",

@@ -101,6 +101,12 @@ def test_retention_add_names_the_rule_that_it_replaces(packhouse, owner):
     assert "rule x (tags: x*; untagged images; kinds: image; keep: newest=3) will be removed" in summary
 
 
+def test_retention_shows_matches_before_saving(packhouse, owner):
+    done = packhouse.attempt("retention", "add", owner.org, "r", "--tag", "*", "--package", "*", "--package", "!prdo/*",
+                             "--keep", "1", "--dry-run")
+    assert done.returncode == 0 and "warning: rules[0].packages: !prdo/* matches 0 stored packages" in done.stderr
+
+
 def test_retention_spells_out_durations_and_warns_below_the_minimum_age(packhouse, owner):
     add = ("retention", "add", owner.org, "prs", "--tag", "pr-*", "--yes", "--pushed-within")
     assert "write three months as 90d" in packhouse.error(*add, "3 months")

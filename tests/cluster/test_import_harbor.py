@@ -140,6 +140,20 @@ def test_file_has_the_configuration_and_comments_on_the_rest(cluster, site):
     site.run("--verify")
 
 
+def test_patterns_that_look_like_an_owner_or_a_host_are_imported(cluster, site):
+    for first in site.name, "ghcr.io":
+        site.harbor.add_immutable_rule(site.name, "v*", f"{first}/**")
+    site.translate()
+    site.client("apply", site.file)
+    retention = ok(cluster.admin("GET", f"orgs/{site.name}/retention"), 200).json()
+    assert retention["fixed_tags"] == [f"{site.name}/*:v*", "ghcr.io/*:v*"]
+    site.harbor.add_project("quay.io")
+    site.harbor.add_robot("quay.io+ci", {"quay.io": "pull"})
+    site.create(shared := f"{site.name}-shared")
+    site.run("--to", f"{shared}/quay.io", *site.secrets(), path="/quay.io")
+    assert "quay.io/*" in site.client("role", "list", shared)
+
+
 def test_import_adds_nothing_that_was_deleted_from_the_file(cluster, site):
     kept, dropped, later = (cluster.new_user() for _ in range(3))
     for user in (kept, dropped):

@@ -1,8 +1,11 @@
 """Exclusions and package patterns in retention settings, and mistaken patterns in every setting that has any."""
 
+import functools
 import random
+import re
 
 import pytest
+import requests
 
 from harness.bulk_model import list_matches
 from harness.people import Person, enroll, invalid, refused
@@ -129,13 +132,13 @@ def test_renamed_rule_cannot_lose_its_packages(org):
 def test_mistaken_package_patterns_get_a_correction(org):
     base = f"{org.login}/ci/base"
     for document, corrected in (({"fixed_tags": [f"{org.login}/prod/*:*"]}, "prod/*:*"),
-                                ({"protect": ["prod/*"]}, "prod/*:*"), ({"protect": [f"{base}:v*"]}, "ci/base:v*"),
+                                ({"protect": [f"{base}:v*"]}, "ci/base:v*"),
                                 ({"rules": [rule("*", packages=["*", f"!{base}"])]}, "!ci/base")):
         for response in org.put(**document), org.owner.ask("POST", f"{org.path()}/retention/preview", document):
             assert f"use {corrected}" in ok(response, 422).text
     org.push(base, "v1")
-    ok(org.put(protect=[f"{base}:v*"]), 200)
-    ok(org.owner.ask("DELETE", org.path(base) + "?force=true"), 204)
+    invalid(org.put(protect=[f"{base}:v*"]), "protect", "invalid")
+    ok(org.put(protect=[f"./{base}:v*"]), 200)
     ok(org.put(minimum_age="2d"), 200)
 
 
@@ -154,12 +157,17 @@ SETTINGS = {
 }
 
 
+def api(cluster, method, path, body=None, token=None):
+    return requests.request(method, f"{cluster.url()}/api/v3/{path}", json=body, timeout=120,
+                            headers={"Authorization": f"Bearer {token}"})
+
+
 def matches(org, path=None):
     return {one["pattern"]: one["matches"] for one in org.owner.get(f"{path or org.path()}/patterns")}
 
 
 def reported(org):
-    return [(one["pattern"], one["corrected"]) for one in org.owner.get("dashboard")["patterns"]]
+    return [(one["pattern"], one["prefix"]) for one in org.owner.get("dashboard")["patterns"]]
 
 
 @pytest.mark.parametrize("setting", SETTINGS)
@@ -167,15 +175,23 @@ def test_every_setting_refuses_mistaken_patterns_and_reports_stored_ones(cluster
     method, path, field, tag, body = SETTINGS[setting]
     org.owner.do("POST", f"{org.path()}/teams", {"name": "dev"})
     org.push("prod/app", "v1 v2 latest")
+    org.push(f"{org.login}/tool", "v1")  # it changes neither the refusal nor the report
     good, bad = f"prod/*{tag}", f"{org.login}/prod/*{tag}"
+    broad = f"{org.login}/*{tag}"
 
     def save(pattern):
         return org.owner.ask(method, f"{org.path()}/{path}", body(pattern))
 
-    for pattern in bad, f"registry.example.org/{bad}", f"localhost:5000/{bad}", f"registry.example.org/{good}":
+    for pattern in bad, f"registry.example.org/{bad}", f"localhost/{bad}", f"registry.example.org/{good}":
         response = save(pattern)
         invalid(response, field, "invalid")
         assert f"use {good}, or write ./{pattern} " in response.text
+    # The rest of these would select every package, or be refused too.
+    for pattern in broad, f"asp.net/*{tag}", f"{org.login}/{bad}":
+        text = ok(save(pattern), 422).text
+        assert f"write ./{pattern} if you mean {org.login}/{pattern.removesuffix(tag)}" in text and "use " not in text
+    for pattern in f"localhost:5000/{bad}", f"{org.login}/a b{tag}", f"{org.login}/{'*a' * 9}{tag}":
+        assert not re.search(r"use |\./", ok(save(pattern), 422).json()["errors"][0]["message"])
     assert "Warning" not in ok(save(good), 200, 201).headers
     assert matches(org) == {good: 2 if tag else 1}
 
@@ -184,16 +200,25 @@ def test_every_setting_refuses_mistaken_patterns_and_reports_stored_ones(cluster
     assert matches(org)[bad] == 0 and reported(org) == []
     # Without its confirmation, the pattern is what an earlier release has stored.
     cluster.query("DELETE FROM literal_pattern WHERE entry = %s", bad)
-    assert reported(org) == [(bad, good)]
+    assert reported(org) == [(bad, f"{org.login}/")]
     assert Person(cluster).get("dashboard")["patterns"] == []
     [(notices,)] = cluster.query("SELECT problems_of_account(a) FROM account a WHERE login = %s", org.login)
     assert [notice["code"] for notice in notices] == ["pattern_has_owner"]
     if path == "remotes":
         method, path = "PATCH", f"remotes/{saved.json()['id']}"
     ok(save(bad), 200)
-    assert matches(org)[bad] == 0 and reported(org) == [(bad, good)]
+    assert matches(org)[bad] == 0 and reported(org) == [(bad, f"{org.login}/")]
+    assert org.owner.get(f"{org.path()}/patterns/literal") == [{"pattern": bad}]
     ok(save(f"./{bad}"), 200)
     assert reported(org) == []
+    ok(save(f"./{broad}"), 200, 201)
+    cluster.query("DELETE FROM literal_pattern WHERE entry = %s", broad)
+    assert reported(org) == [(broad, f"{org.login}/")]
+
+
+def test_tag_patterns_get_no_suggestion_that_would_be_refused(org):
+    for document in {"rules": [rule(f"{org.login}/prod/web:v*")]}, {"protect": [f"{org.login}/prod/*"]}:
+        assert "use " not in ok(org.put(**document), 422).json()["errors"][0]["message"]
 
 
 def test_cache_patterns_omit_the_cache_and_upstream(cluster, org):
@@ -207,7 +232,7 @@ def test_cache_patterns_omit_the_cache_and_upstream(cluster, org):
     created = ok(cluster.admin("POST", "admin/remotes", {**cache, "delay_tags": [f"./{login}/tool:latest"]}), 201)
     assert created.json()["delay_tags"] == [f"{login}/tool:latest"]
     [listed] = ok(cluster.admin("GET", f"orgs/{login}/patterns"), 200).json()
-    assert listed["corrected"] is None
+    assert listed["prefix"] is None
     invalid(cluster.admin("PUT", f"orgs/{login}/policy", {"mode": "audit", "packages": ["vendor/*"]}),
             "packages", "invalid")
 
@@ -222,7 +247,18 @@ def test_matches_are_shown_to_those_who_manage_the_setting(cluster, org):
     assert ok(org.put("ci", protect=list("abcde")), 200).headers["Warning"].count("matches no") == 3
     member = Person(cluster)
     enroll(cluster, org.login, member.login)
-    ok(member.ask("GET", f"{org.path()}/patterns"), 403)
+    draft = {"protect": ["c*:v3", "c*:v4"]}
+    # Nobody gets counts who could not list the same tags with a preview.
+    narrow = cluster.new_token(org.owner.login, ["admin:org"])
+    for ask, status in (member.ask, 403), (functools.partial(api, cluster, token=narrow), 403), (cluster.admin, 200):
+        ok(ask("GET", f"{org.path()}/patterns"), status)
+        counted = ok(ask("POST", f"{org.path()}/patterns/preview", {"setting": "retention", "document": draft}), status)
+        listed = ok(ask("POST", f"{org.path()}/retention/preview", {**draft, "kept": True}), status).json()
+    assert ["v3"] in [image["tags"] for image in listed["images"]]
+    assert [one["matches"] for one in counted.json()] == [1, 0]
+    assert all(one in listed["patterns"] for one in counted.json())
+    assert "Warning" not in ok(api(cluster, "PUT", f"{org.path()}/policy", {"mode": "audit", "packages": ["x"]},
+                                   narrow), 200).headers
 
     def preview(*packages):
         policy = {"mode": "audit", "packages": packages}

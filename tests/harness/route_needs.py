@@ -384,6 +384,8 @@ ROUTES = {
         ("user", "read:packages", "write:packages"))
        for path, methods in (("", {"GET": (read, 200), "POST": (write, 422)}), ("/preview", {"POST": (read, 422)}),
                              ("/{digest}", {"PUT": (write, 422), "DELETE": (write, 404)}))},
+    "/api/v3/orgs/{org}/patterns/preview": {"POST": ("owner", 422)},
+    "/api/v3/orgs/{org}/patterns/literal": {"GET": ("owner", 200)},
     "/api/v3/orgs/{org}/policy/preview": {"POST": ("owner", 422)},
     "/api/v3/users/{username}/policy/preview": {"POST": ("site", 422)},
     "/api/v3/user/policy/preview": {"POST": ("read:packages", 422)},

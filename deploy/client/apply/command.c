@@ -108,6 +108,8 @@ void command_apply(void)
 	blame(NULL);
 	validate_plan();
 	stop_if_rejected();
+	FOR_EACH_OBJECT(o)
+		warn_about_patterns(o);
 	if (is_dry_run()) {
 		FOR_EACH_OBJECT(o) {
 			blame(o);

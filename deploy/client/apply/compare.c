@@ -6,6 +6,7 @@
 #include "deploy/client/apply/plan.h"
 #include "deploy/client/apply/schema.h"
 #include "deploy/client/output.h"
+#include "proto/json/pattern_marks.h"
 #include "proto/settings/value.h"
 
 static bool is_empty(const json_t *value)
@@ -86,7 +87,7 @@ json_t *differences(const struct object *o)
 {
 	const json_t *schema = schema_of_fields(o->kind);
 	json_t *declared = parse_json(or_else(o->kind->reset, "{}"), "the table of resources");
-	json_t *changes = pack("{}"), *live = live_fields(o), *wanted, *one;
+	json_t *changes = pack("{}"), *live = live_fields(o), *wanted, *patterns, *one;
 	bool replaces = equal(update_method(o->kind), "PUT");
 	const char *key;
 
@@ -94,6 +95,9 @@ json_t *differences(const struct object *o)
 	if (kind_is(o->kind, "sign_in") && o->live != NULL)
 		keep_renewal(declared, live);
 	wanted = schema_project(schema, declared);
+	patterns = owned(patterns_in(o->kind->setting != NULL ? wanted : NULL));
+	for (size_t i = 0; i < json_array_size(patterns); i++)
+		pattern_unmark(json_array_get(patterns, i));
 	json_object_foreach(member(schema, "properties"), key, one) {
 		json_t *from = value_of(live, key, one), *to = value_of(wanted, key, one);
 		bool is_declared = json_object_get(declared, key) != NULL;

@@ -6,6 +6,7 @@
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
+#include "proto/json/pattern_marks.h"
 
 static json_t *incomplete; /* organizations whose export lacks what needs an owner */
 static json_t *variables;  /* the number of secrets whose variables have each name */
@@ -39,6 +40,28 @@ static void add_defaults(const struct object *o, json_t *fields)
 			json_object_set(fields, key, member(o->live, key));
 }
 
+/* Puts ./ in front of the patterns that the registry would refuse to add without it. */
+static void mark_literal_patterns(const struct object *o, const json_t *fields)
+{
+	static const struct object *organization;
+	static json_t *literal; /* its patterns of that kind */
+	json_t *patterns = owned(patterns_in(fields)), *pattern, *row;
+	size_t i, k;
+
+	if (o->parent != organization && json_array_size(patterns) > 0) {
+		struct response r =
+			http_send("GET", path_of(o, "{..}/patterns/literal"), NULL, NULL);
+
+		/* An older registry has neither the route nor the marks. */
+		literal = r.status == 404 ? NULL : http_result(&r);
+		organization = o->parent;
+	}
+	json_array_foreach(patterns, i, pattern)
+		json_array_foreach(literal, k, row)
+			if (json_equal(pattern, member(row, "pattern")))
+				pattern_mark(pattern);
+}
+
 static json_t *export_sections(struct object *parent, json_t *into);
 
 /* Returns NULL for an object that need not be declared. */
@@ -58,6 +81,8 @@ static json_t *export_object(struct object *o)
 	if (kind->scalar != NULL)
 		return member(o->live, kind->scalar);
 	fields = live_fields(o);
+	if (kind->setting != NULL)
+		mark_literal_patterns(o, fields);
 	if (has_masked_url(fields))
 		notice("packhouse: warning: this token cannot read the full URL of %s; "
 		       "complete it before you apply the file",

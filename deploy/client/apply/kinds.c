@@ -184,7 +184,7 @@ static bool adjust_rule(json_t *remote)
 	.item = "{..}/access/" NAME "/{repository}", .name_at = "repository.full_name", \
 	.references = {{"", "repositories"}}
 #define REMOTE(KEY) \
-	.key = (KEY), .parent = "organizations", .list = "{..}/remotes", \
+	.key = (KEY), .parent = "organizations", .setting = "remote", .list = "{..}/remotes", \
 	.item = "{..}/remotes/{id}", .create = "{..}/remotes", .scope = "write:packages", \
 	.secrets = {{"password", "has_password"}, {"ca_certificate", "has_ca_certificate"}}
 #define QUOTA(PARENT, PATH) \
@@ -251,7 +251,7 @@ const struct kind kinds[] = {
 	 .adjust = adjust_repository_role},
 	{.key = "package_roles", .parent = "organizations", .shape = SHAPE_LIST,
 	 .list = "{..}/package-roles", .item = "{..}/package-roles/{id}",
-	 .create = "{..}/package-roles", .identity = "team robot pattern",
+	 .create = "{..}/package-roles", .identity = "team robot pattern", .setting = "role",
 	 .references = {{"team", "teams"}, {"robot", "robots"}}, .adjust = adjust_package_role},
 	{.key = "issuers", .shape = SHAPE_LIST, .list = "admin/issuers",
 	 .item = "admin/issuers/{id}", .create = "admin/issuers", .identity = "issuer audience",
@@ -297,8 +297,8 @@ const struct kind kinds[] = {
 	{QUOTA("packages", "{..}")},
 	/* A package's protected tags must be in place before its owner's rules. */
 	{RETENTION("packages")},
-	{RETENTION("organizations")},
-	{POLICY("organizations")},
+	{RETENTION("organizations"), .setting = "retention"},
+	{POLICY("organizations"), .setting = "policy"},
 	{POLICY("packages")},
 	{BLOCKS(NULL, "admin")},
 	{BLOCKS("organizations", "{..}")},

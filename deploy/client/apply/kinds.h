@@ -41,6 +41,7 @@ struct kind {
 	const char *scalar;    /* the only field, which is written without its name */
 	const char *omit;      /* fields of the request that are not configuration */
 	const char *scope;     /* that an owner's token needs for a change, besides admin:org */
+	const char *setting;   /* its name in the API of patterns, if it has any */
 	const char *late;      /* fields that can lock the caller out, and are set last */
 	/* A write-only field, and the member of an API object that says whether it is set. */
 	struct {

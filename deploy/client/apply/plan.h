@@ -46,6 +46,8 @@ json_t *validate_later(const struct object *o, const char *method, const char *p
 void mark_unchecked(const struct object *o, const char *what);
 /* Asks the registry which images the object's new rules would delete or refuse. */
 void preview(struct object *o);
+/* Warns of written patterns that match nothing, unless their organization is new. */
+void warn_about_patterns(const struct object *o);
 void report(const struct object *o);
 /* Prints the summary. Returns whether the plan changes the registry. */
 bool report_summary(void);

@@ -4,6 +4,7 @@
 #include "deploy/client/apply/plan.h"
 #include "deploy/client/apply/schema.h"
 #include "deploy/client/output.h"
+#include "deploy/client/resources.h"
 
 #define VALUE_MAX	  60 /* bytes of a list that is printed as a whole */
 #define MINIMUM_AGE_MAX_S (3650 * DAY_MS / 1000)
@@ -123,6 +124,27 @@ void preview(struct object *o)
 	mark_combined_changes(o);
 	if (age > 0)
 		preview_later(o, trial, age);
+}
+
+void warn_about_patterns(const struct object *o)
+{
+	struct response r;
+	json_t *patterns, *one;
+	size_t i;
+
+	if (o->kind->setting == NULL || o->parent->live == NULL ||
+	    (o->action != ACTION_CREATE && o->action != ACTION_UPDATE))
+		return;
+	act_for(o);
+	r = http_send(
+		"POST", path_of(o, "{..}/patterns/preview"),
+		as_json(pack("{ss sO}", "setting", o->kind->setting, "document", o->fields)),
+		NULL);
+	/* The token may lack the scope for reading packages, or the registry may be older. */
+	patterns = r.status == 403 || r.status == 404 ? NULL : http_result(&r);
+	json_array_foreach(patterns, i, one)
+		if (matches_nothing(one))
+			notice("packhouse: warning: %s: %s", o->id, describe_matches(one));
 }
 
 static const char *shown(const json_t *value)

@@ -115,7 +115,7 @@ void retention_show(void)
 }
 
 struct preview {
-	json_t *images, *partial_matches;
+	json_t *images, *partial_matches, *patterns;
 	int64_t longest_age; /* the longest minimum age of a package, in seconds */
 	json_int_t freed;    /* bytes */
 };
@@ -123,7 +123,7 @@ struct preview {
 /* Combines all pages of a preview. */
 static struct preview preview(const char *path, json_t *trial)
 {
-	struct preview all = {pack("[]"), pack("[]"), 0, 0};
+	struct preview all = {pack("[]"), pack("[]"), pack("[]"), 0, 0};
 	const json_t *page;
 	json_t *package;
 	size_t pages = 0, unordered = 0, i;
@@ -134,6 +134,7 @@ static struct preview preview(const char *path, json_t *trial)
 		page = request("POST", format("%s/preview", path), trial);
 		mention_cleanup_pause(page);
 		json_array_extend(all.images, member(page, "images"));
+		json_array_extend(all.patterns, member(page, "patterns"));
 		json_array_foreach(member(page, "packages"), i, package) {
 			json_array_append(all.partial_matches,
 					  member(package, "partial_matches"));
@@ -301,6 +302,7 @@ void retention_preview(void)
 	if (found.freed > 0 && option("--json") == NULL)
 		notice("This frees up to %s, after the restore window and the deletion delay.",
 		       as_size(pack("I", found.freed)));
+	mention_matches(found.patterns);
 	mention_partial_matches(found.partial_matches);
 	warn_about_shadowed_rules(trial);
 	if (json_array_size(found.images) == 0 && option("--in") == NULL &&
@@ -423,6 +425,7 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 	later = preview(path, trial).images;
 	if (option("--json") == NULL && json_array_size(later) > 0)
 		print_schedule(now.images, later);
+	mention_matches(now.patterns);
 	mention_partial_matches(now.partial_matches);
 	warn_about_shadowed_rules(changes);
 	warn_about_short_durations(
@@ -443,7 +446,6 @@ static void store(const char *path, const json_t *stored, json_t *changes, const
 	show_result(request_if_unchanged("PUT", path, changes,
 					 format("the retention settings of %s", operand(0))),
 		    "saved the retention settings of %s", operand(0));
-	mention_saved_patterns(operand(0), "retention", NULL);
 }
 
 /* The values of `name`, an empty list if `negation` was given, or NULL. */

@@ -42,7 +42,7 @@ static const char *describe_grantee(const json_t *role)
 
 static const char *describe_packages(const json_t *role)
 {
-	return format("%s/%s", operand(0), text_at(role, "pattern"));
+	return format("%s/%s", operand(0), stored_pattern(text_at(role, "pattern")));
 }
 
 void role_grant(void)

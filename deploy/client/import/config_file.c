@@ -46,10 +46,10 @@ void add_to_file(const struct entry *e)
 {
 	const struct object *o = e->object;
 	const struct kind *kind = o->kind;
-	json_t *section;
+	json_t *fields = with_literal_patterns(o, e->fields), *section;
 
 	if (kind->shape == SHAPE_MAP) {
-		json_object_update(place_in_file(o), e->fields);
+		json_object_update(place_in_file(o), fields);
 		return;
 	}
 	/* A team implies the membership, and declaring it would demote an owner. */
@@ -59,15 +59,15 @@ void add_to_file(const struct entry *e)
 			   kind->shape == SHAPE_SINGLE ? "{}" : "[]");
 	if (e->exists && kind_is(kind, "package_roles") &&
 	    e->field == NULL) /* an owner may have lowered it */
-		json_array_append(section, live_fields(o));
+		json_array_append(section, with_literal_patterns(o, live_fields(o)));
 	else if (kind->shape == SHAPE_SINGLE)
-		json_object_update(section, e->fields);
+		json_object_update(section, fields);
 	else if (kind->shape == SHAPE_NAMES)
 		json_array_append(section, pack("s", o->name));
 	else if (e->field != NULL) /* it follows the entry of its object */
-		json_array_set(section, json_array_size(section) - 1, e->fields);
+		json_array_set(section, json_array_size(section) - 1, fields);
 	else
-		json_array_append(section, e->fields);
+		json_array_append(section, fields);
 }
 
 NORETURN static void fail_to_write(const char *path)

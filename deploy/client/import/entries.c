@@ -8,6 +8,9 @@
  */
 #include "deploy/client/import/entries.h"
 
+#include "deploy/client/resources.h"
+#include "proto/json/pattern_marks.h"
+
 #define PENDING	   "pending"  /* its request may or may not have been carried out */
 #define OFFERED	   "offered"  /* a configuration file has it; the administrator decides */
 #define IMPORTED   "imported" /* it has existed here because of an import or a file */
@@ -214,6 +217,26 @@ bool has_new_terms(const struct entry *e)
 			     !equal(e->terms, string_at(read_record(key_of(e)), "terms")));
 }
 
+json_t *with_literal_patterns(const struct object *o, json_t *fields)
+{
+	json_t *patterns, *one;
+	size_t i;
+
+	if (o->kind->setting == NULL || fields == NULL)
+		return fields;
+	fields = owned(json_deep_copy(fields));
+	patterns = owned(patterns_in(pack("{sO* sO*}", "pattern", member(fields, "pattern"),
+					  "fixed_tags", member(fields, "fixed_tags"))));
+	json_array_foreach(patterns, i, one) {
+		const char *glob = as_text(one) + (*as_text(one) == '!');
+
+		if (repeats_owner(o->parent->name, glob) ||
+		    (strchr(glob, '/') != NULL && strcspn(glob, ".") < strcspn(glob, "/")))
+			pattern_mark(one);
+	}
+	return fields;
+}
+
 /* Returns an error message, or NULL. */
 static const char *send_requests(struct object *o, enum action action, json_t *fields)
 {
@@ -221,7 +244,7 @@ static const char *send_requests(struct object *o, enum action action, json_t *f
 	size_t i;
 
 	o->action = action;
-	o->fields = fields;
+	o->fields = with_literal_patterns(o, fields);
 	requests = list_requests(o);
 	json_array_foreach(requests, i, request) {
 		const char *method = text_at(request, "method");

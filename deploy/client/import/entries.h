@@ -43,6 +43,11 @@ void begin_entries(void);
 /* Finds the object of a section, and reads it. A list's object is named by `fields`. */
 struct object *find_object(struct object *parent, const char *section, const char *name,
 			   json_t *fields);
+/*
+ * The fields as they are sent or written. A source's pattern is meant literally, so it gets ./
+ * if it begins with the owner's name or with one that could be a host's.
+ */
+json_t *with_literal_patterns(const struct object *o, json_t *fields);
 /* Entries are applied in the order in which they are added. */
 void add_entry(struct entry e);
 /* Records that an earlier release has imported the entry. */

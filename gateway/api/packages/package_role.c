@@ -109,9 +109,9 @@ int api_package_role_set(struct request *rq)
 	setting.of.account_id = org.id;
 	setting.name =
 		read_name(rq, body, "team", &status) ?: read_name(rq, body, "robot", &status);
-	if (status != 0 ||
-	    (status = await_api_patterns_check(rq, RESOURCE, &setting, body)) != 0 ||
-	    (status = read_role(rq, body, &role)) != 0)
+	api_patterns_read(rq, &setting, body);
+	if (status != 0 || (status = read_role(rq, body, &role)) != 0 ||
+	    (status = await_api_patterns_check(rq, RESOURCE, &setting)) != 0)
 		return status;
 	setting.pattern = role.pattern;
 	rc = await_package_role_set(rq->worker->metadb, &who, org.id, &role, &id);

@@ -283,23 +283,6 @@ static int read_globs(struct form *f, const char *field, bool tags)
 	return 0;
 }
 
-static int await_check_patterns(struct form *f, struct pattern_setting *setting)
-{
-	*setting = (struct pattern_setting){
-		.of.account_id = f->change->account_id,
-		.kind = "remote",
-		.name = arena_printf(f->rq->arena, "%lld", (long long)f->change->id),
-		.url = f->url.url,
-		.login = f->change->organization};
-	/* The body's password must not reach the database in clear text. */
-	return await_api_patterns_check(
-		f->rq, REMOTE_RESOURCE, setting,
-		arena_own_json(f->rq->arena,
-			       json_pack("{s:O*, s:O*}", "packages",
-					 json_object_get(f->body, "packages"), "delay_tags",
-					 json_object_get(f->body, "delay_tags"))));
-}
-
 /* Each pattern is TAG or NAME:TAG. */
 static int read_delay_tags(struct form *f)
 {
@@ -324,6 +307,29 @@ static int read_delay_tags(struct form *f)
 				      GLOB_WILDCARDS_MAX);
 	}
 	return 0;
+}
+
+static int await_read_patterns(struct form *f, struct pattern_setting *setting)
+{
+	int status;
+
+	*setting = (struct pattern_setting){
+		.of.account_id = f->change->account_id,
+		.kind = "remote",
+		.name = arena_printf(f->rq->arena, "%lld", (long long)f->change->id),
+		.url = f->url.url,
+		.login = f->change->organization};
+	/* The body's password must not reach the database in clear text. */
+	api_patterns_read(
+		f->rq, setting,
+		arena_own_json(f->rq->arena,
+			       json_pack("{s:O*, s:O*}", "packages",
+					 json_object_get(f->body, "packages"), "delay_tags",
+					 json_object_get(f->body, "delay_tags"))));
+	if ((status = read_globs(f, "packages", false)) != 0 ||
+	    (status = read_globs(f, "tags", true)) != 0 || (status = read_delay_tags(f)) != 0)
+		return status;
+	return await_api_patterns_check(f->rq, REMOTE_RESOURCE, setting);
 }
 
 /* OS/ARCHITECTURE[/VARIANT] */
@@ -475,10 +481,8 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 	    (status = read_urls(&f)) != 0 || (status = read_api_prefix(&f)) != 0 ||
 	    (status = read_ca_certificate(&f)) != 0 || (status = read_login(&f)) != 0 ||
 	    (status = read_default_path(&f)) != 0 || (status = read_prefetch(&f)) != 0 ||
-	    (status = await_check_patterns(&f, patterns)) != 0 ||
-	    (status = read_globs(&f, "packages", false)) != 0 ||
-	    (status = read_globs(&f, "tags", true)) != 0 ||
-	    (status = read_delay_tags(&f)) != 0 || (status = check_permissions(&f)) != 0)
+	    (status = await_read_patterns(&f, patterns)) != 0 ||
+	    (status = check_permissions(&f)) != 0)
 		return status;
 	if (change->password != NULL)
 		change->password = arena_strdup(rq->arena, change->password);

@@ -24,10 +24,8 @@ int await_api_retention_read(struct request *rq, struct pattern_setting *setting
 			     json_t *document, struct retention_rules *out)
 {
 	const char *field, *words;
-	int status = await_api_patterns_check(rq, "Retention", setting, document);
 
-	if (status != 0)
-		return status;
+	api_patterns_read(rq, setting, document);
 	if (retention_rules_read(rq->arena, document, out, &field, &words) < 0)
 		return api_json_wrong(rq, "Retention", field, "%s", reply_constant(rq, words));
 	if (setting->of.package_id != 0 && out->owner_field != NULL)
@@ -37,5 +35,5 @@ int await_api_retention_read(struct request *rq, struct pattern_setting *setting
 	if (json_is_false(json_object_get(document, "protect_referrers")))
 		reply_warning(rq, "protect_referrers has no effect: signatures are always "
 				  "protected, unless a deletion has dependents=revoke");
-	return 0;
+	return await_api_patterns_check(rq, "Retention", setting);
 }

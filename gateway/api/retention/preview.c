@@ -43,15 +43,16 @@ struct preview {
 	int64_t below;
 	const char *name;
 	size_t listed, evaluated, packages;
-	json_t *images, *found;
+	json_t *images, *found, *patterns;
 };
 
 /* If the body has no rule fields, the stored rules are previewed. */
 static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 {
 	static const char *const members[] = {"fixed_tags", "protect", "minimum_age", "rules"};
+	struct pattern_setting setting = {.of = p->of, .kind = "retention"};
 	bool any = false;
-	int status;
+	int rc = 0, status;
 
 	for (int i = 0; i < 4; i++)
 		any = any || json_object_get(body, members[i]) != NULL;
@@ -59,14 +60,14 @@ static int await_read_draft(struct request *rq, json_t *body, struct preview *p)
 		return 0;
 	status = await_api_retention_fill_omitted(rq, &p->of, body);
 	if (status == 0)
-		status = await_api_retention_read(
-			rq, &(struct pattern_setting){.of = p->of, .kind = "retention"}, body,
-			&p->rules);
+		status = await_api_retention_read(rq, &setting, body, &p->rules);
 	if (status != 0)
 		return status;
 	p->draft = (struct retention_draft){.rules = &p->rules,
 					    .of_package = p->of.package_id != 0};
-	return 0;
+	if (strict_json_text(body, "cursor") == NULL)
+		rc = await_pattern_list(rq->worker->metadb, rq->arena, &setting, &p->patterns);
+	return rc < 0 ? reply_failure(rq, rc, "listing patterns") : 0;
 }
 
 static int read_cursor(struct request *rq, const json_t *body, struct preview *p)
@@ -257,10 +258,11 @@ static int await_reply_preview(struct request *rq, struct preview *p)
 	}
 	if (rc == 0 && more)
 		cursor = json_sprintf("%lld.%s", (long long)p->below, p->name);
-	json = json_pack("{s:o, s:o, s:o, s:o, s:o}", "at", time_json(rq, p->at),
+	json = json_pack("{s:o, s:o, s:o, s:o, s:o, s:O*}", "at", time_json(rq, p->at),
 			 "minimum_age_seconds",
 			 p->minimum_age < 0 ? json_null() : json_integer(p->minimum_age),
-			 "packages", p->found, "images", p->images, "cursor", cursor);
+			 "packages", p->found, "images", p->images, "cursor", cursor,
+			 "patterns", p->patterns);
 	if (rc == 0)
 		rc = await_cleanup_pause_into(rq->worker->metadb, json);
 	if (rc == 0)

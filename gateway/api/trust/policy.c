@@ -99,10 +99,9 @@ int api_policy_put(struct request *rq)
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
-	if (status == 0)
-		status = await_api_patterns_check(rq, "Policy", &setting, body);
 	if (status != 0)
 		return status;
+	api_patterns_read(rq, &setting, body);
 	if (policy_document_read(rq->arena, body, of.package_id != 0, &document, &fault) < 0)
 		return api_json_wrong(rq, "Policy", fault.field, "%s",
 				      reply_constant(rq, fault.message));
@@ -110,6 +109,8 @@ int api_policy_put(struct request *rq)
 		rq, body, "Policy", "workflows",
 		(struct claim_rules_owner){.account_id = of.account_id,
 					   .package_id = of.package_id});
+	if (status == 0)
+		status = await_api_patterns_check(rq, "Policy", &setting);
 	if (status == 0)
 		status = await_replace(rq, &of, document);
 	if (status == 0)
@@ -133,6 +134,7 @@ int api_policy_preview(struct request *rq)
 	struct policy_fault fault;
 	json_t *body, *policy;
 	int rc, status = await_api_owner(rq, &of);
+	struct pattern_setting setting = {.of = of, .kind = "policy"};
 
 	if (status == 0)
 		status = await_api_json(rq, &body);
@@ -144,14 +146,13 @@ int api_policy_preview(struct request *rq)
 		return api_json_invalid(rq, "Policy", "policy", "missing_field");
 	if (cursor != NULL && !is_cursor(cursor))
 		return api_json_invalid(rq, "Policy", "cursor", "invalid");
-	status = await_api_patterns_check(
-		rq, "Policy", &(struct pattern_setting){.of = of, .kind = "policy"}, policy);
-	if (status != 0)
-		return status;
+	api_patterns_read(rq, &setting, policy);
 	if (policy_document_read(rq->arena, policy, of.package_id != 0, &document, &fault) < 0)
 		return api_json_wrong(rq, "Policy",
 				      arena_printf(rq->arena, "policy.%s", fault.field), "%s",
 				      reply_constant(rq, fault.message));
+	if ((status = await_api_patterns_check(rq, "Policy", &setting)) != 0)
+		return status;
 	rc = await_policy_preview(rq->worker->metadb, rq->arena, &who, &of, document, cursor,
 				  &text);
 	return rc < 0 ? reply_failure(rq, rc, "previewing the pull policy")

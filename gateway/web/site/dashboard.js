@@ -118,12 +118,12 @@ function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], pa
 		detail: texts.linkWhy(repository),
 	});
 	/** @param {Api.DashboardPattern} one @returns {Problem} */
-	const ofPattern = ({owner, setting, name, pattern, corrected}) => ({
+	const ofPattern = ({owner, setting, name, pattern, prefix}) => ({
 		tone: "warning",
 		symbol: "lock",
 		title: texts.pattern(pattern, texts.patternSettings[setting], owner),
 		href: `${settings(owner)}/${{remote: `remotes?remote=${name}`, role: "roles", policy: setting, retention: setting}[setting]}`,
-		detail: texts.patternWhy(corrected),
+		detail: texts.patternWhy(prefix),
 	});
 	return [
 		patterns.map(ofPattern), links.map(ofLink), quotas.map(ofQuota), remotes.map(ofRemote), tokens.map(ofToken),

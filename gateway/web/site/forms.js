@@ -117,7 +117,7 @@ export function showErrors(form, error, texts = {}) {
 	const rest = errors.length > 0 ? [] : [error.message];
 	for (const {field: name = "", code, message, message_code, text: translated} of /** @type {FieldError[]} */ (errors)) {
 		const control = name === "" ? null : controlAt(form, name);
-		const hasRemedy = message_code === "name_retired" || message_code === "pattern_has_owner";
+		const hasRemedy = message_code === "name_retired" || message_code?.startsWith("pattern_has_");
 		const own = hasRemedy ? undefined : (texts[`${name}.${code}`] ?? texts[name]);
 		const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
 		const detail = message && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), message) : general;

@@ -5,8 +5,8 @@ import {api, el, notice} from "./core.js";
 export const matchesNothing = one => one.matches === 0 && one.complete;
 
 /** @param {Api.Pattern} one */
-export const matchText = ({pattern, unit, matches, complete, corrected}) =>
-	corrected ? texts.mistaken(pattern, corrected) : texts.matches(pattern, matches, unit, complete);
+export const matchText = ({pattern, unit, matches, complete, prefix}) =>
+	prefix ? texts.mistaken(pattern, prefix) : texts.matches(pattern, matches, unit, complete);
 
 /** @param {Api.Pattern[]} patterns */
 export function matchNotice(patterns) {

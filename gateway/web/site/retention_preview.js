@@ -19,6 +19,8 @@ async function previewRules(path, draft, seconds) {
 	const found = {gone: 0, bytes: 0, age: 0, cursor: null, pause: null, going: /** @type {any[]} */ ([]), staying: /** @type {any[]} */ ([])};
 	/** @type {Api.PartialMatches | undefined} */
 	let partial;
+	/** @type {Api.Pattern[] | undefined} */
+	let patterns;
 	/** @type {Record<string, number>} */
 	const kept = {};
 	do {
@@ -35,10 +37,11 @@ async function previewRules(path, draft, seconds) {
 			if (rows.length < SHOWN) rows.push(one);
 		}
 		found.age = Math.max(found.age, data.minimum_age_seconds ?? 0);
+		patterns ??= data.patterns;
 		found.cursor = data.cursor;
 		found.pause = data.cleanup_pause;
 	} while (found.cursor !== null && Date.now() < end);
-	return {...found, partial, kept};
+	return {...found, partial, kept, patterns: patterns ?? []};
 }
 
 /** Why the rules keep images whose tags all match. @param {Record<string, number>} kept images by reason */
@@ -81,6 +84,7 @@ export async function previewEffects(path, draft, days, warnings) {
 	const line = (/** @type {string} */ when, /** @type {typeof now} */ {gone, bytes}) =>
 		el("p", null, when, " ", el("strong", null, texts.goes(gone, size(bytes))));
 	const deletes = now.gone + later.gone > 0;
+	const {matchNotice} = await import("./patterns.js");
 	const content = [
 		pauseNotice(now.pause),
 		notice(
@@ -90,6 +94,7 @@ export async function previewEffects(path, draft, days, warnings) {
 			keptMatches(later.kept),
 			(now.cursor ?? later.cursor) !== null && el("p", null, texts.andMore),
 		),
+		matchNotice(now.patterns),
 		warnings(age),
 		partialMatchNotice(later.partial, !deletes),
 		later.gone > 0 && imageTable(later.going),

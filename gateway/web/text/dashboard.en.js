@@ -35,9 +35,9 @@ const texts = {
 		`A token of ${robot} ${expired ? "has expired" : "expires soon"}`,
 	webhook: (/** @type {string} */ name) => `A webhook of ${name} is failing`,
 	pattern: (/** @type {string} */ pattern, /** @type {string} */ setting, /** @type {string} */ owner) =>
-		`${pattern} in ${setting} of ${owner} matches nothing`,
+		`${pattern} in ${setting} of ${owner} may be mistaken`,
 	patternSettings: {policy: "the pull policy", retention: "the retention settings", remote: "a remote", role: "a role"},
-	patternWhy: (/** @type {string} */ corrected) => `Patterns omit the owner and the registry. Use ${corrected}`,
+	patternWhy: (/** @type {string} */ prefix) => `It begins with ${prefix}, but patterns omit the owner and the registry`,
 	link: (/** @type {string} */ name) => `Review the repository link of ${name}`,
 	linkWhy: (/** @type {string} */ name) => `The label of a copied image gave the repository ${name} access.`,
 	expired: "Expired ",

@@ -34,9 +34,9 @@ const texts = {
 		`${robot} 的一个令牌${expired ? "已" : "即将"}过期`,
 	webhook: (/** @type {string} */ name) => `${name} 的一个 Webhook 投递失败`,
 	pattern: (/** @type {string} */ pattern, /** @type {string} */ setting, /** @type {string} */ owner) =>
-		`${owner} 的${setting}中的 ${pattern} 不匹配任何内容`,
+		`${owner} 的${setting}中的 ${pattern} 可能有误`,
 	patternSettings: {policy: "拉取策略", retention: "保留设置", remote: "远程仓库", role: "角色"},
-	patternWhy: (/** @type {string} */ corrected) => `通配符不含所有者和镜像仓库。请使用 ${corrected}`,
+	patternWhy: (/** @type {string} */ prefix) => `它以 ${prefix} 开头，但通配符不含所有者和镜像仓库`,
 	link: (/** @type {string} */ name) => `请检查 ${name} 关联的代码仓库`,
 	linkWhy: (/** @type {string} */ name) => `复制的镜像中的标注使代码仓库 ${name} 获得了访问权限。`,
 	expired: "过期时间：",

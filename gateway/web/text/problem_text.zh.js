@@ -124,7 +124,7 @@ const problemTexts = {
 	// The problems of accounts, for chat messages.
 	quota_low: ["存储配额即将用尽或已用尽"],
 	token_expiring: ["正在使用的令牌即将过期或已过期"],
-	pattern_has_owner: ["通配符以所有者或镜像仓库的名称开头，因此不匹配任何内容"],
+	pattern_has_owner: ["通配符以所有者或镜像仓库的名称开头"],
 	link_unconfirmed: ["复制的镜像使某个代码仓库获得了软件包的访问权限"],
 };
 
@@ -297,7 +297,7 @@ const detailTexts = {
 	token_expiring_expired: "{owner} 的令牌 {token} 已于 {time} 过期",
 	token_expiring_organization: "{owner} 的令牌 {token} 将于 {time} 在组织 {organization} 中过期",
 	token_expiring_expired_organization: "{owner} 的令牌 {token} 已于 {time} 在组织 {organization} 中过期",
-	pattern_has_owner: "{owner} 的 {setting} 中的通配符 {pattern} 应为 {corrected}",
+	pattern_has_owner: "{owner} 的 {setting} 中的通配符 {pattern} 以 {prefix} 开头",
 	link_unconfirmed: "一次复制将 {package} 关联到了代码仓库 {repository}",
 	scan_backlog: "有镜像自 {time} 起一直在等待扫描",
 };

@@ -52,13 +52,14 @@ BEGIN
 	AND p.name < prefix || CASE prefix WHEN p_glob THEN ' ' ELSE '~' END ORDER BY p.name LIMIT 1001;
 END $$;
 
--- The entry without the names that it has in front by mistake, or NULL if it has none. They are a registry's host, the
--- account's present or former login, and the host and path of p_url or else of the account's cache. It is no mistake if
--- the pattern matches a package. p_login names an account that does not exist yet.
-CREATE OR REPLACE FUNCTION pattern_corrected(p_account bigint, p_login text, p_url text, p_entry text, p_glob text)
+-- The names that a pattern seems to have in front by mistake, or NULL. They are a registry's host, the account's
+-- present or former login, and the host and path of p_url or else of the account's cache. Stored packages are
+-- irrelevant: one push would otherwise end the check, and its result would reveal them. p_login names an account that
+-- does not exist yet.
+CREATE OR REPLACE FUNCTION pattern_prefix(p_account bigint, p_login text, p_url text, p_glob text)
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	host CONSTANT text := '(([a-z0-9-]+\.)+[a-z]{2,}|[0-9]+(\.[0-9]+){3}|localhost)(:[0-9]+)?/';
+	host CONSTANT text := '(([a-z0-9-]+\.)+[a-z]{2,}|[0-9]+(\.[0-9]+){3}|localhost)/';
 	rest text := p_glob;
 	upstream text[];
 BEGIN
@@ -79,24 +80,33 @@ BEGIN
 		CONTINUE WHEN starts_with(rest, upstream[i]) IS NOT TRUE;
 		rest := substr(rest, length(upstream[i]) + 1);
 	END LOOP;
-	IF rest IN (p_glob, '') OR EXISTS (SELECT FROM pattern_candidates(p_account, p_glob) c WHERE c.matches) THEN
-		RETURN NULL;
-	END IF;
-	RETURN overlay(p_entry PLACING rest FROM strpos(p_entry, p_glob) FOR length(p_glob));
+	RETURN nullif(left(p_glob, length(p_glob) - length(rest)), '');
 END $$;
 
 -- A mistaken pattern that p_document would add to a setting. Stored ones are accepted, so that they prevent no other
--- change. p_literal is an array of the entries that the request confirms.
+-- change. p_literal is an array of the entries that the request confirms. `corrected` is NULL if the rest of the
+-- pattern would be refused too, or names no package. `full_name` is what the pattern means literally.
 CREATE OR REPLACE FUNCTION pattern_mistake(p_account bigint, p_login text, p_setting text, p_name text, p_url text,
 	p_document jsonb, p_literal jsonb)
-RETURNS TABLE (field text, entry text, corrected text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
+RETURNS TABLE (field text, entry text, prefix text, corrected text, full_name text) LANGUAGE plpgsql STABLE ROWS 1 AS $$
 BEGIN
-	RETURN QUERY SELECT d.field, d.entry, c
-	FROM document_patterns(p_document) d, pattern_corrected(p_account, p_login, p_url, d.entry, d.package_glob) c
-	WHERE c IS NOT NULL AND NOT p_literal ? d.entry AND (regexp_replace(d.field, '\d+', ''), d.entry) NOT IN (
+	RETURN QUERY SELECT d.field, d.entry, p,
+		CASE WHEN rest ~ '[a-z0-9]' AND pattern_prefix(p_account, p_login, p_url, rest) IS NULL
+			THEN overlay(d.entry PLACING '' FROM strpos(d.entry, p) FOR length(p)) END,
+		concat(coalesce(p_login, (SELECT a.login FROM account a WHERE a.id = p_account)), '/', d.package_glob)
+			COLLATE "default"
+	FROM document_patterns(p_document) d, pattern_prefix(p_account, p_login, p_url, d.package_glob) p,
+		substr(d.package_glob, length(p) + 1) rest
+	WHERE p IS NOT NULL AND NOT p_literal ? d.entry AND (regexp_replace(d.field, '\d+', ''), d.entry) NOT IN (
 		SELECT regexp_replace(s.field, '\d+', ''), s.entry FROM stored_patterns(p_account, NULL) s
 		WHERE s.setting = p_setting AND s.name IS NOT DISTINCT FROM lower(p_name)) LIMIT 1;
 END $$;
+
+-- The stored patterns that a request must confirm in order to add them again.
+CREATE OR REPLACE FUNCTION literal_patterns(p_account bigint) RETURNS TABLE (pattern text) LANGUAGE sql STABLE AS $$
+	SELECT DISTINCT s.entry FROM stored_patterns(p_account, NULL) s
+	WHERE pattern_prefix(p_account, NULL, s.url, s.package_glob) IS NOT NULL
+$$;
 
 -- Records the stored patterns in the array p_literal as confirmed, and forgets those that are no longer stored.
 CREATE OR REPLACE FUNCTION patterns_confirm(p_account bigint, p_literal jsonb) RETURNS void LANGUAGE plpgsql AS $$
@@ -133,31 +143,33 @@ BEGIN
 	END IF;
 END $$;
 
--- The REST form of the first 200 stored patterns, with the setting, name and text that are not NULL.
-CREATE OR REPLACE FUNCTION pattern_list(p_account bigint, p_package bigint, p_setting text, p_name text, p_entry text)
+-- The REST form of the first 200 patterns of p_draft or, if that is NULL, of the stored ones with the setting, name and
+-- text that are not NULL.
+CREATE OR REPLACE FUNCTION pattern_list(p_account bigint, p_package bigint, p_setting text, p_name text, p_entry text,
+	p_draft jsonb)
 RETURNS TABLE (setting text, name text, field text, pattern text, unit text, matches bigint, complete boolean,
-	corrected text) LANGUAGE plpgsql STABLE AS $$
+	prefix text) LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	default_path text := (SELECT r.default_path FROM account a JOIN remote r ON r.id = a.cache_id
 		WHERE a.id = p_account);
 BEGIN
 	RETURN QUERY SELECT s.setting, s.name, s.field, s.entry,
 		CASE WHEN s.tag_glob IS NULL THEN 'package' ELSE 'tag' END, c.matches, c.complete,
-		CASE WHEN NOT s.confirmed THEN pattern_corrected(p_account, NULL, s.url, s.entry, s.package_glob) END
-	FROM (SELECT * FROM stored_patterns(p_account, p_package) l WHERE coalesce(l.setting = p_setting, true)
-		AND (p_name IS NULL OR l.name = lower(p_name)) AND coalesce(l.entry = p_entry, true) LIMIT 200) s,
-		pattern_count(p_account, p_package, concat(CASE WHEN s.field = 'delay_tags'
-			AND s.package_glob !~ '[/*?]' THEN default_path || '/' END, s.package_glob),
-			s.tag_glob, s.among) c;
+		CASE WHEN NOT s.confirmed THEN pattern_prefix(p_account, NULL, s.url, s.package_glob) END
+	FROM (SELECT * FROM stored_patterns(p_account, p_package) l WHERE p_draft IS NULL
+			AND coalesce(l.setting = p_setting, true) AND (p_name IS NULL OR l.name = lower(p_name))
+			AND coalesce(l.entry = p_entry, true)
+		UNION ALL SELECT p_setting, NULL, NULL, d.*, true FROM document_patterns(p_draft) d LIMIT 200) s,
+		pattern_count(p_account, p_package, concat(CASE WHEN s.package_glob !~ '[/*?]'
+			AND (s.field = 'delay_tags' OR p_draft ->> 'mode' = 'cache') THEN default_path || '/' END,
+			s.package_glob), s.tag_glob, s.among) c;
 END $$;
 
--- The same for the `packages` of a policy that is not stored.
+-- The same as an array, for the `packages` of a policy that is not stored.
 CREATE OR REPLACE FUNCTION policy_pattern_list(p_account bigint, p_document jsonb) RETURNS jsonb
 LANGUAGE sql STABLE AS $$
-	SELECT to_jsonb(ARRAY(SELECT to_jsonb(c) || jsonb_build_object('setting', 'policy', 'field', d.field,
-		'pattern', d.entry, 'unit', 'package')
-	FROM document_patterns(p_document - 'exceptions') d,
-		pattern_count(p_account, NULL, d.package_glob, NULL, NULL) c))
+	SELECT to_jsonb(ARRAY(SELECT l FROM pattern_list(p_account, NULL, 'policy', NULL, NULL,
+		coalesce(p_document - 'exceptions', '{}')) l))
 $$;
 
 -- The mistaken patterns that these accounts have stored.
@@ -165,8 +177,8 @@ CREATE OR REPLACE FUNCTION dashboard_patterns(p_accounts bigint[], p_limit integ
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('owner', (SELECT a.login FROM account a WHERE a.id = o.id),
-			'setting', s.setting, 'name', s.name, 'field', s.field, 'pattern', s.entry, 'corrected', c)
+			'setting', s.setting, 'name', s.name, 'field', s.field, 'pattern', s.entry, 'prefix', c)
 		FROM unnest(p_accounts) o (id), stored_patterns(o.id, NULL) s,
-			pattern_corrected(o.id, NULL, s.url, s.entry, s.package_glob) c
+			pattern_prefix(o.id, NULL, s.url, s.package_glob) c
 		WHERE NOT s.confirmed AND c IS NOT NULL LIMIT p_limit));
 END $$;

@@ -196,12 +196,12 @@ CREATE OR REPLACE FUNCTION problems_of_account(a account) RETURNS jsonb LANGUAGE
 		FROM jsonb_to_recordset(dashboard_links(ARRAY[a.id], 1000)) l (package text, repository text)
 		UNION ALL
 		SELECT 'pattern_has_owner', concat_ws(' ', setting, name, pattern), false,
-			'A pattern matches nothing, because it begins with the owner or a registry',
-			format('the pattern %s in the %s of %s should be %s', pattern,
-				concat_ws(' ', setting, name), a.login, corrected)
+			'A pattern begins with the name of the owner or of a registry',
+			format('the pattern %s in the %s of %s begins with %s', pattern,
+				concat_ws(' ', setting, name), a.login, prefix)
 		FROM jsonb_to_recordset(dashboard_patterns(ARRAY[a.id], 1000))
-			p (setting text, name text, pattern text, corrected text)
-		GROUP BY setting, name, pattern, corrected
+			p (setting text, name text, pattern text, prefix text)
+		GROUP BY setting, name, pattern, prefix
 	) notice (code, object, critical, summary, detail)
 $$;
 

@@ -76,6 +76,7 @@ await tests({
 				await page.waitForSelector("td >> text=!ci/base");
 				await page.fill("#fixed_tags", "prod/*:*, !latest");
 				await page.click("main button:text-is('Save')");
+				await page.waitForSelector("dialog >> text=!ci/base matches 0 stored packages");
 				await page.click("text=Save rules");
 				await page.waitForSelector("main :text-is('Unsaved changes')", {state: "detached"});
 				const {fixed_tags, rules} = await read(page, "user/retention");
