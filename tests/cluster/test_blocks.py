@@ -503,6 +503,23 @@ def test_commands_list_the_images_of_an_ambiguous_tag_and_fail(cluster, upstream
         assert [one["digest"] for one in cache.owner.get(f"orgs/{cache.org}/policy/blocks")] == blocked
 
 
+def test_unresolved_argument_fails_the_command_after_the_rest_is_blocked(packhouse, owner):
+    name, scope, reason = f"{owner.org}/app", ("--owner", owner.org), ("--reason", "malware")
+    owner.registry().push_image(name, "latest", [random_bytes(9)])
+    typo, file = f"{name}:latets", ("--file", "-")
+    for words, skipped in (((typo, "DIGEST"), typo), (("latest", "DIGEST"), "latest"), ((typo, *file), typo),
+                           ((typo, "DIGEST", *file), typo), (("DIGEST", *file), None), (file, None)):
+        digest = digest_of(random_bytes(9))
+        done = packhouse.attempt("block", "add", *(word.replace("DIGEST", digest) for word in words), *scope, *reason,
+                                 "--yes", stdin=f"Affected:\nelsewhere/app:1\n{digest}")
+        assert done.returncode == bool(skipped) and (not skipped or f"skipped {skipped}, because" in done.stderr), done
+        assert digest in packhouse("block", "list", *scope)
+    for words in (("show",), ("add", *reason, "--dry-run"), ("lift", "--yes")):
+        done = packhouse.attempt("block", *words, digest, typo, *scope)
+        assert done.returncode == 1 and f"skipped {typo}, because" in done.stderr, done
+    assert digest not in packhouse("block", "list", *scope)
+
+
 def test_command_offers_to_block_copies_but_yes_does_not_accept(packhouse, owner):
     side = Side(owner.registry(), owner.org)
     indexes = [side.put_index("app", tag) for tag in "12"]

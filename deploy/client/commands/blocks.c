@@ -47,13 +47,20 @@ static const char *read_advisory(const char *path)
 	return ascii;
 }
 
-/* The operands and the file. The registry finds the digests and tags in them. */
-static json_t *given_images(void)
+static json_t *given_operands(void)
 {
 	json_t *images = pack("[]");
 
 	for (size_t i = 0; operand(i) != NULL; i++)
 		json_array_append(images, pack("s", operand(i)));
+	return images;
+}
+
+/* The operands and the file. The registry finds the digests and tags in them. */
+static json_t *given_images(void)
+{
+	json_t *images = given_operands();
+
 	if (option("--file") != NULL)
 		json_array_append(images, pack("s", read_advisory(option("--file"))));
 	if (json_array_size(images) == 0)
@@ -133,7 +140,7 @@ static const char *as_state(const json_t *image)
 static const char *as_previous(const json_t *digest)
 {
 	return json_is_string(digest) ? as_short_digest(digest)
-				      : "an earlier image, if one is not blocked";
+				      : "an earlier image, if one is usable";
 }
 
 #define PULLER_COLUMNS                                                          \
@@ -186,16 +193,17 @@ static void print_impact(const json_t *preview, const char *list, const char *he
 				   as_enumeration(member(one, "clusters")));
 		if (json_array_size(member(one, "shared")) > 0)
 			print_line("Not blocked with their index in %s, "
-				   "because an older, unblocked index lists them: %s",
+				   "because an unblocked index that was stored before the "
+				   "block lists them: %s",
 				   name, as_enumeration(member(one, "shared")));
 		if (json_array_size(member(one, "irreversible")) > 0)
-			print_line("These cached tags have no previous image, and are refused "
-				   "until they move "
-				   "(`packhouse tag release` ends a delay): %s",
+			print_line("These cached tags have no earlier image to return to, "
+				   "and are refused until they move (if the cache has a "
+				   "delay, `packhouse tag release` ends it): %s",
 				   as_enumeration(member(one, "irreversible")));
 		if (json_array_size(member(one, "waiting_tags")) > 0)
-			print_line("These delayed tags of %s are waiting for one of the "
-				   "images, and skip it while it is blocked: %s",
+			print_line("Upstream has moved these tags of %s to one of the "
+				   "images, which the cache skips while it is blocked: %s",
 				   name, as_enumeration(member(one, "waiting_tags")));
 		if (json_is_false(member(one, "complete")))
 			print_line("%s has more affected images than were examined.", name);
@@ -277,9 +285,10 @@ static void warn_about_list(const json_t *preview)
 			       text_at(one, "digest"));
 	}
 	json_array_foreach(member(preview, "unresolved"), i, one)
-		notice("packhouse: warning: SKIPPED %s, which is neither a complete digest "
-		       "nor a tag that is stored for %s and alone on its line",
-		       as_text(one), scope_name());
+		notice("packhouse: warning: SKIPPED %s; if you mean it, give a "
+		       "complete digest, or a line with only the OWNER/NAME:TAG "
+		       "of an image in %s",
+		       as_text(one), or_else(option("--owner"), "this registry"));
 }
 
 /* The end of a summary, so that it does not hide what was left out. */
@@ -313,28 +322,72 @@ static void print_list(const json_t *list)
 	warn_about_list(list);
 }
 
-static void fail_if_ambiguous(const json_t *list)
+static json_t *unused_entries(const json_t *list)
 {
-	json_t *tags = pack("[]"), *one;
+	json_t *entries = pack("[]");
+
+	json_array_extend(entries, member(list, "unresolved"));
+	json_array_extend(entries, member(list, "ignored"));
+	return entries;
+}
+
+/* The unused entries that are not from the file. An advisory may name images that are not here.
+ */
+static json_t *unused_operands(const json_t *list)
+{
+	json_t *entries = unused_entries(list), *operands = given_operands();
+	struct response r;
+
+	if (option("--file") == NULL || json_array_size(entries) == 0)
+		return entries;
+	if (json_array_size(operands) == 0)
+		return operands;
+	r = http_send("POST", format("%s/preview", blocks_path()),
+		      as_json(pack("{sO}", "images", operands)), NULL);
+	return r.status == 422 ? operands : unused_entries(http_result(&r));
+}
+
+/* Why the command must fail although it has handled the rest of the list, or NULL. */
+static const char *list_failure(const json_t *list)
+{
+	json_t *entries = pack("[]"), *one;
 	size_t i;
 
 	json_array_foreach(member(list, "ambiguous"), i, one)
-		json_array_append(tags, member(one, "tag"));
-	if (json_array_size(tags) > 0)
-		fail("skipped %s, because a tag that has moved can mean several images; "
-		     "give the digest of the one that you mean",
-		     as_enumeration(tags));
+		json_array_append(entries, member(one, "tag"));
+	if (json_array_size(entries) > 0)
+		return format(
+			"skipped %s, because a tag that has moved can mean several images; "
+			"give the digest of the one that you mean",
+			as_enumeration(entries));
+	entries = unused_operands(list);
+	if (json_array_size(entries) > 0)
+		return format("skipped %s, because an argument must be a complete "
+			      "digest or the OWNER/NAME:TAG of a stored image; check "
+			      "its spelling",
+			      as_enumeration(entries));
+	return NULL;
+}
+
+static void fail_if_skipped(const json_t *list)
+{
+	const char *failure = list_failure(list);
+
+	if (failure != NULL)
+		fail("%s", failure);
 }
 
 /* Ends a command that cannot or need not go on to change anything. */
-static void stop_if_ambiguous(const json_t *list)
+static void stop_if_skipped(const json_t *list)
 {
-	if (json_array_size(member(list, "ambiguous")) == 0 ||
-	    (json_array_size(member(list, "digests")) > 0 && !is_dry_run()))
+	const bool goes_on = json_array_size(member(list, "digests")) > 0 && !is_dry_run();
+	const char *failure = goes_on ? NULL : list_failure(list);
+
+	if (failure == NULL)
 		return;
 	if (option("--json") != NULL)
 		print_json(list);
-	fail_if_ambiguous(list);
+	fail("%s", failure);
 }
 
 static json_t *show_preview(const char *path, const json_t *images)
@@ -383,7 +436,7 @@ void block_show(void)
 	if (option("--json") != NULL)
 		print_json(preview);
 	suggest_blocking_copies(preview);
-	fail_if_ambiguous(preview);
+	fail_if_skipped(preview);
 }
 
 static bool may_ask(void)
@@ -430,8 +483,9 @@ static size_t report_effects(const json_t *result)
 			notice("%s now points to %s", text_at(one, "tag"),
 			       text_at(one, "digest"));
 		else
-			notice("%s was not returned: it is immutable, has moved, "
-			       "or has no earlier image that is not blocked",
+			notice("%s was not returned: it is immutable or has moved, or "
+			       "its earlier images are blocked or were withdrawn "
+			       "upstream",
 			       text_at(one, "tag"));
 		failed += string_at(one, "digest") == NULL;
 	}
@@ -471,12 +525,12 @@ static json_t *add_after_preview(const char *path, json_t *images)
 		preview = show_preview(path, images);
 	}
 	if (json_array_size(member(preview, "digests")) == 0)
-		stop_if_ambiguous(preview);
+		stop_if_skipped(preview);
 	body = addition(member(preview, "digests"), tags_to_revert(preview));
 	rehearse("POST", path, body);
 	if (is_dry_run())
 		suggest_blocking_copies(preview);
-	stop_if_ambiguous(preview);
+	stop_if_skipped(preview);
 	confirm(preview, "This blocks %s, which stops %s now.", summary(preview),
 		counted(total(member(preview, "packages"), "image_count"), "stored image"));
 	json_object_update_missing(preview, request("POST", path, body));
@@ -498,7 +552,7 @@ static json_t *add_before_preview(const char *path, const json_t *images)
 		result = first_page(path, images);
 		if (option("--json") == NULL)
 			print_ambiguous(result);
-		stop_if_ambiguous(result);
+		stop_if_skipped(result);
 	}
 	result = http_result(&r);
 	record_change(format("blocked %s", summary(result)));
@@ -537,7 +591,7 @@ void block_add(void)
 	if (failed > 0)
 		fail("the blocks are in force, but %s could not be returned",
 		     counted(failed, "tag"));
-	fail_if_ambiguous(result);
+	fail_if_skipped(result);
 }
 
 void block_list(void)
@@ -582,7 +636,7 @@ void block_lift(void)
 	if (option("--json") == NULL)
 		print_ambiguous(preview);
 	warn_about_list(preview);
-	stop_if_ambiguous(preview);
+	stop_if_skipped(preview);
 	digests = listed_digests(preview);
 	json_array_foreach(digests, i, digest)
 		rehearse("DELETE", format("%s/%s", path, as_text(digest)), NULL);
@@ -597,5 +651,5 @@ void block_lift(void)
 	}
 	if (option("--json") != NULL)
 		print_json(pack("{sO}", "digests", digests));
-	fail_if_ambiguous(preview);
+	fail_if_skipped(preview);
 }

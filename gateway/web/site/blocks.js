@@ -1,10 +1,10 @@
 // The blocks of an account or the site, and the dialogs that add and lift them. Pages load it on demand.
 import {
-	ago, badge, confirmDialog, count, el, field, fill, icon, notice, pager, showDialog, showInfo, showToast,
+	ago, api, badge, confirmDialog, count, el, field, fill, icon, notice, pager, showDialog, showInfo, showToast,
 	t, table, whileBusy,
 } from "./core.js";
 
-/** @typedef {typeof import("./core.js").api} Send */
+/** @typedef {string} Scope whose blocks they are: "admin" for the site, "user" or "orgs/NAME" */
 /** @typedef {(digests: string[], label: string) => Node} Offer makes a button that adds digests to the list */
 
 const PAGE_SIZE = 100;
@@ -14,13 +14,22 @@ const short = (/** @type {string} */ digest) => el("code", {title: digest}, dige
 const exactly = (/** @type {string} */ time) =>
 	new Date(time).toLocaleString(document.documentElement.lang, {dateStyle: "medium", timeStyle: "medium"});
 
+/** A request to a list of blocks. @param {Scope} scope @param {string} rest @param {Parameters<typeof api>[1]} [options] */
+async function send(scope, rest, options) {
+	const call = scope === "admin" ? (await import("./admin.js")).admin : api;
+	return (await call(`${scope}/policy/blocks${rest}`, options)).data;
+}
+
+const scopeText = (/** @type {Scope} */ scope) =>
+	scope === "admin" ? texts.siteScope : scope === "user" ? texts.userScope : texts.orgScope(scope.split("/")[1]);
+
 /**
  * All pages of the preview as one.
- * @param {Send} send @param {string} path @param {string[]} images @param {(text: string) => void} showProgress
+ * @param {Scope} scope @param {string[]} images @param {(text: string) => void} showProgress
  */
-async function loadPreview(send, path, images, showProgress) {
+async function loadPreview(scope, images, showProgress) {
 	const page = async (/** @type {object} */ body) =>
-		/** @type {Api.BlockPreview} */ ((await send(`${path}/preview`, {method: "POST", body})).data);
+		/** @type {Api.BlockPreview} */ (await send(scope, "/preview", {method: "POST", body}));
 	const all = await page({images});
 	while (all.cursor !== null) {
 		showProgress(texts.progress(count(all.packages.length), count(all.remaining)));
@@ -66,11 +75,17 @@ function impact(one) {
 	];
 }
 
-/** @param {Api.BlockPreview["ambiguous"][number]} one @param {string[]} listed @param {Offer} [offer] */
+/** @param {Api.AmbiguousTag["candidates"]} candidates @param {string[]} listed */
+const isChosen = (candidates, listed) => candidates.some(({digest}) => listed.includes(digest));
+
+/** @param {"danger" | "warning"} style @param {string} text @param {string[]} lines */
+const listNotice = (style, text, lines) =>
+	lines.length > 0 && notice(style, text, el("pre", {tabindex: "0"}, lines.join("\n")));
+
+/** @param {Api.AmbiguousTag} one @param {string[]} listed @param {Offer} [offer] */
 function ambiguousTag({tag, candidates}, listed, offer) {
-	const chosen = candidates.some(({digest}) => listed.includes(digest));
 	const rows = candidates.map(({digest, state, since, until, blocked, pullers, puller_count}) => el("tr", null,
-		el("td", null, short(digest), " ", badge(texts.states[state]),
+		el("td", {class: "wraps"}, short(digest), " ", badge(texts.states[state]),
 			blocked && [" ", badge(texts.since, "danger", "lock")],
 			since && el("span", {class: "detail"}, texts.from, ago(since)),
 			until && el("span", {class: "detail"}, texts.until, ago(until))),
@@ -80,7 +95,7 @@ function ambiguousTag({tag, candidates}, listed, offer) {
 			more(puller_count - pullers.length)),
 		el("td", {class: "act"}, listed.includes(digest) ? badge(texts.listed) : offer?.([digest], texts.choose))));
 	return [
-		notice(chosen ? "" : "danger", texts.ambiguous(tag)),
+		notice(isChosen(candidates, listed) ? "" : "danger", texts.ambiguous(tag)),
 		table([texts.digest, texts.pulledBy, ["", "act"]], rows),
 	];
 }
@@ -92,12 +107,12 @@ function previewContent(preview, offer) {
 	const origins = sources.map(({digest, line}) => `${digest.slice(0, 19)}  ${line}`);
 	return [
 		el("p", null, texts.summary(count(digests.length), count(packages.reduce((n, one) => n + one.image_count, 0)))),
-		unresolved.length > 0 && notice("danger", texts.unresolved, el("pre", {tabindex: "0"}, unresolved.join("\n"))),
+		listNotice("danger", texts.unresolved, unresolved),
 		sources.map(({line, returned_to, moved_from}) =>
 			returned_to ? notice("warning", texts.returned(line)) : moved_from && notice("warning", texts.moved(line))),
 		ambiguous.map(one => ambiguousTag(one, digests, offer)),
 		origins.length > 0 && el("pre", {tabindex: "0"}, origins.join("\n")),
-		ignored.length > 0 && notice("warning", texts.ignored, el("pre", {tabindex: "0"}, ignored.join("\n"))),
+		listNotice("warning", texts.ignored, ignored),
 		packages.map(impact),
 		copies.length > 0 && notice("warning", texts.copies,
 			copyDigests.length > 0 && el("p", null, offer?.(copyDigests, texts.addCopies))),
@@ -107,13 +122,20 @@ function previewContent(preview, offer) {
 	];
 }
 
-/** Asks what to block, shows the effect, and blocks it. @param {Send} send @param {string} path of the list */
-export async function addBlocks(send, path, given = "") {
+/** Asks what to block, shows the effect, and blocks it. @param {Scope[]} scopes the user chooses one */
+export async function addBlocks(scopes, given = "") {
+	let [scope] = scopes;
+	const scopeField = scopes.length === 1 ? el("p", null, scopeText(scope))
+		: el("fieldset", null, el("legend", null, texts.scope), scopes.map(one => el("label", null,
+			el("input", {type: "radio", name: "scope", value: one, required: true, change: () => (scope = one)}),
+			scopeText(one))));
 	const images = el("textarea", {id: "images", required: true, rows: "6", spellcheck: "false"}, given),
 		reason = el("input", {id: "reason", required: true, maxlength: "300"});
 	const progress = el("p", {class: "quiet", role: "status"}),
 		review = el("div", {class: "content"});
-	const form = [field(texts.images, images, texts.imagesWhy), field(texts.reason, reason, texts.reasonWhy), progress];
+	const form = [
+		field(texts.images, images, texts.imagesWhy), field(texts.reason, reason, texts.reasonWhy), scopeField, progress,
+	];
 	/** @type {Api.BlockPreview} */
 	let preview;
 	/** The cached tags that the user does not want to return. @type {Set<string>} */
@@ -121,7 +143,7 @@ export async function addBlocks(send, path, given = "") {
 	const revertible = () => preview.packages.flatMap(one => one.revertible.map(({tag}) => tag));
 	// Adding digests loads the preview again, so the dialog always shows the effect of what it will block.
 	const load = async (/** @type {string[]} */ list) => {
-		preview = await loadPreview(send, path, list, text => fill(progress, text)).finally(() => fill(progress));
+		preview = await loadPreview(scope, list, text => fill(progress, text)).finally(() => fill(progress));
 		/** @type {Offer} */
 		const offer = (digests, label) => {
 			const click = () => whileBusy(button, () => load([...list, digests.join("\n")]))
@@ -132,18 +154,22 @@ export async function addBlocks(send, path, given = "") {
 		const boxes = revertible().map(tag => el("label", null, el("input", {
 			type: "checkbox", name: "revert", checked: !kept.has(tag), change: () => kept.delete(tag) || kept.add(tag),
 		}), tag));
-		fill(review, previewContent(preview, offer),
+		fill(review, el("p", null, scopeText(scope)), previewContent(preview, offer),
 			boxes.length > 0 && el("fieldset", null, el("legend", null, texts.revert), boxes));
 	};
 	await showDialog(texts.add, form, texts.review, () => load([images.value]));
 	const save = async () => {
 		if (preview.digests.length === 0) throw new Error(texts.chooseFirst);
 		const body = {images: preview.digests, reason: reason.value, revert: revertible().filter(tag => !kept.has(tag))};
-		return send(path, {method: "POST", body});
+		return send(scope, "", {method: "POST", body});
 	};
 	/** @type {Api.BlockResult} */
-	const result = (await showDialog(texts.add, [review, progress], texts.block, save, {danger: true})).data;
+	const result = await showDialog(texts.add, [review, progress], texts.block, save, {danger: true});
+	const skipped = () => [...preview.unresolved,
+		...preview.ambiguous.filter(one => !isChosen(one.candidates, preview.digests)).map(one => one.tag)];
 	const outcome = [
+		el("p", null, scopeText(scope)),
+		listNotice("danger", texts.skipped, skipped()),
 		result.reverted.map(({tag, digest}) =>
 			digest ? el("p", null, texts.reverted(tag), short(digest)) : notice("warning", texts.notReverted(tag))),
 		result.lagging.map(({kind, name}) => notice("warning", texts.lagging(texts.kinds[kind], name ?? texts.unnamed))),
@@ -152,20 +178,20 @@ export async function addBlocks(send, path, given = "") {
 	await showDialog(texts.blocked, outcome, t.close, async () => null, {cancelled: () => location.reload()});
 }
 
-/** Loads a page of blocks, and returns a function that draws it. @param {Send} send @param {string} path */
-export async function blockList(send, path) {
+/** Loads a page of blocks, and returns a function that draws it. @param {Scope} scope */
+export async function blockList(scope) {
 	const query = new URLSearchParams(location.search),
 		number = Number(query.get("page")) || 1;
 	/** @type {Api.Block[]} */
-	const blocks = (await send(`${path}?per_page=${PAGE_SIZE}&page=${number}`)).data;
+	const blocks = await send(scope, `?per_page=${PAGE_SIZE}&page=${number}`);
 	const address = (/** @type {number} */ page) => `?${new URLSearchParams({...Object.fromEntries(query), page: `${page}`})}`;
 	/** @param {string} label @param {() => Promise<any>} work @param {string} [style] */
 	const button = (label, work, style) =>
 		el("button", {type: "button", class: style, click: () => work().catch(error => showToast(error.message))}, label);
 	const show = async (/** @type {string} */ digest) =>
-		showInfo(texts.affected, previewContent(await loadPreview(send, path, [digest], showToast)));
+		showInfo(texts.affected, previewContent(await loadPreview(scope, [digest], showToast)));
 	const lift = async (/** @type {string} */ digest) => {
-		await confirmDialog(texts.liftTitle, texts.liftWhy, texts.lift, () => send(`${path}/${digest}`, {method: "DELETE"}));
+		await confirmDialog(texts.liftTitle, texts.liftWhy, texts.lift, () => send(scope, `/${digest}`, {method: "DELETE"}));
 		location.reload();
 	};
 	return (/** @type {boolean} */ mayChange) => {
@@ -176,7 +202,7 @@ export async function blockList(send, path) {
 				[button(texts.affected, () => show(digest)), " ", button(texts.lift, () => lift(digest), "danger")])));
 		return [
 			el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why),
-				mayChange && button(texts.add, () => addBlocks(send, path), "main")),
+				mayChange && button(texts.add, () => addBlocks([scope]), "main")),
 			rows.length > 0 ? table([texts.reason, [texts.since, "time"], ["", "act"]], rows)
 				: el("div", {class: "empty"}, icon("lock"), el("h2", null, texts.none)),
 			pager(number > 1 ? address(1) : null, blocks.length === PAGE_SIZE ? address(number + 1) : null),

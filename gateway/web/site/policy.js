@@ -14,7 +14,7 @@ const view = VIEWS.find(one => one === new URLSearchParams(location.search).get(
 
 /** Loads the view's data, and returns a function that draws it. @returns {Promise<(mayChange: boolean, signersPath: string) => any>} */
 async function load() {
-	if (view === "blocks") return (await import("./blocks.js")).blockList(api, `${path}/policy/blocks`);
+	if (view === "blocks") return (await import("./blocks.js")).blockList(path);
 	if (view === "signers") {
 		const [{signerList}, {data}] = await Promise.all([import("./signers.js"), api(`${path}/signers`)]);
 		return mayChange => signerList(`${path}/signers`, data, mayChange);

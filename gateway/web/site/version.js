@@ -287,11 +287,14 @@ function copyButton(tag) {
 	return el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.copyTo);
 }
 
-/** Only for the package's owners. @param {string} digest @param {import("./core.js").Session} state */
+/** Only for the package's owners and site admins. @param {string} digest @param {import("./core.js").Session} state */
 function blockButton(digest, {user, owned_organizations}) {
-	const list = `${here.owner === user?.login ? "user" : `orgs/${here.owner}`}/policy/blocks`;
-	const ask = async () => (await import("./blocks.js")).addBlocks(api, list, digest);
-	return [user?.login, ...owned_organizations].includes(here.owner) &&
+	const scopes = [
+		here.owner === user?.login ? "user" : owned_organizations.includes(here.owner) ? `orgs/${here.owner}` : "",
+		user?.elevation ? "admin" : "",
+	].filter(Boolean);
+	const ask = async () => (await import("./blocks.js")).addBlocks(scopes, digest);
+	return scopes.length > 0 &&
 		el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.block);
 }
 
@@ -388,7 +391,7 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 		choices.length > 0 && choice(texts.platform, needsImage ? choices : [["", texts.allPlatforms], ...choices], selected ? (platform ?? "") : "", select),
 		el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
 		state.read_only === null && state.user !== null && copyButton(tag),
-		state.read_only === null && version.viewer.role === "admin" && !contents.block && blockButton(version.name, state),
+		state.read_only === null && !contents.block && blockButton(version.name, state),
 		state.read_only === null && version.viewer.role === "admin" && deleteButton(version),
 	);
 }

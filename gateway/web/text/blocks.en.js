@@ -8,23 +8,30 @@ const texts = {
 	imagesWhy: "Paste the digests of indexes, images or layers from an advisory, or write one OWNER/NAME:TAG on each line.",
 	reason: "Reason",
 	reasonWhy: "Every client whose pull is refused sees it. Characters outside ASCII appear as question marks there.",
+	scope: "Scope",
+	siteScope: "The block covers the whole site.",
+	userScope: "The block covers only your packages. Other owners can still serve the same images.",
+	orgScope: (/** @type {string} */ name) =>
+		`The block covers only the packages of ${name}. Other owners can still serve the same images.`,
 	review: "Review",
 	block: "Block",
 	summary: (/** @type {string} */ digests, /** @type {string} */ images) => `Digests: ${digests}. Affected images: ${images}.`,
 	ignored: "These lines have no digest and are ignored:",
-	unresolved: "These will not be blocked. Give a complete digest, or a stored tag alone on its line:",
+	unresolved: "These will not be blocked. If you mean one, give a complete digest, or a line with only the " +
+		"OWNER/NAME:TAG of a stored image:",
 	returned: (/** @type {string} */ tag) =>
 		`${tag} stands for the blocked image from which it has returned. To block its current image, give the digest.`,
 	moved: (/** @type {string} */ tag) => `${tag} has moved from a blocked image to a newer one, which may be the fix.`,
 	waitingTags: (/** @type {string} */ tags) =>
-		`These delayed tags are waiting for one of the images, and skip it while it is blocked: ${tags}`,
+		`Upstream has moved these tags to one of the images, which the cache skips while it is blocked: ${tags}`,
 	irreversible: (/** @type {string} */ tags) =>
-		`These cached tags have no previous image, and are refused until they move: ${tags}`,
+		`These cached tags have no earlier image to return to, and are refused until they move: ${tags}`,
 	digest: "Digest",
 	tags: "Tags",
 	deleted: "Deleted",
 	incomplete: "This package has more affected images than were examined.",
-	shared: "These images are not blocked with their index, because an older, unblocked index lists them:",
+	shared: "These images are not blocked with their index, because an unblocked index that was stored before " +
+		"the block lists them:",
 	pulledBy: "Pulled by",
 	lastPull: "Last request",
 	anonymous: "Anonymous",
@@ -47,9 +54,10 @@ const texts = {
 	addCopies: "Add the copies to the list",
 	revert: "Return these cached tags to their previous images",
 	blocked: "The blocks are in force",
+	skipped: "These entries were skipped, and are not blocked:",
 	reverted: (/** @type {string} */ tag) => `${tag} now points to `,
 	notReverted: (/** @type {string} */ tag) =>
-		`${tag} was not returned: it is immutable, has moved, or has no earlier image that is not blocked.`,
+		`${tag} was not returned: it is immutable or has moved, or its earlier images are blocked or were withdrawn upstream.`,
 	kinds: {site: "second site", standby: "standby"},
 	unnamed: "that is not connected",
 	lagging: (/** @type {string} */ kind, /** @type {string} */ name) =>
