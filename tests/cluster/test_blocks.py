@@ -100,6 +100,15 @@ def test_block_stops_every_get_of_the_manifest_until_it_is_lifted(cluster, org):
     assert [action for action in actions if "block" in action] == ["org.block_lift", "org.block_set"]
 
 
+def test_each_changed_block_has_an_audit_event_without_tokens(org):
+    digests = [digest_of(bytes([n])) for n in range(3)]
+    for listed in digests[:2], digests:
+        ok(org.owner.ask("POST", org.blocks, {"images": listed, "reason": "leaks ph_" + "A" * 40}), 200)
+    events = [one for one in org.owner.get(f"orgs/{org.path}/audit-log") if one["action"] == "org.block_set"]
+    assert [one["data"] for one in events[::-1]] == [
+        {"digest": digest, "reason": "leaks ph_***" + "A" * 8} for digest in digests]
+
+
 def test_blocks_of_another_owner_apply_to_copies_and_former_names(cluster, org):
     image, home = org.put_image("app", "1"), org.owner.login
     ok(org.owner.ask("PUT", f"user/policy/blocks/{image.digest}", {"reason": "mine"}), 200)

@@ -4,19 +4,25 @@
 -- page. It skips rows that fail the other conditions, but at most `within` rows per page. The page is then short or
 -- empty, and returns the position at which to continue.
 
--- Writes an audit event in the transaction of the change itself. Tokens in user text are masked. Requiring a capital
--- letter spares names such as ph_ followed by a commit hash.
+-- Masks the tokens in the user text of an event's detail. Requiring a capital letter spares names such as ph_ followed
+-- by a commit hash.
+CREATE OR REPLACE FUNCTION audit_masked(p_detail jsonb) RETURNS jsonb LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	IF p_detail::text ~ 'ph_|eyJ' THEN
+		RETURN regexp_replace(p_detail::text, '(ph_)(?=[0-9a-z]{0,39}[A-Z])[0-9A-Za-z]{32}(?=[0-9A-Za-z]{8})'
+			'|(eyJ)[\w-]+\.[\w-]+\.[\w-]{20,}', '\1\2***', 'g')::jsonb;
+	END IF;
+	RETURN p_detail;
+END $$;
+
+-- Writes an audit event in the transaction of the change itself.
 CREATE OR REPLACE FUNCTION record(who actor, what text, in_namespace bigint, in_package bigint, how jsonb)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	IF how::text ~ 'ph_|eyJ' THEN
-		how := regexp_replace(how::text, '(ph_)(?=[0-9a-z]{0,39}[A-Z])[0-9A-Za-z]{32}(?=[0-9A-Za-z]{8})'
-			'|(eyJ)[\w-]+\.[\w-]+\.[\w-]{20,}', '\1\2***', 'g');
-	END IF;
 	INSERT INTO audit (action, actor_id, token_id, namespace_id, package_id, request_id,
 			   remote, detail)
 	VALUES (what, who.account_id, who.token_id, in_namespace, in_package, who.request_id,
-		who.remote, how);
+		who.remote, audit_masked(how));
 END $$;
 
 -- Deletes events that are older than `kept` days, among the first `most` rows with IDs above `past`. A pass starts at 0

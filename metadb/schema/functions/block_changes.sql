@@ -264,7 +264,8 @@ BEGIN
 			END LOOP;
 			IF FOUND THEN
 				NULL;
-			ELSIF alone IS NOT NULL AND EXISTS (SELECT FROM block_tags(p_owner, alone, p_hosts)) THEN
+			ELSIF alone ~ '(^|/)[a-z0-9._-]+$'
+			      AND EXISTS (SELECT FROM block_tags(p_owner, alone, p_hosts)) THEN
 				unresolved := array_append(unresolved, concat_ws(': ', keys, message_part(alone, 200)));
 			ELSE
 				ignored := array_append(ignored, shown);
@@ -311,13 +312,18 @@ BEGIN
 			'lagging', block_lagging()) END;
 END $$;
 
-CREATE OR REPLACE FUNCTION block_record(p_who actor, p_action text, p_block digest_block) RETURNS void
-LANGUAGE plpgsql AS $$
+-- Writes an audit event for each digest. A call of record() for each would open the log's indexes each time.
+CREATE OR REPLACE FUNCTION blocks_record(p_who actor, p_action text, p_owner bigint, p_digests text[], p_reason text)
+RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	prefix text := coalesce((SELECT CASE a.kind WHEN :ACCOUNT_USER THEN 'user.' ELSE 'org.' END
+		FROM account a WHERE a.id = p_owner), 'site.');
+	common jsonb := audit_masked(jsonb_build_object('reason', p_reason));
 BEGIN
-	PERFORM record(p_who, coalesce((SELECT CASE a.kind WHEN :ACCOUNT_USER THEN 'user.' ELSE 'org.' END
-			FROM account a WHERE a.id = p_block.account_id), 'site.') || p_action,
-		nullif(p_block.account_id, 0), NULL,
-		jsonb_build_object('digest', digest_text(p_block.algorithm, p_block.digest), 'reason', p_block.reason));
+	INSERT INTO audit (action, actor_id, token_id, namespace_id, request_id, remote, detail)
+	SELECT prefix || p_action, p_who.account_id, p_who.token_id, nullif(p_owner, 0), p_who.request_id, p_who.remote,
+		common || jsonb_build_object('digest', d)
+	FROM unnest(p_digests) d;
 END $$;
 
 -- The replicas of the database from which a gateway may serve pulls before they have a new block. A standby has no
@@ -339,19 +345,18 @@ END $$;
 CREATE OR REPLACE FUNCTION blocks_store(p_who actor, p_owner bigint, p_digests jsonb, p_reason text) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
-	b digest_block;
+	changed text[];
 BEGIN
 	IF (SELECT count(*) FROM (SELECT l.digest FROM digest_block l WHERE l.account_id = p_owner
 		UNION SELECT digest_bytes(jsonb_array_elements_text(p_digests))) n) > 50000 THEN
 		RETURN false;
 	END IF;
-	FOR b IN INSERT INTO digest_block AS l (account_id, algorithm, digest, reason, created_by)
+	WITH stored AS (INSERT INTO digest_block AS l (account_id, algorithm, digest, reason, created_by)
 		SELECT p_owner, digest_algorithm(d), digest_bytes(d), p_reason, p_who.account_id
 		FROM jsonb_array_elements_text(p_digests) d
-		ON CONFLICT (digest, account_id) DO UPDATE SET reason = p_reason WHERE l.reason <> p_reason RETURNING *
-	LOOP
-		PERFORM block_record(p_who, 'block_set', b);
-	END LOOP;
+		ON CONFLICT (digest, account_id) DO UPDATE SET reason = p_reason WHERE l.reason <> p_reason RETURNING *)
+	SELECT array_agg(digest_text(s.algorithm, s.digest)) INTO changed FROM stored s;
+	PERFORM blocks_record(p_who, 'block_set', p_owner, changed, p_reason);
 	RETURN true;
 END $$;
 
@@ -390,7 +395,8 @@ DECLARE
 BEGIN
 	DELETE FROM digest_block l WHERE l.digest = p_digest AND l.account_id + 0 = p_owner RETURNING * INTO b;
 	IF FOUND THEN
-		PERFORM block_record(p_who, 'block_lift', b);
+		PERFORM blocks_record(p_who, 'block_lift', p_owner, ARRAY[digest_text(b.algorithm, b.digest)],
+			b.reason);
 	END IF;
 	RETURN b.id IS NOT NULL;
 END $$;

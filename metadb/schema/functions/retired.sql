@@ -129,6 +129,12 @@ BEGIN
 	FROM block_list_read(p_owner, p_images, p_hosts, 0) l;
 END $$;
 
+CREATE OR REPLACE FUNCTION block_record(p_who actor, p_action text, p_block digest_block) RETURNS void
+LANGUAGE sql AS $$
+	SELECT blocks_record(p_who, p_action, p_block.account_id, ARRAY[digest_text(p_block.algorithm, p_block.digest)],
+		p_block.reason)
+$$;
+
 CREATE OR REPLACE FUNCTION inherited_block(p_owner bigint, p_version bigint) RETURNS digest_block
 LANGUAGE sql STABLE AS $$
 	SELECT block_by_id(p_owner, (SELECT i.block_id FROM inherited_blocks(p_owner, ARRAY[p_version], '{}') i))
