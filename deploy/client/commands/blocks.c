@@ -377,7 +377,7 @@ static void fail_if_skipped(const json_t *list)
 		fail("%s", failure);
 }
 
-/* Ends a command that cannot or need not go on to change anything. */
+/* Fails for skipped entries, unless the command has other digests to act on. */
 static void stop_if_skipped(const json_t *list)
 {
 	const bool goes_on = json_array_size(member(list, "digests")) > 0 && !is_dry_run();
