@@ -21,10 +21,12 @@ int64_t s3_parse_time(const char *text)
 
 	if (text == NULL)
 		return 0;
-	if (rfc3339_parse(text, &seconds) == 0)
-		return seconds > 0 ? seconds : 0;
-	rest = strptime(text, "%a, %d %b %Y %H:%M:%S GMT", &tm);
-	return rest != NULL && *rest == '\0' && tm.tm_year > 70 ? timegm(&tm) : 0;
+	if (rfc3339_parse(text, &seconds) != 0) {
+		rest = strptime(text, "%a, %d %b %Y %H:%M:%S GMT", &tm);
+		seconds = rest != NULL && *rest == '\0' ? timegm(&tm) : 0;
+	}
+	/* A date in 1970 comes from a store that does not know the time. */
+	return seconds >= 365 * 86400 ? seconds : 0;
 }
 
 bool s3_printable(const char *text, size_t size)
