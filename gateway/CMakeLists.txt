@@ -19,8 +19,8 @@ packhouse_library(packhouse_gateway_text
 	api/site/audit_phrase.c api/site/graphql.c
 	auth/auth_header.c auth/bearer.c auth/bearer_cache.c auth/rate_table.c auth/requirement.c
 	net/client_net.c net/conn_counts.c
-	oidc/jwks.c oidc/oidc_accounts.c oidc/oidc_job.c oidc/oidc_rules.c oidc/password.c oidc/sign_in_flow.c
-	oidc/totp.c oidc/username.c
+	identity/jwks.c identity/oidc_accounts.c identity/oidc_job.c identity/oidc_rules.c identity/password.c
+	identity/sign_in_flow.c identity/totp.c identity/username.c
 	registry/descriptor.c registry/download_table.c registry/labels.c registry/manifest.c registry/range.c
 	request/forwarded.c request/route.c request/secret_words.c request/time.c
 	text/archive_head.c text/etag.c text/gzip.c text/host.c text/json_print.c text/platform.c
@@ -41,7 +41,7 @@ add_subdirectory(manual)
 
 # From a request to its answer.
 packhouse_library(packhouse_requests
-	dispatch.c
+	dispatch/dispatch.c
 	request/cors.c request/immutable_tag.c request/head.c request/reply.c request/reply_error.c request/request.c request/request_body.c
 	request/request_origin.c request/route_path.c
 	LINK packhouse_gateway_text packhouse_manual_operations)

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "gateway/check_settings.h"
-#include "gateway/confine.h"
-#include "gateway/parent.h"
+#include "gateway/process/confine.h"
+#include "gateway/process/parent.h"
 #include "gateway/request/params.h"
 #include "gateway/text/markdown.h"
 #include "proto/base/log.h"

@@ -71,7 +71,7 @@ enum access_path {
 
 /* The creator of a token, webhook or remote. An inactive one is suspended or deleted. */
 enum creator_standing { CREATOR_INACTIVE, CREATOR_ACTIVE, CREATOR_SITE_ADMIN };
-enum { AUDITORS_TEAM = -1 }; /* see functions/groups.sql */
+enum { AUDITORS_TEAM = -1 }; /* see identity/groups.sql */
 
 /* Who may create an organization's packages. For a robot, MEMBERS means that it may. */
 enum package_creators { CREATORS_OWNERS, CREATORS_MEMBERS };

@@ -1,6 +1,6 @@
 /*
  * Gathers who pulled which version, and reports it to the database in the background
- * (metadb/schema/functions/pull_records.sql). A pull never waits for it. One per worker.
+ * (images/pull_records.sql). A pull never waits for it. One per worker.
  */
 #pragma once
 

@@ -23,7 +23,7 @@
 #include "gateway/auth/imported_secret.h"
 #include "gateway/auth/plain_http.h"
 #include "gateway/auth/rate_limit.h"
-#include "gateway/oidc/workload.h"
+#include "gateway/identity/workload.h"
 #include "gateway/registry/handlers.h"
 #include "gateway/request/head.h"
 #include "gateway/request/json.h"

@@ -1,6 +1,6 @@
 /*
  * One request, as its handler sees it: route, parameters and rights are settled
- * (gateway/dispatch.h has the order of the steps).
+ * (gateway/dispatch/dispatch.h has the order of the steps).
  *
  * All memory of a request is in rq->arena: handlers allocate there, register releases with
  * arena_defer() and need no clean-up code. Once the client is gone or the gateway's time to
@@ -69,7 +69,7 @@ struct request {
 	const char *base_url;	     /* the result of request_base_url(), once it was called */
 	struct repository_name repo; /* with a {name} or a {package_name} in the pattern */
 
-	bool in_sequence;     /* it is a step of gateway/dry_run_sequence.c */
+	bool in_sequence;     /* it is a step of gateway/dispatch/dry_run_sequence.c */
 	bool inspects_config; /* it is such a step, or its route has READS_CONFIG */
 	unsigned lent_scopes; /* that caller->scopes has only for that reason */
 
@@ -159,7 +159,7 @@ static inline bool request_is(const struct request *rq, enum method m)
 }
 
 /*
- * The 503 of this request is no symptom of a fault (gateway/symptoms.h): an administrator has
+ * The 503 of this request is no symptom of a fault (gateway/dispatch/symptoms.h): an administrator has
  * asked for it, clients have reached a limit, or a server that a user chose has failed.
  */
 static inline void request_excuse(struct request *rq)

@@ -169,5 +169,5 @@ const char *route_path_package(struct arena *a, const char *name);
 /* Replaces each {parameter} of a pattern, or of a part of one, with the request's value. */
 const char *route_path_expand(struct request *rq, const char *pattern);
 
-/* Every route of the gateway, in gateway/route_table.c. */
+/* Every route of the gateway, in gateway/dispatch/route_table.c. */
 extern const struct route route_table[];

@@ -1,4 +1,4 @@
-/* Each function is one call of an SQL function of schema/functions/accounts.sql. */
+/* Each function is one call of an SQL function of identity/accounts.sql. */
 #include "metadb/accounts/account_changes.h"
 
 #include "metadb/core/metadb_private.h"

@@ -9,7 +9,7 @@
 
 #include "metadb/accounts/accounts.h"
 
-/* `changes`: see profile_edit() in schema/functions/accounts.sql. The caller checks lengths.
+/* `changes`: see profile_edit() in identity/accounts.sql. The caller checks lengths.
  * EMAIL_TAKEN. */
 int await_profile_set(struct metadb *db, const struct actor *who, int64_t account,
 		      const json_t *changes) MUST_CHECK;
@@ -27,7 +27,7 @@ int await_user_rename(struct metadb *db, const struct actor *who, int64_t user,
 		      const char *login, const char *email) MUST_CHECK;
 /* Returns 1 if the login belonged to a deleted account that had public packages, or 0. */
 int await_login_retired(struct metadb *db, const char *login) MUST_CHECK;
-/* The row of login_release() in schema/functions/accounts.sql. */
+/* The row of login_release() in identity/accounts.sql. */
 int await_login_release(struct metadb *db, struct arena *a, const struct actor *who,
 			const char *login, json_t **out) MUST_CHECK;
 
@@ -49,7 +49,7 @@ int await_user_delete(struct metadb *db, struct arena *a, const struct actor *wh
 int await_organization_delete(struct metadb *db, const struct actor *who, int64_t organization,
 			      bool force) MUST_CHECK;
 
-/* `changes`: see organization_edit() in schema/functions/organizations.sql. ERR_CONFLICT: the
+/* `changes`: see organization_edit() in identity/organizations.sql. ERR_CONFLICT: the
  * default visibility is not one of those that are allowed. ERR_SYNTAX: a maximum age without
  * single sign-on. */
 int await_organization_set(struct metadb *db, const struct actor *who, int64_t organization,

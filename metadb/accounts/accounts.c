@@ -1,5 +1,5 @@
 /* Users, organizations and members: wrappers of the SQL functions of
- * schema/functions/accounts.sql. */
+ * identity/accounts.sql. */
 #include "metadb/accounts/accounts.h"
 
 #include "metadb/core/metadb_private.h"

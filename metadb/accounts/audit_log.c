@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/audit.sql. */
+/* Wrappers of the SQL functions of identity/audit.sql. */
 #include "metadb/accounts/audit_log.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Lists, revokes and transfers delegations through schema/functions/delegations.sql. */
+/* Lists, revokes and transfers delegations through identity/delegations.sql. */
 #include "metadb/accounts/delegations.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,6 +1,6 @@
 /*
  * Delegations: the tokens, webhooks, aliases, holds and password links that act on behalf of
- * their creators. See schema/functions/delegations.sql. `owner` is the id of an organization or
+ * their creators. See identity/delegations.sql. `owner` is the id of an organization or
  * user, or 0 for the registry. Result codes: metadb/core/metadb.h.
  */
 #pragma once

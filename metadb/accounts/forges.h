@@ -1,6 +1,6 @@
 /*
  * Database state of the organizations that are synced with a forge
- * (schema/functions/forges.sql). Rows that an actor with `follows` creates are managed by the
+ * (identity/forges.sql). Rows that an actor with `follows` creates are managed by the
  * forge. Result codes: metadb/core/metadb.h.
  */
 #pragma once
@@ -77,7 +77,7 @@ int await_github_organizations(struct metadb *db, struct arena *a, json_t **rows
 int await_github_roles_grant(struct metadb *db, int64_t issuer, const char *subject,
 			     const json_t *organizations, const json_t *teams) MUST_CHECK;
 
-/* Offboarding: see schema/functions/github_members.sql. The first function returns the
+/* Offboarding: see identity/github_members.sql. The first function returns the
  * database's time, which the others take as `read_at`. */
 int await_github_read_begin(struct metadb *db, struct arena *a, const char **out) MUST_CHECK;
 int await_github_leavers(struct metadb *db, struct arena *a, int64_t organization,

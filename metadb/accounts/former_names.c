@@ -1,4 +1,4 @@
-/* One call of name_now() in schema/functions/accounts.sql. */
+/* One call of name_now() in identity/accounts.sql. */
 #include "metadb/accounts/former_names.h"
 
 #include "metadb/core/query.h"

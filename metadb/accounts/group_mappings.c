@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/groups.sql, and the list of mappings. */
+/* Wrappers of the SQL functions of identity/groups.sql, and the list of mappings. */
 #include "metadb/accounts/group_mappings.h"
 
 #include "metadb/accounts/accounts.h"

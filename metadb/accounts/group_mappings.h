@@ -1,6 +1,6 @@
 /*
  * Group mappings, which grant roles to the members of an identity provider's groups
- * (schema/functions/groups.sql). Organization 0 is the site.
+ * (identity/groups.sql). Organization 0 is the site.
  */
 #pragma once
 
@@ -46,7 +46,7 @@ int await_group_mapping_list(struct metadb *db, struct arena *a, int64_t organiz
  */
 int await_direct_role_set(struct metadb *db, const struct team_actor *who, int64_t organization,
 			  int64_t team, int64_t account, int role) MUST_CHECK;
-/* The grants that wait for their users' return (schema/functions/dormant_grants.sql). */
+/* The grants that wait for their users' return (identity/dormant_grants.sql). */
 int await_dormant_grant_list(struct metadb *db, struct arena *a, const struct actor *who,
 			     int64_t organization, int64_t offset, int64_t limit,
 			     struct db_page *out) MUST_CHECK;

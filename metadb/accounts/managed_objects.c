@@ -1,4 +1,4 @@
-/* Reads the table managed_object, and calls schema/functions/managed_objects.sql. */
+/* Reads the table managed_object, and calls identity/managed_objects.sql. */
 #include "metadb/accounts/managed_objects.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/repositories.sql and repository_lists.sql.
+/* Wrappers of the SQL functions of identity/repositories.sql and repository_lists.sql.
  */
 #include "metadb/accounts/repositories.h"
 

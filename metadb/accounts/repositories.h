@@ -17,7 +17,7 @@
 #define REPOSITORY_HOMEPAGE_MAX	   1024
 #define REPOSITORY_README_MAX	   (512 * 1024)
 
-/* Why a change was refused: the answers of the functions of schema/functions/repositories.sql.
+/* Why a change was refused: the answers of the functions of identity/repositories.sql.
  */
 enum repository_refusal {
 	REPOSITORY_DONE,
@@ -101,7 +101,7 @@ int await_repository_search(struct metadb *db, struct arena *a,
 			    json_t **rows, int64_t *skip) MUST_CHECK;
 
 /* For the documents, see repository_add() and repository_edit() in
- * schema/functions/repositories.sql. */
+ * identity/repositories.sql. */
 /* The next five answer enum repository_refusal, or a code < 0. id: that of the new
  * repository. */
 int await_repository_create(struct metadb *db, const struct actor *who, int64_t owner,

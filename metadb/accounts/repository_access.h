@@ -3,7 +3,7 @@
  *
  * A person's role is the highest of: their own grant, those of their teams and of the teams
  * above them, what the organization gives every member, and admin for owners
- * (schema/functions/rights.sql). Lists and result codes as in metadb/accounts/repositories.h.
+ * (identity/rights.sql). Lists and result codes as in metadb/accounts/repositories.h.
  */
 #pragma once
 

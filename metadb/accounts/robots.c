@@ -1,4 +1,4 @@
-/* Robots are rows of account with kind 3; schema/functions/organizations.sql has the SQL
+/* Robots are rows of account with kind 3; identity/organizations.sql has the SQL
  * functions that change them.
  */
 #include "metadb/accounts/robots.h"

@@ -1,4 +1,4 @@
-/* Reads teams, and changes them with the SQL functions of schema/functions/teams.sql. */
+/* Reads teams, and changes them with the SQL functions of identity/teams.sql. */
 #include "metadb/accounts/teams.h"
 
 #include "metadb/core/metadb_private.h"

@@ -18,7 +18,7 @@
 enum team_privacy { PRIVACY_SECRET = 1, PRIVACY_CLOSED = 2 };
 enum team_role { TEAM_NONE = 0, TEAM_MEMBER = 1, TEAM_MAINTAINER = 2 };
 
-/* What the actor may do to a team: the answer of team_power() in schema/functions/teams.sql. */
+/* What the actor may do to a team: the answer of team_power() in identity/teams.sql. */
 enum team_power { TEAM_UNSEEN = 0, TEAM_SEES = 1, TEAM_MAINTAINS = 2, TEAM_OWNS = 3 };
 
 /* The actor; `site`: acts as a site admin, with a token that has this scope. */
@@ -72,7 +72,7 @@ enum team_answer {
 	TEAM_SLUG_TAKEN = 15,
 };
 
-/* For the documents, see team_add() and team_edit() in schema/functions/teams.sql. *id is that
+/* For the documents, see team_add() and team_edit() in identity/teams.sql. *id is that
  * of the new team. ERR_NOT_FOUND: a repository is not there any more. */
 int await_team_create(struct metadb *db, const struct team_actor *who, int64_t organization,
 		      const json_t *fields, int64_t *id) MUST_CHECK;

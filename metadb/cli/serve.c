@@ -15,7 +15,7 @@
 #include "metadb/keeper/enrollment.h"
 #include "metadb/keeper/jobs/job.h"
 #include "metadb/problems/reporter.h"
-#include "proto/async/probe.h"
+#include "proto/async/health_listener.h"
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 #include "proto/async/zkeys.h"

@@ -1,5 +1,5 @@
 /*
- * Each function is one call of schema/functions/collecting.sql or another one of
+ * Each function is one call of storage/collecting.sql or another one of
  * schema/functions.
  */
 #include "metadb/cluster/collect.h"

@@ -65,7 +65,7 @@ int await_purge_finish(struct metadb *db, const struct purge *p) MUST_CHECK;
 /* Deletes rows of rights_change that no cached authorization needs. 1: there may be more. */
 int await_rights_changes_prune(struct metadb *db) MUST_CHECK;
 
-/* A position in the history of PostgreSQL; see schema/functions/server.sql. */
+/* A position in the history of PostgreSQL; see operations/server.sql. */
 struct server_position {
 	int64_t adoption;
 	int64_t wal_end; /* end of the durable WAL */
@@ -102,7 +102,7 @@ int await_deletion_delay_report(struct metadb *db, const char *address,
 int await_deletion_delay(struct metadb *db, int64_t own_ms, int64_t *out_ms) MUST_CHECK;
 
 /*
- * Frees purged data early (schema/functions/reclaiming.sql), or previews that if `confirmation`
+ * Frees purged data early (storage/reclaiming.sql), or previews that if `confirmation`
  * is NULL. *out has the member `refusal` or `result`.
  */
 int await_reclaim(struct metadb *db, struct arena *a, const struct actor *who,

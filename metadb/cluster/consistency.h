@@ -21,7 +21,7 @@ int await_privileges_lacking(struct metadb *db, const char *serving_role,
 /* Runs all checks; the number of checks. */
 int await_row_checks(struct metadb *db, struct row_check out[ROW_CHECKS_MAX]) MUST_CHECK;
 
-/* The first 100 rows of schema/functions/leftover_access.sql. */
+/* The first 100 rows of identity/leftover_access.sql. */
 int await_leftover_access(struct metadb *db, struct arena *a, struct db_page *out) MUST_CHECK;
 
 struct server_state {

@@ -2,7 +2,7 @@
  * Decides which nodes to mark out. A node is *missing* if it is unreachable or failing, unless
  * it is out and all its places have moved. If the missing nodes are few and share one host,
  * those past the timeout are marked out together. The SQL functions are in
- * schema/functions/silence.sql.
+ * storage/silence.sql.
  */
 #include "metadb/cluster/mark_out.h"
 

@@ -1,4 +1,4 @@
-/* Writes node changes and rebalancing moves through schema/functions/moves.sql. */
+/* Writes node changes and rebalancing moves through storage/moves.sql. */
 #include "metadb/cluster/moves.h"
 
 #include "metadb/cluster/cluster_private.h"

@@ -1,6 +1,6 @@
 /*
  * Each function is one statement. The SQL functions and the reasons are in
- * schema/functions/nodes.sql.
+ * storage/nodes.sql.
  */
 #include "metadb/cluster/partitions.h"
 

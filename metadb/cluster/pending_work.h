@@ -1,6 +1,6 @@
 /*
  * The check that idle jobs make instead of running their own statements. Concurrent checks
- * share one statement. See schema/functions/pending_work.sql.
+ * share one statement. See operations/pending_work.sql.
  */
 #pragma once
 

@@ -2,7 +2,7 @@
  * Serializes administrative changes (README.md).
  *
  * While task_caller()->guard is set, each write transaction of the task begins with
- * change_guard() in schema/functions/change_guard.sql. That locks the accounts which the change
+ * change_guard() in identity/change_guard.sql. That locks the accounts which the change
  * concerns, and then checks the facts on which the request was authorized. If one no longer
  * holds, nothing is written, and the result is ERR_STALE_RIGHTS. A task that may outlive the
  * request must not inherit the guard.

@@ -1,6 +1,6 @@
 /*
  * The IDs that CI issuers have for a repository and its owner
- * (schema/functions/ci_identities.sql). Common result codes: metadb/core/metadb.h.
+ * (identity/ci_identities.sql). Common result codes: metadb/core/metadb.h.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* The wrapper of schema/functions/claim_exclusions.sql. */
+/* The wrapper of identity/claim_exclusions.sql. */
 #pragma once
 
 #include "metadb/core/query.h"

@@ -1,4 +1,4 @@
-/* Hashes the codes of a device login, and calls schema/functions/device_logins.sql. */
+/* Hashes the codes of a device login, and calls identity/device_logins.sql. */
 #include "metadb/credentials/device_logins.h"
 
 #include <string.h>

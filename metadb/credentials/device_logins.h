@@ -1,4 +1,4 @@
-/* Device logins: wrappers of schema/functions/device_logins.sql. They return an enum
+/* Device logins: wrappers of identity/device_logins.sql. They return an enum
  * device_status or an error. */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* Reads directories, and changes them with the functions of schema/functions/directories.sql.
+/* Reads directories, and changes them with the functions of identity/directories.sql.
  */
 #include "metadb/credentials/directories.h"
 

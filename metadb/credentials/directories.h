@@ -1,5 +1,5 @@
 /* The stored settings of LDAP directories, and the state of their sync. See
- * schema/functions/directories.sql, and metadb/core/metadb.h for the common results. */
+ * identity/directories.sql, and metadb/core/metadb.h for the common results. */
 #pragma once
 
 #include "metadb/core/query.h"

@@ -1,4 +1,4 @@
-/* Reads the connection to GitHub, and wraps schema/functions/github_connection.sql. */
+/* Reads the connection to GitHub, and wraps identity/github_connection.sql. */
 #include "metadb/credentials/github.h"
 
 #include "metadb/core/metadb_private.h"

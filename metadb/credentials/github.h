@@ -1,5 +1,5 @@
 /*
- * The site's connection to GitHub: schema/functions/github_connection.sql. Codes common to all
+ * The site's connection to GitHub: identity/github_connection.sql. Codes common to all
  * functions: metadb/core/metadb.h.
  */
 #pragma once

@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/identities.sql, and lists of their rows. */
+/* Wrappers of the SQL functions of identity/identities.sql, and lists of their rows. */
 #include "metadb/credentials/identities.h"
 
 #include "metadb/accounts/accounts.h"

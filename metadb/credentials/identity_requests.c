@@ -1,4 +1,4 @@
-/* Wrappers of the identity_request functions in schema/functions/identities.sql. */
+/* Wrappers of the identity_request functions in identity/identities.sql. */
 #include "metadb/credentials/identity_requests.h"
 
 #include "metadb/core/metadb_private.h"

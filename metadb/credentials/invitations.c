@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/invitations.sql, and lists of their rows.
+/* Wrappers of the SQL functions of identity/invitations.sql, and lists of their rows.
  */
 #include "metadb/credentials/invitations.h"
 

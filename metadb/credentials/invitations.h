@@ -1,5 +1,5 @@
 /*
- * Invitations to an organization: wrappers of schema/functions/invitations.sql. Codes common to
+ * Invitations to an organization: wrappers of identity/invitations.sql. Codes common to
  * all functions: metadb/core/metadb.h.
  */
 #pragma once

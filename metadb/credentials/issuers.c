@@ -1,4 +1,4 @@
-/* Reads issuers, and changes them with the SQL functions of schema/functions/identities.sql. */
+/* Reads issuers, and changes them with the SQL functions of identity/identities.sql. */
 #include "metadb/credentials/issuers.h"
 
 #include "metadb/core/metadb_private.h"

@@ -20,7 +20,7 @@ struct issuer {
 		*jwks_url; /* "": from the issuer's discovery document, unless `jwks` is set */
 	const char *jwks;  /* its keys; "": they are fetched */
 	unsigned algorithms; /* bits of enum jwt_algorithm (proto/oidc/jwt.h) */
-	const char *rules;   /* JSON, without the robot rules: gateway/oidc/oidc_rules.h */
+	const char *rules;   /* JSON, without the robot rules: gateway/identity/oidc_rules.h */
 	bool enabled;
 	int64_t version; /* grows with each change */
 };

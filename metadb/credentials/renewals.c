@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/renewals.sql. */
+/* Calls the functions of identity/renewals.sql. */
 #include "metadb/credentials/renewals.h"
 
 #include "metadb/core/query.h"

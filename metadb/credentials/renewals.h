@@ -1,4 +1,4 @@
-/* The queue of sign-ins that the keeper renews; see schema/functions/renewals.sql. */
+/* The queue of sign-ins that the keeper renews; see identity/renewals.sql. */
 #pragma once
 
 #include "metadb/core/metadb.h"

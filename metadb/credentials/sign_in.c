@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/sign_in.sql. */
+/* Wrappers of the SQL functions of identity/sign_in.sql. */
 #include "metadb/credentials/sign_in.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/sign_in_policy.sql. */
+/* Wrappers of the SQL functions of identity/sign_in_policy.sql. */
 #include "metadb/credentials/sign_in_policy.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,6 +1,6 @@
 /*
  * The site's sign-in policy and the audit of failed sign-ins: wrappers of
- * schema/functions/sign_in_policy.sql. Codes common to all functions: metadb/core/metadb.h.
+ * identity/sign_in_policy.sql. Codes common to all functions: metadb/core/metadb.h.
  */
 #pragma once
 

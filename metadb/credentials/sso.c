@@ -1,5 +1,5 @@
 /* The tables token_sso and organization_sso, with the SQL functions of
- * schema/functions/sign_in.sql and identities.sql. */
+ * identity/sign_in.sql and identities.sql. */
 #include "metadb/credentials/sso.h"
 
 #include "metadb/accounts/repositories.h"

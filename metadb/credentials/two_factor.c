@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/two_factor.sql. */
+/* Wrappers of the SQL functions of identity/two_factor.sql. */
 #include "metadb/credentials/two_factor.h"
 
 #include "metadb/core/metadb_private.h"

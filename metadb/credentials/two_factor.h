@@ -1,5 +1,5 @@
 /*
- * Wrappers of schema/functions/two_factor.sql, which also describes proofs. Codes common to all
+ * Wrappers of identity/two_factor.sql, which also describes proofs. Codes common to all
  * functions: metadb/core/metadb.h.
  */
 #pragma once

@@ -1,5 +1,5 @@
 /*
- * Webhook settings and deliveries. schema/functions/hooks.sql describes how messages are
+ * Webhook settings and deliveries. operations/hooks.sql describes how messages are
  * created, and hook_settings.sql builds the GitHub-compatible JSON of the REST API. Result
  * codes: metadb/core/metadb.h.
  */

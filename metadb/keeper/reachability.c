@@ -1,6 +1,6 @@
 /*
  * Turns the state of the storage client into this keeper's report, which
- * schema/functions/reachability.sql combines with those of the others. A host is an IP address
+ * storage/reachability.sql combines with those of the others. A host is an IP address
  * here, so that the result does not depend on how an operator has labeled the nodes.
  */
 #include "metadb/keeper/reachability.h"

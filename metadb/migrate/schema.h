@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 struct schema_file {
-	const char *name; /* "functions/tags.sql" */
+	const char *name; /* "images/tags.sql" */
 	const char *sql;
 };
 extern const struct schema_file schema_files[]; /* in the order of schema/order */

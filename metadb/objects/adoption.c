@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/object_adoption.sql. */
+/* Calls the functions of storage/object_adoption.sql. */
 #include "metadb/objects/adoption.h"
 
 #include "metadb/core/metadb_private.h"

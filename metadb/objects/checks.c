@@ -1,4 +1,4 @@
-/* Reads rows of `object`, and calls the functions of schema/functions/object_checks.sql. */
+/* Reads rows of `object`, and calls the functions of storage/object_checks.sql. */
 #include "metadb/objects/checks.h"
 
 #include "metadb/core/query.h"

@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/objects.sql. */
+/* Calls the functions of storage/objects.sql. */
 #include "metadb/objects/objects.h"
 
 #include "metadb/core/query.h"

@@ -1,6 +1,6 @@
 /*
  * The rows of objects in the bucket and of their multipart uploads. The statements are in
- * schema/functions/objects.sql. metadb/transfer/copy.h sends the bytes.
+ * storage/objects.sql. metadb/transfer/copy.h sends the bytes.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/upload_objects.sql that concern existing blobs. */
+/* Calls the functions of storage/upload_objects.sql that concern existing blobs. */
 #include "metadb/objects/pushes.h"
 
 #include "metadb/core/query.h"

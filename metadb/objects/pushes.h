@@ -1,4 +1,4 @@
-/* The objects on which a push relies: schema/functions/upload_objects.sql. */
+/* The objects on which a push relies: storage/upload_objects.sql. */
 #pragma once
 
 #include "metadb/core/metadb.h"

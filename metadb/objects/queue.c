@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/object_queue.sql. */
+/* Calls the functions of storage/object_queue.sql. */
 #include "metadb/objects/queue.h"
 
 #include <stdio.h>

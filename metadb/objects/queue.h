@@ -1,5 +1,5 @@
 /*
- * The keepers' queues of due and of dead objects: schema/functions/object_queue.sql. A claim
+ * The keepers' queues of due and of dead objects: storage/object_queue.sql. A claim
  * lasts until it is released or until its keeper loses its row in `keeper`.
  */
 #pragma once

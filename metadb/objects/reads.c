@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/object_reads.sql. */
+/* Calls the functions of storage/object_reads.sql. */
 #include "metadb/objects/reads.h"
 
 #include "metadb/core/query.h"

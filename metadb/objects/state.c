@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/bucket_state.sql. */
+/* Calls the functions of storage/bucket_state.sql. */
 #include "metadb/objects/state.h"
 
 #include "metadb/core/query.h"

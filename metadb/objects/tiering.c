@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/tiering.sql. */
+/* Calls the functions of storage/tiering.sql. */
 #include "metadb/objects/tiering.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
  * Moves blobs between the disks and the bucket, as rows: eviction, warming, and the handling of
- * missing chunks and damaged objects. schema/functions/tiering.sql has the rules.
+ * missing chunks and damaged objects. storage/tiering.sql has the rules.
  *
  * A horizon is a time in microseconds since 1970. Objects that were not used after it are
  * evicted.

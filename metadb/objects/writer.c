@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/bucket_writer.sql. */
+/* Calls the functions of storage/bucket_writer.sql. */
 #include "metadb/objects/writer.h"
 
 #include <stdio.h>

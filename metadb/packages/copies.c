@@ -1,4 +1,4 @@
-/* Calls schema/functions/copies.sql. */
+/* Calls images/copies.sql. */
 #include "metadb/packages/copies.h"
 
 int await_copy_plan(struct metadb *db, struct arena *a, int64_t source_id, int64_t version_id,

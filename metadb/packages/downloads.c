@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/downloads.sql. */
+/* Wrappers of the SQL functions of images/downloads.sql. */
 #include "metadb/packages/downloads.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,6 +1,6 @@
 /*
  * Why a person or a token has a role on a package: the answer of the functions that decide
- * (schema/functions/rights.sql), and all grants that lead to it, each with its role. Result
+ * (identity/rights.sql), and all grants that lead to it, each with its role. Result
  * codes: metadb/core/metadb.h; texts live in the arena.
  */
 #pragma once
@@ -82,7 +82,7 @@ struct access_query {
 };
 
 /*
- * Reads a page of access_page() (schema/functions/effective_access.sql). If a filter names
+ * Reads a page of access_page() (identity/effective_access.sql). If a filter names
  * nothing, it returns ERR_NOT_FOUND and sets *unknown to the filter's name.
  */
 int await_effective_access(struct metadb *db, struct arena *a, const struct access_query *q,

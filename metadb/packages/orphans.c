@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/orphans.sql. */
+/* Wrappers of the SQL functions of images/orphans.sql. */
 #include "metadb/packages/orphans.h"
 
 #include <stdlib.h>

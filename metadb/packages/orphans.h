@@ -1,4 +1,4 @@
-/* The packages of deleted accounts, for site admins. See schema/functions/orphans.sql. */
+/* The packages of deleted accounts, for site admins. See images/orphans.sql. */
 #pragma once
 
 #include "metadb/packages/package_list.h"

@@ -1,4 +1,4 @@
-/* For each list a function of schema/functions/package_pages.sql finds the ids, and one join
+/* For each list a function of images/package_pages.sql finds the ids, and one join
  * reads their rows. */
 #include "metadb/packages/package_list.h"
 

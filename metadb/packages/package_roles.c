@@ -1,4 +1,4 @@
-/* Reads the table package_role. schema/functions/package_roles.sql changes it. */
+/* Reads the table package_role. identity/package_roles.sql changes it. */
 #include "metadb/packages/package_roles.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/package_access.sql, package_links.sql and
+/* Wrappers of the SQL functions of identity/package_access.sql, package_links.sql and
  * packages.sql. */
 #include "metadb/packages/package_settings.h"
 

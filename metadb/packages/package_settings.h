@@ -2,7 +2,7 @@
  * Changes of a package's settings: access, visibility, linked repository, name. The caller has
  * checked that the actor is an admin of the package.
  *
- * Each is one call of a function of schema/functions/package_access.sql, package_links.sql and
+ * Each is one call of a function of identity/package_access.sql, package_links.sql and
  * packages.sql, which locks the package's row and
  * writes its audit row. The answer is 0 when it is done or was so before; an enum
  * settings_refusal (> 0); ERR_NOT_FOUND when the package is gone; otherwise the codes of

@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/pull_records.sql. */
+/* Wrappers of the SQL functions of images/pull_records.sql. */
 #include "metadb/packages/pull_records.h"
 
 #include "metadb/core/query.h"

@@ -1,4 +1,4 @@
-/* Who pulled which version: see schema/functions/pull_records.sql. */
+/* Who pulled which version: see images/pull_records.sql. */
 #pragma once
 
 #include <jansson.h>

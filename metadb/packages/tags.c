@@ -1,4 +1,4 @@
-/* Lists are rows of find_tags() in schema/functions/tags.sql. */
+/* Lists are rows of find_tags() in images/tags.sql. */
 #include "metadb/packages/tags.h"
 
 #include "metadb/core/metadb_private.h"

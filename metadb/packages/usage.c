@@ -1,4 +1,4 @@
-/* Reads and aggregates storage usage through schema/functions/usage.sql. */
+/* Reads and aggregates storage usage through images/usage.sql. */
 #include "metadb/packages/usage.h"
 
 #include "metadb/core/metadb_private.h"

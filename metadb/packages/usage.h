@@ -1,6 +1,6 @@
 /*
  * The storage usage of packages, accounts and the registry. The keeper aggregates it, as
- * described in metadb/schema/functions/usage.sql, and the REST API reads it. Result codes:
+ * described in images/usage.sql, and the REST API reads it. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once

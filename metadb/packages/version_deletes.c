@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/version_deletes.sql. */
+/* Wrappers of the SQL functions of images/version_deletes.sql. */
 #include "metadb/packages/version_deletes.h"
 
 #include "metadb/core/metadb_private.h"

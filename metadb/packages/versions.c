@@ -1,4 +1,4 @@
-/* Rows of find_versions() in schema/functions/versions.sql, with version_facts(). */
+/* Rows of find_versions() in images/versions.sql, with version_facts(). */
 #include "metadb/packages/versions.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@ const char *const version_kinds[] = {"",	 "image",	"index",
 
 /*
  * Of an index: each image with a platform. Where v.compressed is known, there are few blobs to
- * add up (version_sizes() in schema/functions/version_facts.sql). Otherwise the stored size
+ * add up (version_sizes() in images/version_facts.sql). Otherwise the stored size
  * counts.
  */
 #define PLATFORMS                                                                        \

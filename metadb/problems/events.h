@@ -1,4 +1,4 @@
-/* Connects the list of problems to schema/functions/problem_events.sql. */
+/* Connects the list of problems to operations/problem_events.sql. */
 #pragma once
 
 #include <jansson.h>

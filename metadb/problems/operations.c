@@ -1,4 +1,4 @@
-/* The statements for schema/functions/operations.sql and its tables. */
+/* The statements for operations/operations.sql and its tables. */
 #include "metadb/problems/operations.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,7 +1,7 @@
 /*
  * Asks whether a version is blocked, and remembers the verdict with its clearance. PostgreSQL
  * still decides each request, but reads the version's relatives only if the clearance has
- * changed. See block_verdict() in schema/functions/blocks.sql.
+ * changed. See block_verdict() in trust/blocks.sql.
  */
 #include "metadb/registry/block_verdicts.h"
 

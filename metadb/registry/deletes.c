@@ -1,4 +1,4 @@
-/* Each function is one call of an SQL function of schema/functions/manifests.sql. */
+/* Each function is one call of an SQL function of images/manifests.sql. */
 #include "metadb/registry/deletes.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,7 +1,7 @@
 /*
  * Authorization: what may this caller do with this package?
  *
- * permissions_of() of schema/functions/rights.sql has the rules. It returns the caller, the
+ * permissions_of() of identity/rights.sql has the rules. It returns the caller, the
  * namespace, the package, the role and the upload session as one record.
  */
 #include <stdlib.h>

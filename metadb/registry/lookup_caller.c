@@ -1,5 +1,5 @@
 /*
- * Identifies the caller: find_callers() of schema/functions/rights.sql answers one row for each
+ * Identifies the caller: find_callers() of identity/rights.sql answers one row for each
  * credential.
  */
 #include <string.h>

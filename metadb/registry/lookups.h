@@ -173,7 +173,7 @@ struct blob_info {
 int await_blob_find(struct metadb *db, struct arena *a, int64_t package_id,
 		    const struct digest *d, bool with_chunks, struct blob_info *out) MUST_CHECK;
 
-/* Who may have a blob of a package: schema/functions/served_blobs.sql. */
+/* Who may have a blob of a package: trust/served_blobs.sql. */
 enum link_state {
 	LINK_LIVE = 0,	    /* readers: a live, unblocked version uses it */
 	LINK_UNUSED = 1,    /* readers: no version has used it yet, or a cache may relay one */

@@ -1,5 +1,5 @@
 /*
- * Storing a manifest is one call of manifest_push() in schema/functions/manifests.sql. Digests
+ * Storing a manifest is one call of manifest_push() in images/manifests.sql. Digests
  * are passed sorted and without duplicates, because rows are locked in that order; missing ones
  * come back as positions.
  */
@@ -214,7 +214,7 @@ static void put_copied(struct pg_tx *tx, const struct actor *who, const struct m
 	pg_bind_text(s, m->copy);
 }
 
-/* What follows manifest_push() for a remote: schema/functions/cache_manifests.sql. */
+/* What follows manifest_push() for a remote: remotes/cache_manifests.sql. */
 #define FINISH(remote, blobs) \
 	"remote_manifest_finish(" remote ", p, " NEWEST_EVENT ", " blobs ")"
 #define FINISH_COMPLETE(remote) "SELECT p, " FINISH(remote, "NULL, NULL, NULL") " FROM "

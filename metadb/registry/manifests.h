@@ -3,7 +3,7 @@
  *
  * A manifest belongs to one package. Its blobs must be linked to the same package, and the
  * children of an index must be manifests of the same package. The caller leaves out foreign
- * layers, which the database finds itself (schema/functions/foreign_layers.sql).
+ * layers, which the database finds itself (images/foreign_layers.sql).
  */
 #pragma once
 

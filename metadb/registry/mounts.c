@@ -1,4 +1,4 @@
-/* Each function is one call of an SQL function of schema/functions/uploads.sql. */
+/* Each function is one call of an SQL function of images/uploads.sql. */
 #include "metadb/registry/mounts.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,5 +1,5 @@
 /*
- * Storage and version quotas of packages and accounts (schema/functions/quotas.sql). Result
+ * Storage and version quotas of packages and accounts (images/quotas.sql). Result
  * codes: metadb/core/metadb.h.
  */
 #pragma once

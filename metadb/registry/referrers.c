@@ -1,4 +1,4 @@
-/* One call of find_referrers() in schema/functions/lookups.sql. */
+/* One call of find_referrers() in images/lookups.sql. */
 #include "metadb/registry/referrers.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * Uploads as rows: each function is one call of schema/functions/uploads.sql, one round trip.
+ * Uploads as rows: each function is one call of images/uploads.sql, one round trip.
  *
  * Chunks travel as parallel arrays: partition, digest, length, epoch; missing replicas as pairs
  * of partition and node. The database numbers the new chunks after those it has.

@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/cache_manifests.sql, cache_fallback.sql and
+/* Calls the functions of remotes/cache_manifests.sql, cache_fallback.sql and
  * cache_delay.sql. */
 #include "metadb/remotes/cache_refs.h"
 

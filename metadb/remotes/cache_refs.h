@@ -1,6 +1,6 @@
 /*
  * The lookups of caches, which all gateways share through the table remote_ref, and the
- * packages that remotes create (schema/functions/cache_manifests.sql). Result codes:
+ * packages that remotes create (remotes/cache_manifests.sql). Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once
@@ -92,7 +92,7 @@ struct cache_gap *await_cache_tag_gaps(struct metadb *db, struct arena *a,
 				       const struct cache_key *key, int64_t version_id,
 				       int *rc);
 
-/* See the functions of the same names in schema/functions/cache_delay.sql. Those that return
+/* See the functions of the same names in remotes/cache_delay.sql. Those that return
  * only a message return ERR_NOT_FOUND if there is none. */
 int await_cache_tag_observe(struct metadb *db, struct arena *a, int64_t package_id,
 			    const char *tag, const char *digest, const char *withdrawn,

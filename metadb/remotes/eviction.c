@@ -2,7 +2,7 @@
  * A scan evaluates each package of a cache with the retention evaluator, which knows what an
  * image is, when it was last used and what protects it. It remembers the least recently used
  * images of the whole cache and then evicts them in order, one transaction each. See
- * schema/functions/cache_eviction.sql for the schedule and the limits.
+ * remotes/cache_eviction.sql for the schedule and the limits.
  */
 #include "metadb/remotes/eviction.h"
 

@@ -1,4 +1,4 @@
-/* Each function is one statement; see schema/functions/fills.sql. */
+/* Each function is one statement; see remotes/fills.sql. */
 #include "metadb/remotes/fills.h"
 
 #include <string.h>

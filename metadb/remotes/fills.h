@@ -1,5 +1,5 @@
 /*
- * The rows of fills (schema/functions/fills.sql). Functions that take a claim return
+ * The rows of fills (remotes/fills.sql). Functions that take a claim return
  * ERR_CONFLICT once another gateway has taken the fill over. Other result codes:
  * metadb/core/metadb.h.
  */

@@ -1,5 +1,5 @@
 /*
- * The job queue of remotes (schema/functions/remote_jobs.sql). Result codes:
+ * The job queue of remotes (remotes/remote_jobs.sql). Result codes:
  * metadb/core/metadb.h.
  *
  * Other SQL functions use remote_jobs_reset() after a remote was created or changed,

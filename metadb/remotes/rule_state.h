@@ -1,6 +1,6 @@
 /*
  * What a running rule reads and records about its packages and tags
- * (schema/functions/remote_jobs.sql). Result codes: metadb/core/metadb.h. A change by a run
+ * (remotes/remote_jobs.sql). Result codes: metadb/core/metadb.h. A change by a run
  * that has lost its lease has no effect.
  */
 #pragma once

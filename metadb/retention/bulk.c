@@ -4,7 +4,7 @@
  * result into the cursor, so all pages together read each version about twice.
  *
  * Whether a version is selected does not depend on what earlier pages have deleted (p_since in
- * schema/functions/images.sql). A dry run therefore selects the same versions as the deletion,
+ * images/images.sql). A dry run therefore selects the same versions as the deletion,
  * and needs to replay only those images of earlier pages that share parts with this one.
  */
 #include "metadb/retention/bulk.h"

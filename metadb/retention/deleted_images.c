@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/deleted_images.sql. */
+/* Wrappers of the SQL functions of images/deleted_images.sql. */
 #include "metadb/retention/deleted_images.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,5 +1,5 @@
 /*
- * Restoring and purging deleted images with their parts (schema/functions/deleted_images.sql).
+ * Restoring and purging deleted images with their parts (images/deleted_images.sql).
  * Result codes: metadb/core/metadb.h.
  */
 #pragma once

@@ -1,6 +1,6 @@
 /*
  * Loads a package's rules and images, runs the evaluator and estimates the space that a
- * deletion frees. Images are read from schema/functions/images.sql in pages, so every statement
+ * deletion frees. Images are read from images/images.sql in pages, so every statement
  * is short regardless of the number of versions.
  */
 #include "metadb/retention/evaluate.h"

@@ -1,4 +1,4 @@
-/* The wrapper of schema/functions/patterns.sql. Result codes: metadb/core/metadb.h. */
+/* The wrapper of trust/patterns.sql. Result codes: metadb/core/metadb.h. */
 #pragma once
 
 #include "metadb/retention/stored.h"

@@ -42,7 +42,7 @@ static inline bool retention_guarded(enum retention_why why)
 #define RETENTION_ORPHAN 256u /* it has no tag, and only deleted indexes list it */
 /* A runnable image or a chart whose only tags are names such as sha256-HEX.sig. */
 #define RETENTION_RESERVED_TAGS 512u
-/* An import or a pull rule was the last to push it (schema/functions/push_order.sql): */
+/* An import or a pull rule was the last to push it (remotes/push_order.sql): */
 #define RETENTION_COPIED \
 	1024u /* `sequence` is its time at the source, and IDs cannot break a tie */
 #define RETENTION_UNORDERED 2048u /* it is unknown; with both, at most `sequence` */
@@ -57,7 +57,7 @@ enum retention_group {
 	RETENTION_GROUPS,
 };
 
-/* A row of image_versions(); schema/functions/images.sql defines image, part and holder. */
+/* A row of image_versions(); images/images.sql defines image, part and holder. */
 struct retention_image {
 	int64_t id;
 	struct digest digest;

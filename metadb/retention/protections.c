@@ -1,4 +1,4 @@
-/* Reads the reason for a refused deletion from schema/functions/protections.sql. */
+/* Reads the reason for a refused deletion from images/protections.sql. */
 #include "metadb/retention/protections.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,6 +1,6 @@
 /*
  * Explains why a deletion was refused. Every deletion and purge passes one check in the
- * database (schema/functions/protections.sql), and returns ERR_FIXED_TAG for an immutable tag.
+ * database (images/protections.sql), and returns ERR_FIXED_TAG for an immutable tag.
  * Unless its `force` is set, it also does so for a protected tag or a hold.
  */
 #pragma once

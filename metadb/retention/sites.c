@@ -1,4 +1,4 @@
-/* Wrappers of the SQL functions of schema/functions/sites.sql. */
+/* Wrappers of the SQL functions of operations/sites.sql. */
 #include "metadb/retention/sites.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,6 +1,6 @@
 /*
  * Second sites, and the pause of cleanup while pull counts may be incomplete. See
- * schema/functions/sites.sql. Result codes: metadb/core/metadb.h.
+ * operations/sites.sql. Result codes: metadb/core/metadb.h.
  */
 #pragma once
 

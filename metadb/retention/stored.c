@@ -1,4 +1,4 @@
-/* Reads and writes stored rules through schema/functions/retention.sql. */
+/* Reads and writes stored rules through images/retention.sql. */
 #include "metadb/retention/stored.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,7 +1,7 @@
 /*
  * The stored retention documents of packages and accounts. An account's rules apply to all its
  * packages, in addition to their own. The database enforces immutable tags for every operation
- * (schema/functions/retention.sql), and a violation returns ERR_FIXED_TAG. Result codes:
+ * (images/retention.sql), and a violation returns ERR_FIXED_TAG. Result codes:
  * metadb/core/metadb.h.
  */
 #pragma once

@@ -50,7 +50,7 @@ CREATE TYPE manifest_pushed AS (status smallint, manifest_id bigint, package_id 
 CREATE TYPE package_query AS (whose bigint, token bigint, whole boolean, namespace_id bigint,
 	visibilities integer, repository_id bigint, creator_id bigint, since timestamptz, words text[]);
 
--- The packages on which a caller has at least `role` (functions/read_scope.sql). internal: the caller reads internal
+-- The packages on which a caller has at least `role` (identity/read_scope.sql). internal: the caller reads internal
 -- packages, except in the `sealed` organizations. Namespaces: `reached`, the token acts for its account; `owned`;
 -- `inside`, grants on packages that are not public apply or, if it is not reached, only roles on patterns;
 -- `inheriting`, the role applies to every repository. listed: single packages, of listed_packages() or a workflow.
@@ -66,7 +66,7 @@ CREATE TYPE audit_wish AS (namespace_id bigint, package_id bigint, actor_id bigi
 	action text, since timestamptz, until timestamptz, past bigint, ascending boolean, tag text,
 	tokens bigint[]);
 
--- The digests of the blobs whose content decides whether a manifest is an image (functions/manifest_classes.sql).
+-- The digests of the blobs whose content decides whether a manifest is an image (trust/manifest_classes.sql).
 CREATE TYPE inspection AS (manifest_id bigint, package_id bigint, config text, layer text);
 
 -- Refers to one copy of a document in vex_document.

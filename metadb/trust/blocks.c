@@ -1,4 +1,4 @@
-/* Calls schema/functions/blocks.sql, block_changes.sql and block_preview.sql. */
+/* Calls trust/blocks.sql, block_changes.sql and block_preview.sql. */
 #include "metadb/trust/blocks.h"
 
 #include "metadb/core/metadb_private.h"

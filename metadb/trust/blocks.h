@@ -1,4 +1,4 @@
-/* Blocks by digest: schema/functions/blocks.sql. Result codes: metadb/core/metadb.h. */
+/* Blocks by digest: trust/blocks.sql. Result codes: metadb/core/metadb.h. */
 #pragma once
 
 #include <jansson.h>

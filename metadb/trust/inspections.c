@@ -1,4 +1,4 @@
-/* Calls schema/functions/manifest_classes.sql. */
+/* Calls trust/manifest_classes.sql. */
 #include "metadb/trust/inspections.h"
 
 #include <string.h>

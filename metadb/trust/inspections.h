@@ -1,6 +1,6 @@
 /*
  * Inspections: for some manifests, the content of blobs decides whether clients unpack them.
- * schema/functions/manifest_classes.sql selects the blobs, and a gateway reads them.
+ * trust/manifest_classes.sql selects the blobs, and a gateway reads them.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* Calls schema/functions/policies.sql and policy_refusals.sql. */
+/* Calls trust/policies.sql and policy_refusals.sql. */
 #include "metadb/trust/policies.h"
 
 #include "metadb/core/metadb_private.h"

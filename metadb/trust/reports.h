@@ -1,5 +1,5 @@
 /*
- * Reports about one version (schema/functions/trust_reports.sql) and searches across versions
+ * Reports about one version (trust/trust_reports.sql) and searches across versions
  * (inventory.sql). The results are JSON texts in the arena. Result codes: metadb/core/metadb.h.
  */
 #pragma once

@@ -1,5 +1,5 @@
 /*
- * The jobs of scanners (metadb/schema/functions/scan_jobs.sql and scan_results.sql). JSON
+ * The jobs of scanners (trust/scan_jobs.sql and scan_results.sql). JSON
  * arguments must have been validated by gateway/api/scanner/result.h.
  */
 #pragma once

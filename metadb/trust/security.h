@@ -1,5 +1,5 @@
 /*
- * The security overview of many packages (schema/functions/security.sql). The results are JSON
+ * The security overview of many packages (trust/security.sql). The results are JSON
  * texts in the arena. Result codes: metadb/core/metadb.h.
  */
 #pragma once

@@ -1,4 +1,4 @@
-/* Calls the functions of schema/functions/signers.sql and attachments.sql. */
+/* Calls the functions of trust/signers.sql and attachments.sql. */
 #include "metadb/trust/signers.h"
 
 #include "metadb/core/metadb_private.h"

@@ -1,4 +1,4 @@
-/* Calls schema/functions/tag_moves.sql. */
+/* Calls trust/tag_moves.sql. */
 #include "metadb/trust/tag_moves.h"
 
 int await_tag_move_refusal(struct metadb *db, struct arena *a, const struct tag_move *move,

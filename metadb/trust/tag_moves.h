@@ -1,4 +1,4 @@
-/* Whether moving a tag would break its pulls: schema/functions/tag_moves.sql. */
+/* Whether moving a tag would break its pulls: trust/tag_moves.sql. */
 #pragma once
 
 #include "metadb/core/query.h"

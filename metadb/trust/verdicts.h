@@ -1,4 +1,4 @@
-/* The keeper's work on verdicts and scans. See schema/functions/trust_queue.sql. */
+/* The keeper's work on verdicts and scans. See trust/trust_queue.sql. */
 #pragma once
 
 #include "metadb/core/metadb.h"

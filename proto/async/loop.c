@@ -1,5 +1,5 @@
 /*
- * Based on libevent. Only probe.c includes it, too, for its HTTP server.
+ * Based on libevent. Only health_listener.c includes it, too, for its HTTP server.
  *
  * A turn runs the calls that were deferred before it, in order; then libevent waits for events
  * and runs their callbacks once. Calls deferred meanwhile run in the next turn, so a completion

@@ -1,4 +1,4 @@
-/* The libevent base inside a loop, for the HTTP server of probe.c only. */
+/* The libevent base inside a loop, for the HTTP server of health_listener.c only. */
 #pragma once
 
 struct loop;

@@ -19,7 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/async/probe.h"
+#include "proto/async/health_listener.h"
 #include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"

@@ -1,7 +1,7 @@
 /* Gauges are set when /metrics is requested; counters are updated where the events happen. */
 #include "storage/daemon/monitoring.h"
 
-#include "proto/async/probe.h"
+#include "proto/async/health_listener.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 

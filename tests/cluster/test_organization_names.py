@@ -124,7 +124,7 @@ def test_c_sql_and_javascript_reserve_the_same_words():
         return re.findall(r"[\w-]+", re.search(pattern, (ROOT / file).read_text(), re.S)[1])
 
     assert (words("proto/model/name.c", r"RESERVED\[\] = \{(.*?)\}") ==
-            words("metadb/schema/functions/accounts.sql", r"p_login = ANY \('\{(.*?)\}") ==
+            words("metadb/schema/functions/identity/accounts.sql", r"p_login = ANY \('\{(.*?)\}") ==
             words("gateway/web/site/core.js", r"RESERVED = `(.*?)`"))
 
 

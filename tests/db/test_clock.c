@@ -45,7 +45,7 @@ H_TEST(every_timestamp_column_declares_its_kind)
 	await_script("SELECT string_agg(format('%s(%s)', t, c), ' ') INTO names "
 		     "FROM (" COLUMNS " EXCEPT " DECLARED ") missing;"
 		     "ASSERT names IS NULL, 'add ' || names || ' under the fitting kind in "
-		     "metadb/schema/functions/time_columns.sql';"
+		     "metadb/schema/functions/operations/time_columns.sql';"
 		     "SELECT string_agg(d::text, ' ') INTO names "
 		     "FROM (" DECLARED " EXCEPT " COLUMNS ") d;"
 		     "ASSERT names IS NULL, 'remove ' || names || ' from time_columns.sql';"

@@ -9,7 +9,7 @@
 
 #include "gateway/api/cursor.h"
 #include "gateway/api/site/audit_phrase.h"
-#include "gateway/oidc/sign_in_flow.h"
+#include "gateway/identity/sign_in_flow.h"
 
 #define KEY "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
 

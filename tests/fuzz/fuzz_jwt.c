@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "gateway/oidc/jwks.h"
-#include "gateway/oidc/oidc_rules.h"
+#include "gateway/identity/jwks.h"
+#include "gateway/identity/oidc_rules.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/groups.h"
 #include "proto/oidc/token_endpoint.h"

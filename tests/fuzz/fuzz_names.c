@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "gateway/oidc/username.h"
+#include "gateway/identity/username.h"
 #include "gateway/text/host.h"
 #include "proto/base/log.h"
 #include "proto/model/digest.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gateway/oidc/totp.h"
+#include "gateway/identity/totp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@ BARE_MOVE = re.compile(r'(?<!durably )(?<!durably "\$\{as_owner\[@\]\}" )\bmv ')
 BARE_RENAME = re.compile(r"\b(rename|mko?stemp)\(")
 # These rename scratch files, sockets and pid files, or have their own disk layer.
 EXEMPT = ("tests/", "storage/chunkstore/", "proto/base/file.c", "proto/async/failpoint.c", "proto/settings/process.c",
-          "gateway/handover.c", "deploy/scanner/")
+          "gateway/process/handover.c", "deploy/scanner/")
 
 
 def check(tree: Tree) -> Iterator[Finding]:

@@ -4,7 +4,7 @@ import re
 
 CATALOG = "proto/problems/problem_table.h"
 STATUS = "deploy/host/command/status.sh"
-ACCOUNTS = "metadb/schema/functions/problem_events.sql"
+ACCOUNTS = "metadb/schema/functions/operations/problem_events.sql"
 TRANSLATIONS = "gateway/web/text/problem_text.zh.js"
 COMMAND = re.compile("`packhouse[^`]*`")
 # The suites in which a problem is caused, and not simulated.

@@ -12,7 +12,7 @@ from csource import TOKEN
 from tree import Finding, Tree
 
 FUNCTIONS = "metadb/schema/functions/"
-RETIRED = FUNCTIONS + "retired.sql"
+RETIRED = FUNCTIONS + "operations/retired.sql"
 DEFINITION = re.compile(r"^CREATE OR REPLACE FUNCTION (\w+)", re.M)
 CALL = re.compile(r"\b(\w+)\(")
 MACRO_ARGUMENT = re.compile(r'\b[A-Z_]+\("(\w+)"\)')  # a macro can build a call from a function's name

@@ -329,6 +329,7 @@ static void test_times_and_ranges(void **state)
 	assert_int_equal(s3_parse_time("2013-05-24T02:00:01.123456+02:00"), MAY_24_2013 + 1);
 	assert_int_equal(s3_parse_time("Fri, 24 May 2013 00:00:00 GMT"), MAY_24_2013);
 	assert_int_equal(s3_parse_time("2013-05-24"), 0);
+	assert_int_equal(s3_parse_time("1970-01-02T00:00:00Z"), 0);
 	assert_int_equal(s3_parse_time("2013-05-23T22:30:00-0130"), MAY_24_2013);
 	assert_int_equal(s3_parse_time("2013-05-23T23:59:60Z"), MAY_24_2013);
 	assert_int_equal(s3_parse_time("2012-02-29T00:00:00Z"), MAY_24_2013 - 450 * 86400);

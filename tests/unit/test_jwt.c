@@ -9,9 +9,9 @@
 #include <cmocka.h>
 #include <openssl/evp.h>
 
-#include "gateway/oidc/jwks.h"
-#include "gateway/oidc/oidc_job.h"
-#include "gateway/oidc/oidc_rules.h"
+#include "gateway/identity/jwks.h"
+#include "gateway/identity/oidc_job.h"
+#include "gateway/identity/oidc_rules.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/base64.h"
 

@@ -1,4 +1,4 @@
-/* gateway/oidc/password.h: what is kept, and what is never right. */
+/* gateway/identity/password.h: what is kept, and what is never right. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/oidc/password.h"
+#include "gateway/identity/password.h"
 
 static void only_the_same_is_right(void **state)
 {

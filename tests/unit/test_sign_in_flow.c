@@ -1,4 +1,4 @@
-/* gateway/oidc/sign_in_flow.h and oidc_accounts.h: what ties a sign-in to a browser; whose
+/* gateway/identity/sign_in_flow.h and oidc_accounts.h: what ties a sign-in to a browser; whose
  * account is made. */
 #include <errno.h>
 #include <setjmp.h>
@@ -10,8 +10,8 @@
 #include <cmocka.h>
 #include <openssl/sha.h>
 
-#include "gateway/oidc/oidc_accounts.h"
-#include "gateway/oidc/sign_in_flow.h"
+#include "gateway/identity/oidc_accounts.h"
+#include "gateway/identity/sign_in_flow.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/base64.h"
 

@@ -1,4 +1,4 @@
-/* gateway/oidc/totp.h, with the SHA-1 test vectors of RFC 6238, appendix B. */
+/* gateway/identity/totp.h, with the SHA-1 test vectors of RFC 6238, appendix B. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/oidc/totp.h"
+#include "gateway/identity/totp.h"
 
 #define SECRET "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ" /* 12345678901234567890 */
 

@@ -2,7 +2,7 @@
 # `packhouse refresh`: the unattended part of `up`, for a daily timer. It renews the generated certificate, and restarts
 # processes whose libraries were replaced if that fails no request and applies no other change. It writes no
 # configuration and starts nothing that is stopped. The remaining restarts and its own failure become problems of the
-# registry (metadb/schema/functions/host_refresh.sql), until the next run or `up`.
+# registry (metadb/schema/functions/operations/host_refresh.sql), until the next run or `up`.
 
 refresh_wait=7200 # seconds to wait for `up`, a backup or another host
 pending_restarts=()

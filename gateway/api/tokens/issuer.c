@@ -8,8 +8,8 @@
 
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
-#include "gateway/oidc/jwks.h"
-#include "gateway/oidc/oidc_rules.h"
+#include "gateway/identity/jwks.h"
+#include "gateway/identity/oidc_rules.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/params.h"

@@ -1,6 +1,6 @@
 /*
  * GET …/inventory and …/policy/violations, for a package, an owner or the whole registry. Both
- * are searches of schema/functions/inventory.sql. Version numbers are compared here.
+ * are searches of trust/inventory.sql. Version numbers are compared here.
  */
 #include <ctype.h>
 #include <stdlib.h>

@@ -8,8 +8,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "gateway/oidc/oidc_job.h"
-#include "gateway/oidc/oidc_rules.h"
+#include "gateway/identity/oidc_job.h"
+#include "gateway/identity/oidc_rules.h"
 #include "gateway/request/time.h"
 #include "gateway/text/json_print.h"
 #include "metadb/registry/lookups.h"

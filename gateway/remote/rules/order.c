@@ -1,6 +1,6 @@
 /*
  * Finds the time that orders a copied image: the source's push time, or else the time of the
- * build. metadb/schema/functions/push_order.sql stores and interprets it.
+ * build. remotes/push_order.sql stores and interprets it.
  */
 #include <ctype.h>
 #include <string.h>

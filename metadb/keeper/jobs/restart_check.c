@@ -5,7 +5,7 @@
  *
  * A large partition is skipped if its chunk count and checksum match those of another member
  * whose own start has been checked. That member lacks only what is in the repair queue, and
- * queued partitions are never skipped (node_resume() in schema/functions/nodes.sql). Because
+ * queued partitions are never skipped (node_resume() in storage/nodes.sql). Because
  * only checksums are requested, the cost of a restart does not depend on the amount of data.
  * Small partitions are always compared: this is cheap, and finds chunks that all members have
  * but no row references. A partition that is empty on all members has no such chunks and is

@@ -4,7 +4,7 @@
 
 #include "metadb/pg/router.h"
 
-/* The result of primary_position() in schema/functions/read_standbys.sql. */
+/* The result of primary_position() in operations/read_standbys.sql. */
 struct position {
 	int64_t sent_us; /* when the query was submitted, on the clock of clock_now_us() */
 	int64_t lsn, time_us, audit_id, history, epoch;

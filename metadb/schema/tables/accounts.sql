@@ -39,7 +39,7 @@ CREATE TABLE account (
 	kept jsonb,
 	-- the remote that makes this organization a cache, maintained by remote_cache_changed()
 	cache_id bigint,
-	-- an organization's limits in seconds (functions/sign_in_age.sql); NULL: none
+	-- an organization's limits in seconds (identity/sign_in_age.sql); NULL: none
 	max_sign_in_age integer,
 	max_token_lifetime integer,
 	-- the last sign-in of a deleted identity
@@ -147,7 +147,7 @@ CREATE TABLE forge_link (
 	PRIMARY KEY (organization_id, forge_id, package_id)
 );
 
--- Parameters, salt and key of scrypt as text: gateway/oidc/password.h
+-- Parameters, salt and key of scrypt as text: gateway/identity/password.h
 CREATE TABLE account_password (
 	account_id bigint PRIMARY KEY REFERENCES account,
 	secret text NOT NULL,

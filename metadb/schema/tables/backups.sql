@@ -1,4 +1,4 @@
--- The last backup in the bucket, and the last one elsewhere. See functions/backups.sql.
+-- The last backup in the bucket, and the last one elsewhere. See operations/backups.sql.
 CREATE TABLE last_backup (
 	in_bucket boolean PRIMARY KEY,
 	encrypted boolean NOT NULL,

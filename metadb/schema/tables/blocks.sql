@@ -1,4 +1,4 @@
--- Digests that must not be pulled. See functions/blocks.sql.
+-- Digests that must not be pulled. See trust/blocks.sql.
 CREATE TABLE digest_block (
 	id bigint GENERATED ALWAYS AS IDENTITY,
 	account_id bigint NOT NULL,	-- 0: the whole site

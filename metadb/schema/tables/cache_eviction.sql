@@ -1,4 +1,4 @@
--- The keepers' schedule for scanning each pull-through cache: see functions/cache_eviction.sql.
+-- The keepers' schedule for scanning each pull-through cache: see remotes/cache_eviction.sql.
 CREATE TABLE cache_eviction (
 	remote_id bigint PRIMARY KEY REFERENCES remote ON DELETE CASCADE,
 	keeper bigint,					-- the one that is scanning, until claimed_until

@@ -1,4 +1,4 @@
--- What keepers have observed of this server's clock: see functions/clock.sql.
+-- What keepers have observed of this server's clock: see operations/clock.sql.
 CREATE TABLE clock (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	seen_at timestamptz NOT NULL DEFAULT now(),	-- at most ten seconds before the last heartbeat

@@ -1,4 +1,4 @@
--- The direct grants of users whose membership a group mapping has ended (functions/dormant_grants.sql). A row with both
+-- The direct grants of users whose membership a group mapping has ended (identity/dormant_grants.sql). A row with both
 -- a repository and a package is the Actions access of one of the user's own repositories.
 CREATE TABLE dormant_grant (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,

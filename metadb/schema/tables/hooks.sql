@@ -19,7 +19,7 @@ CREATE TABLE hook (
 	claimed_until timestamptz NOT NULL DEFAULT '-infinity',	-- a keeper is sending to it
 	answers boolean NOT NULL DEFAULT false,	-- its receiver responded quickly last time
 	failures integer NOT NULL DEFAULT 0,	-- since the last delivery
-	-- when it may have a message to send (functions/hook_sending.sql); -infinity: now, it is queued
+	-- when it may have a message to send (operations/hook_sending.sql); -infinity: now, it is queued
 	look_at timestamptz NOT NULL DEFAULT '-infinity',
 	-- host and port
 	receiver text COLLATE "C" GENERATED ALWAYS AS (lower(substring(url FROM '^[a-z]+://([^/?#]*)'))) STORED,

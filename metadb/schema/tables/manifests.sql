@@ -37,7 +37,7 @@ CREATE TABLE manifest (
 	refused_from timestamptz,		-- the earliest start of a policy violation; NULL: none
 	compressed_size bigint,			-- of version_blobs(); NULL: not measured yet, or too many blobs
 	deleted_unused boolean,			-- with deleted_at: see attachment_revoked()
-	deletion_run text COLLATE "C",		-- with deleted_by: see functions/deleted_images.sql
+	deletion_run text COLLATE "C",		-- with deleted_by: see images/deleted_images.sql
 	restored_at timestamptz,		-- of an index: see index_restored()
 	untagged_at timestamptz,		-- with deleted_at: when its deferral had removed ordinary tags
 	UNIQUE (package_id, algorithm, digest)
@@ -81,7 +81,7 @@ CREATE TABLE manifest_blob (
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 CREATE INDEX manifest_blob_link ON manifest_blob (package_id, algorithm, digest);
 
--- Foreign layers that a manifest names but does not reference yet: functions/foreign_layers.sql.
+-- Foreign layers that a manifest names but does not reference yet: images/foreign_layers.sql.
 CREATE TABLE manifest_foreign_blob (
 	manifest_id bigint NOT NULL REFERENCES manifest ON DELETE CASCADE,
 	package_id bigint NOT NULL,
@@ -173,7 +173,7 @@ CREATE TABLE version_back (
 ALTER TABLE version_back REPLICA IDENTITY FULL;
 CREATE INDEX version_back_package ON version_back (package_id);
 
--- The keys of functions/image_search.sql.
+-- The keys of images/image_search.sql.
 CREATE INDEX tag_search ON tag ((coalesce(substring(lower(name) FROM '(?=[0-9]*[a-f])[0-9a-f]{7}'),
 	substring(name FROM '[0-9]{7}'), ltrim(lower(name), 'v'))), package_id) WHERE NOT aside;
 CREATE INDEX manifest_revision

@@ -1,4 +1,4 @@
--- The consistency checks and forge syncs that site admins have requested. See functions/operations.sql.
+-- The consistency checks and forge syncs that site admins have requested. See operations/operations.sql.
 CREATE TABLE operation (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	kind text NOT NULL,	-- check, sync

@@ -1,4 +1,4 @@
--- The problems that only a gateway or a keeper can see. See functions/problems.sql.
+-- The problems that only a gateway or a keeper can see. See operations/problems.sql.
 CREATE TABLE problem_report (
 	reporter text COLLATE "C" NOT NULL,	-- a process, which must renew its rows
 	code text COLLATE "C" NOT NULL,
@@ -7,7 +7,7 @@ CREATE TABLE problem_report (
 	PRIMARY KEY (reporter, code)
 ) WITH (fillfactor = 50);
 
--- The objects that current problems affect. See functions/problem_events.sql.
+-- The objects that current problems affect. See operations/problem_events.sql.
 CREATE TABLE problem_object (
 	account_id bigint,			-- 0: the site
 	code text COLLATE "C",
@@ -34,7 +34,7 @@ CREATE TABLE hook_problem (
 	PRIMARY KEY (hook_id, code)
 );
 
--- The last run of `packhouse refresh` on each host. See functions/host_refresh.sql.
+-- The last run of `packhouse refresh` on each host. See operations/host_refresh.sql.
 CREATE TABLE host_refresh (
 	number integer PRIMARY KEY,	-- 0 for the first host; unlike the name, it never changes
 	host text NOT NULL,
@@ -43,7 +43,7 @@ CREATE TABLE host_refresh (
 	error text
 );
 
--- The latest result of the probe (functions/self_probe.sql) for each public address and each gateway's listener.
+-- The latest result of the probe (operations/self_probe.sql) for each public address and each gateway's listener.
 CREATE TABLE self_probe (
 	target text COLLATE "C" PRIMARY KEY,	-- a URL, or "GATEWAY on HOST"
 	is_public boolean NOT NULL,

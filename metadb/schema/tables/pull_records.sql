@@ -1,4 +1,4 @@
--- Who pulled which version. See functions/pull_records.sql.
+-- Who pulled which version. See images/pull_records.sql.
 --
 -- There are no foreign keys, because a record outlives its version and its token. A repeated pull changes an indexed
 -- column only once a day.

@@ -1,4 +1,4 @@
--- The background work of remotes, which gateway workers run (functions/remote_jobs.sql).
+-- The background work of remotes, which gateway workers run (remotes/remote_jobs.sql).
 --
 -- A rule has one job for each package, and one with the name '' that finds its packages. A cache has one for each image
 -- whose layers are still to be fetched.
@@ -97,7 +97,7 @@ CREATE TABLE rule_unsupported (
 	PRIMARY KEY (account_id, host, digest)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 
--- The versions that an import or a pull rule has stored, and their order at the source (functions/push_order.sql).
+-- The versions that an import or a pull rule has stored, and their order at the source (remotes/push_order.sql).
 CREATE TABLE version_copy (
 	manifest_id bigint PRIMARY KEY,	-- deleted with its manifest
 	package_id bigint NOT NULL,

@@ -26,7 +26,7 @@ CREATE TABLE remote_ref (
 CREATE INDEX remote_ref_manifest ON remote_ref (manifest_id) WHERE manifest_id IS NOT NULL;
 CREATE INDEX remote_ref_transient ON remote_ref (remote_id, checked_at NULLS FIRST) WHERE manifest_id IS NULL;
 
--- What a cached tag has pointed to upstream since its stored image; see functions/cache_delay.sql.
+-- What a cached tag has pointed to upstream since its stored image; see remotes/cache_delay.sql.
 CREATE TABLE waiting_image (
 	package_id bigint NOT NULL,
 	tag text COLLATE "C" NOT NULL,
@@ -39,7 +39,7 @@ CREATE TABLE waiting_image (
 );
 CREATE INDEX waiting_image_digest ON waiting_image (digest, package_id) WHERE digest <> '';
 
--- The images to which a cached tag has pointed upstream; see functions/cache_history.sql.
+-- The images to which a cached tag has pointed upstream; see remotes/cache_history.sql.
 CREATE TABLE upstream_image (
 	package_id bigint NOT NULL REFERENCES package ON DELETE CASCADE,
 	tag text COLLATE "C" NOT NULL,

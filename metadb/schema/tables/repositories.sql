@@ -67,7 +67,7 @@ CREATE TABLE repository_team (
 );
 CREATE INDEX repository_team_team ON repository_team (team_id, repository_id);
 
--- The IDs that CI issuers have for a repository and for its owner; see functions/ci_identities.sql.
+-- The IDs that CI issuers have for a repository and for its owner; see identity/ci_identities.sql.
 CREATE TABLE ci_identity (
 	kind text COLLATE "C" NOT NULL CHECK (kind IN ('repository', 'owner')),
 	target_id bigint NOT NULL,	-- the repository's public ID, which survives a transfer, or the account's ID

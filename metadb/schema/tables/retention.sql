@@ -62,7 +62,7 @@ CREATE TABLE retention_place (
 	name text COLLATE "C" NOT NULL DEFAULT ''
 );
 
--- The patterns that an account has saved with ./ in front, to confirm them. See functions/patterns.sql.
+-- The patterns that an account has saved with ./ in front, to confirm them. See trust/patterns.sql.
 CREATE TABLE literal_pattern (
 	account_id bigint NOT NULL REFERENCES account ON DELETE CASCADE,
 	entry text COLLATE "C" NOT NULL,

@@ -1,4 +1,4 @@
--- The key with which new secrets are encrypted. See functions/secrets.sql.
+-- The key with which new secrets are encrypted. See identity/secrets.sql.
 CREATE TABLE secret_state (
 	one boolean PRIMARY KEY DEFAULT true CHECK (one),
 	key_id text NOT NULL DEFAULT '',	-- '': they are not encrypted

@@ -1,4 +1,4 @@
--- The keeper's summaries of scans, signatures and verdicts (functions/security_summary.sql). They can be rebuilt from
+-- The keeper's summaries of scans, signatures and verdicts (trust/security_summary.sql). They can be rebuilt from
 -- the other tables, and never decide whether a pull is refused.
 
 -- One row for each package that has evaluated images, or that is waiting for its first summary.

@@ -19,7 +19,7 @@ CREATE TABLE issuer (
 	UNIQUE (url, audience)
 );
 
--- The rules that name a robot; see functions/robot_rules.sql. They are not in issuer.rules, because gateways of release
+-- The rules that name a robot; see identity/robot_rules.sql. They are not in issuer.rules, because gateways of release
 -- 0.3.0 expect a repository in each rule there.
 CREATE TABLE issuer_robot_rule (
 	token_id bigint PRIMARY KEY REFERENCES token ON DELETE CASCADE,
@@ -31,7 +31,7 @@ CREATE INDEX issuer_robot_rule_issuer ON issuer_robot_rule (issuer_id);
 
 -- An issuer's sign-in settings. They are in a separate table, so that reading issuers does not read the secret. The
 -- URLs are both '' if they come from the discovery document. creates: JSON that the gateway validates and evaluates
--- (gateway/oidc/oidc_accounts.h); 'null' means that the account must already be linked.
+-- (gateway/identity/oidc_accounts.h); 'null' means that the account must already be linked.
 --
 -- links selects how existing accounts are matched: '' never; 'email' by the address that the issuer has verified;
 -- 'subject' by a login that equals the subject. Site admins set it for each issuer; see deploy/docs/single-sign-on.md.

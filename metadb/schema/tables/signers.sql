@@ -34,7 +34,7 @@ CREATE INDEX version_attachment_verified
 	WHERE state = 'verified';
 CREATE INDEX version_attachment_tagged ON version_attachment (package_id, subject) WHERE by_tag;
 
--- The exceptions or the retractions of a verified OpenVEX document, for one signer and digest: see functions/vex.sql.
+-- The exceptions or the retractions of a verified OpenVEX document, for one signer and digest: see trust/vex.sql.
 CREATE TABLE vex_document (
 	manifest_id bigint NOT NULL,	-- of the attachment, which may have been purged
 	hash bytea NOT NULL,		-- equal for all copies

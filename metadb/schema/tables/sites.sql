@@ -1,4 +1,4 @@
--- Second sites, and the gateway workers that can serve pulls without the primary. See functions/sites.sql.
+-- Second sites, and the gateway workers that can serve pulls without the primary. See operations/sites.sql.
 CREATE TABLE second_site (
 	name text COLLATE "C" PRIMARY KEY,
 	created_at timestamptz NOT NULL DEFAULT now(),

@@ -36,7 +36,7 @@ CREATE TABLE package_blob (
 	counted_for bigint,
 	released_at timestamptz,		-- when a manifest that referenced it was removed
 	reused_at timestamptz,			-- when another push last asked for it; see reuse_due()
-	-- Its last live version was deleted; false: it was uploaded again since. See functions/served_blobs.sql.
+	-- Its last live version was deleted; false: it was uploaded again since. See trust/served_blobs.sql.
 	withdrawn boolean,
 	PRIMARY KEY (package_id, algorithm, digest)
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);

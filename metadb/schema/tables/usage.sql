@@ -1,7 +1,7 @@
 -- Storage usage: the bytes of the blobs in each package, each account and the registry, with each blob counted once.
 --
 -- Pushes, deletions and restores only append entries to a queue. Keepers process it, and are the only
--- writers of the sums (functions/usage.sql).
+-- writers of the sums (images/usage.sql).
 
 -- The queue. It has no key, because rows are taken from the beginning.
 CREATE TABLE usage_due (
