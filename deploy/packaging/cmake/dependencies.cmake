@@ -18,10 +18,6 @@ endmacro()
 # require_library(NAME DEBIAN_PACKAGE MODULE[>=VERSION]…): defines the target PkgConfig::NAME
 macro(require_library name package module)
 	pkg_check_modules(${name} QUIET IMPORTED_TARGET ${module} ${ARGN})
-	# CMake 3.25 moves -isystem between these without caching the result, so its second run would change the compile commands.
-	foreach(variable ${name}_CFLAGS_OTHER ${name}_INCLUDE_DIRS)
-		set(${variable} "${${variable}}" CACHE INTERNAL "")
-	endforeach()
 	string(REGEX REPLACE ">=(.*)" " \\1 or later" description ${module})
 	require(${name}_FOUND ${description} ${package})
 endmacro()
