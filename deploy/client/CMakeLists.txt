@@ -16,16 +16,13 @@ add_executable(packhouse-client)
 packhouse_sources(packhouse-client .)
 target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
 
-# Embeds the script that `packhouse completion SHELL` prints. embed_file() works only with ELF.
-function(embed_completion shell file)
-	set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-	file(READ ${file} bytes HEX)
-	string(REGEX REPLACE ".." "0x\\0," bytes ${bytes})
-	file(CONFIGURE OUTPUT ${shell}_completion.c CONTENT "const char ${shell}_completion[] = {${bytes}0};\n")
-	target_sources(packhouse-client PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${shell}_completion.c)
-endfunction()
-embed_completion(bash ../host/command/complete.bash)
-embed_completion(zsh ../host/command/_packhouse)
+# The scripts that `packhouse completion SHELL` prints.
+set(scripts ${PROJECT_SOURCE_DIR}/deploy/host/command)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts}/complete.bash ${scripts}/_packhouse)
+embed_file(completions bash_completion ${scripts}/complete.bash)
+embed_file(completions zsh_completion ${scripts}/_packhouse)
+file(CONFIGURE OUTPUT completions.c CONTENT "${completions}")
+target_sources(packhouse-client PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/completions.c)
 
 if(APPLE) # Homebrew is not in the compiler's search path
 	find_path(JQ_INCLUDE_DIR jq.h REQUIRED)

@@ -185,9 +185,9 @@ void print_completions(char *const *words)
 
 void command_completion(void)
 {
-	extern const char bash_completion[], zsh_completion[]; /* see CMakeLists.txt */
+	extern const unsigned char bash_completion[], zsh_completion[]; /* see CMakeLists.txt */
 
 	if (!has_word("bash zsh", operand(0)))
 		usage_error("%s: expected bash or zsh", operand(0));
-	fputs(equal(operand(0), "bash") ? bash_completion : zsh_completion, stdout);
+	printf("%s", equal(operand(0), "bash") ? bash_completion : zsh_completion);
 }

@@ -63,7 +63,7 @@ def test_an_old_libcurl_is_enough_only_for_the_client(tmp_path):
 
 @pytest.mark.large
 def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
-    """In depend mode, ccache compares only the C files. The changes keep each file's size."""
+    """In its default mode, ccache 4.7 compares only the C files. The changes keep each file's size."""
     for directory in "gateway/web", "metadb/schema", "deploy/packaging/cmake":
         shutil.copytree(ROOT / directory, tmp_path / directory)
     for script in (tmp_path / "gateway/web/site").iterdir():  # joining them all takes seconds
@@ -75,7 +75,7 @@ def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
         lines += [f"packhouse_embed({tmp_path}/build/{name}.c {parent}/{name} {patterns})",
                   f"add_library({name} {tmp_path}/build/{name}.c)"]
     (tmp_path / "CMakeLists.txt").write_text("\n".join(lines))
-    environment = {**os.environ, "CCACHE_DEPEND": "1", "CCACHE_DIR": str(tmp_path / "cache"),
+    environment = {**os.environ, "CCACHE_NODEPEND": "1", "CCACHE_DIR": str(tmp_path / "cache"),
                    "CCACHE_SLOPPINESS": "include_file_mtime,include_file_ctime"}  # also cache files that are new
     run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-GNinja", "-DCMAKE_C_COMPILER_LAUNCHER=ccache")
     for markers in [b"marker-1"], [b"marker-2"], []:
@@ -85,7 +85,8 @@ def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
                 source.write_bytes(*markers)
         run("ninja", "-C", tmp_path / "build", env=environment)
         for library in "libschema.a", "libweb.a":
-            assert set(re.findall(rb"marker-\d", (tmp_path / "build" / library).read_bytes())) == set(markers), library
+            content = (tmp_path / "build" / library).read_bytes()
+            assert set(re.findall(rb"marker-\d", content)) == set(markers) and bytes(tmp_path) not in content, library
 
 
 def call(parts, command, *prefix, **environment):

@@ -12,12 +12,9 @@ function(packhouse_embed output directory)
 endfunction()
 
 # embed_file(VARIABLE SYMBOL FILE): appends C code to VARIABLE that defines the array SYMBOL as the contents of FILE and a
-# terminating zero. The assembler reads the file, because generating and compiling an initializer list takes seconds per megabyte.
-# The code includes the file's hash, because a compiler cache does not see what the assembler reads.
+# terminating zero. The code includes the file's hash, because ccache 4.7 sees an #embed only in its depend mode.
 function(embed_file variable symbol file)
 	file(SHA256 "${file}" hash)
-	string(APPEND ${variable} "extern const unsigned char ${symbol}[];\n"
-		"__asm__(\".pushsection .rodata; .globl ${symbol}; .hidden ${symbol}\\n\"\n"
-		"\t\"${symbol}: .incbin \\\"${file}\\\"; .byte 0; .popsection /* ${hash} */\");\n")
+	string(APPEND ${variable} "const unsigned char ${symbol}[] = { /* ${hash} */\n#embed \"${file}\" suffix(,)\n0};\n")
 	set(${variable} "${${variable}}" PARENT_SCOPE)
 endfunction()
