@@ -7,6 +7,10 @@
 
 # Debian 12 or 13. The base image also determines the major version of PostgreSQL.
 ARG BASE_IMAGE=debian:13
+# The build stage installs GCC and CMake from conda-forge with this image's micromamba.
+ARG MICROMAMBA_IMAGE=mambaorg/micromamba:2
+
+FROM $MICROMAMBA_IMAGE AS micromamba
 
 # Normalizes line endings and file modes, which depend on the system that made the checkout. The other stages copy
 # only the files that they need from this one, so that unrelated changes do not invalidate their layers.
@@ -15,7 +19,7 @@ COPY . /src/
 WORKDIR /src
 RUN find . -type f ! -name '*.png' -exec sed -i 's/\r$//' {} + && chmod -R 755 . \
 	&& mkdir /lists && root=/src bash -ec '. deploy/host/lib/packages.sh; \
-		list_packages build >/lists/build; \
+		{ list_packages build; echo ca-certificates; } >/lists/build; \
 		list_packages run | grep -E "^(postgresql|age$)" >/lists/database; \
 		list_packages run command | grep -v ^postgresql >/lists/packhouse'
 
@@ -42,6 +46,10 @@ FROM base AS build
 COPY --from=source /lists/build /tmp/packages
 RUN xargs -a /tmp/packages /usr/local/lib/packhouse/deploy/host/lib/install-quietly
 WORKDIR /src
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY --from=source /src/deploy/host/lib/common.sh /src/deploy/host/lib/toolchain.sh deploy/host/lib/
+RUN root=/src program=Dockerfile bash -c '. deploy/host/lib/common.sh; . deploy/host/lib/toolchain.sh; require_toolchain'
+ENV PATH=/src/build/toolchain/path:$PATH
 COPY --from=source /src/CMakeLists.txt ./
 COPY --from=source /src/deploy/CMakeLists.txt deploy/
 COPY --from=source /src/deploy/packaging/cmake deploy/packaging/cmake/

@@ -43,7 +43,9 @@ jobs:
 
       - name: Build the images on Debian
         run: |
-          docker run --rm --volume "$PWD:/src" --workdir /src debian:12 sh -ec "
+          docker run --rm --volume "$PWD:/src" --volume "$(command -v micromamba):/usr/local/bin/micromamba" \
+            --workdir /src debian:12 sh -ec "
+            apt-get update && apt-get install --yes ca-certificates
             deploy/image --output build/images/current.tar
             deploy/image --no-build --name $PACKHOUSE_SECOND_IMAGE --output build/images/second.tar
             deploy/image --scanner --scanner-tools build/scanner-tools --output build/images/scanner.tar

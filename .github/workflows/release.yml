@@ -37,6 +37,10 @@ jobs:
           fetch-depth: 0 # the release notes list the commits since the previous tag
           persist-credentials: false
 
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+
       - name: Build the release
         run: deploy/release "${GITHUB_REF_NAME#v}" --out build/release-files
 

@@ -61,7 +61,7 @@ jobs:
           fetch-depth: 0 # upgrade tests and release notes need the history
           persist-credentials: false
 
-      # tests/run installs Helm, actionlint and newer PostgreSQL versions with micromamba.
+      # tests/run installs GCC, CMake, Helm, actionlint and newer PostgreSQL versions with micromamba.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
@@ -101,7 +101,8 @@ jobs:
 
       - name: Build and install the client
         run: |
-          brew install cmake pkgconf curl jansson libyaml jq
+          brew install cmake llvm pkgconf curl jansson libyaml jq
+          export CC="$(brew --prefix llvm)/bin/clang"
           cmake -B build -DPACKHOUSE_CLIENT_ONLY=ON -DPACKHOUSE_WERROR=ON -DCMAKE_PREFIX_PATH="$(brew --prefix curl)"
           cmake --build build && sudo cmake --install build
 

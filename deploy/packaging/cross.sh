@@ -14,7 +14,7 @@ select_architecture() {
 		die "packages and images are built on Debian; on other systems, use cmake --install"
 	architecture=${1:-$own} sysroot='' emulator=()
 	if [ "$architecture" = "$own" ]; then
-		triplet=$(gcc -print-multiarch 2>/dev/null) || triplet=$(uname -m)-linux-gnu
+		triplet=$(uname -m)-linux-gnu
 		return
 	fi
 	[[ $architecture = @(amd64|arm64) ]] || die "--architecture $architecture: use amd64 or arm64"
@@ -89,7 +89,8 @@ write_toolchain() {
 	cat >"$sysroot/toolchain.cmake" <<-TEXT
 		set(CMAKE_SYSTEM_NAME Linux)
 		set(CMAKE_SYSTEM_PROCESSOR ${processors[$architecture]})
-		set(CMAKE_C_COMPILER $triplet-gcc)
+		set(CMAKE_C_COMPILER clang-22)
+		set(CMAKE_C_COMPILER_TARGET $triplet)
 		set(CMAKE_SYSROOT "$sysroot")
 		set(CMAKE_CROSSCOMPILING_EMULATOR "${emulator[0]};-L;$sysroot" CACHE STRING "")
 		set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
@@ -99,8 +100,6 @@ write_toolchain() {
 		set(ENV{PKG_CONFIG_SYSROOT_DIR} "$sysroot")
 		set(ENV{PKG_CONFIG_LIBDIR} "$sysroot/usr/lib/$triplet/pkgconfig:$sysroot/usr/share/pkgconfig")
 		add_compile_options("-ffile-prefix-map=$sysroot=")
-		# Without this, the compiler prefers the C library of its own packages.
-		add_link_options("-B$sysroot/usr/lib/$triplet")
 	TEXT
 }
 
@@ -109,8 +108,8 @@ update_sysroot() {
 	local packages wanted file link
 	local install=(in_target timeout 1800 apt-get -qq install --no-install-recommends)
 	update_target_lists
-	mapfile -t packages < <(list_packages build test-basic | grep -E '^(lib|zlib)')
-	mapfile -t packages < <(in_target choose_packages "${packages[@]}" | grep -e '-dev$' | grep -v clang)
+	mapfile -t packages < <(list_packages build test-basic | grep -e '-dev$' -e '-dev|')
+	mapfile -t packages < <(in_target choose_packages "${packages[@]}" 'libgcc-14-dev|libgcc-12-dev' | grep -e '-dev$')
 	# apt prints 'URL' FILE SIZE HASH, but only for files that are not in the given directory.
 	wanted=$("${install[@]}" --print-uris -o "Dir::Cache::Archives=$sysroot.apt/lists" "${packages[@]}" |
 		awk '{ print $2 }' | sort) && [ -n "$wanted" ] ||
@@ -131,8 +130,9 @@ update_sysroot() {
 }
 
 # prepare_build NO_INSTALL: installs the compiler and the libraries for the selected architecture. If NO_INSTALL is not
-# empty, it installs nothing, and keeps an existing sysroot.
+# empty, it installs no Debian package, and keeps an existing sysroot.
 prepare_build() {
+	require_toolchain
 	[ -n "$1" ] || install_packages build ${sysroot:+"cross-$architecture"}
 	[ -n "$sysroot" ] || return 0
 	[[ -n $1 && -e $sysroot/packages ]] || update_sysroot

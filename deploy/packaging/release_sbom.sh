@@ -2,7 +2,7 @@
 # Generates the release's SBOM in CycloneDX format: the image's Debian packages with their versions and licenses, and
 # which of them the programs link against.
 #
-# Reads: root, version, build_dir, program_paths, triplet.
+# Reads: root, version, build_dir, program_paths, sysroot, triplet.
 
 # list_licenses FILE: prints the licenses of a machine-readable copyright file
 list_licenses() {
@@ -25,9 +25,10 @@ list_records() {
 list_tools() {
 	local names
 	mapfile -t names < <(list_packages build | tr '|' '\n')
-	names+=("$(dpkg-query -S "$(readlink -f "$(command -v "$triplet-gcc")")" | cut -d : -f 1)")
+	[ -z "$sysroot" ] || names+=(clang-22 "binutils-${triplet//_/-}")
+	tr ' =' '\n ' <"$root/build/toolchain/installed"
 	# shellcheck disable=SC2016 # dpkg's fields
-	local query=(dpkg-query -W '-f=${Package} ${Version}\n' "${names[@]}" binutils patchelf)
+	local query=(dpkg-query -W '-f=${Package} ${Version}\n' "${names[@]}" patchelf)
 	{ in_target "${query[@]}"; "${query[@]}"; } 2>/dev/null | LC_ALL=C sort -suk 1,1
 }
 

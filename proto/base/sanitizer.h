@@ -1,23 +1,8 @@
 /* Support for sanitizers. WITH_ASAN and WITH_TSAN are 0 or 1. */
 #pragma once
 
-#ifdef __has_feature
-#	define HAS_FEATURE(name) __has_feature(name)
-#else
-#	define HAS_FEATURE(name) 0
-#endif
-
-#if defined(__SANITIZE_ADDRESS__) || HAS_FEATURE(address_sanitizer)
-#	define WITH_ASAN 1
-#else
-#	define WITH_ASAN 0
-#endif
-
-#if defined(__SANITIZE_THREAD__) || HAS_FEATURE(thread_sanitizer)
-#	define WITH_TSAN 1
-#else
-#	define WITH_TSAN 0
-#endif
+#define WITH_ASAN __has_feature(address_sanitizer)
+#define WITH_TSAN __has_feature(thread_sanitizer)
 
 /* These declare that an uninstrumented library passes an object from one thread to another. */
 #if WITH_TSAN

@@ -44,6 +44,11 @@ def test_misspelled_values_are_refused(tmp_path, option):
         flags(tmp_path, f"-D{option}")
 
 
+def test_an_old_compiler_is_refused(tmp_path):
+    with pytest.raises(Failed, match=r"needs GCC 16 or clang 22 or later, but\s+\S+\s+is\s+GNU\s+15\."):
+        flags(tmp_path, "-DCMAKE_C_FLAGS=-U__GNUC__ -D__GNUC__=15")
+
+
 def test_missing_libraries_are_named(tmp_path):
     with pytest.raises(Failed) as failure:
         run("cmake", "-S", ROOT, "-B", tmp_path, env={**os.environ, "PKG_CONFIG_LIBDIR": str(tmp_path)})
@@ -95,7 +100,7 @@ def call(parts, command, *prefix, **environment):
 
 
 def test_without_apt_the_requirements_are_listed_and_checked(tmp_path):
-    for name in "sed paste fold cc cmake pkg-config protoc-c curl openssl".split():
+    for name in "sed paste fold ar pkg-config protoc-c curl openssl".split():
         (tmp_path / name).symlink_to(shutil.which(name))
     with pytest.raises(Failed, match="these commands are missing: ninja;"):
         call("packages", "install_packages build run", PATH=str(tmp_path))
@@ -154,6 +159,28 @@ def test_a_build_prints_one_line_and_the_error_if_it_fails(tmp_path):
     (tmp_path / "hello.c").write_text("int main(void) { return 0; }\n")
     [line] = call("build", build).splitlines()
     assert "Linking C executable" in log_of(line) and "deliberate" not in log_of(line)
+
+
+def test_a_directory_that_cannot_be_configured_again_starts_afresh(tmp_path):
+    """An upgrade finds the directory that the previous release configured with older tools."""
+    project = "project(hello C)\nadd_executable(hello hello.c)\n"
+    (tmp_path / "CMakeLists.txt").write_text(project)
+    (tmp_path / "hello.c").write_text("int main(void) { return 0; }\n")
+    run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-GNinja", "-DOLD=ON")
+    (tmp_path / "CMakeLists.txt").write_text(f"{project}if(OLD)\nmessage(FATAL_ERROR old)\nendif()\n")
+    os.utime(tmp_path / "build/build.ninja", (1, 1))
+    call("build", f"root={tmp_path} build_dir={tmp_path}/build program_paths=(hello); build_programs")
+    run(tmp_path / "build/hello")
+
+
+@pytest.mark.parametrize("old", ["cmake", "cc"])
+def test_the_toolchain_is_installed_only_if_a_tool_is_too_old(tmp_path, old):
+    """tests/fresh runs the real micromamba."""
+    command = f"root={tmp_path}; require_toolchain"
+    assert call("toolchain", command, PATH=write_commands(tmp_path, micromamba="echo no network; false")) == ""
+    with pytest.raises(Failed, match="CMake 4.4 and GCC 16.*: no network.*Debian package or Docker Compose"):
+        call("toolchain", command, PATH=write_commands(tmp_path, **{old: "false"}), CC="cc")
+    assert not (tmp_path / "build/toolchain").exists()
 
 
 def test_an_installation_prints_one_line_and_the_end_of_its_log_if_it_fails(tmp_path):

@@ -185,7 +185,7 @@ def test_lint_cache_notices_changes_of_headers_and_configuration(tmp_path):
     (root / "sample.c").write_text('#include "outer.h"\n')
     (root / "outer.h").write_text('#include "inner.h"\n')
     tools.mkdir()
-    (tools / "clang-tidy-14").symlink_to("/bin/false")
+    (tools / "clang-tidy-22").symlink_to("/bin/false")
 
     def tidy(macro, check, **environment):
         (root / "inner.h").write_text(f"#define TWICE(x) {macro}\n")

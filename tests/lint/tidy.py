@@ -9,7 +9,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import sys
 
 from cache import cached
@@ -36,10 +35,9 @@ def with_includes(path: str, build: str) -> list[str]:
 
 def lint(build: str, paths: list[str]) -> list[Finding]:
     headers = "|".join(path for path in new_files(TREE) if path.endswith(".h"))
-    tidy = shutil.which("clang-tidy-14") or "clang-tidy-19"
 
     def check(batch: list[str]) -> list[Finding]:
-        output = TREE.run(tidy, "-p", build, "--quiet", f"--header-filter=/({headers})$", *batch)
+        output = TREE.run("clang-tidy-22", "-p", build, "--quiet", f"--header-filter=/({headers})$", *batch)
         errors = re.findall(r"^(.+?):(\d+):\d+: error: (.*)", output, flags=re.M)
         if output.strip() and not errors:
             raise ToolError(output)

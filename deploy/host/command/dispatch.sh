@@ -65,7 +65,7 @@ exec_client() {
 run_client() {
 	local build_dir=$root/build/client configure_options=(-DPACKHOUSE_CLIENT_ONLY=ON) program_paths=("$client_path")
 	if ! find_client; then
-		has_source && command -v cmake >/dev/null || die "the client is not built or installed: run \`$up\`"
+		has_source && command -v ninja >/dev/null || die "the client is not built or installed: run \`$up\`"
 		say "building the command-line client"
 		mkdir -p "$build_dir" && (flock 9 && build_programs) 9<"$build_dir" </dev/null || exit 1
 		client=$build_dir/$client_path

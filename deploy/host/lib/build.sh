@@ -4,6 +4,8 @@
 # They are copied because the account of the cluster may not be able to enter the clone (one below /root, say), and
 # so that a build does not pull the program away from under a running cluster.
 
+. "$root/deploy/host/lib/toolchain.sh"
+
 client_path=deploy/client/packhouse-client
 scanner_path=deploy/scanner/packhouse-scanner # optional, so it is not in program_paths
 provider_path=deploy/client/packhouse-credential-provider # only for images and packages
@@ -47,13 +49,14 @@ settle_programs() {
 # shellcheck disable=SC2120
 build_programs() {
 	local log=$build_dir/build.log remedy="correct the error above, and run this command again"
+	require_toolchain
 	# The previous log may belong to root.
 	mkdir -p "$build_dir" && rm -f "$log" && : >"$log" ||
 		die "cannot write to $build_dir: run this command as its owner, or use --build-dir"
 	say "building the programs, which can take a few minutes (log: $log)"
-	# A folder that an earlier version has configured, or tried to, would want the tests' packages, too.
-	if [ ! -f "$build_dir/build.ninja" ] || ! grep -q '^PACKHOUSE_TESTS:' "$build_dir/CMakeCache.txt"; then
-		cmake -S "$root" -B "$build_dir" -G Ninja -DCMAKE_BUILD_TYPE=Release -DPACKHOUSE_TESTS=OFF \
+	# This fails in a new directory, and in one that was configured with tools that are too old or gone.
+	if ! ninja -C "$build_dir" build.ninja >/dev/null 2>&1; then
+		cmake --fresh -S "$root" -B "$build_dir" -G Ninja -DCMAKE_BUILD_TYPE=Release -DPACKHOUSE_TESTS=OFF \
 			"${configure_options[@]}" >>"$log" 2>&1 ||
 			die_with_tail "$log" "cmake failed: $remedy${compose_advice:+. $compose_advice}"
 	fi

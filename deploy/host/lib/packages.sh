@@ -80,7 +80,7 @@ install_packages() {
 
 # packages_of_libraries: of those that stdin names, one a line
 packages_of_libraries() {
-	local libraries directory=${triplet:-$(gcc -print-multiarch)}
+	local libraries directory=${triplet:-$HOSTTYPE-linux-gnu}
 	mapfile -t libraries < <(sort -u)
 	dpkg-query -S "${libraries[@]/#/*/$directory/}" | sed -n 's/^\([a-z0-9+.-]*\):.*/\1/p' | sort -u
 }

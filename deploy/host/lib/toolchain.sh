@@ -1,0 +1,63 @@
+# shellcheck shell=bash disable=SC2154 # the caller sets root
+# Provides the compiler and CMake that the build requires. Debian's are too old, so they come from conda-forge unless
+# they are on the PATH.
+
+toolchain_packages=(cmake=4.4.4 "gcc_impl_linux-${HOSTTYPE#x86_}=16.2.0" "binutils_impl_linux-${HOSTTYPE#x86_}=2.46.1")
+
+# install_conda PREFIX SPEC…: installs conda-forge packages, unless they are already there. Prints why it cannot.
+install_conda() (
+	local prefix=$1
+	shift
+	[ "$(cat "$prefix/installed" 2>/dev/null)" != "$*" ] || exit 0
+	command -v micromamba >/dev/null || { echo "micromamba is not on the PATH" && exit 1; }
+	{ mkdir -p "${prefix%/*}" && exec 9>"$prefix.lock" && flock -w 3600 9; } 2>&1 || exit 1
+	[ "$(cat "$prefix/installed" 2>/dev/null)" != "$*" ] || exit 0
+	say "installing $* from conda-forge (log: $prefix.log)"
+	for _ in 1 2; do # micromamba does not repeat a failed download
+		rm -rf "$prefix"
+		timeout 1800 micromamba create --yes --quiet --prefix "$prefix" --override-channels \
+			--channel conda-forge "$@" >"$prefix.log" 2>&1 </dev/null &&
+			echo "$*" >"$prefix/installed" && exit
+		sleep 2
+	done
+	rm -rf "$prefix"
+	echo "micromamba failed: $(grep . "$prefix.log" | tail -n 1)"
+	exit 1
+)
+
+# has_toolchain: checks the same versions as CMakeLists.txt
+has_toolchain() {
+	# shellcheck disable=SC2086 # CC may contain a launcher or options
+	cmake -P /dev/stdin <<<'cmake_minimum_required(VERSION 4.4)' &&
+		${CC:-cc} -E - <<<$'#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif'
+} >/dev/null 2>&1
+
+# link_toolchain PREFIX: fills PREFIX/path, because PREFIX/bin would also replace the system's openssl and curl
+link_toolchain() {
+	local compiler=$HOSTTYPE-conda-linux-gnu-gcc
+	# That file would give the programs a run path into PREFIX.
+	rm -f "$1"/lib/gcc/*/*/specs && mkdir -p "$1/path" && ln -sf ../bin/{cmake,ctest} "$1/path" &&
+		cat >"$1/path/cc.$$" <<-TEXT && chmod 755 "$1/path/cc.$$" && mv "$1/path/cc.$$" "$1/path/cc"
+			#!/bin/sh
+			prefix=\${0%/path/cc}
+			exec "\$prefix/bin/$compiler" --sysroot=/ "-ffile-prefix-map=\$prefix=" "\$@"
+		TEXT
+}
+
+# install_toolchain: puts the pinned tools first on the PATH. It changes only build/toolchain.
+install_toolchain() {
+	local prefix reason
+	prefix=$(realpath -m "$root/build/toolchain")
+	reason=$(install_conda "$prefix" "${toolchain_packages[@]}") ||
+		die "the build needs CMake 4.4 and GCC 16 (or clang 22), and could not install them: $reason." \
+			"Put them or micromamba on the PATH, or use the Debian package or Docker Compose instead" \
+			"(see deploy/docs/building.md)"
+	[ -x "$prefix/path/cc" ] || link_toolchain "$prefix" || die "cannot write to $prefix"
+	export PATH=$prefix/path:$PATH
+	unset CC
+	has_toolchain || die "the tools in $prefix do not run: delete that directory, and run this command again"
+}
+
+require_toolchain() {
+	has_toolchain || install_toolchain
+}
