@@ -35,7 +35,7 @@ packhouse_library(packhouse_openapi openapi ${openapi_c} LINK packhouse_base Pkg
 
 # Scripts and styles of the web pages, likewise.
 set(web_c ${CMAKE_CURRENT_BINARY_DIR}/web_assets.c)
-packhouse_embed(${web_c} web *.js *.css)
+packhouse_embed(${web_c} web *.js *.json *.css)
 
 add_subdirectory(manual)
 

@@ -5,7 +5,7 @@ packhouse_embed(${schema_c} schema *.sql order)
 # These are separate libraries so that a fuzzer can link them.
 packhouse_library(packhouse_detail problems/detail.c LINK packhouse_model PkgConfig::JANSSON)
 set(chat_texts_c ${CMAKE_CURRENT_BINARY_DIR}/chat_texts.c)
-packhouse_embed(${chat_texts_c} keeper/chat ../../../gateway/web/text/*.js)
+packhouse_embed(${chat_texts_c} keeper/chat ../../../gateway/web/text/*.json)
 packhouse_library(packhouse_chat keeper/chat ${chat_texts_c} LINK packhouse_detail packhouse_outgoing packhouse_model PkgConfig::PQ)
 
 packhouse_program(packhouse-metadb cli forges keeper

@@ -75,6 +75,8 @@ static int reply_from_directory(struct request *rq, const char *type,
 	struct slice text = {0};
 	int rc = 0;
 
+	if (strstr(asset->name, ".json") != NULL) /* the scripts import it as a module */
+		text = (struct slice){"export default ", strlen("export default ")};
 	for (const char *at = asset->sources; *at != '\0' && rc == 0; at += strspn(at, " ")) {
 		size_t len = strcspn(at, " ");
 

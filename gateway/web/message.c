@@ -1,7 +1,6 @@
 /*
  * Translates plain-text responses, such as the errors of a sign-in through an issuer. The
- * gateway reads the texts from the embedded errors.js itself, and shows such an error in a
- * page. tests/lint/check_messages.py ensures that each text is one line: CODE: "TEXT",
+ * gateway shows such an error in a page. The texts are those of text/errors.LANGUAGE.json.
  */
 #include "gateway/web/message.h"
 
@@ -14,17 +13,14 @@
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
+/* Returns NULL if the message has no translation. */
 static const char *find_text(struct request *rq, const char *code)
 {
 	const struct web_asset *asset = web_asset_find(
-		web_assets, arena_printf(rq->arena, "%s/errors.js", web_language(rq)));
-	const char *key = arena_printf(rq->arena, "\n%s: \"", code);
-	const char *at = memmem(asset->plain, asset->plain_len, key, strlen(key));
+		web_assets, arena_printf(rq->arena, "errors.%s.json", web_language(rq)));
+	json_t *texts = asset != NULL ? json_loads((const char *)asset->plain, 0, NULL) : NULL;
 
-	if (at == NULL)
-		return NULL;
-	at += strlen(key);
-	return arena_memdup(rq->arena, at, strcspn(at, "\""));
+	return json_string_value(json_object_get(arena_own_json(rq->arena, texts), code));
 }
 
 /* The position of the response's Content-Type if that is plain text, or else −1. */

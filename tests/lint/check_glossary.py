@@ -29,7 +29,7 @@ GLOSSARY = [
 
 
 def check(tree: Tree) -> Iterator[Finding]:
-    for path in tree.select(".zh.js", "-zh.md"):
+    for path in tree.select(".zh.js", ".zh.json", "-zh.md"):
         for number, line in tree.lines(path):
             for concept, term, avoided in GLOSSARY:
                 if found := re.search(avoided, line):

@@ -3,16 +3,17 @@
 uncoded_errors.txt lists the calls that need no code.
 """
 
+import json
 import re
 from collections.abc import Iterator
 
 from tree import Finding, Tree
 
 EXEMPT = "tests/lint/uncoded_errors.txt"
-ERROR_TEXTS = "gateway/web/text/errors.zh.js"
+ERROR_TEXTS = "gateway/web/text/errors.zh.json"
 SCAN_RESULTS = "gateway/api/scanner/result.c"  # only scanners get its errors
 DETAILS = "metadb/problems/detail_table.h"
-DETAIL_TEXTS = "gateway/web/text/problem_text.zh.js"
+DETAIL_TEXTS = "gateway/web/text/problem_text.zh.json"
 CALL = re.compile(r"(?<!int )\b(reply_api_errors?|api_json_(wrong|refuse)|refuse_field|reject(_config)?|REJECT)\(")
 STRING = r'"(?:\\.|[^"\\\n])*"'
 TOKEN = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'])'|({STRING}(?:[\s\\]*{STRING})*)""", re.S)
@@ -75,7 +76,8 @@ def check_errors(tree: Tree) -> Iterator[Finding]:
                 if len(names) > found[2].replace("%%", "").count("%"):
                     yield path, line, f"{code} names more parameters than its format has"
     shared = tree.text("gateway/web/text/core.zh.js").split("messages: words({")[1].split("}),")[0]
-    yield from compare(uses, ERROR_TEXTS, tree.text(ERROR_TEXTS) + shared)
+    texts = json.loads(tree.text(ERROR_TEXTS)) | dict(re.findall(r'^\t+(\w+): "(.*)",$', shared, re.M))
+    yield from compare(uses, ERROR_TEXTS, texts)
 
 
 def check_details(tree: Tree) -> Iterator[Finding]:
@@ -84,11 +86,10 @@ def check_details(tree: Tree) -> Iterator[Finding]:
     for problem in re.findall(r'^PROBLEM\(\w+, "(\w+)"', tree.text("proto/problems/problem_table.h"), re.M):
         if not any(code.startswith(problem) for _, _, code, _ in uses):
             yield DETAILS, 1, f"no template for the details of {problem}"
-    yield from compare(uses, DETAIL_TEXTS, tree.text(DETAIL_TEXTS))
+    yield from compare(uses, DETAIL_TEXTS, json.loads(tree.text(DETAIL_TEXTS))["details"])
 
 
-def compare(uses: list[Use], table: str, source: str) -> Iterator[Finding]:
-    texts = dict(re.findall(r'^\t+(\w+): "(.*)",$', source, re.M))
+def compare(uses: list[Use], table: str, texts: dict[str, str]) -> Iterator[Finding]:
     for path, line, code, names in uses:
         if code not in texts:
             yield path, line, f"{table} has no text for {code}"

@@ -5,7 +5,7 @@ import re
 CATALOG = "proto/problems/problem_table.h"
 STATUS = "deploy/host/command/status.sh"
 ACCOUNTS = "metadb/schema/functions/operations/problem_events.sql"
-TRANSLATIONS = "gateway/web/text/problem_text.zh.js"
+TRANSLATIONS = "gateway/web/text/problem_text.zh.json"
 COMMAND = re.compile("`packhouse[^`]*`")
 # The suites in which a problem is caused, and not simulated.
 SUITES = ("tests/db/", "tests/cluster/", "tests/bucket/", "tests/faults/", "tests/trust/", "tests/kubernetes/")
@@ -15,7 +15,7 @@ def check(tree):
     tests = "".join(tree.text(path) for path in tree.select(".py", ".c") if path.startswith(SUITES))
     catalog = dict(find(tree, CATALOG, r'^PROBLEM\(\w+, "(\w+)"'))
     local = {code: number for code, number in find(tree, STATUS, r"report_finding \w+ (\w+)") if code not in catalog}
-    translated = dict(find(tree, TRANSLATIONS, r'^\t(\w+): \["'))
+    translated = dict(find(tree, TRANSLATIONS, r'^\t+"(\w+)": \["'))
     for path, codes in (CATALOG, catalog), (STATUS, local):
         for code, number in codes.items():
             if f'"{code}"' not in tests:

@@ -17,7 +17,7 @@ WEB = "gateway/web"
 def input_files(tree: Tree) -> list[str]:
     """The scripts, the rules that join them, and the sources of the API's types."""
     description = [path for path in tree.paths if path.startswith(("gateway/openapi/", "tests/harness/openapi"))]
-    return [*tree.select(".js", ".mjs", ".cjs", ".ts"), f"{WEB}/embed.cmake", *description]
+    return [*tree.select(".js", ".mjs", ".cjs", ".ts", ".en.json", ".zh.json"), f"{WEB}/embed.cmake", *description]
 
 
 def install_tools(tree):
@@ -61,6 +61,8 @@ def ui_modules(tree, tools):
     with tempfile.TemporaryDirectory(dir=tools) as directory:
         workspace = Workspace(tree, pathlib.Path(directory).resolve())
         for language in languages:
+            for file in tree.root.glob(f"{WEB}/text/*.{language}.json"):
+                workspace.add(f"{language}/{file.name}", [f"{WEB}/text/{file.name}"])
             for name in names:
                 parts = [f"{WEB}/text/{name}.{language}.js",
                          *(f"{WEB}/site/{part}.js" for part in [name, *appended.get(name, [])])]

@@ -1,8 +1,9 @@
 /*
  * Describes a webhook event in one sentence. The templates are those of the web UI's audit log
- * and problem list, whose text files are embedded in the keeper.
+ * and problem list, whose JSON files are embedded in the keeper.
  */
 #include <ctype.h>
+#include <pthread.h>
 #include <string.h>
 
 #include "metadb/keeper/chat/chat.h"
@@ -13,6 +14,7 @@
 #define LISTED_MAX 3
 
 extern const unsigned char ui_audit_en[], ui_audit_zh[], ui_problem_text_zh[];
+static json_t *audit_en, *audit_zh, *problem_text_zh;
 
 struct event {
 	struct arena *arena;
@@ -30,20 +32,17 @@ static bool is(const json_t *object, const char *key, const char *value)
 	return strcmp(text_of(object, key), value) == 0;
 }
 
-/* Finds the line `key: "text"`, or `key: ["text"` with that `bracket`. NULL if there is none.
- */
-static const char *ui_text(struct arena *a, const unsigned char *file, const char *key,
-			   const char *bracket)
+static void parse_templates(void)
 {
-	const char *quote = strpbrk(key, ".:") != NULL ? "\"" : "";
-	const char *start = arena_printf(a, "\t%s%s%s: %s\"", quote, key, quote, bracket);
-	const char *line = strstr((const char *)file, start);
-	size_t flags = JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK;
+	audit_en = json_loads((const char *)ui_audit_en, 0, NULL);
+	audit_zh = json_loads((const char *)ui_audit_zh, 0, NULL);
+	problem_text_zh = json_loads((const char *)ui_problem_text_zh, 0, NULL);
+}
 
-	if (line == NULL)
-		return NULL;
-	return json_string_value(
-		arena_own_json(a, json_loads(line + strlen(start) - 1, flags, NULL)));
+/* Returns file[group][key], or NULL. */
+static const json_t *find_template(const json_t *file, const char *group, const char *key)
+{
+	return json_object_get(json_object_get(file, group), key);
 }
 
 static const char *value_text(struct arena *a, const json_t *value)
@@ -78,16 +77,16 @@ static const char *fill(struct arena *a, const char *template, const json_t *val
 /* `values` comes from hook_chat_values(). */
 static const char *describe_change(const struct event *e, const json_t *values)
 {
-	const unsigned char *file = e->chinese ? ui_audit_zh : ui_audit_en;
+	const json_t *file = e->chinese ? audit_zh : audit_en;
 	const char *key = text_of(values, "sentence"), *dot = strchr(key, '.');
 	const char *other =
 		e->chinese ? "更改了 {target}（{action}）" : "changed {target} ({action})";
 	struct arena *a = e->arena;
 	const char *template =
-		ui_text(a, file, key, "") ?: ui_text(a, file, dot ? dot + 1 : key, "");
+		json_string_value(find_template(file, "sentences", key)
+					  ?: find_template(file, "sentences", dot ? dot + 1 : key));
 
-	return arena_printf(a, "%s %s",
-			    fill(a, "{actor}", values) ?: ui_text(a, file, "itself", ""),
+	return arena_printf(a, "%s %s", fill(a, "{actor}", values) ?: text_of(file, "itself"),
 			    fill(a, template, values) ?: fill(a, other, values) ?: key);
 }
 
@@ -117,10 +116,11 @@ static const char *describe_problem(const struct event *e, const json_t *problem
 
 	if (e->chinese) {
 		json_t *parsed = arena_own_json(a, problem_detail_parse(code, detail));
-		const char *template =
-			ui_text(a, ui_problem_text_zh, text_of(parsed, "message_code"), "");
+		const json_t *texts = find_template(problem_text_zh, "problems", code);
+		const char *template = json_string_value(
+			find_template(problem_text_zh, "details", text_of(parsed, "message_code")));
 
-		summary = ui_text(a, ui_problem_text_zh, code, "[") ?: summary;
+		summary = json_string_value(json_array_get(texts, 0)) ?: summary;
 		detail = fill(a, template, json_object_get(parsed, "message_params")) ?: detail;
 	}
 	if (is(e->payload, "action", "resolved")) /* the details no longer apply */
@@ -176,6 +176,7 @@ static const char *neutralize(struct arena *a, const char *text)
 
 struct chat_text chat_describe(struct arena *a, const struct hook_message *m)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct event e = {a, arena_own_json(a, json_loads(m->payload, 0, NULL)),
 			  strcmp(m->language, "zh") == 0};
 	const json_t *problem = json_object_get(e.payload, "problem");
@@ -183,6 +184,7 @@ struct chat_text chat_describe(struct arena *a, const struct hook_message *m)
 	const char *link = text_of(problem ?: values, "html_url");
 	const char *text = e.chinese ? "这是一条测试消息" : "This is a test message";
 
+	pthread_once(&once, parse_templates);
 	if (strcmp(m->event, "ping") != 0)
 		text = problem ? describe_problem(&e, problem) : describe_change(&e, values);
 	/* Bots that require a keyword can use the prefix. */
