@@ -1,6 +1,6 @@
 # The command-line client. It compiles the few files of proto/ that it uses, because packhouse_base needs libevent and ZeroMQ.
 set(shared base/arena.c base/err.c base/file.c base/log.c base/log_json.c base/pem.c base/plain_text.c base/spelling.c
-	base/rfc3339.c base/utf8.c json/check_text.c json/json_text.c json/bucket_text.c json/nodes_text.c
+	base/rfc3339.c base/uri_escape.c base/utf8.c json/check_text.c json/json_text.c json/bucket_text.c json/nodes_text.c
 	json/pattern_marks.c json/report_text.c json/status_text.c
 	settings/deployment.c settings/syntax.c settings/value.c)
 list(APPEND shared http/headers.c http/transfer.c model/base64.c model/digest.c model/name.c)

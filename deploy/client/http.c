@@ -10,6 +10,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 #include "proto/base/pem.h"
+#include "proto/base/uri_escape.h"
 #include "proto/http/timeouts.h"
 #include "proto/http/transfer.h"
 #include "proto/settings/deployment.h"
@@ -598,13 +599,7 @@ json_t *find_first(const char *path,
 
 const char *encoded(const char *text)
 {
-	char *escaped = curl_easy_escape(NULL, text, 0);
-
-	if (escaped == NULL)
-		fail("an argument is too long");
-	text = format("%s", escaped);
-	curl_free(escaped);
-	return text;
+	return uri_escape(invocation.arena, text, "");
 }
 
 const char *with_query(const char *path, const char *name, const char *value)

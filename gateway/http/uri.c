@@ -137,31 +137,6 @@ const char *uri_query_get(const struct uri_query *q, const char *name, unsigned 
 	return NULL;
 }
 
-static bool unreserved(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-	       c == '-' || c == '.' || c == '_' || c == '~';
-}
-
-const char *uri_escape(struct arena *a, const char *text, const char *keep)
-{
-	static const char digits[] = "0123456789ABCDEF";
-	char *out = arena_alloc(a, 3 * strlen(text) + 1);
-	char *to = out;
-
-	for (; *text != '\0'; text++) {
-		if (unreserved(*text) || strchr(keep, *text) != NULL) {
-			*to++ = *text;
-			continue;
-		}
-		*to++ = '%';
-		*to++ = digits[(unsigned char)*text >> 4];
-		*to++ = digits[(unsigned char)*text & 15];
-	}
-	*to = '\0';
-	return out;
-}
-
 const char *uri_unescape(struct arena *a, const char *text)
 {
 	size_t len = strlen(text);

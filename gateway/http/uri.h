@@ -11,6 +11,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
+#include "proto/base/uri_escape.h"
 
 #define URI_SEGMENTS_MAX 160 /* a repository name of 255 bytes has at most 128 */
 #define URI_QUERY_MAX	 64  /* parameters */
@@ -43,8 +44,5 @@ int uri_query_parse(struct arena *a, struct slice text, struct uri_query *out) M
 /* Value of the index-th parameter of this name (0: the first); NULL when there is none. */
 const char *uri_query_get(const struct uri_query *q, const char *name, unsigned index);
 
-/* The text with everything but unreserved characters and those in `keep` escaped. */
-const char *uri_escape(struct arena *a, const char *text, const char *keep);
-
-/* The opposite; a text with a broken escape stays as it is. */
+/* The opposite of uri_escape(); a text with a broken escape stays as it is. */
 const char *uri_unescape(struct arena *a, const char *text);

@@ -86,7 +86,7 @@ static int await_membership(const struct api *api, const char *login, json_int_t
 		int status = await_get(api,
 				       arena_printf(api->arena, "/orgs/%s/memberships/%s",
 						    row_text(organization, "name"),
-						    outgoing_url_escape(api->arena, login)),
+						    uri_escape(api->arena, login, "")),
 				       &found);
 
 		if (status == 200)

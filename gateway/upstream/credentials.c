@@ -200,7 +200,7 @@ static const char *add_parameter(struct arena *a, const char *url, const char *n
 	if (value == NULL || *value == '\0')
 		return url;
 	return arena_printf(a, "%s%c%s=%s", url, strchr(url, '?') ? '&' : '?', name,
-			    outgoing_url_escape(a, value));
+			    uri_escape(a, value, ""));
 }
 
 /* The OAuth 2 form of a token request (distribution's "OAuth2 Token Authentication"). */

@@ -103,7 +103,7 @@ static bool contains_secret(const struct call *c, const char *text)
 			return true;
 	return c->password != NULL && *c->password != '\0' &&
 	       (strstr(text, c->password) != NULL ||
-		strstr(text, outgoing_url_escape(c->arena, c->password)) != NULL);
+		strstr(text, uri_escape(c->arena, c->password, "")) != NULL);
 }
 
 /* Consumes an error response, and returns its explanation as ": TEXT", or "". */

@@ -45,7 +45,7 @@ static int await_request_page(struct pager *p, const char *url, const char *last
 	if (p->sized)
 		request.path = arena_printf(a, "%s?n=%d%s%s", request.path, PAGE_SIZE,
 					    last == NULL ? "" : "&last=",
-					    last == NULL ? "" : outgoing_url_escape(a, last));
+					    last == NULL ? "" : uri_escape(a, last, ""));
 	if (p->arena != NULL)
 		arena_free(p->arena);
 	p->arena = a;

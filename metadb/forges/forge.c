@@ -169,7 +169,7 @@ int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge
 						       [FORGE_GITEA] = await_reader_gitea,
 						       [FORGE_GITLAB] = await_reader_gitlab};
 	struct reader r = {
-		.f = f, .a = a, .forge = forge, .name = outgoing_url_escape(a, forge->name)};
+		.f = f, .a = a, .forge = forge, .name = uri_escape(a, forge->name, "")};
 	int rc = await_read_with(read[forge->kind], &r, forge->organization, organizations);
 
 	/* An App finds the organization's current name by its ID. */
@@ -183,7 +183,7 @@ int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge
 int await_forge_import(struct fetch *f, struct arena *a, const char *login,
 		       json_t *organizations)
 {
-	struct reader r = {.f = f, .a = a, .name = outgoing_url_escape(a, login)};
+	struct reader r = {.f = f, .a = a, .name = uri_escape(a, login, "")};
 
 	return await_read_with(await_reader_github, &r, login, organizations);
 }

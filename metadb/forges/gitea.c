@@ -53,7 +53,7 @@ static int await_check_owner(struct reader *r)
 	rc = await_fetch_object(
 		r->f, r->a,
 		arena_printf(r->a, "users/%s/orgs/%s/permissions",
-			     outgoing_url_escape(r->a, reader_text(me, "login")), r->name),
+			     uri_escape(r->a, reader_text(me, "login"), ""), r->name),
 		&may);
 	if (rc == ERR_NOT_FOUND)
 		return fetch_reject(r->f, "the organization does not exist, or the token's "
@@ -165,7 +165,7 @@ static int await_add_team(struct reader *r, const json_t *from, const json_t *re
 static int await_read_collaborators(struct reader *r, const char *name, json_t *out)
 {
 	const char *path =
-		arena_printf(r->a, "repos/%s/%s", r->name, outgoing_url_escape(r->a, name));
+		arena_printf(r->a, "repos/%s/%s", r->name, uri_escape(r->a, name, ""));
 	json_t *list, *each, *role;
 	size_t i;
 	int rc = await_fetch_list(r->f, r->a,
@@ -180,7 +180,7 @@ static int await_read_collaborators(struct reader *r, const char *name, json_t *
 			continue;
 		rc = await_fetch_object(r->f, r->a,
 					arena_printf(r->a, "%s/collaborators/%s/permission",
-						     path, outgoing_url_escape(r->a, login)),
+						     path, uri_escape(r->a, login, "")),
 					&role);
 		permission = rc < 0 ? NULL
 				    : permission_of(r, "user", login,

@@ -75,7 +75,7 @@ static int await_add_repository(struct reader *r, const json_t *from)
 {
 	const char *name = reader_text(from, "name");
 	const char *path =
-		arena_printf(r->a, "repos/%s/%s", r->name, outgoing_url_escape(r->a, name));
+		arena_printf(r->a, "repos/%s/%s", r->name, uri_escape(r->a, name, ""));
 	const json_t *source = json_object_get(from, "source_url"); /* from a Packhouse */
 	json_t *people = NULL, *teams = NULL;
 	int rc;
@@ -152,7 +152,7 @@ static int await_add_team(struct reader *r, const json_t *from)
 {
 	const char *slug = reader_text(from, "slug");
 	const char *path = arena_printf(r->a, "orgs/%s/teams/%s", r->name,
-					outgoing_url_escape(r->a, slug));
+					uri_escape(r->a, slug, ""));
 	const char *parent = reader_text(json_object_get(from, "parent"), "slug");
 	const char *privacy = reader_text(from, "privacy");
 	bool secret = !reader_known(r, "team", slug, "privacy", privacy, "closed secret") ||
@@ -231,7 +231,7 @@ static int await_add_team_roles(struct reader *r, json_t *team, json_t *roles)
 	size_t i;
 	int rc = await_fetch_list(r->f, r->a,
 				  arena_printf(r->a, "orgs/%s/teams/%s/repos?" PAGE, r->name,
-					       outgoing_url_escape(r->a, slug)),
+					       uri_escape(r->a, slug, "")),
 				  &list);
 
 	if (rc < 0)
@@ -315,8 +315,8 @@ static int await_check_app(struct reader *r)
 
 	if (rc < 0)
 		return rc;
-	r->name = outgoing_url_escape(
-		r->a, reader_text(json_object_get(installation, "account"), "login"));
+	r->name = uri_escape(
+		r->a, reader_text(json_object_get(installation, "account"), "login"), "");
 	if (strcmp(reader_text(installation, "repository_selection"), "all") != 0)
 		note_partial(r, "the App is installed on selected repositories");
 	return 0;

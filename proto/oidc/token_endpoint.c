@@ -56,8 +56,8 @@ int await_token_endpoint(struct outgoing *client, struct arena *a,
 			 const struct token_endpoint *endpoint, const char *grant,
 			 struct endpoint_response *out)
 {
-	const char *id = outgoing_url_escape(a, endpoint->client_id);
-	const char *secret = outgoing_url_escape(a, endpoint->client_secret);
+	const char *id = uri_escape(a, endpoint->client_id, "");
+	const char *secret = uri_escape(a, endpoint->client_secret, "");
 	struct fetch_form form = {.body = grant, .timeout_ms = endpoint->timeout_ms};
 	struct slice body;
 	int status;

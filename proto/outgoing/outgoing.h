@@ -21,6 +21,7 @@
 
 #include "proto/async/loop.h"
 #include "proto/base/arena.h"
+#include "proto/base/uri_escape.h"
 #include "proto/http/timeouts.h"
 
 #define OUTGOING_HEADERS_MAX (64 * 1024) /* bytes in a response's header section */
@@ -170,7 +171,5 @@ bool outgoing_same_origin(const char *one, const char *other);
  */
 const char *outgoing_url_resolve(struct arena *a, const char *base, const char *location,
 				 const char **why);
-/* Percent-encodes everything except letters, digits and "-._~". */
-const char *outgoing_url_escape(struct arena *a, const char *text);
 /* Retry-After (a delay or a date) in seconds from now. -1: it is missing or invalid. */
 int64_t outgoing_retry_after(const struct outgoing_response *r);

@@ -97,13 +97,3 @@ const char *outgoing_url_resolve(struct arena *a, const char *base, const char *
 		return url;
 	return NULL;
 }
-
-const char *outgoing_url_escape(struct arena *a, const char *text)
-{
-	char *escaped = curl_easy_escape(NULL, text, 0);
-
-	if (escaped == NULL)
-		fatal("out of memory");
-	arena_defer(a, curl_free, escaped);
-	return escaped;
-}

@@ -108,8 +108,8 @@ static const char *list_query(struct arena *a, const char *prefix, const char *t
 {
 	return arena_printf(a, "comp=list%s%s&maxresults=1000%s%s&restype=container",
 			    token != NULL ? "&marker=" : "",
-			    token != NULL ? outgoing_url_escape(a, token) : "",
-			    *prefix != '\0' ? "&prefix=" : "", outgoing_url_escape(a, prefix));
+			    token != NULL ? uri_escape(a, token, "") : "",
+			    *prefix != '\0' ? "&prefix=" : "", uri_escape(a, prefix, ""));
 }
 
 static void random_hex(char *out)

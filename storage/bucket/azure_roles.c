@@ -55,7 +55,7 @@ const char *azure_role_source(struct arena *a, struct s3_role_source *out)
 		       "the environment lacks AZURE_AUTHORITY_HOST or AZURE_TENANT_ID";
 	out->url = join_path(
 		a, authority,
-		arena_printf(a, "%s/oauth2/v2.0/token", outgoing_url_escape(a, tenant)));
+		arena_printf(a, "%s/oauth2/v2.0/token", uri_escape(a, tenant, "")));
 	return NULL;
 }
 
@@ -104,7 +104,7 @@ bool azure_parse_delegation(struct arena *a, const struct xml *root, struct azur
 			return false;
 		signer.fields = arena_printf(a, "%s%s\n", signer.fields, value);
 		signer.query = arena_printf(a, "%s%s=%s&", signer.query, fields[i][1],
-					    outgoing_url_escape(a, value));
+					    uri_escape(a, value, ""));
 	}
 	signer.fields = arena_printf(a, "%s\n\n\n", signer.fields); /* saoid, suoid and scid */
 	*out = signer;
@@ -142,10 +142,10 @@ static int await_workload_identity(struct role_fetch *f)
 		"grant_type=client_credentials&scope=%s.default&client_id=%s"
 		"&client_assertion=%s"
 		"&client_assertion_type=%s",
-		RESOURCE, outgoing_url_escape(f->arena, f->source.role),
-		outgoing_url_escape(f->arena, f->token),
-		outgoing_url_escape(f->arena,
-				    "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"));
+		RESOURCE, uri_escape(f->arena, f->source.role, ""),
+		uri_escape(f->arena, f->token, ""),
+		uri_escape(f->arena,
+				    "urn:ietf:params:oauth:client-assertion-type:jwt-bearer", ""));
 	request.body.len = strlen(request.body.data);
 	return await_token_request(f, &request);
 }
@@ -157,7 +157,7 @@ static int await_managed_identity(struct role_fetch *f)
 		f->arena,
 		"metadata/identity/oauth2/token?api-version=2018-02-01&resource=%s%s%s",
 		RESOURCE, *f->source.role != '\0' ? "&client_id=" : "",
-		outgoing_url_escape(f->arena, f->source.role));
+		uri_escape(f->arena, f->source.role, ""));
 	struct outgoing_request request = {.url = join_path(f->arena, f->source.url, path),
 					   .headers = headers};
 	int rc = await_token_request(f, &request);

@@ -123,6 +123,6 @@ const char *azure_sign_query(struct arena *a, const struct s3_signing *s, int64_
 		azure_account(a), azure_container(a), s->name, signer->fields);
 
 	return arena_printf(a, "%sse=%s&sp=r&sr=b&sv=" AZURE_VERSION "&sig=%s", signer->query,
-			    outgoing_url_escape(a, expiry),
-			    outgoing_url_escape(a, signature_of(a, signer->key, text)));
+			    uri_escape(a, expiry, ""),
+			    uri_escape(a, signature_of(a, signer->key, text), ""));
 }

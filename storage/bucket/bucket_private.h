@@ -93,8 +93,6 @@ struct s3_signing {
 
 /* HMAC-SHA256. `out` has 32 bytes, and may be the key. */
 void s3_hmac(const void *key, size_t key_len, const char *text, unsigned char *out);
-/* Percent-encodes like outgoing_url_escape(), but keeps slashes. */
-const char *s3_encode_path(struct arena *a, const char *path);
 /*
  * Returns the request's header lines, ending with NULL. `range` may be NULL.
  * `payload_hash` is hexadecimal or "UNSIGNED-PAYLOAD".

@@ -80,7 +80,7 @@ static int prepare_signing(const struct bucket *b, struct arena *a,
 				"\".\" or \"..\" path segment",
 				key, BUCKET_KEY_MAX);
 		out->name = full;
-		out->path = arena_printf(a, "%s/%s", address->path, s3_encode_path(a, full));
+		out->path = arena_printf(a, "%s/%s", address->path, uri_escape(a, full, "/"));
 	}
 	return 0;
 }

@@ -195,8 +195,8 @@ static int await_web_identity(struct role_fetch *f, struct s3_keys *out)
 		"Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=packhouse"
 		"%s%s&WebIdentityToken=%s",
 		*f->source.role != '\0' ? "&RoleArn=" : "",
-		outgoing_url_escape(f->arena, f->source.role),
-		outgoing_url_escape(f->arena, f->token));
+		uri_escape(f->arena, f->source.role, ""),
+		uri_escape(f->arena, f->token, ""));
 	request.body.len = strlen(request.body.data);
 	rc = await_role_exchange(f, &request);
 	if (rc < 0)
@@ -256,7 +256,7 @@ static int await_instance(struct role_fetch *f, struct s3_keys *out)
 		return rc;
 	request.url =
 		arena_printf(f->arena, "%s%s", request.url,
-			     outgoing_url_escape(f->arena, first_line(f->arena, f->body.data)));
+			     uri_escape(f->arena, first_line(f->arena, f->body.data), ""));
 	rc = await_role_exchange(f, &request);
 	return rc < 0 ? rc : accept_json(f, out);
 }

@@ -94,8 +94,8 @@ static const char *list_query(struct arena *a, const char *prefix, const char *t
 	/* Without encoding-type, a key with a control character makes the XML invalid. */
 	return arena_printf(a, "%s%s%sencoding-type=url&list-type=2&prefix=%s",
 			    token != NULL ? "continuation-token=" : "",
-			    token != NULL ? outgoing_url_escape(a, token) : "",
-			    token != NULL ? "&" : "", outgoing_url_escape(a, prefix));
+			    token != NULL ? uri_escape(a, token, "") : "",
+			    token != NULL ? "&" : "", uri_escape(a, prefix, ""));
 }
 
 /* Copies an upload ID or an ETag, which callers store and send again. */
@@ -129,7 +129,7 @@ static int await_upload_request(struct bucket *b, struct s3_request *q, const ch
 
 	q->query = arena_printf(a, "%suploadId=%s",
 				part > 0 ? arena_printf(a, "partNumber=%u&", part) : "",
-				outgoing_url_escape(a, upload_id));
+				uri_escape(a, upload_id, ""));
 	rc = await_s3_request(b, q);
 	arena_free(a);
 	return rc;

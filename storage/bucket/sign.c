@@ -13,23 +13,6 @@
 
 #define ALGORITHM  "AWS4-HMAC-SHA256"
 #define DATE_BYTES 8 /* a timestamp starts with YYYYMMDD */
-#define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
-
-const char *s3_encode_path(struct arena *a, const char *path)
-{
-	char *encoded = arena_alloc(a, 3 * strlen(path) + 1), *out = encoded;
-
-	for (const unsigned char *c = (const unsigned char *)path; *c != '\0'; c++) {
-		if (strchr(UNRESERVED "/", *c) != NULL) {
-			*out++ = (char)*c;
-			continue;
-		}
-		*out++ = '%';
-		*out++ = "0123456789ABCDEF"[*c >> 4];
-		*out++ = "0123456789ABCDEF"[*c & 15];
-	}
-	return encoded;
-}
 
 static const char *timestamp_of(struct arena *a, const struct s3_signing *s)
 {
@@ -122,9 +105,9 @@ const char *s3_sign_query(struct arena *a, const struct s3_signing *s, int64_t t
 		a,
 		"X-Amz-Algorithm=" ALGORITHM "&X-Amz-Credential=%s&X-Amz-Date=%s"
 		"&X-Amz-Expires=%lld%s%s&X-Amz-SignedHeaders=host",
-		outgoing_url_escape(a, credential), timestamp, (long long)ttl_seconds,
+		uri_escape(a, credential, ""), timestamp, (long long)ttl_seconds,
 		token != NULL ? "&X-Amz-Security-Token=" : "",
-		token != NULL ? outgoing_url_escape(a, token) : "");
+		token != NULL ? uri_escape(a, token, "") : "");
 	const char *request = arena_printf(a, "%s\n%s\n%s\nhost:%s\n\nhost\nUNSIGNED-PAYLOAD",
 					   s->method, s->path, query, s->host);
 

@@ -64,7 +64,7 @@ static void test_header_signatures_match_the_aws_examples(void **state)
 	assert_string_equal(
 		strrchr(s3_sign_headers(arena, &s, NULL, EMPTY_SHA256)[3], '='),
 		"=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
-	assert_string_equal(s3_encode_path(arena, "a/test$file.text ~\xc3\xa9"),
+	assert_string_equal(uri_escape(arena, "a/test$file.text ~\xc3\xa9", "/"),
 			    "a/test%24file.text%20~%C3%A9");
 }
 

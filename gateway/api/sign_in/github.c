@@ -278,7 +278,7 @@ int api_github_registration(struct request *rq)
 				  "&webhook_active=false&members=read&metadata=read"
 				  "&organization_administration=read",
 				  at.web, name, name,
-				  outgoing_url_escape(rq->arena, request_base_url(rq)),
-				  outgoing_url_escape(rq->arena,
-						      login_github_callback_url(rq)))));
+				  uri_escape(rq->arena, request_base_url(rq), ""),
+				  uri_escape(rq->arena,
+						      login_github_callback_url(rq), ""))));
 }

@@ -63,7 +63,7 @@ const char *chat_request(struct arena *a, const struct hook_message *m, const ch
 	} else if (*m->secret != '\0' && is_for(m, "dingtalk")) {
 		*url = arena_printf(a, "%s%ctimestamp=%lld&sign=%s", *url,
 				    strchr(*url, '?') != NULL ? '&' : '?', now,
-				    outgoing_url_escape(a, sign(a, m->secret, stamped)));
+				    uri_escape(a, sign(a, m->secret, stamped), ""));
 	}
 	text = json_dumps(body, JSON_COMPACT);
 	arena_defer(a, free, text);

@@ -118,7 +118,7 @@ int await_hook_send(struct outgoing *o, struct arena *a, const struct hook_messa
 	const char *url = m->url;
 	const char *payload =
 		m->service != NULL ? chat_request(a, m, &url)
-		: m->form ? arena_printf(a, "payload=%s", outgoing_url_escape(a, m->payload))
+		: m->form ? arena_printf(a, "payload=%s", uri_escape(a, m->payload, ""))
 			  : m->payload;
 	struct sending s = {.arena = a, .message = m};
 	struct outgoing_request request = {.method = *payload != '\0' ? "POST" : "GET",

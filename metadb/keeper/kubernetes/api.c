@@ -113,7 +113,7 @@ int await_kubernetes_list(struct kubernetes *k, struct arena *a, const char *gro
 			  const char *resource, const char *selector, json_t **items)
 {
 	const char *path = arena_printf(a, "%s?labelSelector=%s", resource,
-					outgoing_url_escape(a, selector));
+					uri_escape(a, selector, ""));
 	json_t *list = NULL;
 	int status = await_request(k, a, group, path, NULL, &list);
 
@@ -133,7 +133,7 @@ int await_kubernetes_delete_pod(struct kubernetes *k, struct arena *a, const cha
 	if (text == NULL)
 		fatal("out of memory");
 	status = await_request(k, a, "api/v1",
-			       arena_printf(a, "pods/%s", outgoing_url_escape(a, name)), text,
+			       arena_printf(a, "pods/%s", uri_escape(a, name, "")), text,
 			       &response);
 	json_decref(options);
 	free(text);
