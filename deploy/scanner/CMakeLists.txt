@@ -5,4 +5,4 @@ set(shared base/address.c base/cidr.c base/crc32c.c base/peer_key.c base/sandbox
 	settings/confine.c settings/load.c settings/log_limit.c settings/process.c settings/settings.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 packhouse_program(packhouse-scanner main.c LINK packhouse_scanner)
-packhouse_library(packhouse_scanner . ${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO)
+packhouse_library(packhouse_scanner . ${shared} LINK packhouse_client_syntax PkgConfig::CRYPTO PkgConfig::ISAL)

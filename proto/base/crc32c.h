@@ -9,9 +9,5 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* `len` is at most INT_MAX. */
 uint32_t crc32c_add(uint32_t crc, const void *data, size_t len);
-
-/* Both implementations, so that a test can compare them. The first falls back to the second on
- * a CPU without a crc32 instruction. Neither uses AVX-512, which crc32c_add() prefers. */
-uint32_t crc32c_add_hardware(uint32_t crc, const void *data, size_t len);
-uint32_t crc32c_add_table(uint32_t crc, const void *data, size_t len);

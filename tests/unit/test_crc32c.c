@@ -1,4 +1,4 @@
-/* CRC32C: the published vectors, both ways of computing it, and feeding in parts. */
+/* CRC32C: the published vectors, the definition, and feeding in parts. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,25 +10,32 @@
 
 #include "proto/base/crc32c.h"
 
-static void both_ways_give_the_published_vectors(void **state)
+static uint32_t bit_by_bit(uint32_t crc, const unsigned char *bytes, size_t len)
+{
+	crc = ~crc;
+	for (size_t i = 0; i < len; i++) {
+		crc ^= bytes[i];
+		for (int bit = 0; bit < 8; bit++)
+			crc = crc >> 1 ^ (crc & 1 ? 0x82f63b78 : 0);
+	}
+	return ~crc;
+}
+
+static void gives_the_published_vectors(void **state)
 {
 	unsigned char bytes[32];
-	uint32_t (*const ways[])(uint32_t, const void *, size_t) = {crc32c_add_table,
-								    crc32c_add_hardware};
 	(void)state;
 
-	for (int way = 0; way < 2; way++) {
-		assert_int_equal(ways[way](0, "", 0), 0);
-		assert_int_equal(ways[way](0, "123456789", 9), 0xe3069283);
-		/* RFC 3720, appendix B.4 */
-		memset(bytes, 0, sizeof(bytes));
-		assert_int_equal(ways[way](0, bytes, sizeof(bytes)), 0x8a9136aa);
-		memset(bytes, 0xff, sizeof(bytes));
-		assert_int_equal(ways[way](0, bytes, sizeof(bytes)), 0x62a8ab43);
-		for (int i = 0; i < 32; i++)
-			bytes[i] = (unsigned char)i;
-		assert_int_equal(ways[way](0, bytes, sizeof(bytes)), 0x46dd794e);
-	}
+	assert_int_equal(crc32c_add(0, "", 0), 0);
+	assert_int_equal(crc32c_add(0, "123456789", 9), 0xe3069283);
+	/* RFC 3720, appendix B.4 */
+	memset(bytes, 0, sizeof(bytes));
+	assert_int_equal(crc32c_add(0, bytes, sizeof(bytes)), 0x8a9136aa);
+	memset(bytes, 0xff, sizeof(bytes));
+	assert_int_equal(crc32c_add(0, bytes, sizeof(bytes)), 0x62a8ab43);
+	for (int i = 0; i < 32; i++)
+		bytes[i] = (unsigned char)i;
+	assert_int_equal(crc32c_add(0, bytes, sizeof(bytes)), 0x46dd794e);
 }
 
 static void parts_give_the_same_as_the_whole(void **state)
@@ -43,7 +50,7 @@ static void parts_give_the_same_as_the_whole(void **state)
 		bytes[i] = (unsigned char)(seed >> 56);
 	}
 	for (size_t len = 0; len < SIZE; len = len * 3 / 2 + 1) {
-		uint32_t whole = crc32c_add_table(0, bytes, len);
+		uint32_t whole = bit_by_bit(0, bytes, len);
 
 		assert_int_equal(crc32c_add(0, bytes, len), whole);
 		for (size_t cut = 0; cut <= len; cut += len / 7 + 1) {
@@ -55,36 +62,11 @@ static void parts_give_the_same_as_the_whole(void **state)
 	free(bytes);
 }
 
-/* Covers each length around the sizes at which an implementation changes its step. */
-static void implementations_agree_at_every_length_and_alignment(void **state)
-{
-	enum { SIZE = 17000 };
-	unsigned char *bytes = malloc(SIZE);
-	uint32_t seed = 1;
-	(void)state;
-
-	for (int i = 0; i < SIZE; i++) {
-		seed = seed * 1664525u + 1013904223u;
-		bytes[i] = (unsigned char)(seed >> 24);
-	}
-	for (size_t len = 0; len <= SIZE; len++) {
-		const unsigned char *tail = bytes + SIZE - len;
-
-		seed = seed * 1664525u + 1013904223u;
-		assert_int_equal(crc32c_add(seed, tail, len),
-				 crc32c_add_table(seed, tail, len));
-		assert_int_equal(crc32c_add_hardware(seed, tail, len),
-				 crc32c_add(seed, tail, len));
-	}
-	free(bytes);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(both_ways_give_the_published_vectors),
+		cmocka_unit_test(gives_the_published_vectors),
 		cmocka_unit_test(parts_give_the_same_as_the_whole),
-		cmocka_unit_test(implementations_agree_at_every_length_and_alignment),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
