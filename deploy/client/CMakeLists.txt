@@ -3,7 +3,7 @@ set(shared base/arena.c base/err.c base/file.c base/log.c base/log_json.c base/p
 	base/rfc3339.c base/uri_escape.c base/utf8.c json/check_text.c json/json_text.c json/bucket_text.c json/nodes_text.c
 	json/pattern_marks.c json/report_text.c json/status_text.c
 	settings/deployment.c settings/syntax.c settings/value.c)
-list(APPEND shared http/headers.c http/transfer.c model/base64.c model/digest.c model/name.c)
+list(APPEND shared http/headers.c http/transfer.c model/digest.c model/name.c)
 list(TRANSFORM shared PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 packhouse_library(packhouse_client_syntax import/parse.c url.c ${shared} LINK PkgConfig::CURL PkgConfig::JANSSON)
 # The parts of `packhouse apply` that send no requests.
@@ -13,8 +13,8 @@ packhouse_library(packhouse_client_document invocation.c
 
 set_property(GLOBAL APPEND PROPERTY assigned_sources ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/credential_provider.c)
 add_executable(packhouse-client)
-packhouse_sources(packhouse-client .)
-target_link_libraries(packhouse-client PRIVATE packhouse_client_document ${JQ_LIBRARY})
+packhouse_sources(packhouse-client . ${PROJECT_SOURCE_DIR}/proto/model/base64.c)
+target_link_libraries(packhouse-client PRIVATE packhouse_client_document PkgConfig::SODIUM ${JQ_LIBRARY})
 
 # The scripts that `packhouse completion SHELL` prints.
 set(scripts ${PROJECT_SOURCE_DIR}/deploy/host/command)

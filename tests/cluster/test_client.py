@@ -485,7 +485,7 @@ def test_client_is_built_and_installed_without_the_server(tmp_path):
     run("cmake", "--install", build, "--prefix", prefix)
     assert sorted(os.listdir(prefix / "bin")) == ["docker-credential-packhouse", "packhouse"]
     libraries = re.findall(r"NEEDED.*\[(\w+)", run("readelf", "-d", prefix / "bin/packhouse"))
-    assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libjq", "libyaml"]
+    assert sorted(libraries) == ["libc", "libcurl", "libjansson", "libjq", "libsodium", "libyaml"]
     page = (prefix / "share/man/man1/packhouse.1").read_text(encoding="utf-8")
     assert ".B tag rollback" in page and ".B backup" not in page
     assert run(prefix / "bin/docker-credential-packhouse", "list", env={}).strip() == "{}"

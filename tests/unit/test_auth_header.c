@@ -85,7 +85,7 @@ static void base64_vectors(void **state)
 	static const char *const code[] = {"",	       "Zg==",	   "Zm8=",    "Zm9v",
 					   "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"};
 	static const char *const bad[] = {"Z",	  "Zh==", "Zm9=",  "Zg=a",
-					  "Z===", "Zg=",  "Z m9v", "-_"};
+					  "Z===", "Zg=",  "Z m9v", "-_", "Zm9\xff", "Zm9v=", "Zg==Zg=="};
 	struct slice out;
 
 	(void)state;
@@ -106,6 +106,9 @@ static void base64_vectors(void **state)
 	assert_string_equal(base64_encode(arena, BASE64_URL, "\xfb\xff", 2), "-_8");
 	assert_int_equal(base64_decode(arena, BASE64_URL, "-_8", 3, &out), 0);
 	assert_int_equal(base64_decode(arena, BASE64_URL, "-_8=", 4, &out), ERR_SYNTAX);
+	assert_int_equal(base64_decode(arena, BASE64_URL, "-\x80w", 3, &out), ERR_SYNTAX);
+	assert_int_equal(base64_decode(arena, BASE64_STANDARD, "Zm8", 3, &out), 0);
+	assert_string_equal(out.data, "fo");
 }
 
 int main(void)

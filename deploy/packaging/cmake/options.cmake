@@ -1,6 +1,6 @@
 # Build options, and the compiler flags that they select. deploy/docs/building.md documents them.
 option(PACKHOUSE_WERROR "Treat compiler warnings as errors" OFF)
-option(PACKHOUSE_CLIENT_ONLY "Build only the command-line client, which needs libcurl, jansson, libyaml and libjq" OFF)
+option(PACKHOUSE_CLIENT_ONLY "Build only the command-line client, which needs libcurl, jansson, libsodium, libyaml and libjq" OFF)
 option(PACKHOUSE_FAILPOINTS "Compile in the failpoints that the fault tests use; not for production" OFF)
 option(PACKHOUSE_FUZZ "Build the libFuzzer targets; requires clang" OFF)
 set(PACKHOUSE_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize: address,undefined or thread")
