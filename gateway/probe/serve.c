@@ -17,9 +17,8 @@
 static const char *uuid_header(struct request *rq, const char *name)
 {
 	const char *text = request_header(rq, name);
-	unsigned char uuid[UUID_BYTES];
 
-	return text != NULL && uuid_parse(text, uuid) == 0 ? text : NULL;
+	return text != NULL && uuid_valid(text) ? text : NULL;
 }
 
 /* Returns 1 if the check's credential is new to this route, 0 if not, or an error code. */

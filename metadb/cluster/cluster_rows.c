@@ -12,6 +12,7 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/schema/lock_keys.h"
 #include "proto/base/log.h"
+#include "proto/base/uuid.h"
 
 static void read_uuid(void *out, struct pg_rows *r, int row)
 {
@@ -29,19 +30,6 @@ static void bind_key(struct pg_stmt *s, const struct peer_key *key)
 		pg_bind_bytes(s, key->bytes, sizeof(key->bytes));
 	else
 		pg_bind_null(s, PG_BYTEA);
-}
-
-static bool uuid_valid(const char *text)
-{
-	if (strlen(text) != 36)
-		return false;
-	for (int i = 0; i < 36; i++) {
-		bool dash = i == 8 || i == 13 || i == 18 || i == 23;
-
-		if (dash ? text[i] != '-' : strchr("0123456789abcdef", text[i]) == NULL)
-			return false;
-	}
-	return true;
 }
 
 int await_node_register(struct metadb *db, const struct node_announcement *n, uint16_t *id,

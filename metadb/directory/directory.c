@@ -374,7 +374,7 @@ static int find_user(struct directory *d)
 	struct arena *a = d->session.arena;
 	const char *name = d->name, *guid = "";
 
-	if (name == NULL && uuid_parse(d->subject, (unsigned char[UUID_BYTES]){0}) < 0)
+	if (name == NULL && !uuid_valid(d->subject))
 		return ERR_NOT_FOUND;
 	if (name == NULL && !d->active_directory)
 		return search_users(d, arena_printf(a, "(entryUUID=%s)", d->subject));

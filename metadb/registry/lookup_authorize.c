@@ -10,6 +10,7 @@
 #include "metadb/registry/lookup.h"
 #include "metadb/registry/lookup_caller.h"
 #include "metadb/registry/registry_private.h"
+#include "proto/base/uuid.h"
 
 struct authorize_lookup {
 	struct lookup lookup;
@@ -189,7 +190,7 @@ int await_authorize_content(struct metadb *db, const struct credential *c,
 		.credential = c,
 		.namespace = namespace,
 		.name = name,
-		.upload = upload != NULL && upload_id_valid(upload) ? upload : NULL,
+		.upload = upload != NULL && uuid_valid(upload) ? upload : NULL,
 		.out = out,
 	};
 	int rc;

@@ -15,9 +15,6 @@ extern const struct batch_kind lookup_quota_kind;
 struct lookups *lookups_new(void);
 void lookups_free(struct lookups *all);
 
-/* Is it a uuid? PostgreSQL raises an error for anything else. */
-bool upload_id_valid(const char *id);
-
 /* Runs the one statement, which answers names: one more than `limit` if others follow. */
 struct name_list;
 int await_name_list(struct pg_tx *tx, struct arena *a, size_t limit,

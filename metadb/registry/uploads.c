@@ -12,6 +12,7 @@
 #include "metadb/registry/auth_cache.h"
 #include "metadb/registry/blobs.h"
 #include "metadb/registry/registry_private.h"
+#include "proto/base/uuid.h"
 
 #define UPLOAD_CACHE_MS 10000
 
@@ -168,20 +169,6 @@ int await_upload_start(struct metadb *db, const struct actor *who,
 	return rc;
 }
 
-/* 8-4-4-4-12 lower-case hex. */
-bool upload_id_valid(const char *id)
-{
-	if (strlen(id) != UPLOAD_ID_LEN)
-		return false;
-	for (int i = 0; i < UPLOAD_ID_LEN; i++) {
-		bool dash = i == 8 || i == 13 || i == 18 || i == 23;
-
-		if (dash ? id[i] != '-' : strchr("0123456789abcdef", id[i]) == NULL)
-			return false;
-	}
-	return true;
-}
-
 int upload_from_row(struct pg_rows *r, int row, int column, struct upload *out)
 {
 	struct slice state;
@@ -210,7 +197,7 @@ int await_upload_load(struct metadb *db, const char *id, int64_t package_id, int
 	struct pg_rows *r;
 	int rc;
 
-	if (!upload_id_valid(id)) {
+	if (!uuid_valid(id)) {
 		memset(out, 0, sizeof(*out));
 		return ERR_NOT_FOUND;
 	}
@@ -535,7 +522,7 @@ int await_upload_cancel(struct metadb *db, const char *id, int64_t package_id,
 	struct pg_tx *tx;
 	struct pg_stmt *s;
 
-	if (!upload_id_valid(id))
+	if (!uuid_valid(id))
 		return ERR_NOT_FOUND;
 	a = arena_new();
 	tx = pg_tx_new(db, a, PG_WRITE);

@@ -4,16 +4,12 @@
 #include <string.h>
 
 #include "metadb/transfer/marker.h"
+#include "proto/base/uuid.h"
 
 static bool copy_uuid(char out[static 37], const char *text)
 {
-	if (strlen(text) != 36)
+	if (!uuid_valid(text))
 		return false;
-	for (int i = 0; i < 36; i++)
-		if (i == 8 || i == 13 || i == 18 || i == 23
-			    ? text[i] != '-'
-			    : strchr("0123456789abcdef", text[i]) == NULL)
-			return false;
 	memcpy(out, text, 37);
 	return true;
 }

@@ -11,4 +11,5 @@
 /* Into text (UUID_TEXT bytes); "" for all zeros. Returns text. */
 char *uuid_text(const unsigned char uuid[UUID_BYTES], char *text);
 /* ERR_SYNTAX unless it is exactly that form. */
-int uuid_parse(const char *text, unsigned char uuid[UUID_BYTES]) MUST_CHECK;
+int uuid_from_text(const char *text, unsigned char uuid[UUID_BYTES]) MUST_CHECK;
+bool uuid_valid(const char *text);

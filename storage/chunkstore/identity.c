@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/hex.h"
 
 #define FILE_NAME    "identity"
 #define FILE_MAX     512
@@ -18,22 +19,10 @@
 #define FORMAT_LINE  FORMAT_HEAD "1\n"
 #define CRC_LINE_LEN (sizeof("crc32c 01234567\n") - 1)
 
-static void uuid_hex(const unsigned char uuid[CHUNKSTORE_UUID_SIZE], char out[HEX_SIZE + 1])
+static bool uuid_from_hex(const char *hex, unsigned char out[CHUNKSTORE_UUID_SIZE])
 {
-	for (int i = 0; i < CHUNKSTORE_UUID_SIZE; i++)
-		snprintf(out + 2 * i, 3, "%02x", uuid[i]);
-}
-
-static bool uuid_parse(const char *hex, unsigned char out[CHUNKSTORE_UUID_SIZE])
-{
-	if (strspn(hex, "0123456789abcdef") != HEX_SIZE)
-		return false;
-	for (int i = 0; i < CHUNKSTORE_UUID_SIZE; i++) {
-		char digits[3] = {hex[2 * i], hex[2 * i + 1], 0};
-
-		out[i] = (unsigned char)strtoul(digits, NULL, 16);
-	}
-	return true;
+	return strspn(hex, "0123456789abcdef") == HEX_SIZE &&
+	       hex_decode(hex, CHUNKSTORE_UUID_SIZE, out);
 }
 
 static uint32_t text_crc(const char *text, size_t len)
@@ -62,7 +51,7 @@ int identity_load(struct disk *d, struct chunkstore_identity *out)
 	/* The name is last and may be empty. */
 	if (sscanf(text + strlen(FORMAT_LINE), "node %32s\ncluster %32s\nname %64[^\n]", node,
 		   cluster, out->name) < 2 ||
-	    !uuid_parse(node, out->node) || !uuid_parse(cluster, out->cluster))
+	    !uuid_from_hex(node, out->node) || !uuid_from_hex(cluster, out->cluster))
 		return ERR_CORRUPT;
 	return 0;
 }
@@ -72,8 +61,8 @@ int identity_save(struct disk *d, const struct chunkstore_identity *id)
 	char text[FILE_MAX], node[HEX_SIZE + 1], cluster[HEX_SIZE + 1];
 	int len;
 
-	uuid_hex(id->node, node);
-	uuid_hex(id->cluster, cluster);
+	hex_encode(id->node, CHUNKSTORE_UUID_SIZE, node);
+	hex_encode(id->cluster, CHUNKSTORE_UUID_SIZE, cluster);
 	len = snprintf(text, sizeof(text), FORMAT_LINE "node %s\ncluster %s\nname %s\n", node,
 		       cluster, id->name);
 	len += snprintf(text + len, sizeof(text) - (size_t)len, "crc32c %08x\n",

@@ -87,7 +87,7 @@ static void note_cluster(struct announcer *a, const char *uuid)
 				: "the keeper and this disk belong to the same cluster again",
 			  "mine=%s keeper=%s", s->cluster_uuid, uuid);
 	s->wrong_cluster = other;
-	if (s->cluster_uuid[0] != '\0' || a->joining || uuid_parse(uuid, a->cluster) < 0)
+	if (s->cluster_uuid[0] != '\0' || a->joining || uuid_from_text(uuid, a->cluster) < 0)
 		return;
 	a->joining = true;
 	a->commit = (struct commit){.run = run_join, .done = on_joined};

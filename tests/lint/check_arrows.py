@@ -137,6 +137,7 @@ FOREIGN = [
     (r"protobuf-c/.*|.*\.pb-c\.h", r"proto/wire/.*"),
     (r"isa-l.*", r"proto/base/crc32c\.c"),
     (r"sodium.*", r"proto/(base/siphash|model/base64)\.c"),
+    (r"uuid/.*", r"proto/base/uuid\.c"),
     (r"lmdb\.h", r"storage/chunkstore/index_lmdb\.c"),
     (r"curl/.*", r"proto/outgoing/outgoing_private\.h|proto/http/transfer\.h|deploy/client/(url|import/parse)\.c"),
     (r"jansson\.h", r"(gateway|metadb|proto/(json|oidc)|storage/bucket|deploy/(client|scanner|reference))/.*|tests/.*"),

@@ -64,7 +64,7 @@ int api_identity_create(struct request *rq)
 	if (issuer == NULL || directory)
 		subject = login_fold(rq->arena, subject, strlen(subject));
 	/* The sync would not find any other subject, and would suspend the account. */
-	if (directory && uuid_parse(subject, (unsigned char[UUID_BYTES]){0}) < 0)
+	if (directory && !uuid_valid(subject))
 		return api_json_wrong(rq, RESOURCE, "subject",
 				      "[directory_subject_invalid] must be the user's "
 				      "entryUUID or objectGUID, which `packhouse directory "
