@@ -145,7 +145,7 @@ int zkeys_load(const char *path, struct zkey_pair *out)
 	if (rc != -ENOENT)
 		return rc;
 	delete_successor(path);
-	rc = zmq_has("curve") ? write_pair(path) : -EOPNOTSUPP;
+	rc = write_pair(path);
 	return rc < 0 ? rc : read_pair(path, out);
 }
 
@@ -173,12 +173,6 @@ int zkeys_open(const char *path)
 	struct zkey_pair pair;
 	int rc = zkeys_load(path, &pair);
 
-	if (rc == -EOPNOTSUPP) {
-		log_error("cannot load the cluster key: libzmq was built without CURVE "
-			  "support, which requires libsodium; install Debian's libzmq5",
-			  NULL);
-		return rc;
-	}
 	if (rc == ERR_SYNTAX) {
 		log_error("the cluster key file is damaged; restore it from a backup, or "
 			  "delete it so that a new key is generated (see keys.md)",

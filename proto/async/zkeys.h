@@ -17,9 +17,8 @@ struct zkey_pair {
 
 /*
  * Loads the key pair from a file, creating it with mode 0600 if necessary. Processes that
- * create it concurrently all get the same pair. Returns -errno, ERR_SYNTAX if the file is
- * invalid, or -EOPNOTSUPP if libzmq lacks CURVE. This and the next two functions may run on any
- * thread.
+ * create it concurrently all get the same pair. Returns -errno, or ERR_SYNTAX if the file is
+ * invalid. This and the next two functions may run on any thread.
  */
 int zkeys_load(const char *path, struct zkey_pair *out) MUST_CHECK;
 

@@ -43,11 +43,7 @@ const char *err_text(int code)
 		if (TEXTS[i].code == code)
 			return TEXTS[i].text;
 	if (code <= 0 && code > -1000)
-#ifdef __GLIBC__
-		return strerror_r(-code, unknown, sizeof(unknown));
-#else /* only the client, which has one thread */
-		return strerror(-code);
-#endif
+		return strerror(-code); /* thread-safe since glibc 2.32 */
 	snprintf(unknown, sizeof(unknown), "error %d", code);
 	return unknown;
 }

@@ -57,13 +57,12 @@ def test_missing_libraries_are_named(tmp_path):
 
 
 @pytest.mark.large
-def test_an_old_libcurl_is_enough_only_for_the_client(tmp_path):
+def test_an_old_libcurl_is_refused(tmp_path):
     (tmp_path / "libcurl.pc").write_text("Name: libcurl\nDescription: old\nVersion: 7.84.0\n")
     configure = "env", f"PKG_CONFIG_PATH={tmp_path}", "cmake", "-S", ROOT, "-B", tmp_path / "build"
     minimum = re.search(r"local curl=(\S+)", (ROOT / "deploy/host/lib/system.sh").read_text())[1]
     with pytest.raises(Failed, match=rf"too old:\s+libcurl {minimum} or later \(Debian package: libcurl4"):
         run(*configure)
-    run(*configure, "-DPACKHOUSE_CLIENT_ONLY=ON")
 
 
 @pytest.mark.large

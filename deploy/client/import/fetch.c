@@ -44,12 +44,7 @@ static void open_source_connection(void)
 		fail("cannot initialize libcurl");
 	curl_easy_setopt(connection, CURLOPT_USERAGENT,
 			 "packhouse/" PACKHOUSE_VERSION " libcurl");
-#if CURL_AT_LEAST_VERSION(7, 85, 0)
 	curl_easy_setopt(connection, CURLOPT_PROTOCOLS_STR, "http,https");
-#else
-	curl_easy_setopt(connection, CURLOPT_PROTOCOLS,
-			 (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
-#endif
 	curl_easy_setopt(connection, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
 	curl_easy_setopt(connection, CURLOPT_CONNECTTIMEOUT, CONNECT_TIMEOUT_S);
 	if ((ca = or_else(source_ca_file(), http_bundled_cas(connection))) != NULL)

@@ -27,19 +27,12 @@ require_library(YAML libyaml-dev yaml-0.1)
 require_library(SODIUM libsodium-dev libsodium)
 find_library(JQ_LIBRARY jq)
 require(JQ_LIBRARY libjq libjq-dev)
-if(PACKHOUSE_CLIENT_ONLY)
-	require_library(CURL libcurl4-openssl-dev libcurl>=7.84) # CURLINFO_CAINFO
-else()
-	include(CheckSymbolExists)
-	set(CMAKE_REQUIRED_QUIET ON)
-	set(CMAKE_REQUIRED_DEFINITIONS -D_GNU_SOURCE)
-	check_symbol_exists(closefrom unistd.h HAVE_CLOSEFROM)
-	if(NOT HAVE_CLOSEFROM OR NOT CMAKE_SYSTEM_NAME STREQUAL Linux)
-		unset(HAVE_CLOSEFROM CACHE)
+require_library(CURL libcurl4-openssl-dev libcurl>=7.87) # CURLOPT_QUICK_EXIT
+if(NOT PACKHOUSE_CLIENT_ONLY)
+	if(NOT LINUX)
 		message(FATAL_ERROR "The server needs Linux with glibc 2.34 or later. On this system, use Docker Compose "
 			"(deploy/docs/compose.md), or build only the client with -DPACKHOUSE_CLIENT_ONLY=ON.")
 	endif()
-	require_library(CURL libcurl4-openssl-dev libcurl>=7.87) # CURLOPT_QUICK_EXIT
 	require_library(LIBEVENT libevent-dev libevent_core>=2.1 libevent_extra) # event_gettime_monotonic()
 	require_library(ZMQ libzmq3-dev libzmq>=4.3) # ZMQ_EVENT_HANDSHAKE_SUCCEEDED
 	require_library(PROTOBUFC libprotobuf-c-dev libprotobuf-c)
