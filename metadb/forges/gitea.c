@@ -50,11 +50,11 @@ static int await_check_owner(struct reader *r)
 	r->shows_active = rc == 0 && json_is_true(json_object_get(me, "is_admin"));
 	if (rc < 0 || r->shows_active)
 		return rc;
-	rc = await_fetch_object(
-		r->f, r->a,
-		arena_printf(r->a, "users/%s/orgs/%s/permissions",
-			     uri_escape(r->a, reader_text(me, "login"), ""), r->name),
-		&may);
+	rc = await_fetch_object(r->f, r->a,
+				arena_printf(r->a, "users/%s/orgs/%s/permissions",
+					     uri_escape(r->a, reader_text(me, "login"), ""),
+					     r->name),
+				&may);
 	if (rc == ERR_NOT_FOUND)
 		return fetch_reject(r->f, "the organization does not exist, or the token's "
 					  "user is not a member of it (status 404)");

@@ -53,9 +53,9 @@ const char *azure_role_source(struct arena *a, struct s3_role_source *out)
 	if (*authority == '\0' || *tenant == '\0')
 		return "set bucket.credentials_url to the tenant's token endpoint, because "
 		       "the environment lacks AZURE_AUTHORITY_HOST or AZURE_TENANT_ID";
-	out->url = join_path(
-		a, authority,
-		arena_printf(a, "%s/oauth2/v2.0/token", uri_escape(a, tenant, "")));
+	out->url =
+		join_path(a, authority,
+			  arena_printf(a, "%s/oauth2/v2.0/token", uri_escape(a, tenant, "")));
 	return NULL;
 }
 
@@ -144,8 +144,8 @@ static int await_workload_identity(struct role_fetch *f)
 		"&client_assertion_type=%s",
 		RESOURCE, uri_escape(f->arena, f->source.role, ""),
 		uri_escape(f->arena, f->token, ""),
-		uri_escape(f->arena,
-				    "urn:ietf:params:oauth:client-assertion-type:jwt-bearer", ""));
+		uri_escape(f->arena, "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
+			   ""));
 	request.body.len = strlen(request.body.data);
 	return await_token_request(f, &request);
 }

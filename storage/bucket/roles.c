@@ -195,8 +195,7 @@ static int await_web_identity(struct role_fetch *f, struct s3_keys *out)
 		"Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleSessionName=packhouse"
 		"%s%s&WebIdentityToken=%s",
 		*f->source.role != '\0' ? "&RoleArn=" : "",
-		uri_escape(f->arena, f->source.role, ""),
-		uri_escape(f->arena, f->token, ""));
+		uri_escape(f->arena, f->source.role, ""), uri_escape(f->arena, f->token, ""));
 	request.body.len = strlen(request.body.data);
 	rc = await_role_exchange(f, &request);
 	if (rc < 0)

@@ -101,13 +101,13 @@ const char *s3_sign_query(struct arena *a, const struct s3_signing *s, int64_t t
 	const char *timestamp = timestamp_of(a, s), *token = s->keys->token;
 	const char *credential =
 		arena_printf(a, "%s/%s", s->keys->id, scope_of(a, s, timestamp));
-	const char *query = arena_printf(
-		a,
-		"X-Amz-Algorithm=" ALGORITHM "&X-Amz-Credential=%s&X-Amz-Date=%s"
-		"&X-Amz-Expires=%lld%s%s&X-Amz-SignedHeaders=host",
-		uri_escape(a, credential, ""), timestamp, (long long)ttl_seconds,
-		token != NULL ? "&X-Amz-Security-Token=" : "",
-		token != NULL ? uri_escape(a, token, "") : "");
+	const char *query =
+		arena_printf(a,
+			     "X-Amz-Algorithm=" ALGORITHM "&X-Amz-Credential=%s&X-Amz-Date=%s"
+			     "&X-Amz-Expires=%lld%s%s&X-Amz-SignedHeaders=host",
+			     uri_escape(a, credential, ""), timestamp, (long long)ttl_seconds,
+			     token != NULL ? "&X-Amz-Security-Token=" : "",
+			     token != NULL ? uri_escape(a, token, "") : "");
 	const char *request = arena_printf(a, "%s\n%s\n%s\nhost:%s\n\nhost\nUNSIGNED-PAYLOAD",
 					   s->method, s->path, query, s->host);
 

@@ -84,8 +84,8 @@ static void base64_vectors(void **state)
 	static const char *const plain[] = {"", "f", "fo", "foo", "foob", "fooba", "foobar"};
 	static const char *const code[] = {"",	       "Zg==",	   "Zm8=",    "Zm9v",
 					   "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"};
-	static const char *const bad[] = {"Z",	  "Zh==", "Zm9=",  "Zg=a",
-					  "Z===", "Zg=",  "Z m9v", "-_", "Zm9\xff", "Zm9v=", "Zg==Zg=="};
+	static const char *const bad[] = {"Z",	   "Zh==", "Zm9=",    "Zg=a",  "Z===",	  "Zg=",
+					  "Z m9v", "-_",   "Zm9\xff", "Zm9v=", "Zg==Zg=="};
 	struct slice out;
 
 	(void)state;

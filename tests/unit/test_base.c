@@ -17,6 +17,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/uuid.h"
 
 static char order[16];
 
@@ -237,6 +238,24 @@ static void errors_have_texts(void **state)
 	assert_string_equal(err_text(-4000), "error -4000");
 }
 
+static void uuids_have_one_text(void **)
+{
+	const char *text = "00112233-4455-6677-8899-aabbccddeeff";
+	unsigned char uuid[UUID_BYTES];
+	char out[UUID_TEXT];
+
+	assert_int_equal(uuid_from_text(text, uuid), 0);
+	for (int i = 0; i < UUID_BYTES; i++)
+		assert_int_equal(uuid[i], 0x11 * i);
+	assert_string_equal(uuid_text(uuid, out), text);
+	assert_string_equal(uuid_text((unsigned char[UUID_BYTES]){}, out), "");
+	assert_false(uuid_valid("00112233-4455-6677-8899-aabbccddeefF"));
+	assert_false(uuid_valid("00112233-4455-6677-8899-aabbccddeeff0"));
+	assert_false(uuid_valid("00112233-4455-6677-8899-aabbccddee+f"));
+	assert_false(uuid_valid("00112233445566778899aabbccddeeff"));
+	assert_false(uuid_valid(""));
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -263,6 +282,7 @@ int main(void)
 		cmocka_unit_test(names_of_hosts),
 		cmocka_unit_test(metrics_sum_their_slots),
 		cmocka_unit_test(errors_have_texts),
+		cmocka_unit_test(uuids_have_one_text),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);

@@ -71,8 +71,8 @@ static int await_refresh(const struct slot *s, const struct token_endpoint *endp
 	struct arena *a = s->arena;
 	const char *grant = arena_printf(a, "grant_type=refresh_token&refresh_token=%s",
 					 uri_escape(a, token, ""));
-	const char *scoped = arena_printf(a, "%s&scope=%s", grant,
-					  uri_escape(a, s->renewal.scopes, ""));
+	const char *scoped =
+		arena_printf(a, "%s&scope=%s", grant, uri_escape(a, s->renewal.scopes, ""));
 	int rc = await_token_endpoint(s->keeper->outgoing, a, endpoint, scoped, out);
 
 	if (rc == 0 && (out->status == 400 || endpoint_refused_grant(out)))

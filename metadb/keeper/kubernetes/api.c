@@ -112,8 +112,8 @@ static int await_request(struct kubernetes *k, struct arena *a, const char *grou
 int await_kubernetes_list(struct kubernetes *k, struct arena *a, const char *group,
 			  const char *resource, const char *selector, json_t **items)
 {
-	const char *path = arena_printf(a, "%s?labelSelector=%s", resource,
-					uri_escape(a, selector, ""));
+	const char *path =
+		arena_printf(a, "%s?labelSelector=%s", resource, uri_escape(a, selector, ""));
 	json_t *list = NULL;
 	int status = await_request(k, a, group, path, NULL, &list);
 
