@@ -23,12 +23,12 @@ jobs:
       PACKHOUSE_SECOND_IMAGE: localhost/packhouse:second
       PACKHOUSE_RELEASED_IMAGE: localhost/packhouse:released
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests need the previous release
           persist-credentials: false
 
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
         with:
           init-shell: none
 

@@ -32,7 +32,7 @@ jobs:
           apt-get install --yes --no-install-recommends ca-certificates git
           git config --system safe.directory '*'
 
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the release notes list the commits since the previous tag
           persist-credentials: false
@@ -58,7 +58,7 @@ jobs:
     runs-on: ubuntu-24.04 # includes kind, kubectl, Helm and skopeo
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # for the charts of earlier releases
           persist-credentials: false

@@ -56,17 +56,17 @@ jobs:
           apt-get install --yes --no-install-recommends ca-certificates git
           git config --system safe.directory '*'
 
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # upgrade tests and release notes need the history
           persist-credentials: false
 
       # tests/run installs GCC, CMake, Helm, actionlint and newer PostgreSQL versions with micromamba.
-      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
         with:
           init-shell: none
 
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: /root/.cache/ccache
           key: ccache-${{ matrix.suite }}-${{ matrix.architecture }}-${{ github.sha }}
@@ -95,7 +95,7 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
 
