@@ -1,6 +1,7 @@
 """The optional values, the announced URL, the pre-upgrade checks, and what an upgrade must leave unchanged."""
 
 import json
+import re
 import shutil
 
 import pytest
@@ -56,6 +57,17 @@ def test_database_pod_is_independent_of_packhouse_image_and_chart_version(tmp_pa
     after = render_copy(chart, "--set=image.repository=mirror.example.org/other", "--set=backup.enabled=true")
     assert find(after, "StatefulSet", "packhouse-database")["spec"] == find(
         before, "StatefulSet", "packhouse-database")["spec"]
+
+
+@pytest.mark.parametrize("values, tag", [
+    ({}, r"17\.\d+-bookworm"),  # existing installations have this version's data
+    ({"embedded": {"image": "docker.io/library/postgres:18.7-trixie"}}, r"18\.7-trixie")])
+def test_servers_and_backups_keep_postgresql_17_unless_the_values_name_an_image(values, tag):
+    objects = objects_with(database={**values, "standby": {"enabled": True}}, backup={"enabled": True})
+    for kind, name in (("StatefulSet", "database"), ("StatefulSet", "standby"), ("Job", "preflight-database"),
+                       ("Deployment", "backup"), ("CronJob", "backup")):
+        image = pod_spec(objects, kind, name)["containers"][0]["image"]
+        assert re.fullmatch(f"docker.io/library/postgres:{tag}", image)
 
 
 def test_standby_is_reachable_only_by_gateways_and_keepers_and_avoids_the_primary():

@@ -12,7 +12,7 @@ import pytest
 
 from chart import images
 from harness.cluster import ROOT, free_ports
-from harness.run import wait_for
+from harness.run import Failed, run, wait_for
 
 OWNER = {} if os.geteuid() else {"user": 65534, "group": 65534}
 
@@ -146,3 +146,12 @@ def test_old_copy_serves_until_a_clone_of_the_same_registry_is_complete(pods):
     standby.start()
     standby.wait_until(lambda: standby.packages() == "new")
     assert sorted(path.name.split("-")[0] for path in standby.data.iterdir()) == ["postgresql", "registry"]
+
+
+def test_primary_refuses_the_data_of_another_major_version(tmp_path):
+    images.postgres_commands(tmp_path / "bin")
+    pod = Pod(tmp_path, "start", 0, 0)
+    (pod.data / "postgresql-13").mkdir(parents=True)
+    with pytest.raises(Failed, match="the volume has a database of PostgreSQL 13"):
+        run("sh", "-c", pod.script, env=pod.environment)
+    assert [path.name for path in pod.data.iterdir()] == ["postgresql-13"]

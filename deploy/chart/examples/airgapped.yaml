@@ -14,7 +14,7 @@ image:
   pullSecrets: [mirror]
 database:
   embedded:
-    image: mirror.example.org/postgres:17.6-bookworm
+    image: mirror.example.org/postgres:18.7-trixie # an existing installation must keep its major version
 secrets:
   create: false
   cluster: packhouse-cluster

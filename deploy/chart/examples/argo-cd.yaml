@@ -14,6 +14,8 @@ spec:
     helm:
       valuesObject:
         image: {repository: mirror.example.org/packhouse}
+        database: # an existing installation must keep its major version
+          embedded: {image: "docker.io/library/postgres:18.7-trixie"}
   syncPolicy:
     automated: {prune: true, selfHeal: true}
     syncOptions: [CreateNamespace=true]

@@ -9,7 +9,8 @@ metadata:
 spec:
   instances: 3
   # Backups and rehearsals use the chart's database.embedded.image. Keep both images at the same major version.
-  imageName: ghcr.io/cloudnative-pg/postgresql:17-standard-trixie
+  # In an existing Cluster, another major version starts an offline upgrade.
+  imageName: ghcr.io/cloudnative-pg/postgresql:18-standard-trixie
   affinity: {podAntiAffinityType: required, topologyKey: kubernetes.io/hostname}
   postgresql:
     synchronous:

@@ -41,6 +41,8 @@ database: # CloudNativePG creates these Secrets and Services
   url: postgresql://packhouse@packhouse-db-rw:5432/packhouse?sslmode=verify-full
   standby:
     url: postgresql://packhouse@packhouse-db-ro:5432/packhouse?sslmode=verify-full
+  embedded:
+    image: docker.io/library/postgres:18.7-trixie # for backups and rehearsals; the major version of postgresql.yaml
 bucket: # keeps the layers and the dumps outside the cluster
   url: s3://acme-layers/production
   endpoint: https://s3.example.org
