@@ -230,7 +230,7 @@ class Wizard:
             runner = job_of_github(folder, self.forge, "docker", "jq", GITHUB_REPOSITORY=repository, GITHUB_SHA=commit,
                                    GITHUB_REF_TYPE="tag" if tag else "branch", GITHUB_REF_NAME=tag or "main")
             checkout, *steps = workflow["jobs"]["push"]["steps"]
-            assert checkout == {"uses": "actions/checkout@v4"} and workflow["permissions"]["id-token"] == "write"
+            assert checkout == {"uses": "actions/checkout@v7"} and workflow["permissions"]["id-token"] == "write"
             script = [f"(\n{step['run']}\n)" for step in steps]
         else:
             self.forge.job = {"namespace_id": "42", "project_path": repository, "project_id": number, "ref_path": ref}

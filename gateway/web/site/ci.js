@@ -45,7 +45,7 @@ const PLATFORMS = {
 			"  push:",
 			"    runs-on: ubuntu-latest",
 			"    steps:",
-			"      - uses: actions/checkout@v4",
+			"      - uses: actions/checkout@v7",
 			"      - name: Log in",
 			"        run: |",
 			...indent(10, [
