@@ -102,7 +102,8 @@ jobs:
       - name: Build and install the client
         run: |
           brew install cmake llvm pkgconf curl jansson libsodium libyaml jq
-          export CC="$(brew --prefix llvm)/bin/clang"
+          CC=$(brew --prefix llvm)/bin/clang
+          export CC
           cmake -B build -DPACKHOUSE_CLIENT_ONLY=ON -DPACKHOUSE_WERROR=ON -DCMAKE_PREFIX_PATH="$(brew --prefix curl)"
           cmake --build build && sudo cmake --install build
 
