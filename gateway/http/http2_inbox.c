@@ -13,7 +13,7 @@
 struct inbox_piece {
 	TAILQ_ENTRY(inbox_piece) link;
 	size_t start, end, capacity; /* bytes in data */
-	char data[];
+	char data[] __attribute__((counted_by(capacity)));
 };
 
 /* A few whole pieces are kept: an upload uses them over and over. */

@@ -19,7 +19,7 @@ struct entry {
 	size_t len;
 	size_t key_len;
 	unsigned char key[CACHE_KEY_MAX];
-	alignas(max_align_t) unsigned char value[];
+	alignas(max_align_t) unsigned char value[] __attribute__((counted_by(len)));
 };
 
 TAILQ_HEAD(entry_queue, entry);

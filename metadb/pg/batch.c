@@ -29,7 +29,7 @@ struct batch_query {
 		*single; /* not NULL: it was sent in the form for one lookup */
 	int *ord;	 /* the number of each item's row; equal lookups share one */
 	size_t count;
-	struct batch_item *item[];
+	struct batch_item *item[] __attribute__((counted_by(count)));
 };
 
 struct batch {
@@ -215,13 +215,14 @@ static void on_start(void *arg)
 	f = xcalloc(1, sizeof(*f) + count * sizeof(f->item[0]));
 	f->batch = b;
 	f->arena = arena_new();
-	for (f->count = 0; f->count < count; f->count++) {
+	f->count = count;
+	for (size_t i = 0; i < count; i++) {
 		struct batch_item *item = TAILQ_FIRST(&b->waiting);
 
 		TAILQ_REMOVE(&b->waiting, item, link);
 		item->query = f;
-		item->index = f->count;
-		f->item[f->count] = item;
+		item->index = i;
+		f->item[i] = item;
 	}
 	b->waiting_count -= count;
 	b->in_flight = f;
@@ -294,7 +295,8 @@ static int await_sandboxed(struct batch *b, struct batch_item *item)
 
 	f->batch = b;
 	f->arena = arena_new();
-	f->item[f->count++] = item;
+	f->count = 1;
+	f->item[0] = item;
 	f->job = pg_job_new(b->pool);
 	f->job->work = (struct pg_work){.stmt = f->stmt, .count = 1, .effect = PG_READ};
 	item->rc = ERR_NOT_FOUND;

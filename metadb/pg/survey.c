@@ -49,7 +49,7 @@ struct pg_survey {
 	int64_t created_ms, timeline_since_ms;
 	char rejections[1024];
 	int count;
-	struct probe probe[];
+	struct probe probe[] __attribute__((counted_by(count)));
 };
 
 static void read_identity(struct pg_result *result, struct pg_identity *id)

@@ -155,7 +155,7 @@ struct chunk_list {
 	int64_t gen;
 	uint64_t size;
 	uint32_t count; /* an empty blob has none */
-	struct chunk_ref chunk[];
+	struct chunk_ref chunk[] __attribute__((counted_by(count)));
 };
 struct blob_info {
 	struct digest digest;

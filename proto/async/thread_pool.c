@@ -18,7 +18,7 @@ struct thread_pool {
 	char name[12];
 	_Atomic unsigned named;
 	int threads;
-	pthread_t thread[];
+	pthread_t thread[] __attribute__((counted_by(threads)));
 };
 
 static struct work *next_job(struct thread_pool *w)

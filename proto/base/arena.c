@@ -20,7 +20,7 @@ struct block {
 	struct block *next;
 	size_t used;
 	size_t size;
-	alignas(max_align_t) unsigned char bytes[];
+	alignas(max_align_t) unsigned char bytes[] __attribute__((counted_by(size)));
 };
 
 struct release {

@@ -55,7 +55,7 @@ struct jobs {
 	struct batch *pending_work;
 	struct timer tick;
 	size_t count;
-	struct job_runner runner[];
+	struct job_runner runner[] __attribute__((counted_by(count)));
 };
 
 void *job_state(struct job *job, size_t size)

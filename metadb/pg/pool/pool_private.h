@@ -88,7 +88,7 @@ struct pg_pool {
 	char last_error[512];
 	int64_t last_error_ms;
 	int count;
-	struct pg_slot slot[];
+	struct pg_slot slot[] __attribute__((counted_by(count)));
 };
 
 static inline int slots_up(const struct pg_pool *p)

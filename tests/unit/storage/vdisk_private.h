@@ -12,7 +12,7 @@
 struct write {
 	struct write *next;
 	uint64_t offset, len;
-	unsigned char bytes[];
+	unsigned char bytes[] __attribute__((counted_by(len)));
 };
 
 /* `cache` and `medium` hold `room` bytes; only the first `used` were ever touched. */
