@@ -189,9 +189,9 @@ database:
     url: "" # the URL of an external standby, without the password
     key: "" # the key of an external standby's complete URL in existingSecret
   embedded: # the bundled PostgreSQL; a change restarts it
-    # For a new installation, set docker.io/library/postgres:18.7-trixie. The default stays at version 17, because existing
-    # installations rely on it, and another major version cannot read their data.
-    image: docker.io/library/postgres:17.12-bookworm
+    # For a new installation, set docker.io/library/postgres:18.7-trixie. The default never changes, because that would
+    # restart the database during an upgrade, and another major version cannot read its data.
+    image: docker.io/library/postgres:17.6-bookworm
     parameters: {} # such as shared_buffers: 256MB; huge_pages is off by default
     shmSize: "" # the size of /dev/shm, for parallel queries; default: the container runtime's, usually 64Mi
     size: 10Gi

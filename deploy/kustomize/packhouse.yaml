@@ -986,7 +986,7 @@ spec:
       terminationGracePeriodSeconds: 120
       initContainers:
       - name: user # PostgreSQL refuses to run as a user without a name
-        image: docker.io/library/postgres:17.12-bookworm
+        image: docker.io/library/postgres:17.6-bookworm
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false
@@ -1001,7 +1001,7 @@ spec:
         - {name: tmp, mountPath: /tmp}
       containers:
       - name: postgresql
-        image: docker.io/library/postgres:17.12-bookworm
+        image: docker.io/library/postgres:17.6-bookworm
         imagePullPolicy: IfNotPresent
         securityContext:
           allowPrivilegeEscalation: false

@@ -60,7 +60,7 @@ def test_database_pod_is_independent_of_packhouse_image_and_chart_version(tmp_pa
 
 
 @pytest.mark.parametrize("values, tag", [
-    ({}, r"17\.\d+-bookworm"),  # existing installations have this version's data
+    ({}, r"17\.6-bookworm"),  # another default would restart the database in a rolling upgrade
     ({"embedded": {"image": "docker.io/library/postgres:18.7-trixie"}}, r"18\.7-trixie")])
 def test_servers_and_backups_keep_postgresql_17_unless_the_values_name_an_image(values, tag):
     objects = objects_with(database={**values, "standby": {"enabled": True}}, backup={"enabled": True})
