@@ -1,5 +1,5 @@
 # Converts and embeds the manual: cmake -DCOMPILER=COMMAND -DDIR=DIR -DOUT=DIRECTORY -P embed.cmake
-cmake_minimum_required(VERSION 3.21...4.4)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/../web/asset_table.cmake)
 
 set(work "${OUT}/files")

@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "gateway/request/handlers.h"
@@ -17,8 +16,10 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
 #include "gateway/text/gzip.h"
+#include "gateway/web/message.h"
 
-#define FILE_MAX 1048576
+#define FILE_MAX	1048576
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_."
 
 const struct web_asset *web_asset_find(const struct web_asset *table, const char *name)
 {
@@ -45,47 +46,55 @@ const char *web_assets_path(struct request *rq, const char *language)
 			    *folder != '\0' ? "folder" : web_assets_hash, language);
 }
 
-/* Appends a file of gateway.web_folder to `out`. Blocking I/O is fine in development. */
-static int add_file(struct request *rq, const char *name, struct slice *out)
+static int reply_no_asset(struct request *rq)
 {
-	const char *path =
-		arena_printf(rq->arena, "%s/%s", rq->worker->set->gateway_web_folder, name);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
-	ssize_t n = -1;
-	char *text;
-
-	if (fd < 0)
-		return -errno;
-	if (fstat(fd, &st) == 0 && st.st_size <= FILE_MAX) {
-		text = arena_alloc(rq->arena, out->len + (size_t)st.st_size + 1);
-		if (out->len > 0)
-			memcpy(text, out->data, out->len);
-		n = read(fd, text + out->len, (size_t)st.st_size);
-		*out = (struct slice){text, out->len + (n > 0 ? (size_t)n : 0)};
-	}
-	close(fd);
-	return n < 0 ? -EIO : 0;
+	return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 }
 
-/* Serves the current contents of the asset's source files. */
-static int reply_from_directory(struct request *rq, const char *type,
-				const struct web_asset *asset)
+/* Blocking I/O is fine in development. */
+static int reply_file(struct request *rq, const char *type, const char *path)
 {
-	struct slice text = {0};
-	int rc = 0;
+	/* The scripts import JSON as if it were a module. */
+	const char *prefix = strcmp(strrchr(path, '.'), ".json") == 0 ? "export default " : "";
+	char *text = arena_alloc(rq->arena, strlen(prefix) + FILE_MAX);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n;
 
-	if (strstr(asset->name, ".json") != NULL) /* the scripts import it as a module */
-		text = (struct slice){"export default ", strlen("export default ")};
-	for (const char *at = asset->sources; *at != '\0' && rc == 0; at += strspn(at, " ")) {
-		size_t len = strcspn(at, " ");
+	if (fd < 0 && errno == ENOENT)
+		return reply_no_asset(rq);
+	if (fd < 0)
+		return reply_failure(rq, -errno, "opening a file of gateway.web_folder");
+	n = read(fd, stpcpy(text, prefix), FILE_MAX);
+	close(fd);
+	if (n < 0 || n == FILE_MAX)
+		return reply_failure(rq, -EIO, "reading a file of gateway.web_folder");
+	return reply_bytes(rq, 200, type, text, strlen(prefix) + (size_t)n);
+}
 
-		rc = add_file(rq, arena_memdup(rq->arena, at, len), &text);
-		at += len;
+/*
+ * Serves a source file of gateway.web_folder, and resolves imports as esbuild does. Scripts
+ * reach text/ and style/ by relative URLs, in which that directory replaces the language.
+ */
+static int reply_from_directory(struct request *rq, const char *type, const char *directory,
+				const char *file)
+{
+	struct arena *a = rq->arena;
+	bool texts = strcmp(directory, "text") == 0;
+	const char *path, *text;
+
+	if (web_language_known(directory, strlen(directory)))
+		directory = "site";
+	else if (!texts && strcmp(directory, "style") != 0)
+		return reply_no_asset(rq);
+	if (*file == '.' || file[strspn(file, NAME_CHARACTERS)] != '\0')
+		return reply_no_asset(rq);
+	if (strchr(file, '.') == NULL) {
+		text = arena_printf(a, "export * from \"./%s%s%s.js\";\n", file, texts ? "." : "",
+				    texts ? web_language(rq) : "");
+		return reply_bytes(rq, 200, type, text, strlen(text));
 	}
-	if (rc < 0)
-		return reply_failure(rq, rc, "reading a file of gateway.web_folder");
-	return reply_bytes(rq, 200, type, text.data, text.len);
+	path = arena_printf(a, "%s/%s/%s", rq->worker->set->gateway_web_folder, directory, file);
+	return reply_file(rq, type, path);
 }
 
 static int reply_embedded(struct request *rq, const char *type, const struct web_asset *asset)
@@ -118,12 +127,10 @@ int web_asset_get(struct request *rq)
 				   ? "text/css; charset=utf-8"
 				   : "text/javascript; charset=utf-8";
 
-	if (found == NULL && strchr(file, '/') == NULL)
-		found = web_asset_find(web_assets, file);
-	if (found == NULL || !web_language_known(language, strlen(language)))
-		return reply_error_by_kind(rq, NOT_FOUND, "no such web asset");
 	if (*rq->worker->set->gateway_web_folder != '\0')
-		return reply_from_directory(rq, type, found);
+		return reply_from_directory(rq, type, language, file);
+	if (found == NULL)
+		return reply_no_asset(rq);
 	if (strcmp(request_param(rq, "hash"), web_assets_hash) == 0)
 		reply_allow_caching(rq, CACHING_IMMUTABLE);
 	reply_header(rq, "Vary", "Accept-Encoding");

@@ -1,7 +1,7 @@
 include(${CMAKE_CURRENT_LIST_DIR}/../../deploy/packaging/cmake/embed.cmake)
 
 # write_asset_table(FILE PREFIX DIRECTORY NAME…): writes a C file that defines PREFIX_assets (asset.h) with the named files of
-# the directory, uncompressed and gzipped. The variable sources_NAME lists an asset's source files.
+# the directory, uncompressed and gzipped.
 function(write_asset_table out prefix work)
 	execute_process(COMMAND gzip -9 -n -k ${ARGN} WORKING_DIRECTORY "${work}" COMMAND_ERROR_IS_FATAL ANY)
 	set(number 0)
@@ -12,7 +12,7 @@ function(write_asset_table out prefix work)
 		file(SIZE "${work}/${name}.gz" packed_size)
 		file(SHA256 "${work}/${name}" hash)
 		string(APPEND hashes "${name} ${hash}\n")
-		string(APPEND rows "\t{\"${name}\", \"${sources_${name}}\", ${prefix}_plain_${number}, "
+		string(APPEND rows "\t{\"${name}\", ${prefix}_plain_${number}, "
 			"${prefix}_packed_${number}, ${plain_size}, ${packed_size}},\n")
 		math(EXPR number "${number} + 1")
 	endforeach()

@@ -289,13 +289,12 @@ def test_ui_works_over_https(browser, https_site):
     browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login)
 
 
-def test_every_embedded_script_parses(request):
-    """embed.cmake rewrites the modules, so checking their sources is not enough."""
+def test_every_embedded_script_parses_and_imports_only_core(request):
     scripts = list(Path(request.config.getoption("--build-dir"), "gateway/web_assets.c.files").glob("*/*.js"))
     assert len(scripts) > 50
     program = """for (const file of process.argv.slice(1))
-        try { new vm.SourceTextModule(fs.readFileSync(file, "utf8")); }
-        catch (error) { console.log(file, error.message); }"""
+        for (const {specifier} of new vm.SourceTextModule(fs.readFileSync(file, "utf8")).moduleRequests)
+            if (specifier !== "./core.js" || file.endsWith("/core.js")) console.log(file, specifier);"""
     assert subprocess.check_output(["node", "--experimental-vm-modules", "-e", program, *scripts], text=True,
                                    timeout=300) == ""
 

@@ -70,8 +70,6 @@ def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
     """In its default mode, ccache 4.7 compares only the C files. The changes keep each file's size."""
     for directory in "gateway/web", "metadb/schema", "deploy/packaging/cmake":
         shutil.copytree(ROOT / directory, tmp_path / directory)
-    for script in (tmp_path / "gateway/web/site").iterdir():  # joining them all takes seconds
-        script.unlink()
     lines = ["cmake_minimum_required(VERSION 3.25)", "project(embedded C)", f'include_directories("{ROOT}")',
              "include(deploy/packaging/cmake/embed.cmake)", "add_compile_definitions(_GNU_SOURCE)"]
     for parent, name in ("metadb", "schema"), ("gateway", "web"):
@@ -86,7 +84,7 @@ def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
         for source in tmp_path / "metadb/schema/changes/9999_test.sql", tmp_path / "gateway/web/site/test.js":
             source.unlink(missing_ok=True)
             if markers:
-                source.write_bytes(*markers)
+                source.write_bytes(b'alert("%s")' % markers[0])
         run("ninja", "-C", tmp_path / "build", env=environment)
         for library in "libschema.a", "libweb.a":
             content = (tmp_path / "build" / library).read_bytes()
@@ -99,7 +97,7 @@ def call(parts, command, *prefix, **environment):
 
 
 def test_without_apt_the_requirements_are_listed_and_checked(tmp_path):
-    for name in "sed paste fold ar pkg-config protoc-c curl openssl".split():
+    for name in "sed paste fold ar pkg-config protoc-c esbuild curl openssl".split():
         (tmp_path / name).symlink_to(shutil.which(name))
     with pytest.raises(Failed, match="these commands are missing: ninja;"):
         call("packages", "install_packages build run", PATH=str(tmp_path))

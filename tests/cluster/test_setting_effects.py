@@ -78,6 +78,11 @@ def test_web_folder_is_read_on_each_request(cluster):
     for text in "// first edit", "// second edit":
         (cluster.dir / "web/site/settings.js").write_text(text, encoding="ascii")
         assert text in ok(cluster.anonymous().call("GET", "/assets/folder/en/settings.js")).text
+    for path, start in (("en/frame", 'export * from "./frame.js"'), ("text/audit", 'export * from "./audit.en.js"'),
+                        ("text/audit.en.json", "export default {"), ("style/base.css", "/*")):
+        assert ok(cluster.anonymous().call("GET", f"/assets/folder/{path}"), 200).text.startswith(start)
+    for path in "en/none.js", "xx/core.js", "en/..%2FREADME.md", "en/x%2F..%2F..%2Fasset.c", "en/a%22b":
+        ok(cluster.anonymous().call("GET", f"/assets/folder/{path}"), 404)
 
 
 def test_scan_stale_sets_the_age_of_a_stale_database(cluster):

@@ -61,6 +61,8 @@ if(NOT PACKHOUSE_CLIENT_ONLY)
 	endif()
 	find_program(PROTOC_C protoc-c)
 	require(PROTOC_C protoc-c protobuf-c-compiler)
+	find_program(ESBUILD esbuild)
+	require(ESBUILD esbuild esbuild)
 endif()
 
 if(NOT DEFINED PACKHOUSE_TESTS)

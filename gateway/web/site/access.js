@@ -1,5 +1,12 @@
-// The access sections of a package's settings: users, teams, Actions, Codespaces and the access check. embed.cmake
-// appends this file to settings.js.
+// The access sections of a package's settings: users, teams, Actions, Codespaces and the access check.
+import {
+	api, autocompleteField, choice, el, fieldError, fill, nullIfNotFound, onSubmit, savedChoice, showDialog,
+	showInfo, t,
+} from "./core.js";
+import {reasonText} from "./reason";
+import {repositoryIn} from "./repository";
+import {about, button, draw, owner, path, repositoryFinder, save} from "./settings";
+import {s} from "../text/settings";
 
 const ROLES = ["read", "write", "admin"].map(role => /** @type {[string, string]} */ ([role, s.roles[role]]));
 
@@ -139,7 +146,7 @@ function patternRoles() {
 	);
 }
 
-function access() {
+export function access() {
 	const {inherits, repository} = about.access;
 	/** @param {boolean} inherit */
 	const turn = inherit => {
@@ -173,7 +180,7 @@ function access() {
 }
 
 /** The access check, which shows a user's role on the package and the reasons for it. */
-function why() {
+export function why() {
 	const [input, found] = personFinder("explained", false),
 		answer = el("div", {"aria-live": "polite"}),
 		wrong = el("p", {class: "wrong", role: "alert"});
@@ -217,10 +224,10 @@ function repositories(kind) {
 	];
 }
 
-function actions() {
+export function actions() {
 	return repositories("actions");
 }
 
-function codespaces() {
+export function codespaces() {
 	return repositories("codespaces");
 }

@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/access, and /settings/access for one's own packages.
 import {accountHeader, page, redirectTo, signInAddress, t} from "./core.js";
-import {accessReview} from "./effective_access.js";
-import {org, organizationPage} from "./organization.js";
+import {accessReview} from "./effective_access";
+import {org, organizationPage} from "./organization";
 
 if (location.pathname === "/settings/access")
 	page(t.accountPages.access, async ({user}) =>

@@ -19,10 +19,11 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
-import {allPages} from "./paging.js";
-import {patchEdited} from "./edits.js";
-import {groupsOf} from "./identity_groups.js";
-import {twoFactorCard} from "./two_factor.js";
+import {allPages} from "./paging";
+import {patchEdited} from "./edits";
+import {groupsOf} from "./identity_groups";
+import {twoFactorCard} from "./two_factor";
+import {s} from "../text/account";
 
 /** @param {string} id @param {string} label @param {Record<string, any>} attributes */
 const input = (id, label, attributes) => field(label, el("input", {id, name: id, ...attributes}));

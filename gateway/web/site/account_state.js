@@ -1,5 +1,6 @@
 // The badge that marks a suspended or blocked user in a list, or an active one who needs attention.
 import {badge} from "./core.js";
+import {stateTexts} from "../text/account_state";
 
 /** @param {Pick<Api.Account, "account_state" | "account_state_reason">} user */
 export function stateBadge({account_state, account_state_reason}) {

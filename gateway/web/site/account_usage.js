@@ -1,5 +1,5 @@
 // The sortable lists of users and organizations, and their columns for storage, quota and packages.
-import {a, address, pages} from "./admin.js";
+import {a, address, pages} from "./admin";
 import {api, badge, count, el, size, t} from "./core.js";
 
 const asked = new URLSearchParams(location.search),

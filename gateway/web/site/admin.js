@@ -1,6 +1,7 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time. An auditor gets the same pages without their actions.
 import {api, ApiError, badge, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
+import {a} from "../text/admin";
 
 export {a};
 

@@ -1,8 +1,9 @@
 // /admin/access: who can access which package of the whole site. With ?user=LOGIN, it also lists that user's tokens.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {el, nullIfNotFound, t} from "./core.js";
-import {accessReview} from "./effective_access.js";
-import {allPages} from "./paging.js";
+import {accessReview} from "./effective_access";
+import {allPages} from "./paging";
+import {texts} from "../text/admin_access";
 
 /** @param {string} login @param {boolean} mayRevoke */
 async function tokensOf(login, mayRevoke) {

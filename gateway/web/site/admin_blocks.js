@@ -1,5 +1,5 @@
 // /admin/blocks: the digests that are blocked for the whole site.
-import {adminPage} from "./admin.js";
-import {blockList} from "./blocks.js";
+import {adminPage} from "./admin";
+import {blockList} from "./blocks";
 
 adminPage(async (_, mayChange) => (await blockList("admin"))(mayChange));

@@ -3,7 +3,8 @@ import {
 	ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, normalizeDuration, notice,
 	showDialog, showInfo, t,
 } from "./core.js";
-import {admin, adminPage, auditorDetails, menuItem} from "./admin.js";
+import {admin, adminPage, auditorDetails, menuItem} from "./admin";
+import {texts} from "../text/admin_directories";
 
 const PATH = "admin/directories";
 const REQUIRED = ["url", "base_dn"];

@@ -1,6 +1,7 @@
 // /admin/github: connects the registry to GitHub through a GitHub App, and tests the connection.
 import {card, confirmDialog, el, field, fill, notice, onSubmit, showDialog, showInfo, splitList} from "./core.js";
-import {admin, adminPage, menuItem} from "./admin.js";
+import {admin, adminPage, menuItem} from "./admin";
+import {texts} from "../text/admin_github";
 
 const PATH = "admin/github";
 

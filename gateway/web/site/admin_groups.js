@@ -1,8 +1,8 @@
 // /admin/groups: the groups of identity providers whose users are site admins or auditors.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {el} from "./core.js";
-import {drawMappings} from "./group_mapping.js";
-import {numbered} from "./organization.js";
+import {drawMappings} from "./group_mapping";
+import {numbered} from "./organization";
 
 adminPage(async (_, mayChange) => {
 	const place = {org: null, call: admin, mayChange, again: () => location.reload()},

@@ -1,6 +1,7 @@
 // /admin/jobs: starts a consistency check or a forge sync, and lists the keeper's background jobs.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {ago, badge, card, count, el, fill, notice, showToast, t, table, whileBusy} from "./core.js";
+import {texts} from "../text/admin_jobs";
 
 const POLL_MS = 2000;
 const BACKLOG_MAX = 10000;

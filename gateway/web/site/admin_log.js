@@ -1,5 +1,5 @@
 // /admin/audit-log: the audit log of the whole registry.
-import {adminPage} from "./admin.js";
-import {auditLog} from "./audit.js";
+import {adminPage} from "./admin";
+import {auditLog} from "./audit";
 
 adminPage(() => auditLog("admin/audit-log"));

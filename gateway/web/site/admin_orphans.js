@@ -1,6 +1,7 @@
 // /admin/orphaned-packages: lists the packages of deleted accounts, and restores them to another owner or purges them.
-import {admin, adminPage, changeMenu, findField, menuItem, pageOf, pages} from "./admin.js";
+import {admin, adminPage, changeMenu, findField, menuItem, pageOf, pages} from "./admin";
 import {ago, ApiError, confirmDialog, count, deleteOrForce, el, field, icon, showDialog, t, table} from "./core.js";
+import {texts} from "../text/admin_orphans";
 
 const PATH = "admin/orphaned-packages";
 

@@ -1,7 +1,7 @@
 // /admin/packages: lists all packages, regardless of their visibility.
-import {a, address, adminPage, findField, pageOf, pages} from "./admin.js";
+import {a, address, adminPage, findField, pageOf, pages} from "./admin";
 import {el, t} from "./core.js";
-import {packageTable} from "./package_table.js";
+import {packageTable} from "./package_table";
 
 const FILTERS = ["q", "visibility", "sort"];
 

@@ -1,8 +1,9 @@
 // /admin/remotes: the mirrors, and the remotes of all accounts with the failing ones first.
-import {a, admin, adminPage, changeMenu, menuItem, openedBy} from "./admin.js";
+import {a, admin, adminPage, changeMenu, menuItem, openedBy} from "./admin";
 import {accountAddress, autocompleteField, badge, confirmDialog, el, field, fieldError, showDialog, t, table} from "./core.js";
-import {allPages} from "./paging.js";
-import {isFailing, remoteTable} from "./remote.js";
+import {allPages} from "./paging";
+import {isFailing, remoteTable} from "./remote";
+import {texts} from "../text/admin_remotes";
 
 const NAME = {autocomplete: "off", autocapitalize: "none", spellcheck: "false", maxlength: "255"};
 

@@ -1,6 +1,7 @@
 // /admin/scanners: lists, registers and removes the workers that scan images and verify signatures.
 import {ago, badge, card, command, confirmDialog, count, el, field, icon, notice, showDialog, t, table} from "./core.js";
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
+import {texts} from "../text/admin_scanners";
 
 const PATH = "admin/scanners";
 

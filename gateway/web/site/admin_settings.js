@@ -1,6 +1,7 @@
 // /admin/settings: the effective settings of all running processes, with the differences first.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {badge, el, notice, t, table} from "./core.js";
+import {texts} from "../text/admin_settings";
 
 adminPage(async () => {
 	/** @type {Api.EffectiveSettings} */

@@ -1,6 +1,7 @@
 // /admin/sign-in: the site's sign-in policy. Saving sends only the edited fields.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {card, el, field, onSubmit, showToast, splitList, t} from "./core.js";
+import {texts} from "../text/admin_sign_in";
 
 const PATH = "admin/sign-in-policy";
 

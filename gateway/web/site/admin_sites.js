@@ -1,6 +1,7 @@
 // /admin/sites: lists and removes the registered second sites.
-import {admin, adminPage} from "./admin.js";
+import {admin, adminPage} from "./admin";
 import {ago, badge, confirmDialog, count, el, t, table} from "./core.js";
+import {texts} from "../text/admin_sites";
 
 /** @param {string} name */
 async function remove(name) {

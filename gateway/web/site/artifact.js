@@ -1,8 +1,9 @@
 // Shows a version that is not an image: a Helm chart, a model or another artifact.
 import {api, card, command, copyButton, el, fill, icon, loadInto, session, size, t, table} from "./core.js";
-import {clientSetup, commandLine, loginSteps, registry} from "./commands.js";
-import {blobUrl, readLayer, readText} from "./layer.js";
-import {markdownView} from "./markdown.js";
+import {clientSetup, commandLine, loginSteps, registry} from "./commands";
+import {blobUrl, readLayer, readText} from "./layer";
+import {markdownView} from "./markdown";
+import {a} from "../text/artifact";
 
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
 /** @typedef {import("./layer.js").Layer} Layer */

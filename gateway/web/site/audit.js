@@ -1,5 +1,6 @@
 // The audit log table with search and export, shared by the organization and administration pages.
 import {accountAddress, ago, api, choice, el, icon, list, pager, showToast, size, table, whileBusy} from "./core.js";
+import {log} from "../text/audit";
 
 const asked = new URLSearchParams(location.search);
 

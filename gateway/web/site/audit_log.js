@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/audit-log: the audit log of an organization.
-import {auditLog} from "./audit.js";
-import {org, organizationPage} from "./organization.js";
+import {auditLog} from "./audit";
+import {org, organizationPage} from "./organization";
 
 organizationPage(
 	"audit",

@@ -3,6 +3,7 @@ import {
 	ago, api, badge, confirmDialog, count, el, field, fill, icon, notice, pager, showDialog, showInfo, showToast,
 	t, table, whileBusy,
 } from "./core.js";
+import {texts} from "../text/blocks";
 
 /** @typedef {string} Scope whose blocks they are: "admin" for the site, "user" or "orgs/NAME" */
 /** @typedef {(digests: string[], label: string) => Node} Offer makes a button that adds digests to the list */

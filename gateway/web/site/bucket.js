@@ -1,5 +1,6 @@
 // The bucket on /admin.
 import {ago, badge, count, el, size} from "./core.js";
+import {texts} from "../text/bucket";
 
 /** @param {Api.Bucket} bucket */
 export function bucketSection(bucket) {

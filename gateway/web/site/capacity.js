@@ -1,8 +1,9 @@
 // The storage section of /admin: growth, the date on which the disks will be full, replicas, and the largest accounts.
-import {quotaOf} from "./account_usage.js";
-import {admin, unlessAuditor} from "./admin.js";
-import {chartTile, tile} from "./chart.js";
+import {quotaOf} from "./account_usage";
+import {admin, unlessAuditor} from "./admin";
+import {chartTile, tile} from "./chart";
 import {badge, card, count, el, progressBar, showDialog, showToast, size, t, table} from "./core.js";
+import {texts} from "../text/capacity";
 
 /** The API's storage overview. @typedef {Required<Omit<Api.Storage, "bucket">> & Api.Storage} Storage */
 

@@ -1,9 +1,10 @@
 // The parts of a comparison that the gateway computes: the verdict, vulnerabilities, components and files.
-import {api, badge, el, fill, loadInto, notice, progressBar, size, t, table} from "./core.js";
-import {tile} from "./chart.js";
-import {affectedLink, vulnerabilityCell} from "./findings.js";
-import {foldText, readLines} from "./layer.js";
-import {severityBadge, severityBar, severityNames, severityText} from "./trust_marks.js";
+import {api, badge, count, el, fill, loadInto, notice, progressBar, size, t, table} from "./core.js";
+import {tile} from "./chart";
+import {affectedLink, vulnerabilityCell} from "./findings";
+import {foldText, readLines} from "./layer";
+import {severityBadge, severityBar, severityNames, severityText} from "./trust_marks";
+import {texts} from "../text/changes";
 
 /** @typedef {"added" | "removed" | "changed" | "same"} Change */
 /** @typedef {Required<Api.FileChangeLine>} FileLine */

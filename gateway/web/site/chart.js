@@ -1,5 +1,6 @@
 // Charts of daily values, each with a table for readers who cannot use the picture, and tiles for single figures.
 import {count, el, table} from "./core.js";
+import {texts} from "../text/chart";
 
 /** @typedef {{day: string, value: number}} Point a UTC date, as YYYY-MM-DD, and its value */
 

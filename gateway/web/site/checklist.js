@@ -1,5 +1,6 @@
 // The first-run checklist on a site admin's home page. It is shown until its steps are done or it is dismissed.
 import {accountAddress, api, badge, card, el, settingRow} from "./core.js";
+import {texts} from "../text/checklist";
 
 /** Resolves to undefined on failure, so that the step counts as not done. @param {string} path */
 const read = async path => (await api(path).catch(() => null))?.data;

@@ -1,11 +1,12 @@
 // The form that lets GitHub Actions or GitLab CI jobs log in. It writes an issuer's rules, registers the repositories,
 // offers a role on their existing packages, and shows a workflow file that needs no other file.
-import {registry} from "./commands.js";
+import {registry} from "./commands";
 import {
 	choice, command, copyButton, el, field, fieldError, fill, manualLink, notice, nullIfNotFound, session, showDialog,
 	splitList, t, whileBusy,
 } from "./core.js";
-import {allPages} from "./paging.js";
+import {allPages} from "./paging";
+import {texts} from "../text/ci";
 
 /** @typedef {{audience: string, name: string | null, branch: string}} Job `name`: the package, or null for the job's own */
 /** @typedef {typeof import("./core.js").api} Call */

@@ -1,5 +1,6 @@
 // Explains why retention rules and bulk deletion keep images: only some of their tags match, or cleanup is paused.
 import {el, notice} from "./core.js";
+import {texts} from "../text/cleanup_notices";
 
 /** Combines the counts of two pages. @param {Api.PartialMatches} [sum] @param {Api.PartialMatches} [more] */
 export function addPartialMatches(sum, more) {

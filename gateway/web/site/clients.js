@@ -1,7 +1,8 @@
 // The configuration with which Docker, containerd and Podman pull through a cache. tests/clients/test_mirror.py runs
 // the clients with it.
 import {card, choice, command, el, fill, notice, t} from "./core.js";
-import {chosenClient, clientSetup, codeBlock, loginSteps, pullCommand, registry, tokenLink} from "./commands.js";
+import {chosenClient, clientSetup, codeBlock, loginSteps, pullCommand, registry, tokenLink} from "./commands";
+import {texts} from "../text/clients";
 
 const CONTAINERD_CA = "/etc/containerd/certs.d/packhouse-ca.crt";
 

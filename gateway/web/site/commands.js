@@ -1,5 +1,6 @@
 // The commands of registry clients, with the options and the configuration that this registry's address requires.
 import {choice, command, copyButton, el, fill, manualLink, t} from "./core.js";
+import {texts} from "../text/commands";
 
 /** @typedef {import("./core.js").Child} Child */
 

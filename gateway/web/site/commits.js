@@ -1,5 +1,6 @@
 // Links to the commit that an image was built from, as its source and revision labels name it.
 import {api, el} from "./core.js";
+import {commits} from "../text/commits";
 
 /** @typedef {Pick<Api.VersionContents, "labels" | "annotations"> | null} Labeled */
 

@@ -1,10 +1,11 @@
 // PKG/NAME/versions?base=A&head=B: compares two tags or digests. Vulnerabilities and components are compared on all
 // platforms that both have. Files, layers and the configuration are compared on the one that `platform` selects.
 import {api, choice, el, field, notice, size, t, tabs} from "./core.js";
-import {tile} from "./chart.js";
-import {boundedTable, changeCell, fileChanges, scanChanges, section, sizeChange} from "./changes.js";
-import {commitRange} from "./commits.js";
-import {imagesOf, platformName, stepText, withParameters} from "./platforms.js";
+import {tile} from "./chart";
+import {boundedTable, changeCell, fileChanges, scanChanges, section, sizeChange} from "./changes";
+import {commitRange} from "./commits";
+import {imagesOf, platformName, stepText, withParameters} from "./platforms";
+import {texts} from "../text/compare";
 
 /** @typedef {Required<Api.VersionContents>} Contents */
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */

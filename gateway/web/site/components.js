@@ -1,5 +1,10 @@
 // Visual components that pages share: cards, chips, badges, avatars, bars and notices.
-// embed.cmake appends this file to core.js, whose scope it shares.
+// Pages import them from core.js.
+import {el, icon, size} from "./core";
+import {guideLink} from "./frame";
+import {t} from "../text/core";
+
+/** @import {Child, Icon} from "./core" */
 
 /** @typedef {"" | "good" | "warning" | "danger"} Tone */
 
@@ -18,7 +23,7 @@ export function chip(text, href, more = "") {
 	return el(href ? "a" : "span", {class: `chip ${more}`, href}, text);
 }
 
-/** A short status. @param {string} text @param {Tone} [tone] @param {keyof typeof ICONS} [symbol] @param {string} [title] */
+/** A short status. @param {string} text @param {Tone} [tone] @param {Icon} [symbol] @param {string} [title] */
 export function badge(text, tone = "", symbol = undefined, title = undefined) {
 	return el("span", {class: `badge ${tone}`, title}, symbol && icon(symbol), text);
 }
@@ -29,7 +34,7 @@ export function avatar(login, square = false) {
 	return el("span", {class: `avatar hue${hue}${square ? " square" : ""}`, "data-letter": login[0], "aria-hidden": "true"});
 }
 
-/** @type {Record<string, keyof typeof ICONS>} */
+/** @type {Record<string, Icon>} */
 const KIND_ICONS = {index: "layers", chart: "helm", artifact: "file", sbom: "list", attestation: "list", signature: "shield"};
 
 /** The icon for a kind of package or version. @param {string | null} [kind] a key of t.kinds */
@@ -79,7 +84,7 @@ export function dangerZone(...rows) {
 
 /**
  * A row of tabs. @param {string} label @param {string} now
- * @param {([string, string, string, (keyof typeof ICONS)?] | false)[]} list key, address, text and icon of each tab
+ * @param {([string, string, string, (Icon)?] | false)[]} list key, address, text and icon of each tab
  */
 export function tabs(label, now, list) {
 	const links = list.map(

@@ -1,6 +1,7 @@
 // The dialog that copies a version to another package.
 import {api, confirmDialog, el, field, notice, showDialog, showInfo} from "./core.js";
-import {moveTag} from "./tag_force.js";
+import {moveTag} from "./tag_force";
+import {texts} from "../text/copy";
 
 /** @param {string} fullName OWNER/NAME */
 function packagePath(fullName) {

@@ -1,6 +1,12 @@
 // Helpers for all pages: DOM construction, API requests, the clipboard, tables, and time and size formatting.
-// embed.cmake prepends the shared texts (t) in the page's language, and appends frame.js, forms.js and components.js.
+// It also exports the other shared modules and the shared texts (t), so that pages import only this file.
+import {showDialog} from "./forms";
+import {live} from "./frame";
+import {t} from "../text/core";
 
+export * from "./components";
+export * from "./forms";
+export * from "./frame";
 export {t};
 
 /** @typedef {any} Child an element, a text or a list of them; null, undefined and false are skipped */
@@ -87,7 +93,9 @@ const ICONS = {
 	people: "M6 7.5a2.5 2.5 0 100-5 2.5 2.5 0 000 5zM1.5 13.5c0-2.5 2-4 4.5-4s4.5 1.5 4.5 4M10 3a2.3 2.3 0 11.8 4.4M12 9.8c1.6.4 2.5 1.7 2.5 3.7",
 };
 
-/** @param {keyof typeof ICONS} name */
+/** @typedef {keyof typeof ICONS} Icon */
+
+/** @param {Icon} name */
 export function icon(name) {
 	const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
 	const path = document.createElementNS("http://www.w3.org/2000/svg", "path");
@@ -100,7 +108,7 @@ export function icon(name) {
 
 // Formatting of numbers and times
 
-const language = document.documentElement.lang;
+export const language = document.documentElement.lang;
 
 /** @param {number} value */
 export function count(value) {
@@ -254,7 +262,7 @@ export async function list(path, wanted) {
 	return {data, next, role, counts};
 }
 
-const SIGNED_IN = "packhouse-signed-in"; // pages tell each other who is
+export const SIGNED_IN = "packhouse-signed-in"; // pages tell each other who is
 
 /** @type {Promise<Session>} */
 export const session = api("session", {anonymous: true}).then(({data}) => data);

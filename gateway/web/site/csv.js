@@ -1,5 +1,6 @@
 // Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text, or as JSON.
 import {el, icon, showToast, whileBusy} from "./core.js";
+import {texts} from "../text/csv";
 
 const MOST_ROWS = 1000000; // about as many as a spreadsheet opens
 const MOST_PAGES = 20000;

@@ -1,8 +1,9 @@
 // The dashboard of the home page and of an organization: what needs attention, activity, and recent pushes.
 import {accountAddress, ago, api, avatar, card, count, el, icon, kindIcon, quotaBar, size, t, table} from "./core.js";
-import {chartTile, tile} from "./chart.js";
-import {tagChips} from "./listing.js";
-import {severityBar} from "./trust_marks.js";
+import {chartTile, tile} from "./chart";
+import {tagChips} from "./listing";
+import {severityBar} from "./trust_marks";
+import {texts} from "../text/dashboard";
 
 /**
  * A row of "Needs attention".

@@ -1,6 +1,7 @@
 // The list of delegations, shared by the pages of an organization, of one's own account and of the registry.
 import {ago, el, emptyIfInvalid, icon, showDialog, t, table} from "./core.js";
-import {pages} from "./organization.js";
+import {pages} from "./organization";
+import {texts} from "../text/delegation";
 
 /** @typedef {typeof import("./core.js").api} Call */
 

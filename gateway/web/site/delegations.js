@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/delegations, and /settings/delegations for one's own packages and repositories.
 import {accountHeader, api, el, loadInto, page, redirectTo, signInAddress, t} from "./core.js";
-import {drawDelegations, loadDelegations} from "./delegation.js";
-import {org, organizationPage} from "./organization.js";
+import {drawDelegations, loadDelegations} from "./delegation";
+import {org, organizationPage} from "./organization";
 
 if (location.pathname === "/settings/delegations")
 	page(t.accountPages.delegations, async ({user, read_only}) => {

@@ -19,7 +19,8 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
-import {org, organizationPage} from "./organization.js";
+import {org, organizationPage} from "./organization";
+import {texts} from "../text/deleted";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 

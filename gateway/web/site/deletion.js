@@ -1,7 +1,8 @@
 // The dialogs that delete, restore and purge versions. A dry run first shows which versions will be affected or kept,
 // and why.
 import {ago, api, ApiError, command, confirmDialog, count, deleteOrForce, el, fill, isForcible, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, size, spellDuration, splitList, t, whileBusy} from "./core.js";
-import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
+import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices";
+import {texts} from "../text/deletion";
 
 const SHOWN = 50;
 const IDS_MAX = 1000; // in one request

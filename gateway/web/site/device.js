@@ -2,6 +2,7 @@
 import {
 	ago, api, el, field, fill, notice, onSubmit, page, redirectTo, signInAddress, signOnAddress, t,
 } from "./core.js";
+import {texts} from "../text/device";
 
 const SAVED_CODE = "packhouse-device-code"; // keeps the code during an organization's single sign-on
 const place = el("div", {class: "narrow"});

@@ -1,5 +1,7 @@
-// The table of storage daemons, and the dialogs that admit, drain, mark out and remove them. embed.cmake appends this
-// file to health.js, whose scope it shares.
+// The table of storage daemons, and the dialogs that admit, drain, mark out and remove them.
+import {a, admin, changeMenu} from "./admin";
+import {ago, badge, el, fill, progressBar, showDialog, size, t, table} from "./core.js";
+import {h} from "../text/health";
 
 /** @typedef {keyof typeof h.changes} Change */
 
@@ -90,7 +92,7 @@ function nodeRow(node, known) {
 }
 
 /** @param {Api.StorageNode[]} nodes @param {boolean} known */
-function nodeTable(nodes, known) {
+export function nodeTable(nodes, known) {
 	return table(
 		[
 			t.name,

@@ -1,7 +1,8 @@
 // The list of who can access which package, as a page with filters or as a part of another page.
 import {ago, api, el, fill, loadInto, t, table} from "./core.js";
-import {columnsOf, exportButton} from "./csv.js";
-import {reasonText} from "./reason.js";
+import {columnsOf, exportButton} from "./csv";
+import {reasonText} from "./reason";
+import {texts} from "../text/effective_access";
 
 const ROWS = 50;
 const MOST_REQUESTS = 20; // for one click; a page can be empty although the list continues

@@ -1,6 +1,7 @@
 // The dialog for an exception of a pull policy. The policy form and a version's page load it on demand.
 import {api, el, field, fieldError, showDialog, showInfo, showToast, splitList, t} from "./core.js";
-import {policyBody} from "./policy_document.js";
+import {policyBody} from "./policy_document";
+import {texts} from "../text/exception";
 
 /** @typedef {Api.PolicyException} Exception */
 

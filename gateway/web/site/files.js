@@ -1,9 +1,10 @@
 // The Files tab of a version: the files of the layer `files` (counted from 1), or else of the whole image. The fragment
 // is the current directory. The page keeps only the listing, and requests the content of a file on demand.
 import {ApiError, badge, choice, count, el, fill, icon, loadInto, notice, progressBar, showInfo, size, t, table} from "./core.js";
-import {blobUrl, foldText, readLayer, readText} from "./layer.js";
-import {stepText, withParameters} from "./platforms.js";
-import {OPAQUE, WHITEOUT, addEntry, findItem, pathOf, walk} from "./tree.js";
+import {blobUrl, foldText, readLayer, readText} from "./layer";
+import {stepText, withParameters} from "./platforms";
+import {OPAQUE, WHITEOUT, addEntry, findItem, pathOf, walk} from "./tree";
+import {f} from "../text/files";
 
 /** @typedef {import("./tree.js").Item} Item */
 

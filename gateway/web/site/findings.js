@@ -1,8 +1,9 @@
 // A version's findings, grouped by the upgrade that fixes them or as one list, and its components. All values come from
 // images or from a scanner, and are untrusted.
 import {api, badge, choice, count, el, fill, icon, loadInto, t, table} from "./core.js";
-import {columnsOf, exportButton} from "./csv.js";
-import {severityBadge, severityBar, severityNames} from "./trust_marks.js";
+import {columnsOf, exportButton} from "./csv";
+import {severityBadge, severityBar, severityNames} from "./trust_marks";
+import {texts} from "../text/findings";
 
 /** @typedef {((id: string) => any) | null} ExceptionButton */
 /** @typedef {"upgrades" | "vulnerabilities" | "components"} View the last segment of the list's route */

@@ -1,5 +1,10 @@
 // Forms and dialogs: labeled fields, errors at their field, confirmation, and the guard for unsaved edits.
-// embed.cmake appends this file to core.js, whose scope it shares.
+// Pages import them from core.js.
+import {ApiError, el, fill, icon, whileBusy} from "./core";
+import {manualLink} from "./frame";
+import {t} from "../text/core";
+
+/** @import {api, Child, FieldError} from "./core" */
 
 /**
  * The error texts of one form. A key is FIELD.CODE (a validation code of the API), FIELD.STATUS (such as "login.404")

@@ -1,7 +1,15 @@
-// The layout of every page: header, account menu and keyboard shortcuts. embed.cmake appends this file to core.js,
-// whose scope it shares.
+// The layout of every page: header, account menu and keyboard shortcuts. Pages import it from core.js.
+import {avatar, masthead, sideMenu} from "./components";
+import {
+	accountAddress, api, el, fill, icon, language, loadInto, session, showToast, SIGNED_IN, signInAddress,
+	translate,
+} from "./core";
+import {showDialog, showInfo} from "./forms";
+import {t} from "../text/core";
 
-const live = el("div", {class: "live", role: "status", "aria-live": "polite"});
+/** @import {Child, Session} from "./core" */
+
+export const live = el("div", {class: "live", role: "status", "aria-live": "polite"});
 const main = el("main", {id: "main", tabindex: "-1"});
 
 /**
@@ -157,7 +165,7 @@ const GUIDES = {
 };
 
 /** The link to the manual's section about this page, if it has one. */
-function guideLink() {
+export function guideLink() {
 	const path = location.pathname.replace(/^(.organizations.*)profile$/, "$1organizations").split("/");
 	const key = [path.slice(-2).join("/"), path[path.length - 1]].find(one => Object.hasOwn(GUIDES, one));
 	// In these paths, the last segment is a name that a user chose.

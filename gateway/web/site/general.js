@@ -1,7 +1,8 @@
 // /organizations/ORG/settings/profile: the profile of an organization, and its deletion.
 import {api, card, dangerZone, el, field, onSubmit, settingRow, showToast, t} from "./core.js";
-import {patchEdited} from "./edits.js";
-import {deleteOrganization, org, organizationPage} from "./organization.js";
+import {patchEdited} from "./edits";
+import {deleteOrganization, org, organizationPage} from "./organization";
+import {texts} from "../text/general";
 
 /** @param {Api.Organization} organization @param {boolean} manages */
 function profile(organization, manages) {

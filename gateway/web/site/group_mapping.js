@@ -1,6 +1,7 @@
 // The list of group mappings, shared by the pages of an organization and of the site.
 import {ago, choice, confirmDialog, count, el, field, icon, providersOf, session, showDialog, t, table} from "./core.js";
-import {pages, teamField, teamSlug} from "./organization.js";
+import {pages, teamField, teamSlug} from "./organization";
+import {texts} from "../text/group_mapping";
 
 /**
  * Where the mappings are and how to change them. `org` is null for the site.

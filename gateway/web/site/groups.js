@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/groups: the groups of identity providers that grant roles in an organization.
 import {api, nullIfNotFound} from "./core.js";
-import {drawDormant, drawMappings, onlyTeam} from "./group_mapping.js";
-import {numbered, org, organizationPage} from "./organization.js";
+import {drawDormant, drawMappings, onlyTeam} from "./group_mapping";
+import {numbered, org, organizationPage} from "./organization";
 
 organizationPage(
 	"groups",

@@ -1,10 +1,12 @@
 // /admin: the operations dashboard, with the list of problems, the disks, and the switches for read-only and maintenance mode.
-import {a, admin, adminPage, changeMenu, unlessAuditor} from "./admin.js";
-import {bucketSection} from "./bucket.js";
-import {storageSection} from "./capacity.js";
-import {ago, api, badge, count, el, fill, icon, manualLink, notice, progressBar, showDialog, size, t, table, withManualLinks} from "./core.js";
-import {problemDetails, problemRemedy, problemSummary} from "./problem_text.js";
-import {probeSection, processSection, processTiles} from "./processes.js";
+import {admin, adminPage, unlessAuditor} from "./admin";
+import {bucketSection} from "./bucket";
+import {storageSection} from "./capacity";
+import {api, badge, count, el, fill, icon, manualLink, notice, progressBar, showDialog, size, withManualLinks} from "./core.js";
+import {problemDetails, problemRemedy, problemSummary} from "./problem_text";
+import {probeSection, processSection, processTiles} from "./processes";
+import {nodeTable} from "./disks";
+import {h} from "../text/health";
 
 /** @typedef {import("./capacity.js").Storage} Storage */
 

@@ -3,7 +3,8 @@
 import {api, command, count, el, followHash, page, size, t} from "./core.js";
 import {
 	clientChoice, clientSetup, commandLine, loginCommand, loginSteps, pullCommand, pushCommands, registry,
-} from "./commands.js";
+} from "./commands";
+import {help} from "../text/help";
 
 /** `code` and [words](address) become elements. @param {string} text */
 function rich(text) {

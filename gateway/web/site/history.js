@@ -1,7 +1,8 @@
 // The history of a tag, with links that compare its versions and a button that rolls the tag back, and the
 // images that wait for a cached tag.
 import {ago, api, ApiError, confirmDialog, el, list, loadInto, notice, nullIfNotFound, t} from "./core.js";
-import {firstPageNote} from "./paging.js";
+import {firstPageNote} from "./paging";
+import {texts} from "../text/history";
 
 const ROWS = 30;
 

@@ -1,5 +1,6 @@
 // The dialogs that list a package's holds and the clusters that report images. retention.js loads them on demand.
 import {ago, api, badge, count, el, showInfo, showToast, table} from "./core.js";
+import {texts} from "../text/holds";
 
 const RESTORED = "restored"; // the name under which the registry holds a restored version
 

@@ -1,6 +1,7 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
-import {ago, api, badge, count, el, icon, session, showDialog, showToast, t, table, whileBusy, words} from "./core.js";
-import {firstPageNote} from "./paging.js";
+import {ago, api, badge, count, el, icon, session, showDialog, showToast, t, table, whileBusy} from "./core.js";
+import {firstPageNote} from "./paging";
+import {texts} from "../text/hook";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
 /** @typedef {typeof api} Call the function that sends API requests */

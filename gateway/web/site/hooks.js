@@ -1,8 +1,8 @@
 // The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
 import {accountHeader, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
-import {drawHooks, loadHooks} from "./hook.js";
-import {org, organizationPage} from "./organization.js";
+import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {drawHooks, loadHooks} from "./hook";
+import {org, organizationPage} from "./organization";
 
 const OWN = location.pathname === "/settings/hooks";
 const here = location.pathname.includes("/packages/container/") ? packageHere(true) : null;

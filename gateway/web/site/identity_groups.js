@@ -1,5 +1,6 @@
 // The groups that an identity provider last reported, for the user and for site admins.
 import {chip, el} from "./core.js";
+import {texts} from "../text/identity_groups";
 
 /** @param {Api.Identity} identity */
 export function groupsOf({issuer, groups, groups_unknown_since}) {

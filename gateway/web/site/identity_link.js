@@ -1,6 +1,7 @@
 // /login/link: confirms the link between a provider's identity and the existing account with the same email address,
 // or between a GitHub user and the account of whoever asked for it.
 import {api, el, fill, nullIfNotFound, page, signInAddress, t, whileBusy} from "./core.js";
+import {n} from "../text/identity_link";
 
 /** @param {Api.IdentityRequest} request */
 function details({issuer, username, subject, email}) {

@@ -1,11 +1,12 @@
 // /admin/issuers: configures OIDC identity providers for user sign-in and for CI jobs.
-import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor} from "./admin.js";
-import {setUpCi} from "./ci.js";
+import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor} from "./admin";
+import {setUpCi} from "./ci";
 import {
 	api, ApiError, choice, command, el, normalizeDuration, nullIfNotFound, showDialog, showToast, splitList,
 	table,
 } from "./core.js";
-import {allPages} from "./paging.js";
+import {allPages} from "./paging";
+import {i} from "../text/issuers";
 
 const EVERYBODY = {match: {sub: "*"}, login: "{preferred_username}", name: "{name}", email: "{email}"};
 

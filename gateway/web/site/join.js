@@ -1,6 +1,7 @@
 // /join#TOKEN: accepts an invitation with a new or an existing account. The token moves from the URL fragment to the
 // tab's session storage, so that it survives a sign-in without appearing in any URL.
 import {accountAddress, api, el, field, fieldError, icon, nullIfNotFound, onSubmit, page, redirectTo, t} from "./core.js";
+import {texts} from "../text/join";
 
 const STORED = "packhouse-invitation";
 const RETURN = "?return_to=/join";

@@ -1,5 +1,6 @@
 // Reads the blobs of a package: the listing of a tar layer as a stream, and single files.
 import {ApiError, errorFromResponse, t} from "./core.js";
+import {faults} from "../text/layer";
 
 /** @typedef {Api.VersionContents["layers"][0]} Layer */
 /** @typedef {Required<Api.LayerLine>} Line */

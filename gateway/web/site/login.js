@@ -1,6 +1,7 @@
 // /login, and /setup#TOKEN, which sets a password. The token is in the URL fragment so that it appears in no log and no
 // Referer header.
 import {api, ApiError, el, field, fieldError, icon, notice, onSubmit, page, redirectTo, showDialog, t} from "./core.js";
+import {texts} from "../text/login";
 
 /** Accepts only a path on this registry. It checks the normalized path, because "/.//host" becomes "//host". */
 function returnAddress() {

@@ -2,6 +2,7 @@
 import {
 	ApiError, copyButton, el, followHash, icon, manualLink, sideMenu, staticPage, t, withManualLinks,
 } from "./core.js";
+import {manual} from "../text/manual";
 
 const MAX_RESULTS = 30;
 const name = location.pathname.slice("/docs/".length);

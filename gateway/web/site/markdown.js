@@ -1,6 +1,7 @@
 // Shows Markdown as GitHub does. The gateway converts it to HTML, and sanitize.js builds the elements.
 import {api, copyButton, el, fill, icon, loadInto, notice} from "./core.js";
-import {ANCHOR, sanitizeHtml} from "./sanitize.js";
+import {ANCHOR, sanitizeHtml} from "./sanitize";
+import {markdown} from "../text/markdown";
 
 /** The URL below which a forge shows the files of a repository's default branch. @param {string | null} [source] */
 function filesRoot(source) {

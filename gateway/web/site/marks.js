@@ -1,6 +1,7 @@
 // The badges beside a version or tag: blocked, signed, SBOM, immutable and partly cached. They use fields that the
 // lists already contain.
 import {badge, size} from "./core.js";
+import {texts} from "../text/marks";
 
 /** The digest that a tag such as sha256-HEX.sig refers to, or null for an ordinary tag. @param {string} tag */
 export function digestInTag(tag) {

@@ -1,8 +1,9 @@
 // Lists of images across packages: the results of an inventory search, and the violations of a pull policy.
 import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
-import {columnsOf, exportButton} from "./csv.js";
-import {violationText} from "./reason.js";
-import {policyBadge, severityBadge} from "./trust_marks.js";
+import {columnsOf, exportButton} from "./csv";
+import {violationText} from "./reason";
+import {policyBadge, severityBadge} from "./trust_marks";
+import {texts} from "../text/matches";
 
 const ROWS = 100;
 const REQUESTS = 20; // for one click, because a response can have a cursor but no matches

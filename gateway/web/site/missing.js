@@ -1,5 +1,6 @@
 // Explains why a package has no such tag or digest, as the error of a pull does, and offers to restore it.
 import {ago, api, el, fill, notice, t, whileBusy} from "./core.js";
+import {texts} from "../text/missing";
 
 /**
  * Returns null if the viewer knows of no deletion.

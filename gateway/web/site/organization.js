@@ -1,10 +1,19 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
 import {accountAddress, api, autocompleteField, avatar, badge, confirmDialog, deleteOrForce, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
-import {allPages} from "./paging.js";
-import {newLoginOf} from "./renamed.js";
+import {allPages} from "./paging";
+import {newLoginOf} from "./renamed";
+import {texts} from "../text/organization";
 
-/** @typedef {keyof typeof texts.places} Place */
+const PLACES = {
+	...texts.places,
+	access: t.accountPages.access,
+	delegations: t.accountPages.delegations,
+	remotes: t.accountPages.remotes,
+	retention: t.accountPages.retention,
+};
+
+/** @typedef {keyof typeof PLACES} Place */
 /**
  * The context for drawing a page: the viewer's login, whether the registry accepts changes, whether the viewer can
  * read what owners can and make changes as one, and a function that reloads and redraws the page.
@@ -113,7 +122,7 @@ export function organizationHeader(owner, here) {
 	return masthead(
 		[avatar(org, true), el("h1", null, org), pending],
 		tabs(texts.placesOf, here in TABS ? here : "settings", [
-			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], texts.places[place], TABS[place]])),
+			...main.map(place => /** @type {any} */ ([place, ADDRESSES[place], PLACES[place], TABS[place]])),
 			["settings", ADDRESSES[owner ? "general" : "deleted"], t.settings, "settings"],
 		]),
 	);
@@ -124,7 +133,7 @@ function settingsMenu(owner, here, member = true) {
 	/** @param {Place[]} places @returns {[string, string][]} */
 	const entries = places => places
 		.filter(place => (place === "deleted" ? member : owner || !(place in OWNERS)))
-		.map(place => [ADDRESSES[place], texts.places[place]]);
+		.map(place => [ADDRESSES[place], PLACES[place]]);
 	return sideMenu(t.settings, ADDRESSES[here], SETTINGS.map(([heading, places]) => [heading, entries(places)]));
 }
 
@@ -135,7 +144,7 @@ function settingsMenu(owner, here, member = true) {
  * @param {(data: any) => string} [nameOf] returns the name of the item, on a detail page below `here`
  */
 export function organizationPage(here, load, draw, nameOf) {
-	page(`${texts.places[here]} · ${org}`, async state => {
+	page(`${PLACES[here]} · ${org}`, async state => {
 		if (state.user === null) return redirectTo(signInAddress());
 		const mine = state.user.login,
 			audits = state.user.auditor === true;
@@ -176,7 +185,7 @@ export function organizationPage(here, load, draw, nameOf) {
 				el("div", {class: "empty"}, icon("lock"), el("h2", null, (await translate(why)) ?? why.reason)),
 			);
 		if (nameOf) document.title = `${name.textContent} · ${document.title}`;
-		const place = texts.places[here];
+		const place = PLACES[here];
 		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
 		const body = [el("div", {class: "title"}, heading, action), content];
 		return [organizationHeader(owner || audits, here), !(here in TABS) && settingsMenu(owner || audits, here, member), body];

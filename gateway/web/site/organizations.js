@@ -1,9 +1,10 @@
 // /admin/organizations: lists, creates, renames and deletes organizations, and sets their quotas.
-import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
-import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
+import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage";
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin";
 import {accountAddress, avatar, count, el, field, icon, showDialog, t, table} from "./core.js";
-import {deleteOrganization, personField} from "./organization.js";
-import {askQuota} from "./quota.js";
+import {deleteOrganization, personField} from "./organization";
+import {askQuota} from "./quota";
+import {texts} from "../text/organizations";
 
 const asked = new URLSearchParams(location.search);
 

@@ -19,13 +19,14 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
-import {artifactView} from "./artifact.js";
-import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing.js";
-import {hasTrust, versionMarks} from "./marks.js";
-import {pulls} from "./pulls.js";
-import {readmeCard} from "./readme.js";
-import {reasonText} from "./reason.js";
-import {useImageCard} from "./snippets.js";
+import {artifactView} from "./artifact";
+import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing";
+import {hasTrust, versionMarks} from "./marks";
+import {pulls} from "./pulls";
+import {readmeCard} from "./readme";
+import {reasonText} from "./reason";
+import {useImageCard} from "./snippets";
+import {overview} from "../text/package";
 
 /** @typedef {import("./listing.js").Version} Version */
 

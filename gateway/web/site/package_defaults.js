@@ -1,7 +1,8 @@
 // /organizations/ORG/settings/packages: an organization's defaults and policies for packages. Each change is saved
 // immediately.
 import {api, el, fill, savedChoice, showToast, t} from "./core.js";
-import {limitChoice, org, organizationPage, rule} from "./organization.js";
+import {limitChoice, org, organizationPage, rule} from "./organization";
+import {texts} from "../text/package_defaults";
 
 const VISIBILITIES = ["private", "internal", "public"];
 

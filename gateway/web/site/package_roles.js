@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/roles: the roles of teams and robots on all packages that match a pattern.
-import {numbered, org, organizationPage, pages} from "./organization.js";
-import {drawRoles} from "./pattern_roles.js";
+import {numbered, org, organizationPage, pages} from "./organization";
+import {drawRoles} from "./pattern_roles";
 
 organizationPage(
 	"roles",

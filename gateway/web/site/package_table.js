@@ -1,7 +1,8 @@
 // The table of packages in lists and search results.
 import {ago, chip, count, el, kindIcon, size, t, table} from "./core.js";
-import {visibilityMark} from "./listing.js";
-import {severityBar, trustCell} from "./trust_marks.js";
+import {visibilityMark} from "./listing";
+import {severityBar, trustCell} from "./trust_marks";
+import {texts} from "../text/package_table";
 
 /** The values of the API's `sort`, and their columns. @type {Record<string, string>} */
 export const sortNames = {

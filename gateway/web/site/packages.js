@@ -21,12 +21,13 @@ import {
 	signOnAddress,
 	t,
 } from "./core.js";
-import {checklist} from "./checklist.js";
-import {clientChoice, clientSetup, loginSteps, pushCommands} from "./commands.js";
-import {dashboard, loadDashboard, ownerLinks} from "./dashboard.js";
-import {identity, loadOrganization, membershipOf, org, organizationHeader, personField} from "./organization.js";
-import {defaultSort, packageTable, sortNames} from "./package_table.js";
-import {newLoginOf} from "./renamed.js";
+import {checklist} from "./checklist";
+import {clientChoice, clientSetup, loginSteps, pushCommands} from "./commands";
+import {dashboard, loadDashboard, ownerLinks} from "./dashboard";
+import {identity, loadOrganization, membershipOf, org, organizationHeader, personField} from "./organization";
+import {defaultSort, packageTable, sortNames} from "./package_table";
+import {newLoginOf} from "./renamed";
+import {texts} from "../text/packages";
 
 const ROWS = 30;
 const owner = ["/", "/packages"].includes(location.pathname) ? null : org;

@@ -1,5 +1,6 @@
 // For lists that have no links to further pages: they either read all pages, or say that they are incomplete.
 import {api, el} from "./core.js";
+import {texts} from "../text/paging";
 
 /** The items of all numbered pages. @param {string} path with a query @param {typeof api} [call] */
 export async function allPages(path, call = api) {

@@ -1,6 +1,7 @@
 // The roles of teams and robots on all packages that match a pattern, for the pages of roles, teams and robots.
 import {api, confirmDialog, el, field, icon, savedChoice, showDialog, showToast, t, table} from "./core.js";
-import {org, teamField, teamSlug} from "./organization.js";
+import {org, teamField, teamSlug} from "./organization";
+import {texts} from "../text/pattern_roles";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {{team?: string, robot?: string}} Grantee */

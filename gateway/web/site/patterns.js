@@ -1,5 +1,6 @@
 // Shows what the patterns of a setting match. It is loaded on demand.
 import {api, el, notice} from "./core.js";
+import {texts} from "../text/patterns";
 
 /** @param {Api.Pattern} one */
 export const matchesNothing = one => one.matches === 0 && one.complete;

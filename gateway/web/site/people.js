@@ -1,10 +1,11 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators
 // and the invitations.
-import {stateBadge} from "./account_state.js";
+import {stateBadge} from "./account_state";
 import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
 import {
 	loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
-} from "./organization.js";
+} from "./organization";
+import {texts} from "../text/people";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {keyof typeof texts.roles} Role */

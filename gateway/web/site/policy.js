@@ -1,10 +1,11 @@
 // The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers,
 // blocks and violations are loaded on demand.
 import {accountHeader, api, el, icon, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
-import {org, organizationPage} from "./organization.js";
-import {policyForm} from "./policy_form.js";
-import {organizationSecurityTabs} from "./security_tabs.js";
+import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {org, organizationPage} from "./organization";
+import {policyForm} from "./policy_form";
+import {organizationSecurityTabs} from "./security_tabs";
+import {texts} from "../text/policy";
 
 const OWN = location.pathname === "/settings/policy";
 const here = location.pathname.includes("/packages/container/") ? packageHere(true) : null;

@@ -24,7 +24,8 @@ import {
 	t,
 	table,
 } from "./core.js";
-import {policyBody} from "./policy_document.js";
+import {policyBody} from "./policy_document";
+import {texts} from "../text/policy_form";
 
 /** @typedef {{mayChange: boolean, ofOwner: boolean, signersPath: string}} Options */
 /** @typedef {Api.PolicyWorkflow} Workflow */

@@ -1,7 +1,8 @@
 // The confirmation before a pull policy is enforced. It shows the images that the policy would refuse.
 import {ago, api, chip, el, fill, notice, showDialog, t, table} from "./core.js";
-import {matchesNothing, matchNotice} from "./patterns.js";
-import {violationText} from "./reason.js";
+import {matchesNothing, matchNotice} from "./patterns";
+import {violationText} from "./reason";
+import {texts} from "../text/policy_preview";
 
 const SHOWN = 8;
 const DAY = 86400000;

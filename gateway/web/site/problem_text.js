@@ -1,5 +1,6 @@
 // Translates the registry's problems by their codes. The API's English text is the fallback.
 import {el, withParams} from "./core.js";
+import {detailTexts, problemTexts} from "../text/problem_text";
 
 /** @param {{code: string, summary: string}} problem */
 export function problemSummary({code, summary}) {

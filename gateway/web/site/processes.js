@@ -1,6 +1,7 @@
 // The tiles and the tables of the processes and the probe on /admin, and the tile of the last backup.
-import {tile} from "./chart.js";
+import {tile} from "./chart";
 import {ago, badge, el, t, table} from "./core.js";
+import {texts} from "../text/processes";
 
 /** @typedef {Exclude<Api.RegistryProcess["kind"], "standby">} Kind */
 

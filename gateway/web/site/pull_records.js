@@ -1,6 +1,7 @@
 // Who pulled some versions or packages. The version page and the Security section load it on demand.
 import {api, badge, chip, count, el, fill, icon, loadInto, notice, session, table} from "./core.js";
-import {columnsOf, exportButton} from "./csv.js";
+import {columnsOf, exportButton} from "./csv";
+import {texts} from "../text/pull_records";
 
 const ROWS = 200; // for one click
 const REQUESTS = 50;

@@ -1,6 +1,6 @@
 // The chart of daily pulls of a package or a version.
 import {count, el, t} from "./core.js";
-import {plot, pointTable} from "./chart.js";
+import {plot, pointTable} from "./chart";
 
 /**
  * The recent pulls, in total and by day, and the all-time total.

@@ -1,5 +1,6 @@
 // The dialog that shows and sets the quota of an account or a package.
 import {el, field, fieldError, showDialog, t} from "./core.js";
+import {texts} from "../text/quota";
 
 const GB = 1e9;
 const MAX = 9e6; // in GB, the number of bytes is still an exact integer

@@ -1,6 +1,7 @@
 // The README of a package and its editor.
 import {ApiError, api, card, el, field, fill, notice, showDialog, showToast, t} from "./core.js";
-import {markdownView} from "./markdown.js";
+import {markdownView} from "./markdown";
+import {readme} from "../text/readme";
 
 /** @param {Api.Readme} file */
 function textOf(file) {

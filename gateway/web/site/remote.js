@@ -1,5 +1,6 @@
 // The status badge and the table of remotes, shared by the settings and administration pages.
 import {ago, badge, el, table} from "./core.js";
+import {texts} from "../text/remote";
 
 /** Whether a remote needs attention. @param {Api.Remote} remote */
 export function isFailing({active, disabled, status}) {

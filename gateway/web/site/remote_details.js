@@ -26,9 +26,10 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
-import {cacheClients} from "./clients.js";
-import {numbered, pages} from "./organization.js";
-import {modeName, stateName, statusBadge} from "./remote.js";
+import {cacheClients} from "./clients";
+import {numbered, pages} from "./organization";
+import {modeName, stateName, statusBadge} from "./remote";
+import {texts} from "../text/remote_details";
 
 const filter = Object.keys(texts.states).find(state => state === new URLSearchParams(location.search).get("state")) ?? "";
 /** @type {Record<string, import("./core.js").Tone>} */

@@ -3,8 +3,11 @@ import {
 	api, ApiError, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, session,
 	showDialog, showErrors, splitList, t, whileBusy,
 } from "./core.js";
-import {teamSlug} from "./organization.js";
-import {stateName} from "./remote.js";
+import {teamSlug} from "./organization";
+import {stateName} from "./remote";
+import {texts} from "../text/remote_form";
+
+const ERRORS = {...texts.errors, login: t.organizationRule, "login.already_exists": t.nameTaken};
 
 const NEW_ORGANIZATION = "admin/remotes"; // creates a cache with its organization
 const GB = 1e9;
@@ -119,7 +122,7 @@ function connectionTest(read, send, refusedWhy) {
 		const {form} = button;
 		if (!form.reportValidity()) return;
 		showErrors(form, new ApiError("", 0)); // clears the errors of an earlier attempt
-		whileBusy(button, run).catch(error => fill(result, el("p", {class: "wrong"}, showErrors(form, error, texts.errors))));
+		whileBusy(button, run).catch(error => fill(result, el("p", {class: "wrong"}, showErrors(form, error, ERRORS))));
 	};
 	const button = el("button", {type: "button", click}, texts.test);
 	return {
@@ -227,7 +230,7 @@ export async function editRemote(path, mode, old) {
 		advanced,
 		test && test.content,
 	);
-	return showDialog(old ? texts.edit[mode] : texts.add[mode], content, old ? t.save : texts.create, save, {guard: true, errors: texts.errors});
+	return showDialog(old ? texts.edit[mode] : texts.add[mode], content, old ? t.save : texts.create, save, {guard: true, errors: ERRORS});
 }
 
 /** Creates a cache together with its organization, and opens its page. */

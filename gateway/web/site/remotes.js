@@ -1,9 +1,10 @@
 // /organizations/ORG/settings/remotes and /settings/remotes: an account's cache or replication rules. `remote` in the
 // URL selects one of them, and `user` lets a site admin open those of another user.
 import {accountHeader, api, command, el, icon, page, redirectTo, session, showInfo, showToast, signInAddress, t, whileBusy} from "./core.js";
-import {org, organizationPage} from "./organization.js";
-import {remoteTable} from "./remote.js";
-import {ownerOnlyNotice, remoteDetails} from "./remote_details.js";
+import {org, organizationPage} from "./organization";
+import {remoteTable} from "./remote";
+import {ownerOnlyNotice, remoteDetails} from "./remote_details";
+import {texts} from "../text/remotes";
 
 const asked = new URLSearchParams(location.search);
 const OWN = location.pathname === "/settings/remotes";

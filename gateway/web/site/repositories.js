@@ -4,11 +4,12 @@ import {
 	accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, list, loadInto, page,
 	pager, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table,
 } from "./core.js";
-import {firstPageNote} from "./paging.js";
+import {firstPageNote} from "./paging";
 import {
 	numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
-} from "./organization.js";
-import {editRepository} from "./repository.js";
+} from "./organization";
+import {editRepository} from "./repository";
+import {texts} from "../text/repositories";
 
 /** @typedef {Pick<import("./organization.js").Scene, "mayChange" | "again">} Scene */
 /** @typedef {{name: string, href: string | null, role: string, path: string}} Grant */

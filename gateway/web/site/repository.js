@@ -1,6 +1,7 @@
 // The dialogs that register or edit a source repository, and that link a package to one.
 import {api, ApiError, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
-import {allValues, editedValues} from "./edits.js";
+import {allValues, editedValues} from "./edits";
+import {texts} from "../text/repository";
 
 /** @typedef {Pick<Api.Repository, "name"> & Partial<Api.Repository>} Draft */
 

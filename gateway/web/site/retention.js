@@ -4,10 +4,11 @@ import {
 	api, ApiError, badge, choice, el, fill, guardUnsaved, normalizeDuration, notice, onSubmit, showDialog, showErrors,
 	showToast, splitList, t, table, whileBusy,
 } from "./core.js";
-import {previewEffects} from "./retention_preview.js";
+import {previewEffects} from "./retention_preview";
 import {
 	checkSafeguards, describeKeep, describeMatch, editRule, inWords, isExclusion, shortDurations, textField,
-} from "./retention_rule.js";
+} from "./retention_rule";
+import {texts} from "../text/retention";
 
 /** @typedef {import("./retention_rule.js").Rule} Rule */
 /** @typedef {import("./retention_rule.js").Rules} Rules */

@@ -1,7 +1,8 @@
 // The preview of what retention rules would delete.
 import {api, count, el, notice, parseDuration, size, spellDuration, table} from "./core.js";
-import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices.js";
-import {tagChips} from "./listing.js";
+import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices";
+import {tagChips} from "./listing";
+import {texts} from "../text/retention_preview";
 
 /** @typedef {import("./retention_rule.js").Rules} Rules */
 

@@ -3,6 +3,7 @@ import {
 	ApiError, choice, count, el, field, fill, normalizeDuration, notice, parseDuration, showDialog, spellDuration,
 	splitList, t,
 } from "./core.js";
+import {texts} from "../text/retention_rule";
 
 /** @typedef {{name: string, packages?: string[], tags?: string[], untagged?: boolean, kinds?: string[],
  *	keep: Record<string, any>}} Rule */

@@ -2,11 +2,12 @@
 import {
 	ago, api, card, dangerZone, el, field, icon, savedChoice, settingRow, showDialog, t, table,
 } from "./core.js";
-import {allPages} from "./paging.js";
-import {numbered, org, organizationPage, pages} from "./organization.js";
-import {accessSection} from "./effective_access.js";
-import {rolesSection} from "./pattern_roles.js";
-import {radioGroup, revealToken, tokenManager, tokenRequestOf} from "./token.js";
+import {allPages} from "./paging";
+import {numbered, org, organizationPage, pages} from "./organization";
+import {accessSection} from "./effective_access";
+import {rolesSection} from "./pattern_roles";
+import {radioGroup, revealToken, tokenManager, tokenRequestOf} from "./token";
+import {texts} from "../text/robots";
 
 const name = new URLSearchParams(location.search).get("robot");
 const path = `orgs/${org}/robots`;

@@ -1,6 +1,7 @@
 // Builds DOM elements from untrusted HTML, in time linear in its length. The browser never parses the text: this module
 // reads the tags, and passes the allowed elements and attributes to el(). Other tags are dropped, and their text remains.
 import {el} from "./core.js";
+import {sanitize} from "../text/sanitize";
 
 const MAX_DEPTH = 64;
 const MAX_ELEMENTS = 50000;

@@ -1,10 +1,11 @@
 // /search?q=…: shows the images, packages and accounts that the API finds. A query that identifies one image or package
 // opens it.
 import {accountAddress, ago, api, avatar, command, el, icon, list, OWNER, page, pager, redirectTo, t} from "./core.js";
-import {chosenClient, pullCommand, registry} from "./commands.js";
-import {packageTable} from "./package_table.js";
-import {newLoginOf} from "./renamed.js";
-import {imageAddress, imageName, isSearchable} from "./search_results.js";
+import {chosenClient, pullCommand, registry} from "./commands";
+import {packageTable} from "./package_table";
+import {newLoginOf} from "./renamed";
+import {imageAddress, imageName, isSearchable} from "./search_results";
+import {search} from "../text/search";
 
 const ROWS = 30;
 const asked = new URLSearchParams(location.search);

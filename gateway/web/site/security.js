@@ -1,12 +1,13 @@
 // The Security section: /security for all that the user can read, /orgs/ORG/security for one organization, and
 // /admin/security for the whole registry. The query selects a list (`view`) or a search (`q`).
-import {api, autocompleteField, badge, el, icon, masthead, notice, nullIfNotFound, page, progressBar, redirectTo, signInAddress, t, table, withAvatar} from "./core.js";
-import {tile} from "./chart.js";
-import {columnsOf, exportButton} from "./csv.js";
-import {imageColumns, imageTable, searchFilters, searchFor, searchResults, violationDetails} from "./matches.js";
-import {org, organizationPage, pages} from "./organization.js";
-import {organizationSecurityTabs, securityTabs} from "./security_tabs.js";
-import {bounded, isTruncated, severityBadge, severityBar, severityNames, trustCell} from "./trust_marks.js";
+import {api, autocompleteField, badge, count, el, icon, masthead, notice, nullIfNotFound, page, progressBar, redirectTo, signInAddress, t, table, withAvatar} from "./core.js";
+import {tile} from "./chart";
+import {columnsOf, exportButton} from "./csv";
+import {imageColumns, imageTable, searchFilters, searchFor, searchResults, violationDetails} from "./matches";
+import {org, organizationPage, pages} from "./organization";
+import {organizationSecurityTabs, securityTabs} from "./security_tabs";
+import {bounded, isTruncated, severityBadge, severityBar, severityNames, trustCell} from "./trust_marks";
+import {texts} from "../text/security";
 
 /** @typedef {import("./core.js").Session} Session */
 /** @typedef {{controls?: any, content: any}} View the filters beside the search field, and everything below it */

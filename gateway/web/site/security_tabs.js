@@ -1,5 +1,6 @@
 // The tabs of the Security section. An organization's pull policy and signers are two of them.
 import {tabs} from "./core.js";
+import {texts} from "../text/security_tabs";
 
 /**
  * @param {string} now the key of the current tab

@@ -18,28 +18,25 @@ import {
 	notFoundPage,
 	notice,
 	nullIfNotFound,
-	onSubmit,
 	page,
 	redirectTo,
-	savedChoice,
 	settingRow,
 	showDialog,
-	showInfo,
 	showToast,
 	signInAddress,
 	t,
 	whileBusy,
-	words,
 	translate,
 } from "./core.js";
-import {packageHeader, packageHere, visibilityMark} from "./listing.js";
-import {reasonText} from "./reason.js";
-import {linkRepository, repositoryIn} from "./repository.js";
+import {packageHeader, packageHere, visibilityMark} from "./listing";
+import {linkRepository} from "./repository";
+import {access, actions, codespaces, why} from "./access";
+import {s} from "../text/settings";
 
 const here = packageHere(true);
-const {owner, name, full, path, home} = here;
+export const {owner, name, full, path, home} = here;
 const SHOWN = `${path}?include=viewer,access,aliases`;
-/** @type {any} */ let about; // as SHOWN answers it
+/** @type {any} */ export let about; // as SHOWN answers it
 
 /** @type {Record<string, () => any>} the content of each card by its id, most important first */
 const CARDS = {visibility, access, source, actions, codespaces, why};
@@ -56,7 +53,7 @@ const GUIDES = {
 const top = el("div"),
 	sections = el("fieldset", {class: "settings"});
 
-async function draw() {
+export async function draw() {
 	fill(
 		sections,
 		Object.entries(CARDS).map(([id, content]) => {
@@ -70,7 +67,7 @@ async function draw() {
 }
 
 /** Makes a change, then reloads and redraws the settings. @param {() => Promise<any>} [work] */
-async function save(work) {
+export async function save(work) {
 	const focused = document.activeElement?.id;
 	await work?.();
 	about = await withReasons((await api(SHOWN)).data);
@@ -84,7 +81,7 @@ async function save(work) {
  * A button that acts immediately, and shows any error below it.
  * @param {string} text @param {() => Promise<any>} work
  */
-function button(text, work, attributes = {}) {
+export function button(text, work, attributes = {}) {
 	const made = el(
 		"button",
 		{type: "button", click: () => whileBusy(made, work).catch(error => showToast(error.message)), ...attributes},
@@ -108,7 +105,7 @@ function confirmation() {
 }
 
 /** @param {string} id */
-function repositoryFinder(id) {
+export function repositoryFinder(id) {
 	const inOrganization = about.owner.type === "Organization";
 	return autocompleteField({id, required: true, placeholder: s.repository, "aria-label": s.repository}, async (text, read) => {
 		const list = inOrganization ? `orgs/${owner}/repos` : "user/repos";

@@ -1,5 +1,6 @@
 // The page for an error of a sign-in through an identity provider. The gateway puts the message in the page's head.
 import {el, page} from "./core.js";
+import {texts} from "../text/sign_in_failed";
 
 const {content, dataset} = /** @type {HTMLMetaElement} */ (document.querySelector("meta[name=message]"));
 

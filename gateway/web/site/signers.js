@@ -1,5 +1,6 @@
 // The keys and identities whose signatures an account trusts. policy.js loads it on demand.
 import {api, ApiError, confirmDialog, el, field, fieldError, icon, showDialog, showToast, splitList, t, table} from "./core.js";
+import {texts} from "../text/signers";
 
 /** The fields of a keyless signer's source, and a function that reads them. @param {Record<string, string[]>} stored */
 function sourceFields(stored) {

@@ -2,7 +2,8 @@
 import {card, command, el, t} from "./core.js";
 import {
 	clientChoice, clientSetup, codeBlock, commandLine, loginSteps, pullCommand, registry, tokenLink,
-} from "./commands.js";
+} from "./commands";
+import {snippets} from "../text/snippets";
 
 const SECRET = "packhouse-pull";
 

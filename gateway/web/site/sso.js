@@ -1,7 +1,8 @@
 // /organizations/ORG/settings/sso: an organization's identity provider, single sign-on requirement and authorized
 // tokens.
 import {ago, api, command, el, nullIfNotFound, providersOf, savedChoice, session, t, table} from "./core.js";
-import {limitChoice, numbered, org, organizationPage, pages, rule} from "./organization.js";
+import {limitChoice, numbered, org, organizationPage, pages, rule} from "./organization";
+import {texts} from "../text/sso";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 

@@ -3,10 +3,11 @@ import {
 	accountAddress, accountHeader, api, card, el, fill, icon, loadInto, notFoundPage, notice, nullIfNotFound, page,
 	quotaBar, redirectTo, session, showToast, signInAddress, size, t, table,
 } from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing.js";
-import {org, organizationPage} from "./organization.js";
-import {pauseNotice} from "./cleanup_notices.js";
-import {retentionForm} from "./retention.js";
+import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {org, organizationPage} from "./organization";
+import {pauseNotice} from "./cleanup_notices";
+import {retentionForm} from "./retention";
+import {texts} from "../text/storage";
 
 const OF_PACKAGE = location.pathname.includes("/packages/container/"),
 	OWN = location.pathname.startsWith("/settings/"),

@@ -1,6 +1,7 @@
 // The suggestions below the search field in the header, as an ARIA combobox. Loaded when the field gets the focus.
 import {accountAddress, api, el, fill} from "./core.js";
-import {imageAddress, imageName, isSearchable} from "./search_results.js";
+import {imageAddress, imageName, isSearchable} from "./search_results";
+import {suggestions} from "../text/suggestions";
 
 const ROWS = 5; // of each kind
 

@@ -1,5 +1,6 @@
 // Lets the user force a move of a tag that the registry has refused, because pulls of the tag would fail.
 import {notice, showDialog} from "./core.js";
+import {texts} from "../text/tag_force";
 
 /**
  * Resolves to the response. If the user cancels, it rejects with the registry's refusal.

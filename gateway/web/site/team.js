@@ -1,10 +1,11 @@
 // /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
-import {stateBadge} from "./account_state.js";
+import {stateBadge} from "./account_state";
 import {api, ApiError, autocompleteField, badge, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
-import {editedValues} from "./edits.js";
-import {accessSection} from "./effective_access.js";
-import {rolesSection} from "./pattern_roles.js";
-import {numbered, org, organizationPage, pages, personField} from "./organization.js";
+import {editedValues} from "./edits";
+import {accessSection} from "./effective_access";
+import {rolesSection} from "./pattern_roles";
+import {numbered, org, organizationPage, pages, personField} from "./organization";
+import {texts} from "../text/team";
 
 /** @typedef {import("./organization.js").Scene} Scene */
 /** @typedef {keyof typeof texts.roles} Role */

@@ -1,6 +1,7 @@
 // /orgs/ORG/teams: lists the teams that the viewer can see, and creates teams.
 import {api, el, field, icon, showDialog, t, table} from "./core.js";
-import {numbered, org, organizationPage, pages, searchField, teamField, teamSlug} from "./organization.js";
+import {numbered, org, organizationPage, pages, searchField, teamField, teamSlug} from "./organization";
+import {texts} from "../text/teams";
 
 const part = new URLSearchParams(location.search).get("q") ?? "";
 

@@ -1,6 +1,6 @@
 // Token management, shared by users and robots: the token table, the creation form, and the one-time display of a new
 // token.
-import {clientChoice, clientSetup, loginCommand} from "./commands.js";
+import {clientChoice, clientSetup, loginCommand} from "./commands";
 import {
 	ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showInfo, showToast, splitList, t, table,
 	whileBusy,

@@ -1,7 +1,8 @@
 // /settings/tokens: the user's tokens and their single sign-on authorizations.
 import {accountHeader, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
-import {allPages} from "./paging.js";
-import {tokenManager} from "./token.js";
+import {allPages} from "./paging";
+import {tokenManager} from "./token";
+import {texts} from "../text/tokens";
 
 const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log", "read:config"];
 

@@ -1,10 +1,11 @@
 // What a version's page shows of its trust report: the policy's verdict, origin, signers, attestations and scan results.
 // version.js loads it only if a scanner or a policy concerns the version.
 import {ago, api, badge, card, el, fill, icon, loadInto, notice, showToast, whileBusy} from "./core.js";
-import {findings, upgradeLine} from "./findings.js";
-import {withParameters} from "./platforms.js";
-import {violationText} from "./reason.js";
-import {severityBar, severityNames, toneOf, trustHeading} from "./trust_marks.js";
+import {findings, upgradeLine} from "./findings";
+import {withParameters} from "./platforms";
+import {violationText} from "./reason";
+import {severityBar, severityNames, toneOf, trustHeading} from "./trust_marks";
+import {texts} from "../text/trust";
 
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
 

@@ -1,5 +1,6 @@
 // The Trust column in lists of tags and versions, and the badges that it shares with the trust report.
 import {badge, count, el} from "./core.js";
+import {texts} from "../text/trust_marks";
 
 /** @typedef {import("./core.js").Tone} Tone */
 

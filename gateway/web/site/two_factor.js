@@ -1,5 +1,6 @@
 // Two-factor sign-in: the dialogs that api() opens when a password is not enough, and the card in /settings/security.
 import {api, badge, card, copyButton, el, field, loadInto, showDialog, showToast, t} from "./core.js";
+import {texts} from "../text/two_factor";
 
 const PATH = "user/two-factor";
 

@@ -1,10 +1,11 @@
 // /admin/users: lists, creates and manages users. A new user receives a link with which to set a password.
-import {stateBadge} from "./account_state.js";
-import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage.js";
-import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin.js";
+import {stateBadge} from "./account_state";
+import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage";
+import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin";
 import {ago, badge, choice, command, confirmDialog, deleteOrForce, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
-import {groupsOf} from "./identity_groups.js";
-import {askQuota} from "./quota.js";
+import {groupsOf} from "./identity_groups";
+import {askQuota} from "./quota";
+import {u} from "../text/users";
 
 /** Creates and shows a single-use link for setting the user's password. @param {string} login */
 async function showLink(login) {

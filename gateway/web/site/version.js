@@ -23,14 +23,15 @@ import {
 	tabs,
 	whileBusy,
 } from "./core.js";
-import {artifactView, foreignSize} from "./artifact.js";
-import {chosenClient, clientSetup, commandLine, pullCommand, registry} from "./commands.js";
-import {commitFact} from "./commits.js";
-import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing.js";
-import {digestInTag, hasTrust, versionMarks} from "./marks.js";
-import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms.js";
-import {pulls} from "./pulls.js";
-import {policyBadge, trustMarks} from "./trust_marks.js";
+import {artifactView, foreignSize} from "./artifact";
+import {chosenClient, clientSetup, commandLine, pullCommand, registry} from "./commands";
+import {commitFact} from "./commits";
+import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing";
+import {digestInTag, hasTrust, versionMarks} from "./marks";
+import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms";
+import {pulls} from "./pulls";
+import {policyBadge, trustMarks} from "./trust_marks";
+import {texts} from "../text/version";
 
 /** @typedef {Required<Api.VersionContents> & {version: Required<Api.PackageVersion>}} Contents */
 /**

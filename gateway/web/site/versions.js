@@ -19,11 +19,12 @@ import {
 	table,
 	whileBusy,
 } from "./core.js";
-import {tagHistory, waitingImages, waitingTags} from "./history.js";
-import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing.js";
-import {digestInTag, hasTrust, versionMarks} from "./marks.js";
-import {deletionNotice} from "./missing.js";
-import {trustCell, trustHeading} from "./trust_marks.js";
+import {tagHistory, waitingImages, waitingTags} from "./history";
+import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing";
+import {digestInTag, hasTrust, versionMarks} from "./marks";
+import {deletionNotice} from "./missing";
+import {trustCell, trustHeading} from "./trust_marks";
+import {texts} from "../text/versions";
 
 /** @typedef {import("./listing.js").Version} Version */
 

@@ -1,6 +1,6 @@
 // The English texts of site/account.js.
 
-const s = {
+export const s = {
 	profileWhy: "Your name is shown next to your username. Other users can search for either.",
 	emailTaken: "Another account uses this email address.",
 	email: "Email address",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/account.js.
 
-const s = {
+export const s = {
 	profileWhy: "其他人会在您的用户名旁看到您的姓名，并可以用两者找到您。",
 	emailTaken: "此邮箱地址已被其他账户使用。",
 	email: "邮箱地址",

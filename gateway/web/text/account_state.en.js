@@ -1,7 +1,7 @@
 // The English texts of site/account_state.js.
 
 /** @type {Record<string, [text: string, why: string]>} */
-const stateTexts = {
+export const stateTexts = {
 	administrator: ["Suspended", "A site administrator has suspended this user."],
 	directory: ["Suspended by the directory", "The directory has disabled or removed this user."],
 	provider_refused: ["Blocked by the provider", "The identity provider has refused this user, whose tokens do not work until the next sign-in."],

@@ -1,7 +1,7 @@
 // The Chinese texts of site/account_state.js.
 
 /** @type {Record<string, [text: string, why: string]>} */
-const stateTexts = {
+export const stateTexts = {
 	administrator: ["已停用", "站点管理员已停用该用户。"],
 	directory: ["已被目录停用", "该用户在目录中已被禁用或移除。"],
 	provider_refused: ["已被身份提供商阻止", "身份提供商拒绝了该用户，其令牌在下次登录前无法使用。"],

@@ -1,6 +1,6 @@
 // The English texts of site/admin.js.
 
-const a = {
+export const a = {
 	title: "Administration",
 	health: "Health",
 	users: "Users",

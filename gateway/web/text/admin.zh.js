@@ -1,6 +1,6 @@
 // The Chinese texts of site/admin.js.
 
-const a = {
+export const a = {
 	title: "站点管理",
 	health: "运行状况",
 	users: "用户",

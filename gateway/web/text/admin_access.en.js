@@ -1,4 +1,4 @@
 // The English texts of site/admin_access.js.
-const texts = {
+export const texts = {
 	noTokens: "This user has no tokens.",
 };

@@ -1,4 +1,4 @@
 // The Chinese texts of site/admin_access.js.
-const texts = {
+export const texts = {
 	noTokens: "该用户没有令牌。",
 };

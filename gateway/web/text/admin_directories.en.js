@@ -1,6 +1,6 @@
 // The English texts of site/admin_directories.js.
 
-const texts = {
+export const texts = {
 	why: "Users of an LDAP directory sign in with their directory password. A regular sync updates their groups and suspends those who have left.",
 	none: "No directories",
 	add: "Add directory",

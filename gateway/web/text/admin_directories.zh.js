@@ -1,6 +1,6 @@
 // The Chinese texts of site/admin_directories.js.
 
-const texts = {
+export const texts = {
 	why: "LDAP 目录的用户使用其目录密码登录。定期同步会更新他们的组，并停用已离开的用户。",
 	none: "没有目录",
 	add: "添加目录",

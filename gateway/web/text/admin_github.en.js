@@ -1,6 +1,6 @@
 // The English texts of site/admin_github.js.
 
-const texts = {
+export const texts = {
 	why: "With one GitHub App, members sign in with GitHub, their teams and repository roles follow it, and workflows push without a secret.",
 	none: "GitHub is not connected.",
 	connectTitle: "Connect to GitHub",

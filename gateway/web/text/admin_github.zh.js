@@ -1,6 +1,6 @@
 // The Chinese texts of site/admin_github.js.
 
-const texts = {
+export const texts = {
 	why: "只需一个 GitHub App，成员即可用 GitHub 登录，团队和代码仓库角色随之同步，工作流无需密钥即可推送。",
 	none: "尚未连接 GitHub。",
 	connectTitle: "连接 GitHub",

@@ -1,6 +1,6 @@
 // The English texts of site/admin_jobs.js.
 
-const texts = {
+export const texts = {
 	checks: "Consistency check",
 	syncs: "Forge sync",
 	jobs: "Background jobs",

@@ -38,7 +38,7 @@ const JOBS = {
 	"reports": "状态报告",
 };
 
-const texts = {
+export const texts = {
 	checks: "一致性检查",
 	syncs: "代码托管平台同步",
 	jobs: "后台任务",

@@ -1,5 +1,5 @@
 // The English texts of site/admin_orphans.js.
-const texts = {
+export const texts = {
 	about: "The packages of deleted users and organizations can be restored to another owner until their restore window ends.",
 	find: "Full name of a deleted account",
 	none: "No orphaned packages",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/admin_orphans.js.
-const texts = {
+export const texts = {
 	about: "在恢复期限内，已删除的用户和组织的软件包可以恢复给其他所有者。",
 	find: "已删除账户的完整名称",
 	none: "没有无主软件包",

@@ -1,5 +1,5 @@
 // The English texts of site/admin_remotes.js.
-const texts = {
+export const texts = {
 	mirrors: "Mirrors",
 	mirrorsWhy: "A mirror assigns another registry's host name to a cache. Docker Engine and containerd can then pull that registry's images from here under their original names.",
 	addMirror: "Add mirror",

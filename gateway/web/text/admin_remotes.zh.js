@@ -1,5 +1,5 @@
 // The Chinese texts of site/admin_remotes.js.
-const texts = {
+export const texts = {
 	mirrors: "镜像源",
 	mirrorsWhy: "镜像源将另一个镜像仓库的主机名对应到一个缓存，使 containerd 和 Docker Engine 无需修改镜像名称即可从本镜像仓库拉取。",
 	addMirror: "添加镜像源",

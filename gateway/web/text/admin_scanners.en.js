@@ -1,5 +1,5 @@
 // The English texts of site/admin_scanners.js.
-const texts = {
+export const texts = {
 	why: "Scanners find the components and vulnerabilities of images, and verify signatures.",
 	none: "No scanners",
 	noneWhy: "Images are not scanned. Run “deploy/up --scanner” on the server, or add a scanner that runs on another host.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/admin_scanners.js.
-const texts = {
+export const texts = {
 	why: "扫描器负责查找镜像的组件和漏洞，并验证签名。",
 	none: "没有扫描器",
 	noneWhy: "镜像不会被扫描。请在服务器上运行“deploy/up --scanner”，或添加在其他主机上运行的扫描器。",

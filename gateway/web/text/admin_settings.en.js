@@ -1,6 +1,6 @@
 // The English texts of site/admin_settings.js.
 
-const texts = {
+export const texts = {
 	why: "The settings of the running gateways, keepers and storage daemons. Secrets appear as ***.",
 	value: "Value",
 	empty: "Not set",

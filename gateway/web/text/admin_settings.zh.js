@@ -1,6 +1,6 @@
 // The Chinese texts of site/admin_settings.js.
 
-const texts = {
+export const texts = {
 	why: "正在运行的网关、keeper 和存储服务所用的设置。机密显示为 ***。",
 	value: "值",
 	empty: "未设置",

@@ -1,5 +1,5 @@
 // The English texts of site/admin_sign_in.js.
-const texts = {
+export const texts = {
 	title: "Sign-in policy",
 	passwords: "Allow password sign-in",
 	passwordsWhy: "If you turn this off, everyone who signed in with a local password is signed out, except for emergency accounts. Tokens keep working.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/admin_sign_in.js.
-const texts = {
+export const texts = {
 	title: "登录规则",
 	passwords: "允许使用密码登录",
 	passwordsWhy: "关闭后，除应急账户外，所有使用本地密码登录的用户都将退出。令牌继续有效。",

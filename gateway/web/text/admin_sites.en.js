@@ -1,6 +1,6 @@
 // The English texts of site/admin_sites.js.
 
-const texts = {
+export const texts = {
 	why: "Retention by last pull and cache eviction pause while a second site is silent.",
 	none: "No second site is registered. A site registers when its first gateway starts.",
 	reported: "Last report",

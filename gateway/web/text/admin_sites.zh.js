@@ -1,6 +1,6 @@
 // The Chinese texts of site/admin_sites.js.
 
-const texts = {
+export const texts = {
 	why: "第二站点无报告时，按最近拉取的保留清理和缓存淘汰会暂停。",
 	none: "尚未注册第二站点。站点会在其第一个网关启动时注册。",
 	reported: "最近报告",

@@ -1,5 +1,5 @@
 // The English texts of site/artifact.js.
-const a = {
+export const a = {
 	chart: "Helm chart",
 	chartVersion: "Chart version",
 	appVersion: "App version",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/artifact.js.
-const a = {
+export const a = {
 	chart: "Helm Chart",
 	chartVersion: "Chart 版本",
 	appVersion: "应用版本",

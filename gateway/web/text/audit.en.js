@@ -1,8 +1,8 @@
 // The English texts of site/audit.js. Chat messages use those in the JSON file too.
-import {words} from "./core.js";
+import {words} from "./grammar";
 import shared from "./audit.en.json";
 
-const log = {
+export const log = {
 	find: "Search the audit log",
 	terms: "Search for words, or for terms such as package:acme/web, tag:1.0 and token_last_eight:3dK9x2Ab. To exclude, write -word, -actor:ada or -action:tag.",
 	category: "Category",

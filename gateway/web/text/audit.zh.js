@@ -1,8 +1,8 @@
 // The Chinese texts of site/audit.js. Chat messages use those in the JSON file too.
-import {words} from "./core.js";
+import {words} from "./grammar";
 import shared from "./audit.zh.json";
 
-const log = {
+export const log = {
 	find: "搜索审计日志",
 	terms: "可以搜索词语，或使用 package:acme/web、tag:1.0、token_last_eight:3dK9x2Ab 这样的条件。在词语、actor: 或 action: 前加减号可将其排除。",
 	category: "类别",

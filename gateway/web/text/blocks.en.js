@@ -1,6 +1,6 @@
 // The English texts of site/blocks.js.
 
-const texts = {
+export const texts = {
 	why: "Nobody can pull, copy or replicate a blocked image, whatever their role. A block deletes nothing.",
 	none: "Nothing is blocked here",
 	add: "Block images",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/blocks.js.
 
-const texts = {
+export const texts = {
 	why: "无论角色如何，任何人都无法拉取或复制被封禁的镜像。封禁不会删除任何内容。",
 	none: "此处没有封禁",
 	add: "封禁镜像",

@@ -1,6 +1,6 @@
 // The English texts of site/bucket.js.
 
-const texts = {
+export const texts = {
 	bucket: "Bucket",
 	location: "Location",
 	state: "State",

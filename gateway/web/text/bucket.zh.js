@@ -1,6 +1,6 @@
 // The Chinese texts of site/bucket.js.
 
-const texts = {
+export const texts = {
 	bucket: "存储桶",
 	location: "位置",
 	state: "状态",

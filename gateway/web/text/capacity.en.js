@@ -1,7 +1,7 @@
 // The English texts of site/capacity.js.
-import {plural} from "./core.js";
+import {plural} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "Storage",
 	stored: "Disk space used, without replicas",
 	unknown: "Unknown",

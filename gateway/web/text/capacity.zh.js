@@ -1,5 +1,5 @@
 // The Chinese texts of site/capacity.js.
-const texts = {
+export const texts = {
 	title: "存储",
 	stored: "已用磁盘空间（不含副本）",
 	unknown: "未知",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/changes.js.
-import {count, words} from "./core.js";
+import {count, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	/** @param {string} verdict @param {string} name @param {string} fixed @param {string} introduced */
 	verdict: (verdict, name, fixed, introduced) =>
 		words({

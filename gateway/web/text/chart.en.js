@@ -1,5 +1,5 @@
 // The English texts of site/chart.js.
-const texts = {
+export const texts = {
 	day: "Day (UTC)",
 	peak: (/** @type {string} */ value) => `Peak ${value}`,
 	showTable: "Show as table",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/chart.js.
-const texts = {
+export const texts = {
 	day: "日期（UTC）",
 	peak: (/** @type {string} */ value) => `峰值 ${value}`,
 	showTable: "以表格显示",

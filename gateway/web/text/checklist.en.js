@@ -1,5 +1,5 @@
 // The English texts of site/checklist.js. A step has a title, an explanation and the text of its link.
-const texts = {
+export const texts = {
 	title: "Set up your registry",
 	organization: ["Create an organization", "An organization shares packages among its members and teams.", "New organization"],
 	ci: ["Connect CI", "Let GitHub Actions or GitLab CI push without a stored secret.", "Set up CI"],

@@ -1,5 +1,5 @@
 // The Chinese texts of site/checklist.js. A step has a title, an explanation and the text of its link.
-const texts = {
+export const texts = {
 	title: "设置您的镜像仓库",
 	organization: ["创建组织", "组织的成员和团队可以共享软件包。", "添加组织"],
 	ci: ["连接 CI", "让 GitHub Actions 或 GitLab CI 无需保存密钥即可推送。", "设置 CI"],

@@ -1,5 +1,5 @@
 // The English texts of site/ci.js.
-const texts = {
+export const texts = {
 	title: "Set up CI",
 	why: "Jobs log in with their platform's OIDC token, so you do not have to store a secret.",
 	platform: "Platform",

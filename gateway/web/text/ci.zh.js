@@ -1,5 +1,5 @@
 // The Chinese texts of site/ci.js.
-const texts = {
+export const texts = {
 	title: "设置 CI",
 	why: "作业使用所在平台的 OIDC 令牌登录，无需保存密钥。",
 	platform: "平台",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/cleanup_notices.js.
-const texts = {
+export const texts = {
 	kept: (/** @type {number} */ n, /** @type {string} */ tag) => `${n} 个镜像匹配，但因带有其他标签（例如 ${tag}）而被保留。`,
 	advice: "只有所有标签都匹配的镜像才会被删除。如需删除这些镜像，请为其他标签添加通配符。",
 	cleanupPaused: (/** @type {string | null} */ until) =>

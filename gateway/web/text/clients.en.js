@@ -1,7 +1,7 @@
 // The English texts of site/clients.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "Pull through this cache",
 	clients: words({name: "Any client", podman: "Podman, CRI-O", containerd: "containerd", dockerd: "Docker Engine"}),
 	byName: (/** @type {string} */ source) => `Replace ${source} in the image name with the address of this cache. The first pull stores the image.`,

@@ -1,7 +1,7 @@
 // The Chinese texts of site/clients.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "通过此缓存拉取",
 	clients: words({name: "任意客户端", podman: "Podman、CRI-O", containerd: "containerd", dockerd: "Docker Engine"}),
 	byName: (/** @type {string} */ source) => `将镜像名称中的 ${source} 替换为此缓存的地址。首次拉取时会保存镜像。`,

@@ -1,5 +1,5 @@
 // The English texts of site/commands.js.
-const texts = {
+export const texts = {
 	copy: "Copy snippet",
 	http: "Once per machine: allow plain HTTP",
 	httpHow:

@@ -1,5 +1,5 @@
 // The Chinese texts of site/commands.js.
-const texts = {
+export const texts = {
 	copy: "复制代码片段",
 	http: "每台机器配置一次：允许明文 HTTP",
 	httpHow:

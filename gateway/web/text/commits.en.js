@@ -1,6 +1,6 @@
 // The English texts of site/commits.js.
 
-const commits = {
+export const commits = {
 	commit: "Commit",
 	same: "Both were built from the commit ",
 	range: "Commits: ",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/commits.js.
 
-const commits = {
+export const commits = {
 	commit: "提交",
 	same: "两者构建自同一提交 ",
 	range: "提交：",

@@ -1,7 +1,7 @@
 // The English texts of site/compare.js.
-import {count, words} from "./core.js";
+import {count, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "Compare versions",
 	compare: "Compare",
 	swap: "Swap",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/compare.js.
-import {count, words} from "./core.js";
+import {count, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "比较版本",
 	compare: "比较",
 	swap: "交换",

@@ -1,5 +1,5 @@
 // The English texts of site/copy.js.
-const texts = {
+export const texts = {
 	title: "Copy to another package",
 	explanation: "The copy has the same digest, and includes the version's platforms, signatures and SBOMs.",
 	package: "Target package",

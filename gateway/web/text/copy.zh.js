@@ -1,5 +1,5 @@
 // The Chinese texts of site/copy.js.
-const texts = {
+export const texts = {
 	title: "复制到其他软件包",
 	explanation: "副本的摘要不变，并包含该版本的各个平台、签名和 SBOM。",
 	package: "目标软件包",

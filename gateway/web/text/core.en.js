@@ -1,12 +1,7 @@
-// The English texts that several pages share. embed.cmake prepends this file to site/core.js.
+// The English texts that several pages share.
+import {plural, words} from "./grammar";
 
-/** @param {number} n @param {string} one @param {string} more */
-export const plural = (n, one, more) => `${n.toLocaleString("en")} ${n === 1 ? one : more}`;
-
-/** @param {Record<string, string>} texts by a word of the API */
-export const words = texts => texts;
-
-const t = {
+export const t = {
 	// the frame
 	skip: "Skip to content",
 	searchPackages: "Search packages",

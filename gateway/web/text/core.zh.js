@@ -1,9 +1,7 @@
-// The Chinese texts that several pages share. embed.cmake prepends this file to site/core.js.
+// The Chinese texts that several pages share.
+import {words} from "./grammar";
 
-/** @param {Record<string, string>} texts by a word of the API */
-export const words = texts => texts;
-
-const t = {
+export const t = {
 	// the frame
 	skip: "跳到正文",
 	searchPackages: "搜索软件包",

@@ -1,7 +1,7 @@
 // The English texts of site/csv.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
-const texts = {
+export const texts = {
 	export: "Export CSV",
 	exportJson: "Export JSON",
 	rows: (/** @type {number} */ n) => `${count(n)} rows`,

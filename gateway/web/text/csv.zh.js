@@ -1,7 +1,7 @@
 // The Chinese texts of site/csv.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
-const texts = {
+export const texts = {
 	export: "导出 CSV",
 	exportJson: "导出 JSON",
 	rows: (/** @type {number} */ n) => `${count(n)} 行`,

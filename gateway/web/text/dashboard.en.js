@@ -1,5 +1,5 @@
 // The English texts of site/dashboard.js.
-const texts = {
+export const texts = {
 	attention: "Needs attention",
 	allClear: "Nothing needs attention",
 	noScanner: "Images are not checked for vulnerabilities, because this registry has no scanner.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/dashboard.js.
-const texts = {
+export const texts = {
 	attention: "需要关注",
 	allClear: "没有需要关注的事项",
 	noScanner: "此镜像仓库没有扫描器，因此不会检查镜像的漏洞。",

@@ -1,5 +1,5 @@
 // The English texts of site/delegation.js.
-const texts = {
+export const texts = {
 	about: "These items act on behalf of the account that created them. Most stop working if that account loses access (status “Disabled”). The exceptions are robot tokens, holds, group mappings, and aliases of renamed packages, which keep working and pass to the owners of the namespace (status “Inherited”). So do workflow tokens, webhooks and remotes if the creator’s sign-in has only grown too old.",
 	creator: "Creator",
 	creatorLogin: "Filter by creator",

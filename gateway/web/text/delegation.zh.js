@@ -1,5 +1,5 @@
 // The Chinese texts of site/delegation.js.
-const texts = {
+export const texts = {
 	about: "以下项目以其创建者的名义生效。创建者失去访问权限后，大多数项目会停止工作（状态为“已禁用”）。机器人令牌、锁定、用户组映射和已重命名软件包的别名除外：它们继续有效，并移交给命名空间的所有者（状态为“已移交给所有者”）。如果创建者只是登录过期，工作流令牌、Webhook 和远程仓库也是如此。",
 	creator: "创建者",
 	creatorLogin: "创建者的用户名",

@@ -1,5 +1,5 @@
 // The English texts of site/deleted.js.
-const texts = {
+export const texts = {
 	package: "Package",
 	deleted: "Deleted",
 	until: "Permanent deletion",

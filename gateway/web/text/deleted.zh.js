@@ -1,5 +1,5 @@
 // The Chinese texts of site/deleted.js.
-const texts = {
+export const texts = {
 	package: "软件包",
 	deleted: "删除时间",
 	until: "彻底清除",

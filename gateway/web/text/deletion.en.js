@@ -1,5 +1,5 @@
 // The English texts of site/deletion.js.
-const texts = {
+export const texts = {
 	restore: {
 		title: "Restore deleted images?", heading: "Will be restored", nothing: "Nothing to restore",
 		action: (/** @type {number} */ n) => `Restore ${n.toLocaleString("en")} ${n === 1 ? "image" : "images"}`,

@@ -1,5 +1,5 @@
 // The Chinese texts of site/deletion.js.
-const texts = {
+export const texts = {
 	restore: {
 		title: "恢复已删除的镜像？", heading: "将被恢复", nothing: "没有可恢复的镜像",
 		action: (/** @type {number} */ n) => `恢复 ${n} 个镜像`,

@@ -1,5 +1,5 @@
 // The English texts of site/device.js.
-const texts = {
+export const texts = {
 	title: "Device login",
 	code: "Code",
 	codeWhy: "Enter the code that packhouse login shows in your terminal.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/device.js.
-const texts = {
+export const texts = {
 	title: "设备登录",
 	code: "验证码",
 	codeWhy: "请输入 packhouse login 在终端中显示的验证码。",

@@ -1,5 +1,5 @@
 // The English texts of site/effective_access.js.
-const texts = {
+export const texts = {
 	about: "Everyone who can access each package, and why. A token's scopes and limits can allow less than its role.",
 	filters: {package: "Package", user: "User", robot: "Robot", team: "Team", repository: "Repository"},
 	filter: "Filter",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/effective_access.js.
-const texts = {
+export const texts = {
 	about: "列出谁可以访问每个软件包及其原因。令牌的权限范围和限制可能使其权限低于角色。",
 	filters: {package: "软件包", user: "用户", robot: "机器人", team: "团队", repository: "代码仓库"},
 	filter: "筛选",

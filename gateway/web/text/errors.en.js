@@ -1,7 +1,7 @@
 // The English texts of site/errors.js. The API's messages need no translation.
 
 /** @type {Record<string, string>} */
-const values = {};
+export const values = {};
 
 /** @type {Record<string, string>} */
-const messages = {};
+export const messages = {};

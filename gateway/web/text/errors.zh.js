@@ -2,7 +2,7 @@
 import shared from "./errors.zh.json";
 
 /** Translated values of parameters, as NAME.VALUE. @type {Record<string, string>} */
-const values = {
+export const values = {
 	"role.read": "读取",
 	"role.triage": "分类",
 	"role.write": "写入",
@@ -16,4 +16,4 @@ const values = {
 };
 
 /** The text of each message_code, in alphabetical order. @type {Record<string, string>} */
-const messages = shared;
+export const messages = shared;

@@ -1,5 +1,5 @@
 // The English texts of site/exception.js.
-const texts = {
+export const texts = {
 	add: "Add an exception",
 	edit: "Edit exception",
 	apply: "Apply",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/exception.js.
-const texts = {
+export const texts = {
 	add: "添加例外",
 	edit: "编辑例外",
 	apply: "应用",

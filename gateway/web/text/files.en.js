@@ -1,5 +1,5 @@
 // The English texts of site/files.js.
-const f = {
+export const f = {
 	allLayers: "All layers, merged",
 	layer: (/** @type {number} */ number) => `Layer ${number}`,
 	filter: "Filter by name",

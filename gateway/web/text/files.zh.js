@@ -1,5 +1,5 @@
 // The Chinese texts of site/files.js.
-const f = {
+export const f = {
 	allLayers: "所有层（合并）",
 	layer: (/** @type {number} */ number) => `第 ${number} 层`,
 	filter: "按名称筛选",

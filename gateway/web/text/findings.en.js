@@ -1,7 +1,7 @@
 // The English texts of site/findings.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	vulnerability: "Vulnerability",
 	severity: "Severity",
 	component: "Component",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/findings.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	vulnerability: "漏洞",
 	severity: "严重程度",
 	component: "组件",

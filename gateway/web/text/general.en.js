@@ -1,5 +1,5 @@
 // The English texts of site/general.js.
-const texts = {
+export const texts = {
 	profile: "Profile",
 	displayName: "Display name",
 	description: "Description",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/general.js.
-const texts = {
+export const texts = {
 	profile: "资料",
 	displayName: "显示名称",
 	description: "说明",

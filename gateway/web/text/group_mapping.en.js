@@ -1,5 +1,5 @@
 // The English texts of site/group_mapping.js.
-const texts = {
+export const texts = {
 	about: "Users in a mapped group of an identity provider get its role when they sign in, and lose it after they leave the group. Direct roles remain, but lie dormant for 30 days if the membership ends.",
 	aboutSite: "Users in these groups of an identity provider are site admins or auditors. Owners map groups to teams in their organization's settings.",
 	add: "Map a group",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/group_mapping.js.
-const texts = {
+export const texts = {
 	about: "身份提供商中已映射用户组的用户在登录时获得相应角色，离开该用户组后失去该角色。直接设置的角色会保留；如果成员身份结束，这些角色将休眠 30 天。",
 	aboutSite: "身份提供商中这些用户组的用户是站点管理员或审计员。所有者可以在组织设置中将用户组映射到团队。",
 	add: "映射用户组",

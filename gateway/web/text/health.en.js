@@ -1,7 +1,7 @@
 // The English texts of site/health.js.
-import {plural} from "./core.js";
+import {plural} from "./grammar";
 
-const h = {
+export const h = {
 	noProblems: "No problems found",
 	onlyAdvice: "No urgent problems, but see the recommendations below",
 	needsAction: "The registry needs attention",

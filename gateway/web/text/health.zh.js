@@ -1,6 +1,6 @@
 // The Chinese texts of site/health.js.
 
-const h = {
+export const h = {
 	noProblems: "未发现问题",
 	onlyAdvice: "没有紧急问题，但请查看下面的建议",
 	needsAction: "镜像仓库需要处理",

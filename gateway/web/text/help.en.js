@@ -1,6 +1,6 @@
 // The English texts of site/help.js. They may contain `code` and [label](URL) markup.
 
-const help = {
+export const help = {
 	title: "Help",
 	onThisPage: "On this page",
 

@@ -1,6 +1,6 @@
 // The Chinese texts of site/help.js. They may contain `code` and [label](URL) markup.
 
-const help = {
+export const help = {
 	title: "帮助",
 	onThisPage: "本页内容",
 

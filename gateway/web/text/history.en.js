@@ -1,5 +1,5 @@
 // The English texts of site/history.js.
-const texts = {
+export const texts = {
 	compare: "Compare with previous",
 	rollBack: "Roll back",
 	rollBackTitle: (/** @type {string} */ tag) => `Roll back ${tag}?`,

@@ -1,5 +1,5 @@
 // The Chinese texts of site/history.js.
-const texts = {
+export const texts = {
 	compare: "与上一个比较",
 	rollBack: "回滚",
 	rollBackTitle: (/** @type {string} */ tag) => `回滚 ${tag}？`,

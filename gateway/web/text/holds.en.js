@@ -1,5 +1,5 @@
 // The English texts of site/holds.js.
-const texts = {
+export const texts = {
 	title: "Held images",
 	holdsWhy: "Rules do not delete these images until their holds expire.",
 	holder: "Held by",

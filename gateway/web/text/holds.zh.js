@@ -1,5 +1,5 @@
 // The Chinese texts of site/holds.js.
-const texts = {
+export const texts = {
 	title: "已锁定的镜像",
 	holdsWhy: "锁定到期之前，规则不会删除这些镜像。",
 	holder: "锁定方",

@@ -1,5 +1,7 @@
 // The English texts of site/hook.js.
-const texts = {
+import {words} from "./grammar";
+
+export const texts = {
 	add: "Add webhook",
 	change: "Edit webhook",
 	none: "No webhooks",

@@ -1,5 +1,7 @@
 // The Chinese texts of site/hook.js.
-const texts = {
+import {words} from "./grammar";
+
+export const texts = {
 	add: "新建 Webhook",
 	change: "更改 Webhook",
 	none: "没有 Webhook",

@@ -1,5 +1,5 @@
 // The English texts of site/identity_groups.js.
-const texts = {
+export const texts = {
 	none: "The provider has reported no groups.",
 	unknown: "The provider withheld the groups last time, so the roles were not updated.",
 };

@@ -1,6 +1,6 @@
 // The English texts of site/identity_link.js.
 
-const n = {
+export const n = {
 	title: "Link your account",
 	provider: "Provider",
 	username: "Username at the provider",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/identity_link.js.
 
-const n = {
+export const n = {
 	title: "关联您的账户",
 	provider: "身份提供商",
 	username: "在身份提供商的用户名",

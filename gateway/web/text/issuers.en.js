@@ -1,6 +1,6 @@
 // The English texts of site/issuers.js.
 
-const i = {
+export const i = {
 	issuer: "Issuer",
 	issuersWhy: "OpenID Connect (OIDC) identity providers let users sign in and let CI jobs authenticate.",
 	noIssuers: "No identity providers are configured. Users sign in with a password, and CI jobs need a stored token.",

@@ -6,7 +6,7 @@ function invalidJson(why) {
 	return `不是有效的 JSON${at ? `（第 ${at[1]} 行第 ${at[2]} 列）` : ""}。请检查括号、逗号和引号，它们必须是半角字符。`;
 }
 
-const i = {
+export const i = {
 	issuer: "签发者",
 	issuersWhy: "可以证明他人身份的服务（OpenID Connect）：用于人员登录和 CI 作业。",
 	noIssuers: "人员使用密码登录，CI 作业需要令牌。",

@@ -1,5 +1,5 @@
 // The English texts of site/join.js.
-const texts = {
+export const texts = {
 	title: "Invitation",
 	join: (/** @type {string} */ org) => `Join ${org}`,
 	invited: (/** @type {string} */ inviter, /** @type {boolean} */ owner) => `${inviter} invited you to become ${owner ? "an owner" : "a member"}.`,

@@ -1,5 +1,5 @@
 // The Chinese texts of site/join.js.
-const texts = {
+export const texts = {
 	title: "邀请",
 	join: (/** @type {string} */ org) => `加入 ${org}`,
 	invited: (/** @type {string} */ inviter, /** @type {boolean} */ owner) => `${inviter} 邀请您成为${owner ? "所有者" : "成员"}。`,

@@ -1,6 +1,6 @@
 // The English texts of site/layer.js.
 /** @type {Record<string, string>} */
-const faults = {
+export const faults = {
 	not_tar: "The layer is not a tar archive, or uses a compression other than gzip or zstd.",
 	damaged: "The layer is damaged or truncated.",
 	expansion: "The layer expands to more than 100 times its size, so reading was stopped.",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/layer.js.
 /** @type {Record<string, string>} */
-const faults = {
+export const faults = {
 	not_tar: "该层不是 tar 归档，或使用了 gzip 和 zstd 以外的压缩格式。",
 	damaged: "该层已损坏或不完整。",
 	expansion: "该层解压后超过原大小的 100 倍，已停止读取。",

@@ -1,5 +1,5 @@
 // The English texts of site/login.js.
-const texts = {
+export const texts = {
 	or: "or",
 	directory: "If you have an account in the company directory, use its username and password.",
 	noPassword: "Forgot your password, or never set one? Ask a site admin for a password reset link.",

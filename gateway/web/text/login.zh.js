@@ -1,5 +1,5 @@
 // The Chinese texts of site/login.js.
-const texts = {
+export const texts = {
 	or: "或",
 	directory: "如果您在公司目录中有账户，请使用其用户名和密码。",
 	noPassword: "还没有密码，或者忘记了？站点管理员可以给您发送设置密码的链接。",

@@ -1,5 +1,5 @@
 // The English texts of site/maintenance.js.
 
-const texts = {
+export const texts = {
 	title: "The registry is down for maintenance",
 };

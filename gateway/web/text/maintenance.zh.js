@@ -1,5 +1,5 @@
 // The Chinese texts of site/maintenance.js.
 
-const texts = {
+export const texts = {
 	title: "镜像仓库正在维护",
 };

@@ -1,6 +1,6 @@
 // The English texts of site/manual.js.
 
-const manual = {
+export const manual = {
 	contents: "Contents",
 	onThisPage: "On this page",
 	link: "Link to this section",

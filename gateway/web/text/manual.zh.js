@@ -1,6 +1,6 @@
 // The Chinese texts of site/manual.js.
 
-const manual = {
+export const manual = {
 	contents: "目录",
 	onThisPage: "本页内容",
 	link: "本节的链接",

@@ -1,6 +1,6 @@
 // The English texts of site/markdown.js.
 
-const markdown = {
+export const markdown = {
 	copy: "Copy code",
 	/** @type {Record<string, string>} */
 	alerts: {note: "Note", tip: "Tip", important: "Important", warning: "Warning", caution: "Caution"},

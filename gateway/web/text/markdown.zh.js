@@ -1,6 +1,6 @@
 // The Chinese texts of site/markdown.js.
 
-const markdown = {
+export const markdown = {
 	copy: "复制代码",
 	/** @type {Record<string, string>} */
 	alerts: {note: "注意", tip: "提示", important: "重要", warning: "警告", caution: "小心"},

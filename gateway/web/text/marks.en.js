@@ -1,5 +1,5 @@
 // The English texts of site/marks.js.
-const texts = {
+export const texts = {
 	blocked: "Blocked",
 	signed: "Signed",
 	signedWhy: "A signature is attached. The registry has not verified it.",

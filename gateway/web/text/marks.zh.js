@@ -1,5 +1,5 @@
 // The Chinese texts of site/marks.js.
-const texts = {
+export const texts = {
 	blocked: "已封禁",
 	signed: "已签名",
 	signedWhy: "已附加签名。镜像仓库尚未验证该签名。",

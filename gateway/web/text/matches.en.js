@@ -1,7 +1,7 @@
 // The English texts of site/matches.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
-const texts = {
+export const texts = {
 	image: "Image",
 	components: "Components",
 	violation: "Violation",

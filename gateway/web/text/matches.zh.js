@@ -1,7 +1,7 @@
 // The Chinese texts of site/matches.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
-const texts = {
+export const texts = {
 	image: "镜像",
 	components: "组件",
 	violation: "违规原因",

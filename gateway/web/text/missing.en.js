@@ -1,5 +1,5 @@
 // The English texts of site/missing.js.
-const texts = {
+export const texts = {
 	deleted: (/** @type {string} */ reference, /** @type {Node} */ time) => [`“${reference}” was deleted `, time, "."],
 	live: " Its image still exists.",
 	restorable: " A package admin can restore it.",

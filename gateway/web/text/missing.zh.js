@@ -1,5 +1,5 @@
 // The Chinese texts of site/missing.js.
-const texts = {
+export const texts = {
 	deleted: (/** @type {string} */ reference, /** @type {Node} */ time) => [`“${reference}”已删除（`, time, "）。"],
 	live: "它的镜像仍然存在。",
 	restorable: "软件包管理员可以恢复它。",

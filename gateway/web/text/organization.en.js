@@ -1,5 +1,5 @@
 // The English texts of site/organization.js.
-const texts = {
+export const texts = {
 	noLimit: "No limit",
 	places: {
 		overview: "Overview",
@@ -12,13 +12,9 @@ const texts = {
 		rules: "Package settings",
 		roles: "Package roles",
 		robots: "Robots",
-		retention: t.accountPages.retention,
 		storage: "Storage",
 		policy: "Pull policy",
 		hooks: "Webhooks",
-		remotes: t.accountPages.remotes,
-		access: t.accountPages.access,
-		delegations: t.accountPages.delegations,
 		deleted: "Deleted packages",
 		groups: "Group mappings",
 		sso: "Single sign-on",

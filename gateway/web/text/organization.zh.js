@@ -1,5 +1,5 @@
 // The Chinese texts of site/organization.js.
-const texts = {
+export const texts = {
 	noLimit: "不限制",
 	places: {
 		overview: "概览",
@@ -12,13 +12,9 @@ const texts = {
 		rules: "软件包设置",
 		roles: "软件包角色",
 		robots: "机器人",
-		retention: t.accountPages.retention,
 		storage: "存储",
 		policy: "拉取策略",
 		hooks: "Webhook",
-		remotes: t.accountPages.remotes,
-		access: t.accountPages.access,
-		delegations: t.accountPages.delegations,
 		deleted: "已删除的软件包",
 		groups: "用户组映射",
 		sso: "单点登录",

@@ -1,5 +1,5 @@
 // The English texts of site/organizations.js.
-const texts = {
+export const texts = {
 	add: "New organization",
 	create: "Create organization",
 	find: "Search organizations",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/organizations.js.
-const texts = {
+export const texts = {
 	add: "新建组织",
 	create: "创建组织",
 	find: "搜索组织",

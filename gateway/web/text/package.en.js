@@ -1,6 +1,6 @@
 // The English texts of site/package.js.
 
-const overview = {
+export const overview = {
 	cachedFrom: "Cached from",
 	repository: "Repository",
 	releasesFirst: "Latest releases and tags",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/package.js.
 
-const overview = {
+export const overview = {
 	cachedFrom: "缓存来源",
 	repository: "仓库",
 	releasesFirst: "最新的发布版本和标签",

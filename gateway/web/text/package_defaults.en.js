@@ -1,5 +1,5 @@
 // The English texts of site/package_defaults.js.
-const texts = {
+export const texts = {
 	makers: "Package creation",
 	makersWhy: "Choose who can create a package by pushing to a new name.",
 	makersChoices: {true: "All members", false: "Owners only"},

@@ -1,5 +1,5 @@
 // The Chinese texts of site/package_defaults.js.
-const texts = {
+export const texts = {
 	makers: "谁可以创建软件包",
 	makersWhy: "以新名称推送软件包即创建它。",
 	makersChoices: {true: "所有成员", false: "仅所有者"},

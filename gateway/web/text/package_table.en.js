@@ -1,5 +1,5 @@
 // The English texts of site/package_table.js.
-const texts = {
+export const texts = {
 	tag: "Tag",
 	vulnerabilities: "Vulnerabilities",
 	vulnerabilitiesWhy: "In the version that has this tag",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/package_table.js.
-const texts = {
+export const texts = {
 	tag: "标签",
 	vulnerabilities: "漏洞",
 	vulnerabilitiesWhy: "此标签所指版本中的漏洞",

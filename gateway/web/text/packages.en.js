@@ -1,5 +1,5 @@
 // The English texts of site/packages.js.
-const texts = {
+export const texts = {
 	hidden: (/** @type {string} */ org) =>
 		`${org} requires single sign-on. Its private and internal packages are hidden until you sign in.`,
 	dashboard: "Dashboard",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/packages.js.
-const texts = {
+export const texts = {
 	hidden: (/** @type {string} */ org) => `${org} 要求单点登录：其非公开的软件包已隐藏。`,
 	dashboard: "仪表板",
 	sort: "排序",

@@ -1,5 +1,5 @@
 // The English texts of site/pattern_roles.js.
-const texts = {
+export const texts = {
 	title: "Package roles",
 	add: "Add role",
 	grantee: "Team or robot",

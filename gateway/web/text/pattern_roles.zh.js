@@ -1,5 +1,5 @@
 // The Chinese texts of site/pattern_roles.js.
-const texts = {
+export const texts = {
 	title: "软件包角色",
 	add: "添加角色",
 	grantee: "团队或机器人",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/patterns.js.
-const texts = {
+export const texts = {
 	/** @param {string} pattern @param {number} n @param {string} unit @param {boolean} complete */
 	matches: (pattern, n, unit, complete) =>
 		n === 0 && !complete

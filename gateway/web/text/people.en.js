@@ -1,5 +1,5 @@
 // The English texts of site/people.js.
-const texts = {
+export const texts = {
 	add: "Add member",
 	addTitle: (/** @type {string} */ org) => `Add a member to ${org}`,
 	login: "Username",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/people.js.
-const texts = {
+export const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ org) => `向 ${org} 添加成员`,
 	login: "用户名",

@@ -1,7 +1,7 @@
 // The English texts of site/policy.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	views: words({rules: "Rules", signers: "Signers", violations: "Violations", blocks: "Blocks"}),
 	viewsLabel: "Policy views",
 	purpose: "A pull policy refuses pulls of versions that break its rules.",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/policy.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	views: words({rules: "规则", signers: "签名者", violations: "违规版本", blocks: "封禁"}),
 	viewsLabel: "策略视图",
 	purpose: "拉取策略会拒绝拉取违反其规则的版本。",

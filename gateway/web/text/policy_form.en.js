@@ -1,5 +1,5 @@
 // The English texts of site/policy_form.js.
-const texts = {
+export const texts = {
 	noPolicy: "There is no policy here yet.",
 	readOnly: "You cannot change this policy, either because you are not an owner or because the registry is in read-only mode.",
 	redacted: "Some values are hidden because they could name packages or repositories that you cannot read.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/policy_form.js.
-const texts = {
+export const texts = {
 	noPolicy: "这里还没有策略。",
 	readOnly: "您无法更改此策略：您不是所有者，或镜像仓库处于只读模式。",
 	redacted: "可能涉及您无权查看的软件包或代码仓库的内容已省略。",

@@ -1,10 +1,10 @@
 // The English texts of site/policy_preview.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
 /** "1 image is" or "2 images are". @param {number} n @param {string} one @param {string} many */
 const counted = (n, one, many) => `${count(n)} ${n === 1 ? one : many}`;
 
-const texts = {
+export const texts = {
 	title: "Enforce this policy?",
 	enforce: "Enforce policy",
 	checking: "Still checking the other images…",

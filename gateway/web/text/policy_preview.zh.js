@@ -1,7 +1,7 @@
 // The Chinese texts of site/policy_preview.js.
-import {count} from "./core.js";
+import {count} from "./grammar";
 
-const texts = {
+export const texts = {
 	title: "强制执行此策略？",
 	enforce: "强制执行策略",
 	checking: "仍在检查其余镜像…",

@@ -1,7 +1,7 @@
 // The English texts of site/problem_text.js. The API's texts need no translation.
 
 /** @type {Record<string, string[]>} */
-const problemTexts = {};
+export const problemTexts = {};
 
 /** @type {Record<string, string>} */
-const detailTexts = {};
+export const detailTexts = {};

@@ -5,7 +5,7 @@ import shared from "./problem_text.zh.json";
  * The summary and the remedy of each code in proto/problems/problem_table.h, and of each problem of an account.
  * @type {Record<string, string[]>}
  */
-const problemTexts = shared.problems;
+export const problemTexts = shared.problems;
 
 /** The text of each code in metadb/problems/detail_table.h. @type {Record<string, string>} */
-const detailTexts = shared.details;
+export const detailTexts = shared.details;

@@ -1,5 +1,5 @@
 // The English texts of site/processes.js.
-const texts = {
+export const texts = {
 	title: "Processes",
 	groups: {database: "Database", gateway: "Gateways", keeper: "Keepers", storage: "Storage daemons", scanner: "Scanners"},
 	kinds: {database: "Database", standby: "Standby", gateway: "Gateway", keeper: "Keeper", storage: "Storage daemon", scanner: "Scanner"},

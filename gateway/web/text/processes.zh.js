@@ -1,5 +1,5 @@
 // The Chinese texts of site/processes.js.
-const texts = {
+export const texts = {
 	title: "进程",
 	groups: {database: "数据库", gateway: "网关", keeper: "keeper", storage: "存储服务", scanner: "扫描器"},
 	kinds: {database: "数据库", standby: "备库", gateway: "网关", keeper: "keeper", storage: "存储服务", scanner: "扫描器"},

@@ -1,7 +1,7 @@
 // The English texts of site/pull_records.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	client: "Pulled by",
 	image: "Image",
 	address: "Last address",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/pull_records.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	client: "拉取者",
 	image: "镜像",
 	address: "最近的地址",

@@ -1,5 +1,5 @@
 // The English texts of site/quota.js.
-const texts = {
+export const texts = {
 	title: "Quota",
 	most: "Storage limit (GB)",
 	warn: "Warning threshold (GB)",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/quota.js.
-const texts = {
+export const texts = {
 	title: "配额",
 	most: "上限（GB）",
 	warn: "超过时提醒（GB）",

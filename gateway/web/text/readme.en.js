@@ -1,6 +1,6 @@
 // The English texts of site/readme.js.
 
-const readme = {
+export const readme = {
 	write: "Write",
 	preview: "Preview",
 	content: "Content",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/readme.js.
 
-const readme = {
+export const readme = {
 	write: "编辑",
 	preview: "预览",
 	content: "内容",

@@ -1,7 +1,7 @@
 // The English texts of site/reason.js. The API's phrases need no translation.
 
 /** @type {[RegExp, string][]} */
-const phrases = [];
+export const phrases = [];
 
 /** @type {[RegExp, string][]} */
-const violations = [];
+export const violations = [];

@@ -1,7 +1,7 @@
 // The Chinese texts of site/reason.js. Longer phrases come before the phrases that they contain.
 
 /** @type {[RegExp, string][]} */
-const phrases = [
+export const phrases = [
 	[/^admin: /, "管理："],
 	[/^write: /, "写入："],
 	[/^read: /, "读取："],
@@ -42,7 +42,7 @@ const phrases = [
 ];
 
 /** @type {[RegExp, string][]} */
-const violations = [
+export const violations = [
 	[/^(\S+) \((critical|high|medium|low|unknown)\) in (.*?)(, fixed in .*|, and \d+ more)?$/, "$3 存在漏洞 $1（$2）$4"],
 	[/（critical）/, "（严重）"],
 	[/（high）/, "（高危）"],

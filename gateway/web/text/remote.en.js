@@ -1,7 +1,7 @@
 // The English texts of site/remote.js.
-import {plural, words} from "./core.js";
+import {plural, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	registry: "Registry",
 	owner: "Owner",
 	mode: "Type",

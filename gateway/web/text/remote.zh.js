@@ -1,7 +1,7 @@
 // The Chinese texts of site/remote.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	registry: "镜像仓库",
 	owner: "所有者",
 	mode: "类型",

@@ -1,7 +1,7 @@
 // The English texts of site/remote_details.js.
-import {plural, words} from "./core.js";
+import {plural, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	all: "All remotes",
 	edit: "Edit",
 	status: "Status",

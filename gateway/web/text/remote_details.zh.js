@@ -1,7 +1,7 @@
 // The Chinese texts of site/remote_details.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	all: "所有远程镜像仓库",
 	edit: "编辑",
 	status: "状态",

@@ -1,9 +1,9 @@
 // The English texts of site/remote_form.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
 const DURATION = "Enter a duration from 0s to 365d, such as 5m or 12h.";
 
-const texts = {
+export const texts = {
 	delayUnit: (/** @type {string} */ n) => `Add a unit, as in ${n}d or ${n}h.`,
 	add: {cache: "Add cache", pull: "Add pull rule", push: "Add push rule"},
 	edit: {cache: "Edit cache", pull: "Edit pull rule", push: "Edit push rule"},
@@ -83,8 +83,6 @@ const texts = {
 		allow_private_network: "Only site admins can turn this on.",
 	}),
 	errors: {
-		login: t.organizationRule,
-		"login.already_exists": t.nameTaken,
 		visibility: "The organization's package settings do not allow this visibility.",
 		max_age: DURATION,
 		interval: DURATION,

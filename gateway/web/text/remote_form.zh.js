@@ -1,9 +1,9 @@
 // The Chinese texts of site/remote_form.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
 const DURATION = "请输入 0s 到 365d 之间的时长，例如 5m 或 12h。";
 
-const texts = {
+export const texts = {
 	delayUnit: (/** @type {string} */ n) => `请加上单位，例如 ${n}d 或 ${n}h。`,
 	add: {cache: "添加缓存", pull: "添加拉取规则", push: "添加推送规则"},
 	edit: {cache: "编辑缓存", pull: "编辑拉取规则", push: "编辑推送规则"},
@@ -83,8 +83,6 @@ const texts = {
 		allow_private_network: "只有站点管理员可以开启。",
 	}),
 	errors: {
-		login: t.organizationRule,
-		"login.already_exists": t.nameTaken,
 		visibility: "该组织的软件包设置不允许此可见性。",
 		max_age: DURATION,
 		interval: DURATION,

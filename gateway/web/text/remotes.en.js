@@ -1,5 +1,5 @@
 // The English texts of site/remotes.js.
-const texts = {
+export const texts = {
 	add: {cache: "Add cache", pull: "Add pull rule", push: "Add push rule"},
 	none: "No remotes",
 	noneWhy: "A cache fetches images from another registry when clients request them. A pull rule copies selected images from another registry, and a push rule copies them to it.",

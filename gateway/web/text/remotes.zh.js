@@ -1,5 +1,5 @@
 // The Chinese texts of site/remotes.js.
-const texts = {
+export const texts = {
 	add: {cache: "添加缓存", pull: "添加拉取规则", push: "添加推送规则"},
 	none: "没有远程镜像仓库",
 	noneWhy: "缓存在客户端请求时从另一个镜像仓库获取镜像。拉取规则从另一个镜像仓库复制选定的镜像，推送规则则将镜像复制过去。",

@@ -1,7 +1,7 @@
 // The English texts of site/repositories.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	add: "Register repository",
 	find: "Search repositories",
 	none: "No repositories",

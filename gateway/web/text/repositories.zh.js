@@ -1,7 +1,7 @@
 // The Chinese texts of site/repositories.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	add: "注册代码仓库",
 	find: "搜索代码仓库",
 	none: "没有代码仓库",

@@ -1,5 +1,5 @@
 // The English texts of site/repository.js.
-const texts = {
+export const texts = {
 	register: "Register repository",
 	registerWhy: (/** @type {string} */ owner) =>
 		`Packhouse stores no source code. Registering a repository lets you link packages of ${owner} to it, and give its users and CI jobs access.`,

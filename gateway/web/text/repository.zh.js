@@ -1,5 +1,5 @@
 // The Chinese texts of site/repository.js.
-const texts = {
+export const texts = {
 	register: "注册代码仓库",
 	registerWhy: (/** @type {string} */ owner) =>
 		`Packhouse 不存储源代码。注册代码仓库后，可以将 ${owner} 的软件包与其关联，并向其用户和 CI 作业授权。`,

@@ -1,7 +1,7 @@
 // The English texts of site/retention.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	rules: "Retention rules",
 	none: "No rules are defined for this account. Individual packages can have their own rules.",
 	noneOfPackage: "This package has no rules of its own.",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/retention.js.
-import {words} from "./core.js";
-const texts = {
+import {words} from "./grammar";
+export const texts = {
 	rules: "保留规则",
 	none: "没有适用于所有软件包的规则。各软件包可以有自己的规则。",
 	noneOfPackage: "此软件包没有自己的规则。",

@@ -1,7 +1,7 @@
 // The English texts of site/retention_preview.js.
-import {plural} from "./core.js";
+import {plural} from "./grammar";
 
-const texts = {
+export const texts = {
 	nextRun: "Now:",
 	afterAge: (/** @type {string} */ age) => `Once images pass the minimum age (${age}):`,
 	inDays: (/** @type {number} */ n) => `In ${n} days:`,

@@ -1,5 +1,5 @@
 // The Chinese texts of site/retention_preview.js.
-const texts = {
+export const texts = {
 	nextRun: "现在：",
 	afterAge: (/** @type {string} */ age) => `镜像超过最短保留时间（${age}）后：`,
 	inDays: (/** @type {number} */ n) => `${n} 天后：`,

@@ -1,7 +1,7 @@
 // The English texts of site/retention_rule.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	add: "Add rule",
 	change: "Edit rule",
 	apply: "Apply",

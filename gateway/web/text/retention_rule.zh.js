@@ -1,6 +1,6 @@
 // The Chinese texts of site/retention_rule.js.
-import {words} from "./core.js";
-const texts = {
+import {words} from "./grammar";
+export const texts = {
 	add: "添加规则",
 	change: "更改规则",
 	apply: "应用",

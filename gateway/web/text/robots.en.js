@@ -1,7 +1,7 @@
 // The English texts of site/robots.js.
-import {plural, words} from "./core.js";
+import {plural, words} from "./grammar";
 
-const texts = {
+export const texts = {
 	add: "New robot",
 	name: "Name",
 	create: "Create robot",

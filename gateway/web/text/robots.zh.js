@@ -1,7 +1,7 @@
 // The Chinese texts of site/robots.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	add: "新建机器人",
 	name: "名称",
 	create: "创建机器人",

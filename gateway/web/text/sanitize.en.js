@@ -1,6 +1,6 @@
 // The English texts of site/sanitize.js.
 
-const sanitize = {
+export const sanitize = {
 	task: "Task",
 	image: "Image",
 };

@@ -1,6 +1,6 @@
 // The Chinese texts of site/sanitize.js.
 
-const sanitize = {
+export const sanitize = {
 	task: "任务",
 	image: "图片",
 };

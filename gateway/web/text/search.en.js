@@ -1,6 +1,6 @@
 // The English texts of site/search.js.
 
-const search = {
+export const search = {
 	title: "Search",
 	how: "Enter part of a name, a tag, a commit or a digest, or paste an image reference or a CVE ID. " +
 		"To narrow the search, add an owner or a name, as in acme/web 2.5.4.",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/search.js.
 
-const search = {
+export const search = {
 	title: "搜索",
 	how: "请输入名称的一部分、标签、提交或摘要，也可以粘贴镜像引用或 CVE 编号。加上所有者或名称可以缩小范围，如 acme/web 2.5.4。",
 	images: "镜像",

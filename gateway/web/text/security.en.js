@@ -1,12 +1,12 @@
 // The English texts of site/security.js.
-import {count, words} from "./core.js";
+import {count, words} from "./grammar";
 
 /** @param {number} n */
 const imageCount = n => `${count(n)} ${n === 1 ? "image" : "images"}`;
 /** A policy also applies to artifacts that are not images. @param {number} n */
 const versionCount = n => `${count(n)} ${n === 1 ? "version" : "versions"}`;
 
-const texts = {
+export const texts = {
 	find: "Find a CVE or a component",
 	search: "Search",
 	owner: "Owner",

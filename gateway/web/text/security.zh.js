@@ -1,12 +1,12 @@
 // The Chinese texts of site/security.js.
-import {count, words} from "./core.js";
+import {count, words} from "./grammar";
 
 /** @param {number} n */
 const imageCount = n => `${count(n)} 个镜像`;
 /** @param {number} n */
 const versionCount = n => `${count(n)} 个版本`;
 
-const texts = {
+export const texts = {
 	find: "查找 CVE 或组件",
 	search: "搜索",
 	owner: "所有者",

@@ -1,7 +1,7 @@
 // The English texts of site/settings.js.
-import {plural} from "./core.js";
+import {plural, words} from "./grammar";
 
-const s = {
+export const s = {
 	change: "Change…",
 	add: "Add",
 	role: "Role",

@@ -1,6 +1,7 @@
 // The Chinese texts of site/settings.js.
+import {words} from "./grammar";
 
-const s = {
+export const s = {
 	change: "更改…",
 	add: "添加",
 	role: "角色",

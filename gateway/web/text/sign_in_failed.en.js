@@ -1,6 +1,6 @@
 // The English texts of site/sign_in_failed.js.
 
-const texts = {
+export const texts = {
 	title: "Sign-in did not complete",
 	thisPage: "this page",
 	back: "Back to sign-in",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/sign_in_failed.js.
 
-const texts = {
+export const texts = {
 	title: "未能登录",
 	thisPage: "此页面",
 	back: "返回登录页",

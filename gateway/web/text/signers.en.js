@@ -1,7 +1,7 @@
 // The English texts of site/signers.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	why: "A scanner verifies cosign signatures with these keys and identities.",
 	none: "No signers",
 	add: "Add signer",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/signers.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	why: "扫描器使用这些密钥和身份验证 cosign 签名。",
 	none: "没有签名者",
 	add: "添加签名者",

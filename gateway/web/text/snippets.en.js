@@ -1,6 +1,6 @@
 // The English texts of site/snippets.js.
 
-const snippets = {
+export const snippets = {
 	title: "Use this image",
 	ctrPassword: "When ctr asks for a password, enter a read:packages token.",
 	secret: "Create the pull secret first, with a read:packages token in $TOKEN.",

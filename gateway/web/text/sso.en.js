@@ -1,5 +1,5 @@
 // The English texts of site/sso.js.
-const texts = {
+export const texts = {
 	issuer: "Identity provider",
 	issuerWhy:
 		"The provider that members of this organization sign in with. Site admins configure the available providers. Changing the provider revokes all token authorizations below.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/sso.js.
-const texts = {
+export const texts = {
 	issuer: "身份提供商",
 	issuerWhy: "组织成员在此登录。由站点管理员设置。更换后，下面的所有授权都会失效。",
 	noIssuer: "无",

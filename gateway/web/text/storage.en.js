@@ -1,7 +1,7 @@
 // The English texts of site/storage.js.
-import {plural} from "./core.js";
+import {plural} from "./grammar";
 
-const texts = {
+export const texts = {
 	storage: "Storage",
 	storageWhy: "The total size of the layers of all versions, excluding deleted versions. Shared layers are counted once. A quota also counts manifests and unfinished uploads.",
 	pushesBlocked: "Pushes are rejected until you delete images or the quota is raised.",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/storage.js.
-const texts = {
+export const texts = {
 	storage: "存储",
 	storageWhy: "所有未删除版本的层，每个层只计算一次。配额还计入清单和未完成的上传。",
 	pushesBlocked: "在删除镜像或提高配额之前，推送会被拒绝。",

@@ -1,6 +1,6 @@
 // The English texts of site/suggestions.js.
 
-const suggestions = {
+export const suggestions = {
 	title: "Suggestions",
 	tag: "Tag",
 	commit: "Commit",

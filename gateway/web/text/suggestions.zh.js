@@ -1,6 +1,6 @@
 // The Chinese texts of site/suggestions.js.
 
-const suggestions = {
+export const suggestions = {
 	title: "搜索建议",
 	tag: "标签",
 	commit: "提交",

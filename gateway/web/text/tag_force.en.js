@@ -1,5 +1,5 @@
 // The English texts of site/tag_force.js.
-const texts = {
+export const texts = {
 	title: "Move the tag to a refused version?",
 	force: "Move tag anyway",
 };

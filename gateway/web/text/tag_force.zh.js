@@ -1,5 +1,5 @@
 // The Chinese texts of site/tag_force.js.
-const texts = {
+export const texts = {
 	title: "将标签移到被拒绝的版本？",
 	force: "仍然移动标签",
 };

@@ -1,5 +1,5 @@
 // The English texts of site/team.js.
-const texts = {
+export const texts = {
 	add: "Add member",
 	addTitle: (/** @type {string} */ team) => `Add a member to ${team}`,
 	login: "Username",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/team.js.
-const texts = {
+export const texts = {
 	add: "添加成员",
 	addTitle: (/** @type {string} */ team) => `向 ${team} 添加成员`,
 	login: "用户名",

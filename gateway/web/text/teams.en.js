@@ -1,5 +1,5 @@
 // The English texts of site/teams.js.
-const texts = {
+export const texts = {
 	add: "New team",
 	create: "Create team",
 	name: "Name",

@@ -1,5 +1,5 @@
 // The Chinese texts of site/teams.js.
-const texts = {
+export const texts = {
 	create: "创建团队",
 	add: "新建团队",
 	name: "名称",

@@ -1,5 +1,5 @@
 // The English texts of site/tokens.js.
-const texts = {
+export const texts = {
 	authorized: (/** @type {string} */ org) => `Authorized for ${org}`,
 	notAuthorized: (/** @type {string} */ org) => `Not authorized for ${org}`,
 	authorize: "Authorize",

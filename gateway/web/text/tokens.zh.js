@@ -1,5 +1,5 @@
 // The Chinese texts of site/tokens.js.
-const texts = {
+export const texts = {
 	authorized: (/** @type {string} */ org) => `已授权用于 ${org}`,
 	notAuthorized: (/** @type {string} */ org) => `未授权用于 ${org}`,
 	authorize: "授权",

@@ -1,7 +1,7 @@
 // The English texts of site/trust.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	verdicts: words({
 		waiting: "The pull policy check of this version is pending.",
 		grace: "This version violates the pull policy. Pulls are allowed until its grace period or exception ends.",

@@ -1,7 +1,7 @@
 // The Chinese texts of site/trust.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	verdicts: words({
 		waiting: "此版本正在等待拉取策略检查。",
 		grace: "此版本违反拉取策略。宽限期或例外结束前仍可拉取。",

@@ -1,7 +1,7 @@
 // The English texts of site/trust_marks.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	trust: "Security",
 	severities: words({critical: "Critical", high: "High", medium: "Medium", low: "Low", unknown: "Unknown"}),
 	severityLetters: words({critical: "C", high: "H", medium: "M", low: "L", unknown: "?"}),

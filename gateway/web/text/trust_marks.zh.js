@@ -1,7 +1,7 @@
 // The Chinese texts of site/trust_marks.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	trust: "安全",
 	severities: words({critical: "严重", high: "高危", medium: "中危", low: "低危", unknown: "未知"}),
 	severityLetters: words({critical: "严重", high: "高", medium: "中", low: "低", unknown: "?"}),

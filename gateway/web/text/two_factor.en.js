@@ -1,5 +1,5 @@
 // The English texts of site/two_factor.js.
-const texts = {
+export const texts = {
 	title: "Two-factor sign-in",
 	why: "Asks for a code from an authenticator app after your local or LDAP password. Tokens are not affected.",
 	on: "On",

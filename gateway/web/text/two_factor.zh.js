@@ -1,5 +1,5 @@
 // The Chinese texts of site/two_factor.js.
-const texts = {
+export const texts = {
 	title: "双因素登录",
 	why: "输入本地或 LDAP 密码后，还需输入身份验证器应用中的验证码。令牌不受影响。",
 	on: "已开启",

@@ -1,6 +1,6 @@
 // The English texts of site/users.js.
 
-const u = {
+export const u = {
 	findUser: "Search by username or name",
 	newUser: "New user",
 	makeUser: "Create user",

@@ -1,6 +1,6 @@
 // The Chinese texts of site/users.js.
 
-const u = {
+export const u = {
 	findUser: "用户名或姓名的一部分",
 	newUser: "新建用户",
 	makeUser: "创建用户",

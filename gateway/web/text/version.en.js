@@ -1,7 +1,7 @@
 // The English texts of site/version.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	compare: "Compare",
 	block: "Block…",
 	blocked: "This version cannot be pulled.",

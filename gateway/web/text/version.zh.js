@@ -1,7 +1,7 @@
 // The Chinese texts of site/version.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	compare: "比较",
 	block: "封禁…",
 	blocked: "此版本无法拉取。",

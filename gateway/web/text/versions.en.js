@@ -1,7 +1,7 @@
 // The English texts of site/versions.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	compare: "Compare",
 	compareSelected: "Compare selected",
 	selected: (/** @type {string} */ number) => `${number} selected`,

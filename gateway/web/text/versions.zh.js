@@ -1,7 +1,7 @@
 // The Chinese texts of site/versions.js.
-import {words} from "./core.js";
+import {words} from "./grammar";
 
-const texts = {
+export const texts = {
 	compare: "比较",
 	compareSelected: "比较所选版本",
 	selected: (/** @type {string} */ number) => `已选择 ${number} 个`,
