@@ -367,7 +367,7 @@ RETURNS TABLE (tag text, package_id bigint, name text) LANGUAGE sql STABLE AS $$
 	LEFT JOIN block_tags(p_owner, left(r.tag, 600), p_hosts) t ON true
 $$;
 
--- A whole addition in one statement, for a restore that carries blocks over.
+-- A whole addition in one statement, for a restore that carries blocks over. Only the gateways of 0.7.0 need p_revert.
 CREATE OR REPLACE FUNCTION blocks_add(p_who actor, p_owner bigint, p_images jsonb, p_reason text, p_revert jsonb,
 	p_hosts text[])
 RETURNS jsonb LANGUAGE plpgsql AS $$
