@@ -48,4 +48,4 @@ packhouse_library(packhouse_requests
 
 packhouse_program(packhouse-gateway . ${web_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
-		packhouse_directory packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::QRENCODE PkgConfig::ZSTD)
+		packhouse_directory packhouse_forge_client packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::QRENCODE PkgConfig::ZSTD)

@@ -8,9 +8,12 @@ set(chat_texts_c ${CMAKE_CURRENT_BINARY_DIR}/chat_texts.c)
 packhouse_embed(${chat_texts_c} keeper/chat ../../../gateway/web/text/*.json)
 packhouse_library(packhouse_chat keeper/chat ${chat_texts_c} LINK packhouse_detail packhouse_outgoing packhouse_model PkgConfig::PQ)
 
+# Requests to forges, for the gateways' sign-in and the keeper's sync.
+packhouse_library(packhouse_forge_client forges/client LINK packhouse_oidc)
+
 packhouse_program(packhouse-metadb cli forges keeper
 	LINK packhouse_directory packhouse_transfer packhouse_metadb packhouse_json packhouse_storage_client packhouse_bucket
-		packhouse_chat packhouse_wire packhouse_oidc packhouse_outgoing PkgConfig::JANSSON)
+		packhouse_chat packhouse_wire packhouse_forge_client packhouse_oidc packhouse_outgoing PkgConfig::JANSSON)
 
 packhouse_library(packhouse_planner cluster/planner LINK packhouse_model)
 packhouse_library(packhouse_directory directory LINK packhouse_model PkgConfig::LDAP PkgConfig::SSL PkgConfig::JANSSON)

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "metadb/core/metadb.h"
-#include "metadb/forges/fetch.h"
+#include "metadb/forges/client/fetch.h"
 
 enum forge_kind { FORGE_GITHUB, FORGE_GITEA, FORGE_GITLAB };
 

@@ -11,8 +11,8 @@
 #include "proto/base/utf8.h"
 #include "proto/json/json_text.h"
 
-static int check_bounds(struct arena *a, const char *text, size_t len, size_t max_values,
-			const char **why)
+int strict_json_bounds(struct arena *a, const char *text, size_t len, size_t max_values,
+		       const char **why)
 {
 	size_t depth = 0, values = 1;
 	bool quoted = false;
@@ -59,7 +59,7 @@ static int load(struct arena *a, const char *text, size_t len, size_t max_values
 	int rc;
 
 	*out = NULL;
-	rc = check_bounds(a, text, len, max_values, why);
+	rc = strict_json_bounds(a, text, len, max_values, why);
 	if (rc < 0)
 		return rc;
 	rc = json_text_parse(a, (struct slice){text, len}, flags, &json, why);

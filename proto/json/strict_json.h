@@ -35,5 +35,9 @@ int loose_json_object(struct arena *a, const char *text, size_t len, size_t max_
 int loose_json_unique(struct arena *a, const char *text, size_t len, size_t max_values,
 		      json_t **out, const char **why) MUST_CHECK;
 
+/* Checks only the bounds, for text that the caller parses. ERR_LIMIT. */
+int strict_json_bounds(struct arena *a, const char *text, size_t len, size_t max_values,
+		       const char **why) MUST_CHECK;
+
 /* A member that is a string, else NULL. */
 const char *strict_json_text(const json_t *object, const char *key);

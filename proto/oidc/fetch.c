@@ -24,6 +24,18 @@ bool fetch_url_allowed(const char *url)
 	return allowed;
 }
 
+bool fetch_restrict(struct outgoing_request *request)
+{
+	request->networks = OUTGOING_ANY_NETWORK;
+	request->close_connection = true;
+	/* Plain HTTP is allowed only because it does not leave this machine. */
+	request->proxy = strncasecmp(request->url, "https:", 6) == 0 ? OUTGOING_PROXY_DEFAULT
+								     : OUTGOING_PROXY_NONE;
+	/* Otherwise a client could keep an issuer's keys from loading by disconnecting. */
+	request->uninterruptible = true;
+	return fetch_url_allowed(request->url);
+}
+
 /* Returns the response's status if it is at most `max_status`, and otherwise an error. */
 static int await_request(struct outgoing *client, struct arena *a,
 			 struct outgoing_request *request, int max_status, size_t max,
@@ -33,19 +45,12 @@ static int await_request(struct outgoing *client, struct arena *a,
 	int rc;
 
 	*out = (struct slice){"", 0};
-	if (!fetch_url_allowed(request->url)) {
+	if (!fetch_restrict(request)) {
 		log_warn("outgoing request failed",
 			 "url=\"%s\" why=\"the URL must use https or a loopback host\"",
 			 request->url);
 		return ERR_UNAVAILABLE;
 	}
-	request->networks = OUTGOING_ANY_NETWORK;
-	request->close_connection = true;
-	/* Plain HTTP is allowed only because it does not leave this machine. */
-	if (strncasecmp(request->url, "https:", 6) != 0)
-		request->proxy = OUTGOING_PROXY_NONE;
-	/* Otherwise a client could keep an issuer's keys from loading by disconnecting. */
-	request->uninterruptible = true;
 	rc = await_outgoing(client, a, request, &r);
 	if (rc == 0)
 		rc = await_outgoing_body(r, max, out);
@@ -74,17 +79,6 @@ int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_
 		return 0;
 	log_warn("outgoing request failed", "url=\"%s\" why=\"%s\"", url, why);
 	return ERR_UNAVAILABLE;
-}
-
-int await_fetch_with_token(struct outgoing *client, struct arena *a, const char *url,
-			   const char *token, size_t max, struct slice *out)
-{
-	const char *headers[] = {"Accept: application/json",
-				 arena_printf(a, "Authorization: Bearer %s", token), NULL};
-	struct outgoing_request request = {
-		.url = url, .headers = headers, .total_ms = FETCH_TIMEOUT_MS};
-
-	return await_request(client, a, &request, 499, max, out);
 }
 
 int await_fetch_form(struct outgoing *client, struct arena *a, const char *url,

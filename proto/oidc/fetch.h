@@ -19,16 +19,15 @@
  */
 bool fetch_url_allowed(const char *url);
 
+/* Makes a request one to an identity provider. False: its URL is not allowed. */
+bool fetch_restrict(struct outgoing_request *request) MUST_CHECK;
+
 /*
  * GET: the body of a 200, in the arena, at most `max` bytes. ERR_UNAVAILABLE: another answer,
  * none in time, or a longer one; the log says why.
  */
 int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_t max,
 		struct slice *out) MUST_CHECK;
-
-/* GET with a bearer token: the status, if below 500, and the body. ERR_UNAVAILABLE. */
-int await_fetch_with_token(struct outgoing *client, struct arena *a, const char *url,
-			   const char *token, size_t max, struct slice *out) MUST_CHECK;
 
 struct fetch_form {
 	const char *body; /* application/x-www-form-urlencoded */

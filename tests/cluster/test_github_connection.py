@@ -195,10 +195,15 @@ def test_a_member_has_their_roles_at_the_first_sign_in(cluster, github):
     wait_for("the team is not synced", lambda: cluster.query(
         "SELECT FROM team t JOIN account o ON o.id = t.organization_id WHERE o.login = %s AND t.forge_id > 0",
         github.name.lower()))
-    github.odd = lambda path, query: (500, {}) if path.endswith("/members") else None  # stops the syncs
+    github.odd = lambda path, query: (500, {}) if path.endswith("/repos") else None  # stops the syncs
     login = new_member(github)
-    github.teams["web"]["members"][login] = "member"
+    web, github.page_size = github.teams.pop("web"), 100
+    for number in range(1100):
+        github.team(f"team-{number}", **{login: "member"})
+        if number == 150:
+            github.teams["web"] = {**web, "members": {login: "member"}}
     browser = github.signed_in(cluster, login)
+    assert github.asked.count("/api/v3/user/teams") <= 10  # of 12 pages
     assert ok(browser.call("GET", "session"), 200).json()["organizations"] == [github.name.lower()]
     ok(cluster.admin("GET", f"orgs/{github.name}/teams/web/memberships/{login}"), 200)
     assert ok(browser.call("GET", "user"), 200).json()["name"] == login.title()
@@ -225,6 +230,13 @@ def test_only_active_members_sign_in(cluster, connected):
                              ((429, {}), 503), ((500, {}), 503)):
         connected.odd = lambda path, query, response=response: response if "/memberships/" in path else None
         refusal(login, status)
+    connected.asked.clear()
+    for response in ((503, {}), (302, {}, {"Location": f"{connected.url}/elsewhere"}),
+                     (200, {**membership, "more": [0] * 30000}), (200, {**membership, "more": "x" * 2 ** 20})):
+        connected.odd = lambda path, query, response=response: response if "/memberships/" in path else None
+        refusal(login, 503)
+    assert sum(path.endswith(f"/memberships/{login}") for path in connected.asked) == 4  # no retries
+    assert "/elsewhere" not in connected.asked
     for name in login, stranger:
         ok(cluster.admin("GET", f"users/{name}"), 404)
     connected.odd = None

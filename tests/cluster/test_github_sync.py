@@ -261,8 +261,8 @@ def test_failures_remove_nobody(app):
     for installation, odd, message in (
             (None, None, "is not installed"),
             ({**good, "suspended_at": "2026-01-01T00:00:00Z"}, None, "is suspended"),
-            (reduced, None, "needs read access to Members"),
-            (good, lose_permission, "needs read access to Members"),
+            (reduced, None, "Members: read"),
+            (good, lose_permission, "Members: read"),
             (good, lambda path, _query: (401, {}) if path.startswith("/app") else None, "ID or private key"),
             (good, lambda path, _query: (401, {}) if path.startswith("/repos") else None, "token is invalid"),
             (good, lambda _path, query: (500, {}) if query.get("page") == "3" else None, "status 500")):

@@ -26,7 +26,7 @@ packhouse_fuzz_target(cursor fuzz_cursor.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(search_text fuzz_search_text.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(totp fuzz_totp.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(secret_words fuzz_secret_words.c LINK packhouse_gateway_text)
-packhouse_fuzz_target(json_repair fuzz_json_repair.c ${PROJECT_SOURCE_DIR}/metadb/forges/json_repair.c
+packhouse_fuzz_target(json_repair fuzz_json_repair.c ${PROJECT_SOURCE_DIR}/metadb/forges/client/json_repair.c
 	LINK packhouse_base PkgConfig::JANSSON)
 packhouse_fuzz_target(names fuzz_names.c LINK packhouse_gateway_text)
 packhouse_fuzz_target(secret_cipher fuzz_secret_cipher.c LINK packhouse_model)

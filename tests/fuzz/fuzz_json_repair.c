@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "metadb/forges/json_repair.h"
+#include "metadb/forges/client/json_repair.h"
 #include "proto/base/arena.h"
 #include "proto/base/utf8.h"
 

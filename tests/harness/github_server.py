@@ -15,7 +15,7 @@ from urllib.parse import parse_qsl, urlsplit
 import requests
 
 from .cluster import ROOT, free_ports
-from .forges import GitHubApp
+from .forges import Forge, GitHubApp
 from .issuer import Issuer, Key
 from .mock import body_of, send
 from .provider import Browser
@@ -72,7 +72,8 @@ class GitHubServer(GitHubApp):
         if path == "/api/v3/user":
             return 200, self.user(login, name=login.title(), email=None), {}
         if path == "/api/v3/user/teams":
-            return 200, [self.team_json(slug) for slug, team in self.teams.items() if login in team["members"]], {}
+            teams = [self.team_json(slug) for slug, team in self.teams.items() if login in team["members"]]
+            return Forge.page(self, path, query, teams)
         if path == "/api/v3/user/memberships/orgs":
             return 200, [one for org in self.organizations.values() if (one := org.membership(None, None, login))], {}
         org = next((org for org in self.organizations.values() if org.name == path.split("/")[4]), None)

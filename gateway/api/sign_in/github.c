@@ -12,7 +12,7 @@
 #include "gateway/api/object.h"
 #include "gateway/api/sign_in/login_github.h"
 #include "gateway/auth/auth.h"
-#include "gateway/identity/github_client.h"
+#include "gateway/identity/github.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"

@@ -17,7 +17,7 @@
 #include "gateway/api/sign_in/login_github.h"
 #include "gateway/auth/session.h"
 #include "gateway/http/uri.h"
-#include "gateway/identity/github_client.h"
+#include "gateway/identity/github.h"
 #include "gateway/identity/oidc_accounts.h"
 #include "gateway/identity/oidc_rules.h"
 #include "gateway/request/handlers.h"

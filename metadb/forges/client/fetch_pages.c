@@ -6,10 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "metadb/forges/fetch_private.h"
-#include "metadb/forges/json_repair.h"
+#include "metadb/forges/client/fetch_private.h"
+#include "metadb/forges/client/json_repair.h"
+#include "proto/base/log.h"
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
+#include "proto/json/strict_json.h"
+#include "proto/oidc/fetch.h"
 
 #define KEPT_READINGS 5	  /* including reads that failed partway */
 #define NESTING_MAX   100 /* jansson recurses, and a task's stack is small */
@@ -101,6 +104,18 @@ struct parsing {
 	json_t *body; /* NULL: it is not JSON, and fetch_error() has the reason */
 };
 
+static bool within_interactive_bounds(struct fetch *f, const char *url, size_t len)
+{
+	struct arena *a = arena_new();
+	const char *why;
+	int rc = strict_json_bounds(a, f->body, len, INTERACTIVE_VALUES_MAX, &why);
+
+	if (rc < 0)
+		fetch_fail(f, rc, "%s: %s", url, why);
+	arena_free(a);
+	return rc == 0;
+}
+
 static void parse_body(void *arg)
 {
 	struct parsing *p = arg;
@@ -115,9 +130,13 @@ static void parse_body(void *arg)
 			   NESTING_MAX);
 		return;
 	}
+	if (f->interactive && !within_interactive_bounds(f, p->url, len))
+		return;
 	p->body = json_loadb(f->body, len, JSON_REJECT_DUPLICATES, &error);
 	if (p->body == NULL)
 		fetch_fail(f, 0, "%s: line %d: %s", p->url, error.line, error.text);
+	if (f->interactive)
+		return;
 	drop_unused_fields(p->body);
 	json_array_foreach(p->body, i, each)
 		drop_unused_fields(each);
@@ -158,7 +177,7 @@ static int await_get_json(struct fetch *f, const char *url, json_t **out)
 
 	if (rc < 0)
 		return rc;
-	if (f->response.partial)
+	if (f->response.partial && !f->interactive)
 		return fetch_fail(f, ERR_DENIED,
 				  "%s: the list is incomplete; authorize the token for the "
 				  "organization's single sign-on",
@@ -248,9 +267,9 @@ static const char *next_url(struct fetch *f, struct arena *a)
 int await_fetch_list(struct fetch *f, struct arena *a, const char *path, json_t **out)
 {
 	const char *first = arena_printf(a, "%s/%s", f->url, path), *url = first;
-	json_t *list = json_array();
+	const int64_t deadline = clock_now_ms() + FETCH_TIMEOUT_MS;
+	json_t *list = arena_own_json(a, json_array());
 
-	arena_own_json(a, list);
 	note_page_size(f, strtoul(strrchr(path, '=') + 1, NULL, 10));
 	for (int pages = 1; pages <= FETCH_PAGES_MAX; pages++) {
 		int rc = await_add_page(f, url, list);
@@ -273,6 +292,13 @@ int await_fetch_list(struct fetch *f, struct arena *a, const char *path, json_t 
 				"cannot fetch the next page, because its link would send the "
 				"token outside the API's URL: %.200s",
 				f->response.next);
+		if (f->interactive &&
+		    (pages == INTERACTIVE_PAGES_MAX || clock_now_ms() > deadline)) {
+			log_warn("forge's list is too long or too slow, so the rest is ignored",
+				 "url=\"%s\" pages=%d", first, pages);
+			*out = list;
+			return 0;
+		}
 	}
 	return fetch_fail(f, ERR_LIMIT, "%s: more than %d pages", path, FETCH_PAGES_MAX);
 }

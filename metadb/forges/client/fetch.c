@@ -7,9 +7,10 @@
 #include <strings.h>
 #include <time.h>
 
-#include "metadb/forges/fetch_private.h"
+#include "metadb/forges/client/fetch_private.h"
 #include "proto/async/task.h"
 #include "proto/http/headers.h"
+#include "proto/oidc/fetch.h"
 
 #define RESPONSE_MS 60000
 #define REDIRECTS   3
@@ -94,6 +95,21 @@ void fetch_close(struct fetch *f)
 	free(f);
 }
 
+static void close_with_arena(void *f)
+{
+	fetch_close(f);
+}
+
+struct fetch *fetch_open_interactive(struct outgoing *o, struct arena *a, const char *url,
+				     const char *token)
+{
+	struct fetch *f = fetch_open(o, url, token, NULL);
+
+	f->interactive = true;
+	arena_defer(a, close_with_arena, f);
+	return f;
+}
+
 void fetch_wait_for_limits(struct fetch *f)
 {
 	f->command = true;
@@ -140,6 +156,11 @@ long fetch_status(const struct fetch *f)
 		       : f->response.status;
 }
 
+bool fetch_token_rejected(const struct fetch *f)
+{
+	return f->response.status == 401;
+}
+
 bool fetch_token_restricted(const struct fetch *f)
 {
 	return f->restricted;
@@ -162,19 +183,22 @@ static bool is_redirect(int status)
 static int await_response(struct fetch *f, struct arena *a, const char *url, const char *etag,
 			  struct outgoing_response **out)
 {
-	const char *headers[6] = {"Accept: application/vnd.github+json",
-				  "X-GitHub-Api-Version: 2022-11-28",
-				  ("User-Agent: packhouse-metadb/" PACKHOUSE_VERSION)};
+	const char *headers[5] = {"Accept: application/vnd.github+json",
+				  "X-GitHub-Api-Version: 2022-11-28"};
+	const int64_t ms = f->interactive ? FETCH_TIMEOUT_MS : RESPONSE_MS;
 	struct outgoing_request request = {.method = f->method,
 					   .url = url,
 					   .headers = headers,
 					   .decompress = true,
 					   .networks = f->networks,
 					   .proxy = OUTGOING_PROXY_TRUSTED,
-					   .idle_ms = RESPONSE_MS,
-					   .total_ms = RESPONSE_MS};
-	size_t last = 3;
+					   .idle_ms = ms,
+					   .total_ms = ms};
+	size_t last = 2;
 
+	if (f->interactive && !fetch_restrict(&request))
+		return fetch_fail(f, ERR_UNAVAILABLE,
+				  "%s: the URL must use https or a loopback host", url);
 	if (*etag != '\0')
 		headers[last++] = arena_printf(a, "If-None-Match: %s", etag);
 	for (int i = 0; i <= REDIRECTS; i++) {
@@ -192,7 +216,8 @@ static int await_response(struct fetch *f, struct arena *a, const char *url, con
 				url, (*out)->refused);
 		if (rc < 0)
 			return fetch_fail(f, rc, "%s: %s", url, (*out)->reason);
-		if (!is_redirect((*out)->status) || outgoing_header(*out, "Location") == NULL)
+		if (f->interactive || !is_redirect((*out)->status) ||
+		    outgoing_header(*out, "Location") == NULL)
 			return 0;
 		outgoing_close(*out);
 		request.url = outgoing_url_resolve(a, request.url,
@@ -210,7 +235,8 @@ static int await_store_response(struct fetch *f, struct arena *a, const char *ur
 {
 	const char *name, *value;
 	struct slice body;
-	int rc = await_outgoing_body(r, FETCH_BYTES_MAX, &body);
+	int rc = await_outgoing_body(
+		r, f->interactive ? INTERACTIVE_BYTES_MAX : FETCH_BYTES_MAX, &body);
 
 	if (rc == ERR_LIMIT)
 		f->response.status = 200; /* only this URL is affected */
@@ -281,7 +307,7 @@ int await_fetch_url(struct fetch *f, const char *url, const char *etag)
 			return ERR_NOT_FOUND;
 		if (!f->response.limited && status != 502 && status != 503)
 			return status == 401 || status == 403 ? ERR_DENIED : ERR_PROTOCOL;
-		rc = i < TRIES ? await_retry_pause(f) : ERR_UNAVAILABLE;
+		rc = i < TRIES && !f->interactive ? await_retry_pause(f) : ERR_UNAVAILABLE;
 		if (rc < 0)
 			return rc;
 	}

@@ -2,7 +2,7 @@
  * Removes invalid characters from JSON text. One pass suffices, without parsing, because
  * backslashes occur only inside strings.
  */
-#include "metadb/forges/json_repair.h"
+#include "metadb/forges/client/json_repair.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -23,6 +23,13 @@ struct fetch *fetch_open(struct outgoing *o, const char *url, const char *token,
 			 const char *networks);
 void fetch_close(struct fetch *f);
 /*
+ * A client for a gateway, where a user waits. The arena closes it. It follows the rules for
+ * identity providers (proto/oidc/fetch.h), never retries, and has lower limits. Objects keep
+ * all members, but a list may be incomplete, so it must not be used to remove anything.
+ */
+struct fetch *fetch_open_interactive(struct outgoing *o, struct arena *a, const char *url,
+				     const char *token);
+/*
  * Makes a client without a token act as a GitHub App in the organization with this ID. The PEM
  * key is copied. Each read must begin with await_fetch_installation().
  */
@@ -45,6 +52,8 @@ long fetch_pause(const struct fetch *f);
 /* The HTTP status of the last request. 0 if it failed for a reason that is not specific to its
  * URL: no response, a rate limit, or a token that is invalid or lacks a scope. */
 long fetch_status(const struct fetch *f);
+/* True if the status of the last request was 401. */
+bool fetch_token_rejected(const struct fetch *f);
 /* True if this is a GitHub token that may see only some repositories: it is fine-grained, an
  * app's, or a classic one that lacks the scope `repo`. */
 bool fetch_token_restricted(const struct fetch *f);
@@ -64,6 +73,20 @@ int await_fetch_list(struct fetch *f, struct arena *a, const char *path,
 /* Reads one object, in the same way. */
 int await_fetch_object(struct fetch *f, struct arena *a, const char *path,
 		       json_t **out) MUST_CHECK;
-/* Reads the App's installation, and gets a token if the client has none. Also fails if the App
- * is not installed, is suspended, or lacks a permission. */
+
+/*
+ * Finds the installation of a GitHub App, whose JWT is the token of `app`, by the ID of its
+ * organization, or else by the name. The name may be NULL, or the ID 0. *out is NULL if the App
+ * is not installed.
+ */
+int await_fetch_find_installation(struct fetch *app, struct arena *a, const char *name,
+				  int64_t id, const json_t **out) MUST_CHECK;
+/*
+ * Appends a sentence to `faults` for everything that prevents a sync, and to `gaps`, which may
+ * be NULL, for everything that only makes it incomplete. `name` denotes the organization.
+ */
+void fetch_check_installation(const json_t *installation, const char *name, json_t *faults,
+			      json_t *gaps);
+/* For fetch_use_app(): finds and checks the installation, and gets a token if the client has
+ * none. */
 int await_fetch_installation(struct fetch *f, struct arena *a, const json_t **out) MUST_CHECK;

@@ -1,10 +1,15 @@
 /* The state of a forge client, shared by the files fetch*.c. */
 #pragma once
 
-#include "metadb/forges/fetch.h"
+#include "metadb/forges/client/fetch.h"
 
 #define LINK_MAX 4096
 #define ETAG_MAX 256
+
+/* For fetch_open_interactive(). Each of a page's 100 teams repeats its organization. */
+#define INTERACTIVE_BYTES_MAX  (1024 * 1024)
+#define INTERACTIVE_VALUES_MAX 30000
+#define INTERACTIVE_PAGES_MAX  10
 
 /* The status and headers of a response. */
 struct response {
@@ -38,6 +43,7 @@ struct fetch {
 			   */
 	int limits;	  /* rate limit errors since the last success */
 	bool command;	  /* fetch_wait_for_limits() */
+	bool interactive; /* fetch_open_interactive() */
 	bool restricted;  /* fetch_token_restricted() */
 	/* The current response: */
 	struct response response;

@@ -1,45 +1,28 @@
 /* Asks GitHub about a user who signs in, and about the App and its installations. */
-#include "gateway/identity/github_client.h"
+#include "gateway/identity/github.h"
 
 #include <string.h>
 
 #include "metadb/credentials/github.h"
+#include "metadb/forges/client/fetch.h"
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
-#define RESPONSE_MAX	(1024 * 1024) /* each of 100 teams repeats its organization */
-#define RESPONSE_VALUES 30000
-
-struct api {
-	struct worker *worker;
-	struct arena *arena;
-	const json_t *connection;
-	const char *token;
-};
-
-/* Returns the status, or ERR_UNAVAILABLE, also at a rate limit. *out is set for 200. */
-static int await_get(const struct api *api, const char *path, json_t **out)
+/* Logs why the last request failed. */
+static int log_failure(const struct fetch *f)
 {
-	const char *url =
-		arena_printf(api->arena, "%s%s", row_text(api->connection, "api_url"), path);
-	const char *why = "the rate limit was exceeded", *text;
-	struct slice body;
-	int status = await_fetch_with_token(api->worker->outgoing, api->arena, url, api->token,
-					    RESPONSE_MAX, &body);
+	char why[1024];
 
-	if (status != 200 && status != 429)
-		return status;
-	/* The parser takes only objects, and some responses are lists. */
-	text = arena_printf(api->arena, "{\"body\": %.*s}", (int)body.len,
-			    (const char *)body.data);
-	if (status == 200 && strict_json_object(api->arena, text, strlen(text), RESPONSE_VALUES,
-						out, &why) == 0) {
-		*out = json_object_get(*out, "body");
-		return status;
-	}
-	log_warn("invalid response from GitHub", "url=\"%s\" why=\"%s\"", url, why);
+	log_warn("request to GitHub failed", "why=%s",
+		 log_quote(why, sizeof(why), fetch_error(f), strlen(fetch_error(f))));
 	return ERR_UNAVAILABLE;
+}
+
+/* False after a rate limit, an invalid token, or a failure of the whole server. */
+static bool is_responsive(const struct fetch *f)
+{
+	return fetch_status(f) != 0 && fetch_status(f) < 500;
 }
 
 static json_int_t id_of(const json_t *object, const char *member)
@@ -74,45 +57,48 @@ static void add_role(struct arena *a, const json_t *membership, json_int_t user,
 			 row_text(organization, "name"), role != NULL ? role : "");
 }
 
-static int await_membership(const struct api *api, const char *login, json_int_t id,
-			    json_t *roles)
+static int await_membership(struct fetch *f, struct arena *a, const json_t *organizations,
+			    const char *login, json_int_t id, json_t *roles)
 {
-	json_t *organizations = json_object_get(api->connection, "organizations");
 	json_t *organization, *found, *one;
 	int rc = ERR_NOT_FOUND;
 	size_t i, j;
 
 	json_array_foreach(organizations, i, organization) {
-		int status = await_get(api,
-				       arena_printf(api->arena, "/orgs/%s/memberships/%s",
-						    row_text(organization, "name"),
-						    uri_escape(api->arena, login, "")),
-				       &found);
+		const char *path =
+			arena_printf(a, "orgs/%s/memberships/%s",
+				     row_text(organization, "name"), uri_escape(a, login, ""));
 
-		if (status == 200)
-			add_role(api->arena, found, id, organization, roles);
-		if (status != 200 && status != 403 && status != 404)
-			rc = ERR_UNAVAILABLE;
-		if (status < 0)
+		if (await_fetch_object(f, a, path, &found) == 0)
+			add_role(a, found, id, organization, roles);
+		else if (fetch_status(f) != 403 && fetch_status(f) != 404)
+			rc = log_failure(f);
+		if (!is_responsive(f))
 			break;
 	}
+	if (json_object_size(roles) > 0 || rc != ERR_NOT_FOUND)
+		return json_object_size(roles) > 0 ? 0 : rc;
 	/* An organization may have been renamed since the last sync. */
-	if (json_object_size(roles) == 0 && rc == ERR_NOT_FOUND &&
-	    await_get(api, "/user/memberships/orgs?state=active&per_page=100", &found) == 200)
+	if (await_fetch_list(f, a, "user/memberships/orgs?state=active&per_page=100", &found) <
+	    0)
+		log_failure(f);
+	else
 		json_array_foreach(found, i, one)
 			json_array_foreach(organizations, j, organization)
-				add_role(api->arena, one, id, organization, roles);
+				add_role(a, one, id, organization, roles);
 	return json_object_size(roles) > 0 ? 0 : rc;
 }
 
-/* The IDs of the user's first 100 teams, or NULL. The next sync adds whatever is missing. */
-static json_t *await_teams(const struct api *api)
+/* The IDs of the user's teams, or NULL. The next sync adds whatever is missing. */
+static json_t *await_teams(struct fetch *f, struct arena *a)
 {
-	json_t *teams, *team, *ids = arena_own_json(api->arena, json_array());
+	json_t *teams, *team, *ids = arena_own_json(a, json_array());
 	size_t i;
 
-	if (await_get(api, "/user/teams?per_page=100", &teams) != 200)
+	if (await_fetch_list(f, a, "user/teams?per_page=100", &teams) < 0) {
+		log_failure(f);
 		return NULL;
+	}
 	json_array_foreach(teams, i, team)
 		if (json_is_integer(json_object_get(team, "id")))
 			json_array_append(ids, json_object_get(team, "id"));
@@ -128,17 +114,18 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 	json_t *connection, *user;
 	const char *login;
 	json_int_t id;
-	struct api api;
+	struct fetch *f;
 	int rc = await_github_get(w->metadb, a, &connection);
 
 	if (rc == 0)
 		rc = await_oidc_client_exchange(w, a, i, s, answer, &e, &r, why);
 	if (rc < 0 || r.access_token == NULL)
 		return rc < 0 && rc != ERR_NOT_FOUND ? rc : ERR_UNAVAILABLE;
-	api = (struct api){w, a, connection, r.access_token};
-	rc = await_get(&api, "/user", &user);
-	if (rc != 200)
-		return rc < 0 ? rc : ERR_UNAVAILABLE;
+	f = fetch_open_interactive(w->outgoing, a, row_text(connection, "api_url"),
+				   r.access_token);
+	rc = await_fetch_object(f, a, "user", &user);
+	if (rc < 0)
+		return rc == -ECANCELED ? rc : log_failure(f);
 	id = json_integer_value(json_object_get(user, "id"));
 	login = strict_json_text(user, "login");
 	if (id <= 0 || login == NULL)
@@ -149,37 +136,36 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 					    login, "name", strict_json_text(user, "name"),
 					    "email", strict_json_text(user, "email")));
 	out->organizations = arena_own_json(a, json_object());
-	rc = await_membership(&api, login, id, out->organizations);
-	out->teams = rc == 0 ? await_teams(&api) : NULL;
+	rc = await_membership(f, a, json_object_get(connection, "organizations"), login, id,
+			      out->organizations);
+	out->teams = rc == 0 ? await_teams(f, a) : NULL;
 	return rc;
 }
 
 #define REPORT(...) json_array_append_new(problems, json_sprintf(__VA_ARGS__))
 
-static void report_failure(const struct api *api, int status, json_t *problems)
+static void report_failure(const struct fetch *f, const char *url, json_t *problems)
 {
-	const char *url = row_text(api->connection, "api_url");
-
-	if (status < 0)
+	log_failure(f);
+	if (!is_responsive(f) || fetch_status(f) == 200)
 		REPORT("%s is unreachable or returned an invalid response; the gateway's log "
 		       "has the reason",
 		       url);
 	else
-		REPORT("%s responded with the status %d; check the URL and the App ID", url,
-		       status);
+		REPORT("%s responded with the status %ld; check the URL and the App ID", url,
+		       fetch_status(f));
 }
 
 /* GitHub checks the client's credentials before the code, so an invalid code tests them. */
-static void await_check_client(const struct api *api, const char *secret, json_t *problems)
+static void await_check_client(struct worker *w, struct arena *a, const json_t *connection,
+			       const char *secret, json_t *problems)
 {
 	struct token_endpoint endpoint = {
-		arena_printf(api->arena, "%s/login/oauth/access_token",
-			     row_text(api->connection, "url")),
-		row_text(api->connection, "client_id"), secret, true, FETCH_TIMEOUT_MS};
+		arena_printf(a, "%s/login/oauth/access_token", row_text(connection, "url")),
+		row_text(connection, "client_id"), secret, true, FETCH_TIMEOUT_MS};
 	struct endpoint_response r;
 
-	if (await_token_endpoint(api->worker->outgoing, api->arena, &endpoint, "code=test",
-				 &r) < 0)
+	if (await_token_endpoint(w->outgoing, a, &endpoint, "code=test", &r) < 0)
 		REPORT("%s is unreachable; the gateway's log has the reason", endpoint.url);
 	else if (strcmp(r.error, "bad_verification_code") != 0)
 		REPORT("GitHub did not accept the client ID and the client secret (status %d "
@@ -189,30 +175,12 @@ static void await_check_client(const struct api *api, const char *secret, json_t
 
 static void check_installation(json_t *organization, const json_t *found, json_t *problems)
 {
-	static const char *const needed[][2] = {
-		{"members", "Members"},
-		{"metadata", "Metadata"},
-		{"organization_administration", "Administration (organization)"}};
 	const char *name = row_text(organization, "name");
 	const char *login = strict_json_text(json_object_get(found, "account"), "login");
 	json_int_t id = id_of(found, "account"),
 		   known = json_integer_value(json_object_get(organization, "id"));
 
-	for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
-		if (strict_json_text(json_object_get(found, "permissions"), needed[i][0]) ==
-		    NULL)
-			REPORT("the App lacks the permission \"%s: read\" in %s; add it in "
-			       "the App's settings, and accept the change in the "
-			       "organization's",
-			       needed[i][1], name);
-	if (strict_json_text(found, "suspended_at") != NULL)
-		REPORT("the App is suspended in %s; unsuspend it in the organization's "
-		       "settings",
-		       name);
-	if (!has_text(found, "repository_selection", "all"))
-		REPORT("the App sees only some repositories of %s; choose \"All "
-		       "repositories\" in its installation",
-		       name);
+	fetch_check_installation(found, name, problems, problems);
 	if (id <= 0 || login == NULL ||
 	    (known != 0 ? known != id : strcasecmp(login, name) != 0))
 		REPORT("the name %s belongs to another organization (ID %lld); correct the "
@@ -223,45 +191,22 @@ static void check_installation(json_t *organization, const json_t *found, json_t
 				       json_pack("{s:I, s:s}", "id", id, "name", login));
 }
 
-/* Searches by name, and then by ID, because the organization may have been renamed. */
-static int await_installation(const struct api *api, const json_t *organization, json_t **out)
-{
-	json_int_t known = json_integer_value(json_object_get(organization, "id"));
-	int status = await_get(api,
-			       arena_printf(api->arena, "/orgs/%s/installation",
-					    row_text(organization, "name")),
-			       out);
-	json_t *all, *one;
-	size_t i;
-
-	if (known == 0 || (status == 200 ? id_of(*out, "account") == known : status != 404) ||
-	    await_get(api, "/app/installations?per_page=100", &all) != 200)
-		return status;
-	json_array_foreach(all, i, one)
-		if (id_of(one, "account") == known) {
-			*out = one;
-			return 200;
-		}
-	return status;
-}
-
 void await_github_check(struct worker *w, struct arena *a, const json_t *connection,
 			const char *client_secret, const char *jwt, json_t *problems)
 {
-	struct api api = {w, a, connection, jwt};
-	json_t *app, *organization, *found;
-	int status = await_get(&api, "/app", &app);
-	const char *page;
+	const char *url = row_text(connection, "api_url"), *page;
+	struct fetch *f = fetch_open_interactive(w->outgoing, a, url, jwt);
+	json_t *app, *organization;
+	int rc = await_fetch_object(f, a, "app", &app);
 	size_t i;
 
-	if (status == 401)
+	if (fetch_token_rejected(f))
 		REPORT("GitHub did not accept the App ID and the private key; check that "
 		       "both belong to the same App, and that this server's clock is correct");
-	else if (status != 200)
-		report_failure(&api, status, problems);
-	if (status == 200 || status == 401)
-		await_check_client(&api, client_secret, problems);
-	if (status != 200)
+	else if (rc < 0)
+		return report_failure(f, url, problems);
+	await_check_client(w, a, connection, client_secret, problems);
+	if (rc < 0)
 		return;
 	if (strict_json_text(app, "client_id") != NULL &&
 	    !has_text(app, "client_id", row_text(connection, "client_id")))
@@ -270,15 +215,17 @@ void await_github_check(struct worker *w, struct arena *a, const json_t *connect
 	page = strict_json_text(app, "html_url");
 	json_array_foreach(json_object_get(connection, "organizations"), i, organization) {
 		const char *name = row_text(organization, "name");
+		const json_t *found;
 
-		status = await_installation(&api, organization, &found);
-		if (status == 200)
+		if (await_fetch_find_installation(
+			    f, a, name, json_integer_value(json_object_get(organization, "id")),
+			    &found) < 0)
+			return report_failure(f, url, problems);
+		if (found != NULL)
 			check_installation(organization, found, problems);
-		else if (status == 404)
+		else
 			REPORT("the App is not installed in %s; install it at "
 			       "%s/installations/new",
 			       name, page != NULL ? page : "APP_PAGE");
-		else
-			return report_failure(&api, status, problems);
 	}
 }

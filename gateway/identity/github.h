@@ -1,6 +1,7 @@
 /*
  * The gateway's requests to GitHub: the identity and membership of a user who signs in, and the
- * test of a connection. `connection` is an object of await_github_get().
+ * test of a connection. `connection` is an object of await_github_get(). The HTTP client is
+ * the one that sync uses.
  *
  * GitHub speaks OAuth 2 without ID tokens. The user's access token serves only these requests,
  * and is not stored.
