@@ -12,11 +12,8 @@ struct column {
 	const char *(*text)(const json_t *value); /* NULL: as_text() */
 };
 
-#define COLUMNS(...) ((const struct column[]){__VA_ARGS__, {NULL, NULL, NULL}})
-#define COLUMN(heading, path)       \
-	{                           \
-		heading, path, NULL \
-	}
+#define COLUMNS(...)	      ((const struct column[]){__VA_ARGS__, {NULL, NULL, NULL}})
+#define COLUMN(heading, path) {heading, path, NULL}
 
 /* Any value as text. An array is joined with commas, and null is empty. */
 const char *as_text(const json_t *value);

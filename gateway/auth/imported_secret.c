@@ -53,7 +53,7 @@ static struct {
 	struct rate_table *rates;
 	struct fingerprint_set charged, correct, wrong; /* of a credential and a secret */
 	struct fingerprint_set logged_in;		/* of a credential and an address */
-} * shared;
+} *shared;
 
 struct attempt {
 	const char *username, *secret;

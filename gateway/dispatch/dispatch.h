@@ -20,5 +20,6 @@ extern const struct route route_fallback[];
  * False: there are too many requests already. */
 bool dispatch_request(void *worker, struct http_stream *s, struct arena *a,
 		      const struct http_head *head);
-/* Prepares the response to one request of gateway/dispatch/dry_run_sequence.c, without sending it. */
+/* Prepares the response to one request of gateway/dispatch/dry_run_sequence.c, without sending
+ * it. */
 void await_dispatch_step(struct request *rq);

@@ -41,7 +41,7 @@ static struct shared {
 		atomic_uint failed_methods[ROUTES_MAX];
 		struct streak streak;
 	} symptom[CLASSES];
-} * shared;
+} *shared;
 
 void symptoms_setup(void)
 {

@@ -4,8 +4,8 @@
  *   {"match": {"groups": "developers"}, "login": "{preferred_username}",
  *    "name": "{name}", "email": "{email}"}
  *
- * `match` is as in gateway/identity/oidc_rules.h and never empty; {"sub": "*"} is everybody whom
- * the issuer lets in. {claim} is replaced by the text of that claim. username_derive()
+ * `match` is as in gateway/identity/oidc_rules.h and never empty; {"sub": "*"} is everybody
+ * whom the issuer lets in. {claim} is replaced by the text of that claim. username_derive()
  * makes a login from the result. Name and email are optional, and
  * so are the claims in them. null creates no accounts: they must be linked. An existing
  * account is never found this way. Pure functions; any thread.

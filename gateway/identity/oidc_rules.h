@@ -61,9 +61,9 @@ int oidc_rules_apply(struct arena *a, const json_t *rules, const json_t *claims,
 bool oidc_pattern_matches(const char *pattern, const char *text);
 
 /*
- * Building blocks, also for gateway/identity/oidc_accounts.h: is `match` valid, do its conditions
- * hold, and a text with {claim} replaced. That one is NULL if a claim is missing or the text
- * gets longer than OIDC_TEXT_MAX.
+ * Building blocks, also for gateway/identity/oidc_accounts.h: is `match` valid, do its
+ * conditions hold, and a text with {claim} replaced. That one is NULL if a claim is missing or
+ * the text gets longer than OIDC_TEXT_MAX.
  */
 bool oidc_match_valid(const json_t *match);
 bool oidc_match_fits(struct arena *a, const json_t *match, const json_t *claims);

@@ -52,7 +52,7 @@ static struct schedule {
 	_Atomic int64_t due_ms;		  /* 0: no worker has started yet */
 	_Atomic int64_t unrecorded_since; /* rounds have ended in an error since then, or 0 */
 	_Atomic bool client_seen;	  /* at the public address */
-} * shared;
+} *shared;
 static struct task *running;
 static char listener_url[ADDRESS_TEXT_MAX + 16];
 

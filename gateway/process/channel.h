@@ -4,8 +4,8 @@
  *
  * A message is one byte of kind, a text, and maybe open files. A worker reports changes of its
  * readiness, and dumps its tasks when asked. A closed channel means that the other process has
- * ended: a worker whose parent is gone ends, too. gateway/process/handover.h has the protocol between
- * two gateways.
+ * ended: a worker whose parent is gone ends, too. gateway/process/handover.h has the protocol
+ * between two gateways.
  */
 #pragma once
 

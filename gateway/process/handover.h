@@ -15,8 +15,8 @@
  */
 #pragma once
 
-#include "gateway/process/channel.h"
 #include "gateway/net/listen.h"
+#include "gateway/process/channel.h"
 
 /*
  * Ask the running gateway. 0 and a channel in *channel, with its sockets in `users` and

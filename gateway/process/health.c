@@ -28,7 +28,7 @@ enum fault_kind { PUSHES, PULLS, OWN, FAULT_KINDS };
 static struct worker_health {
 	_Atomic int64_t expires_ms;
 	const char *_Atomic fault[FAULT_KINDS];
-} * shared;
+} *shared;
 static unsigned worker_count;
 
 void health_setup(unsigned workers)

@@ -8,8 +8,8 @@
 #include <poll.h>
 #include <string.h>
 
-#include "gateway/process/health.h"
 #include "gateway/net/tls.h"
+#include "gateway/process/health.h"
 #include "gateway/process/parent_private.h"
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"

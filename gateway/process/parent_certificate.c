@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "gateway/process/certificate_problems.h"
 #include "gateway/net/tls.h"
+#include "gateway/process/certificate_problems.h"
 #include "gateway/process/parent_private.h"
 #include "proto/base/log.h"
 

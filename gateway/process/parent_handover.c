@@ -1,10 +1,10 @@
 /*
  * Taking over from the gateway before this one, and handing over to the next one.
  *
- * gateway/process/handover.h has the protocol. A successor takes over when all its workers are ready.
- * If storage allows only reads it takes over after FULLY_READY_MS, because the predecessor is
- * no better off. After TAKEOVER_MAX_MS it gives up, and the predecessor goes on: no user
- * notices.
+ * gateway/process/handover.h has the protocol. A successor takes over when all its workers are
+ * ready. If storage allows only reads it takes over after FULLY_READY_MS, because the
+ * predecessor is no better off. After TAKEOVER_MAX_MS it gives up, and the predecessor goes on:
+ * no user notices.
  */
 #include <signal.h>
 #include <stdio.h>

@@ -9,11 +9,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "gateway/process/channel.h"
 #include "gateway/net/listen.h"
+#include "gateway/process/channel.h"
 #include "gateway/process/worker_process.h"
-#include "proto/async/loop.h"
 #include "proto/async/health_listener.h"
+#include "proto/async/loop.h"
 #include "proto/settings/settings.h"
 
 struct parent;

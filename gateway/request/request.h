@@ -159,8 +159,9 @@ static inline bool request_is(const struct request *rq, enum method m)
 }
 
 /*
- * The 503 of this request is no symptom of a fault (gateway/dispatch/symptoms.h): an administrator has
- * asked for it, clients have reached a limit, or a server that a user chose has failed.
+ * The 503 of this request is no symptom of a fault (gateway/dispatch/symptoms.h): an
+ * administrator has asked for it, clients have reached a limit, or a server that a user chose
+ * has failed.
  */
 static inline void request_excuse(struct request *rq)
 {

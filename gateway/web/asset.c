@@ -89,11 +89,12 @@ static int reply_from_directory(struct request *rq, const char *type, const char
 	if (*file == '.' || file[strspn(file, NAME_CHARACTERS)] != '\0')
 		return reply_no_asset(rq);
 	if (strchr(file, '.') == NULL) {
-		text = arena_printf(a, "export * from \"./%s%s%s.js\";\n", file, texts ? "." : "",
-				    texts ? web_language(rq) : "");
+		text = arena_printf(a, "export * from \"./%s%s%s.js\";\n", file,
+				    texts ? "." : "", texts ? web_language(rq) : "");
 		return reply_bytes(rq, 200, type, text, strlen(text));
 	}
-	path = arena_printf(a, "%s/%s/%s", rq->worker->set->gateway_web_folder, directory, file);
+	path = arena_printf(a, "%s/%s/%s", rq->worker->set->gateway_web_folder, directory,
+			    file);
 	return reply_file(rq, type, path);
 }
 

@@ -26,8 +26,8 @@ struct issuer_sign_in {
 	const char *groups_claim;
 	bool renewal, renewal_consent;
 	bool github; /* it is the connection to GitHub */
-	const char
-		*creates; /* JSON: gateway/identity/oidc_accounts.h; "null": no accounts are made */
+	const char *creates; /* JSON: gateway/identity/oidc_accounts.h; "null": no accounts are
+				made */
 };
 /* With its issuer; the ID 0 selects the connection to GitHub. ERR_NOT_FOUND: no such issuer, or
  * it is not used for signing in. */

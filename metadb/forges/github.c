@@ -151,8 +151,8 @@ static int await_add_people(struct reader *r)
 static int await_add_team(struct reader *r, const json_t *from)
 {
 	const char *slug = reader_text(from, "slug");
-	const char *path = arena_printf(r->a, "orgs/%s/teams/%s", r->name,
-					uri_escape(r->a, slug, ""));
+	const char *path =
+		arena_printf(r->a, "orgs/%s/teams/%s", r->name, uri_escape(r->a, slug, ""));
 	const char *parent = reader_text(json_object_get(from, "parent"), "slug");
 	const char *privacy = reader_text(from, "privacy");
 	bool secret = !reader_known(r, "team", slug, "privacy", privacy, "closed secret") ||

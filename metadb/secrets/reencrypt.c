@@ -17,16 +17,13 @@ struct secret_column {
 };
 
 /* A text column in which '' means no secret, in a table with a positive bigint key. */
-#define COLUMN(purpose, label, table, id, column)                                            \
-	{                                                                                    \
-		purpose, label,                                                              \
-			"SELECT " id ", " column " FROM " table " WHERE " id                 \
-			" > $1 AND " column " <> '' AND secret_key_id(" column               \
-			") <> $2 ORDER BY " id " LIMIT 200",                                 \
-			"UPDATE " table " SET " column " = $3 WHERE " id " = $1 AND " column \
-			" = $2 AND secret_key_id($3) = "                                     \
-			"(SELECT key_id FROM secret_state)"                                  \
-	}
+#define COLUMN(purpose, label, table, id, column)                                 \
+	{purpose, label,                                                          \
+	 "SELECT " id ", " column " FROM " table " WHERE " id " > $1 AND " column \
+	 " <> '' AND secret_key_id(" column ") <> $2 ORDER BY " id " LIMIT 200",  \
+	 "UPDATE " table " SET " column " = $3 WHERE " id " = $1 AND " column     \
+	 " = $2 AND secret_key_id($3) = "                                         \
+	 "(SELECT key_id FROM secret_state)"}
 
 /* All encrypted columns except signing seeds, which signing_key_create() replaces instead. */
 static const struct secret_column columns[] = {

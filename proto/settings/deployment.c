@@ -15,10 +15,7 @@ static const struct server_command {
 	enum command_place place;
 	const char *compose, *kubernetes;
 } commands[] = {
-#define ROW(pattern, place)                \
-	{                                  \
-		pattern, place, NULL, NULL \
-	}
+#define ROW(pattern, place) {pattern, place, NULL, NULL}
 	ROW("status", RUNS_ANYWHERE),
 	ROW("nodes", RUNS_ANYWHERE),
 	ROW("check", RUNS_ANYWHERE),

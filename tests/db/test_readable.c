@@ -108,7 +108,7 @@ static const char answers[] =
 	" ORDER BY " order " " part ")"
 #define QUERY(namespace, repository)                                              \
 	"ROW(k.whose, k.token, false, " namespace ", k.visibilities, " repository \
-						  ", NULL, NULL, NULL)::package_query"
+	", NULL, NULL, NULL)::package_query"
 #define FOUND_BY(word)                                                                      \
 	"ROW(k.whose, k.token, false, NULL, k.visibilities, NULL, NULL, NULL, ARRAY['" word \
 	"'])::package_query"

@@ -37,7 +37,7 @@ static bool next_digits(void *arg, uint64_t at, size_t wanted, struct file_range
 static void send_digits(struct http_stream *s, const struct http_head *h)
 {
 	struct reply_head head = {.status = 200, .length = 1 + (int64_t)digits.len};
-	struct iovec first = {(void *)(uintptr_t) ">", 1};
+	struct iovec first = {(void *)(uintptr_t)">", 1};
 
 	(void)h;
 	assert_true(s->sends_files);

@@ -124,7 +124,7 @@ static void deletions(struct all_orders *o, const struct state *now)
 			come(o, next);
 		} else if (d->phase != NONE) {
 			if (d->phase == TAKEN)
-				next.has &= (uint8_t) ~(1u << d->node);
+				next.has &= (uint8_t)~(1u << d->node);
 			next.order[i] = (struct order){0};
 			come(o, next);
 		}
@@ -166,7 +166,7 @@ static void drop(struct all_orders *o, const struct state *now, unsigned flight,
 			continue;
 		next.order[i] =
 			(struct order){SENT, (uint8_t)node, rules & F1 ? f->epoch : now->epoch};
-		next.flight[flight].shown &= (uint8_t) ~(1u << node);
+		next.flight[flight].shown &= (uint8_t)~(1u << node);
 		come(o, next);
 		return;
 	}

@@ -119,14 +119,8 @@ static void image_with_several_tags_counts_once(void **state)
 #define NEWEST_VERSION(more)                                                           \
 	"{\"rules\": [{\"name\": \"r\", \"tags\": [\"*\"], \"keep\": {\"newest\": 1, " \
 	"\"order\": \"version\"" more "}}]}"
-#define IMAGE(tag, why)                       \
-	{                                     \
-		tag, 9, RETENTION_##why, 0, 0 \
-	}
-#define CHART(tag, why)                                                          \
-	{                                                                        \
-		tag, 9, RETENTION_##why, 0, RETENTION_ARTIFACT | RETENTION_CHART \
-	}
+#define IMAGE(tag, why) {tag, 9, RETENTION_##why, 0, 0}
+#define CHART(tag, why) {tag, 9, RETENTION_##why, 0, RETENTION_ARTIFACT | RETENTION_CHART}
 
 static void numbered_suffix_never_displaces_the_release(void **state)
 {

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "gateway/api/slots.h"
 #include "gateway/api/sign_in/two_factor.h"
+#include "gateway/api/slots.h"
 #include "gateway/auth/session.h"
 #include "gateway/identity/username.h"
 #include "gateway/request/json.h"

@@ -279,6 +279,5 @@ int api_github_registration(struct request *rq)
 				  "&organization_administration=read",
 				  at.web, name, name,
 				  uri_escape(rq->arena, request_base_url(rq), ""),
-				  uri_escape(rq->arena,
-						      login_github_callback_url(rq), ""))));
+				  uri_escape(rq->arena, login_github_callback_url(rq), ""))));
 }

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "gateway/api/accounts/account.h"
-#include "gateway/api/teams/team.h"
 #include "gateway/api/sign_in/login_oidc.h"
 #include "gateway/api/sign_in/password_work.h"
+#include "gateway/api/teams/team.h"
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/session.h"

@@ -82,9 +82,9 @@ static const char *describe_change(const struct event *e, const json_t *values)
 	const char *other =
 		e->chinese ? "更改了 {target}（{action}）" : "changed {target} ({action})";
 	struct arena *a = e->arena;
-	const char *template =
-		json_string_value(find_template(file, "sentences", key)
-					  ?: find_template(file, "sentences", dot ? dot + 1 : key));
+	const char *template = json_string_value(
+		find_template(file, "sentences", key)
+			?: find_template(file, "sentences", dot ? dot + 1 : key));
 
 	return arena_printf(a, "%s %s", fill(a, "{actor}", values) ?: text_of(file, "itself"),
 			    fill(a, template, values) ?: fill(a, other, values) ?: key);
@@ -117,8 +117,8 @@ static const char *describe_problem(const struct event *e, const json_t *problem
 	if (e->chinese) {
 		json_t *parsed = arena_own_json(a, problem_detail_parse(code, detail));
 		const json_t *texts = find_template(problem_text_zh, "problems", code);
-		const char *template = json_string_value(
-			find_template(problem_text_zh, "details", text_of(parsed, "message_code")));
+		const char *template = json_string_value(find_template(
+			problem_text_zh, "details", text_of(parsed, "message_code")));
 
 		summary = json_string_value(json_array_get(texts, 0)) ?: summary;
 		detail = fill(a, template, json_object_get(parsed, "message_params")) ?: detail;

@@ -28,7 +28,7 @@
 static struct {
 	_Atomic uint64_t word[WORDS], checksum;
 	_Atomic int64_t next_query_us, last_request_us, busy_until_us;
-} * shared;
+} *shared;
 static int published_fd; /* an eventfd that is written for each result, and never read */
 
 struct position_source {
