@@ -33,7 +33,7 @@ static const struct {
 
 static bool print_values(const char *name)
 {
-	for (size_t i = 0; i < sizeof(VALUES) / sizeof(VALUES[0]); i++)
+	for (size_t i = 0; i < countof(VALUES); i++)
 		if (equal(name, VALUES[i].name)) {
 			puts(VALUES[i].lines);
 			return true;

@@ -70,7 +70,7 @@ json_t *aliases_of(const char *verb)
 {
 	json_t *aliases = pack("[]");
 
-	for (size_t i = 0; i < sizeof(ALIASES) / sizeof(ALIASES[0]); i++)
+	for (size_t i = 0; i < countof(ALIASES); i++)
 		if (equal(verb, ALIASES[i].verb))
 			json_array_append(aliases, pack("s", ALIASES[i].alias));
 	return aliases;

@@ -27,7 +27,7 @@ const char *as_account_state(const json_t *user)
 		{"not_verified", "not verified by a provider"},
 	};
 
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		if (equal(text_at(user, "account_state_reason"), texts[i][0]))
 			return texts[i][1];
 	if (equal(text_at(user, "account_state"), "blocked"))
@@ -91,7 +91,7 @@ const char *as_size(const json_t *bytes)
 
 	if (!json_is_number(bytes))
 		return "";
-	for (; size >= 999.5 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
+	for (; size >= 999.5 && unit + 1 < countof(units); unit++)
 		size /= 1000;
 	return format("%.3g %s", size, units[unit]);
 }

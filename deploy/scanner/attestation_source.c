@@ -103,8 +103,7 @@ const char *attestation_source_mismatch(const struct attestation *at, const json
 	const char *reason = certificate == NULL ? "the certificate cannot be read" : NULL;
 	size_t checked = 0;
 
-	for (size_t i = 0; reason == NULL && i < sizeof(EXTENSIONS) / sizeof(EXTENSIONS[0]);
-	     i++) {
+	for (size_t i = 0; reason == NULL && i < countof(EXTENSIONS); i++) {
 		const json_t *globs = json_object_get(source, EXTENSIONS[i].list);
 
 		if (globs == NULL)

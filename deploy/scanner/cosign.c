@@ -45,10 +45,9 @@ static int run_cosign(struct job *job, const json_t *signer, const char *const *
 	rejected =
 		r.status == 1 && (strstr(r.message, "error during command execution") != NULL ||
 				  has_prefix(r.message, "..."));
-	for (size_t i = 0; i < sizeof(SETUP_ERRORS) / sizeof(SETUP_ERRORS[0]); i++)
+	for (size_t i = 0; i < countof(SETUP_ERRORS); i++)
 		rejected = rejected && strstr(r.message, SETUP_ERRORS[i]) == NULL;
-	for (size_t i = 0; reason != NULL && i < sizeof(REJECTIONS) / sizeof(REJECTIONS[0]);
-	     i++)
+	for (size_t i = 0; reason != NULL && i < countof(REJECTIONS); i++)
 		if (strstr(r.message, REJECTIONS[i].message) != NULL)
 			*reason = REJECTIONS[i].reason;
 	return rejected ? 0

@@ -158,7 +158,7 @@ static const char *stage_archive(struct arena *a, int fd, const char **name)
 		rc = -errno;
 	if (to >= 0)
 		close(to);
-	for (size_t i = 0; rc == 0 && i < sizeof(formats) / sizeof(formats[0]); i++) {
+	for (size_t i = 0; rc == 0 && i < countof(formats); i++) {
 		if (strncmp(magic, formats[i][0], strlen(formats[i][0])) != 0)
 			continue;
 		*name = formats[i][1];
@@ -179,7 +179,7 @@ static void link_database(struct arena *a, const char *from, const char *to)
 {
 	if (make_directories(arena_printf(a, "%s/" SCHEMA, to)) < 0)
 		return;
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+	for (size_t i = 0; i < countof(files); i++)
 		if (link(arena_printf(a, "%s/" SCHEMA "/%s", from, files[i]),
 			 arena_printf(a, "%s/" SCHEMA "/%s", to, files[i])) < 0)
 			return;
@@ -190,7 +190,7 @@ static const char *publish(struct arena *a, const char *staged)
 	const char *next = path_of(a, "database.next");
 	int rc = file_sync(arena_printf(a, "%s/" SCHEMA, staged));
 
-	for (size_t i = 0; rc == 0 && i < sizeof(files) / sizeof(files[0]); i++)
+	for (size_t i = 0; rc == 0 && i < countof(files); i++)
 		rc = file_sync(arena_printf(a, "%s/" SCHEMA "/%s", staged, files[i]));
 	if (rc == 0 && (rc = file_rename(next, path_of(a, "import/replaced"))) == -ENOENT)
 		rc = 0;

@@ -146,7 +146,7 @@ static int dispatch(struct arena *a, char *const *argv)
 		return report(EXIT_USAGE, error);
 	name = args.operand_count > 0 ? args.operands[0] : "serve";
 	file = args.operand_count > 1 ? args.operands[1] : NULL;
-	for (size_t i = 0; i < sizeof(COMMANDS) / sizeof(COMMANDS[0]); i++) {
+	for (size_t i = 0; i < countof(COMMANDS); i++) {
 		if (strcmp(COMMANDS[i].name, name) != 0)
 			continue;
 		if (file != NULL && !COMMANDS[i].has_operand)

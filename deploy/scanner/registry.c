@@ -165,7 +165,7 @@ bool registry_is_unavailable(const struct registry_response *response)
 
 void registry_close(void)
 {
-	for (size_t i = 0; i < sizeof(connections) / sizeof(connections[0]); i++) {
+	for (size_t i = 0; i < countof(connections); i++) {
 		curl_easy_cleanup(connections[i]);
 		connections[i] = NULL;
 	}

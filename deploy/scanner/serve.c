@@ -123,7 +123,7 @@ static void handle_job(struct job *job, const char *type)
 				     err_text(rc)));
 		return;
 	}
-	for (size_t i = 0; i < sizeof(HANDLERS) / sizeof(HANDLERS[0]); i++) {
+	for (size_t i = 0; i < countof(HANDLERS); i++) {
 		if (strcmp(HANDLERS[i].type, type) != 0)
 			continue;
 		if (HANDLERS[i].run(job, &result) == 0)

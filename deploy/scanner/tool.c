@@ -75,7 +75,7 @@ static char **environment_of(struct arena *a, const struct tool_call *call, cons
 {
 	const struct settings *s = settings();
 	char **env = arena_alloc(a, WORDS_MAX * sizeof(*env));
-	size_t n = sizeof(ENVIRONMENT) / sizeof(ENVIRONMENT[0]);
+	size_t n = countof(ENVIRONMENT);
 
 	memcpy(env, ENVIRONMENT, sizeof(ENVIRONMENT));
 	env[n++] = arena_printf(a, "HOME=%s", tmp != NULL ? tmp : "/nonexistent");

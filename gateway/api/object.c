@@ -245,7 +245,7 @@ static json_t *convert(struct request *rq, const char *format, const json_t *val
 		return api_kept_fields(format, value);
 	while (strcmp(formats[i].name, format) != 0) {
 		i++;
-		assert(i < sizeof(formats) / sizeof(formats[0]));
+		assert(i < countof(formats));
 	}
 	return json_is_null(value) ? json_null() : formats[i].convert(rq, value);
 }

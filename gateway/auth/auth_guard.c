@@ -44,7 +44,7 @@ void auth_guard_changes(struct request *rq)
 	g->site_admin = auth_site_admin(rq);
 	g->locks = (rq->match.route->flags & UNLOCKED) == 0;
 	g->revokes = auth_revokes(rq);
-	for (size_t i = 0; i < sizeof(account_params) / sizeof(account_params[0]); i++) {
+	for (size_t i = 0; i < countof(account_params); i++) {
 		const char *login = request_param_maybe(rq, account_params[i]);
 
 		if (login != NULL)

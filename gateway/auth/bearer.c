@@ -30,7 +30,7 @@ static const struct {
 	unsigned bit;
 } action_names[] = {{"pull", BEARER_PULL}, {"push", BEARER_PUSH}, {"delete", BEARER_DELETE}};
 
-#define ACTION_NAMES (sizeof(action_names) / sizeof(action_names[0]))
+#define ACTION_NAMES countof(action_names)
 
 static struct bearer_key *key_new(int64_t id, EVP_PKEY *pkey)
 {

@@ -50,7 +50,7 @@ static bool await_rename_all(struct request *rq)
 	struct route_param *repository = param_of(rq, "repo");
 	bool renamed = false;
 
-	for (size_t i = 0; i < sizeof(logins) / sizeof(logins[0]); i++) {
+	for (size_t i = 0; i < countof(logins); i++) {
 		struct route_param *p = param_of(rq, logins[i]);
 		bool owns = strcmp(logins[i], "owner") == 0;
 

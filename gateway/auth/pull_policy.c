@@ -48,7 +48,7 @@ static bool is_publishing_tool(struct request *rq)
 		"Buildah/",  "regclient/"};
 	const char *agent = request_header(rq, "User-Agent");
 
-	for (size_t i = 0; i < sizeof(agents) / sizeof(agents[0]); i++)
+	for (size_t i = 0; i < countof(agents); i++)
 		if (has_prefix(agent, agents[i]))
 			return true;
 	return has_prefix(agent, "containerd/") && strstr(agent, "+unknown") != NULL;

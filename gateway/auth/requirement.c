@@ -74,7 +74,7 @@ const char *route_requirement(struct arena *a, const char *method, const char *p
 
 	if (own != NULL && strstr(own, "Requires ") != NULL)
 		return "";
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		const char *words;
 
 		if (strcasecmp(rows[i].method, method) != 0 ||

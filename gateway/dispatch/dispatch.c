@@ -53,7 +53,7 @@ static enum api_kind api_kind_of(struct slice path)
 	/* Longer paths are pages of an account named "service". */
 	if (path.len == strlen(harbor_token) && memcmp(path.data, harbor_token, path.len) == 0)
 		return API_REGISTRY;
-	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (unsigned i = 0; i < countof(rows); i++) {
 		size_t len = strlen(rows[i].prefix);
 
 		if (path.len >= len && memcmp(path.data, rows[i].prefix, len) == 0 &&

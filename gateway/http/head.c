@@ -222,7 +222,7 @@ static int check_names(struct adapter *ad)
 		 * another head. */
 		if (!is_token(name))
 			return fail(ad, 400, "invalid header field name");
-		for (unsigned k = 0; k < sizeof(singles) / sizeof(singles[0]); k++) {
+		for (unsigned k = 0; k < countof(singles); k++) {
 			if (!slice_is(name, singles[k]))
 				continue;
 			if ((seen & (1u << k)) != 0)

@@ -294,7 +294,7 @@ void http2_session_open(struct http2 *h, unsigned streams)
 	}
 	if (nghttp2_session_server_new2(&h->session, callbacks, h, option) != 0 ||
 	    nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings,
-				    sizeof(settings) / sizeof(settings[0])) != 0)
+				    countof(settings)) != 0)
 		fatal("out of memory");
 }
 
@@ -386,7 +386,7 @@ static nghttp2_nv field(const char *name, const char *value)
 	nghttp2_nv nv = {(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name),
 			 strlen(value), NGHTTP2_NV_FLAG_NONE};
 
-	for (size_t i = 0; i < sizeof(fleeting) / sizeof(fleeting[0]); i++)
+	for (size_t i = 0; i < countof(fleeting); i++)
 		if (strcmp(name, fleeting[i]) == 0)
 			nv.flags = NGHTTP2_NV_FLAG_NO_INDEX;
 	return nv;

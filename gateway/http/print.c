@@ -55,7 +55,7 @@ static const struct status_row rows[] = {
 
 const char *http_status_text(int status)
 {
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		if (rows[i].status == status)
 			return rows[i].text;
 	return "Status";

@@ -156,7 +156,7 @@ static bool read_key(struct arena *a, const json_t *jwk, struct jwk *out, const 
 	if (type == NULL || (use != NULL && strcmp(use, "sig") != 0) ||
 	    (kid != NULL && strlen(kid) > JWT_TEXT_MAX))
 		return false;
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+	for (size_t i = 0; i < countof(kinds); i++) {
 		if (strcmp(type, kinds[i].type) != 0)
 			continue;
 		out->algorithm = kinds[i].algorithm;

@@ -56,7 +56,7 @@ int oidc_accounts_check(struct arena *a, const json_t *creates, const char **fie
 		return ERR_SYNTAX;
 	*why = "[creation_rule_invalid] login, name and email must be strings, in which "
 	       "{claim} stands for the value of a claim";
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < countof(texts); i++) {
 		*field = arena_printf(a, "creates.%s", texts[i]);
 		if (!text_fine(creates, texts[i], i == 0))
 			return ERR_SYNTAX;

@@ -46,7 +46,7 @@ static const struct {
 
 const char *const *oidc_job_names(struct arena *a)
 {
-	const size_t count = sizeof(KNOWN) / sizeof(KNOWN[0]);
+	const size_t count = countof(KNOWN);
 	const char **names = arena_alloc(a, (count + 1) * sizeof(*names));
 
 	for (size_t i = 0; i < count; i++)
@@ -69,7 +69,7 @@ const char *oidc_job(struct arena *a, const json_t *claims)
 	json_t *job = json_object();
 	const char *text;
 
-	for (size_t i = 0; i < sizeof(KNOWN) / sizeof(KNOWN[0]); i++) {
+	for (size_t i = 0; i < countof(KNOWN); i++) {
 		const char *value = oidc_claim_text(a, claims, KNOWN[i].claim);
 
 		if (value != NULL && *value != '\0')

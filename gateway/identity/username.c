@@ -55,7 +55,7 @@ static const char *replacement(uint32_t c)
 		     {0x152, 0x153, "oe"},
 		     {'\'', 0x2019, ""}};
 
-	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+	for (size_t i = 0; i < countof(pairs); i++)
 		if (c == pairs[i].one || c == pairs[i].other)
 			return pairs[i].text;
 	return c >= 0x300 && c <= 0x36f ? "" : NULL;

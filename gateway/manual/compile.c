@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <locale.h>
 #include <stdbool.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <wctype.h>
@@ -126,7 +127,7 @@ static json_t *convert(struct compiler *c, cmark_node *node, json_t *row)
 	bool api = starts_with(c->page, "api/");
 	json_t *attributes, *element;
 
-	for (size_t i = 0; i < sizeof(TAGS) / sizeof(TAGS[0]); i++)
+	for (size_t i = 0; i < countof(TAGS); i++)
 		if (has_type(node, TAGS[i][0]))
 			tag = TAGS[i][1];
 	if (has_type(node, "html_inline") && starts_with(literal, "<br>"))

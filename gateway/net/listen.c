@@ -157,7 +157,7 @@ void listen_reject_new(const struct listen_set *s)
 		BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
 	};
 	static const struct sock_fprog program = {
-		.len = sizeof(drop_syn) / sizeof(drop_syn[0]),
+		.len = countof(drop_syn),
 		.filter = drop_syn,
 	};
 

@@ -38,7 +38,7 @@ void transport_configure_listener(int fd)
 		{SOL_SOCKET, SO_KEEPALIVE, 1},
 	};
 
-	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
+	for (size_t i = 0; i < countof(options); i++)
 		(void)setsockopt(fd, options[i].level, options[i].name, &options[i].value,
 				 sizeof(int));
 }

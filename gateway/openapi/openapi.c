@@ -42,7 +42,7 @@ static json_t *item_of(const json_t *item, const char *name, const json_t *owner
 	json_array_extend(parameters, json_object_get(owner, "parameters"));
 	json_array_extend(parameters, json_object_get(item, "parameters"));
 	json_object_set_new(copy, "parameters", parameters);
-	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+	for (size_t i = 0; i < countof(methods); i++) {
 		json_t *operation = json_object_get(copy, methods[i]);
 		const char *id = json_string_value(json_object_get(operation, "operationId"));
 
@@ -109,12 +109,12 @@ static void complete(json_t *document)
 		"x-every-operation", "x-every-body",	       "x-every-get",
 		"x-every-delete",    "x-every-path-parameter", "x-every-query",
 	};
-	const size_t count = sizeof(groups) / sizeof(groups[0]);
+	const size_t count = countof(groups);
 	const char *path;
 	json_t *item;
 
 	json_object_foreach(json_object_get(document, "paths"), path, item) {
-		for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+		for (size_t i = 0; i < countof(methods); i++) {
 			json_t *operation = json_object_get(item, methods[i]);
 			const bool applies[] = {
 				true,

@@ -50,7 +50,7 @@ static json_t *flat(const json_t *document, const json_t *schema, int depth)
 	one = json_object_get(from, "items");
 	if (one != NULL)
 		json_object_set_new(out, "items", flat(document, one, depth + 1));
-	for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++) {
+	for (size_t k = 0; k < countof(lists); k++) {
 		if (json_object_get(from, lists[k]) == NULL)
 			continue;
 		all = json_array();
@@ -93,7 +93,7 @@ static void add_fields(const json_t *document, const json_t *schema, json_t *ope
 	when = json_object_get(s, "x-closed-when");
 	if (when != NULL)
 		json_object_set(operation, "closed_when", (json_t *)when);
-	for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++)
+	for (size_t k = 0; k < countof(lists); k++)
 		json_array_foreach(json_object_get(s, lists[k]), i, one)
 			add_fields(document, one, operation, depth + 1);
 }
@@ -215,7 +215,7 @@ json_t *params_table(const json_t *document)
 
 	json_object_foreach(paths, path, item) {
 		row = json_object();
-		for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
+		for (size_t i = 0; i < countof(methods); i++)
 			if (json_object_get(item, methods[i]) != NULL)
 				json_object_set_new(row, methods[i],
 						    operation_of(document, item, methods[i]));

@@ -189,11 +189,10 @@ int descriptor_read(struct arena *a, const json_t *json, const char *path,
 					       "an object with mediaType, digest and size");
 		return ERR_SYNTAX;
 	}
-	rc = check(a, json, path, DESCRIPTOR, sizeof(DESCRIPTOR) / sizeof(*DESCRIPTOR),
-		   complaint);
+	rc = check(a, json, path, DESCRIPTOR, countof(DESCRIPTOR), complaint);
 	if (rc == 0)
 		rc = check(a, platform, arena_printf(a, "%s.platform", path), PLATFORM,
-			   sizeof(PLATFORM) / sizeof(*PLATFORM), complaint);
+			   countof(PLATFORM), complaint);
 	if (rc == 0)
 		rc = descriptor_annotations(a, annotations,
 					    arena_printf(a, "%s.annotations", path), complaint);

@@ -20,7 +20,7 @@ static const struct {
 	{LABEL_LICENSES, 256},
 	{LABEL_SOURCE, SOURCE_URL_MAX},
 };
-#define SHOWN (sizeof(shown) / sizeof(shown[0]))
+#define SHOWN countof(shown)
 
 void labels_init(struct labels *l, struct arena *a)
 {

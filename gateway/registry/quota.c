@@ -15,7 +15,7 @@ static const char *format_bytes(struct request *rq, int64_t n)
 	double x = (double)n;
 	size_t i = 0;
 
-	for (; x >= 1000 && i + 1 < sizeof(unit) / sizeof(unit[0]); i++)
+	for (; x >= 1000 && i + 1 < countof(unit); i++)
 		x /= 1000;
 	return arena_printf(rq->arena, i == 0 ? "%.0f %s" : "%.1f %s", x, unit[i]);
 }

@@ -24,7 +24,7 @@ static bool type_fine(const char *type)
 
 	if (type == NULL)
 		return true;
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+	for (size_t i = 0; i < countof(known); i++) {
 		if (strncasecmp(type, known[i], strlen(known[i])) == 0)
 			return true;
 	}
@@ -51,7 +51,7 @@ static bool says_nothing(struct slice body)
 	static const char *const empty[] = {"", "null", "[]"};
 
 	body = trimmed(body);
-	for (size_t i = 0; i < sizeof(empty) / sizeof(empty[0]); i++)
+	for (size_t i = 0; i < countof(empty); i++)
 		if (body.len == strlen(empty[i]) && memcmp(body.data, empty[i], body.len) == 0)
 			return true;
 	return false;
@@ -256,7 +256,7 @@ int api_json_invalid(struct request *rq, const char *resource, const char *field
 	bool taken = strcmp(code, "already_exists") == 0;
 	const char *words;
 
-	for (size_t i = 0; i < sizeof(syntax_codes) / sizeof(syntax_codes[0]); i++)
+	for (size_t i = 0; i < countof(syntax_codes); i++)
 		if (strcmp(syntax_codes[i].field, field) == 0 &&
 		    strcmp(syntax_codes[i].resource ?: resource, resource) == 0)
 			reply_constant(rq, syntax_codes[i].code);

@@ -48,7 +48,7 @@ static const json_t *operation_of(const struct request *rq)
 
 	if (r == NULL || strncmp(r->pattern, PREFIX, strlen(PREFIX)) != 0)
 		return NULL;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (request_is(rq, names[i].method))
 			return params_operation(table, r->pattern + strlen(PREFIX),
 						names[i].name);
@@ -515,7 +515,7 @@ static int check_page_number(struct request *rq, const json_t *operation)
 
 	if (page == NULL || strtoll(page, NULL, 10) <= 1 || field_of(operation, "page") != NULL)
 		return 0;
-	for (size_t i = 0; i < sizeof(cursors) / sizeof(cursors[0]); i++) {
+	for (size_t i = 0; i < countof(cursors); i++) {
 		const char *value = request_query(rq, cursors[i]);
 
 		if (field_of(operation, cursors[i]) == NULL)

@@ -55,7 +55,7 @@ const char *reply_error_code(const struct request *rq)
 
 	if (rq->answer.code != NULL)
 		return rq->answer.code;
-	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
+	for (size_t i = 0; i < countof(usual); i++)
 		if (usual[i].status == status)
 			return usual[i].code;
 	return "UNKNOWN";
@@ -240,7 +240,7 @@ static int api_error(struct request *rq, int status, const char *message,
 {
 	const char *code = "";
 
-	for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
+	for (size_t i = 0; i < countof(common); i++)
 		if (strcmp(strchr(common[i], ' ') + 1, message) == 0)
 			reply_constant(rq, common[i]);
 	if (rq->answer.message != NULL)

@@ -22,10 +22,10 @@ bool secret_word(const char *name)
 {
 	if (strcmp(name, harmless) == 0)
 		return false;
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; i < countof(parts); i++)
 		if (strcasestr(name, parts[i]) != NULL)
 			return true;
-	for (size_t i = 0; i < sizeof(wholes) / sizeof(wholes[0]); i++)
+	for (size_t i = 0; i < countof(wholes); i++)
 		if (strcasecmp(name, wholes[i]) == 0)
 			return true;
 	return false;

@@ -1,6 +1,7 @@
 /* A tar header needs no magic number and can be valid JSON. Only its checksum identifies it. */
 #include "gateway/text/archive_head.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #define CHECKSUM_START 148
@@ -31,7 +32,7 @@ bool may_be_archive(const unsigned char *head, size_t len)
 
 	if (len == 0 || head[0] == '\0')
 		return true;
-	for (size_t i = 0; i < sizeof(MAGIC) / sizeof(*MAGIC); i++)
+	for (size_t i = 0; i < countof(MAGIC); i++)
 		if (len >= strlen(MAGIC[i]) && memcmp(head, MAGIC[i], strlen(MAGIC[i])) == 0)
 			return true;
 	/* A skippable frame of zstd. */

@@ -86,7 +86,7 @@ void markdown_convert(struct cmark_mem *memory, FILE *in, FILE *out)
 
 	cmark_gfm_core_extensions_ensure_registered();
 	parser = cmark_parser_new_with_mem(OPTIONS, memory);
-	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
+	for (size_t i = 0; i < countof(extensions); i++)
 		cmark_parser_attach_syntax_extension(
 			parser, cmark_find_syntax_extension(extensions[i]));
 	while ((len = fread(buffer, 1, sizeof(buffer), in)) > 0)

@@ -98,7 +98,7 @@ static bool contains_secret(const struct call *c, const char *text)
 {
 	const char *values[] = {c->basic, c->authorization};
 
-	for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
+	for (size_t i = 0; i < countof(values); i++)
 		if (values[i] != NULL && strstr(text, strchr(values[i], ' ') + 1) != NULL)
 			return true;
 	return c->password != NULL && *c->password != '\0' &&
@@ -120,7 +120,7 @@ static const char *await_error_text(struct call *c)
 		return "";
 	first = json_array_get(json_object_get(root, "errors"), 0);
 	c->response.from_registry = first != NULL;
-	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys) && (!text || !*text); i++)
+	for (size_t i = 0; i < countof(keys) && (!text || !*text); i++)
 		text = strict_json_text(first != NULL ? first : root, keys[i]);
 	if (text == NULL || *text == '\0' || contains_secret(c, text))
 		return "";

@@ -78,7 +78,7 @@ static int await_send_request(struct call *c)
 		.total_ms = c->blob ? 0 : SHORT_TIMEOUT_MS,
 	};
 
-	for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
+	for (size_t i = 0; i < countof(fields); i++)
 		if (fields[i][1] != NULL)
 			*header++ =
 				arena_printf(c->arena, "%s: %s", fields[i][0], fields[i][1]);

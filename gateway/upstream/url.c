@@ -24,7 +24,7 @@ static bool is_docker_hub(const char *host)
 	static const char *const hosts[] = {"docker.io", "index.docker.io",
 					    "registry-1.docker.io", "registry.hub.docker.com"};
 
-	for (size_t i = 0; i < sizeof(hosts) / sizeof(*hosts); i++)
+	for (size_t i = 0; i < countof(hosts); i++)
 		if (strcmp(host, hosts[i]) == 0)
 			return true;
 	return false;
@@ -39,7 +39,7 @@ static const char *ecr_region(struct arena *a, const char *host)
 	if (!has_suffix(host, ".amazonaws.com") && !has_suffix(host, ".amazonaws.com.cn") &&
 	    !has_suffix(host, ".on.aws"))
 		return NULL;
-	for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++) {
+	for (size_t i = 0; i < countof(services); i++) {
 		const char *at = strstr(host, services[i]);
 
 		if (at != NULL) {

@@ -156,7 +156,7 @@ static const struct {
 	 "WHERE current_setting(s.name) <> s.value"},
 };
 
-#define COUNT (sizeof(checks) / sizeof(checks[0]))
+#define COUNT countof(checks)
 _Static_assert(COUNT <= ROW_CHECKS_MAX, "the caller's array is too small");
 
 int await_row_checks(struct metadb *db, struct row_check out[ROW_CHECKS_MAX])

@@ -680,7 +680,7 @@ const struct directory_refusal *directory_refusal(const struct directory *d)
 		{0x775, "locked", NULL},
 	};
 
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+	for (size_t i = 0; i < countof(refusals); i++)
 		if (refusals[i].code == d->session.bind_code)
 			return &refusals[i];
 	return NULL;

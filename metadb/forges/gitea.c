@@ -24,7 +24,7 @@ static const char *permission_of(struct reader *r, const char *kind, const char 
 	static const char *const words[][2] = {
 		{"read", "pull"}, {"write", "push"}, {"admin", "admin"}, {"owner", "admin"}};
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (strcmp(words[i][0], word) == 0)
 			return words[i][1];
 	reader_known(r, kind, name, "permission", word, "none");

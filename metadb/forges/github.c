@@ -29,7 +29,7 @@ static const char *permission_of(const json_t *object)
 	static const char *const names[] = {"admin", "maintain", "push", "triage", "pull"};
 	const json_t *permissions = json_object_get(object, "permissions");
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (json_is_true(json_object_get(permissions, names[i])))
 			return names[i];
 	return json_object_size(permissions) > 0 ? "unknown"

@@ -33,7 +33,7 @@ static const struct level {
 	      {30, "developers", "push"},
 	      {40, "maintainers", "maintain"},
 	      {OWNER, "owners", "admin"}};
-#define LEVELS (sizeof(levels) / sizeof(levels[0]))
+#define LEVELS countof(levels)
 
 struct gitlab {
 	struct reader *r;

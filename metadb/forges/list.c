@@ -20,7 +20,7 @@
 
 static const char *const keys[] = {"organization", "kind",   "url",	    "name",
 				   "id",	   "issuer", "same_logins", "token_file"};
-#define KEYS (sizeof(keys) / sizeof(keys[0]))
+#define KEYS countof(keys)
 
 struct reading {
 	struct arena *arena;
@@ -75,7 +75,7 @@ static enum forge_kind kind_of(struct reading *r, size_t i, const json_t *entry)
 
 	if (strcasecmp(text, "forgejo") == 0)
 		return FORGE_GITEA;
-	for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
+	for (size_t k = 0; k < countof(kinds); k++)
 		if (strcasecmp(text, kinds[k]) == 0)
 			return (enum forge_kind)k;
 	record_error(r, i, "kind", "must be github, gitea, forgejo or gitlab");

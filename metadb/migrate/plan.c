@@ -148,7 +148,7 @@ static int print_plan(struct session *s, const struct database_state *d, FILE *o
 			     print_part(s, &part_triggers, out), print_changes(s, d, true, out),
 			     print_grants(s, out)};
 
-		for (size_t i = 0; i < sizeof(did) / sizeof(did[0]); i++) {
+		for (size_t i = 0; i < countof(did); i++) {
 			if (did[i] < 0)
 				return did[i];
 			count += did[i];

@@ -75,7 +75,7 @@ static json_t *status_json(struct arena *a, const struct report *r)
 			 "reachable", reachable, "writable", writable, "error",
 			 describe_error(a, figures, stale), "stale", stale, "updated_at",
 			 figures != NULL ? r->time : NULL);
-	for (size_t i = 0; i < sizeof(counters) / sizeof(*counters); i++)
+	for (size_t i = 0; i < countof(counters); i++)
 		json_object_set_new(json, counters[i],
 				    json_integer(json_integer_value(
 					    json_object_get(figures, counters[i]))));

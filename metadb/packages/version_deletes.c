@@ -53,9 +53,7 @@ int await_version_remove(struct metadb *db, struct arena *a, const struct actor 
 	rc = await_db_row(db, a, q, read_removal, &result);
 	if (rc < 0)
 		return rc;
-	return (uint64_t)result.status < sizeof(answer) / sizeof(answer[0])
-		       ? answer[result.status]
-		       : ERR_PROTOCOL;
+	return (uint64_t)result.status < countof(answer) ? answer[result.status] : ERR_PROTOCOL;
 }
 
 int await_version_restore(struct metadb *db, const struct actor *who, int64_t package_id,
@@ -80,8 +78,7 @@ static void read_purge(void *out, struct pg_rows *r, int row)
 	struct purge_result *result = out;
 	uint64_t status = (uint64_t)pg_int(r, row, 0);
 
-	result->rc =
-		status < sizeof(answer) / sizeof(answer[0]) ? answer[status] : ERR_PROTOCOL;
+	result->rc = status < countof(answer) ? answer[status] : ERR_PROTOCOL;
 	if (result->rc == ERR_CONFLICT)
 		pg_digest(r, row, 1, result->needed_by);
 }

@@ -47,7 +47,7 @@ int pg_error_code(const char *sqlstate, bool *retry)
 	*retry = false;
 	if (sqlstate == NULL)
 		return ERR_UNAVAILABLE;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+	for (size_t i = 0; i < countof(table); i++)
 		if (strncmp(sqlstate, table[i].prefix, strlen(table[i].prefix)) == 0) {
 			*retry = table[i].retry;
 			return table[i].code;

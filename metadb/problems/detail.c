@@ -5,6 +5,7 @@
 #include "metadb/problems/detail.h"
 
 #include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 
 static const struct {
@@ -43,7 +44,7 @@ json_t *problem_detail_parse(const char *problem, const char *detail)
 	const char *colon = strstr(detail, ": "); /* may follow the reporter's name */
 	json_t *params = json_object();
 
-	for (size_t i = 0; i < sizeof(templates) / sizeof(*templates); i++) {
+	for (size_t i = 0; i < countof(templates); i++) {
 		if (strncmp(templates[i].code, problem, strlen(problem)) != 0)
 			continue;
 		if (!match(templates[i].text, detail, params)) {

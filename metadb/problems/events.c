@@ -20,7 +20,7 @@ static json_t *object_of(const char *code, const json_t *params)
 				? json_object_get(params, "process")
 				: NULL;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names) && value == NULL; i++)
+	for (size_t i = 0; i < countof(names) && value == NULL; i++)
 		value = json_object_get(params, names[i]);
 	return json_incref(value) ?: json_string("");
 }

@@ -91,7 +91,7 @@ static json_t *list_json(json_t *found, const json_t *dismissed)
 		describe(value, &kind);
 		apply_dismissal(value, json_object_get(dismissed, code));
 	}
-	for (size_t i = 0; i < sizeof(severities) / sizeof(*severities); i++)
+	for (size_t i = 0; i < countof(severities); i++)
 		json_object_foreach(found, code, value)
 			if (strcmp(row_text(value, "severity"), severities[i]) == 0)
 				json_array_append(list, value);
@@ -123,7 +123,7 @@ static void add_own_symptoms(json_t *found, struct arena *a)
 						PROBLEM_KEEPER_JOB_FAILING};
 	const char *name = log_proc();
 
-	for (size_t i = 0; i < sizeof(symptoms) / sizeof(*symptoms); i++) {
+	for (size_t i = 0; i < countof(symptoms); i++) {
 		const char *details = problem_details(symptoms[i]);
 
 		if (details != NULL && !has(found, symptoms[i]))
@@ -143,7 +143,7 @@ static void discard_heartbeats(json_t *found, json_t *status)
 	json_t *process;
 	size_t i;
 
-	for (i = 0; i < sizeof(derived) / sizeof(*derived); i++)
+	for (i = 0; i < countof(derived); i++)
 		json_object_del(found, problem_catalog[derived[i]].code);
 	json_array_foreach(json_object_get(status, "processes"), i, process) {
 		if (strcmp(row_text(process, "state"), "silent") == 0)

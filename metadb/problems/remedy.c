@@ -22,7 +22,7 @@ static const struct {
 
 static const char *insert_names(struct arena *a, const char *command, const json_t *params)
 {
-	for (size_t i = 0; i < sizeof(sources) / sizeof(*sources); i++) {
+	for (size_t i = 0; i < countof(sources); i++) {
 		const char *at = strstr(command, sources[i].metavar);
 		const char *value =
 			json_string_value(json_object_get(params, sources[i].param));

@@ -22,7 +22,7 @@ static struct verdict *verdict_slot(int64_t manifest_id, bool with_login)
 {
 	static struct verdict slots[1 << 14][2];
 
-	return &slots[(uint64_t)manifest_id % (sizeof(slots) / sizeof(*slots))][with_login];
+	return &slots[(uint64_t)manifest_id % countof(slots)][with_login];
 }
 
 static void read_verdict(void *out, struct pg_rows *r, int row)

@@ -14,8 +14,7 @@ static void read_outcome(void *out, struct pg_rows *r, int row)
 	struct outcome *outcome = out;
 	uint64_t status = (uint64_t)pg_int(r, row, 0);
 
-	outcome->rc =
-		status < sizeof(answer) / sizeof(answer[0]) ? answer[status] : ERR_PROTOCOL;
+	outcome->rc = status < countof(answer) ? answer[status] : ERR_PROTOCOL;
 	if (outcome->rc == ERR_CONFLICT)
 		pg_digest(r, row, 1, outcome->needed_by);
 }

@@ -90,7 +90,7 @@ static bool list_subjects(const struct authorize_lookup *l)
 	char list[256] = "";
 	size_t len = 0, size = sizeof(a->read.subjects);
 
-	for (size_t i = 0; i < sizeof(subjects) / sizeof(subjects[0]); i++)
+	for (size_t i = 0; i < countof(subjects); i++)
 		if (subjects[i][0] != 0)
 			len += (size_t)snprintf(list + len, sizeof(list) - len, ",%lld%d",
 						(long long)subjects[i][0], (int)subjects[i][1]);

@@ -54,7 +54,7 @@ static int64_t *clearance_slot(const struct lookup *l)
 
 	for (size_t i = 0; i < len; i++)
 		hash = hash * 31 + key[i];
-	return &slots[hash % (sizeof(slots) / sizeof(*slots))];
+	return &slots[hash % countof(slots)];
 }
 
 static void bind_find(struct pg_stmt *s, const struct lookup *l)

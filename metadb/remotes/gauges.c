@@ -18,7 +18,7 @@ static const enum metric gauges[] = {
 static void set_gauges(void *unused, struct pg_rows *r, int row)
 {
 	(void)unused;
-	for (int i = 0; i < (int)(sizeof(gauges) / sizeof(*gauges)); i++)
+	for (int i = 0; i < (int)(countof(gauges)); i++)
 		metric_set(gauges[i], r != NULL ? pg_int(r, row, i) : 0);
 }
 

@@ -80,7 +80,7 @@ bool mirror_has_organization(const struct mirror *m, const char *name)
 
 	if (strncmp(name, m->organization, len) != 0 || name[len] != '/')
 		return false;
-	for (size_t i = 0; i < sizeof(namespaced) / sizeof(*namespaced); i++)
+	for (size_t i = 0; i < countof(namespaced); i++)
 		if (strcmp(m->host, namespaced[i]) == 0)
 			return strchr(name + len + 1, '/') != NULL;
 	return true;

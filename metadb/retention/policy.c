@@ -390,7 +390,7 @@ static void evaluate_image(const struct retention_case *c, const struct claim *c
 	image->rule = claim->rule;
 	image->tag = NULL;
 	summarize_claims(c, claim, count);
-	for (size_t pass = 0; pass < sizeof(passes) / sizeof(*passes); pass++) {
+	for (size_t pass = 0; pass < countof(passes); pass++) {
 		for (size_t i = 0; i < count && image->why == RETENTION_DELETE; i++) {
 			image->why = passes[pass](c, &claim[i]);
 			if (image->why == RETENTION_DELETE)

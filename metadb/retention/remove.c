@@ -115,7 +115,7 @@ int await_retention_remove(struct metadb *db, struct arena *a,
 
 	if (rc < 0)
 		return rc;
-	if ((uint64_t)step.status >= sizeof(results) / sizeof(results[0]))
+	if ((uint64_t)step.status >= countof(results))
 		return ERR_PROTOCOL;
 	if (gone->count - at <= RETENTION_PARTS_BATCH)
 		return step.deferred ? RETENTION_DEFERRED : results[step.status];

@@ -58,7 +58,7 @@ static bool is_nightly(const char *label)
 {
 	static const char *const words[] = {"snapshot", "nightly", "canary", "dev"};
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (strncasecmp(label, words[i], strlen(words[i])) == 0)
 			return true;
 	return false;
@@ -137,7 +137,7 @@ static bool begins_with_architecture(const char *text)
 		"armhf",   "armv6",  "armv7",	"arm32v6",   "arm32v7", "i386",
 		"ppc64le", "s390x",  "loong64", "linux-386", "riscv64"};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		size_t len = strlen(names[i]);
 
 		if (strncmp(text, names[i], len) == 0 && !isalnum((unsigned char)text[len]))

@@ -116,7 +116,7 @@ int await_secrets_scan(struct metadb *db, enum secrets_action action, struct sec
 	secrets_load_keys(a, &s.ring);
 	rc = await_secrets_active_key(db, a, &s.ring, &s.key);
 	s.rewrite = action == (s.key != NULL ? SECRETS_ENCRYPT : SECRETS_DECRYPT);
-	for (size_t i = 0; rc == 0 && i < sizeof(columns) / sizeof(columns[0]); i++)
+	for (size_t i = 0; rc == 0 && i < countof(columns); i++)
 		rc = await_scan_column(&s, &columns[i]);
 	arena_free(a);
 	return rc;

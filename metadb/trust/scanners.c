@@ -120,7 +120,7 @@ static void set_gauges(void *unused, struct pg_rows *r, int row)
 					     M_KEEPER_SCANNER_SILENT, M_KEEPER_SCAN_JOBS};
 
 	(void)unused;
-	for (int i = 0; i < (int)(sizeof(gauges) / sizeof(*gauges)); i++)
+	for (int i = 0; i < (int)(countof(gauges)); i++)
 		metric_set(gauges[i], r != NULL ? pg_int(r, row, i) : 0);
 }
 

@@ -39,7 +39,7 @@ const char *err_text(int code)
 {
 	static _Thread_local char unknown[64];
 
-	for (size_t i = 0; i < sizeof(TEXTS) / sizeof(TEXTS[0]); i++)
+	for (size_t i = 0; i < countof(TEXTS); i++)
 		if (TEXTS[i].code == code)
 			return TEXTS[i].text;
 	if (code <= 0 && code > -1000)

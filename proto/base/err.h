@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdcountof.h>
 #include <stddef.h>
 
 #define MUST_CHECK	       __attribute__((warn_unused_result))

@@ -138,7 +138,7 @@ void redact_tokens(char *text)
 	mask_signatures(text);
 	/* The first characters of the markers, and of an encoded one. */
 	for (char *at = text; (at = strpbrk(at, "peOc%")) != NULL; at++) {
-		for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]); i++) {
+		for (size_t i = 0; i < countof(shapes); i++) {
 			char *body = skip_marker(at, &shapes[i]);
 
 			if (body != NULL)

@@ -27,7 +27,7 @@ static const struct {
 /* Upper ends of the buckets in microseconds; the last one is +Inf. */
 static const int64_t BUCKETS_US[] = {100,    250,     1000,    4000,	 16000,	   64000,
 				     250000, 1000000, 4000000, 16000000, 100000000};
-#define BUCKETS	 ((int)(sizeof(BUCKETS_US) / sizeof(BUCKETS_US[0])))
+#define BUCKETS	 ((int)(countof(BUCKETS_US)))
 #define CELLS	 (BUCKETS + 3)
 #define SUM_CELL (BUCKETS + 1)
 

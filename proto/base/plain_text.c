@@ -152,7 +152,7 @@ int plain_text(struct arena *a, const char *bytes, size_t len, struct slice *out
 {
 	struct slice in = {bytes, len};
 
-	for (size_t i = 0; i < sizeof(BEGINNINGS) / sizeof(BEGINNINGS[0]); i++) {
+	for (size_t i = 0; i < countof(BEGINNINGS); i++) {
 		const struct beginning *b = &BEGINNINGS[i];
 
 		if (len < b->len || memcmp(bytes, b->bytes, b->len) != 0)

@@ -16,8 +16,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-
 /* Debian 12's kernel headers end at version 2 of Landlock. */
 #define ACCESS_V1	((1ULL << 13) - 1)
 #define ACCESS_REFER	(1ULL << 13) /* version 2 */
@@ -129,13 +127,13 @@ static int restrict_files(const struct sandbox *s)
 
 	if (ruleset < 0)
 		return ruleset;
-	rc = allow_paths(ruleset, SYSTEM_FILES, COUNT(SYSTEM_FILES), ACCESS_READ);
+	rc = allow_paths(ruleset, SYSTEM_FILES, countof(SYSTEM_FILES), ACCESS_READ);
 	if (rc == 0 && s->network)
-		rc = allow_paths(ruleset, NETWORK_FILES, COUNT(NETWORK_FILES), ACCESS_READ);
+		rc = allow_paths(ruleset, NETWORK_FILES, countof(NETWORK_FILES), ACCESS_READ);
 	if (rc == 0)
-		rc = allow_paths(ruleset, s->readable, COUNT(s->readable), ACCESS_READ);
+		rc = allow_paths(ruleset, s->readable, countof(s->readable), ACCESS_READ);
 	if (rc == 0)
-		rc = allow_paths(ruleset, s->writable, COUNT(s->writable), all);
+		rc = allow_paths(ruleset, s->writable, countof(s->writable), all);
 	return enforce_ruleset(ruleset, all, rc);
 }
 
@@ -173,7 +171,7 @@ static int restrict_system_calls(bool network)
 		RETURN(SECCOMP_RET_ALLOW),
 	};
 
-	return install_filter(filter, COUNT(filter));
+	return install_filter(filter, countof(filter));
 }
 
 /* For Landlock before Linux 6.2, as in Debian 12, which lets a process truncate any file. */
@@ -190,7 +188,7 @@ static int restrict_truncation(void)
 		RETURN(SECCOMP_RET_ALLOW),
 	};
 
-	return install_filter(filter, COUNT(filter));
+	return install_filter(filter, countof(filter));
 }
 
 int sandbox_enter(const struct sandbox *s)

@@ -1,6 +1,7 @@
 /* By the first byte and the ranges of the second. */
 #include "proto/base/utf8.h"
 
+#include <stdcountof.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -119,7 +120,7 @@ static unsigned fold_letter(unsigned letter)
 		{0x400, 0x40f, 1, 0x450}, {0x410, 0x42f, 1, 0x430}, {0x490, 0x4be, 2, 0x491},
 	};
 
-	for (size_t i = 0; i < sizeof(capitals) / sizeof(capitals[0]); i++)
+	for (size_t i = 0; i < countof(capitals); i++)
 		if (letter >= capitals[i].first && letter <= capitals[i].last &&
 		    (letter - capitals[i].first) % capitals[i].step == 0)
 			return letter - capitals[i].first + capitals[i].lower;

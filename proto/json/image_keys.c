@@ -31,7 +31,7 @@ static int next_folded(const char **text)
 		char letter;
 	} FOLDS[] = {{"\u017f", 's'}, {"\u212a", 'k'}, {"\u0130", 'i'}, {"\u0131", 'i'}};
 
-	for (size_t i = 0; (**text & 0x80) != 0 && i < sizeof(FOLDS) / sizeof(*FOLDS); i++) {
+	for (size_t i = 0; (**text & 0x80) != 0 && i < countof(FOLDS); i++) {
 		if (has_prefix(*text, FOLDS[i].bytes)) {
 			*text += strlen(FOLDS[i].bytes);
 			return FOLDS[i].letter;
@@ -100,7 +100,7 @@ const char *manifest_key_fault(struct arena *a, const json_t *manifest)
 	static const char *const MEMBERS[] = {"config", "subject", "layers", "manifests"};
 	const char *fault = object_fault(a, manifest, MANIFEST_KEYS, false);
 
-	for (size_t i = 0; fault == NULL && i < sizeof(MEMBERS) / sizeof(*MEMBERS); i++) {
+	for (size_t i = 0; fault == NULL && i < countof(MEMBERS); i++) {
 		const json_t *member = json_object_get(manifest, MEMBERS[i]);
 
 		fault = descriptor_fault(a, member);

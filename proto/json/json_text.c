@@ -73,7 +73,7 @@ static const char *cause_of(struct arena *a, struct slice read, const json_error
 		return arena_printf(a, "trailing comma on line %d; remove it", comma);
 	if (json_error_code(error) == json_error_end_of_input_expected && ends_with(read, ","))
 		return "trailing comma; remove it";
-	for (size_t i = 0; i < sizeof(MISTAKES) / sizeof(MISTAKES[0]); i++)
+	for (size_t i = 0; i < countof(MISTAKES); i++)
 		if (ends_with(read, MISTAKES[i].token))
 			return MISTAKES[i].cause;
 	/* After a value, a comma would be valid too, and is usually what is missing. */

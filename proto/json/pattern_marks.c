@@ -1,6 +1,7 @@
 /* Adds and removes the marks of package patterns, for the gateway and the client. */
 #include "proto/json/pattern_marks.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 static void collect(const json_t *object, json_t *found)
@@ -8,7 +9,7 @@ static void collect(const json_t *object, json_t *found)
 	static const char *const lists[] = {"packages", "delay_tags", "protect", "fixed_tags"};
 
 	json_array_append(found, json_object_get(object, "pattern"));
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < countof(lists); i++)
 		json_array_extend(found, json_object_get(object, lists[i]));
 }
 

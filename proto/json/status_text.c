@@ -64,7 +64,7 @@ static void omit_columns(const char *const columns[][2], int *widths, size_t cou
 
 	for (size_t i = 0; i < count; i++)
 		total += (size_t)widths[i];
-	for (size_t k = 0; k < sizeof(optional) / sizeof(*optional); k++)
+	for (size_t k = 0; k < countof(optional); k++)
 		for (size_t i = 0; i < count; i++)
 			if (!report_fits(total) && strcmp(columns[i][0], optional[k]) == 0) {
 				total -= (size_t)widths[i] + 2;

@@ -45,7 +45,7 @@ static const struct {
 	{SCOPE_READ_CONFIG, "read:config", 0},
 	{SCOPE_READ_SITE_CONFIG, "read:site_config", SCOPE_READ_CONFIG},
 };
-#define SCOPE_COUNT (sizeof(SCOPES) / sizeof(SCOPES[0]))
+#define SCOPE_COUNT countof(SCOPES)
 
 enum role action_role(enum action a)
 {

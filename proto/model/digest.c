@@ -11,7 +11,7 @@ static const struct {
 	{DIGEST_SHA256, "sha256", 32},
 	{DIGEST_SHA512, "sha512", 64},
 };
-#define ALGORITHM_COUNT (sizeof(ALGORITHMS) / sizeof(ALGORITHMS[0]))
+#define ALGORITHM_COUNT countof(ALGORITHMS)
 
 size_t digest_size(enum digest_algorithm a)
 {

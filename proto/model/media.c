@@ -1,6 +1,7 @@
 /* Tables of media types. */
 #include "proto/model/media.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -38,7 +39,7 @@ size_t media_type_length(const char *type, size_t len)
 static const struct kind *find_kind(const char *type, size_t len)
 {
 	len = media_type_length(type, len);
-	for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
+	for (size_t i = 0; i < countof(KINDS); i++)
 		if (strlen(KINDS[i].type) == len && strncasecmp(KINDS[i].type, type, len) == 0)
 			return &KINDS[i];
 	return NULL;
@@ -76,7 +77,7 @@ bool media_config_speaks(const char *type, int64_t size)
 
 bool media_layer_foreign(const char *type)
 {
-	for (size_t i = 0; i < sizeof(FOREIGN) / sizeof(FOREIGN[0]); i++)
+	for (size_t i = 0; i < countof(FOREIGN); i++)
 		if (strcasecmp(FOREIGN[i], type) == 0)
 			return true;
 	return false;

@@ -123,7 +123,7 @@ bool login_reserved(const char *login)
 		"v1",	    "v2",	"v3",	     "webhooks", "well-known",	  "www",
 	};
 
-	for (size_t i = 0; i < sizeof(RESERVED) / sizeof(RESERVED[0]); i++)
+	for (size_t i = 0; i < countof(RESERVED); i++)
 		if (strcmp(login, RESERVED[i]) == 0)
 			return true;
 	return false;

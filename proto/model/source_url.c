@@ -43,7 +43,7 @@ static unsigned scheme_port(struct slice in, size_t *len)
 		       {"git+https", 443}, {"git+http", 80}, {"git+ssh", 22}};
 	const char *end = memmem(in.data, in.len, "://", 3);
 
-	for (size_t i = 0; end != NULL && i < sizeof(schemes) / sizeof(schemes[0]); i++) {
+	for (size_t i = 0; end != NULL && i < countof(schemes); i++) {
 		*len = strlen(schemes[i].name);
 		if ((size_t)(end - in.data) == *len &&
 		    strncasecmp(in.data, schemes[i].name, *len) == 0)

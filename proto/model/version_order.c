@@ -5,6 +5,7 @@
 #include "proto/model/version_order.h"
 
 #include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -58,7 +59,7 @@ size_t version_prerelease_length(const char *text)
 	static const char *const words[] = {"alpha",	"beta",	   "rc",     "pre", "preview",
 					    "snapshot", "nightly", "canary", "dev"};
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		size_t len = strlen(words[i]);
 
 		if (strncasecmp(text, words[i], len) == 0 &&

@@ -20,7 +20,7 @@ static const struct {
 
 int jwt_algorithm_parse(const char *name, enum jwt_algorithm *out)
 {
-	for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++) {
+	for (size_t i = 0; i < countof(algorithms); i++) {
 		if (strcmp(algorithms[i].name, name) == 0) {
 			*out = algorithms[i].algorithm;
 			return 0;
@@ -31,7 +31,7 @@ int jwt_algorithm_parse(const char *name, enum jwt_algorithm *out)
 
 const char *jwt_algorithm_name(enum jwt_algorithm algorithm)
 {
-	for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++)
+	for (size_t i = 0; i < countof(algorithms); i++)
 		if (algorithms[i].algorithm == algorithm)
 			return algorithms[i].name;
 	return "";

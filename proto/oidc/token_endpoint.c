@@ -46,7 +46,7 @@ bool endpoint_refused_grant(const struct endpoint_response *r)
 	static const char *const refusals[] = {"invalid_grant", "interaction_required",
 					       "consent_required", "access_denied"};
 
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+	for (size_t i = 0; i < countof(refusals); i++)
 		if (strcmp(r->error, refusals[i]) == 0)
 			return r->status != 429;
 	return false;

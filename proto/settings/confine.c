@@ -110,7 +110,7 @@ static int restrict_writes(const struct confinement *c)
 	int rc;
 
 	add_links(a, c->directory, directories);
-	rc = sandbox_restrict_writes(directories, sizeof(directories) / sizeof(*directories));
+	rc = sandbox_restrict_writes(directories, countof(directories));
 	arena_free(a);
 	return rc;
 }

@@ -78,7 +78,7 @@ const char *form_level(struct arena *a, const char *value, const char **why)
 	};
 
 	value = setting_value_bare(a, value);
-	for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
+	for (size_t i = 0; i < countof(levels); i++)
 		if (strcasecmp(value, levels[i][0]) == 0)
 			return levels[i][1];
 	return refuse(why, "expected debug, info, warn or error");

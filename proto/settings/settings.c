@@ -37,8 +37,8 @@ const struct setting_row SETTING_ROWS[] = {
 	 __VA_ARGS__},
 #include "proto/settings/settings_table.h"
 };
-const size_t SETTING_ROW_COUNT = sizeof(SETTING_ROWS) / sizeof(SETTING_ROWS[0]);
-static bool row_given[sizeof(SETTING_ROWS) / sizeof(SETTING_ROWS[0])];
+const size_t SETTING_ROW_COUNT = countof(SETTING_ROWS);
+static bool row_given[countof(SETTING_ROWS)];
 
 bool settings_given(const char *key)
 {
@@ -294,7 +294,7 @@ void setting_readers_print(FILE *out, const struct setting_row *row, const char 
 	static const char *const names[] = {"gateway", "keeper", "storage", "scanner"};
 	const char *before = "";
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		if (row->readers & (1u << i)) {
 			fprintf(out, "%s%s", before, names[i]);
 			before = separator;

@@ -39,7 +39,7 @@ size_t setting_blank(const char *text)
 
 	if (isspace((unsigned char)*text))
 		return 1;
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		if (strncmp(text, others[i], strlen(others[i])) == 0)
 			return strlen(others[i]);
 	return 0;
@@ -225,7 +225,7 @@ int setting_bool_parse(const char *text, bool *out)
 		{"1", "0"},    {"enabled", "disabled"},
 	};
 
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		for (int is_off = 0; is_off < 2; is_off++) {
 			if (strcasecmp(text, words[i][is_off]) == 0) {
 				*out = !is_off;

@@ -383,7 +383,7 @@ static void set_options(int fd)
 		       {IPPROTO_TCP, TCP_KEEPINTVL, TIMEOUT_MS / 4000}};
 
 	/* Errors are ignored, because tests use sockets that lack these options. */
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+	for (size_t i = 0; i < countof(options); i++)
 		(void)setsockopt(fd, options[i].level, options[i].name, &options[i].value,
 				 sizeof(options[i].value));
 }

@@ -34,7 +34,7 @@ static const struct {
 	{14, -EIO},
 };
 
-#define STATUSES (sizeof(statuses) / sizeof(statuses[0]))
+#define STATUSES countof(statuses)
 
 const char *wire_op_name(enum wire_op op)
 {

@@ -97,7 +97,7 @@ bool azure_parse_delegation(struct arena *a, const struct xml *root, struct azur
 	if (!s3_printable(signer.key, FIELD_MAX) ||
 	    base64_decode(a, BASE64_STANDARD, signer.key, strlen(signer.key), &bytes) < 0)
 		return false;
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+	for (size_t i = 0; i < countof(fields); i++) {
 		const char *value = xml_text(root, fields[i][0]);
 
 		if (!s3_printable(value, FIELD_MAX))

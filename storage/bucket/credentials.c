@@ -32,7 +32,7 @@ static const char *read_key_directory(struct arena *a, const char *path, struct 
 	const char **values[] = {&out->id, &out->secret, &out->token};
 
 	*out = (struct s3_keys){0};
-	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+	for (size_t i = 0; i < countof(values); i++) {
 		struct slice text;
 		const char *why;
 		int rc = plain_text_file(a, arena_printf(a, "%s/%s", path, names[i]),

@@ -224,7 +224,7 @@ static const char *parse_key_line(struct arena *a, const char *const *names, con
 		line += 6 + strspn(line + 6, BLANKS);
 	len = strcspn(line, BLANKS "=:");
 	rest = line + len + strspn(line + len, BLANKS);
-	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
+	for (size_t i = 0; i < countof(values); i++) {
 		if (len != strlen(names[i]) || strncasecmp(line, names[i], len) != 0)
 			continue;
 		if (*rest != '=' && *rest != ':')

@@ -84,7 +84,7 @@ static const char *setting_hint(const struct bucket_error *e)
 		 "blobs to the archive tier."},
 	};
 
-	for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++)
+	for (size_t i = 0; i < countof(hints); i++)
 		if (s3_code_in(e, hints[i].codes))
 			return hints[i].hint;
 	return NULL;

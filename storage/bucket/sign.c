@@ -73,7 +73,7 @@ const char *const *s3_sign_headers(struct arena *a, const struct s3_signing *s,
 		{"x-amz-date", timestamp},
 		{"x-amz-security-token", s->keys->token},
 	};
-	size_t most = sizeof(sorted) / sizeof(sorted[0]), count = 0;
+	size_t most = countof(sorted), count = 0;
 	const char **lines = arena_alloc(a, (most + 2) * sizeof(*lines));
 	const char *headers = "", *names = "", *request;
 

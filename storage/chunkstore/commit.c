@@ -31,7 +31,7 @@ static void add_part(struct batch *b, const void *bytes, size_t len)
 {
 	if (len == 0)
 		return;
-	assert(b->part_count < sizeof(b->parts) / sizeof(b->parts[0]));
+	assert(b->part_count < countof(b->parts));
 	b->parts[b->part_count++] = (struct iovec){(void *)bytes, len};
 	b->bytes += len;
 }

@@ -340,7 +340,7 @@ static int copy_state_files(struct copier *c, int from, int to)
 {
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < sizeof(state_files) / sizeof(*state_files); i++) {
+	for (size_t i = 0; rc == 0 && i < countof(state_files); i++) {
 		struct stat st;
 		int source = open_source(c, from, state_files[i], &st);
 
@@ -402,7 +402,7 @@ int disk_copy_run(struct disk_copy *copy)
 	free(c.buffer);
 	if (c.previous_disk)
 		c.previous_disk->ops->free(c.previous_disk);
-	for (size_t i = 0; i < sizeof(opened) / sizeof(*opened); i++) {
+	for (size_t i = 0; i < countof(opened); i++) {
 		if (*opened[i] >= 0)
 			close(*opened[i]);
 	}

@@ -58,7 +58,7 @@ static void check_listeners(void)
 	struct settings_listener l[SETTINGS_LISTENERS_MAX + 4];
 	size_t count = settings_listeners_of("storage.private", settings()->storage_private, l);
 
-	for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
+	for (size_t i = 0; i < countof(ports); i++) {
 		l[count] = (struct settings_listener){ports[i].key,
 						      {.port = (uint16_t)ports[i].port}};
 		snprintf(l[count++].at.host, sizeof(l[0].at.host), "%s",

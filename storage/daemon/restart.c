@@ -94,6 +94,6 @@ void restart_setup(char **argv)
 	}
 	if (putenv(history) != 0)
 		fatal("out of memory");
-	for (size_t i = 0; i < sizeof(crashes) / sizeof(*crashes); i++)
+	for (size_t i = 0; i < countof(crashes); i++)
 		sigaction(crashes[i], &action, &previous[crashes[i]]);
 }

@@ -213,7 +213,7 @@ H_TEST(a_page_costs_a_page)
 	const char *sql;
 
 	assert_int_equal(await_pg_begin(tx), 0);
-	for (size_t i = 0; i < 3 * sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < 3 * countof(cases); i++) {
 		const char *text = cases[i / 3].query;
 
 		sql = arena_printf(

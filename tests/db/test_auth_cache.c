@@ -240,7 +240,7 @@ static const char *filled(struct arena *a, const char *sql)
 		{"OTHER", app + 1},
 	};
 
-	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
+	for (size_t i = 0; i < countof(ids); i++) {
 		const char *at;
 
 		while ((at = strstr(sql, ids[i].word)) != NULL)
@@ -256,7 +256,7 @@ H_TEST(each_change_of_rights_is_seen)
 	struct auth_snapshot snapshot;
 	struct upload u;
 
-	for (size_t i = 0; i < sizeof(change) / sizeof(change[0]); i++) {
+	for (size_t i = 0; i < countof(change); i++) {
 		int rc;
 
 		snapshot = await_snapshot();

@@ -132,7 +132,7 @@ H_TEST(few_and_many_lookups_agree)
 					  &id,
 					  &nobody,
 					  &wrong};
-	enum { NAMES = sizeof(name) / sizeof(name[0]), CALLERS = sizeof(who) / sizeof(who[0]) };
+	enum { NAMES = countof(name), CALLERS = countof(who) };
 	static struct question q[NAMES * CALLERS * 2];
 	struct upload u;
 	size_t n = 0;

@@ -158,7 +158,7 @@ H_TEST(keepers_on_other_hosts_decide_whether_a_node_is_blocked)
 	};
 	char sql[512];
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		snprintf(sql, sizeof(sql),
 			 "INSERT INTO keeper (incarnation, place, unreached, local_nodes, "
 			 "cut_off) SELECT row_number() OVER (), '', u::int[], l::int[], c "

@@ -287,7 +287,7 @@ H_TEST(settings_of_a_pooled_session_are_overridden)
 	pooled = true;
 	db = open_at(&url, folder, "", PATIENT_MS);
 	pooled = false;
-	for (size_t i = 0; i < sizeof(left) / sizeof(left[0]); i++)
+	for (size_t i = 0; i < countof(left); i++)
 		assert_int_equal(await_text(db, left[i], PG_READ, NULL), 0);
 	assert_int_equal(
 		await_text(db,

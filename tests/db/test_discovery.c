@@ -275,15 +275,15 @@ H_TEST(the_catalog_is_what_may_be_read)
 	await_catalog_rows(a);
 	await_catalog_ways();
 	await_catalog_tokens();
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		await_catalog_agrees(a, words[i]);
 	await_h_sql("UPDATE account SET base_role = 0, sso_required = true "
 		    "WHERE login = 'pack'");
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		await_catalog_agrees(a, words[i]);
 	await_h_sql("INSERT INTO token_sso (token_id, organization_id) SELECT t.id, o.id "
 		    "FROM token t, account o WHERE o.login = 'pack'");
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		await_catalog_agrees(a, words[i]);
 	/* cat-9/ comes before cat/: a dash is less than a slash */
 	assert_string_equal(await_catalog(a, "", "", 1000),

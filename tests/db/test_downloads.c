@@ -414,7 +414,7 @@ H_TEST(a_batch_costs_what_is_in_it)
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 
-	for (size_t i = 0; i < sizeof(world) / sizeof(world[0]); i++)
+	for (size_t i = 0; i < countof(world); i++)
 		await_h_sql(world[i]);
 	assert_int_equal(await_pg_begin(tx), 0);
 	/* It also skips the queued rows of the other shards. */

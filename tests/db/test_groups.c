@@ -122,7 +122,7 @@ static const struct {
 H_TEST(roles_follow_groups_and_direct_changes)
 {
 	await_h_sql(world);
-	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
 		char sql[512];
 		int64_t roles;
 

@@ -713,7 +713,7 @@ H_TEST(retry_after_lengthens_the_back_off_within_a_limit)
 	struct arena *a = arena_new();
 	struct hook_message m;
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct hook_response response = {cases[i].status, 0, "{}", "", cases[i].asked};
 
 		await_h_sql("DELETE FROM hook");
@@ -748,7 +748,7 @@ H_TEST(webhooks_follow_a_new_public_url)
 	struct hook_message m;
 
 	await_h_sql("UPDATE hook_place SET public_url = NULL");
-	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
 		await_h_sql("TRUNCATE secret_process, process_settings");
 		await_h_sql(arena_printf(
 			a,

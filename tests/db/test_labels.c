@@ -294,7 +294,7 @@ H_TEST(only_where_the_pusher_may_write)
 	struct push p = {.package = "may", .role = ROLE_ADMIN};
 	struct arena *a = arena_new();
 
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+	for (size_t i = 0; i < countof(others); i++) {
 		p.text = p.tag = arena_printf(a, "m%zu", i);
 		p.source = others[i];
 		await_push(&member, p);

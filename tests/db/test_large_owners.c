@@ -381,7 +381,7 @@ H_TEST(no_statement_grows_with_the_packages)
 				      (BATCH + 20) * (i + 1));
 	}
 	await_h_sql("ANALYZE");
-	for (size_t k = 0; k < sizeof(statements) / sizeof(statements[0]); k++) {
+	for (size_t k = 0; k < countof(statements); k++) {
 		for (int i = 0; i < 2; i++)
 			w[i] = await_measured(arena_printf(mem, statements[k], (long long)ann,
 							   owners[i], owners[i]));

@@ -242,7 +242,7 @@ static int64_t await_pages_of(struct pg_tx *tx, const char *sql)
 
 static void await_ends(struct pg_tx *tx)
 {
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+	for (size_t i = 0; i < countof(ends); i++) {
 		int64_t read = await_pages_of(tx, ends[i]);
 
 		if (read > 10)
@@ -253,7 +253,7 @@ static void await_ends(struct pg_tx *tx)
 static void await_all(struct pg_tx *tx)
 {
 	await_ends(tx);
-	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++)
+	for (size_t i = 0; i < countof(pages); i++)
 		await_h_cheap(tx, pages[i].sql, pages[i].rows, pages[i].most);
 }
 
@@ -296,7 +296,7 @@ static int64_t await_number(struct pg_tx *tx, const char *sql)
 
 static void await_whole_lists(struct pg_tx *tx)
 {
-	for (size_t i = 0; i < sizeof(whole) / sizeof(whole[0]); i++) {
+	for (size_t i = 0; i < countof(whole); i++) {
 		int64_t all = await_number(tx, whole[i].all), seen;
 
 		seen = await_number(tx, whole[i].walk);
@@ -326,7 +326,7 @@ H_TEST(a_page_costs_a_page)
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 
 	assert_int_equal(await_pg_begin(tx), 0);
-	for (size_t i = 0; i < sizeof(world) / sizeof(world[0]); i++) {
+	for (size_t i = 0; i < countof(world); i++) {
 		pg_tx_add(tx, world[i]);
 		if (await_pg_tx(tx) < 0)
 			fail_msg("%s", world[i]);

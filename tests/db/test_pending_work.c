@@ -130,7 +130,7 @@ H_TEST(each_cause_is_reported_for_its_job_only)
 
 	await_create_idle_registry();
 	assert_int_equal(await_pending_kinds(checks), 0);
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		print_message("%s\n", cases[i].cause);
 		await_h_sql(cases[i].cause);
 		assert_int_equal(await_pending_kinds(checks), 1u << cases[i].kind);

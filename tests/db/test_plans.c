@@ -44,7 +44,7 @@ H_TEST(key_lookups_use_the_index_from_the_start)
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_READ);
 
 	assert_int_equal(await_pg_begin(tx), 0);
-	for (size_t i = 0; i < sizeof(lookup) / sizeof(lookup[0]); i++) {
+	for (size_t i = 0; i < countof(lookup); i++) {
 		const struct lookup_statement *s =
 			lookup_statement(h_db, PACKAGE_CACHED, lookup[i].content);
 		const char *explain = arena_printf(

@@ -405,7 +405,7 @@ H_TEST(only_the_reporter_or_its_successor_resolves_a_problem)
 		 "resolved: e"},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		await_start_anew();
 		await_h_sql(REPORT("e"));
 		await_pass("2 min");
@@ -476,7 +476,7 @@ H_TEST(a_token_notice_says_how_it_ended)
 	};
 	int64_t own = await_hook(ada, "problem");
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		await_start_anew();
 		await_add_tokens("{a}");
 		await_pass("2 min");

@@ -334,7 +334,7 @@ H_TEST(each_cause_produces_its_code)
 	await_h_sql("DELETE FROM partition_owes");
 	await_script(healthy);
 	(void)await_expect(NULL, NULL);
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		await_script(cases[i].cause);
 		assert_int_equal(await_expect(cases[i].code, cases[i].detail), 1);
 		await_script(cases[i].undo);
@@ -356,7 +356,7 @@ H_TEST(a_dump_is_complete_only_if_the_layers_survive_a_disk)
 		{"UPDATE cluster_map SET replicas = 1", false},
 	};
 
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(*layouts); i++) {
+	for (size_t i = 0; i < countof(layouts); i++) {
 		await_script(layouts[i].change);
 		await_script(
 			"DELETE FROM last_backup; PERFORM backup_record(false, false, now())");
@@ -452,7 +452,7 @@ H_TEST(cleanup_pauses_while_pull_counts_may_be_missing)
 	struct arena *a = arena_new();
 
 	/* One transaction for each case, so that only PASS() advances the time. */
-	for (size_t i = 0; i < sizeof(pauses) / sizeof(*pauses); i++)
+	for (size_t i = 0; i < countof(pauses); i++)
 		await_script(arena_printf(
 			a,
 			"%s IF least(coalesce(cleanup_paused_until(), now()), "
@@ -496,7 +496,7 @@ H_TEST(webhooks_wait_until_the_registry_holds_the_marker)
 	};
 	struct arena *a = arena_new();
 
-	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
 		await_script(arena_printf(a, "%s NULL", steps[i].step));
 		if (await_h_int("SELECT outbound_paused()::int") != steps[i].paused ||
 		    await_h_int("SELECT displaced::int FROM bucket_state") !=

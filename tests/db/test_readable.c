@@ -182,7 +182,7 @@ static const struct {
 	 "(SELECT ARRAY[a.role, a.id] FROM answer a WHERE a.token = k.token AND a.id = l.id)",
 	 "asker k, answer l WHERE l.token = 0 AND k.whose > 0"},
 };
-#define LISTS	(sizeof(lists) / sizeof(lists[0]))
+#define LISTS	countof(lists)
 #define DELETED 4 /* the last ones */
 
 static struct pg_rows *await_rows(struct pg_tx *tx, const char *sql)
@@ -216,7 +216,7 @@ static void await_world(int seed)
 
 	assert_int_equal(await_pg_begin(tx), 0);
 	await_rows(tx, arena_printf(a, "SELECT setseed(%d / 1000.0)", seed));
-	for (size_t i = 0; i < sizeof(world) / sizeof(world[0]); i++)
+	for (size_t i = 0; i < countof(world); i++)
 		await_rows(tx, world[i]);
 	await_rows(tx, answers);
 	await_rows(tx, "ALTER TABLE answer ADD PRIMARY KEY (token, id)");

@@ -393,7 +393,7 @@ static const struct {
 
 static void await_check(void)
 {
-	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
+	for (size_t i = 0; i < countof(broken); i++)
 		if (await_h_int(broken[i].sql) != 0)
 			fail_msg("%s", broken[i].what);
 }

@@ -174,7 +174,7 @@ static const struct way {
 };
 
 enum {
-	WAYS = sizeof(ways) / sizeof(ways[0]),
+	WAYS = countof(ways),
 	LOOKUPS = 200,
 	ROWS_OF_RIGHTS = 16, /* that one lookup touches at most, on the average of 200 */
 	ROWS_OF_CALLER = 2,
@@ -273,8 +273,8 @@ static void await_pages(struct pg_tx *tx, struct arena *a)
 	static const int64_t whose[] = {0, 1000007, IN_TEAMS, ON_REPOSITORIES, 1099999};
 	static const char *const last[] = {"", "o0/k5", "o1", "u5"};
 
-	for (size_t i = 0; i < sizeof(whose) / sizeof(whose[0]); i++)
-		for (size_t k = 0; k < sizeof(last) / sizeof(last[0]); k++)
+	for (size_t i = 0; i < countof(whose); i++)
+		for (size_t k = 0; k < countof(last); k++)
 			await_cheap(
 				tx,
 				arena_printf(a, "%lld after %s", (long long)whose[i], last[k]),
@@ -302,12 +302,12 @@ H_TEST(lookups_touch_few_rows)
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 
 	assert_int_equal(await_pg_begin(tx), 0);
-	for (size_t i = 0; i < sizeof(unchecked) / sizeof(unchecked[0]); i++)
+	for (size_t i = 0; i < countof(unchecked); i++)
 		await_one(tx, unchecked[i]);
 	await_one(tx, "SET LOCAL plan_cache_mode = force_generic_plan");
-	for (size_t i = 0; i < sizeof(first) / sizeof(first[0]); i++)
+	for (size_t i = 0; i < countof(first); i++)
 		await_one(tx, first[i]);
-	for (size_t i = 0; i < sizeof(world) / sizeof(world[0]); i++)
+	for (size_t i = 0; i < countof(world); i++)
 		await_one(tx, world[i]);
 	await_all_ways(tx, a);
 	await_one(tx, "SET LOCAL default_statistics_target = 1000"); /* all rows, no sample */

@@ -63,7 +63,7 @@ H_TEST(mistakes_in_records_are_errors)
 	struct pg_record room;
 	struct pg_rows r;
 
-	for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++) {
+	for (size_t i = 0; i < countof(none); i++) {
 		r = await_record(a, none[i], &room);
 		assert_int_equal(r.error, ERR_PROTOCOL);
 		assert_int_equal(pg_rows_count(&r), 0);

@@ -220,7 +220,7 @@ H_TEST(a_search_costs_a_page)
 		    "FROM account a, generate_series(1, 30000) i WHERE a.login = 'busy'");
 	await_h_sql("ANALYZE token");
 	assert_int_equal(await_pg_begin(tx), 0);
-	for (size_t i = 0; i < 3 * sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < 3 * countof(cases); i++)
 		await_h_cheap(
 			tx,
 			arena_printf(a, "SELECT * FROM tokens_search(%s)", cases[i / 3].query),

@@ -334,7 +334,7 @@ H_TEST(what_is_no_chunk_is_refused)
 	struct upload u, after;
 
 	await_start("shape", &u);
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < countof(wrong); i++) {
 		struct arena *a = arena_new();
 		struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 

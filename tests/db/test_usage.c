@@ -484,7 +484,7 @@ H_TEST(concurrent_counting_is_correct)
 {
 	struct party p[] = {{COUNTS}, {COUNTS}, {DELETES}, {PUSHES}, {PUSHES}, {PUSHES}};
 
-	await_h_all(take_part, p, sizeof(p[0]), sizeof(p) / sizeof(p[0]));
+	await_h_all(take_part, p, sizeof(p[0]), countof(p));
 	await_compare();
 }
 

@@ -31,7 +31,7 @@ static void await_sound(void)
 
 	assert_true(n > 0);
 	for (int i = 0; i < n; i++)
-		for (size_t j = 0; j < sizeof(about) / sizeof(about[0]); j++)
+		for (size_t j = 0; j < countof(about); j++)
 			if (strcmp(check[i].name, about[j]) == 0) {
 				assert_int_equal(check[i].count, 0);
 				seen++;

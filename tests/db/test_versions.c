@@ -180,7 +180,7 @@ H_TEST(what_a_version_is)
 	int64_t package = await_h_blob(alice.account_id, "what", "what");
 	struct arena *a = arena_new();
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < countof(cases); i++)
 		await_facts(package,
 			    await_described("what", package,
 					    (struct push){arena_printf(a, "{%zu}", i),
@@ -292,7 +292,7 @@ static const char *await_page(struct arena *a, const struct version_filter *f, i
 
 	assert_int_equal(await_version_page(h_db, a, f, *at, most, &list.rows, at), 0);
 	for (size_t i = 0; i < json_array_size(list.rows); i++)
-		for (size_t k = 0; k < sizeof(texts) / sizeof(texts[0]); k++) {
+		for (size_t k = 0; k < countof(texts); k++) {
 			struct digest d = h_digest(texts[k]);
 
 			if (strcmp(digest_str(a, &d),

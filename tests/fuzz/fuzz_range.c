@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct range_set set;
 	struct byte_range r;
 
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < countof(sizes); i++) {
 		if (range_parse(a, text, size, sizes[i], &set) != RANGE_PART)
 			continue;
 		assert(set.count > 0 && set.count <= RANGES_MAX);

@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const struct slice text = {(const char *)data, size};
 	struct arena *a = arena_new();
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++) {
+	for (size_t i = 0; i < countof(types); i++) {
 		check_body(scan_part_parse(a, types[i], text));
 		check_body(scan_finish_parse(a, types[i], text));
 	}

@@ -234,7 +234,7 @@ static const char *name_of(int rc)
 		     {ERR_SYNTAX, "syntax"},
 		     {ERR_LIMIT, "limit"}};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (names[i].code == rc)
 			return names[i].name;
 	return err_text(rc);
@@ -259,7 +259,7 @@ static TASK_ENTRY void run_call(void *json)
 	if (await_sleep((int64_t)number_of(&c, "delay_ms")) < 0)
 		fatal("the call was canceled");
 	c.key = text_of(&c, "key");
-	for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
+	for (size_t i = 0; i < countof(ops); i++)
 		if (strcmp(ops[i].name, text_of(&c, "op")) == 0)
 			rc = ops[i].await_run(&c);
 	json_object_clear(json);

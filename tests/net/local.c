@@ -134,8 +134,8 @@ static void await_none_open(void)
 static void await_one_disk_each(struct net *net)
 {
 	const uint32_t seeds[] = {21, 22, 23, 24, 25, 26};
-	const unsigned count = sizeof(seeds) / sizeof(*seeds);
-	struct wire_pair pairs[sizeof(seeds) / sizeof(*seeds)];
+	const unsigned count = countof(seeds);
+	struct wire_pair pairs[countof(seeds)];
 	unsigned open = count + 1;
 
 	for (unsigned i = 0; i < count; i++) {

@@ -551,7 +551,7 @@ int main(int argc, char **argv)
 {
 	net_keyed = argc == 3 && strcmp(argv[2], "keyed") == 0;
 	net_remote = net_keyed || (argc == 3 && strcmp(argv[2], "remote") == 0);
-	for (size_t i = 0; argc == 2 + net_remote && i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; argc == 2 + net_remote && i < countof(cases); i++)
 		if (strcmp(argv[1], cases[i].name) == 0)
 			return net_run(cases[i].name, cases[i].fn, cases[i].setting);
 	fprintf(stderr, "usage: test_net CASE [remote|keyed]\n");

@@ -156,7 +156,7 @@ static const struct expectation TABLE[] = {
 static void the_table_holds(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(TABLE) / sizeof(TABLE[0]); i++) {
+	for (size_t i = 0; i < countof(TABLE); i++) {
 		const struct expectation *e = &TABLE[i];
 
 		if (access_decide(&e->permissions, e->action, e->creates) != e->verdict)

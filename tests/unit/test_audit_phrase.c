@@ -94,7 +94,7 @@ static void times(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		parse(cases[i].text);
 		if (p.since != cases[i].since || p.until != cases[i].until)
 			fail_msg("%s: %lld to %lld", cases[i].text, (long long)p.since,
@@ -136,7 +136,7 @@ static void refused(void **state)
 	const char *why;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		why = "";
 		if (audit_phrase_parse(arena, cases[i].text, &p, &why) != ERR_SYNTAX)
 			fail_msg("%s is accepted", cases[i].text);

@@ -72,7 +72,7 @@ static void refused(void **state)
 	struct auth_header h;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < countof(bad); i++) {
 		if (auth_header_parse(arena, bad[i], strlen(bad[i]), &h) != ERR_SYNTAX)
 			fail_msg("'%s' was accepted", bad[i]);
 	}
@@ -89,7 +89,7 @@ static void base64_vectors(void **state)
 	struct slice out;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(plain) / sizeof(plain[0]); i++) {
+	for (size_t i = 0; i < countof(plain); i++) {
 		assert_string_equal(
 			base64_encode(arena, BASE64_STANDARD, plain[i], strlen(plain[i])),
 			code[i]);
@@ -99,7 +99,7 @@ static void base64_vectors(void **state)
 		assert_int_equal(out.len, strlen(plain[i]));
 		assert_memory_equal(out.data, plain[i], out.len);
 	}
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < countof(bad); i++) {
 		if (base64_decode(arena, BASE64_STANDARD, bad[i], strlen(bad[i]), &out) == 0)
 			fail_msg("'%s' was accepted", bad[i]);
 	}

@@ -173,7 +173,7 @@ static void addresses(void **state)
 	assert_true(address_is_loopback("127.0.0.1") && address_is_loopback("127.1.0.1:80"));
 	assert_true(address_is_loopback("::1") && address_is_loopback("[::1]:80"));
 	assert_false(address_is_loopback("10.0.0.1") || address_is_loopback("[::]:80"));
-	for (size_t i = 0; i < sizeof(BAD) / sizeof(BAD[0]); i++)
+	for (size_t i = 0; i < countof(BAD); i++)
 		assert_int_equal(address_parse(BAD[i], &a), ERR_SYNTAX);
 }
 
@@ -190,7 +190,7 @@ static void names_of_hosts(void **state)
 	assert_int_equal(port, 7000);
 	assert_int_equal(address_parse_name("a_b-1.default.svc.cluster.local.:1", &port), 0);
 	assert_int_equal(address_parse_name("7.keeper:1", &port), 0);
-	for (size_t i = 0; i < sizeof(BAD) / sizeof(BAD[0]); i++)
+	for (size_t i = 0; i < countof(BAD); i++)
 		assert_int_equal(address_parse_name(BAD[i], &port), ERR_SYNTAX);
 	for (size_t i = 0; i < sizeof(longest); i++)
 		longest[i] = i % 60 == 59 ? '.' : 'a';

@@ -146,7 +146,7 @@ static void bad_claims(void **state)
 	struct bearer_claims c;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_int_equal(bearer_claims_parse(arena, bad[i], strlen(bad[i]), &c),
 				 ERR_SYNTAX);
 }

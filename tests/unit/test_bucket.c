@@ -15,7 +15,6 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
 #define EMPTY_SHA256  "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 #define MAY_24_2013   1369353600
 #define EXAMPLE_SCOPE "AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request"
@@ -104,7 +103,7 @@ static void test_addresses(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct s3_address at;
 
 		set("bucket.url", cases[i][0]);
@@ -171,7 +170,7 @@ static void test_setting_forms(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = NULL, *normal = cases[i].form(arena, cases[i].value, &why);
 
 		if (cases[i].normal != NULL)
@@ -211,7 +210,7 @@ static void test_credentials_file_spellings(void **state)
 	struct s3_keys keys;
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(lines); i++) {
+	for (size_t i = 0; i < countof(lines); i++) {
 		assert_null(read_keys(arena_printf(arena, "%s\n%s", lines[i][0], lines[i][1]),
 				      &keys));
 		assert_string_equal(keys.id, "id");
@@ -233,7 +232,7 @@ static void test_credentials_file_errors_do_not_quote_values(void **state)
 	struct s3_keys keys;
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = read_keys(cases[i][0], &keys);
 
 		assert_non_null(strstr(why, cases[i][1]));
@@ -257,7 +256,7 @@ static void test_credentials_directory_has_a_file_for_each_variable(void **state
 
 	(void)state;
 	set("bucket.credentials_file", mkdtemp(path));
-	for (size_t i = 0; i < COUNT(steps); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
 		FILE *file = fopen(arena_printf(arena, "%s/%s", path, steps[i][0]), "w");
 		const char *why;
 
@@ -272,7 +271,7 @@ static void test_credentials_directory_has_a_file_for_each_variable(void **state
 	assert_string_equal(keys.id, "id");
 	assert_string_equal(keys.secret, "\"a/+#=");
 	assert_string_equal(keys.token, "token");
-	for (size_t i = 0; i < COUNT(steps); i++)
+	for (size_t i = 0; i < countof(steps); i++)
 		unlink(arena_printf(arena, "%s/%s", path, steps[i][0]));
 	rmdir(path);
 }

@@ -43,7 +43,7 @@ static struct image new_image(unsigned size, unsigned layer_size)
 {
 	struct image image = {used, size, layer_size};
 
-	assert_true(used + size <= sizeof(digests) / sizeof(*digests));
+	assert_true(used + size <= countof(digests));
 	while (used < image.first + size) {
 		digests[used] = (uint64_t)below(RAND_MAX) << 32;
 		digests[used++] |= below(RAND_MAX);

@@ -145,7 +145,7 @@ static void sizes(void **state)
 		0, 1, 63, 64, 65, BUF_BLOCK, BUF_BLOCK + 1, CHUNK_MAX, CHUNK_MAX + 1};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++) {
+	for (size_t i = 0; i < countof(lengths); i++) {
 		struct trial t;
 
 		trial_open(&t, lengths[i], i % 2 ? DIGEST_SHA256 : DIGEST_SHA512);

@@ -216,7 +216,7 @@ static void operations_of_one_group_agree(void **state)
 	};
 	(void)state;
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		int digest = w->keys[SMALL].digest;
 		struct iovec part = {(void *)world_bytes(digest), world_len(digest)};
 		struct chunkstore_op ops[2], *order[2] = {&ops[0], &ops[1]};

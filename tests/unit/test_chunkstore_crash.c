@@ -25,7 +25,7 @@
 static const enum power_cut cuts[] = {CUT_NONE,	   CUT_ALL,   CUT_SECTORS, CUT_SECTORS,
 				      CUT_SECTORS, CUT_PAGES, CUT_PAGES,   CUT_TORN,
 				      CUT_TORN,	   KILL};
-#define CUTS (sizeof(cuts) / sizeof(cuts[0]))
+#define CUTS countof(cuts)
 
 static bool checkpoint(struct world *w)
 {

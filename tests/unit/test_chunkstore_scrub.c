@@ -214,7 +214,7 @@ static void a_lost_or_foreign_place_is_harmless(void **state)
 
 	scenario_put(w, MIDDLE);
 	scenario_put(w, SMALL);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < countof(texts); i++) {
 		struct disk *disk;
 
 		assert_int_equal(chunkstore_close(w->s), 0);

@@ -51,7 +51,7 @@ static void one_client(void **state)
 	};
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (unsigned i = 0; i < countof(cases); i++)
 		assert_string_equal(net_of(cases[i][0]), cases[i][1]);
 }
 

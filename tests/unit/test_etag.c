@@ -32,10 +32,10 @@ static void lists(void **state)
 
 	(void)state;
 	assert_false(etag_listed(NULL, digest));
-	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
+	for (size_t i = 0; i < countof(yes); i++)
 		if (!etag_listed(yes[i], digest))
 			fail_msg("%s does not match", yes[i]);
-	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
+	for (size_t i = 0; i < countof(no); i++)
 		if (etag_listed(no[i], digest))
 			fail_msg("%s matches", no[i]);
 }
@@ -61,7 +61,7 @@ static void lists_for_writers(void **state)
 		assert_string_equal(list[count - 2], digest);
 		assert_string_equal(list[count - 1], "");
 	}
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		if (etag_list(a, bad[i], true, &list, &count) == 0)
 			fail_msg("%s is taken", bad[i]);
 	arena_free(a);
@@ -83,7 +83,7 @@ static void one_strong_tag(void **state)
 	(void)state;
 	assert_true(etag_is("\"sha256:ab\"", digest));
 	assert_true(etag_is(" \"sha256:ab\" ", digest));
-	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
+	for (size_t i = 0; i < countof(no); i++)
 		if (etag_is(no[i], digest))
 			fail_msg("%s matches", no[i]);
 }

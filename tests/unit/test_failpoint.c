@@ -102,7 +102,7 @@ static void test_by_others(void **state)
 					     "error -5 by\n"};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+	for (size_t i = 0; i < countof(others); i++) {
 		order(others[i]);
 		assert_int_equal(failpoint(FP_GET_BEFORE), 0);
 		assert_true(there(""));

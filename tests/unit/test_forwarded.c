@@ -72,7 +72,7 @@ static void what_proxies_say(void **state)
 	char longest[300];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		f = READ(a, "", cases[i].forwarded, NULL, cases[i].x_proto, cases[i].x_host);
 		same(f.scheme, cases[i].scheme);
 		same(f.host, cases[i].host);
@@ -113,7 +113,7 @@ static void clients_behind_proxies(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		same(READ(a, "", rows[i].forwarded, rows[i].x_for).client, rows[i].client);
 	arena_free(a);
 }
@@ -168,7 +168,7 @@ static void networks(void **state)
 	assert_int_equal(cidr_list_parse("0.0.0.0/0", &l), 0);
 	assert_true(cidr_list_has(&l, "203.0.113.9"));
 	assert_false(cidr_list_has(&l, "::1"));
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		if (cidr_list_parse(bad[i], &l) != ERR_SYNTAX)
 			fail_msg("%s is taken", bad[i]);
 }

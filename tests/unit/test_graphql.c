@@ -38,7 +38,7 @@ static void questions(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < countof(good); i++) {
 		assert_int_equal(graphql_viewer(arena, good[i], &fields, &why), 0);
 		assert_int_equal(fields.count, 1);
 		assert_string_equal(fields.name[0], "login");
@@ -75,7 +75,7 @@ static void others(void **state)
 	size_t at = (size_t)snprintf(many, sizeof(many), "{viewer{");
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < countof(bad); i++) {
 		assert_int_equal(graphql_viewer(arena, bad[i][0], &fields, &why), ERR_SYNTAX);
 		assert_non_null(strstr(why, bad[i][1]));
 	}

@@ -22,10 +22,10 @@ static void accept_encoding_is_negotiated(void **state)
 
 	(void)state;
 	assert_false(gzip_accepted(NULL));
-	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
+	for (size_t i = 0; i < countof(yes); i++)
 		if (!gzip_accepted(yes[i]))
 			fail_msg("%s is refused", yes[i]);
-	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
+	for (size_t i = 0; i < countof(no); i++)
 		if (gzip_accepted(no[i]))
 			fail_msg("%s is taken", no[i]);
 }

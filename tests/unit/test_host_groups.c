@@ -129,7 +129,7 @@ TEST(replacing_all_hosts_moves_nothing)
 
 	begin("aabbccdd", 10);
 	report("aabbccdd", 600);
-	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+	for (size_t i = 0; i < countof(steps); i++) {
 		report(steps[i], 25);
 		assert_int_equal(rebalance(), 0);
 		assert_int_equal(is_separated(), i >= 4);

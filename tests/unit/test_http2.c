@@ -184,8 +184,7 @@ static void say_target(struct http_stream *s, const struct http_head *h)
 static void say_many_fields(struct http_stream *s, const struct http_head *h)
 {
 	struct reply_field fields[URI_QUERY_MAX + 24];
-	struct reply_head head_of = {
-		.status = 200, .fields = fields, .count = sizeof(fields) / sizeof(fields[0])};
+	struct reply_head head_of = {.status = 200, .fields = fields, .count = countof(fields)};
 	struct iovec nothing = {NULL, 0};
 
 	for (unsigned i = 0; i < head_of.count; i++)

@@ -104,7 +104,7 @@ static void bad_heads(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		begin("GET", "/");
 		add(rows[i].name, rows[i].value);
 		if (http2_head_finish(&head, true) != rows[i].status)

@@ -331,7 +331,7 @@ static void bad_heads_are_refused_and_closed(void **state)
 	};
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (unsigned i = 0; i < countof(rows); i++) {
 		fake_use_times(LONG_MS, LONG_MS, LONG_MS);
 		fake_sends(rows[i].text);
 		assert_int_equal(fake_count(rows[i].status), 1);

@@ -88,7 +88,7 @@ static void connection_and_version(void **state)
 	struct http_head h;
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (unsigned i = 0; i < countof(rows); i++) {
 		assert_int_equal(parse(rows[i].text, &h), 0);
 		assert_int_equal(h.keep_alive, rows[i].keep);
 	}
@@ -204,7 +204,7 @@ static void refused(void **state)
 	struct http_head h;
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+	for (unsigned i = 0; i < countof(refusals); i++) {
 		int status = parse(refusals[i].text, &h);
 		int wanted = refusals[i].status;
 

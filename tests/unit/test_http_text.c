@@ -51,7 +51,7 @@ static void bad_paths(void **state)
 	char deep[2 * URI_SEGMENTS_MAX + 3];
 	struct uri_path p;
 
-	for (unsigned i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (unsigned i = 0; i < countof(bad); i++)
 		assert_int_equal(uri_path_parse(*state, text_of(bad[i]), &p), ERR_SYNTAX);
 	for (unsigned i = 0; i <= URI_SEGMENTS_MAX; i++)
 		memcpy(deep + 2 * i, "/a", 3);
@@ -176,7 +176,7 @@ static void routes(void **state)
 	};
 	struct route_match m;
 
-	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (unsigned i = 0; i < countof(cases); i++) {
 		int row = found(*state, cases[i].method, cases[i].path, &m);
 
 		if (row != cases[i].row)
@@ -276,7 +276,7 @@ static void bad_chunks(void **state)
 	size_t used;
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (unsigned i = 0; i < countof(bad); i++)
 		if (decode(&b, bad[i], strlen(bad[i]), 0, &used) != NULL)
 			fail_msg("taken: %s", bad[i]);
 }
@@ -329,7 +329,7 @@ static void utf8(void **state)
 	assert_true(utf8_valid(""));
 	assert_true(utf8_valid("a\xc3\xbc\xe2\x82\xac\xf0\x9f\x90\xb3z"));
 	assert_int_equal(utf8_count("a\xc3\xbc\xe2\x82\xac\xf0\x9f\x90\xb3z"), 5);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_false(utf8_valid(bad[i]));
 }
 

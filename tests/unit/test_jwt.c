@@ -194,7 +194,7 @@ static void forgeries(void **state)
 		assert_true(judge(bent) < 0);
 		assert_true(judge(arena_memdup(arena, token, i)) < 0);
 	}
-	for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++)
+	for (size_t i = 0; i < countof(headers); i++)
 		assert_int_equal(judge(sign(headers[i], GOOD)), ERR_SYNTAX);
 	/* Another key, and keys that the token brings along. */
 	assert_int_equal(judge(sign("{\"alg\":\"EdDSA\",\"kid\":\"k2\"}", GOOD)),
@@ -245,9 +245,9 @@ static void claims(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+	for (size_t i = 0; i < countof(good); i++)
 		assert_int_equal(judge(sign(HEADER, good[i])), 0);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_int_equal(judge(sign(HEADER, bad[i])), ERR_DENIED);
 	assert_int_equal(judge(sign(HEADER, "{\"aud\":\"a\",\"aud\":\"packhouse\"}")),
 			 ERR_SYNTAX);
@@ -282,7 +282,7 @@ static void id_tokens(void **state)
 	assert_int_equal(judge_id(NONCE ",\"aud\":[\"client\"]"), 0);
 	assert_int_equal(judge_id(NONCE ",\"aud\":[\"else\",\"client\"],\"azp\":\"client\""),
 			 0);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_int_equal(judge_id(bad[i]), ERR_DENIED);
 }
 
@@ -310,7 +310,7 @@ static void keys_that_do_not_count(void **state)
 
 	(void)state;
 	assert_int_equal(jwks_count(set), 1);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(jwks_parse(arena, texts[i], strlen(texts[i]), &one, &why),
 				 ERR_SYNTAX);
 }
@@ -345,7 +345,7 @@ static void refused_sets_say_what_is_wanted(void **state)
 	const char *why;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		assert_int_equal(jwks_parse(arena, rows[i][0], strlen(rows[i][0]), &one, &why),
 				 ERR_SYNTAX);
 		if (strstr(why, rows[i][1]) == NULL)
@@ -467,7 +467,7 @@ static void rules_that_are_none(void **state)
 
 	(void)state;
 	assert_int_equal(oidc_rules_check(arena, json("[]"), &(const char *){NULL}, &why), 0);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(
 			oidc_rules_check(arena, json(texts[i]), &(const char *){NULL}, &why),
 			ERR_SYNTAX);

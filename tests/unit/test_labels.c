@@ -141,7 +141,7 @@ static void labels_stand_in_the_config(void **state)
 	char *large = times(" ", LABEL_CONFIG_MAX + 1);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++)
+	for (size_t i = 0; i < countof(none); i++)
 		if (config(none[i]) != NULL)
 			fail_msg("%s has labels", none[i]);
 	labels_add(&l, config("{\"os\":\"linux\",\"config\":{\"Labels\":{\"a\":\"b\"}}}"));
@@ -171,7 +171,7 @@ static void a_config_is_read_loosely(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct labels own;
 
 		labels_init(&own, arena);
@@ -200,7 +200,7 @@ static void a_platform_is_plain_words(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		config(arena_printf(arena, "{\"os\":%s", cases[i].rest));
 		assert_string_equal(platform.text == NULL ? "none" : platform.text,
 				    cases[i].wanted);

@@ -1,6 +1,7 @@
 /* Which server a process may use, after what it has learned. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -71,7 +72,7 @@ static void verdicts_after_a_failover(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct pg_lineage l = {.several = true};
 
 		pg_lineage_observe(&l, &successor);

@@ -81,7 +81,7 @@ static void members_that_are_missing(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(images) / sizeof(images[0]); i++) {
+	for (size_t i = 0; i < countof(images); i++) {
 		assert_int_equal(parse(MEDIA_OCI_MANIFEST, images[i]), 0);
 		assert_int_equal(m.ref_count, 0);
 		assert_null(m.untyped);
@@ -141,7 +141,7 @@ static void without_a_type_it_is_what_its_members_make_it(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		assert_int_equal(parse(cases[i].outside, cases[i].body), 0);
 		assert_string_equal(m.media_type, cases[i].type);
 		assert_int_equal(m.media_type_given, cases[i].said);
@@ -194,7 +194,7 @@ static void members_of_the_wrong_kind(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < countof(cases); i++)
 		refuse(MEDIA_OCI_INDEX, index_with(cases[i].more), cases[i].words);
 	refuse(MEDIA_OCI_INDEX, "{\"schemaVersion\":2,\"manifests\":[null]}",
 	       "manifests[0] is null");
@@ -251,7 +251,7 @@ static void attestations(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *body =
 			arena_printf(arena, "{\"schemaVersion\":2,\"manifests\":[" CHILD "%s]}",
 				     cases[i].rest);
@@ -305,7 +305,7 @@ static void types_of_layers(void **state)
 			       ",\"layers\":[" REF("text/plain; charset=utf-8", "3") "]}"),
 			 0);
 	assert_string_equal(m.refs[0].media_type, "text/plain; charset=utf-8");
-	for (size_t i = 0; i < sizeof(BAD) / sizeof(BAD[0]); i++)
+	for (size_t i = 0; i < countof(BAD); i++)
 		refuse(MEDIA_OCI_MANIFEST,
 		       arena_printf(arena,
 				    "{\"schemaVersion\":2," CONFIG ",\"layers\":[{\"mediaType\""

@@ -126,7 +126,7 @@ static void two_states_at_once(void **state)
 	static const size_t FROM[] = {0, 1, 63, 64, 128, 500, 512};
 	(void)state;
 
-	for (size_t i = 0; i < sizeof(FROM) / sizeof(FROM[0]); i++) {
+	for (size_t i = 0; i < countof(FROM); i++) {
 		for (size_t cut = 0; cut <= 400; cut++) {
 			digests_of_both(DIGEST_SHA256, DIGEST_SHA256, FROM[i], cut);
 			digests_of_both(DIGEST_SHA512, DIGEST_SHA256, FROM[i], cut);
@@ -284,7 +284,7 @@ static void two_long_states_at_once(void **state)
 	unsigned char data[300] = {1, 2, 3};
 	(void)state;
 
-	for (size_t i = 0; i < sizeof(TOTALS) / sizeof(TOTALS[0]); i++) {
+	for (size_t i = 0; i < countof(TOTALS); i++) {
 		struct digest want, got;
 		struct hasher a, b, alone;
 
@@ -309,9 +309,9 @@ static void repository_names(void **state)
 	char longest[REPOSITORY_MAX + 2];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(GOOD) / sizeof(GOOD[0]); i++)
+	for (size_t i = 0; i < countof(GOOD); i++)
 		assert_true(repository_valid(GOOD[i], strlen(GOOD[i])));
-	for (size_t i = 0; i < sizeof(BAD) / sizeof(BAD[0]); i++)
+	for (size_t i = 0; i < countof(BAD); i++)
 		assert_false(repository_valid(BAD[i], strlen(BAD[i])));
 	memset(longest, 'a', sizeof(longest));
 	assert_true(repository_valid(longest, REPOSITORY_MAX));
@@ -398,10 +398,10 @@ static void logins_from_outside(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
+	for (size_t i = 0; i < countof(same); i++)
 		assert_string_equal(login_from_outside(a, same[i][0], strlen(same[i][0])),
 				    same[i][1]);
-	for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++) {
+	for (size_t i = 0; i < countof(none); i++) {
 		const char *login = login_from_outside(a, none[i], strlen(none[i]));
 
 		assert_false(login_valid(login, strlen(login)));
@@ -430,7 +430,7 @@ static void hidden_tokens(void **state)
 	char text[128];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		snprintf(text, sizeof(text), "%s", cases[i].text);
 		redact_tokens(text);
 		assert_string_equal(text, cases[i].hidden);
@@ -466,9 +466,9 @@ static void source_repositories(void **state)
 	char longest[SOURCE_REPOSITORY_MAX + 1];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+	for (size_t i = 0; i < countof(good); i++)
 		assert_true(source_repository_valid(good[i], strlen(good[i])));
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_false(source_repository_valid(bad[i], strlen(bad[i])));
 	memset(longest, 'x', sizeof(longest));
 	assert_true(source_repository_valid(longest, SOURCE_REPOSITORY_MAX));

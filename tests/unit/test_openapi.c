@@ -122,7 +122,7 @@ static void refused(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = "";
 		json_t *json = NULL;
 

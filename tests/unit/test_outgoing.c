@@ -330,7 +330,7 @@ static void locations_and_origins(void)
 					      {"https://b.example/a b", NULL},
 					      {NULL, NULL}};
 
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		const char *why = NULL;
 		const char *to =
 			outgoing_url_resolve(arena, "https://a.example/v2/x", rows[i][0], &why);
@@ -365,7 +365,7 @@ static void proxy_settings(void)
 					      "http://u:secret@p.example/path", "http://"};
 	char why[512];
 
-	for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
+	for (size_t i = 0; i < countof(invalid); i++) {
 		assert_true(settings_set("gateway.outgoing_proxy", invalid[i], why,
 					 sizeof(why)) < 0);
 		assert_null(strstr(why, "cret"));

@@ -76,7 +76,7 @@ static void a_cursor_comes_back_as_it_was(void **state)
 	struct cursor c;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		const char *text =
 			cursor_print(a, &(struct cursor){100000000000000001, words[i]});
 
@@ -104,7 +104,7 @@ static void what_is_no_cursor(void **state)
 	struct cursor c;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < countof(wrong); i++)
 		if (cursor_read(a, wrong[i], &c) == 0)
 			fail_msg("%s is one", wrong[i]);
 	memset(far, 'a', CURSOR_WORD_MAX + 1);

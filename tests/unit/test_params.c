@@ -99,7 +99,7 @@ static void taken(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema), *value = parse(cases[i].value);
 		json_t *wanted = cases[i].wanted != NULL ? parse(cases[i].wanted) : NULL;
 		json_t *got = params_take(schema, value);
@@ -134,7 +134,7 @@ static void violations(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema), *value = parse(cases[i].value);
 		struct params_violation v;
 
@@ -167,7 +167,7 @@ static void typos(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *meant = params_meant(a, open, cases[i].name);
 
 		if (meant == NULL || cases[i].meant == NULL)
@@ -200,7 +200,7 @@ static void words(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema);
 
 		assert_string_equal(params_words(a, schema), cases[i].words);

@@ -1,6 +1,7 @@
 /* gateway/identity/password.h: what is kept, and what is never right. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -44,7 +45,7 @@ static void what_cannot_be_read_is_never_right(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {
+	for (size_t i = 0; i < countof(secrets); i++) {
 		assert_false(password_matches("", secrets[i]));
 		assert_false(password_matches("x", secrets[i]));
 	}

@@ -48,7 +48,7 @@ static void known_encodings_are_read(void **state)
 		{BYTES("\xff\xfe"), ""},
 	};
 
-	for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
+	for (size_t i = 0; i < countof(samples); i++) {
 		struct slice out;
 		const char *why = NULL;
 
@@ -85,7 +85,7 @@ static void what_is_no_text_is_refused_with_its_cause(void **state)
 		 "invalid UTF-16 character"},
 	};
 
-	for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
+	for (size_t i = 0; i < countof(samples); i++) {
 		struct slice out;
 		const char *why = NULL;
 

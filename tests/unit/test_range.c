@@ -45,7 +45,7 @@ static void range_cases(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct range_set set;
 		enum range_kind kind;
 
@@ -106,12 +106,12 @@ static void content_range_cases(void **state)
 	struct byte_range r;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < countof(good); i++) {
 		assert_int_equal(content_range_parse(good[i], strlen(good[i]), &r), 0);
 		assert_int_equal(r.first, 3);
 		assert_int_equal(r.last, 7);
 	}
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < countof(bad); i++) {
 		if (content_range_parse(bad[i], strlen(bad[i]), &r) != ERR_SYNTAX)
 			fail_msg("'%s' was accepted", bad[i]);
 	}

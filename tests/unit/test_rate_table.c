@@ -1,6 +1,7 @@
 /* Token buckets: how many, how soon again, many clients, many processes. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -123,7 +124,7 @@ static void limits_of_all_sizes(void **state)
 	static const unsigned limits[] = {1, 2, 3, 7, 59, 61, 1000, 999999, RATE_LIMIT_MAX};
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+	for (unsigned i = 0; i < countof(limits); i++) {
 		struct rate_state s;
 		unsigned n = 0;
 

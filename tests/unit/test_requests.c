@@ -420,9 +420,9 @@ static void lists_of_sites(void **state)
 					    "https://*.example",  "https://a.example, *"};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(fine) / sizeof(fine[0]); i++)
+	for (size_t i = 0; i < countof(fine); i++)
 		assert_true(cors_origins_fine(fine[i]));
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+	for (size_t i = 0; i < countof(wrong); i++)
 		assert_false(cors_origins_fine(wrong[i]));
 }
 
@@ -552,7 +552,7 @@ static void registry_that_is_down(void **state)
 
 	(void)state;
 	down = true;
-	for (unsigned i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+	for (unsigned i = 0; i < countof(paths); i++) {
 		client_asks("GET", paths[i]);
 		assert_got(" 503 Service Unavailable");
 		assert_null(strstr(fake.got, "WWW-Authenticate"));

@@ -71,10 +71,10 @@ static void check(const char *rules, const char *of_owner, const struct example 
 				 retention_reason_names[e[i].why]);
 	arena_free(a);
 }
-#define CHECK(rules, of_owner, ...)                                           \
-	do {                                                                  \
-		static const struct example list[] = {__VA_ARGS__};           \
-		check(rules, of_owner, list, sizeof(list) / sizeof(list[0])); \
+#define CHECK(rules, of_owner, ...)                                 \
+	do {                                                        \
+		static const struct example list[] = {__VA_ARGS__}; \
+		check(rules, of_owner, list, countof(list));        \
 	} while (0)
 
 static void newest_by_push_time_are_kept(void **state)
@@ -210,9 +210,9 @@ static void platform_tags(void **state)
 					 "armor-", "v1 v1-amd64", "v1-amd64 v2"};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
+	for (size_t i = 0; i < countof(yes); i++)
 		assert_true(retention_platform_tags(yes[i]));
-	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
+	for (size_t i = 0; i < countof(no); i++)
 		assert_false(retention_platform_tags(no[i]));
 }
 

@@ -120,7 +120,7 @@ static void invalid_documents_are_rejected(void **state)
 	struct retention_rules r;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (size_t i = 0; i < countof(wrong); i++) {
 		assert_int_equal(read_text(a, wrong[i].text, &r, &field, &words), ERR_SYNTAX);
 		assert_string_equal(field, wrong[i].field);
 		if (strstr(words, wrong[i].words) == NULL)
@@ -144,7 +144,7 @@ static void durations_are_exact(void **state)
 	struct retention_rules r;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *text = cases[i].written;
 		json_t *document =
 			json_pack("{s:s, s:[{s:s, s:b, s:{s:s, s:s}}]}", "minimum_age", text,
@@ -200,7 +200,7 @@ static void tags_are_grouped_into_series(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(one) / sizeof(one[0]); i++) {
+	for (size_t i = 0; i < countof(one); i++) {
 		const char *found = series_text(a, &minor, one[i].tag);
 
 		if (one[i].minor == NULL)

@@ -92,7 +92,7 @@ static void key_files_contain_only_whole_keys(void **state)
 	(void)state;
 	assert_int_equal(keyring_parse(a, "\n " KEY "\r\n" KEY, &parsed), 0);
 	assert_int_equal(parsed.count, 2);
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+	for (size_t i = 0; i < countof(bad); i++) {
 		assert_int_equal(keyring_parse(a, bad[i], &parsed), ERR_SYNTAX);
 		assert_int_equal(parsed.count, parsed.bad_line - 1);
 	}

@@ -34,7 +34,7 @@ static void hidden(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const char *target = cases[i].target;
 		struct slice s = secret_hidden(a, (struct slice){target, strlen(target)});
 
@@ -50,7 +50,7 @@ static void harmless(void **state)
 					    "passed", "encoder", "monkey", "dry_run"};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		assert_false(secret_word(names[i]));
 }
 

@@ -176,7 +176,7 @@ static void clear_spellings_are_taken(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		assert_taken(rows[i][0], rows[i][1]);
 }
 
@@ -214,7 +214,7 @@ static void slips_are_named_with_what_is_right(void **state)
 	char said[4096];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		assert_int_equal(refused(rows[i][0], strlen(rows[i][0]), NULL, NULL, said), 2);
 		assert_said(said, rows[i][1]);
 	}
@@ -244,7 +244,7 @@ static void a_comment_that_stays_in_a_value_is_reported(void **state)
 	char said[4096];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+	for (size_t i = 0; i < countof(lines); i++) {
 		assert_int_equal(refused(lines[i], strlen(lines[i]), NULL, NULL, said), 0);
 		assert_said(said, "the # and the text after it are part");
 	}
@@ -422,7 +422,7 @@ static void names_are_unique_and_examples_are_valid(void **state)
 		const struct setting_row *row = &SETTING_ROWS[i];
 
 		assert_ptr_equal(setting_row_find(row->key), row);
-		assert_null(row->aliases[sizeof(row->aliases) / sizeof(row->aliases[0]) - 1]);
+		assert_null(row->aliases[countof(row->aliases) - 1]);
 		for (const char *const *alias = row->aliases; *alias != NULL; alias++)
 			assert_ptr_equal(setting_row_find(*alias), row);
 		if (row->example[0] != '\0' &&

@@ -93,7 +93,7 @@ static void does_not_come_back(void **state)
 		bent[i] = '\0';
 		assert_int_equal(resume(KEY, 7, bent, NOW, &came), ERR_DENIED);
 	}
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(resume(KEY, 7, texts[i], NOW, &came), ERR_DENIED);
 	assert_int_equal(
 		resume(KEY, 7, arena_printf(arena, "%s%01100d", went.state, 0), NOW, &came),
@@ -124,9 +124,9 @@ static void return_addresses(void **state)
 	char *path = arena_printf(arena, "/%0*d", SIGN_IN_RETURN_MAX - 1, 0);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+	for (size_t i = 0; i < countof(good); i++)
 		assert_true(sign_in_return_allowed(good[i]));
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_false(sign_in_return_allowed(bad[i]));
 	assert_true(sign_in_return_allowed(path));
 	assert_false(sign_in_return_allowed(arena_printf(arena, "%s0", path)));
@@ -215,7 +215,7 @@ static void rules_that_are_none(void **state)
 			 0);
 	assert_int_equal(oidc_accounts_check(arena, json(CREATES), &(const char *){NULL}, &why),
 			 0);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(
 			oidc_accounts_check(arena, json(texts[i]), &(const char *){NULL}, &why),
 			ERR_SYNTAX);

@@ -58,7 +58,7 @@ static void the_same_repository(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++)
+	for (size_t i = 0; i < countof(ways); i++)
 		expect(ways[i], "git.example/acme/web");
 }
 
@@ -135,7 +135,7 @@ static void no_address(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		expect(texts[i], NULL);
 }
 

@@ -1,6 +1,7 @@
 /* When a sequence of failures and successes is reported, and when the report ends. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,7 +34,7 @@ static void sequences(void **state)
 	char text[STREAK_TEXT_MAX];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct streak s = {0};
 		char reported[64] = "";
 

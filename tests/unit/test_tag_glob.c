@@ -24,7 +24,7 @@ static void globs_convert_to_sql_patterns(void **state)
 	struct arena *a = arena_new();
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(pair) / sizeof(pair[0]); i++) {
+	for (size_t i = 0; i < countof(pair); i++) {
 		const char *like = tag_glob_like(a, pair[i][0]);
 
 		if (pair[i][1] == NULL)
@@ -60,7 +60,7 @@ static void globs_match_tags(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(pair) / sizeof(pair[0]); i++)
+	for (size_t i = 0; i < countof(pair); i++)
 		assert_int_equal(matches(pair[i].glob, pair[i].tag), pair[i].fits);
 }
 

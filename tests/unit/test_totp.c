@@ -1,6 +1,7 @@
 /* gateway/identity/totp.h, with the SHA-1 test vectors of RFC 6238, appendix B. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,7 +21,7 @@ static void vectors_match_in_adjacent_steps_only(void **state)
 		       {1234567890, "005924"}, {2000000000, "279037"}, {20000000000, "353130"}};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(vectors) / sizeof(vectors[0]); i++) {
+	for (size_t i = 0; i < countof(vectors); i++) {
 		int64_t time = vectors[i].time;
 
 		for (int64_t skew = time < 60 ? -30 : -60; skew <= 60; skew += 30)

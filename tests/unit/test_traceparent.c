@@ -1,6 +1,7 @@
 /* Parsing of the `traceparent` header. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -21,7 +22,7 @@ static void test_valid_header_is_parsed(void **state)
 	struct traceparent t;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+	for (size_t i = 0; i < countof(texts); i++) {
 		assert_true(traceparent_parse(texts[i], &t));
 		assert_string_equal(t.trace_id, TRACE);
 		assert_string_equal(t.parent_id, PARENT);
@@ -49,7 +50,7 @@ static void test_invalid_header_is_ignored(void **state)
 
 	(void)state;
 	assert_false(traceparent_parse(NULL, &t));
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		assert_false(traceparent_parse(texts[i], &t));
 }
 

@@ -13,8 +13,6 @@
 #include "proto/http/headers.h"
 #include "proto/settings/settings.h"
 
-#define COUNT(array) (sizeof(array) / sizeof(*(array)))
-
 static struct arena *arena;
 static struct loop *loop;
 
@@ -47,7 +45,7 @@ static void test_challenge_prefers_bearer_and_unquotes(void **state)
 	};
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct challenge found = {0};
 
 		challenge_parse(arena, cases[i].header, &found);
@@ -108,7 +106,7 @@ static void test_url_is_normalized(void **state)
 	struct upstream_url url;
 
 	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		assert_text(upstream_url_parse(arena, cases[i][0], &url), NULL);
 		assert_text(url.url, cases[i][1]);
 		assert_null(upstream_url_check_namespace(arena, &url));
@@ -122,7 +120,7 @@ static void test_url_is_normalized(void **state)
 	assert_text(url.token_url, "https://auth.docker.io");
 	assert_text(upstream_origin(arena, &(struct remote){.url = url.url}),
 		    "https://registry-1.docker.io");
-	for (size_t i = 0; i < COUNT(invalid); i++)
+	for (size_t i = 0; i < countof(invalid); i++)
 		if (upstream_url_parse(arena, invalid[i], &url) == NULL)
 			fail_msg("%s is accepted", invalid[i]);
 }

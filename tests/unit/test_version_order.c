@@ -1,6 +1,7 @@
 /* proto/model/version_order.h: version tags sort in the order that users expect. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,8 +16,6 @@ static const char *const rising[] = {
 	"1.10-2",   "1.10.0",	 "1.10.1",  "V1.10.1",	  "2",
 	"3",	    "9.9",	 "10",	    "2026.01.31", "123456789012345678901234567890",
 };
-
-#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 static void assert_rising(int (*compare)(const char *, const char *), const char *const *tag,
 			  size_t count)
@@ -33,7 +32,7 @@ static void assert_rising(int (*compare)(const char *, const char *), const char
 static void every_pair_of_examples_is_ordered(void **state)
 {
 	(void)state;
-	assert_rising(version_order, rising, COUNT(rising));
+	assert_rising(version_order, rising, countof(rising));
 }
 
 static void prereleases_precede_releases_and_variants(void **state)
@@ -45,7 +44,7 @@ static void prereleases_precede_releases_and_variants(void **state)
 	};
 
 	(void)state;
-	assert_rising(version_order, tags, COUNT(tags));
+	assert_rising(version_order, tags, countof(tags));
 }
 
 static void semver_precedence(void **state)
@@ -58,7 +57,7 @@ static void semver_precedence(void **state)
 	};
 
 	(void)state;
-	assert_rising(semver_order, tags, COUNT(tags));
+	assert_rising(semver_order, tags, countof(tags));
 	assert_int_equal(semver_order("1.0.0_b2c3d4e", "1.0.0"), 0);
 	assert_int_equal(semver_order("1.0.0-rc.1_a.1", "1.0.0-rc.1_a.2"), 0);
 }

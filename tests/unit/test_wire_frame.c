@@ -436,7 +436,7 @@ static void test_statuses(void **state)
 				    -ETIMEDOUT};
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+	for (size_t i = 0; i < countof(codes); i++)
 		assert_int_equal(wire_status_decode(wire_status_encode(codes[i])), codes[i]);
 	assert_int_equal(wire_status_decode(wire_status_encode(-ENOENT)), ERR_UNAVAILABLE);
 	assert_int_equal(wire_status_decode(9999), ERR_UNAVAILABLE);

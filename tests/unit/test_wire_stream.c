@@ -147,7 +147,7 @@ static void exchange(bool from_memory)
 {
 	static unsigned char bytes[PAYLOAD_MAX];
 	const size_t sizes[] = {0, 1, 16384, 131072, 131073, PAYLOAD_MAX};
-	struct wire_stream_out out[sizeof(sizes) / sizeof(sizes[0])] = {{.len = 0}};
+	struct wire_stream_out out[countof(sizes)] = {{.len = 0}};
 	FILE *file = tmpfile();
 	unsigned count = 0;
 
@@ -159,7 +159,7 @@ static void exchange(bool from_memory)
 	assert_int_equal(fflush(file), 0);
 	sent = 0;
 	client.messages = 0;
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < countof(sizes); i++) {
 		struct wire_stream_out *o = &out[count++];
 		char head[20];
 

@@ -111,7 +111,7 @@ static void check_prerequisites(const struct object *o, bool is_write)
 				 : kind_is(o->kind, "teams") &&
 					   string_at(failed->changes,
 						     "parent_team_slug.from") != NULL;
-		for (size_t i = 0; i < (is_write ? 1 : sizeof(rules) / sizeof(*rules)); i++)
+		for (size_t i = 0; i < (is_write ? 1 : countof(rules)); i++)
 			waits |= has_word(rules[i].keys, o->kind->key) &&
 				 has_word(rules[i].prerequisites, failed->kind->key);
 		if (waits)

@@ -217,7 +217,7 @@ static const char *dependent_manager(const struct object *o)
 		name = format("%s+%s", stored_name(o->parent), name);
 		manager = issuer_manager(format("%s+%s", o->parent->name, o->name));
 	}
-	for (size_t i = 0; manager == NULL && i < sizeof(dependents) / sizeof(*dependents); i++)
+	for (size_t i = 0; manager == NULL && i < countof(dependents); i++)
 		if (has_word(dependents[i].keys, o->kind->key))
 			manager = other_manager_of(
 				is_robot ? NULL : scope_of(o),

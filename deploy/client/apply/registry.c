@@ -39,7 +39,7 @@ static void handle_signals(void (*handler)(int))
 	static const int numbers[] = {SIGHUP, SIGINT, SIGPIPE, SIGTERM};
 	struct sigaction action = {.sa_handler = handler}, old;
 
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++)
+	for (size_t i = 0; i < countof(numbers); i++)
 		if (sigaction(numbers[i], NULL, &old) == 0 && old.sa_handler != SIG_IGN)
 			sigaction(numbers[i], &action, NULL);
 }

@@ -14,7 +14,7 @@ static const char *const verbs[] = {
 	[ACTION_ADOPT] = "adopt",    [ACTION_PENDING] = "pending", [ACTION_UNKNOWN] = "set",
 	[ACTION_DELETE] = "delete",  [ACTION_KEEP] = "keep",	   [ACTION_RESET] = "reset",
 };
-#define VERB_COUNT (sizeof(verbs) / sizeof(verbs[0]))
+#define VERB_COUNT countof(verbs)
 
 static size_t counts[VERB_COUNT];
 static json_t *steps;

@@ -217,7 +217,7 @@ static const struct node *read_node(struct reader *r, size_t depth)
 	if (++r->nodes > YAML_NODES_MAX)
 		return refuse(n, "the file has too many values");
 	if (anchor != NULL) {
-		if (r->anchor_count == sizeof(r->anchored) / sizeof(r->anchored[0]))
+		if (r->anchor_count == countof(r->anchored))
 			return refuse(n, "the file has too many anchors");
 		json_object_set_new(r->anchors, anchor,
 				    json_integer((json_int_t)r->anchor_count));

@@ -101,7 +101,7 @@ static const char *with_review_filters(const char *path)
 {
 	static const char *const filters[] = {"--user", "--robot", "--team", "--repository"};
 
-	for (size_t i = 0; i < sizeof(filters) / sizeof(filters[0]); i++)
+	for (size_t i = 0; i < countof(filters); i++)
 		path = with_query(path, filters[i] + strlen("--"), option(filters[i]));
 	return path;
 }

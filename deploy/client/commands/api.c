@@ -27,7 +27,7 @@ static const char *checked_method(const char *text)
 {
 	static const char *const methods[] = {"GET", "POST", "PUT", "PATCH", "DELETE"};
 
-	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
+	for (size_t i = 0; i < countof(methods); i++)
 		if (strcasecmp(text, methods[i]) == 0)
 			return methods[i];
 	usage_error("--method must be GET, POST, PUT, PATCH or DELETE");

@@ -139,7 +139,7 @@ static const char *as_remark(const json_t *image)
 		{"blocked", "a block keeps it; --force overrides this"},
 	};
 
-	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+	for (size_t i = 0; i < countof(reasons); i++)
 		if (equal(string_at(image, "reason"), reasons[i][0]))
 			return format("skipped: %s", reasons[i][1]);
 	return member(image, "tags_in_use") != NULL

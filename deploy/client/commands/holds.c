@@ -86,7 +86,7 @@ static const char *text_of(const json_t *object, const char *key)
 
 static void add_pod(const json_t *pod, json_t *images)
 {
-	for (size_t k = 0; k < sizeof(container_lists) / sizeof(*container_lists); k++) {
+	for (size_t k = 0; k < countof(container_lists); k++) {
 		const json_t *containers = member(pod, container_lists[k][0]);
 		const json_t *statuses = member(pod, container_lists[k][1]);
 		json_t *container, *status;

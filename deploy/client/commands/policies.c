@@ -179,7 +179,7 @@ static json_t *source_from_options(void)
 		     {"--source-ref", "refs"}};
 	json_t *source = pack("{}");
 
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+	for (size_t i = 0; i < countof(lists); i++) {
 		json_t *values = option_list(lists[i].option);
 
 		label_field(format("source.%s", lists[i].list), lists[i].option);

@@ -96,7 +96,7 @@ static void add_total(json_t *totals, json_t *by_account, json_t *part)
 		json_array_append(totals, part);
 		return;
 	}
-	for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++)
+	for (size_t i = 0; i < countof(counts); i++)
 		json_integer_set(member(sum, counts[i]),
 				 json_integer_value(member(sum, counts[i])) +
 					 json_integer_value(member(part, counts[i])));

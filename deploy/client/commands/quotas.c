@@ -12,7 +12,7 @@ static const struct {
 	{"--warn-size", "warn_size", "a size such as 40G", SETTING_KIND_SIZE},
 	{"--versions", "versions", "a number", SETTING_KIND_INT},
 };
-#define LIMIT_COUNT (sizeof(LIMITS) / sizeof(LIMITS[0]))
+#define LIMIT_COUNT countof(LIMITS)
 
 static const char *as_size_limit(const json_t *limit)
 {

@@ -169,7 +169,7 @@ static void add_mode(json_t *fields)
 	const char *visibility = or_else(option("--visibility"), "private");
 	int count = 0;
 
-	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+	for (size_t i = 0; i < countof(modes); i++) {
 		if (option(modes[i]) == NULL)
 			continue;
 		json_object_update(
@@ -179,7 +179,7 @@ static void add_mode(json_t *fields)
 	}
 	if (count != 1)
 		usage_error("give exactly one of --cache URL, --pull URL and --push URL");
-	for (size_t i = 0; i < sizeof(cache_options) / sizeof(cache_options[0]); i++)
+	for (size_t i = 0; i < countof(cache_options); i++)
 		if (option(cache_options[i]) != NULL && !is_cache(fields))
 			usage_error("%s applies only to --cache", cache_options[i]);
 	if (!equal(visibility, "private") && !equal(visibility, "internal") &&

@@ -145,7 +145,7 @@ void sign_in_renewal(void)
 		usage_error("--interval and --max-age need a duration");
 	path = sign_in_path(operand(0));
 	settings = get(path);
-	for (size_t i = 0; i < sizeof(read_only) / sizeof(read_only[0]); i++)
+	for (size_t i = 0; i < countof(read_only); i++)
 		json_object_del(settings, read_only[i]);
 	if (equal(state, "on"))
 		turn_on_renewal(settings);

@@ -218,7 +218,7 @@ static const char *robot_tokens(const json_t *robot)
 	const char *expiry = string_at(robot, "access.tokens_expire_at");
 	json_t *allowed = pack("[]");
 
-	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
+	for (size_t i = 0; i < countof(actions); i++)
 		if (tokens_allow(robot, actions[i][0]))
 			json_array_append(allowed, pack("s", actions[i][1]));
 	if (json_array_size(allowed) == 0)

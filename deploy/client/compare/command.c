@@ -200,7 +200,7 @@ static json_t *mark_truncated_lists(json_t *item)
 					       {"before", "before_count"},
 					       {"after", "after_count"}};
 
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+	for (size_t i = 0; i < countof(lists); i++) {
 		const json_t *list = member(item, lists[i][0]);
 		size_t shown = json_array_size(list), total = number_at(item, lists[i][1]);
 

@@ -118,7 +118,7 @@ static void reject_combinations(void)
 		  "--dry-run", "--signatures"}},
 	};
 
-	for (size_t i = 0; i < sizeof(conflicts) / sizeof(*conflicts); i++)
+	for (size_t i = 0; i < countof(conflicts); i++)
 		for (size_t k = 0; k < sizeof(conflicts[i].others) / sizeof(char *) &&
 				   conflicts[i].others[k] != NULL;
 		     k++)
@@ -140,7 +140,7 @@ static void select_site(void)
 		source.site->check_options();
 		return;
 	}
-	for (size_t i = 0; i < sizeof(harbor_only) / sizeof(*harbor_only); i++) {
+	for (size_t i = 0; i < countof(harbor_only); i++) {
 		if (option(harbor_only[i]) == NULL)
 			continue;
 		if (source.probe_error != NULL)

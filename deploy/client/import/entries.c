@@ -436,7 +436,7 @@ void check_revocations(bool (*is_deleted)(const char *project))
 										: 2],
 					  pack("s", key));
 	}
-	for (size_t pass = 0; pass < sizeof(keys) / sizeof(*keys); pass++)
+	for (size_t pass = 0; pass < countof(keys); pass++)
 		json_array_foreach(keys[pass], i, value) {
 			const json_t *record = read_record(key = json_string_value(value));
 

@@ -72,7 +72,7 @@ static json_t *files_to_edit(const char *host, bool without_docker)
 	};
 	json_t *files = pack("[]");
 
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+	for (size_t i = 0; i < countof(known); i++) {
 		const json_t *config = load_object(known[i].path);
 
 		if (known[i].path != NULL && !uses_helper(config, host) &&

@@ -27,7 +27,7 @@ static const struct metric_row {
 #define KIND_HISTOGRAM			     "histogram"
 #include "proto/base/metrics_table.h"
 };
-#define METRIC_ROWS (sizeof(METRICS) / sizeof(METRICS[0]))
+#define METRIC_ROWS countof(METRICS)
 
 /* The table in order: a name for each section, NULL for each setting. */
 static const char *const SECTIONS[] = {
@@ -35,7 +35,7 @@ static const char *const SECTIONS[] = {
 #define SETTING(...)	      NULL,
 #include "proto/settings/settings_table.h"
 };
-#define ENTRIES (sizeof(SECTIONS) / sizeof(SECTIONS[0]))
+#define ENTRIES countof(SECTIONS)
 
 static void print_settings_list(FILE *out)
 {

@@ -64,7 +64,7 @@ static const struct area {
 	 {"problems.json", "operations.json", "storage.json", "sites.json", "modes.json"}},
 	{"server", "Server information", {"base.json"}},
 };
-#define AREA_COUNT (sizeof(AREAS) / sizeof(AREAS[0]))
+#define AREA_COUNT countof(AREAS)
 
 struct reference {
 	struct arena *a;
@@ -464,7 +464,7 @@ static void print_index(struct reference *r)
 	      "the ones that they list.\n\n"
 	      "| Returned by | Status | Description |\n|---|---|---|\n",
 	      r->out);
-	for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
+	for (size_t i = 0; i < countof(common); i++)
 		json_object_foreach(member(member(r->fragments, "base.json"), common[i][0]),
 				    key, one)
 			fprintf(r->out, "| %s | %s | %s |\n", common[i][1], key,

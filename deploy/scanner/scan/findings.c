@@ -33,7 +33,7 @@ struct report {
 
 static size_t severity_of(const json_t *object)
 {
-	size_t rank = sizeof(SEVERITIES) / sizeof(SEVERITIES[0]) - 1;
+	size_t rank = countof(SEVERITIES) - 1;
 
 	while (rank > 0 && strcasecmp(SEVERITIES[rank], text_member(object, "severity")) != 0)
 		rank--;
@@ -138,7 +138,7 @@ static void merge_finding(json_t *into, const json_t *other)
 		json_object_set(into, "severity", json_object_get(other, "severity"));
 	if (json_is_true(json_object_get(other, "exploited")))
 		json_object_set_new(into, "exploited", json_true());
-	for (i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (i = 0; i < countof(texts); i++)
 		if (strverscmp(text_member(other, texts[i]), text_member(into, texts[i])) > 0)
 			json_object_set(into, texts[i], json_object_get(other, texts[i]));
 }

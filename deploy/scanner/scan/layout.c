@@ -130,7 +130,7 @@ static int check_format(struct job *job, const json_t *layer, struct layout *out
 		{"+encrypted", "encrypted layers"},
 	};
 
-	for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++)
+	for (size_t i = 0; i < countof(formats); i++)
 		if (strstr(text_member(layer, "mediaType"), formats[i].type) != NULL)
 			out->unsupported = formats[i].message;
 	/* Even if the layers are archives, a Nydus runtime mounts other files than they list.

@@ -273,7 +273,7 @@ static void drop_kernel_source(json_t *artifact)
 		       {"rpm", "kernel-headers", "sourceRpm", "kernel-[0-9]*"}};
 	json_t *metadata = json_object_get(artifact, "metadata");
 
-	for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+	for (size_t i = 0; i < countof(headers); i++) {
 		if (strcmp(headers[i].type, text_member(artifact, "type")) != 0 ||
 		    fnmatch(headers[i].name, text_member(artifact, "name"), 0) != 0 ||
 		    fnmatch(headers[i].source, text_member(metadata, headers[i].member), 0) !=

@@ -43,7 +43,7 @@ static const char *draw(struct arena *a, const char *id)
 		"<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 7 7\" width=\"420\" "
 		"height=\"420\" shape-rendering=\"crispEdges\"><path fill=\"#f2f4f7\" "
 		"d=\"M0 0h7v7h-7z\"/><path fill=\"%s\" d=\"%s\"/></svg>\n",
-		colours[digest.bytes[0] % (sizeof(colours) / sizeof(colours[0]))], squares);
+		colours[digest.bytes[0] % countof(colours)], squares);
 }
 
 int avatar_get(struct request *rq)

@@ -170,7 +170,7 @@ static json_t *parse_base_role(const json_t *value)
 	static const enum repository_role roles[] = {REPOSITORY_NONE, REPOSITORY_READ,
 						     REPOSITORY_WRITE, REPOSITORY_ADMIN};
 
-	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++)
+	for (size_t i = 0; i < countof(roles); i++)
 		if (strcmp(repository_role_name(roles[i]), json_string_value(value)) == 0)
 			return json_integer(roles[i]);
 	return NULL;

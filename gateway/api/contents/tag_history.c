@@ -25,7 +25,7 @@ static const char *event_to_change(const char *event)
 		{"tag.delete", "removed"},
 	};
 
-	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+	for (size_t i = 0; i < countof(changes); i++)
 		if (strcmp(changes[i][0], event) == 0)
 			return changes[i][1];
 	return NULL;

@@ -26,12 +26,11 @@ static int check_filters(struct request *rq)
 		"hold",		  "remote",	     "issuer_rule", "group_mapping"};
 	static const char *const states[] = {"active", "disabled", "inherited"};
 	unsigned unused = 0;
-	int status = api_query_words(rq, RESOURCE, "kind", kinds,
-				     sizeof(kinds) / sizeof(kinds[0]), &unused);
+	int status = api_query_words(rq, RESOURCE, "kind", kinds, countof(kinds), &unused);
 
 	return status != 0 ? status
-			   : api_query_words(rq, RESOURCE, "state", states,
-					     sizeof(states) / sizeof(states[0]), &unused);
+			   : api_query_words(rq, RESOURCE, "state", states, countof(states),
+					     &unused);
 }
 
 int api_delegation_list(struct request *rq)

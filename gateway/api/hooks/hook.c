@@ -224,7 +224,7 @@ static int read_config(struct request *rq, const json_t *config, const char *pat
 static const char *const known_events[] = {
 	"*",	 "package",	  "registry_package", "package_change",
 	"quota", "vulnerability", "problem"};
-#define EVENTS (sizeof(known_events) / sizeof(known_events[0]))
+#define EVENTS countof(known_events)
 
 static bool event_known(const char *word)
 {

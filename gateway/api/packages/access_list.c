@@ -71,7 +71,7 @@ int await_api_access(struct request *rq, const json_t *d, json_t **out)
 				 "visibility", row_text(package, "visibility"), "repository",
 				 json_object_get(package, "repository"));
 
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+	for (size_t i = 0; i < countof(parts); i++) {
 		const struct part *p = parts[i];
 		const char *url =
 			arena_printf(rq->arena, "%s/access/%s", row_text(d, "url"), p->path);

@@ -32,7 +32,7 @@ static int read_filters(struct request *rq, struct access_query *q)
 	static const char *const filters[] = {"user", "robot", "team", "repository"};
 
 	q->package = read_filter(rq, "package");
-	for (size_t i = 0; i < sizeof(filters) / sizeof(filters[0]); i++) {
+	for (size_t i = 0; i < countof(filters); i++) {
 		const char *name = read_filter(rq, filters[i]);
 
 		if (name == NULL)

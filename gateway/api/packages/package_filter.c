@@ -36,7 +36,7 @@ int api_package_filter_type(struct request *rq, bool needed, bool *none)
 	if (strcmp(type, "container") == 0)
 		return 0;
 	*none = true;
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		if (strcmp(type, others[i]) == 0)
 			return 0;
 	return api_json_invalid(rq, "Package", "package_type", "invalid");

@@ -39,7 +39,7 @@ bool api_package_query_wanted(struct request *rq)
 {
 	static const char *const names[] = {"after", "q", "repository", "creator", "since"};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (request_query(rq, names[i]) != NULL)
 			return true;
 	return false;
@@ -76,7 +76,7 @@ static int read_sort(struct request *rq, struct package_query *q)
 	q->sort = request_query(rq, "sort");
 	if (q->sort == NULL)
 		return 0;
-	for (size_t i = 0; i < sizeof(sorts) / sizeof(sorts[0]); i++)
+	for (size_t i = 0; i < countof(sorts); i++)
 		if (strcmp(q->sort, sorts[i]) == 0)
 			return 0;
 	return invalid(rq, "sort");

@@ -50,7 +50,7 @@ static void read_ids_and_kinds(struct request *rq, const json_t *body, struct bu
 	json_array_foreach(json_object_get(body, "ids"), i, one)
 		int64_list_add(rq->arena, &q->ids, &(int64_t){json_integer_value(one)}, 1);
 	json_array_foreach(json_object_get(body, "kinds"), i, one)
-		for (size_t k = 0; k < sizeof(words) / sizeof(words[0]); k++)
+		for (size_t k = 0; k < countof(words); k++)
 			if (strcmp(json_string_value(one), words[k]) == 0)
 				q->kinds |= 1u << k;
 }

@@ -22,7 +22,7 @@ int api_version_mode(struct request *rq, const char *text, enum version_mode *ou
 	*out = VERSION_DEFER;
 	if (text == NULL)
 		return 0;
-	for (unsigned i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (unsigned i = 0; i < countof(words); i++)
 		if (strcmp(text, words[i]) == 0) {
 			*out = (enum version_mode)i;
 			return 0;

@@ -236,7 +236,7 @@ static int read_sort(struct request *rq, struct version_sort *out)
 	out->ascending = direction != NULL && strcmp(direction, "asc") == 0;
 	if (direction != NULL && !out->ascending && strcmp(direction, "desc") != 0)
 		return invalid(rq, "direction");
-	for (size_t i = 0; i < sizeof(sorts) / sizeof(sorts[0]); i++)
+	for (size_t i = 0; i < countof(sorts); i++)
 		if (strcmp(out->by, sorts[i]) == 0)
 			return 0;
 	return invalid(rq, "sort");

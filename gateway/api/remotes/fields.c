@@ -473,7 +473,7 @@ int await_api_remote_fields(struct request *rq, json_t *current, struct remote_c
 	if (status != 0)
 		return status;
 	/* Forms send an empty string for a field that was left blank. */
-	for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
+	for (size_t i = 0; i < countof(optional); i++)
 		if (json_is_string(json_object_get(f.body, optional[i])) &&
 		    *text_of(&f, optional[i]) == '\0')
 			set_text(&f, optional[i], NULL);

@@ -419,7 +419,7 @@ int api_remote_packages(struct request *rq)
 		status = api_page_read(rq, &page);
 	if (status != 0)
 		return status;
-	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]) && !known; i++)
+	for (size_t i = 0; i < countof(states) && !known; i++)
 		known = strcmp(state, states[i]) == 0;
 	if (!known)
 		return api_json_invalid(rq, REMOTE_RESOURCE, "state", "invalid");

@@ -61,11 +61,11 @@ static void add_rest(json_t *json, const char *source, const char *page)
 	static const char *const nulls[] = {"language", "license", "mirror_url"};
 	static const char *const sources[] = {"clone_url", "git_url", "ssh_url"};
 
-	for (size_t i = 0; i < sizeof(zeros) / sizeof(zeros[0]); i++)
+	for (size_t i = 0; i < countof(zeros); i++)
 		json_object_set_new(json, zeros[i], json_integer(0));
-	for (size_t i = 0; i < sizeof(nulls) / sizeof(nulls[0]); i++)
+	for (size_t i = 0; i < countof(nulls); i++)
 		json_object_set_new(json, nulls[i], json_null());
-	for (size_t i = 0; i < sizeof(sources) / sizeof(sources[0]); i++)
+	for (size_t i = 0; i < countof(sources); i++)
 		json_object_set_new(json, sources[i],
 				    json_string(*source != '\0' ? source : page));
 	json_object_set_new(json, "svn_url", json_string(page));

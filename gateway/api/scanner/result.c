@@ -181,7 +181,7 @@ static void read_severity(struct parser *p, json_t *finding)
 		      {"medium", 2},  {"high", 3},	 {"critical", 4}};
 	const char *name = strict_json_text(finding, "severity");
 
-	for (size_t i = 0; name != NULL && i < sizeof(levels) / sizeof(*levels); i++) {
+	for (size_t i = 0; name != NULL && i < countof(levels); i++) {
 		if (strcmp(name, levels[i].name) == 0) {
 			json_object_set_new(finding, "severity", json_integer(levels[i].level));
 			return;
@@ -233,7 +233,7 @@ static void read_record(struct parser *p, json_t *component)
 	}
 	p->component = shorten(p, name, TYPE_MAX);
 	check_record(p, record, "its record");
-	for (size_t i = 0; i < sizeof(shown) / sizeof(*shown); i++) {
+	for (size_t i = 0; i < countof(shown); i++) {
 		json_t *value = json_object_get(record, shown[i].key);
 
 		value = is_absent(value) ? json_string("") : json_copy(value);

@@ -124,7 +124,7 @@ static int await_settings(struct request *rq, bool needs_ids, json_t **out, json
 		return reply_failure(rq, rc, "looking up the connection to GitHub");
 	else
 		json_object_update_missing(*out, *stored);
-	for (size_t i = 0; *stored == NULL && i < sizeof(required) / sizeof(required[0]); i++)
+	for (size_t i = 0; *stored == NULL && i < countof(required); i++)
 		if (json_object_get(*out, required[i]) == NULL)
 			return api_json_invalid(rq, RESOURCE, required[i], "missing_field");
 	status = read_url(rq, strict_json_text(*out, "url"), &at);

@@ -30,7 +30,7 @@ int api_sign_in_policy_patch(struct request *rq)
 	if (status != 0)
 		return status;
 	changes = api_fields(rq, body);
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+	for (size_t i = 0; i < countof(limits); i++)
 		if (json_is_null(json_object_get(body, limits[i])))
 			json_object_set_new(changes, limits[i], json_null());
 	rc = await_sign_in_policy_set(rq->worker->metadb, rq->arena, &who, changes, &unknown);

@@ -238,7 +238,7 @@ static void finish_entry(struct arena *a, json_t *e)
 		json_object_set(e, org ? "org_id" : "user_id",
 				json_object_get(e, "namespace_id"));
 	}
-	for (size_t i = 0; i < sizeof(internal) / sizeof(internal[0]); i++)
+	for (size_t i = 0; i < countof(internal); i++)
 		json_object_del(e, internal[i]);
 }
 
@@ -259,7 +259,7 @@ static const char *page_url(struct request *rq, const struct place *at, const st
 	const char *url = arena_printf(rq->arena, "%s/api/v3/%s?per_page=%" PRId64,
 				       request_base_url(rq), at->path, v->size);
 
-	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
+	for (size_t i = 0; i < countof(kept); i++) {
 		const char *text = given(rq, kept[i]);
 
 		if (text != NULL)

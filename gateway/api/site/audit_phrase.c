@@ -106,7 +106,7 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 
 	if (strcmp(key, "created") == 0 && read_created(a, value, out) == 0)
 		return 0;
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+	for (size_t i = 0; i < countof(known); i++) {
 		if (strcmp(key, known[i].key) != 0)
 			continue;
 		if (*known[i].to != NULL) {
@@ -131,7 +131,7 @@ static int take(struct arena *a, const char *key, const char *value, struct audi
 			    "[qualifier_unknown] unknown qualifier in the search phrase: %s; "
 			    "the valid qualifiers are ",
 			    key);
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+	for (size_t i = 0; i < countof(known); i++)
 		*why = arena_printf(a, "%s%s, ", *why, known[i].key);
 	*why = arena_printf(a, "%screated", *why);
 	return ERR_SYNTAX;

@@ -48,7 +48,7 @@ int api_base_get(struct request *rq)
 	const char *base = request_base_url(rq);
 	json_t *json = json_object();
 
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+	for (size_t i = 0; i < countof(places); i++)
 		json_object_set_new(json, places[i].name,
 				    json_string(arena_printf(rq->arena, "%s/api/v3%s", base,
 							     places[i].path)));

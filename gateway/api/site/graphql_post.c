@@ -28,7 +28,7 @@ static json_t *field_of(struct request *rq, const struct account *me, const char
 		{"__typename", "type"}, {"createdAt", "created_at"}};
 	json_t *all, *one = NULL;
 
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]) && one == NULL; i++) {
+	for (size_t i = 0; i < countof(known) && one == NULL; i++) {
 		if (strcmp(known[i][0], name) != 0)
 			continue;
 		all = api_account_json(rq, me->row, true);

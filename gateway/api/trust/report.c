@@ -65,7 +65,7 @@ static int await_reply_page(struct request *rq, const struct report_page *found,
 			"scanner is registered."},
 	};
 
-	for (size_t i = 0; i < sizeof(conflicts) / sizeof(conflicts[0]); i++)
+	for (size_t i = 0; i < countof(conflicts); i++)
 		if (strcmp(found->state, conflicts[i].state) == 0)
 			return reply_api_error(rq, 409, "%s",
 					       reply_constant(rq, conflicts[i].message));
@@ -88,7 +88,7 @@ static int read_severity(struct request *rq, int *out)
 	static const char *const names[] = {"unknown", "low", "medium", "high", "critical"};
 	const char *text = request_query(rq, "severity");
 
-	for (*out = 0; *out < (int)(sizeof(names) / sizeof(names[0])); ++*out)
+	for (*out = 0; *out < (int)(countof(names)); ++*out)
 		if (text == NULL || strcmp(text, names[*out]) == 0)
 			return 0;
 	return api_json_invalid(rq, "Finding", "severity", "invalid");

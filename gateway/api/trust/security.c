@@ -101,11 +101,10 @@ static int read_filter(struct request *rq, struct api_page *page, struct securit
 
 	if (status == 0)
 		status = api_query_words(rq, RESOURCE, "severity", severities,
-					 sizeof(severities) / sizeof(severities[0]),
-					 &severity_bits);
+					 countof(severities), &severity_bits);
 	if (status == 0)
-		status = api_query_words(rq, RESOURCE, "state", states,
-					 sizeof(states) / sizeof(states[0]), &state_bits);
+		status = api_query_words(rq, RESOURCE, "state", states, countof(states),
+					 &state_bits);
 	if (status == 0)
 		status = api_query_flag(rq, RESOURCE, "in_use", &in_use);
 	if (status == 0)

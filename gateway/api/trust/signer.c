@@ -280,7 +280,7 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 	if (type == NULL)
 		return api_json_wrong(rq, "Signer", "type", "must be key or keyless");
 	document = arena_own_json(rq->arena, json_pack("{s:s}", "type", type));
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+	for (size_t i = 0; i < countof(fields); i++) {
 		json_t *value = json_object_get(body, fields[i].name);
 		bool needed = strcmp(fields[i].type, type) == 0;
 		const char *problem;

@@ -23,7 +23,7 @@ static const struct {
 
 int await_cache_serve(struct request *rq)
 {
-	for (size_t i = 0; i < sizeof(cache_handlers) / sizeof(cache_handlers[0]); i++)
+	for (size_t i = 0; i < countof(cache_handlers); i++)
 		if (cache_handlers[i].ordinary == rq->match.route->handler)
 			return cache_handlers[i].cache(rq);
 	return rq->match.route->handler(rq);

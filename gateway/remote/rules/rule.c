@@ -129,8 +129,7 @@ static int await_mark_unlisted(struct rule *r, struct peer_tags *tags)
 
 		rc = await_mark_named(r, a, json_object_iter_key(at), tags, &image);
 		found = rc > 0;
-		for (size_t i = 0; found && rc >= 0 && i < sizeof(suffixes) / sizeof(*suffixes);
-		     i++)
+		for (size_t i = 0; found && rc >= 0 && i < countof(suffixes); i++)
 			rc = await_mark_named(
 				r, a,
 				arena_printf(a, "%s%s", fallback_tag(a, &image), suffixes[i]),

@@ -69,7 +69,7 @@ void fetch_check_installation(const json_t *installation, const char *name, json
 		      {"metadata", "Metadata", faults},
 		      {"organization_administration", "Administration (organization)", gaps}};
 
-	for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
+	for (size_t i = 0; i < countof(needed); i++)
 		if (has_text(json_object_get(installation, "permissions"), needed[i].key, ""))
 			REPORT(needed[i].list,
 			       "the App lacks the permission \"%s: read\" in %s; add it in "

@@ -79,7 +79,7 @@ static const char *const read_members[] = {"access_level",
 					   "visibility",
 					   "web_url",
 					   "website"};
-#define READ_MEMBERS (sizeof(read_members) / sizeof(read_members[0]))
+#define READ_MEMBERS countof(read_members)
 
 static void drop_unused_fields(json_t *object)
 {

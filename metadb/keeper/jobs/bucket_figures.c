@@ -98,7 +98,7 @@ static int await_store_figures(struct keeper *k, struct arena *a)
 	if (rc < 0)
 		return rc;
 	j = json_loads(stored, 0, NULL);
-	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++)
+	for (size_t i = 0; i < countof(gauges); i++)
 		metric_set(gauges[i].metric,
 			   json_integer_value(json_object_get(j, gauges[i].name)));
 	if (mode == BUCKET_DRAIN || !bucket_writable())

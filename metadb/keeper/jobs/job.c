@@ -305,7 +305,7 @@ int jobs_start(struct keeper *k)
 	};
 
 	k->jobs = xcalloc(1, sizeof(*k->jobs) + sizeof(table));
-	k->jobs->count = sizeof(table) / sizeof(table[0]);
+	k->jobs->count = countof(table);
 	memcpy(k->jobs->runner, table, sizeof(table));
 	k->jobs->db = k->db;
 	jobs_note_activity(k->jobs, "start");

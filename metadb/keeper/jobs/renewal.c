@@ -152,7 +152,7 @@ static void start(struct job *job, struct slot *s, const struct renewal *r)
 
 	*s = (struct slot){
 		.job = job, .keeper = job->keeper, .arena = arena_new(), .renewal = *r};
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		*texts[i] = arena_strdup(s->arena, *texts[i]);
 	if (task_spawn(s->keeper->loop, "sign-in renewal", NULL, renewal_task, s) == NULL) {
 		arena_free(s->arena); /* it is retried when the claim expires */

@@ -174,7 +174,7 @@ static int scan_size(const char **text, uint64_t *out)
 		return ERR_SYNTAX;
 	errno = 0;
 	value = strtoull(*text, &end, 10);
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+	for (size_t i = 0; i < countof(units); i++) {
 		size_t n = strlen(units[i].name);
 
 		if (strncmp(end, units[i].name, n) != 0)

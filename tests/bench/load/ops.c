@@ -342,7 +342,7 @@ static const struct operation OPERATIONS[] = {
 
 const struct operation *ops_find(const char *name)
 {
-	for (size_t i = 0; i < sizeof(OPERATIONS) / sizeof(OPERATIONS[0]); i++) {
+	for (size_t i = 0; i < countof(OPERATIONS); i++) {
 		if (strcmp(OPERATIONS[i].name, name) == 0)
 			return &OPERATIONS[i];
 	}

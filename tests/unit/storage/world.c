@@ -30,7 +30,7 @@ void world_setup(void)
 	if (weight_sum)
 		return;
 	for (int i = 0; i < WORLD_DIGESTS; i++) {
-		size_t edges = sizeof(edge_sizes) / sizeof(edge_sizes[0]);
+		size_t edges = countof(edge_sizes);
 		uint32_t len =
 			(size_t)i < edges ? edge_sizes[i] : (uint32_t)rng_below(&r, 12000);
 		struct iovec part;
@@ -333,7 +333,7 @@ void world_flip_bit(struct world *w, struct rng *r)
 	size_t count = vdisk_segments(w->v, ids, 4096);
 	unsigned char byte;
 
-	if (count == 0 || w->flip_count == sizeof(w->flips) / sizeof(w->flips[0]))
+	if (count == 0 || w->flip_count == countof(w->flips))
 		return;
 	id = ids[rng_below(r, count < 4096 ? count : 4096)];
 	if (vdisk_size(w->v, id) == 0)
