@@ -22,25 +22,21 @@ static struct slice text_of(jv value)
 	return (struct slice){text, len};
 }
 
-static void record_error(void *unused, jv message)
+static void record_error(void *, jv message)
 {
 	const char *text = text_of(message).data;
 
-	(void)unused;
 	first_error = or_else(first_error, format("%.*s", (int)strcspn(text, "\n"), text));
 }
 
 /* The response is the only input. */
-static jv next_input(jq_state *state, void *unused)
+static jv next_input(jq_state *, void *)
 {
-	(void)state;
-	(void)unused;
 	return jv_invalid();
 }
 
-static void print_debug(void *unused, jv value)
+static void print_debug(void *, jv value)
 {
-	(void)unused;
 	notice("%s", text_of(JV_ARRAY(jv_string("DEBUG:"), value)).data);
 }
 

@@ -69,11 +69,10 @@ static const char *prepare_dir(struct arena *a)
 		      : NULL;
 }
 
-static int run_check(struct arena *a, const char *operand)
+static int run_check(struct arena *a, const char *)
 {
 	int status = 0;
 
-	(void)operand;
 	for (enum tool tool = 0; tool < TOOL_COUNT; tool++) {
 		const char *error = tool_check(a, tool);
 
@@ -90,11 +89,10 @@ static int run_check(struct arena *a, const char *operand)
 	return status;
 }
 
-static int run_serve(struct arena *a, const char *operand)
+static int run_serve(struct arena *a, const char *)
 {
 	const char *error = prepare_dir(a);
 
-	(void)operand;
 	for (enum tool tool = 0; tool < TOOL_COUNT && error == NULL; tool++)
 		error = tool_check(a, tool);
 	if (stop_requested())

@@ -23,9 +23,8 @@ int64_t now_ms(void)
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void on_stop_signal(int signo)
+static void on_stop_signal(int)
 {
-	(void)signo;
 	stopping = 1;
 }
 

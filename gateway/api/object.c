@@ -71,9 +71,8 @@ void api_repository_role_into(json_t *object, enum repository_role role)
 	json_object_set_new(object, "role_name", json_string(repository_role_name(role)));
 }
 
-static json_t *format_json(struct request *rq, const json_t *value)
+static json_t *format_json(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_incref((json_t *)value);
 }
 
@@ -100,17 +99,15 @@ static json_t *format_account(struct request *rq, const json_t *row)
 	return api_account_brief(rq, &a);
 }
 
-static json_t *format_visibility(struct request *rq, const json_t *value)
+static json_t *format_visibility(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(visibility_name((enum visibility)json_integer_value(value)));
 }
 
-static json_t *format_visibilities(struct request *rq, const json_t *bits)
+static json_t *format_visibilities(struct request *, const json_t *bits)
 {
 	json_t *list = json_array();
 
-	(void)rq;
 	for (int v = VISIBILITY_PRIVATE; v <= VISIBILITY_PUBLIC; v++)
 		if (json_integer_value(bits) & 1 << v)
 			json_array_append_new(list,
@@ -118,41 +115,36 @@ static json_t *format_visibilities(struct request *rq, const json_t *bits)
 	return list;
 }
 
-static json_t *format_package_role(struct request *rq, const json_t *value)
+static json_t *format_package_role(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(role_name((enum role)json_integer_value(value)));
 }
 
-static json_t *format_role_name(struct request *rq, const json_t *value)
+static json_t *format_role_name(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(
 		repository_role_name((enum repository_role)json_integer_value(value)));
 }
 
-static json_t *format_permission_name(struct request *rq, const json_t *value)
+static json_t *format_permission_name(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(
 		repository_permission_name((enum repository_role)json_integer_value(value)));
 }
 
-static json_t *format_repository_role(struct request *rq, const json_t *value)
+static json_t *format_repository_role(struct request *, const json_t *value)
 {
 	json_t *json = json_object();
 
-	(void)rq;
 	api_repository_role_into(json, (enum repository_role)json_integer_value(value));
 	return json;
 }
 
-static json_t *format_scopes(struct request *rq, const json_t *bits)
+static json_t *format_scopes(struct request *, const json_t *bits)
 {
 	json_t *list = json_array();
 	char names[256], *save = NULL;
 
-	(void)rq;
 	scope_names((unsigned)json_integer_value(bits), names, sizeof(names));
 	for (char *name = strtok_r(names, ", ", &save); name != NULL;
 	     name = strtok_r(NULL, ", ", &save))
@@ -160,21 +152,18 @@ static json_t *format_scopes(struct request *rq, const json_t *bits)
 	return list;
 }
 
-static json_t *format_token_kind(struct request *rq, const json_t *value)
+static json_t *format_token_kind(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(token_kind_name((enum token_kind)json_integer_value(value)));
 }
 
-static json_t *format_json_text(struct request *rq, const json_t *text)
+static json_t *format_json_text(struct request *, const json_t *text)
 {
-	(void)rq;
 	return json_loads(json_string_value(text), 0, NULL);
 }
 
-static json_t *format_version_kind(struct request *rq, const json_t *value)
+static json_t *format_version_kind(struct request *, const json_t *value)
 {
-	(void)rq;
 	return json_string(version_kinds[json_integer_value(value)]);
 }
 

@@ -130,9 +130,8 @@ static int on_header_value(llhttp_t *p, const char *at, size_t len)
 }
 
 /* Stops the parser before the body, which body.c reads. */
-static int on_headers_complete(llhttp_t *p)
+static int on_headers_complete(llhttp_t *)
 {
-	(void)p;
 	return HPE_PAUSED;
 }
 

@@ -56,13 +56,12 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
 }
 
 /* Fields of a request, or behind its body: those are counted and not kept. */
-static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-		     size_t name_len, const uint8_t *value, size_t value_len, uint8_t flags,
+static int on_header(nghttp2_session *, const nghttp2_frame *frame, const uint8_t *name,
+		     size_t name_len, const uint8_t *value, size_t value_len, uint8_t,
 		     void *arg)
 {
 	struct http2 *h = arg;
 
-	(void)session, (void)flags;
 	if (h->head.arena == NULL)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 	if (begins_request(frame)) {
@@ -80,12 +79,9 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 	return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
-static int on_invalid_header(nghttp2_session *session, const nghttp2_frame *frame,
-			     const uint8_t *name, size_t name_len, const uint8_t *value,
-			     size_t value_len, uint8_t flags, void *arg)
+static int on_invalid_header(nghttp2_session *, const nghttp2_frame *, const uint8_t *, size_t,
+			     const uint8_t *, size_t, uint8_t, void *)
 {
-	(void)session, (void)frame, (void)name, (void)name_len, (void)value, (void)value_len;
-	(void)flags, (void)arg;
 	return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
@@ -125,13 +121,12 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 	return 0;
 }
 
-static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
+static int on_data(nghttp2_session *session, uint8_t, int32_t id, const uint8_t *data,
 		   size_t len, void *arg)
 {
 	struct http2_stream *s = stream_of(session, id);
 	struct http2 *h = arg;
 
-	(void)flags;
 	h->last_data = id;
 	if (s != NULL) {
 		flood_credit(&h->flood, FLOOD_COST_FRAME);
@@ -171,21 +166,17 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *a
 
 /* Writing */
 
-static ssize_t data_length(nghttp2_session *session, uint8_t type, int32_t id,
-			   int32_t connection_window, int32_t stream_window, uint32_t most,
-			   void *arg)
+static ssize_t data_length(nghttp2_session *, uint8_t, int32_t, int32_t, int32_t, uint32_t most,
+			   void *)
 {
-	(void)session, (void)type, (void)id, (void)connection_window, (void)stream_window;
-	(void)arg;
 	return most < HTTP2_DATA_MAX ? (ssize_t)most : HTTP2_DATA_MAX;
 }
 
-static ssize_t take_data(nghttp2_session *session, int32_t id, uint8_t *buf, size_t len,
-			 uint32_t *flags, nghttp2_data_source *source, void *arg)
+static ssize_t take_data(nghttp2_session *session, int32_t id, uint8_t *, size_t len,
+			 uint32_t *flags, nghttp2_data_source *, void *)
 {
 	struct http2_stream *s = stream_of(session, id);
 
-	(void)buf, (void)source, (void)arg;
 	if (s == NULL || s->cut)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 	if (s->parts_len == 0 && s->left == 0) {
@@ -206,12 +197,11 @@ static ssize_t take_data(nghttp2_session *session, int32_t id, uint8_t *buf, siz
 
 /* The frame that take_data() has announced: into h->out, which has room for one more. */
 static int send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
-		     size_t len, nghttp2_data_source *source, void *arg)
+		     size_t len, nghttp2_data_source *, void *arg)
 {
 	struct http2_stream *s = stream_of(session, frame->hd.stream_id);
 	struct http2 *h = arg;
 
-	(void)source;
 	if (s == NULL || s->cut || s->parts_len < len)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 	http2_out_text(h->out, head, HTTP2_FRAME_HEAD);
@@ -221,12 +211,11 @@ static int send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8
 	return http2_out_full(h->out) ? NGHTTP2_ERR_PAUSE : 0;
 }
 
-static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *)
 {
 	bool head = frame->hd.type == NGHTTP2_HEADERS;
 	struct http2_stream *s = NULL;
 
-	(void)arg;
 	if (head || frame->hd.type == NGHTTP2_DATA)
 		s = stream_of(session, frame->hd.stream_id);
 	if (s == NULL)

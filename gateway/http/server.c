@@ -289,12 +289,11 @@ static int accept_one(struct http_server *s, int listener, unsigned *waited_ms)
 	return 1;
 }
 
-static void on_listener(void *arg, int ready)
+static void on_listener(void *arg, int)
 {
 	struct http_listener *ln = arg;
 	struct http_server *s = ln->server;
 
-	(void)ready;
 	for (int i = 0; i < ACCEPT_MAX; i++) {
 		unsigned waited_ms = 0;
 

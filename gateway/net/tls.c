@@ -30,7 +30,7 @@ struct tls {
 	unsigned char ticket_keys[16 + 32 + 32];
 };
 
-static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_len,
+static int choose_protocol(SSL *, const unsigned char **out, unsigned char *out_len,
 			   const unsigned char *in, unsigned in_len, void *arg)
 {
 	static const unsigned char both[] = "\x02h2\x08http/1.1";
@@ -38,7 +38,6 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 	unsigned skip = t->http2 ? 0 : 3;
 	unsigned char *chosen;
 
-	(void)ssl;
 	if (SSL_select_next_proto(&chosen, out_len, both + skip, sizeof(both) - 1 - skip, in,
 				  in_len) != OPENSSL_NPN_NEGOTIATED)
 		return SSL_TLSEXT_ERR_ALERT_FATAL; /* RFC 7301 §3.2 */
@@ -48,20 +47,17 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 
 /* With TLS 1.3 a resumed session exchanges keys anew. With TLS 1.2, whoever stole the tickets'
  * keys could read what he has recorded. */
-static int is_not_resumable(SSL *ssl, int is_forward_secure)
+static int is_not_resumable(SSL *ssl, int)
 {
-	(void)is_forward_secure;
 	return SSL_version(ssl) < TLS1_3_VERSION;
 }
 
 /* A session ticket is made only for clients that say how they would resume. */
-static int on_client_hello(SSL *ssl, int *alert, void *arg)
+static int on_client_hello(SSL *ssl, int *, void *)
 {
 	const unsigned char *modes;
 	size_t len;
 
-	(void)alert;
-	(void)arg;
 	if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk_kex_modes, &modes, &len) == 1) {
 		SSL_clear_options(ssl, SSL_OP_NO_TICKET);
 		(void)SSL_set_num_tickets(ssl, 1);

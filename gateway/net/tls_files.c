@@ -76,9 +76,8 @@ static STACK_OF(X509) *
 	return NULL;
 }
 
-static int refuse_pass_phrase(char *buf, int size, int writing, void *arg)
+static int refuse_pass_phrase(char *, int, int, void *)
 {
-	(void)buf, (void)size, (void)writing, (void)arg;
 	return -1;
 }
 

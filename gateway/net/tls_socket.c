@@ -94,11 +94,8 @@ static int write_record(BIO *bio, const char *data, int len)
 }
 
 /* libssl flushes after handshake messages, which have been sent or belong to the open batch. */
-static long control_bio(BIO *bio, int what, long number, void *pointer)
+static long control_bio(BIO *, int what, long, void *)
 {
-	(void)bio;
-	(void)number;
-	(void)pointer;
 	return what == BIO_CTRL_FLUSH;
 }
 

@@ -96,9 +96,8 @@ static NORETURN void child(struct parent *p, int index, int channel, pid_t paren
 	exit(worker_run(index, listeners.fd, listeners.count, channel, &p->shared));
 }
 
-static void on_channel(void *arg, int ready)
+static void on_channel(void *arg, int)
 {
-	(void)ready;
 	parent_read_channel(arg);
 }
 
@@ -272,12 +271,11 @@ static void stop(struct parent *p)
 		drain(p);
 }
 
-static void on_signals(void *arg, int ready)
+static void on_signals(void *arg, int)
 {
 	struct signalfd_siginfo info;
 	struct parent *p = arg;
 
-	(void)ready;
 	while (read(p->signal_fd, &info, sizeof(info)) == sizeof(info))
 		if (info.ssi_signo == SIGCHLD)
 			reap_workers(p);

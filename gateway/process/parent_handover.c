@@ -72,14 +72,13 @@ static void forget_successor(struct successor *s)
 	s->channel = -1;
 }
 
-static void on_successor_talks(void *arg, int ready)
+static void on_successor_talks(void *arg, int)
 {
 	struct parent *p = arg;
 	struct successor *s = &p->successor;
 	struct channel_message m;
 	int rc = channel_receive(s->channel, &m);
 
-	(void)ready;
 	if (rc > 0 && m.kind == CHANNEL_ASK)
 		rc = handover_give(s->channel, &p->listeners, p->private);
 	else if (rc > 0 && m.kind == CHANNEL_TAKE)
@@ -90,13 +89,12 @@ static void on_successor_talks(void *arg, int ready)
 	}
 }
 
-static void on_successor(void *arg, int ready)
+static void on_successor(void *arg, int)
 {
 	struct parent *p = arg;
 	struct successor *s = &p->successor;
 	int fd = handover_accept(s->listener);
 
-	(void)ready;
 	if (fd < 0)
 		return;
 	if (s->channel >= 0)
@@ -210,13 +208,12 @@ static void on_takeover_timer(void *arg)
 	parent_check_takeover(p);
 }
 
-static void on_predecessor(void *arg, int ready)
+static void on_predecessor(void *arg, int)
 {
 	struct parent *p = arg;
 	struct channel_message m;
 	int rc = channel_receive(p->predecessor.channel, &m);
 
-	(void)ready;
 	if (rc > 0 && m.kind == CHANNEL_REFUSE) {
 		abandon_takeover(p, m.text);
 	} else if (rc < 0) {

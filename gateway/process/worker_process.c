@@ -121,20 +121,18 @@ static void on_map(void *arg, const struct cluster_view *view)
 				     view->node_count);
 }
 
-static void on_stale(void *arg, int64_t epoch)
+static void on_stale(void *arg, int64_t)
 {
 	struct worker *w = arg;
 
-	(void)epoch;
 	map_watch_poke(w->map);
 }
 
-static void on_copy_problem(void *arg, enum store_copy_problem what, uint16_t node,
+static void on_copy_problem(void *arg, enum store_copy_problem, uint16_t node,
 			    const struct wire_pair *chunk)
 {
 	struct worker *w = arg;
 
-	(void)what;
 	if (w->bad_copies != NULL) /* NULL: on the way out */
 		bad_copy_report(w->bad_copies, partition_of(chunk->digest), node);
 }
@@ -326,12 +324,11 @@ static void send_dump(struct worker_process *p)
 }
 
 /* SIGUSR1: the same dump into the log, for when the private listener does not answer. */
-static void on_dump_signal(void *arg)
+static void on_dump_signal(void *)
 {
 	char *text, *line, *rest;
 	size_t len;
 
-	(void)arg;
 	dump_tasks(&text, &len);
 	for (line = strtok_r(text, "\n", &rest); line != NULL;
 	     line = strtok_r(NULL, "\n", &rest))
@@ -410,13 +407,12 @@ static void on_message(struct worker_process *p, enum channel_kind kind)
 	}
 }
 
-static void on_channel(void *arg, int ready)
+static void on_channel(void *arg, int)
 {
 	struct channel_message m;
 	struct worker_process *p = arg;
 	int rc;
 
-	(void)ready;
 	while ((rc = channel_receive(p->channel, &m)) > 0)
 		on_message(p, m.kind);
 	if (rc < 0) {

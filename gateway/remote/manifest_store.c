@@ -79,11 +79,10 @@ static int await_get(struct manifest_source *s, const char *reference,
 	return 0;
 }
 
-static int find_tag(struct arena *a, const json_t *tags, void *arg)
+static int find_tag(struct arena *, const json_t *tags, void *arg)
 {
 	const struct reference *ref = *(const struct reference **)arg;
 
-	(void)a;
 	for (size_t i = 0; i < json_array_size(tags); i++) {
 		const char *tag = json_string_value(json_array_get(tags, i));
 

@@ -188,11 +188,10 @@ static int await_reply_job(struct reply_job *job, size_t bytes)
 }
 
 /* A callback of json_dump_callback() that stops it once the text is known to be large. */
-static int count_bytes(const char *text, size_t len, void *arg)
+static int count_bytes(const char *, size_t len, void *arg)
 {
 	size_t *bytes = arg;
 
-	(void)text;
 	*bytes += len;
 	return *bytes < COMPUTE_MIN_BYTES ? 0 : -1;
 }

@@ -21,9 +21,8 @@ struct decompressor {
 	ZSTD_DCtx *zstd;
 };
 
-static int step_plain(struct decompressor *d, ZSTD_inBuffer *in, ZSTD_outBuffer *out)
+static int step_plain(struct decompressor *, ZSTD_inBuffer *in, ZSTD_outBuffer *out)
 {
-	(void)d;
 	memcpy(out->dst, in->src, in->size);
 	in->pos = out->pos = in->size;
 	return 0;

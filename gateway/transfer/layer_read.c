@@ -111,12 +111,11 @@ static int await_block(struct layer_reader *r)
 	return r->expanded > r->header_end ? fail(r, &large_header) : r->block_len;
 }
 
-static la_ssize_t await_tar_input(struct archive *tar, void *arg, const void **out)
+static la_ssize_t await_tar_input(struct archive *, void *arg, const void **out)
 {
 	struct layer_reader *r = arg;
 	int len = await_block(r);
 
-	(void)tar;
 	*out = r->block;
 	return len < 0 ? ARCHIVE_FATAL : len;
 }

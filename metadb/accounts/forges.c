@@ -123,9 +123,8 @@ int await_forge_repository_delete(struct metadb *db, const struct actor *who,
 					  who, repository));
 }
 
-static void set_problems(void *unused, struct pg_rows *r, int row)
+static void set_problems(void *, struct pg_rows *r, int row)
 {
-	(void)unused;
 	problem_set(PROBLEM_FORGE_SYNC_FAILING, pg_text(r, row, 0));
 	problem_set(PROBLEM_FORGE_REMOVALS_HELD, pg_text(r, row, 1));
 	problem_set(PROBLEM_FORGE_SYNC_INCOMPLETE, pg_text(r, row, 2));

@@ -154,7 +154,7 @@ int await_admin_token(struct invocation *in)
 	return file != NULL && !read_token(file, e.text) ? EXIT_USAGE : await_run(&e);
 }
 
-int keeper_new_token(struct invocation *in __attribute__((unused)))
+int keeper_new_token(struct invocation *)
 {
 	char text[TOKEN_TEXT_LEN + 1];
 

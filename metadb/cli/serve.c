@@ -126,14 +126,13 @@ static void split_daemons(struct keeper *k)
 }
 
 /* The file is read each time: who writes it need not restart the keeper. */
-static bool print_targets(void *keeper, FILE *out)
+static bool print_targets(void *, FILE *out)
 {
 	const char *path = settings()->keeper_targets, *why;
 	struct arena *a = arena_new();
 	struct slice text = {0};
 	bool known = *path != '\0' && plain_text_file(a, path, TARGETS_MAX, &text, &why) == 0;
 
-	(void)keeper;
 	if (known)
 		fwrite(text.data, 1, text.len, out);
 	else
@@ -182,7 +181,7 @@ static int start(struct keeper *k)
 	return jobs_start(k);
 }
 
-int keeper_serve(struct invocation *in __attribute__((unused)))
+int keeper_serve(struct invocation *)
 {
 	struct keeper k = {.hears_since_ms = clock_now_ms()};
 	int rc;

@@ -193,9 +193,8 @@ static bool may_need_fallback(const struct gateway_key *g)
 	return g->state == UNKNOWN && !g->on_fallback;
 }
 
-static void bind_fallback_check(void *arg, struct arena *a, struct pg_stmt *stmt)
+static void bind_fallback_check(void *, struct arena *a, struct pg_stmt *stmt)
 {
-	(void)arg;
 	pg_stmt_init(stmt, a, "SELECT fallback_signing_key($1)");
 	pg_bind_bytes(stmt, zkeys_own()->public.bytes, PEER_KEY_BYTES);
 }

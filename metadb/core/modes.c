@@ -16,11 +16,10 @@ struct modes_lookup {
 };
 
 /* The statement needs one array element for each lookup; its value is not used. */
-static void bind(struct pg_stmt *s, struct batch_item *const *item, size_t count)
+static void bind(struct pg_stmt *s, struct batch_item *const *, size_t count)
 {
 	struct pg_array v;
 
-	(void)item;
 	pg_array_init(&v, s->arena, PG_INT8, count);
 	for (size_t i = 0; i < count; i++)
 		pg_array_null(&v);

@@ -92,9 +92,8 @@ static int take(void *arg, struct pg_rows *rows)
 	return 0;
 }
 
-static int64_t pause_ms(void *arg)
+static int64_t pause_ms(void *)
 {
-	(void)arg;
 	return PAUSE_MS;
 }
 

@@ -59,8 +59,7 @@ static int io_setup(Sockbuf_IO_Desc *io, void *link)
 }
 
 /* libldap then never polls, but waits in io_read(). */
-static int io_control(Sockbuf_IO_Desc *io __attribute__((unused)), int option,
-		      void *arg __attribute__((unused)))
+static int io_control(Sockbuf_IO_Desc *, int option, void *)
 {
 	return option == LBER_SB_OPT_DATA_READY;
 }

@@ -223,11 +223,10 @@ static int apply_settings(struct session *s)
 	return run_texts(s, "settings", &t);
 }
 
-static void log_requirement(void *arg, const char *text)
+static void log_requirement(void *, const char *text)
 {
 	char quoted[1024];
 
-	(void)arg;
 	log_error("cannot migrate the database", "text=%s",
 		  log_quote(quoted, sizeof(quoted), text, strlen(text)));
 }

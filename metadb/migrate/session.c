@@ -129,9 +129,8 @@ static int run_once(PGconn *pg, const char *what, const char *sql)
 	return rc == LOCK_FAILED ? log_failure(pg, what) : rc;
 }
 
-static void ignore_notice(void *arg, const char *text)
+static void ignore_notice(void *, const char *text)
 {
-	(void)arg;
 	(void)text; /* "does not exist, skipping" */
 }
 

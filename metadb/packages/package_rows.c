@@ -9,9 +9,8 @@
 
 #define TURN_BYTES ((size_t)256 * 1024)
 
-static void keep_result(void *out, struct pg_rows *r, int row)
+static void keep_result(void *out, struct pg_rows *r, int)
 {
-	(void)row;
 	*(struct pg_rows *)out = *r;
 }
 

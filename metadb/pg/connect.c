@@ -121,11 +121,10 @@ static void watch_for(struct pg_connect *c, int what)
 	watch_want(&c->watch, what);
 }
 
-static void on_socket(void *arg, int ready)
+static void on_socket(void *arg, int)
 {
 	struct pg_connect *c = arg;
 
-	(void)ready;
 	unwatch(c); /* libpq may close the descriptor */
 	switch (PQconnectPoll(c->pg)) {
 	case PGRES_POLLING_READING:

@@ -153,11 +153,10 @@ static void on_done(void *arg, struct pg_work *w)
 		timer_start(&p->survey->timer, 1); /* closes the connection */
 }
 
-static void on_state(void *arg, bool up, const char *why)
+static void on_state(void *arg, bool up, const char *)
 {
 	struct probe *p = arg;
 
-	(void)why;
 	p->connected = up;
 	if (up)
 		identify(p);

@@ -55,11 +55,10 @@ static void on_done(void *arg, struct pg_work *w)
 }
 
 /* A refused connection is an answer, too. */
-static void on_state(void *arg, bool up, const char *why)
+static void on_state(void *arg, bool up, const char *)
 {
 	struct pg_watchdog *s = arg;
 
-	(void)why;
 	if (up)
 		send_probe(s);
 	else

@@ -50,23 +50,20 @@ static int read_primary(void *arg, struct pg_rows *rows)
 	return 0;
 }
 
-static void bind_standby(void *arg, struct arena *a, struct pg_stmt *stmt)
+static void bind_standby(void *, struct arena *a, struct pg_stmt *stmt)
 {
-	(void)arg;
 	pg_stmt_init(stmt, a, "SELECT $1::bytea");
 	pg_bind_bytes(stmt, padding, sizeof(padding));
 }
 
-static int read_standby(void *arg, struct pg_rows *rows)
+static int read_standby(void *arg, struct pg_rows *)
 {
-	(void)rows;
 	((struct database_probe *)arg)->standby_ms = clock_now_ms() + VALID_MS;
 	return 0;
 }
 
-static int64_t pause_ms(void *arg)
+static int64_t pause_ms(void *)
 {
-	(void)arg;
 	return PROBE_MS;
 }
 

@@ -15,9 +15,8 @@ static const enum metric gauges[] = {
 };
 
 /* Without rows, it resets the gauges. */
-static void set_gauges(void *unused, struct pg_rows *r, int row)
+static void set_gauges(void *, struct pg_rows *r, int row)
 {
-	(void)unused;
 	for (int i = 0; i < (int)(countof(gauges)); i++)
 		metric_set(gauges[i], r != NULL ? pg_int(r, row, i) : 0);
 }

@@ -291,7 +291,7 @@ struct multipart_copy {
 	struct bucket_error *error;
 };
 
-static int await_send_item(void *arg, struct arena *a, size_t i)
+static int await_send_item(void *arg, struct arena *, size_t i)
 {
 	struct multipart_copy *c = arg;
 	uint64_t length = i + 1 < c->parts ? OBJECT_PART_SIZE : c->size - i * OBJECT_PART_SIZE;
@@ -299,7 +299,6 @@ static int await_send_item(void *arg, struct arena *a, size_t i)
 	int rc = await_multipart_send(c->transfer, &c->multipart, (unsigned)i + 1, length,
 				      &error);
 
-	(void)a;
 	if (rc < 0 && !c->failed)
 		*c->error = error;
 	c->failed = c->failed || rc < 0;

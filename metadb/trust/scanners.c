@@ -114,12 +114,11 @@ int await_scanner_authenticate(struct metadb *db, struct arena *a, const char *t
 }
 
 /* Without rows, it resets the gauges. */
-static void set_gauges(void *unused, struct pg_rows *r, int row)
+static void set_gauges(void *, struct pg_rows *r, int row)
 {
 	static const enum metric gauges[] = {M_KEEPER_SCAN_OLDEST, M_KEEPER_SCAN_DATABASE_AGE,
 					     M_KEEPER_SCANNER_SILENT, M_KEEPER_SCAN_JOBS};
 
-	(void)unused;
 	for (int i = 0; i < (int)(countof(gauges)); i++)
 		metric_set(gauges[i], r != NULL ? pg_int(r, row, i) : 0);
 }

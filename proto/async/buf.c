@@ -160,9 +160,8 @@ static void destroy(struct buf *b)
 	free(b);
 }
 
-static void on_return(void *arg, struct mailbox_message *message)
+static void on_return(void *, struct mailbox_message *message)
 {
-	(void)arg;
 	destroy((struct buf *)((char *)message - offsetof(struct buf, message)));
 }
 

@@ -41,15 +41,13 @@ int failpoint(enum failpoint where);
 /* A pause suspends this task only. Also -ECANCELED. */
 int await_failpoint(enum failpoint where);
 #else
-static inline int failpoint(enum failpoint where)
+static inline int failpoint(enum failpoint)
 {
-	(void)where;
 	return 0;
 }
 
-static inline int await_failpoint(enum failpoint where)
+static inline int await_failpoint(enum failpoint)
 {
-	(void)where;
 	return 0;
 }
 #endif

@@ -62,9 +62,8 @@ static void answer_with(struct evhttp_request *rq, void (*print)(void *, FILE *)
 	free(text);
 }
 
-static void on_livez(struct evhttp_request *rq, void *arg)
+static void on_livez(struct evhttp_request *rq, void *)
 {
-	(void)arg;
 	answer(rq, 200, "text/plain", "ok\n", 3);
 }
 

@@ -7,10 +7,8 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-static int bind_default(int fd, const struct sockaddr_storage *at, socklen_t len,
-			const void *arg)
+static int bind_default(int fd, const struct sockaddr_storage *at, socklen_t len, const void *)
 {
-	(void)arg;
 	return bind(fd, (const struct sockaddr *)at, len);
 }
 

@@ -153,9 +153,8 @@ void loop_run(struct loop *l)
 	timer_stop(&l->lag_timer);
 }
 
-static void on_turn_end(evutil_socket_t fd, short what, void *arg)
+static void on_turn_end(evutil_socket_t, short, void *)
 {
-	(void)fd, (void)what, (void)arg;
 }
 
 void loop_turn(struct loop *l, int max_wait_ms)
@@ -203,11 +202,10 @@ void deferred_cancel(struct deferred *d)
 	TAILQ_REMOVE(&d->loop->deferred, d, link);
 }
 
-static void on_timer_event(evutil_socket_t fd, short what, void *arg)
+static void on_timer_event(evutil_socket_t, short, void *arg)
 {
 	struct timer *t = arg;
 
-	(void)fd, (void)what;
 	t->fn(t->arg);
 }
 
@@ -265,12 +263,11 @@ void timer_fini(struct timer *t)
 	t->ev = NULL;
 }
 
-static void on_watch_event(evutil_socket_t fd, short what, void *arg)
+static void on_watch_event(evutil_socket_t, short what, void *arg)
 {
 	struct watch *w = arg;
 	int ready = 0;
 
-	(void)fd;
 	if (what & EV_READ)
 		ready |= WATCH_READ;
 	if (what & EV_WRITE)
@@ -312,11 +309,10 @@ void watch_fini(struct watch *w)
 	w->wanted = 0;
 }
 
-static void on_signal_event(evutil_socket_t fd, short what, void *arg)
+static void on_signal_event(evutil_socket_t, short, void *arg)
 {
 	struct signal_watch *s = arg;
 
-	(void)fd, (void)what;
 	s->fn(s->arg);
 }
 

@@ -38,12 +38,11 @@ static void deliver(struct mailbox *m)
 	}
 }
 
-static void on_mail(void *arg, int ready)
+static void on_mail(void *arg, int)
 {
 	struct mailbox *m = arg;
 	uint64_t count;
 
-	(void)ready;
 	/* Read first: a message posted after this writes to the eventfd again. */
 	if (read(m->fd, &count, sizeof(count)) < 0 && errno != EAGAIN)
 		fatal("cannot read a mailbox: %s", err_text(-errno));

@@ -67,12 +67,11 @@ static void *resolve_main(void *arg)
 
 /* ---- on the loop ---- */
 
-static void on_ended(void *arg, int ready)
+static void on_ended(void *arg, int)
 {
 	struct resolve *r = arg;
 	eventfd_t count;
 
-	(void)ready;
 	/* Unlike polling, reading takes the eventfd's lock, which makes the results visible. */
 	(void)eventfd_read(r->ended, &count);
 	watch_fini(&r->watch);

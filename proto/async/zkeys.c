@@ -271,9 +271,8 @@ static bool handle_zap_request(void)
 }
 
 /* The fd signals new requests only after the socket has been drained. */
-static void on_request(void *arg, int ready)
+static void on_request(void *, int)
 {
-	(void)arg, (void)ready;
 	while (handle_zap_request())
 		;
 }

@@ -262,9 +262,8 @@ static void on_pass(void *arg)
 	deferred_queue(&z->pass);
 }
 
-static void on_ready(void *arg, int ready)
+static void on_ready(void *arg, int)
 {
-	(void)ready;
 	on_pass(arg);
 }
 
@@ -324,11 +323,10 @@ static int receive_event(struct zsock *z)
 	return 1;
 }
 
-static void on_monitor(void *arg, int ready)
+static void on_monitor(void *arg, int)
 {
 	struct zsock *z = arg;
 
-	(void)ready;
 	/* Deliver replies that arrived before the connection was lost first. */
 	on_pass(z);
 	while (receive_event(z))
@@ -564,9 +562,8 @@ const char *tsan_suppressions(void)
 }
 #endif
 
-static void drop_buf(void *data, void *hint)
+static void drop_buf(void *, void *hint)
 {
-	(void)data;
 	TSAN_ACQUIRE(hint);
 	buf_unref(hint);
 }

@@ -24,9 +24,8 @@ static struct thread_pool *thread;
 static struct ticket_list queue = TAILQ_HEAD_INITIALIZER(queue);
 
 /* The event loop must not wait for a core that this thread occupies. Failure is harmless. */
-static void lower_priority(struct work *work)
+static void lower_priority(struct work *)
 {
-	(void)work;
 	setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
 }
 

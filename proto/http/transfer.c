@@ -32,12 +32,10 @@ static size_t on_body(char *data, size_t size, size_t count, void *context)
 	return s->request->receive(s->request->context, data, size * count) < 0 ? 0 : count;
 }
 
-static int on_progress(void *context, curl_off_t expected, curl_off_t received,
-		       curl_off_t to_send, curl_off_t sent)
+static int on_progress(void *context, curl_off_t, curl_off_t, curl_off_t, curl_off_t)
 {
 	const struct transfer_request *request = context;
 
-	(void)expected, (void)received, (void)to_send, (void)sent;
 	if (request->receive != NULL)
 		return request->receive(request->context, "", 0) < 0;
 	return request->poll != NULL && request->poll(request->context) < 0;

@@ -87,12 +87,11 @@ static int check_address(struct transfer *t, const char *address)
 	return ERR_DENIED;
 }
 
-curl_socket_t guard_open_socket(void *transfer, curlsocktype purpose, struct curl_sockaddr *to)
+curl_socket_t guard_open_socket(void *transfer, curlsocktype, struct curl_sockaddr *to)
 {
 	struct transfer *t = transfer;
 	char address[ADDRESS_HOST_MAX];
 
-	(void)purpose;
 	if (!format_address(&to->addr, address) || check_address(t, address) < 0)
 		return CURL_SOCKET_BAD;
 	t->address_allowed = true;

@@ -119,11 +119,10 @@ static void on_curl_timer(void *pool)
 	run_curl(pool, CURL_SOCKET_TIMEOUT, 0);
 }
 
-static int on_timer_change(CURLM *multi, long ms, void *pool)
+static int on_timer_change(CURLM *, long ms, void *pool)
 {
 	struct pool *p = pool;
 
-	(void)multi;
 	if (ms < 0)
 		timer_stop(&p->curl_timer);
 	else

@@ -59,9 +59,8 @@ static unsigned elements(const char *list)
 	return count;
 }
 
-const char *form_text(struct arena *a, const char *value, const char **why)
+const char *form_text(struct arena *, const char *value, const char **)
 {
-	(void)a, (void)why;
 	return value;
 }
 
@@ -105,21 +104,19 @@ const char *form_proxy_headers(struct arena *a, const char *value, const char **
 }
 
 /* In a URI the password is before the last '@'; after it " #" begins a comment. */
-const char *form_database(struct arena *a, const char *value, const char **why)
+const char *form_database(struct arena *a, const char *value, const char **)
 {
 	const char *at = strrchr(value, '@');
 	const char *comment = strstr(at != NULL ? at : value, " #");
 
-	(void)why;
 	if (strncasecmp(value, "postgres", 8) != 0 || strstr(value, "://") == NULL ||
 	    comment == NULL)
 		return value;
 	return setting_value_trim(a, arena_memdup(a, value, (size_t)(comment - value)));
 }
 
-static const char *take_name(struct arena *a, const char *word, const char **why)
+static const char *take_name(struct arena *, const char *word, const char **why)
 {
-	(void)a;
 	if (strlen(word) > NAME_BYTES_MAX)
 		return refuse(why, "expected a name of at most 63 bytes, such as storage-1");
 	for (const char *c = word; *c != '\0'; c++)

@@ -17,10 +17,8 @@ static void *on_alloc(void *arena, size_t size)
 	return arena_alloc(arena, size);
 }
 
-static void on_free(void *arena, void *memory)
+static void on_free(void *, void *)
 {
-	(void)arena;
-	(void)memory;
 }
 
 static bool version_ok(uint32_t version)

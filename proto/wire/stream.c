@@ -366,9 +366,8 @@ static void step(void *arg)
 	}
 }
 
-static void on_ready(void *arg, int ready)
+static void on_ready(void *arg, int)
 {
-	(void)ready;
 	step(arg);
 }
 

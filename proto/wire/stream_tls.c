@@ -36,13 +36,12 @@ struct stream_tls {
 
 static SSL_CTX *context;
 
-static unsigned provide_client_psk(SSL *ssl, const char *hint, char *identity,
+static unsigned provide_client_psk(SSL *ssl, const char *, char *identity,
 				   unsigned identity_max, unsigned char *secret,
 				   unsigned secret_max)
 {
 	const struct stream_side *side = SSL_get_app_data(ssl);
 
-	(void)hint;
 	if (identity_max < strlen(IDENTITY_PREFIX) + PEER_KEY_TEXT ||
 	    secret_max < STREAM_SECRET)
 		return 0;

@@ -121,20 +121,18 @@ static void random_hex(char *out)
 	hex_encode(bytes, sizeof(bytes), out);
 }
 
-static int await_create(struct bucket *b, struct s3_request *q, char *upload_id)
+static int await_create(struct bucket *, struct s3_request *q, char *upload_id)
 {
-	(void)b;
 	random_hex(upload_id);
 	return s3_check_writable(q);
 }
 
-static int await_part(struct bucket *b, struct s3_request *q, const char *upload_id,
-		      unsigned number, char *etag)
+static int await_part(struct bucket *b, struct s3_request *q, const char *, unsigned number,
+		      char *etag)
 {
 	char query[BLOCK_ID_LEN + 32];
 	int rc;
 
-	(void)upload_id;
 	random_hex(etag);
 	snprintf(etag + 2 * RANDOM_BYTES, 9, "%08x", number);
 	snprintf(query, sizeof(query), "blockid=%.32s&comp=block", etag);
@@ -152,7 +150,7 @@ static bool is_block_id(const char *etag, size_t number)
 }
 
 /* `Latest` also finds committed blocks, so a retry after a lost response succeeds. */
-static int await_complete(struct bucket *b, struct s3_request *q, const char *upload_id,
+static int await_complete(struct bucket *b, struct s3_request *q, const char *,
 			  const char *const *etags, size_t count, char *etag)
 {
 	struct arena *a = arena_new();
@@ -161,7 +159,6 @@ static int await_complete(struct bucket *b, struct s3_request *q, const char *up
 	struct bucket_body body = {0};
 	int rc = 0;
 
-	(void)upload_id;
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (is_block_id(etags[i], i + 1))
 			end = stpcpy(stpcpy(stpcpy(end, "<Latest>"), etags[i]), "</Latest>");
@@ -186,9 +183,8 @@ static int await_complete(struct bucket *b, struct s3_request *q, const char *up
  * No request discards only the uncommitted blocks, and the blob may be complete. Azure drops
  * them after a week, or when the blob is written.
  */
-static int await_abort(struct bucket *b, struct s3_request *q, const char *upload_id)
+static int await_abort(struct bucket *, struct s3_request *q, const char *)
 {
-	(void)b, (void)upload_id;
 	return s3_check_writable(q);
 }
 

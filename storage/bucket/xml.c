@@ -30,12 +30,11 @@ static void reject(struct builder *x)
 	XML_StopParser(x->parser, XML_FALSE);
 }
 
-static void on_start(void *builder, const XML_Char *name, const XML_Char **attributes)
+static void on_start(void *builder, const XML_Char *name, const XML_Char **)
 {
 	struct builder *x = builder;
 	struct xml *element;
 
-	(void)attributes;
 	if (x->failed || x->depth == DEPTH_MAX || ++x->elements > ELEMENTS_MAX) {
 		reject(x);
 		return;
@@ -66,11 +65,10 @@ static void on_text(void *builder, const XML_Char *text, int len)
 	x->text_len += (size_t)len;
 }
 
-static void on_end(void *builder, const XML_Char *name)
+static void on_end(void *builder, const XML_Char *)
 {
 	struct builder *x = builder;
 
-	(void)name;
 	if (x->failed)
 		return;
 	if (x->open[x->depth].last_child == NULL)
@@ -78,10 +76,8 @@ static void on_end(void *builder, const XML_Char *name)
 	x->depth--;
 }
 
-static void on_doctype(void *builder, const XML_Char *name, const XML_Char *system_id,
-		       const XML_Char *public_id, int has_internal_subset)
+static void on_doctype(void *builder, const XML_Char *, const XML_Char *, const XML_Char *, int)
 {
-	(void)name, (void)system_id, (void)public_id, (void)has_internal_subset;
 	reject(builder);
 }
 

@@ -407,9 +407,8 @@ out:
 	return rc;
 }
 
-static void disk_random(struct disk *d, void *buf, size_t len)
+static void disk_random(struct disk *, void *buf, size_t len)
 {
-	(void)d;
 	if (getrandom(buf, len, 0) != (ssize_t)len)
 		fatal("getrandom: %s", strerror(errno));
 }

@@ -44,12 +44,11 @@ static void copy_sums(struct admin_call *q, const struct wire_listed *from)
 		to->sum[i].sum = wire_sum_at(&from->sums, i, &to->sum[i].part);
 }
 
-static void on_answer(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_answer(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *)
 {
 	struct admin_call *q =
 		(struct admin_call *)((char *)a - offsetof(struct admin_call, rpc));
 
-	(void)msg;
 	if (rc == ERR_PEER_GONE)
 		rc = ERR_UNAVAILABLE;
 	else if (rc == 0)

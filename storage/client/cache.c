@@ -437,11 +437,10 @@ struct read_wait {
 	struct buf *piece;
 };
 
-static void on_read(struct local_read *read, struct buf *piece, uint64_t gen)
+static void on_read(struct local_read *read, struct buf *piece, uint64_t)
 {
 	struct read_wait *w = (struct read_wait *)read;
 
-	(void)gen;
 	w->piece = piece;
 	waiter_done(&w->waiter, piece != NULL ? 0 : ERR_NOT_FOUND);
 }

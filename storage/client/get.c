@@ -123,11 +123,8 @@ static int check_piece(const struct store_get *g, const struct wire_got *got,
 }
 
 /* Tell the daemon to verify a bad copy; the answer is ignored. */
-static void on_verified(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_verified(struct rpc *a, int, const struct wire_reply *, struct zmsg *)
 {
-	(void)rc;
-	(void)reply;
-	(void)msg;
 	free(a);
 }
 
@@ -439,12 +436,11 @@ static struct store_get *ask_daemons(struct store_get *g)
 	return g;
 }
 
-static void on_cached(struct local_read *r, struct buf *piece, uint64_t gen)
+static void on_cached(struct local_read *r, struct buf *piece, uint64_t)
 {
 	struct store_get *g =
 		(struct store_get *)((char *)r - offsetof(struct store_get, cached));
 
-	(void)gen;
 	g->here = piece != NULL;
 	if (piece != NULL)
 		finish(g, 0, piece);

@@ -22,13 +22,12 @@ void local_link_close(struct local_link *k)
 	local_close(&k->files);
 }
 
-static void on_readable(void *arg, int ready)
+static void on_readable(void *arg, int)
 {
 	struct local_link *k = arg;
 	struct local_response a;
 	int fd, rc;
 
-	(void)ready;
 	while ((rc = local_receive(k->watch.fd, &a, sizeof(a), &fd)) == 0)
 		local_respond(&k->files, &a, fd);
 	if (rc != -EAGAIN)

@@ -117,13 +117,12 @@ static void update_state(struct node *n, int64_t now_ms)
 	count_gain(n);
 }
 
-static void on_pong(struct call *call, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_pong(struct call *call, int rc, const struct wire_reply *reply, struct zmsg *)
 {
 	struct node *n = (struct node *)((char *)call - offsetof(struct node, ping));
 	int64_t now = clock_now_ms();
 	bool wrong_daemon;
 
-	(void)msg;
 	if (rc < 0 || reply->status < 0)
 		return;
 	wrong_daemon = !known_daemon(n, &reply->pong);
@@ -201,11 +200,8 @@ static void on_writable(void *arg)
 	rpc_pump(arg);
 }
 
-static void on_released(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_released(struct rpc *a, int, const struct wire_reply *, struct zmsg *)
 {
-	(void)rc;
-	(void)reply;
-	(void)msg;
 	free(a);
 }
 
@@ -226,11 +222,10 @@ static void on_late(void *arg, const struct wire_reply *reply)
 		node_release_ticket(arg, reply->reserved.ticket);
 }
 
-static const struct peer_key *key_of_daemon(void *arg, unsigned attempt)
+static const struct peer_key *key_of_daemon(void *arg, unsigned)
 {
 	const struct node *n = arg;
 
-	(void)attempt;
 	return &n->self.key;
 }
 

@@ -178,13 +178,12 @@ static bool fell_silent(const struct store_put *p, const struct copy *c)
 	return n != NULL && node_awaited(n, clock_now_ms());
 }
 
-static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_copy(struct rpc *a, int rc, const struct wire_reply *reply, struct zmsg *)
 {
 	struct target *t = (struct target *)((char *)a - offsetof(struct target, rpc));
 	struct store_put *p = t->put;
 	struct copy *c = &p->copies[t - p->targets];
 
-	(void)msg;
 	if (rc == 0)
 		rc = reply->status;
 	if (rc == 0) {

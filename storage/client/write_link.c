@@ -46,9 +46,8 @@ static void fall_back(struct node *n)
 }
 
 /* Daemons send nothing here, and nothing that arrives here is authenticated. */
-static void on_message(void *arg, struct zmsg *msg)
+static void on_message(void *, struct zmsg *msg)
 {
-	(void)arg;
 	for (unsigned i = 0; i < msg->parts; i++)
 		buf_unref(msg->part[i]);
 }

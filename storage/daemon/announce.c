@@ -125,12 +125,11 @@ static bool is_outdated(const struct keeper *k)
 	return !peer_key_same(&k->own, &own) || is_suspect(k);
 }
 
-static void on_answer(struct call *c, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_answer(struct call *c, int rc, const struct wire_reply *reply, struct zmsg *)
 {
 	struct keeper *k = (struct keeper *)((char *)c - offsetof(struct keeper, call));
 	struct server *s = k->announcer->server;
 
-	(void)msg;
 	if (is_suspect(k))
 		return;
 	if (rc == 0) {

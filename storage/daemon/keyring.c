@@ -208,11 +208,10 @@ static struct new_key *new_key_of_commit(struct commit *c)
 	return (struct new_key *)((char *)c - offsetof(struct new_key, commit));
 }
 
-static void run_key_step(struct commit *c, struct chunkstore *store)
+static void run_key_step(struct commit *c, struct chunkstore *)
 {
 	struct new_key *n = new_key_of_commit(c);
 
-	(void)store;
 	if (n->step == WIRE_KEY_MAKE) {
 		n->rc = zkeys_next(n->path, &n->generated);
 		failpoint(FP_KEY_MADE);

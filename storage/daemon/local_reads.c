@@ -147,12 +147,11 @@ static void start_lookup(struct local_client *a, const struct local_request *q)
 	thread_pool_submit(s->threads, &l->work);
 }
 
-static void on_request(void *arg, int ready)
+static void on_request(void *arg, int)
 {
 	struct local_client *a = arg;
 	struct server *s = a->reads->server;
 
-	(void)ready;
 	while (a->lookups < LOOKUPS_MAX) {
 		struct local_request q;
 		int fd, rc = local_receive(a->watch.fd, &q, sizeof(q), &fd);
@@ -170,12 +169,11 @@ static void on_request(void *arg, int ready)
 	watch_want(&a->watch, 0);
 }
 
-static void on_accept(void *arg, int ready)
+static void on_accept(void *arg, int)
 {
 	struct local_reads *l = arg;
 	int fd;
 
-	(void)ready;
 	while ((fd = local_accept(l->watch.fd)) >= 0 || fd == ERR_DENIED) {
 		struct local_client *a;
 

@@ -92,9 +92,8 @@ static void print_metrics(void *arg, FILE *out)
 	metrics_print(out, "packhouse_storage");
 }
 
-static void print_tasks(void *arg, FILE *out)
+static void print_tasks(void *, FILE *out)
 {
-	(void)arg;
 	task_dump(out, clock_now_ms());
 }
 

@@ -96,11 +96,10 @@ static void on_change(void *arg, bool up)
 	}
 }
 
-static const struct peer_key *key_of_peer(void *arg, unsigned attempt)
+static const struct peer_key *key_of_peer(void *arg, unsigned)
 {
 	const struct peer *peer = arg;
 
-	(void)attempt;
 	return &peer->key;
 }
 

@@ -259,14 +259,12 @@ static void on_message(void *arg, struct zmsg *msg)
 	}
 }
 
-static void on_up(void *arg)
+static void on_up(void *)
 {
-	(void)arg;
 }
 
-static void on_end(void *arg, int why)
+static void on_end(void *arg, int)
 {
-	(void)why;
 	drop_reader(arg);
 }
 
@@ -285,12 +283,11 @@ static void add_reader(struct read_port *port, int fd)
 	port->count++;
 }
 
-static void on_client(void *arg, int ready)
+static void on_client(void *arg, int)
 {
 	struct read_port *port = arg;
 	int fd;
 
-	(void)ready;
 	while ((fd = accept4(port->watch.fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0) {
 		if (port->count < READERS_MAX)
 			add_reader(port, fd);

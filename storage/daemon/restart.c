@@ -66,9 +66,8 @@ void restart_now(bool index_failed)
 }
 
 /* Any other crash is repeated with the previous handler when this one returns. */
-static void on_crash(int signo, siginfo_t *info, void *context)
+static void on_crash(int signo, siginfo_t *info, void *)
 {
-	(void)context;
 	if (chunkstore_in_index() && !disabled) {
 		log_error("the index is damaged or unreadable; restarting the daemon",
 			  "signal=%d", signo);

@@ -116,9 +116,8 @@ static bool create_database(const char *template)
 	return true;
 }
 
-int h_setup_empty(void **state)
+int h_setup_empty(void **)
 {
-	(void)state;
 	return create_database("template1") ? 0 : -1;
 }
 
@@ -140,9 +139,8 @@ int h_setup(void **state)
 	return 0;
 }
 
-int h_teardown(void **state)
+int h_teardown(void **)
 {
-	(void)state;
 	metadb_close(h_db);
 	h_db = NULL;
 	loop_free(h_loop);

@@ -6,16 +6,13 @@
 #include "metadb/keeper/jobs/job.h"
 #include "tests/db/harness.h"
 
-bool await_job_has_work(struct job *job, enum work_kind kind)
+bool await_job_has_work(struct job *, enum work_kind)
 {
-	(void)job;
-	(void)kind;
 	return true;
 }
 
-void job_record_failure(struct job *job, int rc)
+void job_record_failure(struct job *, int rc)
 {
-	(void)job;
 	assert_int_equal(rc, 0);
 }
 

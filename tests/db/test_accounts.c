@@ -179,12 +179,11 @@ H_TEST(tokens_are_known_by_their_hash_only)
 	arena_free(a);
 }
 
-static void mistyped_tokens_are_refused(void **state)
+static void mistyped_tokens_are_refused(void **)
 {
 	static const char good[] = "ph_0000000000000000000000000000000000";
 	char text[TOKEN_TEXT_LEN + 1];
 
-	(void)state;
 	assert_false(token_shaped("", 0));
 	assert_false(token_shaped(good, sizeof(good) - 1));
 	memset(text, '0', sizeof(text));

@@ -54,9 +54,8 @@ H_TEST(every_timestamp_column_declares_its_kind)
 		     "now(); END LOOP;");
 }
 
-static void await_prepare(void *arg)
+static void await_prepare(void *)
 {
-	(void)arg;
 	await_h_user("ada");
 	await_h_sql("DELETE FROM partition_check");
 	await_h_sql("CREATE FUNCTION step(by interval) RETURNS void LANGUAGE plpgsql AS $$ "

@@ -96,10 +96,8 @@ static void epoch_one(void *arg)
 
 static int views;
 
-static void on_view(void *arg, const struct cluster_view *view)
+static void on_view(void *, const struct cluster_view *)
 {
-	(void)arg;
-	(void)view;
 	views++;
 }
 

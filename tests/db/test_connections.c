@@ -426,9 +426,8 @@ H_TEST(read_only_connection_is_replaced)
 	free(reset);
 }
 
-static void await_a_while(void *arg)
+static void await_a_while(void *)
 {
-	(void)arg;
 	assert_int_equal(await_text(h_db, "SELECT pg_sleep(0.3)::text", PG_READ, NULL), 0);
 }
 

@@ -388,12 +388,11 @@ H_TEST(of_two_publishers_one_is_told_to_ask_again)
 }
 
 /* The collector's protocol: lock the link, look again in a new statement, delete. */
-static void collect_shared(void *arg)
+static void collect_shared(void *)
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(h_db, a, PG_WRITE);
 
-	(void)arg;
 	assert_int_equal(await_pg_begin(tx), 0);
 	pg_tx_add(tx, "SELECT 1 FROM package_blob l JOIN package p ON p.id = l.package_id "
 		      "WHERE p.name = 'gc' FOR UPDATE OF l");

@@ -8,11 +8,10 @@
 #include "metadb/migrate/schema.h"
 #include "tests/db/harness.h"
 
-static void several_at_once(void **state)
+static void several_at_once(void **)
 {
 	pid_t child[4];
 
-	(void)state;
 	for (int i = 0; i < 4; i++) {
 		child[i] = fork();
 		assert_true(child[i] >= 0);
@@ -27,21 +26,19 @@ static void several_at_once(void **state)
 	}
 }
 
-static void again_is_nothing(void **state)
+static void again_is_nothing(void **)
 {
-	(void)state;
 	assert_int_equal(schema_migrate(h_url, "", 0), 0);
 }
 
-static void no_server_is_said(void **state)
+static void no_server_is_said(void **)
 {
-	(void)state;
 	assert_int_equal(schema_migrate("postgresql:///x?host=/nonexistent", "", 0),
 			 ERR_UNAVAILABLE);
 }
 
 /* The path is there a moment later, as a server that starts beside the migration. */
-static void a_server_that_comes_later_is_waited_for(void **state)
+static void a_server_that_comes_later_is_waited_for(void **)
 {
 	const char *host = strstr(h_url, "host=") + strlen("host=");
 	size_t len = strcspn(host, "&");
@@ -51,7 +48,6 @@ static void a_server_that_comes_later_is_waited_for(void **state)
 	char *url = xasprintf("%.*s%s%s", (int)(host - h_url), h_url, later, host + len);
 	pid_t child;
 
-	(void)state;
 	assert_int_equal(schema_wait(url, "", 0), ERR_UNAVAILABLE);
 	child = fork();
 	if (child == 0) {
@@ -93,11 +89,10 @@ H_TEST(only_a_current_standby_replaces_the_primary)
 		1);
 }
 
-static void check_versions(void *arg)
+static void check_versions(void *)
 {
 	int version = 0;
 
-	(void)arg;
 	assert_int_equal(await_schema_version(h_db, &version), 0);
 	assert_int_equal(version, schema_version_needed());
 	assert_int_equal(await_h_int("SELECT count(*) FROM schema_version"),
@@ -107,7 +102,7 @@ static void check_versions(void *arg)
 			 1);
 }
 
-static void each_ran_once(void **state)
+static void each_ran_once(void **)
 {
 	struct metadb_options o = {.url = h_url,
 				   .name = "test",
@@ -115,7 +110,6 @@ static void each_ran_once(void **state)
 				   .timeout_ms = 120000,
 				   .connect_timeout_ms = 60000};
 
-	(void)state;
 	h_db = metadb_open(h_loop, &o);
 	h_run(check_versions, NULL);
 }

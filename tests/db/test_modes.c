@@ -155,9 +155,8 @@ H_TEST(many_ask_at_once)
 	assert_int_equal(await_in_force(), MODE_NORMAL);
 }
 
-static void on_map(void *arg, const struct cluster_view *view)
+static void on_map(void *, const struct cluster_view *)
 {
-	(void)arg, (void)view;
 }
 
 /* Also where nobody asks, and before there is a cluster map. */

@@ -14,7 +14,7 @@
 #include "tests/db/harness.h"
 
 /* storage-4 is dead, storage-2.6 the old disk of storage-2; a layer is lost. */
-static void await_world(void *arg __attribute__((unused)))
+static void await_world(void *)
 {
 	static const char *const names[] = {"storage-1", "storage-2", "storage-3"};
 
@@ -118,26 +118,23 @@ H_TEST(missing_keeper_is_detected)
 	await_h_sql("DELETE FROM keeper");
 }
 
-static void other_commands_neither_wait_for_a_dead_disk_nor_complain_of_it(void **state)
+static void other_commands_neither_wait_for_a_dead_disk_nor_complain_of_it(void **)
 {
-	(void)state;
 	assert_int_equal(NODES("keep", "storage-1", "--wait"), 0);
 	assert_int_equal(NODES("remove", "storage-2.6", "--wait"), 1);
 	assert_int_equal(count("retired_at IS NOT NULL"), 0);
 }
 
-static void accepted_data_loss_applies_to_one_disk_only(void **state)
+static void accepted_data_loss_applies_to_one_disk_only(void **)
 {
-	(void)state;
 	assert_int_equal(NODES("remove", "storage-4", "lose=1", "--wait"), 0);
 	assert_int_equal(count("retired_at IS NOT NULL AND name = 'storage-4'"), 1);
 	assert_int_equal(count("retired_at IS NOT NULL"), 1);
 }
 
 /* With two replicas, any one of three disks can leave, but two cannot. */
-static void disks_named_together_get_one_plan(void **state)
+static void disks_named_together_get_one_plan(void **)
 {
-	(void)state;
 	assert_int_equal(NODES("drain", "storage-1", "--dry-run"), 0);
 	assert_int_equal(NODES("drain", "storage-2", "--dry-run"), 0);
 	assert_int_equal(NODES("drain", "storage-1", "storage-2", "--dry-run"), 1);
@@ -145,16 +142,15 @@ static void disks_named_together_get_one_plan(void **state)
 	assert_int_equal(count("state = 2"), 0);
 }
 
-static void await_disks_change(void *arg __attribute__((unused)))
+static void await_disks_change(void *)
 {
 	await_h_sql("UPDATE node SET seen_at = now() + interval '1 hour' "
 		    "* CASE name WHEN 'storage-2' THEN -1 ELSE 1 END");
 }
 
 /* An empty one had taken its place, because the right volume was not mounted. */
-static void replaced_disk_can_return_to_service(void **state)
+static void replaced_disk_can_return_to_service(void **)
 {
-	(void)state;
 	h_run(await_disks_change, NULL);
 	assert_int_equal(NODES("keep", "storage-2.6"), 0);
 	assert_int_equal(NODES("out", "storage-2"), 0);

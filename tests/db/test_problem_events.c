@@ -18,12 +18,11 @@ static int64_t await_hook(int64_t account, const char *event)
 			    "https://receiver.test/secret", event, false);
 }
 
-static void await_round(void *unused)
+static void await_round(void *)
 {
 	int64_t cursor = 0;
 	json_t *list;
 
-	(void)unused;
 	assert_int_equal(await_problem_list_quickly(h_db, &list), 0);
 	assert_int_equal(await_problems_announce(h_db, list), 0);
 	json_decref(list);

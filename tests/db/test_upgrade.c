@@ -21,9 +21,8 @@
 static struct arena *backup_memory;
 static struct pg_tx *backup;
 
-static void await_old_rows(void *arg)
+static void await_old_rows(void *)
 {
-	(void)arg;
 	await_h_sql("SELECT account_create(NULL::actor, 1::smallint, 'old-root', '', '')");
 	await_h_sql("SELECT account_create(ROW(a.id, NULL, NULL, NULL)::actor, 1::smallint, "
 		    "'old-ada', 'Ada@acme.example', '') FROM account a");
@@ -37,9 +36,8 @@ static void await_old_rows(void *arg)
 }
 
 /* Aliases in old-org. All but `renamed` lead out of it. */
-static void await_old_aliases(void *arg)
+static void await_old_aliases(void *)
 {
-	(void)arg;
 	await_h_sql(
 		"INSERT INTO account (kind, login) VALUES (2, 'old-org'), (1, 'old-owner'), "
 		"(1, 'old-member'), (1, 'old-left')");
@@ -64,9 +62,8 @@ static void await_old_aliases(void *arg)
 		"FROM o, c JOIN p USING (name) JOIN account a ON a.login = c.actor");
 }
 
-static void await_backup_begins(void *arg)
+static void await_backup_begins(void *)
 {
-	(void)arg;
 	backup_memory = arena_new();
 	backup = pg_tx_new(h_db, backup_memory, PG_READ);
 	assert_int_equal(await_pg_begin(backup), 0);
@@ -75,11 +72,10 @@ static void await_backup_begins(void *arg)
 	assert_int_equal(await_pg_tx(backup), 0);
 }
 
-static void await_others_proceed(void *arg)
+static void await_others_proceed(void *)
 {
 	int64_t end = clock_now_ms() + BACKUP_MS;
 
-	(void)arg;
 	while (clock_now_ms() < end) {
 		assert_true(await_h_int("SELECT count(*) FROM account") > 2);
 		assert_int_equal(await_sleep(20), 0);
@@ -89,7 +85,7 @@ static void await_others_proceed(void *arg)
 }
 
 /* An ALTER TABLE that waits for the backup would keep everybody from that table. */
-static void waiting_migration_does_not_block_other_sessions(void **state)
+static void waiting_migration_does_not_block_other_sessions(void **)
 {
 	static char url[512]; /* h_db reads it as long as it lives */
 	struct metadb_options o = {.url = url,
@@ -100,7 +96,6 @@ static void waiting_migration_does_not_block_other_sessions(void **state)
 	int status;
 	pid_t child;
 
-	(void)state;
 	released_load(h_url, "0.1.0");
 	snprintf(url, sizeof(url), "%s%s", h_url, OTHERS_WAIT);
 	h_db = metadb_open(h_loop, &o);

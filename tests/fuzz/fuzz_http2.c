@@ -34,11 +34,10 @@ static struct {
 
 static struct loop *loop;
 
-static ssize_t fake_readv(struct transport *t, const struct iovec *iov, int count)
+static ssize_t fake_readv(struct transport *, const struct iovec *iov, int count)
 {
 	size_t total = 0;
 
-	(void)t;
 	for (int i = 0; i < count; i++) {
 		size_t n = fake.size - fake.read_at;
 
@@ -60,11 +59,10 @@ static bool is_poison(const char *data, size_t len)
 	return true;
 }
 
-static ssize_t fake_writev(struct transport *t, const struct iovec *iov, int count)
+static ssize_t fake_writev(struct transport *, const struct iovec *iov, int count)
 {
 	size_t total = 0;
 
-	(void)t;
 	if (++fake.writes % 3 == 0)
 		return -EAGAIN;
 	if (fake.stop_at != 0 && fake.writes > fake.stop_at)
@@ -79,26 +77,22 @@ static ssize_t fake_writev(struct transport *t, const struct iovec *iov, int cou
 	return (ssize_t)total;
 }
 
-static void fake_want(struct transport *t, int what)
+static void fake_want(struct transport *, int what)
 {
-	(void)t;
 	fake.wanted = what;
 }
 
-static void fake_shutdown(struct transport *t)
+static void fake_shutdown(struct transport *)
 {
-	(void)t;
 }
 
-static void fake_close(struct transport *t)
+static void fake_close(struct transport *)
 {
-	(void)t;
 	fake.closed = true;
 }
 
-static bool fake_yes(const struct transport *t)
+static bool fake_yes(const struct transport *)
 {
-	(void)t;
 	return true;
 }
 
@@ -167,12 +161,11 @@ static void run_job(void *arg)
 	s->ops->done(s);
 }
 
-static bool on_request(void *arg, struct http_stream *s, struct arena *a,
+static bool on_request(void *, struct http_stream *s, struct arena *a,
 		       const struct http_head *head)
 {
 	struct job *job = arena_alloc(a, sizeof(*job));
 
-	(void)arg;
 	if (head->target.len % 7 == 6)
 		return false;
 	*job = (struct job){s, a, head};

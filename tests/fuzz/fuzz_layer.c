@@ -20,24 +20,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct slice unread;
 static size_t piece_max;
 
-struct blob_source blob_source_of(struct worker *w, struct arena *a,
-				  const struct blob_info *blob)
+struct blob_source blob_source_of(struct worker *, struct arena *, const struct blob_info *)
 {
-	(void)w, (void)a, (void)blob;
 	return (struct blob_source){0};
 }
 
-struct blob_reader *blob_read_start(const struct blob_source *source, uint64_t first,
-				    uint64_t length)
+struct blob_reader *blob_read_start(const struct blob_source *, uint64_t first, uint64_t length)
 {
-	(void)source;
 	assert(first == 0 && length == unread.len);
 	return NULL;
 }
 
-int await_blob_read(struct blob_reader *r, struct store_bytes *out)
+int await_blob_read(struct blob_reader *, struct store_bytes *out)
 {
-	(void)r;
 	*out = (struct store_bytes){.len = unread.len < piece_max ? unread.len : piece_max};
 	if (out->len > 0) {
 		out->buf = xmalloc(sizeof(*out->buf));
@@ -53,14 +48,12 @@ void buf_unref(struct buf *b)
 	free(b);
 }
 
-void blob_reader_end(struct blob_reader *r)
+void blob_reader_end(struct blob_reader *)
 {
-	(void)r;
 }
 
-int await_compute(size_t bytes, void (*run)(void *), void *arg)
+int await_compute(size_t, void (*run)(void *), void *arg)
 {
-	(void)bytes;
 	run(arg);
 	return 0;
 }

@@ -12,10 +12,8 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size);
 static bool rejected;
 
 /* Replaces the library's function, which prints each error. */
-void settings_wrong(const char *key, const char *fmt, ...)
+void settings_wrong(const char *, const char *, ...)
 {
-	(void)key;
-	(void)fmt;
 	rejected = true;
 }
 

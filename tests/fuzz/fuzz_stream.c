@@ -38,16 +38,14 @@ static void on_message(void *arg, struct zmsg *msg)
 	arena_free(a);
 }
 
-static void on_up(void *arg)
+static void on_up(void *)
 {
-	(void)arg;
 }
 
-static void on_end(void *arg, int why)
+static void on_end(void *arg, int)
 {
 	struct end *e = arg;
 
-	(void)why;
 	wire_stream_close(e->stream);
 	e->stream = NULL;
 }
@@ -60,9 +58,8 @@ static void feed(struct loop *l, int fd, const uint8_t *data, size_t size)
 	loop_turn(l, 0);
 }
 
-static bool find_secret(void *arg, const struct peer_key *key, unsigned char *secret)
+static bool find_secret(void *, const struct peer_key *, unsigned char *secret)
 {
-	(void)arg, (void)key;
 	memset(secret, 0, STREAM_SECRET);
 	return true;
 }

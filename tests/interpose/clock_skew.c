@@ -47,12 +47,11 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 	return 0;
 }
 
-int gettimeofday(struct timeval *restrict out, void *restrict zone)
+int gettimeofday(struct timeval *restrict out, void *restrict)
 {
 	struct timespec now;
 	int rc = clock_gettime(CLOCK_REALTIME, &now);
 
-	(void)zone;
 	out->tv_sec = now.tv_sec;
 	out->tv_usec = now.tv_nsec / 1000;
 	return rc;

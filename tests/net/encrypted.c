@@ -25,28 +25,24 @@ struct sender {
 	unsigned unexpected; /* replies that match no call */
 };
 
-static void on_reply(struct call *c, int rc, const struct wire_reply *reply, struct zmsg *msg)
+static void on_reply(struct call *c, int rc, const struct wire_reply *reply, struct zmsg *)
 {
-	(void)msg;
 	CHECK(rc == 0);
 	((struct sender *)((char *)c - offsetof(struct sender, call)))->reply = *reply;
 }
 
-static void on_late(void *arg, const struct wire_reply *reply)
+static void on_late(void *arg, const struct wire_reply *)
 {
-	(void)reply;
 	((struct sender *)arg)->unexpected++;
 }
 
-static void on_message(void *arg, struct zmsg *msg)
+static void on_message(void *, struct zmsg *)
 {
-	(void)arg, (void)msg;
 	CHECK(!"the daemon sends nothing on its write port");
 }
 
-static const struct peer_key *daemon_key(void *arg, unsigned attempt)
+static const struct peer_key *daemon_key(void *arg, unsigned)
 {
-	(void)attempt;
 	return &((struct sender *)arg)->net->daemons[0].node.key;
 }
 

@@ -16,9 +16,8 @@ static void switch_key(struct net *net, const char *name)
 
 static bool received;
 
-static void on_piece(void *arg, int rc, struct buf *piece)
+static void on_piece(void *, int rc, struct buf *piece)
 {
-	(void)arg;
 	CHECK(rc == 0);
 	buf_unref(piece);
 	received = true;

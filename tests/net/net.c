@@ -66,13 +66,11 @@ static void on_stale(void *arg, int64_t epoch)
 		net_set_epoch(net, epoch);
 }
 
-static void on_copy_problem(void *arg, enum store_copy_problem what, uint16_t node,
-			    const struct wire_pair *chunk)
+static void on_copy_problem(void *arg, enum store_copy_problem what, uint16_t,
+			    const struct wire_pair *)
 {
 	struct net *net = arg;
 
-	(void)node;
-	(void)chunk;
 	if (what == STORE_COPY_BAD)
 		net->bad++;
 	else
@@ -355,9 +353,8 @@ TASK_ENTRY static void case_main(void *arg)
 	loop_stop(net->loop);
 }
 
-static bool admit_all(void *arg, const struct peer_key *key)
+static bool admit_all(void *, const struct peer_key *)
 {
-	(void)arg, (void)key;
 	return true;
 }
 

@@ -22,11 +22,10 @@ static struct listen_set set;
 static struct listen_set none; /* given by another gateway */
 static struct sockaddr_in address;
 
-static void answer(struct http_stream *s, const struct http_head *h)
+static void answer(struct http_stream *s, const struct http_head *)
 {
 	struct reply_head head = {.status = 200};
 
-	(void)h;
 	(void)s->ops->await_write(s, &head, &(struct iovec){0}, 0);
 }
 
@@ -94,12 +93,11 @@ static bool is_open(int fd)
 	return fcntl(fd, F_GETFD) >= 0;
 }
 
-static void turned_away_are_those_that_begin(void **state)
+static void turned_away_are_those_that_begin(void **)
 {
 	int before = client(), after, fd;
 	char byte;
 
-	(void)state;
 	wait_until_ready(before, POLLOUT);
 	wait_until_ready(set.fd[0], POLLIN);
 	listen_reject_new(&set);
@@ -121,13 +119,12 @@ static void turned_away_are_those_that_begin(void **state)
 	close(fd);
 }
 
-static void sockets_of_another_are_taken_where_they_fit(void **state)
+static void sockets_of_another_are_taken_where_they_fit(void **)
 {
 	struct listen_set given = {.count = 2, .fd = {set.fd[0], dup(set.fd[0])}};
 	int port = ntohs(address.sin_port), second = given.fd[1];
 	struct listen_set ours;
 
-	(void)state;
 	assert_int_equal(listen_open("127.0.0.2,127.0.0.1", port, &given, &ours), 0);
 	assert_int_equal(ours.count, 2);
 	assert_int_equal(ours.fd[1], set.fd[0]);
@@ -140,13 +137,12 @@ static void sockets_of_another_are_taken_where_they_fit(void **state)
 }
 
 /* The kernel refuses it to strangers. */
-static void a_wider_address_is_bound_beside_the_old_one(void **state)
+static void a_wider_address_is_bound_beside_the_old_one(void **)
 {
 	struct listen_set given = {.count = 1, .fd = {dup(set.fd[0])}};
 	int port = ntohs(address.sin_port);
 	struct listen_set ours;
 
-	(void)state;
 	assert_int_equal(listen_open("0.0.0.0", port, &none, &ours), -EADDRINUSE);
 	assert_int_equal(listen_open("0.0.0.0", port, &given, &ours), 0);
 	listen_close(&given);
@@ -154,11 +150,10 @@ static void a_wider_address_is_bound_beside_the_old_one(void **state)
 }
 
 /* A crowd has come during a long turn of the loop: the next one takes it, up to the limit. */
-static void a_busy_worker_leaves_no_crowd_in_the_backlog(void **state)
+static void a_busy_worker_leaves_no_crowd_in_the_backlog(void **)
 {
 	int crowd[40];
 
-	(void)state;
 	fake_use_connections(30);
 	front_listens();
 	for (int i = 0; i < 40; i++) {
@@ -198,14 +193,13 @@ static void gets_its_answer(int fd)
 
 /* One waits in the backlog when draining begins, the other one comes after it; and there is
  * room for one only. */
-static void draining_serves_who_is_late(void **state)
+static void draining_serves_who_is_late(void **)
 {
 	int64_t end = clock_now_ms() + PATIENCE_MS;
 	int listener = front_listens();
 	bool empty = false;
 	int waits = client(), late;
 
-	(void)state;
 	asks(waits);
 	http_server_drain(server, fake_on_empty, &empty);
 	late = client();
@@ -224,13 +218,12 @@ static void draining_serves_who_is_late(void **state)
 	assert_true(empty);
 }
 
-static void draining_waits_for_the_late_without_others(void **state)
+static void draining_waits_for_the_late_without_others(void **)
 {
 	int64_t end = clock_now_ms() + PATIENCE_MS;
 	int listener = front_listens();
 	bool empty = false;
 
-	(void)state;
 	http_server_drain(server, fake_on_empty, &empty);
 	fake.end = true;
 	fake_pump();
@@ -243,12 +236,11 @@ static void draining_waits_for_the_late_without_others(void **state)
 	assert_false(is_open(listener));
 }
 
-static void draining_without_connections_ends_at_once(void **state)
+static void draining_without_connections_ends_at_once(void **)
 {
 	int listener = front_listens();
 	bool empty = false;
 
-	(void)state;
 	fake.end = true;
 	fake_pump();
 	http_server_drain(server, fake_on_empty, &empty);
@@ -257,12 +249,11 @@ static void draining_without_connections_ends_at_once(void **state)
 	assert_true(empty);
 }
 
-static void aborting_waits_for_nobody(void **state)
+static void aborting_waits_for_nobody(void **)
 {
 	int listener = front_listens();
 	bool empty = false;
 
-	(void)state;
 	http_server_drain(server, fake_on_empty, &empty);
 	assert_true(is_open(listener));
 	http_server_abort(server);

@@ -96,9 +96,8 @@ static void fake_close(struct transport *t)
 	((struct fake *)t)->closed = true;
 }
 
-static bool fake_yes(const struct transport *t)
+static bool fake_yes(const struct transport *)
 {
-	(void)t;
 	return true;
 }
 
@@ -204,12 +203,11 @@ static void run_job(void *arg)
 	s->ops->done(s);
 }
 
-static bool on_request(void *arg, struct http_stream *s, struct arena *a,
+static bool on_request(void *, struct http_stream *s, struct arena *a,
 		       const struct http_head *head)
 {
 	struct job *job = arena_alloc(a, sizeof(*job));
 
-	(void)arg;
 	requests++;
 	if (no_tasks)
 		return false;
@@ -242,17 +240,15 @@ static const struct http_limits long_times = {
 };
 static const struct http_service own_service = {on_request, NULL};
 
-int fake_set_up(void **state)
+int fake_set_up(void **)
 {
-	(void)state;
 	loop = loop_new();
 	make_front(&long_times, &own_service, &fake_ops);
 	return 0;
 }
 
-int fake_tear_down(void **state)
+int fake_tear_down(void **)
 {
-	(void)state;
 	http_server_abort(server);
 	fake_pump();
 	assert_true(fake.closed);

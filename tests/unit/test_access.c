@@ -153,9 +153,8 @@ static const struct expectation TABLE[] = {
 	 VERDICT_DENIED},
 };
 
-static void the_table_holds(void **state)
+static void the_table_holds(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < countof(TABLE); i++) {
 		const struct expectation *e = &TABLE[i];
 
@@ -165,9 +164,8 @@ static void the_table_holds(void **state)
 }
 
 /* For a stranger, private and missing answer alike for every action. */
-static void private_and_missing_are_alike(void **state)
+static void private_and_missing_are_alike(void **)
 {
-	(void)state;
 	for (int action = ACTION_PULL; action <= ACTION_SETTINGS; action++) {
 		for (unsigned scopes = 0; scopes < 256; scopes++) {
 			struct permissions missing = {WITH(scopes)};
@@ -179,7 +177,7 @@ static void private_and_missing_are_alike(void **state)
 	}
 }
 
-static void names(void **state)
+static void names(void **)
 {
 	char buf[SCOPE_NAMES_MAX];
 	enum role role;
@@ -187,7 +185,6 @@ static void names(void **state)
 	enum repository_role on;
 	unsigned bit;
 
-	(void)state;
 	assert_int_equal(role_parse("write", &role), 0);
 	assert_int_equal(role, ROLE_WRITE);
 	assert_int_equal(role_parse("none", &role), ERR_SYNTAX);

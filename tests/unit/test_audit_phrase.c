@@ -15,16 +15,14 @@
 static struct arena *arena;
 static struct audit_phrase p;
 
-static int open_arena(void **state)
+static int open_arena(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int close_arena(void **state)
+static int close_arena(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -37,9 +35,8 @@ static void parse(const char *text)
 		fail_msg("%s: %s", text, why);
 }
 
-static void terms(void **state)
+static void terms(void **)
 {
-	(void)state;
 	parse("");
 	assert_null(p.actor);
 	assert_int_equal(p.since, 0);
@@ -73,7 +70,7 @@ static void terms(void **state)
 	assert_memory_equal(p.hash.data, "\xe3\xb0\xc4\x42", 4);
 }
 
-static void times(void **state)
+static void times(void **)
 {
 	static const struct {
 		const char *text;
@@ -93,7 +90,6 @@ static void times(void **state)
 		{"created:2026-01-01 created:2026-01-02", JAN_1 + DAY, JAN_1 + DAY},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		parse(cases[i].text);
 		if (p.since != cases[i].since || p.until != cases[i].until)
@@ -102,7 +98,7 @@ static void times(void **state)
 	}
 }
 
-static void refused(void **state)
+static void refused(void **)
 {
 	static const struct {
 		const char *text, *word;
@@ -135,7 +131,6 @@ static void refused(void **state)
 	char *large = arena_alloc(arena, AUDIT_PHRASE_MAX + 2);
 	const char *why;
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		why = "";
 		if (audit_phrase_parse(arena, cases[i].text, &p, &why) != ERR_SYNTAX)

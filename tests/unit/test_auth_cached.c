@@ -37,10 +37,9 @@ int await_request_authorize(struct request *r, const struct route_access *access
 	return refusal;
 }
 
-int await_authorize(struct metadb *db, const struct credential *c, const char *namespace,
-		    const char *name, const char *session, struct authorization *out)
+int await_authorize(struct metadb *, const struct credential *, const char *, const char *,
+		    const char *, struct authorization *out)
 {
-	(void)db, (void)c, (void)namespace, (void)name, (void)session;
 	memset(out, 0, sizeof(*out));
 	lookups++;
 	return 0;
@@ -48,23 +47,20 @@ int await_authorize(struct metadb *db, const struct credential *c, const char *n
 
 int await_authorize_content(struct metadb *db, const struct credential *c,
 			    const char *namespace, const char *name, const char *session,
-			    struct content_lookup *content, struct authorization *out)
+			    struct content_lookup *, struct authorization *out)
 {
-	(void)content;
 	return await_authorize(db, c, namespace, name, session, out);
 }
 
-void auth_cache_put(const struct credential *c, const char *namespace, const char *name,
-		    const struct authorization *a)
+void auth_cache_put(const struct credential *, const char *, const char *,
+		    const struct authorization *)
 {
-	(void)c, (void)namespace, (void)name, (void)a;
 	kept++;
 }
 
-bool auth_cache_get(const struct credential *c, const char *namespace, const char *name,
+bool auth_cache_get(const struct credential *, const char *, const char *,
 		    struct authorization *out, struct auth_snapshot *proof)
 {
-	(void)c, (void)namespace, (void)name;
 	*out = (struct authorization){
 		.permissions = {.package_exists = true,
 				.published = true,
@@ -75,31 +71,25 @@ bool auth_cache_get(const struct credential *c, const char *namespace, const cha
 	return true;
 }
 
-int await_auth_unchanged(struct metadb *db, const struct auth_snapshot *s,
-			 struct authorization *a, struct content_lookup *c)
+int await_auth_unchanged(struct metadb *, const struct auth_snapshot *, struct authorization *,
+			 struct content_lookup *)
 {
-	(void)db, (void)s, (void)a, (void)c;
 	questions++;
 	return unchanged;
 }
 
-bool upload_cache_get(struct metadb *db, const char *id, const char *version, int64_t epoch,
-		      struct upload *out)
+bool upload_cache_get(struct metadb *, const char *, const char *, int64_t, struct upload *)
 {
-	(void)db, (void)id, (void)version, (void)epoch, (void)out;
 	return false;
 }
 
-unsigned auth_token_actions(const struct presented_credential *p, const char *repository,
-			    int64_t namespace_id)
+unsigned auth_token_actions(const struct presented_credential *, const char *, int64_t)
 {
-	(void)p, (void)repository, (void)namespace_id;
 	return 0;
 }
 
-void auth_limit_scopes(struct permissions *s, unsigned actions)
+void auth_limit_scopes(struct permissions *, unsigned)
 {
-	(void)s, (void)actions;
 }
 
 unsigned auth_action_bit(enum action action)
@@ -107,9 +97,8 @@ unsigned auth_action_bit(enum action action)
 	return 1u << action;
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	route = (struct route){.access = {.need = NEED_PACKAGE,
 					  .action = ACTION_PUSH,
 					  .creates = true,
@@ -122,9 +111,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	arena_free(rq.arena);
 	return 0;
 }
@@ -143,12 +131,11 @@ static int await_change(struct request *r, void *arg)
 	return r->cached_auth != NULL ? ERR_STALE_RIGHTS : c->last;
 }
 
-static void write_is_retried_up_to_twice(void **state)
+static void write_is_retried_up_to_twice(void **)
 {
 	struct change c = {.last = 0}, never = {.last = ERR_STALE_RIGHTS};
 	int rc;
 
-	(void)state;
 	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 0);
 	assert_int_equal(rc, 0);
 	assert_int_equal(c.calls, 2);
@@ -158,12 +145,11 @@ static void write_is_retried_up_to_twice(void **state)
 	assert_int_equal(never.calls, 3);
 }
 
-static void confirmed_entry_is_not_looked_up_again(void **state)
+static void confirmed_entry_is_not_looked_up_again(void **)
 {
 	struct change c = {.last = ERR_CONFLICT};
 	int rc;
 
-	(void)state;
 	auth_cached_confirmed(&rq);
 	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 0);
 	assert_int_equal(rc, ERR_CONFLICT);
@@ -171,20 +157,18 @@ static void confirmed_entry_is_not_looked_up_again(void **state)
 	assert_int_equal(lookups, 0);
 }
 
-static void revoked_caller_changes_nothing(void **state)
+static void revoked_caller_changes_nothing(void **)
 {
 	struct change c = {.last = 0};
 	int rc;
 
-	(void)state;
 	refusal = 403;
 	assert_int_equal(await_auth_cached_run(&rq, await_change, &c, &rc), 403);
 	assert_int_equal(c.calls, 1);
 }
 
-static void request_error_is_reported_to_an_authorized_caller(void **state)
+static void request_error_is_reported_to_an_authorized_caller(void **)
 {
-	(void)state;
 	rq.answer.status = 400;
 	await_auth_cached_recheck(&rq);
 	assert_int_equal(rq.answer.status, 400);
@@ -198,12 +182,11 @@ static void request_error_is_reported_to_an_authorized_caller(void **state)
 	assert_int_equal(lookups, 2);
 }
 
-static void cache_only_grants_and_a_miss_is_looked_up(void **state)
+static void cache_only_grants_and_a_miss_is_looked_up(void **)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 
-	(void)state;
 	rq.cached_auth = NULL;
 	assert_int_equal(await_auth_cached_lookup(&rq, &c), 0);
 	assert_non_null(rq.cached_auth);
@@ -216,12 +199,11 @@ static void cache_only_grants_and_a_miss_is_looked_up(void **state)
 	assert_int_equal(kept, 1);
 }
 
-static void some_requests_bypass_the_cache(void **state)
+static void some_requests_bypass_the_cache(void **)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 
-	(void)state;
 	rq.cached_auth = NULL;
 	assert_int_equal(await_auth_refresh(&rq), 0);
 	assert_int_equal(await_auth_cached_lookup(&rq, &c), 0);
@@ -242,13 +224,12 @@ static void some_requests_bypass_the_cache(void **state)
 }
 
 /* A request without a statement of its own validates the cached permissions. */
-static void requests_without_a_statement_validate_the_entry_first(void **state)
+static void requests_without_a_statement_validate_the_entry_first(void **)
 {
 	struct presented_credential presented = {0};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 	struct uri_pair mount = {.name = "mount", .value = "sha256:"};
 
-	(void)state;
 	rq.cached_auth = NULL;
 	rq.query = (struct uri_query){.count = 1, .pairs = &mount};
 	assert_int_equal(await_auth_cached_lookup(&rq, &c), 0);

@@ -15,16 +15,14 @@
 
 static struct arena *arena;
 
-static int open_arena(void **state)
+static int open_arena(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int close_arena(void **state)
+static int close_arena(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -47,9 +45,8 @@ static const char *encoded(const char *scheme, const char *text)
 			    base64_encode(arena, BASE64_STANDARD, text, strlen(text)));
 }
 
-static void forms(void **state)
+static void forms(void **)
 {
-	(void)state;
 	expect("", AUTH_KIND_NONE, "", "");
 	expect(encoded("Basic", ":"), AUTH_KIND_NONE, "", "");
 	expect(encoded("Basic", "ada:" TOKEN), AUTH_KIND_CREDENTIAL, "ada", TOKEN);
@@ -63,7 +60,7 @@ static void forms(void **state)
 	expect("Bearer aaa.bbb.ccc", AUTH_KIND_COMPACT, "", "aaa.bbb.ccc");
 }
 
-static void refused(void **state)
+static void refused(void **)
 {
 	static const char *const bad[] = {"Basic",	    "Basic ",	      "Basic ***",
 					  "Basic YWRh",	    "Digest a=b",     "Bearer ",
@@ -71,7 +68,6 @@ static void refused(void **state)
 					  "Basic YTpiAA==", "Bearer Og=="};
 	struct auth_header h;
 
-	(void)state;
 	for (size_t i = 0; i < countof(bad); i++) {
 		if (auth_header_parse(arena, bad[i], strlen(bad[i]), &h) != ERR_SYNTAX)
 			fail_msg("'%s' was accepted", bad[i]);
@@ -79,7 +75,7 @@ static void refused(void **state)
 }
 
 /* RFC 4648 §10, and what strictness refuses. */
-static void base64_vectors(void **state)
+static void base64_vectors(void **)
 {
 	static const char *const plain[] = {"", "f", "fo", "foo", "foob", "fooba", "foobar"};
 	static const char *const code[] = {"",	       "Zg==",	   "Zm8=",    "Zm9v",
@@ -88,7 +84,6 @@ static void base64_vectors(void **state)
 					  "Z m9v", "-_",   "Zm9\xff", "Zm9v=", "Zg==Zg=="};
 	struct slice out;
 
-	(void)state;
 	for (size_t i = 0; i < countof(plain); i++) {
 		assert_string_equal(
 			base64_encode(arena, BASE64_STANDARD, plain[i], strlen(plain[i])),

@@ -28,11 +28,10 @@ static void note(void *arg)
 	snprintf(order + used, sizeof(order) - used, "%s", (const char *)arg);
 }
 
-static void arena_releases_in_reverse_order(void **state)
+static void arena_releases_in_reverse_order(void **)
 {
 	struct arena *a = arena_new();
 
-	(void)state;
 	order[0] = '\0';
 	arena_defer(a, note, (char *)"1");
 	arena_defer(a, note, (char *)"2");
@@ -40,12 +39,11 @@ static void arena_releases_in_reverse_order(void **state)
 	assert_string_equal(order, "21");
 }
 
-static void arena_pieces_are_zeroed_and_apart(void **state)
+static void arena_pieces_are_zeroed_and_apart(void **)
 {
 	struct arena *a = arena_new();
 	unsigned char *pieces[200];
 
-	(void)state;
 	for (size_t i = 0; i < 200; i++) {
 		size_t size = i * 131 % 9000 + 1;
 
@@ -62,11 +60,10 @@ static void arena_pieces_are_zeroed_and_apart(void **state)
 	arena_free(a);
 }
 
-static void quoting_keeps_a_line_a_line(void **state)
+static void quoting_keeps_a_line_a_line(void **)
 {
 	char buf[64];
 
-	(void)state;
 	assert_string_equal(log_quote(buf, sizeof(buf), "a\nb\"c\\", 6),
 			    "\"a\\x0ab\\\"c\\\\\"");
 	assert_string_equal(log_quote(buf, sizeof(buf), "\xff\xc3\xa4", 3),
@@ -83,11 +80,10 @@ static void queue_second(void *arg)
 	deferred_queue(&second);
 }
 
-static void deferred_runs_in_the_next_turn(void **state)
+static void deferred_runs_in_the_next_turn(void **)
 {
 	struct deferred first, cancelled;
 
-	(void)state;
 	order[0] = '\0';
 	deferred_init(&first, loop, queue_second, (char *)"a");
 	deferred_init(&second, loop, note, (char *)"b");
@@ -115,11 +111,10 @@ struct numbered {
 
 static int got[2];
 
-static void on_message(void *arg, struct mailbox_message *message)
+static void on_message(void *, struct mailbox_message *message)
 {
 	struct numbered *n = (struct numbered *)message;
 
-	(void)arg;
 	assert_int_equal(n->number, got[n->sender]);
 	got[n->sender]++;
 }
@@ -136,11 +131,10 @@ static void *post_all(void *arg)
 	return NULL;
 }
 
-static void letters_arrive_in_order_of_their_thread(void **state)
+static void letters_arrive_in_order_of_their_thread(void **)
 {
 	pthread_t threads[2];
 
-	(void)state;
 	mailbox = mailbox_new(loop, on_message, NULL);
 	for (int s = 0; s < 2; s++)
 		for (int i = 0; i < LETTERS; i++)
@@ -154,7 +148,7 @@ static void letters_arrive_in_order_of_their_thread(void **state)
 	mailbox_free(mailbox);
 }
 
-static void addresses(void **state)
+static void addresses(void **)
 {
 	static const char *const BAD[] = {"",		"127.0.0.1",	 "localhost:80",
 					  "127.0.0.1:", "::1:80",	 "[::1]",
@@ -163,7 +157,6 @@ static void addresses(void **state)
 	struct address a;
 	char text[ADDRESS_TEXT_MAX];
 
-	(void)state;
 	assert_int_equal(address_parse("127.0.0.1:5000", &a), 0);
 	assert_string_equal(a.host, "127.0.0.1");
 	assert_int_equal(a.port, 5000);
@@ -177,7 +170,7 @@ static void addresses(void **state)
 		assert_int_equal(address_parse(BAD[i], &a), ERR_SYNTAX);
 }
 
-static void names_of_hosts(void **state)
+static void names_of_hosts(void **)
 {
 	static const char *const BAD[] = {
 		"",	    "keeper", "keeper:", ":80",	 "a b:80", "1.2.3.4:80", "1.2.3.256:80",
@@ -185,7 +178,6 @@ static void names_of_hosts(void **state)
 	char longest[300];
 	uint16_t port;
 
-	(void)state;
 	assert_int_equal(address_parse_name("keeper:7000", &port), 0);
 	assert_int_equal(port, 7000);
 	assert_int_equal(address_parse_name("a_b-1.default.svc.cluster.local.:1", &port), 0);
@@ -199,12 +191,11 @@ static void names_of_hosts(void **state)
 	assert_int_equal(address_parse_name(longest + 20, &port), 0);
 }
 
-static void metrics_sum_their_slots(void **state)
+static void metrics_sum_their_slots(void **)
 {
 	char text[32768] = "";
 	FILE *out = fmemopen(text, sizeof(text), "w");
 
-	(void)state;
 	metrics_setup(2);
 	metric_set(M_TASKS, 3);
 	metrics_use_slot(1);
@@ -230,9 +221,8 @@ static void metrics_sum_their_slots(void **state)
 	assert_non_null(strstr(text, "\npackhouse_keeper_out_held 0\n"));
 }
 
-static void errors_have_texts(void **state)
+static void errors_have_texts(void **)
 {
-	(void)state;
 	assert_string_equal(err_text(ERR_NOT_FOUND), "not found");
 	assert_string_equal(err_text(-ENOENT), "No such file or directory");
 	assert_string_equal(err_text(-4000), "error -4000");
@@ -256,16 +246,14 @@ static void uuids_have_one_text(void **)
 	assert_false(uuid_valid(""));
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	loop = loop_new();
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	loop_free(loop);
 	return 0;
 }

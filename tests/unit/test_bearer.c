@@ -17,17 +17,15 @@ static struct arena *arena;
 static struct bearer_key *key;
 static const unsigned char seed[BEARER_KEY_BYTES] = {1, 2, 3};
 
-static int open_all(void **state)
+static int open_all(void **)
 {
-	(void)state;
 	arena = arena_new();
 	key = bearer_key_signing(7, seed);
 	return key == NULL;
 }
 
-static int close_all(void **state)
+static int close_all(void **)
 {
-	(void)state;
 	bearer_key_free(key);
 	arena_free(arena);
 	return 0;
@@ -55,13 +53,12 @@ static int verify(const char *token, const char *audience, int64_t now)
 	return bearer_verify(arena, key, token, audience, now, &c);
 }
 
-static void round_trip(void **state)
+static void round_trip(void **)
 {
 	struct bearer_claims in = sample(), out;
 	const char *token = bearer_sign(arena, key, &in);
 	int64_t id;
 
-	(void)state;
 	assert_int_equal(bearer_key_wanted(arena, token, &id), 0);
 	assert_int_equal(id, 7);
 	assert_int_equal(bearer_verify(arena, key, token, "packhouse", NOW + 1, &out), 0);
@@ -75,12 +72,11 @@ static void round_trip(void **state)
 	assert_null(bearer_grant_for(&out, "acme/app"));
 }
 
-static void times_and_audience(void **state)
+static void times_and_audience(void **)
 {
 	struct bearer_claims in = sample();
 	const char *token = bearer_sign(arena, key, &in);
 
-	(void)state;
 	assert_int_equal(verify(token, "packhouse", NOW + 299), 0);
 	assert_int_equal(verify(token, "packhouse", NOW + 300), ERR_DENIED);
 	assert_int_equal(verify(token, "packhouse", NOW - 29), 0);
@@ -94,14 +90,13 @@ static const char *with_header(const char *json, const char *token)
 			    strchr(token, '.'));
 }
 
-static void forgeries(void **state)
+static void forgeries(void **)
 {
 	struct bearer_claims in = sample();
 	const char *token = bearer_sign(arena, key, &in);
 	struct bearer_key *other = bearer_key_signing(7, (const unsigned char[32]){9});
 	char *bent;
 
-	(void)state;
 	for (size_t i = 0; i < strlen(token); i++) {
 		bent = arena_strdup(arena, token);
 		bent[i] = bent[i] == 'A' ? 'B' : 'A';
@@ -131,7 +126,7 @@ static void forgeries(void **state)
 	bearer_key_free(other);
 }
 
-static void bad_claims(void **state)
+static void bad_claims(void **)
 {
 	static const char *const bad[] = {
 		"",
@@ -145,15 +140,13 @@ static void bad_claims(void **state)
 	};
 	struct bearer_claims c;
 
-	(void)state;
 	for (size_t i = 0; i < countof(bad); i++)
 		assert_int_equal(bearer_claims_parse(arena, bad[i], strlen(bad[i]), &c),
 				 ERR_SYNTAX);
 }
 
-static void actions(void **state)
+static void actions(void **)
 {
-	(void)state;
 	assert_int_equal(bearer_actions_parse("pull", 4), BEARER_PULL);
 	assert_int_equal(bearer_actions_parse("push,pull", 9), BEARER_PULL | BEARER_PUSH);
 	assert_int_equal(bearer_actions_parse("pull,,x,pul", 11), BEARER_PULL);
@@ -163,7 +156,7 @@ static void actions(void **state)
 }
 
 /* RFC 8037 appendix A: the key pair of RFC 8032, and its public half verifies what it signs. */
-static void rfc8037_keys(void **state)
+static void rfc8037_keys(void **)
 {
 	static const char d[] = "nWGxne_9WmC6hEr0kuwsxERJxWl7MmkZcDusAxyuf2A";
 	static const char x[] = "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo";
@@ -171,7 +164,6 @@ static void rfc8037_keys(void **state)
 	struct bearer_key *secret, *pub;
 	struct slice s, p;
 
-	(void)state;
 	assert_int_equal(base64_decode(arena, BASE64_URL, d, strlen(d), &s), 0);
 	assert_int_equal(base64_decode(arena, BASE64_URL, x, strlen(x), &p), 0);
 	assert_int_equal(s.len, BEARER_KEY_BYTES);

@@ -42,23 +42,21 @@ static int verify(struct bearer_cache *s, struct arena *a, const char *text, int
 	return bearer_cache_verify(s, a, 7, public, text, "registry", now, out);
 }
 
-static int make_public(void **state)
+static int make_public(void **)
 {
 	EVP_PKEY *key =
 		EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof(seed));
 	size_t len = sizeof(public);
 	int rc = EVP_PKEY_get_raw_public_key(key, public, &len);
 
-	(void)state;
 	EVP_PKEY_free(key);
 	return rc == 1 ? 0 : -1;
 }
 
-static void the_second_answer_is_as_the_first(void **state)
+static void the_second_answer_is_as_the_first(void **)
 {
 	struct bearer_cache *s = bearer_cache_new();
 	struct bearer_claims c;
-	(void)state;
 
 	for (int i = 0; i < 3; i++) {
 		struct arena *a = arena_new();
@@ -72,13 +70,12 @@ static void the_second_answer_is_as_the_first(void **state)
 	bearer_cache_free(s);
 }
 
-static void it_ends_when_the_token_ends(void **state)
+static void it_ends_when_the_token_ends(void **)
 {
 	struct bearer_cache *s = bearer_cache_new();
 	struct arena *a = arena_new();
 	const char *text = token(a, "a/b", NOW + 60);
 	struct bearer_claims c;
-	(void)state;
 
 	assert_int_equal(verify(s, a, text, NOW + 59, &c), 0);
 	assert_int_equal(verify(s, a, text, NOW + 60, &c), ERR_DENIED);
@@ -89,14 +86,13 @@ static void it_ends_when_the_token_ends(void **state)
 	bearer_cache_free(s);
 }
 
-static void a_changed_token_or_key_is_another(void **state)
+static void a_changed_token_or_key_is_another(void **)
 {
 	struct bearer_cache *s = bearer_cache_new();
 	struct arena *a = arena_new();
 	char *text = arena_strdup(a, token(a, "a/b", NOW + 60));
 	unsigned char other[BEARER_KEY_BYTES];
 	struct bearer_claims c;
-	(void)state;
 
 	assert_int_equal(verify(s, a, text, NOW, &c), 0);
 	memcpy(other, public, sizeof(other));
@@ -116,11 +112,10 @@ static void a_changed_token_or_key_is_another(void **state)
 	bearer_cache_free(s);
 }
 
-static void many_tokens_only_evict(void **state)
+static void many_tokens_only_evict(void **)
 {
 	struct bearer_cache *s = bearer_cache_new();
 	struct bearer_claims c;
-	(void)state;
 
 	for (int round = 0; round < 2; round++) {
 		for (int i = 0; i < 700; i++) {

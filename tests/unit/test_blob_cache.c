@@ -38,14 +38,13 @@ static struct digest add(struct slice bytes, struct slice digest_from)
 	return d;
 }
 
-static void only_verified_blobs_are_cached(void **state)
+static void only_verified_blobs_are_cached(void **)
 {
 	static const char large[BLOB_CACHED_MAX + 1];
 	const struct slice good = {"layer", 5}, bad = {"lbyer", 5},
 			   much = {large, sizeof(large)}, most = {large, BLOB_CACHED_MAX};
 	struct digest d;
 
-	(void)state;
 	set.gateway_blob_cache = 4 * 1024 * 1024;
 	worker.blobs = cache_new((size_t)set.gateway_blob_cache);
 	d = add(bad, good);
@@ -59,12 +58,11 @@ static void only_verified_blobs_are_cached(void **state)
 	cache_free(worker.blobs);
 }
 
-static void size_zero_disables_the_cache(void **state)
+static void size_zero_disables_the_cache(void **)
 {
 	const struct slice good = {"layer", 5};
 	struct digest d;
 
-	(void)state;
 	set.gateway_blob_cache = 0;
 	worker.blobs = cache_new(0);
 	d = add(good, good);

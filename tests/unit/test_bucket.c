@@ -49,11 +49,10 @@ static struct s3_signing example(const char *path, const char *query)
 				   .query = query};
 }
 
-static void test_header_signatures_match_the_aws_examples(void **state)
+static void test_header_signatures_match_the_aws_examples(void **)
 {
 	struct s3_signing s = example("/test.txt", "");
 
-	(void)state;
 	assert_string_equal(
 		s3_sign_headers(arena, &s, "bytes=0-9", EMPTY_SHA256)[4],
 		"Authorization: AWS4-HMAC-SHA256 Credential=" EXAMPLE_SCOPE
@@ -67,11 +66,10 @@ static void test_header_signatures_match_the_aws_examples(void **state)
 			    "a/test%24file.text%20~%C3%A9");
 }
 
-static void test_url_signature_matches_the_aws_example(void **state)
+static void test_url_signature_matches_the_aws_example(void **)
 {
 	struct s3_signing s = example("/test.txt", "");
 
-	(void)state;
 	assert_string_equal(s3_sign_query(arena, &s, 86400),
 			    "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential="
 			    "AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2Faws4_request"
@@ -80,7 +78,7 @@ static void test_url_signature_matches_the_aws_example(void **state)
 			    "aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404");
 }
 
-static void test_addresses(void **state)
+static void test_addresses(void **)
 {
 	static const char *const cases[][5] = {
 		{"azure://acme/box/p", "", "", "auto",
@@ -102,7 +100,6 @@ static void test_addresses(void **state)
 		{"s3://a", "https://s3.test", "", "host", "https://a.s3.test"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		struct s3_address at;
 
@@ -116,11 +113,10 @@ static void test_addresses(void **state)
 }
 
 /* The default addresses are only compared as text. */
-static void test_default_credential_sources(void **state)
+static void test_default_credential_sources(void **)
 {
 	struct s3_role_source source;
 
-	(void)state;
 	clearenv();
 	set("bucket.region", "eu-central-1");
 	set("bucket.credentials", "instance");
@@ -145,7 +141,7 @@ static void test_default_credential_sources(void **state)
 	assert_string_equal(source.url, "https://sts.eu-central-1.amazonaws.com");
 }
 
-static void test_setting_forms(void **state)
+static void test_setting_forms(void **)
 {
 	static const struct {
 		setting_form *form;
@@ -169,7 +165,6 @@ static void test_setting_forms(void **state)
 		{form_bucket_mode, "cache", NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = NULL, *normal = cases[i].form(arena, cases[i].value, &why);
 
@@ -194,7 +189,7 @@ static const char *read_keys(const char *text, struct s3_keys *out)
 	return why;
 }
 
-static void test_credentials_file_spellings(void **state)
+static void test_credentials_file_spellings(void **)
 {
 	static const char *const lines[][2] = {
 		{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=a/+#="},
@@ -209,7 +204,6 @@ static void test_credentials_file_spellings(void **state)
 	};
 	struct s3_keys keys;
 
-	(void)state;
 	for (size_t i = 0; i < countof(lines); i++) {
 		assert_null(read_keys(arena_printf(arena, "%s\n%s", lines[i][0], lines[i][1]),
 				      &keys));
@@ -219,7 +213,7 @@ static void test_credentials_file_spellings(void **state)
 	}
 }
 
-static void test_credentials_file_errors_do_not_quote_values(void **state)
+static void test_credentials_file_errors_do_not_quote_values(void **)
 {
 	static const char *const cases[][2] = {
 		{"hunter2\n", "AWS_ACCESS_KEY_ID is missing"},
@@ -231,7 +225,6 @@ static void test_credentials_file_errors_do_not_quote_values(void **state)
 	};
 	struct s3_keys keys;
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = read_keys(cases[i][0], &keys);
 
@@ -240,7 +233,7 @@ static void test_credentials_file_errors_do_not_quote_values(void **state)
 	}
 }
 
-static void test_credentials_directory_has_a_file_for_each_variable(void **state)
+static void test_credentials_directory_has_a_file_for_each_variable(void **)
 {
 	static const char *const steps[][3] = {
 		/* file, content, error */
@@ -254,7 +247,6 @@ static void test_credentials_directory_has_a_file_for_each_variable(void **state
 	char path[] = "/tmp/packhouse-keys-XXXXXX";
 	struct s3_keys keys;
 
-	(void)state;
 	set("bucket.credentials_file", mkdtemp(path));
 	for (size_t i = 0; i < countof(steps); i++) {
 		FILE *file = fopen(arena_printf(arena, "%s/%s", path, steps[i][0]), "w");
@@ -276,11 +268,10 @@ static void test_credentials_directory_has_a_file_for_each_variable(void **state
 	rmdir(path);
 }
 
-static void test_xml_rejects_dtds_and_deep_documents(void **state)
+static void test_xml_rejects_dtds_and_deep_documents(void **)
 {
 	const char *deep = "";
 
-	(void)state;
 	assert_string_equal(xml_text(parse(" \n<?xml version=\"1.0\"?>\n <a x=\"y\"> <b/> "
 					   "<c>&quot;1&#38;<![CDATA[<]]></c></a>"),
 				     "c"),
@@ -302,11 +293,10 @@ static bool parse_listing(const char *inner, struct bucket_page *out)
 	return s3_parse_listing(arena, root, "p/b", 2, "", out);
 }
 
-static void test_listing(void **state)
+static void test_listing(void **)
 {
 	struct bucket_page page;
 
-	(void)state;
 	assert_true(parse_listing("<Contents><Key>p%2Fb+%2B%00%</Key><Size>7</Size></Contents>"
 				  "<EncodingType>url</EncodingType>",
 				  &page));
@@ -319,11 +309,10 @@ static void test_listing(void **state)
 	assert_false(parse_listing("<IsTruncated>true</IsTruncated>", &page));
 }
 
-static void test_times_and_ranges(void **state)
+static void test_times_and_ranges(void **)
 {
 	uint64_t first, last, total;
 
-	(void)state;
 	assert_int_equal(s3_parse_time("2013-05-24T00:00:00Z"), MAY_24_2013);
 	assert_int_equal(s3_parse_time("2013-05-24T02:00:01.123456+02:00"), MAY_24_2013 + 1);
 	assert_int_equal(s3_parse_time("Fri, 24 May 2013 00:00:00 GMT"), MAY_24_2013);

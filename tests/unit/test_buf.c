@@ -20,11 +20,10 @@
 static struct loop *loop;
 static struct buf_pool *pool;
 
-static void budget_is_kept(void **state)
+static void budget_is_kept(void **)
 {
 	struct buf *a, *b;
 
-	(void)state;
 	a = buf_get(pool, BUF_BLOCK);
 	b = buf_get(pool, BUF_BLOCK);
 	assert_non_null(a);
@@ -59,13 +58,12 @@ static void claim(void *arg)
 	c->place = ++places;
 }
 
-static void waiting_is_fair(void **state)
+static void waiting_is_fair(void **)
 {
 	struct buf *a = buf_get(pool, BUF_BLOCK), *b = buf_get(pool, BUF_BLOCK);
 	struct claimant large = {.bytes = BUF_BLOCK + 1, .timeout = 600000};
 	struct claimant small = {.bytes = 1, .timeout = 600000};
 
-	(void)state;
 	places = 0;
 	assert_non_null(task_spawn(loop, "large", NULL, claim, &large));
 	assert_non_null(task_spawn(loop, "small", NULL, claim, &small));
@@ -85,11 +83,10 @@ static void waiting_is_fair(void **state)
 	buf_unreserve(pool, large.bytes + small.bytes);
 }
 
-static void claims_that_fit_are_no_contention(void **state)
+static void claims_that_fit_are_no_contention(void **)
 {
 	struct buf_claim claims[3];
 
-	(void)state;
 	for (int i = 0; i < 3; i++) {
 		buf_claim_queue(pool, &claims[i], BUF_BLOCK, NULL, NULL);
 		assert_int_equal(buf_contended(pool), i == 2);
@@ -98,13 +95,12 @@ static void claims_that_fit_are_no_contention(void **state)
 		buf_claim_cancel(pool, &claims[i]);
 }
 
-static void a_claim_that_gives_up_lets_others_pass(void **state)
+static void a_claim_that_gives_up_lets_others_pass(void **)
 {
 	struct buf *a = buf_get(pool, BUF_BLOCK);
 	struct claimant large = {.bytes = 2 * BUF_BLOCK, .timeout = 1};
 	struct claimant small = {.bytes = 1, .timeout = 600000};
 
-	(void)state;
 	places = 0;
 	assert_non_null(task_spawn(loop, "large", NULL, claim, &large));
 	assert_non_null(task_spawn(loop, "small", NULL, claim, &small));
@@ -129,14 +125,13 @@ static void on_release(void *hint)
 	released += *(int *)hint;
 }
 
-static void other_threads_may_drop_the_last_reference(void **state)
+static void other_threads_may_drop_the_last_reference(void **)
 {
 	static char bytes[10];
 	int one = 1;
 	struct buf *b = buf_wrap(pool, bytes, sizeof(bytes), on_release, &one);
 	pthread_t thread;
 
-	(void)state;
 	assert_int_equal(buf_used(pool), sizeof(bytes));
 	assert_int_equal(pthread_create(&thread, NULL, drop, b), 0);
 	pthread_join(thread, NULL);
@@ -173,11 +168,10 @@ static void pass(time_t seconds)
 		loop_turn(loop, 0);
 }
 
-static void freed_memory_is_given_back_after_a_while(void **state)
+static void freed_memory_is_given_back_after_a_while(void **)
 {
 	struct buf *a, *b;
 
-	(void)state;
 	for (int i = 0; i < 10; i++)
 		pass(6);
 	trims = 0;
@@ -206,17 +200,15 @@ static void freed_memory_is_given_back_after_a_while(void **state)
 	buf_unref(b);
 }
 
-static void never_granted(void *arg)
+static void never_granted(void *)
 {
-	(void)arg;
 	fail();
 }
 
-static void a_queued_claim_blocks_only_the_memory_that_it_needs(void **state)
+static void a_queued_claim_blocks_only_the_memory_that_it_needs(void **)
 {
 	struct buf_claim claim;
 
-	(void)state;
 	buf_claim_queue(pool, &claim, BUF_BLOCK, never_granted, NULL);
 	assert_false(buf_reserve(pool, BUF_BLOCK + 1));
 	assert_true(buf_reserve(pool, BUF_BLOCK));
@@ -233,7 +225,7 @@ static bool is_resident(unsigned char *bytes)
 	return (there & 1) != 0;
 }
 
-static void aligned_bufs_use_only_spare_memory(void **state)
+static void aligned_bufs_use_only_spare_memory(void **)
 {
 	const size_t budget = (size_t)16 << 20;
 	struct buf_pool *p = buf_pool_new(loop, budget);
@@ -241,7 +233,6 @@ static void aligned_bufs_use_only_spare_memory(void **state)
 	unsigned char *first, *last;
 	size_t count = 0;
 
-	(void)state;
 	while ((b[count] = buf_get_aligned(p, BUF_SLOT)) != NULL) {
 		assert_int_equal((uintptr_t)b[count]->data % BUF_ALIGNMENT, 0);
 		memset(b[count]->data, (int)count + 1, BUF_SLOT);
@@ -276,17 +267,15 @@ static void aligned_bufs_use_only_spare_memory(void **state)
 	buf_pool_free(p);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	loop = loop_new();
 	pool = buf_pool_new(loop, 2 * BUF_BLOCK);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	buf_pool_free(pool);
 	task_shutdown();
 	loop_free(loop);

@@ -36,17 +36,15 @@ ssize_t __wrap_write(int fd, const void *from, size_t len)
 	return __real_write(fd, from, len < SHORT_WRITE ? len : SHORT_WRITE);
 }
 
-int __wrap_statvfs(const char *name, struct statvfs *fs)
+int __wrap_statvfs(const char *, struct statvfs *fs)
 {
-	(void)name;
 	*fs = (struct statvfs){.f_frsize = 1 << 20, .f_blocks = 1000, .f_bavail = free_mib};
 	return 0;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	snprintf(path, sizeof(path), "/tmp/packhouse-cache-XXXXXX");
 	dir = (struct cache_dir){.path = mkdtemp(path), .size = WIRE_CHUNK_MAX};
 	dir.index = cache_index_new(&(struct cache_index_limits){.size = dir.size});
@@ -57,9 +55,8 @@ static int set_up(void **state)
 	return dir.path == NULL;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	cache_dir_trim(&dir, 0);
 	cache_index_free(dir.index);
 	return rmdir(path);
@@ -74,29 +71,26 @@ static int write_chunk(void)
 	return cache_dir_write(&dir, &entry, parts, 2, why);
 }
 
-static void test_short_writes_are_finished(void **state)
+static void test_short_writes_are_finished(void **)
 {
 	static unsigned char stored[sizeof(data) + 1];
 	int fd = write_chunk();
 
-	(void)state;
 	assert_int_equal(pread(fd, stored, sizeof(stored), 0), sizeof(data));
 	assert_memory_equal(stored, data, sizeof(data));
 	close(fd);
 }
 
-static void test_the_error_after_a_short_write_is_reported(void **state)
+static void test_the_error_after_a_short_write_is_reported(void **)
 {
-	(void)state;
 	writes_left = 1;
 	assert_int_equal(write_chunk(), -EDQUOT);
 	assert_non_null(strstr(why, "quota exceeded; 300 of 1000 MiB are free"));
 	assert_int_equal(cache_index_ready_bytes(dir.index), 0);
 }
 
-static void test_a_nearly_full_file_system_is_not_written(void **state)
+static void test_a_nearly_full_file_system_is_not_written(void **)
 {
-	(void)state;
 	free_mib = 149;
 	assert_int_equal(write_chunk(), ERR_FULL);
 	assert_string_equal(why, "its file system is nearly full; 149 of 1000 MiB are free");

@@ -23,16 +23,14 @@
 
 static struct cache_index *x;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	x = cache_index_new(&(struct cache_index_limits){SIZE, WAIT_MS, TAKEOVER_MS});
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	cache_index_free(x);
 	return 0;
 }
@@ -79,11 +77,10 @@ static bool push(unsigned number, int64_t now_ms)
 	return claimed && cache_index_commit(x, &e);
 }
 
-static void test_only_the_first_caller_fetches(void **state)
+static void test_only_the_first_caller_fetches(void **)
 {
 	struct cache_entry first = entry_of(1), second = entry_of(1);
 
-	(void)state;
 	assert_int_equal(state_of(1, 0), CACHE_ABSENT);
 	assert_int_equal(cache_index_find(x, &first, true, 0), CACHE_CLAIMED);
 	assert_int_equal(cache_index_find(x, &second, true, WAIT_MS), CACHE_FILLING);
@@ -96,11 +93,10 @@ static void test_only_the_first_caller_fetches(void **state)
 	assert_int_equal(cache_index_find(x, &second, false, 0), CACHE_ABSENT);
 }
 
-static void test_an_abandoned_fetch_is_taken_over(void **state)
+static void test_an_abandoned_fetch_is_taken_over(void **)
 {
 	struct cache_entry dead = entry_of(1), next = entry_of(1);
 
-	(void)state;
 	assert_int_equal(cache_index_find(x, &dead, true, 0), CACHE_CLAIMED);
 	assert_int_equal(cache_index_find(x, &next, true, WAIT_MS + 1), CACHE_ABSENT);
 	assert_int_equal(cache_index_find(x, &next, true, TAKEOVER_MS + 1), CACHE_CLAIMED);
@@ -112,9 +108,8 @@ static void test_an_abandoned_fetch_is_taken_over(void **state)
 	assert_true(cache_index_has(x, next.id));
 }
 
-static void test_a_scan_keeps_the_hot_chunks(void **state)
+static void test_a_scan_keeps_the_hot_chunks(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < CHUNKS; i++)
 		assert_int_equal(pull(i / 2, 0), i % 2);
 	for (unsigned i = 100; i < 100 + 1000 * CHUNKS; i++) {
@@ -125,18 +120,16 @@ static void test_a_scan_keeps_the_hot_chunks(void **state)
 		assert_true(pull(i, 0));
 }
 
-static void test_new_hot_chunks_replace_old_ones(void **state)
+static void test_new_hot_chunks_replace_old_ones(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 8 * CHUNKS; i++)
 		assert_int_equal(pull(i / 2, 0), i % 2);
 	assert_int_equal(state_of(0, 0), CACHE_ABSENT);
 	assert_int_equal(cache_index_bytes(x), SIZE);
 }
 
-static void test_an_import_displaces_only_unread_chunks(void **state)
+static void test_an_import_displaces_only_unread_chunks(void **)
 {
-	(void)state;
 	assert_true(push(0, 0));
 	assert_false(push(0, 0));
 	for (unsigned i = 0; i < CHUNKS - 2; i++)
@@ -152,9 +145,8 @@ static void test_an_import_displaces_only_unread_chunks(void **state)
 		assert_int_equal(state_of(i, CACHE_IDLE_MS - 1), CACHE_READY);
 }
 
-static void test_pushes_displace_idle_chunks_but_not_protected_ones(void **state)
+static void test_pushes_displace_idle_chunks_but_not_protected_ones(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < CHUNKS + CHUNKS / 2; i++)
 		pull(i % CHUNKS, 0);
 	for (unsigned i = 100; i < 200; i++)
@@ -165,18 +157,16 @@ static void test_pushes_displace_idle_chunks_but_not_protected_ones(void **state
 	}
 }
 
-static void test_a_pushed_layer_keeps_its_beginning(void **state)
+static void test_a_pushed_layer_keeps_its_beginning(void **)
 {
-	(void)state;
 	assert_true(push(0, 0));
 	for (unsigned i = 0; i < 2 * CHUNKS; i++)
 		assert_int_equal(push(ONE_LAYER + i, 0), i < CHUNKS);
 	assert_int_equal(state_of(ONE_LAYER, 0), CACHE_READY);
 }
 
-static void test_unused_chunks_expire(void **state)
+static void test_unused_chunks_expire(void **)
 {
-	(void)state;
 	pull(1, 10);
 	pull(1, 10);
 	pull(2, 10);
@@ -189,11 +179,10 @@ static void test_unused_chunks_expire(void **state)
 	assert_int_equal(cache_index_bytes(x), WIRE_CHUNK_MAX);
 }
 
-static void test_claims_end_when_nothing_is_evicted(void **state)
+static void test_claims_end_when_nothing_is_evicted(void **)
 {
 	unsigned claimed = 0;
 
-	(void)state;
 	for (unsigned i = 0; i < 5000; i++) {
 		struct cache_entry e = entry_of(i);
 
@@ -204,9 +193,8 @@ static void test_claims_end_when_nothing_is_evicted(void **state)
 
 /* The child holds the lock most of the time, so most rounds kill it in the middle of a change.
  */
-static void test_a_killed_worker_leaves_the_index_usable(void **state)
+static void test_a_killed_worker_leaves_the_index_usable(void **)
 {
-	(void)state;
 	if (syscall(SYS_get_robust_list, 0, NULL, NULL) < 0 && errno == ENOSYS) {
 		print_message("SKIPPED %s: robust futexes fail with ENOSYS, as in qemu-user\n",
 			      __func__);

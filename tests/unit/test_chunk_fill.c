@@ -14,17 +14,15 @@
 static struct loop *loop;
 static struct buf_pool *pool;
 
-static int open_pool(void **state)
+static int open_pool(void **)
 {
-	(void)state;
 	loop = loop_new();
 	pool = buf_pool_new(loop, 64 * BUF_BLOCK);
 	return 0;
 }
 
-static int close_pool(void **state)
+static int close_pool(void **)
 {
-	(void)state;
 	loop_turn(loop, 0);
 	assert_int_equal(buf_used(pool), 0);
 	buf_pool_free(pool);
@@ -139,12 +137,11 @@ static void trial_close(struct trial *t)
 	free(t->in);
 }
 
-static void sizes(void **state)
+static void sizes(void **)
 {
 	static const size_t lengths[] = {
 		0, 1, 63, 64, 65, BUF_BLOCK, BUF_BLOCK + 1, CHUNK_MAX, CHUNK_MAX + 1};
 
-	(void)state;
 	for (size_t i = 0; i < countof(lengths); i++) {
 		struct trial t;
 
@@ -155,9 +152,8 @@ static void sizes(void **state)
 	}
 }
 
-static void cuts_at_random(void **state)
+static void cuts_at_random(void **)
 {
-	(void)state;
 	srand(7);
 	for (int round = 0; round < 60; round++) {
 		size_t len = (size_t)rand() % (3 * BUF_BLOCK);
@@ -180,12 +176,11 @@ static void cuts_at_random(void **state)
 	}
 }
 
-static void cut_gives_memory_back(void **state)
+static void cut_gives_memory_back(void **)
 {
 	struct chunk_closed c;
 	struct trial t;
 
-	(void)state;
 	trial_open(&t, 40, DIGEST_SHA256);
 	give(&t, 40);
 	assert_false(chunk_fill_cut(&t.fill, &c));
@@ -197,12 +192,11 @@ static void cut_gives_memory_back(void **state)
 }
 
 /* The body ends right after a block was taken for more of it. */
-static void no_empty_block_is_sent(void **state)
+static void no_empty_block_is_sent(void **)
 {
 	struct chunk_closed c;
 	struct trial t;
 
-	(void)state;
 	for (int cut = 0; cut < 2; cut++) {
 		trial_open(&t, BUF_BLOCK, DIGEST_SHA256);
 		give(&t, BUF_BLOCK);
@@ -215,7 +209,7 @@ static void no_empty_block_is_sent(void **state)
 }
 
 /* An upload that goes on in another process: the state is saved between two chunks. */
-static void resumed(void **state)
+static void resumed(void **)
 {
 	unsigned char saved[HASHER_SAVED_MAX];
 	struct chunk_closed c;
@@ -223,7 +217,6 @@ static void resumed(void **state)
 	struct trial t;
 	size_t n;
 
-	(void)state;
 	trial_open(&t, 1000, DIGEST_SHA256);
 	give(&t, 333);
 	assert_true(chunk_fill_close(&t.fill, &c));

@@ -22,26 +22,23 @@
 static struct world *w;
 static struct scenario_hooks h;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	w = world_new(42);
 	h = (struct scenario_hooks){.w = w};
 	scenario_start(w);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	world_free(w);
 	return 0;
 }
 
-static void what_counts_moves_and_the_room_comes_back(void **state)
+static void what_counts_moves_and_the_room_comes_back(void **)
 {
 	uint64_t before;
-	(void)state;
 
 	scenario_make_victim(w);
 	before = vdisk_used(w->v);
@@ -59,9 +56,8 @@ static void what_counts_moves_and_the_room_comes_back(void **state)
 	}
 }
 
-static void a_segment_that_is_full_enough_stays(void **state)
+static void a_segment_that_is_full_enough_stays(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, MIDDLE + 1);
 	scenario_put(w, FIRST);
@@ -73,9 +69,8 @@ static void a_segment_that_is_full_enough_stays(void **state)
 }
 
 /* A quarter of a segment is dead: that is needed when there is nothing else. */
-static void a_full_disk_gets_the_dead_data_of_fuller_segments(void **state)
+static void a_full_disk_gets_the_dead_data_of_fuller_segments(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, MIDDLE + 1);
 	scenario_put(w, KEY(13));
@@ -98,9 +93,8 @@ static void leave_free(uint64_t bytes)
 	vdisk_occupy(w->v, vdisk_capacity(w->v) - vdisk_used(w->v) - bytes);
 }
 
-static void a_full_disk_compacts_its_open_segment_once(void **state)
+static void a_full_disk_compacts_its_open_segment_once(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, MIDDLE + 1);
 	scenario_put(w, KEY(13));
@@ -114,9 +108,8 @@ static void a_full_disk_compacts_its_open_segment_once(void **state)
 	assert_int_equal(scenario_get(w, KEY(13)), ERR_NOT_FOUND);
 }
 
-static void dead_segments_are_removed_without_space_for_a_new_one(void **state)
+static void dead_segments_are_removed_without_space_for_a_new_one(void **)
 {
-	(void)state;
 	scenario_put(w, LARGE);
 	for (int n = KEY(13); n < KEY(15); n++) {
 		scenario_put(w, n);
@@ -129,12 +122,11 @@ static void dead_segments_are_removed_without_space_for_a_new_one(void **state)
 }
 
 /* With such small records, much of what compaction writes is padding. */
-static void padding_is_not_rewritten_endlessly(void **state)
+static void padding_is_not_rewritten_endlessly(void **)
 {
 	enum { GROUPS = 30, GROUP = CHUNKSTORE_GROUP_MAX };
 	static struct chunkstore_op ops[GROUP], *order[GROUP];
 	struct iovec parts[GROUP];
-	(void)state;
 
 	for (int n = 0; n < GROUPS * GROUP; n++) {
 		int i = n % GROUP, digest = n % 64 == 0 ? 6 : 1;
@@ -164,9 +156,8 @@ static void delete_first(struct scenario_hooks *hand)
 }
 
 /* Compaction has read the record, the DEL is acknowledged, then the copy would be appended. */
-static void a_delete_between_read_and_append_wins(void **state)
+static void a_delete_between_read_and_append_wins(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	h.before_commit = delete_first;
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
@@ -186,9 +177,8 @@ static void replace_first(struct scenario_hooks *hand)
 	scenario_put(w, FIRST);
 }
 
-static void a_newer_put_between_read_and_append_wins(void **state)
+static void a_newer_put_between_read_and_append_wins(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	h.before_commit = replace_first;
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
@@ -199,7 +189,7 @@ static void a_newer_put_between_read_and_append_wins(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void operations_of_one_group_agree(void **state)
+static void operations_of_one_group_agree(void **)
 {
 	static const struct {
 		enum chunkstore_op_kind first, second;
@@ -214,7 +204,6 @@ static void operations_of_one_group_agree(void **state)
 		{CHUNKSTORE_KEEP, CHUNKSTORE_PUT, {ERR_CONFLICT, 0}, true},
 		{CHUNKSTORE_DEL, CHUNKSTORE_KEEP, {0, ERR_CONFLICT}, false},
 	};
-	(void)state;
 
 	for (size_t i = 0; i < countof(cases); i++) {
 		int digest = w->keys[SMALL].digest;
@@ -245,15 +234,13 @@ static void operations_of_one_group_agree(void **state)
 	}
 }
 
-static void compact_now(void *arg)
+static void compact_now(void *)
 {
-	(void)arg;
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
 }
 
-static void a_reader_keeps_its_segment(void **state)
+static void a_reader_keeps_its_segment(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	vdisk_before_read(w->v, compact_now, NULL);
 	assert_int_equal(scenario_get(w, FIRST), 0);
@@ -265,9 +252,8 @@ static void a_reader_keeps_its_segment(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void a_reader_with_an_old_place_looks_again(void **state)
+static void a_reader_with_an_old_place_looks_again(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
 	tindex_after_get(w->index, compact_now, NULL);
@@ -314,9 +300,8 @@ static void a_segment_that_cuts_outlives_what_it_cuts(void **state)
 	}
 }
 
-static void a_delete_stays_while_an_older_segment_may_hold_its_put(void **state)
+static void a_delete_stays_while_an_older_segment_may_hold_its_put(void **)
 {
-	(void)state;
 	scenario_make_hidden_put(w);
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
 	assert_true(scenario_segment_exists(w, 1));
@@ -341,9 +326,8 @@ static void a_delete_stays_while_an_older_segment_may_hold_its_put(void **state)
 }
 
 /* A torn PUT behind the DEL makes the copy known as bad. It hides nothing. */
-static void a_bad_copy_does_not_stand_for_a_delete(void **state)
+static void a_bad_copy_does_not_stand_for_a_delete(void **)
 {
-	(void)state;
 	scenario_make_hidden_put(w);
 	world_kill(w);
 	scenario_start(w);
@@ -360,10 +344,9 @@ static void a_bad_copy_does_not_stand_for_a_delete(void **state)
 }
 
 /* A file that cannot be used now may be used again one day. */
-static void a_lost_segment_keeps_the_deletes(void **state)
+static void a_lost_segment_keeps_the_deletes(void **)
 {
 	unsigned char kept[SEGMENT_START], noise[SEGMENT_START];
-	(void)state;
 
 	scenario_put(w, FIRST);
 	scenario_begin_segment(w);
@@ -384,14 +367,13 @@ static void a_lost_segment_keeps_the_deletes(void **state)
 }
 
 /* Many chunks of one byte come and go behind a segment that stays. */
-static void too_many_deletes_move_the_oldest_segment(void **state)
+static void too_many_deletes_move_the_oldest_segment(void **)
 {
 	enum { GROUPS = 100, GROUP = CHUNKSTORE_GROUP_MAX };
 	struct chunkstore_op *ops = calloc(GROUP, sizeof(*ops)), *order[GROUP];
 	struct iovec part = {(void *)"x", 1};
 	uint32_t crcs[CHUNK_BLOCKS_MAX];
 	struct chunk_key key = {.gen = 1};
-	(void)state;
 
 	chunkstore_block_crcs(&part, 1, crcs);
 	sha256_of("x", 1, key.digest);
@@ -423,10 +405,9 @@ static void too_many_deletes_move_the_oldest_segment(void **state)
 	free(ops);
 }
 
-static void an_emptied_store_gives_its_room_back(void **state)
+static void an_emptied_store_gives_its_room_back(void **)
 {
 	uint64_t peak;
-	(void)state;
 
 	for (int round = 0; round < 6; round++) {
 		for (int n = 0; n < WORLD_KEYS; n++)
@@ -447,10 +428,9 @@ static void an_emptied_store_gives_its_room_back(void **state)
 	assert_int_equal(scenario_stats(w).chunks, 0);
 }
 
-static void an_open_segment_that_is_dead_is_replaced(void **state)
+static void an_open_segment_that_is_dead_is_replaced(void **)
 {
 	static const int keys[] = {MIDDLE, MIDDLE + 1, KEY(12)};
-	(void)state;
 
 	for (int i = 0; i < 3; i++)
 		scenario_put(w, keys[i]);
@@ -473,10 +453,9 @@ static void an_open_segment_that_is_dead_is_replaced(void **state)
 }
 
 /* An old index must not find other records under an old number. */
-static void numbers_of_segments_are_never_used_again(void **state)
+static void numbers_of_segments_are_never_used_again(void **)
 {
 	uint64_t ids[8], newest;
-	(void)state;
 
 	scenario_make_victim(w);
 	scenario_delete(w, FIRST);

@@ -18,25 +18,22 @@
 static struct world *w;
 static struct scenario_hooks h;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	w = world_new(42);
 	h = (struct scenario_hooks){.w = w};
 	scenario_start(w);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	world_free(w);
 	return 0;
 }
 
-static void bad_records_are_not_moved(void **state)
+static void bad_records_are_not_moved(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	scenario_put(w, SMALL);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
@@ -88,9 +85,8 @@ static void either_check_is_made(void **state)
 }
 
 /* The log does not show it, the count of live bytes does. */
-static void a_copy_with_a_damaged_head_leaves_the_index(void **state)
+static void a_copy_with_a_damaged_head_leaves_the_index(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
 	scenario_flip(w, 1, scenario_record(w, 1, 0) + 30);
@@ -100,9 +96,8 @@ static void a_copy_with_a_damaged_head_leaves_the_index(void **state)
 	assert_int_equal(scenario_get(w, FIRST), ERR_NOT_FOUND);
 }
 
-static void a_disk_that_does_not_answer_costs_no_copy(void **state)
+static void a_disk_that_does_not_answer_costs_no_copy(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	vdisk_fail_reads(w->v, true);
 	assert_int_equal(scenario_compact(&h, PERCENT), -EIO);
@@ -119,9 +114,8 @@ static void a_disk_that_does_not_answer_costs_no_copy(void **state)
 }
 
 /* There is no open segment: the first copy needs a new one, out of the reserve. */
-static void a_full_disk_is_compacted(void **state)
+static void a_full_disk_is_compacted(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	scenario_begin_segment(w);
 	vdisk_occupy(w->v, vdisk_capacity(w->v) - vdisk_used(w->v) - WORLD_SEGMENT);
@@ -132,9 +126,8 @@ static void a_full_disk_is_compacted(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void nothing_is_removed_before_a_checkpoint(void **state)
+static void nothing_is_removed_before_a_checkpoint(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	tindex_fail(w->index, true);
 	assert_int_equal(scenario_compact(&h, PERCENT), -EIO);
@@ -148,9 +141,8 @@ static void nothing_is_removed_before_a_checkpoint(void **state)
 }
 
 /* Whatever becomes of its operations: what the index points into is not removed. */
-static void what_counts_is_never_removed(void **state)
+static void what_counts_is_never_removed(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	h.overtaken = true;
 	assert_int_equal(scenario_compact(&h, PERCENT), -EAGAIN);
@@ -161,9 +153,8 @@ static void what_counts_is_never_removed(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void a_file_that_does_not_go_is_tried_again(void **state)
+static void a_file_that_does_not_go_is_tried_again(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	vdisk_fail(w->v, FAULT_UNLINK, 1);
 	assert_int_equal(scenario_compact_once(&h, PERCENT), 1);
@@ -175,9 +166,8 @@ static void a_file_that_does_not_go_is_tried_again(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void an_unsynced_folder_poisons_the_disk(void **state)
+static void an_unsynced_folder_poisons_the_disk(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	vdisk_fail(w->v, FAULT_SYNC_NAMES, 1);
 	assert_int_equal(scenario_compact(&h, PERCENT), ERR_POISONED);
@@ -189,15 +179,13 @@ static void an_unsynced_folder_poisons_the_disk(void **state)
 	assert_int_equal(scenario_get(w, MIDDLE), ERR_NOT_FOUND);
 }
 
-static bool stop_at_once(struct scenario_hooks *hand, uint64_t bytes)
+static bool stop_at_once(struct scenario_hooks *hand, uint64_t)
 {
-	(void)bytes;
 	return hand->bytes < 100000;
 }
 
-static void it_stops_when_told_to(void **state)
+static void it_stops_when_told_to(void **)
 {
-	(void)state;
 	scenario_make_victim(w);
 	h.throttle = stop_at_once;
 	assert_int_equal(scenario_compact(&h, PERCENT), -ECANCELED);

@@ -124,11 +124,10 @@ static void check(const struct world *w, uint64_t seed, size_t cut, const char *
 	fail();
 }
 
-static void nothing_acknowledged_is_lost_in_a_crash(void **state)
+static void nothing_acknowledged_is_lost_in_a_crash(void **)
 {
 	uint64_t states = option("PACKHOUSE_CRASH_STATES", 2000), done = 0;
 	uint64_t first_seed = option("PACKHOUSE_SEED", 1), seed = first_seed, commits = 0;
-	(void)state;
 
 	for (; done < states; seed++) {
 		struct rng r = {seed};

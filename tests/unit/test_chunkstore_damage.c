@@ -16,16 +16,14 @@
 
 static struct world *w;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	w = world_new(42);
 	return world_start(w) ? 0 : -1;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	world_free(w);
 	return 0;
 }
@@ -60,7 +58,7 @@ static void crash(bool lose_index)
 }
 
 /* The forger knows everything but the salt: the place of each byte, the ids, the next seq. */
-static void a_payload_full_of_records_is_never_believed(void **state)
+static void a_payload_full_of_records_is_never_believed(void **)
 {
 	enum { LEN = 300000 };
 	unsigned char *payload = calloc(1, LEN), head[RECORD_HEAD_MAX];
@@ -78,7 +76,6 @@ static void a_payload_full_of_records_is_never_believed(void **state)
 	struct chunkstore_entry listed[4];
 	uint64_t start = SEGMENT_START + record_head_size(LEN);
 	size_t count;
-	(void)state;
 
 	for (uint64_t at = SEGMENT_START + 512; at + RECORD_ALIGN * 2 < start + LEN;
 	     at += 2 * RECORD_ALIGN) {
@@ -101,9 +98,8 @@ static void a_payload_full_of_records_is_never_believed(void **state)
 }
 
 /* Three records in one batch; each header in turn is damaged. */
-static void rot_costs_the_record_it_hits(void **state)
+static void rot_costs_the_record_it_hits(void **)
 {
-	(void)state;
 	for (int hit = 0; hit < 3; hit++) {
 		struct iovec parts[3];
 		struct chunkstore_op ops[3], *order[3];
@@ -128,9 +124,8 @@ static void rot_costs_the_record_it_hits(void **state)
 	assert_int_equal(scenario_stats(w).replayed_gaps, 3);
 }
 
-static void a_checkpoint_in_an_older_segment_is_enough(void **state)
+static void a_checkpoint_in_an_older_segment_is_enough(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
 	scenario_put(w, SMALL);
@@ -148,9 +143,8 @@ static void a_checkpoint_in_an_older_segment_is_enough(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void unreadable_pages_cost_what_is_on_them(void **state)
+static void unreadable_pages_cost_what_is_on_them(void **)
 {
-	(void)state;
 	scenario_put(w, SMALL);
 	scenario_put(w, MIDDLE);
 	scenario_put(w, FIRST);
@@ -165,9 +159,8 @@ static void unreadable_pages_cost_what_is_on_them(void **state)
 	assert_int_equal(scenario_stats(w).bad_chunks, 0);
 }
 
-static void a_bad_copy_is_healed_by_the_same_put(void **state)
+static void a_bad_copy_is_healed_by_the_same_put(void **)
 {
-	(void)state;
 	scenario_put(w, SMALL);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
 	scenario_flip(w, 1, scenario_record(w, 1, 0) + 1000);
@@ -189,12 +182,11 @@ static void a_bad_copy_is_healed_by_the_same_put(void **state)
 	assert_int_equal(scenario_stats(w).bad_chunks, 0);
 }
 
-static void a_wrong_index_never_gives_wrong_bytes(void **state)
+static void a_wrong_index_never_gives_wrong_bytes(void **)
 {
 	struct index_base *base;
 	struct index_entry a, b;
 	struct watermark mark;
-	(void)state;
 
 	scenario_put(w, FIRST);
 	scenario_put(w, FIRST + 2);
@@ -228,10 +220,9 @@ static void a_wrong_index_never_gives_wrong_bytes(void **state)
 	base->ops->free(base);
 }
 
-static void a_disk_that_went_back_in_time_knows_what_it_lacks(void **state)
+static void a_disk_that_went_back_in_time_knows_what_it_lacks(void **)
 {
 	struct vdisk *before;
-	(void)state;
 
 	scenario_put(w, SMALL);
 	before = vdisk_clone(w->v);
@@ -254,10 +245,9 @@ static void a_disk_that_went_back_in_time_knows_what_it_lacks(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void a_lost_segment_is_left_alone(void **state)
+static void a_lost_segment_is_left_alone(void **)
 {
 	unsigned char noise[SEGMENT_START];
-	(void)state;
 
 	scenario_put(w, SMALL);
 	scenario_put(w, LARGE);
@@ -299,9 +289,8 @@ static void a_truncated_segment_costs_what_was_cut_off(void **state)
 	}
 }
 
-static void one_damaged_superblock_costs_nothing(void **state)
+static void one_damaged_superblock_costs_nothing(void **)
 {
-	(void)state;
 	for (uint64_t page = 0; page < 2; page++) {
 		scenario_put(w, FIRST + (int)page);
 		scenario_flip(w, page + 1, page * LOG_PAGE + 40);
@@ -311,12 +300,11 @@ static void one_damaged_superblock_costs_nothing(void **state)
 	}
 }
 
-static void another_version_is_refused_another_disk_is_ignored(void **state)
+static void another_version_is_refused_another_disk_is_ignored(void **)
 {
 	struct superblock super;
 	unsigned char page[LOG_PAGE];
 	struct chunkstore *s;
-	(void)state;
 
 	scenario_put(w, SMALL);
 	scenario_put(w, LARGE);
@@ -342,9 +330,8 @@ static void another_version_is_refused_another_disk_is_ignored(void **state)
 		-EPROTO);
 }
 
-static void a_full_disk_refuses_puts_and_takes_deletes(void **state)
+static void a_full_disk_refuses_puts_and_takes_deletes(void **)
 {
-	(void)state;
 	scenario_put(w, SMALL);
 	scenario_put(w, FIRST);
 	world_fill(w, true);
@@ -378,12 +365,11 @@ static void leave_free(uint64_t bytes)
 	vdisk_occupy(w->v, scenario_stats(w).free_bytes - bytes);
 }
 
-static void room_is_what_a_put_can_have(void **state)
+static void room_is_what_a_put_can_have(void **)
 {
 	uint64_t largest = SEGMENT_START + CHUNK_MAX + LOG_PAGE;
 	struct chunkstore_stats stats;
 
-	(void)state;
 	scenario_put(w, SMALL);
 	leave_free(WORLD_FLOOR + WORLD_SEGMENT - LOG_PAGE);
 	stats = scenario_stats(w);
@@ -402,9 +388,8 @@ static void room_is_what_a_put_can_have(void **state)
 	assert_true(scenario_stats(w).full);
 }
 
-static void nothing_is_answered_before_a_failed_write_is_cut_off(void **state)
+static void nothing_is_answered_before_a_failed_write_is_cut_off(void **)
 {
-	(void)state;
 	scenario_put(w, SMALL);
 	vdisk_fail(w->v, FAULT_WRITE, 1);
 	assert_int_equal(scenario_commit(w, CHUNKSTORE_DEL, SMALL), -EIO);
@@ -426,9 +411,8 @@ static void nothing_is_answered_before_a_failed_write_is_cut_off(void **state)
  * The segment that cuts off a failed write is made, its name not yet synced, when the process
  * is killed: the next one believes the cut, and so must every one after it.
  */
-static void a_cut_that_was_believed_once_stays(void **state)
+static void a_cut_that_was_believed_once_stays(void **)
 {
-	(void)state;
 	for (uint64_t seed = 1; seed <= 12; seed++) {
 		scenario_put(w, SMALL);
 		scenario_put(w, FIRST + (int)seed); /* there is an open segment now */
@@ -482,9 +466,8 @@ static void nothing_is_written_to_a_segment_of_an_earlier_life(void **state)
 	}
 }
 
-static void a_poisoned_disk_reads_and_nothing_else(void **state)
+static void a_poisoned_disk_reads_and_nothing_else(void **)
 {
-	(void)state;
 	scenario_put(w, SMALL);
 	vdisk_fail(w->v, FAULT_SYNC, 1);
 	assert_int_equal(scenario_commit(w, CHUNKSTORE_PUT, FIRST), ERR_POISONED);

@@ -31,10 +31,9 @@ static struct index *open_real(void)
 	return index_new(base);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
 	struct index_base *base;
-	(void)state;
 
 	snprintf(dir, sizeof(dir), "/tmp/packhouse-index-XXXXXX");
 	if (!mkdtemp(dir) || index_lmdb_open(dir, INDEX_OPEN, &base) < 0 ||
@@ -49,11 +48,10 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
 	char command[128];
 
-	(void)state;
 	index_free(real);
 	index_free(model);
 	tindex_free(memory);
@@ -115,11 +113,10 @@ static void compare_range(struct rng *r)
 		compare_entries(a, b);
 }
 
-static void lmdb_does_what_the_model_does(void **state)
+static void lmdb_does_what_the_model_does(void **)
 {
 	struct rng r = {5};
 	struct watermark done;
-	(void)state;
 
 	for (uint64_t i = 1; i < 6000; i++) {
 		struct index_entry e = {key_of(rng_below(&r, KEYS)),
@@ -146,12 +143,11 @@ static void lmdb_does_what_the_model_does(void **state)
 	}
 }
 
-static void lmdb_keeps_what_was_checkpointed(void **state)
+static void lmdb_keeps_what_was_checkpointed(void **)
 {
 	struct watermark done, mark;
 	struct index_entry e = {key_of(1), {7, 8192}, 5, INDEX_GOOD}, got;
 	struct index_base *base;
-	(void)state;
 
 	set_both(&e, 1);
 	assert_int_equal(index_checkpoint(real, &done), 0);
@@ -171,12 +167,11 @@ static void lmdb_keeps_what_was_checkpointed(void **state)
 	assert_int_equal(index_get(real, &e.key, &got), ERR_NOT_FOUND);
 }
 
-static void a_damaged_lmdb_is_made_anew(void **state)
+static void a_damaged_lmdb_is_made_anew(void **)
 {
 	struct watermark mark;
 	struct index_base *base;
 	char command[160];
-	(void)state;
 
 	index_free(real);
 	real = NULL;

@@ -271,13 +271,12 @@ static void episode_report(struct episode *e)
 			    (unsigned long long)e->steps[i].seed);
 }
 
-static void the_store_does_what_the_model_does(void **state)
+static void the_store_does_what_the_model_does(void **)
 {
 	uint64_t operations = option("PACKHOUSE_MODEL_OPERATIONS", 20000);
 	uint64_t seed = option("PACKHOUSE_SEED", 1), done = 0, restarts = 0, commits = 0;
 	uint64_t moved = 0, removed = 0;
 	struct episode *e = malloc(sizeof(*e));
-	(void)state;
 
 	for (; done < operations; seed++) {
 		struct rng r = {seed};

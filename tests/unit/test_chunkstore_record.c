@@ -25,11 +25,10 @@ static struct record example(uint32_t len)
 	return r;
 }
 
-static void superblocks_come_back_as_they_went(void **state)
+static void superblocks_come_back_as_they_went(void **)
 {
 	struct superblock s = {"node", 17, SALT, {16, 12288}}, back;
 	unsigned char page[LOG_PAGE];
-	(void)state;
 
 	superblock_encode(&s, page);
 	assert_int_equal(superblock_decode(page, &back), 0);
@@ -41,11 +40,10 @@ static void superblocks_come_back_as_they_went(void **state)
 	}
 }
 
-static void sizes_are_what_the_format_says(void **state)
+static void sizes_are_what_the_format_says(void **)
 {
 	static const uint32_t lens[] = {0, 1, 65535, 65536, 65537, CHUNK_MAX - 1, CHUNK_MAX};
 	static const uint32_t heads[] = {96, 100, 100, 100, 104, 96 + 256, 96 + 256};
-	(void)state;
 
 	for (int i = 0; i < 7; i++) {
 		assert_int_equal(record_head_size(lens[i]), heads[i]);
@@ -54,12 +52,11 @@ static void sizes_are_what_the_format_says(void **state)
 	}
 }
 
-static void records_come_back_as_they_went(void **state)
+static void records_come_back_as_they_went(void **)
 {
 	static const uint32_t lens[] = {0, 1, 65536, 65537, CHUNK_MAX};
 	uint32_t crcs[CHUNK_BLOCKS_MAX], back_crcs[CHUNK_BLOCKS_MAX];
 	unsigned char head[RECORD_HEAD_MAX];
-	(void)state;
 
 	for (uint32_t i = 0; i < CHUNK_BLOCKS_MAX; i++)
 		crcs[i] = i * 0x01010101u;
@@ -79,13 +76,12 @@ static void records_come_back_as_they_went(void **state)
 	}
 }
 
-static void a_flipped_bit_is_no_record(void **state)
+static void a_flipped_bit_is_no_record(void **)
 {
 	struct record r = example(200000), back;
 	uint32_t crcs[CHUNK_BLOCKS_MAX] = {1, 2, 3, 4}, back_crcs[CHUNK_BLOCKS_MAX];
 	unsigned char head[RECORD_HEAD_MAX];
 	size_t size = record_encode(&r, SALT, crcs, head);
-	(void)state;
 
 	for (size_t bit = 0; bit < 8 * size; bit++) {
 		head[bit / 8] ^= (unsigned char)(1u << bit % 8);
@@ -98,14 +94,13 @@ static void a_flipped_bit_is_no_record(void **state)
 	}
 }
 
-static void a_record_elsewhere_is_no_record(void **state)
+static void a_record_elsewhere_is_no_record(void **)
 {
 	struct record r = example(100), back;
 	struct log_position other_offset = {r.position.segment, r.position.offset + 64};
 	struct log_position other_segment = {r.position.segment + 1, r.position.offset};
 	unsigned char head[RECORD_HEAD_MAX];
 	uint32_t crc = 7;
-	(void)state;
 
 	record_encode(&r, SALT, &crc, head);
 	assert_int_equal(record_decode(head, SALT, &other_offset, &back), ERR_CORRUPT);
@@ -114,11 +109,10 @@ static void a_record_elsewhere_is_no_record(void **state)
 	assert_int_equal(record_decode(head, 0, &r.position, &back), ERR_CORRUPT);
 }
 
-static void lengths_beyond_the_limit_are_no_record(void **state)
+static void lengths_beyond_the_limit_are_no_record(void **)
 {
 	struct record r = example(0), back;
 	unsigned char head[RECORD_HEAD_MAX];
-	(void)state;
 
 	/* A DEL never has a payload, whatever its checksum says. */
 	r.type = RECORD_PUT;
@@ -131,13 +125,12 @@ static void lengths_beyond_the_limit_are_no_record(void **state)
 	assert_int_equal(record_decode(head, SALT, &r.position, &back), ERR_CORRUPT);
 }
 
-static void crcs_do_not_depend_on_the_parts(void **state)
+static void crcs_do_not_depend_on_the_parts(void **)
 {
 	enum { LEN = 300001 };
 	unsigned char *bytes = malloc(LEN);
 	struct iovec whole = {bytes, LEN}, parts[CHUNKSTORE_PARTS_MAX];
 	uint32_t want[CHUNK_BLOCKS_MAX], got[CHUNK_BLOCKS_MAX];
-	(void)state;
 
 	for (uint32_t i = 0; i < LEN; i++)
 		bytes[i] = (unsigned char)(i * 2654435761u >> 21);
@@ -154,10 +147,9 @@ static void crcs_do_not_depend_on_the_parts(void **state)
 	free(bytes);
 }
 
-static void keys_have_an_order(void **state)
+static void keys_have_an_order(void **)
 {
 	struct chunk_key a = {.gen = 1}, b = {.gen = 2}, last;
-	(void)state;
 
 	assert_true(chunk_key_compare(&a, &b) < 0);
 	assert_true(chunk_key_next(&a));

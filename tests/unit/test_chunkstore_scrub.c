@@ -22,18 +22,16 @@
 static struct world *w;
 static struct scenario_hooks h;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	w = world_new(42);
 	h = (struct scenario_hooks){.w = w};
 	scenario_start(w);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	world_free(w);
 	return 0;
 }
@@ -60,9 +58,8 @@ static void fill(void)
 	}
 }
 
-static void everything_is_read_and_what_is_dead_is_not(void **state)
+static void everything_is_read_and_what_is_dead_is_not(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, SMALL);
 	scenario_put(w, FIRST);
@@ -72,9 +69,8 @@ static void everything_is_read_and_what_is_dead_is_not(void **state)
 	assert_int_equal(h.found_bad, 0);
 }
 
-static void rot_is_found(void **state)
+static void rot_is_found(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, SMALL);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
@@ -89,9 +85,8 @@ static void rot_is_found(void **state)
 	assert_int_equal(scenario_get(w, MIDDLE), 0);
 }
 
-static void a_page_that_cannot_be_read_is_found(void **state)
+static void a_page_that_cannot_be_read_is_found(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	vdisk_bad_page(w->v, 1, scenario_record(w, 1, 0) + 150000);
 	scrub_at(START);
@@ -99,9 +94,8 @@ static void a_page_that_cannot_be_read_is_found(void **state)
 	assert_false(chunkstore_has(w->s, &w->keys[MIDDLE].key, NULL));
 }
 
-static void a_disk_that_does_not_answer_costs_no_copy(void **state)
+static void a_disk_that_does_not_answer_costs_no_copy(void **)
 {
-	(void)state;
 	scenario_put(w, FIRST);
 	scenario_put(w, LARGE); /* in segment 2 */
 	vdisk_fail_reads(w->v, true);
@@ -116,7 +110,7 @@ static void a_disk_that_does_not_answer_costs_no_copy(void **state)
 }
 
 /* Right CRCs, another SHA-256. */
-static void wrong_bytes_with_right_crcs_are_found(void **state)
+static void wrong_bytes_with_right_crcs_are_found(void **)
 {
 	struct chunk_key key = {.digest = "of something else", .gen = 3};
 	struct iovec part = {(void *)"bytes", 5};
@@ -128,7 +122,6 @@ static void wrong_bytes_with_right_crcs_are_found(void **state)
 				   .len = 5,
 				   .crcs = crcs},
 			     *order = &op;
-	(void)state;
 
 	chunkstore_block_crcs(&part, 1, crcs);
 	chunkstore_commit(w->s, &order, 1);
@@ -137,9 +130,8 @@ static void wrong_bytes_with_right_crcs_are_found(void **state)
 	assert_false(chunkstore_has(w->s, &key, NULL));
 }
 
-static void a_copy_with_a_damaged_head_is_found(void **state)
+static void a_copy_with_a_damaged_head_is_found(void **)
 {
-	(void)state;
 	scenario_put(w, MIDDLE);
 	scenario_put(w, SMALL);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
@@ -151,10 +143,9 @@ static void a_copy_with_a_damaged_head_is_found(void **state)
 	assert_int_equal(scenario_get(w, SMALL), 0);
 }
 
-static void a_pass_is_spread_over_its_time(void **state)
+static void a_pass_is_spread_over_its_time(void **)
 {
 	uint64_t half;
-	(void)state;
 
 	fill();
 	scrub_at(START); /* all of them as new ones, and the first of the pass */
@@ -170,9 +161,8 @@ static void a_pass_is_spread_over_its_time(void **state)
 	assert_true(h.report.checked >= 14);
 }
 
-static void what_is_new_is_read_within_a_day(void **state)
+static void what_is_new_is_read_within_a_day(void **)
 {
-	(void)state;
 	fill();
 	scrub_at(START);
 	scenario_put(w, SMALL);
@@ -186,10 +176,9 @@ static void what_is_new_is_read_within_a_day(void **state)
 	assert_int_equal(h.found_bad, 1);
 }
 
-static void it_goes_on_after_a_restart(void **state)
+static void it_goes_on_after_a_restart(void **)
 {
 	uint64_t before;
-	(void)state;
 
 	fill();
 	scrub_at(START);
@@ -202,7 +191,7 @@ static void it_goes_on_after_a_restart(void **state)
 	assert_in_range(h.report.checked, 8, 14);
 }
 
-static void a_lost_or_foreign_place_is_harmless(void **state)
+static void a_lost_or_foreign_place_is_harmless(void **)
 {
 	static const char *const texts[] = {"",
 					    "nonsense",
@@ -210,7 +199,6 @@ static void a_lost_or_foreign_place_is_harmless(void **state)
 					    "scrub 2 1 1 1 1 1\n",
 					    "scrub 1 9000000000000 77 99 4097 -5\n",
 					    "scrub 1 -1 0 1 18446744073709551615 9\n"};
-	(void)state;
 
 	scenario_put(w, MIDDLE);
 	scenario_put(w, SMALL);
@@ -231,15 +219,13 @@ static void a_lost_or_foreign_place_is_harmless(void **state)
 	}
 }
 
-static bool stop_early(struct scenario_hooks *hand, uint64_t bytes)
+static bool stop_early(struct scenario_hooks *hand, uint64_t)
 {
-	(void)bytes;
 	return hand->bytes < 1000000;
 }
 
-static void the_rate_hears_of_every_byte_and_may_stop_it(void **state)
+static void the_rate_hears_of_every_byte_and_may_stop_it(void **)
 {
-	(void)state;
 	for (int n = KEY(12); n < KEY(18); n++)
 		scenario_put(w, n);
 	h.throttle = stop_early;

@@ -18,18 +18,16 @@
 static struct world *w;
 static struct scenario_hooks h;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	w = world_new(42);
 	h = (struct scenario_hooks){.w = w};
 	scenario_start(w);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	world_free(w);
 	return 0;
 }
@@ -48,9 +46,8 @@ static void compact(void)
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
 }
 
-static void suspect_survives_compaction_and_restart_and_is_reinstated(void **state)
+static void suspect_survives_compaction_and_restart_and_is_reinstated(void **)
 {
-	(void)state;
 	fail_a_read();
 	compact();
 	scenario_begin_segment(w);
@@ -67,9 +64,8 @@ static void suspect_survives_compaction_and_restart_and_is_reinstated(void **sta
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void corrupt_replica_stays_suspect_until_it_is_deleted(void **state)
+static void corrupt_replica_stays_suspect_until_it_is_deleted(void **)
 {
-	(void)state;
 	fail_a_read();
 	vdisk_heal(w->v, 1);
 	scenario_flip(w, 1, scenario_record(w, 1, 0) + 1000);
@@ -80,9 +76,8 @@ static void corrupt_replica_stays_suspect_until_it_is_deleted(void **state)
 	assert_false(scenario_segment_exists(w, 1));
 }
 
-static void rechecks_back_off_until_the_disk_recovers(void **state)
+static void rechecks_back_off_until_the_disk_recovers(void **)
 {
-	(void)state;
 	fail_a_read();
 	for (int64_t now = 0; now < 1000; now++)
 		assert_int_equal(scenario_recheck(&h, now), 0);
@@ -96,9 +91,8 @@ static void rechecks_back_off_until_the_disk_recovers(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void failure_of_the_whole_disk_makes_no_replica_suspect(void **state)
+static void failure_of_the_whole_disk_makes_no_replica_suspect(void **)
 {
-	(void)state;
 	scenario_put(w, FIRST);
 	vdisk_fail_reads(w->v, true);
 	assert_int_equal(scenario_get(w, FIRST), ERR_UNAVAILABLE);
@@ -106,13 +100,12 @@ static void failure_of_the_whole_disk_makes_no_replica_suspect(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void suspects_are_listed_only_on_request(void **state)
+static void suspects_are_listed_only_on_request(void **)
 {
 	uint32_t part = partition_of(w->keys[FIRST].key.digest);
 	struct chunkstore_entry entry[4];
 	struct partition_sum sum;
 	size_t count;
-	(void)state;
 
 	fail_a_read();
 	for (int suspects = 0; suspects <= 1; suspects++) {
@@ -154,15 +147,13 @@ static void recover_without(uint64_t from, uint64_t to)
 	assert_int_equal(scenario_stats(w).unread_segments, 0);
 }
 
-static void record_that_recovery_could_not_read_returns(void **state)
+static void record_that_recovery_could_not_read_returns(void **)
 {
-	(void)state;
 	recover_without(SEGMENT_START, SEGMENT_START + LOG_PAGE);
 }
 
-static void segment_whose_superblocks_recovery_could_not_read_returns(void **state)
+static void segment_whose_superblocks_recovery_could_not_read_returns(void **)
 {
-	(void)state;
 	recover_without(0, SEGMENT_START);
 }
 
@@ -184,9 +175,8 @@ static void start_with_zeros(uint64_t id, int starts)
 	free(bytes);
 }
 
-static void older_segment_that_reads_as_zeros_returns(void **state)
+static void older_segment_that_reads_as_zeros_returns(void **)
 {
-	(void)state;
 	scenario_put(w, FIRST);
 	scenario_put(w, LARGE);
 	start_with_zeros(1, 3);
@@ -196,9 +186,8 @@ static void older_segment_that_reads_as_zeros_returns(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void indexed_newest_segment_that_reads_as_zeros_returns(void **state)
+static void indexed_newest_segment_that_reads_as_zeros_returns(void **)
 {
-	(void)state;
 	scenario_put(w, FIRST);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
 	start_with_zeros(1, 3);
@@ -206,9 +195,8 @@ static void indexed_newest_segment_that_reads_as_zeros_returns(void **state)
 	assert_int_equal(scenario_get(w, FIRST), 0);
 }
 
-static void unindexed_newest_segment_is_removed_only_after_two_readings(void **state)
+static void unindexed_newest_segment_is_removed_only_after_two_readings(void **)
 {
-	(void)state;
 	scenario_put(w, FIRST);
 	start_with_zeros(1, 1);
 	scenario_crash(w, false);
@@ -220,11 +208,10 @@ static void unindexed_newest_segment_is_removed_only_after_two_readings(void **s
 	assert_int_equal(scenario_stats(w).unread_segments, 0);
 }
 
-static void unreadable_disk_gets_no_new_identity(void **state)
+static void unreadable_disk_gets_no_new_identity(void **)
 {
 	struct chunkstore_options options = {.name = "virtual", .segment_size = WORLD_SEGMENT};
 	struct disk *disk;
-	(void)state;
 
 	scenario_put(w, FIRST);
 	world_kill(w);

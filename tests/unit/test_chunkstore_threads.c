@@ -80,11 +80,10 @@ static void take_handed(bool wait)
 }
 
 /* Keys are put and deleted in turn, so that a reader may find either. */
-static void *committer(void *arg)
+static void *committer(void *)
 {
 	unsigned char *bytes = malloc(8 * LEN_MAX);
 	struct rng r = {7};
-	(void)arg;
 
 	for (int group = 0; group < GROUPS; group++) {
 		uint32_t crcs[8][CHUNK_BLOCKS_MAX];
@@ -149,9 +148,8 @@ static void *reader(void *arg)
 	return NULL;
 }
 
-static void *checkpointer(void *arg)
+static void *checkpointer(void *)
 {
-	(void)arg;
 	while (!stop) {
 		if (chunkstore_checkpoint_due(store))
 			wrong += chunkstore_checkpoint(store) != 0;
@@ -160,9 +158,8 @@ static void *checkpointer(void *arg)
 	return NULL;
 }
 
-static void on_commit(void *arg, struct chunkstore_op *const ops[], size_t count)
+static void on_commit(void *, struct chunkstore_op *const ops[], size_t count)
 {
-	(void)arg;
 	pthread_mutex_lock(&handed.lock);
 	handed.ops = ops;
 	handed.count = count;
@@ -172,28 +169,23 @@ static void on_commit(void *arg, struct chunkstore_op *const ops[], size_t count
 	pthread_mutex_unlock(&handed.lock);
 }
 
-static bool on_throttle(void *arg, uint64_t bytes)
+static bool on_throttle(void *, uint64_t)
 {
-	(void)arg;
-	(void)bytes;
 	return true;
 }
 
-static void on_bad(void *arg, const struct chunk_key *key)
+static void on_bad(void *, const struct chunk_key *)
 {
-	(void)arg;
-	(void)key;
 	wrong++;
 }
 
 static struct maintenance_report report;
 
-static void *cleaner(void *arg)
+static void *cleaner(void *)
 {
 	const struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, NULL};
 	int64_t now = 1700000000;
 	bool last;
-	(void)arg;
 
 	/* Once more after all others have ended: on a busy machine it may be the only time. */
 	do {
@@ -232,14 +224,13 @@ static uint64_t listed(void)
 	return count;
 }
 
-static void all_threads_at_once(void **state)
+static void all_threads_at_once(void **)
 {
 	static const struct chunkstore_options options = {
 		.name = "", .segment_size = 1 << 20, .floor = 0, .checkpoint_bytes = 1 << 16};
 	char dir[] = "/tmp/packhouse-threads-XXXXXX", command[64];
 	pthread_t threads[READERS + 3];
 	struct chunkstore_stats stats;
-	(void)state;
 
 	make_keys();
 	assert_non_null(mkdtemp(dir));

@@ -8,23 +8,21 @@
 
 #include "metadb/keeper/clone_detect.h"
 
-static void restart_is_not_a_clone(void **state)
+static void restart_is_not_a_clone(void **)
 {
 	struct disk_incarnations l = {0};
 	int64_t now = 1000;
 
-	(void)state;
 	for (uint64_t life = 1; life <= 10; life++)
 		for (int i = 0; i < 5; i++, now += 1000)
 			assert_false(clone_detect_heartbeat(&l, life, now));
 }
 
 /* Heartbeats from the time of a keeper's stall are read at once, in any order. */
-static void late_heartbeats_of_the_old_process_are_not_a_clone(void **state)
+static void late_heartbeats_of_the_old_process_are_not_a_clone(void **)
 {
 	struct disk_incarnations l = {0};
 
-	(void)state;
 	assert_false(clone_detect_heartbeat(&l, 1, 1000));
 	assert_false(clone_detect_heartbeat(&l, 2, 60000));
 	assert_false(clone_detect_heartbeat(&l, 1, 60001));
@@ -33,12 +31,11 @@ static void late_heartbeats_of_the_old_process_are_not_a_clone(void **state)
 		assert_false(clone_detect_heartbeat(&l, 2, now));
 }
 
-static void newer_of_two_clones_is_rejected(void **state)
+static void newer_of_two_clones_is_rejected(void **)
 {
 	struct disk_incarnations l = {0};
 	int64_t now = 1000;
 
-	(void)state;
 	/* a new keeper sees the clone first */
 	for (; now < 5000; now += 1000) {
 		assert_false(clone_detect_heartbeat(&l, 8, now));

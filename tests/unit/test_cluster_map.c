@@ -24,11 +24,10 @@ static void make_nodes(int count, int zones)
 	}
 }
 
-static void members_are_in_different_zones(void **state)
+static void members_are_in_different_zones(void **)
 {
 	struct cluster_map map;
 
-	(void)state;
 	make_nodes(9, 3);
 	assert_int_equal(map_compute(nodes, 9, 3, 1, &map), 0);
 	for (unsigned p = 0; p < PARTITIONS; p++) {
@@ -46,12 +45,11 @@ static void members_are_in_different_zones(void **state)
 	map_fini(&map);
 }
 
-static void load_is_even(void **state)
+static void load_is_even(void **)
 {
 	unsigned count[21] = {0};
 	struct cluster_map map;
 
-	(void)state;
 	make_nodes(9, 3);
 	assert_int_equal(map_compute(nodes, 9, 3, 1, &map), 0);
 	for (unsigned p = 0; p < PARTITIONS; p++)
@@ -63,12 +61,11 @@ static void load_is_even(void **state)
 	map_fini(&map);
 }
 
-static void a_new_node_moves_its_share_only(void **state)
+static void a_new_node_moves_its_share_only(void **)
 {
 	struct cluster_map before, after;
 	unsigned moved = 0;
 
-	(void)state;
 	make_nodes(10, 10);
 	assert_int_equal(map_compute(nodes, 9, 3, 1, &before), 0);
 	assert_int_equal(map_compute(nodes, 10, 3, 2, &after), 0);
@@ -80,11 +77,10 @@ static void a_new_node_moves_its_share_only(void **state)
 	map_fini(&after);
 }
 
-static void few_nodes(void **state)
+static void few_nodes(void **)
 {
 	struct cluster_map map;
 
-	(void)state;
 	make_nodes(3, 1);
 	assert_int_equal(map_compute(nodes, 2, 3, 1, &map), ERR_LIMIT);
 	assert_int_equal(map_compute(nodes, 3, 3, 1, &map), 0);
@@ -98,13 +94,12 @@ static void few_nodes(void **state)
 	assert_int_equal(map_write_quorum(3), 2);
 }
 
-static void stored_form_is_checked(void **state)
+static void stored_form_is_checked(void **)
 {
 	struct cluster_map map, copy;
 	size_t size = map_encoded_size(3);
 	unsigned char *bytes = malloc(size);
 
-	(void)state;
 	make_nodes(5, 2);
 	assert_int_equal(map_compute(nodes, 5, 3, 7, &map), 0);
 	map_encode(&map, bytes);
@@ -122,11 +117,10 @@ static void stored_form_is_checked(void **state)
 	free(bytes);
 }
 
-static void partition_is_the_top_fourteen_bits(void **state)
+static void partition_is_the_top_fourteen_bits(void **)
 {
 	unsigned char digest[32] = {0xff, 0xff};
 
-	(void)state;
 	assert_int_equal(partition_of(digest), PARTITIONS - 1);
 	digest[1] = 0x03;
 	assert_int_equal(partition_of(digest), 0xff << 6);

@@ -68,11 +68,10 @@ static bool whole(struct scene *s)
 	return comparison_clean(&s->out);
 }
 
-static void nothing_and_everything_are_whole(void **state)
+static void nothing_and_everything_are_whole(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	assert_true(whole(&s));
 	add_row(&s, 'a', 1);
@@ -91,11 +90,10 @@ static void nothing_and_everything_are_whole(void **state)
 	arena_free(s.arena);
 }
 
-static void what_a_member_lacks_is_pulled(void **state)
+static void what_a_member_lacks_is_pulled(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 7);
 	add_copy(&s, 2, 'a', 7);
@@ -112,12 +110,11 @@ static void what_a_member_lacks_is_pulled(void **state)
 }
 
 /* Two nodes that do not reach each other would never settle it. */
-static void another_try_asks_another_node(void **state)
+static void another_try_asks_another_node(void **)
 {
 	uint16_t first;
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 7);
 	add_copy(&s, 1, 'a', 7);
@@ -133,11 +130,10 @@ static void another_try_asks_another_node(void **state)
 }
 
 /* A foreign gen hides a loss: (a, 1) is gone everywhere, (a, 2) answers and will be purged. */
-static void another_gen_is_missing_but_good_to_copy(void **state)
+static void another_gen_is_missing_but_good_to_copy(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_row(&s, 'a', 2)->dead = true;
@@ -151,11 +147,10 @@ static void another_gen_is_missing_but_good_to_copy(void **state)
 	arena_free(s.arena);
 }
 
-static void nobody_has_it(void **state)
+static void nobody_has_it(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_row(&s, 'b', 1)->lost = true; /* known already */
@@ -169,11 +164,10 @@ static void nobody_has_it(void **state)
 
 /* Not a difference to repair: whether all other chunks of the blob are there, too, is asked
  * then. */
-static void a_lost_chunk_is_there_again(void **state)
+static void a_lost_chunk_is_there_again(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1)->lost = true;
 	add_row(&s, 'b', 1)->lost = true;
@@ -189,11 +183,10 @@ static void a_lost_chunk_is_there_again(void **state)
 }
 
 /* Garbage is what has neither a row nor an open upload. Dead pairs are the purge's. */
-static void garbage_and_what_is_none(void **state)
+static void garbage_and_what_is_none(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	s.open[0] = 5;
 	s.in.open_count = 1;
@@ -209,11 +202,10 @@ static void garbage_and_what_is_none(void **state)
 	arena_free(s.arena);
 }
 
-static void suspect_replica_is_no_source_and_stays_until_replaced(void **state)
+static void suspect_replica_is_no_source_and_stays_until_replaced(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_copies(&s, 'a', 1);
@@ -229,11 +221,10 @@ static void suspect_replica_is_no_source_and_stays_until_replaced(void **state)
 	arena_free(s.arena);
 }
 
-static void extras_go_when_all_members_have_theirs(void **state)
+static void extras_go_when_all_members_have_theirs(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_copy(&s, 1, 'a', 1);
@@ -254,12 +245,11 @@ static void extras_go_when_all_members_have_theirs(void **state)
 }
 
 /* There were four members lately. */
-static void spares_keep_their_copies_for_a_while(void **state)
+static void spares_keep_their_copies_for_a_while(void **)
 {
 	static const uint16_t row[] = {1, 2, 3, 4, MAP_NODE_NONE};
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	s.in.member = row;
 	s.in.kept_spares = 2;
@@ -279,11 +269,10 @@ static void spares_keep_their_copies_for_a_while(void **state)
 }
 
 /* A copy moves from 3 to 4. */
-static void a_target_is_full_when_it_has_what_members_have(void **state)
+static void a_target_is_full_when_it_has_what_members_have(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_row(&s, 'b', 2);
@@ -314,11 +303,10 @@ static void a_target_is_full_when_it_has_what_members_have(void **state)
 }
 
 /* Its disk is full: only the move ends that. */
-static void a_member_that_gets_nothing_any_more_can_be_succeeded(void **state)
+static void a_member_that_gets_nothing_any_more_can_be_succeeded(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1);
 	add_copy(&s, 2, 'a', 1);
@@ -334,11 +322,10 @@ static void a_member_that_gets_nothing_any_more_can_be_succeeded(void **state)
 }
 
 /* What is left of deleted and lost blobs stays at others until it is purged. */
-static void a_node_that_leaves_is_emptied(void **state)
+static void a_node_that_leaves_is_emptied(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_row(&s, 'a', 1)->dead = true;
 	add_row(&s, 'b', 1)->lost = true;
@@ -362,12 +349,11 @@ static void a_node_that_leaves_is_emptied(void **state)
 	arena_free(s.arena);
 }
 
-static void a_gen_that_was_never_given_out(void **state)
+static void a_gen_that_was_never_given_out(void **)
 {
 	struct partition_rows rows = {.last_gen = 100, .skipped_from = 20, .skipped_to = 80};
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	assert_int_equal(unknown_gen(s.list, 4, &rows), 0);
 	add_copy(&s, 1, 'a', 19);
@@ -417,11 +403,10 @@ static void scene_at_random(struct scene *s, struct leaving_node *leaving)
 	s->in.leavings = dice(4) == 0;
 }
 
-static void sums_find_what_lists_find(void **state)
+static void sums_find_what_lists_find(void **)
 {
 	int settled = 0;
 
-	(void)state;
 	for (int i = 0; i < 20000; i++) {
 		struct leaving_node leaving;
 		struct comparison by_sums;
@@ -453,11 +438,10 @@ static void sums_find_what_lists_find(void **state)
 	assert_in_range(settled, 5000, 15000);
 }
 
-static void sums_that_differ_take_lists(void **state)
+static void sums_that_differ_take_lists(void **)
 {
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	add_copies(&s, 'a', 1);
 	for (int i = 0; i < 4; i++) {
@@ -478,11 +462,10 @@ static void sums_that_differ_take_lists(void **state)
 	arena_free(s.arena);
 }
 
-static void merged_pages_keep_pulls_for_each_target_and_prefer_last_replicas(void **state)
+static void merged_pages_keep_pulls_for_each_target_and_prefer_last_replicas(void **)
 {
 	struct comparison all = COMPARISON_EMPTY;
 
-	(void)state;
 	for (unsigned char name = 1; name <= 5; name++) {
 		struct scene s;
 
@@ -503,13 +486,12 @@ static void merged_pages_keep_pulls_for_each_target_and_prefer_last_replicas(voi
 	comparison_free(&all);
 }
 
-static void merged_pages_prefer_repairs_to_moves(void **state)
+static void merged_pages_prefer_repairs_to_moves(void **)
 {
 	struct pull pull[] = {{.node = 4}, {.node = 4, .degraded = true}};
 	struct comparison all = COMPARISON_EMPTY;
 	struct scene s;
 
-	(void)state;
 	scene_begin(&s);
 	compare(s.arena, &s.in, &s.out);
 	s.out.pull = pull;
@@ -520,11 +502,10 @@ static void merged_pages_prefer_repairs_to_moves(void **state)
 	arena_free(s.arena);
 }
 
-static void extras_stay_if_a_member_fails_on_a_later_page(void **state)
+static void extras_stay_if_a_member_fails_on_a_later_page(void **)
 {
 	struct comparison all = COMPARISON_EMPTY;
 
-	(void)state;
 	for (unsigned char page = 1; page <= 2; page++) {
 		struct scene s;
 

@@ -12,12 +12,11 @@
 #include "proto/base/siphash.h"
 
 /* The values that OpenSSL's SIPHASH gives for bytes 0, 1, 2, … under the key 0, 1, 2, … */
-static void siphash_as_published(void **state)
+static void siphash_as_published(void **)
 {
 	static const uint64_t key[2] = {0x0706050403020100, 0x0f0e0d0c0b0a0908};
 	static const uint64_t text[2] = {0x0706050403020100, 0x0f0e0d0c0b0a0908};
 
-	(void)state;
 	assert_int_equal(siphash(key, text, 0), 0x726fdb47dd0e0e31);
 	assert_int_equal(siphash(key, text, 1), 0x93f5f5799a932462);
 	assert_int_equal(siphash(key, text, 2), 0x3f2acc7f57c29bdb);
@@ -33,7 +32,7 @@ static const char *net_of(const char *host)
 	return client_net_text(&n, text);
 }
 
-static void one_client(void **state)
+static void one_client(void **)
 {
 	static const char *const cases[][2] = {
 		{"192.0.2.7", "192.0.2.7"},
@@ -50,7 +49,6 @@ static void one_client(void **state)
 		{"", "none"},
 	};
 
-	(void)state;
 	for (unsigned i = 0; i < countof(cases); i++)
 		assert_string_equal(net_of(cases[i][0]), cases[i][1]);
 }
@@ -62,12 +60,11 @@ static uint64_t tag_of(const struct conn_counts *c, unsigned number)
 	return conn_counts_tag(c, &n);
 }
 
-static void workers_see_each_other(void **state)
+static void workers_see_each_other(void **)
 {
 	struct conn_counts *c = conn_counts_new(3, 8);
 	uint64_t a = tag_of(c, 1), b = tag_of(c, 2);
 
-	(void)state;
 	assert_true(a != b && a != 0);
 	assert_int_equal(conn_counts_of(c, a), 0);
 	for (unsigned w = 0; w < 3; w++)
@@ -92,13 +89,12 @@ static void workers_see_each_other(void **state)
 
 /* Coming and going at random, compared with plain arrays: runs of places that wrap, gaps
  * closed. */
-static void as_plain_counting(void **state)
+static void as_plain_counting(void **)
 {
 	static unsigned want[WORKERS][CLIENTS], open[WORKERS];
 	struct conn_counts *c = conn_counts_new(WORKERS, ROOM);
 	uint64_t tag[CLIENTS];
 
-	(void)state;
 	srand(17);
 	for (unsigned i = 0; i < CLIENTS; i++)
 		tag[i] = tag_of(c, i);
@@ -122,12 +118,11 @@ static void as_plain_counting(void **state)
 	conn_counts_free(c);
 }
 
-static void room_for_as_many_clients_as_connections(void **state)
+static void room_for_as_many_clients_as_connections(void **)
 {
 	enum { MANY = 10000 };
 	struct conn_counts *c = conn_counts_new(1, MANY);
 
-	(void)state;
 	for (unsigned i = 0; i < MANY; i++)
 		conn_counts_add(c, 0, tag_of(c, i));
 	for (unsigned i = 0; i < MANY; i++)

@@ -21,10 +21,9 @@ static uint32_t bit_by_bit(uint32_t crc, const unsigned char *bytes, size_t len)
 	return ~crc;
 }
 
-static void gives_the_published_vectors(void **state)
+static void gives_the_published_vectors(void **)
 {
 	unsigned char bytes[32];
-	(void)state;
 
 	assert_int_equal(crc32c_add(0, "", 0), 0);
 	assert_int_equal(crc32c_add(0, "123456789", 9), 0xe3069283);
@@ -38,12 +37,11 @@ static void gives_the_published_vectors(void **state)
 	assert_int_equal(crc32c_add(0, bytes, sizeof(bytes)), 0x46dd794e);
 }
 
-static void parts_give_the_same_as_the_whole(void **state)
+static void parts_give_the_same_as_the_whole(void **)
 {
 	enum { SIZE = 100000 };
 	unsigned char *bytes = malloc(SIZE);
 	uint64_t seed = 88172645463325252u;
-	(void)state;
 
 	for (int i = 0; i < SIZE; i++) {
 		seed = seed * 6364136223846793005u + 1442695040888963407u;

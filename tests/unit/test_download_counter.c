@@ -41,10 +41,9 @@ static void take(const struct download_count *count, size_t counts)
 	base.rows += counts;
 }
 
-int await_downloads_append(struct metadb *db, int64_t source, int64_t number,
+int await_downloads_append(struct metadb *, int64_t source, int64_t number,
 			   const struct download_count *count, size_t counts)
 {
-	(void)db;
 	base.calls++;
 	while (base.hangs)
 		if (await_sleep(1) < 0)
@@ -61,9 +60,8 @@ int await_downloads_append(struct metadb *db, int64_t source, int64_t number,
 	return base.lost ? ERR_UNKNOWN_OUTCOME : 1;
 }
 
-int await_pulls_report(struct metadb *db, const struct pulls_report *report, int64_t *server_ms)
+int await_pulls_report(struct metadb *, const struct pulls_report *report, int64_t *server_ms)
 {
-	(void)db;
 	if (base.answer < 0)
 		return base.answer;
 	base.report = *report;
@@ -72,18 +70,16 @@ int await_pulls_report(struct metadb *db, const struct pulls_report *report, int
 	return 0;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	base = (typeof(base)){0};
 	loop = loop_new();
 	counter = download_counter_new(loop, NULL, "gateway-1/1");
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	download_counter_free(counter);
 	loop_free(loop);
 	task_shutdown();
@@ -108,9 +104,8 @@ static bool drained(int looks)
 	return false;
 }
 
-static void all_that_gathers_is_one_batch(void **state)
+static void all_that_gathers_is_one_batch(void **)
 {
-	(void)state;
 	for (int i = 0; i < 1000; i++)
 		pull(10 + i % 3, "v1", i % 4 != 0);
 	assert_int_equal(base.calls, 0); /* no pull waits */
@@ -121,9 +116,8 @@ static void all_that_gathers_is_one_batch(void **state)
 	assert_int_equal(base.checks, 250);
 }
 
-static void what_comes_meanwhile_is_the_next_one(void **state)
+static void what_comes_meanwhile_is_the_next_one(void **)
 {
-	(void)state;
 	base.hangs = true;
 	pull(10, NULL, true);
 	assert_false(drained(10));
@@ -137,9 +131,8 @@ static void what_comes_meanwhile_is_the_next_one(void **state)
 }
 
 /* The database is away, takes a batch without being able to say so, and comes back. */
-static void each_pull_arrives_once(void **state)
+static void each_pull_arrives_once(void **)
 {
-	(void)state;
 	base.answer = ERR_UNAVAILABLE;
 	for (int i = 0; i < 10; i++) {
 		pull(10, "v1", true);
@@ -159,9 +152,8 @@ static void each_pull_arrives_once(void **state)
 	assert_int_equal(base.number, 2); /* the first one, and what came later */
 }
 
-static void half_a_table_is_enough(void **state)
+static void half_a_table_is_enough(void **)
 {
-	(void)state;
 	for (int i = 0; i < DOWNLOAD_ENTRIES / 2; i++)
 		pull(10 + i, NULL, true);
 	for (int i = 0; i < 100 && base.rows == 0; i++)
@@ -170,11 +162,10 @@ static void half_a_table_is_enough(void **state)
 }
 
 /* Twice a table of what differs waits at most; the rest is told to be lost. */
-static void what_waits_is_bounded(void **state)
+static void what_waits_is_bounded(void **)
 {
 	int64_t before = metric_value(M_DOWNLOADS_LOST);
 
-	(void)state;
 	base.answer = ERR_UNAVAILABLE;
 	pull(1, NULL, true);
 	assert_false(drained(10));
@@ -187,20 +178,18 @@ static void what_waits_is_bounded(void **state)
 	assert_true(base.loss_reported);
 }
 
-static void an_idle_counter_reports(void **state)
+static void an_idle_counter_reports(void **)
 {
-	(void)state;
 	while (base.report.name == NULL)
 		loop_turn(loop, 1);
 	assert_false(base.report.exiting);
 	assert_int_equal(base.calls, 0);
 }
 
-static void an_end_without_the_database_tells(void **state)
+static void an_end_without_the_database_tells(void **)
 {
 	int64_t before = metric_value(M_DOWNLOADS_LOST);
 
-	(void)state;
 	base.hangs = true;
 	pull(10, "v1", true);
 	assert_false(drained(10));

@@ -16,16 +16,14 @@
 
 static struct download_table *table;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	table = download_table_new();
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	download_table_free(table);
 	return 0;
 }
@@ -51,11 +49,10 @@ static size_t entries(void)
 	return download_table_entries(table, &e);
 }
 
-static void the_same_is_one_entry(void **state)
+static void the_same_is_one_entry(void **)
 {
 	char tag[8];
 
-	(void)state;
 	for (int i = 0; i < PULLS; i++) {
 		snprintf(tag, sizeof(tag), "v1"); /* not the caller's memory later on */
 		assert_true(download_table_add(table, 1, 10, tag, true, NOON + i));
@@ -70,9 +67,8 @@ static void the_same_is_one_entry(void **state)
 	assert_int_equal(download_table_pulls(table), 2 * PULLS);
 }
 
-static void what_differs_is_apart(void **state)
+static void what_differs_is_apart(void **)
 {
-	(void)state;
 	assert_true(download_table_add(table, 1, 10, "v1", true, NOON));
 	assert_true(download_table_add(table, 1, 10, "v2", true, NOON));
 	assert_true(download_table_add(table, 1, 10, NULL, true, NOON));
@@ -84,20 +80,18 @@ static void what_differs_is_apart(void **state)
 	assert_int_equal(entry(10, "v1", 20000)->last_at, NOON);
 }
 
-static void only_asking_is_no_download(void **state)
+static void only_asking_is_no_download(void **)
 {
-	(void)state;
 	assert_true(download_table_add(table, 1, 10, "v1", false, NOON));
 	assert_int_equal(entry(10, "v1", 20000)->downloads, 0);
 	assert_int_equal(entry(10, "v1", 20000)->last_at, 0);
 }
 
 /* Of tags as long as they may be, many of which have the same hash in a table of this size. */
-static void there_is_an_end(void **state)
+static void there_is_an_end(void **)
 {
 	char tag[129];
 
-	(void)state;
 	for (int i = 0; i < DOWNLOAD_ENTRIES; i++) {
 		snprintf(tag, sizeof(tag), "%0128d", i);
 		assert_true(download_table_add(table, 1, 10, tag, true, NOON));

@@ -10,7 +10,7 @@
 
 static const char digest[] = "sha256:ab";
 
-static void lists(void **state)
+static void lists(void **)
 {
 	static const char *const yes[] = {
 		"\"sha256:ab\"", "W/\"sha256:ab\"",	 "*",
@@ -30,7 +30,6 @@ static void lists(void **state)
 		"*, \"x\"",
 	};
 
-	(void)state;
 	assert_false(etag_listed(NULL, digest));
 	for (size_t i = 0; i < countof(yes); i++)
 		if (!etag_listed(yes[i], digest))
@@ -41,7 +40,7 @@ static void lists(void **state)
 }
 
 /* To be compared where the change is made. */
-static void lists_for_writers(void **state)
+static void lists_for_writers(void **)
 {
 	static const char *const bad[] = {
 		"",	   "sha256:ab", "*, \"x\"",    "\"x",	"\"x\"y",	  ", ",
@@ -50,7 +49,6 @@ static void lists_for_writers(void **state)
 	const char *const *list;
 	size_t count;
 
-	(void)state;
 	assert_int_equal(etag_list(a, " * ", true, &list, &count), 0);
 	assert_int_equal(count, 1);
 	assert_string_equal(list[0], "*");
@@ -67,7 +65,7 @@ static void lists_for_writers(void **state)
 	arena_free(a);
 }
 
-static void one_strong_tag(void **state)
+static void one_strong_tag(void **)
 {
 	static const char *const no[] = {
 		"",
@@ -80,7 +78,6 @@ static void one_strong_tag(void **state)
 		"Sat, 29 Oct 1994 19:43:31 GMT",
 	};
 
-	(void)state;
 	assert_true(etag_is("\"sha256:ab\"", digest));
 	assert_true(etag_is(" \"sha256:ab\" ", digest));
 	for (size_t i = 0; i < countof(no); i++)

@@ -41,30 +41,27 @@ static bool there(const char *suffix)
 	return access(path(suffix), F_OK) == 0;
 }
 
-static int clear(void **state)
+static int clear(void **)
 {
-	(void)state;
 	unlink(path(""));
 	unlink(path(".taken"));
 	unlink(path(".reached"));
 	return 0;
 }
 
-static void test_nobody_asked(void **state)
+static void test_nobody_asked(void **)
 {
-	(void)state;
 	assert_int_equal(failpoint(FP_GET_BEFORE), 0);
 	order("dance\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), 0);
 	assert_false(there(".reached"));
 }
 
-static void test_a_mark_names_who_came(void **state)
+static void test_a_mark_names_who_came(void **)
 {
 	char line[128], wanted[64];
 	FILE *f;
 
-	(void)state;
 	order("mark\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), 0);
 	f = fopen(path(".reached"), "r");
@@ -76,18 +73,16 @@ static void test_a_mark_names_who_came(void **state)
 	fclose(f);
 }
 
-static void test_an_error_is_returned_each_time(void **state)
+static void test_an_error_is_returned_each_time(void **)
 {
-	(void)state;
 	order("error -5\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), -5);
 	assert_int_equal(failpoint(FP_GET_BEFORE), -5);
 	assert_int_equal(failpoint(FP_PULL_BEGUN), 0);
 }
 
-static void test_once_is_once(void **state)
+static void test_once_is_once(void **)
 {
-	(void)state;
 	order("error -5 once\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), -5);
 	assert_true(there(".taken"));
@@ -95,13 +90,12 @@ static void test_once_is_once(void **state)
 	assert_int_equal(failpoint(FP_GET_BEFORE), 0);
 }
 
-static void test_by_others(void **state)
+static void test_by_others(void **)
 {
 	static const char *const others[] = {"error -5 by gateway-2\n", "error -5 by gateway\n",
 					     "error -5 once by gateway-1/20\n",
 					     "error -5 by\n"};
 
-	(void)state;
 	for (size_t i = 0; i < countof(others); i++) {
 		order(others[i]);
 		assert_int_equal(failpoint(FP_GET_BEFORE), 0);
@@ -110,21 +104,19 @@ static void test_by_others(void **state)
 	assert_false(there(".reached"));
 }
 
-static void test_by_a_gateway_means_its_workers(void **state)
+static void test_by_a_gateway_means_its_workers(void **)
 {
-	(void)state;
 	order("error -5 by gateway-1\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), -5);
 	order("error -6 by gateway-1/2\n");
 	assert_int_equal(failpoint(FP_GET_BEFORE), -6);
 }
 
-static void test_a_crash_is_a_kill(void **state)
+static void test_a_crash_is_a_kill(void **)
 {
 	int status;
 	pid_t pid;
 
-	(void)state;
 	order("crash once\n");
 	pid = fork();
 	assert_int_not_equal(pid, -1);

@@ -22,12 +22,11 @@ static void on_done(struct fence_list *l, int rc)
 	a->rc = rc;
 }
 
-static void a_list_waits_for_writes_before_it(void **state)
+static void a_list_waits_for_writes_before_it(void **)
 {
 	struct fence_write hashed = {0}, elsewhere = {0}, wide = {0}, later = {0};
 	struct answer a = {.count = 0}, at_once = {.count = 0};
 	struct fence f;
-	(void)state;
 
 	fence_init(&f, 1);
 	fence_write_begin(&f, &hashed, 7, 7);
@@ -48,11 +47,10 @@ static void a_list_waits_for_writes_before_it(void **state)
 	assert_int_equal(a.count, 1);
 }
 
-static void a_list_waits_for_its_epoch(void **state)
+static void a_list_waits_for_its_epoch(void **)
 {
 	struct answer old = {.count = 0}, new = {.count = 0}, failed = {.count = 0};
 	struct fence f;
-	(void)state;
 
 	fence_init(&f, 4);
 	fence_list_wait(&f, &old.list, 1, 1, 4, on_done);

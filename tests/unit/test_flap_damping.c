@@ -11,11 +11,10 @@
 #define SECOND 1000
 #define HOUR   (3600 * SECOND)
 
-static void stable_daemon_counts_immediately(void **state)
+static void stable_daemon_counts_immediately(void **)
 {
 	struct flap_damping b = {0};
 
-	(void)state;
 	assert_false(flap_damping_accepts(&b, 0, 0));
 	assert_true(flap_damping_accepts(&b, 1, 0)); /* soon after the start of this machine */
 	assert_false(flap_damping_accepts(&b, 1, HOUR));
@@ -26,13 +25,12 @@ static void stable_daemon_counts_immediately(void **state)
 }
 
 /* Each accepted return of a daemon retries all waiting partitions, so the rate must fall. */
-static void flapping_daemon_waits_increasingly_long(void **state)
+static void flapping_daemon_waits_increasingly_long(void **)
 {
 	struct flap_damping b = {0};
 	unsigned counted = 0;
 	int64_t now = 0;
 
-	(void)state;
 	for (; now < HOUR; now += 6 * SECOND)
 		counted += flap_damping_accepts(&b, (uint64_t)now + 1, now);
 	assert_in_range(counted, 20, 40);

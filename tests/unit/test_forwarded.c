@@ -65,13 +65,12 @@ static struct forwarded read_values(struct arena *a, const char *family, const c
 	return forwarded_read(a, &head, &proxies, family);
 }
 
-static void what_proxies_say(void **state)
+static void what_proxies_say(void **)
 {
 	struct arena *a = arena_new();
 	struct forwarded f;
 	char longest[300];
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		f = READ(a, "", cases[i].forwarded, NULL, cases[i].x_proto, cases[i].x_host);
 		same(f.scheme, cases[i].scheme);
@@ -84,7 +83,7 @@ static void what_proxies_say(void **state)
 	arena_free(a);
 }
 
-static void clients_behind_proxies(void **state)
+static void clients_behind_proxies(void **)
 {
 	static const struct {
 		const char *forwarded, *x_for, *client;
@@ -112,19 +111,17 @@ static void clients_behind_proxies(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++)
 		same(READ(a, "", rows[i].forwarded, rows[i].x_for).client, rows[i].client);
 	arena_free(a);
 }
 
-static void families_that_disagree(void **state)
+static void families_that_disagree(void **)
 {
 	const char *both[] = {"for=192.0.2.1;proto=http;host=a", "192.0.2.2", "https", "b"};
 	struct arena *a = arena_new();
 	struct forwarded f = read_values(a, "", both);
 
-	(void)state;
 	same(f.client, "192.0.2.2");
 	same(f.other_client, "192.0.2.1");
 	assert_true(f.conflict);
@@ -140,14 +137,13 @@ static void families_that_disagree(void **state)
 	arena_free(a);
 }
 
-static void networks(void **state)
+static void networks(void **)
 {
 	static const char *const bad[] = {
 		"x",	       "10.0.0.0/33", "10.0.0.1/8",	 "10.0.0.0/",	"::1/129",
 		"10.0.0.0/-1", "10.0.0",      "1.2.3.4;5.6.7.8", "10.0.0.0/8x", "[::1]"};
 	struct cidr_list l;
 
-	(void)state;
 	assert_true(address_listed("10.0.0.1  2001:db8::0:7 192.0.2.7", "2001:db8::7"));
 	assert_true(address_listed("10.0.0.1 192.0.2.7", "192.0.2.7"));
 	assert_false(address_listed("10.0.0.1 192.0.2.77 x", "192.0.2.7"));

@@ -14,21 +14,19 @@ static struct graphql_fields fields;
 static struct arena *arena;
 static const char *why;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
 
-static void questions(void **state)
+static void questions(void **)
 {
 	static const char *const good[] = {
 		"query UserCurrent{viewer{login}}",
@@ -37,7 +35,6 @@ static void questions(void **state)
 		" # who\n,query Q($a: Int = 3, $b: [String!]!) {\r\n\tviewer {login}\n}# end",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(good); i++) {
 		assert_int_equal(graphql_viewer(arena, good[i], &fields, &why), 0);
 		assert_int_equal(fields.count, 1);
@@ -49,7 +46,7 @@ static void questions(void **state)
 	assert_string_equal(fields.name[3], "__typename");
 }
 
-static void others(void **state)
+static void others(void **)
 {
 	static const char *const bad[][2] = {
 		{"", "expected \"{\""},
@@ -74,7 +71,6 @@ static void others(void **state)
 	char many[GRAPHQL_FIELDS_MAX * 2 + 32];
 	size_t at = (size_t)snprintf(many, sizeof(many), "{viewer{");
 
-	(void)state;
 	for (size_t i = 0; i < countof(bad); i++) {
 		assert_int_equal(graphql_viewer(arena, bad[i][0], &fields, &why), ERR_SYNTAX);
 		assert_non_null(strstr(why, bad[i][1]));

@@ -10,7 +10,7 @@
 
 #include "gateway/text/gzip.h"
 
-static void accept_encoding_is_negotiated(void **state)
+static void accept_encoding_is_negotiated(void **)
 {
 	static const char *const yes[] = {
 		"gzip",	       "gzip, deflate, br", "br;q=1.0,GZIP ;q=0.5",
@@ -20,7 +20,6 @@ static void accept_encoding_is_negotiated(void **state)
 		"",	   "br",     "gzip;q=0", "gzip ; q=0.000", "*, gzip;q=0", "*;q=0.0",
 		"gzipped", "x;gzip", "identity", "gzip;Q=0 ",	   ",,"};
 
-	(void)state;
 	assert_false(gzip_accepted(NULL));
 	for (size_t i = 0; i < countof(yes); i++)
 		if (!gzip_accepted(yes[i]))
@@ -30,7 +29,7 @@ static void accept_encoding_is_negotiated(void **state)
 			fail_msg("%s is taken", no[i]);
 }
 
-static void compressed_output_decompresses(void **state)
+static void compressed_output_decompresses(void **)
 {
 	struct arena *a = arena_new();
 	size_t len = GZIP_MAX_BYTES;
@@ -39,7 +38,6 @@ static void compressed_output_decompresses(void **state)
 	struct slice packed;
 	z_stream z = {0};
 
-	(void)state;
 	for (size_t i = 0; i < len; i++) {
 		random = random * 1103515245u + 12345u;
 		text[i] = (char)(i < len / 2 ? random >> 24 : 'a');

@@ -87,7 +87,7 @@ static void begin(const char *hosts, int percent_full)
 	rebalance();
 }
 
-static int end(void **state __attribute__((unused)))
+static int end(void **)
 {
 	layout_fini(&layout);
 	arena_free(arena);

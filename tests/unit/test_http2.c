@@ -237,9 +237,8 @@ static int set_up(void **state)
 
 /* Tests */
 
-static void one_request(void **state)
+static void one_request(void **)
 {
-	(void)state;
 	assert_int_equal(got(SETTINGS, 0)->frames, 2); /* ours, and that we took theirs */
 	fake.writes = 0;
 	requests_path(1, "GET", "/1", true);
@@ -251,21 +250,19 @@ static void one_request(void **state)
 	assert_false(fake.closed);
 }
 
-static void many_fields(void **state)
+static void many_fields(void **)
 {
-	(void)state;
 	handler = say_many_fields;
 	requests_path(1, "PUT", "/1", true);
 	assert_int_equal(result[1], 0);
 	assert_int_equal(got(HEADERS, 1)->first, STATUS_200);
 }
 
-static void head_in_pieces(void **state)
+static void head_in_pieces(void **)
 {
 	char block[256];
 	size_t len = head(block, "GET", "/1");
 
-	(void)state;
 	sends(HEADERS, END_STREAM, 1, block, 10);
 	sends(9, 0, 1, block + 10, 5);
 	assert_int_equal(requests, 0);
@@ -273,12 +270,11 @@ static void head_in_pieces(void **state)
 	assert_string_equal(got(DATA, 1)->bytes, "/1");
 }
 
-static void bad_head_is_answered(void **state)
+static void bad_head_is_answered(void **)
 {
 	char block[256];
 	size_t len = head(block, "GET", "/1");
 
-	(void)state;
 	len += field(block + len, "host", "b");
 	sends(HEADERS, END_HEADERS, 1, block, len);
 	assert_int_equal(requests, 0);
@@ -291,12 +287,11 @@ static void bad_head_is_answered(void **state)
 	assert_string_equal(got(DATA, 3)->bytes, "/3");
 }
 
-static void malformed_head_is_reset(void **state)
+static void malformed_head_is_reset(void **)
 {
 	char block[256];
 	size_t len = head(block, "GET", "/1");
 
-	(void)state;
 	len += field(block + len, "connection", "close");
 	sends(HEADERS, END_HEADERS | END_STREAM, 1, block, len);
 	assert_int_equal(requests, 0);
@@ -305,9 +300,8 @@ static void malformed_head_is_reset(void **state)
 	assert_string_equal(got(DATA, 3)->bytes, "/3");
 }
 
-static void no_task_left(void **state)
+static void no_task_left(void **)
 {
-	(void)state;
 	no_tasks = true;
 	requests_path(1, "GET", "/1", true);
 	assert_non_null(strstr(got(DATA, 1)->bytes, "UNAVAILABLE"));
@@ -318,9 +312,8 @@ static void no_task_left(void **state)
 	assert_string_equal(got(DATA, 5)->bytes, "/5");
 }
 
-static void slow_reader_gets_all_in_order(void **state)
+static void slow_reader_gets_all_in_order(void **)
 {
-	(void)state;
 	handler = say_much;
 	sends_number(WINDOW_UPDATE, 0, 1 << 20);
 	fake.room = 0;
@@ -337,9 +330,8 @@ static void slow_reader_gets_all_in_order(void **state)
 	assert_null(memchr(got(DATA, 1)->bytes, '!', 100000));
 }
 
-static void windows_hold_one_stream_only(void **state)
+static void windows_hold_one_stream_only(void **)
 {
-	(void)state;
 	handler = say_much;
 	sends_number(WINDOW_UPDATE, 0, 1 << 20);
 	requests_path(1, "GET", "/1", true);
@@ -354,9 +346,8 @@ static void windows_hold_one_stream_only(void **state)
 }
 
 /* What a task lends and takes back before it was written must not be written from there. */
-static void cancelled_in_the_middle_of_a_frame(void **state)
+static void cancelled_in_the_middle_of_a_frame(void **)
 {
-	(void)state;
 	handler = say_much;
 	sends_number(WINDOW_UPDATE, 0, 1 << 20);
 	fake.room = 5000;
@@ -371,9 +362,8 @@ static void cancelled_in_the_middle_of_a_frame(void **state)
 	assert_string_equal(got(DATA, 3)->bytes, "/3");
 }
 
-static void too_slow_reader_is_reset(void **state)
+static void too_slow_reader_is_reset(void **)
 {
-	(void)state;
 	fake_use_times(LONG_MS, LONG_MS, SHORT_MS);
 	greets();
 	handler = say_much;
@@ -385,9 +375,8 @@ static void too_slow_reader_is_reset(void **state)
 	assert_false(fake.closed);
 }
 
-static void body_in_frames(void **state)
+static void body_in_frames(void **)
 {
-	(void)state;
 	handler = read_all;
 	requests_path(1, "PUT", "/1", false);
 	for (int i = 0; i < 5; i++)
@@ -401,11 +390,10 @@ static void body_in_frames(void **state)
 }
 
 /* Nothing is given back before it is read; then all of it. */
-static void windows_follow_the_reader(void **state)
+static void windows_follow_the_reader(void **)
 {
 	static char data[16000];
 
-	(void)state;
 	handler = think;
 	requests_path(1, "PUT", "/1", false);
 	for (int i = 0; i < 4; i++)
@@ -421,11 +409,10 @@ static void windows_follow_the_reader(void **state)
 	assert_true(got(WINDOW_UPDATE, 0)->number > 2000000);
 }
 
-static void too_much_for_a_window(void **state)
+static void too_much_for_a_window(void **)
 {
 	static char data[16000];
 
-	(void)state;
 	handler = think;
 	requests_path(1, "PUT", "/1", false);
 	for (int i = 0; i < 5; i++)
@@ -434,9 +421,8 @@ static void too_much_for_a_window(void **state)
 	assert_int_equal(result[1], -ECANCELED);
 }
 
-static void client_leaves(void **state)
+static void client_leaves(void **)
 {
-	(void)state;
 	handler = read_all;
 	requests_path(1, "PUT", "/1", false);
 	sends(DATA, 0, 1, "abc", 3);
@@ -451,12 +437,11 @@ static void client_leaves(void **state)
 }
 
 /* Of tasks that think on there are twice as many as streams at most. */
-static void resets_make_no_room(void **state)
+static void resets_make_no_room(void **)
 {
 	char block[256];
 	size_t len = head(block, "GET", "/1");
 
-	(void)state;
 	handler = think;
 	for (unsigned stream = 1; stream < 41; stream += 2) {
 		char out[512];
@@ -473,9 +458,8 @@ static void resets_make_no_room(void **state)
 	assert_int_equal(requests, 7);
 }
 
-static void too_slow_head(void **state)
+static void too_slow_head(void **)
 {
-	(void)state;
 	fake_use_times(SHORT_MS, LONG_MS, LONG_MS);
 	greets();
 	sends(HEADERS, 0, 1, "\x82", 1);
@@ -487,9 +471,8 @@ static void too_slow_head(void **state)
 	assert_true(fake.closed);
 }
 
-static void idle_connection_is_closed(void **state)
+static void idle_connection_is_closed(void **)
 {
-	(void)state;
 	fake_use_times(LONG_MS, SHORT_MS, LONG_MS);
 	handler = say_target;
 	greets();
@@ -501,12 +484,11 @@ static void idle_connection_is_closed(void **state)
 	assert_true(fake.fin);
 }
 
-static void flood_ends(void **state)
+static void flood_ends(void **)
 {
 	char out[9];
 	size_t len = frame(out, 0xbe, 0, 0, NULL, 0);
 
-	(void)state;
 	handler = think;
 	requests_path(1, "GET", "/1", true);
 	for (int i = 0; i < 2100; i++) {
@@ -519,11 +501,10 @@ static void flood_ends(void **state)
 	assert_true(fake.fin);
 }
 
-static void draining(void **state)
+static void draining(void **)
 {
 	bool empty = false;
 
-	(void)state;
 	handler = read_all;
 	requests_path(1, "PUT", "/1", false);
 	http_server_drain(server, fake_on_empty, &empty);

@@ -37,12 +37,11 @@ static void begin(const char *method, const char *path)
 	add(":path", path);
 }
 
-static void good_head(void **state)
+static void good_head(void **)
 {
 	struct http_head *h;
 	struct arena *a;
 
-	(void)state;
 	begin("PUT", "/v2/a?b=c");
 	for (int i = 0; i < 40; i++)
 		add("x", "y");
@@ -62,9 +61,8 @@ static void good_head(void **state)
 	arena_free(a);
 }
 
-static void lengths(void **state)
+static void lengths(void **)
 {
-	(void)state;
 	begin("PUT", "/");
 	add("content-length", "12");
 	assert_int_equal(http2_head_finish(&head, true), 0);
@@ -76,7 +74,7 @@ static void lengths(void **state)
 	http2_head_drop(&head);
 }
 
-static void bad_heads(void **state)
+static void bad_heads(void **)
 {
 	static const struct {
 		const char *name, *value;
@@ -103,7 +101,6 @@ static void bad_heads(void **state)
 		{":authority", "", 400},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++) {
 		begin("GET", "/");
 		add(rows[i].name, rows[i].value);
@@ -118,11 +115,10 @@ static void bad_heads(void **state)
 	http2_head_drop(&head);
 }
 
-static void large_heads(void **state)
+static void large_heads(void **)
 {
 	static char value[16 * 1024];
 
-	(void)state;
 	memset(value, 'v', sizeof(value) - 1);
 	begin("GET", "/");
 	add("a", value);
@@ -141,13 +137,12 @@ static void large_heads(void **state)
 
 /* Body bytes that wait */
 
-static void inbox_keeps_order(void **state)
+static void inbox_keeps_order(void **)
 {
 	static char from[200000], to[200000];
 	struct inbox in;
 	size_t put = 0, got = 0;
 
-	(void)state;
 	inbox_init(&in);
 	for (size_t i = 0; i < sizeof(from); i++)
 		from[i] = (char)(i * 7 + i / 251);
@@ -190,9 +185,8 @@ static void start(void)
 	flood_charge_frames(&flood, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24);
 }
 
-static void frames_cost(void **state)
+static void frames_cost(void **)
 {
-	(void)state;
 	start();
 	frames(6, 0, 8, FLOOD_TOKENS_MAX);
 	assert_false(flood_exceeded(&flood));
@@ -206,11 +200,10 @@ static void frames_cost(void **state)
 	assert_true(flood_exceeded(&flood));
 }
 
-static void frames_in_pieces(void **state)
+static void frames_in_pieces(void **)
 {
 	static const unsigned char ping[17] = {0, 0, 8, 6};
 
-	(void)state;
 	flood_init(&flood, 1000);
 	for (int i = 0; i < 24; i++)
 		flood_charge_frames(&flood, "x", 1);
@@ -220,9 +213,8 @@ static void frames_in_pieces(void **state)
 	assert_int_equal(flood.left, FLOOD_TOKENS_MAX - 5);
 }
 
-static void tokens_come_back(void **state)
+static void tokens_come_back(void **)
 {
-	(void)state;
 	start();
 	flood_charge(&flood, FLOOD_TOKENS_MAX);
 	flood_refill(&flood, 1009);
@@ -240,11 +232,10 @@ static void tokens_come_back(void **state)
 	assert_int_equal(flood.left, FLOOD_TOKENS_MAX);
 }
 
-static void resets_cost_more(void **state)
+static void resets_cost_more(void **)
 {
 	int resets = 0;
 
-	(void)state;
 	start();
 	while (!flood_exceeded(&flood)) {
 		flood_charge(&flood, FLOOD_COST_RESET);

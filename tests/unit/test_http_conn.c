@@ -27,12 +27,11 @@ static void say_target(struct http_stream *s, const struct http_head *h)
 }
 
 /* Read the body in pieces of at most 7 bytes, then say it. */
-static void say_body(struct http_stream *s, const struct http_head *h)
+static void say_body(struct http_stream *s, const struct http_head *)
 {
 	size_t len = 0;
 	int64_t n;
 
-	(void)h;
 	while ((n = s->ops->await_read(s, seen + len, 7)) > 0)
 		len += (size_t)n;
 	seen[len] = '\0';
@@ -43,15 +42,13 @@ static void say_body(struct http_stream *s, const struct http_head *h)
 		result = answer(s, 200, seen);
 }
 
-static void refuse_it(struct http_stream *s, const struct http_head *h)
+static void refuse_it(struct http_stream *s, const struct http_head *)
 {
-	(void)h;
 	result = answer(s, 403, "no");
 }
 
-static void think(struct http_stream *s, const struct http_head *h)
+static void think(struct http_stream *s, const struct http_head *)
 {
-	(void)h;
 	result = await_sleep(LONG_MS);
 	if (result < 0)
 		s->ops->cut(s);
@@ -67,9 +64,8 @@ static int set_up(void **state)
 
 #define GET(path) "GET " path " HTTP/1.1\r\nHost: a\r\n\r\n"
 
-static void one_read_and_one_write(void **state)
+static void one_read_and_one_write(void **)
 {
-	(void)state;
 	fake_sends(GET("/x"));
 	assert_non_null(strstr(fake.got, "HTTP/1.1 200 OK\r\n"));
 	assert_non_null(strstr(fake.got, "\r\nContent-Length: 2\r\n"));
@@ -79,9 +75,8 @@ static void one_read_and_one_write(void **state)
 	assert_false(fake.closed);
 }
 
-static void pipelined_requests_in_order(void **state)
+static void pipelined_requests_in_order(void **)
 {
-	(void)state;
 	fake_sends(GET("/1") "\r\n" GET("/2") GET("/3") "GET /4 HT");
 	assert_int_equal(requests, 3);
 	fake_sends("TP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n" GET("/5"));
@@ -92,11 +87,10 @@ static void pipelined_requests_in_order(void **state)
 	assert_true(fake.fin);
 }
 
-static void head_byte_by_byte(void **state)
+static void head_byte_by_byte(void **)
 {
 	static const char text[] = "\r\n" GET("/x");
 
-	(void)state;
 	for (size_t i = 0; i + 1 < sizeof(text); i++) {
 		assert_int_equal(requests, 0);
 		fake_sends_bytes(text + i, 1);
@@ -105,17 +99,15 @@ static void head_byte_by_byte(void **state)
 	assert_int_equal(fake_count("200 OK"), 1);
 }
 
-static void direct_read(struct http_stream *s, const struct http_head *h)
+static void direct_read(struct http_stream *s, const struct http_head *)
 {
-	(void)h;
 	result = (int)s->ops->await_read(s, seen, sizeof(seen));
 	assert_int_equal(s->ops->await_read(s, seen + result, 1), 0);
 	(void)answer(s, 200, "");
 }
 
-static void body_goes_straight_to_its_reader(void **state)
+static void body_goes_straight_to_its_reader(void **)
 {
-	(void)state;
 	handler = direct_read;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\n");
 	fake_sends("hello");
@@ -129,14 +121,13 @@ static void body_goes_straight_to_its_reader(void **state)
 	assert_int_equal(requests, 3);
 }
 
-static void chunked_at_every_split(void **state)
+static void chunked_at_every_split(void **)
 {
 	static const char text[] =
 		"PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
 		"5\r\nhello\r\n13\r\n, big and so wide w\r\n4;x\r\norld\r\n0\r\nT: u\r\n\r\n";
 	size_t len = sizeof(text) - 1;
 
-	(void)state;
 	handler = say_body;
 	for (size_t split = 1; split < len; split++) {
 		fake.got_len = fake.sent_len = fake.read_at = 0;
@@ -154,18 +145,16 @@ static void chunked_at_every_split(void **state)
 	assert_non_null(strstr(fake.got, "\r\n\r\nhello, big and so wide world"));
 }
 
-static void broken_chunks_end_the_connection(void **state)
+static void broken_chunks_end_the_connection(void **)
 {
-	(void)state;
 	handler = say_body;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\nhello");
 	assert_int_equal(result, ERR_SYNTAX);
 	assert_true(fake.closed);
 }
 
-static void continue_comes_with_the_first_read(void **state)
+static void continue_comes_with_the_first_read(void **)
 {
-	(void)state;
 	handler = say_body;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n"
 		   "Expect: 100-continue\r\n\r\n");
@@ -181,9 +170,8 @@ static void continue_comes_with_the_first_read(void **state)
 	assert_int_equal(fake_count("HTTP/1.1 200 OK"), 2);
 }
 
-static void no_continue_for_the_refused(void **state)
+static void no_continue_for_the_refused(void **)
 {
-	(void)state;
 	handler = refuse_it;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n"
 		   "Expect: 100-continue\r\n\r\n");
@@ -193,11 +181,10 @@ static void no_continue_for_the_refused(void **state)
 	assert_true(fake.fin);
 }
 
-static void small_unread_body_is_swallowed(void **state)
+static void small_unread_body_is_swallowed(void **)
 {
 	char body[3000];
 
-	(void)state;
 	handler = refuse_it;
 	memset(body, 'x', sizeof(body));
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3000\r\n\r\n");
@@ -209,9 +196,8 @@ static void small_unread_body_is_swallowed(void **state)
 	assert_int_equal(fake_count("Connection: close"), 0);
 }
 
-static void large_unread_body_closes(void **state)
+static void large_unread_body_closes(void **)
 {
-	(void)state;
 	handler = refuse_it;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3000000\r\n\r\nxxx");
 	assert_int_equal(fake_count("Connection: close"), 1);
@@ -224,9 +210,8 @@ static void large_unread_body_closes(void **state)
 	assert_true(fake.closed);
 }
 
-static void client_leaves_in_the_body(void **state)
+static void client_leaves_in_the_body(void **)
 {
-	(void)state;
 	handler = say_body;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc");
 	fake.end = true;
@@ -236,9 +221,8 @@ static void client_leaves_in_the_body(void **state)
 	assert_true(fake.closed);
 }
 
-static void client_leaves_while_the_handler_thinks(void **state)
+static void client_leaves_while_the_handler_thinks(void **)
 {
-	(void)state;
 	handler = think;
 	fake_sends(GET("/x"));
 	assert_int_equal(result, 1);
@@ -248,9 +232,8 @@ static void client_leaves_while_the_handler_thinks(void **state)
 	assert_true(fake.closed);
 }
 
-static void slow_reader_gets_all_in_order(void **state)
+static void slow_reader_gets_all_in_order(void **)
 {
-	(void)state;
 	fake.room = 3;
 	fake_sends(GET("/a-rather-long-target-0123456789"));
 	for (int i = 0; i < 200; i++) {
@@ -262,9 +245,8 @@ static void slow_reader_gets_all_in_order(void **state)
 	assert_int_equal(result, 0);
 }
 
-static void too_slow_reader_is_dropped(void **state)
+static void too_slow_reader_is_dropped(void **)
 {
-	(void)state;
 	fake_use_times(LONG_MS, LONG_MS, SHORT_MS);
 	handler = say_target;
 	fake.room = 3;
@@ -274,9 +256,8 @@ static void too_slow_reader_is_dropped(void **state)
 	assert_true(fake.closed);
 }
 
-static void too_slow_body(void **state)
+static void too_slow_body(void **)
 {
-	(void)state;
 	fake_use_times(LONG_MS, LONG_MS, SHORT_MS);
 	handler = say_body;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc");
@@ -284,9 +265,8 @@ static void too_slow_body(void **state)
 	assert_int_equal(result, -ETIMEDOUT);
 }
 
-static void too_slow_head(void **state)
+static void too_slow_head(void **)
 {
-	(void)state;
 	fake_use_times(SHORT_MS, LONG_MS, LONG_MS);
 	fake_sends("GET / HT");
 	fake_pump_long();
@@ -295,18 +275,16 @@ static void too_slow_head(void **state)
 	assert_true(fake.fin);
 }
 
-static void silent_client_is_closed(void **state)
+static void silent_client_is_closed(void **)
 {
-	(void)state;
 	fake_use_times(SHORT_MS, LONG_MS, LONG_MS);
 	fake_pump_long();
 	assert_true(fake.closed);
 	assert_int_equal(fake.got_len, 0);
 }
 
-static void idle_connection_is_closed(void **state)
+static void idle_connection_is_closed(void **)
 {
-	(void)state;
 	fake_use_times(LONG_MS, SHORT_MS, LONG_MS);
 	handler = say_target;
 	fake_sends(GET("/x"));
@@ -316,7 +294,7 @@ static void idle_connection_is_closed(void **state)
 	assert_int_equal(requests, 1);
 }
 
-static void bad_heads_are_refused_and_closed(void **state)
+static void bad_heads_are_refused_and_closed(void **)
 {
 	static const struct {
 		const char *text;
@@ -330,7 +308,6 @@ static void bad_heads_are_refused_and_closed(void **state)
 		{"\x16\x03\x01\x02\x05\x01", " 400 "},
 	};
 
-	(void)state;
 	for (unsigned i = 0; i < countof(rows); i++) {
 		fake_use_times(LONG_MS, LONG_MS, LONG_MS);
 		fake_sends(rows[i].text);
@@ -341,11 +318,10 @@ static void bad_heads_are_refused_and_closed(void **state)
 	}
 }
 
-static void endless_head(void **state)
+static void endless_head(void **)
 {
 	char line[1024];
 
-	(void)state;
 	fake_sends("GET / HTTP/1.1\r\nHost: a\r\n");
 	memset(line, 'x', sizeof(line));
 	memcpy(line, "A: ", 3);
@@ -357,12 +333,11 @@ static void endless_head(void **state)
 	assert_int_equal(requests, 0);
 }
 
-static void bounded_pipelining(void **state)
+static void bounded_pipelining(void **)
 {
 	char line[1024];
 	size_t unread;
 
-	(void)state;
 	handler = think;
 	fake_sends(GET("/x"));
 	memset(line, 'x', sizeof(line));
@@ -373,9 +348,8 @@ static void bounded_pipelining(void **state)
 	assert_int_equal(fake.wanted & WATCH_READ, 0);
 }
 
-static void no_task_left(void **state)
+static void no_task_left(void **)
 {
-	(void)state;
 	no_tasks = true;
 	fake_sends(GET("/x"));
 	assert_int_equal(fake_count(" 503 "), 1);
@@ -383,11 +357,10 @@ static void no_task_left(void **state)
 	assert_true(fake.fin);
 }
 
-static void draining_ends_idle_connections(void **state)
+static void draining_ends_idle_connections(void **)
 {
 	bool empty = false;
 
-	(void)state;
 	fake_use_times(LONG_MS, SHORT_MS, LONG_MS);
 	handler = say_target;
 	fake_sends(GET("/x"));
@@ -401,11 +374,10 @@ static void draining_ends_idle_connections(void **state)
 	assert_true(empty);
 }
 
-static void draining_answers_what_is_on_its_way(void **state)
+static void draining_answers_what_is_on_its_way(void **)
 {
 	bool empty = false;
 
-	(void)state;
 	fake_sends(GET("/x"));
 	http_server_drain(server, fake_on_empty, &empty);
 	fake_sends(GET("/y"));
@@ -415,11 +387,10 @@ static void draining_answers_what_is_on_its_way(void **state)
 	assert_true(empty);
 }
 
-static void draining_waits_longer_for_a_first_request(void **state)
+static void draining_waits_longer_for_a_first_request(void **)
 {
 	bool empty = false;
 
-	(void)state;
 	http_server_drain(server, fake_on_empty, &empty);
 	fake_pump_after(3);
 	assert_false(fake.fin);
@@ -430,11 +401,10 @@ static void draining_waits_longer_for_a_first_request(void **state)
 	assert_true(empty);
 }
 
-static void draining_lets_requests_finish(void **state)
+static void draining_lets_requests_finish(void **)
 {
 	bool empty = false;
 
-	(void)state;
 	handler = say_body;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\na");
 	http_server_drain(server, fake_on_empty, &empty);
@@ -447,9 +417,8 @@ static void draining_lets_requests_finish(void **state)
 	assert_true(empty);
 }
 
-static void aborting_cancels(void **state)
+static void aborting_cancels(void **)
 {
-	(void)state;
 	handler = think;
 	fake_sends(GET("/x"));
 	http_server_abort(server);
@@ -458,9 +427,8 @@ static void aborting_cancels(void **state)
 	assert_int_equal(http_server_count(server), 0);
 }
 
-static void ready_tells_before_memory_is_taken(struct http_stream *s, const struct http_head *h)
+static void ready_tells_before_memory_is_taken(struct http_stream *s, const struct http_head *)
 {
-	(void)h;
 	result = s->ops->await_ready(s);
 	if (result == 1)
 		result = (int)s->ops->await_read(s, seen, sizeof(seen));
@@ -469,9 +437,8 @@ static void ready_tells_before_memory_is_taken(struct http_stream *s, const stru
 	(void)answer(s, 200, "");
 }
 
-static void waiting_for_the_body(void **state)
+static void waiting_for_the_body(void **)
 {
-	(void)state;
 	handler = ready_tells_before_memory_is_taken;
 	fake_sends("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n"
 		   "Expect: 100-continue\r\n\r\n");
@@ -487,15 +454,13 @@ struct slow_opener {
 	bool opened, failed, closed;
 };
 
-static ssize_t opener_readv(struct transport *t, const struct iovec *iov, int count)
+static ssize_t opener_readv(struct transport *t, const struct iovec *, int)
 {
-	(void)iov, (void)count;
 	return ((struct slow_opener *)t)->failed ? -ECONNRESET : -EAGAIN;
 }
 
-static void opener_want(struct transport *t, int what)
+static void opener_want(struct transport *, int)
 {
-	(void)t, (void)what;
 }
 
 static bool opener_opened(const struct transport *t)
@@ -523,11 +488,10 @@ static void comes(struct slow_opener *o)
 
 /* Two may be under way: of three the oldest goes, but not one that is done, or whose is
  * over. */
-static void handshakes_are_bounded(void **state)
+static void handshakes_are_bounded(void **)
 {
 	struct slow_opener o[6];
 
-	(void)state;
 	comes(&o[0]);
 	comes(&o[1]);
 	o[0].opened = true;

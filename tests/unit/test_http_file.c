@@ -34,12 +34,11 @@ static bool next_digits(void *arg, uint64_t at, size_t wanted, struct file_range
 	return left > 0;
 }
 
-static void send_digits(struct http_stream *s, const struct http_head *h)
+static void send_digits(struct http_stream *s, const struct http_head *)
 {
 	struct reply_head head = {.status = 200, .length = 1 + (int64_t)digits.len};
 	struct iovec first = {(void *)(uintptr_t)">", 1};
 
-	(void)h;
 	assert_true(s->sends_files);
 	assert_int_equal(s->ops->await_write(s, &head, &first, 1), 0);
 	result = (int)s->ops->await_send_file(s, next_digits, &digits);
@@ -59,9 +58,8 @@ static void use_digits(uint64_t from, uint64_t len, uint64_t end)
 	assert_int_equal(fflush(digits.file), 0);
 }
 
-static void file_body_follows_the_headers(void **state)
+static void file_body_follows_the_headers(void **)
 {
-	(void)state;
 	use_digits(15, 30, 30);
 	fake_sends(GET("/x"));
 	assert_int_equal(result, 30);
@@ -74,9 +72,8 @@ static void file_body_follows_the_headers(void **state)
 	fclose(digits.file);
 }
 
-static void slow_client_receives_the_file(void **state)
+static void slow_client_receives_the_file(void **)
 {
-	(void)state;
 	use_digits(0, 50, 50);
 	fake.room = 3;
 	fake_sends(GET("/x"));
@@ -93,9 +90,8 @@ static void slow_client_receives_the_file(void **state)
 	fclose(digits.file);
 }
 
-static void file_is_shorter_than_announced(void **state)
+static void file_is_shorter_than_announced(void **)
 {
-	(void)state;
 	use_digits(90, 30, 30); /* the file has 10 more */
 	fake_sends(GET("/x"));
 	assert_int_equal(result, 10);
@@ -106,9 +102,8 @@ static void file_is_shorter_than_announced(void **state)
 	fclose(digits.file);
 }
 
-static void client_disconnects_during_the_file(void **state)
+static void client_disconnects_during_the_file(void **)
 {
-	(void)state;
 	use_digits(0, 99, 99);
 	fake.room = 125; /* for the head, and a little more */
 	fake_sends(GET("/x"));

@@ -28,11 +28,10 @@ static void assert_slice(struct slice s, const char *text)
 	assert_memory_equal(s.data, text, s.len);
 }
 
-static void plain_head(void **state)
+static void plain_head(void **)
 {
 	struct http_head h;
 
-	(void)state;
 	assert_int_equal(parse("PUT /v2/a/b?x=1 HTTP/1.1\r\nHost: r:5000\r\nX-Empty:\r\n"
 			       "Content-Length: 12 \r\nAccept: \t a, b\r\n\r\n",
 			       &h),
@@ -50,14 +49,13 @@ static void plain_head(void **state)
 	assert_null(http_head_field(&h, "Accep"));
 }
 
-static void kept_head_outlives_its_text(void **state)
+static void kept_head_outlives_its_text(void **)
 {
 	char text[] = "GET http://h:1/p?q HTTP/1.1\r\nHost: other\r\n"
 		      "A: b \r\nE:\r\nF: \r\nG: h\r\n\r\n";
 	struct arena *a = arena_new();
 	struct http_head h;
 
-	(void)state;
 	assert_int_equal(parse(text, &h), 0);
 	http_head_keep(&h, a);
 	memset(text, 'x', sizeof(text));
@@ -71,7 +69,7 @@ static void kept_head_outlives_its_text(void **state)
 	arena_free(a);
 }
 
-static void connection_and_version(void **state)
+static void connection_and_version(void **)
 {
 	static const struct {
 		const char *text;
@@ -87,18 +85,16 @@ static void connection_and_version(void **state)
 	};
 	struct http_head h;
 
-	(void)state;
 	for (unsigned i = 0; i < countof(rows); i++) {
 		assert_int_equal(parse(rows[i].text, &h), 0);
 		assert_int_equal(h.keep_alive, rows[i].keep);
 	}
 }
 
-static void expectations(void **state)
+static void expectations(void **)
 {
 	struct http_head h;
 
-	(void)state;
 	assert_int_equal(parse("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n"
 			       "Expect: 100-Continue\r\n\r\n",
 			       &h),
@@ -199,11 +195,10 @@ static const struct {
 	{-1, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"},
 };
 
-static void refused(void **state)
+static void refused(void **)
 {
 	struct http_head h;
 
-	(void)state;
 	for (unsigned i = 0; i < countof(refusals); i++) {
 		int status = parse(refusals[i].text, &h);
 		int wanted = refusals[i].status;
@@ -213,14 +208,13 @@ static void refused(void **state)
 	}
 }
 
-static void nul_is_refused_everywhere(void **state)
+static void nul_is_refused_everywhere(void **)
 {
 	static const char text[] = "GET /p HTTP/1.1\r\nHost: a\r\nA: b\r\n\r\n";
 	char copy[sizeof(text)];
 	struct http_head h;
 	const char *why;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(text) - 1; i++) {
 		memcpy(copy, text, sizeof(text));
 		copy[i] = '\0';
@@ -242,19 +236,17 @@ static int parse_fields(int count)
 	return parse(text, &h);
 }
 
-static void too_many_fields(void **state)
+static void too_many_fields(void **)
 {
-	(void)state;
 	assert_int_equal(parse_fields(HTTP_FIELDS_MAX), 0);
 	assert_int_equal(parse_fields(HTTP_FIELDS_MAX + 1), 431);
 }
 
-static void end_is_found_at_every_split(void **state)
+static void end_is_found_at_every_split(void **)
 {
 	static const char text[] = "GET / HTTP/1.1\r\nHost: a\r\nA: b\r\n\r\nbody";
 	size_t end = strlen(text) - 4;
 
-	(void)state;
 	for (size_t split = 0; split <= end; split++) {
 		size_t scanned = 0;
 
@@ -267,19 +259,17 @@ static void end_is_found_at_every_split(void **state)
 		assert_int_equal(http_head_end(text, len, &scanned), len < end ? 0 : end);
 }
 
-static void end_of_bare_lines(void **state)
+static void end_of_bare_lines(void **)
 {
 	size_t scanned = 0;
 
-	(void)state;
 	assert_int_equal(http_head_end("GET / HTTP/1.1\n\nx", 17, &scanned), 16);
 	scanned = 0;
 	assert_int_equal(http_head_end("a\n\r\n", 4, &scanned), 4);
 }
 
-static void lists(void **state)
+static void lists(void **)
 {
-	(void)state;
 	assert_true(http_list_has((struct slice){"a, Close", 8}, "close"));
 	assert_true(http_list_has((struct slice){"close", 5}, "close"));
 	assert_false(http_list_has((struct slice){"closed, x", 9}, "close"));
@@ -287,9 +277,8 @@ static void lists(void **state)
 	assert_true(http_list_has((struct slice){",,\tclose ,", 10}, "close"));
 }
 
-static void client_hello(void **state)
+static void client_hello(void **)
 {
-	(void)state;
 	assert_true(http_head_is_tls("\x16\x03\x01\x02", 4));
 	assert_false(http_head_is_tls("GE", 2));
 	assert_false(http_head_is_tls("\x16", 1));

@@ -98,9 +98,8 @@ static void escaping(void **state)
 	assert_string_equal(uri_unescape(*state, "a%2Fb%2"), "a%2Fb%2");
 }
 
-static int nothing(struct request *rq)
+static int nothing(struct request *)
 {
-	(void)rq;
 	return 0;
 }
 
@@ -229,7 +228,7 @@ static char *decode(struct http_body *b, const char *bytes, size_t len, size_t s
 	return data;
 }
 
-static void chunks_at_every_split(void **state)
+static void chunks_at_every_split(void **)
 {
 	static const char body[] = "5\r\nhello\r\n1;x=\"y\"\r\n \r\n00006\r\nworld!\r\n"
 				   "0\r\nTrailer: t\r\nB: c\r\n\r\nNEXT";
@@ -237,7 +236,6 @@ static void chunks_at_every_split(void **state)
 	struct http_body b;
 	size_t used;
 
-	(void)state;
 	for (size_t split = 0; split <= len; split++) {
 		const char *data = decode(&b, body, len, split, &used);
 
@@ -248,7 +246,7 @@ static void chunks_at_every_split(void **state)
 	}
 }
 
-static void bad_chunks(void **state)
+static void bad_chunks(void **)
 {
 	static const char *const bad[] = {
 		"\r\n",
@@ -275,19 +273,17 @@ static void bad_chunks(void **state)
 	struct http_body b;
 	size_t used;
 
-	(void)state;
 	for (unsigned i = 0; i < countof(bad); i++)
 		if (decode(&b, bad[i], strlen(bad[i]), 0, &used) != NULL)
 			fail_msg("taken: %s", bad[i]);
 }
 
-static void bounded_extensions_and_trailers(void **state)
+static void bounded_extensions_and_trailers(void **)
 {
 	static char text[BODY_TRAILERS_MAX + 64];
 	struct http_body b;
 	size_t used;
 
-	(void)state;
 	memcpy(text, "3;", 2);
 	memset(text + 2, 'x', BODY_EXTENSION_MAX + 1);
 	assert_null(decode(&b, text, BODY_EXTENSION_MAX + 3, 0, &used));
@@ -296,12 +292,11 @@ static void bounded_extensions_and_trailers(void **state)
 	assert_null(decode(&b, text, BODY_TRAILERS_MAX + 4, 0, &used));
 }
 
-static void lengths(void **state)
+static void lengths(void **)
 {
 	struct http_head h = {.content_length = 3};
 	struct http_body b;
 
-	(void)state;
 	body_init(&b, &h);
 	assert_int_equal(body_data(&b), 3);
 	assert_int_equal(body_frame(&b, "abc", 3), 0);
@@ -317,7 +312,7 @@ static void lengths(void **state)
 	assert_true(body_done(&b));
 }
 
-static void utf8(void **state)
+static void utf8(void **)
 {
 	static const char *const bad[] = {"\xff",	  "a\x80",
 					  "\xc3",	  "\xc3(",
@@ -325,7 +320,6 @@ static void utf8(void **state)
 					  "\xed\xa0\x80", "\xf4\x90\x80\x80",
 					  "\xe2\x82",	  "\xf8\x88\x80\x80\x80"};
 
-	(void)state;
 	assert_true(utf8_valid(""));
 	assert_true(utf8_valid("a\xc3\xbc\xe2\x82\xac\xf0\x9f\x90\xb3z"));
 	assert_int_equal(utf8_count("a\xc3\xbc\xe2\x82\xac\xf0\x9f\x90\xb3z"), 5);
@@ -333,7 +327,7 @@ static void utf8(void **state)
 		assert_false(utf8_valid(bad[i]));
 }
 
-static void printed_heads(void **state)
+static void printed_heads(void **)
 {
 	static const struct reply_field fields[] = {{"A", "b"}, {"C", "d"}};
 	struct reply_head head = {201, 5, fields, 2, NULL, CACHING_NONE};
@@ -341,7 +335,6 @@ static void printed_heads(void **state)
 	char buf[512], expected[512];
 	int n;
 
-	(void)state;
 	do { /* again if a new second has begun */
 		snprintf(expected, sizeof(expected),
 			 "HTTP/1.1 201 Created\r\nDate: %s\r\nCache-Control: no-store\r\n"

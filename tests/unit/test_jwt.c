@@ -49,13 +49,12 @@ static struct jwks *set;
 static const char *set_text;
 static const unsigned char seed[32] = {7};
 
-static int open_all(void **state)
+static int open_all(void **)
 {
 	unsigned char public[32];
 	size_t len = sizeof(public);
 	const char *why;
 
-	(void)state;
 	arena = arena_new();
 	key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof(seed));
 	EVP_PKEY_get_raw_public_key(key, public, &len);
@@ -67,9 +66,8 @@ static int open_all(void **state)
 	return jwks_parse(arena, set_text, strlen(set_text), &set, &why);
 }
 
-static int close_all(void **state)
+static int close_all(void **)
 {
-	(void)state;
 	jwks_free(set);
 	EVP_PKEY_free(key);
 	arena_free(arena);
@@ -130,11 +128,10 @@ static int verify_with(const char *keys, const char *token)
 	return rc;
 }
 
-static void vectors(void **state)
+static void vectors(void **)
 {
 	char *bent = arena_strdup(arena, RSA_TOKEN);
 
-	(void)state;
 	assert_int_equal(verify_with(RSA_KEY, RSA_TOKEN), 0);
 	assert_int_equal(verify_with(EC_KEY, EC_TOKEN), 0);
 	assert_int_equal(verify_with(EC_KEY "," RSA_KEY, RSA_TOKEN), 0);
@@ -144,7 +141,7 @@ static void vectors(void **state)
 }
 
 /* RFC 8037, appendix A.4: its payload is no JSON. */
-static void vector_of_ed25519(void **state)
+static void vector_of_ed25519(void **)
 {
 	const char *text = "eyJhbGciOiJFZERTQSJ9.RXhhbXBsZSBvZiBFZDI1NTE5IHNpZ25pbmc";
 	const char *signature = "hgyY0il_MGCjP0JzlnLWG1PPOt7-09PGcvMg3AIbQR6dWbhijcNR4ki4iylGj"
@@ -156,7 +153,6 @@ static void vector_of_ed25519(void **state)
 	struct jwks *one;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(jwks_parse(arena, keys, strlen(keys), &one, &why), 0);
 	assert_int_equal(
 		base64_decode(arena, BASE64_URL, signature, strlen(signature), &t.signature),
@@ -167,7 +163,7 @@ static void vector_of_ed25519(void **state)
 	jwks_free(one);
 }
 
-static void forgeries(void **state)
+static void forgeries(void **)
 {
 	const char *token = sign(HEADER, GOOD);
 	static const char *const headers[] = {
@@ -185,7 +181,6 @@ static void forgeries(void **state)
 		"",
 	};
 
-	(void)state;
 	assert_int_equal(judge(token), 0);
 	for (size_t i = 0; i < strlen(token); i++) {
 		char *bent = arena_strdup(arena, token);
@@ -211,7 +206,7 @@ static void forgeries(void **state)
 	assert_int_equal(judge(arena_printf(arena, "%s=", token)), ERR_SYNTAX);
 }
 
-static void claims(void **state)
+static void claims(void **)
 {
 	static const char *const good[] = {
 		GOOD,
@@ -244,7 +239,6 @@ static void claims(void **state)
 		"{\"sub\":\"me\",\"iat\":1,\"exp\":1700009999,\"aud\":\"packhouse\"}",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(good); i++)
 		assert_int_equal(judge(sign(HEADER, good[i])), 0);
 	for (size_t i = 0; i < countof(bad); i++)
@@ -264,7 +258,7 @@ static int judge_id(const char *more)
 
 #define NONCE ",\"nonce\":\"our-nonce\""
 
-static void id_tokens(void **state)
+static void id_tokens(void **)
 {
 	static const char *const bad[] = {
 		",\"aud\":\"client\"",
@@ -277,7 +271,6 @@ static void id_tokens(void **state)
 		NONCE ",\"aud\":\"client\",\"azp\":null",
 	};
 
-	(void)state;
 	assert_int_equal(judge_id(NONCE ",\"aud\":\"client\""), 0);
 	assert_int_equal(judge_id(NONCE ",\"aud\":[\"client\"]"), 0);
 	assert_int_equal(judge_id(NONCE ",\"aud\":[\"else\",\"client\"],\"azp\":\"client\""),
@@ -286,7 +279,7 @@ static void id_tokens(void **state)
 		assert_int_equal(judge_id(bad[i]), ERR_DENIED);
 }
 
-static void keys_that_do_not_count(void **state)
+static void keys_that_do_not_count(void **)
 {
 	static const char *const texts[] = {
 		"{}",
@@ -308,14 +301,13 @@ static void keys_that_do_not_count(void **state)
 	struct jwks *one;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(jwks_count(set), 1);
 	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(jwks_parse(arena, texts[i], strlen(texts[i]), &one, &why),
 				 ERR_SYNTAX);
 }
 
-static void coordinates_may_lack_leading_zeros(void **state)
+static void coordinates_may_lack_leading_zeros(void **)
 {
 	static const char text[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\","
 				   "\"x\":\"IGJPfbKUggwxohsQom6OGQU9gUdHpveg6JFr4imZtQ\","
@@ -323,13 +315,12 @@ static void coordinates_may_lack_leading_zeros(void **state)
 	struct jwks *one;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(jwks_parse(arena, text, strlen(text), &one, &why), 0);
 	jwks_free(one);
 }
 
 /* Each refusal says what would be right. */
-static void refused_sets_say_what_is_wanted(void **state)
+static void refused_sets_say_what_is_wanted(void **)
 {
 	static const char *const rows[][2] = {
 		{"{}", "a JSON Web Key Set has the form {\"keys\": ["},
@@ -344,7 +335,6 @@ static void refused_sets_say_what_is_wanted(void **state)
 	struct jwks *one;
 	const char *why;
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++) {
 		assert_int_equal(jwks_parse(arena, rows[i][0], strlen(rows[i][0]), &one, &why),
 				 ERR_SYNTAX);
@@ -361,9 +351,8 @@ static json_t *json(const char *text)
 	return arena_own_json(arena, value);
 }
 
-static void patterns(void **state)
+static void patterns(void **)
 {
-	(void)state;
 	assert_true(oidc_pattern_matches("refs/heads/*", "refs/heads/a/b"));
 	assert_true(oidc_pattern_matches("*", ""));
 	assert_true(oidc_pattern_matches("a*b*c", "a-b-b-c"));
@@ -376,7 +365,7 @@ static void patterns(void **state)
 		oidc_pattern_matches("*a*a*a*a*a*a*a*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"));
 }
 
-static void rules_lead_to_repositories(void **state)
+static void rules_lead_to_repositories(void **)
 {
 	const json_t *rules =
 		json("[{\"match\":{\"owner_id\":\"42\",\"ref\":[\"refs/heads/main\","
@@ -389,7 +378,6 @@ static void rules_lead_to_repositories(void **state)
 	struct oidc_grant g;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(oidc_rules_check(arena, rules, &(const char *){NULL}, &why), 0);
 	assert_int_equal(oidc_rules_apply(arena, rules,
 					  json("{\"owner_id\":42,\"ref\":\"refs/tags/v1\","
@@ -425,12 +413,11 @@ static void rules_lead_to_repositories(void **state)
 }
 
 /* The claims that name a job, as texts, and no more of each than is kept. */
-static void jobs(void **state)
+static void jobs(void **)
 {
 	const char *long_text = arena_printf(arena, "{\"sub\":\"%0300d\"}", 7);
 	json_t *job;
 
-	(void)state;
 	assert_string_equal(
 		oidc_job(arena, json("{\"iss\":\"https://x\",\"run_id\":42,\"sub\":\"s\","
 				     "\"other\":\"x\",\"ref\":[\"x\"],"
@@ -442,7 +429,7 @@ static void jobs(void **state)
 	assert_string_equal(oidc_job(arena, json("{}")), "{}");
 }
 
-static void rules_that_are_none(void **state)
+static void rules_that_are_none(void **)
 {
 	static const char *const texts[] = {
 		"{}",
@@ -465,7 +452,6 @@ static void rules_that_are_none(void **state)
 	};
 	const char *why;
 
-	(void)state;
 	assert_int_equal(oidc_rules_check(arena, json("[]"), &(const char *){NULL}, &why), 0);
 	for (size_t i = 0; i < countof(texts); i++)
 		assert_int_equal(

@@ -42,11 +42,10 @@ static enum wire_new_key order(uint16_t id, int64_t now_ms)
 	return key_rotation_next_step(&rotation, id, &list, now_ms);
 }
 
-static void all_generate_keys_but_switch_one_at_a_time(void **state)
+static void all_generate_keys_but_switch_one_at_a_time(void **)
 {
 	int64_t now = LONG_AFTER;
 
-	(void)state;
 	heartbeat(1, 11, 0, 1);
 	heartbeat(2, 12, 0, 1);
 	heartbeat(3, 13, 0, 1);
@@ -73,9 +72,8 @@ static void all_generate_keys_but_switch_one_at_a_time(void **state)
 	key_rotation_free(&rotation);
 }
 
-static void dead_daemon_does_not_block_rotation(void **state)
+static void dead_daemon_does_not_block_rotation(void **)
 {
-	(void)state;
 	heartbeat(1, 11, 21, 1);
 	heartbeat(2, 12, 22, LONG_AFTER);
 	mark_due((const unsigned char[]){11, 12}, 2);
@@ -84,9 +82,8 @@ static void dead_daemon_does_not_block_rotation(void **state)
 	key_rotation_free(&rotation);
 }
 
-static void daemon_without_a_key_needs_no_key_list(void **state)
+static void daemon_without_a_key_needs_no_key_list(void **)
 {
-	(void)state;
 	heartbeat(1, 11, 0, 1);
 	heartbeat(2, 0, 0, 1);
 	assert_true(key_rotation_has_list(&rotation, 1, 7) &&

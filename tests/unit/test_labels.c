@@ -12,17 +12,15 @@
 static struct arena *arena;
 static struct labels l;
 
-static int open_arena(void **state)
+static int open_arena(void **)
 {
-	(void)state;
 	arena = arena_new();
 	labels_init(&l, arena);
 	return 0;
 }
 
-static int close_arena(void **state)
+static int close_arena(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -52,9 +50,8 @@ static size_t kept(const char *key)
 	return json_string_length(json_object_get(l.map, key));
 }
 
-static void first_come_stays(void **state)
+static void first_come_stays(void **)
 {
-	(void)state;
 	assert_null(labels_json(&l));
 	assert_null(labels_source(&l));
 	labels_add(&l, NULL);
@@ -64,9 +61,8 @@ static void first_come_stays(void **state)
 }
 
 /* As docker/metadata-action writes it for a repository without description. */
-static void an_empty_text_hides_nothing(void **state)
+static void an_empty_text_hides_nothing(void **)
 {
-	(void)state;
 	add("{\"" LABEL_DESCRIPTION "\":\"\",\"a\":\"\",\"b\":\"\"}");
 	add("{\"" LABEL_DESCRIPTION "\":\"Maps\",\"a\":\"1\"}");
 	add("{\"" LABEL_DESCRIPTION "\":\"\",\"a\":\"2\"}");
@@ -75,11 +71,10 @@ static void an_empty_text_hides_nothing(void **state)
 	assert_int_equal(json_object_size(l.map), 3);
 }
 
-static void long_values_are_cut_at_characters(void **state)
+static void long_values_are_cut_at_characters(void **)
 {
 	const char *wide = times("\xe2\x82\xac", 2000);
 
-	(void)state;
 	add(arena_printf(arena,
 			 "{\"x\":\"%s\",\"" LABEL_DESCRIPTION "\":\"%s\",\"" LABEL_LICENSES
 			 "\":\"%s\",\"%s\":\"long key\"}",
@@ -90,11 +85,10 @@ static void long_values_are_cut_at_characters(void **state)
 	assert_int_equal(json_object_size(l.map), 3);
 }
 
-static void the_whole_is_bounded_and_the_shown_ones_are_kept(void **state)
+static void the_whole_is_bounded_and_the_shown_ones_are_kept(void **)
 {
 	const char *value = times("v", 1000);
 
-	(void)state;
 	for (int i = 0; i < 30; i++)
 		add(arena_printf(arena, "{\"k%d\":\"%s\"}", i, value));
 	assert_int_equal(json_object_size(l.map), LABELS_BYTES / 1002);
@@ -108,9 +102,8 @@ static void the_whole_is_bounded_and_the_shown_ones_are_kept(void **state)
 	assert_string_equal(labels_source(&l), "example.org/ada/app");
 }
 
-static void a_source_that_is_no_address_is_none(void **state)
+static void a_source_that_is_no_address_is_none(void **)
 {
-	(void)state;
 	add("{\"" LABEL_SOURCE "\":\"the cupboard\"}");
 	assert_int_equal(kept(LABEL_SOURCE), 12);
 	assert_null(labels_source(&l));
@@ -124,7 +117,7 @@ static const json_t *config(const char *text)
 	return labels_of_config(arena, text, strlen(text), &platform, &key_fault);
 }
 
-static void labels_stand_in_the_config(void **state)
+static void labels_stand_in_the_config(void **)
 {
 	static const char *const none[] = {
 		"",
@@ -140,7 +133,6 @@ static void labels_stand_in_the_config(void **state)
 	};
 	char *large = times(" ", LABEL_CONFIG_MAX + 1);
 
-	(void)state;
 	for (size_t i = 0; i < countof(none); i++)
 		if (config(none[i]) != NULL)
 			fail_msg("%s has labels", none[i]);
@@ -154,7 +146,7 @@ static void labels_stand_in_the_config(void **state)
 }
 
 /* Somewhere in a config there is what a manifest would be refused for. */
-static void a_config_is_read_loosely(void **state)
+static void a_config_is_read_loosely(void **)
 {
 	static const struct {
 		const char *text, *labels;
@@ -170,7 +162,6 @@ static void a_config_is_read_loosely(void **state)
 		 "{\"a\":\"\\\\u0000\"}"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		struct labels own;
 
@@ -181,7 +172,7 @@ static void a_config_is_read_loosely(void **state)
 	}
 }
 
-static void a_platform_is_plain_words(void **state)
+static void a_platform_is_plain_words(void **)
 {
 	static const struct {
 		const char *rest, *wanted;
@@ -199,7 +190,6 @@ static void a_platform_is_plain_words(void **state)
 		{"", "none"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		config(arena_printf(arena, "{\"os\":%s", cases[i].rest));
 		assert_string_equal(platform.text == NULL ? "none" : platform.text,
@@ -208,14 +198,13 @@ static void a_platform_is_plain_words(void **state)
 	}
 }
 
-static void the_system_of_a_platform(void **state)
+static void the_system_of_a_platform(void **)
 {
 	static const char wanted[] = "{\"os\": \"windows\", \"architecture\": \"amd64\", "
 				     "\"variant\": null, \"os.version\": \"10.0.20348.2340\", "
 				     "\"os.features\": [\"win32k\"]}";
 	json_t *json, *expected = json_loads(wanted, 0, NULL);
 
-	(void)state;
 	config("{\"os\":\"windows\",\"architecture\":\"amd64\","
 	       "\"os.version\":\"10.0.20348.2340\","
 	       "\"os.features\":[\"win32k\",7,\"a b\",\"\"]}");

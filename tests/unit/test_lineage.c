@@ -18,7 +18,7 @@ static const struct pg_identity successor = {.server = 1,
 					     .adopted = true,
 					     .seen_ms = SEEN_MS};
 
-static void verdicts_after_a_failover(void **state)
+static void verdicts_after_a_failover(void **)
 {
 	static const struct {
 		struct pg_identity id;
@@ -71,7 +71,6 @@ static void verdicts_after_a_failover(void **state)
 		 PG_CURRENT},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++) {
 		struct pg_lineage l = {.several = true};
 
@@ -96,29 +95,26 @@ static enum pg_verdict verdict_after_reports(bool several, int64_t adoption, int
 	return verdict;
 }
 
-static void single_server_counts_as_restored_unless_a_later_one_advances(void **state)
+static void single_server_counts_as_restored_unless_a_later_one_advances(void **)
 {
-	(void)state;
 	assert_int_equal(verdict_after_reports(true, 2, 0), PG_FORMER);
 	assert_int_equal(verdict_after_reports(false, 2, 0), PG_RESTORED);
 	assert_int_equal(verdict_after_reports(false, 2, 100), PG_FORMER);
 	assert_int_equal(verdict_after_reports(false, 1, 100), PG_CURRENT);
 }
 
-static void running_server_that_daemons_confirmed_is_no_restore(void **state)
+static void running_server_that_daemons_confirmed_is_no_restore(void **)
 {
 	struct pg_lineage l = {0};
 
-	(void)state;
 	pg_lineage_observe(&l, &successor);
 	pg_lineage_hear(&l, "a", 2, 1, SEEN_MS);
 	pg_lineage_hear(&l, "a", 3, 1, SEEN_MS);
 	assert_int_equal(pg_lineage_judge(&l, &successor, SEEN_MS + 60000), PG_FORMER);
 }
 
-static void unadopted_server_supersedes_only_if_it_was_a_standby(void **state)
+static void unadopted_server_supersedes_only_if_it_was_a_standby(void **)
 {
-	(void)state;
 	for (int received = 0; received < 2; received++) {
 		struct pg_lineage l = {.several = true};
 

@@ -11,11 +11,10 @@
 #include "tests/bench/load/data.h"
 #include "tests/bench/load/hist.h"
 
-static void any_piece_of_a_stream_is_the_same_bytes(void **state)
+static void any_piece_of_a_stream_is_the_same_bytes(void **)
 {
 	enum { SIZE = 5000 };
 	unsigned char whole[SIZE], piece[SIZE];
-	(void)state;
 
 	data_fill(7, 0, whole, SIZE);
 	for (unsigned at = 0; at < SIZE; at += 37) {
@@ -30,10 +29,9 @@ static void any_piece_of_a_stream_is_the_same_bytes(void **state)
 	assert_true(data_matches(7, 0, whole, SIZE - 1));
 }
 
-static void seeds_and_offsets_give_different_bytes(void **state)
+static void seeds_and_offsets_give_different_bytes(void **)
 {
 	unsigned char a[64], b[64];
-	(void)state;
 
 	data_fill(1, 0, a, sizeof(a));
 	data_fill(2, 0, b, sizeof(b));
@@ -44,12 +42,11 @@ static void seeds_and_offsets_give_different_bytes(void **state)
 	assert_true(data_seed(1, 2) != data_seed(1, 3));
 }
 
-static void digests_are_sha256(void **state)
+static void digests_are_sha256(void **)
 {
 	struct hash *h = hash_new();
 	char text[DATA_DIGEST_TEXT], again[DATA_DIGEST_TEXT];
 	unsigned char bytes[20000];
-	(void)state;
 
 	hash_add(h, "abc", 3);
 	hash_text(h, text);
@@ -65,11 +62,10 @@ static void digests_are_sha256(void **state)
 	hash_free(h);
 }
 
-static void sizes_are_read(void **state)
+static void sizes_are_read(void **)
 {
 	uint64_t size;
 	struct sizes s;
-	(void)state;
 
 	assert_int_equal(data_parse_size("4096", &size), 0);
 	assert_int_equal(size, 4096);
@@ -90,11 +86,10 @@ static void sizes_are_read(void **state)
 	assert_int_equal(data_parse_sizes("0:5", &s), ERR_LIMIT);
 }
 
-static void sizes_follow_their_weights_and_bounds(void **state)
+static void sizes_follow_their_weights_and_bounds(void **)
 {
 	struct sizes s;
 	unsigned small = 0, below_64k = 0;
-	(void)state;
 
 	assert_int_equal(data_parse_sizes("3:10,1:1KiB-4MiB", &s), 0);
 	for (uint64_t seed = 0; seed < 10000; seed++) {
@@ -110,10 +105,9 @@ static void sizes_follow_their_weights_and_bounds(void **state)
 	assert_in_range(below_64k, 1050, 1450);
 }
 
-static void a_histogram_is_right_within_its_steps(void **state)
+static void a_histogram_is_right_within_its_steps(void **)
 {
 	static struct hist h, other;
-	(void)state;
 
 	assert_int_equal(hist_at(&h, 0.5), 0);
 	for (uint64_t us = 1; us <= 100000; us++)

@@ -12,10 +12,9 @@
 #include "tests/bench/load/items.h"
 #include "tests/bench/load/parse.h"
 
-static void urls_are_split(void **state)
+static void urls_are_split(void **)
 {
 	struct url u;
-	(void)state;
 
 	assert_int_equal(url_parse("http://localhost:5000", &u), 0);
 	assert_string_equal(u.host, "localhost");
@@ -39,10 +38,9 @@ static void urls_are_split(void **state)
 	assert_int_equal(url_parse("http://a:1234567", &u), ERR_LIMIT);
 }
 
-static void locations_become_paths_with_queries(void **state)
+static void locations_become_paths_with_queries(void **)
 {
 	char path[64];
-	(void)state;
 
 	assert_int_equal(url_path_of("/v2/u/1", path, sizeof(path)), 0);
 	assert_int_equal(url_add_query(path, sizeof(path), "digest", "sha256:a+b"), 0);
@@ -63,10 +61,9 @@ static int parse(const char *text, struct head *out)
 	return head_parse(text, strlen(text), out);
 }
 
-static void heads_are_read(void **state)
+static void heads_are_read(void **)
 {
 	struct head h;
-	(void)state;
 
 	assert_int_equal(parse("HTTP/1.1 202 Accepted\r\ncontent-length:  17 \r\n"
 			       "Location: /v2/x\r\nDocker-Content-Digest: sha256:00\r\n"
@@ -90,10 +87,9 @@ static void heads_are_read(void **state)
 	assert_true(h.close);
 }
 
-static void bad_heads_are_refused(void **state)
+static void bad_heads_are_refused(void **)
 {
 	struct head h;
-	(void)state;
 
 	assert_int_equal(head_length("HTTP/1.1 200 OK\r\n\r", 18), 0);
 	assert_int_equal(parse("HTTP/2 200 OK\r\nA: b\r\n\r\n", &h), ERR_SYNTAX);
@@ -109,11 +105,10 @@ static void bad_heads_are_refused(void **state)
 			 ERR_SYNTAX);
 }
 
-static void challenges_are_read(void **state)
+static void challenges_are_read(void **)
 {
 	struct head h;
 	struct challenge c;
-	(void)state;
 
 	assert_int_equal(
 		parse("HTTP/1.1 401 No\r\nWWW-Authenticate: Negotiate\r\n"
@@ -133,12 +128,11 @@ static void challenges_are_read(void **state)
 	assert_int_equal(challenge_parse("Bearer realm=\"http://h", &c), ERR_SYNTAX);
 }
 
-static void tokens_are_read(void **state)
+static void tokens_are_read(void **)
 {
 	const char *answer = "{\"access_token\":\"t2\",\"expires_in\":300}";
 	char token[8];
 	unsigned life;
-	(void)state;
 
 	assert_int_equal(token_parse("{\"token\":\"t1\"}", 14, token, sizeof(token), &life), 0);
 	assert_string_equal(token, "t1");
@@ -154,11 +148,10 @@ static void tokens_are_read(void **state)
 
 #define DIGEST "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
 
-static void journal_lines_are_read(void **state)
+static void journal_lines_are_read(void **)
 {
 	struct items *items = items_new(10, NULL);
 	struct item item;
-	(void)state;
 
 	assert_int_equal(items_parse(items, "blob a/b " DIGEST " 42 00000000000000ff\n", &item),
 			 0);
@@ -183,11 +176,10 @@ static void journal_lines_are_read(void **state)
 	items_free(items);
 }
 
-static void a_full_sample_stays_within_its_bound(void **state)
+static void a_full_sample_stays_within_its_bound(void **)
 {
 	struct items *items = items_new(10, NULL);
 	struct item item = {.kind = ITEM_BLOB}, out;
-	(void)state;
 
 	assert_false(items_pick(items, ITEM_BLOB, 5, &out));
 	for (item.seed = 0; item.seed < 1000; item.seed++)
@@ -200,11 +192,10 @@ static void a_full_sample_stays_within_its_bound(void **state)
 	items_free(items);
 }
 
-static void every_kind_of_error_is_counted(void **state)
+static void every_kind_of_error_is_counted(void **)
 {
 	struct faults *f = faults_new("503,GET blob: broken");
 	struct fault fault = {.kind = "503", .where = "PUT upload", .retry_after = 5};
-	(void)state;
 
 	assert_true(faults_is_expected(f, &fault));
 	faults_add(f, &fault);

@@ -19,9 +19,8 @@ static void check(const char *line, const char *fmt, const char *wanted)
 	assert_string_equal(out, wanted);
 }
 
-static void test_fields_become_json_members(void **state)
+static void test_fields_become_json_members(void **)
 {
-	(void)state;
 	check("ts=2026-01-02T03:04:05.678Z level=info msg=\"segment sealed\" segment=17 id=42",
 	      "segment=%llu id=%s",
 	      "{\"ts\":\"2026-01-02T03:04:05.678Z\",\"level\":\"info\","
@@ -36,12 +35,11 @@ static void test_fields_become_json_members(void **state)
 }
 
 /* What clients send comes out as the same text, whatever it is. */
-static void test_strings_are_escaped(void **state)
+static void test_strings_are_escaped(void **)
 {
 	static const char text[] = "a\"b\\ c=d\n\x01\xff\xc3\xa4";
 	char quoted[64], line[128];
 
-	(void)state;
 	snprintf(line, sizeof(line), "path=%s n=1",
 		 log_quote(quoted, sizeof(quoted), text, sizeof(text) - 1));
 	check(line, "path=%s n=%d",
@@ -50,12 +48,11 @@ static void test_strings_are_escaped(void **state)
 }
 
 /* At any size it is an object of whole pairs. */
-static void test_long_lines_are_truncated(void **state)
+static void test_long_lines_are_truncated(void **)
 {
 	static const char line[] = "a=\"one\" b=\"two \\\"x\\\"\" c=\"three";
 	char out[64];
 
-	(void)state;
 	for (size_t size = 2; size < sizeof(out); size++) {
 		size_t len = log_json(line, strlen(line), NULL, out, size);
 

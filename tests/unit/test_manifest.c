@@ -21,16 +21,14 @@
 static struct arena *arena;
 static struct manifest m;
 
-static int open_arena(void **state)
+static int open_arena(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int close_arena(void **state)
+static int close_arena(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -53,9 +51,8 @@ static void refuse(const char *type, const char *body, const char *words)
 	refuse_as(ERR_SYNTAX, type, body, words);
 }
 
-static void image(void **state)
+static void image(void **)
 {
-	(void)state;
 	assert_int_equal(parse(MEDIA_OCI_MANIFEST "; charset=utf-8", IMAGE), 0);
 	assert_int_equal(m.kind, MANIFEST_IMAGE);
 	assert_string_equal(m.media_type, MEDIA_OCI_MANIFEST);
@@ -71,7 +68,7 @@ static void image(void **state)
 }
 
 /* As builders really write them: without what they have nothing for. */
-static void members_that_are_missing(void **state)
+static void members_that_are_missing(void **)
 {
 	static const char *const images[] = {
 		"{\"schemaVersion\":2," CONFIG ",\"layers\":null}",
@@ -80,7 +77,6 @@ static void members_that_are_missing(void **state)
 		"\"manifests\":null,\"subject\":null,\"artifactType\":\"\"}",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(images); i++) {
 		assert_int_equal(parse(MEDIA_OCI_MANIFEST, images[i]), 0);
 		assert_int_equal(m.ref_count, 0);
@@ -97,14 +93,13 @@ static void members_that_are_missing(void **state)
 }
 
 /* What the registry can find out by itself. */
-static void descriptors_without_type_or_size(void **state)
+static void descriptors_without_type_or_size(void **)
 {
 	static const struct {
 		const char *type, *config;
 	} cases[] = {{MEDIA_OCI_MANIFEST, MEDIA_OCI_CONFIG},
 		     {MEDIA_DOCKER_MANIFEST, MEDIA_DOCKER_CONFIG}};
 
-	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		assert_int_equal(
 			parse(cases[i].type,
@@ -121,7 +116,7 @@ static void descriptors_without_type_or_size(void **state)
 }
 
 /* A Content-Type counts where the body does not say it, and only when it fits. */
-static void without_a_type_it_is_what_its_members_make_it(void **state)
+static void without_a_type_it_is_what_its_members_make_it(void **)
 {
 	static const char index[] = "{\"schemaVersion\":2,\"manifests\":[]}";
 	static const struct {
@@ -140,7 +135,6 @@ static void without_a_type_it_is_what_its_members_make_it(void **state)
 		{MEDIA_DOCKER_LIST "; a=b", index, MEDIA_DOCKER_LIST, true},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		assert_int_equal(parse(cases[i].outside, cases[i].body), 0);
 		assert_string_equal(m.media_type, cases[i].type);
@@ -165,7 +159,7 @@ static const char *index_with(const char *more)
 }
 
 /* No client that is written in Go can read such a manifest. */
-static void members_of_the_wrong_kind(void **state)
+static void members_of_the_wrong_kind(void **)
 {
 	static const struct {
 		const char *more, *words;
@@ -193,7 +187,6 @@ static void members_of_the_wrong_kind(void **state)
 		{"\"annotations\":{\"k\":1}", "manifests[1].annotations[\"k\"] is a number"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++)
 		refuse(MEDIA_OCI_INDEX, index_with(cases[i].more), cases[i].words);
 	refuse(MEDIA_OCI_INDEX, "{\"schemaVersion\":2,\"manifests\":[null]}",
@@ -207,9 +200,8 @@ static void members_of_the_wrong_kind(void **state)
 			 0);
 }
 
-static void index_and_subject(void **state)
+static void index_and_subject(void **)
 {
-	(void)state;
 	assert_int_equal(
 		parse(MEDIA_OCI_INDEX,
 		      "{\"schemaVersion\":2,\"artifactType\":\"a/b\",\"manifests\":[" REF(
@@ -230,7 +222,7 @@ static void index_and_subject(void **state)
 	"{\"mediaType\":\"" MEDIA_OCI_MANIFEST "\",\"digest\":\"sha256:" HEX "\",\"size\":5"
 
 /* What is no image to run: buildkit's two marks, each alone. */
-static void attestations(void **state)
+static void attestations(void **)
 {
 	static const struct {
 		const char *rest;
@@ -250,7 +242,6 @@ static void attestations(void **state)
 		{",\"annotations\":{\"vnd.docker.reference.type\":\"other\"}}", false, NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *body =
 			arena_printf(arena, "{\"schemaVersion\":2,\"manifests\":[" CHILD "%s]}",
@@ -264,9 +255,8 @@ static void attestations(void **state)
 	}
 }
 
-static void ambiguous(void **state)
+static void ambiguous(void **)
 {
-	(void)state;
 	refuse(MEDIA_OCI_INDEX, "{\"schemaVersion\":2,\"manifests\":[],\"layers\":[]}",
 	       "layers");
 	refuse(MEDIA_OCI_MANIFEST,
@@ -282,9 +272,8 @@ static void ambiguous(void **state)
 #define TYPED(type) "{\"schemaVersion\":2,\"mediaType\":\"" type "\",\"manifests\":[]}"
 
 /* Of what the client wrote, nothing reaches the headers of others' answers. */
-static void type_is_the_registrys_own(void **state)
+static void type_is_the_registrys_own(void **)
 {
-	(void)state;
 	assert_int_equal(parse("Application/vnd.oci.image.index.v1+JSON;a=b",
 			       TYPED("application/vnd.OCI.image.index.v1+json")),
 			 0);
@@ -295,11 +284,10 @@ static void type_is_the_registrys_own(void **state)
 	refuse(NULL, TYPED(MEDIA_OCI_INDEX "\\n"), "not a supported manifest");
 }
 
-static void types_of_layers(void **state)
+static void types_of_layers(void **)
 {
 	static const char *const BAD[] = {" a/b", "a/b ", "a/b\\n", "a/\\u00e9"};
 
-	(void)state;
 	assert_int_equal(parse(MEDIA_OCI_MANIFEST,
 			       "{\"schemaVersion\":2," CONFIG
 			       ",\"layers\":[" REF("text/plain; charset=utf-8", "3") "]}"),
@@ -314,9 +302,8 @@ static void types_of_layers(void **state)
 		       "mediaType");
 }
 
-static void malformed(void **state)
+static void malformed(void **)
 {
-	(void)state;
 	refuse(MEDIA_OCI_MANIFEST, "", "cannot parse");
 	refuse(MEDIA_OCI_MANIFEST, "[]", "expected a JSON object");
 	refuse(MEDIA_OCI_MANIFEST, IMAGE "x", "cannot parse");
@@ -335,11 +322,10 @@ static void malformed(void **state)
 }
 
 /* As editors and shells of Windows save a file. */
-static void files_in_other_encodings(void **state)
+static void files_in_other_encodings(void **)
 {
 	static const char wide[] = "\xff\xfe{\0}";
 
-	(void)state;
 	refuse(MEDIA_OCI_MANIFEST, "\xef\xbb\xbf" IMAGE, "not begin with a byte-order mark");
 	assert_int_equal(manifest_parse(arena, NULL, wide, sizeof(wide), &m), ERR_SYNTAX);
 	assert_non_null(strstr(m.complaint, "not begin with a byte-order mark"));
@@ -348,20 +334,18 @@ static void files_in_other_encodings(void **state)
 	refuse(MEDIA_OCI_MANIFEST, "{\"\\u0000\":1}", "\\u0000 is not allowed in a string");
 }
 
-static void schema1(void **state)
+static void schema1(void **)
 {
-	(void)state;
 	refuse("application/vnd.docker.distribution.manifest.v1+prettyjws",
 	       "{\"schemaVersion\":1,\"name\":\"a\",\"fsLayers\":[]}", "schema version 1");
 	refuse("application/json", "{\"schemaVersion\":1}", "schema version 1");
 }
 
-static void bounds(void **state)
+static void bounds(void **)
 {
 	const size_t many = 600000;
 	char *deep = arena_alloc(arena, 256), *wide = arena_alloc(arena, many + 64);
 
-	(void)state;
 	memset(deep, '[', 100);
 	refuse_as(ERR_LIMIT, MEDIA_OCI_MANIFEST, deep, "nested more than 32 levels");
 	memcpy(wide, "{\"a\":[0", 7);

@@ -34,9 +34,8 @@ int mincore(void *start, size_t len, unsigned char *there)
 	return 0;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	says_all_is_there = false;
 	for (size_t i = 0; i < LEN; i++)
 		bytes[i] = (unsigned char)(i * i >> 7);
@@ -48,9 +47,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	return fclose(file);
 }
 
@@ -62,12 +60,11 @@ static struct mapping map(void)
 	return m;
 }
 
-static void checksum_detects_a_flipped_bit(void **state)
+static void checksum_detects_a_flipped_bit(void **)
 {
 	struct mapping m = map();
 	unsigned char other = bytes[WIRE_BLOCK + 9] ^ 4;
 
-	(void)state;
 	assert_true(mapping_verify(&m, 0, LEN, crcs));
 	assert_true(mapping_verify(&m, WIRE_BLOCK, LEN - WIRE_BLOCK, crcs + 1));
 	assert_int_equal(pwrite(fileno(file), &other, 1, OFFSET + WIRE_BLOCK + 9), 1);
@@ -78,11 +75,10 @@ static void checksum_detects_a_flipped_bit(void **state)
 	mapping_close(&m);
 }
 
-static void truncated_file_is_detected(void **state)
+static void truncated_file_is_detected(void **)
 {
 	struct mapping m = map();
 
-	(void)state;
 	assert_int_equal(ftruncate(fileno(file), OFFSET + WIRE_BLOCK), 0);
 	assert_false(mapping_verify(&m, 0, LEN, crcs));
 	assert_true(mapping_verify(&m, 0, WIRE_BLOCK, crcs));
@@ -95,13 +91,12 @@ static void truncated_file_is_detected(void **state)
 }
 
 /* The handler is for these reads only: any other such fault ends the program. */
-static void other_faults_are_fatal(void **state)
+static void other_faults_are_fatal(void **)
 {
 	struct mapping m = map();
 	int status;
 	pid_t pid;
 
-	(void)state;
 	pid = fork();
 	if (pid == 0) {
 		(void)!ftruncate(fileno(file), 0);

@@ -45,39 +45,33 @@ int mock_sleep(int64_t ms)
 	return 0;
 }
 
-int mock_compute(size_t bytes, void (*run)(void *), void *arg)
+int mock_compute(size_t, void (*run)(void *), void *arg)
 {
-	(void)bytes;
 	run(arg);
 	return 0;
 }
 
-int markdown_to_html(struct arena *a, const char *text, const char **html)
+int markdown_to_html(struct arena *, const char *text, const char **html)
 {
-	(void)a;
 	*html = text;
 	conversions++;
 	return 0;
 }
 
-int await_api_json(struct request *rq, json_t **out)
+int await_api_json(struct request *, json_t **out)
 {
-	(void)rq;
 	*out = NULL;
 	return 0;
 }
 
-const char *api_json_short_text(struct request *rq, const json_t *body, const char *resource,
-				const char *field, size_t max, int *status)
+const char *api_json_short_text(struct request *, const json_t *, const char *, const char *,
+				size_t, int *)
 {
-	(void)rq, (void)body, (void)resource, (void)field, (void)max, (void)status;
 	return "text";
 }
 
-int api_json_invalid(struct request *rq, const char *resource, const char *field,
-		     const char *code)
+int api_json_invalid(struct request *, const char *, const char *, const char *)
 {
-	(void)rq, (void)resource, (void)field, (void)code;
 	return 422;
 }
 
@@ -87,28 +81,24 @@ int api_json_wrong(struct request *rq, const char *resource, const char *field, 
 	return api_json_invalid(rq, resource, field, fmt);
 }
 
-int await_api_json_reply(struct request *rq, int status, json_t *json)
+int await_api_json_reply(struct request *, int status, json_t *json)
 {
-	(void)rq;
 	json_decref(json);
 	return status;
 }
 
-int reply_failure(struct request *rq, int rc, const char *doing)
+int reply_failure(struct request *, int, const char *)
 {
-	(void)rq, (void)rc, (void)doing;
 	return 500;
 }
 
-int reply_api_error(struct request *rq, int status, const char *fmt, ...)
+int reply_api_error(struct request *, int status, const char *, ...)
 {
-	(void)rq, (void)fmt;
 	return status;
 }
 
-void reply_header(struct request *rq, const char *name, const char *fmt, ...)
+void reply_header(struct request *, const char *name, const char *, ...)
 {
-	(void)rq, (void)fmt;
 	assert_string_equal(name, "Retry-After");
 	retry_headers++;
 }
@@ -119,11 +109,10 @@ static int post(struct arena *a, uint64_t caller_id)
 	return api_markdown_post(&(struct request){.arena = a});
 }
 
-static void conversions_are_limited_per_caller_and_in_total(void **state)
+static void conversions_are_limited_per_caller_and_in_total(void **)
 {
 	struct arena *first = arena_new(), *others = arena_new();
 
-	(void)state;
 	assert_int_equal(post(first, 1), 200);
 	assert_int_equal(post(others, 1), 200);
 	assert_int_equal(post(others, 1), 503);

@@ -16,14 +16,13 @@
 #include "metadb/pg/error.h"
 #include "metadb/pg/prepared.h"
 
-static void tokens_are_recognised(void **state)
+static void tokens_are_recognised(void **)
 {
 	char one[TOKEN_TEXT_LEN + 1];
 	char two[TOKEN_TEXT_LEN + 1];
 	unsigned char hash[TOKEN_HASH_BYTES];
 	unsigned char other[TOKEN_HASH_BYTES];
 
-	(void)state;
 	for (int round = 0; round < 200; round++) {
 		token_make(one);
 		token_make(two);
@@ -39,11 +38,10 @@ static void tokens_are_recognised(void **state)
 }
 
 /* Any one character changed, or two neighbours swapped, is noticed. */
-static void mistyped_tokens_are_noticed(void **state)
+static void mistyped_tokens_are_noticed(void **)
 {
 	char text[TOKEN_TEXT_LEN + 1];
 
-	(void)state;
 	token_make(text);
 	for (int i = 0; i < TOKEN_TEXT_LEN; i++) {
 		char kept = text[i];
@@ -62,7 +60,7 @@ static void mistyped_tokens_are_noticed(void **state)
 	assert_true(token_shaped(text, TOKEN_TEXT_LEN));
 }
 
-static void arrays_are_encoded(void **state)
+static void arrays_are_encoded(void **)
 {
 	static const unsigned char expected[] = {
 		0,    0,    0,	  1,		       /* dimensions */
@@ -78,7 +76,6 @@ static void arrays_are_encoded(void **state)
 	struct pg_array v;
 	struct pg_stmt s;
 
-	(void)state;
 	pg_stmt_init(&s, a, "SELECT $1, $2");
 	pg_array_init(&v, a, PG_INT2, 0); /* grows */
 	pg_array_int2(&v, 258);
@@ -96,13 +93,12 @@ static void arrays_are_encoded(void **state)
 	arena_free(a);
 }
 
-static void scalars_are_encoded(void **state)
+static void scalars_are_encoded(void **)
 {
 	struct digest d = {.algorithm = DIGEST_SHA512};
 	struct arena *a = arena_new();
 	struct pg_stmt s;
 
-	(void)state;
 	pg_stmt_init(&s, a, "");
 	pg_bind_int8(&s, -2);
 	pg_bind_bool(&s, true);
@@ -121,11 +117,10 @@ static void scalars_are_encoded(void **state)
 	arena_free(a);
 }
 
-static void errors_have_meanings(void **state)
+static void errors_have_meanings(void **)
 {
 	bool retry;
 
-	(void)state;
 	assert_int_equal(pg_error_code(NULL, &retry), ERR_UNAVAILABLE);
 	assert_int_equal(pg_error_code("40P01", &retry), ERR_UNAVAILABLE);
 	assert_true(retry);
@@ -136,7 +131,7 @@ static void errors_have_meanings(void **state)
 	assert_int_equal(pg_error_code("42601", &retry), ERR_PROTOCOL);
 }
 
-static void the_cache_is_bounded(void **state)
+static void the_cache_is_bounded(void **)
 {
 	struct cache *c = cache_new(10000);
 	struct arena *pin = arena_new();
@@ -145,7 +140,6 @@ static void the_cache_is_bounded(void **state)
 	char *kept;
 	size_t len;
 
-	(void)state;
 	kept = cache_add(c, pin, &key, sizeof(key), 100);
 	memset(kept, 'k', 100);
 	for (key = 1; key < 100; key++) {
@@ -167,13 +161,12 @@ static void the_cache_is_bounded(void **state)
 	arena_free(pin);
 }
 
-static void what_is_used_stays(void **state)
+static void what_is_used_stays(void **)
 {
 	struct cache *c = cache_new(5000);
 	struct arena *a = arena_new();
 	int64_t first = 1;
 
-	(void)state;
 	cache_add(c, a, &first, sizeof(first), 400);
 	for (int64_t key = 2; key < 50; key++) {
 		cache_add(c, a, &key, sizeof(key), 400);
@@ -183,13 +176,12 @@ static void what_is_used_stays(void **state)
 	arena_free(a);
 }
 
-static void names_stand_when_the_server_took_them(void **state)
+static void names_stand_when_the_server_took_them(void **)
 {
 	struct pg_prepared p = {0};
 	bool is_new;
 	char text[16];
 
-	(void)state;
 	assert_int_equal(pg_prepared_number(&p, "SELECT 1", &is_new), 0);
 	assert_true(is_new);
 	assert_int_equal(pg_prepared_number(&p, "SELECT 2", &is_new), 1);
@@ -214,9 +206,8 @@ static void names_stand_when_the_server_took_them(void **state)
 	pg_prepared_clear(&p);
 }
 
-static void changes_are_numbered(void **state)
+static void changes_are_numbered(void **)
 {
-	(void)state;
 	assert_true(schema_changes_count > 0);
 	for (size_t i = 0; i < schema_changes_count; i++) {
 		assert_true(schema_changes[i].version >

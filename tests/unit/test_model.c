@@ -25,24 +25,22 @@
 	"sha512:ddaf35a193617abacc417349ae20413112e6fa4e89a97ea20a9eeee64b55d39a" \
 	"2192992a274fc1a836ba3c23a3feebbd454d4423643ce80e2a9ac94fa54ca49f"
 
-static void digests_of_the_standard(void **state)
+static void digests_of_the_standard(void **)
 {
 	struct digest d;
 	char text[DIGEST_TEXT_MAX];
 
-	(void)state;
 	digest_of(DIGEST_SHA256, "abc", 3, &d);
 	assert_string_equal(digest_text(&d, text), ABC_256);
 	digest_of(DIGEST_SHA512, "abc", 3, &d);
 	assert_string_equal(digest_text(&d, text), ABC_512);
 }
 
-static void digest_texts(void **state)
+static void digest_texts(void **)
 {
 	struct digest a, b;
 	char text[DIGEST_TEXT_MAX];
 
-	(void)state;
 	assert_int_equal(digest_parse(ABC_512, strlen(ABC_512), &a), 0);
 	assert_string_equal(digest_text(&a, text), ABC_512);
 	assert_int_equal(digest_parse(ABC_256, strlen(ABC_256), &b), 0);
@@ -90,9 +88,8 @@ static void saved_states_continue(enum digest_algorithm algorithm)
 	}
 }
 
-static void saved_states(void **state)
+static void saved_states(void **)
 {
-	(void)state;
 	saved_states_continue(DIGEST_SHA256);
 	saved_states_continue(DIGEST_SHA512);
 }
@@ -121,10 +118,9 @@ static void digests_of_both(enum digest_algorithm first, enum digest_algorithm s
 }
 
 /* One state begins earlier than the other; the calls meet at and beside the edges of blocks. */
-static void two_states_at_once(void **state)
+static void two_states_at_once(void **)
 {
 	static const size_t FROM[] = {0, 1, 63, 64, 128, 500, 512};
-	(void)state;
 
 	for (size_t i = 0; i < countof(FROM); i++) {
 		for (size_t cut = 0; cut <= 400; cut++) {
@@ -151,9 +147,8 @@ static void words_after(const unsigned char *data, size_t blocks, uint32_t words
 
 /* Also the slower ones, which uploads do not take on this CPU. The bytes begin at an odd
  * address and end with their allocation. */
-static void each_way_to_hash_twice(void **state)
+static void each_way_to_hash_twice(void **)
 {
-	(void)state;
 	if (sha256_pair_ways()[0] == NULL)
 		skip();
 	for (size_t blocks = 0; blocks <= 33; blocks++) {
@@ -177,12 +172,11 @@ static void each_way_to_hash_twice(void **state)
 }
 
 /* Asked directly: hasher_add_spans() would hide wrong lanes behind its second try. */
-static void states_side_by_side(void **state)
+static void states_side_by_side(void **)
 {
 	const unsigned char *data[SHA256_LANES];
 	uint32_t got[SHA256_LANES][8], want[SHA256_LANES][8];
 
-	(void)state;
 	for (size_t lanes = 1; lanes <= SHA256_LANES; lanes++) {
 		size_t blocks = lanes % 5, each = (1 + blocks) * 64;
 		unsigned char *room = malloc(1 + lanes * each);
@@ -204,13 +198,12 @@ static void states_side_by_side(void **state)
 }
 
 /* Calls the kernel directly, because hasher_add_spans() would hide a wrong result. */
-static void two_states_over_separate_data(void **state)
+static void two_states_over_separate_data(void **)
 {
 	unsigned char data[1 + 10 * 64];
 	const unsigned char *a = data + 1, *b = a + 5 * 64;
 	uint32_t got[3][8], want[3][8];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(data); i++)
 		data[i] = (unsigned char)(i * 167 + i / 7);
 	for (size_t blocks = 0; blocks < 5; blocks++) {
@@ -226,7 +219,7 @@ static void two_states_over_separate_data(void **state)
 }
 
 /* Any number of them, with each midstate wrong in turn, and with none. */
-static void spans_have_their_digest_whatever_is_said_of_them(void **state)
+static void spans_have_their_digest_whatever_is_said_of_them(void **)
 {
 	enum { MOST = 2 * SHA256_LANES + SHA256_LANES_BREAK_EVEN, LEN = 128 };
 	unsigned char data[MOST * LEN + 5];
@@ -235,7 +228,6 @@ static void spans_have_their_digest_whatever_is_said_of_them(void **state)
 	struct digest want, got;
 	struct hasher h;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(data); i++)
 		data[i] = (unsigned char)(i * 167 + i / 7);
 	hasher_init(&h, DIGEST_SHA256);
@@ -277,12 +269,11 @@ static void pretend(struct hasher *h, uint64_t total)
 }
 
 /* The length in bits passes 32 bits, which OpenSSL counts in two words. */
-static void two_long_states_at_once(void **state)
+static void two_long_states_at_once(void **)
 {
 	static const uint64_t TOTALS[] = {((uint64_t)1 << 29) - 128, (uint64_t)1 << 29,
 					  ((uint64_t)1 << 32) - 64, (uint64_t)5 << 40};
 	unsigned char data[300] = {1, 2, 3};
-	(void)state;
 
 	for (size_t i = 0; i < countof(TOTALS); i++) {
 		struct digest want, got;
@@ -299,7 +290,7 @@ static void two_long_states_at_once(void **state)
 	}
 }
 
-static void repository_names(void **state)
+static void repository_names(void **)
 {
 	static const char *const GOOD[] = {
 		"a", "acme/site", "acme/a/b/c", "a.b/c_d/e__f/g-h", "a---b/c", "0/1"};
@@ -308,7 +299,6 @@ static void repository_names(void **state)
 		"-a/b", "a-/b", "a/b_", "a/.b", "a/..", "a b", "a/b%",	 "a/\xc3\xa4"};
 	char longest[REPOSITORY_MAX + 2];
 
-	(void)state;
 	for (size_t i = 0; i < countof(GOOD); i++)
 		assert_true(repository_valid(GOOD[i], strlen(GOOD[i])));
 	for (size_t i = 0; i < countof(BAD); i++)
@@ -318,21 +308,19 @@ static void repository_names(void **state)
 	assert_false(repository_valid(longest, REPOSITORY_MAX + 1));
 }
 
-static void only_names_like_a_page_have_long_addresses(void **state)
+static void only_names_like_a_page_have_long_addresses(void **)
 {
-	(void)state;
 	assert_true(package_address_is_long("package"));
 	assert_true(package_address_is_long("package/app"));
 	assert_false(package_address_is_long("packages"));
 	assert_false(package_address_is_long("team/package"));
 }
 
-static void repositories_are_split(void **state)
+static void repositories_are_split(void **)
 {
 	struct arena *a = arena_new();
 	struct repository_name name;
 
-	(void)state;
 	assert_int_equal(repository_parse(a, "acme/site/web", 13, &name), 0);
 	assert_string_equal(name.namespace, "acme");
 	assert_string_equal(name.name, "site/web");
@@ -341,13 +329,12 @@ static void repositories_are_split(void **state)
 	arena_free(a);
 }
 
-static void references(void **state)
+static void references(void **)
 {
 	struct arena *a = arena_new();
 	struct reference r;
 	char longest[TAG_MAX + 1];
 
-	(void)state;
 	assert_int_equal(reference_parse(a, "v1.0-rc_2", 9, &r), 0);
 	assert_string_equal(r.tag, "v1.0-rc_2");
 	assert_int_equal(reference_parse(a, ABC_256, strlen(ABC_256), &r), 0);
@@ -361,11 +348,10 @@ static void references(void **state)
 	arena_free(a);
 }
 
-static void logins(void **state)
+static void logins(void **)
 {
 	struct arena *a = arena_new();
 
-	(void)state;
 	assert_true(login_valid("a-b-1", 5));
 	assert_false(login_valid("a--b", 4));
 	assert_false(login_valid("-a", 2));
@@ -386,7 +372,7 @@ static void logins(void **state)
 	arena_free(a);
 }
 
-static void logins_from_outside(void **state)
+static void logins_from_outside(void **)
 {
 	static const char *const same[][2] = {
 		{"first.last", "first-last"},	 {"Octo_Cat", "octo-cat"}, {"ada", "ada"},
@@ -397,7 +383,6 @@ static void logins_from_outside(void **state)
 					   "../x", "ada/l", "\303\244da"};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(same); i++)
 		assert_string_equal(login_from_outside(a, same[i][0], strlen(same[i][0])),
 				    same[i][1]);
@@ -410,7 +395,7 @@ static void logins_from_outside(void **state)
 }
 
 /* Nothing of a token but its end stands in a log, whatever is around it. */
-static void hidden_tokens(void **state)
+static void hidden_tokens(void **)
 {
 #define RANDOM "0123456789abcdefghijABCDEFGHIJ01"
 	static const struct {
@@ -429,7 +414,6 @@ static void hidden_tokens(void **state)
 	};
 	char text[128];
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		snprintf(text, sizeof(text), "%s", cases[i].text);
 		redact_tokens(text);
@@ -440,11 +424,10 @@ static void hidden_tokens(void **state)
 	assert_false(token_hint_shaped("Last-Eig"));
 }
 
-static void media_types(void **state)
+static void media_types(void **)
 {
 	static const char WITH_CHARSET[] = MEDIA_OCI_INDEX " ; charset=utf-8";
 
-	(void)state;
 	assert_int_equal(media_manifest_kind(WITH_CHARSET, strlen(WITH_CHARSET)),
 			 MANIFEST_INDEX);
 	assert_int_equal(
@@ -459,13 +442,12 @@ static void media_types(void **state)
 	assert_false(media_layer_foreign("application/vnd.oci.image.layer.v1.tar"));
 }
 
-static void source_repositories(void **state)
+static void source_repositories(void **)
 {
 	static const char *const good[] = {"a", "Web", ".github", "a..b", "-x", "_", "..."};
 	static const char *const bad[] = {"", ".", "..", "a/b", "a b", "gr\xc3\xbcn", "a%"};
 	char longest[SOURCE_REPOSITORY_MAX + 1];
 
-	(void)state;
 	for (size_t i = 0; i < countof(good); i++)
 		assert_true(source_repository_valid(good[i], strlen(good[i])));
 	for (size_t i = 0; i < countof(bad); i++)

@@ -244,16 +244,14 @@ static bool loses(unsigned with, unsigned copies, unsigned epochs)
 	return all_orders(&first, sizeof(first), events, has_too_few);
 }
 
-static void replica_count_never_drops_below_the_target(void **state)
+static void replica_count_never_drops_below_the_target(void **)
 {
-	(void)state;
 	assert_false(loses(ALL, 1, 3));
 	assert_false(loses(ALL, 2, 2));
 }
 
-static void each_rule_is_needed(void **state)
+static void each_rule_is_needed(void **)
 {
-	(void)state;
 	for (unsigned copies = 1; copies <= 2; copies++)
 		for (unsigned rule = F1; rule <= F4; rule *= 2)
 			assert_true(loses(ALL & ~rule, copies, 2));

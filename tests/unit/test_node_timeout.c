@@ -70,11 +70,10 @@ static void expect(struct scene *s, const char *why)
 	assert_string_equal(s->found.blocked_by, why);
 }
 
-static void lost_disk_is_marked_out(void **state)
+static void lost_disk_is_marked_out(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	assert_int_equal(evaluate(&s), 0);
 	set_unreachable(&s, 2, HALF_HOUR - 1);
@@ -89,11 +88,10 @@ static void lost_disk_is_marked_out(void **state)
 	end(&s);
 }
 
-static void failing_disk_is_marked_out_unless_others_fail_too(void **state)
+static void failing_disk_is_marked_out_unless_others_fail_too(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	s.node[2].disk_error = "/srv/c cannot be read";
 	s.node[2].downtime_ms = HALF_HOUR;
@@ -104,11 +102,10 @@ static void failing_disk_is_marked_out_unless_others_fail_too(void **state)
 }
 
 /* Two disks of one machine, a quarter of all: both. */
-static void lost_host_is_marked_out(void **state)
+static void lost_host_is_marked_out(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	s.node[4].host = s.node[5].host = "m";
 	set_unreachable(&s, 4, HALF_HOUR);
@@ -119,11 +116,10 @@ static void lost_host_is_marked_out(void **state)
 	end(&s);
 }
 
-static void two_lost_hosts_are_not_marked_out(void **state)
+static void two_lost_hosts_are_not_marked_out(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	set_unreachable(&s, 1, HALF_HOUR);
 	set_unreachable(&s, 6, 20000);
@@ -136,11 +132,10 @@ static void two_lost_hosts_are_not_marked_out(void **state)
 	end(&s);
 }
 
-static void a_dead_rack_moves_nothing(void **state)
+static void a_dead_rack_moves_nothing(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	s.node[0].zone = s.node[1].zone = "rack";
 	set_unreachable(&s, 0, 2 * HALF_HOUR);
@@ -150,11 +145,10 @@ static void a_dead_rack_moves_nothing(void **state)
 	end(&s);
 }
 
-static void remaining_disks_need_free_space(void **state)
+static void remaining_disks_need_free_space(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	set_unreachable(&s, 0, HALF_HOUR);
 	for (int i = 0; i < NODES; i++)
@@ -168,11 +162,10 @@ static void remaining_disks_need_free_space(void **state)
 	end(&s);
 }
 
-static void operator_can_pause_marking_out(void **state)
+static void operator_can_pause_marking_out(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	set_unreachable(&s, 0, HALF_HOUR);
 	s.layout.out_paused = true;
@@ -189,11 +182,10 @@ static void operator_can_pause_marking_out(void **state)
 }
 
 /* A night without keepers, or on the small side of a split network. */
-static void only_downtime_observed_by_a_keeper_counts(void **state)
+static void only_downtime_observed_by_a_keeper_counts(void **)
 {
 	struct scene s;
 
-	(void)state;
 	begin(&s);
 	set_unreachable(&s, 0, 10 * HALF_HOUR);
 	s.node[0].downtime_ms = HALF_HOUR - 1;

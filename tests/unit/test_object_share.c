@@ -54,9 +54,8 @@ static struct read *exhaust(uint64_t caller, size_t needed)
 	return r;
 }
 
-static int end_reads(void **state)
+static int end_reads(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < count; i++)
 		if (reads[i].task != NULL)
 			task_cancel(reads[i].task);
@@ -66,9 +65,8 @@ static int end_reads(void **state)
 	return (int)task_count();
 }
 
-static void test_buffers_shrink_only_for_the_busy_caller(void **state)
+static void test_buffers_shrink_only_for_the_busy_caller(void **)
 {
-	(void)state;
 	for (int i = 0; i < 200; i++)
 		assert_null(start_read(1, 0)->task);
 	assert_int_equal(reads[0].share.bytes, BUF_BLOCK);
@@ -76,11 +74,10 @@ static void test_buffers_shrink_only_for_the_busy_caller(void **state)
 	assert_int_equal(start_read(2, 0)->share.bytes, BUF_BLOCK);
 }
 
-static void test_other_callers_pass_a_caller_at_its_limit(void **state)
+static void test_other_callers_pass_a_caller_at_its_limit(void **)
 {
 	struct read *waiting = exhaust(1, 0);
 
-	(void)state;
 	assert_int_equal(start_read(2, MIB)->share.bytes, MIB);
 	assert_non_null(waiting->task);
 	object_share_release(&reads[count - 1].share);
@@ -91,12 +88,11 @@ static void test_other_callers_pass_a_caller_at_its_limit(void **state)
 	assert_true(waiting->share.bytes > 0);
 }
 
-static void test_all_callers_together_get_half_of_the_budget(void **state)
+static void test_all_callers_together_get_half_of_the_budget(void **)
 {
 	struct read *last = NULL;
 	size_t total = 0;
 
-	(void)state;
 	for (uint64_t caller = 1; caller <= 10; caller++)
 		last = exhaust(caller, MIB);
 	for (size_t i = 0; i < count; i++)

@@ -14,13 +14,12 @@
 		name, (const unsigned char *)(text), sizeof(text) - 1 \
 	}
 
-static void built_in(void **state)
+static void built_in(void **)
 {
 	struct arena *a = arena_new();
 	const char *why = "", *path;
 	json_t *json = NULL, *item;
 
-	(void)state;
 	assert_true(openapi_count >= 5);
 	if (openapi_merge(a, openapi_fragments, openapi_count, &json, &why) < 0)
 		fail_msg("%s", why);
@@ -39,7 +38,7 @@ static void built_in(void **state)
 	arena_free(a);
 }
 
-static void merged(void **state)
+static void merged(void **)
 {
 	static const struct openapi_fragment parts[] = {
 		FRAGMENT("a", "{\"x-every-operation\":{\"400\":1,\"503\":2},"
@@ -55,7 +54,6 @@ static void merged(void **state)
 	json_t *json = NULL, *wanted;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(openapi_merge(a, parts, 3, &json, &why), 0);
 	wanted = json_loads(
 		"{\"paths\":{\"/p\":{\"get\":{\"responses\":{\"304\":4,\"400\":7,\"503\":2}},"
@@ -71,7 +69,7 @@ static void merged(void **state)
 }
 
 /* One description of what is to be found below several owners. */
-static void each_owner(void **state)
+static void each_owner(void **)
 {
 	static const struct openapi_fragment parts[] = {
 		FRAGMENT("a",
@@ -85,7 +83,6 @@ static void each_owner(void **state)
 	json_t *json = NULL, *wanted;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(openapi_merge(a, parts, 2, &json, &why), 0);
 	wanted = json_loads(
 		"{\"paths\":{\"/q\":{},"
@@ -101,7 +98,7 @@ static void each_owner(void **state)
 }
 
 /* Two fragments that cannot be merged, and a word of the complaint. */
-static void refused(void **state)
+static void refused(void **)
 {
 	static const struct {
 		struct openapi_fragment parts[2];
@@ -121,7 +118,6 @@ static void refused(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *why = "";
 		json_t *json = NULL;

@@ -22,11 +22,10 @@ static const char *links(struct arena *a, int64_t number, int64_t total)
 	return page_links(a, "http://h/l", &query, number, 10, total);
 }
 
-static void names_the_pages_around(void **state)
+static void names_the_pages_around(void **)
 {
 	struct arena *a = arena_new();
 
-	(void)state;
 	assert_string_equal(links(a, 1, 0), "");
 	assert_string_equal(links(a, 1, 10), "");
 	assert_string_equal(links(a, 1, 11), AT("2", "next") ", " AT("2", "last"));
@@ -37,22 +36,20 @@ static void names_the_pages_around(void **state)
 }
 
 /* Behind the end the way back leads to the last page there is. */
-static void behind_the_end(void **state)
+static void behind_the_end(void **)
 {
 	struct arena *a = arena_new();
 
-	(void)state;
 	assert_string_equal(links(a, 9, 45), AT("5", "prev") ", " AT("1", "first"));
 	assert_string_equal(links(a, 9, 0), AT("1", "prev") ", " AT("1", "first"));
 	arena_free(a);
 }
 
-static void since(void **state)
+static void since(void **)
 {
 	struct arena *a = arena_new();
 	struct uri_query query = {0};
 
-	(void)state;
 	assert_string_equal(since_links(a, "/l", &query, 0, 0), "");
 	assert_string_equal(since_links(a, "/l", &query, 0, 7),
 			    "</l?since=7>; rel=\"next\", </l{?since}>; rel=\"first\"");
@@ -60,22 +57,20 @@ static void since(void **state)
 	arena_free(a);
 }
 
-static void of_a_long_list(void **state)
+static void of_a_long_list(void **)
 {
 	struct arena *a = arena_new();
 
-	(void)state;
 	assert_string_equal(links(a, 1, 20000001), AT("2", "next") ", " AT("2000001", "last"));
 	arena_free(a);
 }
 
-static void a_cursor_comes_back_as_it_was(void **state)
+static void a_cursor_comes_back_as_it_was(void **)
 {
 	static const char *const words[] = {"", "app", "a:b", "\xc3\xbc"};
 	struct arena *a = arena_new();
 	struct cursor c;
 
-	(void)state;
 	for (size_t i = 0; i < countof(words); i++) {
 		const char *text =
 			cursor_print(a, &(struct cursor){100000000000000001, words[i]});
@@ -90,7 +85,7 @@ static void a_cursor_comes_back_as_it_was(void **state)
 	arena_free(a);
 }
 
-static void what_is_no_cursor(void **state)
+static void what_is_no_cursor(void **)
 {
 	/* "1:7", "2:7:a", "1::a", "1:-7:a", 19 digits, a NUL, no UTF-8; and no base64url */
 	static const char *const wrong[] = {
@@ -103,7 +98,6 @@ static void what_is_no_cursor(void **state)
 	char *far = arena_alloc(a, CURSOR_WORD_MAX + 2);
 	struct cursor c;
 
-	(void)state;
 	for (size_t i = 0; i < countof(wrong); i++)
 		if (cursor_read(a, wrong[i], &c) == 0)
 			fail_msg("%s is one", wrong[i]);
@@ -119,13 +113,12 @@ static void what_is_no_cursor(void **state)
 	arena_free(a);
 }
 
-static void a_list_goes_on(void **state)
+static void a_list_goes_on(void **)
 {
 	const struct slice text = {"kind=image&after=abc", 20};
 	struct arena *a = arena_new();
 	struct uri_query query;
 
-	(void)state;
 	assert_int_equal(uri_query_parse(a, text, &query), 0);
 	assert_string_equal(after_links(a, "http://h/l", &query, "xyz"),
 			    "<http://h/l?kind=image&after=xyz>; rel=\"next\", "

@@ -21,7 +21,7 @@ static json_t *parse(const char *text)
 }
 
 /* Of query, path item and body; references and parts are followed. */
-static void table(void **state)
+static void table(void **)
 {
 	json_t *document = parse(
 		"{\"paths\":{\"/p\":{\"parameters\":[{\"$ref\":\"#/components/parameters/q\"},"
@@ -52,7 +52,6 @@ static void table(void **state)
 		      "\"x-query\":true},\"a\":{\"type\":\"integer\",\"description\":\"e\"},"
 		      "\"b\":{}}}}}");
 
-	(void)state;
 	json_decref(document);
 	if (!json_equal(got, wanted))
 		fail_msg("%s", json_dumps(got, JSON_COMPACT));
@@ -66,7 +65,7 @@ static void table(void **state)
 #define LIST "{\"type\":\"array\",\"items\":{\"enum\":[\"a\",\"b\"]}}"
 
 /* What is taken, and as what; NULL: it is not. */
-static void taken(void **state)
+static void taken(void **)
 {
 	static const struct {
 		const char *schema, *value, *wanted;
@@ -98,7 +97,6 @@ static void taken(void **state)
 		{"{}", "{\"x\":1}", "{\"x\":1}"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema), *value = parse(cases[i].value);
 		json_t *wanted = cases[i].wanted != NULL ? parse(cases[i].wanted) : NULL;
@@ -116,7 +114,7 @@ static void taken(void **state)
 #define NESTED \
 	"{\"properties\":{\"k\":{},\"l\":{\"maxItems\":2,\"items\":{\"type\":\"string\"}}}}"
 
-static void violations(void **state)
+static void violations(void **)
 {
 	static const struct {
 		const char *schema, *value, *field, *path;
@@ -133,7 +131,6 @@ static void violations(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema), *value = parse(cases[i].value);
 		struct params_violation v;
@@ -151,7 +148,7 @@ static void violations(void **state)
 	arena_free(a);
 }
 
-static void typos(void **state)
+static void typos(void **)
 {
 	static const struct {
 		const char *name, *meant;
@@ -166,7 +163,6 @@ static void typos(void **state)
 	json_t *open = parse("{\"fields\":{\"scopes\":{},\"note\":{},\"expires_at\":{}}}");
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *meant = params_meant(a, open, cases[i].name);
 
@@ -179,7 +175,7 @@ static void typos(void **state)
 	json_decref(open);
 }
 
-static void words(void **state)
+static void words(void **)
 {
 	static const struct {
 		const char *schema, *words;
@@ -199,7 +195,6 @@ static void words(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		json_t *schema = parse(cases[i].schema);
 

@@ -10,11 +10,10 @@
 
 #include "gateway/identity/password.h"
 
-static void only_the_same_is_right(void **state)
+static void only_the_same_is_right(void **)
 {
 	char one[PASSWORD_SECRET_MAX], two[PASSWORD_SECRET_MAX];
 
-	(void)state;
 	assert_true(password_hash("correct horse", one));
 	assert_true(password_hash("correct horse", two));
 	assert_string_not_equal(one, two);
@@ -29,7 +28,7 @@ static void only_the_same_is_right(void **state)
 }
 
 /* Nor is it tried with parameters that would take the memory. */
-static void what_cannot_be_read_is_never_right(void **state)
+static void what_cannot_be_read_is_never_right(void **)
 {
 	static const char *const secrets[] = {
 		NULL,
@@ -44,7 +43,6 @@ static void what_cannot_be_read_is_never_right(void **state)
 		"scrypt$15$8$1$AAAAAAAAAAAAAAAAAAAAAA$AAAA",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(secrets); i++) {
 		assert_false(password_matches("", secrets[i]));
 		assert_false(password_matches("x", secrets[i]));

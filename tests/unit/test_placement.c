@@ -11,7 +11,7 @@
 
 static const uint16_t row[] = {11, 12, 13, 21, MAP_NODE_NONE};
 
-static void test_readers(void **state)
+static void test_readers(void **)
 {
 	struct read_source nodes[] = {
 		{.id = 31, .latency_us = 100},	{.id = 21},
@@ -20,7 +20,6 @@ static void test_readers(void **state)
 	};
 	static const uint16_t expected[] = {13, 11, 21, 32, 31};
 
-	(void)state;
 	placement_read_order(row, 3, nodes, 5);
 	for (unsigned i = 0; i < 5; i++)
 		assert_int_equal(nodes[i].id, expected[i]);
@@ -54,11 +53,10 @@ static unsigned start_all(struct copy copies[4], bool use_spares)
 	return started;
 }
 
-static void test_members_first(void **state)
+static void test_members_first(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	assert_int_equal(start_all(copies, false), 7);
 	assert_int_equal(placement_outcome(copies, 4, 2), 1);
@@ -69,21 +67,19 @@ static void test_members_first(void **state)
 	assert_int_equal(start_all(copies, false), 0);
 }
 
-static void test_spare_for_a_down_member(void **state)
+static void test_spare_for_a_down_member(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	copies[1].usable = false;
 	assert_int_equal(start_all(copies, false), 8 | 4 | 1);
 }
 
-static void test_spare_for_a_failed_member(void **state)
+static void test_spare_for_a_failed_member(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	assert_int_equal(start_all(copies, false), 7);
 	copies[0].state = COPY_FAILED;
@@ -95,21 +91,19 @@ static void test_spare_for_a_failed_member(void **state)
 	assert_int_equal(placement_outcome(copies, 4, 2), ERR_UNAVAILABLE);
 }
 
-static void test_spare_for_a_slow_member(void **state)
+static void test_spare_for_a_slow_member(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	assert_int_equal(start_all(copies, false), 7);
 	assert_int_equal(start_all(copies, true), 8);
 }
 
-static void test_too_few(void **state)
+static void test_too_few(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	for (unsigned i = 0; i < 3; i++)
 		copies[i].usable = false;
@@ -118,11 +112,10 @@ static void test_too_few(void **state)
 }
 
 /* Nothing can be written to them now, and nothing is decided. */
-static void test_silent_ones_are_awaited(void **state)
+static void test_silent_ones_are_awaited(void **)
 {
 	struct copy copies[4];
 
-	(void)state;
 	fresh_copies(copies);
 	for (unsigned i = 0; i < 3; i++)
 		copies[i].usable = false;

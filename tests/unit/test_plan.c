@@ -74,9 +74,8 @@ static void shrink(unsigned from, unsigned zones, unsigned moved, unsigned fill)
 	expect(c, moved, fill);
 }
 
-static void a_new_node_takes_its_share_and_nothing_else_moves(void **state)
+static void a_new_node_takes_its_share_and_nothing_else_moves(void **)
 {
-	(void)state;
 	grow(3, 0, 250, 1000);
 	grow(4, 0, 200, 1000);
 	grow(10, 0, 91, 1000);
@@ -87,9 +86,8 @@ static void a_new_node_takes_its_share_and_nothing_else_moves(void **state)
 	grow(30, 3, 30, 1034);
 }
 
-static void drained_node_spreads_its_replicas_over_all_others(void **state)
+static void drained_node_spreads_its_replicas_over_all_others(void **)
 {
-	(void)state;
 	shrink(10, 0, 100, 1000);
 	shrink(10, 3, 83, 1000);
 	shrink(4, 0, 250, 1000);
@@ -97,11 +95,10 @@ static void drained_node_spreads_its_replicas_over_all_others(void **state)
 }
 
 /* They have no more partitions in common than others. */
-static void one_of_two_nodes_added_together_leaves(void **state)
+static void one_of_two_nodes_added_together_leaves(void **)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	cluster_add(c, 1000, 0);
 	cluster_add(c, 1000, 0);
@@ -111,11 +108,10 @@ static void one_of_two_nodes_added_together_leaves(void **state)
 	expect(c, 200, 1000);
 }
 
-static void unequal_disks_are_filled_to_the_same_level(void **state)
+static void unequal_disks_are_filled_to_the_same_level(void **)
 {
 	struct plan_cluster *c = cluster_new();
 
-	(void)state;
 	for (unsigned i = 0; i < 3; i++)
 		cluster_add(c, 1000, 0);
 	cluster_add(c, 4000, 0);
@@ -125,11 +121,10 @@ static void unequal_disks_are_filled_to_the_same_level(void **state)
 	expect(c, 267, 1200);
 }
 
-static void each_new_zone_gets_a_replica(void **state)
+static void each_new_zone_gets_a_replica(void **)
 {
 	struct plan_cluster *c = equal_nodes(9, 1);
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	for (unsigned i = 0; i < 9; i++)
 		c->zone[i][1] = (char)('1' + i % 3);
@@ -139,12 +134,11 @@ static void each_new_zone_gets_a_replica(void **state)
 	cluster_end(c);
 }
 
-static void replicas_are_on_different_hosts(void **state)
+static void replicas_are_on_different_hosts(void **)
 {
 	static const char *const host[] = {"a", "a", "a", "b", "b", "c", "d", "d"};
 	struct plan_cluster *c = equal_nodes(8, 1);
 
-	(void)state;
 	for (unsigned i = 0; i < 8; i++)
 		c->node[i].host = host[i];
 	cluster_begin(c, 3, 1);
@@ -152,13 +146,12 @@ static void replicas_are_on_different_hosts(void **state)
 	cluster_end(c);
 }
 
-static void small_zone_is_relieved_by_more_replicas_in_others(void **state)
+static void small_zone_is_relieved_by_more_replicas_in_others(void **)
 {
 	struct plan_cluster *c = equal_nodes(7, 3); /* 3, 2, 2 */
 	uint32_t places[CLUSTER_NODES];
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	assert_int_equal(plan_moves(&c->in, &p), 0);
 	assert_int_equal(p.usable_bytes / 1000000000, 2000);
@@ -175,11 +168,10 @@ static void small_zone_is_relieved_by_more_replicas_in_others(void **state)
 	cluster_end(c);
 }
 
-static void small_differences_move_nothing(void **state)
+static void small_differences_move_nothing(void **)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->node[2].bytes += c->node[2].bytes / 25;
 	assert_int_equal(cluster_settle(c, SIZE_MAX), 0);
@@ -191,13 +183,12 @@ static void small_differences_move_nothing(void **state)
 }
 
 /* Missing replicas come first, starting with the partitions that have the fewest. */
-static void most_urgent_move_comes_first(void **state)
+static void most_urgent_move_comes_first(void **)
 {
 	struct plan_cluster *c = equal_nodes(8, 0);
 	struct plan p;
 	size_t both = 0, i = 0;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->node[0].state = c->node[1].state = PLAN_OUT;
 	c->node[2].state = PLAN_DRAINING;
@@ -223,14 +214,13 @@ static void most_urgent_move_comes_first(void **state)
 	cluster_end(c);
 }
 
-static void nothing_moves_to_a_full_disk(void **state)
+static void nothing_moves_to_a_full_disk(void **)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	uint64_t place = c->node[0].bytes / PARTITIONS;
 	uint32_t places[CLUSTER_NODES];
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->in.partition_bytes = place;
 	for (unsigned i = 0; i < 5; i++)
@@ -252,12 +242,11 @@ static void nothing_moves_to_a_full_disk(void **state)
 	cluster_end(c);
 }
 
-static void full_disk_sheds_replicas(void **state)
+static void full_disk_sheds_replicas(void **)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->in.partition_bytes = c->node[0].bytes / PARTITIONS / 2;
 	c->node[3].used = c->node[3].bytes * 95 / 100;
@@ -273,7 +262,7 @@ static void full_disk_sheds_replicas(void **state)
 
 /* Others have filled it, whatever size it counts with: it gets nothing back while that is so.
  */
-static void disk_filled_by_other_data_sheds_replicas(void **state)
+static void disk_filled_by_other_data_sheds_replicas(void **)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	uint32_t places[CLUSTER_NODES];
@@ -281,7 +270,6 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 	uint64_t place, all;
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	place = c->in.partition_bytes = c->node[0].bytes / PARTITIONS / 4;
 	all = place * PARTITIONS / 2;
@@ -305,12 +293,11 @@ static void disk_filled_by_other_data_sheds_replicas(void **state)
 }
 
 /* It counts with the size that it was admitted with, but takes what a full one cannot have. */
-static void enlarged_disk_gains_capacity(void **state)
+static void enlarged_disk_gains_capacity(void **)
 {
 	struct plan_cluster *c = equal_nodes(6, 0);
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->in.partition_bytes = c->node[0].bytes / (PARTITIONS / 2);
 	for (unsigned i = 0; i < 6; i++) {
@@ -329,11 +316,10 @@ static void enlarged_disk_gains_capacity(void **state)
 }
 
 /* Its daemon has not reported a size yet. */
-static void a_disk_of_unknown_size_is_not_emptied(void **state)
+static void a_disk_of_unknown_size_is_not_emptied(void **)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->in.partition_bytes = c->node[0].bytes / PARTITIONS / 2;
 	for (unsigned i = 0; i < 5; i++)
@@ -343,13 +329,12 @@ static void a_disk_of_unknown_size_is_not_emptied(void **state)
 	cluster_end(c);
 }
 
-static void replicas_are_raised_and_lowered(void **state)
+static void replicas_are_raised_and_lowered(void **)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	uint32_t places[CLUSTER_NODES];
 	struct cluster_map fewer;
 
-	(void)state;
 	cluster_begin(c, 1, 1);
 	c->in.replicas = 3;
 	/* One copy more at a time; nothing that is there moves. */
@@ -380,12 +365,11 @@ static size_t new_replicas(const struct cluster_map *before, const struct cluste
 }
 
 /* While what was left out is still there. */
-static void undoing_a_reduction_reuses_the_kept_replicas(void **state)
+static void undoing_a_reduction_reuses_the_kept_replicas(void **)
 {
 	struct plan_cluster *c = equal_nodes(5, 0);
 	struct cluster_map before, fewer;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	map_copy(&c->table, &before);
 	c->in.replicas = 1;
@@ -402,12 +386,11 @@ static void undoing_a_reduction_reuses_the_kept_replicas(void **state)
 }
 
 /* One of three disks is dead. With two replicas, the others hold every partition. */
-static void lowering_replicas_drops_unreachable_nodes(void **state)
+static void lowering_replicas_drops_unreachable_nodes(void **)
 {
 	struct plan_cluster *c = equal_nodes(3, 0);
 	struct cluster_map fewer;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->node[1].unreachable = true;
 	c->in.replicas = 2;
@@ -423,13 +406,12 @@ static void lowering_replicas_drops_unreachable_nodes(void **state)
 /*
  * With as many replicas as nodes, the added one can only go to a node that another is leaving.
  */
-static void added_replica_does_not_go_to_a_member(void **state)
+static void added_replica_does_not_go_to_a_member(void **)
 {
 	struct plan_cluster *c = equal_nodes(4, 0);
 	struct plan_move leaving = {.to = 4};
 	struct plan p;
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	while (map_is_member(&c->table, leaving.part, 4))
 		leaving.part++;
@@ -447,14 +429,13 @@ static void added_replica_does_not_go_to_a_member(void **state)
 }
 
 /* A new chunk goes at once to where its partition moves. */
-static void first_spare_replaces_a_node_that_is_out(void **state)
+static void first_spare_replaces_a_node_that_is_out(void **)
 {
 	static const char *const host[] = {"a", "b", "c", "d", "d", "e", "e", "e"};
 	struct plan_cluster *c = equal_nodes(8, 1);
 	struct cluster_map next;
 	struct plan p;
 
-	(void)state;
 	for (unsigned i = 0; i < 8; i++)
 		c->node[i].host = host[i];
 	cluster_begin(c, 3, 1);
@@ -493,12 +474,11 @@ static size_t count_new_moves(struct plan_cluster *c)
 	return count;
 }
 
-static void concurrent_moves_grow_with_the_targets(void **state)
+static void concurrent_moves_grow_with_the_targets(void **)
 {
 	struct plan_cluster *c = equal_nodes(24, 1);
 	uint32_t places[CLUSTER_NODES];
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	cluster_places(c, places);
 	c->in.slots = PARTITIONS;
@@ -513,12 +493,11 @@ static void concurrent_moves_grow_with_the_targets(void **state)
 }
 
 /* New zones make the disks exchange replicas, which are stored twice while they move. */
-static void concurrent_moves_fit_on_their_targets(void **state)
+static void concurrent_moves_fit_on_their_targets(void **)
 {
 	enum { NODES = 6, ROOM = 250 };
 	struct plan_cluster *c = equal_nodes(NODES, 0);
 
-	(void)state;
 	cluster_begin(c, 3, 1);
 	c->in.slots = PARTITIONS;
 	c->in.partition_bytes = c->node[0].bytes / 100 * 85 / (PARTITIONS / 2 + ROOM);

@@ -185,20 +185,18 @@ static void check_change(uint64_t seed)
 	cluster_end(c);
 }
 
-static void plans_for_random_clusters_are_optimal(void **state)
+static void plans_for_random_clusters_are_optimal(void **)
 {
-	(void)state;
 	for (uint64_t seed = 1; seed <= CLUSTERS; seed++)
 		check_change(seed);
 }
 
-static void the_same_input_gives_the_same_plan(void **state)
+static void the_same_input_gives_the_same_plan(void **)
 {
 	uint64_t seed = 7;
 	struct plan_cluster *c = random_cluster(&seed);
 	struct plan a, b;
 
-	(void)state;
 	cluster_add(c, 1000, 1);
 	c->in.node_count = c->count;
 	assert_int_equal(plan_moves(&c->in, &a), 0);
@@ -273,11 +271,10 @@ static void check_moves(const struct plan_input *in, const struct plan *p)
 	}
 }
 
-static void invalid_input_is_harmless(void **state)
+static void invalid_input_is_harmless(void **)
 {
 	unsigned planned = 0;
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= ODD_INPUTS; seed++) {
 		uint64_t random = seed;
 		struct plan_cluster *c = random_cluster(&random);

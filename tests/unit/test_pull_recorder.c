@@ -15,11 +15,10 @@ static json_t *stored;
 static const char *gap;
 
 /* Fails on the first attempt at each batch. */
-int await_pull_records_append(struct metadb *db, const struct pull_batch *b)
+int await_pull_records_append(struct metadb *, const struct pull_batch *b)
 {
 	static int calls;
 
-	(void)db;
 	assert_int_equal(b->number, calls / 2);
 	if (calls++ % 2 == 0)
 		return ERR_UNKNOWN_OUTCOME;
@@ -54,12 +53,11 @@ static json_int_t pulls_of(int64_t account, bool merged)
 	return sum;
 }
 
-static void floods_do_not_hide_other_accounts(void **state)
+static void floods_do_not_hide_other_accounts(void **)
 {
 	struct loop *loop = loop_new();
 	struct pull_recorder *r = pull_recorder_new(loop, NULL, true);
 
-	(void)state;
 	for (int n = 1; n <= 2 * PULL_ENTRIES; n++) {
 		pull(r, 0, 1, n);
 		pull(r, 1, n, n);

@@ -27,17 +27,15 @@ static struct {
 	size_t copied[PARTITIONS];     /* by partition, which the tests store in `gen` */
 } w;
 
-bool store_node_up(const struct store_client *c, uint16_t node)
+bool store_node_up(const struct store_client *, uint16_t node)
 {
-	(void)c;
 	return node != w.down;
 }
 
-int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
-		      const struct wire_pair *chunk, unsigned count, int64_t timeout_ms,
+int await_store_pulls(struct store_client *, uint16_t node, uint16_t source,
+		      const struct wire_pair *chunk, unsigned count, int64_t,
 		      int rc[STORE_PULLS_MAX])
 {
-	(void)c, (void)timeout_ms;
 	w.copied[chunk->gen] += count;
 	w.transfers[node]++, w.transfers[source]++;
 	while (!w.responds)
@@ -49,9 +47,8 @@ int await_store_pulls(struct store_client *c, uint16_t node, uint16_t source,
 	return 0;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	memset(&w, 0, sizeof(w));
 	w.loop = loop_new();
 	w.arena = arena_new();
@@ -59,9 +56,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	pulls_stop(w.queue);
 	while (task_count() > 0)
 		loop_turn(w.loop, 1);
@@ -100,9 +96,8 @@ static void exhaust(uint16_t node)
 	throttle_of(&w.paces, node)->next_start_ms = (double)clock_now_ms() + 3600000;
 }
 
-static void all_disks_copy_at_once(void **state)
+static void all_disks_copy_at_once(void **)
 {
-	(void)state;
 	for (uint16_t i = 1; i <= DISKS / 2; i++)
 		submit(i, 100, (struct pull){.node = i, .source = i + DISKS / 2});
 	assert_int_equal(run().held_count, DISKS / 2);
@@ -110,9 +105,8 @@ static void all_disks_copy_at_once(void **state)
 		assert_int_equal(w.transfers[i], THROTTLE_TRANSFERS);
 }
 
-static void rate_limits_apply_to_sources_and_targets(void **state)
+static void rate_limits_apply_to_sources_and_targets(void **)
 {
-	(void)state;
 	exhaust(1);
 	submit(0, 1, (struct pull){.node = 1, .source = 2});
 	submit(1, 1, (struct pull){.node = 2, .source = 1});
@@ -122,12 +116,11 @@ static void rate_limits_apply_to_sources_and_targets(void **state)
 	assert_int_equal(w.transfers[3], 1);
 }
 
-static void keepers_share_the_rate(void **state)
+static void keepers_share_the_rate(void **)
 {
 	int64_t begin_ms = clock_now_ms();
 	uint32_t ten_seconds = (uint32_t)settings()->keeper_move_rate * 10;
 
-	(void)state;
 	w.paces.other_keepers = 2;
 	submit(0, 1, (struct pull){.node = 1, .source = 2, .pair.len = ten_seconds});
 	run();
@@ -138,9 +131,8 @@ static void keepers_share_the_rate(void **state)
 	}
 }
 
-static void last_replicas_go_first_and_unthrottled_although_the_queue_is_full(void **state)
+static void last_replicas_go_first_and_unthrottled_although_the_queue_is_full(void **)
 {
-	(void)state;
 	exhaust(3);
 	for (uint16_t part = 1; part <= 10; part++)
 		submit(part, 2000, (struct pull){.node = 1, .source = 2, .degraded = part > 5});
@@ -156,13 +148,12 @@ static void last_replicas_go_first_and_unthrottled_although_the_queue_is_full(vo
 }
 
 /* One new disk among 200, with partitions as large as at 1 PB. */
-static void waiting_partitions_are_not_compared_repeatedly(void **state)
+static void waiting_partitions_are_not_compared_repeatedly(void **)
 {
 	enum { PARTS = 20, CHUNKS = 16000 };
 	const struct pull model = {.node = 1, .source = 2, .degraded = true};
 	size_t comparisons = PARTS;
 
-	(void)state;
 	for (uint16_t part = 0; part < (uint16_t)PARTS; part++)
 		submit(part, CHUNKS, model);
 	assert_int_equal(run().held_count, PARTS);
@@ -181,11 +172,10 @@ static void waiting_partitions_are_not_compared_repeatedly(void **state)
 			21 * PARTS); /* fewer would exceed the memory */
 }
 
-static void partition_is_compared_again_when_a_source_fails(void **state)
+static void partition_is_compared_again_when_a_source_fails(void **)
 {
 	struct pulls_claims r;
 
-	(void)state;
 	exhaust(1);
 	submit(0, 1, (struct pull){.node = 1, .source = 2, .alternate = 3});
 	assert_int_equal(run().ended_count, 0);
@@ -195,11 +185,10 @@ static void partition_is_compared_again_when_a_source_fails(void **state)
 	assert_int_equal(r.ended->verdict, PARTITION_GOES_ON);
 }
 
-static void claims_end_only_after_their_transfers(void **state)
+static void claims_end_only_after_their_transfers(void **)
 {
 	struct pulls_claims r;
 
-	(void)state;
 	submit(0, 1, (struct pull){.node = 1, .source = 2});
 	submit(1, 1, (struct pull){.node = 3, .source = 4});
 	run();
@@ -240,9 +229,8 @@ static void assert_goes_on(void)
 	assert_int_equal(r.ended->verdict, PARTITION_GOES_ON);
 }
 
-static void rest_of_a_repair_does_not_wait_for_a_move(void **state)
+static void rest_of_a_repair_does_not_wait_for_a_move(void **)
 {
-	(void)state;
 	exhaust(3);
 	submit_repair_and_move(2000, false, 1);
 	assert_goes_on();
@@ -251,17 +239,15 @@ static void rest_of_a_repair_does_not_wait_for_a_move(void **state)
 	assert_goes_on();
 }
 
-static void full_member_does_not_delay_a_move(void **state)
+static void full_member_does_not_delay_a_move(void **)
 {
-	(void)state;
 	w.full = 1;
 	submit_repair_and_move(1, false, 2000);
 	assert_goes_on();
 }
 
-static void full_member_does_not_discard_a_move(void **state)
+static void full_member_does_not_discard_a_move(void **)
 {
-	(void)state;
 	w.full = 1;
 	exhaust(3);
 	w.truncated = true;
@@ -269,9 +255,8 @@ static void full_member_does_not_discard_a_move(void **state)
 	assert_int_equal(run().held_count, 1);
 }
 
-static void short_streams_leave_room_for_last_replicas(void **state)
+static void short_streams_leave_room_for_last_replicas(void **)
 {
-	(void)state;
 	exhaust(1);
 	for (uint16_t part = 1; part <= 200; part++)
 		submit(part, 20, (struct pull){.node = 1, .source = 2, .degraded = true});
@@ -280,11 +265,10 @@ static void short_streams_leave_room_for_last_replicas(void **state)
 	assert_true(w.transfers[3] > 0);
 }
 
-static void pause_discards_moves_but_not_repairs_or_last_replicas(void **state)
+static void pause_discards_moves_but_not_repairs_or_last_replicas(void **)
 {
 	struct pulls_claims r;
 
-	(void)state;
 	exhaust(1);
 	submit(0, 1, (struct pull){.node = 1, .source = 2, .moves = true});
 	submit(1, 1, (struct pull){.node = 1, .source = 2, .moves = true, .degraded = true});
@@ -297,9 +281,8 @@ static void pause_discards_moves_but_not_repairs_or_last_replicas(void **state)
 	assert_int_equal(r.held[0], 2);
 }
 
-static void transfer_ends_when_its_source_fails(void **state)
+static void transfer_ends_when_its_source_fails(void **)
 {
-	(void)state;
 	submit(0, 1, (struct pull){.node = 1, .source = 2});
 	assert_int_equal(run().held_count, 1);
 	w.down = 2;

@@ -181,15 +181,13 @@ static bool fails(unsigned with)
 	return all_orders(&first, sizeof(first), events, is_lost_or_forgotten);
 }
 
-static void pushed_chunk_is_neither_lost_nor_left_under_replicated(void **state)
+static void pushed_chunk_is_neither_lost_nor_left_under_replicated(void **)
 {
-	(void)state;
 	assert_false(fails(ALL));
 }
 
-static void each_rule_is_needed(void **state)
+static void each_rule_is_needed(void **)
 {
-	(void)state;
 	assert_true(fails(ALL & ~F2));
 	assert_true(fails(ALL & ~F3));
 	assert_true(fails(ALL & ~SETTLED));

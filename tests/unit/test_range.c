@@ -10,7 +10,7 @@
 
 #include "gateway/registry/range.h"
 
-static void range_cases(void **state)
+static void range_cases(void **)
 {
 	static const struct {
 		const char *text;
@@ -44,7 +44,6 @@ static void range_cases(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		struct range_set set;
 		enum range_kind kind;
@@ -62,7 +61,7 @@ static void range_cases(void **state)
 	arena_free(a);
 }
 
-static void several_ranges(void **state)
+static void several_ranges(void **)
 {
 	static const struct byte_range wanted[] = {{8, 9}, {0, 1}, {7, 9}};
 	static const char text[] = "bytes=8-99 , 0-1,20-,-3";
@@ -70,7 +69,6 @@ static void several_ranges(void **state)
 	struct arena *a = arena_new();
 	struct range_set set;
 
-	(void)state;
 	assert_int_equal(range_parse(a, text, strlen(text), 10, &set), RANGE_PART);
 	assert_int_equal(set.count, 3);
 	for (int i = 0; i < 3; i++) {
@@ -87,7 +85,7 @@ static void several_ranges(void **state)
 	arena_free(a);
 }
 
-static void content_range_cases(void **state)
+static void content_range_cases(void **)
 {
 	static const char *const good[] = {"3-7",	  "bytes 3-7/10", "bytes=3-7/*",
 					   "bytes 3-7/*", " 3-7 ",	  "bytes 3-7"};
@@ -105,7 +103,6 @@ static void content_range_cases(void **state)
 					  "0x3-7"};
 	struct byte_range r;
 
-	(void)state;
 	for (size_t i = 0; i < countof(good); i++) {
 		assert_int_equal(content_range_parse(good[i], strlen(good[i]), &r), 0);
 		assert_int_equal(r.first, 3);

@@ -18,17 +18,15 @@
 static struct rate_table *table;
 static int64_t now_us;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	table = rate_table_new();
 	now_us = START_US;
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	rate_table_free(table);
 	return 0;
 }
@@ -56,11 +54,10 @@ static unsigned allowed(unsigned number, unsigned limit, unsigned tries)
 	return n;
 }
 
-static void a_minutes_worth_at_once(void **state)
+static void a_minutes_worth_at_once(void **)
 {
 	struct rate_state s;
 
-	(void)state;
 	assert_true(asks(1, 60, &s));
 	assert_int_equal(s.limit, 60);
 	assert_int_equal(s.remaining, 59);
@@ -78,12 +75,11 @@ static void a_minutes_worth_at_once(void **state)
 	}
 }
 
-static void looking_costs_nothing(void **state)
+static void looking_costs_nothing(void **)
 {
 	struct rate_client c = address(1), unseen = address(2);
 	struct rate_state s, charged;
 
-	(void)state;
 	rate_look(table, &c, 60, now_us, &s);
 	assert_int_equal(s.remaining, 60);
 	assert_int_equal(s.full_after_ms, 0);
@@ -100,11 +96,10 @@ static void looking_costs_nothing(void **state)
 	assert_int_equal(s.remaining, 60);
 }
 
-static void tokens_come_back_evenly(void **state)
+static void tokens_come_back_evenly(void **)
 {
 	struct rate_state s;
 
-	(void)state;
 	assert_int_equal(allowed(1, 60, 100), 60);
 	now_us += SECOND / 2;
 	assert_false(asks(1, 60, &s));
@@ -119,11 +114,10 @@ static void tokens_come_back_evenly(void **state)
 	assert_int_equal(allowed(1, 60, 100), 60);
 }
 
-static void limits_of_all_sizes(void **state)
+static void limits_of_all_sizes(void **)
 {
 	static const unsigned limits[] = {1, 2, 3, 7, 59, 61, 1000, 999999, RATE_LIMIT_MAX};
 
-	(void)state;
 	for (unsigned i = 0; i < countof(limits); i++) {
 		struct rate_state s;
 		unsigned n = 0;
@@ -139,12 +133,11 @@ static void limits_of_all_sizes(void **state)
 	}
 }
 
-static void clients_are_apart(void **state)
+static void clients_are_apart(void **)
 {
 	struct rate_client account = {RATE_CALLER, {1, 0}}, other = {RATE_ADDRESS, {1, 0}};
 	struct rate_state s;
 
-	(void)state;
 	for (int i = 0; i < 10; i++)
 		assert_true(rate_charge(table, &account, 10, now_us, &s));
 	assert_false(rate_charge(table, &account, 10, now_us, &s));
@@ -155,11 +148,10 @@ static void clients_are_apart(void **state)
 
 /* Far more clients than places come once each: who is at his limit is not forgotten for them.
  */
-static void a_flood_of_clients_frees_nobody(void **state)
+static void a_flood_of_clients_frees_nobody(void **)
 {
 	struct rate_state s;
 
-	(void)state;
 	for (unsigned i = 0; i < 100; i++)
 		assert_int_equal(allowed(i, 100, 200), 100);
 	for (unsigned i = 0; i < 1000000; i++)
@@ -172,12 +164,11 @@ static void a_flood_of_clients_frees_nobody(void **state)
 #define EACH	  20000
 
 /* Processes that charge one bucket at once take as many tokens as there are. */
-static void processes_share_a_bucket(void **state)
+static void processes_share_a_bucket(void **)
 {
 	unsigned sum = 0;
 	int ends[2];
 
-	(void)state;
 	assert_int_equal(pipe(ends), 0);
 	for (int i = 0; i < PROCESSES; i++) {
 		if (fork() == 0) {

@@ -37,47 +37,39 @@ static struct settings set = {.gateway_public_url = "",
 			      .gateway_requests = 3};
 static int handled;
 
-void metadb_standby(const struct metadb *db, struct standby_state *out)
+void metadb_standby(const struct metadb *, struct standby_state *out)
 {
-	(void)db;
 	*out = (struct standby_state){.lag_ms = -1};
 }
 
-void symptoms_record(struct request *rq)
+void symptoms_record(struct request *)
 {
-	(void)rq;
 }
 
-bool await_metadb_primary(struct metadb *db)
+bool await_metadb_primary(struct metadb *)
 {
-	(void)db;
 	return false;
 }
 
-int await_mirror_resolve(struct request *rq)
+int await_mirror_resolve(struct request *)
 {
-	(void)rq;
 	return 0;
 }
 
-void web_translate_message(struct request *rq)
+void web_translate_message(struct request *)
 {
-	(void)rq;
 }
 
-void await_auth_guard_confirm(struct request *rq)
+void await_auth_guard_confirm(struct request *)
 {
-	(void)rq;
 }
 
-void auth_set_share(const struct request *rq)
+void auth_set_share(const struct request *)
 {
-	(void)rq;
 }
 
-void auth_guard_changes(struct request *rq)
+void auth_guard_changes(struct request *)
 {
-	(void)rq;
 }
 
 int await_cache_serve(struct request *rq)
@@ -106,32 +98,27 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 	return reply_error(rq, UNAUTHORIZED, NULL);
 }
 
-void prober_note_request(struct request *rq)
+void prober_note_request(struct request *)
 {
-	(void)rq;
 }
 
-int await_probe_recognize(struct request *rq)
+int await_probe_recognize(struct request *)
 {
-	(void)rq;
 	return 0;
 }
 
-struct content_lookup *v2_content_lookup(struct request *rq)
+struct content_lookup *v2_content_lookup(struct request *)
 {
-	(void)rq;
 	return NULL;
 }
 
-int await_auth_refresh(struct request *rq)
+int await_auth_refresh(struct request *)
 {
-	(void)rq;
 	return 0;
 }
 
-void await_auth_cached_recheck(struct request *rq)
+void await_auth_cached_recheck(struct request *)
 {
-	(void)rq;
 	fail_msg("no route here allows cached rights");
 }
 
@@ -141,14 +128,12 @@ int await_request_params(struct request *rq)
 						    : 0;
 }
 
-void await_moved_reply(struct request *rq)
+void await_moved_reply(struct request *)
 {
-	(void)rq;
 }
 
-int await_request_refuse_name(struct request *rq, const char *name)
+int await_request_refuse_name(struct request *rq, const char *)
 {
-	(void)name;
 	return reply_error(rq, NAME_INVALID, NULL);
 }
 
@@ -303,9 +288,8 @@ static void assert_got(const char *text)
 		fail_msg("not in the answer: %s\n%s", text, fake.got);
 }
 
-static void an_answer(void **state)
+static void an_answer(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/a/b%2Fc/thing");
 	assert_got("HTTP/1.1 200 OK\r\n");
 	assert_got("\r\nX-Name: a/b/c\r\n");
@@ -316,9 +300,8 @@ static void an_answer(void **state)
 	assert_int_equal(fake.writes, 1);
 }
 
-static void head_has_the_length_only(void **state)
+static void head_has_the_length_only(void **)
 {
-	(void)state;
 	client_asks("HEAD", "/v2/a/b/thing");
 	assert_got("\r\nContent-Length: 5\r\n");
 	assert_memory_equal(fake.got + fake.got_len - 4, "\r\n\r\n", 4);
@@ -335,9 +318,8 @@ static void head_has_the_length_only(void **state)
 	assert_false(fake.closed);
 }
 
-static void what_is_no_route(void **state)
+static void what_is_no_route(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/a/nothing");
 	assert_got(" 404 Not Found: no such path\r\n");
 	assert_got("{\"errors\":[{\"code\":\"NOT_FOUND\",\"message\":\"no such path\"}]}");
@@ -368,9 +350,8 @@ static void asks_from(const char *origin, const char *method, const char *target
 	fake_sends(text);
 }
 
-static void pages_of_other_sites(void **state)
+static void pages_of_other_sites(void **)
 {
-	(void)state;
 	asks_from("https://a.example", "OPTIONS", "/api/v3/error");
 	assert_got(" 204 No Content\r\n");
 	assert_got("\r\nAllow: GET, HEAD\r\n");
@@ -386,9 +367,8 @@ static void pages_of_other_sites(void **state)
 	assert_null(strstr(fake.got, "Vary"));
 }
 
-static void sites_that_may_use_the_registry(void **state)
+static void sites_that_may_use_the_registry(void **)
 {
-	(void)state;
 	set.gateway_cors_origins = "https://a.example, http://b.example:81";
 	asks_from("http://b.example:81", "OPTIONS", "/v2/");
 	assert_got(" 204 No Content\r\n");
@@ -411,7 +391,7 @@ static void sites_that_may_use_the_registry(void **state)
 	set.gateway_cors_origins = "";
 }
 
-static void lists_of_sites(void **state)
+static void lists_of_sites(void **)
 {
 	static const char *const fine[] = {"", "*", "https://a.example",
 					   "http://localhost:80,https://b"};
@@ -419,25 +399,22 @@ static void lists_of_sites(void **state)
 					    "https://a.example/", "null",
 					    "https://*.example",  "https://a.example, *"};
 
-	(void)state;
 	for (size_t i = 0; i < countof(fine); i++)
 		assert_true(cors_origins_fine(fine[i]));
 	for (size_t i = 0; i < countof(wrong); i++)
 		assert_false(cors_origins_fine(wrong[i]));
 }
 
-static void rights_come_before_handlers(void **state)
+static void rights_come_before_handlers(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/");
 	assert_got(" 401 Unauthorized");
 	assert_got("\r\nWWW-Authenticate: Bearer realm=\"http://h:1/token\"\r\n");
 	assert_int_equal(handled, 0);
 }
 
-static void bodies_in_memory(void **state)
+static void bodies_in_memory(void **)
 {
-	(void)state;
 	fake_sends("PUT /v2/echo HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\n0123456789");
 	assert_got("\r\n\r\n0123456789");
 	fake_sends("PUT /v2/echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
@@ -454,18 +431,16 @@ static void bodies_in_memory(void **state)
 	assert_true(fake.fin);
 }
 
-static void broken_bodies(void **state)
+static void broken_bodies(void **)
 {
-	(void)state;
 	fake_sends("PUT /v2/echo HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nx");
 	assert_got(" 400 Bad Request");
 	assert_got("\r\nConnection: close\r\n");
 	assert_true(fake.fin);
 }
 
-static void leaving_within_a_body(void **state)
+static void leaving_within_a_body(void **)
 {
-	(void)state;
 	fake_sends("PUT /v2/echo HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n012");
 	fake.end = true;
 	fake_pump();
@@ -473,9 +448,8 @@ static void leaving_within_a_body(void **state)
 	assert_true(fake.closed);
 }
 
-static void streamed_answers(void **state)
+static void streamed_answers(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/stream");
 	assert_got(" 206 Partial Content\r\n");
 	assert_got("\r\nContent-Length: 9\r\n");
@@ -486,9 +460,8 @@ static void streamed_answers(void **state)
 	assert_true(fake.closed);
 }
 
-static void streams_of_unknown_length(void **state)
+static void streams_of_unknown_length(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/lines");
 	assert_got("\r\nTransfer-Encoding: chunked\r\n");
 	assert_got("\r\n\r\n3\r\nabc\r\n6\r\ndefghi\r\n0\r\n\r\n");
@@ -503,9 +476,8 @@ static void streams_of_unknown_length(void **state)
 }
 
 /* To whom chunks mean nothing the end of the connection is that of the body. */
-static void streams_before_chunks(void **state)
+static void streams_before_chunks(void **)
 {
-	(void)state;
 	fake_sends("GET /v2/lines HTTP/1.0\r\nHost: h:1\r\nConnection: keep-alive\r\n\r\n");
 	assert_got("\r\nConnection: close\r\n");
 	assert_memory_equal(fake.got + fake.got_len - 13, "\r\n\r\nabcdefghi", 13);
@@ -513,9 +485,8 @@ static void streams_before_chunks(void **state)
 	assert_true(fake.fin || fake.closed);
 }
 
-static void stream_that_fails_before_its_first_byte(void **state)
+static void stream_that_fails_before_its_first_byte(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/stream?stop=0");
 	assert_got(" 503 Service Unavailable");
 	assert_got("\r\nRetry-After: 5\r\n");
@@ -524,9 +495,8 @@ static void stream_that_fails_before_its_first_byte(void **state)
 }
 
 /* A request that changes something gets 503 in the format of its API, with Retry-After. */
-static void read_only_registry(void **state)
+static void read_only_registry(void **)
 {
-	(void)state;
 	read_only = true;
 	client_asks("DELETE", "/v2/a/b/thing");
 	assert_got(" 503 Service Unavailable");
@@ -545,12 +515,11 @@ static void read_only_registry(void **state)
 }
 
 /* Also for paths that are no route, and before anybody is asked who he is. */
-static void registry_that_is_down(void **state)
+static void registry_that_is_down(void **)
 {
 	static const char *const paths[] = {"/v2/a/thing", "/v2/", "/v2/no/such", "/v2/%zz",
 					    "/v2/A/thing"};
 
-	(void)state;
 	down = true;
 	for (unsigned i = 0; i < countof(paths); i++) {
 		client_asks("GET", paths[i]);
@@ -566,9 +535,8 @@ static void registry_that_is_down(void **state)
 }
 
 /* The one too many is told at once, unread, and its connection ends. */
-static void too_many_requests(void **state)
+static void too_many_requests(void **)
 {
-	(void)state;
 	worker.requests = 2;
 	client_asks("GET", "/v2/a/b/thing");
 	assert_got(" 200 OK\r\n");
@@ -584,9 +552,8 @@ static void too_many_requests(void **state)
 	assert_int_equal(worker.requests, 3);
 }
 
-static void giving_up(void **state)
+static void giving_up(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/trouble");
 	assert_got(" 503 Service Unavailable");
 	assert_got("\r\nRetry-After: 5\r\n");
@@ -600,9 +567,8 @@ static void giving_up(void **state)
 #define NOT_SO \
 	"\"message_code\":\"not_so\",\"message_params\":{\"word\":\"so\",\"count\":\"7\"}"
 
-static void error_bodies(void **state)
+static void error_bodies(void **)
 {
-	(void)state;
 	client_asks("GET", "/v2/wrong?what=%22x%0d%0aY:1%ff%c3%a4");
 	assert_got("{\"errors\":[{\"code\":\"MANIFEST_INVALID\","
 		   "\"message\":\"bad \\\"x\\u000d\\u000aY:1\\ufffd\xc3\xa4\","
@@ -634,11 +600,10 @@ static void origin_is(const char *headers, const char *origin, const char *base)
 
 #define X_HTTPS "X-Forwarded-Proto: https\r\nX-Forwarded-Host: r.example\r\n"
 
-static void urls_behind_a_proxy(void **state)
+static void urls_behind_a_proxy(void **)
 {
 	struct cidr_list proxies;
 
-	(void)state;
 	origin_is(X_HTTPS, "", "http://h:1"); /* nobody is trusted */
 	assert_int_equal(cidr_list_parse("198.51.100.0/24", &proxies), 0);
 	worker.proxies = &proxies;

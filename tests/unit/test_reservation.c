@@ -24,9 +24,8 @@ static struct buf_pool *pool;
 static struct reservations *reservations;
 static int order;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	loop = loop_new();
 	pool = buf_pool_new(loop, 10 * MIB);
 	reservations = reservations_new(loop, pool);
@@ -34,9 +33,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	reservations_free(reservations);
 	assert_int_equal(buf_used(pool), 0);
 	buf_pool_free(pool);
@@ -66,11 +64,10 @@ static void turn(void)
 	loop_turn(loop, 0);
 }
 
-static void test_fair(void **state)
+static void test_fair(void **)
 {
 	struct waiting w[4] = {{.answers = 0}};
 
-	(void)state;
 	ask(&w[0], 4 * MIB, 60000);
 	ask(&w[1], 4 * MIB, 60000);
 	ask(&w[2], 4 * MIB, 60000);
@@ -92,11 +89,10 @@ static void test_fair(void **state)
 	assert_int_equal(buf_used(pool), 9 * MIB);
 }
 
-static void test_ticket_is_for_one_chunk(void **state)
+static void test_ticket_is_for_one_chunk(void **)
 {
 	struct waiting w[2] = {{.answers = 0}};
 
-	(void)state;
 	ask(&w[0], 3 * MIB, 60000);
 	ask(&w[1], 2 * MIB, 60000);
 	turn();
@@ -108,12 +104,11 @@ static void test_ticket_is_for_one_chunk(void **state)
 }
 
 /* A client that dies with a ticket does not keep the memory. */
-static void test_unused_tickets_run_out(void **state)
+static void test_unused_tickets_run_out(void **)
 {
 	struct waiting w[2] = {{.answers = 0}};
 	int64_t now = clock_now_ms();
 
-	(void)state;
 	ask(&w[0], 8 * MIB, 60000);
 	ask(&w[1], 8 * MIB, 60000);
 	turn();
@@ -128,11 +123,10 @@ static void test_unused_tickets_run_out(void **state)
 	assert_int_equal(buf_used(pool), 8 * MIB);
 }
 
-static void test_too_late(void **state)
+static void test_too_late(void **)
 {
 	struct waiting w[3] = {{.answers = 0}};
 
-	(void)state;
 	ask(&w[0], 8 * MIB, 60000);
 	ask(&w[1], 8 * MIB, 0); /* its turn comes after its deadline */
 	ask(&w[2], 8 * MIB, 60000);

@@ -77,9 +77,8 @@ static void check(const char *rules, const char *of_owner, const struct example 
 		check(rules, of_owner, list, countof(list));        \
 	} while (0)
 
-static void newest_by_push_time_are_kept(void **state)
+static void newest_by_push_time_are_kept(void **)
 {
-	(void)state;
 	CHECK("{\"protect\": [\"stable\"], \"rules\": [{\"name\": \"c\", "
 	      "\"tags\": [\"sha-*\"], \"keep\": {\"newest\": 2, "
 	      "\"pulled_within\": \"30d\"}}, {\"name\": \"u\", "
@@ -92,9 +91,8 @@ static void newest_by_push_time_are_kept(void **state)
 }
 
 /* A patch for an old branch pushes out no newer release; variants are counted apart. */
-static void newest_by_version_are_kept(void **state)
+static void newest_by_version_are_kept(void **)
 {
-	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*.*\"], \"keep\": {\"newest\": 2, "
 	      "\"order\": \"version\", \"per\": \"minor\"}}]}",
 	      NULL, {"1.9.3", 2, RETENTION_NEWEST, 0, 0}, {"1.10.0", 3, RETENTION_NEWEST, 0, 0},
@@ -107,9 +105,8 @@ static void newest_by_version_are_kept(void **state)
 }
 
 /* 1.10 and 1.10.3 on one image are one. */
-static void image_with_several_tags_counts_once(void **state)
+static void image_with_several_tags_counts_once(void **)
 {
-	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"r\", \"tags\": [\"*.*\"], \"keep\": {\"newest\": 2, "
 	      "\"order\": \"version\"}}]}",
 	      NULL, {"1.10 1.10.3 1.10.3-1", 2, RETENTION_NEWEST, 0, 0},
@@ -122,9 +119,8 @@ static void image_with_several_tags_counts_once(void **state)
 #define IMAGE(tag, why) {tag, 9, RETENTION_##why, 0, 0}
 #define CHART(tag, why) {tag, 9, RETENTION_##why, 0, RETENTION_ARTIFACT | RETENTION_CHART}
 
-static void numbered_suffix_never_displaces_the_release(void **state)
+static void numbered_suffix_never_displaces_the_release(void **)
 {
-	(void)state;
 	CHECK(NEWEST_VERSION(""), NULL, IMAGE("2.0.0-2", NEWEST), IMAGE("2.0.0-1", DELETE),
 	      IMAGE("2.0.0-rc1", NEWEST), IMAGE("2.0.0", NEWEST), IMAGE("1.9.0", DELETE));
 	CHECK(NEWEST_VERSION(", \"group_suffixes\": true"), NULL, CHART("2.0.0-2_x", NEWEST),
@@ -133,18 +129,16 @@ static void numbered_suffix_never_displaces_the_release(void **state)
 }
 
 /* The examples are listed newest push first, which decides between equal versions. */
-static void only_charts_ignore_build_metadata(void **state)
+static void only_charts_ignore_build_metadata(void **)
 {
-	(void)state;
 	CHECK(NEWEST_VERSION(""), NULL, CHART("9.0.2_up1.1.0", DELETE),
 	      CHART("10.0.0_a", NEWEST), CHART("10.0.0_rc1", DELETE),
 	      CHART("11.0.0-rc.2_b", DELETE), CHART("11.0.0-rc.10_a", NEWEST),
 	      IMAGE("1.0.0_arm", NEWEST), IMAGE("1.0.1_x86", NEWEST));
 }
 
-static void suffixes_are_grouped_only_on_request(void **state)
+static void suffixes_are_grouped_only_on_request(void **)
 {
-	(void)state;
 	CHECK(NEWEST_VERSION(""), NULL, IMAGE("1.0.0-main.9", NEWEST),
 	      IMAGE("1.0.0-main.10", NEWEST), CHART("1.0.0-r9", NEWEST),
 	      CHART("1.0.0-r10", NEWEST), IMAGE("v1.0.0-3-gcde3456", NEWEST),
@@ -160,26 +154,23 @@ static void suffixes_are_grouped_only_on_request(void **state)
 	      IMAGE("1.0.0-alpine3.20", NEWEST), IMAGE("0.9.0", NEWEST));
 }
 
-static void update_numbers_and_dev_variants_are_separate_series(void **state)
+static void update_numbers_and_dev_variants_are_separate_series(void **)
 {
-	(void)state;
 	CHECK(NEWEST_VERSION(""), NULL, IMAGE("1.10.0_10", NEWEST), IMAGE("1.10.0_9", DELETE),
 	      IMAGE("1.10.0-1", NEWEST), IMAGE("1.10.0", NEWEST), IMAGE("2.0.0-rc10", NEWEST),
 	      IMAGE("1.10.0-dev", NEWEST), IMAGE("1.9.0-dev", DELETE),
 	      IMAGE("1.11.0-dev.3", NEWEST));
 }
 
-static void nightly_builds_do_not_displace_a_release_candidate(void **state)
+static void nightly_builds_do_not_displace_a_release_candidate(void **)
 {
-	(void)state;
 	CHECK(NEWEST_VERSION(""), NULL, IMAGE("2.1.0-nightly.2", NEWEST),
 	      IMAGE("2.1.0-nightly.1", DELETE), IMAGE("2.0.0-SNAPSHOT", DELETE),
 	      IMAGE("2.0.0-rc1", NEWEST), IMAGE("2.0.0-beta.1", DELETE));
 }
 
-static void pull_within_the_minimum_age_keeps_an_image(void **state)
+static void pull_within_the_minimum_age_keeps_an_image(void **)
 {
-	(void)state;
 	CHECK("{\"minimum_age\": \"3d\", \"rules\": [{\"name\": \"polled\", "
 	      "\"tags\": [\"p*\"], "
 	      "\"keep\": {\"pulled_within\": \"0s\"}}, {\"name\": \"all\", \"tags\": [\"*\"], "
@@ -189,45 +180,41 @@ static void pull_within_the_minimum_age_keeps_an_image(void **state)
 	      {"p3", 2, RETENTION_YOUNG, 0, 0});
 }
 
-static void versions_that_may_await_their_index_displace_nothing(void **state)
+static void versions_that_may_await_their_index_displace_nothing(void **)
 {
 	const char *rules =
 		"{\"rules\": [{\"name\": \"r\", \"tags\": [\"*\"], \"keep\": {\"newest\": 1}}, "
 		"{\"name\": \"u\", \"untagged\": true, \"keep\": {\"newest\": 1}}]}";
 
-	(void)state;
 	CHECK(rules, NULL, {"v3-linux", 0, RETENTION_YOUNG, 0, 0},
 	      {"", 0, RETENTION_YOUNG, 0, 0}, {"v2", 5, RETENTION_NEWEST, 0, RETENTION_INDEX},
 	      {"", 5, RETENTION_NEWEST, 0, 0}, {"v1", 6, RETENTION_DELETE, 0, RETENTION_INDEX});
 	CHECK(rules, NULL, {"v3", 0, RETENTION_YOUNG, 0, 0}, {"v2", 5, RETENTION_DELETE, 0, 0});
 }
 
-static void platform_tags(void **state)
+static void platform_tags(void **)
 {
 	static const char *const yes[] = {"v1-amd64", "arm64v8-latest", "1.0_x86_64",
 					  "v1-arm-v7 v1.0-armv7"};
 	static const char *const no[] = {"",	   "pr-386",	  "charm",
 					 "armor-", "v1 v1-amd64", "v1-amd64 v2"};
 
-	(void)state;
 	for (size_t i = 0; i < countof(yes); i++)
 		assert_true(retention_platform_tags(yes[i]));
 	for (size_t i = 0; i < countof(no); i++)
 		assert_false(retention_platform_tags(no[i]));
 }
 
-static void prefixes_are_counted_separately(void **state)
+static void prefixes_are_counted_separately(void **)
 {
-	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"e\", \"tags\": [\"env*-*\"], \"keep\": "
 	      "{\"newest\": 1, \"per\": \"prefix\"}}]}",
 	      NULL, {"env-eu-3", 2, RETENTION_NEWEST, 0, 0},
 	      {"env-us-2", 3, RETENTION_NEWEST, 0, 0}, {"env-eu-2", 4, RETENTION_DELETE, 0, 0});
 }
 
-static void package_rules_precede_account_rules(void **state)
+static void package_rules_precede_account_rules(void **)
 {
-	(void)state;
 	CHECK("{\"minimum_age\": \"1h\", \"rules\": [{\"name\": \"own\", \"tags\": [\"a*\"], "
 	      "\"kinds\": [\"image\"], \"keep\": {\"newest\": 0}}]}",
 	      "{\"minimum_age\": \"3d\", \"fixed_tags\": [\"a1\"], \"rules\": [{\"name\": "
@@ -238,9 +225,8 @@ static void package_rules_precede_account_rules(void **state)
 	      {"a1", 6, RETENTION_IMMUTABLE, 0, 0});
 }
 
-static void last_tagged_image_is_kept(void **state)
+static void last_tagged_image_is_kept(void **)
 {
-	(void)state;
 	CHECK("{\"rules\": [{\"name\": \"all\", \"tags\": [\"*\"], \"untagged\": true, "
 	      "\"keep\": {\"newest\": 0}}]}",
 	      NULL, {"", 2, RETENTION_DELETE, 0, 0}, {"b", 4, RETENTION_DELETE, 0, 0},
@@ -412,11 +398,10 @@ static void make_images(struct arena *a, struct retention_case *c)
 	}
 }
 
-static void decisions_match_the_model(void **state)
+static void decisions_match_the_model(void **)
 {
 	size_t gone = 0, kept = 0;
 
-	(void)state;
 	srand(7);
 	for (int round = 0; round < 20000; round++) {
 		struct arena *a = arena_new();

@@ -21,13 +21,12 @@ static int read_text(struct arena *a, const char *text, struct retention_rules *
 	return retention_rules_read(a, document, out, field, words);
 }
 
-static void valid_document_is_parsed(void **state)
+static void valid_document_is_parsed(void **)
 {
 	struct arena *a = arena_new();
 	const char *field, *words;
 	struct retention_rules r;
 
-	(void)state;
 	assert_int_equal(
 		read_text(
 			a,
@@ -62,7 +61,7 @@ static void valid_document_is_parsed(void **state)
 #define TAGGED(keep)	   RULE("\"tags\": [\"*\"], \"keep\": {" keep "}")
 #define WITH_RULE(members) RULE(members ", \"keep\": {\"newest\": 1}")
 
-static void invalid_documents_are_rejected(void **state)
+static void invalid_documents_are_rejected(void **)
 {
 	static const struct {
 		const char *text, *field, *words;
@@ -119,7 +118,6 @@ static void invalid_documents_are_rejected(void **state)
 	const char *field, *words;
 	struct retention_rules r;
 
-	(void)state;
 	for (size_t i = 0; i < countof(wrong); i++) {
 		assert_int_equal(read_text(a, wrong[i].text, &r, &field, &words), ERR_SYNTAX);
 		assert_string_equal(field, wrong[i].field);
@@ -129,7 +127,7 @@ static void invalid_documents_are_rejected(void **state)
 	arena_free(a);
 }
 
-static void durations_are_exact(void **state)
+static void durations_are_exact(void **)
 {
 	static const struct {
 		const char *written;
@@ -143,7 +141,6 @@ static void durations_are_exact(void **state)
 	const char *field, *words;
 	struct retention_rules r;
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *text = cases[i].written;
 		json_t *document =
@@ -174,7 +171,7 @@ static const char *series_text(struct arena *a, const struct retention_rule *r, 
 			    s.variant.data, s.early ? "/early" : "");
 }
 
-static void tags_are_grouped_into_series(void **state)
+static void tags_are_grouped_into_series(void **)
 {
 	static const struct {
 		const char *tag, *minor, *prefix;
@@ -199,7 +196,6 @@ static void tags_are_grouped_into_series(void **state)
 	struct retention_rule prefix = {.per = PER_PREFIX}, plain = {0};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(one); i++) {
 		const char *found = series_text(a, &minor, one[i].tag);
 

@@ -66,17 +66,15 @@ static void expect_with(json_t *sets, const char *const state[PODS], const char 
 	expect_with(stateful_sets("OnDelete", 2, 0), (const char *[]){__VA_ARGS__}, pod, \
 		    blocker)
 
-static void pods_are_replaced_in_order_across_zones(void **state)
+static void pods_are_replaced_in_order_across_zones(void **)
 {
-	(void)state;
 	EXPECT("a-0", "", "rmus", "rmus", "rmus", "rmus");
 	EXPECT("b-0", "", "nrmus", "nrmus", "rmus", "rmus");
 	EXPECT("", "", "nrmus", "nrmus", "nrmus", "nrmus");
 }
 
-static void an_unhealthy_daemon_blocks_every_zone(void **state)
+static void an_unhealthy_daemon_blocks_every_zone(void **)
 {
-	(void)state;
 	EXPECT("a-1", "a-0", "trmus", "rmus", "rmus", "rmus");
 	EXPECT("a-0", "b-1", "rmus", "rmus", "rmus", "nm");
 	EXPECT("a-0", "b-1", "rmus", "rmus", "rmus", "nmus");
@@ -85,35 +83,31 @@ static void an_unhealthy_daemon_blocks_every_zone(void **state)
 	EXPECT("a-0", "b-1", "rmus", "rmus", "rmus", "nrmu");
 }
 
-static void a_daemon_does_not_block_itself(void **state)
+static void a_daemon_does_not_block_itself(void **)
 {
-	(void)state;
 	EXPECT("b-0", "", "rmus", "rmus", "mu", "rmus");
 	EXPECT("a-0", "b-0", "mu", "rmus", "mu", "rmus");
 }
 
-static void a_failed_pod_is_replaced_first(void **state)
+static void a_failed_pod_is_replaced_first(void **)
 {
-	(void)state;
 	EXPECT("b-1", "", "rmus", "rmus", "nm", "m");
 	EXPECT("a-0", "", "", "", "", ""); /* an installation that never started */
 	/* A keeper that has lost its connections must not conclude that all pods failed. */
 	EXPECT("a-0", "a-1", "rms", "rms", "rms", "rms");
 }
 
-static void a_daemon_outside_the_map_blocks_nothing(void **state)
+static void a_daemon_outside_the_map_blocks_nothing(void **)
 {
-	(void)state;
 	EXPECT("a-1", "", "t", "rmus", "rmus", "rmus");
 }
 
-static void other_strategies_and_stale_statuses_are_ignored(void **state)
+static void other_strategies_and_stale_statuses_are_ignored(void **)
 {
 	const char *const healthy[] = {"rmus", "rmus", "rmus", "rmus"};
 	json_t *sets[] = {stateful_sets("RollingUpdate", 2, 0), stateful_sets("OnDelete", 1, 0),
 			  stateful_sets("OnDelete", 2, 2), stateful_sets("OnDelete", 2, 1)};
 
-	(void)state;
 	for (int i = 0; i < 4; i++) {
 		assert_int_equal(rollout_pending(sets[i]), i == 3);
 		expect_with(sets[i], healthy, i < 2 ? "" : "a-0", "");

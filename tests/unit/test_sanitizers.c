@@ -40,35 +40,31 @@ static void assert_reported(void (*fault)(void *), const char *report)
 		fail_msg("expected %s, but got: %s", report, text);
 }
 
-static void overflow_a_piece(void *arg)
+static void overflow_a_piece(void *)
 {
 	struct arena *a = arena_new();
 
-	(void)arg;
 	target = arena_alloc(a, 5);
 	arena_alloc(a, 5);
 	target[5] = 1;
 }
 
-static void overflow_inside_an_arena(void **state)
+static void overflow_inside_an_arena(void **)
 {
-	(void)state;
 	assert_reported(overflow_a_piece, "heap-buffer-overflow");
 }
 
-static void use_a_released_block(void *arg)
+static void use_a_released_block(void *)
 {
 	struct buf *b = buf_get(buf_pool_new(loop, BUF_BLOCK), BUF_BLOCK);
 
-	(void)arg;
 	target = (char *)b->data;
 	buf_unref(b);
 	target[0] = 1;
 }
 
-static void use_of_a_released_block(void **state)
+static void use_of_a_released_block(void **)
 {
-	(void)state;
 	assert_reported(use_a_released_block, "heap-use-after-free");
 }
 
@@ -80,17 +76,15 @@ static void await_with_a_local(void)
 	(void)!await_turn();
 }
 
-static void TASK_ENTRY use_a_returned_frame(void *arg)
+static void TASK_ENTRY use_a_returned_frame(void *)
 {
-	(void)arg;
 	await_with_a_local();
 	(void)!await_turn();
 	target[0] = 1;
 }
 
-static void use_after_return_in_a_task(void **state)
+static void use_after_return_in_a_task(void **)
 {
-	(void)state;
 	if (getenv("ASAN_OPTIONS") == NULL) /* tests/run enables this check */
 		skip();
 	assert_reported(use_a_returned_frame, "stack-use-after-return");

@@ -18,16 +18,14 @@
 static struct arena *a;
 static struct keyring ring;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	a = arena_new();
 	return keyring_parse(a, KEY "\n", &ring);
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	arena_free(a);
 	return 0;
 }
@@ -40,36 +38,32 @@ static const char *decoded(const char *stored)
 	return secret;
 }
 
-static void version_1_stays_readable(void **state)
+static void version_1_stays_readable(void **)
 {
-	(void)state;
 	assert_string_equal(decoded(STORED), "hush");
 }
 
-static void encryption_uses_a_new_nonce_each_time(void **state)
+static void encryption_uses_a_new_nonce_each_time(void **)
 {
 	const char *first = secret_encode(a, ring.key, "hook.secret", "hush");
 
-	(void)state;
 	assert_string_equal(decoded(first), "hush");
 	assert_string_not_equal(first, secret_encode(a, ring.key, "hook.secret", "hush"));
 	assert_string_equal(secret_encode(a, ring.key, "hook.secret", ""), "");
 }
 
-static void a_secret_that_looks_encrypted_is_not_decrypted(void **state)
+static void a_secret_that_looks_encrypted_is_not_decrypted(void **)
 {
-	(void)state;
 	assert_string_equal(secret_encode(a, NULL, "hook.secret", "hush"), "hush");
 	assert_string_equal(decoded(secret_encode(a, NULL, "hook.secret", STORED)), STORED);
 	assert_string_equal(decoded(secret_encode(a, ring.key, "hook.secret", STORED)), STORED);
 }
 
-static void other_keys_purposes_and_damage_are_refused(void **state)
+static void other_keys_purposes_and_damage_are_refused(void **)
 {
 	struct keyring other;
 	const char *secret;
 
-	(void)state;
 	assert_int_equal(keyring_parse(a, secret_key_generate(a), &other), 0);
 	assert_int_equal(secret_decode(a, &other, "hook.secret", STORED, &secret), -ENOKEY);
 	assert_int_equal(secret_decode(a, &ring, "other", STORED, &secret), ERR_CORRUPT);
@@ -84,12 +78,11 @@ static void other_keys_purposes_and_damage_are_refused(void **state)
 	}
 }
 
-static void key_files_contain_only_whole_keys(void **state)
+static void key_files_contain_only_whole_keys(void **)
 {
 	static const char *const bad[] = {"password", KEY "0", KEY KEY, KEY "\n0011", &KEY[1]};
 	struct keyring parsed;
 
-	(void)state;
 	assert_int_equal(keyring_parse(a, "\n " KEY "\r\n" KEY, &parsed), 0);
 	assert_int_equal(parsed.count, 2);
 	for (size_t i = 0; i < countof(bad); i++) {

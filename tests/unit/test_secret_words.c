@@ -9,7 +9,7 @@
 
 #include "gateway/request/secret_words.h"
 
-static void hidden(void **state)
+static void hidden(void **)
 {
 	static const struct {
 		const char *target, *shown;
@@ -33,7 +33,6 @@ static void hidden(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		const char *target = cases[i].target;
 		struct slice s = secret_hidden(a, (struct slice){target, strlen(target)});
@@ -44,12 +43,11 @@ static void hidden(void **state)
 }
 
 /* Words that hold others are none for it. */
-static void harmless(void **state)
+static void harmless(void **)
 {
 	static const char *const names[] = {"page",   "tag",	 "keep",   "phrase", "author",
 					    "passed", "encoder", "monkey", "dry_run"};
 
-	(void)state;
 	for (size_t i = 0; i < countof(names); i++)
 		assert_false(secret_word(names[i]));
 }

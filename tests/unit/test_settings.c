@@ -70,9 +70,8 @@ static void assert_said(const char *said, const char *words)
 		fail_msg("no \"%s\" in: %s", words, said);
 }
 
-static void later_sources_win(void **state)
+static void later_sources_win(void **)
 {
-	(void)state;
 	load("", NULL);
 	assert_int_equal(settings()->gateway_port, 5000);
 	load("# a comment\n gateway.port = 6000 \n", NULL);
@@ -85,9 +84,8 @@ static void later_sources_win(void **state)
 	unsetenv("PACKHOUSE_GATEWAY_PORT");
 }
 
-static void foreign_variables_are_left_alone(void **state)
+static void foreign_variables_are_left_alone(void **)
 {
-	(void)state;
 	setenv("PACKHOUSE_URL", "http://localhost", 1);
 	/* Kubernetes sets it beside a service "packhouse-gateway". */
 	setenv("PACKHOUSE_GATEWAY_PORT", "tcp://10.0.0.1:5000", 1);
@@ -97,11 +95,10 @@ static void foreign_variables_are_left_alone(void **state)
 	unsetenv("PACKHOUSE_GATEWAY_PORT");
 }
 
-static void units_and_limits(void **state)
+static void units_and_limits(void **)
 {
 	char why[256];
 
-	(void)state;
 	load("", NULL);
 	assert_int_equal(settings_set("storage.segment_size", "16M", why, sizeof(why)), 0);
 	assert_int_equal(settings()->storage_segment_size, 16 << 20);
@@ -139,7 +136,7 @@ static void assert_taken(const char *line, const char *printed)
 	free(text);
 }
 
-static void clear_spellings_are_taken(void **state)
+static void clear_spellings_are_taken(void **)
 {
 	static const char *const rows[][2] = {
 		{"log.level = INFO", "log.level = info"},
@@ -175,12 +172,11 @@ static void clear_spellings_are_taken(void **state)
 		{"; gateway.port = 1", "gateway.port = 5000"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++)
 		assert_taken(rows[i][0], rows[i][1]);
 }
 
-static void slips_are_named_with_what_is_right(void **state)
+static void slips_are_named_with_what_is_right(void **)
 {
 	static const char *const rows[][2] = {
 		{"\ngateway.prot = 1", ":2: unknown setting gateway.prot; did you mean "
@@ -213,7 +209,6 @@ static void slips_are_named_with_what_is_right(void **state)
 	};
 	char said[4096];
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++) {
 		assert_int_equal(refused(rows[i][0], strlen(rows[i][0]), NULL, NULL, said), 2);
 		assert_said(said, rows[i][1]);
@@ -228,7 +223,7 @@ static void slips_are_named_with_what_is_right(void **state)
 	unsetenv("PACKHOUSE_GATEWAY_PORT");
 }
 
-static void a_comment_that_stays_in_a_value_is_reported(void **state)
+static void a_comment_that_stays_in_a_value_is_reported(void **)
 {
 	static const char *const lines[] = {
 		"storage.dir = /srv/a # disk",
@@ -243,7 +238,6 @@ static void a_comment_that_stays_in_a_value_is_reported(void **state)
 		"database.url = postgresql://db/x # main\nlog.level = info # all";
 	char said[4096];
 
-	(void)state;
 	for (size_t i = 0; i < countof(lines); i++) {
 		assert_int_equal(refused(lines[i], strlen(lines[i]), NULL, NULL, said), 0);
 		assert_said(said, "the # and the text after it are part");
@@ -252,12 +246,11 @@ static void a_comment_that_stays_in_a_value_is_reported(void **state)
 	assert_string_equal(said, "");
 }
 
-static void doubts_are_told_and_refuse_nothing(void **state)
+static void doubts_are_told_and_refuse_nothing(void **)
 {
 	static const char TEXT[] = "gateway.port = 1\nstorage.zone = rack #3\ngateway.port = 2";
 	char said[4096];
 
-	(void)state;
 	setenv("PACKHOUSE_GATEWAY_PROT", "1", 1);
 	assert_int_equal(refused(TEXT, strlen(TEXT), NULL, NULL, said), 0);
 	assert_said(said, "storage.zone = rack #3: the # and the text after it are part");
@@ -266,12 +259,11 @@ static void doubts_are_told_and_refuse_nothing(void **state)
 	unsetenv("PACKHOUSE_GATEWAY_PROT");
 }
 
-static void a_password_is_in_no_message(void **state)
+static void a_password_is_in_no_message(void **)
 {
 	static const char TEXT[] = "database.url = secret";
 	char said[4096];
 
-	(void)state;
 	assert_int_equal(refused(TEXT, strlen(TEXT), "--database.url", NULL, said), 2);
 	assert_null(strstr(said, "secret"));
 }
@@ -283,11 +275,10 @@ static void check_port(void)
 }
 
 /* A start and --check run the same. */
-static void a_program_checks_its_own(void **state)
+static void a_program_checks_its_own(void **)
 {
 	char said[4096], again[4096];
 
-	(void)state;
 	assert_int_equal(refused("gateway.port = 80", 17, NULL, check_port, said), 2);
 	assert_said(said, ":1: gateway.port = 80: it is below 1024\n");
 	assert_int_equal(refused("gateway.port = 80", 17, "--check", check_port, again), 2);
@@ -297,14 +288,13 @@ static void a_program_checks_its_own(void **state)
 	assert_string_equal(again, "");
 }
 
-static void files_of_all_editors_are_read(void **state)
+static void files_of_all_editors_are_read(void **)
 {
 	static const char marked[] = "\xef\xbb\xbfgateway.port = 5001\r\nlog.level = warn\r\n";
 	static const char latin[] = "gateway.port = 5001\n# f\xfcr uns\n";
 	char wide[2 * sizeof(marked)] = "\xff\xfe", said[4096];
 	size_t len = 2;
 
-	(void)state;
 	load(marked, NULL);
 	assert_int_equal(settings()->gateway_port, 5001);
 	assert_string_equal(settings()->log_level, "warn");
@@ -319,13 +309,12 @@ static void files_of_all_editors_are_read(void **state)
 	assert_said(said, "line 2, byte 4: 0xFC is not UTF-8");
 }
 
-static void dump_can_be_read_again(void **state)
+static void dump_can_be_read_again(void **)
 {
 	char *text = NULL;
 	size_t len = 0;
 	FILE *out = open_memstream(&text, &len);
 
-	(void)state;
 	load("gateway.port = 7000\nstorage.zone = a b\ngateway.name = \" 'x\"\n", NULL);
 	settings_dump(out);
 	fclose(out);
@@ -338,14 +327,13 @@ static void dump_can_be_read_again(void **state)
 	free(text);
 }
 
-static void dump_has_every_setting_in_the_order_of_tiers(void **state)
+static void dump_has_every_setting_in_the_order_of_tiers(void **)
 {
 	enum setting_tier previous = SETTING_COMMON;
 	size_t len = 0, count = 0;
 	char *text = NULL;
 	FILE *out = open_memstream(&text, &len);
 
-	(void)state;
 	settings_dump(out);
 	fclose(out);
 	for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
@@ -363,13 +351,12 @@ static void dump_has_every_setting_in_the_order_of_tiers(void **state)
 	free(text);
 }
 
-static void help_has_the_common_settings_of_the_program(void **state)
+static void help_has_the_common_settings_of_the_program(void **)
 {
 	char *text = NULL;
 	size_t len = 0;
 	FILE *out = open_memstream(&text, &len);
 
-	(void)state;
 	settings_print_help(out, BY_KEEPER);
 	fclose(out);
 	assert_said(text, "\n  keeper.audit_days ");
@@ -381,9 +368,8 @@ static void help_has_the_common_settings_of_the_program(void **state)
 	free(text);
 }
 
-static void aliases_work_in_every_source(void **state)
+static void aliases_work_in_every_source(void **)
 {
-	(void)state;
 	assert_taken("storage.min_free = 1G", "storage.floor = 1G");
 	setenv("PACKHOUSE_STORAGE_MIN_FREE", "2G", 1);
 	assert_taken("storage.floor = 1G", "storage.floor = 2G");
@@ -394,12 +380,11 @@ static void aliases_work_in_every_source(void **state)
 	assert_int_equal(settings()->gateway_token_life, 300000);
 }
 
-static void both_spellings_in_one_source_are_reported(void **state)
+static void both_spellings_in_one_source_are_reported(void **)
 {
 	static const char file[] = "storage.floor = 1G\nstorage.min_free = 2G\n";
 	char said[4096];
 
-	(void)state;
 	assert_int_equal(refused(file, strlen(file), NULL, NULL, said), 0);
 	assert_said(said, ":2: storage.floor is also set in");
 	assert_taken(file, "storage.floor = 2G");
@@ -413,11 +398,10 @@ static void both_spellings_in_one_source_are_reported(void **state)
 	unsetenv("PACKHOUSE_STORAGE_MIN_FREE");
 }
 
-static void names_are_unique_and_examples_are_valid(void **state)
+static void names_are_unique_and_examples_are_valid(void **)
 {
 	char why[512];
 
-	(void)state;
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];
 
@@ -431,18 +415,16 @@ static void names_are_unique_and_examples_are_valid(void **state)
 	}
 }
 
-static void peer_timeouts_scale_with_their_setting(void **state)
+static void peer_timeouts_scale_with_their_setting(void **)
 {
-	(void)state;
 	load("", NULL);
 	assert_int_equal(peer_timeout_ms(20000), 20000);
 	load("cluster.peer_timeout = 5m", NULL);
 	assert_int_equal(peer_timeout_ms(20000), 2000000);
 }
 
-static void near_words(void **state)
+static void near_words(void **)
 {
-	(void)state;
 	assert_int_equal(spelling_distance("member", "members"), 1);
 	assert_int_equal(spelling_distance("prot", "port"), 1);
 	assert_int_equal(spelling_distance("Source-URL", "source_url"), 0);
@@ -453,9 +435,8 @@ static void near_words(void **state)
 }
 
 /* A layer may be as large as its chunks allow, and come as slowly as it likes. */
-static void pushes_meet_no_limit_by_accident(void **state)
+static void pushes_meet_no_limit_by_accident(void **)
 {
-	(void)state;
 	load("", NULL);
 	assert_int_equal(settings()->gateway_blob_max,
 			 settings()->gateway_blob_chunks * 4 * 1024 * 1024);
@@ -463,7 +444,7 @@ static void pushes_meet_no_limit_by_accident(void **state)
 	assert_int_equal(settings()->gateway_token_life, 60 * 60 * 1000);
 }
 
-static void every_text_setting_is_secret_or_known_to_be_public(void **state)
+static void every_text_setting_is_secret_or_known_to_be_public(void **)
 {
 	static const char public[] =
 		" log.level log.format database.serving_role site.name site.primary_url "
@@ -479,7 +460,6 @@ static void every_text_setting_is_secret_or_known_to_be_public(void **state)
 		"gateway.outgoing_no_proxy gateway.remote_networks scanner.url "
 		"scanner.database_url ";
 
-	(void)state;
 	for (size_t i = 0; i < SETTING_ROW_COUNT; i++) {
 		const struct setting_row *row = &SETTING_ROWS[i];
 		char word[100];
@@ -492,11 +472,10 @@ static void every_text_setting_is_secret_or_known_to_be_public(void **state)
 	}
 }
 
-static void report_has_no_secrets(void **state)
+static void report_has_no_secrets(void **)
 {
 	char *report;
 
-	(void)state;
 	load("database.url = postgresql://u:hunter2@db/p\n"
 	     "database.direct_url = host=db password='a hunter2'\n"
 	     "database.standby_url = postgresql://db/p?sslpassword=hunter2\n"

@@ -22,16 +22,14 @@
 
 static struct arena *arena;
 
-static int open_all(void **state)
+static int open_all(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int close_all(void **state)
+static int close_all(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -43,12 +41,11 @@ static int resume(const char *key, int64_t issuer, const char *state, int64_t no
 	return sign_in_resume(arena, key, issuer, state, now, out);
 }
 
-static void comes_back(void **state)
+static void comes_back(void **)
 {
 	struct sign_in_flow went, came, other;
 	unsigned char hash[SHA256_DIGEST_LENGTH];
 
-	(void)state;
 	sign_in_begin(arena, KEY, 7, "/a?b=c&d", SALT, NOW, &went);
 	assert_true(strlen(went.state) < SIGN_IN_STATE_MAX);
 	assert_int_equal(resume(KEY, 7, went.state, NOW + SIGN_IN_LIFE_S, &came), 0);
@@ -70,13 +67,12 @@ static void comes_back(void **state)
 	assert_string_not_equal(other.verifier, went.verifier);
 }
 
-static void does_not_come_back(void **state)
+static void does_not_come_back(void **)
 {
 	static const char *const texts[] = {"", ".", "..", "...", "1.2.3.4", "x", "1700000000"};
 	struct sign_in_flow went, came;
 	size_t len;
 
-	(void)state;
 	sign_in_begin(arena, KEY, 7, "/", SALT, NOW, &went);
 	assert_int_equal(resume(KEY2, 7, went.state, NOW, &came), ERR_DENIED);
 	assert_int_equal(resume(KEY, 8, went.state, NOW, &came), ERR_DENIED);
@@ -101,11 +97,10 @@ static void does_not_come_back(void **state)
 }
 
 /* Whoever has the key can make a state of anything: it is looked at all the same. */
-static void nothing_else_is_signed(void **state)
+static void nothing_else_is_signed(void **)
 {
 	struct sign_in_flow went, came;
 
-	(void)state;
 	sign_in_begin(arena, KEY, 7, "//evil.example", SALT, NOW, &went);
 	assert_int_equal(resume(KEY, 7, went.state, NOW, &came), ERR_DENIED);
 	sign_in_begin(arena, KEY, 7, "/", "short", NOW, &went);
@@ -114,7 +109,7 @@ static void nothing_else_is_signed(void **state)
 	assert_int_equal(resume(KEY, 7, went.state, NOW, &came), ERR_DENIED);
 }
 
-static void return_addresses(void **state)
+static void return_addresses(void **)
 {
 	static const char *const good[] = {"/", "/acme?tab=1", "/a//b", "/%0a", "/a:b@c"};
 	static const char *const bad[] = {
@@ -123,7 +118,6 @@ static void return_addresses(void **state)
 		"/a\\b",      "/\x7f", "/\xc3\xa9"};
 	char *path = arena_printf(arena, "/%0*d", SIGN_IN_RETURN_MAX - 1, 0);
 
-	(void)state;
 	for (size_t i = 0; i < countof(good); i++)
 		assert_true(sign_in_return_allowed(good[i]));
 	for (size_t i = 0; i < countof(bad); i++)
@@ -153,12 +147,11 @@ static int apply(const char *claims, struct oidc_person *out, const char **why)
 	return oidc_accounts_apply(arena, json(CREATES), json(claims), out, why);
 }
 
-static void accounts(void **state)
+static void accounts(void **)
 {
 	struct oidc_person p;
 	const char *why;
 
-	(void)state;
 	assert_int_equal(apply("{\"groups\":[\"x\",\"dev-a\"],\"preferred_username\":\"Ada-L\","
 			       "\"given\":\"Ada\",\"family\":\"L\",\"email\":\"a@b.c\"}",
 			       &p, &why),
@@ -191,7 +184,7 @@ static void accounts(void **state)
 		ERR_NOT_FOUND);
 }
 
-static void rules_that_are_none(void **state)
+static void rules_that_are_none(void **)
 {
 	static const char *const texts[] = {
 		"1",
@@ -210,7 +203,6 @@ static void rules_that_are_none(void **state)
 	};
 	const char *why;
 
-	(void)state;
 	assert_int_equal(oidc_accounts_check(arena, json("null"), &(const char *){NULL}, &why),
 			 0);
 	assert_int_equal(oidc_accounts_check(arena, json(CREATES), &(const char *){NULL}, &why),

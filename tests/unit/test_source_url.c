@@ -23,7 +23,7 @@ static void expect(const char *text, const char *wanted)
 	arena_free(a);
 }
 
-static void the_same_repository(void **state)
+static void the_same_repository(void **)
 {
 	static const char *const ways[] = {
 		"https://git.example/acme/web",
@@ -57,14 +57,12 @@ static void the_same_repository(void **state)
 		"git@git.example:acme/web.git#v1",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(ways); i++)
 		expect(ways[i], "git.example/acme/web");
 }
 
-static void what_stays_apart(void **state)
+static void what_stays_apart(void **)
 {
-	(void)state;
 	expect("https://git.example:8443/acme/web", "git.example:8443/acme/web");
 	expect("ssh://git.example:2222/acme/web", "git.example:2222/acme/web");
 	expect("git@git.example:22/acme", "git.example/22/acme");
@@ -81,7 +79,7 @@ static void what_stays_apart(void **state)
 	expect("http://192.0.2.1:3000/a/b", "192.0.2.1:3000/a/b");
 }
 
-static void no_address(void **state)
+static void no_address(void **)
 {
 	static const char *const texts[] = {
 		"",
@@ -134,19 +132,17 @@ static void no_address(void **state)
 		"C:\\acme\\web",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(texts); i++)
 		expect(texts[i], NULL);
 }
 
-static void limits(void **state)
+static void limits(void **)
 {
 	struct arena *a = arena_new();
 	char text[SOURCE_URL_MAX + 2] = "https://git.example/";
 	size_t at = strlen(text);
 	const char *out;
 
-	(void)state;
 	memset(text + at, 'x', SOURCE_URL_MAX + 1 - at);
 	assert_int_equal(source_url_normalise(a, text, SOURCE_URL_MAX, &out), 0);
 	assert_int_equal(strlen(out), SOURCE_URL_MAX - strlen("https://"));

@@ -13,7 +13,7 @@
 
 #define NODES 4
 
-static void replicas_and_capacity_are_counted(void **state)
+static void replicas_and_capacity_are_counted(void **)
 {
 	struct storage_node node[NODES];
 	struct map_node wanted[NODES];
@@ -23,7 +23,6 @@ static void replicas_and_capacity_are_counted(void **state)
 	struct storage_state s = {.node = node, .nodes = NODES, .repair = debt, .repairs = 2};
 	unsigned part = 0;
 
-	(void)state;
 	for (int i = 0; i < NODES; i++) {
 		node[i] = (struct storage_node){.id = (uint16_t)(i + 1),
 						.reachable = i > 0,
@@ -53,14 +52,13 @@ static void replicas_and_capacity_are_counted(void **state)
 	arena_free(a);
 }
 
-static void daemons_on_one_filesystem_pool_their_space(void **state)
+static void daemons_on_one_filesystem_pool_their_space(void **)
 {
 	struct disk_space disk[] = {{7, 100, PARTITIONS},
 				    {7, 500, PARTITIONS},
 				    {0, 400, PARTITIONS},
 				    {0, 900, PARTITIONS}};
 
-	(void)state;
 	assert_int_equal(plan_usable_bytes(disk, 4), 300);
 	disk[1].places = 0;
 	assert_int_equal(plan_usable_bytes(disk, 4), 400);

@@ -21,7 +21,7 @@ static struct cluster_map one_member(void)
 	return map;
 }
 
-static void each_stray_is_found_once(void **state)
+static void each_stray_is_found_once(void **)
 {
 	static const bool is_short[PARTITIONS];
 	struct cluster_map map = one_member();
@@ -30,7 +30,6 @@ static void each_stray_is_found_once(void **state)
 	struct strays s = {0};
 	uint16_t part[PARTITIONS];
 
-	(void)state;
 	assert_int_equal(strays_find(&s, &map, is_short, 1, &has, part),
 			 0); /* it is a member */
 	assert_int_equal(strays_find(&s, &map, is_short, 2, &has, part), 3);
@@ -50,7 +49,7 @@ static void each_stray_is_found_once(void **state)
 }
 
 /* While their member is down each push brings more of them, and comparing ends nothing. */
-static void replicas_on_spares_are_found_after_repair(void **state)
+static void replicas_on_spares_are_found_after_repair(void **)
 {
 	static bool is_short[PARTITIONS];
 	struct cluster_map map = one_member();
@@ -59,7 +58,6 @@ static void replicas_on_spares_are_found_after_repair(void **state)
 	struct strays s = {0};
 	uint16_t part[PARTITIONS];
 
-	(void)state;
 	is_short[7] = true;
 	assert_int_equal(strays_find(&s, &map, is_short, 2, &has, part), 1);
 	assert_int_equal(part[0], 5);

@@ -10,7 +10,7 @@
 #include "metadb/problems/streak.h"
 
 /* One character is five seconds: x is a failure, o a success, and ! a report. */
-static void sequences(void **state)
+static void sequences(void **)
 {
 	static const struct {
 		int64_t max_gap_ms;
@@ -33,7 +33,6 @@ static void sequences(void **state)
 	};
 	char text[STREAK_TEXT_MAX];
 
-	(void)state;
 	for (size_t i = 0; i < countof(rows); i++) {
 		struct streak s = {0};
 		char reported[64] = "";
@@ -49,12 +48,11 @@ static void sequences(void **state)
 	}
 }
 
-static void last_error_is_one_line_and_expires(void **state)
+static void last_error_is_one_line_and_expires(void **)
 {
 	struct streak s = {0};
 	char text[STREAK_TEXT_MAX];
 
-	(void)state;
 	streak_add_failure(&s, 0, 30000, "first", NULL);
 	streak_add_failure(&s, 10000, 30000, "second", NULL);
 	streak_add_failure(&s, 20000, 30000, "a\x1b", "full");

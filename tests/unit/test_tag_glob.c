@@ -12,7 +12,7 @@
 #include "proto/base/arena.h"
 #include "proto/model/tag_glob.h"
 
-static void globs_convert_to_sql_patterns(void **state)
+static void globs_convert_to_sql_patterns(void **)
 {
 	static const char *const pair[][2] = {
 		{"v?.*", "v_.%"},     {"a_b", "a\\_b"},
@@ -23,7 +23,6 @@ static void globs_convert_to_sql_patterns(void **state)
 	};
 	struct arena *a = arena_new();
 
-	(void)state;
 	for (size_t i = 0; i < countof(pair); i++) {
 		const char *like = tag_glob_like(a, pair[i][0]);
 
@@ -43,7 +42,7 @@ static bool matches(const char *glob, const char *tag)
 	return tag_glob_matches(glob, &index);
 }
 
-static void globs_match_tags(void **state)
+static void globs_match_tags(void **)
 {
 	static const struct {
 		const char *glob, *tag;
@@ -59,17 +58,15 @@ static void globs_match_tags(void **state)
 		{"*a*b*", "xxbxxa", false}, {"a**", "a", true},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(pair); i++)
 		assert_int_equal(matches(pair[i].glob, pair[i].tag), pair[i].fits);
 }
 
 /* Each glob is derived from its tag, so that many match and many nearly match. */
-static void agrees_with_fnmatch_for_every_length(void **state)
+static void agrees_with_fnmatch_for_every_length(void **)
 {
 	int matched = 0;
 
-	(void)state;
 	srand(1);
 	for (int round = 0; round < 20000; round++) {
 		char tag[129] = "", glob[2 * sizeof(tag)] = "";
@@ -95,11 +92,10 @@ static void agrees_with_fnmatch_for_every_length(void **state)
 	assert_in_range(matched, 2000, 18000);
 }
 
-static void invalid_tag_lengths_match_nothing(void **state)
+static void invalid_tag_lengths_match_nothing(void **)
 {
 	char tag[130] = "";
 
-	(void)state;
 	assert_false(matches("*", tag));
 	memset(tag, 'a', 129);
 	assert_false(matches("*", tag));

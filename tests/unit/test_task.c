@@ -111,11 +111,10 @@ static void finish(struct caller *c)
 	assert_int_equal(ops_live, 0);
 }
 
-static void completion_gives_the_result(void **state)
+static void completion_gives_the_result(void **)
 {
 	struct caller c;
 
-	(void)state;
 	start(&c, NEVER_MS);
 	op_finish_next_turn(last_op, 7);
 	assert_int_equal(c.ended, false);
@@ -123,11 +122,10 @@ static void completion_gives_the_result(void **state)
 	assert_int_equal(c.result, 7);
 }
 
-static void completion_never_runs_the_task(void **state)
+static void completion_never_runs_the_task(void **)
 {
 	struct caller c;
 
-	(void)state;
 	start(&c, NEVER_MS);
 	waiter_done(last_op->waiter, 3);
 	assert_false(c.ended);
@@ -135,11 +133,10 @@ static void completion_never_runs_the_task(void **state)
 	assert_int_equal(c.result, 3);
 }
 
-static void timeout_ends_the_wait(void **state)
+static void timeout_ends_the_wait(void **)
 {
 	struct caller c;
 
-	(void)state;
 	start(&c, 1);
 	while (!c.ended)
 		loop_turn(loop, 50);
@@ -147,11 +144,10 @@ static void timeout_ends_the_wait(void **state)
 	assert_int_equal(c.result, -ETIMEDOUT);
 }
 
-static void cancel_ends_the_wait(void **state)
+static void cancel_ends_the_wait(void **)
 {
 	struct caller c;
 
-	(void)state;
 	start(&c, NEVER_MS);
 	task_cancel(c.task);
 	assert_false(c.ended);
@@ -159,11 +155,10 @@ static void cancel_ends_the_wait(void **state)
 	assert_int_equal(c.result, -ECANCELED);
 }
 
-static void cancel_before_the_first_turn(void **state)
+static void cancel_before_the_first_turn(void **)
 {
 	struct caller c = {.timeout_ms = NEVER_MS};
 
-	(void)state;
 	c.task = task_spawn(loop, "caller", NULL, call_op, &c);
 	task_cancel(c.task);
 	finish(&c);
@@ -171,9 +166,8 @@ static void cancel_before_the_first_turn(void **state)
 }
 
 /* All three in one turn: completion wins, since its result may own something. */
-static void completion_cancel_and_timeout_in_one_turn(void **state)
+static void completion_cancel_and_timeout_in_one_turn(void **)
 {
-	(void)state;
 	for (int order = 0; order < 6; order++) {
 		struct caller c;
 		int64_t until;
@@ -199,12 +193,11 @@ static void completion_cancel_and_timeout_in_one_turn(void **state)
 	}
 }
 
-static void timeout_and_completion_in_one_turn(void **state)
+static void timeout_and_completion_in_one_turn(void **)
 {
 	struct caller c;
 	int64_t until;
 
-	(void)state;
 	start(&c, 1);
 	op_finish_next_turn(last_op, 4);
 	for (until = clock_now_ms() + 3; clock_now_ms() < until;)
@@ -222,11 +215,10 @@ static void wait_twice(void *arg)
 	c->ended = true;
 }
 
-static void later_waits_of_a_cancelled_task_return_at_once(void **state)
+static void later_waits_of_a_cancelled_task_return_at_once(void **)
 {
 	struct caller c = {.timeout_ms = 100000};
 
-	(void)state;
 	c.task = task_spawn(loop, "twice", NULL, wait_twice, &c);
 	loop_turn(loop, 0);
 	task_cancel(c.task);
@@ -248,11 +240,10 @@ static void wait_for_done_waiter(void *arg)
 	c->ended = true;
 }
 
-static void a_done_waiter_gives_its_result_even_when_cancelled(void **state)
+static void a_done_waiter_gives_its_result_even_when_cancelled(void **)
 {
 	struct caller c = {0};
 
-	(void)state;
 	c.task = task_spawn(loop, "done", NULL, wait_for_done_waiter, &c);
 	task_cancel(c.task);
 	finish(&c);
@@ -262,18 +253,16 @@ static void a_done_waiter_gives_its_result_even_when_cancelled(void **state)
 
 static int turns;
 
-static void take_turns(void *arg)
+static void take_turns(void *)
 {
-	(void)arg;
 	for (int i = 0; i < 3; i++) {
 		turns++;
 		assert_int_equal(await_turn(), 0);
 	}
 }
 
-static void turns_alternate(void **state)
+static void turns_alternate(void **)
 {
-	(void)state;
 	turns = 0;
 	assert_non_null(task_spawn(loop, "a", NULL, take_turns, NULL));
 	assert_non_null(task_spawn(loop, "b", NULL, take_turns, NULL));
@@ -290,11 +279,10 @@ static void sleep_once(void *arg)
 	(*(int *)arg)++;
 }
 
-static void many_tasks_and_the_limit(void **state)
+static void many_tasks_and_the_limit(void **)
 {
 	int woken = 0;
 
-	(void)state;
 	task_set_limit(1000);
 	for (int i = 0; i < 1000; i++)
 		assert_non_null(task_spawn(loop, "many", NULL, sleep_once, &woken));
@@ -305,20 +293,18 @@ static void many_tasks_and_the_limit(void **state)
 	task_set_limit(16000);
 }
 
-static void write_dump(void *arg)
+static void write_dump(void *)
 {
-	(void)arg;
 	assert_string_equal(log_rq(), "rq-of-dump");
 	assert_int_equal(await_sleep(100000), -ECANCELED);
 }
 
-static void dump_names_the_wait(void **state)
+static void dump_names_the_wait(void **)
 {
 	char text[512] = "";
 	FILE *out = fmemopen(text, sizeof(text), "w");
 	struct task *t = task_spawn(loop, "dumped", "rq-of-dump", write_dump, NULL);
 
-	(void)state;
 	loop_turn(loop, 0);
 	task_dump(out, clock_now_ms());
 	fclose(out);
@@ -349,12 +335,11 @@ static void use_worker(void *arg)
 	c->count *= 10;
 }
 
-static void work_is_not_abandoned_by_cancel(void **state)
+static void work_is_not_abandoned_by_cancel(void **)
 {
 	struct worker_case c = {.threads = thread_pool_new(loop, "test", 2)};
 	struct task *t = task_spawn(loop, "worker", NULL, use_worker, &c);
 
-	(void)state;
 	loop_turn(loop, 0);
 	task_cancel(t);
 	while (task_count() > 0)
@@ -364,11 +349,10 @@ static void work_is_not_abandoned_by_cancel(void **state)
 }
 
 /* A large frame on arm64 may first touch the stack 64 KiB below the previous frame. */
-static void stack_guard_covers_64_kib(void **state)
+static void stack_guard_covers_64_kib(void **)
 {
 	size_t page = (size_t)sysconf(_SC_PAGESIZE);
 	char *stack = task_stack_get();
-	(void)state;
 
 	assert_non_null(stack);
 	for (char *at = stack - 65536; at < stack; at += page) {
@@ -379,16 +363,14 @@ static void stack_guard_covers_64_kib(void **state)
 	task_stack_put(stack);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	loop = loop_new();
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	task_shutdown();
 	loop_free(loop);
 	return 0;

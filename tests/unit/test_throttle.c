@@ -22,11 +22,10 @@ static void observe(struct throttle *p, uint32_t slow_us, int seconds, int64_t *
 	}
 }
 
-static void transfers_are_rate_limited(void **state)
+static void transfers_are_rate_limited(void **)
 {
 	struct throttle p = {0};
 
-	(void)state;
 	assert_true(throttle_ready(&p, 1000));
 	throttle_begin(&p, 64 << 20, MOST,
 		       1000); /* a second, of which it had saved a quarter */
@@ -38,12 +37,11 @@ static void transfers_are_rate_limited(void **state)
 	assert_true(throttle_ready(&p, 9000));
 }
 
-static void rate_drops_when_user_latency_rises(void **state)
+static void rate_drops_when_user_latency_rises(void **)
 {
 	struct throttle p = {0};
 	int64_t now = 1000000;
 
-	(void)state;
 	observe(&p, 10000, 600, &now);
 	assert_true(p.rate == MOST);
 	observe(&p, 19000, 60, &now);
@@ -65,24 +63,22 @@ static void rate_drops_when_user_latency_rises(void **state)
 	assert_true(p.rate == 2 * MIB);
 }
 
-static void each_disk_has_its_own_throttle(void **state)
+static void each_disk_has_its_own_throttle(void **)
 {
 	struct throttles all = {0};
 	struct throttle *a = throttle_of(&all, 7), *b = throttle_of(&all, 9);
 
-	(void)state;
 	assert_ptr_not_equal(a, b);
 	assert_ptr_equal(throttle_of(&all, 7), a);
 	throttles_free(&all);
 	assert_int_equal(all.count, 0);
 }
 
-static void user_latency_is_the_95th_percentile(void **state)
+static void user_latency_is_the_95th_percentile(void **)
 {
 	struct client_latency t = {.since_ms = 0};
 	int64_t now = 100000;
 
-	(void)state;
 	for (int i = 0; i < 19; i++)
 		client_latency_add(&t, 1000, now);
 	assert_int_equal(client_latency_p95(&t, now), 0); /* too few */

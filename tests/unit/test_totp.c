@@ -11,7 +11,7 @@
 
 #define SECRET "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ" /* 12345678901234567890 */
 
-static void vectors_match_in_adjacent_steps_only(void **state)
+static void vectors_match_in_adjacent_steps_only(void **)
 {
 	/* The last six of the eight digits. */
 	static const struct {
@@ -20,7 +20,6 @@ static void vectors_match_in_adjacent_steps_only(void **state)
 	} vectors[] = {{59, "287082"},	       {1111111109, "081804"}, {1111111111, "050471"},
 		       {1234567890, "005924"}, {2000000000, "279037"}, {20000000000, "353130"}};
 
-	(void)state;
 	for (size_t i = 0; i < countof(vectors); i++) {
 		int64_t time = vectors[i].time;
 
@@ -30,9 +29,8 @@ static void vectors_match_in_adjacent_steps_only(void **state)
 	}
 }
 
-static void malformed_input_never_matches(void **state)
+static void malformed_input_never_matches(void **)
 {
-	(void)state;
 	assert_int_equal(totp_find_step(SECRET, "2870820", 59), 0);
 	assert_int_equal(totp_find_step(SECRET, "28708", 59), 0);
 	assert_int_equal(totp_find_step(SECRET "=", "287082", 59), 0);

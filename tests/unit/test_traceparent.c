@@ -12,7 +12,7 @@
 #define TRACE  "4bf92f3577b34da6a3ce929d0e0e4736"
 #define PARENT "00f067aa0ba902b7"
 
-static void test_valid_header_is_parsed(void **state)
+static void test_valid_header_is_parsed(void **)
 {
 	static const char *const texts[] = {
 		"00-" TRACE "-" PARENT "-01",
@@ -21,7 +21,6 @@ static void test_valid_header_is_parsed(void **state)
 	};
 	struct traceparent t;
 
-	(void)state;
 	for (size_t i = 0; i < countof(texts); i++) {
 		assert_true(traceparent_parse(texts[i], &t));
 		assert_string_equal(t.trace_id, TRACE);
@@ -29,7 +28,7 @@ static void test_valid_header_is_parsed(void **state)
 	}
 }
 
-static void test_invalid_header_is_ignored(void **state)
+static void test_invalid_header_is_ignored(void **)
 {
 	static const char *const texts[] = {
 		"",
@@ -48,7 +47,6 @@ static void test_invalid_header_is_ignored(void **state)
 	};
 	struct traceparent t;
 
-	(void)state;
 	assert_false(traceparent_parse(NULL, &t));
 	for (size_t i = 0; i < countof(texts); i++)
 		assert_false(traceparent_parse(texts[i], &t));

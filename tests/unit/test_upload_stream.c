@@ -38,14 +38,13 @@ struct store_put {
 };
 
 /* Chunks must arrive in order, with the blob's bytes and their own digest. */
-struct store_put *store_put_start(struct store_client *c, const struct wire_pair *chunk,
-				  const struct wire_block_sums *sums, struct buf *const *blocks,
-				  unsigned count, int64_t timeout_ms)
+struct store_put *store_put_start(struct store_client *, const struct wire_pair *chunk,
+				  const struct wire_block_sums *, struct buf *const *blocks,
+				  unsigned count, int64_t)
 {
 	static struct store_put durable;
 	struct digest d;
 
-	(void)c, (void)sums, (void)timeout_ms;
 	digest_of(DIGEST_SHA256, blob + backend.stored, chunk->len, &d);
 	assert_memory_equal(chunk->digest, d.bytes, SHA256_BYTES);
 	for (unsigned i = 0; i < count; i++) {
@@ -57,9 +56,8 @@ struct store_put *store_put_start(struct store_client *c, const struct wire_pair
 	return &durable;
 }
 
-bool store_client_awaits_key(const struct store_client *c)
+bool store_client_awaits_key(const struct store_client *)
 {
-	(void)c;
 	return false;
 }
 
@@ -73,27 +71,23 @@ int await_store_put(struct store_put *p)
 	return p->result;
 }
 
-int await_store_put_rest(struct store_put *p, int64_t ms)
+int await_store_put_rest(struct store_put *p, int64_t)
 {
-	(void)ms;
 	return p->result;
 }
 
-int64_t store_put_epoch(const struct store_put *p)
+int64_t store_put_epoch(const struct store_put *)
 {
-	(void)p;
 	return 1;
 }
 
-unsigned store_put_missing(const struct store_put *p, uint16_t nodes[MAP_REPLICAS_MAX])
+unsigned store_put_missing(const struct store_put *, uint16_t[MAP_REPLICAS_MAX])
 {
-	(void)p, (void)nodes;
 	return 0;
 }
 
-void store_put_end(struct store_put *p)
+void store_put_end(struct store_put *)
 {
-	(void)p;
 }
 
 static int record(const struct upload *u, const struct upload_chunk *chunk, size_t count,
@@ -109,48 +103,41 @@ static int record(const struct upload *u, const struct upload_chunk *chunk, size
 	return 0;
 }
 
-int await_upload_append(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
-			size_t count, const void *state, size_t state_len,
+int await_upload_append(struct metadb *, struct upload *u, const struct upload_chunk *chunk,
+			size_t count, const void *, size_t,
 			const struct auth_snapshot *snapshot)
 {
 	int rc = record(u, chunk, count, snapshot);
 
-	(void)db, (void)state, (void)state_len;
 	u->size = backend.recorded;
 	return rc;
 }
 
-int await_upload_commit(struct metadb *db, const struct actor *who, const struct upload *u,
-			const struct upload_chunk *chunk, size_t count,
-			const struct digest *digest, const struct auth_snapshot *snapshot,
-			struct upload_commit *out)
+int await_upload_commit(struct metadb *, const struct actor *, const struct upload *u,
+			const struct upload_chunk *chunk, size_t count, const struct digest *,
+			const struct auth_snapshot *snapshot, struct upload_commit *)
 {
 	int rc = record(u, chunk, count, snapshot);
 
-	(void)db, (void)who, (void)digest, (void)out;
 	backend.committed = rc == 0;
 	return rc;
 }
 
-int await_upload_load(struct metadb *db, const char *id, int64_t package_id, int64_t account_id,
-		      struct upload *out)
+int await_upload_load(struct metadb *, const char *, int64_t, int64_t, struct upload *)
 {
-	(void)db, (void)id, (void)package_id, (void)account_id, (void)out;
 	return ERR_NOT_FOUND;
 }
 
-int await_upload_leaves(struct metadb *db, const char *id, const uint16_t *part, size_t count)
+int await_upload_leaves(struct metadb *, const char *id, const uint16_t *, size_t count)
 {
-	(void)db, (void)part;
 	assert_string_equal(id, "session");
 	backend.left += (unsigned)count;
 	return 0;
 }
 
 /* There is no bucket, so the stream must call none of the functions after these three. */
-struct upload_object *upload_object_new(struct worker *w, const struct upload *u)
+struct upload_object *upload_object_new(struct worker *, const struct upload *)
 {
-	(void)w, (void)u;
 	return NULL;
 }
 
@@ -164,64 +151,53 @@ bool upload_objects_open(void)
 	return false;
 }
 
-void upload_object_offer(struct upload_object *o, struct buf *block)
+void upload_object_offer(struct upload_object *, struct buf *)
 {
-	(void)o, (void)block;
 	abort();
 }
 
-bool upload_object_part_due(const struct upload_object *o, uint64_t size)
+bool upload_object_part_due(const struct upload_object *, uint64_t)
 {
-	(void)o, (void)size;
 	abort();
 }
 
-int await_upload_object_advance(struct upload_object *o, uint64_t size)
+int await_upload_object_advance(struct upload_object *, uint64_t)
 {
-	(void)o, (void)size;
 	abort();
 }
 
-int await_upload_object_flush(struct upload_object *o)
+int await_upload_object_flush(struct upload_object *)
 {
-	(void)o;
 	abort();
 }
 
-int await_upload_object_confirm(struct upload_object *o, const struct digest *digest)
+int await_upload_object_confirm(struct upload_object *, const struct digest *)
 {
-	(void)o, (void)digest;
 	abort();
 }
 
-int await_upload_object_prepare(struct upload_object *o)
+int await_upload_object_prepare(struct upload_object *)
 {
-	(void)o;
 	abort();
 }
 
-int await_upload_object_finish(struct upload_object *o, const struct upload *u,
-			       struct upload_seal *seal, const struct digest *digest)
+int await_upload_object_finish(struct upload_object *, const struct upload *,
+			       struct upload_seal *, const struct digest *)
 {
-	(void)o, (void)u, (void)seal, (void)digest;
 	abort();
 }
 
-int await_upload_seal(struct metadb *db, struct upload *u, const struct upload_chunk *chunk,
-		      size_t count, const void *state, size_t state_len,
-		      const struct digest *digest, bool create_object,
-		      const struct auth_snapshot *snapshot, struct upload_seal *out)
+int await_upload_seal(struct metadb *, struct upload *, const struct upload_chunk *, size_t,
+		      const void *, size_t, const struct digest *, bool,
+		      const struct auth_snapshot *, struct upload_seal *)
 {
-	(void)db, (void)u, (void)chunk, (void)count, (void)state, (void)state_len;
-	(void)digest, (void)create_object, (void)snapshot, (void)out;
 	abort();
 }
 
-int await_upload_commit_stored(struct metadb *db, const struct upload *u,
-			       const struct upload_seal *seal, const struct digest *digest,
-			       struct upload_commit *out)
+int await_upload_commit_stored(struct metadb *, const struct upload *,
+			       const struct upload_seal *, const struct digest *,
+			       struct upload_commit *)
 {
-	(void)db, (void)u, (void)seal, (void)digest, (void)out;
 	abort();
 }
 
@@ -311,9 +287,8 @@ static void await_resume(struct upload_stream *s)
 	assert_int_equal(await_commit(s), 0);
 }
 
-static void sources_end_fail_and_resume_in_one_stream(void **state)
+static void sources_end_fail_and_resume_in_one_stream(void **)
 {
-	(void)state;
 	run(await_resume);
 	assert_true(backend.committed);
 	assert_int_equal(backend.recorded, BLOB_SIZE);
@@ -340,9 +315,8 @@ static void await_stale(struct upload_stream *s)
 	assert_int_equal(await_commit(s), 0);
 }
 
-static void stale_snapshot_loses_and_repeats_no_bytes(void **state)
+static void stale_snapshot_loses_and_repeats_no_bytes(void **)
 {
-	(void)state;
 	run(await_stale);
 	assert_int_equal(backend.stored, BLOB_SIZE);
 	assert_int_equal(backend.recorded, BLOB_SIZE);
@@ -354,9 +328,8 @@ static void await_cancel(struct upload_stream *s)
 	assert_int_equal(backend.recorded, 0);
 }
 
-static void canceled_stream_is_recorded_in_the_background(void **state)
+static void canceled_stream_is_recorded_in_the_background(void **)
 {
-	(void)state;
 	run(await_cancel);
 	assert_int_equal(backend.recorded, 5000);
 }
@@ -367,9 +340,8 @@ static void await_short_blob(struct upload_stream *s)
 	assert_int_equal(await_commit(s), ERR_BAD_DIGEST);
 }
 
-static void wrong_digest_reports_the_orphaned_chunk(void **state)
+static void wrong_digest_reports_the_orphaned_chunk(void **)
 {
-	(void)state;
 	run(await_short_blob);
 	assert_int_equal(backend.recorded, 0);
 	assert_int_equal(backend.left, 1);

@@ -21,7 +21,7 @@ static void assert_text(const char *actual, const char *expected)
 	assert_string_equal(actual ? actual : "(null)", expected ? expected : "(null)");
 }
 
-static void test_challenge_prefers_bearer_and_unquotes(void **state)
+static void test_challenge_prefers_bearer_and_unquotes(void **)
 {
 	static const struct {
 		const char *header;
@@ -44,7 +44,6 @@ static void test_challenge_prefers_bearer_and_unquotes(void **state)
 		{"", {0}},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		struct challenge found = {0};
 
@@ -56,11 +55,10 @@ static void test_challenge_prefers_bearer_and_unquotes(void **state)
 	}
 }
 
-static void test_scopes_are_merged(void **state)
+static void test_scopes_are_merged(void **)
 {
 	static const char own[] = "repository:a:pull,push";
 
-	(void)state;
 	assert_ptr_equal(scope_merge(arena, own, " repository:a:push,,pull "), own);
 	assert_text(scope_merge(arena, own, "repository:a:pul,pull"),
 		    "repository:a:pull,push,pul");
@@ -68,9 +66,8 @@ static void test_scopes_are_merged(void **state)
 		    "aws repository:a/b:pull repository:a:pull,push,*");
 }
 
-static void test_link_and_rate_limit(void **state)
+static void test_link_and_rate_limit(void **)
 {
-	(void)state;
 	assert_text(link_parse_next(arena, "</a?b=c,d;e>; rel=\"next\""), "/a?b=c,d;e");
 	assert_text(link_parse_next(arena, "</a>;rel=prev,</b>;x;REL=\"last next\""), "/b");
 	assert_null(link_parse_next(arena, "</a>; title=\"rel=next\"; rel=nexts"));
@@ -80,7 +77,7 @@ static void test_link_and_rate_limit(void **state)
 	assert_int_equal(rate_limit_parse("99999999999"), -1);
 }
 
-static void test_url_is_normalized(void **state)
+static void test_url_is_normalized(void **)
 {
 	static const char *const cases[][4] = {
 		/* input, URL, the repository of "app", AWS region */
@@ -105,7 +102,6 @@ static void test_url_is_normalized(void **state)
 	};
 	struct upstream_url url;
 
-	(void)state;
 	for (size_t i = 0; i < countof(cases); i++) {
 		assert_text(upstream_url_parse(arena, cases[i][0], &url), NULL);
 		assert_text(url.url, cases[i][1]);
@@ -161,9 +157,8 @@ static int64_t request_slots(int count, struct slot slot)
 	return settle() - before;
 }
 
-static int release_slots(void **state)
+static int release_slots(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < transfer_count; i++)
 		if (transfers[i].task != NULL)
 			task_cancel(transfers[i].task);
@@ -173,9 +168,8 @@ static int release_slots(void **state)
 	return (int)settle();
 }
 
-static void test_one_account_cannot_take_all_slots(void **state)
+static void test_one_account_cannot_take_all_slots(void **)
 {
-	(void)state;
 	assert_int_equal(request_slots(40, (struct slot){.account_id = 1, .layer = true}), 32);
 	assert_int_equal(request_slots(1, (struct slot){.account_id = 1}), 1);
 	assert_int_equal(request_slots(3, (struct slot){.account_id = 2, .layer = true}), 2);
@@ -189,21 +183,19 @@ static void test_one_account_cannot_take_all_slots(void **state)
 	assert_int_equal(settle(), 40 + 1);
 }
 
-static void test_jobs_leave_slots_for_clients(void **state)
+static void test_jobs_leave_slots_for_clients(void **)
 {
 	struct slot job = {.account_id = 1, .job = true, .layer = true};
 
-	(void)state;
 	for (job.remote_id = 1; job.remote_id <= 3; job.remote_id++)
 		assert_int_equal(request_slots(5, job), job.remote_id < 3 ? 4 : 0);
 	assert_int_equal(request_slots(30, (struct slot){.account_id = 1, .layer = true}), 24);
 }
 
-static void test_setting_limits_only_layer_transfers(void **state)
+static void test_setting_limits_only_layer_transfers(void **)
 {
 	char why[128];
 
-	(void)state;
 	assert_int_equal(settings_set("gateway.remote_transfers", "4", why, sizeof(why)), 0);
 	assert_int_equal(request_slots(9, (struct slot){.account_id = 1, .layer = true}), 4);
 	assert_int_equal(request_slots(9, (struct slot){.account_id = 2, .layer = true}), 1);

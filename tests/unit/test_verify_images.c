@@ -44,9 +44,8 @@ static json_int_t complete_images(const char *stored)
 	return complete;
 }
 
-static void index_needs_every_chunk_of_its_children(void **state)
+static void index_needs_every_chunk_of_its_children(void **)
 {
-	(void)state;
 	assert_int_equal(complete_images("7 " HEX("d") "\n7 " HEX("e") "\n"), 1);
 	assert_int_equal(complete_images("7 " HEX("d") "\n"), 0);
 	/* A chunk of another generation does not count. */

@@ -29,13 +29,12 @@ static void assert_rising(int (*compare)(const char *, const char *), const char
 		}
 }
 
-static void every_pair_of_examples_is_ordered(void **state)
+static void every_pair_of_examples_is_ordered(void **)
 {
-	(void)state;
 	assert_rising(version_order, rising, countof(rising));
 }
 
-static void prereleases_precede_releases_and_variants(void **state)
+static void prereleases_precede_releases_and_variants(void **)
 {
 	static const char *const tags[] = {
 		"1.1.1",      "1.1.1a",	    "v1.30.3-rc1-k3s1", "v1.30.3-k3s1",
@@ -43,11 +42,10 @@ static void prereleases_precede_releases_and_variants(void **state)
 		"3.13.0-rc2", "3.13.0.rc3", "3.13.0-slim",	"3.13.0",
 	};
 
-	(void)state;
 	assert_rising(version_order, tags, countof(tags));
 }
 
-static void semver_precedence(void **state)
+static void semver_precedence(void **)
 {
 	static const char *const tags[] = {
 		"latest",	 "1.9.0_z",	 "1.10.0",	 "2.0.0-2",    "2.0.0-10_b",
@@ -56,7 +54,6 @@ static void semver_precedence(void **state)
 		"2.0.0_1",	 "v2.0.1",	 "2.1",		 "10.0.0",
 	};
 
-	(void)state;
 	assert_rising(semver_order, tags, countof(tags));
 	assert_int_equal(semver_order("1.0.0_b2c3d4e", "1.0.0"), 0);
 	assert_int_equal(semver_order("1.0.0-rc.1_a.1", "1.0.0-rc.1_a.2"), 0);

@@ -44,17 +44,15 @@ static void on_done(struct call *c, int rc, const struct wire_reply *reply, stru
 		call_cancel(&table, &p->cancel_next->call);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	loop = loop_new();
 	calls_init(&table, loop);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	calls_fini(&table);
 	loop_free(loop);
 	return 0;
@@ -68,12 +66,11 @@ static bool reply_to(uint64_t id, enum wire_op op)
 	return calls_match(&table, &reply, &msg);
 }
 
-static void test_replies_find_their_calls(void **state)
+static void test_replies_find_their_calls(void **)
 {
 	struct probe_call calls[100] = {{.ends = 0}};
 	uint64_t ids[100];
 
-	(void)state;
 	for (int i = 0; i < 100; i++)
 		ids[i] = call_begin(&table, &calls[i].call, WIRE_GET, 0, 1000, on_done);
 	assert_int_equal(table.waiting, 100);
@@ -89,12 +86,11 @@ static void test_replies_find_their_calls(void **state)
 	assert_int_equal(table.waiting, 0);
 }
 
-static void test_late_and_wrong_replies(void **state)
+static void test_late_and_wrong_replies(void **)
 {
 	struct probe_call a = {.ends = 0}, b = {.ends = 0};
 	uint64_t id = call_begin(&table, &a.call, WIRE_PUT, 100, 50, on_done);
 
-	(void)state;
 	assert_false(reply_to(id + 1, WIRE_PUT));
 	calls_expire(&table, 149);
 	assert_int_equal(a.ends, 0);
@@ -110,12 +106,11 @@ static void test_late_and_wrong_replies(void **state)
 }
 
 /* Deadlines may come in any order. */
-static void test_timeouts_in_order(void **state)
+static void test_timeouts_in_order(void **)
 {
 	static const int64_t timeouts[] = {500, 100, 300, 200, 400, 100};
 	struct probe_call calls[6] = {{.ends = 0}};
 
-	(void)state;
 	for (int i = 0; i < 6; i++)
 		call_begin(&table, &calls[i].call, WIRE_GET, 1000, timeouts[i], on_done);
 	for (int64_t now = 1000; now <= 1600; now += 50) {
@@ -125,11 +120,10 @@ static void test_timeouts_in_order(void **state)
 	}
 }
 
-static void test_lost_peer(void **state)
+static void test_lost_peer(void **)
 {
 	struct probe_call calls[10] = {{.ends = 0}}, next = {.ends = 0};
 
-	(void)state;
 	/* One begins another call in its done, one cancels a neighbour. */
 	calls[2].begin_next = &next;
 	calls[4].cancel_next = &calls[7];
@@ -147,12 +141,11 @@ static void test_lost_peer(void **state)
 	assert_int_equal(next.ends, 1);
 }
 
-static void test_cancelled_is_silent(void **state)
+static void test_cancelled_is_silent(void **)
 {
 	struct probe_call a = {.ends = 0};
 	uint64_t id = call_begin(&table, &a.call, WIRE_GET, 0, 10, on_done);
 
-	(void)state;
 	call_cancel(&table, &a.call);
 	call_cancel(&table, &a.call);
 	assert_false(reply_to(id, WIRE_GET));
@@ -162,7 +155,7 @@ static void test_cancelled_is_silent(void **state)
 }
 
 /* Payload that nobody takes is released, what is taken stays. */
-static void test_payload(void **state)
+static void test_payload(void **)
 {
 	struct buf_pool *pool = buf_pool_new(loop, 1 << 20);
 	struct probe_call a = {.ends = 0};
@@ -170,7 +163,6 @@ static void test_payload(void **state)
 	struct wire_reply reply = {.op = WIRE_GET, .id = id};
 	struct zmsg msg = {.parts = 2};
 
-	(void)state;
 	msg.part[0] = buf_get(pool, 100);
 	msg.part[1] = buf_get(pool, 200);
 	assert_true(calls_match(&table, &reply, &msg));

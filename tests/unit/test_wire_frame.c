@@ -12,16 +12,14 @@
 
 static struct arena *arena;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	arena = arena_new();
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	arena_free(arena);
 	return 0;
 }
@@ -74,13 +72,12 @@ static int reply_there_and_back(const struct wire_reply *m, struct wire_reply *o
 static const struct sha256_midstate midstates[WIRE_BLOCKS_MAX] = {
 	[WIRE_BLOCKS_MAX - 1] = {{7}}};
 
-static void test_every_request_comes_back(void **state)
+static void test_every_request_comes_back(void **)
 {
 	struct wire_pair pair = pair_of(3, 1ull << 63, WIRE_CHUNK_MAX);
 	unsigned char packed[2 * WIRE_PAIR_BYTES];
 	struct wire_request req, out;
 
-	(void)state;
 	req = request_of(WIRE_PUT);
 	req.put = (struct wire_put){.pair = pair, .ticket = 99, .crcs = WIRE_BLOCKS_MAX};
 	req.put.crc[WIRE_BLOCKS_MAX - 1] = 0xfedcba98;
@@ -126,11 +123,10 @@ static void test_every_request_comes_back(void **state)
 	assert_true(peer_key_same(&out.pull.key, &req.pull.key));
 }
 
-static void test_an_announcement_comes_back(void **state)
+static void test_an_announcement_comes_back(void **)
 {
 	struct wire_request req, out;
 
-	(void)state;
 	req = request_of(WIRE_ANNOUNCE);
 	snprintf(req.announce.uuid, sizeof(req.announce.uuid),
 		 "0b1c2d3e-0000-4000-8000-000000000001");
@@ -152,7 +148,7 @@ static void test_an_announcement_comes_back(void **state)
 	assert_true(peer_key_same(&out.announce.next_key, &req.announce.next_key));
 }
 
-static void test_pg_positions(void **state)
+static void test_pg_positions(void **)
 {
 	struct wire_pg_position seen = {2, 100, 7};
 	struct wire_reply m = {.op = WIRE_ANNOUNCE,
@@ -162,7 +158,6 @@ static void test_pg_positions(void **state)
 	unsigned char *bytes;
 	size_t len;
 
-	(void)state;
 	assert_int_equal(reply_there_and_back(&m, &reply), 0);
 	assert_memory_equal(&reply.announced.pg_position, &m.announced.pg_position,
 			    sizeof(seen));
@@ -184,12 +179,11 @@ static void test_pg_positions(void **state)
 	assert_memory_equal(&seen, (&(struct wire_pg_position){3, 1, 8}), sizeof(seen));
 }
 
-static void test_lists_of_several_partitions(void **state)
+static void test_lists_of_several_partitions(void **)
 {
 	struct wire_pair pair = pair_of(1, 1, 1);
 	struct wire_request req, out;
 
-	(void)state;
 	req = request_of(WIRE_LIST);
 	req.list = (struct wire_list){
 		.partition = 16381, .partitions = 3, .limit = WIRE_PAIRS_MAX, .after = pair};
@@ -206,7 +200,7 @@ static void test_lists_of_several_partitions(void **state)
 	assert_true(out.list.sums);
 }
 
-static void test_sums_of_partitions(void **state)
+static void test_sums_of_partitions(void **)
 {
 	struct partition_sum a = {1, 0x1122334455667788}, b = {0xffffffff, 9};
 	unsigned char packed[2 * WIRE_SUM_BYTES];
@@ -214,7 +208,6 @@ static void test_sums_of_partitions(void **state)
 	struct partition_sum sum;
 	uint16_t part;
 
-	(void)state;
 	assert_int_equal(reply_there_and_back(&m, &out), 0);
 	assert_false(out.listed.summed); /* as an older daemon answers */
 	wire_sum_pack(packed, 0, 7, &a);
@@ -235,11 +228,10 @@ static void test_sums_of_partitions(void **state)
 	assert_int_equal(reply_there_and_back(&m, &out), ERR_PROTOCOL);
 }
 
-static void test_every_reply_comes_back(void **state)
+static void test_every_reply_comes_back(void **)
 {
 	struct wire_reply m = {.op = WIRE_GET, .id = 5, .epoch = 9}, out;
 
-	(void)state;
 	m.got = (struct wire_got){.gen = 8, .total = 70000, .crc = {1, 0xffffffff}, .crcs = 2};
 	assert_int_equal(reply_there_and_back(&m, &out), 0);
 	assert_int_equal(out.op, WIRE_GET);
@@ -272,12 +264,11 @@ static void test_every_reply_comes_back(void **state)
 	assert_int_equal(out.listed.pairs.count, 0);
 }
 
-static void test_encrypted_put(void **state)
+static void test_encrypted_put(void **)
 {
 	struct wire_request req = request_of(WIRE_PUT), out;
 	struct wire_reply m = {.op = WIRE_PUT, .reserved.ticket = 7}, reply;
 
-	(void)state;
 	req.put = (struct wire_put){.pair = pair_of(1, 1, WIRE_CHUNK_MAX),
 				    .encrypted = true,
 				    .cipher = {{1}, {2}, {[15] = 3}}};
@@ -314,13 +305,12 @@ static void assert_refused(const struct wire_request *req)
 	assert_int_equal(there_and_back(req, &out), ERR_PROTOCOL);
 }
 
-static void test_ranges_are_checked(void **state)
+static void test_ranges_are_checked(void **)
 {
 	struct wire_pair pair = pair_of(1, 1, WIRE_CHUNK_MAX + 1);
 	struct wire_request req, out;
 	struct wire_reply m;
 
-	(void)state;
 	req = request_of(WIRE_VERIFY);
 	req.verify.pair = pair;
 	assert_refused(&req);
@@ -368,13 +358,12 @@ static void test_ranges_are_checked(void **state)
 }
 
 /* Version is the first field: tag 0x08. */
-static void test_versions(void **state)
+static void test_versions(void **)
 {
 	struct wire_request req = request_of(WIRE_PING), out;
 	unsigned char *bytes;
 	size_t len;
 
-	(void)state;
 	bytes = frame_encode_request(arena, &req, &len);
 	assert_int_equal(bytes[0], 0x08);
 	assert_int_equal(bytes[1], WIRE_VERSION);
@@ -387,7 +376,7 @@ static void test_versions(void **state)
 }
 
 /* A newer peer's unknown field (number 100, varint) is skipped. */
-static void test_unknown_fields(void **state)
+static void test_unknown_fields(void **)
 {
 	struct wire_request req = request_of(WIRE_RESERVE), out;
 	static const unsigned char more[] = {0xa0, 0x06, 0x01};
@@ -395,7 +384,6 @@ static void test_unknown_fields(void **state)
 	void *encoded;
 	size_t len;
 
-	(void)state;
 	req.reserve.len = 1234;
 	encoded = frame_encode_request(arena, &req, &len);
 	memcpy(bytes, encoded, len);
@@ -405,14 +393,13 @@ static void test_unknown_fields(void **state)
 }
 
 /* Every cut and every flipped byte of a message either decodes within ranges or is refused. */
-static void test_damage(void **state)
+static void test_damage(void **)
 {
 	struct wire_request req = request_of(WIRE_PUT), out;
 	unsigned char bytes[512];
 	void *encoded;
 	size_t len;
 
-	(void)state;
 	req.put = (struct wire_put){.pair = pair_of(9, 9, 100)};
 	encoded = frame_encode_request(arena, &req, &len);
 	for (size_t cut = 0; cut < len; cut++)
@@ -428,14 +415,13 @@ static void test_damage(void **state)
 	}
 }
 
-static void test_statuses(void **state)
+static void test_statuses(void **)
 {
 	static const int codes[] = {0,		 ERR_UNAVAILABLE, ERR_NOT_FOUND,
 				    ERR_CORRUPT, ERR_BAD_DIGEST,  ERR_STALE_EPOCH,
 				    ERR_FULL,	 ERR_POISONED,	  ERR_PROTOCOL,
 				    -ETIMEDOUT};
 
-	(void)state;
 	for (size_t i = 0; i < countof(codes); i++)
 		assert_int_equal(wire_status_decode(wire_status_encode(codes[i])), codes[i]);
 	assert_int_equal(wire_status_decode(wire_status_encode(-ENOENT)), ERR_UNAVAILABLE);
@@ -443,7 +429,7 @@ static void test_statuses(void **state)
 }
 
 /* Keys out of order could not be searched. */
-static void test_lists_of_keys(void **state)
+static void test_lists_of_keys(void **)
 {
 	unsigned char packed[2 * PEER_ENTRY_BYTES] = {0};
 	struct peer_key second = {.bytes = {5}, .set = true},
@@ -452,7 +438,6 @@ static void test_lists_of_keys(void **state)
 			       .announced = {.keys = {70, packed, 2}, .new_key = WIRE_KEY_USE}};
 	struct wire_reply reply;
 
-	(void)state;
 	packed[PEER_KEY_BYTES] = PEER_GATEWAY;
 	packed[PEER_ENTRY_BYTES] = 5;
 	packed[PEER_ENTRY_BYTES + PEER_KEY_BYTES] = PEER_DAEMON;

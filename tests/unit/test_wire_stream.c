@@ -118,9 +118,8 @@ static void close_both(void)
 	loop_turn(loop, 0);
 }
 
-static void count_sent(struct wire_stream_out *o)
+static void count_sent(struct wire_stream_out *)
 {
-	(void)o;
 	sent++;
 }
 
@@ -179,11 +178,10 @@ static void exchange(bool from_memory)
 	fclose(file);
 }
 
-static void messages_arrive_complete(void **state)
+static void messages_arrive_complete(void **)
 {
 	struct wire_stream_out question = {.done = count_sent};
 
-	(void)state;
 	open_both(NULL, NULL);
 	TURN_UNTIL(client.up && server.up);
 	wire_stream_send(client.stream, "question", 8, &question);
@@ -194,12 +192,11 @@ static void messages_arrive_complete(void **state)
 	close_both();
 }
 
-static void shared_secret_enables_tls(void **state)
+static void shared_secret_enables_tls(void **)
 {
 	struct stream_side side = client_side(9, 7);
 	struct wire_stream_out question = {.done = count_sent};
 
-	(void)state;
 	open_both(&side, &server_side);
 	TURN_UNTIL(client.up && server.up);
 	wire_stream_send(client.stream, "question", 8, &question);
@@ -210,11 +207,10 @@ static void shared_secret_enables_tls(void **state)
 	close_both();
 }
 
-static void unknown_peers_are_rejected(void **state)
+static void unknown_peers_are_rejected(void **)
 {
 	struct stream_side wrong_secret = client_side(9, 8), unknown = client_side(8, 7);
 
-	(void)state;
 	open_both(&wrong_secret, &server_side);
 	TURN_UNTIL(client.ended != 0 && server.ended != 0);
 	assert_false(client.up || server.up);
@@ -265,12 +261,11 @@ static void expect_rejection(int fd, const unsigned char *message, struct end *r
 	assert_int_equal(receiver->messages, before);
 }
 
-static void modified_or_replayed_messages_end_the_stream(void **state)
+static void modified_or_replayed_messages_end_the_stream(void **)
 {
 	unsigned char recorded[2][RECORDED], earlier[RECORDED];
 	int fds[2];
 
-	(void)state;
 	for (size_t at = STREAM_LEAD; at < RECORDED; at += 7) {
 		record_messages(fds, recorded);
 		recorded[0][at] ^= 1;
@@ -300,12 +295,11 @@ static void modified_or_replayed_messages_end_the_stream(void **state)
 }
 
 /* More messages than one key may encrypt. */
-static void both_ends_change_the_key_together(void **state)
+static void both_ends_change_the_key_together(void **)
 {
 	static struct wire_stream_out out[1000];
 	struct stream_side side = client_side(9, 7);
 
-	(void)state;
 	open_both(&side, &server_side);
 	for (unsigned total = 1000; total <= 66000; total += 1000) {
 		for (size_t i = 0; i < 1000; i++) {
@@ -341,14 +335,13 @@ static SSL *server_with_certificate(SSL_CTX *ctx, int fd)
 }
 
 /* A peer without the secret cannot impersonate the server with its own certificate. */
-static void certificate_cannot_replace_the_shared_secret(void **state)
+static void certificate_cannot_replace_the_shared_secret(void **)
 {
 	struct stream_side side = client_side(9, 7);
 	SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
 	SSL *ssl;
 	int fds[2];
 
-	(void)state;
 	make_pair(fds);
 	ssl = server_with_certificate(ctx, fds[1]);
 	open_end(&client, fds[0], &side);
@@ -376,19 +369,17 @@ static void expect_end(const void *bytes, size_t len)
 	close(fds[1]);
 }
 
-static void message_lengths_are_limited(void **state)
+static void message_lengths_are_limited(void **)
 {
-	(void)state;
 	expect_end("\0\0\0\0\1\0\0\0", 8);	   /* no header */
 	expect_end("\1\x10\0\0\1\0\0\0", 8);	   /* a header of 4097 bytes */
 	expect_end("\1\0\0\0\xff\xff\xff\xff", 8); /* a payload of 4 GiB */
 }
 
-static void paused_stream_does_not_read(void **state)
+static void paused_stream_does_not_read(void **)
 {
 	struct wire_stream_out out[2] = {{.done = count_sent}, {.done = count_sent}};
 
-	(void)state;
 	open_both(NULL, NULL);
 	TURN_UNTIL(client.up && server.up);
 	wire_stream_pause(server.stream, true);
@@ -410,13 +401,12 @@ static void paused_stream_does_not_read(void **state)
 	close_both();
 }
 
-static void refused_connection_ends_the_stream(void **state)
+static void refused_connection_ends_the_stream(void **)
 {
 	struct sockaddr_storage at;
 	socklen_t len;
 	int listener = socket(AF_INET, SOCK_STREAM, 0), fd;
 
-	(void)state;
 	assert_int_equal(address_socket("127.0.0.1", 0, &at, &len), 0);
 	assert_int_equal(bind(listener, (struct sockaddr *)&at, len), 0);
 	assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &len), 0);
@@ -428,18 +418,16 @@ static void refused_connection_ends_the_stream(void **state)
 	close(listener);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	signal(SIGPIPE, SIG_IGN);
 	loop = loop_new();
 	pool = buf_pool_new(loop, 1 << 20);
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	buf_pool_free(pool);
 	loop_free(loop);
 	return 0;

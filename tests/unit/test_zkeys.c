@@ -29,15 +29,13 @@ static size_t received_bytes;
 static struct peer_key received_key;
 static char directory[] = "/tmp/packhouse-zkeys-XXXXXX";
 
-static bool is_known(void *arg, const struct peer_key *key)
+static bool is_known(void *, const struct peer_key *key)
 {
-	(void)arg;
 	return peer_key_same(key, &known);
 }
 
-static void on_message(void *arg, struct zmsg *msg)
+static void on_message(void *, struct zmsg *msg)
 {
-	(void)arg;
 	received++;
 	received_key = msg->key;
 	received_bytes = 0;
@@ -47,15 +45,13 @@ static void on_message(void *arg, struct zmsg *msg)
 	}
 }
 
-static const struct peer_key *right_key(void *arg, unsigned attempt)
+static const struct peer_key *right_key(void *, unsigned)
 {
-	(void)arg, (void)attempt;
 	return &server_pair.public;
 }
 
-static const struct peer_key *second_is_right(void *arg, unsigned attempt)
+static const struct peer_key *second_is_right(void *, unsigned attempt)
 {
-	(void)arg;
 	return attempt == 0 ? &wrong_pair.public : &server_pair.public;
 }
 
@@ -71,11 +67,10 @@ static void load(const char *name, struct zkey_pair *out)
 	assert_true(out->public.set);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
 	static const struct zsock_handler handler = {.on_message = on_message};
 
-	(void)state;
 	loop = loop_new();
 	pool = buf_pool_new(loop, (size_t)16 << 20);
 	zsock_setup(1);
@@ -89,9 +84,8 @@ static int setup(void **state)
 	return zsock_router(loop, pool, "127.0.0.1:0", &options, &handler, NULL, &router);
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	zsock_close(router);
 	zkeys_close();
 	zsock_teardown();
@@ -149,11 +143,10 @@ static void await_received(unsigned count)
 	}
 }
 
-static void test_message_identifies_its_sender(void **state)
+static void test_message_identifies_its_sender(void **)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &client_pair, right_key);
 
-	(void)state;
 	await_up(z);
 	send_text(z, FRAME);
 	await_received(1);
@@ -162,11 +155,10 @@ static void test_message_identifies_its_sender(void **state)
 	zsock_close(z);
 }
 
-static void test_client_is_accepted_once_its_key_is_authorized(void **state)
+static void test_client_is_accepted_once_its_key_is_authorized(void **)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &wrong_pair, right_key);
 
-	(void)state;
 	turn_for(300);
 	assert_false(zsock_up(z));
 	known = wrong_pair.public;
@@ -174,32 +166,29 @@ static void test_client_is_accepted_once_its_key_is_authorized(void **state)
 	zsock_close(z);
 }
 
-static void test_a_client_without_a_key_is_refused(void **state)
+static void test_a_client_without_a_key_is_refused(void **)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &client_pair, NULL);
 
-	(void)state;
 	turn_for(300);
 	assert_false(zsock_up(z));
 	zsock_close(z);
 }
 
-static void test_the_next_key_of_the_server_is_tried(void **state)
+static void test_the_next_key_of_the_server_is_tried(void **)
 {
 	struct zsock *z = connect_to(zsock_endpoint(router), &client_pair, second_is_right);
 
-	(void)state;
 	await_up(z);
 	zsock_close(z);
 }
 
-static void test_clients_with_and_without_keys_coexist(void **state)
+static void test_clients_with_and_without_keys_coexist(void **)
 {
 	struct zsock *with = connect_to(zsock_endpoint(router), &client_pair, right_key);
 	struct zsock *without;
 	char address[ADDRESS_TEXT_MAX];
 
-	(void)state;
 	await_up(with);
 	assert_int_equal(zsock_router_add_open(router, "127.0.0.1:0", address), 0);
 	without = connect_to(address, &client_pair, NULL);
@@ -240,19 +229,17 @@ static void forward(struct relay *r, int from)
 	assert_int_equal(write(r->side[1 - from], bytes, (size_t)len), len);
 }
 
-static void on_client(void *arg, int ready)
+static void on_client(void *arg, int)
 {
-	(void)ready;
 	forward(arg, 0);
 }
 
-static void on_server(void *arg, int ready)
+static void on_server(void *arg, int)
 {
-	(void)ready;
 	forward(arg, 1);
 }
 
-static void on_accept(void *arg, int ready)
+static void on_accept(void *arg, int)
 {
 	const char *port = strrchr(zsock_endpoint(router), ':') + 1;
 	struct sockaddr_in to = {.sin_family = AF_INET,
@@ -260,7 +247,6 @@ static void on_accept(void *arg, int ready)
 				 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	struct relay *r = arg;
 
-	(void)ready;
 	watch_want(&r->watch[2], 0); /* one connection is enough */
 	r->side[0] = accept(r->listener, NULL, NULL);
 	r->side[1] = socket(AF_INET, SOCK_STREAM, 0);
@@ -295,13 +281,12 @@ static void relay_close(struct relay *r)
 	close(r->listener);
 }
 
-static void test_one_changed_bit_ends_the_connection(void **state)
+static void test_one_changed_bit_ends_the_connection(void **)
 {
 	int64_t end = clock_now_ms() + PATIENCE_MS;
 	struct relay relay = {.turn_a_bit = false};
 	struct zsock *z;
 
-	(void)state;
 	relay_open(&relay);
 	z = connect_to(relay.address, &client_pair, right_key);
 	await_up(z);
@@ -318,13 +303,12 @@ static void test_one_changed_bit_ends_the_connection(void **state)
 	relay_close(&relay);
 }
 
-static void test_key_pair_is_created_once_and_private_to_its_owner(void **state)
+static void test_key_pair_is_created_once_and_private_to_its_owner(void **)
 {
 	struct zkey_pair again;
 	struct stat file;
 	char path[128];
 
-	(void)state;
 	load("server", &again);
 	assert_memory_equal(&again, &server_pair, sizeof(again));
 	snprintf(path, sizeof(path), "%s/server", directory);
@@ -337,12 +321,11 @@ static void test_key_pair_is_created_once_and_private_to_its_owner(void **state)
 	assert_int_equal(zkeys_load(path, &again), -ENOENT);
 }
 
-static void test_next_key_pair_is_stored_beside_the_current_one(void **state)
+static void test_next_key_pair_is_stored_beside_the_current_one(void **)
 {
 	struct zkey_pair old, next, again;
 	char path[128];
 
-	(void)state;
 	load("replaced", &old);
 	snprintf(path, sizeof(path), "%s/replaced", directory);
 	assert_int_equal(zkeys_advance(path), -ENOENT);
@@ -357,18 +340,16 @@ static void test_next_key_pair_is_stored_beside_the_current_one(void **state)
 	unlink(path);
 }
 
-static int make_directory(void **state)
+static int make_directory(void **)
 {
-	(void)state;
 	return mkdtemp(directory) == NULL;
 }
 
-static int remove_directory(void **state)
+static int remove_directory(void **)
 {
 	static const char *const names[] = {"server", "client", "wrong"};
 	char path[128];
 
-	(void)state;
 	for (unsigned i = 0; i < 3; i++) {
 		snprintf(path, sizeof(path), "%s/%s", directory, names[i]);
 		unlink(path);

@@ -297,11 +297,10 @@ static const char *deletion_path(const char *package, const json_t *version)
 }
 
 /* Signature tags do not count when the registry looks for the last tagged version. */
-static bool is_regular_tag(const json_t *tag, const void *unused)
+static bool is_regular_tag(const json_t *tag, const void *)
 {
 	const char *name = text_at(tag, "name");
 
-	(void)unused;
 	return strncmp(name, "sha256-", strlen("sha256-")) != 0 || strlen(name) < DIGEST_LENGTH;
 }
 

@@ -29,9 +29,8 @@ const char *source_ca_file(void)
 	return path != NULL && access(path, R_OK) == 0 ? path : NULL;
 }
 
-static int poll_session(void *unused)
+static int poll_session(void *)
 {
-	(void)unused;
 	keep_session();
 	return 0;
 }

@@ -194,11 +194,10 @@ static bool consists_of(const char *text, const char *allowed, size_t max)
 	return len > 0 && len <= max && strspn(text, allowed) == len;
 }
 
-static const char *as_pattern(struct arena *a, const char *text)
+static const char *as_pattern(struct arena *, const char *text)
 {
 	int wildcards = 0;
 
-	(void)a;
 	if (!consists_of(text, LOWER_DIGITS "._-/*?", REPOSITORY_MAX))
 		return NULL;
 	for (const char *c = text; *c != '\0'; c++)
@@ -206,9 +205,8 @@ static const char *as_pattern(struct arena *a, const char *text)
 	return wildcards <= WILDCARDS_MAX ? text : NULL;
 }
 
-static const char *as_signer(struct arena *a, const char *text)
+static const char *as_signer(struct arena *, const char *text)
 {
-	(void)a;
 	return consists_of(text, ALNUM "._-", NAME_BYTES) ? text : NULL;
 }
 
@@ -271,9 +269,8 @@ static const char *as_time(struct arena *a, const char *text)
 		       : NULL;
 }
 
-static const char *as_reason(struct arena *a, const char *text)
+static const char *as_reason(struct arena *, const char *text)
 {
-	(void)a;
 	return text[strspn(text, " \t\r\n")] != '\0' && strlen(text) <= REASON_BYTES ? text
 										     : NULL;
 }

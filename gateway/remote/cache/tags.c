@@ -91,13 +91,12 @@ static void append(struct tag_list *list, const char *tag)
 }
 
 /* Returns 1 to end the list early. */
-static int add_page(struct arena *a, const json_t *items, void *arg)
+static int add_page(struct arena *, const json_t *items, void *arg)
 {
 	struct reader *r = arg;
 	struct tag_list *list = r->list;
 	int64_t elapsed_ms = clock_now_ms() - r->started_ms;
 
-	(void)a;
 	r->lookup->responsive = true;
 	if (r->pages++ == 0)
 		list->slow = elapsed_ms > LOOKUP_STALE_WAIT_MS;

@@ -43,12 +43,11 @@ static int await_check_pull(struct rule *r, struct arena *a, const struct refere
 	return rc;
 }
 
-static int await_first_tag(struct rule *r, struct arena *a, const json_t *items, void *arg)
+static int await_first_tag(struct rule *r, struct arena *, const json_t *items, void *arg)
 {
 	struct reference *sample = arg;
 	const char *tag = json_string_value(json_array_get(items, 0));
 
-	(void)a;
 	if (tag != NULL && tag_valid(tag, strlen(tag)))
 		sample->tag = arena_strdup(r->run->arena, tag);
 	return 1;

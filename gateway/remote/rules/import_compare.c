@@ -25,10 +25,8 @@ struct comparison {
 	struct rule_failure limited; /* after a rate limit, it applies to all further images */
 };
 
-static int await_tags_page(struct rule *r, struct arena *a, const json_t *items, void *tags)
+static int await_tags_page(struct rule *, struct arena *, const json_t *items, void *tags)
 {
-	(void)r;
-	(void)a;
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		const char *tag = json_string_value(json_array_get(items, i));
 

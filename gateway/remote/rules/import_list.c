@@ -66,13 +66,11 @@ struct catalog {
 	json_t *names;
 };
 
-static int await_catalog_page(struct rule *r, struct arena *a, const json_t *items, void *arg)
+static int await_catalog_page(struct rule *, struct arena *, const json_t *items, void *arg)
 {
 	const struct catalog *c = arg;
 	size_t len = strlen(c->path);
 
-	(void)r;
-	(void)a;
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		const char *name = json_string_value(json_array_get(items, i));
 
@@ -83,12 +81,8 @@ static int await_catalog_page(struct rule *r, struct arena *a, const json_t *ite
 	return 0;
 }
 
-static int await_ignore_page(struct rule *r, struct arena *a, const json_t *items, void *arg)
+static int await_ignore_page(struct rule *, struct arena *, const json_t *, void *)
 {
-	(void)r;
-	(void)a;
-	(void)items;
-	(void)arg;
 	return 0;
 }
 

@@ -265,21 +265,19 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 	return conflict_or(rc);
 }
 
-static int await_delete(struct rule *r, struct arena *a, const char *tag, const char *current)
+static int await_delete(struct rule *r, struct arena *, const char *tag, const char *current)
 {
 	struct manifest_precondition unchanged = {
 		.by_tag = true, .if_match = &current, .if_match_count = 1};
 
-	(void)a;
 	return conflict_or(
 		await_tag_delete(r->db, &(struct actor){.account_id = r->run->job.account_id},
 				 r->package_id, tag, &unchanged, false));
 }
 
-static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
+static int await_delete_manifest(struct rule *r, struct arena *, const struct digest *d,
 				 struct digest *needed_by)
 {
-	(void)a;
 	return conflict_or(await_manifest_delete(
 		r->db, &(struct actor){.account_id = r->run->job.account_id}, r->package_id, d,
 		DELETE_REVOKE, needed_by));

@@ -88,12 +88,10 @@ static int resolve_withheld(struct rule *r, const struct reference *ref,
 
 enum { TAG_LISTED = 1, LIST_READABLE };
 
-static int await_find_tag(struct rule *r, struct arena *a, const json_t *items, void *arg)
+static int await_find_tag(struct rule *, struct arena *, const json_t *items, void *arg)
 {
 	const struct reference *ref = arg;
 
-	(void)r;
-	(void)a;
 	for (size_t i = 0; !ref->is_digest && i < json_array_size(items); i++) {
 		const char *name = json_string_value(json_array_get(items, i));
 
@@ -309,12 +307,11 @@ static bool is_deferred(struct upstream_response *response)
 }
 
 static int await_delete_manifest(struct rule *r, struct arena *a, const struct digest *d,
-				 struct digest *needed_by)
+				 struct digest *)
 {
 	struct upstream_response *response;
 	int status = await_delete_reference(r, a, digest_str(a, d), &response);
 
-	(void)needed_by;
 	/* Packhouse keeps a signature unless it is revoked. Other registries lack the
 	 * parameter. */
 	if (status / 100 == 2 && is_deferred(response))

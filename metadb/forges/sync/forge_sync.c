@@ -34,9 +34,7 @@ struct compare_mode {
 	bool dry_run, keeps, silent;
 };
 
-static void ignore_report(void *arg __attribute__((unused)),
-			  enum sync_kind kind __attribute__((unused)),
-			  const char *line __attribute__((unused)))
+static void ignore_report(void *, enum sync_kind, const char *)
 {
 }
 

@@ -111,14 +111,14 @@ struct share {
 			 enum repository_role role);
 };
 
-static int await_set_person(const struct share *h, const char *name,
-			    int64_t id __attribute__((unused)), enum repository_role role)
+static int await_set_person(const struct share *h, const char *name, int64_t,
+			    enum repository_role role)
 {
 	return await_collaborator_set(h->t->s->db, h->t->s->who, h->id, name, role);
 }
 
-static int await_set_team(const struct share *h, const char *name __attribute__((unused)),
-			  int64_t id, enum repository_role role)
+static int await_set_team(const struct share *h, const char *, int64_t id,
+			  enum repository_role role)
 {
 	return await_repository_team_set(h->t->s->db, h->t->s->who, h->id, id, role);
 }

@@ -263,7 +263,7 @@ static int report(struct sync *s, const struct forge *forge, const struct forge_
 	return o->dry_run ? 0 : -EBUSY;
 }
 
-static void tell(void *arg, enum sync_kind kind __attribute__((unused)), const char *line)
+static void tell(void *arg, enum sync_kind, const char *line)
 {
 	sync_print(arg, "%s", line);
 }

@@ -87,7 +87,7 @@ static int await_renewals(struct operation *o)
 	return -ECANCELED;
 }
 
-static int await_part(void *arg, struct arena *a __attribute__((unused)), size_t part)
+static int await_part(void *arg, struct arena *, size_t part)
 {
 	struct operation *o = arg;
 	int rc = 0;

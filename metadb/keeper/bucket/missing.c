@@ -17,7 +17,7 @@ struct search {
 	size_t found_count, absent_count;
 };
 
-static int await_head(void *arg, struct arena *a, size_t i)
+static int await_head(void *arg, struct arena *, size_t i)
 {
 	struct search *s = arg;
 	const struct missing_blob *blob = &s->blob[i];
@@ -25,7 +25,6 @@ static int await_head(void *arg, struct arena *a, size_t i)
 			       : await_object_head(&s->bucket->transfer, blob->key, blob->size,
 						   NULL, NULL);
 
-	(void)a;
 	if (rc == OBJECT_INTACT) {
 		doubt_clear(blob->gen);
 		s->found[s->found_count++] = *blob;

@@ -26,7 +26,7 @@ static bool may_delete(struct keeper *k)
 	       clock_now_ms() < k->bucket.sole_until_ms;
 }
 
-static int await_delete(void *arg, struct arena *a, size_t i)
+static int await_delete(void *arg, struct arena *, size_t i)
 {
 	struct deletion *d = arg;
 	struct keeper *k = d->keeper;
@@ -34,7 +34,6 @@ static int await_delete(void *arg, struct arena *a, size_t i)
 	struct bucket_error error;
 	int rc = 0;
 
-	(void)a;
 	if (!may_delete(k))
 		return 0;
 	d->attempted[i] = true;

@@ -91,8 +91,7 @@ static int await_group(struct check *k, struct inventory *f)
 	return rc;
 }
 
-static int await_groups(void *arg, struct arena *a __attribute__((unused)),
-			size_t task __attribute__((unused)))
+static int await_groups(void *arg, struct arena *, size_t)
 {
 	struct check *k = arg;
 

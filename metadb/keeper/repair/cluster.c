@@ -26,11 +26,10 @@ static void on_map(void *arg, const struct cluster_view *view)
 			     view->node_count);
 }
 
-static void on_stale(void *arg, int64_t epoch)
+static void on_stale(void *arg, int64_t)
 {
 	struct cluster *c = arg;
 
-	(void)epoch;
 	map_watch_poke(c->map);
 }
 

@@ -139,12 +139,11 @@ static void advance(void *arg)
 	timer_start(&s->timer, (s->job != NULL ? LEASE_US : MAX(next - now, 0)) / 1000 + 1);
 }
 
-static void on_published(void *arg, int ready)
+static void on_published(void *arg, int)
 {
 	struct position_source *s = arg;
 	struct epoll_event event;
 
-	(void)ready;
 	(void)epoll_wait(s->published.fd, &event, 1, 0);
 	advance(s);
 }

@@ -128,13 +128,8 @@ bool sha256_lanes_add(uint32_t state[][8], const unsigned char *const *data, siz
 
 #else
 
-bool sha256_lanes_add(uint32_t state[][8], const unsigned char *const *data, size_t lanes,
-		      size_t blocks)
+bool sha256_lanes_add(uint32_t[][8], const unsigned char *const *, size_t, size_t)
 {
-	(void)state;
-	(void)data;
-	(void)lanes;
-	(void)blocks;
 	return false;
 }
 

@@ -293,10 +293,9 @@ sha256_pair_add *const *sha256_pair_ways(void)
 	return none;
 }
 
-bool sha256_pair_add_separate(uint32_t a[8], uint32_t b[8], const unsigned char *a_data,
-			      const unsigned char *b_data, size_t blocks)
+bool sha256_pair_add_separate(uint32_t[8], uint32_t[8], const unsigned char *,
+			      const unsigned char *, size_t)
 {
-	(void)a, (void)b, (void)a_data, (void)b_data, (void)blocks;
 	return false;
 }
 

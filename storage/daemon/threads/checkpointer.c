@@ -111,11 +111,10 @@ static void *checkpointer_main(void *arg)
 	return NULL;
 }
 
-static void on_message(void *arg, struct mailbox_message *message)
+static void on_message(void *arg, struct mailbox_message *)
 {
 	struct checkpointer *u = arg;
 
-	(void)message;
 	u->on_stats(u->arg, &u->report);
 	atomic_store(&u->posted, false);
 }

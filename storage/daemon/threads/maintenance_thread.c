@@ -81,10 +81,8 @@ static void on_commit(void *arg, struct chunkstore_op *const ops[], size_t count
 	committer_wait(m->committer, ops[0], count, bytes);
 }
 
-static void on_bad(void *arg, const struct chunk_key *key)
+static void on_bad(void *, const struct chunk_key *)
 {
-	(void)arg;
-	(void)key;
 	metric_inc(M_STORAGE_BAD);
 }
 

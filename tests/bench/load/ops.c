@@ -48,7 +48,7 @@ static bool plan_ping(struct session *s, struct items *items, struct plan *p)
 }
 
 /* A client's first request. It ignores a challenge, so the registry looks nothing up. */
-static int run_ping(struct session *s, struct items *items, struct plan *p)
+static int run_ping(struct session *s, struct items *, struct plan *p)
 {
 	struct call call = {.step = STEP_PING,
 			    .method = "GET",
@@ -56,7 +56,6 @@ static int run_ping(struct session *s, struct items *items, struct plan *p)
 			    .repository = p->item.repository,
 			    .expect = {200, 401}};
 
-	(void)items;
 	return session_call(s, &call);
 }
 
@@ -79,26 +78,23 @@ static int run_push_blob(struct session *s, struct items *items, struct plan *p)
 	return rc;
 }
 
-static bool plan_old_blob(struct session *s, struct items *items, struct plan *p)
+static bool plan_old_blob(struct session *, struct items *items, struct plan *p)
 {
-	(void)s;
 	return items_pick(items, ITEM_BLOB, data_seed(p->seed, PART_PICK), &p->item);
 }
 
-static int run_pull_blob(struct session *s, struct items *items, struct plan *p)
+static int run_pull_blob(struct session *s, struct items *, struct plan *p)
 {
 	int rc = transfer_pull(s, &p->item);
 
-	(void)items;
 	p->bytes = rc == 0 ? p->item.size : 0;
 	return rc;
 }
 
-static int run_head_blob(struct session *s, struct items *items, struct plan *p)
+static int run_head_blob(struct session *s, struct items *, struct plan *p)
 {
 	int rc = transfer_head(s, &p->item);
 
-	(void)items;
 	if (rc == 0)
 		return session_fail(s, STEP_HEAD_BLOB, ERR_NOT_FOUND, "404", "HEAD %s in %s",
 				    p->item.digest, p->item.repository->name);
@@ -173,17 +169,15 @@ static int run_put_manifest(struct session *s, struct items *items, struct plan 
 	return push_manifest(s, items, p, r->base, r->base_count);
 }
 
-static bool plan_old_manifest(struct session *s, struct items *items, struct plan *p)
+static bool plan_old_manifest(struct session *, struct items *items, struct plan *p)
 {
-	(void)s;
 	return items_pick(items, ITEM_MANIFEST, data_seed(p->seed, PART_PICK), &p->item);
 }
 
-static int run_get_manifest(struct session *s, struct items *items, struct plan *p)
+static int run_get_manifest(struct session *s, struct items *, struct plan *p)
 {
 	int rc = transfer_pull_manifest(s, &p->item, s->options->by_digest, NULL);
 
-	(void)items;
 	p->bytes = rc == 0 ? p->item.size : 0;
 	return rc;
 }
@@ -268,27 +262,24 @@ static int pull_image(struct session *s, const struct item *manifest, bool by_di
 	return rc;
 }
 
-static int run_pull_image(struct session *s, struct items *items, struct plan *p)
+static int run_pull_image(struct session *s, struct items *, struct plan *p)
 {
-	(void)items;
 	return pull_image(s, &p->item, s->options->by_digest, p);
 }
 
 /* Follows the journal's order, so that a run can pull each image exactly once. */
-static bool plan_next_manifest(struct session *s, struct items *items, struct plan *p)
+static bool plan_next_manifest(struct session *, struct items *items, struct plan *p)
 {
-	(void)s;
 	return items_pick(items, ITEM_MANIFEST, p->number, &p->item);
 }
 
 /* Pulls as a new client does: a bearer token, HEAD by tag, GET by digest, and the blobs. */
-static int run_whole_pull(struct session *s, struct items *items, struct plan *p)
+static int run_whole_pull(struct session *s, struct items *, struct plan *p)
 {
 	struct repository copy = {.lock = PTHREAD_RWLOCK_INITIALIZER, .single_pull = true};
 	struct item manifest = p->item;
 	int rc;
 
-	(void)items;
 	memcpy(copy.name, manifest.repository->name, sizeof(copy.name));
 	memcpy(copy.password, manifest.repository->password, sizeof(copy.password));
 	manifest.repository = &copy;

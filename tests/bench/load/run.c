@@ -51,9 +51,8 @@ struct worker {
 /* Set by SIGINT and SIGTERM: no new operation is begun. */
 static volatile sig_atomic_t stopped;
 
-static void on_signal(int number)
+static void on_signal(int)
 {
-	(void)number;
 	stopped = 1;
 }
 

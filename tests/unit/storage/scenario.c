@@ -164,11 +164,10 @@ static bool on_throttle(void *arg, uint64_t bytes)
 	return !h->throttle || h->throttle(h, bytes);
 }
 
-static void on_bad(void *arg, const struct chunk_key *key)
+static void on_bad(void *arg, const struct chunk_key *)
 {
 	struct scenario_hooks *h = arg;
 
-	(void)key;
 	h->found_bad++;
 }
 

@@ -91,13 +91,11 @@ static int v_create(struct disk *d, uint64_t id, uint64_t size, struct disk_file
 	return 0;
 }
 
-static int v_open(struct disk *d, uint64_t id, bool writable, struct disk_file **out,
-		  uint64_t *size)
+static int v_open(struct disk *d, uint64_t id, bool, struct disk_file **out, uint64_t *size)
 {
 	struct vdisk *v = vdisk_of(d);
 	struct vfile *f = v ? vfile_find(v, id) : NULL;
 
-	(void)writable;
 	if (!f)
 		return v ? -ENOENT : -EIO;
 	if (size)

@@ -57,11 +57,10 @@ static void on_commit(void *arg, struct chunkstore_op *const ops[], size_t count
 	disturb(v);
 }
 
-static bool on_throttle(void *arg, uint64_t bytes)
+static bool on_throttle(void *arg, uint64_t)
 {
 	struct visit *v = arg;
 
-	(void)bytes;
 	disturb(v);
 	return v->quiet || rng_percent(v->r, 98);
 }
