@@ -26,7 +26,7 @@
 
 void metadb_options_load(struct metadb_options *o, const char *name)
 {
-	*o = (struct metadb_options){0};
+	*o = (struct metadb_options){};
 	o->url = settings()->database_url;
 	o->name = name;
 	o->pooled = settings()->database_pooled;

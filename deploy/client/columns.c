@@ -125,7 +125,7 @@ static size_t widest_column(const size_t *widths, const size_t *least, size_t co
 static void fit_columns(const char **cells, size_t lines, size_t *widths, size_t count)
 {
 	size_t *words = arena_alloc(invocation.arena, count * sizeof(*words));
-	struct winsize window = {0};
+	struct winsize window = {};
 
 	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) < 0 || window.ws_col < 2 ||
 	    table_width(widths, count) <= window.ws_col)

@@ -35,7 +35,7 @@ const char *login_file(void)
 static struct credentials read_login(const char *origin)
 {
 	const char *file = login_file();
-	struct credentials c = {0};
+	struct credentials c = {};
 	const json_t *login, *match;
 
 	if (file == NULL || access(file, F_OK) < 0)
@@ -73,7 +73,7 @@ static const char *value_in(const char *text, const char *key)
 static struct credentials read_local(const char *dir)
 {
 	const char *file = format("%s/packhouse.env", or_else(dir, "")), *env, *conf;
-	struct credentials c = {0};
+	struct credentials c = {};
 
 	if (dir == NULL || access(file, R_OK) < 0)
 		return c;
@@ -98,7 +98,7 @@ static struct credentials read_local(const char *dir)
 	return c;
 }
 
-NORETURN static void fail_without_registry(const char *dir)
+[[noreturn]] static void fail_without_registry(const char *dir)
 {
 	const char *remote =
 		"run `packhouse login URL`, or set PACKHOUSE_URL and PACKHOUSE_TOKEN";
@@ -131,7 +131,7 @@ static struct credentials select_registry(const char *origin, const char *token)
 {
 	const char *chosen_dir = or_else(option("--dir"), environment("PACKHOUSE_DIR"));
 	const char *dir = or_else(chosen_dir, environment("PACKHOUSE_DEFAULT_DIR"));
-	struct credentials local = read_local(dir), login = {0};
+	struct credentials local = read_local(dir), login = {};
 	bool wants_admin = option("--as-admin") != NULL;
 
 	if (token == NULL && getenv("PACKHOUSE_TOKEN") != NULL && !wants_admin) {

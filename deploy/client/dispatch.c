@@ -109,7 +109,7 @@ static void explain_all_forms(void)
 	explain_form("kubernetes/packhouse/packhouse-keeper");
 }
 
-NORETURN static void explain_command(const char *name)
+[[noreturn]] static void explain_command(const char *name)
 {
 	const char *form = deployment_in_container() ? deployment_form() : NULL;
 

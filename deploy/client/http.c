@@ -148,8 +148,8 @@ static const char *response_header(const char *name)
 	return or_else(transfer_header(invocation.arena, connection, name), "");
 }
 
-NORETURN static void fail_without_response(const struct credentials *c, CURLcode code,
-					   const char *why)
+[[noreturn]] static void fail_without_response(const struct credentials *c, CURLcode code,
+					       const char *why)
 {
 	if (code == CURLE_WRITE_ERROR)
 		fail("the response exceeds %ld MiB", RESPONSE_MAX >> 20);

@@ -42,8 +42,8 @@ const char *escaped(const char *text);
 void erase_progress(void);
 /* These write a line to standard error, in place of any progress bar. */
 void notice(const char *fmt, ...) PRINTF_LIKE(1, 2);
-NORETURN void fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
-NORETURN void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void fail(const char *fmt, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void usage_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* Sets a second line for the error message. */
 void set_hint(const char *hint);
 /* Sets a prefix for the error message, such as "FILE:LINE". */

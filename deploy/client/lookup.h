@@ -21,4 +21,4 @@ json_t *aliases_of(const char *verb);
 /* The sorted words that can follow `first` in a command's name; NULL: the first words. */
 json_t *next_words(const char *first);
 /* Reports words that are not a command, with a suggestion. `second` may be NULL. */
-NORETURN void reject_command(const char *first, const char *second);
+[[noreturn]] void reject_command(const char *first, const char *second);

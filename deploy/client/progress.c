@@ -25,7 +25,7 @@ static double next_number(char **text)
 
 static struct measurement parse_measurement(char *line)
 {
-	struct measurement m = {0};
+	struct measurement m = {};
 
 	m.bytes = next_number(&line);
 	m.done = next_number(&line);
@@ -85,7 +85,7 @@ static void draw(FILE *stream, const char *label, struct measurement m)
 {
 	static struct measurement first;
 	struct arena *outer = begin_scope();
-	struct winsize window = {0};
+	struct winsize window = {};
 	struct timespec now;
 
 	clock_gettime(CLOCK_MONOTONIC, &now);

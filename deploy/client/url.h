@@ -1,8 +1,6 @@
 /* Registry URLs, paging links and image names. Pure functions. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 
 #define API_PREFIX "/api/v3/"

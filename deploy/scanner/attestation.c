@@ -263,7 +263,7 @@ const char *attestation_parse(struct arena *a, const json_t *descriptor, struct 
 	const char *type = text_at(descriptor, "mediaType"), *problem;
 	json_t *envelope = NULL;
 
-	*out = (struct attestation){0};
+	*out = (struct attestation){};
 	if (equals(type, SIMPLE_SIGNING))
 		return read_simple_signing(a, descriptor, blob, subject, out);
 	if (equals(type, IN_TOTO))

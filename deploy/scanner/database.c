@@ -83,7 +83,7 @@ bool database_load(struct arena *a)
 		log_warn(
 			"no usable vulnerability database; images are not scanned until one is "
 			"downloaded or imported",
-			"why=%s", log_quote((char[1024]){0}, 1024, why, strlen(why)));
+			"why=%s", log_quote((char[1024]){}, 1024, why, strlen(why)));
 	return built != NULL;
 }
 

@@ -137,7 +137,7 @@ static const char *error_message(struct arena *a, const struct registry_response
 struct registry_response registry_send(struct arena *a, const struct registry_request *request)
 {
 	CURL **connection = &connections[request->receive != NULL];
-	struct registry_response r = {0};
+	struct registry_response r = {};
 	struct transfer_result t;
 
 	if (*connection == NULL && (*connection = curl_easy_init()) == NULL)

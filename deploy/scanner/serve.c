@@ -32,7 +32,7 @@
 #define LEASE_DEFAULT_S	   60
 #define ID_CHARACTERS	   "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
 
-#define QUOTED(text)	   log_quote((char[1200]){0}, 1200, text, strlen(text))
+#define QUOTED(text)	   log_quote((char[1200]){}, 1200, text, strlen(text))
 
 static const struct {
 	const char *type;
@@ -239,7 +239,7 @@ static int start_serving(struct arena *a)
 int serve(void)
 {
 	struct arena *a = arena_new();
-	struct updater updater = {0};
+	struct updater updater = {};
 	int64_t backoff_ms = 0, reload_ms = now_ms() + RELOAD_MS;
 	int lock = start_serving(a);
 

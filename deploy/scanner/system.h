@@ -1,7 +1,6 @@
 /* The clock, the request to stop, and file system helpers. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

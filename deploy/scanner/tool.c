@@ -188,7 +188,7 @@ static int read_pipe(struct process *p, int which)
 /* Does not reap the process, so its ID still names its process group. */
 static bool has_exited(pid_t pid)
 {
-	siginfo_t info = {0};
+	siginfo_t info = {};
 
 	return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
 	       info.si_pid != 0;

@@ -1,7 +1,6 @@
 /* Runs syft, grype and cosign: in a sandbox, with a deadline and with bounded output. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/arena.h"

@@ -104,7 +104,7 @@ int api_pattern_list(struct request *rq)
 
 int api_pattern_preview(struct request *rq)
 {
-	struct pattern_setting s = {0};
+	struct pattern_setting s = {};
 	json_t *body;
 	int status = await_api_json(rq, &body);
 

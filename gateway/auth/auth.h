@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "gateway/auth/bearer.h"
 #include "gateway/request/request.h"
 #include "metadb/accounts/accounts.h"

@@ -6,7 +6,6 @@
  */
 #include "gateway/auth/auth_header.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

@@ -90,7 +90,7 @@ static struct fingerprint fingerprint(const struct attempt *at, const void *data
 	struct {
 		char username[IMPORTED_USERNAME_MAX + 1], salt[sizeof(at->stored.salt)];
 		unsigned char hash[IMPORTED_HASH_BYTES], data[SECRET_MAX];
-	} text = {0};
+	} text = {};
 	unsigned char mac[EVP_MAX_MD_SIZE];
 	struct fingerprint out;
 
@@ -151,7 +151,7 @@ static void choose_buckets(struct attempt *at, const struct request_client *clie
 
 static bool limit_exceeded(const struct attempt *at)
 {
-	struct rate_state s = {0};
+	struct rate_state s = {};
 
 	for (unsigned i = 0; i < at->bucket_count && s.retry_after_ms == 0; i++)
 		rate_look(shared->rates, &at->bucket[i].client, at->bucket[i].limit,

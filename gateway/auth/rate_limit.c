@@ -85,7 +85,7 @@ static const struct rate_client *charge(struct request *rq, const struct buckets
 /* Returns the state of the emptiest bucket. */
 static struct rate_state look(struct request *rq, const struct buckets *b)
 {
-	struct rate_state emptiest = {0}, s;
+	struct rate_state emptiest = {}, s;
 
 	for (unsigned i = 0; i < b->count; i++) {
 		rate_look(rq->worker->rates, &b->client[i], b->limit, clock_now_us(), &s);
@@ -143,7 +143,7 @@ int rate_limit(struct request *rq, int64_t account)
 		account != 0 ? "an account" : "unauthenticated requests from one address";
 	struct buckets b = buckets_of(rq, account);
 	const struct rate_client *exhausted;
-	struct rate_state s = {0};
+	struct rate_state s = {};
 
 	if (rq->rate_counted || b.count == 0)
 		return 0;
@@ -189,7 +189,7 @@ bool rate_forgeries_exceeded(struct request *rq)
 void rate_count_forgery(struct request *rq)
 {
 	struct buckets b = address_buckets(rq, RATE_FORGERIES);
-	struct rate_state s = {0};
+	struct rate_state s = {};
 
 	charge(rq, &b, &s);
 }

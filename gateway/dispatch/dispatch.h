@@ -6,8 +6,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "gateway/http/head.h"
 #include "gateway/http/stream.h"
 #include "gateway/request/route.h"

@@ -8,8 +8,8 @@ const struct route route_table[] = {
 #define ROUTE(method, pattern, access, serve, ...) \
 	{METHOD_##method, pattern, ACCESS_##access, .handler = serve, __VA_ARGS__},
 #include "gateway/request/route_table.h"
-	{0},
+	{},
 };
 
-const struct route route_fallback[] = {{METHOD_GET, "/{name}/", ACCESS_PAGE, web_reference_get, 0}, {0}};
+const struct route route_fallback[] = {{METHOD_GET, "/{name}/", ACCESS_PAGE, web_reference_get, 0}, {}};
 /* clang-format on */

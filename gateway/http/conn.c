@@ -141,7 +141,7 @@ void conn_in_reserve(struct http_conn *c, size_t size)
 void conn_in_drop(struct http_conn *c)
 {
 	free(c->in.data);
-	c->in = (struct conn_in){0};
+	c->in = (struct conn_in){};
 }
 
 /* Let `in` hold these bytes only; they may lie in it already. */

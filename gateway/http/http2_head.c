@@ -17,7 +17,7 @@ void http2_head_drop(struct http2_head *h)
 {
 	if (h->arena != NULL)
 		arena_free(h->arena);
-	*h = (struct http2_head){0};
+	*h = (struct http2_head){};
 }
 
 struct arena *http2_head_take(struct http2_head *h, struct http_head **out)
@@ -25,7 +25,7 @@ struct arena *http2_head_take(struct http2_head *h, struct http_head **out)
 	struct arena *a = h->arena;
 
 	*out = h->head;
-	*h = (struct http2_head){0};
+	*h = (struct http2_head){};
 	return a;
 }
 

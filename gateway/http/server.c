@@ -213,7 +213,7 @@ static bool admitted(struct http_server *s, const struct sockaddr_storage *from,
 
 static void remote_text(const struct sockaddr_storage *ss, char *buf)
 {
-	struct address a = {0};
+	struct address a = {};
 
 	if (ss->ss_family == AF_INET6) {
 		const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)ss;
@@ -246,7 +246,7 @@ static bool is_from_this_machine(int fd, const char *remote)
 /* Nothing was sent yet, so the kernel counts from the end of the TCP handshake. */
 static unsigned ms_in_backlog(int fd)
 {
-	struct tcp_info info = {0};
+	struct tcp_info info = {};
 	socklen_t len = sizeof(info);
 
 	(void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len);

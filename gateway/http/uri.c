@@ -4,7 +4,6 @@
  */
 #include "gateway/http/uri.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -105,7 +104,7 @@ int uri_query_parse(struct arena *a, struct slice text, struct uri_query *out)
 	struct uri_pair pairs[URI_QUERY_MAX];
 	unsigned count = 0;
 
-	*out = (struct uri_query){0};
+	*out = (struct uri_query){};
 	while (text.len > 0) {
 		size_t len = reach(text.data, text.len, '&');
 

@@ -13,7 +13,7 @@ const struct oidc_platform OIDC_PLATFORMS[] = {
 	{"project_path", "project_id", "namespace_id"},		/* GitLab */
 	/* In a merge request from a fork, the row above describes the fork. */
 	{"job_project_path", "job_project_id", "job_namespace_id"},
-	{0},
+	{},
 };
 
 bool oidc_pattern_matches(const char *pattern, const char *text)

@@ -20,7 +20,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"

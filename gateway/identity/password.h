@@ -5,7 +5,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define PASSWORD_MIN	    10 /* bytes; characters in password_guessable() */

@@ -44,7 +44,7 @@ static bool code_matches(const unsigned char key[KEY_BYTES], int64_t step, const
 
 int64_t totp_find_step(const char *secret, const char *code, int64_t now)
 {
-	unsigned char key[KEY_BYTES] = {0};
+	unsigned char key[KEY_BYTES] = {};
 	int64_t found = 0;
 
 	if (strspn(secret, base32) != TOTP_SECRET_LEN || secret[TOTP_SECRET_LEN] != '\0' ||

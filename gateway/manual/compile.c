@@ -8,7 +8,6 @@
 #include <err.h>
 #include <jansson.h>
 #include <locale.h>
-#include <stdbool.h>
 #include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>

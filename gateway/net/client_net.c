@@ -52,7 +52,7 @@ const char *client_net_text(const struct client_net *n, char buf[CLIENT_NET_TEXT
 	uint64_t first = htobe64(n->word[0]);
 	struct in_addr in = {htonl((uint32_t)n->word[1])};
 	char prefix[INET6_ADDRSTRLEN];
-	struct in6_addr in6 = {0};
+	struct in6_addr in6 = {};
 
 	if (n->word[1] != 0)
 		return inet_ntop(AF_INET, &in, buf, CLIENT_NET_TEXT_MAX);

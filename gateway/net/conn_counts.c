@@ -10,7 +10,6 @@
 #include "gateway/net/conn_counts.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>

@@ -9,7 +9,6 @@
 #include "gateway/net/listen.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

@@ -172,7 +172,7 @@ int tls_files_read(const char *certificate, const char *key, struct tls_files *o
 	struct arena *a = arena_new();
 	int rc;
 
-	*out = (struct tls_files){0};
+	*out = (struct tls_files){};
 	rc = read_both(a, certificate, key, out, why);
 	if (rc < 0)
 		tls_files_free(out);
@@ -185,7 +185,7 @@ void tls_files_free(struct tls_files *f)
 	EVP_PKEY_free(f->key);
 	X509_free(f->leaf);
 	drop_all(f->chain);
-	*f = (struct tls_files){0};
+	*f = (struct tls_files){};
 }
 
 int tls_files_count(const char *path, char why[TLS_WHY_MAX])

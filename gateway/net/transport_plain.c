@@ -87,7 +87,7 @@ void transport_limit_unsent(struct transport *t, int fd)
 
 size_t transport_socket_send_space(const struct transport *t, int fd)
 {
-	uint32_t info[SK_MEMINFO_VARS] = {0};
+	uint32_t info[SK_MEMINFO_VARS] = {};
 	socklen_t len = sizeof(info);
 	size_t space;
 	int unsent = 0;
@@ -109,7 +109,7 @@ static size_t plain_send_space(struct transport *t)
 
 int64_t transport_socket_stalled_ms(int fd)
 {
-	struct tcp_info info = {0};
+	struct tcp_info info = {};
 	socklen_t len = sizeof(info);
 
 	/* A sandbox may leave the counters at zero. */

@@ -4,7 +4,6 @@
  */
 #include "gateway/openapi/openapi.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* Members of the document whose next two levels are merged. */

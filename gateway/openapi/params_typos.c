@@ -265,7 +265,7 @@ bool params_find_typo(struct arena *a, const json_t *operation, const json_t *bo
 const char *params_meant(struct arena *a, const json_t *operation, const char *name)
 {
 	json_t *body = json_object();
-	struct params_typo typo = {0};
+	struct params_typo typo = {};
 
 	json_object_set_new_nocheck(body, name, json_string("any value"));
 	params_find_typo(a, operation, body, &typo);

@@ -196,7 +196,7 @@ static bool await_pull(struct check *c, const char *bearer)
 
 static bool await_storage(struct check *c, const char *bearer)
 {
-	char bytes[PROBE_BYTES] = {0};
+	char bytes[PROBE_BYTES] = {};
 	struct outgoing_request request = {.method = "POST",
 					   .url = "/v2/_probe",
 					   .body = {bytes, sizeof(bytes)},
@@ -324,8 +324,8 @@ static void TASK_ENTRY run_round(void *arg)
 /* A listener on all addresses is reached through the loopback address. */
 static void describe_listener(const struct worker *w, int listener)
 {
-	struct sockaddr_storage bound = {0};
-	struct address own = {0};
+	struct sockaddr_storage bound = {};
+	struct address own = {};
 	char text[ADDRESS_TEXT_MAX];
 
 	if (getsockname(listener, (struct sockaddr *)&bound, &(socklen_t){sizeof(bound)}) < 0 ||

@@ -14,7 +14,7 @@ void certificate_report_validity(const struct tls *tls)
 	struct tls_validity valid = tls_chain_validity(tls);
 	time_t now = time(NULL), start = valid.start, end = valid.end;
 	char from[32], to[32], expiring[96], invalid[128];
-	struct tm tm = {0};
+	struct tm tm = {};
 
 	strftime(from, sizeof(from), "%FT%TZ", gmtime_r(&start, &tm) ?: &tm);
 	strftime(to, sizeof(to), "%FT%TZ", gmtime_r(&end, &tm) ?: &tm);

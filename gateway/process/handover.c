@@ -19,7 +19,7 @@
 #define SEND_MS	  1000
 #define BACKLOG	  8
 
-_Static_assert(LISTEN_MAX + 1 <= CHANNEL_FILES_MAX, "users' sockets and the private one");
+static_assert(LISTEN_MAX + 1 <= CHANNEL_FILES_MAX, "users' sockets and the private one");
 
 static int make_address(const char *path, struct sockaddr_un *un)
 {

@@ -1,8 +1,6 @@
 /* What a gateway can serve, for load balancers. Workers update it, and the parent reads it. */
 #pragma once
 
-#include <stdbool.h>
-
 struct database_probe;
 struct worker;
 

@@ -78,7 +78,7 @@ static void close_other_files(const struct listen_set *listeners, int channel, i
 	close_range(from, ~0u, 0);
 }
 
-static NORETURN void child(struct parent *p, int index, int channel, pid_t parent)
+[[noreturn]] static void child(struct parent *p, int index, int channel, pid_t parent)
 {
 	struct listen_set listeners = p->listeners;
 	sigset_t all;

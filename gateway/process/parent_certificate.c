@@ -37,7 +37,7 @@ static struct file_state stat_file(const char *path)
 	struct stat s;
 
 	if (stat(path, &s) < 0)
-		return (struct file_state){0};
+		return (struct file_state){};
 	return (struct file_state){s.st_dev, s.st_ino, s.st_size, s.st_ctim.tv_sec,
 				   s.st_ctim.tv_nsec};
 }

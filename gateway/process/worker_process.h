@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "storage/client/cache/cache_dir.h"
 
 struct tls;

@@ -12,8 +12,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "metadb/registry/lookups.h"
 #include "proto/async/loop.h"
 

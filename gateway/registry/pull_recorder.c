@@ -65,7 +65,7 @@ static struct pull_entry *find_entry(struct pull_recorder *r, const char *key, i
 static void add_request(struct pull_recorder *r, const struct request *rq, int64_t package_id,
 			const struct digest *d, bool is_blob, const char *tag, bool sent)
 {
-	const struct caller *who = rq->caller != NULL ? rq->caller : &(struct caller){0};
+	const struct caller *who = rq->caller != NULL ? rq->caller : &(struct caller){};
 	char key[KEY_MAX], digest[DIGEST_TEXT_MAX], network[CLIENT_NET_TEXT_MAX];
 	struct pull_entry *e;
 	int merged_length;

@@ -6,7 +6,6 @@
  */
 #include "gateway/registry/range.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

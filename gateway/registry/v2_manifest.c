@@ -447,9 +447,9 @@ static int await_body(struct request *rq, const struct reference *ref,
 int v2_manifest_put(struct request *rq)
 {
 	struct manifest_new wanted = {.sparse = rq->worker->set->gateway_sparse_indexes};
-	struct manifest_body body = {0};
+	struct manifest_body body = {};
 	struct reference ref;
-	struct tags tags = {0};
+	struct tags tags = {};
 	int64_t id;
 	int rc = v2_manifest_reference(rq, &ref);
 

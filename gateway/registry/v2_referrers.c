@@ -118,7 +118,7 @@ int v2_referrers_query(struct request *rq, struct referrer_query *out)
 int v2_referrers_list(struct request *rq)
 {
 	struct referrer_query q;
-	struct referrer_list list = {0};
+	struct referrer_list list = {};
 	int rc = v2_referrers_query(rq, &q);
 
 	if (rc != 0)

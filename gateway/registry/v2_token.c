@@ -91,7 +91,7 @@ static void add_grant(struct bearer_claims *c, const struct bearer_grant *g)
 static void scopes_read(struct arena *a, const char *list, struct bearer_claims *c)
 {
 	while (*list != '\0') {
-		struct bearer_grant grant = {0};
+		struct bearer_grant grant = {};
 		size_t len = strcspn(list, " ");
 
 		if (scope_read(a, list, len, &grant))
@@ -220,7 +220,7 @@ static int await_issue(struct request *rq, const struct credential *cred,
 static int await_issue_to_workload(struct request *rq, const char *password,
 				   struct bearer_claims *c)
 {
-	struct credential cred = {0};
+	struct credential cred = {};
 	struct workload w;
 	int rc = await_workload_login(rq, password, &w, &cred);
 
@@ -278,7 +278,7 @@ static int await_respond(struct request *rq, int rc, const char *password,
 			"GITHUB_TOKEN is valid only at GitHub; log in with the job's "
 			"OIDC token, which a site administrator enables with Set up CI "
 			"under Administration, Identity providers";
-		return await_issue(rq, &(struct credential){0}, c);
+		return await_issue(rq, &(struct credential){}, c);
 	}
 	if (rc == ERR_DENIED && is_workload_token(password))
 		return await_issue_to_workload(rq, password, c);
@@ -289,7 +289,7 @@ static int await_respond(struct request *rq, int rc, const char *password,
 
 int v2_token_get(struct request *rq)
 {
-	struct bearer_claims claims = {0};
+	struct bearer_claims claims = {};
 	struct credential cred;
 	const char *scope, *password = header_password(rq);
 	int rc;
@@ -298,7 +298,7 @@ int v2_token_get(struct request *rq)
 		scopes_read(rq->arena, scope, &claims);
 	/* The probe's credential has been checked, and buys only an anonymous token. */
 	if (rq->from_probe)
-		return await_issue(rq, &(struct credential){0}, &claims);
+		return await_issue(rq, &(struct credential){}, &claims);
 	rc = await_header_credential(rq, &cred);
 	return await_respond(rq, rc, password, &cred, &claims);
 }
@@ -321,8 +321,8 @@ static int await_form_credential(struct request *rq, const char *username, const
 
 int v2_token_post(struct request *rq)
 {
-	struct bearer_claims claims = {0};
-	struct credential cred = {0};
+	struct bearer_claims claims = {};
+	struct credential cred = {};
 	struct uri_query form;
 	const char *text;
 	struct slice body;

@@ -201,7 +201,7 @@ static int await_resume(struct blob_download *d, int rc)
 		rc = await_get(d);
 	}
 	if (rc == 0)
-		d->failure = (struct fill_outcome){0};
+		d->failure = (struct fill_outcome){};
 	return rc;
 }
 

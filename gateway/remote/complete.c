@@ -20,7 +20,7 @@ static int await_fetch_blob(void *arg, struct arena *a, size_t i)
 				 .digest = c->blobs[i].digest,
 				 .size = c->blobs[i].size,
 				 .job = true};
-	struct fill_result fill = {0};
+	struct fill_result fill = {};
 	int rc = await_fill(run->worker, a, &spec, &fill);
 
 	run->result.copied_size += (int64_t)fill.transferred;

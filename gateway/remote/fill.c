@@ -375,7 +375,7 @@ int await_fill(struct worker *w, struct arena *a, const struct fill_spec *spec,
 	struct blob_info blob;
 	int rc = await_blob_protect(w->metadb, spec->package_id, &spec->digest, &blob);
 
-	*out = (struct fill_result){0};
+	*out = (struct fill_result){};
 	if (rc == ERR_NOT_FOUND && (rc = await_fill_block(w, a, spec, &out->message)) == 0)
 		return ERR_DENIED;
 	if (rc == ERR_NOT_FOUND)

@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/async/buf.h"
 
 #define FILL_WINDOW_BLOCKS 16

@@ -43,7 +43,7 @@ static int await_get(struct manifest_source *s, const char *reference,
 {
 	int rc = await_request(s, METHOD_GET, reference, anonymous);
 	struct upstream_response *r = s->response;
-	struct manifest_body body = {0};
+	struct manifest_body body = {};
 	struct digest announced;
 	const char *type;
 
@@ -142,7 +142,7 @@ int await_manifest_resolve(struct manifest_source *s, const struct reference *re
 	bool anonymous = s->anonymous;
 	int rc = await_request(s, METHOD_HEAD, text, anonymous);
 
-	*out = (struct manifest_body){0};
+	*out = (struct manifest_body){};
 	if (rc == ERR_UPSTREAM && anonymous && s->response->state == REMOTE_LIMITED) {
 		if ((rc = await_confirm_public(s, ref)) < 0)
 			return rc;

@@ -8,8 +8,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "gateway/request/request.h"
 
 /* Is `text` "", "*" or origins (https://ui.example.org:8443) with commas between them? */

@@ -8,7 +8,6 @@
  */
 #include "gateway/request/forwarded.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 
@@ -76,8 +75,8 @@ static const char *previous_entry(struct arena *a, struct entries *e)
 	for (at = end; at > start && (quoted || at[-1] != ','); at--)
 		if (at[-1] == '"' && !(quoted && at - start > 1 && at[-2] == '\\'))
 			quoted = !quoted;
-	e->rest = at > start ? (struct slice){start, (size_t)(at - start) - 1}
-			     : (struct slice){0};
+	e->rest =
+		at > start ? (struct slice){start, (size_t)(at - start) - 1} : (struct slice){};
 	return trimmed(a, at, end);
 }
 
@@ -196,7 +195,7 @@ static struct forwarded combine(const struct report *x, const struct report *rfc
 struct forwarded forwarded_read(struct arena *a, const struct http_head *head,
 				const struct cidr_list *proxies, const char *family)
 {
-	struct report x = {0}, rfc = {0};
+	struct report x = {}, rfc = {};
 
 	if (strcmp(family, "forwarded") != 0) {
 		struct entries hops = {.head = head, .name = "X-Forwarded-For"};

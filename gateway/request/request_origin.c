@@ -20,7 +20,7 @@ void request_identify_client(struct request *rq)
 {
 	const struct worker *w = rq->worker;
 	struct request_client *c = &rq->client;
-	struct forwarded f = {0};
+	struct forwarded f = {};
 	struct address peer;
 	bool proxied;
 

@@ -179,12 +179,12 @@ void route_find(const struct route *rows, struct arena *a, enum method method,
 {
 	const struct route *r;
 
-	*out = (struct route_match){0};
+	*out = (struct route_match){};
 	for (r = rows; r->pattern != NULL; r++)
 		if (match(r->pattern, "{name}", a, path, out))
 			break;
 	if (r->pattern == NULL) {
-		*out = (struct route_match){0};
+		*out = (struct route_match){};
 		r = find_decoded(rows, a, path, out);
 	}
 	if (r == NULL)

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 
 /* Does a parameter of this name (decoded, in any case) hold something secret? */

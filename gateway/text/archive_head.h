@@ -1,7 +1,6 @@
 /* Recognizes the start of a file that a container runtime can unpack as a layer. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ARCHIVE_HEAD_BYTES 512

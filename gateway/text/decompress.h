@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
 

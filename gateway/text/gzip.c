@@ -47,7 +47,7 @@ bool gzip_accepted(const char *header)
 
 struct slice gzip_compress_all(struct arena *a, const void *data, size_t len)
 {
-	z_stream z = {0};
+	z_stream z = {};
 	unsigned char *to;
 	size_t bound;
 

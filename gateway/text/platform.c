@@ -1,7 +1,6 @@
 /* The same words pass as in version_platform() and platform_details() of metadb/schema. */
 #include "gateway/text/platform.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "gateway/text/json_print.h"

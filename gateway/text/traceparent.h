@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 struct traceparent {
 	char trace_id[33];  /* of the whole trace */
 	char parent_id[17]; /* of the caller's span */

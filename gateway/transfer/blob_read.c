@@ -175,7 +175,7 @@ int await_blob_read(struct blob_reader *r, struct store_bytes *out)
 {
 	int rc = 0;
 
-	*out = (struct store_bytes){0};
+	*out = (struct store_bytes){};
 	while (rc == 0 && out->len == 0 && r->left > 0) {
 		if (r->object != NULL)
 			rc = await_read_object(r, out);

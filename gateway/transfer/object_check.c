@@ -74,13 +74,13 @@ static int await_check_one(void *arg, struct arena *a, size_t i)
 {
 	struct check *k = arg;
 	const struct pushed_object *o = &k->objects[i];
-	struct bucket_error error = {0};
+	struct bucket_error error = {};
 	int found = await_examine(k, o, &error), rc = 0;
 	uint64_t written = 0;
 
 	if (found > INTACT && k->required && !o->cold && !o->lost) {
 		written = o->size;
-		error = (struct bucket_error){0};
+		error = (struct bucket_error){};
 		found = await_rewrite(k->worker, a, o, &error);
 	} else if (found > INTACT && o->stored && !o->suspect) {
 		rc = await_object_suspect(k->worker->metadb, o->key);

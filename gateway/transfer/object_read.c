@@ -303,7 +303,7 @@ int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
 					small ? (size_t)r->blob->size : 0, r->timeout_ms);
 	if (rc < 0)
 		return fail_memory(r, rc);
-	*out = (struct store_bytes){0};
+	*out = (struct store_bytes){};
 	if (at_second_site(r->worker))
 		rc = await_cached_piece(r, offset, length, out);
 	if (rc == 0 && out->buf == NULL)
@@ -315,7 +315,7 @@ int await_object_read(struct object_reader *r, uint64_t offset, uint64_t length,
 		end_stream(r);
 	if (rc < 0) {
 		buf_unref(out->buf);
-		*out = (struct store_bytes){0};
+		*out = (struct store_bytes){};
 	}
 	return rc;
 }

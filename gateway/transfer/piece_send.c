@@ -38,7 +38,7 @@ static void on_slow_client(void *arg)
 	if (s->reader != NULL)
 		blob_reader_rewind(s->reader, dropped + s->rest.len);
 	buf_unref(s->rest.buf);
-	s->rest = (struct store_bytes){0};
+	s->rest = (struct store_bytes){};
 }
 
 static int await_file_piece(struct request *rq, struct blob_reader *r)

@@ -31,7 +31,7 @@ static int await_test_login(struct worker *w, struct arena *a, const struct remo
 		/* Quay issues anonymous tokens only for a repository. */
 		if (c->foreign ||
 		    (*remote->username == '\0' && c->challenge.scheme == SCHEME_BEARER))
-			*r = (struct upstream_response){0};
+			*r = (struct upstream_response){};
 	} else if (rc == 0 && r->status != 200) {
 		upstream_reject(r, "is not a container registry: %s/v2/ returned status %d",
 				remote->api_prefix, r->status);

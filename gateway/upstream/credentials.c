@@ -24,7 +24,7 @@
 
 static struct challenge read_challenge(const struct call *c)
 {
-	struct challenge found = {0};
+	struct challenge found = {};
 	const char *name, *value;
 
 	for (size_t i = 0; outgoing_header_at(c->http, i, &name, &value); i++)

@@ -199,7 +199,7 @@ const char *call_resolve(const struct call *c, const char *base, const char *loc
 int await_exchange(struct call *c, struct outgoing_request request, const char *origin,
 		   const char *authorization)
 {
-	const char *headers[HEADERS_MAX + 2] = {0}, *why = NULL;
+	const char *headers[HEADERS_MAX + 2] = {}, *why = NULL;
 	size_t count = 0;
 
 	for (; request.headers != NULL && request.headers[count] != NULL; count++) {

@@ -67,7 +67,7 @@ static int await_send_request(struct call *c)
 					 {"Range", in->range},
 					 {"Content-Type", in->content_type},
 					 {"Content-Range", in->content_range}};
-	const char *headers[6] = {0}, **header = headers;
+	const char *headers[6] = {}, **header = headers;
 	int rc;
 	struct outgoing_request out = {
 		.method = method_name(in->method),

@@ -100,7 +100,7 @@ const char *upstream_url_parse(struct arena *a, const char *text, struct upstrea
 	const char *why;
 	char *rest, *path;
 
-	*out = (struct upstream_url){0};
+	*out = (struct upstream_url){};
 	rest = login_fold(a, text, len);
 	out->http = strncmp(rest, "http://", 7) == 0;
 	if (out->http || strncmp(rest, "https://", 8) == 0)

@@ -95,8 +95,8 @@ static int await_probe(const struct invocation *in, bool disputed)
 static int await_adopt(const struct invocation *in, bool take_over)
 {
 	struct metadb *db = in->db;
-	struct server_position none = {0};
-	struct writer_wait wait = {0};
+	struct server_position none = {};
+	struct writer_wait wait = {};
 	struct writer_state first, now;
 	struct server_status server;
 	int rc;

@@ -91,7 +91,7 @@ int await_require_marker(struct bucket_command *c, bool create, struct marker *o
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT)
 		return bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s", c->error.reason);
 	if (rc == 0)
-		c->error = (struct bucket_error){0};
+		c->error = (struct bucket_error){};
 	return rc;
 }
 
@@ -99,8 +99,8 @@ int await_require_marker(struct bucket_command *c, bool create, struct marker *o
 static int await_require_writer(struct bucket_command *c, bool create, bool deletes)
 {
 	struct transfer t = {.loop = c->loop, .db = c->db, .bucket = c->bucket};
-	struct writer_wait wait = {0};
-	struct writer_watch w = {0};
+	struct writer_wait wait = {};
+	struct writer_watch w = {};
 	struct marker marker;
 	int rc;
 
@@ -108,7 +108,7 @@ static int await_require_writer(struct bucket_command *c, bool create, bool dele
 		if ((rc = await_require_marker(c, create, &marker)) != 0 ||
 		    (rc = await_writer_check(&t, &marker, false, &w, &c->error)) < 0)
 			return rc;
-		c->error = (struct bucket_error){0};
+		c->error = (struct bucket_error){};
 		if (w.state.rival == RIVAL_HOLDS ||
 		    (w.state.rival != RIVAL_NONE && (deletes || !w.ours || !w.adopted)))
 			return bucket_command_fail(c, BUCKET_EXIT_FINDINGS, "%s",
@@ -128,7 +128,7 @@ static int await_require_writer(struct bucket_command *c, bool create, bool dele
 
 int await_require_authority(struct bucket_command *c, bool create)
 {
-	struct server_position none = {0};
+	struct server_position none = {};
 	struct server_status server;
 	struct marker marker;
 	int rc;
@@ -190,7 +190,7 @@ static bool await_test_marker(struct bucket_command *c, struct bucket_probe *pro
 	if (c->db == NULL || await_bucket_identity(c->db, c->arena, settings()->bucket_url,
 						   NULL, NULL, false, &ours) < 0)
 		return false;
-	rc = await_marker_inspect(&t, c->arena, &ours, &(struct marker){0}, &c->error);
+	rc = await_marker_inspect(&t, c->arena, &ours, &(struct marker){}, &c->error);
 	if (rc == 0)
 		probe->checks++;
 	else

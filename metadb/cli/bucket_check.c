@@ -67,7 +67,7 @@ static int await_examine(struct check *k, const char *key, const struct object_r
 	if (rc != 0 || !(k->command->options->read || row->damaged || changed))
 		return rc == ERR_NOT_FOUND ? MISSING : rc;
 	rc = await_object_hash(&(struct transfer){.bucket = b}, key, row->size, &row->digest,
-			       NULL, &(uint32_t){0}, error);
+			       NULL, &(uint32_t){}, error);
 	return rc == OBJECT_MISSING ? MISSING : rc == OBJECT_CORRUPT ? CORRUPT : rc;
 }
 
@@ -127,7 +127,7 @@ static int await_verify(struct check *k, struct arena *a, const char *key,
 	verdict = await_examine(k, key, has_row ? &row : NULL, error);
 	if (verdict == ERR_DENIED && bucket_error_archived(error)) {
 		verdict = has_row ? ARCHIVED : UNKNOWN;
-		*error = (struct bucket_error){0};
+		*error = (struct bucket_error){};
 	}
 	if (verdict <= INTACT)
 		return verdict;
@@ -141,7 +141,7 @@ static int await_verify(struct check *k, struct arena *a, const char *key,
 static int await_verify_suspect(void *arg, struct arena *a, size_t i)
 {
 	struct check *k = arg;
-	struct bucket_error error = {0};
+	struct bucket_error error = {};
 	int rc = 0;
 
 	if (utf8_valid(k->suspects[i]))

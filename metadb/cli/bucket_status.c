@@ -169,7 +169,7 @@ static int await_confirmed(struct bucket_command *c, struct blob_progress *p,
 
 int await_layers_moved(struct bucket_command *c)
 {
-	struct blob_progress p = {0};
+	struct blob_progress p = {};
 	int64_t timeout_ms = DEFAULT_TIMEOUT_MS;
 	const char *timeout = c->options->timeout, *problem = NULL;
 	int rc = timeout != NULL ? settings_time(timeout, &timeout_ms) : 0;
@@ -252,7 +252,7 @@ static int await_recheck_lost(struct bucket_command *c, struct blob_progress *p)
 int await_detach(struct bucket_command *c)
 {
 	int64_t total = 0, progress_ms;
-	struct blob_progress p = {0};
+	struct blob_progress p = {};
 	int rc = await_check_drained(c, &p);
 
 	if (rc == 0 && p.lost > 0)

@@ -45,7 +45,7 @@ static void TASK_ENTRY check_main(void *arg)
 
 static int run_check(long sample, bool json)
 {
-	struct cluster cluster = {0};
+	struct cluster cluster = {};
 	struct check_command c = {{.cluster = &cluster, .sample = sample}, json, -1};
 	const struct check_progress *progress = &c.run.progress;
 	struct metadb_options options;

@@ -50,7 +50,7 @@ static int await_map(const struct invocation *in, struct cluster_map *map)
 static int await_daemons_in_use(const struct invocation *in, const char *deployed,
 				const char **names)
 {
-	struct layout layout = {0};
+	struct layout layout = {};
 	json_t *rows = NULL, *row;
 	size_t i;
 	int rc = await_map(in, &layout.map);

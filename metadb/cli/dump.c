@@ -94,7 +94,7 @@ static bool begin_dump(struct invocation *in, struct session *s)
 
 int keeper_dump(struct invocation *in)
 {
-	struct session s = {0};
+	struct session s = {};
 
 	if (begin_dump(in, &s))
 		command_fail(in, EXIT_FAILURE, "cannot run %s: %s", in->args.operands[0],

@@ -24,7 +24,7 @@
 	{keeper_bucket, flags, synopsis, description, function},
 static const struct command commands[] = {
 #include "metadb/cli/command_table.h"
-	{0},
+	{},
 };
 
 static struct invocation in;

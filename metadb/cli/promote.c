@@ -52,12 +52,12 @@ static int await_marker(struct promotion *p, struct marker *out)
 
 	if (rc < 0)
 		return rc;
-	*out = (struct marker){0};
+	*out = (struct marker){};
 	snprintf(out->cluster, sizeof(out->cluster), "%s", ours.cluster);
 	snprintf(out->id, sizeof(out->id), "%s", ours.marker_id);
 	rc = await_marker_inspect(&p->site, p->in->arena, &ours, out, &p->error);
 	if (rc == 0)
-		p->error = (struct bucket_error){0};
+		p->error = (struct bucket_error){};
 	return rc;
 }
 
@@ -85,7 +85,7 @@ static int await_claim(struct promotion *p)
 
 	if (rc < 0)
 		return rc;
-	claim.position = (struct wire_pg_position){0};
+	claim.position = (struct wire_pg_position){};
 	snprintf(claim.token, sizeof(claim.token), "%s", token);
 	if (await_marker_write(&p->site, BUCKET_CLAIM_KEY, &claim, &p->error) == 0)
 		return 0;
@@ -195,7 +195,7 @@ static int await_unblock_commits(struct promotion *p)
 /* A keeper would do this too, but the first site may return before one has started. */
 static int await_take_marker(struct promotion *p)
 {
-	struct server_position none = {0};
+	struct server_position none = {};
 	struct server_status server;
 	int rc = await_server_status(p->site.db, &none, &server);
 

@@ -130,7 +130,7 @@ static bool print_targets(void *, FILE *out)
 {
 	const char *path = settings()->keeper_targets, *why;
 	struct arena *a = arena_new();
-	struct slice text = {0};
+	struct slice text = {};
 	bool known = *path != '\0' && plain_text_file(a, path, TARGETS_MAX, &text, &why) == 0;
 
 	if (known)

@@ -156,7 +156,7 @@ static bool read_chunks(struct verifier *v, FILE *in)
 	char *hex;
 
 	while ((hex = read_line(v, in)) != NULL) {
-		struct row row = {0};
+		struct row row = {};
 
 		if (!parse_number(strsep(&hex, " "), &row.id) || hex == NULL ||
 		    !hex_decode(hex, SHA256_BYTES, row.digest))

@@ -202,7 +202,7 @@ int await_first_epoch(struct metadb *db, const char *const *name, size_t count,
 {
 	struct arena *a = arena_new();
 	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	struct cluster_map map = {0};
+	struct cluster_map map = {};
 	struct map_node *node = NULL;
 	int rc;
 

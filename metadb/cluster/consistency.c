@@ -157,7 +157,7 @@ static const struct {
 };
 
 #define COUNT countof(checks)
-_Static_assert(COUNT <= ROW_CHECKS_MAX, "the caller's array is too small");
+static_assert(COUNT <= ROW_CHECKS_MAX, "the caller's array is too small");
 
 int await_row_checks(struct metadb *db, struct row_check out[ROW_CHECKS_MAX])
 {

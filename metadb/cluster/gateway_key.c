@@ -278,7 +278,7 @@ void gateway_key_retire(const char *file, const char *gateway)
 	struct loop *loop = loop_new();
 	struct metadb_options options;
 	char text[PEER_KEY_TEXT];
-	struct retirement r = {0};
+	struct retirement r = {};
 	struct task *task = NULL;
 
 	metadb_options_load_command(&options, gateway);

@@ -103,7 +103,7 @@ static void read_bytes(void *out, struct pg_rows *r, int row)
 int await_keys_distributed(struct metadb *db, struct arena *a, int64_t number, bool closed,
 			   struct slice *old)
 {
-	*old = (struct slice){0};
+	*old = (struct slice){};
 	return await_db_row(db, a, DB_WRITE("SELECT keys_note_told($1, $2)", number, closed),
 			    read_bytes, old);
 }

@@ -115,7 +115,7 @@ static int await_read(struct metadb *db, struct arena *a, struct layout *out)
 	struct pg_stmt *s;
 	int rc;
 
-	*out = (struct layout){0};
+	*out = (struct layout){};
 	pg_tx_add(tx, "SELECT epoch, parts, created_at > now() - " EPOCH_PAUSE
 		      ", reason FROM cluster_map ORDER BY epoch DESC LIMIT 1");
 	s = pg_tx_add(

@@ -89,7 +89,7 @@ int layout_try_change(struct layout *l, struct layout_node *const *node, size_t 
 {
 	int rc;
 
-	*out = (struct plan){0};
+	*out = (struct plan){};
 	*why = NULL;
 	*which = NULL;
 	for (size_t i = 0; i < count; i++) {

@@ -71,7 +71,7 @@ static int await_newest_map(struct pg_tx *tx, struct cluster_map *map)
 static int await_take_place(struct pg_tx *tx, struct arena *a, uint16_t old, uint16_t id,
 			    int64_t heard_epoch)
 {
-	struct cluster_map map = {0};
+	struct cluster_map map = {};
 	struct pg_array part;
 	struct pg_stmt *s;
 	unsigned row;

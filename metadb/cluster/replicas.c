@@ -59,7 +59,7 @@ int layout_try_replicas(const struct layout *l, unsigned replicas, struct plan *
 	struct plan_node *node;
 	int rc = 0;
 
-	*out = (struct plan){0};
+	*out = (struct plan){};
 	layout_input(l, a, &in);
 	node = arena_alloc(a, in.node_count * sizeof(*node) + 1);
 	for (size_t i = 0; i < in.node_count; i++)

@@ -4,7 +4,6 @@
  */
 #include "metadb/core/cache.h"
 
-#include <stdalign.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -285,7 +285,7 @@ static void read_pair(void *out, struct pg_rows *r, int row)
 
 int await_db_created(struct metadb *db, const struct db_query *q, int count, int64_t *id)
 {
-	int64_t pair[2] = {0};
+	int64_t pair[2] = {};
 	int rc = await_db_value(db, q, read_pair, pair);
 
 	*id = pair[1];

@@ -94,7 +94,7 @@ static bool configure(struct directory_session *s)
 	return ldap_set_option(s->ld, LDAP_OPT_PROTOCOL_VERSION, &(int){LDAP_VERSION3}) == 0 &&
 	       ldap_set_option(s->ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == 0 &&
 	       ldap_set_option(s->ld, LDAP_OPT_DEREF, &(int){LDAP_DEREF_NEVER}) == 0 &&
-	       ldap_set_option(s->ld, LDAP_OPT_TIMELIMIT, &(int){0}) == 0 &&
+	       ldap_set_option(s->ld, LDAP_OPT_TIMELIMIT, &(int){}) == 0 &&
 	       ldap_set_option(s->ld, LDAP_OPT_TIMEOUT, &(struct timeval){.tv_sec = -1}) == 0 &&
 	       ldap_get_option(s->ld, LDAP_OPT_SOCKBUF, (void *)&socket) == 0 &&
 	       ber_sockbuf_ctrl(socket, LBER_SB_OPT_SET_MAX_INCOMING,
@@ -179,7 +179,7 @@ static void append_values(json_t *entry, const char *name, const struct berval *
 static int read_attributes(struct directory_session *s, LDAPMessage *message, json_t *entry,
 			   long *next)
 {
-	struct directory_range range = {0};
+	struct directory_range range = {};
 	struct berval dn, name, *values;
 	struct arena *a = arena_new();
 	BerElement *ber = NULL;
@@ -225,7 +225,7 @@ int session_read(struct directory_session *s, const char *dn, const char *attrib
 		 json_t **entry)
 {
 	*entry = arena_own_json(s->arena, json_object());
-	return read_entry(s, dn, attribute, *entry, &(long){0});
+	return read_entry(s, dn, attribute, *entry, &(long){});
 }
 
 static int deliver(struct directory_session *s, LDAPMessage *message,
@@ -253,10 +253,10 @@ static int read_cookie(LDAP *ld, LDAPMessage *result, struct berval *cookie)
 	int rc = ldap_parse_result(ld, result, NULL, NULL, NULL, NULL, &controls, 0);
 
 	ber_memfree(cookie->bv_val);
-	*cookie = (struct berval){0};
+	*cookie = (struct berval){};
 	paging = ldap_control_find(LDAP_CONTROL_PAGEDRESULTS, controls, NULL);
 	if (paging != NULL)
-		rc = ldap_parse_pageresponse_control(ld, paging, &(ber_int_t){0}, cookie);
+		rc = ldap_parse_pageresponse_control(ld, paging, &(ber_int_t){}, cookie);
 	ldap_controls_free(controls);
 	return rc;
 }
@@ -264,7 +264,7 @@ static int read_cookie(LDAP *ld, LDAPMessage *result, struct berval *cookie)
 int session_search(struct directory_session *s, const char *base, const char *filter,
 		   const char *const *attributes, session_entry_reader *read, void *arg)
 {
-	struct berval cookie = {0};
+	struct berval cookie = {};
 	int rc;
 
 	do {

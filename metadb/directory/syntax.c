@@ -124,7 +124,7 @@ bool directory_time_parse(const char *text, time_t *out)
 {
 	char padded[] = "YYYYMMDDHH0000";
 	size_t len = strspn(text, DIGITS);
-	struct tm tm = {0}, zone = {0};
+	struct tm tm = {}, zone = {};
 
 	if (len != 10 && len != 12 && len != 14)
 		return false;

@@ -2,7 +2,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <time.h>
 
 #include "proto/base/arena.h"

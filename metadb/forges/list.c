@@ -194,12 +194,12 @@ static int read_file(struct arena *a, const char *path, struct forge_list *out,
 int await_forge_list(struct metadb *db, struct arena *a, struct forge_list *out)
 {
 	const char *path = settings()->keeper_forges;
-	struct forge_list file = {0};
+	struct forge_list file = {};
 	json_t *rows, *row;
 	size_t i;
 	int rc = await_github_organizations(db, a, &rows);
 
-	*out = (struct forge_list){0};
+	*out = (struct forge_list){};
 	if (rc < 0)
 		return rc;
 	if (*path != '\0')

@@ -6,7 +6,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define INCARNATIONS_MAX 4 /* incarnations tracked per disk */

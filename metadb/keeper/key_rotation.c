@@ -14,7 +14,7 @@
 void key_rotation_free(struct key_rotation *t)
 {
 	free(t->node);
-	*t = (struct key_rotation){0};
+	*t = (struct key_rotation){};
 }
 
 static void grow_table(struct key_rotation *t, uint16_t id)

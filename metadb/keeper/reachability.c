@@ -101,7 +101,7 @@ static void apply_result(struct reachability *r, const char *details, bool yield
 
 static int await_send(struct keeper *k, struct arena *a, const struct report *r)
 {
-	struct utsname host = {0};
+	struct utsname host = {};
 	json_t *row;
 	int rc;
 

@@ -1,7 +1,6 @@
 /* Reports which storage daemons this keeper reaches. See "Reachability" in README.md. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "metadb/migrate/schema.h"
 #include "metadb/migrate/session.h"
 

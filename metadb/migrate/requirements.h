@@ -1,8 +1,6 @@
 /* The requirements of a migration: on PostgreSQL, on the role and on running processes. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "metadb/migrate/changes.h"
 
 /*

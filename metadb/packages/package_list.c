@@ -14,7 +14,7 @@
 
 /* For a statement that has no parameter to spare. */
 #define SCAN_MAX "1000"
-_Static_assert(PACKAGE_SCAN_MAX == 1000, "SCAN_MAX must have the same value");
+static_assert(PACKAGE_SCAN_MAX == 1000, "SCAN_MAX must have the same value");
 
 /* $1 the namespace, $2 to $4 the viewer, $5 the token. */
 #define READER_PARAMS(who, namespace_id) \

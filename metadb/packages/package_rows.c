@@ -18,7 +18,7 @@ int await_list_rows(struct metadb *db, struct arena *a, const struct db_query *q
 		    json_t **first)
 {
 	struct arena *scratch = arena_new();
-	struct pg_rows result = {0};
+	struct pg_rows result = {};
 	size_t bytes = 0;
 	int rc = await_db_row(db, scratch, q, keep_result, &result);
 

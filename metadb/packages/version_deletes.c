@@ -49,7 +49,7 @@ int await_version_remove(struct metadb *db, struct arena *a, const struct actor 
 	struct removal_result result = {.arena = a, .effects = out};
 	int rc;
 
-	*out = (struct version_effects){0};
+	*out = (struct version_effects){};
 	rc = await_db_row(db, a, q, read_removal, &result);
 	if (rc < 0)
 		return rc;

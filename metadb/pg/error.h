@@ -1,8 +1,6 @@
 /* Maps errors of PostgreSQL (SQLSTATE) to our result codes. Pure. */
 #pragma once
 
-#include <stdbool.h>
-
 /* NULL (an error of libpq) is ERR_UNAVAILABLE. *retry: it was rolled back and may be sent again
  * unchanged. */
 int pg_error_code(const char *sqlstate, bool *retry);

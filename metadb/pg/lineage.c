@@ -97,7 +97,7 @@ enum pg_verdict pg_lineage_admit(struct pg_lineage *l, const struct pg_identity 
 	enum pg_verdict verdict;
 
 	if (id->uuid[0] != '\0' && strcmp(id->uuid, l->latest.uuid) != 0)
-		l->latest = (struct pg_identity){0};
+		l->latest = (struct pg_identity){};
 	pg_lineage_observe(l, id);
 	verdict = pg_lineage_judge(l, id, now_ms);
 	if (verdict == PG_CURRENT) {

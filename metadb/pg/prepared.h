@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 /* Further statements are sent without a name. The programs have fewer. */
 #define PG_PREPARED_MAX 256
 

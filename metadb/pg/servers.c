@@ -130,7 +130,7 @@ void pg_servers_prefer(struct pg_servers *s, const struct pg_address *a)
 void pg_servers_avoid(struct pg_servers *s, int server, bool avoid)
 {
 	if (s->host[server].avoided && !avoid && s->rejected.server == server)
-		s->rejected = (struct pg_address){0};
+		s->rejected = (struct pg_address){};
 	s->host[server].avoided = avoid;
 }
 

@@ -8,7 +8,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <sys/queue.h>
 
 #include "proto/async/loop.h"

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 
 /*
  * True if OpenSSL holds decrypted data that libpq has not read. Such data does not make the

@@ -4,7 +4,6 @@
  */
 #include "metadb/problems/detail.h"
 
-#include <stdbool.h>
 #include <stdcountof.h>
 #include <string.h>
 

@@ -158,7 +158,7 @@ static const char *await_write_error(struct metadb *db, struct arena *a)
 	struct task_caller before = *task_caller();
 	int rc;
 
-	*task_caller() = (struct task_caller){0};
+	*task_caller() = (struct task_caller){};
 	rc = await_db_exec(db, DB_WRITE("SELECT write_test()"));
 	*task_caller() = before;
 	return rc == 0 ? "" : arena_strdup(a, metadb_error_text(db, rc));

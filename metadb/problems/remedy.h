@@ -2,7 +2,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /*
  * Rewrites the `remedy` of a `RegistryProblem` for this deployment form and for the objects in

@@ -56,7 +56,7 @@ static void bind_single(struct pg_stmt *s, const struct batch_item *item)
 static void bind_arrays(struct pg_stmt *s, struct batch_item *const *item, size_t count)
 {
 	struct pg_array column[PG_PARAMS_MAX];
-	struct pg_stmt row = {0};
+	struct pg_stmt row = {};
 
 	for (size_t i = 0; i < count; i++) {
 		pg_stmt_init(&row, s->arena, NULL);

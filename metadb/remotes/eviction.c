@@ -130,8 +130,8 @@ static int await_scan_package(struct scan *s, struct arena *a, int64_t package_i
 	const struct retention_scope scope = {.package_id = package_id, .parts = true};
 	struct retention_evaluation e;
 	int64_t before = INT64_MAX;
-	int rc = await_retention_rules(s->db, a, package_id, &(struct retention_draft){0}, 0,
-				       &e);
+	int rc =
+		await_retention_rules(s->db, a, package_id, &(struct retention_draft){}, 0, &e);
 
 	while (rc == 0 && before != 0 && e.verdict.count < RETENTION_IMAGES_MAX) {
 		struct int64_list ids;

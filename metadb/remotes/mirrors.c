@@ -69,7 +69,7 @@ int await_mirror_list_cached(struct metadb *db, struct mirror_list *out)
 					   : db->schema_seen != 0 && db->mirror_stamp == 0;
 	int rc = current ? 0 : await_reload(db);
 
-	*out = db->mirrors != NULL ? *db->mirrors : (struct mirror_list){0};
+	*out = db->mirrors != NULL ? *db->mirrors : (struct mirror_list){};
 	return rc;
 }
 

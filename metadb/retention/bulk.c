@@ -60,7 +60,7 @@ static int await_prepare(struct bulk *b)
 	struct retention_evaluation stored;
 	int64_t age;
 	int rc = await_retention_rules(b->db, b->arena, q->package_id,
-				       &(struct retention_draft){0}, 0, &stored);
+				       &(struct retention_draft){}, 0, &stored);
 
 	if (rc < 0)
 		return rc;
@@ -122,7 +122,7 @@ static int compare_ranks(const void *left, const void *right)
 /* The holders of the images that are not among the images, by descending id. */
 static struct int64_list missing_holders(struct arena *a, const struct retention_case *c)
 {
-	struct int64_list ids = {0};
+	struct int64_list ids = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < c->count; i++)
@@ -317,7 +317,7 @@ static void finish_survey(void *arg)
 		size_t units = rank_units(entry, s->entries[group].count / ENTRY_NUMBERS);
 
 		cursor->oldest_kept[group] =
-			units >= keep ? entry[keep - 1].rank : (struct bulk_rank){0};
+			units >= keep ? entry[keep - 1].rank : (struct bulk_rank){};
 		for (size_t i = 0; i < units && i < keep; i++)
 			s->stays = higher(s->stays, entry[i].standing);
 	}
@@ -363,7 +363,7 @@ static int await_check_children(const struct bulk *b, struct retention_image *in
 {
 	struct arena *a = arena_new();
 	struct int64_list ids;
-	struct retention_case c = {0};
+	struct retention_case c = {};
 	int rc = await_retention_ids(
 		b->db, a, DB_READ("SELECT version_tagged_children($1)", index->id), &ids);
 
@@ -549,7 +549,7 @@ static void count_partial_match(struct bulk_page *page, const struct retention_i
 static int await_image(struct bulk *b, const struct retention_image *image)
 {
 	const char *reason;
-	struct cascade cascade = {0};
+	struct cascade cascade = {};
 	int rc;
 
 	if (image == NULL || !is_requested(b, image->id))

@@ -47,7 +47,7 @@ int await_deleted_images(struct metadb *db, struct arena *a, const struct delete
 			like_patterns(a, &s->tags, true), *before, DELETED_PAGE_MAX),
 		&row);
 
-	*out = (struct int64_list){0};
+	*out = (struct int64_list){};
 	if (rc < 0)
 		return rc;
 	add_ids(a, out, row);

@@ -90,7 +90,7 @@ static void read_ids(void *out, struct pg_rows *r, int row)
 int await_retention_ids(struct metadb *db, struct arena *a, const struct db_query *query,
 			struct int64_list *out)
 {
-	*out = (struct int64_list){0};
+	*out = (struct int64_list){};
 	return await_db_row(db, a, query, read_ids, &(struct ids_result){a, out});
 }
 
@@ -363,7 +363,7 @@ static int await_preview_batch(struct metadb *db, int64_t package_id,
 			       size_t *done, struct retention_freed *out)
 {
 	struct arena *a = arena_new();
-	struct int64_list g = {0};
+	struct int64_list g = {};
 	int rc = 0;
 
 	*done = 0;
@@ -393,7 +393,7 @@ int await_retention_freed(struct metadb *db, int64_t package_id,
 	size_t done = 0, n;
 	int rc = 0;
 
-	*out = (struct retention_freed){0};
+	*out = (struct retention_freed){};
 	for (; rc == 0 && done < count; done += n)
 		rc = await_preview_batch(db, package_id, image + done, count - done, &n, out);
 	return rc;

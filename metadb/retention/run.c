@@ -18,7 +18,7 @@ static int await_delete_image(struct metadb *db, int64_t package_id, const char 
 	const struct retention_removal removal = {
 		.package_id = package_id, .stamp = stamp, .mode = VERSION_REFUSE};
 	struct arena *a = arena_new();
-	struct int64_list gone = {0};
+	struct int64_list gone = {};
 	int rc = await_retention_remove(db, a, &removal, image, &gone);
 
 	*versions = (int64_t)gone.count;
@@ -55,7 +55,7 @@ static int await_evaluate_and_delete(struct metadb *db, int64_t package_id,
 	struct arena *a = arena_new();
 	struct retention_evaluation course;
 	int64_t gone, before = out->images, began = clock_now_ms();
-	int rc = await_retention_evaluate(db, a, package_id, &(struct retention_draft){0}, 0,
+	int rc = await_retention_evaluate(db, a, package_id, &(struct retention_draft){}, 0,
 					  &course);
 	int64_t end = clock_now_ms() + RETENTION_VERDICT_MS;
 
@@ -84,7 +84,7 @@ static int await_run(struct metadb *db, int64_t keeper, int64_t package_id,
 {
 	int rc = 1;
 
-	*out = (struct retention_run){0};
+	*out = (struct retention_run){};
 	while (rc == 1) {
 		rc = await_evaluate_and_delete(db, package_id, out);
 		if (rc == 1 && await_renew_claim(db, keeper) < 0)
@@ -118,7 +118,7 @@ int await_retention_next(struct metadb *db, int64_t keeper, int64_t pause_ms,
 	int64_t package_id = 0;
 	int failure = 0;
 
-	*out = (struct retention_run){0};
+	*out = (struct retention_run){};
 	for (int i = 0; i < STEP && out->images < STEP; i++) {
 		int64_t began = clock_now_ms();
 		int rc = await_next(db, keeper, pause_ms, &package_id);

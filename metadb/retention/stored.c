@@ -48,7 +48,7 @@ static void read_fixed_tag(void *tag, struct pg_rows *r, int row)
 {
 	struct fixed_tag *out = tag;
 
-	*out = (struct fixed_tag){0};
+	*out = (struct fixed_tag){};
 	if (!pg_null(r, row, 1))
 		*out = (struct fixed_tag){pg_text(r, row, 0), pg_text(r, row, 1),
 					  pg_bool(r, row, 2), pg_bool(r, row, 3)};

@@ -112,7 +112,7 @@ int await_secrets_scan(struct metadb *db, enum secrets_action action, struct sec
 	struct scan s = {.db = db, .result = out};
 	int rc;
 
-	*out = (struct secrets_scan){0};
+	*out = (struct secrets_scan){};
 	secrets_load_keys(a, &s.ring);
 	rc = await_secrets_active_key(db, a, &s.ring, &s.key);
 	s.rewrite = action == (s.key != NULL ? SECRETS_ENCRYPT : SECRETS_DECRYPT);

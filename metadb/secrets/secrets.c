@@ -16,7 +16,7 @@ const char *secrets_load_keys(struct arena *a, struct keyring *out)
 	const char *why;
 	struct slice text;
 
-	*out = (struct keyring){0};
+	*out = (struct keyring){};
 	if (*path == '\0')
 		return "cluster.secrets_key_file is not set";
 	if (plain_text_file(a, path, KEY_FILE_MAX, &text, &why) < 0)

@@ -43,7 +43,7 @@ static void drop_piece(struct chunk_body *b)
 {
 	if (b->piece.buf != NULL)
 		buf_unref(b->piece.buf);
-	b->piece = (struct store_bytes){0};
+	b->piece = (struct store_bytes){};
 }
 
 static void stop_reading(struct chunk_body *b)
@@ -149,8 +149,8 @@ int await_verify_chunks(struct transfer *t, const char *key, uint64_t size,
 {
 	struct arena *a = arena_new();
 	struct copy_target o = {.key = key};
-	struct chunk_body b = {0};
-	struct slice piece = {0};
+	struct chunk_body b = {};
+	struct slice piece = {};
 	int rc = await_db_int64(
 		t->db,
 		DB_READ("SELECT gen FROM blob WHERE algorithm = $1 AND digest = $2", digest),

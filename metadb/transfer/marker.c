@@ -31,7 +31,7 @@ static int await_marker_missing(struct transfer *t, struct arena *a, bool create
 	if (rc < 0)
 		return transfer_error(error, rc, "cannot create the marker in %s: %s", url,
 				      err_text(rc));
-	*out = (struct marker){0};
+	*out = (struct marker){};
 	snprintf(out->cluster, sizeof(out->cluster), "%s", ours.cluster);
 	snprintf(out->id, sizeof(out->id), "%s", ours.marker_id);
 	if (ours.has_objects)
@@ -105,7 +105,7 @@ int await_claim_read(struct transfer *t, struct marker *out, struct bucket_error
 	int rc = await_bucket_get(t->bucket, a, BUCKET_CLAIM_KEY, MARKER_MAX, &text, error);
 
 	if (rc < 0 || marker_parse(text, out) < 0)
-		*out = (struct marker){0};
+		*out = (struct marker){};
 	arena_free(a);
 	return rc == ERR_NOT_FOUND || rc == ERR_LIMIT ? 0 : rc;
 }

@@ -33,7 +33,7 @@ int transfer_error(struct bucket_error *error, int rc, const char *format, ...)
 
 	if (error == NULL)
 		return rc;
-	*error = (struct bucket_error){0};
+	*error = (struct bucket_error){};
 	va_start(args, format);
 	vsnprintf(error->reason, sizeof(error->reason), format, args);
 	va_end(args);

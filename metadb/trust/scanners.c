@@ -60,7 +60,7 @@ int await_scanner_register(struct metadb *db, const struct actor *who, const cha
 {
 	struct arena *a = arena_new();
 	struct db_param hash = hash_of(a, token);
-	struct registration row = {0};
+	struct registration row = {};
 	int rc = await_db_row(db, a,
 			      DB_WRITE("SELECT * FROM scanner_register(" ACTOR_SQL
 				       ", $5, $6, $7, $8)",

@@ -240,9 +240,9 @@ static bool authorize_token(const char *token, int len, char name[PEER_KEY_TEXT]
 
 static bool handle_zap_request(void)
 {
-	char frame[ZAP_FRAMES][ID_MAX + 1] = {{0}}, name[PEER_KEY_TEXT];
+	char frame[ZAP_FRAMES][ID_MAX + 1] = {{}}, name[PEER_KEY_TEXT];
 	struct peer_key key = {.set = false};
-	int len[ZAP_FRAMES] = {0}, more = 1;
+	int len[ZAP_FRAMES] = {}, more = 1;
 	size_t size = sizeof(more);
 	const char *status;
 

@@ -215,7 +215,7 @@ static void note_key(struct zmsg *msg, zmq_msg_t *frame)
 /* 1: got one; 0: none there. Messages are atomic: once the first frame is here, all are. */
 static int receive_message(struct zsock *z)
 {
-	struct zmsg msg = {0};
+	struct zmsg msg = {};
 	zmq_msg_t frame;
 	bool more = true, sound = true;
 

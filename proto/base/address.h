@@ -2,7 +2,6 @@
  * only checked here. Pure. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -37,7 +37,7 @@ static const struct {
 
 const char *err_text(int code)
 {
-	static _Thread_local char unknown[64];
+	static thread_local char unknown[64];
 
 	for (size_t i = 0; i < countof(TEXTS); i++)
 		if (TEXTS[i].code == code)

@@ -15,7 +15,6 @@
 
 #define MUST_CHECK	       __attribute__((warn_unused_result))
 #define PRINTF_LIKE(fmt, args) __attribute__((format(printf, fmt, args)))
-#define NORETURN	       __attribute__((noreturn))
 
 enum err {
 	/* PostgreSQL or a quorum of storage daemons is not available or too busy; try again. */
@@ -64,7 +63,7 @@ enum err {
 const char *err_text(int code);
 
 /* Print one line and abort: a broken invariant, or no memory left. */
-NORETURN void fatal(const char *fmt, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void fatal(const char *fmt, ...) PRINTF_LIKE(1, 2);
 
 /* malloc() and friends that never return NULL. Memory for requests is limited by budgets, so
  * running out of it is fatal. */

@@ -1,7 +1,6 @@
 /* Hexadecimal digits. Pure; any thread. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* 0…15, or −1 for a character that is none. Both cases. */

@@ -18,7 +18,7 @@
 static char proc_name[64] = "packhouse";
 static enum log_level lowest = LOG_INFO;
 static bool as_json;
-static _Thread_local const char *current_rq = "";
+static thread_local const char *current_rq = "";
 
 static const char *const LEVEL_NAMES[] = {"debug", "info", "warn", "error"};
 

@@ -2,7 +2,6 @@
 #include "proto/base/plain_text.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

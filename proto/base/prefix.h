@@ -1,7 +1,6 @@
 /* Tests how a string begins. Pure; any thread. */
 #pragma once
 
-#include <stdbool.h>
 #include <string.h>
 
 /* False if `text` is NULL. */

@@ -2,7 +2,6 @@
 #include "proto/base/rfc3339.h"
 
 #include <fnmatch.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

@@ -1,7 +1,6 @@
 /* Confines a process with Landlock and seccomp, as far as the kernel has them. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/err.h"

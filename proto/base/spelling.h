@@ -4,7 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Equal, ignoring letter case; '-', '_', '.' and blanks are the same. */

@@ -1,7 +1,6 @@
 /* UTF-8 (RFC 3629): no overlong forms, no surrogates. Pure; any thread. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Length in bytes of the character at `text`, which has `left` bytes; 0 if it is invalid. */

@@ -1,8 +1,6 @@
 /* UUIDs as 16 bytes and as text: 8-4-4-4-12 lower-case hex digits. Pure functions. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/err.h"
 
 #define UUID_BYTES 16

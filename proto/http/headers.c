@@ -56,7 +56,7 @@ static void keep_better(const struct challenge *candidate, struct challenge *bes
 
 void challenge_parse(struct arena *a, const char *header, struct challenge *best)
 {
-	struct challenge current = {0};
+	struct challenge current = {};
 	const char *at = header;
 
 	while (*(at += strspn(at, BLANKS ",")) != '\0') {
@@ -127,7 +127,7 @@ static bool has_next(const char *relations)
 
 const char *link_parse_next(struct arena *a, const char *header)
 {
-	struct slice target = {0};
+	struct slice target = {};
 	const char *at = header;
 
 	while (*(at += strspn(at, BLANKS ",;")) != '\0') {

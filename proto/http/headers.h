@@ -1,8 +1,6 @@
 /* Parsers for HTTP response headers. Pure functions; any thread. */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 
 #define CHALLENGE_VALUE_MAX 1024

@@ -52,7 +52,7 @@ struct transfer_result transfer_run(struct arena *a, CURL *curl,
 				    const struct transfer_request *request)
 {
 	struct sink head = {.request = request, .curl = curl}, body = head;
-	struct transfer_result r = {0};
+	struct transfer_result r = {};
 	char error[CURL_ERROR_SIZE] = "";
 
 	head.stream = open_memstream(&head.data, &head.len);

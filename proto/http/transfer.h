@@ -5,7 +5,6 @@
 #pragma once
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "proto/base/arena.h"
 

@@ -4,7 +4,6 @@
  */
 #include "proto/json/json_text.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/utf8.h"

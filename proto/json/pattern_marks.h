@@ -5,7 +5,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /*
  * A new array that shares the patterns of a policy, retention document, remote or role. The

@@ -18,7 +18,7 @@ static size_t read_terminal_width(void)
 {
 	int fd = isatty(STDOUT_FILENO) ? dup(STDOUT_FILENO)
 				       : open("/dev/tty", O_RDONLY | O_CLOEXEC);
-	struct winsize window = {0};
+	struct winsize window = {};
 
 	if (fd >= 0) {
 		ioctl(fd, TIOCGWINSZ, &window);

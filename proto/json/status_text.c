@@ -76,7 +76,7 @@ static void omit_columns(const char *const columns[][2], int *widths, size_t cou
 static void print_processes(struct arena *a, const json_t *rows, const char *const columns[][2],
 			    size_t count)
 {
-	int widths[COLUMNS_MAX] = {0};
+	int widths[COLUMNS_MAX] = {};
 
 	for (int printing = 0; printing < 2 && json_array_size(rows) > 0; printing++) {
 		for (size_t cell = 0; cell < (json_array_size(rows) + 1) * count; cell++) {

@@ -5,7 +5,6 @@
  */
 #include "proto/json/strict_json.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/utf8.h"

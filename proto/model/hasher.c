@@ -27,7 +27,7 @@ union sha {
 	SHA512_CTX sha512;
 };
 
-_Static_assert(sizeof(union sha) <= sizeof(((struct hasher *)0)->state), "room for the state");
+static_assert(sizeof(union sha) <= sizeof(((struct hasher *)0)->state), "room for the state");
 
 static union sha *sha_of(struct hasher *h)
 {

@@ -7,7 +7,6 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/hex.h"

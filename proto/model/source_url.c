@@ -1,7 +1,6 @@
 /* From left to right: scheme, authority, path; each into one buffer that has room for all. */
 #include "proto/model/source_url.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 struct arena;
 
 #define GLOB_WILDCARDS_MAX 8 /* each one slows down matching */

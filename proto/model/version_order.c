@@ -4,7 +4,6 @@
  */
 #include "proto/model/version_order.h"
 
-#include <stdbool.h>
 #include <stdcountof.h>
 #include <string.h>
 #include <strings.h>

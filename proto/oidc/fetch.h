@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/outgoing/outgoing.h"
 
 #define FETCH_TIMEOUT_MS CONNECT_TIMEOUT_MS

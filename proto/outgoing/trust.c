@@ -98,7 +98,7 @@ static int refresh_bundle(struct arena *a, struct trust *trust, const char **why
 	int rc;
 
 	if (file == NULL || stat(file, &now) < 0)
-		now = (struct stat){0};
+		now = (struct stat){};
 	if (trust->store != NULL && same_file(&now, &trust->loaded))
 		return 0;
 	/* The system's bundle may be missing, as in an image without ca-certificates. */

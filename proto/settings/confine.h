@@ -1,8 +1,6 @@
 /* Confines a server, as far as the kernel and the setting `confinement` allow. */
 #pragma once
 
-#include <stdbool.h>
-
 /* Where a server may write, besides the directory of its log. Paths may be NULL or empty. */
 struct confinement {
 	const char *directory; /* it must exist already; with the targets of its links */

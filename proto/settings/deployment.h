@@ -5,8 +5,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/base/arena.h"
 
 enum command_place {

@@ -3,7 +3,6 @@
  * first one, so that an operator can correct a file in one round.
  */
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,6 @@
 /* Internal to this folder: the table of settings, parsing of values, and their forms. */
 #pragma once
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -125,7 +125,7 @@ static const char *take_option(struct arena *a, const struct syntax *s, char *co
 
 struct arguments syntax_parse(struct arena *a, const struct syntax *s, char *const *argv)
 {
-	struct arguments args = {0};
+	struct arguments args = {};
 	bool options_ended = false;
 	size_t count = 0;
 

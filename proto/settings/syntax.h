@@ -11,7 +11,6 @@
 #pragma once
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "proto/base/arena.h"

@@ -6,6 +6,7 @@
 
 #include <ctype.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -148,9 +149,7 @@ static int part(const struct unit *units, const char **at, int64_t *out)
 	*at = skip_blanks(unit + letters);
 	if (rc < 0)
 		return rc;
-	return __builtin_mul_overflow(n, factor, out) || __builtin_add_overflow(*out, rest, out)
-		       ? ERR_LIMIT
-		       : 0;
+	return ckd_mul(out, n, factor) || ckd_add(out, *out, rest) ? ERR_LIMIT : 0;
 }
 
 int setting_number_parse(enum setting_kind kind, const char *text, int64_t *out)
@@ -174,7 +173,7 @@ int setting_number_parse(enum setting_kind kind, const char *text, int64_t *out)
 
 		if (rc < 0)
 			return rc;
-		if (__builtin_add_overflow(*out, more, out))
+		if (ckd_add(out, *out, more))
 			return ERR_LIMIT;
 	} while (kind == SETTING_KIND_TIME && *text != '\0'); /* 1h30m */
 	return *text == '\0' ? 0 : ERR_SYNTAX;
@@ -189,7 +188,7 @@ int duration_parse(const char *text, int64_t unit_ms, int64_t *ms)
 	rc = unit_ms == 0 ? ERR_SYNTAX : setting_number_parse(SETTING_KIND_INT, text, ms);
 	if (rc == ERR_SYNTAX)
 		return setting_number_parse(SETTING_KIND_TIME, text, ms);
-	return rc < 0 || __builtin_mul_overflow(*ms, unit_ms, ms) ? ERR_LIMIT : 0;
+	return rc < 0 || ckd_mul(ms, *ms, unit_ms) ? ERR_LIMIT : 0;
 }
 
 /* Only units that the previous version can read: no weeks, no terabytes. */

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/wire/pair.h"
 
 struct buf;

@@ -6,7 +6,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Ordered by adoption, then wal_end; gen is a maximum of its own. All 0: not known. */

@@ -156,7 +156,7 @@ static int await_complete(struct bucket *b, struct s3_request *q, const char *,
 	struct arena *a = arena_new();
 	char *text = arena_alloc(a, (count + 2) * (BLOCK_ID_LEN + 32));
 	char *end = stpcpy(text, "<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>");
-	struct bucket_body body = {0};
+	struct bucket_body body = {};
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {

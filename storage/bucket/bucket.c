@@ -215,6 +215,6 @@ int await_bucket_presign(struct bucket *b, struct arena *a, const char *key, con
 	struct bucket_error ignored;
 
 	error = error != NULL ? error : &ignored;
-	*error = (struct bucket_error){0};
+	*error = (struct bucket_error){};
 	return await_s3_presign(b, a, &b->public_address, key, url, error);
 }

@@ -6,8 +6,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 enum bucket_mode {
 	BUCKET_NONE, /* bucket.url is empty */
 	BUCKET_COPY,

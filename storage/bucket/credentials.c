@@ -31,7 +31,7 @@ static const char *read_key_directory(struct arena *a, const char *path, struct 
 	const char *const *names = dialect->key_names;
 	const char **values[] = {&out->id, &out->secret, &out->token};
 
-	*out = (struct s3_keys){0};
+	*out = (struct s3_keys){};
 	for (size_t i = 0; i < countof(values); i++) {
 		struct slice text;
 		const char *why;
@@ -131,7 +131,7 @@ const char *bucket_key_file_reload(struct bucket *b)
 	c = &b->credentials;
 	if (clock_now_ms() >= c->renew_ms) {
 		struct arena *a = arena_new();
-		struct s3_keys keys = {0};
+		struct s3_keys keys = {};
 		struct bucket_error error;
 		const char *why = s3_read_keys(a, &keys);
 
@@ -175,8 +175,8 @@ static int await_renew_role(struct bucket *b)
 {
 	struct s3_credentials *c = &b->credentials;
 	struct arena *a = arena_new();
-	struct bucket_error error = {0};
-	struct s3_keys keys = {0};
+	struct bucket_error error = {};
+	struct s3_keys keys = {};
 	int rc;
 
 	c->renewing = true;

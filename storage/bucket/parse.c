@@ -15,7 +15,7 @@
 
 int64_t s3_parse_time(const char *text)
 {
-	struct tm tm = {0};
+	struct tm tm = {};
 	const char *rest;
 	int64_t seconds;
 
@@ -254,7 +254,7 @@ const char *s3_parse_keys(struct arena *a, const struct bucket_dialect *dialect,
 {
 	char *rest = arena_strdup(a, text);
 
-	*out = (struct s3_keys){0};
+	*out = (struct s3_keys){};
 	for (unsigned number = 1; rest != NULL; number++) {
 		const char *why =
 			parse_key_line(a, dialect->key_names, strsep(&rest, "\n"), out);

@@ -57,7 +57,7 @@ static void add_finding(struct probe *p, const char *name, const char *request,
 static void add_violation(struct probe *p, const char *name, const char *request,
 			  const char *message, const char *hint)
 {
-	p->error = (struct bucket_error){0};
+	p->error = (struct bucket_error){};
 	s3_fail(&p->error, 0, "%s", message);
 	add_finding(p, name, request, hint);
 }
@@ -454,7 +454,7 @@ int await_bucket_probe(struct bucket *b, struct arena *a, uint64_t part_bytes,
 	struct probe p = {.bucket = b, .arena = a, .out = out};
 	char name[2 * SHA256_BYTES + 1];
 
-	*out = (struct bucket_probe){0};
+	*out = (struct bucket_probe){};
 	if (getrandom(p.sha256, sizeof(p.sha256), 0) != sizeof(p.sha256))
 		fatal("getrandom failed");
 	hex_encode(p.sha256, sizeof(p.sha256), name);

@@ -310,7 +310,7 @@ static void begin_attempt(struct s3_request *q)
 {
 	s3_request_end(q, 0, NULL);
 	q->arena = arena_new();
-	q->error = (struct bucket_error){0};
+	q->error = (struct bucket_error){};
 }
 
 int s3_check_writable(struct s3_request *q)

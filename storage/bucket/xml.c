@@ -83,7 +83,7 @@ static void on_doctype(void *builder, const XML_Char *, const XML_Char *, const 
 
 const struct xml *xml_parse(struct arena *a, struct slice text)
 {
-	struct xml document = {0};
+	struct xml document = {};
 	struct builder x = {.arena = a, .open[0].element = &document};
 	enum XML_Status status;
 

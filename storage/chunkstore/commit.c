@@ -200,7 +200,7 @@ static int roll(struct chunkstore *s, uint64_t need, bool use_reserve)
 	}
 	/* From here on compaction may choose the previous segment. */
 	s->open = segment;
-	s->cut = (struct log_position){0};
+	s->cut = (struct log_position){};
 	return 0;
 }
 

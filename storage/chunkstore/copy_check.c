@@ -92,7 +92,7 @@ bool chunkstore_throttle(const struct maintenance_hooks *c, struct cursor *curso
 int chunkstore_entries_of(struct chunkstore *s, const struct segment *segment,
 			  chunkstore_entry_visit *visit, void *arg)
 {
-	struct chunk_key from = {0}, last;
+	struct chunk_key from = {}, last;
 	struct index_entry *page = xmalloc(PAGE_ENTRIES * sizeof(*page));
 	size_t count;
 	int rc;

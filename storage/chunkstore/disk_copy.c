@@ -280,7 +280,7 @@ static int list_segments(const struct copier *c, struct listing *out)
 	out->count = scandirat(c->from, ".", &out->entries, is_segment, by_name);
 	if (out->count >= 0)
 		return 0;
-	*out = (struct listing){0};
+	*out = (struct listing){};
 	return -errno;
 }
 
@@ -294,7 +294,7 @@ static void listing_free(struct listing *l)
 /* Copies the segments from *first on, and sets it to the newest. -EAGAIN: pass again. */
 static int copy_pass(struct copier *c, uint64_t *first)
 {
-	struct listing list, again = {0};
+	struct listing list, again = {};
 	int rc = list_segments(c, &list) ?: list_segments(c, &again);
 	uint64_t newest = id_at(&list, list.count - 1);
 	/* A listing is not atomic: it can miss both a removed segment and a new one. */

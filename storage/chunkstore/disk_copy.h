@@ -1,7 +1,6 @@
 /* Copies the disk of a running storage daemon, for a backup. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

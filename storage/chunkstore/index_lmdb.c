@@ -50,7 +50,7 @@ struct stored_meta {
 
 static char mark_key[] = {'m', 'a', 'r', 'k'};
 
-static _Thread_local volatile bool in_lmdb;
+static thread_local volatile bool in_lmdb;
 
 static void leave_lmdb(const bool *before)
 {

@@ -1,7 +1,6 @@
 /* Position of a record in the log. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct log_position {

@@ -115,7 +115,7 @@ static int find_copy(struct chunkstore *s, const struct chunk_key *key, bool any
 static int hold_copy(struct chunkstore *s, const struct chunk_key *key, bool any_gen,
 		     struct index_entry *found, struct segment **segment)
 {
-	struct log_position tried = {0};
+	struct log_position tried = {};
 
 	for (;;) {
 		struct index_entry e;

@@ -135,7 +135,7 @@ static bool place_exists(struct chunkstore *s, const struct index_entry *e)
  * was restored from an older state. */
 static int count_base(struct chunkstore *s, struct index_base *base)
 {
-	struct chunk_key from = {0}, last;
+	struct chunk_key from = {}, last;
 	struct index_entry *page = xmalloc(PAGE_ENTRIES * sizeof(*page));
 	size_t count;
 	int rc;
@@ -167,7 +167,7 @@ static int load_base(struct chunkstore *s, struct index_base *base, struct water
 	if (rc == 0)
 		return 0;
 	log_warn("rebuilding the index from the log", "reason=\"%s\"", err_text(rc));
-	*mark = (struct watermark){0};
+	*mark = (struct watermark){};
 	s->found.index_rebuilt = true;
 	index_discard(s->index);
 	s->good = s->bad = s->unread = s->segments.live = 0;

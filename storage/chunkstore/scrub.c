@@ -176,7 +176,7 @@ static struct segment *hold_from(struct chunkstore *s, uint64_t id)
 
 static struct log_position end_of_log(struct chunkstore *s)
 {
-	struct log_position end = {0};
+	struct log_position end = {};
 
 	pthread_rwlock_rdlock(&s->segments.lock);
 	if (s->segments.count > 0) {

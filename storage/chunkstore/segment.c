@@ -138,7 +138,7 @@ int segment_open(struct disk *d, uint64_t id, struct segment **out)
 
 void segment_table_init(struct segment_table *t)
 {
-	*t = (struct segment_table){0};
+	*t = (struct segment_table){};
 	pthread_rwlock_init(&t->lock, NULL);
 }
 

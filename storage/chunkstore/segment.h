@@ -13,7 +13,6 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <sys/queue.h>
 
 #include "storage/chunkstore/disk.h"

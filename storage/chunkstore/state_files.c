@@ -51,7 +51,7 @@ static int save(struct chunkstore *s, const char *file, char text[TEXT_MAX], int
 
 void pg_position_load(struct chunkstore *s, struct pg_position *out)
 {
-	struct pg_position m = {0};
+	struct pg_position m = {};
 	char text[TEXT_MAX];
 
 	memset(out, 0, sizeof(*out));

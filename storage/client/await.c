@@ -105,6 +105,6 @@ int await_store_read(struct store_reader *r, struct store_bytes *out)
 {
 	int rc = await_store_ready(r, reader_wait_max_ms(r));
 
-	*out = (struct store_bytes){0};
+	*out = (struct store_bytes){};
 	return rc < 0 ? rc : reader_take(r, out);
 }

@@ -16,8 +16,8 @@
 #define PAGE_SIZE_MIN ((size_t)4096) /* some kernels have larger ones */
 #define PAGES_MAX     (WIRE_CHUNK_MAX / PAGE_SIZE_MIN + 1)
 
-static _Thread_local sigjmp_buf sigbus_return;
-static _Thread_local volatile sig_atomic_t guarded;
+static thread_local sigjmp_buf sigbus_return;
+static thread_local volatile sig_atomic_t guarded;
 
 /* The jump unwinds only blocks_good(), which holds no resources. */
 static void on_sigbus(int signo)
@@ -61,7 +61,7 @@ void mapping_close(struct mapping *m)
 {
 	if (m->pages != NULL)
 		munmap(m->pages, m->length);
-	*m = (struct mapping){0};
+	*m = (struct mapping){};
 }
 
 bool mapping_in_memory(const struct mapping *m, size_t offset, size_t len)

@@ -248,7 +248,7 @@ static int open_link(struct node *n, const char *address, struct link **out)
 static bool is_short_of_files(struct node *n, int rc)
 {
 	static struct log_ratelimit limit;
-	struct rlimit files = {0};
+	struct rlimit files = {};
 	unsigned suppressed;
 
 	if (rc != -EMFILE && rc != -ENFILE)

@@ -334,8 +334,8 @@ static int64_t filesystem_id(const char *path)
 	static const uint64_t key[2];
 	int boot = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
 	int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	struct fsxattr attributes = {0};
-	uint64_t word[6] = {0};
+	struct fsxattr attributes = {};
+	uint64_t word[6] = {};
 	int64_t id = 0;
 	struct stat st;
 

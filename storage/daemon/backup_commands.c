@@ -136,7 +136,7 @@ static void print_chunks(struct disk_scan *s)
 static int scan_disk(struct disk *d)
 {
 	time_t printed = time(NULL);
-	struct disk_scan s = {0};
+	struct disk_scan s = {};
 	int rc;
 
 	segment_table_init(&s.segments);

@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 /* Call it before any thread starts. From then on, a crash in the index restarts the daemon. */
 void restart_setup(char **argv);
 /* Call it regularly while the store has no fault. */

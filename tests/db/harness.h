@@ -47,7 +47,7 @@ void h_run(void (*fn)(void *), void *arg);
 		(void)state;                \
 		h_run(name##_body, NULL);   \
 	}                                   \
-	static void name##_body(void *arg __attribute__((unused)))
+	static void name##_body(void *)
 
 /* Start several tasks at once with elements of an array, and wait for all of them (in a task).
  */

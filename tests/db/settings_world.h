@@ -100,7 +100,7 @@ static int64_t await_package(int64_t namespace, const char *name, enum visibilit
 }
 
 /* The direct role on the package; 0: none. */
-static __attribute__((unused)) int64_t await_granted(int64_t package, const char *login)
+[[maybe_unused]] static int64_t await_granted(int64_t package, const char *login)
 {
 	return await_count("SELECT coalesce((SELECT g.role FROM package_grant g "
 			   "JOIN account a ON a.id = g.account_id "
@@ -108,7 +108,7 @@ static __attribute__((unused)) int64_t await_granted(int64_t package, const char
 			   (long long)package, login);
 }
 
-static __attribute__((unused)) int64_t await_events(int64_t package, const char *action)
+[[maybe_unused]] static int64_t await_events(int64_t package, const char *action)
 {
 	return await_count("SELECT count(*) FROM audit WHERE package_id = %lld "
 			   "AND action = '%s' AND actor_id IS NOT NULL",

@@ -235,7 +235,7 @@ H_TEST(lists_and_details)
 					{.site_admin = true},
 					{.account_id = outsider.account_id},
 					{.account_id = owner.account_id, .token_id = 1 << 20},
-					{0}};
+					{}};
 	json_t *detail;
 	struct db_page list;
 	const json_t *row;
@@ -378,7 +378,7 @@ H_TEST(what_is_not_there_has_no_settings)
 		assert_int_equal(await_package_transfer(h_db, &owner, p, "globex"),
 				 ERR_NOT_FOUND);
 		assert_int_equal(
-			await_package_detail(h_db, a, p, (struct package_viewer){0}, &detail),
+			await_package_detail(h_db, a, p, (struct package_viewer){}, &detail),
 			ERR_NOT_FOUND);
 	}
 	arena_free(a);

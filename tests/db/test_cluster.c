@@ -232,7 +232,7 @@ H_TEST(the_first_epoch_comes_once_all_are_there)
 	struct map_watch *watch = map_watch_new(h_db, on_view, NULL);
 	struct node_announcement n = notice(3);
 	const struct cluster_view *v;
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 	struct epoch e[4];
 	uint16_t id;
 	bool changed;
@@ -273,7 +273,7 @@ H_TEST(the_first_epoch_comes_once_all_are_there)
 /* What a push under load owes for a moment must not keep a daemon from being restarted. */
 H_TEST(copies_are_lacking_when_they_still_are_at_the_next_look)
 {
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 
 	await_h_sql("SELECT nextval('partition_owes_stamp')");
 	assert_int_equal(await_cluster_figures(h_db, &figures), 0);
@@ -293,7 +293,7 @@ H_TEST(copies_are_lacking_when_they_still_are_at_the_next_look)
 
 static int64_t await_nodes_alive(void)
 {
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 
 	assert_int_equal(await_cluster_figures(h_db, &figures), 0);
 	return figures.nodes_alive;

@@ -259,7 +259,7 @@ static void take_part(void *arg)
 /* Workers append while keepers add up: no deadlock, nothing twice, nothing lost. */
 H_TEST(many_workers_and_keepers)
 {
-	struct party p[SOURCES + KEEPERS] = {0};
+	struct party p[SOURCES + KEEPERS] = {};
 	int64_t package = 0;
 	char text[16];
 

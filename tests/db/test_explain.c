@@ -82,7 +82,7 @@ H_TEST(the_ways_lead_to_what_is_decided)
 {
 	static const char *const people[] = {"member", "outsider", "acme+ci", "owner"};
 	int64_t p = await_package(acme, "explained", VISIBILITY_PRIVATE);
-	int seen[4] = {0};
+	int seen[4] = {};
 
 	await_sql("INSERT INTO team_path SELECT id, id, 0 FROM team");
 	await_sql("INSERT INTO team_path SELECT d.id, w.id, 1 FROM team d, team w "

@@ -91,7 +91,7 @@ H_TEST(a_tag_is_one_event)
 	assert_non_null(strstr(m.payload, "\"published\""));
 	assert_non_null(strstr(m.payload, "\"registry.test/owner/app:1.0\""));
 	assert_null(strstr(m.payload, "before"));
-	assert_false(await_next(a, &(struct hook_message){0})); /* one at a time */
+	assert_false(await_next(a, &(struct hook_message){})); /* one at a time */
 	await_respond(&m, 204);
 	assert_false(await_next(a, &m));
 	arena_free(a);
@@ -232,7 +232,7 @@ H_TEST(blocked_deliveries_are_not_rescanned)
 H_TEST(rejected_delivery_is_dropped_after_four_attempts)
 {
 	struct arena *a = arena_new();
-	struct hook_message m = {0};
+	struct hook_message m = {};
 	int tries = 0;
 
 	await_push("app", "{refused}", "refused");
@@ -608,7 +608,7 @@ static void await_heartbeat(struct arena *a, const char *severity, const char *c
 		json_pack("{s[{ss ss}]}", "problems", "code", "disk", "severity", severity);
 
 	await_h_sql("UPDATE hook_delivery SET created_at = now() - interval '1 minute'");
-	assert_false(await_next(a, &(struct hook_message){0})); /* none is sent late */
+	assert_false(await_next(a, &(struct hook_message){})); /* none is sent late */
 	for (int keeper = 0; keeper < 2; keeper++)
 		assert_int_equal(await_hooks_heartbeat(h_db, list), 0);
 	assert_int_equal(
@@ -627,7 +627,7 @@ H_TEST(heartbeat_requires_a_healthy_original)
 
 	await_h_sql("DELETE FROM hook");
 	await_h_sql("UPDATE registry_mode SET maintenance = true, read_only = true");
-	await_hook(&(struct hook_place){0}, "https://a.test/", "package", HOOK_GITHUB);
+	await_hook(&(struct hook_place){}, "https://a.test/", "package", HOOK_GITHUB);
 	await_h_sql("UPDATE hook SET service = 'heartbeat', creator_id = NULL, "
 		    "database_identity = database_identity()");
 	await_push("app", "{9}", "no-heartbeat");
@@ -661,7 +661,7 @@ H_TEST(heartbeat_stops_while_no_webhook_can_report_problems)
 	struct hook_message m;
 
 	for (int i = 0; i < 2; i++)
-		await_hook(&(struct hook_place){0}, "https://b.test/", "problem", HOOK_GITHUB);
+		await_hook(&(struct hook_place){}, "https://b.test/", "problem", HOOK_GITHUB);
 	await_h_sql("UPDATE hook SET creator_id = NULL, failures = 3 WHERE service IS NULL");
 	await_h_sql("INSERT INTO problem_object (account_id, code, object) "
 		    "SELECT 0, 'webhook_failing', id FROM hook WHERE service IS NULL");

@@ -13,7 +13,7 @@ static enum peer_kind await_kind(unsigned char first, int64_t *number)
 {
 	struct arena *a = arena_new();
 	struct peer_key key = key_of(first);
-	struct peer_list list = {0};
+	struct peer_list list = {};
 	enum peer_kind kind;
 
 	assert_int_equal(await_key_list(h_db, a, 0, &list), 1);
@@ -69,7 +69,7 @@ H_TEST(former_keeper_key_is_revoked)
 {
 	struct peer_key keeper = key_of(5);
 	struct arena *a = arena_new();
-	struct peer_list list = {0};
+	struct peer_list list = {};
 
 	assert_int_equal(await_keeper_key_revoke(h_db, &keeper), 1);
 	assert_int_equal(await_keeper_key_revoke(h_db, &keeper), 1);

@@ -91,7 +91,7 @@ static int setup(void **state)
 /* Or the alert for one that is away would last as long as a layer is lost. */
 H_TEST(replaced_disk_is_not_reported_as_unreachable)
 {
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 
 	assert_int_equal(await_cluster_figures(h_db, &figures), 0);
 	assert_int_equal(figures.nodes, 4);
@@ -101,7 +101,7 @@ H_TEST(replaced_disk_is_not_reported_as_unreachable)
 /* Other keepers take over its claims. */
 H_TEST(missing_keeper_is_detected)
 {
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 	int64_t both;
 
 	assert_int_equal(await_keeper_heartbeat(h_db, 1, "here", 3600000), 0);

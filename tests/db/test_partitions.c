@@ -101,7 +101,7 @@ static int64_t await_waiting(const char *seconds)
 static void await_trouble(struct arena *a, size_t count)
 {
 	struct partition_claim *claim;
-	uint16_t part[300] = {0};
+	uint16_t part[300] = {};
 
 	for (size_t i = 0; i < count; i++)
 		part[i] = (uint16_t)i;
@@ -241,7 +241,7 @@ static void claim_all(void *arg)
 
 H_TEST(two_keepers_share)
 {
-	struct keeper keeper[3] = {{0}, {0}, {0}};
+	struct keeper keeper[3] = {{}, {}, {}};
 	uint16_t part[200];
 
 	for (size_t i = 0; i < 200; i++)

@@ -44,7 +44,7 @@ static void await_pass(const char *time)
 				 "UPDATE hook_problem SET sent_at = sent_at - $1::interval",
 				 time)),
 		0);
-	await_h_all(await_round, (char[3]){0}, 1, 3);
+	await_h_all(await_round, (char[3]){}, 1, 3);
 }
 
 static void await_report(const char *code, const char *details, const char *time)

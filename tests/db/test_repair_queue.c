@@ -29,7 +29,7 @@ H_TEST(nothing_is_under_replicated_without_a_map)
 {
 	struct node_announcement n = notice(1);
 	struct arena *a = arena_new();
-	struct node_debts last = {0};
+	struct node_debts last = {};
 	struct node_debt debt;
 	uint16_t id;
 	bool changed;
@@ -48,7 +48,7 @@ H_TEST(missing_replicas_are_known_at_the_second_check_after_a_start)
 	const char *const names[] = {"storage-5"};
 	struct node_announcement n = notice(2);
 	struct arena *a = arena_new();
-	struct node_debts last = {0};
+	struct node_debts last = {};
 	struct node_life life = {.incarnation = n.incarnation};
 	struct node_debt debt;
 	bool changed;
@@ -126,7 +126,7 @@ H_TEST(comparison_after_a_move_is_a_problem_only_if_it_keeps_failing)
 H_TEST(replicas_of_an_out_or_replaced_disk_are_missing_at_once)
 {
 	struct node_announcement n = notice(3);
-	struct cluster_figures figures = {0};
+	struct cluster_figures figures = {};
 
 	await_h_sql("UPDATE node SET state = 3, seen_at = 'epoch'");
 	assert_int_equal(await_replicas_missing(), PARTITIONS);

@@ -70,7 +70,7 @@ static struct digest await_layer(int of, int which)
 	struct package_target target = {.namespace_id = owner.account_id,
 					.name = package[of].name,
 					.published = package[of].id != 0};
-	char text[40] = {0};
+	char text[40] = {};
 	struct upload_chunk chunk;
 	struct digest digest;
 	struct upload_commit commit;
@@ -129,7 +129,7 @@ static int64_t await_tagged(int of, const char *tag)
 static int64_t await_put(int of, struct manifest_new *m, const char *text, const char *tag)
 {
 	struct arena *a = arena_new();
-	struct manifest_put put = {0};
+	struct manifest_put put = {};
 	int64_t former = await_tagged(of, tag);
 	int rc;
 
@@ -294,7 +294,7 @@ static void await_hold(void)
 				    .digest = &i->digest,
 				    .count = 1,
 				    .seconds = 3 * 86400};
-	struct actor nobody = {0};
+	struct actor nobody = {};
 	int64_t *unknown;
 	size_t count;
 
@@ -416,7 +416,7 @@ static void await_run(int of)
 	size_t n = 0;
 
 	assert_int_equal(await_retention_evaluate(h_db, a, package[of].id,
-						  &(struct retention_draft){0}, 0, &course),
+						  &(struct retention_draft){}, 0, &course),
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)
@@ -483,7 +483,7 @@ static void await_bulk(int of)
 	const int days = 2 + pick(4);
 	struct bulk_request q = {.package_id = package[of].id, .who = &owner, .dry_run = true};
 	struct arena *a = arena_new();
-	struct int64_list deleted = {0};
+	struct int64_list deleted = {};
 	int64_t held = await_h_int(running);
 	int conditions = pick(3);
 	const char *predicted;

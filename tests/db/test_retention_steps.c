@@ -50,8 +50,8 @@ static void await_preview(struct retention_freed *out)
 	struct retention_evaluation course;
 	size_t n = 0;
 
-	assert_int_equal(await_retention_evaluate(h_db, a, package,
-						  &(struct retention_draft){0}, 0, &course),
+	assert_int_equal(await_retention_evaluate(h_db, a, package, &(struct retention_draft){},
+						  0, &course),
 			 0);
 	goes = arena_alloc(a, (course.verdict.count + 1) * sizeof(*goes));
 	for (size_t i = 0; i < course.verdict.count; i++)

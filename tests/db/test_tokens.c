@@ -147,7 +147,7 @@ H_TEST(limits_only_narrow)
 		with(a, &maker, (struct token_new){.limits = nowhere, .limit_count = 1}, &t),
 		TOKEN_NO_NAMESPACE);
 	/* None are those of the maker, not all. */
-	assert_int_equal(with(a, &maker, (struct token_new){0}, &t), 0);
+	assert_int_equal(with(a, &maker, (struct token_new){}, &t), 0);
 	assert_int_equal(limit_count(t.row), 2);
 	assert_int_equal(await_h_int("SELECT count(*) FROM token WHERE limited "
 				     "AND id IN (SELECT token_id FROM token_limit)"),

@@ -262,9 +262,9 @@ H_TEST(purge_before_counting_leaves_no_usage)
 	await_remove(&user[2], package, kept);
 	await_h_usage_totals();
 	await_remove(&user[2], package, purged);
-	assert_int_equal(await_version_purge(h_db, &user[2], package, purged, false,
-					     &(struct digest){0}),
-			 0);
+	assert_int_equal(
+		await_version_purge(h_db, &user[2], package, purged, false, &(struct digest){}),
+		0);
 	assert_int_equal(await_manifests_collect(h_db, INT32_MAX, &c), 0);
 	assert_int_equal(c.gone, 1);
 	await_compare();
@@ -287,7 +287,7 @@ H_TEST(locked_link_of_a_purged_version_is_counted_later)
 	await_h_usage_totals();
 	await_remove(&user[2], package, version);
 	assert_int_equal(await_version_purge(h_db, &user[2], package, version, false,
-					     &(struct digest){0}),
+					     &(struct digest){}),
 			 0);
 	assert_int_equal(await_manifests_collect(h_db, INT32_MAX, &c), 0);
 	assert_int_equal(c.gone, 1);

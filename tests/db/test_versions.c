@@ -188,8 +188,8 @@ H_TEST(what_a_version_is)
 							  cases[i].layer,
 							  cases[i].annotations,
 							  "linux/arm",
-							  {0},
-							  {0},
+							  {},
+							  {},
 							  NULL,
 							  false}),
 			    cases[i].wanted);

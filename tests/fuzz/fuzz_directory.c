@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(strstr(text, address.host) != NULL && address.port[0] > '0');
 	if (directory_range_parse(text, &range))
 		assert(range.first >= 0 && (range.next == 0 || range.next > range.first));
-	if (directory_time_parse(text, &(time_t){0}))
+	if (directory_time_parse(text, &(time_t){}))
 		assert(strlen(text) > 10);
 	arena_free(a);
 	return 0;

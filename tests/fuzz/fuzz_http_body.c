@@ -20,7 +20,7 @@ struct outcome {
 static struct outcome decode(const char *bytes, size_t size, size_t split)
 {
 	static const struct http_head head = {.chunked = true, .content_length = -1};
-	struct outcome o = {0};
+	struct outcome o = {};
 	struct http_body b;
 
 	body_init(&b, &head);

@@ -8,12 +8,12 @@
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size);
 
 static const struct route rows[] = {
-	{METHOD_GET, "/v2/", {0}, NULL, 0},
-	{METHOD_POST, "/v2/{name}/blobs/uploads/", {0}, NULL, 0},
-	{METHOD_PUT, "/v2/{name}/blobs/uploads/{session}", {0}, NULL, 0},
-	{METHOD_GET, "/v2/{name}/blobs/{digest}", {0}, NULL, 0},
-	{METHOD_GET, "/api/v3/orgs/{org}/memberships/{username}", {0}, NULL, 0},
-	{0},
+	{METHOD_GET, "/v2/", {}, NULL, 0},
+	{METHOD_POST, "/v2/{name}/blobs/uploads/", {}, NULL, 0},
+	{METHOD_PUT, "/v2/{name}/blobs/uploads/{session}", {}, NULL, 0},
+	{METHOD_GET, "/v2/{name}/blobs/{digest}", {}, NULL, 0},
+	{METHOD_GET, "/api/v3/orgs/{org}/memberships/{username}", {}, NULL, 0},
+	{},
 };
 
 /* What the rest of the gateway relies on. */

@@ -22,7 +22,7 @@ static size_t piece_max;
 
 struct blob_source blob_source_of(struct worker *, struct arena *, const struct blob_info *)
 {
-	return (struct blob_source){0};
+	return (struct blob_source){};
 }
 
 struct blob_reader *blob_read_start(const struct blob_source *, uint64_t first, uint64_t length)

@@ -7,7 +7,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct marker read = {0}, again = {0};
+	struct marker read = {}, again = {};
 	char text[MARKER_TEXT_MAX];
 	struct slice written;
 

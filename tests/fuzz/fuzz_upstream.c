@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct arena *a = arena_new();
 	const char *text = arena_memdup(a, data, size), *next = link_parse_next(a, text);
-	struct challenge challenge = {0};
+	struct challenge challenge = {};
 	struct upstream_url url, again;
 	const char *prefix;
 	json_t *page;

@@ -58,7 +58,7 @@ static int await_next_piece(void *call, uint64_t offset, struct slice *piece)
 static struct bucket_body body_of(struct call *c)
 {
 	const char *why, *sha256 = text_of(c, "sha256");
-	struct bucket_body body = {0};
+	struct bucket_body body = {};
 
 	if (plain_text_bytes(c->arena, text_of(c, "file"), FILE_MAX, &c->data, &why) < 0)
 		fatal("%s", why);
@@ -81,7 +81,7 @@ static int await_put(struct call *c)
 
 static int await_head(struct call *c)
 {
-	struct bucket_object object = {0};
+	struct bucket_object object = {};
 	int rc = await_bucket_head(bucket, c->key, &object, &c->error);
 
 	c->value = json_integer((json_int_t)object.size);
@@ -127,7 +127,7 @@ static int await_delete(struct call *c)
 
 static int await_list(struct call *c)
 {
-	struct bucket_page page = {0};
+	struct bucket_page page = {};
 	int rc;
 
 	c->value = json_array();

@@ -21,7 +21,7 @@ static int await_list(struct net *net, uint16_t node, int64_t epoch, const struc
 static int await_sum(struct net *net, uint16_t node, int64_t epoch, const struct wire_pair *c)
 {
 	struct arena *a = arena_new();
-	struct partition_sum one = {0};
+	struct partition_sum one = {};
 	struct store_sums sums;
 	int rc = await_store_sums(net->client, node, epoch, 0, PARTITIONS, NET_WAIT_MS, a,
 				  &sums);

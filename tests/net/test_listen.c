@@ -26,7 +26,7 @@ static void answer(struct http_stream *s, const struct http_head *)
 {
 	struct reply_head head = {.status = 200};
 
-	(void)s->ops->await_write(s, &head, &(struct iovec){0}, 0);
+	(void)s->ops->await_write(s, &head, &(struct iovec){}, 0);
 }
 
 static int set_up(void **state)

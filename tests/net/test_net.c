@@ -374,7 +374,7 @@ TASK_ENTRY static void put_some(void *arg)
 static void await_memory(struct net *net)
 {
 	struct crowd crowd = {.net = net, .left = 200, .running = 40};
-	size_t most[NET_DAEMONS] = {0};
+	size_t most[NET_DAEMONS] = {};
 	int64_t start = clock_now_ms();
 
 	for (int i = 0; i < 40; i++)

@@ -58,7 +58,7 @@ void await_net_flipped_bit(struct net *net)
 	static const uint32_t LENGTHS[] = {1000, 27 * WIRE_BLOCK + 1000, WIRE_CHUNK_MAX};
 
 	for (size_t i = 0; i < countof(LENGTHS); i++) {
-		struct wire_block_sums sums = {0};
+		struct wire_block_sums sums = {};
 		uint32_t seed = 6;
 		struct net_chunk c;
 		struct buf *last;

@@ -184,7 +184,7 @@ static void request_error_is_reported_to_an_authorized_caller(void **)
 
 static void cache_only_grants_and_a_miss_is_looked_up(void **)
 {
-	struct presented_credential presented = {0};
+	struct presented_credential presented = {};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 
 	rq.cached_auth = NULL;
@@ -201,7 +201,7 @@ static void cache_only_grants_and_a_miss_is_looked_up(void **)
 
 static void some_requests_bypass_the_cache(void **)
 {
-	struct presented_credential presented = {0};
+	struct presented_credential presented = {};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 
 	rq.cached_auth = NULL;
@@ -226,7 +226,7 @@ static void some_requests_bypass_the_cache(void **)
 /* A request without a statement of its own validates the cached permissions. */
 static void requests_without_a_statement_validate_the_entry_first(void **)
 {
-	struct presented_credential presented = {0};
+	struct presented_credential presented = {};
 	struct package_check c = {.access = &route.access, .presented = &presented};
 	struct uri_pair mount = {.name = "mount", .value = "sha256:"};
 

@@ -93,7 +93,7 @@ static bool step(struct client *c, struct image image)
 /* Each client starts `gap` chunks after the previous one. */
 static void roll_out(struct image image, unsigned count, unsigned gap)
 {
-	struct client clients[CLIENTS] = {0};
+	struct client clients[CLIENTS] = {};
 
 	hits = fills = misses = 0;
 	for (unsigned turn = 0; hits + misses < count * image.size; turn++)
@@ -158,7 +158,7 @@ static void a_loop_gets_hits_among_new_small_layers(unsigned layer_size)
 	struct image loop = new_image(CACHE * 2, layer_size);
 
 	for (unsigned pass = 0; pass < 5; pass++) {
-		struct client client = {0};
+		struct client client = {};
 
 		hits = 0;
 		while (step(&client, loop))

@@ -55,8 +55,8 @@ static enum cache_state state_of(unsigned number, int64_t now_ms)
 static bool pull(unsigned number, int64_t now_ms)
 {
 	struct cache_entry e = entry_of(number);
-	bool admitted = cache_index_request(x, &(struct cache_read){0}, &e.chunk, 0,
-					    e.chunk.len, now_ms);
+	bool admitted = cache_index_request(x, &(struct cache_read){}, &e.chunk, 0, e.chunk.len,
+					    now_ms);
 	enum cache_state state = cache_index_find(x, &e, admitted, now_ms);
 
 	while (cache_index_evict(x, SIZE) != 0)

@@ -316,7 +316,7 @@ static void a_delete_stays_while_an_older_segment_may_hold_its_put(void **)
 	scenario_begin_segment(w);
 	scenario_put(w, LARGE);
 	scenario_delete(w, SMALL + 1);
-	h.report = (struct maintenance_report){0};
+	h.report = (struct maintenance_report){};
 	assert_int_equal(scenario_compact(&h, PERCENT), 0);
 	assert_int_equal(h.report.kept, 0);
 	assert_true(scenario_stats(w).segments <= 2);

@@ -61,7 +61,7 @@ static void records_come_back_as_they_went(void **)
 	for (uint32_t i = 0; i < CHUNK_BLOCKS_MAX; i++)
 		crcs[i] = i * 0x01010101u;
 	for (int i = 0; i < 5; i++) {
-		struct record r = example(lens[i]), back = {0};
+		struct record r = example(lens[i]), back = {};
 		size_t size = record_encode(&r, SALT, crcs, head);
 
 		assert_int_equal(size, record_head_size(lens[i]));

@@ -149,13 +149,13 @@ static void a_pass_is_spread_over_its_time(void **)
 
 	fill();
 	scrub_at(START); /* all of them as new ones, and the first of the pass */
-	h.report = (struct maintenance_report){0};
+	h.report = (struct maintenance_report){};
 	half = scrub_at(START + AGE * 3 / 8);
 	assert_in_range(half, 4, 12);
 	assert_in_range(half + scrub_at(START + AGE * 3 / 4), 14, 16);
 	assert_int_equal(h.report.passes, 1);
 	/* The next one has begun; nobody has to wait longer than AGE. */
-	h.report = (struct maintenance_report){0};
+	h.report = (struct maintenance_report){};
 	scrub_at(START + AGE * 3 / 2);
 	assert_int_equal(h.report.passes, 1);
 	assert_true(h.report.checked >= 14);
@@ -167,7 +167,7 @@ static void what_is_new_is_read_within_a_day(void **)
 	scrub_at(START);
 	scenario_put(w, SMALL);
 	assert_int_equal(scrub_at(START + 60), 0);
-	h.report = (struct maintenance_report){0};
+	h.report = (struct maintenance_report){};
 	assert_true(scrub_at(START + DAY / 2) >= 1);
 	scenario_put(w, SMALL + 1);
 	assert_int_equal(chunkstore_checkpoint(w->s), 0);
@@ -184,7 +184,7 @@ static void it_goes_on_after_a_restart(void **)
 	scrub_at(START);
 	scrub_at(START + AGE / 4);
 	scenario_crash(w, false);
-	h.report = (struct maintenance_report){0};
+	h.report = (struct maintenance_report){};
 	before = scrub_at(START + AGE / 4 + 1);
 	assert_true(before <= 2); /* not all as new once more */
 	scrub_at(START + AGE * 3 / 4 - 1);
@@ -215,7 +215,7 @@ static void a_lost_or_foreign_place_is_harmless(void **)
 		scrub_at(START + 2 * AGE);
 		assert_int_equal(h.found_bad, 0);
 		assert_true(h.report.checked >= 2);
-		h.report = (struct maintenance_report){0};
+		h.report = (struct maintenance_report){};
 	}
 }
 

@@ -10,7 +10,7 @@
 
 static void restart_is_not_a_clone(void **)
 {
-	struct disk_incarnations l = {0};
+	struct disk_incarnations l = {};
 	int64_t now = 1000;
 
 	for (uint64_t life = 1; life <= 10; life++)
@@ -21,7 +21,7 @@ static void restart_is_not_a_clone(void **)
 /* Heartbeats from the time of a keeper's stall are read at once, in any order. */
 static void late_heartbeats_of_the_old_process_are_not_a_clone(void **)
 {
-	struct disk_incarnations l = {0};
+	struct disk_incarnations l = {};
 
 	assert_false(clone_detect_heartbeat(&l, 1, 1000));
 	assert_false(clone_detect_heartbeat(&l, 2, 60000));
@@ -33,7 +33,7 @@ static void late_heartbeats_of_the_old_process_are_not_a_clone(void **)
 
 static void newer_of_two_clones_is_rejected(void **)
 {
-	struct disk_incarnations l = {0};
+	struct disk_incarnations l = {};
 	int64_t now = 1000;
 
 	/* a new keeper sees the clone first */

@@ -47,7 +47,7 @@ static void members_are_in_different_zones(void **)
 
 static void load_is_even(void **)
 {
-	unsigned count[21] = {0};
+	unsigned count[21] = {};
 	struct cluster_map map;
 
 	make_nodes(9, 3);

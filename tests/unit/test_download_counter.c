@@ -72,7 +72,7 @@ int await_pulls_report(struct metadb *, const struct pulls_report *report, int64
 
 static int set_up(void **)
 {
-	base = (typeof(base)){0};
+	base = (typeof(base)){};
 	loop = loop_new();
 	counter = download_counter_new(loop, NULL, "gateway-1/1");
 	return 0;

@@ -24,7 +24,7 @@ static void on_done(struct fence_list *l, int rc)
 
 static void a_list_waits_for_writes_before_it(void **)
 {
-	struct fence_write hashed = {0}, elsewhere = {0}, wide = {0}, later = {0};
+	struct fence_write hashed = {}, elsewhere = {}, wide = {}, later = {};
 	struct answer a = {.count = 0}, at_once = {.count = 0};
 	struct fence f;
 

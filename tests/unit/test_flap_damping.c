@@ -13,7 +13,7 @@
 
 static void stable_daemon_counts_immediately(void **)
 {
-	struct flap_damping b = {0};
+	struct flap_damping b = {};
 
 	assert_false(flap_damping_accepts(&b, 0, 0));
 	assert_true(flap_damping_accepts(&b, 1, 0)); /* soon after the start of this machine */
@@ -27,7 +27,7 @@ static void stable_daemon_counts_immediately(void **)
 /* Each accepted return of a daemon retries all waiting partitions, so the rate must fall. */
 static void flapping_daemon_waits_increasingly_long(void **)
 {
-	struct flap_damping b = {0};
+	struct flap_damping b = {};
 	unsigned counted = 0;
 	int64_t now = 0;
 

@@ -36,7 +36,7 @@ static void compressed_output_decompresses(void **)
 	char *text = arena_alloc(a, len), *back = arena_alloc(a, len);
 	uint32_t random = 1;
 	struct slice packed;
-	z_stream z = {0};
+	z_stream z = {};
 
 	for (size_t i = 0; i < len; i++) {
 		random = random * 1103515245u + 12345u;

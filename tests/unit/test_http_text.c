@@ -104,19 +104,19 @@ static int nothing(struct request *)
 }
 
 static const struct route rows[] = {
-	{METHOD_GET, "/", {0}, nothing, 0},
-	{METHOD_GET, "/v2/", {0}, nothing, 0},
-	{METHOD_POST, "/v2/{name}/blobs/uploads/", {0}, nothing, 0},
-	{METHOD_GET, "/v2/{name}/blobs/uploads/{session}", {0}, nothing, 0},
-	{METHOD_PUT | METHOD_PATCH, "/v2/{name}/blobs/uploads/{session}", {0}, nothing, 0},
-	{METHOD_GET, "/v2/{name}/blobs/{digest}", {0}, nothing, 0},
-	{METHOD_GET, "/v2/{name}/tags/list", {0}, nothing, 0},
-	{METHOD_GET, "/api/v3/orgs/{org}/memberships/{username}", {0}, nothing, 0},
+	{METHOD_GET, "/", {}, nothing, 0},
+	{METHOD_GET, "/v2/", {}, nothing, 0},
+	{METHOD_POST, "/v2/{name}/blobs/uploads/", {}, nothing, 0},
+	{METHOD_GET, "/v2/{name}/blobs/uploads/{session}", {}, nothing, 0},
+	{METHOD_PUT | METHOD_PATCH, "/v2/{name}/blobs/uploads/{session}", {}, nothing, 0},
+	{METHOD_GET, "/v2/{name}/blobs/{digest}", {}, nothing, 0},
+	{METHOD_GET, "/v2/{name}/tags/list", {}, nothing, 0},
+	{METHOD_GET, "/api/v3/orgs/{org}/memberships/{username}", {}, nothing, 0},
 	{METHOD_GET, "/login/{id}/callback", {.changes = true}, nothing, 0},
-	{METHOD_GET, "/user/packages/{package_name}", {0}, nothing, 0},
-	{METHOD_GET, "/user/packages/{package_name}/versions", {0}, nothing, 0},
-	{METHOD_GET, "/user/packages/{package_name}/versions/{id}", {0}, nothing, 0},
-	{0},
+	{METHOD_GET, "/user/packages/{package_name}", {}, nothing, 0},
+	{METHOD_GET, "/user/packages/{package_name}/versions", {}, nothing, 0},
+	{METHOD_GET, "/user/packages/{package_name}/versions/{id}", {}, nothing, 0},
+	{},
 };
 
 /* Index of the row found, −404, or −405. */

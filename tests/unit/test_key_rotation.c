@@ -23,7 +23,7 @@ static void heartbeat(uint16_t id, unsigned char key, unsigned char next, int64_
 
 static void mark_due(const unsigned char *first, size_t count)
 {
-	unsigned char packed[8 * PEER_KEY_BYTES] = {0};
+	unsigned char packed[8 * PEER_KEY_BYTES] = {};
 
 	for (size_t i = 0; i < count; i++)
 		packed[i * PEER_KEY_BYTES] = first[i];

@@ -105,7 +105,7 @@ static void single_server_counts_as_restored_unless_a_later_one_advances(void **
 
 static void running_server_that_daemons_confirmed_is_no_restore(void **)
 {
-	struct pg_lineage l = {0};
+	struct pg_lineage l = {};
 
 	pg_lineage_observe(&l, &successor);
 	pg_lineage_hear(&l, "a", 2, 1, SEEN_MS);

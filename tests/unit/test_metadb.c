@@ -178,7 +178,7 @@ static void what_is_used_stays(void **)
 
 static void names_stand_when_the_server_took_them(void **)
 {
-	struct pg_prepared p = {0};
+	struct pg_prepared p = {};
 	bool is_new;
 	char text[16];
 

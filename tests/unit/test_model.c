@@ -224,7 +224,7 @@ static void spans_have_their_digest_whatever_is_said_of_them(void **)
 	enum { MOST = 2 * SHA256_LANES + SHA256_LANES_BREAK_EVEN, LEN = 128 };
 	unsigned char data[MOST * LEN + 5];
 	const unsigned char *span[MOST];
-	struct sha256_midstate behind[MOST + 1] = {0};
+	struct sha256_midstate behind[MOST + 1] = {};
 	struct digest want, got;
 	struct hasher h;
 

@@ -107,7 +107,7 @@ static void planning(struct all_orders *o, const struct state *now)
 		next.filled = now->target == bit ? 0 : now->filled;
 		for (unsigned i = 0; i < ORDERS; i++)
 			if (now->order[i].phase == TAKEN && now->order[i].node == n)
-				next.order[i] = (struct order){0};
+				next.order[i] = (struct order){};
 		come(o, next);
 	}
 }
@@ -125,7 +125,7 @@ static void deletions(struct all_orders *o, const struct state *now)
 		} else if (d->phase != NONE) {
 			if (d->phase == TAKEN)
 				next.has &= (uint8_t)~(1u << d->node);
-			next.order[i] = (struct order){0};
+			next.order[i] = (struct order){};
 			come(o, next);
 		}
 	}
@@ -180,7 +180,7 @@ static void orders(struct all_orders *o, const struct state *now, unsigned fligh
 	unsigned wanted = members | f->target;
 	struct state next = *now;
 
-	next.flight[flight] = (struct flight){0};
+	next.flight[flight] = (struct flight){};
 	come(o, next);
 	if ((wanted & ~f->shown) == 0 && f->target != 0 && now->target == f->target &&
 	    now->epoch == f->epoch) {
@@ -216,7 +216,7 @@ static void comparing(struct all_orders *o, const struct state *now)
 			next.flight[i].phase = now->epoch == f->epoch ? DECIDED : IDLE;
 			next.flight[i].target = now->target;
 			if (now->epoch != f->epoch)
-				next.flight[i] = (struct flight){0};
+				next.flight[i] = (struct flight){};
 			come(o, next);
 		}
 		for (unsigned n = 0; n < nodes && f->phase == LISTING; n++)

@@ -101,7 +101,7 @@ static int await_send(struct outgoing_request request)
 }
 
 #define SEND(...) await_send((struct outgoing_request){.method = NULL, __VA_ARGS__})
-#define GET()	  await_send((struct outgoing_request){0})
+#define GET()	  await_send((struct outgoing_request){})
 
 static void await_expect_body(const char *expected)
 {

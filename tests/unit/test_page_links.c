@@ -48,7 +48,7 @@ static void behind_the_end(void **)
 static void since(void **)
 {
 	struct arena *a = arena_new();
-	struct uri_query query = {0};
+	struct uri_query query = {};
 
 	assert_string_equal(since_links(a, "/l", &query, 0, 0), "");
 	assert_string_equal(since_links(a, "/l", &query, 0, 7),

@@ -175,7 +175,7 @@ static void events(struct all_orders *o, const void *state)
 
 static bool fails(unsigned with)
 {
-	struct state first = {0};
+	struct state first = {};
 
 	rules = with;
 	return all_orders(&first, sizeof(first), events, is_lost_or_forgotten);

@@ -235,7 +235,7 @@ static int get_each(struct request *rq)
 }
 
 #define FREE .access = {.need = NEED_NOTHING}
-const struct route route_fallback[] = {{0}};
+const struct route route_fallback[] = {{}};
 const struct route route_table[] = {
 	{METHOD_GET | METHOD_HEAD, "/v2/{name}/thing", FREE, get_thing, 0},
 	{METHOD_DELETE, "/v2/{name}/thing", FREE, delete_it, 0},
@@ -250,7 +250,7 @@ const struct route route_table[] = {
 	{METHOD_GET, "/v2/origin", FREE, get_origin, 0},
 	{METHOD_GET, "/api/v3/error", FREE, get_api_error, 0},
 	{METHOD_GET, "/api/v3/trouble", FREE, get_trouble, 0},
-	{0},
+	{},
 };
 
 static int set_up(void **state)

@@ -46,7 +46,7 @@ static void check(const char *rules, const char *of_owner, const struct example 
 {
 	struct arena *a = arena_new();
 	struct retention_rules r[2];
-	struct retention_image image[IMAGES_MAX] = {0};
+	struct retention_image image[IMAGES_MAX] = {};
 	struct retention_case c = {
 		.rules = r, .rules_count = 1, .at = NOW, .image = image, .count = count};
 

@@ -193,7 +193,7 @@ static void tags_are_grouped_into_series(void **)
 	};
 	struct retention_rule minor = {.by_version = true, .per = PER_MINOR};
 	struct retention_rule major = {.by_version = true, .per = PER_MAJOR};
-	struct retention_rule prefix = {.per = PER_PREFIX}, plain = {0};
+	struct retention_rule prefix = {.per = PER_PREFIX}, plain = {};
 	struct arena *a = arena_new();
 
 	for (size_t i = 0; i < countof(one); i++) {

@@ -27,7 +27,7 @@ static void each_stray_is_found_once(void **)
 	struct cluster_map map = one_member();
 	struct store_sum sum[] = {{5, {1, 50}}, {7, {2, 70}}, {9, {1, 90}}};
 	struct store_sums has = {.known = true, .count = 3, .sum = sum};
-	struct strays s = {0};
+	struct strays s = {};
 	uint16_t part[PARTITIONS];
 
 	assert_int_equal(strays_find(&s, &map, is_short, 1, &has, part),
@@ -55,7 +55,7 @@ static void replicas_on_spares_are_found_after_repair(void **)
 	struct cluster_map map = one_member();
 	struct store_sum sum[] = {{5, {1, 50}}, {7, {2, 70}}};
 	struct store_sums has = {.known = true, .count = 2, .sum = sum};
-	struct strays s = {0};
+	struct strays s = {};
 	uint16_t part[PARTITIONS];
 
 	is_short[7] = true;

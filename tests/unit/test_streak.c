@@ -34,7 +34,7 @@ static void sequences(void **)
 	char text[STREAK_TEXT_MAX];
 
 	for (size_t i = 0; i < countof(rows); i++) {
-		struct streak s = {0};
+		struct streak s = {};
 		char reported[64] = "";
 
 		for (int64_t t = 0; rows[i].events[t] != '\0'; t++) {
@@ -50,7 +50,7 @@ static void sequences(void **)
 
 static void last_error_is_one_line_and_expires(void **)
 {
-	struct streak s = {0};
+	struct streak s = {};
 	char text[STREAK_TEXT_MAX];
 
 	streak_add_failure(&s, 0, 30000, "first", NULL);

@@ -242,7 +242,7 @@ static void wait_for_done_waiter(void *arg)
 
 static void a_done_waiter_gives_its_result_even_when_cancelled(void **)
 {
-	struct caller c = {0};
+	struct caller c = {};
 
 	c.task = task_spawn(loop, "done", NULL, wait_for_done_waiter, &c);
 	task_cancel(c.task);

@@ -24,7 +24,7 @@ static void observe(struct throttle *p, uint32_t slow_us, int seconds, int64_t *
 
 static void transfers_are_rate_limited(void **)
 {
-	struct throttle p = {0};
+	struct throttle p = {};
 
 	assert_true(throttle_ready(&p, 1000));
 	throttle_begin(&p, 64 << 20, MOST,
@@ -39,7 +39,7 @@ static void transfers_are_rate_limited(void **)
 
 static void rate_drops_when_user_latency_rises(void **)
 {
-	struct throttle p = {0};
+	struct throttle p = {};
 	int64_t now = 1000000;
 
 	observe(&p, 10000, 600, &now);
@@ -65,7 +65,7 @@ static void rate_drops_when_user_latency_rises(void **)
 
 static void each_disk_has_its_own_throttle(void **)
 {
-	struct throttles all = {0};
+	struct throttles all = {};
 	struct throttle *a = throttle_of(&all, 7), *b = throttle_of(&all, 9);
 
 	assert_ptr_not_equal(a, b);

@@ -238,7 +238,7 @@ static int await_commit(struct upload_stream *s)
 {
 	struct digest actual;
 
-	return await_upload_stream_commit(s, &(struct actor){0}, &blob_digest, &actual);
+	return await_upload_stream_commit(s, &(struct actor){}, &blob_digest, &actual);
 }
 
 static void TASK_ENTRY job(void *arg)

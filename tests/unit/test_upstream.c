@@ -38,14 +38,14 @@ static void test_challenge_prefers_bearer_and_unquotes(void **)
 		{"Basic realm=\"x, Bearer realm=y\"",
 		 {SCHEME_BASIC, "x, Bearer realm=y", NULL, NULL}},
 		{"Bearer error=\"invalid_token\", Basic", {SCHEME_BASIC, NULL, NULL, NULL}},
-		{"Bearer realm=\"unterminated", {0}},
-		{"Bearer realm=\"a\033b\"", {0}},
-		{"Digest realm=\"a\"", {0}},
-		{"", {0}},
+		{"Bearer realm=\"unterminated", {}},
+		{"Bearer realm=\"a\033b\"", {}},
+		{"Digest realm=\"a\"", {}},
+		{"", {}},
 	};
 
 	for (size_t i = 0; i < countof(cases); i++) {
-		struct challenge found = {0};
+		struct challenge found = {};
 
 		challenge_parse(arena, cases[i].header, &found);
 		assert_int_equal(found.scheme, cases[i].expected.scheme);

@@ -351,9 +351,9 @@ static void test_ranges_are_checked(void **)
 	assert_refused(&req);
 
 	m = (struct wire_reply){.op = WIRE_RESERVE}; /* no ticket */
-	assert_int_equal(reply_there_and_back(&m, &(struct wire_reply){0}), ERR_PROTOCOL);
+	assert_int_equal(reply_there_and_back(&m, &(struct wire_reply){}), ERR_PROTOCOL);
 	m = (struct wire_reply){.op = WIRE_GET, .got = {.total = WIRE_CHUNK_MAX + 1}};
-	assert_int_equal(reply_there_and_back(&m, &(struct wire_reply){0}), ERR_PROTOCOL);
+	assert_int_equal(reply_there_and_back(&m, &(struct wire_reply){}), ERR_PROTOCOL);
 	assert_int_equal(frame_decode_request(arena, "", 0, &out), ERR_PROTOCOL);
 }
 
@@ -431,7 +431,7 @@ static void test_statuses(void **)
 /* Keys out of order could not be searched. */
 static void test_lists_of_keys(void **)
 {
-	unsigned char packed[2 * PEER_ENTRY_BYTES] = {0};
+	unsigned char packed[2 * PEER_ENTRY_BYTES] = {};
 	struct peer_key second = {.bytes = {5}, .set = true},
 			none = {.bytes = {6}, .set = true};
 	struct wire_reply m = {.op = WIRE_ANNOUNCE,

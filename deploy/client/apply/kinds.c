@@ -313,7 +313,7 @@ const struct kind kinds[] = {
 	{.key = "sign_in_policy", .shape = SHAPE_SINGLE, .item = "admin/sign-in-policy",
 	 .late = "max_sign_in_age max_token_lifetime", .is_permanent = true,
 	 .references = {{"emergency_accounts", "users"}}},
-	{0},
+	{},
 };
 /* clang-format on */
 

@@ -112,7 +112,7 @@ static bool print_page(const struct response *r, long long *id)
 	return next != NULL && *id > start;
 }
 
-NORETURN static void follow(const char *search, long long id)
+[[noreturn]] static void follow(const char *search, long long id)
 {
 	const char *pages = with_query(with_query(search, "order", "asc"), "per_page", "100");
 

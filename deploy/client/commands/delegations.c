@@ -55,7 +55,7 @@ static json_t *given_ids(void)
 	return ids;
 }
 
-NORETURN static void fail_not_found(const char *id)
+[[noreturn]] static void fail_not_found(const char *id)
 {
 	const char *owner = or_else(option("--org"), option("--user"));
 

@@ -80,7 +80,7 @@ static const struct option_field SETTINGS[] = {
 	{"--renewal-limit", "renewal_limit", FIELD_TEXT_OR_NONE},
 	{"--link-by-username", "link_by_username", FIELD_ON_OR_OFF},
 	{"--enabled", "enabled", FIELD_ON_OR_OFF},
-	{0},
+	{},
 };
 
 void directory_add(void)

@@ -14,7 +14,7 @@ static const struct option_field SETTINGS[] = {
 	{"--client-id", "client_id", FIELD_TEXT},
 	{"--client-secret", "client_secret", FIELD_SECRET_OR_NONE},
 	{"--private-key", "private_key", FIELD_FILE_OR_NONE},
-	{0},
+	{},
 };
 
 void github_link(void)

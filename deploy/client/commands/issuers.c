@@ -11,7 +11,7 @@ static const struct option_field SETTINGS[] = {
 	{"--rules", "rules", FIELD_JSON_FILE_OR_NONE},
 	{"--keys", "jwks", FIELD_JSON_FILE_OR_NONE},
 	{"--enabled", "enabled", FIELD_ON_OR_OFF},
-	{0},
+	{},
 };
 
 static const char *issuer_path(void)

@@ -57,7 +57,7 @@ void org_set(void)
 		{"--visibility", "default_package_visibility", FIELD_TEXT},
 		{"--inherit", "packages_inherit_access_default", FIELD_ON_OR_OFF},
 		{"--require-sso", "sso_required", FIELD_ON_OR_OFF},
-		{0},
+		{},
 	};
 
 	show_organization(request("PATCH", org_path(operand(0)), changed_fields(settings)));

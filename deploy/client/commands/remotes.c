@@ -36,7 +36,7 @@ static const struct option_field SETTINGS[] = {
 	{"--replace", "replace", FIELD_SWITCH},
 	{"--share-private", "share_private", FIELD_SWITCH},
 	{"--allow-private-network", "allow_private_network", FIELD_SWITCH},
-	{0},
+	{},
 };
 
 /* The error does not repeat FILE, which may be a password that was given by mistake. */

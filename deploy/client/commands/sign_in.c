@@ -53,7 +53,7 @@ void sign_in_set(void)
 		{"--device-login", "device_login", FIELD_ON_OR_OFF},
 		{"--max-sign-in-age", "max_sign_in_age", FIELD_TEXT_OR_NONE},
 		{"--max-token-lifetime", "max_token_lifetime", FIELD_TEXT_OR_NONE},
-		{0},
+		{},
 	};
 	json_t *changes = changed_fields(settings);
 
@@ -67,7 +67,7 @@ void org_limits(void)
 	static const struct option_field limits[] = {
 		{"--max-sign-in-age", "max_sign_in_age", FIELD_TEXT_OR_NONE},
 		{"--max-token-lifetime", "max_token_lifetime", FIELD_TEXT_OR_NONE},
-		{0},
+		{},
 	};
 	const char *path = org_path(operand(0));
 	json_t *changes = fields_from_options(limits), *org;
@@ -134,7 +134,7 @@ void sign_in_renewal(void)
 	static const struct option_field timing[] = {
 		{"--interval", "renewal_interval", FIELD_TEXT},
 		{"--max-age", "renewal_limit", FIELD_TEXT},
-		{0},
+		{},
 	};
 	const char *state = operand(1), *path;
 	json_t *settings;

@@ -129,7 +129,7 @@ void webhook_set(void)
 		{"--secret-file", "secret", FIELD_SECRET_OR_NONE},
 		{"--event", "events", FIELD_LIST},
 		{"--active", "active", FIELD_ON_OR_OFF},
-		{0},
+		{},
 	};
 	json_t *config = changed_fields(settings);
 	json_t *rest = pack("{sO* sO*}", "events", member(config, "events"), "active",

@@ -70,7 +70,7 @@ void add_to_file(const struct entry *e)
 		json_array_append(section, fields);
 }
 
-NORETURN static void fail_to_write(const char *path)
+[[noreturn]] static void fail_to_write(const char *path)
 {
 	if (errno == EEXIST)
 		fail("%s already exists, and may have your changes: remove it, or "

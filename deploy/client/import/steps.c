@@ -69,7 +69,7 @@ static bool uses_tls(const char *url)
 static struct reply prepare_rule(const json_t *owner)
 {
 	const char *account = string_at(owner, "path"), *ca = "";
-	struct reply reply = {0};
+	struct reply reply = {};
 
 	if (account == NULL)
 		account = account_path(administrator());
@@ -234,7 +234,7 @@ struct step_result run_step(enum step_kind kind, const json_t *owner, json_t *fi
 {
 	struct step_result result = {.images = pack("[]"), .reports = pack("[]")};
 	json_t *queue = pack("[]");
-	struct backoff backoff = {0};
+	struct backoff backoff = {};
 	const char *error = NULL;
 	size_t next = 0;
 
@@ -257,7 +257,7 @@ struct step_result run_step(enum step_kind kind, const json_t *owner, json_t *fi
 			next += json_array_size(sent);
 			json_array_extend(queue, again);
 			if (made_progress(result.last, again))
-				backoff = (struct backoff){0};
+				backoff = (struct backoff){};
 			error = string_at(json_array_get(again, 0), "message");
 			more = json_array_size(again) > 0 ? back_off(&backoff, again)
 							  : next < json_array_size(queue);

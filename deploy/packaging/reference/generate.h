@@ -1,7 +1,6 @@
 /* The interface between the parts of the manual generator. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/arena.h"

@@ -2,7 +2,6 @@
 #include "deploy/scanner/scan/diff_ids.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "deploy/scanner/tool_output.h"

@@ -5,7 +5,6 @@
  */
 #include "deploy/scanner/scan/findings.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

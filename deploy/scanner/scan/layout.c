@@ -212,7 +212,7 @@ int layout_save(struct job *job, struct layout *out)
 	json_t *layers = arena_own_json(job->arena, json_array()), *manifest, *layer;
 	size_t i;
 
-	*out = (struct layout){0};
+	*out = (struct layout){};
 	if (job_get_manifest(job, text_member(job->document, "digest"), &manifest) < 0 ||
 	    check_sizes(job, manifest) < 0 ||
 	    read_config(job, json_object_get(manifest, "config"), &out->diff_ids) < 0)

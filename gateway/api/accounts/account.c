@@ -71,7 +71,7 @@ int api_user_patch(struct request *rq)
 	static const struct api_field fields[] = {
 		{.name = "name"},
 		{.name = "email"},
-		{0},
+		{},
 	};
 	struct actor who = auth_actor(rq);
 	json_t *body = NULL, *changes;

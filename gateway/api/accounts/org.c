@@ -208,7 +208,7 @@ static const struct api_field fields[] = {
 	{"packages_inherit_access_default", .parse = api_parse_boolean,
 	 .column = "default_inherits"},
 	{"sso_required", .parse = api_parse_boolean},
-	{0},
+	{},
 };
 
 /* Unlike in the fields above, null is a change: it removes the limit. */

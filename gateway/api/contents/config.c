@@ -4,8 +4,6 @@
  */
 #include "gateway/api/contents/config.h"
 
-#include <stdbool.h>
-
 /* Returns a new reference to a string field, or JSON null. */
 static json_t *get_string(const json_t *object, const char *key)
 {

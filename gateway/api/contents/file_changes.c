@@ -230,7 +230,7 @@ static int await_send_change(struct request *rq, const char *type,
 static int await_send_changes(struct comparison *c)
 {
 	static const char *const types[] = {"added", "removed", "changed"};
-	size_t counts[3] = {0};
+	size_t counts[3] = {};
 	int rc = await_compute(c->count * sizeof(*c->entries), find_changes, c);
 
 	for (size_t i = 0; rc == 0 && i < c->change_count; i++) {

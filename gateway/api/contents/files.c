@@ -29,7 +29,7 @@ static int await_load_blob(struct request *rq, struct blob_info *out)
 	struct digest d;
 	int rc = ERR_NOT_FOUND;
 
-	*out = (struct blob_info){0};
+	*out = (struct blob_info){};
 	if (digest_parse(text, strlen(text), &d) == 0)
 		rc = await_blob_find(rq->worker->metadb, rq->arena, rq->package_id, &d, true,
 				     out);

@@ -57,7 +57,7 @@ static const struct route target_route = {
 static struct reference planned(const struct copy *c, const char *list, size_t i)
 {
 	const json_t *text = json_array_get(json_object_get(c->plan, list), i);
-	struct reference ref = {0};
+	struct reference ref = {};
 
 	ref.is_digest = digest_parse(json_string_value(text), json_string_length(text),
 				     &ref.digest) == 0;
@@ -195,8 +195,8 @@ static int await_store_manifest(struct copy *c, struct request *sub)
 	struct manifest_precondition absent = {.by_tag = true,
 					       .if_none_match = (const char *[]){"*"},
 					       .if_none_match_count = 1};
-	struct manifest_body body = {0};
-	struct manifest_info m = {0};
+	struct manifest_body body = {};
+	struct manifest_info m = {};
 	json_t *copy =
 		json_pack("{s:s*, s:O*}", "source",
 			  sub->namespace_id == c->rq->namespace_id ? c->rq->repo.full : NULL,
@@ -280,7 +280,7 @@ static int await_subrequest(struct copy *c, const struct route *route,
 	sub->api_kind = API_REGISTRY;
 	sub->match = (struct route_match){.route = route};
 	sub->repo = route == &target_route ? c->target : c->rq->repo;
-	sub->permissions = (struct permissions){0};
+	sub->permissions = (struct permissions){};
 	memset(&sub->answer, 0, sizeof(sub->answer));
 	status = await_request_authorize(sub, &route->access);
 	if (status == 0)
@@ -311,7 +311,7 @@ static int await_read_target(struct request *rq, struct copy *c)
 	c->withhold_tag = c->strict = json_is_true(json_object_get(body, "check_policy"));
 	c->base = json_string_value(json_object_get(body, "base_digest"));
 	if (status == 0 && c->base != NULL && *c->base != '\0' &&
-	    digest_parse(c->base, strlen(c->base), &(struct digest){0}) < 0)
+	    digest_parse(c->base, strlen(c->base), &(struct digest){}) < 0)
 		return api_json_invalid(rq, "Copy", "base_digest", "invalid");
 	if (status == 0 && c->base != NULL && c->tag == NULL)
 		return api_json_invalid(rq, "Copy", "tag", "missing_field");

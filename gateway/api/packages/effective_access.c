@@ -100,7 +100,7 @@ static const char *filter_hint(const struct access_query *q, const char *filter)
 int api_effective_access(struct request *rq)
 {
 	struct access_query q = {.viewer = api_package_viewer(rq)};
-	struct cursor next = {0};
+	struct cursor next = {};
 	struct retention_owner of;
 	const char *unknown = NULL;
 	json_t *rows, *row, *list;

@@ -82,7 +82,7 @@ int api_orphan_restore(struct request *rq)
 					 .field = "new_owner",
 					 .visibility = VISIBILITY_PRIVATE};
 	struct actor who = auth_actor(rq);
-	struct orphan_target target = {0};
+	struct orphan_target target = {};
 	int64_t id = api_package_id(rq);
 	int rc, status = await_read_target(rq, &target);
 

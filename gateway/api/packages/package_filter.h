@@ -3,8 +3,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "gateway/request/request.h"
 
 /* Requires the read:packages scope. Returns 0, or the status of an error response (403). */

@@ -222,7 +222,7 @@ int await_api_package_query(struct request *rq, struct package_query *q, bool wh
 /* The packages of all owners, or of the one in the query. */
 static int await_everywhere(struct request *rq, bool whole)
 {
-	struct package_query q = {0};
+	struct package_query q = {};
 	bool none = false;
 	int status = api_package_filter_type(rq, false, &none);
 
@@ -363,7 +363,7 @@ int api_search(struct request *rq)
 {
 	const char *typed = request_query(rq, "q"), *owner = NULL;
 	struct search_text text = search_text_parse(rq->arena, typed ?: "");
-	struct package_query q = {0};
+	struct package_query q = {};
 	struct cursor next = {0, ""};
 	struct api_after after;
 	bool none = false;

@@ -60,7 +60,7 @@ static int read_filters(struct request *rq, struct pull_query *q)
 static int read_query(struct request *rq, struct pull_query *q, struct digest *digest)
 {
 	const char *version = request_query(rq, "digest"), *after = request_query(rq, "cursor");
-	struct cursor cursor = {0};
+	struct cursor cursor = {};
 	int64_t size = 0;
 	int status = api_query_number(rq, "Page", "per_page", API_PAGE_MAX, &size);
 

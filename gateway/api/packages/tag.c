@@ -203,7 +203,7 @@ int api_tag_release(struct request *rq)
 	const char *name = request_param(rq, "tag");
 	struct actor who = auth_actor(rq);
 	const char *digest = strict_json_text(rq->said, "digest");
-	struct tag_report report = {0};
+	struct tag_report report = {};
 	int rc = await_delay_check_tag(rq, rq->package_id, name, &report);
 
 	if (digest == NULL) /* not an image that only the check has found */

@@ -257,7 +257,7 @@ static int await_list_sorted_in_memory(struct request *rq, struct tag_sort_reque
 int api_tag_list(struct request *rq)
 {
 	json_t *package;
-	struct tag_sort_request wanted = {0};
+	struct tag_sort_request wanted = {};
 	int status = read_order(rq, &wanted);
 
 	if (status == 0 && wanted.sort >= BY_VERSION && api_after_wanted(rq))

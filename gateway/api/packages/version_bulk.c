@@ -73,7 +73,7 @@ static int read_cursor(struct request *rq, const json_t *body, const struct bulk
 {
 	const char *text = strict_json_text(body, "cursor");
 	int count = 0, end;
-	long long n[CURSOR_PARTS] = {0};
+	long long n[CURSOR_PARTS] = {};
 
 	*out = (struct bulk_cursor){.before = INT64_MAX};
 	if (text == NULL)
@@ -167,7 +167,7 @@ static int await_reply(struct request *rq, const struct bulk_request *q,
 		"{s:o, s:o, s:o, s:b, s:I, s:o}", "deleted", list[BULK_DELETED], "deferred",
 		list[BULK_DEFERRED], "refused", list[BULK_REFUSED], "dry_run", q->dry_run,
 		"looked_at", (json_int_t)page->looked_at, "cursor", cursor_json(rq, q, cursor));
-	struct int64_list deleted = {0}, changed = {0};
+	struct int64_list deleted = {}, changed = {};
 	size_t work = 0;
 	int rc = page->needs_pulls ? await_cleanup_pause_into(rq->worker->metadb, json) : 0;
 

@@ -165,7 +165,7 @@ int api_version_delete(struct request *rq)
 	struct actor who = auth_actor(rq);
 	struct version_removal v = {.package_id = rq->package_id, .id = api_version_id(rq)};
 	struct version_effects found;
-	struct int64_list ids = {0};
+	struct int64_list ids = {};
 	int rc, status = api_version_mode(rq, request_query(rq, "dependents"), &v.mode);
 
 	if (status == 0)

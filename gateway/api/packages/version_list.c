@@ -177,7 +177,7 @@ static int await_named(struct request *rq, const json_t *package)
 {
 	const char *tag = request_query(rq, "tag"), *text = request_query(rq, "digest");
 	json_t *found;
-	struct digest digest = {0};
+	struct digest digest = {};
 	int rc = 0;
 
 	if (tag != NULL && text != NULL)
@@ -460,7 +460,7 @@ int api_version_list(struct request *rq)
 {
 	struct version_filter f = {.package_id = rq->package_id};
 	json_t *package;
-	struct version_sort sort = {0};
+	struct version_sort sort = {};
 	const char *part = NULL;
 	int status = read_state(rq, &f.deleted);
 

@@ -74,7 +74,7 @@ static int read_mirror(struct request *rq, const json_t *body, struct mirror *m)
 int api_mirror_set(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct mirror m = {0};
+	struct mirror m = {};
 	json_t *body;
 	int rc = await_api_json(rq, &body);
 

@@ -36,7 +36,7 @@ static int await_find_remote(struct request *rq, struct remote *out)
 	int64_t id = 0;
 	int rc, status = await_api_owner(rq, &owner);
 
-	*out = (struct remote){0};
+	*out = (struct remote){};
 	if (status != 0)
 		return status;
 	rc = request_param_number(rq, "remote_id", &id)
@@ -139,7 +139,7 @@ static int await_store_remote(struct request *rq, json_t *current, struct remote
 
 int api_remote_create(struct request *rq)
 {
-	struct remote_change change = {0};
+	struct remote_change change = {};
 	struct retention_owner owner;
 	struct slice path, query;
 	int status = await_api_owner(rq, &owner);
@@ -289,7 +289,7 @@ int api_remote_test_draft(struct request *rq)
 {
 	static struct api_slots tests = {
 		.what = "connection tests", .total = 8, .per_caller = 2, .wait_ms = 10000};
-	struct remote_change change = {0};
+	struct remote_change change = {};
 	struct retention_owner owner;
 	struct remote draft;
 	int rc, status = await_api_owner(rq, &owner);
@@ -297,7 +297,7 @@ int api_remote_test_draft(struct request *rq)
 	change.account_id = owner.account_id;
 	if (status != 0 ||
 	    (status = await_api_remote_fields(rq, NULL, &change,
-					      &(struct pattern_setting){0})) != 0 ||
+					      &(struct pattern_setting){})) != 0 ||
 	    (status = await_api_slot(rq, &tests)) != 0)
 		return status;
 	draft = draft_of(&change);

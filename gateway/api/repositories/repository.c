@@ -157,7 +157,7 @@ static json_t *parse_name(const json_t *value)
 static const struct api_field fields[] = {
 	{"name", .parse = parse_name},	 {"visibility", .parse = api_parse_visibility},
 	{.name = "description"},	 {.name = "homepage"},
-	{"source_url", .column = "url"}, {0},
+	{"source_url", .column = "url"}, {},
 };
 
 /* "" if the column does not change. */

@@ -142,7 +142,7 @@ int api_org_repo_list(struct request *rq)
 					      {"internal", 1u << VISIBILITY_INTERNAL},
 					      {"forks", 0},
 					      {NULL, 0}};
-	struct repository_filter f = {0};
+	struct repository_filter f = {};
 	struct account owner;
 	int status = await_api_account(rq, "org", ACCOUNT_ORGANIZATION, &owner);
 
@@ -160,7 +160,7 @@ int api_user_repo_list(struct request *rq)
 					      {"owner", ALL_VISIBILITIES},
 					      {"member", 0},
 					      {NULL, 0}};
-	struct repository_filter f = {0};
+	struct repository_filter f = {};
 	struct account owner;
 	int status = await_api_account(rq, "username", 0, &owner);
 
@@ -234,7 +234,7 @@ int api_own_repo_list(struct request *rq)
 						     {"public", PUBLIC},
 						     {"private", NOT_PUBLIC},
 						     {NULL, 0}};
-	struct repository_filter f = {0};
+	struct repository_filter f = {};
 	int status = 0;
 
 	if (request_query(rq, "type") != NULL) {

@@ -171,7 +171,7 @@ static int await_preview_package(struct request *rq, struct preview *p, int64_t 
 	const struct retention_image **to_delete;
 	struct retention_evaluation course;
 	struct retention_freed freed;
-	struct kept_matches kept = {0};
+	struct kept_matches kept = {};
 	size_t n = 0, i;
 	int64_t last = 0;
 	int rc = await_retention_evaluate(rq->worker->metadb, a, package_id, &p->draft, p->at,

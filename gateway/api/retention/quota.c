@@ -46,7 +46,7 @@ static int64_t read_limit(const json_t *body, const char *field)
 static int await_set_quota(struct request *rq, const struct subject *of)
 {
 	struct actor who = auth_actor(rq);
-	struct quota q = {0};
+	struct quota q = {};
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
 

@@ -112,7 +112,7 @@ static int await_content(struct request *rq, bool blob, struct digest *digest,
 	struct scan_lease lease = lease_of(rq);
 	int rc = ERR_NOT_FOUND;
 
-	*out = (struct scan_content){0};
+	*out = (struct scan_content){};
 	if (digest_parse(text, strlen(text), digest) == 0)
 		rc = await_scan_job_content(rq->worker->metadb, rq->arena, &lease, blob, digest,
 					    out);

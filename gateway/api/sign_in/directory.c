@@ -57,7 +57,7 @@ static const char *invalid_because(struct arena *a, const char *field, const cha
 	static const char attribute_characters[] = "abcdefghijklmnopqrstuvwxyz0123456789-";
 
 	if (strcmp(field, "url") == 0 &&
-	    !directory_url_parse(text, &(struct directory_address){0}))
+	    !directory_url_parse(text, &(struct directory_address){}))
 		return "[ldap_url_invalid] must be ldaps://HOST[:PORT] or, for StartTLS, "
 		       "ldap://HOST[:PORT], without a path";
 	if (strstr(field, "base_dn") != NULL && directory_dn_normalize(a, text) == NULL)

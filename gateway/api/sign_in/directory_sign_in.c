@@ -294,7 +294,7 @@ static int await_open(const struct login *l)
 	unsigned char hash[TOKEN_HASH_BYTES];
 	char text[SESSION_TEXT_LEN + 1];
 	struct identity_entered entered;
-	struct second_factor factor = {0};
+	struct second_factor factor = {};
 	int rc, status = await_check_code(l, &claims, &factor);
 
 	if (status != 0)

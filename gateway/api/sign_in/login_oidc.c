@@ -568,14 +568,14 @@ static int await_open(struct request *rq, const struct issuer *i,
 int login_oidc_callback(struct request *rq)
 {
 	struct identity_claims claims;
-	struct renewal_grant renewal = {0};
-	struct oidc_answer answer = {0};
+	struct renewal_grant renewal = {};
+	struct oidc_answer answer = {};
 	struct issuer_sign_in s;
 	struct sign_in_flow flow;
 	const char *state, *why = "";
 	struct issuer i;
-	struct github_user user = {0};
-	struct jwt t = {0};
+	struct github_user user = {};
+	struct jwt t = {};
 	int rc, status = await_session_admit(rq);
 
 	state = parameter(rq, "state", &status);

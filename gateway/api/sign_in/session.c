@@ -108,7 +108,7 @@ static int await_open(struct request *rq, const struct password_attempt *attempt
 
 int api_session_create(struct request *rq)
 {
-	struct password_attempt attempt = {0};
+	struct password_attempt attempt = {};
 	const char *login;
 	json_t *body;
 	int status = await_session_admit_form(rq);
@@ -181,7 +181,7 @@ int api_session_elevate(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
 	const char *password;
-	struct second_factor factor = {0};
+	struct second_factor factor = {};
 	int64_t until;
 	json_t *body;
 	int rc, status = await_api_json(rq, &body);
@@ -347,7 +347,7 @@ static int await_setup_token(struct request *rq, json_t **body,
 int api_password_check(struct request *rq)
 {
 	unsigned char hash[TOKEN_HASH_BYTES];
-	struct account user = {0};
+	struct account user = {};
 	json_t *body = NULL;
 	int status = await_setup_token(rq, &body, hash, &user);
 
@@ -363,7 +363,7 @@ int api_password_put(struct request *rq)
 	struct password_change change = {.setup = hash};
 	char secret[PASSWORD_SECRET_MAX];
 	json_t *body = NULL;
-	struct account user = {0};
+	struct account user = {};
 	int rc, status = await_setup_token(rq, &body, hash, &user);
 
 	if (status == 0)

@@ -49,7 +49,7 @@ struct organizations {
 static int await_list_organizations(struct request *rq, const struct organizations *out)
 {
 	struct metadb *db = rq->worker->metadb;
-	struct db_page found, with_hidden = {0};
+	struct db_page found, with_hidden = {};
 	int rc;
 
 	if (rq->caller == NULL || !auth_has_scopes(rq, SCOPE_READ_ORG))

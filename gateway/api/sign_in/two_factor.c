@@ -301,7 +301,7 @@ static int await_store_proof(struct request *rq, const json_t *body, const json_
 static int await_store(struct request *rq, const json_t *body, const json_t *state)
 {
 	struct actor who = auth_actor(rq);
-	struct second_factor f = {0};
+	struct second_factor f = {};
 	int rc, status = await_store_proof(rq, body, state, &f);
 
 	if (status != 0)

@@ -170,7 +170,7 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 {
 	const char *text = given(rq, "phrase"), *why;
 	struct metadb *db = rq->worker->metadb;
-	struct audit_phrase p = {0};
+	struct audit_phrase p = {};
 	int rc, status;
 
 	if (text != NULL && audit_phrase_parse(rq->arena, text, &p, &why) < 0)
@@ -394,7 +394,7 @@ static void reverse(json_t *rows)
 static int await_log(struct request *rq, struct place at)
 {
 	struct view v = {.size = 0};
-	struct audit_list l = {0};
+	struct audit_list l = {};
 	int rc, status = read_page(rq, &v);
 
 	if (status == 0)

@@ -1,7 +1,6 @@
 /* Reads term by term, and converts values to what the database compares with. */
 #include "gateway/api/site/audit_phrase.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 /* A parser that takes one token after the other, each by what may stand there. */
 #include "gateway/api/site/graphql.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 struct reading {

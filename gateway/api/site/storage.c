@@ -38,7 +38,7 @@ static int await_load_state(struct request *rq, struct storage_state *s,
 	int rc = await_storage_state(rq->worker->metadb, rq->arena, s);
 	const struct cluster_view *view = map_watch_view(rq->worker->map);
 
-	*map = (struct map_summary){0};
+	*map = (struct map_summary){};
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the storage status");
 	if (view != NULL) {
@@ -200,7 +200,7 @@ int api_storage_get(struct request *rq)
 	static const char *const parts[] = {"nodes", "days", "packages", "bucket", "accounts"};
 	json_t *json, *moves = NULL, *days = NULL, *packages = NULL, *bucket = NULL;
 	json_t *accounts = NULL;
-	struct map_summary map = {0};
+	struct map_summary map = {};
 	struct storage_state s;
 	unsigned wanted = 0;
 	int64_t lost = 0;

@@ -163,7 +163,7 @@ static int await_invited(struct request *rq, struct invited *out)
 
 int api_invitation_check(struct request *rq)
 {
-	struct invited in = {0};
+	struct invited in = {};
 	int status = await_session_admit_form(rq);
 
 	if (status == 0)
@@ -174,7 +174,7 @@ int api_invitation_check(struct request *rq)
 int api_invitation_accept(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct invited in = {0};
+	struct invited in = {};
 	int rc, status = api_token_manager(rq);
 
 	if (status == 0)
@@ -188,9 +188,9 @@ int api_invitation_accept(struct request *rq)
 int api_invitation_sign_up(struct request *rq)
 {
 	struct actor nobody = {.remote = rq->client.remote};
-	unsigned char browser[TOKEN_HASH_BYTES] = {0};
+	unsigned char browser[TOKEN_HASH_BYTES] = {};
 	char secret[PASSWORD_SECRET_MAX];
-	struct invited in = {0};
+	struct invited in = {};
 	const char *login;
 	json_t *fields;
 	bool identity;

@@ -126,7 +126,7 @@ static int await_changes(struct request *rq, const json_t *body, bool creating,
 	static const struct api_field fields[] = {
 		{.name = "description"},
 		{"privacy", .parse = parse_privacy},
-		{0},
+		{},
 	};
 	json_t *parent = json_object_get(body, "parent_team_id");
 	int status = 0;

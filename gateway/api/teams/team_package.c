@@ -17,7 +17,7 @@ int await_api_team_packages(struct request *rq, int64_t team, const struct api_p
 {
 	struct package_reader who = api_package_reader(rq, rq->org->account.id);
 	struct list_part part = {page->offset, page->size};
-	struct db_page found = {0};
+	struct db_page found = {};
 	json_t *row;
 	size_t i;
 	int rc = 0;

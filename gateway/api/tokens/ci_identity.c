@@ -54,7 +54,7 @@ static int reply_accepted(struct request *rq, const struct repository *r, json_t
 int api_ci_identity_accept(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct repository r = {0};
+	struct repository r = {};
 	json_t *body = NULL, *result;
 	const char *id;
 	int rc, status = await_own_repository(rq, &r);

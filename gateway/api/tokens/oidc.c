@@ -59,7 +59,7 @@ static bool read_json(struct request *rq, struct slice body, struct uri_query *f
 		      const char **why)
 {
 	const char *name;
-	struct uri_query q = {0};
+	struct uri_query q = {};
 	json_t *json, *value;
 
 	if (strict_json_object(rq->arena, body.data, body.len, VALUES_MAX, &json, why) < 0)

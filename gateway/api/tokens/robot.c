@@ -226,8 +226,8 @@ static int read_imported_secret(struct request *rq, const json_t *body, const ch
 int api_robot_secret_import(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
-	struct imported_secret secret = {0};
-	struct token_new wanted = {0};
+	struct imported_secret secret = {};
+	struct token_new wanted = {};
 	json_t *body, *robot, *row;
 	const char *username;
 	struct account org;

@@ -261,7 +261,7 @@ static int await_owner_scope(struct request *rq, json_t *search, struct inventor
 					       "read:packages to search for its running "
 					       "images",
 					       rq->repo.full);
-		q->reader = (struct package_reader){0};
+		q->reader = (struct package_reader){};
 		return await_api_reports_require(rq);
 	}
 	q->reader.whole = auth_reads_site(rq);

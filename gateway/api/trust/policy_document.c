@@ -422,7 +422,7 @@ int policy_document_read(struct arena *a, const json_t *body, bool of_package, c
 	const char *mode = json_string_value(member(&o, "mode"));
 	bool off = mode != NULL && strcmp(mode, "off") == 0;
 
-	*fault = (struct policy_fault){0};
+	*fault = (struct policy_fault){};
 	if (json_is_true(member(&o, "redacted")))
 		reject(&o, "redacted",
 		       "[policy_redacted] the policy that you sent is incomplete, because it "

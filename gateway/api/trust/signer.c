@@ -317,7 +317,7 @@ static int reply_lookup_failure(struct request *rq, int rc, const char *doing)
 
 int api_signer_list(struct request *rq)
 {
-	struct retention_owner of = {0};
+	struct retention_owner of = {};
 	struct api_page page;
 	const char *text;
 	json_t *all, *list;
@@ -356,7 +356,7 @@ int api_signer_put(struct request *rq)
 {
 	const char *name = request_param(rq, "signer"), *document = NULL;
 	const struct actor who = auth_actor(rq);
-	struct retention_owner of = {0};
+	struct retention_owner of = {};
 	struct signer_stored stored;
 	json_t *body = NULL;
 	int rc, status = await_api_owner(rq, &of);
@@ -397,7 +397,7 @@ int api_signer_delete(struct request *rq)
 {
 	const char *name = request_param(rq, "signer"), *used_by = "";
 	const struct actor who = auth_actor(rq);
-	struct retention_owner of = {0};
+	struct retention_owner of = {};
 	int rc = ERR_NOT_FOUND, status = await_api_owner(rq, &of);
 
 	if (status != 0)

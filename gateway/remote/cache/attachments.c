@@ -112,7 +112,7 @@ int await_fetch_attachments(struct lookup *l)
 	struct selection *found = arena_alloc(a, sizeof(*found));
 	const char *subject = strchr(l->query.reference, '/') + 1;
 	const char *hex = strchr(subject, ':') + 1;
-	struct reference ref = {0};
+	struct reference ref = {};
 	int rc;
 
 	l->result.ref.outcome = CACHE_FETCHED;

@@ -65,7 +65,7 @@ static int await_restore(struct lookup *l, const char *tag, const char *upstream
 			 const char **stored)
 {
 	struct arena *a = l->source.arena;
-	struct manifest_body m = {0};
+	struct manifest_body m = {};
 	struct former_tag former;
 	int rc = await_cache_tag_recall(l->source.worker->metadb, a, l->result.package_id, tag,
 					upstream, &former);
@@ -159,7 +159,7 @@ static int await_exists(struct lookup *l, const char *text, struct manifest_body
 static int await_fetch_withdrawals(struct lookup *l)
 {
 	const char *tag = l->query.reference + strlen(CHECK_PREFIX), *target;
-	struct cached_tag cached = {0};
+	struct cached_tag cached = {};
 	struct manifest_body m;
 	int rc = await_exists(l, tag, &m);
 

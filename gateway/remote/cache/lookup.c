@@ -376,7 +376,7 @@ void await_lookup_direct(struct request *rq, struct remote *remote,
 	struct manifest_source source = {
 		.worker = rq->worker, .arena = rq->arena, .name = rq->cache.name};
 
-	*out = (struct lookup_result){0};
+	*out = (struct lookup_result){};
 	if (!await_prepare(&source, rq->remote_id, is_open(rq), remote, out))
 		return;
 	for (;;) {

@@ -179,7 +179,7 @@ static void report(struct request *rq, const struct lookup_result *result, bool 
 /* Maps the digests of the stored referrers to their artifact types. */
 static int await_stored_types(struct request *rq, struct referrer_query q, json_t **out)
 {
-	struct referrer_list stored = {0};
+	struct referrer_list stored = {};
 	int rc = 0;
 
 	q.artifact_type = NULL;

@@ -64,7 +64,7 @@ static int await_target_is_public(struct rule *r, struct arena *a)
 		"{\"schemaVersion\":2,\"mediaType\":\"" MEDIA_OCI_INDEX "\",\"manifests\":[]}";
 	struct manifest_body probe = {.bytes = {empty, sizeof(empty) - 1},
 				      .parsed.media_type = MEDIA_OCI_INDEX};
-	struct reference sample = {0};
+	struct reference sample = {};
 	struct upstream_response *response;
 	int rc = await_peer_list(r, &(struct paged_list){.name = r->peer_name,
 							 .path = "tags/list",

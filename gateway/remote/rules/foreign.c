@@ -46,7 +46,7 @@ static int await_ask_peer(struct rule *r, struct arena *a, const struct manifest
 			r->warning = arena_strdup(r->run->arena, json_string_value(known));
 		return 0;
 	}
-	own.failure = (struct rule_failure){0};
+	own.failure = (struct rule_failure){};
 	rc = push ? await_peer_push_blob(&own, a, layer)
 		  : await_peer_has(&own, a, &layer->digest);
 	if (rc == 0 && push)

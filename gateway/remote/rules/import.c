@@ -50,7 +50,7 @@ static int await_import_image(struct rule *r, struct arena *a, const json_t *ima
 	    rc = f->limited ? ERR_UPSTREAM : digest_parse(text, strlen(text), &d);
 
 	if (!f->limited)
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 	if (rc == 0 && json_object_size(r->planned_blobs) > PLANNED_BLOBS_MAX)
 		rc = ERR_LIMIT;
 	if (rc == 0)

@@ -211,10 +211,10 @@ static int await_sort_descriptors(struct comparison *c, struct rule *r, struct a
 		if (is_here)
 			continue;
 		if (is_manifest && digest_parse(digest, strlen(digest), &ref.digest) == 0)
-			status = await_source_digest(r, a, &ref, &(struct digest){0});
+			status = await_source_digest(r, a, &ref, &(struct digest){});
 		if (status < 0)
 			return status;
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		if (status == 200)
 			json_array_append_new(missing, json_string(digest));
 		else
@@ -284,7 +284,7 @@ static int await_compare_tag(struct comparison *c, struct rule *r, struct arena 
 		rc = await_source_digest(r, a, &current, &ignored);
 		if (rc < 0)
 			return rc;
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		json_object_set_new(image, "source_has_current", json_boolean(rc == 200));
 	}
 	json_object_set_new(image, "digest", json_string(digest_str(a, &source)));
@@ -375,7 +375,7 @@ static int await_report_images(struct comparison *c)
 	int rc = c->vanished ? await_list_tags(c->step, &listed) : 0;
 	size_t i;
 
-	r->failure = (struct rule_failure){0};
+	r->failure = (struct rule_failure){};
 	json_object_set_new(c->step->report, "images", kept);
 	json_array_foreach(c->images, i, image) {
 		const char *tag = strict_json_text(image, "tag"),

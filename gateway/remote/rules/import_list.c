@@ -20,13 +20,13 @@ static int await_check_login(struct import_step *step, bool ignored)
 	if (rc == -ECANCELED)
 		return rc;
 	if (rc < 0 && response->status == 0) { /* probably a wrong name, so there is no retry */
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		return rule_fail(r, rc, "cannot reach %s: %s",
 				 upstream_host(r->run->arena, &r->run->remote),
 				 response->message);
 	}
 	if (*r->run->remote.username == '\0' || (rc < 0 && !r->failure.temporary && !ignored)) {
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		return 0;
 	}
 	if (rc < 0 || !(ignored || response->anonymous || response->status == 401 ||
@@ -108,7 +108,7 @@ int await_import_listing(struct import_step *step)
 	    (rc >= 0 || (rc == ERR_UPSTREAM && !r->failure.limited))) {
 		struct rule_failure catalog_failure = r->failure;
 
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		list = (struct paged_list){.name = c.path,
 					   .path = "tags/list",
 					   .key = "tags",

@@ -180,7 +180,7 @@ static int await_copy_blob(struct rule *r, struct arena *a, const struct manifes
 				 .size = blob->size > 0 ? blob->size : -1,
 				 .exceeds_quota = r->exceeds_quota,
 				 .job = true};
-	struct fill_result fill = {0};
+	struct fill_result fill = {};
 	const char *digest = digest_str(a, &blob->digest);
 	int rc = 0;
 
@@ -233,7 +233,7 @@ static int await_write(struct rule *r, struct arena *a, const struct manifest_bo
 					 .publisher_id = r->publisher_id,
 					 .tags = &tag,
 					 .tags_count = tag != NULL};
-	struct manifest_put put = {0};
+	struct manifest_put put = {};
 	const char *digest = digest_str(a, &m->digest);
 	int rc = await_copy_keep_rank(r->db, r->package_id, &m->digest);
 

@@ -59,7 +59,7 @@ static int await_build_time(struct rule *r, const struct digest *d, int *reads, 
 	struct arena *a = arena_new();
 	struct manifest_body body = {.digest = *d};
 	const struct manifest *m = &body.parsed;
-	struct config_job job = {0};
+	struct config_job job = {};
 	int rc = local_side.await_read(r, a, &body);
 
 	if (rc == 0 && m->kind == MANIFEST_IMAGE &&

@@ -135,7 +135,7 @@ static int await_resolve(struct rule *r, struct arena *a, const struct reference
 			 struct digest *out)
 {
 	struct manifest_source source = peer_package(r, a);
-	struct manifest_body m = {0};
+	struct manifest_body m = {};
 	struct upstream_response *response;
 	int rc;
 

@@ -71,7 +71,7 @@ static int await_send_blob(struct rule *r, struct arena *a, const struct digest 
 int await_peer_push_blob(struct rule *r, struct arena *a, const struct manifest_ref *blob)
 {
 	const char *digest = digest_str(a, &blob->digest);
-	struct rule_blob known = {0};
+	struct rule_blob known = {};
 	int released, rc = await_has_blob(r, a, digest);
 
 	if (rc != 0)

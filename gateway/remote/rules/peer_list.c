@@ -94,12 +94,12 @@ static int await_read_fallback(struct rule *r, struct arena *a, const struct dig
 					   .path = arena_printf(a, "manifests/%s", tag),
 					   .accept = UPSTREAM_ACCEPT_MANIFESTS};
 	struct upstream_response *response;
-	struct parse_job job = {0};
+	struct parse_job job = {};
 	int rc = await_peer(r, a, &request, &response);
 
 	if (rc == 0 && response->status == 403) /* it may mean that the tag is absent */
 		rc = peer_side.await_resolve(r, a, &(struct reference){.tag = tag},
-					     &(struct digest){0});
+					     &(struct digest){});
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return rc;
 	if (rc == ERR_NOT_FOUND || response->status == 404) {
@@ -140,7 +140,7 @@ int await_peer_referrers(struct rule *r, struct arena *a, const struct digest *s
 	bool unimplemented;
 	int rc;
 
-	r->failure = (struct rule_failure){0};
+	r->failure = (struct rule_failure){};
 	rc = r->no_referrers_api ? 404 : await_peer_list(r, &list);
 	unimplemented = r->failure.status == 501;
 	if (unimplemented || earlier.message != NULL)

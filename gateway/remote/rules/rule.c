@@ -160,7 +160,7 @@ static int await_find_peer_tags(struct rule *r, struct paged_list *list, struct 
 	if (named_rc < 0 || tags->unlisted == 0)
 		return named_rc < 0 ? named_rc : rc;
 	list->partial |= unusable;
-	r->failure = (struct rule_failure){0};
+	r->failure = (struct rule_failure){};
 	return 0;
 }
 
@@ -168,7 +168,7 @@ static int await_find_peer_tags(struct rule *r, struct paged_list *list, struct 
  * prunes nothing. */
 static int await_mark_peer_tags(struct rule *r)
 {
-	struct peer_tags found = {0};
+	struct peer_tags found = {};
 	struct paged_list tags = {.name = r->peer_name,
 				  .path = "tags/list",
 				  .key = "tags",
@@ -199,7 +199,7 @@ static int await_due_tags(struct rule *r)
 	do {
 		struct arena *a = arena_new();
 
-		r->failure = (struct rule_failure){0};
+		r->failure = (struct rule_failure){};
 		rc = await_rule_tag_next(r->db, a, &r->run->job, &r->tag);
 		/* After the tag, because the package may have been created with it. */
 		if (rc == 0)

@@ -45,7 +45,7 @@ static int await_add_candidates(struct rule *r, struct arena *a, const json_t *i
 static int await_tag_covers(struct rule *r, struct arena *a, const char *tag,
 			    const struct digest *subject)
 {
-	struct manifest_body m = {0};
+	struct manifest_body m = {};
 	int rc = r->target->await_resolve(r, a, &(struct reference){.tag = tag}, &m.digest);
 
 	if (rc == 0 && digest_equal(&m.digest, subject))
@@ -87,7 +87,7 @@ int await_signature_needed(struct rule *r, struct arena *a, const struct digest 
 {
 	struct candidates c = {.max = SIGNATURE_CANDIDATES_MAX,
 			       .digest = digest_str(a, subject)};
-	struct reference tag = {0};
+	struct reference tag = {};
 	struct digest tagged;
 	int rc = await_side_has(r, a, r->target, subject);
 

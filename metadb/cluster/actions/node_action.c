@@ -305,11 +305,11 @@ static const struct action actions[] = {
 	 await_change_nodes,
 	 {.state = NODE_DRAINING, .remove_when_empty = true}},
 	{"out", SIZE_MAX, await_change_nodes, {.state = NODE_OUT}},
-	{"set", SIZE_MAX, await_set, {0}},
-	{"replicas", 1, await_replicas, {0}},
-	{"pause", 1, await_pause, {0}},
-	{"resume", 0, await_resume, {0}},
-	{NULL, 0, await_plan, {0}},
+	{"set", SIZE_MAX, await_set, {}},
+	{"replicas", 1, await_replicas, {}},
+	{"pause", 1, await_pause, {}},
+	{"resume", 0, await_resume, {}},
+	{NULL, 0, await_plan, {}},
 };
 
 int await_node_action(struct node_request *r)

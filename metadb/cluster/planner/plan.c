@@ -309,12 +309,12 @@ static void plan(struct board *b, struct plan *out)
 
 int plan_moves(const struct plan_input *in, struct plan *out)
 {
-	struct cluster_map fewer = {0};
+	struct cluster_map fewer = {};
 	struct plan_input with_fewer = *in;
 	struct board b;
 	int rc = 0;
 
-	*out = (struct plan){0};
+	*out = (struct plan){};
 	if (in->replicas < in->table->replicas) {
 		rc = plan_table(in, NULL, 0, in->table->epoch, &fewer);
 		with_fewer.table = &fewer;
@@ -332,5 +332,5 @@ int plan_moves(const struct plan_input *in, struct plan *out)
 void plan_free(struct plan *p)
 {
 	free(p->moves);
-	*p = (struct plan){0};
+	*p = (struct plan){};
 }

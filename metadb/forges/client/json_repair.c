@@ -4,7 +4,6 @@
  */
 #include "metadb/forges/client/json_repair.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -250,7 +250,7 @@ static int await_read_and_apply(struct arena *a, struct reading *r,
 				struct forge_sync_result *out)
 {
 	struct compare_mode compare_mode = {.dry_run = r->w->dry_run};
-	struct forge_sync_result plan = {0};
+	struct forge_sync_result plan = {};
 	json_t *lost;
 	int rc = await_stable_read(r, &lost, &plan);
 
@@ -278,7 +278,7 @@ static int await_check_target(struct arena *a, const struct forge_sync *w,
 			      int64_t *organization, const char **why)
 {
 	const char *url = w->forge->issuer;
-	struct account org = {0};
+	struct account org = {};
 	struct issuer issuer;
 	int rc = await_account_by_login(w->db, a, w->forge->organization, &org);
 
@@ -304,7 +304,7 @@ int await_forge_sync(struct arena *a, const struct forge_sync *w, struct forge_s
 	const char *names = "{}";
 	int rc;
 
-	*out = (struct forge_sync_result){0};
+	*out = (struct forge_sync_result){};
 	rc = await_check_target(a, w, &r.organization, &out->why);
 	if (rc < 0)
 		return rc;

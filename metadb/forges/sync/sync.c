@@ -279,7 +279,7 @@ static int await_forge(struct sync *s, const struct forge *forge)
 				       o->removals == NULL ? -1 : strtol(o->removals, NULL, 10),
 			       .report = tell,
 			       .arg = s};
-	struct forge_sync_result f = {0};
+	struct forge_sync_result f = {};
 	const char *secret;
 	int rc = forge_sync_secret(s->arena, forge, &secret, &f.why);
 

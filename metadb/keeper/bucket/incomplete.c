@@ -40,7 +40,7 @@ static uint64_t fingerprint(const char *key, uint64_t size)
 	uint64_t word[8] = {size};
 
 	memcpy(&word[1], key, strnlen(key, sizeof(word) - sizeof(*word)));
-	return siphash((const uint64_t[2]){0}, word, 8);
+	return siphash((const uint64_t[2]){}, word, 8);
 }
 
 static int compare_fingerprints(const void *a, const void *b)
@@ -51,7 +51,7 @@ static int compare_fingerprints(const void *a, const void *b)
 static int await_listing(struct search *s)
 {
 	struct arena *previous = arena_new(); /* has the token of the next page */
-	struct bucket_page page = {0};
+	struct bucket_page page = {};
 	int rc;
 
 	do {

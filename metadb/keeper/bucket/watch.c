@@ -26,10 +26,10 @@ int await_writer_check(struct transfer *t, const struct marker *m, bool keeper,
 {
 	const struct wire_pg_position *p = &m->position;
 	int64_t watch_ms = settings()->bucket_watch_time;
-	struct server_position seen = {0};
+	struct server_position seen = {};
 	struct server_status server;
 	struct writer_watch next;
-	struct marker claim = {0};
+	struct marker claim = {};
 	int rc = watch_ms > 0 ? await_claim_read(t, &claim, error) : 0;
 
 	if (rc < 0)
@@ -72,7 +72,7 @@ int await_writer_token(struct metadb *db, struct marker *m)
 int await_writer_probe(struct transfer *t, bool disputed)
 {
 	struct marker first, sent, marker, claim;
-	struct writer_watch w = {0};
+	struct writer_watch w = {};
 	struct bucket_error error;
 
 	if (await_marker_read(t, false, &first, &error) != 0)

@@ -212,7 +212,7 @@ static int await_adoption(struct keeper *k)
 		k->newest_reconnects = metadb_reconnects(k->db);
 	}
 	if (!now.adopted)
-		k->position = (struct wire_pg_position){0};
+		k->position = (struct wire_pg_position){};
 	return 0;
 }
 

@@ -69,7 +69,7 @@ int await_bucket_confirm(struct keeper *k, struct marker *out)
 			log_info("the bucket is usable again", "url=%s",
 				 settings()->bucket_url);
 		b->usable = true;
-		b->error = (struct bucket_error){0};
+		b->error = (struct bucket_error){};
 	} else if (rc != -ECANCELED) {
 		if (b->usable || b->error.reason[0] == '\0')
 			log_error("cannot use the bucket; copying, eviction and deletion are "
@@ -126,7 +126,7 @@ static int await_update(struct keeper *k, struct marker_job *j, struct marker *m
 	}
 	j->announced = rc == 0;
 	if (rc == 0)
-		b->write_error = (struct bucket_error){0};
+		b->write_error = (struct bucket_error){};
 	if (rc == 0 || rc == -ECANCELED)
 		return 0;
 	if (b->write_error.reason[0] == '\0')

@@ -78,7 +78,7 @@ static void log_failure(const struct due_object *o, const char *error)
 	if (log_ratelimit_allow(&limit, &suppressed))
 		log_warn("an operation on a bucket object failed and will be retried",
 			 "digest=%s tries=%d suppressed=%u err=%s",
-			 digest_text(&o->digest, (char[DIGEST_TEXT_MAX]){0}), o->tries + 1,
+			 digest_text(&o->digest, (char[DIGEST_TEXT_MAX]){}), o->tries + 1,
 			 suppressed, log_quote(quoted, sizeof(quoted), error, strlen(error)));
 }
 

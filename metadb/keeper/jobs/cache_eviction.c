@@ -9,7 +9,7 @@
 int await_cache_eviction_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
-	struct eviction_result result = {0};
+	struct eviction_result result = {};
 	int error = 0;
 
 	if (mode_seen(k->db) != MODE_NORMAL || !await_job_has_work(job, WORK_CACHES))

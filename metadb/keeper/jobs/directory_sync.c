@@ -223,7 +223,7 @@ static int await_apply(struct run *r, const json_t *change)
 static void hold_mass_removals(struct run *r)
 {
 	const struct sync_tally *accounts = &r->accounts.tally, *roles = &r->roles.tally,
-				none = {0};
+				none = {};
 	long confirmed = row_int(r->config, "removals");
 
 	r->accounts.held =

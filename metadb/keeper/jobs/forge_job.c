@@ -212,7 +212,7 @@ static int await_sync_one(struct forge_job *f, struct arena *a, const struct for
 			       .removals = -1,
 			       .report = log_change,
 			       .arg = (void *)forge};
-	struct forge_sync_result came = {0};
+	struct forge_sync_result came = {};
 	int rc = open_client(f, a, o, forge, &came.why), stored;
 
 	if (rc == 0) {

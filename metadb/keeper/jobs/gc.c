@@ -126,13 +126,13 @@ static bool may_continue(struct job *job, int rc)
 static int await_collect(struct job *job)
 {
 	struct keeper *k = job->keeper;
-	struct collected links = {0};
-	struct collected blobs = {0};
-	struct collected manifests = {0};
-	struct collected accounts = {0};
-	struct collected packages = {0};
-	struct collected uploads = {0};
-	struct collected described = {0};
+	struct collected links = {};
+	struct collected blobs = {};
+	struct collected manifests = {};
+	struct collected accounts = {};
+	struct collected packages = {};
+	struct collected uploads = {};
+	struct collected described = {};
 	int rc;
 
 	await_failpoint(FP_EXPIRE_BEFORE);

@@ -187,7 +187,7 @@ const char *jobs_describe_failures(const struct jobs *jobs, struct arena *a)
 void jobs_forget_failures(struct jobs *jobs)
 {
 	for (size_t i = 0; i < jobs->count; i++)
-		jobs->runner[i].streak = (struct streak){0};
+		jobs->runner[i].streak = (struct streak){};
 }
 
 bool await_job_has_work(struct job *job, enum work_kind kind)

@@ -377,7 +377,7 @@ static bool must_switch(const struct round *r)
 
 static void update_move_metrics(const struct layout *l)
 {
-	int64_t moves[PLAN_BALANCE + 1] = {0};
+	int64_t moves[PLAN_BALANCE + 1] = {};
 
 	for (size_t i = 0; i < l->moves; i++)
 		moves[l->move[i].why]++;

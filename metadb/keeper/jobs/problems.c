@@ -36,7 +36,7 @@ static int await_check_partitions(struct keeper *k, struct arena *a)
 {
 	bool all_in_bucket =
 		k->bucket.usable && metric_value(M_KEEPER_BUCKET_WAITING_BLOBS) == 0;
-	struct storage_state s = {0};
+	struct storage_state s = {};
 
 	if (k->figures.nodes_alive < k->figures.nodes && !all_in_bucket) {
 		int rc = await_storage_state(k->db, a, &s);
@@ -225,4 +225,4 @@ int await_problems_job(struct job *job)
 	return rc < 0 || k->stopping ? rc : listed;
 }
 
-_Static_assert(PROBLEM_DATABASE_UNAVAILABLE == 0, "the metrics are indexed from this one");
+static_assert(PROBLEM_DATABASE_UNAVAILABLE == 0, "the metrics are indexed from this one");

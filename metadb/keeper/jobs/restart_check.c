@@ -49,7 +49,7 @@ static struct partition_sum next_sum(struct holder *h, unsigned part)
 		h->at++;
 	if (h->at < h->sums.count && h->sums.sum[h->at].part == part)
 		return h->sums.sum[h->at].sum;
-	return (struct partition_sum){0};
+	return (struct partition_sum){};
 }
 
 /*

@@ -87,7 +87,7 @@ static int await_request(struct kubernetes *k, struct arena *a, const char *grou
 	int rc = prepare(k, a, group, path, &request.url, &headers[0]);
 	struct outgoing_response *r;
 	const char *message;
-	struct parsing body = {0};
+	struct parsing body = {};
 
 	if (rc < 0)
 		return rc;

@@ -102,8 +102,8 @@ static bool is_healthy(const struct rollout_daemon *daemon, const json_t *pods)
 struct rollout_step rollout_next(const json_t *sets, const json_t *pods,
 				 const struct rollout_daemon *daemon, size_t daemons)
 {
-	struct rollout_step next = {0};
-	const char *unhealthy[2] = {0};
+	struct rollout_step next = {};
+	const char *unhealthy[2] = {};
 
 	for (size_t i = 0, found = 0; i < daemons && found < 2; i++)
 		if (daemon[i].mapped && !is_healthy(&daemon[i], pods))

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* The keeper's view of a storage daemon. Its name is also the name of its pod. */
 struct rollout_daemon {

@@ -160,7 +160,7 @@ static int await_run(struct cluster *c, int64_t epoch, unsigned first, unsigned 
 	while (rc == 0 && first < end && all->count < range->limit &&
 	       !chunk_range_ends_before(range, after.digest, after.gen)) {
 		struct arena *a = arena_new();
-		struct store_listing page = {0};
+		struct store_listing page = {};
 		size_t most = MIN(range->limit - all->count, WIRE_PAIRS_MAX);
 
 		rc = await_store_list(c->store, all->node, epoch, first, end - first, &after,
@@ -279,7 +279,7 @@ int await_cluster_missing(struct cluster *c, int64_t epoch, const uint16_t *node
 static int await_run_sums(struct cluster *c, struct arena *a, int64_t epoch,
 			  const uint16_t *part, size_t parts, struct node_list **out, size_t k)
 {
-	struct store_sums sums = {0};
+	struct store_sums sums = {};
 	size_t at = 0;
 	int rc = await_store_sums(c->store, out[0][k].node, epoch, part[0],
 				  part[parts - 1] - part[0] + 1u, LIST_MS, a, &sums);

@@ -287,7 +287,7 @@ static int await_pass(struct pass *p)
 {
 	int rc = 0;
 
-	p->range = (struct chunk_range){0};
+	p->range = (struct chunk_range){};
 	while (rc == 0 && next_page(p)) {
 		p->arena = arena_new();
 		rc = await_page(p);

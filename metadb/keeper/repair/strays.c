@@ -74,5 +74,5 @@ void strays_free(struct strays *s)
 	for (size_t i = 0; i < s->checks; i++)
 		free(s->check[i].sum);
 	free(s->check);
-	*s = (struct strays){0};
+	*s = (struct strays){};
 }

@@ -71,5 +71,5 @@ void throttles_free(struct throttles *all)
 		free(all->throttle[i]);
 	free(all->throttle);
 	free(all->node);
-	*all = (struct throttles){0};
+	*all = (struct throttles){};
 }

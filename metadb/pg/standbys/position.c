@@ -54,7 +54,7 @@ int read_standbys_setup(void)
 
 static uint64_t checksum(const uint64_t *word)
 {
-	return siphash((const uint64_t[2]){0}, word, WORDS);
+	return siphash((const uint64_t[2]){}, word, WORDS);
 }
 
 static void load_shared(struct position_source *s)

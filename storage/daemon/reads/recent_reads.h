@@ -4,8 +4,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "proto/wire/chunk.h"
 
 #define RECENT_CHUNKS 65536 /* up to 256 GiB of chunks, in 1.5 MiB */

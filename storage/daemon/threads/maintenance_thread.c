@@ -117,7 +117,7 @@ static int64_t next_time(const char *name, int rc)
 static bool work(struct maintenance_thread *m)
 {
 	const struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, m};
-	struct maintenance_report report = {0};
+	struct maintenance_report report = {};
 	int rechecked = 0, compacted = 0, scrubbed = 0;
 
 	if (clock_now_us() >= m->recheck_at_us) {

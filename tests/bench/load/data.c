@@ -226,7 +226,7 @@ static int scan_class(const char **text, struct size_class *out)
 
 int data_parse_sizes(const char *text, struct sizes *out)
 {
-	*out = (struct sizes){0};
+	*out = (struct sizes){};
 	for (;;) {
 		int rc;
 

@@ -154,7 +154,7 @@ int items_parse(struct items *items, const char *line, struct item *out)
 	char kind[16], name[ITEMS_NAME], tag[ITEMS_TAG] = "", password[ITEMS_PASSWORD];
 	int n;
 
-	*out = (struct item){0};
+	*out = (struct item){};
 	n = sscanf(line, "%15s %255s %71s %" SCNu64 " %" SCNx64 " %23s %63s", kind, name,
 		   out->digest, &out->size, &out->seed, tag, password);
 	while (out->kind < ITEM_KINDS && strcmp(kind, KIND_NAMES[out->kind]) != 0)

@@ -48,7 +48,7 @@ static const char USAGE[] =
 	"\n"
 	"Result: JSON on stdout, a line on stderr. Status 1: there was an unexpected error.\n";
 
-static void complain(const char *format, ...) PRINTF_LIKE(1, 2) NORETURN;
+[[noreturn]] static void complain(const char *format, ...) PRINTF_LIKE(1, 2);
 static void complain(const char *format, ...)
 {
 	va_list arguments;
@@ -197,7 +197,7 @@ static const struct option WORDS[] = {
 	{"acknowledged", 1, NULL, ACKNOWLEDGED},
 	{"expect", 1, NULL, EXPECT},
 	{"help", 0, NULL, HELP},
-	{0},
+	{},
 };
 
 /* What is said to whom, and as who. */

@@ -67,7 +67,7 @@ int url_parse(const char *text, struct url *out)
 	size_t len;
 	int rc;
 
-	*out = (struct url){0};
+	*out = (struct url){};
 	out->tls = strncasecmp(text, "https://", 8) == 0;
 	if (!out->tls && strncasecmp(text, "http://", 7) != 0)
 		return ERR_SYNTAX;
@@ -254,7 +254,7 @@ int challenge_parse(const char *text, struct challenge *out)
 	char name[64], value[1024];
 	int rc = 0;
 
-	*out = (struct challenge){0};
+	*out = (struct challenge){};
 	if (strncasecmp(text, "basic", 5) == 0) {
 		out->scheme = SCHEME_BASIC;
 		return 0;

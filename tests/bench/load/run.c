@@ -337,7 +337,7 @@ static void forget(struct worker *workers, unsigned count)
 	for (unsigned i = 0; i < count; i++) {
 		struct worker *w = &workers[i];
 
-		w->latency = (struct hist){0};
+		w->latency = (struct hist){};
 		w->operations = w->failed = w->retried = w->late = w->payload = 0;
 		memset(w->session->steps, 0, sizeof(w->session->steps));
 	}
@@ -387,7 +387,7 @@ static void fini_load(struct load *l)
 
 int run_workload(const struct options *options)
 {
-	struct load load = {0};
+	struct load load = {};
 	struct worker *workers;
 	int status;
 
@@ -410,7 +410,7 @@ int run_workload(const struct options *options)
 
 int run_verify(const struct options *options)
 {
-	struct load load = {0};
+	struct load load = {};
 	struct worker *workers;
 	int status;
 

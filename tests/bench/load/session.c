@@ -133,7 +133,7 @@ int session_call(struct session *s, struct call *call)
 
 	/* A challenge, then a token that has just been revoked: never more than that. */
 	for (unsigned i = 0; i < 3; i++) {
-		call->head = (struct head){0};
+		call->head = (struct head){};
 		rc = attempt(s, call, header);
 		if (rc == 0 || call->head.status != 401)
 			return rc;

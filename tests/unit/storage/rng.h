@@ -1,7 +1,6 @@
 /* Reproducible random numbers (splitmix64): the same seed gives the same run everywhere. */
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rng {

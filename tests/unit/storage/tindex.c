@@ -72,7 +72,7 @@ static int t_reset(struct index_base *b, const unsigned char node[CHUNKSTORE_UUI
 	if (!t)
 		return -EIO;
 	drop_all(t);
-	push(t, &(struct checkpoint){0});
+	push(t, &(struct checkpoint){});
 	memcpy(t->node, node, CHUNKSTORE_UUID_SIZE);
 	return 0;
 }

@@ -163,7 +163,7 @@ static bool compare_sums(struct world *w, uint32_t first, uint32_t last,
 			 const struct partition_sum *listed)
 {
 	static struct partition_sum part[PARTITIONS];
-	struct partition_sum all = {0};
+	struct partition_sum all = {};
 
 	chunkstore_sums(w->s, first, last, false, part);
 	for (uint32_t i = 0; i <= last - first; i++) {
@@ -180,7 +180,7 @@ static bool compare_list(struct world *w, uint32_t first, uint32_t last, size_t 
 {
 	struct chunkstore_entry entries[WORLD_KEYS + 1];
 	bool seen[WORLD_KEYS] = {false};
-	struct partition_sum sum = {0};
+	struct partition_sum sum = {};
 	struct chunk_key after;
 	bool begun = false;
 	size_t n;

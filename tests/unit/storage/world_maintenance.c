@@ -95,7 +95,7 @@ static bool end_of(struct visit *v, int rc, const char *what)
 static bool compact(struct visit *v, unsigned percent)
 {
 	struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, v};
-	struct maintenance_report report = {0};
+	struct maintenance_report report = {};
 	struct world *w = v->w;
 	uint64_t syncs_failed = world_failed_syncs(w);
 	int rc = 1;
@@ -123,7 +123,7 @@ bool world_scrub(struct world *w, struct rng *r, bool excused)
 {
 	struct visit v = {w, r, excused, rng_percent(r, 50), true};
 	struct maintenance_hooks hooks = {on_commit, on_throttle, on_bad, &v};
-	struct maintenance_report report = {0};
+	struct maintenance_report report = {};
 	int64_t age = 1 + (int64_t)rng_below(r, 1000);
 	int rc = 1;
 

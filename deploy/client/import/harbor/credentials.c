@@ -18,7 +18,7 @@ static int token_file = -1;
 static json_t *secrets; /* rows of Harbor's table, by ID */
 static const char *exported_at;
 
-NORETURN static void fail_token_file(void)
+[[noreturn]] static void fail_token_file(void)
 {
 	fail("cannot write to --robot-tokens %s: %s", option("--robot-tokens"),
 	     strerror(errno));
