@@ -19,7 +19,7 @@ static const char USAGE[] = "usage: packhouse-gateway [--config FILE] [--KEY=VAL
 			    "exit\n";
 
 /* Besides its connections a worker needs files for database, storage and itself. */
-#define OTHER_FILES 500
+constexpr int OTHER_FILES = 500;
 
 int main(int argc, char **argv)
 {

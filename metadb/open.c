@@ -13,16 +13,16 @@
 #include "metadb/registry/registry_private.h"
 #include "proto/settings/settings.h"
 
-#define MANIFEST_CACHE ((size_t)16 * 1024 * 1024)
-#define CHUNK_CACHE    ((size_t)8 * 1024 * 1024)
-#define UPLOAD_CACHE   ((size_t)1024 * 1024)
-#define QUOTA_CACHE    ((size_t)256 * 1024)
-#define TAG_DIGESTS    ((size_t)512 * 1024)
-#define PACKAGE_BLOBS  ((size_t)512 * 1024)
+constexpr size_t MANIFEST_CACHE = 16 * 1024 * 1024;
+constexpr size_t CHUNK_CACHE = 8 * 1024 * 1024;
+constexpr size_t UPLOAD_CACHE = 1024 * 1024;
+constexpr size_t QUOTA_CACHE = 256 * 1024;
+constexpr size_t TAG_DIGESTS = 512 * 1024;
+constexpr size_t PACKAGE_BLOBS = 512 * 1024;
 
 /* Gateways give up soon, because their clients ask again. Nobody repeats a command. */
-#define COMMAND_CONNECT_MS 30000
-#define COMMAND_MS	   60000
+constexpr int COMMAND_CONNECT_MS = 30000;
+constexpr int COMMAND_MS = 60000;
 
 void metadb_options_load(struct metadb_options *o, const char *name)
 {

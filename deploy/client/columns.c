@@ -10,11 +10,11 @@
 #include "proto/base/rfc3339.h"
 #include "proto/base/utf8.h"
 
-#define COLUMN_GAP  2
-#define DATE_WIDTH  10
+constexpr int COLUMN_GAP = 2;
+constexpr int DATE_WIDTH = 10;
 #define EXACT_TIMES "TIME FIRST LAST"
-#define NAME_WIDTH  24	   /* a longer word may be split to make room for other columns */
-#define FIRST_WIDE  0x2e80 /* the East Asian scripts begin here */
+constexpr int NAME_WIDTH = 24; /* a longer word may be split to make room for other columns */
+constexpr int FIRST_WIDE = 0x2e80; /* the East Asian scripts begin here */
 
 /* The terminal columns of the first character of an escaped text. */
 static size_t char_width(const char *text)

@@ -12,8 +12,8 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define TIMEOUT_S 5
-#define PAGES_MAX 10
+constexpr int TIMEOUT_S = 5;
+constexpr int PAGES_MAX = 10;
 
 /* The completions of an operand or an option. */
 static const struct {

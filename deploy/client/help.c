@@ -6,9 +6,9 @@
 #include "deploy/client/output.h"
 #include "proto/settings/deployment.h"
 
-#define LINE_WIDTH     80
-#define SYNOPSIS_WIDTH 120
-#define TERM_WIDTH_MAX 26
+constexpr int LINE_WIDTH = 80;
+constexpr int SYNOPSIS_WIDTH = 120;
+constexpr int TERM_WIDTH_MAX = 26;
 
 struct topic {
 	const char *name, *description;

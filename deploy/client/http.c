@@ -15,14 +15,14 @@
 #include "proto/http/transfer.h"
 #include "proto/settings/deployment.h"
 
-#define REQUEST_TIMEOUT_S 60L
-#define STREAM_TIMEOUT_S  3600L
-#define RESPONSE_MAX	  (256L << 20)
-#define PAGES_MAX	  100000
-#define PAGE_SIZE	  100
-#define RETRIES_MAX	  10
-#define RETRY_AFTER_MAX_S 120
-#define PEM_END		  "-----END CERTIFICATE-----"
+constexpr long REQUEST_TIMEOUT_S = 60L;
+constexpr long STREAM_TIMEOUT_S = 3600L;
+constexpr long RESPONSE_MAX = 256L << 20;
+constexpr int PAGES_MAX = 100000;
+constexpr int PAGE_SIZE = 100;
+constexpr int RETRIES_MAX = 10;
+constexpr int RETRY_AFTER_MAX_S = 120;
+#define PEM_END "-----END CERTIFICATE-----"
 
 static CURL *connection;
 static bool retries, rehearses, tolerates_outages, posts_form;

@@ -14,8 +14,8 @@
 #include "proto/settings/rows.h"
 #include "proto/settings/value.h"
 
-#define INPUT_MAX    (16 << 20)
-#define DURATION_MAX (36500 * DAY_MS)
+constexpr int INPUT_MAX = 16 << 20;
+constexpr long long DURATION_MAX = 36500 * DAY_MS;
 
 struct invocation invocation;
 static const char *error_hint, *error_context;

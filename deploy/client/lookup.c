@@ -12,7 +12,7 @@
 #include "proto/base/spelling.h"
 #include "proto/settings/deployment.h"
 
-#define COMMANDS_MAX 256
+constexpr int COMMANDS_MAX = 256;
 
 const struct command command_table[] = {
 #define COMMAND(...) {__VA_ARGS__},

@@ -8,7 +8,7 @@
 #include "deploy/client/filter.h"
 #include "proto/base/utf8.h"
 
-#define SHORT_DIGEST_LENGTH 19 /* "sha256:" and 12 digits */
+constexpr int SHORT_DIGEST_LENGTH = 19; /* "sha256:" and 12 digits */
 
 const char *as_member_role(const json_t *role)
 {

@@ -8,9 +8,9 @@
 #include "deploy/client/credentials.h"
 #include "deploy/client/output.h"
 
-#define DIGEST_PREFIX_MIN 14 /* "sha256:" and 7 digits */
-#define BARE_DIGEST_MIN	  12 /* as the web UI displays a digest */
-#define HEX_DIGITS	  "0123456789abcdefABCDEF"
+constexpr int DIGEST_PREFIX_MIN = 14; /* "sha256:" and 7 digits */
+constexpr int BARE_DIGEST_MIN = 12;   /* as the web UI displays a digest */
+#define HEX_DIGITS "0123456789abcdefABCDEF"
 
 static json_t *profile;
 static const char *scopes;

@@ -16,11 +16,11 @@
 
 #include "proto/json/json_arena.h"
 
-#define IN_TOTO		   "application/vnd.in-toto+json"
-#define DSSE		   "application/vnd.dsse.envelope.v1+json"
-#define SIMPLE_SIGNING	   "application/vnd.dev.cosign.simplesigning.v1+json"
-#define BUNDLE		   "application/vnd.dev.sigstore.bundle"
-#define PREDICATE_TYPE_MAX 500
+#define IN_TOTO	       "application/vnd.in-toto+json"
+#define DSSE	       "application/vnd.dsse.envelope.v1+json"
+#define SIMPLE_SIGNING "application/vnd.dev.cosign.simplesigning.v1+json"
+#define BUNDLE	       "application/vnd.dev.sigstore.bundle"
+constexpr int PREDICATE_TYPE_MAX = 500;
 
 json_t *member_at(const json_t *json, const char *path)
 {

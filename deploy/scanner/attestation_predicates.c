@@ -3,7 +3,7 @@
 
 #include "deploy/scanner/attestation.h"
 
-#define TEXT_MAX 500
+constexpr int TEXT_MAX = 500;
 
 /* The first of two texts that is neither empty nor too long, or NULL. */
 static const char *first_text(const char *one, const char *other)

@@ -17,13 +17,13 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define INSTALL_TIMEOUT_MS 3600000
-#define YEAR_2000	   946684800
-#define STATUS_TIMEOUT_MS  600000
-#define ARCHIVE_MAX	   ((int64_t)16 << 30)
-#define FUTURE_MAX_S	   86400 /* the registry rejects a later build time */
-#define SCHEMA		   "6"	 /* grype's subdirectory */
-#define TIME_FORMAT	   "%Y-%m-%dT%H:%M:%SZ"
+constexpr int INSTALL_TIMEOUT_MS = 3600000;
+constexpr int YEAR_2000 = 946684800;
+constexpr int STATUS_TIMEOUT_MS = 600000;
+constexpr int64_t ARCHIVE_MAX = (int64_t)16 << 30;
+constexpr int FUTURE_MAX_S = 86400; /* the registry rejects a later build time */
+#define SCHEMA	    "6"		    /* grype's subdirectory */
+#define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
 
 static char loaded_built_at[32];
 

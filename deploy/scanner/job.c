@@ -19,13 +19,13 @@
 #include "proto/model/digest.h"
 #include "proto/settings/settings.h"
 
-#define MANIFEST_MAX	((size_t)16 << 20)
-#define TRIES		6 /* with pauses of 31 seconds in total */
-#define MEASURE_MS	500
-#define FREE_SPACE_MIN	((uint64_t)256 << 20)
-#define UNPACKED_FACTOR 4
-#define UNPACKED_EXTRA	((int64_t)64 << 20)
-#define STOPPING	"the scanner is shutting down"
+constexpr size_t MANIFEST_MAX = 16 << 20;
+constexpr int TRIES = 6; /* with pauses of 31 seconds in total */
+constexpr int MEASURE_MS = 500;
+constexpr uint64_t FREE_SPACE_MIN = 256 << 20;
+constexpr int UNPACKED_FACTOR = 4;
+constexpr int64_t UNPACKED_EXTRA = 64 << 20;
+#define STOPPING "the scanner is shutting down"
 
 int job_end(struct job *job, enum job_state state, const char *why)
 {

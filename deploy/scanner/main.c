@@ -18,7 +18,7 @@
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
-#define EXIT_USAGE 2
+constexpr int EXIT_USAGE = 2;
 
 static const char USAGE[] =
 	"Usage: packhouse-scanner [COMMAND] [--config FILE] [--key=value]...\n"

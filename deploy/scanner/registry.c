@@ -13,10 +13,10 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define REQUEST_TIMEOUT_S 120L /* for a download: without any progress */
-#define STOP_GRACE_MS	  3000 /* for each request after SIGTERM */
-#define RESPONSE_MAX	  ((size_t)32 << 20)
-#define TOKEN_MAX	  512
+constexpr long REQUEST_TIMEOUT_S = 120L; /* for a download: without any progress */
+constexpr int STOP_GRACE_MS = 3000;	 /* for each request after SIGTERM */
+constexpr size_t RESPONSE_MAX = 32 << 20;
+constexpr int TOKEN_MAX = 512;
 
 static CURL *connections[2];
 static char token[TOKEN_MAX];

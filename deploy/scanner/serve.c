@@ -24,15 +24,15 @@
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
-#define IDLE_MS		   1000
-#define BACKOFF_MAX_MS	   30000
-#define UPDATE_INTERVAL_MS 3600000
-#define UPDATE_RETRY_MS	   300000
-#define RELOAD_MS	   60000 /* of a database that failed its validation */
-#define LEASE_DEFAULT_S	   60
-#define ID_CHARACTERS	   "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
+constexpr int IDLE_MS = 1000;
+constexpr int BACKOFF_MAX_MS = 30000;
+constexpr int UPDATE_INTERVAL_MS = 3600000;
+constexpr int UPDATE_RETRY_MS = 300000;
+constexpr int RELOAD_MS = 60000; /* of a database that failed its validation */
+constexpr int LEASE_DEFAULT_S = 60;
+#define ID_CHARACTERS "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
 
-#define QUOTED(text)	   log_quote((char[1200]){}, 1200, text, strlen(text))
+#define QUOTED(text)  log_quote((char[1200]){}, 1200, text, strlen(text))
 
 static const struct {
 	const char *type;

@@ -25,12 +25,12 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define OUTPUT_MAX	   ((size_t)1 << 30)
-#define SMALL_OUTPUT_MAX   ((size_t)1 << 20) /* without a directory, the output is in memory */
-#define ERRORS_MAX	   4096
-#define WORDS_MAX	   64
-#define VERSION_TIMEOUT_MS 120000
-#define EXIT_NOT_STARTED   127
+constexpr size_t OUTPUT_MAX = 1 << 30;
+constexpr size_t SMALL_OUTPUT_MAX = 1 << 20; /* without a directory, the output is in memory */
+constexpr int ERRORS_MAX = 4096;
+constexpr int WORDS_MAX = 64;
+constexpr int VERSION_TIMEOUT_MS = 120000;
+constexpr int EXIT_NOT_STARTED = 127;
 
 static struct {
 	const char *name, *oldest, *version_flag, *version_member;

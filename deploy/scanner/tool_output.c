@@ -7,9 +7,9 @@
 
 #include "proto/base/utf8.h"
 
-#define VALUE_MAX    ((size_t)32 << 20) /* a package with 100,000 files has about 20 MiB */
-#define LINE_MAX_LEN 500
-#define MALFORMED    "it is not valid JSON"
+constexpr size_t VALUE_MAX = 32 << 20; /* a package with 100,000 files has about 20 MiB */
+constexpr int LINE_MAX_LEN = 500;
+#define MALFORMED "it is not valid JSON"
 
 struct reader {
 	const char *at, *end;

@@ -13,10 +13,10 @@
 #include "deploy/scanner/cosign.h"
 #include "proto/json/json_arena.h"
 
-#define LAYERS_MAX	 100
-#define LAYER_BYTES_MAX	 ((size_t)32 << 20)
-#define TOTAL_BYTES_MAX	 ((size_t)128 << 20)
-#define RESULT_BYTES_MAX ((size_t)4 << 20)
+constexpr int LAYERS_MAX = 100;
+constexpr size_t LAYER_BYTES_MAX = 32 << 20;
+constexpr size_t TOTAL_BYTES_MAX = 128 << 20;
+constexpr size_t RESULT_BYTES_MAX = 4 << 20;
 
 struct outcome {
 	const char *predicate_type; /* of the best layer so far; NULL: none was readable */

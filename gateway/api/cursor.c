@@ -8,8 +8,8 @@
 #include "proto/model/base64.h"
 
 #define FORMAT	   "1:"
-#define TEXT_MAX   ((CURSOR_WORD_MAX + 24) * 4 / 3)
-#define DIGITS_MAX 18
+constexpr int TEXT_MAX = (CURSOR_WORD_MAX + 24) * 4 / 3;
+constexpr int DIGITS_MAX = 18;
 
 const char *cursor_print(struct arena *a, const struct cursor *c)
 {

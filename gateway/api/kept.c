@@ -11,7 +11,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/text/json_print.h"
 
-#define KEPT_MAX 16384 /* bytes that one request may store */
+constexpr int KEPT_MAX = 16384; /* bytes that one request may store */
 
 int api_kept_set(struct request *rq, json_t *changes, json_t *kept)
 {

@@ -13,7 +13,7 @@
 #include "proto/json/pattern_marks.h"
 #include "proto/json/strict_json.h"
 
-#define WARNINGS_MAX 3 /* proxies limit the size of a response's headers */
+constexpr int WARNINGS_MAX = 3; /* proxies limit the size of a response's headers */
 
 void api_patterns_read(struct request *rq, struct pattern_setting *s, json_t *document)
 {

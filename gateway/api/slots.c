@@ -5,7 +5,7 @@
 #include "gateway/request/reply.h"
 #include "proto/async/task.h"
 
-#define POLL_MS 50
+constexpr int POLL_MS = 50;
 
 static uint64_t *find_free_slot(struct api_slots *slots, uint64_t caller)
 {

@@ -10,8 +10,8 @@
 #include "proto/async/task.h"
 
 /* No account ID has these bits. */
-#define SHARE_OF_ADDRESS     (UINT64_C(1) << 63)
-#define SHARE_OF_REVOCATIONS (UINT64_C(1) << 62)
+constexpr uint64_t SHARE_OF_ADDRESS = UINT64_C(1) << 63;
+constexpr uint64_t SHARE_OF_REVOCATIONS = UINT64_C(1) << 62;
 
 bool auth_caller_valid(const struct caller *c)
 {

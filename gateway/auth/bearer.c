@@ -16,9 +16,9 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/base64.h"
 
-#define SIGNATURE_BYTES	   64
-#define CLOCK_DIFFERENCE_S 30
-#define CLAIM_VALUES_MAX   256
+constexpr int SIGNATURE_BYTES = 64;
+constexpr int CLOCK_DIFFERENCE_S = 30;
+constexpr int CLAIM_VALUES_MAX = 256;
 
 struct bearer_key {
 	int64_t id;

@@ -9,7 +9,7 @@
 
 #include "proto/model/digest.h"
 
-#define PLACES 512
+constexpr int PLACES = 512;
 
 struct place {
 	unsigned char hash[SHA256_BYTES];

@@ -30,14 +30,16 @@
 #include "proto/base/metrics.h"
 #include "proto/base/utf8.h"
 
-#define ITERATIONS 4096
-#define SECRET_MAX 256 /* Harbor allows 128 bytes */
-#define SET_SLOTS  65536
+constexpr int ITERATIONS = 4096;
+constexpr int SECRET_MAX = 256; /* Harbor allows 128 bytes */
+constexpr int SET_SLOTS = 65536;
 
 /* Wrong secrets per minute. */
-#define GUESSES_PER_PAIR       10   /* for one credential from one address */
-#define GUESSES_PER_CREDENTIAL 60   /* from all addresses that have not logged in with it */
-#define GUESSES_PER_ADDRESS    1000 /* for all credentials that it has not logged in with */
+constexpr int GUESSES_PER_PAIR = 10; /* for one credential from one address */
+/* from all addresses that have not logged in with it */
+constexpr int GUESSES_PER_CREDENTIAL = 60;
+/* for all credentials that it has not logged in with */
+constexpr int GUESSES_PER_ADDRESS = 1000;
 
 struct fingerprint {
 	uint64_t word[2]; /* selects a slot; is stored in it */

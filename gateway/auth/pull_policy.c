@@ -12,7 +12,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/prefix.h"
 
-#define REASON_MAX 500 /* characters before the URL */
+constexpr int REASON_MAX = 500; /* characters before the URL */
 #define READ_BACK_HINT \
 	"to read back your push, use crane, buildx or buildah, or list the account in `exempt`"
 

@@ -19,11 +19,11 @@
 #include "proto/base/err.h"
 #include "proto/base/siphash.h"
 
-#define SETS	  8192 /* of WAYS places, 1 MiB in all */
-#define WAYS	  8
-#define WINDOW_NS ((uint64_t)RATE_WINDOW_MS * 1000000)
-#define NS_PER_MS 1000000
-#define TRIES	  16
+constexpr int SETS = 8192; /* of WAYS places, 1 MiB in all */
+constexpr int WAYS = 8;
+constexpr uint64_t WINDOW_NS = (uint64_t)RATE_WINDOW_MS * 1000000;
+constexpr int NS_PER_MS = 1000000;
+constexpr int TRIES = 16;
 
 struct bucket {
 	_Atomic uint64_t tag;  /* 0: free */

@@ -13,7 +13,7 @@
 #include "metadb/credentials/tokens.h"
 #include "proto/base/log.h"
 
-#define RANDOM_BYTES 32
+constexpr int RANDOM_BYTES = 32;
 
 /* All scopes but site_admin: for that, people make a token. */
 #define SCOPES                                                                         \

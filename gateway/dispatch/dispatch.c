@@ -32,10 +32,10 @@
 #include "proto/base/metrics.h"
 #include "proto/base/utf8.h"
 
-#define LOGGED_PATH  1024
-#define LOGGED_AGENT 200
-#define LOGGED_WHY   400
-#define RESTARTS_MAX 3
+constexpr int LOGGED_PATH = 1024;
+constexpr int LOGGED_AGENT = 200;
+constexpr int LOGGED_WHY = 400;
+constexpr int RESTARTS_MAX = 3;
 
 static enum api_kind api_kind_of(struct slice path)
 {

@@ -19,8 +19,8 @@
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
-#define BODY_SCALE  4 /* times the limits of other requests */
-#define DURATION_MS 30000
+constexpr int BODY_SCALE = 4; /* times the limits of other requests */
+constexpr int DURATION_MS = 30000;
 
 struct sequence {
 	struct request *rq;

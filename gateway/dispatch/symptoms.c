@@ -16,11 +16,11 @@
 #include "metadb/problems/streak.h"
 #include "proto/problems/problems.h"
 
-#define MAX_GAP_MS 30000
-#define ROUTES_MAX 1024
+constexpr int MAX_GAP_MS = 30000;
+constexpr int ROUTES_MAX = 1024;
 /* Waits for memory are a problem once they have lasted this long, with only short gaps. */
-#define SHORTAGE_MS	10000
-#define SHORTAGE_GAP_MS 2000
+constexpr int SHORTAGE_MS = 10000;
+constexpr int SHORTAGE_GAP_MS = 2000;
 
 enum request_class { PULLS, PUSHES, API, CLASSES };
 

@@ -10,7 +10,7 @@
 #include "proto/base/hex.h"
 
 /* 15 hex digits stay below 2^60: no sum of sizes that a body can reach overflows. */
-#define DIGITS_MAX 15
+constexpr int DIGITS_MAX = 15;
 
 void body_init(struct http_body *b, const struct http_head *h)
 {

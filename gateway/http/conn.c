@@ -33,11 +33,11 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define LINGER_MS	  5000
-#define LINGER_DRAIN_MS	  1000
-#define IDLE_DRAIN_MS	  2000
-#define NEW_DRAIN_MS	  10000
-#define LINGER_TURN_BYTES ((size_t)512 * 1024)
+constexpr int LINGER_MS = 5000;
+constexpr int LINGER_DRAIN_MS = 1000;
+constexpr int IDLE_DRAIN_MS = 2000;
+constexpr int NEW_DRAIN_MS = 10000;
+constexpr size_t LINGER_TURN_BYTES = 512 * 1024;
 
 static void on_ready(void *arg, int ready);
 static void on_timer(void *arg);

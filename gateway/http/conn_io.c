@@ -20,11 +20,11 @@
 #include "gateway/http/print.h"
 #include "proto/base/log.h"
 
-#define DISCARD_MAX    ((int64_t)64 * 1024) /* of an unread body; more closes the connection */
-#define IN_CHUNKED     ((size_t)4 * 1024)
-#define IN_LARGE_CHUNK ((size_t)128) /* framing between two large chunks fits */
-#define LARGE_CHUNK    ((int64_t)16 * 1024)
-#define FILE_TURN      ((int64_t)4 << 20) /* sent by one task before others have a turn */
+constexpr int64_t DISCARD_MAX = 64 * 1024; /* of an unread body; more closes the connection */
+constexpr size_t IN_CHUNKED = 4 * 1024;
+constexpr size_t IN_LARGE_CHUNK = 128; /* framing between two large chunks fits */
+constexpr int64_t LARGE_CHUNK = 16 * 1024;
+constexpr int64_t FILE_TURN = 4 << 20; /* sent by one task before others have a turn */
 
 static struct http_conn *conn_of(struct http_stream *s)
 {
@@ -301,7 +301,7 @@ static int print_head(struct http_conn *c, const struct reply_head *head, struct
 	return 0;
 }
 
-#define CHUNK_HEAD_MAX 24
+constexpr int CHUNK_HEAD_MAX = 24;
 
 /* A chunk around the parts, or without any the last one. */
 static int add_chunk(struct iovec *out, char head[CHUNK_HEAD_MAX], const struct iovec *iov,

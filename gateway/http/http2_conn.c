@@ -22,11 +22,11 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define READ_SIZE	((size_t)64 * 1024)
-#define TURN_READS	4 /* of one connection before others have their turn */
-#define LINGER_MS	5000
-#define LINGER_SHORT_MS 1000
-#define DRAIN_MS	2000 /* between the notice and the end of taking streams */
+constexpr size_t READ_SIZE = 64 * 1024;
+constexpr int TURN_READS = 4; /* of one connection before others have their turn */
+constexpr int LINGER_MS = 5000;
+constexpr int LINGER_SHORT_MS = 1000;
+constexpr int DRAIN_MS = 2000; /* between the notice and the end of taking streams */
 
 static TAILQ_HEAD(, http2) paused = TAILQ_HEAD_INITIALIZER(paused);
 static size_t unread_all;

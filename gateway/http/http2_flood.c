@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#define PREFACE	   24 /* RFC 9113 §3.4 */
-#define DATA	   0
-#define END_STREAM 1
-#define FRAME_UNIT (16384 + 1) /* a frame above the default size costs more */
+constexpr int PREFACE = 24; /* RFC 9113 §3.4 */
+constexpr int DATA = 0;
+constexpr int END_STREAM = 1;
+constexpr int FRAME_UNIT = 16384 + 1; /* a frame above the default size costs more */
 
 void flood_init(struct flood *c, int64_t now_ms)
 {

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#define FIELDS_ROOM    16
-#define FIELD_OVERHEAD 32 /* RFC 9113 §6.5.2 */
+constexpr int FIELDS_ROOM = 16;
+constexpr int FIELD_OVERHEAD = 32; /* RFC 9113 §6.5.2 */
 
 void http2_head_begin(struct http2_head *h)
 {

@@ -7,8 +7,8 @@
 #include "proto/base/err.h"
 #include "proto/base/sanitizer.h"
 
-#define PIECE_LEAST ((size_t)2 * 1024)
-#define SPARES	    32
+constexpr size_t PIECE_LEAST = 2 * 1024;
+constexpr int SPARES = 32;
 
 struct inbox_piece {
 	TAILQ_ENTRY(inbox_piece) link;

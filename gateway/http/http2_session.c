@@ -24,9 +24,9 @@
 #include "proto/base/metrics.h"
 
 /* A push of a manifest answers with a field for each tag in its query, and with warnings. */
-#define ANSWER_FIELDS (URI_QUERY_MAX + 32)
+constexpr int ANSWER_FIELDS = URI_QUERY_MAX + 32;
 /* HPACK can inflate a few bytes to many: beyond this size it is an attack. */
-#define HEAD_FLOOD (4 * HTTP_HEAD_MAX)
+constexpr size_t HEAD_FLOOD = 4 * HTTP_HEAD_MAX;
 
 static struct http2_stream *stream_of(nghttp2_session *session, int32_t id)
 {

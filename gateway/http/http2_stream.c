@@ -12,8 +12,8 @@
 
 #include "gateway/http/http2_private.h"
 
-#define SMALL	    ((size_t)4 * 1024)	 /* bytes of an answer */
-#define DISCARD_MAX ((int64_t)64 * 1024) /* of an unread body; of more the rest is refused */
+constexpr size_t SMALL = 4 * 1024;	   /* bytes of an answer */
+constexpr int64_t DISCARD_MAX = 64 * 1024; /* of an unread body; of more the rest is refused */
 
 static struct http2_stream *stream_of(struct http_stream *st)
 {

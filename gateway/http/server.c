@@ -34,12 +34,12 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define PAUSE_MS   200
-#define LATE_MS	   200 /* more than a round trip to most clients */
-#define QUEUED_MS  50  /* in the backlog: no worker has had time */
-#define ACCEPT_MAX 64  /* in one turn */
+constexpr int PAUSE_MS = 200;
+constexpr int LATE_MS = 200;   /* more than a round trip to most clients */
+constexpr int QUEUED_MS = 50;  /* in the backlog: no worker has had time */
+constexpr int ACCEPT_MAX = 64; /* in one turn */
 /* Connections that may fill their whole send buffer, which is 4 MiB by default. */
-#define UNLIMITED_SOCKETS 32
+constexpr int UNLIMITED_SOCKETS = 32;
 
 static void on_pause_over(void *arg);
 static void on_late_over(void *arg);

@@ -12,9 +12,9 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
-#define DESCRIPTION_MAX	   (64 * 1024)
-#define DESCRIPTION_VALUES 2000
-#define SLOTS		   32
+constexpr int DESCRIPTION_MAX = 64 * 1024;
+constexpr int DESCRIPTION_VALUES = 2000;
+constexpr int SLOTS = 32;
 
 struct slot {
 	int64_t issuer_id; /* 0: free */

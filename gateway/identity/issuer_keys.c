@@ -14,10 +14,10 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
-#define ISSUERS_MAX   64
-#define STALE_MS      (24 * 3600 * 1000LL)
-#define FETCHES	      2 /* for one token, at most */
-#define FETCH_WAIT_MS (4 * FETCH_TIMEOUT_MS)
+constexpr int ISSUERS_MAX = 64;
+constexpr long long STALE_MS = 24 * 3600 * 1000LL;
+constexpr int FETCHES = 2; /* for one token, at most */
+constexpr long FETCH_WAIT_MS = 4 * FETCH_TIMEOUT_MS;
 
 struct queued {
 	struct waiter waiter;

@@ -12,14 +12,14 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/base64.h"
 
-#define SET_VALUES_MAX	 4096
-#define RSA_BYTES_MIN	 256
-#define RSA_BYTES_MAX	 1024
-#define EXPONENT_MAX	 8 /* bytes */
-#define COORDINATE_BYTES 32
-#define ED25519_BYTES	 32
-#define ED25519_SIGNED	 64
-#define WITHOUT_KID_MAX	 4 /* keys that are tried for a token without one */
+constexpr int SET_VALUES_MAX = 4096;
+constexpr int RSA_BYTES_MIN = 256;
+constexpr int RSA_BYTES_MAX = 1024;
+constexpr int EXPONENT_MAX = 8; /* bytes */
+constexpr int COORDINATE_BYTES = 32;
+constexpr int ED25519_BYTES = 32;
+constexpr int ED25519_SIGNED = 64;
+constexpr int WITHOUT_KID_MAX = 4; /* keys that are tried for a token without one */
 
 struct jwk {
 	char kid[JWT_TEXT_MAX + 1];

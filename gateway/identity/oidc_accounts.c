@@ -9,8 +9,8 @@
 #include "proto/model/name.h"
 
 /* The limits of gateway/request/json.h. */
-#define NAME_MAX_BYTES	255
-#define EMAIL_MAX_BYTES 254
+constexpr int NAME_MAX_BYTES = 255;
+constexpr int EMAIL_MAX_BYTES = 254;
 
 static bool keys_fine(const json_t *creates)
 {

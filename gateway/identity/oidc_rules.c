@@ -6,7 +6,7 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/name.h"
 
-#define REPOSITORY_NAME_MAX 100
+constexpr int REPOSITORY_NAME_MAX = 100;
 
 const struct oidc_platform OIDC_PLATFORMS[] = {
 	{"repository", "repository_id", "repository_owner_id"}, /* GitHub */

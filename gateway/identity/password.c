@@ -15,16 +15,16 @@
 #include "proto/base/utf8.h"
 #include "proto/model/base64.h"
 
-#define SALT_BYTES   16
-#define KEY_BYTES    32
-#define LOG_N	     15
-#define BLOCK	     8
-#define LANES	     1
-#define MEMORY_MAX   (160ULL * 1024 * 1024)
+constexpr int SALT_BYTES = 16;
+constexpr int KEY_BYTES = 32;
+constexpr int LOG_N = 15;
+constexpr int BLOCK = 8;
+constexpr int LANES = 1;
+constexpr uint64_t MEMORY_MAX = 160ULL * 1024 * 1024;
 
-#define ENTROPY_MIN  33 /* bits: about 10^10 guesses */
-#define DISTINCT_MIN 5
-#define RATED_BYTES  48 /* zxcvbn can take more than a second for PASSWORD_MAX bytes */
+constexpr int ENTROPY_MIN = 33; /* bits: about 10^10 guesses */
+constexpr int DISTINCT_MIN = 5;
+constexpr int RATED_BYTES = 48; /* zxcvbn can take more than a second for PASSWORD_MAX bytes */
 
 struct parameters {
 	unsigned log_n, r, p;

@@ -12,9 +12,9 @@
 #include "proto/model/base64.h"
 
 #define HEX	  "0123456789abcdef"
-#define SALT_LEN  32
-#define BEGUN_LEN 12 /* digits at most */
-#define SKEW_S	  60 /* between gateways */
+constexpr int SALT_LEN = 32;
+constexpr int BEGUN_LEN = 12; /* digits at most */
+constexpr int SKEW_S = 60;    /* between gateways */
 
 bool sign_in_return_allowed(const char *path)
 {

@@ -11,9 +11,9 @@
 
 #include "proto/base/log.h"
 
-#define KEY_BYTES    20
-#define DIGITS	     6
-#define STEP_SECONDS 30
+constexpr int KEY_BYTES = 20;
+constexpr int DIGITS = 6;
+constexpr int STEP_SECONDS = 30;
 
 static const char base32[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 

@@ -9,7 +9,7 @@
 
 #include <arpa/inet.h>
 
-#define MAPPED ((uint64_t)0xffff << 32) /* ::ffff:0.0.0.0, its second word */
+constexpr uint64_t MAPPED = (uint64_t)0xffff << 32; /* ::ffff:0.0.0.0, its second word */
 
 static struct client_net of_v4(const struct in_addr *in)
 {

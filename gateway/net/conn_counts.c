@@ -17,8 +17,8 @@
 
 #include "proto/base/siphash.h"
 
-#define TAG_MASK   (~(uint64_t)0xffff)
-#define COUNT_MASK ((uint64_t)0xffff)
+constexpr uint64_t TAG_MASK = ~(uint64_t)0xffff;
+constexpr uint64_t COUNT_MASK = (uint64_t)0xffff;
 
 struct conn_counts {
 	uint64_t key[2];

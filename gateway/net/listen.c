@@ -22,7 +22,7 @@
 #include "proto/base/address.h"
 #include "proto/base/log.h"
 
-#define BACKLOG 4096 /* the kernel cuts it to net.core.somaxconn */
+constexpr int BACKLOG = 4096; /* the kernel cuts it to net.core.somaxconn */
 
 static bool same_address(const struct sockaddr_storage *wanted,
 			 const struct sockaddr_storage *has)

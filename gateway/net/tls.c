@@ -12,7 +12,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#define READ_AHEAD ((size_t)64 * 1024) /* of a socket in one system call */
+constexpr size_t READ_AHEAD = 64 * 1024; /* of a socket in one system call */
 
 /*
  * Forward secrecy and authenticated encryption only. AES with keys of 128 bits comes first: it

@@ -17,8 +17,8 @@
 #include "gateway/net/transport.h"
 #include "proto/base/err.h"
 
-#define SEND_SPACE_GUESS ((size_t)256 * 1024) /* if a sandbox does not support SO_MEMINFO */
-#define UNSENT_MAX	 (256 * 1024)
+constexpr size_t SEND_SPACE_GUESS = 256 * 1024; /* if a sandbox does not support SO_MEMINFO */
+constexpr int UNSENT_MAX = 256 * 1024;
 
 struct plain {
 	struct transport base; /* first */

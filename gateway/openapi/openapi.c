@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Members of the document whose next two levels are merged. */
-#define MERGED_LEVELS 2
+constexpr int MERGED_LEVELS = 2;
 
 static const char *const methods[] = {"get", "head", "post", "put", "patch", "delete"};
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define REFERENCES_MAX 16 /* in a row, and nested */
+constexpr int REFERENCES_MAX = 16; /* in a row, and nested */
 
 static const char *const methods[] = {"get", "head", "post", "put", "patch", "delete"};
 

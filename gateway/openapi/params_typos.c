@@ -11,15 +11,15 @@
 #include "gateway/openapi/params.h"
 #include "proto/base/spelling.h"
 
-#define WORD_MAX   63
-#define SHORT_WORD 7 /* letters, up to which only one edit counts as a typo */
-#define PREFIX_MIN 4 /* letters of an abbreviation: `expires` for `expires_at` */
+constexpr int WORD_MAX = 63;
+constexpr int SHORT_WORD = 7; /* letters, up to which only one edit counts as a typo */
+constexpr int PREFIX_MIN = 4; /* letters of an abbreviation: `expires` for `expires_at` */
 #define UNKNOWN_MAX                                                              \
 	200 /* names examined per request; GitHub's largest object has about 100 \
 	     */
 
 /* The distance of an abbreviation: any typo is a better match. */
-#define PREFIX 3
+constexpr int PREFIX = 3;
 
 /* An object in the body. */
 struct level {

@@ -29,13 +29,14 @@
 #include "proto/outgoing/outgoing.h"
 #include "proto/problems/problems.h"
 
-#define FIRST_ROUND_MS 3000
-#define ROUND_MAX_MS   120000 /* another worker takes over after this time */
-#define REQUEST_MS     15000
-#define STORAGE_MS     30000 /* more than gateway.storage_timeout, whose error is more useful */
-#define RESPONSE_MAX   16384
-#define ERROR_MAX      300
-#define RETRIES	       6 /* in one interval */
+constexpr int FIRST_ROUND_MS = 3000;
+constexpr int ROUND_MAX_MS = 120000; /* another worker takes over after this time */
+constexpr int REQUEST_MS = 15000;
+/* more than gateway.storage_timeout, whose error is more useful */
+constexpr int STORAGE_MS = 30000;
+constexpr int RESPONSE_MAX = 16384;
+constexpr int ERROR_MAX = 300;
+constexpr int RETRIES = 6; /* in one interval */
 
 struct check {
 	struct worker *worker;

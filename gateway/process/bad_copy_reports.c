@@ -11,8 +11,8 @@
 #include "proto/base/err.h"
 #include "proto/base/log.h"
 
-#define GATHER_MS 1000
-#define QUIET_MS  10000
+constexpr int GATHER_MS = 1000;
+constexpr int QUIET_MS = 10000;
 
 struct entry {
 	uint16_t part;

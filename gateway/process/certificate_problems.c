@@ -7,7 +7,7 @@
 #include "proto/base/log.h"
 #include "proto/problems/problems.h"
 
-#define EXPIRY_WARNING_S (14 * 86400L)
+constexpr long EXPIRY_WARNING_S = 14 * 86400L;
 
 void certificate_report_validity(const struct tls *tls)
 {

@@ -16,8 +16,8 @@
 
 #define VERSION	  "1"
 #define ANSWER_MS peer_timeout_ms(5000)
-#define SEND_MS	  1000
-#define BACKLOG	  8
+constexpr int SEND_MS = 1000;
+constexpr int BACKLOG = 8;
 
 static_assert(LISTEN_MAX + 1 <= CHANNEL_FILES_MAX, "users' sockets and the private one");
 

@@ -16,7 +16,7 @@
 
 #define DUMP_MS peer_timeout_ms(1000)
 #define HUNG_MS peer_timeout_ms(10000)
-#define SEND_MS 50
+constexpr int SEND_MS = 50;
 
 /* Does this worker's own state keep it from serving, and not what it needs? */
 static bool is_own_reason(const char *line)

@@ -36,9 +36,9 @@
 #include "proto/settings/process.h"
 #include "storage/client/cache.h"
 
-#define BACKOFF_FIRST_MS 100
-#define BACKOFF_LAST_MS	 5000
-#define YOUNG_WORKER_MS	 10000
+constexpr int BACKOFF_FIRST_MS = 100;
+constexpr int BACKOFF_LAST_MS = 5000;
+constexpr int YOUNG_WORKER_MS = 10000;
 #define STOP_GRACE_MS                                                           \
 	6000 /* beyond gateway.drain_timeout: the workers end themselves before \
 	      */

@@ -18,7 +18,7 @@
  * Changed files are loaded only after two identical polls, because the certificate and the key
  * are written one after the other.
  */
-#define POLL_MS 3000
+constexpr int POLL_MS = 3000;
 
 static void warn_if_invalid(const struct parent *p)
 {

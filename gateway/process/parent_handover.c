@@ -18,10 +18,10 @@
 #include "proto/base/log.h"
 #include "proto/settings/process.h"
 
-#define FULLY_READY_MS	10000
-#define TAKEOVER_MAX_MS 60000
-#define CHECK_MS	500
-#define SEND_MS		200
+constexpr int FULLY_READY_MS = 10000;
+constexpr int TAKEOVER_MAX_MS = 60000;
+constexpr int CHECK_MS = 500;
+constexpr int SEND_MS = 200;
 
 /* Note which sockets we took, and close our copies of the others: the predecessor ends those.
  */

@@ -72,15 +72,15 @@
 #include "storage/client/cache.h"
 #include "storage/client/client.h"
 
-#define START_TICK_MS  50
-#define START_MS       3000 /* then accept connections even if not ready */
-#define TICK_MS	       500
-#define SEND_MS	       200
-#define ABORT_GRACE_MS 3000
-#define REST_MS	       20
-#define COUNT_MS       2000 /* less than ABORT_GRACE_MS */
-#define LAG_WARNING_MS 300000
-#define ZMQ_THREADS    1
+constexpr int START_TICK_MS = 50;
+constexpr int START_MS = 3000; /* then accept connections even if not ready */
+constexpr int TICK_MS = 500;
+constexpr int SEND_MS = 200;
+constexpr int ABORT_GRACE_MS = 3000;
+constexpr int REST_MS = 20;
+constexpr int COUNT_MS = 2000; /* less than ABORT_GRACE_MS */
+constexpr int LAG_WARNING_MS = 300000;
+constexpr int ZMQ_THREADS = 1;
 
 /* What only this file needs of a worker. */
 struct worker_process {

@@ -7,7 +7,7 @@
 #include "proto/model/base64.h"
 #include "proto/model/media.h"
 
-#define MEDIA_TYPE_MAX 255
+constexpr int MEDIA_TYPE_MAX = 255;
 
 enum kind { TEXT, TEXTS, INTEGER, OBJECT };
 

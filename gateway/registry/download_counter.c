@@ -18,8 +18,8 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define GATHER_MS 1000
-#define REPORT_MS 5000
+constexpr int GATHER_MS = 1000;
+constexpr int REPORT_MS = 5000;
 
 struct download_counter {
 	struct loop *loop;

@@ -13,9 +13,9 @@
 #include "proto/base/siphash.h"
 #include "proto/model/name.h"
 
-#define PLACES	  (2 * DOWNLOAD_ENTRIES)
-#define DAY_S	  86400
-#define TAG_WORDS ((TAG_MAX + 7) / 8)
+constexpr int PLACES = 2 * DOWNLOAD_ENTRIES;
+constexpr int DAY_S = 86400;
+constexpr int TAG_WORDS = (TAG_MAX + 7) / 8;
 
 struct download_table {
 	uint64_t key[2]; /* keyed hash: clients choose the tags */

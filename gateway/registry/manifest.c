@@ -17,7 +17,7 @@
 #include "proto/json/strict_json.h"
 
 /* A child of an index with platform and annotations is about 15 values. */
-#define MANIFEST_VALUES_MAX 131072
+constexpr int MANIFEST_VALUES_MAX = 131072;
 
 struct reading {
 	struct arena *a;

@@ -11,7 +11,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/registry/mounts.h"
 
-#define SOURCES_MAX 8
+constexpr int SOURCES_MAX = 8;
 
 static int await_from(struct request *rq, const struct repository_name *source,
 		      const struct digest *d)

@@ -18,11 +18,11 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define TICK_MS	      500
-#define REPORT_MS     5000
-#define IDLE_MS	      30000 /* pull_gaps_detect() waits twice as long */
-#define EARLY_ENTRIES 512   /* are reported at the next tick */
-#define KEY_MAX	      896
+constexpr int TICK_MS = 500;
+constexpr int REPORT_MS = 5000;
+constexpr int IDLE_MS = 30000;	   /* pull_gaps_detect() waits twice as long */
+constexpr int EARLY_ENTRIES = 512; /* are reported at the next tick */
+constexpr int KEY_MAX = 896;
 
 struct pull_entry {
 	long long first, last, pulls, checks;

@@ -18,8 +18,8 @@
 #include "proto/outgoing/outgoing.h"
 #include "storage/bucket/bucket.h"
 
-#define CHECK_MS    10000
-#define CHECK_SLOTS 1024
+constexpr int CHECK_MS = 10000;
+constexpr int CHECK_SLOTS = 1024;
 
 /*
  * A browser would need CORS headers from the bucket. The object has another ETag than the blob,

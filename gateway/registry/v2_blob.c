@@ -31,7 +31,7 @@
 #include "proto/base/metrics.h"
 
 /* A request for a cold blob may always have this many ranges. */
-#define COLD_RANGES_MIN 16
+constexpr int COLD_RANGES_MIN = 16;
 
 static const char octets[] = BLOB_CONTENT_TYPE;
 
@@ -95,7 +95,7 @@ struct plan {
 };
 
 /* Instead of a status: the part was sent, the answer has not ended. */
-#define GOES_ON (-1)
+constexpr int GOES_ON = -1;
 
 /* Send what the reader brings, beginning with `piece`, which it has brought already. */
 static int await_pieces(struct request *rq, const struct digest *d, struct blob_reader *r,

@@ -30,7 +30,7 @@
 #include "storage/client/client.h"
 
 /* Warnings about wrong sizes in one answer. */
-#define WARNED_MAX 8
+constexpr int WARNED_MAX = 8;
 
 static int refuse_tag(struct request *rq)
 {

@@ -16,8 +16,8 @@
 
 /* Bytes of a page: many clients read no index beyond 4 MiB, and some read only the first page.
  */
-#define PAGE_COUNT 1000
-#define PAGE_BYTES ((size_t)2 * 1024 * 1024)
+constexpr int PAGE_COUNT = 1000;
+constexpr size_t PAGE_BYTES = 2 * 1024 * 1024;
 
 #define OPENING	   "{\"schemaVersion\":2,\"mediaType\":\"" MEDIA_OCI_INDEX "\",\"manifests\":["
 #define CLOSING	   "]}"

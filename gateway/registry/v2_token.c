@@ -32,7 +32,7 @@
 #include "metadb/credentials/key_watch.h"
 #include "proto/base/prefix.h"
 
-#define FORM_MAX (16 * 1024)
+constexpr int FORM_MAX = 16 * 1024;
 
 /* `registry:catalog:*` */
 static bool scope_catalog(const char *text, size_t len, struct bearer_grant *out)

@@ -8,11 +8,11 @@
 #include "gateway/remote/manifest_store.h"
 #include "gateway/request/worker.h"
 
-#define TRIES		5     /* without progress */
-#define OUTAGE_MS	20000 /* for which an unavailable upstream gets further tries */
-#define SMALL_MAX	(1 << 20)
-#define RETRY_DELAY_MS	125 /* before the second try; then it doubles */
-#define RETRY_DOUBLINGS 4
+constexpr int TRIES = 5;	 /* without progress */
+constexpr int OUTAGE_MS = 20000; /* for which an unavailable upstream gets further tries */
+constexpr int SMALL_MAX = 1 << 20;
+constexpr int RETRY_DELAY_MS = 125; /* before the second try; then it doubles */
+constexpr int RETRY_DOUBLINGS = 4;
 
 static int PRINTF_LIKE(2, 3) reject_content(struct blob_download *d, const char *fmt, ...)
 {

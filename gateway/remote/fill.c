@@ -17,10 +17,10 @@
 #include "metadb/trust/blocks.h"
 #include "proto/base/log.h"
 
-#define RENEW_MS    3000
-#define POLL_MIN_MS 5
-#define POLL_MAX_MS 100
-#define ANNOUNCE_MS 20
+constexpr int RENEW_MS = 3000;
+constexpr int POLL_MIN_MS = 5;
+constexpr int POLL_MAX_MS = 100;
+constexpr int ANNOUNCE_MS = 20;
 
 struct fill_waiter {
 	struct waiter waiter;

@@ -14,12 +14,12 @@
 #include "metadb/registry/quotas.h"
 #include "storage/client/client.h"
 
-#define RECORD_MS      100  /* between records of full chunks */
-#define FIRST_CHUNK_MS 500  /* an unfinished first chunk is closed after this time */
-#define CHUNK_MS       5000 /* likewise the later ones */
+constexpr int RECORD_MS = 100;	    /* between records of full chunks */
+constexpr int FIRST_CHUNK_MS = 500; /* an unfinished first chunk is closed after this time */
+constexpr int CHUNK_MS = 5000;	    /* likewise the later ones */
 
 /* About what libcurl and the HTTP client buffer for a download. */
-#define DOWNLOAD_BYTES BUF_BLOCK
+constexpr size_t DOWNLOAD_BYTES = BUF_BLOCK;
 
 static size_t charged; /* to buffers.budget, for all downloads of this process */
 

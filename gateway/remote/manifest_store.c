@@ -12,7 +12,7 @@
 #include "metadb/registry/quotas.h"
 #include "metadb/remotes/cache_refs.h"
 
-#define CONFIG_WAIT_MIN_MS 2000 /* even if the manifest has used up the time */
+constexpr int CONFIG_WAIT_MIN_MS = 2000; /* even if the manifest has used up the time */
 
 /* Returns 0 for every response except 401, 403 and 404. */
 static int await_request(struct manifest_source *s, enum method method, const char *reference,

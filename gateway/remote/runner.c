@@ -11,11 +11,11 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define RUNS_MAX	 8
-#define ACCOUNT_RUNS_MAX 4
-#define ITEM_TASKS	 4
-#define RENEW_MS	 2000
-#define LEASE_MS	 20000 /* well below the lease in the database */
+constexpr int RUNS_MAX = 8;
+constexpr int ACCOUNT_RUNS_MAX = 4;
+constexpr int ITEM_TASKS = 4;
+constexpr int RENEW_MS = 2000;
+constexpr int LEASE_MS = 20000; /* well below the lease in the database */
 
 struct slot {
 	struct remote_runner *runner; /* NULL: the slot is free */

@@ -13,8 +13,8 @@
 
 #include "gateway/net/client_net.h"
 
-#define HOST_MAX 255
-#define HOPS_MAX 16
+constexpr int HOST_MAX = 255;
+constexpr int HOPS_MAX = 16;
 
 /* Iterates backward over the entries of all header lines with one name. */
 struct entries {

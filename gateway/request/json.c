@@ -14,7 +14,7 @@
 #include "proto/compute/compute.h"
 #include "proto/json/strict_json.h"
 
-#define API_VALUES_MAX 20000
+constexpr int API_VALUES_MAX = 20000;
 
 /* Clients that send JSON under a form's type (curl -d) are taken at their word. */
 static bool type_fine(const char *type)

@@ -16,9 +16,9 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define FIELDS_ROOM  16
-#define WARNINGS_MAX 4096
-#define NEVER_TOLD   (-2) /* as struct reply_head has it */
+constexpr int FIELDS_ROOM = 16;
+constexpr int WARNINGS_MAX = 4096;
+constexpr int NEVER_TOLD = -2; /* as struct reply_head has it */
 
 static void add_field(struct request *rq, const char *name, const char *value)
 {

@@ -15,7 +15,7 @@
 #define RETRY_AFTER "5"
 
 /* Of the words in a status line. */
-#define LINE_MAX_BYTES ((size_t)300)
+constexpr size_t LINE_MAX_BYTES = 300;
 
 static const struct {
 	const char *code;

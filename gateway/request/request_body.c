@@ -9,13 +9,13 @@
 #include "proto/async/task.h"
 
 /* How long a body waits for room in the buffer budget. */
-#define ROOM_MS 10000
+constexpr int ROOM_MS = 10000;
 
 /* Pulls need the same memory, so the bodies of one caller get at most a quarter of it. */
-#define CALLER_SHARES 4
-#define SHARE_MS      60000
+constexpr int CALLER_SHARES = 4;
+constexpr int SHARE_MS = 60000;
 
-#define SLOW_BODY_US  1000000
+constexpr int SLOW_BODY_US = 1000000;
 
 int64_t request_body_length(const struct request *rq)
 {

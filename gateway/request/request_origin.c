@@ -14,7 +14,7 @@
 #include "proto/model/source_url.h"
 #include "proto/problems/problems.h"
 
-#define CONFLICT_REPORT_MS (60 * 60 * 1000LL)
+constexpr long long CONFLICT_REPORT_MS = 60 * 60 * 1000LL;
 
 void request_identify_client(struct request *rq)
 {

@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#define PATTERN_SEGMENTS_MAX 16
+constexpr int PATTERN_SEGMENTS_MAX = 16;
 
 /* Segments of a pattern; `rest` is the index of the one that may take several, if any. */
 struct pattern {

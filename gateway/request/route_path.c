@@ -4,7 +4,7 @@
 #include "gateway/request/request.h"
 #include "gateway/request/route.h"
 
-#define SUBRESOURCES_MAX 64
+constexpr int SUBRESOURCES_MAX = 64;
 
 /* The segments that follow {package_name} in a route. Each ends at a slash or a NUL. */
 static const char *subresources[SUBRESOURCES_MAX];

@@ -6,7 +6,7 @@
 #include "gateway/http/uri.h"
 #include "proto/base/hex.h"
 
-#define NAME_MAX_BYTES 128
+constexpr int NAME_MAX_BYTES = 128;
 
 /* In a name, wherever it stands: old_password, user[password], X-Auth-Token. */
 static const char *const parts[] = {

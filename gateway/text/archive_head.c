@@ -4,8 +4,8 @@
 #include <stdcountof.h>
 #include <string.h>
 
-#define CHECKSUM_START 148
-#define CHECKSUM_END   156
+constexpr int CHECKSUM_START = 148;
+constexpr int CHECKSUM_END = 156;
 
 /* Readers accept the sum of the header's bytes as unsigned or as signed values. */
 static bool has_tar_checksum(const unsigned char *header)

@@ -12,7 +12,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#define WINDOW_LOG_MAX 25
+constexpr int WINDOW_LOG_MAX = 25;
 
 struct decompressor {
 	int (*step)(struct decompressor *d, ZSTD_inBuffer *in, ZSTD_outBuffer *out);

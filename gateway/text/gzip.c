@@ -10,10 +10,10 @@
 
 #include "proto/base/log.h"
 
-#define BLANKS	    " \t"
-#define LEVEL	    1
-#define GZIP_FORMAT (15 + 16) /* zlib.h: 32 KiB window, gzip header and trailer */
-#define MEMORY	    8	      /* zlib's default */
+#define BLANKS " \t"
+constexpr int LEVEL = 1;
+constexpr int GZIP_FORMAT = 15 + 16; /* zlib.h: 32 KiB window, gzip header and trailer */
+constexpr int MEMORY = 8;	     /* zlib's default */
 
 /* A weight of "q=0" or "q=0.0…" rejects an encoding. */
 static bool is_refused(const char *weight, size_t len)

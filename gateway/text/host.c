@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HOST_MAX 255
-#define DIGITS	 "0123456789"
+constexpr int HOST_MAX = 255;
+#define DIGITS "0123456789"
 
 /* The length of the name or address at the start of a lower-case text; 0 if there is none. */
 static size_t name_length(const char *text)

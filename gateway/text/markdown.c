@@ -18,12 +18,12 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define CPU_MAX_US     500000
-#define ELAPSED_MAX_S  30
-#define ALLOCATION_MAX ((size_t)128 * 1024 * 1024) /* in total, including freed memory */
-#define HTML_MAX       (4 * MARKDOWN_MAX)
-#define OPTIONS	       (CMARK_OPT_UNSAFE | CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_FOOTNOTES)
-#define ENTITY_CHARS   "#0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+constexpr int CPU_MAX_US = 500000;
+constexpr int ELAPSED_MAX_S = 30;
+constexpr size_t ALLOCATION_MAX = 128 * 1024 * 1024; /* in total, including freed memory */
+constexpr size_t HTML_MAX = 4 * MARKDOWN_MAX;
+#define OPTIONS	     (CMARK_OPT_UNSAFE | CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_FOOTNOTES)
+#define ENTITY_CHARS "#0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 static void *limited_realloc(void *old, size_t size)
 {

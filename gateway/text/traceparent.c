@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#define HEX	      "0123456789abcdef"
-#define VERSION_0_LEN 55
+#define HEX "0123456789abcdef"
+constexpr int VERSION_0_LEN = 55;
 
 /* Reads `len` hex digits, which must not all be zero, followed by a hyphen. */
 static bool read_id(const char **at, size_t len, char *out)

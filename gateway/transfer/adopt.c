@@ -8,10 +8,10 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket.h"
 
-#define MANIFEST_PAGES_MAX 100
+constexpr int MANIFEST_PAGES_MAX = 100;
 /* The Azure driver of distribution 2 starts the name of each blob with a slash. */
-#define SLASH_ROOT	"//"
-#define ROOT_MAX	512
+#define SLASH_ROOT "//"
+constexpr int ROOT_MAX = 512;
 #define ROOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 /* Drops the slashes around a path. */

@@ -12,8 +12,8 @@
 #include "proto/problems/problems.h"
 #include "storage/bucket/probe.h"
 
-#define PROBLEM_MS  300000 /* this worker may not receive another push */
-#define INTERVAL_MS 2000   /* between two statements of the same kind */
+constexpr int PROBLEM_MS = 300000; /* this worker may not receive another push */
+constexpr int INTERVAL_MS = 2000;  /* between two statements of the same kind */
 
 static uint64_t failed_size;
 

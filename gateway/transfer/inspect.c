@@ -16,8 +16,8 @@
 #include "proto/json/strict_json.h"
 
 /* The configuration of a large BuildKit cache has about 1 MiB. */
-#define CONFIG_BYTES  ((size_t)4 * 1024 * 1024)
-#define CONFIG_VALUES 262144
+constexpr size_t CONFIG_BYTES = 4 * 1024 * 1024;
+constexpr int CONFIG_VALUES = 262144;
 
 struct config_job {
 	struct arena *arena;

@@ -13,13 +13,13 @@
 #include "gateway/transfer/blob_read.h"
 #include "proto/compute/compute.h"
 
-#define BLOCK_BYTES	    (2 * COMPUTE_MIN_BYTES)
-#define BLOCKS_PER_PROGRESS 32
-#define EXPANSION_MAX	    100 /* times the size of the blob, plus EXPANSION_FREE */
-#define EXPANSION_FREE	    ((uint64_t)256 << 20)
-#define HEADER_BYTES_MAX    ((uint64_t)2 << 20) /* libarchive keeps a header in memory */
-#define ENTRIES_MAX	    1000000
-#define PATH_BYTES_MAX	    4096
+constexpr size_t BLOCK_BYTES = 2 * COMPUTE_MIN_BYTES;
+constexpr int BLOCKS_PER_PROGRESS = 32;
+constexpr int EXPANSION_MAX = 100; /* times the size of the blob, plus EXPANSION_FREE */
+constexpr uint64_t EXPANSION_FREE = 256 << 20;
+constexpr uint64_t HEADER_BYTES_MAX = 2 << 20; /* libarchive keeps a header in memory */
+constexpr int ENTRIES_MAX = 1000000;
+constexpr int PATH_BYTES_MAX = 4096;
 
 static const struct layer_fault
 	not_tar = {"not_tar", "The layer is not a tar archive, or uses a compression other "

@@ -9,8 +9,8 @@
 #include "metadb/transfer/marker.h"
 #include "proto/async/task.h"
 
-#define TASKS	    8
-#define OPTIONAL_MS 2000 /* for a request whose failure does not fail the client's */
+constexpr int TASKS = 8;
+constexpr int OPTIONAL_MS = 2000; /* for a request whose failure does not fail the client's */
 
 struct check {
 	struct worker *worker;

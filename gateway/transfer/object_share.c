@@ -6,7 +6,7 @@
 
 #include "proto/async/buf.h"
 
-#define BUFFER_MIN ((size_t)16 * 1024)
+constexpr size_t BUFFER_MIN = 16 * 1024;
 
 /* A caller that holds or waits for a share. */
 struct share_owner {

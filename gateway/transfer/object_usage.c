@@ -17,11 +17,11 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/config.h"
 
-#define GATHER_MS    1000
-#define REPEAT_MS    5000
-#define PRECISION_MS 3600000 /* of used_at, unless bucket.evict_after needs more */
-#define EVENTS_MAX   4096
-#define RECENT_SLOTS 8192
+constexpr int GATHER_MS = 1000;
+constexpr int REPEAT_MS = 5000;
+constexpr int PRECISION_MS = 3600000; /* of used_at, unless bucket.evict_after needs more */
+constexpr int EVENTS_MAX = 4096;
+constexpr int RECENT_SLOTS = 8192;
 
 struct object_usage {
 	struct loop *loop;

@@ -9,9 +9,9 @@
 #include "gateway/request/worker.h"
 
 /* How long a client may hold a piece while half of the pool is in use. */
-#define HOLD_MS 250
+constexpr int HOLD_MS = 250;
 /* Half of the smallest read, so that even the slowest client has a block read only twice. */
-#define COPY_MAX ((size_t)WIRE_BLOCK / 2)
+constexpr size_t COPY_MAX = (size_t)WIRE_BLOCK / 2;
 
 struct piece_send {
 	struct request *rq;

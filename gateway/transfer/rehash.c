@@ -8,7 +8,7 @@
 #include "gateway/transfer/blob_read.h"
 
 /* Other requests get their turn after so many bytes, also when storage is faster. */
-#define TURN_BYTES ((size_t)1024 * 1024)
+constexpr size_t TURN_BYTES = 1024 * 1024;
 
 static int await_hash(struct request *rq, const struct chunk_list *list, struct hasher *h)
 {

@@ -19,14 +19,14 @@
 #include "gateway/transfer/upload_stream.h"
 
 /* How often to free memory of stalled uploads while somebody waits for it. */
-#define MEMORY_CHECK_MS 100
+constexpr int MEMORY_CHECK_MS = 100;
 /* A source is slow if it takes longer to fill a chunk. */
-#define SLOW_MS 1000
+constexpr int SLOW_MS = 1000;
 /* A pause lasts until about this much has arrived, which socket buffers can hold. */
-#define PAUSE_BYTES  ((int64_t)128 * 1024)
-#define PAUSE_MAX_MS 10000
+constexpr int64_t PAUSE_BYTES = 128 * 1024;
+constexpr int PAUSE_MAX_MS = 10000;
 /* A stream whose pause is shorter is too fast to be throttled. */
-#define THROTTLE_PAUSE_MS 250
+constexpr int THROTTLE_PAUSE_MS = 250;
 
 /* All streams of this process, newest chunk first, and the timer that frees their memory. */
 static TAILQ_HEAD(stream_list, upload_stream) streams = TAILQ_HEAD_INITIALIZER(streams);

@@ -18,9 +18,9 @@
 #include "storage/client/reader.h"
 
 /* The source is not read while this many parts are unsent. */
-#define UNSENT_PARTS_MAX 8
+constexpr int UNSENT_PARTS_MAX = 8;
 /* The most that a task holds of buffers.budget while the bucket does not read its request. */
-#define SENDER_BYTES ((size_t)(STORE_READER_WINDOW + 1) * WIRE_PIECE_MAX)
+constexpr size_t SENDER_BYTES = (size_t)(STORE_READER_WINDOW + 1) * WIRE_PIECE_MAX;
 
 struct sender {
 	struct upload_object *object;

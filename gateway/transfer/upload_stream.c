@@ -25,16 +25,16 @@
 #include "storage/client/client.h"
 
 /* Record durable chunks in PostgreSQL when they have so many bytes, or are so many. */
-#define RECORD_BYTES  (64u * 1024 * 1024)
-#define RECORD_CHUNKS 64
+constexpr unsigned RECORD_BYTES = 64u * 1024 * 1024;
+constexpr int RECORD_CHUNKS = 64;
 /* Or when the last record is so long ago: it bounds what a client sends again after a crash. */
-#define RECORD_MS 2000
+constexpr int RECORD_MS = 2000;
 /* How long the last append waits for members that have not acknowledged. */
-#define STRAGGLER_MS 250
+constexpr int STRAGGLER_MS = 250;
 /* The longest wait of a throttled stream for its turn. */
-#define THROTTLE_TIMEOUT_MS 300000
+constexpr int THROTTLE_TIMEOUT_MS = 300000;
 /* Fewer bytes are not worth waking a thread, so small blobs are hashed on the loop. */
-#define HASH_BATCH (2 * BUF_BLOCK)
+constexpr size_t HASH_BATCH = 2 * BUF_BLOCK;
 
 static void stream_free(struct upload_stream *s)
 {

@@ -12,13 +12,13 @@
 
 #include "gateway/upstream/call.h"
 
-#define RETRIES_MAX	      2
-#define PATIENCE_MS	      5000 /* for all waits of a request; a pull needs several */
-#define FAILURE_RETRY_MS      200
-#define REPOSITORIES_TO_WIDEN 3
-#define LIMIT_SECONDS	      60 /* the longest pause without Retry-After */
-#define RETRY_AFTER_MAX	      3600
-#define FORGET_MS	      300000 /* after the end of a pause */
+constexpr int RETRIES_MAX = 2;
+constexpr int PATIENCE_MS = 5000; /* for all waits of a request; a pull needs several */
+constexpr int FAILURE_RETRY_MS = 200;
+constexpr int REPOSITORIES_TO_WIDEN = 3;
+constexpr int LIMIT_SECONDS = 60; /* the longest pause without Retry-After */
+constexpr int RETRY_AFTER_MAX = 3600;
+constexpr int FORGET_MS = 300000; /* after the end of a pause */
 
 int backoff_seconds(unsigned earlier, int max)
 {

@@ -14,11 +14,11 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/base64.h"
 
-#define TOKEN_MAX	   16384
-#define TOKEN_BODY_MAX	   (64 * 1024)
-#define LIFETIME_DEFAULT   60
-#define LIFETIME_MAX	   (12 * 3600)
-#define LOGIN_RETRY_MS	   60000
+constexpr int TOKEN_MAX = 16384;
+constexpr int TOKEN_BODY_MAX = 64 * 1024;
+constexpr int LIFETIME_DEFAULT = 60;
+constexpr int LIFETIME_MAX = 12 * 3600;
+constexpr int LOGIN_RETRY_MS = 60000;
 #define IDENTITY_USER	   "<token>"	   /* Docker's username for an OAuth 2 refresh token */
 #define ERR_LOGIN_REJECTED (-EKEYREJECTED) /* with the reason in the response's message */
 

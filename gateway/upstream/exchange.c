@@ -7,11 +7,11 @@
 #include "proto/base/log.h"
 #include "proto/json/strict_json.h"
 
-#define REDIRECTS_MAX	    10
-#define HEADERS_MAX	    8
-#define ERROR_BODY_MAX	    8192
-#define ERROR_TEXT_MAX	    200
-#define RETRY_AFTER_FAILURE 5
+constexpr int REDIRECTS_MAX = 10;
+constexpr int HEADERS_MAX = 8;
+constexpr int ERROR_BODY_MAX = 8192;
+constexpr int ERROR_TEXT_MAX = 200;
+constexpr int RETRY_AFTER_FAILURE = 5;
 
 /* Removes query strings, which may hold signatures, and everything but printable ASCII. */
 static void sanitize(char *text, size_t max)

@@ -10,9 +10,9 @@
 #include "proto/compute/compute.h"
 #include "proto/outgoing/outgoing.h"
 
-#define PAGE_SIZE      1000
-#define PAGES_MAX      1000
-#define PAGE_BYTES_MAX (32 << 20) /* gcr.io does not page, and describes every digest */
+constexpr int PAGE_SIZE = 1000;
+constexpr int PAGES_MAX = 1000;
+constexpr int PAGE_BYTES_MAX = 32 << 20; /* gcr.io does not page, and describes every digest */
 
 struct pager {
 	struct worker *worker;

@@ -13,11 +13,11 @@
 #include "gateway/upstream/call.h"
 #include "proto/base/log.h"
 
-#define SESSIONS_MAX	   256
-#define FAILURES_TO_PAUSE  3
-#define PAUSE_SECONDS	   30 /* the longest pause after failures */
-#define PROBE_SECONDS	   3
-#define REPORT_INTERVAL_MS 60000
+constexpr int SESSIONS_MAX = 256;
+constexpr int FAILURES_TO_PAUSE = 3;
+constexpr int PAUSE_SECONDS = 30; /* the longest pause after failures */
+constexpr int PROBE_SECONDS = 3;
+constexpr int REPORT_INTERVAL_MS = 60000;
 
 static TAILQ_HEAD(, remote_session) sessions =
 	TAILQ_HEAD_INITIALIZER(sessions); /* oldest first */

@@ -7,11 +7,11 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define SHORT_SLOTS_MIN 32
-#define JOB_SLOTS	8
-#define RULE_SLOTS	4
-#define CLIENT_WAIT_MS	20000
-#define JOB_WAIT_MS	600000
+constexpr int SHORT_SLOTS_MIN = 32;
+constexpr int JOB_SLOTS = 8;
+constexpr int RULE_SLOTS = 4;
+constexpr int CLIENT_WAIT_MS = 20000;
+constexpr int JOB_WAIT_MS = 600000;
 
 static TAILQ_HEAD(, slot) running = TAILQ_HEAD_INITIALIZER(running),
 			  waiting = TAILQ_HEAD_INITIALIZER(waiting);

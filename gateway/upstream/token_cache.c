@@ -9,9 +9,9 @@
 
 #include "gateway/upstream/call.h"
 
-#define ENTRIES_MAX    256
-#define FETCH_WAIT_MS  120000
-#define RENEW_EARLY_MS 30000
+constexpr int ENTRIES_MAX = 256;
+constexpr int FETCH_WAIT_MS = 120000;
+constexpr int RENEW_EARLY_MS = 30000;
 
 struct follower {
 	struct call *call;

@@ -8,9 +8,10 @@
 #include "proto/base/metrics.h"
 #include "proto/base/prefix.h"
 
-#define ATTEMPTS_MAX	 4
-#define SHORT_TIMEOUT_MS 120000
-#define COMMIT_IDLE_MS	 300000 /* a registry may copy the whole blob before it responds */
+constexpr int ATTEMPTS_MAX = 4;
+constexpr int SHORT_TIMEOUT_MS = 120000;
+/* a registry may copy the whole blob before it responds */
+constexpr int COMMIT_IDLE_MS = 300000;
 
 static struct call *call_of(void *response)
 {

@@ -7,10 +7,10 @@
 #include "gateway/upstream/upstream.h"
 #include "proto/model/name.h"
 
-#define URL_MAX	   400
-#define PREFIX_MAX 200
-#define DIGITS	   "0123456789"
-#define LOWERCASE  "abcdefghijklmnopqrstuvwxyz"
+constexpr int URL_MAX = 400;
+constexpr int PREFIX_MAX = 200;
+#define DIGITS	  "0123456789"
+#define LOWERCASE "abcdefghijklmnopqrstuvwxyz"
 
 static bool has_suffix(const char *text, const char *suffix)
 {

@@ -18,7 +18,7 @@
 #include "gateway/text/gzip.h"
 #include "gateway/web/message.h"
 
-#define FILE_MAX	1048576
+constexpr int FILE_MAX = 1048576;
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_."
 
 const struct web_asset *web_asset_find(const struct web_asset *table, const char *name)

@@ -14,8 +14,8 @@
 #include "gateway/web/message.h"
 #include "proto/model/name.h"
 
-#define LANGUAGE_MAX  8
-#define REFERENCE_MAX 136 /* @ and a SHA-512 digest */
+constexpr int LANGUAGE_MAX = 8;
+constexpr int REFERENCE_MAX = 136; /* @ and a SHA-512 digest */
 #define POLICY                                                                              \
 	"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "   \
 	"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; " \

@@ -6,9 +6,9 @@
 #include "proto/async/task.h"
 
 /* Rows that one page examines at most. */
-#define AUDIT_WITHIN 10000
+constexpr int AUDIT_WITHIN = 10000;
 /* How long an ascending page waits for transactions that are writing to the log. */
-#define WRITERS_WAIT_MS 3000
+constexpr int WRITERS_WAIT_MS = 3000;
 
 /*
  * An event as the REST API shows it, except for `actor_ip`, which still has the port, and

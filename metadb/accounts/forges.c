@@ -5,7 +5,7 @@
 #include "metadb/core/query.h"
 #include "proto/problems/problems.h"
 
-#define RESTORE_BATCH 500 /* packages per transaction */
+constexpr int RESTORE_BATCH = 500; /* packages per transaction */
 #define BY_LOGIN \
 	"organization_id = (SELECT id FROM account WHERE login = $1 AND deleted_at IS NULL)"
 

@@ -24,8 +24,8 @@
 #include "proto/model/access.h"
 #include "proto/model/name.h"
 
-#define RANDOM_BYTES   32
-#define TOKEN_FILE_MAX 4096
+constexpr int RANDOM_BYTES = 32;
+constexpr int TOKEN_FILE_MAX = 4096;
 
 struct job {
 	struct invocation *in;

@@ -14,13 +14,13 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/config.h"
 
-#define NOTHING_TO_DO	    "nothing to do: this database is already adopted"
+#define NOTHING_TO_DO "nothing to do: this database is already adopted"
 
-#define POLL_MS		    200
-#define DAEMONS_MS	    60000
-#define MARK_MS		    10000
-#define KEEPER_MS	    30000
-#define KEEPER_UNADOPTED_MS 5000 /* writes are failing meanwhile */
+constexpr int POLL_MS = 200;
+constexpr int DAEMONS_MS = 60000;
+constexpr int MARK_MS = 10000;
+constexpr int KEEPER_MS = 30000;
+constexpr int KEEPER_UNADOPTED_MS = 5000; /* writes are failing meanwhile */
 
 static int await_database_time(struct metadb *db, int64_t *ms)
 {

@@ -16,9 +16,9 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define STATEMENT_MS	     600000
-#define ADOPTED_SAMPLE	     8
-#define OPTIONAL_DATABASE_MS 5000
+constexpr int STATEMENT_MS = 600000;
+constexpr int ADOPTED_SAMPLE = 8;
+constexpr int OPTIONAL_DATABASE_MS = 5000;
 
 int bucket_command_fail(const struct bucket_command *c, int status, const char *fmt, ...)
 {

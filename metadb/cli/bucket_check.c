@@ -19,11 +19,11 @@
 #include "proto/base/utf8.h"
 #include "proto/json/json_arena.h"
 
-#define BATCH	     1000
-#define TASKS	     8
-#define IMAGES_MAX   10 /* per finding */
-#define EXAMPLES_MAX 100
-#define SAMPLE	     100 /* of adopted objects */
+constexpr int BATCH = 1000;
+constexpr int TASKS = 8;
+constexpr int IMAGES_MAX = 10; /* per finding */
+constexpr int EXAMPLES_MAX = 100;
+constexpr int SAMPLE = 100; /* of adopted objects */
 
 enum object_verdict { INTACT, MISSING, WRONG_SIZE, CORRUPT, ARCHIVED, UNKNOWN, VERDICTS };
 static const char *const verdict_names[] = {NULL,      "missing",  "wrong_size",

@@ -15,9 +15,9 @@
 #include "proto/base/file.h"
 #include "proto/model/digest.h"
 
-#define DIRECTORY  "backups/"
-#define PART_MIN   ((size_t)32 << 20)
-#define READ_BYTES ((size_t)1 << 20)
+#define DIRECTORY "backups/"
+constexpr size_t PART_MIN = 32 << 20;
+constexpr size_t READ_BYTES = 1 << 20;
 
 struct upload {
 	struct bucket_command *command;

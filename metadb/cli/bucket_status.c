@@ -11,11 +11,11 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define DEFAULT_TIMEOUT_MS 3600000
-#define POLL_MS		   200
-#define PROGRESS_MS	   5000
-#define GRACE_MS	   5000
-#define DETACH_STALL_MS	   10000
+constexpr int DEFAULT_TIMEOUT_MS = 3600000;
+constexpr int POLL_MS = 200;
+constexpr int PROGRESS_MS = 5000;
+constexpr int GRACE_MS = 5000;
+constexpr int DETACH_STALL_MS = 10000;
 #define UNVERIFIED                          \
 	"a storage daemon is unreachable, " \
 	"or the keeper is still verifying replicas"

@@ -16,7 +16,7 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define TASKS 16
+constexpr int TASKS = 16;
 
 struct sweep {
 	struct bucket_command *command;

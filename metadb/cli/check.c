@@ -12,7 +12,7 @@
 #include "proto/json/check_text.h"
 #include "proto/settings/settings.h"
 
-#define PROGRESS_MS 5000
+constexpr int PROGRESS_MS = 5000;
 
 struct check_command {
 	struct check_run run;

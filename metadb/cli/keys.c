@@ -15,7 +15,7 @@
 #include "proto/settings/settings.h"
 
 #define CONFIRM_MS peer_timeout_ms(20000)
-#define POLL_MS	   200
+constexpr int POLL_MS = 200;
 
 static bool is_keeper_key(const struct peer_key *key, char text[PEER_KEY_TEXT])
 {

@@ -4,7 +4,7 @@
 #include "proto/async/task.h"
 #include "proto/json/cluster_text.h"
 
-#define WAIT_MS 1000
+constexpr int WAIT_MS = 1000;
 
 int await_nodes_command(struct invocation *in)
 {

@@ -28,10 +28,10 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define STATEMENT_MS 600000
-#define WATCH_MAX_MS 75000 /* a keeper writes the marker every minute */
-#define RELOAD_MS    10000
-#define POLL_MS	     500
+constexpr int STATEMENT_MS = 600000;
+constexpr int WATCH_MAX_MS = 75000; /* a keeper writes the marker every minute */
+constexpr int RELOAD_MS = 10000;
+constexpr int POLL_MS = 500;
 
 struct promotion {
 	struct invocation *in; /* in->db is the first site's primary */

@@ -10,7 +10,7 @@
 #include "metadb/core/query.h"
 #include "metadb/trust/scanners.h"
 
-#define TOKEN_LINE_MAX 128
+constexpr int TOKEN_LINE_MAX = 128;
 
 /* A token that is no longer registered may have been revoked, so it is never reactivated. */
 static int await_ensure_token(struct invocation *in, const char *name, const char **token)

@@ -31,8 +31,8 @@
 #include "proto/settings/process.h"
 #include "proto/settings/settings.h"
 
-#define DRAIN_TICK_MS 20
-#define TARGETS_MAX   (1 << 20)
+constexpr int DRAIN_TICK_MS = 20;
+constexpr int TARGETS_MAX = 1 << 20;
 
 static bool ready(void *arg, FILE *why)
 {

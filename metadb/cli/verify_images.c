@@ -16,8 +16,8 @@
 #include "proto/base/hex.h"
 #include "proto/model/digest.h"
 
-#define COLUMNS_MAX 128
-#define NESTING_MAX 256 /* far more levels of indexes than a push may have */
+constexpr int COLUMNS_MAX = 128;
+constexpr int NESTING_MAX = 256; /* far more levels of indexes than a push may have */
 
 enum table { ACCOUNT, PACKAGE, MANIFEST, LAYER, CHILD, TAG, BLOB, CHUNK, STORED, TABLES };
 

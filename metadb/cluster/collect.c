@@ -9,10 +9,10 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/pg/survey.h"
 
-#define COUNT_BATCH	 500 /* manifests; a lock for each package that is large */
-#define RECLAIM_MAX	 5000
-#define RECLAIM_WAIT_MS	 10000
-#define RECLAIM_RETRY_MS 500
+constexpr int COUNT_BATCH = 500; /* manifests; a lock for each package that is large */
+constexpr int RECLAIM_MAX = 5000;
+constexpr int RECLAIM_WAIT_MS = 10000;
+constexpr int RECLAIM_RETRY_MS = 500;
 
 static void read_collected(void *element, struct pg_rows *r, int row)
 {

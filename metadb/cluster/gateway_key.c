@@ -14,11 +14,11 @@
 #include "proto/model/digest.h"
 #include "proto/problems/problems.h"
 
-#define CHECK_MS  500
-#define RETRY_MS  2000
-#define REPORT_MS 10000
-#define RETIRE_MS 3000
-#define IDLE_MS	  3600000
+constexpr int CHECK_MS = 500;
+constexpr int RETRY_MS = 2000;
+constexpr int REPORT_MS = 10000;
+constexpr int RETIRE_MS = 3000;
+constexpr int IDLE_MS = 3600000;
 
 /* Results of gateway_key_note(). */
 enum { REVOKED, UNKNOWN, KNOWN, OLD };

@@ -15,7 +15,7 @@
 #include "metadb/pg/poller.h"
 #include "proto/base/log.h"
 
-#define PAUSE_MS 2000
+constexpr int PAUSE_MS = 2000;
 
 /* The columns of a poll. It returns one row per node, or one row without a node. */
 enum { SCHEMA, UUID, ADOPTED, MODE, MIRROR_STAMP, JOBS_DUE, EPOCH, PARTS, NODES_STAMP, NODE };

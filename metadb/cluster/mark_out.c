@@ -11,7 +11,7 @@
 #include "metadb/core/metadb_private.h"
 
 /* Keepers start counting downtime some time after the last heartbeat. */
-#define LAG_MS 60000
+constexpr int LAG_MS = 60000;
 
 static bool is_missing(const struct layout *l, const struct layout_node *n)
 {

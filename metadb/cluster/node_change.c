@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* The size assumed for a disk that is not admitted yet. Any size will do for a plan. */
-#define UNKNOWN_SIZE (1 << 30)
+constexpr int UNKNOWN_SIZE = 1 << 30;
 
 struct layout_node *layout_find_node(const struct layout *l, const char *name)
 {

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#define BUCKETS 4096
+constexpr int BUCKETS = 4096;
 
 struct entry {
 	TAILQ_ENTRY(entry) used;

@@ -17,7 +17,7 @@
 #include "proto/settings/settings.h"
 
 /* How often a transaction is repeated after revocations have preempted it. */
-#define PREEMPTIONS_MAX 3
+constexpr int PREEMPTIONS_MAX = 3;
 
 struct pg_tx {
 	struct metadb *db;

@@ -16,10 +16,10 @@
 #include "metadb/pg/servers.h"
 #include "proto/problems/problems.h"
 
-#define PAUSE_MS     2000
-#define RECONNECT_MS 10000
+constexpr int PAUSE_MS = 2000;
+constexpr int RECONNECT_MS = 10000;
 /* Well above the intervals of this poll and of the keeper's heartbeat. */
-#define TOLERATED_LAG_MS 30000
+constexpr int TOLERATED_LAG_MS = 30000;
 
 struct standby_watch {
 	struct metadb *db;

@@ -14,9 +14,9 @@
 #include "proto/base/hex.h"
 #include "proto/base/log.h"
 
-#define PAUSE_MS       30000
-#define FIRST_MS       1000
-#define TOKEN_LIFE_MAX 86400 /* seconds */
+constexpr int PAUSE_MS = 30000;
+constexpr int FIRST_MS = 1000;
+constexpr int TOKEN_LIFE_MAX = 86400; /* seconds */
 
 struct key_watch {
 	struct poller *poller;

@@ -4,8 +4,8 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-#define TRIES_MAX	     10	 /* for a login from one address */
-#define TRIES_EVERYWHERE_MAX 100 /* for a login from all addresses */
+constexpr int TRIES_MAX = 10;		  /* for a login from one address */
+constexpr int TRIES_EVERYWHERE_MAX = 100; /* for a login from all addresses */
 
 static void read_password(void *out, struct pg_rows *r, int row)
 {

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define IDS_MAX	 512
-#define PAUSE_MS 1000
+constexpr int IDS_MAX = 512;
+constexpr int PAUSE_MS = 1000;
 
 struct token_last_used {
 	struct deferred start;

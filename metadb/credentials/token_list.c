@@ -113,8 +113,8 @@ int await_token_authorization(struct metadb *db, struct arena *a, int64_t id, js
 }
 
 /* A search examines at most so many rows for a page, and counts as far as numbered pages go. */
-#define SEARCH_WITHIN  10000
-#define SEARCH_COUNTED 1000000
+constexpr int SEARCH_WITHIN = 10000;
+constexpr int SEARCH_COUNTED = 1000000;
 
 int await_token_search(struct metadb *db, struct arena *a, const struct token_search *q,
 		       struct db_page *out, int64_t *next)

@@ -12,8 +12,8 @@
 #include "proto/base/crc32c.h"
 #include "proto/model/digest.h"
 
-#define CHECKSUM_LEN 6
-#define BODY_LEN     (TOKEN_TEXT_LEN - CHECKSUM_LEN)
+constexpr int CHECKSUM_LEN = 6;
+constexpr int BODY_LEN = TOKEN_TEXT_LEN - CHECKSUM_LEN;
 
 static const char ALPHABET[] = TOKEN_ALPHABET;
 

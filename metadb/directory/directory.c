@@ -21,11 +21,11 @@
 #include "proto/model/name.h"
 #include "proto/settings/settings.h"
 
-#define GROUPS_MAX	   2000 /* per user */
-#define DNS_PER_FILTER	   50
-#define ACCOUNT_DISABLE	   0x2		   /* in userAccountControl */
-#define SECONDS_SINCE_1601 11644473600LL   /* at the Unix epoch */
-#define LOCKED_FOREVER	   "000001010000Z" /* in pwdAccountLockedTime */
+constexpr int GROUPS_MAX = 2000; /* per user */
+constexpr int DNS_PER_FILTER = 50;
+constexpr int ACCOUNT_DISABLE = 0x2;			/* in userAccountControl */
+constexpr long long SECONDS_SINCE_1601 = 11644473600LL; /* at the Unix epoch */
+#define LOCKED_FOREVER "000001010000Z"			/* in pwdAccountLockedTime */
 
 struct directory {
 	struct work work; /* first */

@@ -20,8 +20,8 @@
 #include "proto/async/loop.h"
 #include "proto/base/pem.h"
 
-#define CONNECT_MS 3000 /* per address */
-#define POLL_MS	   100
+constexpr int CONNECT_MS = 3000; /* per address */
+constexpr int POLL_MS = 100;
 
 static bool fail(struct directory_link *t, const char *what, const char *why)
 {

@@ -13,9 +13,9 @@
 #include "proto/json/json_arena.h"
 #include "proto/model/name.h"
 
-#define PAGE_ENTRIES 500
-#define MESSAGE_MAX  (64UL * 1024 * 1024)
-#define BINARY_MAX   68 /* a SID with 15 subauthorities */
+constexpr int PAGE_ENTRIES = 500;
+constexpr uint64_t MESSAGE_MAX = 64UL * 1024 * 1024;
+constexpr int BINARY_MAX = 68; /* a SID with 15 subauthorities */
 
 int session_fail(struct directory_session *s, const char *fmt, ...)
 {

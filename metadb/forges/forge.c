@@ -7,7 +7,7 @@
 #include "proto/base/utf8.h"
 #include "proto/model/name.h"
 
-#define OUTAGES_MAX 5 /* more of them mean that the server is down */
+constexpr int OUTAGES_MAX = 5; /* more of them mean that the server is down */
 
 const char *reader_text(const json_t *object, const char *key)
 {

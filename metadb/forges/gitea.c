@@ -13,9 +13,9 @@
 #include "proto/base/utf8.h"
 #include "proto/model/name.h"
 
-#define PAGE	 "limit=50" /* Gitea's default maximum */
+#define PAGE "limit=50" /* Gitea's default maximum */
 
-#define SLUG_MAX 100 /* TEAM_NAME_MAX of metadb/accounts */
+constexpr int SLUG_MAX = 100; /* TEAM_NAME_MAX of metadb/accounts */
 
 /* Maps a Gitea permission to ours. Returns NULL for no access. */
 static const char *permission_of(struct reader *r, const char *kind, const char *name,

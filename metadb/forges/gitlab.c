@@ -21,9 +21,9 @@
 #include "metadb/forges/reader.h"
 #include "proto/model/name.h"
 
-#define PAGE		   "per_page=100"
-#define OWNER		   50
-#define GENERATED_NAME_MAX 80 /* limit for generated names */
+#define PAGE "per_page=100"
+constexpr int OWNER = 50;
+constexpr int GENERATED_NAME_MAX = 80; /* limit for generated names */
 
 /* Guests cannot pull from private projects, so they get no role. */
 static const struct level {

@@ -14,9 +14,9 @@
 #include "proto/model/name.h"
 #include "proto/settings/settings.h"
 
-#define FILE_MAX  (1 << 20)
-#define TOKEN_MAX 4096
-#define TEXT_MAX  1024
+constexpr int FILE_MAX = 1 << 20;
+constexpr int TOKEN_MAX = 4096;
+constexpr int TEXT_MAX = 1024;
 
 static const char *const keys[] = {"organization", "kind",   "url",	    "name",
 				   "id",	   "issuer", "same_logins", "token_file"};

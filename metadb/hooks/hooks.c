@@ -7,8 +7,8 @@
 #include "metadb/secrets/secrets.h"
 #include "proto/json/json_arena.h"
 
-#define READ_MAX   5000
-#define FORGET_MAX 1000
+constexpr int READ_MAX = 5000;
+constexpr int FORGET_MAX = 1000;
 
 int await_hook_list(struct metadb *db, struct arena *a, const struct hook_place *at,
 		    const char *base, int64_t skip, int64_t most, struct db_page *out)

@@ -5,8 +5,9 @@
  */
 #include "metadb/keeper/clone_detect.h"
 
-#define OVERLAP_MS 3000
-#define EXITED_MS  10000 /* an incarnation without heartbeats for this long has exited */
+constexpr int OVERLAP_MS = 3000;
+/* an incarnation without heartbeats for this long has exited */
+constexpr int EXITED_MS = 10000;
 
 static struct disk_incarnation *find_incarnation(struct disk_incarnations *l,
 						 uint64_t incarnation, int64_t now_ms)

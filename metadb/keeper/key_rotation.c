@@ -8,8 +8,8 @@
 #include <string.h>
 
 /* The pause between two daemons. Gateways need a few seconds to notice a new key. */
-#define PAUSE_MS       8000
-#define UNREACHABLE_MS 10000
+constexpr int PAUSE_MS = 8000;
+constexpr int UNREACHABLE_MS = 10000;
 
 void key_rotation_free(struct key_rotation *t)
 {

@@ -14,7 +14,7 @@
 
 #define BOOT_ID	 "/proc/sys/kernel/random/boot_id"
 #define NETWORK	 "/proc/self/ns/net"
-#define PART_MAX 64
+constexpr int PART_MAX = 64;
 
 static bool read_boot(char out[PART_MAX])
 {

@@ -28,12 +28,12 @@
 #include "proto/wire/frame.h"
 
 #define REFRESH_MS    MIN(5000, settings()->keeper_heartbeat_timeout / 3)
-#define BEATS_MS      1000
-#define SWEEP_MS      10000
-#define LOST_MS	      5000
-#define ALL_HEARD_MS  5000
-#define NEVER_SEEN_MS (30 * 365 * 86400000LL)
-#define FRAME_MAX     ((size_t)16 * 1024)
+constexpr int BEATS_MS = 1000;
+constexpr int SWEEP_MS = 10000;
+constexpr int LOST_MS = 5000;
+constexpr int ALL_HEARD_MS = 5000;
+constexpr long long NEVER_SEEN_MS = 30 * 365 * 86400000LL;
+constexpr size_t FRAME_MAX = 16 * 1024;
 
 struct daemon_entry {
 	struct node_registry *registry;

@@ -12,7 +12,7 @@
 #include "proto/base/log.h"
 #include "proto/model/digest.h"
 
-#define CHANGES_MAX 1000
+constexpr int CHANGES_MAX = 1000;
 
 const struct schema_part part_functions = {"functions", "functions/"};
 const struct schema_part part_triggers = {"triggers", "triggers.sql"};

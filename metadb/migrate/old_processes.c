@@ -14,8 +14,8 @@
 
 #include "proto/base/err.h"
 
-#define PAUSE_US	    100000
-#define SCHEMA_WITH_REPORTS 261
+constexpr int PAUSE_US = 100000;
+constexpr int SCHEMA_WITH_REPORTS = 261;
 
 /* PostgreSQL hides `query_start` of other roles, such as database.serving_role. */
 #define SESSIONS_SQL                                                                    \

@@ -17,7 +17,7 @@
 #define GUARD_SQL                                \
 	"BEGIN ISOLATION LEVEL READ COMMITTED; " \
 	"SET LOCAL idle_in_transaction_session_timeout = 0"
-#define LOCK_PAUSE_US 200000
+constexpr int LOCK_PAUSE_US = 200000;
 
 /*
  * Autovacuum releases a table only after another session has waited for deadlock_timeout, which
@@ -36,12 +36,12 @@
 	"AND current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT EXISTS " \
 	"(SELECT FROM pg_stat_replication WHERE sync_state IS DISTINCT FROM 'async')"
 
-#define COMMIT_LIMIT_SECONDS 30
-#define PAUSE_SECONDS	     1
-#define RETRY_LIMIT_MS	     (10 * 60 * 1000)
+constexpr int COMMIT_LIMIT_SECONDS = 30;
+constexpr int PAUSE_SECONDS = 1;
+constexpr int RETRY_LIMIT_MS = 10 * 60 * 1000;
 
 /* A result in addition to those of err.h: the statement could not get a lock. */
-#define LOCK_FAILED 1
+constexpr int LOCK_FAILED = 1;
 
 static int log_failure(PGconn *pg, const char *what)
 {

@@ -12,7 +12,7 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define TEXT_MAX     1024
+constexpr int TEXT_MAX = 1024;
 #define QUOTED(text) log_quote((char[500]){}, 500, text, strlen(text))
 /* A migration records its scripts with negative numbers until it is complete. */
 #define UNFINISHED_SQL "SELECT FROM schema_version WHERE version < 0"

@@ -4,7 +4,7 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-#define OWN_BATCH 5000
+constexpr int OWN_BATCH = 5000;
 
 int await_object_adopt(struct metadb *db, const struct adopted_blob *blob, const char *key,
 		       bool needs_object)

@@ -4,7 +4,7 @@
 #include "metadb/core/query.h"
 #include "proto/settings/settings.h"
 
-#define DETACH_BATCH 1000
+constexpr int DETACH_BATCH = 1000;
 #define SELECT_OBJECT                                                            \
 	"SELECT key, dead_at IS NULL AND digest IS NOT NULL AND "                \
 	"(stored_at IS NOT NULL OR damaged), size, algorithm, digest, damaged, " \

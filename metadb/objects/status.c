@@ -7,8 +7,8 @@
 #include "metadb/core/query.h"
 #include "proto/settings/settings.h"
 
-#define BACKLOG_SECONDS 3600 /* as in the alert PackhouseBucketBacklog */
-#define RECOUNT_ROWS	50000
+constexpr int BACKLOG_SECONDS = 3600; /* as in the alert PackhouseBucketBacklog */
+constexpr int RECOUNT_ROWS = 50000;
 
 static const char *const counters[] = {"stored_blobs",
 				       "stored_bytes",

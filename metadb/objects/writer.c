@@ -6,8 +6,8 @@
 #include "metadb/core/query.h"
 #include "proto/async/task.h"
 
-#define WAIT_STEP_MS   500
-#define WAIT_KEEPER_MS 10000 /* for a keeper that has just started */
+constexpr int WAIT_STEP_MS = 500;
+constexpr int WAIT_KEEPER_MS = 10000; /* for a keeper that has just started */
 
 const char *rival_text(enum rival rival)
 {

@@ -7,7 +7,7 @@
 #include "proto/async/task.h"
 #include "proto/json/json_arena.h"
 
-#define TURN_BYTES ((size_t)256 * 1024)
+constexpr size_t TURN_BYTES = 256 * 1024;
 
 static void keep_result(void *out, struct pg_rows *r, int)
 {

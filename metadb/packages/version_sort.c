@@ -13,7 +13,7 @@
 #include "proto/model/name.h"
 #include "proto/model/version_order.h"
 
-#define SLICE 1000
+constexpr int SLICE = 1000;
 
 /* The figures in the order by version number. */
 enum { NO_TAG = -2, OTHER_TAG, RELEASE_TAG };

@@ -15,7 +15,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define READ_STANDBY_TIMEOUT_MS 200
+constexpr int READ_STANDBY_TIMEOUT_MS = 200;
 
 struct batch_query {
 	struct batch *batch;

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#define ARRAY_HEAD 20
+constexpr int ARRAY_HEAD = 20;
 
 static void put32(unsigned char *p, uint32_t v)
 {

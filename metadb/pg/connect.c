@@ -16,9 +16,9 @@
 #include "metadb/pg/timeout.h"
 #include "proto/base/log.h"
 
-#define PARAMS_MAX     (PG_PARAMS_OF_URL + 14)
-#define TIMEOUT_MAX_MS 600000
-#define LOOKUP_MS      500 /* the wait for DNS if addresses are known */
+constexpr int PARAMS_MAX = PG_PARAMS_OF_URL + 14;
+constexpr int TIMEOUT_MAX_MS = 600000;
+constexpr int LOOKUP_MS = 500; /* the wait for DNS if addresses are known */
 
 struct pg_connect {
 	struct loop *loop;

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RUNNING_MS 6000 /* three polls */
+constexpr int RUNNING_MS = 6000; /* three polls */
 /* Daemons that start in turn can also raise the position, but not this often in a row. */
-#define ADVANCES_NEEDED 5
-#define ADVANCE_MIN_MS	1000
+constexpr int ADVANCES_NEEDED = 5;
+constexpr int ADVANCE_MIN_MS = 1000;
 
 static bool is_older(const struct pg_identity *a, const struct pg_identity *b)
 {

@@ -10,7 +10,7 @@
 
 #include "proto/async/task.h"
 
-#define MIN_INTERVAL_MS 100
+constexpr int MIN_INTERVAL_MS = 100;
 
 struct poll_waiter {
 	struct waiter waiter;

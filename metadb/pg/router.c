@@ -6,7 +6,7 @@
 
 #include "proto/base/metrics.h"
 
-#define POLL_MS 100
+constexpr int POLL_MS = 100;
 
 static bool standby_usable(const struct pg_router *r)
 {

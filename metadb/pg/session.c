@@ -23,14 +23,14 @@
 #include "proto/problems/problems.h"
 
 /* Between checks of the database behind a pooler. Replacing a server takes longer. */
-#define RECHECK_MS 100
+constexpr int RECHECK_MS = 100;
 /* Between probes of a pooler, and between those that follow a negative result. */
-#define PROBE_MS       60000
-#define PROBE_AGAIN_MS 5000
+constexpr int PROBE_MS = 60000;
+constexpr int PROBE_AGAIN_MS = 5000;
 /* How long a fallback is listed as a problem after a probe has found it. */
-#define PROBLEM_MS 20000
+constexpr int PROBLEM_MS = 20000;
 
-#define BIT(step)  (1U << (step))
+#define BIT(step) (1U << (step))
 
 /*
  * schema/settings.sql explains the planner settings. The only sign of a commit that has missed

@@ -6,7 +6,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#define RESENT_MIN 2 /* reached after about 0.6 s; one lost packet is not enough */
+constexpr int RESENT_MIN = 2; /* reached after about 0.6 s; one lost packet is not enough */
 
 bool pg_socket_holds_data(PGconn *pg)
 {

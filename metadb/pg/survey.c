@@ -8,11 +8,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define POLL_MS	    2000
-#define SINGLE_MS   5000
-#define WAIT_MS	    2000 /* for the slowest server, before the others' results are used */
-#define DEADLINE_MS 5000
-#define FOLLOW_MS   30000 /* Patroni redirects its standbys within two cycles of 10 s */
+constexpr int POLL_MS = 2000;
+constexpr int SINGLE_MS = 5000;
+constexpr int WAIT_MS = 2000; /* for the slowest server, before the others' results are used */
+constexpr int DEADLINE_MS = 5000;
+constexpr int FOLLOW_MS = 30000; /* Patroni redirects its standbys within two cycles of 10 s */
 
 /*
  * A former primary can have an older schema, so new columns are read through JSON. The

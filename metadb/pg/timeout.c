@@ -3,8 +3,8 @@
  */
 #include "metadb/pg/timeout.h"
 
-#define STEP_MS	   50
-#define MAX_FACTOR 4
+constexpr int STEP_MS = 50;
+constexpr int MAX_FACTOR = 4;
 
 static void next_step(struct pg_timeout *p, int64_t now)
 {

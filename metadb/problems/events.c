@@ -9,7 +9,7 @@
 #include "metadb/core/query.h"
 #include "proto/problems/problems.h"
 
-#define OBJECTS_MAX 1000
+constexpr int OBJECTS_MAX = 1000;
 
 static json_t *object_of(const char *code, const json_t *params)
 {

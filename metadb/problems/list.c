@@ -16,7 +16,7 @@
 #include "proto/settings/deployment.h"
 #include "proto/settings/settings.h"
 
-#define DETAILS_MAX 10 /* as in problem_list() */
+constexpr int DETAILS_MAX = 10; /* as in problem_list() */
 
 /* Each level includes the ones before it. */
 enum depth { READ_ONLY, WITH_TEST_WRITE, WITH_PROCESSES };

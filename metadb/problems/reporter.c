@@ -15,9 +15,9 @@
 #include "proto/base/utf8.h"
 #include "proto/problems/problems.h"
 
-#define RENEW_MS   5000
-#define IDLE_MS	   86400000
-#define DETAIL_MAX 1024
+constexpr int RENEW_MS = 5000;
+constexpr int IDLE_MS = 86400000;
+constexpr int DETAIL_MAX = 1024;
 
 struct problem_reporter {
 	struct poller *poller;

@@ -8,9 +8,9 @@
 #include "proto/base/log.h"
 #include "proto/base/utf8.h"
 
-#define BURSTS	 3
-#define BURST_MS 10000
-#define QUIET_MS 20000 /* the shortest time without a failure that ends a streak */
+constexpr int BURSTS = 3;
+constexpr int BURST_MS = 10000;
+constexpr int QUIET_MS = 20000; /* the shortest time without a failure that ends a streak */
 
 static bool has_ended(const struct streak *s, int64_t now_ms)
 {

@@ -12,7 +12,7 @@
 
 #include "proto/async/loop.h"
 
-#define WAYS	4
+constexpr int WAYS = 4;
 #define WRITING UINT64_MAX
 
 struct slot {

@@ -12,7 +12,7 @@
 #include "metadb/registry/registry_private.h"
 #include "metadb/registry/uploads.h"
 
-#define CHUNK_BYTES 36
+constexpr int CHUNK_BYTES = 36;
 
 struct blob_lookup {
 	struct batch_item item;

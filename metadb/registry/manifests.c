@@ -20,7 +20,7 @@ struct digest_set {
 };
 
 /* For a digest that the manifest lists with two sizes: a size that no blob has. */
-#define SIZE_DISPUTED (-1)
+constexpr int SIZE_DISPUTED = -1;
 
 static int compare(const void *a, const void *b)
 {

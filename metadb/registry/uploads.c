@@ -14,7 +14,7 @@
 #include "metadb/registry/registry_private.h"
 #include "proto/base/uuid.h"
 
-#define UPLOAD_CACHE_MS 10000
+constexpr int UPLOAD_CACHE_MS = 10000;
 
 /*
  * The state of an upload at one version, and when the statement that led to it was sent. The

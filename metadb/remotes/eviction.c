@@ -16,11 +16,11 @@
 #include "proto/async/loop.h"
 #include "proto/base/log.h"
 
-#define IN_USE_SECONDS 600
-#define BATCH	       1000 /* images that one scan evicts at most */
-#define PARTS_MAX      50
-#define PAGE	       200
-#define RENEW_MS       30000
+constexpr int IN_USE_SECONDS = 600;
+constexpr int BATCH = 1000; /* images that one scan evicts at most */
+constexpr int PARTS_MAX = 50;
+constexpr int PAGE = 200;
+constexpr int RENEW_MS = 30000;
 
 struct candidate {
 	int64_t package_id, id;

@@ -6,8 +6,8 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-#define MS	    " * interval '1 millisecond'"
-#define CHUNK_BYTES (4 + SHA256_BYTES)
+#define MS " * interval '1 millisecond'"
+constexpr int CHUNK_BYTES = 4 + SHA256_BYTES;
 
 static void read_claim(void *out, struct pg_rows *r, int row)
 {

@@ -5,7 +5,7 @@
 #include "proto/base/metrics.h"
 #include "proto/problems/problems.h"
 
-#define INTERVAL_MS 5000
+constexpr int INTERVAL_MS = 5000;
 
 /* In the order of enum remote_state, followed by the failing packages and the conflicts. */
 static const enum metric gauges[] = {

@@ -7,7 +7,7 @@
 #include "proto/json/strict_json.h"
 
 /* The process that made a change reloads the list without waiting for its next poll. */
-#define STAMP_UNKNOWN (-1)
+constexpr int STAMP_UNKNOWN = -1;
 
 #define MIRROR_ROWS                                                                      \
 	"SELECT m.host, a.login AS organization, a.id AS _organization_id, "             \

@@ -17,12 +17,12 @@
 #include "metadb/retention/remove.h"
 #include "proto/compute/compute.h"
 
-#define STEP 200 /* versions */
+constexpr int STEP = 200; /* versions */
 /* A page ends early after this many effects. It also limits the references that a replay reads.
  */
-#define EFFECTS_MAX 10000
+constexpr int EFFECTS_MAX = 10000;
 /* Rules measure ages from the time of the evaluation. This one is after any valid condition. */
-#define FAR_FUTURE (INT64_C(1) << 40)
+constexpr int64_t FAR_FUTURE = INT64_C(1) << 40;
 
 struct bulk {
 	struct metadb *db;

@@ -7,8 +7,8 @@
 #include "proto/model/access.h"
 #include "proto/model/tag_glob.h"
 
-#define RUNS_MAX   20
-#define RUNS_REACH 50000 /* versions */
+constexpr int RUNS_MAX = 20;
+constexpr int RUNS_REACH = 50000; /* versions */
 
 static void add_ids(struct arena *a, struct int64_list *list, const json_t *row)
 {

@@ -13,14 +13,14 @@
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
-#define PAGE	   200
-#define FREED_STEP 50 /* versions whose blobs one statement examines */
+constexpr int PAGE = 200;
+constexpr int FREED_STEP = 50; /* versions whose blobs one statement examines */
 /* Dependent versions that a preview finds in one statement. Each statement reads all children
  * of an index again, so there must be few. */
-#define PREVIEW_STEP 500
+constexpr int PREVIEW_STEP = 500;
 /* An evaluation within both limits does not wait for the compute thread. */
-#define CHEAP_GLOBS 24
-#define CHEAP_TAGS  2000
+constexpr int CHEAP_GLOBS = 24;
+constexpr int CHEAP_TAGS = 2000;
 
 /* A stored document was valid when it was stored. */
 static int read_document(struct arena *a, const char *text, struct retention_rules *out)

@@ -46,9 +46,9 @@ struct claim {
 };
 
 /* Claims that one step matches; with the most expensive rules, that takes about 30 ms. */
-#define STEP_CLAIMS 256
+constexpr int STEP_CLAIMS = 256;
 /* Concurrent pushes can get their IDs and their times in different orders. */
-#define CONCURRENT_US 5000000
+constexpr int CONCURRENT_US = 5000000;
 
 struct retention_progress {
 	struct claim *claim;

@@ -10,9 +10,9 @@
 #include "metadb/retention/evaluate.h"
 #include "proto/async/task.h"
 
-#define PAUSE_FACTOR 3
+constexpr int PAUSE_FACTOR = 3;
 /* A dry run takes no locks, and each statement reads all children of an index again. */
-#define DRY_RUN_STEP 500
+constexpr int DRY_RUN_STEP = 500;
 
 struct step {
 	struct arena *arena; /* of gone */

@@ -12,11 +12,11 @@
 #include "proto/model/tag_glob.h"
 #include "proto/settings/value.h"
 
-#define NAME_MAX_BYTES 100
-#define NEWEST_MAX     1000000
-#define HOUR	       3600
-#define AGE_MAX	       ((int64_t)3650 * 24 * HOUR)
-#define QUOTED_MAX     60 /* bytes of a field name or value in an error */
+constexpr int NAME_MAX_BYTES = 100;
+constexpr int NEWEST_MAX = 1000000;
+constexpr int HOUR = 3600;
+constexpr int64_t AGE_MAX = (int64_t)3650 * 24 * HOUR;
+constexpr int QUOTED_MAX = 60; /* bytes of a field name or value in an error */
 
 struct reader {
 	struct arena *arena;

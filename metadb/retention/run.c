@@ -9,7 +9,7 @@
 #include "metadb/retention/remove.h"
 #include "proto/async/task.h"
 
-#define STEP 100 /* packages or deleted images per call */
+constexpr int STEP = 100; /* packages or deleted images per call */
 
 /* *versions: how many were deleted; none if the image has changed since its evaluation. */
 static int await_delete_image(struct metadb *db, int64_t package_id, const char *stamp,

@@ -18,7 +18,7 @@
 #include "proto/problems/problems.h"
 #include "proto/settings/report.h"
 
-#define REPORT_MS 5000
+constexpr int REPORT_MS = 5000;
 
 struct secret_watch {
 	struct poller *poller;

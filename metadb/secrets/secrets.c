@@ -8,7 +8,7 @@
 #include "proto/base/plain_text.h"
 #include "proto/settings/settings.h"
 
-#define KEY_FILE_MAX ((size_t)64 * 1024) /* about 1,000 keys */
+constexpr size_t KEY_FILE_MAX = 64 * 1024; /* about 1,000 keys */
 
 const char *secrets_load_keys(struct arena *a, struct keyring *out)
 {

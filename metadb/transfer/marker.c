@@ -7,9 +7,9 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define MARKER_MAX	4096
-#define MARKER_TRUST_MS 70000 /* keepers read it each minute */
-#define MARKER_ASK_MS	1000
+constexpr int MARKER_MAX = 4096;
+constexpr int MARKER_TRUST_MS = 70000; /* keepers read it each minute */
+constexpr int MARKER_ASK_MS = 1000;
 
 int await_marker_write(struct transfer *t, const char *key, const struct marker *m,
 		       struct bucket_error *error)

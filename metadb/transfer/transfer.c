@@ -6,8 +6,8 @@
 
 #include "proto/async/task.h"
 
-#define STEPS_PER_SECOND 256
-#define BURST_US	 100000 /* unused time that a transfer may make up for */
+constexpr int STEPS_PER_SECOND = 256;
+constexpr int BURST_US = 100000; /* unused time that a transfer may make up for */
 
 size_t transfer_step(const struct transfer *t)
 {

@@ -6,7 +6,7 @@
 #include "metadb/core/query.h"
 
 /* Unnecessary jobs that one poll deletes before it reports an empty queue. */
-#define TAKE_ATTEMPTS 200
+constexpr int TAKE_ATTEMPTS = 200;
 
 /* $1 to $3 of most statements. */
 #define LEASE_SQL "$1, $2, $3 * interval '1 ms'"

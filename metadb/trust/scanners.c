@@ -8,8 +8,8 @@
 #include "metadb/credentials/token_text.h"
 #include "proto/base/metrics.h"
 
-#define GAUGES_INTERVAL_MS 5000
-#define TOKEN_BODY_LEN	   (TOKEN_TEXT_LEN - TOKEN_PREFIX_LEN)
+constexpr int GAUGES_INTERVAL_MS = 5000;
+constexpr int TOKEN_BODY_LEN = TOKEN_TEXT_LEN - TOKEN_PREFIX_LEN;
 
 bool scanner_name_valid(const char *name)
 {

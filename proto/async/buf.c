@@ -22,10 +22,10 @@
 #include "proto/async/mailbox.h"
 #include "proto/base/sanitizer.h"
 
-#define KEEP_BLOCKS 64
-#define LOOK_MS	    5000
+constexpr int KEEP_BLOCKS = 64;
+constexpr int LOOK_MS = 5000;
 /* Connections close after their last use, and free their own buffers only then. */
-#define LATE_TRIM_MS 30000
+constexpr int LATE_TRIM_MS = 30000;
 
 struct buf_pool {
 	struct loop *loop;

@@ -10,8 +10,8 @@
 #include "proto/async/resolve.h"
 #include "proto/base/log.h"
 
-#define RESOLVE_MS	30000
-#define RESOLVE_SOON_MS 2000
+constexpr int RESOLVE_MS = 30000;
+constexpr int RESOLVE_SOON_MS = 2000;
 
 struct endpoint {
 	char *name; /* NULL: the address is numeric */

@@ -21,8 +21,8 @@
 #include "proto/settings/settings.h"
 
 #define TIMEOUT_S (peer_timeout_ms(5000) / 1000)
-#define HEAD_MAX  8192
-#define BACKLOG	  128
+constexpr int HEAD_MAX = 8192;
+constexpr int BACKLOG = 128;
 
 struct probe {
 	struct evhttp *http;

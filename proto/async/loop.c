@@ -15,11 +15,11 @@
 #include "proto/async/loop_event.h"
 #include "proto/base/metrics.h"
 
-#define LAG_PROBE_MS 200
+constexpr int LAG_PROBE_MS = 200;
 /* In a loop with fewer turns per second, the probes would be a large part of its work. */
-#define IDLE_TURNS	  100
-#define IDLE_LAG_US	  20000
-#define IDLE_LAG_PROBE_MS 1000
+constexpr int IDLE_TURNS = 100;
+constexpr int IDLE_LAG_US = 20000;
+constexpr int IDLE_LAG_PROBE_MS = 1000;
 
 TAILQ_HEAD(deferred_list, deferred);
 

@@ -9,7 +9,7 @@
 #include <sys/sendfile.h>
 
 /* The sequential hint doubles readahead, which mostly overshoots a range of up to this size. */
-#define SHORT_RANGE ((size_t)1 << 20)
+constexpr size_t SHORT_RANGE = 1 << 20;
 
 /* Returns the process's descriptor, or -1. The next call retries a failed open. */
 static int open_dev_null(void)

@@ -30,8 +30,8 @@
 #	include <sanitizer/common_interface_defs.h>
 #endif
 
-#define TASK_MAGIC    0x7a5c1e55u
-#define DEFAULT_LIMIT 16000
+constexpr unsigned TASK_MAGIC = 0x7a5c1e55u;
+constexpr int DEFAULT_LIMIT = 16000;
 
 struct task {
 	unsigned magic;

@@ -6,12 +6,12 @@
 
 #include <sys/mman.h>
 
-#define KEEP_MAX 64
+constexpr int KEEP_MAX = 64;
 /*
  * A multiple of every page size. On arm64, gcc probes a large stack frame only every 64 KiB, so
  * an overflow could skip a smaller guard.
  */
-#define GUARD_SIZE ((size_t)64 * 1024)
+constexpr size_t GUARD_SIZE = 64 * 1024;
 
 struct free_stack {
 	struct free_stack *next;

@@ -19,13 +19,13 @@
 #include "proto/base/log.h"
 #include "proto/base/plain_text.h"
 
-#define Z85_TEXT    41
-#define FILE_BYTES  256
-#define FILE_MAX    4096
+constexpr int Z85_TEXT = 41;
+constexpr int FILE_BYTES = 256;
+constexpr int FILE_MAX = 4096;
 #define FILE_FORMAT "public %64s secret %64s"
 /* Frames: version, id, domain, address, identity, mechanism, credentials, and what follows. */
-#define ZAP_FRAMES 8
-#define ID_MAX	   255
+constexpr int ZAP_FRAMES = 8;
+constexpr int ID_MAX = 255;
 #define ZAP_DOMAIN "packhouse"
 
 static struct {

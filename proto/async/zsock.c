@@ -29,16 +29,16 @@
 #include "proto/base/sanitizer.h"
 #include "proto/settings/settings.h"
 
-#define MESSAGES_A_PASS	     64
-#define RECONNECT_MIN_MS     50
-#define RECONNECT_MAX_MS     1000
+constexpr int MESSAGES_A_PASS = 64;
+constexpr int RECONNECT_MIN_MS = 50;
+constexpr int RECONNECT_MAX_MS = 1000;
 #define HEARTBEAT_MS	     peer_timeout_ms(5000)
 #define HEARTBEAT_TIMEOUT_MS peer_timeout_ms(20000)
 #define KEEPALIVE_S	     (peer_timeout_ms(15000) / 1000)
 #define KEEPALIVE_RETRY_S    ((peer_timeout_ms(1000) + 999) / 1000)
 #define HANDSHAKE_MS	     peer_timeout_ms(5000)
-#define CONNECT_MS	     3000 /* a peer that was replaced does not even refuse */
-#define CURVE_BYTES	     64	  /* more than encryption adds to a frame */
+constexpr int CONNECT_MS = 3000; /* a peer that was replaced does not even refuse */
+constexpr int CURVE_BYTES = 64;	 /* more than encryption adds to a frame */
 /* clang-format off */
 #define FAILED_HANDSHAKES (ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | \
 			   ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)

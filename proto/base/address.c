@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_MAX_BYTES 254 /* with a dot at the end */
+constexpr int NAME_MAX_BYTES = 254; /* with a dot at the end */
 
 static int parse_port(const char *text, uint16_t *out)
 {

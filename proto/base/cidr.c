@@ -7,7 +7,7 @@
 
 #include <arpa/inet.h>
 
-#define NET_TEXT_MAX 64
+constexpr int NET_TEXT_MAX = 64;
 #define SEPARATORS   ", \t"
 
 static int address_read(const char *text, struct cidr *out)

@@ -13,7 +13,7 @@
 #include "proto/base/hex.h"
 #include "proto/base/utf8.h"
 
-#define LINE_MAX_BYTES 4096
+constexpr int LINE_MAX_BYTES = 4096;
 
 static char proc_name[64] = "packhouse";
 static enum log_level lowest = LOG_INFO;
@@ -65,8 +65,8 @@ const char *log_rq(void)
 }
 
 /* A credential is recognized by a marker followed by a long run of its alphabet. */
-#define TOKEN_BODY 40 /* characters after the marker */
-#define TOKEN_KEPT 8
+constexpr int TOKEN_BODY = 40; /* characters after the marker */
+constexpr int TOKEN_KEPT = 8;
 
 static const struct shape {
 	const char *marker;

@@ -8,7 +8,7 @@
 
 #include "proto/base/plain_text.h"
 
-#define FILE_BYTES_MAX ((size_t)4 * 1024 * 1024)
+constexpr size_t FILE_BYTES_MAX = 4 * 1024 * 1024;
 
 int pem_file(struct arena *a, const char *path, struct slice *out, const char **why)
 {

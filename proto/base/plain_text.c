@@ -10,7 +10,7 @@
 #include "proto/base/utf8.h"
 
 #define SAVE_AS	   "save or send it as UTF-8"
-#define FIRST_READ ((size_t)64 * 1024)
+constexpr size_t FIRST_READ = 64 * 1024;
 
 /* Byte-order marks of known encodings. */
 struct beginning {

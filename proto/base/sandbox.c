@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 /* Debian 12's kernel headers end at version 2 of Landlock. */
-#define ACCESS_V1	((1ULL << 13) - 1)
-#define ACCESS_REFER	(1ULL << 13) /* version 2 */
-#define ACCESS_TRUNCATE (1ULL << 14) /* version 3 */
-#define SCOPE_SIGNAL	(1ULL << 1)  /* version 6 */
+constexpr uint64_t ACCESS_V1 = (1ULL << 13) - 1;
+constexpr uint64_t ACCESS_REFER = 1ULL << 13;	 /* version 2 */
+constexpr uint64_t ACCESS_TRUNCATE = 1ULL << 14; /* version 3 */
+constexpr uint64_t SCOPE_SIGNAL = 1ULL << 1;	 /* version 6 */
 #define ACCESS_READ                                                  \
 	(LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_READ_FILE | \
 	 LANDLOCK_ACCESS_FS_READ_DIR)
@@ -40,7 +40,7 @@
 #else
 #	define NATIVE_ARCH 0 /* no filter */
 #endif
-#define X32_SYSCALLS 0x40000000
+constexpr int X32_SYSCALLS = 0x40000000;
 
 static const char *const SYSTEM_FILES[] = {
 	"/bin",	      "/lib",	    "/lib64",		"/usr/bin",	"/usr/lib",

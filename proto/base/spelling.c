@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#define WORD_MAX   63
-#define SHORT_WORD 5
+constexpr int WORD_MAX = 63;
+constexpr int SHORT_WORD = 5;
 
 static char folded(char c)
 {

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BYTES_MAX 4 /* of a character */
+constexpr int BYTES_MAX = 4; /* of a character */
 
 size_t utf8_length_in(const char *text, size_t left)
 {

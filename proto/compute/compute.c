@@ -8,8 +8,8 @@
 #include "proto/async/task.h"
 #include "proto/async/thread_pool.h"
 
-#define WAIT_MS 60000
-#define NICE	10
+constexpr int WAIT_MS = 60000;
+constexpr int NICE = 10;
 
 struct ticket {
 	struct waiter waiter;

@@ -4,7 +4,7 @@
 
 #include "proto/json/cluster_text.h"
 
-#define FIXED_WIDTH 55 /* of the columns between NAME and ZONE */
+constexpr int FIXED_WIDTH = 55; /* of the columns between NAME and ZONE */
 
 static double gibibytes(const json_t *object, const char *name)
 {

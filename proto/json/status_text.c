@@ -4,7 +4,7 @@
 
 #include "proto/json/cluster_text.h"
 
-#define COLUMNS_MAX 7
+constexpr int COLUMNS_MAX = 7;
 
 static bool field_is(const json_t *object, const char *name, const char *value)
 {

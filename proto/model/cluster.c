@@ -18,7 +18,7 @@
 #include "proto/model/digest.h"
 
 #define MAGIC "PHM1"
-#define HEAD  8
+constexpr int HEAD = 8;
 
 struct candidate {
 	const struct map_node *node;

@@ -20,7 +20,7 @@
 #include "proto/model/sha256/lanes.h"
 #include "proto/model/sha256/pair.h"
 
-#define SAVED_VERSION 1
+constexpr int SAVED_VERSION = 1;
 
 union sha {
 	SHA256_CTX sha256;

@@ -12,12 +12,12 @@
 #include "proto/base/hex.h"
 #include "proto/base/prefix.h"
 
-#define PREFIX	    "packhouse:v"
-#define ESCAPED	    PREFIX "0:"
-#define ENCRYPTED   PREFIX "1:"
-#define HEADER_LEN  (sizeof(ENCRYPTED) - 1 + SECRET_ID_DIGITS + 1)
-#define NONCE_BYTES 12
-#define TAG_BYTES   16
+#define PREFIX	   "packhouse:v"
+#define ESCAPED	   PREFIX "0:"
+#define ENCRYPTED  PREFIX "1:"
+#define HEADER_LEN (sizeof(ENCRYPTED) - 1 + SECRET_ID_DIGITS + 1)
+constexpr int NONCE_BYTES = 12;
+constexpr int TAG_BYTES = 16;
 #define WHITE_SPACE " \t\r\n"
 #define BOM	    "\xef\xbb\xbf"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define HOST_MAX 253
-#define PORT_MAX 65535
+constexpr int HOST_MAX = 253;
+constexpr int PORT_MAX = 65535;
 
 /* What is written; `end` leaves room for a NUL. */
 struct text {

@@ -9,7 +9,7 @@
 #include "proto/base/arena.h"
 #include "proto/model/name.h"
 
-#define GLOB_MAX 128 /* the maximum length of a tag */
+constexpr int GLOB_MAX = 128; /* the maximum length of a tag */
 
 bool package_glob_valid(const char *glob)
 {

@@ -7,12 +7,12 @@
 
 #include "proto/model/base64.h"
 
-#define BITS_MIN 2048
-#define BITS_MAX 8192
+constexpr int BITS_MIN = 2048;
+constexpr int BITS_MAX = 8192;
 
 /* GitHub accepts at most ten minutes. Both ends allow for a minute of clock skew. */
-#define BACKDATE_S 60
-#define LIFETIME_S 540
+constexpr int BACKDATE_S = 60;
+constexpr int LIFETIME_S = 540;
 
 static const char *encode(struct arena *a, const char *text)
 {

@@ -7,11 +7,11 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/base64.h"
 
-#define HEADER_VALUES_MAX 64
-#define CLAIM_VALUES_MAX  1024
-#define ID_VALUES_MAX	  16384
-#define ISSUER_MAX	  1024
-#define TIME_MAX	  (1LL << 53)
+constexpr int HEADER_VALUES_MAX = 64;
+constexpr int CLAIM_VALUES_MAX = 1024;
+constexpr int ID_VALUES_MAX = 16384;
+constexpr int ISSUER_MAX = 1024;
+constexpr long long TIME_MAX = 1LL << 53;
 
 static const struct {
 	const char *name;

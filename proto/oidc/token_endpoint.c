@@ -6,9 +6,9 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/jwt.h"
 
-#define RESPONSE_MAX	(4 * JWT_ID_MAX) /* the other tokens may list the groups too */
-#define RESPONSE_VALUES 1000
-#define ERROR_MAX	64
+constexpr int RESPONSE_MAX = 4 * JWT_ID_MAX; /* the other tokens may list the groups too */
+constexpr int RESPONSE_VALUES = 1000;
+constexpr int ERROR_MAX = 64;
 
 static const char *read_token(const json_t *json, const char *name, size_t max)
 {

@@ -23,8 +23,8 @@
 	"fc00::/7, fe80::/10, fec0::/10, ff00::/8"
 
 /* Behind a proxy, DNS often does not respond for outside names. Requests must not all wait. */
-#define LOOKUP_MS 2000
-#define PASSED_MS 60000
+constexpr int LOOKUP_MS = 2000;
+constexpr int PASSED_MS = 60000;
 
 int guard_init(struct guard *g, const char *networks, const char *own)
 {

@@ -7,8 +7,9 @@
 
 #include "proto/outgoing/outgoing_private.h"
 
-#define LINE_OVERHEAD 32 /* counts against the limit, so tiny lines cannot multiply memory */
-#define DIGITS_MAX    18 /* always fits into an int64_t */
+/* counts against the limit, so tiny lines cannot multiply memory */
+constexpr int LINE_OVERHEAD = 32;
+constexpr int DIGITS_MAX = 18; /* always fits into an int64_t */
 
 /* Returns -1 unless the text is a decimal number. */
 static int64_t parse_number(const char *text)

@@ -10,8 +10,8 @@
 
 #include "proto/outgoing/outgoing_private.h"
 
-#define IDLE_CONNECTIONS_MAX 64L
-#define POOL_IDLE_MS	     60000
+constexpr long IDLE_CONNECTIONS_MAX = 64L;
+constexpr int POOL_IDLE_MS = 60000;
 
 struct pool_socket {
 	struct pool *pool;

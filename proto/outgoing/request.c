@@ -6,11 +6,12 @@
 #include "proto/outgoing/outgoing_private.h"
 #include "proto/settings/settings.h"
 
-#define IDLE_MS		  30000
-#define RECEIVE_BYTES	  (64 * 1024L)
-#define SEND_BYTES	  (256 * 1024L) /* libcurl sends one buffer per turn of the loop */
-#define CONNECTION_IDLE_S 50L /* below the 60 s after which many load balancers drop one */
-#define PROXY_AUTH_STATUS 407
+constexpr int IDLE_MS = 30000;
+constexpr long RECEIVE_BYTES = 64 * 1024L;
+constexpr long SEND_BYTES = 256 * 1024L; /* libcurl sends one buffer per turn of the loop */
+/* below the 60 s after which many load balancers drop one */
+constexpr long CONNECTION_IDLE_S = 50L;
+constexpr int PROXY_AUTH_STATUS = 407;
 
 static int fail_refused(struct transfer *t)
 {

@@ -11,10 +11,10 @@
 
 #include "proto/outgoing/outgoing_private.h"
 
-#define OVERFLOW_MAX	 ((size_t)256 * 1024)
-#define BYTES_PER_TURN	 ((uint64_t)1024 * 1024) /* then a reader lets other tasks run */
-#define IDLE_STEPS	 8
-#define BODY_FIRST_BYTES ((size_t)16 * 1024)
+constexpr size_t OVERFLOW_MAX = 256 * 1024;
+constexpr uint64_t BYTES_PER_TURN = 1024 * 1024; /* then a reader lets other tasks run */
+constexpr int IDLE_STEPS = 8;
+constexpr size_t BODY_FIRST_BYTES = 16 * 1024;
 
 void transfer_wake(struct transfer *t)
 {

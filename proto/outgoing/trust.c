@@ -14,8 +14,8 @@
 #include "proto/base/pem.h"
 #include "proto/outgoing/outgoing_private.h"
 
-#define CA_MAX	   (256 * 1024)
-#define TRUSTS_MAX 64 /* the least recently used is dropped */
+constexpr int CA_MAX = 256 * 1024;
+constexpr int TRUSTS_MAX = 64; /* the least recently used is dropped */
 
 struct trust {
 	char *path, *extra; /* the bundle, and additional PEM text or "" */

@@ -23,8 +23,8 @@
 #include "proto/settings/settings.h"
 
 #define DUMP_FILTER "/proc/self/coredump_filter"
-#define LINKS_MAX   64
-#define TEST_FILE   "/proc/self/comm" /* an unconfined process can open and truncate it */
+constexpr int LINKS_MAX = 64;
+#define TEST_FILE "/proc/self/comm" /* an unconfined process can open and truncate it */
 
 static const char *state = "off";
 

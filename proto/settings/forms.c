@@ -13,9 +13,9 @@
 #include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 
-#define NAME_BYTES_MAX 63
-#define ENDPOINTS_MAX  16 /* RESOLVE_NAMES_MAX */
-#define LISTENERS_MAX  8  /* PROBE_SOCKETS_MAX */
+constexpr int NAME_BYTES_MAX = 63;
+constexpr int ENDPOINTS_MAX = 16; /* RESOLVE_NAMES_MAX */
+constexpr int LISTENERS_MAX = 8;  /* PROBE_SOCKETS_MAX */
 #define SEPARATORS     ", ;\t"
 
 /* Normal form of one element of a list; NULL: invalid, with the reason in *why. */

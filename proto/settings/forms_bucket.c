@@ -9,9 +9,9 @@
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 #define URL_FORMS	 "expected s3://NAME/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX"
 #define SAS_MISPLACED	 "a SAS belongs in bucket.credentials_file, as AZURE_STORAGE_SAS_TOKEN"
-#define NAME_BYTES_MAX	 255
-#define PREFIX_MAX	 512 /* a key has at most 1,024 bytes */
-#define REGION_MAX	 63
+constexpr int NAME_BYTES_MAX = 255;
+constexpr int PREFIX_MAX = 512; /* a key has at most 1,024 bytes */
+constexpr int REGION_MAX = 63;
 
 /* Returns the choice that equals the value, ignoring letter case and '-' for '_'. */
 static const char *choose(struct arena *a, const char *value, const char *const *choices,

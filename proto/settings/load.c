@@ -13,9 +13,9 @@
 #include "proto/settings/rows.h"
 #include "proto/settings/settings.h"
 
-#define WHY_MAX	   512
-#define FILE_MAX   ((size_t)1024 * 1024)
-#define EXIT_USAGE 2
+constexpr int WHY_MAX = 512;
+constexpr size_t FILE_MAX = 1024 * 1024;
+constexpr int EXIT_USAGE = 2;
 
 struct reading {
 	enum setting_readers program;

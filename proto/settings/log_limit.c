@@ -24,8 +24,8 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define DISK_SHARE	  512 /* divides the size of the file system, for the default limit */
-#define UNCHANGED_PAUSE_S 5   /* between checks of logs that do not grow */
+constexpr int DISK_SHARE = 512; /* divides the size of the file system, for the default limit */
+constexpr int UNCHANGED_PAUSE_S = 5; /* between checks of logs that do not grow */
 
 static char own_log[PATH_MAX], postgres_log[PATH_MAX];
 static off_t limit;

@@ -7,7 +7,8 @@
 #include "proto/settings/confine.h"
 #include "proto/settings/rows.h"
 
-#define VALUE_MAX 1024 /* so that the report of a storage daemon fits in an announcement */
+/* so that the report of a storage daemon fits in an announcement */
+constexpr int VALUE_MAX = 1024;
 
 /*
  * A connection string is hidden completely, because a password with an unescaped character is

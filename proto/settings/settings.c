@@ -8,9 +8,9 @@
 #include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 
-#define HELP_WIDTH		100
-#define TIME_MAX_MS		(30 * 86400000LL)
-#define PEER_TIMEOUT_DEFAULT_MS 3000
+constexpr int HELP_WIDTH = 100;
+constexpr long long TIME_MAX_MS = 30 * 86400000LL;
+constexpr int PEER_TIMEOUT_DEFAULT_MS = 3000;
 
 static struct settings values;
 

@@ -13,7 +13,7 @@
 
 #include "proto/settings/rows.h"
 
-#define FRACTION_MAX 6 /* digits behind the point */
+constexpr int FRACTION_MAX = 6; /* digits behind the point */
 
 struct unit {
 	const char *names; /* each between blanks; the first one is printed */

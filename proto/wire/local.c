@@ -17,7 +17,7 @@
  * connect.
  */
 #define NAME_FORMAT "packhouse-storage-2-%s"
-#define BACKLOG	    128
+constexpr int BACKLOG = 128;
 
 static socklen_t socket_address(const char *uuid, struct sockaddr_un *out)
 {

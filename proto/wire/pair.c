@@ -12,7 +12,7 @@
 #include <endian.h>
 #include <string.h>
 
-#define SUSPECT ((uint32_t)1 << 31)
+constexpr uint32_t SUSPECT = (uint32_t)1 << 31;
 
 struct wire_pair wire_pair_at(const struct wire_pairs *pairs, unsigned i)
 {

@@ -26,13 +26,13 @@
 #include "proto/settings/settings.h"
 
 /* Bytes to receive before yielding to the event loop. */
-#define TURN_BYTES ((size_t)2 << 20)
+constexpr size_t TURN_BYTES = 2 << 20;
 /* The connection is closed if the peer does not acknowledge or read data for this long. */
 #define TIMEOUT_MS peer_timeout_ms(20000)
 /* Payload bytes per slice. */
-#define SLICE_BYTES ((size_t)128 * 1024)
+constexpr size_t SLICE_BYTES = 128 * 1024;
 /* Payloads of this size go into reused huge pages, because fresh memory is costly. */
-#define ALIGNED_BYTES ((size_t)1 << 20)
+constexpr size_t ALIGNED_BYTES = 1 << 20;
 
 enum state { CONNECTING, HANDSHAKING, UP, ENDED };
 

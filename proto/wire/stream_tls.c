@@ -25,8 +25,8 @@
  * Messages per key, which is 64 GiB at 1 MiB each. AES-GCM is safe for about 380 GiB (RFC 8446
  * §5.5).
  */
-#define KEY_MESSAGES 65536
-#define KEY_BYTES    16
+constexpr int KEY_MESSAGES = 65536;
+constexpr int KEY_BYTES = 16;
 
 struct stream_tls {
 	SSL *ssl;

@@ -17,14 +17,14 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define KEY_LINES    "the line AZURE_STORAGE_KEY=... or AZURE_STORAGE_SAS_TOKEN=..."
-#define SAS_NOTICE_S (7 * 86400)
-#define RANDOM_BYTES 12
+#define KEY_LINES "the line AZURE_STORAGE_KEY=... or AZURE_STORAGE_SAS_TOKEN=..."
+constexpr int SAS_NOTICE_S = 7 * 86400;
+constexpr int RANDOM_BYTES = 12;
 /*
  * A block ID consists of the random bytes and the part's number. All IDs of a blob must have
  * one length, and be valid base64, as any 32 hexadecimal digits are.
  */
-#define BLOCK_ID_LEN (2 * RANDOM_BYTES + 8)
+constexpr int BLOCK_ID_LEN = 2 * RANDOM_BYTES + 8;
 
 static struct s3_address address_of(struct arena *a, const char *endpoint)
 {

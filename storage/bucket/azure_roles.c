@@ -13,10 +13,11 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define RESOURCE	"https%3A%2F%2Fstorage.azure.com%2F" /* the same in all Azure clouds */
-#define LIFETIME_MAX_MS (86400 * 1000LL) /* a delegation key must expire within a week */
-#define KEY_MARGIN_S	900		 /* for clock skew */
-#define FIELD_MAX	256
+#define RESOURCE "https%3A%2F%2Fstorage.azure.com%2F" /* the same in all Azure clouds */
+/* a delegation key must expire within a week */
+constexpr long long LIFETIME_MAX_MS = 86400 * 1000LL;
+constexpr int KEY_MARGIN_S = 900; /* for clock skew */
+constexpr int FIELD_MAX = 256;
 
 static const char *join_path(struct arena *a, const char *url, const char *path)
 {

@@ -10,7 +10,7 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define HEADERS_MAX 8
+constexpr int HEADERS_MAX = 8;
 
 const char *azure_account(struct arena *a)
 {

@@ -17,12 +17,12 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define FILE_BYTES_MAX	   ((size_t)64 * 1024)
-#define FILE_INTERVAL_MS   10000
-#define PRESIGN_RETRY_MS   60000
-#define RETRY_MIN_MS	   250
-#define FORCED_INTERVAL_MS 1000 /* rejected requests must not flood the source */
-#define POLL_MS		   10
+constexpr size_t FILE_BYTES_MAX = 64 * 1024;
+constexpr int FILE_INTERVAL_MS = 10000;
+constexpr int PRESIGN_RETRY_MS = 60000;
+constexpr int RETRY_MIN_MS = 250;
+constexpr int FORCED_INTERVAL_MS = 1000; /* rejected requests must not flood the source */
+constexpr int POLL_MS = 10;
 
 /* Reads one file for each variable, which is how Kubernetes mounts the keys of a Secret. */
 static const char *read_key_directory(struct arena *a, const char *path, struct s3_keys *out)

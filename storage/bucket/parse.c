@@ -8,10 +8,10 @@
 #include "proto/base/rfc3339.h"
 #include "storage/bucket/bucket_private.h"
 
-#define DIGITS	   "0123456789"
-#define DIGITS_MAX 18 /* always fits into an int64_t */
-#define BLANKS	   " \t\r"
-#define TOKEN_MAX  4096 /* a continuation token */
+#define DIGITS "0123456789"
+constexpr int DIGITS_MAX = 18; /* always fits into an int64_t */
+#define BLANKS " \t\r"
+constexpr int TOKEN_MAX = 4096; /* a continuation token */
 
 int64_t s3_parse_time(const char *text)
 {

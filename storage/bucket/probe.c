@@ -14,16 +14,16 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define CONTENT_BYTES	 1000
-#define RANGE_OFFSET	 300
-#define RANGE_BYTES	 200
-#define MARKER_BYTES_MAX ((size_t)64 * 1024)
-#define PIECE_BYTES	 ((size_t)256 * 1024)
-#define VISIBLE_MS	 10000 /* how long a new object may be missing */
-#define POLL_MS		 250
+constexpr int CONTENT_BYTES = 1000;
+constexpr int RANGE_OFFSET = 300;
+constexpr int RANGE_BYTES = 200;
+constexpr size_t MARKER_BYTES_MAX = 64 * 1024;
+constexpr size_t PIECE_BYTES = 256 * 1024;
+constexpr int VISIBLE_MS = 10000; /* how long a new object may be missing */
+constexpr int POLL_MS = 250;
 
-#define UNSUITABLE	 "Packhouse cannot use this store. "
-#define RENEW_SAS	 "Write a new SAS to bucket.credentials_file. No restart is needed."
+#define UNSUITABLE "Packhouse cannot use this store. "
+#define RENEW_SAS  "Write a new SAS to bucket.credentials_file. No restart is needed."
 
 struct probe {
 	struct bucket *bucket;

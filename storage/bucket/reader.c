@@ -9,8 +9,8 @@
  * A limit on connections would make requests wait for slow clients. Instead, when this many
  * readers are open, a new one closes the connection of a reader whose caller has stalled.
  */
-#define OPEN_READERS_MAX 256
-#define STALLED_MS	 10000
+constexpr int OPEN_READERS_MAX = 256;
+constexpr int STALLED_MS = 10000;
 
 struct bucket_reader {
 	struct bucket *bucket;

@@ -14,13 +14,13 @@
 #include "storage/bucket/bucket_private.h"
 #include "storage/bucket/config.h"
 
-#define BACKOFF_MIN_MS	 100
-#define BACKOFF_MAX_MS	 5000
-#define FAIL_FAST_MS	 400 /* the backoff after which a `fail_fast` request gives up */
-#define ERROR_BYTES_MAX	 ((size_t)64 * 1024)
-#define INLINE_BYTES_MAX ((size_t)64 * 1024) /* libcurl sends these with the headers */
-#define PIECE_BYTES	 ((size_t)4 * 1024 * 1024)
-#define STATUS_CLASSES	 5 /* none, 2xx, 3xx, 4xx, 5xx */
+constexpr int BACKOFF_MIN_MS = 100;
+constexpr int BACKOFF_MAX_MS = 5000;
+constexpr int FAIL_FAST_MS = 400; /* the backoff after which a `fail_fast` request gives up */
+constexpr size_t ERROR_BYTES_MAX = 64 * 1024;
+constexpr size_t INLINE_BYTES_MAX = 64 * 1024; /* libcurl sends these with the headers */
+constexpr size_t PIECE_BYTES = 4 * 1024 * 1024;
+constexpr int STATUS_CLASSES = 5; /* none, 2xx, 3xx, 4xx, 5xx */
 
 static const struct {
 	const char *method;

@@ -13,10 +13,10 @@
 #include "storage/bucket/bucket_private.h"
 
 #define CONTAINER_AGENT "http://169.254.170.2"
-#define RESPONSE_MAX	((size_t)64 * 1024)
-#define REQUEST_MS	CONNECT_TIMEOUT_MS
-#define LIFETIME_MAX_S	(7 * 86400)
-#define EXPIRED_MS	10000
+constexpr size_t RESPONSE_MAX = 64 * 1024;
+constexpr long REQUEST_MS = CONNECT_TIMEOUT_MS;
+constexpr int LIFETIME_MAX_S = 7 * 86400;
+constexpr int EXPIRED_MS = 10000;
 
 bool role_source_is(const char *name)
 {

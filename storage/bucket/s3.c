@@ -8,9 +8,9 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/bucket_private.h"
 
-#define DNS_LABEL_MAX 63
-#define KEY_LINES     "the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..."
-#define EMPTY_SHA256  "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+constexpr int DNS_LABEL_MAX = 63;
+#define KEY_LINES    "the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..."
+#define EMPTY_SHA256 "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 const char *s3_aws_url(struct arena *a, const char *service)
 {

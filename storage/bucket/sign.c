@@ -11,8 +11,8 @@
 #include "proto/model/digest.h"
 #include "storage/bucket/bucket_private.h"
 
-#define ALGORITHM  "AWS4-HMAC-SHA256"
-#define DATE_BYTES 8 /* a timestamp starts with YYYYMMDD */
+#define ALGORITHM "AWS4-HMAC-SHA256"
+constexpr int DATE_BYTES = 8; /* a timestamp starts with YYYYMMDD */
 
 static const char *timestamp_of(struct arena *a, const struct s3_signing *s)
 {

@@ -8,9 +8,9 @@
 
 #include "storage/bucket/bucket_private.h"
 
-#define DEPTH_MAX    16
-#define ELEMENTS_MAX 50000 /* a page of a listing has about 12,000 */
-#define TEXT_MAX     (64 * 1024)
+constexpr int DEPTH_MAX = 16;
+constexpr int ELEMENTS_MAX = 50000; /* a page of a listing has about 12,000 */
+constexpr int TEXT_MAX = 64 * 1024;
 
 struct builder {
 	XML_Parser parser;

@@ -9,7 +9,7 @@
 #include "storage/chunkstore/chunkstore_private.h"
 
 /* Free space, in segments, that is reserved for deletes and compaction. */
-#define RESERVE_SEGMENTS 4
+constexpr int RESERVE_SEGMENTS = 4;
 
 int chunkstore_open_dir(const char *dir, const struct chunkstore_options *o,
 			struct chunkstore **out)

@@ -25,13 +25,14 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/copy_check.h"
 
-#define GROUP_OPS	64
-#define READ_AHEAD	((size_t)1 << 20)
-#define DELETES_PERCENT 10   /* of all records; with more, the oldest segment is compacted */
-#define TIGHT_PERCENT	80   /* of the disk; above it, dead data is needed soon */
-#define TIGHT_SEGMENTS	4    /* likewise with less space than this for new data */
-#define PERCENT_MAX	95   /* the highest threshold for compaction */
-#define SEARCH_WINDOW	4096 /* segments */
+constexpr int GROUP_OPS = 64;
+constexpr size_t READ_AHEAD = 1 << 20;
+/* of all records; with more, the oldest segment is compacted */
+constexpr int DELETES_PERCENT = 10;
+constexpr int TIGHT_PERCENT = 80;   /* of the disk; above it, dead data is needed soon */
+constexpr int TIGHT_SEGMENTS = 4;   /* likewise with less space than this for new data */
+constexpr int PERCENT_MAX = 95;	    /* the highest threshold for compaction */
+constexpr int SEARCH_WINDOW = 4096; /* segments */
 
 struct compaction {
 	struct chunkstore *s;

@@ -11,7 +11,7 @@
 #include "proto/base/log.h"
 #include "proto/model/digest.h"
 
-#define PAGE_ENTRIES 512
+constexpr int PAGE_ENTRIES = 512;
 
 const unsigned char *chunkstore_intact_payload(const struct segment *segment,
 					       const struct index_entry *e,

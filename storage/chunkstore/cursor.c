@@ -17,7 +17,7 @@
 #include "proto/base/crc32c.h"
 #include "proto/model/digest.h"
 
-#define UNREADABLE 0xdb
+constexpr int UNREADABLE = 0xdb;
 
 bool segment_read_pages(struct disk_file *f, unsigned char *buf, uint64_t offset, size_t len)
 {

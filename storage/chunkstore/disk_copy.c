@@ -27,10 +27,10 @@
 #include "proto/base/file.h"
 #include "storage/chunkstore/cursor.h"
 
-#define BLOCK	   ((size_t)1 << 20)
-#define PASSES_MAX 1000
-#define ID_DIGITS  16
-#define DIRECTORY  (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+constexpr size_t BLOCK = 1 << 20;
+constexpr int PASSES_MAX = 1000;
+constexpr int ID_DIGITS = 16;
+#define DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
 /* Without `key`, the daemon's private key: a restored daemon enrolls a new one. */
 static const char *const state_files[] = {"identity", "keys", "epoch", "mark"};

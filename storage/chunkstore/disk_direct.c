@@ -16,10 +16,10 @@
 
 #include "storage/chunkstore/disk.h"
 
-#define DIRECT_BUFFER ((size_t)4 * 1024 * 1024)
-#define HUGE_PAGE     ((size_t)2 * 1024 * 1024)
-#define CACHE_LINE    ((size_t)64)
-#define PREFETCH      ((size_t)2048) /* bytes ahead of the copy */
+constexpr size_t DIRECT_BUFFER = 4 * 1024 * 1024;
+constexpr size_t HUGE_PAGE = 2 * 1024 * 1024;
+constexpr size_t CACHE_LINE = 64;
+constexpr size_t PREFETCH = 2048; /* bytes ahead of the copy */
 
 struct direct {
 	pthread_mutex_t lock;

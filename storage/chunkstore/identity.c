@@ -13,8 +13,8 @@
 #include "proto/base/hex.h"
 
 #define FILE_NAME    "identity"
-#define FILE_MAX     512
-#define HEX_SIZE     (2 * CHUNKSTORE_UUID_SIZE)
+constexpr int FILE_MAX = 512;
+constexpr int HEX_SIZE = 2 * CHUNKSTORE_UUID_SIZE;
 #define FORMAT_HEAD  "packhouse-disk "
 #define FORMAT_LINE  FORMAT_HEAD "1\n"
 #define CRC_LINE_LEN (sizeof("crc32c 01234567\n") - 1)

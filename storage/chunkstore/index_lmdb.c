@@ -23,10 +23,11 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/index.h"
 
-#define FORMAT	    1
-#define MAP_SIZE    ((size_t)64 << 30) /* address space, not memory: ~118 bytes an entry */
-#define READERS_MAX 1024
-#define KEY_SIZE    (CHUNK_DIGEST_SIZE + 8)
+constexpr int FORMAT = 1;
+/* address space, not memory: ~118 bytes an entry */
+constexpr size_t MAP_SIZE = (size_t)64 << 30;
+constexpr int READERS_MAX = 1024;
+constexpr int KEY_SIZE = CHUNK_DIGEST_SIZE + 8;
 
 struct lmdb_base {
 	struct index_base base;

@@ -14,8 +14,8 @@ struct memtable {
 	size_t count;
 };
 
-#define BITS_START 6
-#define BITS_MAX   24
+constexpr int BITS_START = 6;
+constexpr int BITS_MAX = 24;
 
 static size_t bucket_of(const struct memtable *d, const struct chunk_key *key)
 {

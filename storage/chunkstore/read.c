@@ -11,7 +11,7 @@
 #include "storage/chunkstore/chunkstore_private.h"
 
 /* Most generations of a digest that are tried. */
-#define GENS_MAX 16
+constexpr int GENS_MAX = 16;
 
 /* The header must be that of this copy; crcs: of all its blocks. */
 static int check_head(const unsigned char *head, const struct index_entry *e, uint64_t salt,

@@ -26,7 +26,7 @@
 
 static const char superblock_magic[8] = {'P', 'H', 'S', 'E', 'G', 'M', 'N', 'T'};
 static const char record_magic[4] = {'P', 'H', 'R', 'C'};
-#define ALGORITHM_SHA256 1
+constexpr int ALGORITHM_SHA256 = 1;
 
 static void put32(unsigned char *at, uint32_t value)
 {

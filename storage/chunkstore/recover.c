@@ -25,8 +25,8 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/chunkstore_private.h"
 
-#define PAGE_ENTRIES 1024
-#define UNFINISHED   1 /* the `len` of the marker of a segment that may be removed */
+constexpr int PAGE_ENTRIES = 1024;
+constexpr int UNFINISHED = 1; /* the `len` of the marker of a segment that may be removed */
 
 static int by_id(const void *a, const void *b)
 {

@@ -27,11 +27,11 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/copy_check.h"
 
-#define READ_AHEAD     ((size_t)1 << 20)
-#define FRESH_SECONDS  (6 * 3600)
-#define SAVE_SECONDS   60
+constexpr size_t READ_AHEAD = 1 << 20;
+constexpr int FRESH_SECONDS = 6 * 3600;
+constexpr int SAVE_SECONDS = 60;
 #define STATE_FILE     "scrub"
-#define STATE_TEXT_MAX 200
+constexpr int STATE_TEXT_MAX = 200;
 #define STATE_FORMAT   "scrub 1 %lld %llu %llu %llu %lld\n"
 
 struct scrub {

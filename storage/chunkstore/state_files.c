@@ -14,13 +14,13 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/chunkstore_private.h"
 
-#define TEXT_MAX  128
-#define POSITION  "mark 1 %" PRId64 " %" PRId64 " %" PRId64 " "
-#define EPOCH	  "epoch 1 %" PRId64 " "
+constexpr int TEXT_MAX = 128;
+#define POSITION "mark 1 %" PRId64 " %" PRId64 " %" PRId64 " "
+#define EPOCH	 "epoch 1 %" PRId64 " "
 
-#define KEYS_HEAD sizeof(int64_t)
-#define KEYS_CRC  sizeof(uint32_t)
-#define KEYS_MAX  (KEYS_HEAD + (size_t)PEER_LIST_MAX * PEER_ENTRY_BYTES + KEYS_CRC)
+constexpr size_t KEYS_HEAD = sizeof(int64_t);
+constexpr size_t KEYS_CRC = sizeof(uint32_t);
+constexpr size_t KEYS_MAX = KEYS_HEAD + (size_t)PEER_LIST_MAX * PEER_ENTRY_BYTES + KEYS_CRC;
 
 /* Loads a file's text without its checksum, or "" if the file is missing or damaged. */
 static void load(struct chunkstore *s, const char *file, char text[TEXT_MAX])

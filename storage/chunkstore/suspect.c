@@ -16,9 +16,9 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/copy_check.h"
 
-#define DELAY_MAX_S  3600
-#define PAGE_ENTRIES 64
-#define CALL_BYTES   ((uint64_t)256 << 20) /* after that, compaction and the scrub get a turn */
+constexpr int DELAY_MAX_S = 3600;
+constexpr int PAGE_ENTRIES = 64;
+constexpr uint64_t CALL_BYTES = 256 << 20; /* after that, compaction and the scrub get a turn */
 
 struct recheck {
 	struct chunkstore *s;

@@ -23,14 +23,14 @@
 #include "storage/client/client_private.h"
 #include "storage/client/get.h"
 
-#define POLL_MS	     2
-#define WAIT_MS	     peer_timeout_ms(5000) /* for another worker's fetch */
-#define FETCH_MS     peer_timeout_ms(15000)
-#define SLOW_MS	     peer_timeout_ms(2000) /* for a file operation, including its queue */
-#define PAUSE_MS     30000		   /* after a slow or failed one */
-#define FAILING_MS   300000		   /* how long M_CACHE_FAILING reports it */
-#define SWEEP_MAX_MS 600000
-#define OPEN_THREADS 2
+constexpr int POLL_MS = 2;
+#define WAIT_MS	 peer_timeout_ms(5000) /* for another worker's fetch */
+#define FETCH_MS peer_timeout_ms(15000)
+#define SLOW_MS	 peer_timeout_ms(2000) /* for a file operation, including its queue */
+constexpr int PAUSE_MS = 30000;	       /* after a slow or failed one */
+constexpr int FAILING_MS = 300000;     /* how long M_CACHE_FAILING reports it */
+constexpr int SWEEP_MAX_MS = 600000;
+constexpr int OPEN_THREADS = 2;
 
 struct fetch {
 	struct job *job;

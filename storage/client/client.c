@@ -14,10 +14,10 @@
 #include "storage/client/cache.h"
 #include "storage/client/client_private.h"
 
-#define PROBLEM_LOG_MS 1000
-#define TICK_MS	       250
-#define STALE_TELL_MS  1000
-#define FEW_NODES      4
+constexpr int PROBLEM_LOG_MS = 1000;
+constexpr int TICK_MS = 250;
+constexpr int STALE_TELL_MS = 1000;
+constexpr int FEW_NODES = 4;
 
 /* After a key rotation, one node reconnects in each tick, which spreads out the handshakes. */
 static void renew_one(struct store_client *c, int64_t now)

@@ -18,7 +18,7 @@
 #include "storage/client/cache.h"
 #include "storage/client/client_private.h"
 
-#define GET_TRIES 3
+constexpr int GET_TRIES = 3;
 
 struct
 try {
@@ -128,7 +128,7 @@ static void on_verified(struct rpc *a, int, const struct wire_reply *, struct zm
 	free(a);
 }
 
-#define VERIFY_TIMEOUT_MS 10000
+constexpr int VERIFY_TIMEOUT_MS = 10000;
 
 static void notify_bad(struct store_get *g, struct node *n)
 {

@@ -19,7 +19,7 @@
 
 #define RESPONSE_MS peer_timeout_ms(3000)
 /* Most blocks verified per send. Whatever the socket does not accept is verified again. */
-#define CHECKED_BLOCKS 16
+constexpr int CHECKED_BLOCKS = 16;
 
 struct local_replica {
 	struct wire_pair pair;

@@ -7,7 +7,7 @@
 
 #include "storage/client/client_private.h"
 
-#define RETRY_MS 5000
+constexpr int RETRY_MS = 5000;
 
 void local_link_close(struct local_link *k)
 {

@@ -14,7 +14,7 @@
 #include "proto/base/log.h"
 #include "storage/client/client_private.h"
 
-#define DNS_NAME_MAX 256
+constexpr int DNS_NAME_MAX = 256;
 
 void locator_init(struct node *n)
 {

@@ -13,8 +13,8 @@
 
 #include "storage/client/client_private.h"
 
-#define PAGE_SIZE_MIN ((size_t)4096) /* some kernels have larger ones */
-#define PAGES_MAX     (WIRE_CHUNK_MAX / PAGE_SIZE_MIN + 1)
+constexpr size_t PAGE_SIZE_MIN = 4096; /* some kernels have larger ones */
+constexpr size_t PAGES_MAX = WIRE_CHUNK_MAX / PAGE_SIZE_MIN + 1;
 
 static thread_local sigjmp_buf sigbus_return;
 static thread_local volatile sig_atomic_t guarded;

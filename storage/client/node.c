@@ -19,12 +19,12 @@
 #include "proto/base/address.h"
 #include "storage/client/client_private.h"
 
-#define HEDGE_MIN_MS	   20
-#define HEDGE_MAX_MS	   1000
-#define HEDGE_UNKNOWN_MS   100
-#define LATENCY_OLD_MS	   5000
-#define NODE_RENEW_MS	   30000
-#define NODE_AGAIN_MS	   5000
+constexpr int HEDGE_MIN_MS = 20;
+constexpr int HEDGE_MAX_MS = 1000;
+constexpr int HEDGE_UNKNOWN_MS = 100;
+constexpr int LATENCY_OLD_MS = 5000;
+constexpr int NODE_RENEW_MS = 30000;
+constexpr int NODE_AGAIN_MS = 5000;
 #define PADDED_PING_MS	   peer_timeout_ms(15000)
 #define HEALTHY_GATEWAY_MS peer_timeout_ms(9000)
 

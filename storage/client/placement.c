@@ -9,7 +9,7 @@
 #include "proto/base/err.h"
 
 /* Below this, differences of latency are noise. */
-#define LATENCY_FLOOR_US 500
+constexpr int LATENCY_FLOOR_US = 500;
 
 static int64_t expected_wait(const struct read_source *c)
 {

@@ -36,12 +36,12 @@
 #include "storage/client/placement.h"
 
 /* If the quorum is not reached after this time, spares are used for copies in flight. */
-#define PUT_SLOW_MS 1000
+constexpr int PUT_SLOW_MS = 1000;
 /* How long a put waits for the new map after a refusal. */
 #define PUT_MAP_WAIT_MS peer_timeout_ms(5000)
 /* Over loopback, a write link's round trip costs less than CURVE does for more bytes than this.
  */
-#define PUT_LOOPBACK_MIN (64 << 10)
+constexpr int PUT_LOOPBACK_MIN = 64 << 10;
 
 struct listener {
 	void (*fn)(void *arg, int rc);

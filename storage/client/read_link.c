@@ -12,12 +12,12 @@
 #include "proto/wire/frame.h"
 #include "storage/client/client_private.h"
 
-#define CONNECT_MS   peer_timeout_ms(5000)
-#define RECONNECT_MS 1000
+#define CONNECT_MS peer_timeout_ms(5000)
+constexpr int RECONNECT_MS = 1000;
 /* The retry delay after a failed attempt. A firewall may be blocking the port. */
-#define FAILED_RETRY_MS 30000
+constexpr int FAILED_RETRY_MS = 30000;
 /* How long reads wait for a port that has worked before. */
-#define REOPEN_MS 200
+constexpr int REOPEN_MS = 200;
 
 void read_link_init(struct node *n)
 {

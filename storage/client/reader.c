@@ -27,20 +27,20 @@
 #include "storage/client/reader_private.h"
 
 /* A reader's first piece, and every one while the pool is contended; then they double. */
-#define PIECE_FIRST ((uint32_t)256 * 1024)
+constexpr uint32_t PIECE_FIRST = 256 * 1024;
 /* For fewer bytes neither a file nor looking ahead is worth it. */
-#define LARGE ((uint64_t)256 * 1024)
+constexpr uint64_t LARGE = 256 * 1024;
 /* From this size on, a blob enters the chunk cache only when a second client pulls it. */
-#define LARGE_BLOB ((uint64_t)64 * 1024 * 1024)
+constexpr uint64_t LARGE_BLOB = 64 * 1024 * 1024;
 /* From this length on, a read looks further ahead. */
-#define LONG_READ ((uint64_t)32 * 1024 * 1024)
+constexpr uint64_t LONG_READ = 32 * 1024 * 1024;
 /* The window grows by one piece for each chunk that has been read, up to this size. */
-#define WINDOW_MAX 12
-#define STALL_MS   500
+constexpr int WINDOW_MAX = 12;
+constexpr int STALL_MS = 500;
 /* Pieces without read-ahead after a stall. They exceed what a slow client's socket buffers. */
-#define ON_DEMAND_PIECES 32
+constexpr int ON_DEMAND_PIECES = 32;
 /* A rewind adds this many single blocks before them, so that the next one discards little. */
-#define SINGLE_BLOCK_PIECES 16
+constexpr int SINGLE_BLOCK_PIECES = 16;
 
 enum piece_state { PIECE_PLANNED, PIECE_ASKED, PIECE_READY };
 

@@ -9,12 +9,12 @@
 #include "proto/base/log.h"
 #include "storage/client/client_private.h"
 
-#define CONNECT_MS   peer_timeout_ms(5000)
-#define RECONNECT_MS 1000
+#define CONNECT_MS peer_timeout_ms(5000)
+constexpr int RECONNECT_MS = 1000;
 /* The retry delay after a failed attempt. A firewall may be blocking the port. */
-#define FAILED_RETRY_MS 30000
+constexpr int FAILED_RETRY_MS = 30000;
 /* How long PUTs wait for a new connection, rounded up to a tick. */
-#define OPEN_WAIT_MS 200
+constexpr int OPEN_WAIT_MS = 200;
 
 bool write_link_up(const struct node *n)
 {

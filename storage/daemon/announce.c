@@ -26,7 +26,7 @@
 #include "storage/daemon/keyring.h"
 #include "storage/daemon/threads/checkpointer.h"
 
-#define MISSED_MS 60000 /* a keeper that was replaced is there again by then */
+constexpr int MISSED_MS = 60000; /* a keeper that was replaced is there again by then */
 
 struct keeper {
 	struct announcer *announcer;

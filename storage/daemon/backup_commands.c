@@ -27,8 +27,8 @@
 #include "storage/chunkstore/identity.h"
 #include "storage/daemon/threads/database_reserve.h"
 
-#define PROGRESS_SECONDS 10
-#define EXIT_USAGE	 2
+constexpr int PROGRESS_SECONDS = 10;
+constexpr int EXIT_USAGE = 2;
 
 struct entry {
 	struct chunk_key key;

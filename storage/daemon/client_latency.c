@@ -4,10 +4,10 @@
 #include <math.h>
 #include <string.h>
 
-#define PERIOD_MS   10000
-#define SAMPLES_MIN 20
+constexpr int PERIOD_MS = 10000;
+constexpr int SAMPLES_MIN = 20;
 /* Buckets per doubling of the latency. */
-#define PER_DOUBLING 4
+constexpr int PER_DOUBLING = 4;
 
 static void rotate_periods(struct client_latency *t, int64_t now_ms)
 {

@@ -13,9 +13,9 @@
 #include "proto/settings/settings.h"
 #include "storage/daemon/restart.h"
 
-#define TICKS	      6 /* per storage.disk_timeout */
-#define FAILURES_MAX  3
-#define REOPEN_MAX_MS 3600000 /* longer than the default keeper.out_after */
+constexpr int TICKS = 6; /* per storage.disk_timeout */
+constexpr int FAILURES_MAX = 3;
+constexpr int REOPEN_MAX_MS = 3600000; /* longer than the default keeper.out_after */
 
 /* Returns the fault, or NULL. *cause is its error code, or 0. */
 static const char *find_fault(struct disk_health *h, int *cause)

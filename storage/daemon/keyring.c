@@ -16,14 +16,14 @@
 #include "proto/settings/settings.h"
 #include "storage/chunkstore/state_files.h"
 
-#define KEEPER_KEYS_MAX 64
+constexpr int KEEPER_KEYS_MAX = 64;
 /*
  * After a rotation: the polling interval, the time for in-flight requests to finish, and the
  * attempts to listen again before an error is logged.
  */
-#define TICK_MS	  10
-#define DRAIN_MS  3000
-#define TRIES_MAX 500
+constexpr int TICK_MS = 10;
+constexpr int DRAIN_MS = 3000;
+constexpr int TRIES_MAX = 500;
 
 struct keyring {
 	struct server *server;

@@ -18,9 +18,9 @@
 #include "proto/wire/local.h"
 #include "storage/daemon/server.h"
 
-#define CLIENTS_MAX	1024
-#define LOOKUPS_MAX	64
-#define ACCEPT_RETRY_MS 5000
+constexpr int CLIENTS_MAX = 1024;
+constexpr int LOOKUPS_MAX = 64;
+constexpr int ACCEPT_RETRY_MS = 5000;
 
 struct local_client {
 	struct local_reads *reads;

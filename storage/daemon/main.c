@@ -44,10 +44,10 @@
 #include "storage/daemon/threads/maintenance_thread.h"
 #include "storage/daemon/write_port.h"
 
-#define CHECKPOINT_BYTES (64u << 20)
-#define DRAIN_MS	 5000
-#define DRAIN_TICK_MS	 50
-#define REOPEN_MS	 5000
+constexpr unsigned CHECKPOINT_BYTES = 64u << 20;
+constexpr int DRAIN_MS = 5000;
+constexpr int DRAIN_TICK_MS = 50;
+constexpr int REOPEN_MS = 5000;
 
 static const char usage[] =
 	"usage: packhouse-storage [--config FILE] [--key=value]…\n"

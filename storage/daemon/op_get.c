@@ -13,7 +13,7 @@
 #include "proto/base/metrics.h"
 #include "storage/daemon/server.h"
 
-#define READ_TRIES 3
+constexpr int READ_TRIES = 3;
 
 struct get_state {
 	unsigned char *bytes;

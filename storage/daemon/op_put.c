@@ -23,7 +23,7 @@
 #include "storage/daemon/write_port.h"
 
 /* So many bytes are verified on the loop, with a SHA-256 in some 10 µs. */
-#define VERIFY_HERE_MAX 16384
+constexpr int VERIFY_HERE_MAX = 16384;
 
 static void on_reserved(void *arg, int rc, uint64_t ticket)
 {

@@ -9,10 +9,10 @@
 
 #include "proto/async/zkeys.h"
 
-#define PEERS_MAX     1024
-#define PEERS_TICK_MS 5000
+constexpr int PEERS_MAX = 1024;
+constexpr int PEERS_TICK_MS = 5000;
 /* Messages in flight: each PULL has one GET at a time, and keepers order dozens at once. */
-#define PEERS_HWM 512
+constexpr int PEERS_HWM = 512;
 
 struct peer_wait {
 	struct waiter waiter;

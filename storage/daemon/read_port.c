@@ -35,10 +35,10 @@
 #include "storage/daemon/reads/recent_reads.h"
 #include "storage/daemon/server.h"
 
-#define READERS_MAX  4096
-#define PIECES_MAX   64 /* per reader; its connection is paused at this limit */
-#define BACKLOG	     1024
-#define SWEEP_MS     5000
+constexpr int READERS_MAX = 4096;
+constexpr int PIECES_MAX = 64; /* per reader; its connection is paused at this limit */
+constexpr int BACKLOG = 1024;
+constexpr int SWEEP_MS = 5000;
 #define HANDSHAKE_MS peer_timeout_ms(10000)
 
 struct reader {

@@ -10,7 +10,7 @@
 
 #include "proto/settings/settings.h"
 
-#define BUCKETS 64
+constexpr int BUCKETS = 64;
 
 struct ticket {
 	uint64_t id;

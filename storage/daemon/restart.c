@@ -20,9 +20,9 @@
 #include "proto/base/log.h"
 #include "storage/chunkstore/chunkstore.h"
 
-#define VARIABLE  "STORAGE_RESTARTS"
-#define COUNT_MAX 9	 /* the value has one digit for each count */
-#define STABLE_MS 600000 /* a run that is healthy for this long clears the history */
+#define VARIABLE "STORAGE_RESTARTS"
+constexpr int COUNT_MAX = 9;	  /* the value has one digit for each count */
+constexpr int STABLE_MS = 600000; /* a run that is healthy for this long clears the history */
 
 static char **arguments;
 static char history[] = VARIABLE "=00";

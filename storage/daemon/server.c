@@ -21,7 +21,7 @@
 #include "storage/daemon/keyring.h"
 #include "storage/daemon/write_port.h"
 
-#define RESUME_CHECK_MS 5
+constexpr int RESUME_CHECK_MS = 5;
 
 enum socket_kind { CONTROL = 1, BULK = 2 };
 

@@ -20,8 +20,8 @@
 #include "proto/settings/settings.h"
 #include "storage/daemon/keyring.h"
 
-#define TOKENS	 1024 /* a new token replaces the oldest one */
-#define SWEEP_MS 1000
+constexpr int TOKENS = 1024; /* a new token replaces the oldest one */
+constexpr int SWEEP_MS = 1000;
 
 struct token {
 	unsigned char bytes[PEER_TOKEN_BYTES];

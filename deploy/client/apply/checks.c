@@ -11,7 +11,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define TEAM_DEPTH_MAX 32
+constexpr int TEAM_DEPTH_MAX = 32;
 
 static struct object *membership(struct object *org, const char *login)
 {

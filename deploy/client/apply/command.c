@@ -8,7 +8,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define EXIT_DRIFT 2
+constexpr int EXIT_DRIFT = 2;
 
 static void stop_with(const char *reason)
 {

@@ -9,8 +9,8 @@
 #include "deploy/client/apply/schema.h"
 #include "proto/base/plain_text.h"
 
-#define SECRET_MAX	    (256 << 10)
-#define DIRECTORY_DEPTH_MAX 8
+constexpr int SECRET_MAX = 256 << 10;
+constexpr int DIRECTORY_DEPTH_MAX = 8;
 
 bool is_authoritative, declares_site_admins, declares_auditors;
 

@@ -6,7 +6,7 @@
 
 #include "deploy/client/resources.h"
 
-#define KINDS_MAX 64
+constexpr int KINDS_MAX = 64;
 
 static void *by_id; /* for tsearch() */
 static struct object *first[KINDS_MAX], *last[KINDS_MAX];

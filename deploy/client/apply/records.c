@@ -6,8 +6,8 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define BATCH_MAX  100
-#define BATCH_SIZE (256 << 10) /* bytes of secrets; one more object may have as many */
+constexpr int BATCH_MAX = 100;
+constexpr int BATCH_SIZE = 256 << 10; /* bytes of secrets; one more object may have as many */
 
 static const char *configuration;
 static json_t *own;	/* the records with this configuration's name: {scope: {id: record}} */

@@ -12,8 +12,8 @@
 
 /* SIGKILL leaves the temporary token active, so it is short-lived, and a long run replaces it.
  */
-#define HELPER_TOKEN_MS	  (15 * 60 * 1000LL)
-#define HELPER_RENEWAL_MS (5 * 60 * 1000LL)
+constexpr long long HELPER_TOKEN_MS = 15 * 60 * 1000LL;
+constexpr long long HELPER_RENEWAL_MS = 5 * 60 * 1000LL;
 
 static json_t *responses; /* by path */
 static json_t *sections;  /* the API objects by name, by row and path */

@@ -6,8 +6,8 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define VALUE_MAX	  60 /* bytes of a list that is printed as a whole */
-#define MINIMUM_AGE_MAX_S (3650 * DAY_MS / 1000)
+constexpr int VALUE_MAX = 60; /* bytes of a list that is printed as a whole */
+constexpr long long MINIMUM_AGE_MAX_S = 3650 * DAY_MS / 1000;
 
 static const char *const verbs[] = {
 	[ACTION_NONE] = "unchanged", [ACTION_CREATE] = "create",   [ACTION_UPDATE] = "update",

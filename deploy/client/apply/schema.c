@@ -5,7 +5,7 @@
 
 #include "deploy/client/apply/objects.h"
 
-#define REFERENCES_MAX 32
+constexpr int REFERENCES_MAX = 32;
 #define KEYWORDS                                                                           \
 	"type enum const default description pattern minimum maximum minLength maxLength " \
 	"minItems maxItems minProperties maxProperties required x-unit x-format x-default"

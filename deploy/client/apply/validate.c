@@ -5,8 +5,8 @@
 #include "deploy/client/apply/plan.h"
 #include "deploy/client/output.h"
 
-#define REQUESTS_MAX 5000 /* of POST /dry-runs */
-#define ATTEMPTS     3
+constexpr int REQUESTS_MAX = 5000; /* of POST /dry-runs */
+constexpr int ATTEMPTS = 3;
 
 struct change {
 	const struct object *object;

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <yaml.h>
 
-#define REJECTIONS_MAX 50
+constexpr int REJECTIONS_MAX = 50;
 
 struct reader {
 	yaml_parser_t parser;

@@ -7,8 +7,8 @@
 #include "deploy/client/output.h"
 #include "proto/json/cluster_text.h"
 
-#define WAIT_S		 2
-#define FAILED_POLLS_MAX 30
+constexpr int WAIT_S = 2;
+constexpr int FAILED_POLLS_MAX = 30;
 
 /* Without a body, it lists the daemons. */
 static json_t *send_action(const json_t *body)

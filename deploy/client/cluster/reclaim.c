@@ -5,8 +5,8 @@
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
 
-#define ROUTE	   "manage/v1/storage/reclaim"
-#define WAIT_MAX_S 15
+#define ROUTE "manage/v1/storage/reclaim"
+constexpr int WAIT_MAX_S = 15;
 
 /* A purge takes a few seconds to pass through garbage collection and to reach the standbys. */
 static json_t *get_preview(void)

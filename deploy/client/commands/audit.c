@@ -11,10 +11,10 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define POLL_S	      2
-#define BACKOFF_MAX_S 30
-#define WAIT_MAX_S    3600
-#define ID_DIGITS_MAX 17
+constexpr int POLL_S = 2;
+constexpr int BACKOFF_MAX_S = 30;
+constexpr int WAIT_MAX_S = 3600;
+constexpr int ID_DIGITS_MAX = 17;
 
 static const char *as_time(const json_t *ms)
 {

@@ -8,7 +8,7 @@
 #include "deploy/client/resources.h"
 #include "proto/base/plain_text.h"
 
-#define ADVISORY_MAX (16 << 20)
+constexpr int ADVISORY_MAX = 16 << 20;
 
 static const char *blocks_path(void)
 {

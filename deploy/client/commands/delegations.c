@@ -3,7 +3,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define IDS_MAX 100 /* in one request */
+constexpr int IDS_MAX = 100; /* in one request */
 
 static const char *delegations_path(void)
 {

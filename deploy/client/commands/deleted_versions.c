@@ -5,7 +5,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define IDS_MAX 1000 /* in one request */
+constexpr int IDS_MAX = 1000; /* in one request */
 
 static json_t *deletion_runs(void)
 {

@@ -7,8 +7,8 @@
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
 
-#define DIRECTORIES  "admin/directories"
-#define WAIT_SECONDS 900
+#define DIRECTORIES "admin/directories"
+constexpr int WAIT_SECONDS = 900;
 
 static const char *directory_path(void)
 {

@@ -8,7 +8,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 
-#define BATCH_SIZE 100
+constexpr int BATCH_SIZE = 100;
 /* No image has this digest. The registry still reports whether the name is one of its own. */
 #define NO_DIGEST "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 

@@ -9,8 +9,8 @@
 #include "deploy/client/resources.h"
 #include "proto/settings/value.h"
 
-#define WAIT_MAX_MS    DAY_MS
-#define EXIT_UNCHECKED 2
+constexpr long long WAIT_MAX_MS = DAY_MS;
+constexpr int EXIT_UNCHECKED = 2;
 
 /* The path of the version that the operands name. */
 static const char *version_path(void)

@@ -8,7 +8,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define UNSCANNED_MAX 1000 /* the registry stops counting here */
+constexpr int UNSCANNED_MAX = 1000; /* the registry stops counting here */
 #define OUTDATED \
 	"the vulnerability database is outdated, so recent vulnerabilities may be missing"
 

@@ -8,9 +8,9 @@
 #include "proto/http/transfer.h"
 
 #define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
-#define PAGE_SIZE	100
-#define PAGE_BYTES_MAX	(64L << 20)
-#define TIMEOUT_S	60L
+constexpr int PAGE_SIZE = 100;
+constexpr long PAGE_BYTES_MAX = 64L << 20;
+constexpr long TIMEOUT_S = 60L;
 
 /* The API has its own CA and token, and is never reached through a proxy. */
 static CURL *connect_to_api(void)

@@ -10,8 +10,8 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define POLL_MIN_MS 100
-#define POLL_MAX_MS 5000
+constexpr int POLL_MIN_MS = 100;
+constexpr int POLL_MAX_MS = 5000;
 
 /* The options of `remote add` and `remote set` that map to one field each. */
 static const struct option_field SETTINGS[] = {

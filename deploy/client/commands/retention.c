@@ -7,7 +7,7 @@
 #include "deploy/client/resources.h"
 #include "proto/settings/value.h"
 
-#define MINIMUM_AGE_MAX (3650 * DAY_MS)
+constexpr long long MINIMUM_AGE_MAX = 3650 * DAY_MS;
 
 static const char *retention_path(void)
 {

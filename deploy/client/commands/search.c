@@ -5,7 +5,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define SEARCH_MAX 100
+constexpr int SEARCH_MAX = 100;
 
 static const char *as_package_name(const json_t *package)
 {

@@ -8,8 +8,8 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define VERDICT_WAIT_S 600
-#define WAITING_SHOWN  3
+constexpr int VERDICT_WAIT_S = 600;
+constexpr int WAITING_SHOWN = 3;
 
 static const char *as_waiting_image(const json_t *image)
 {

@@ -8,7 +8,7 @@
 #include "deploy/client/resources.h"
 #include "proto/settings/value.h"
 
-#define DAYS_MAX 36500
+constexpr int DAYS_MAX = 36500;
 
 static bool is_own(const char *login)
 {

@@ -7,9 +7,9 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define TAGS	      "metadata.container.tags"
-#define IDS_MAX	      1000 /* in one request for bulk deletion */
-#define PLATFORMS_MAX 100  /* that the API lists for a version */
+#define TAGS "metadata.container.tags"
+constexpr int IDS_MAX = 1000;	   /* in one request for bulk deletion */
+constexpr int PLATFORMS_MAX = 100; /* that the API lists for a version */
 
 static const char *stored_size(const json_t *version)
 {
@@ -469,7 +469,7 @@ static void mention_remaining_parts(const json_t *plan, json_t *images)
 		       counted(json_object_size(left), "part"), operand(0));
 }
 
-#define HOLDS_READ 100
+constexpr int HOLDS_READ = 100;
 
 /* A hold on a part, or one that `holds` lacks, gets the general explanation. */
 static const char *why_held(const json_t *holds, const char *digest)

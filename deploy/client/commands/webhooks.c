@@ -6,7 +6,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define PING_WAIT_S 30
+constexpr int PING_WAIT_S = 30;
 
 static const char *hooks_path(void)
 {

@@ -7,7 +7,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
-#define DEFAULT_ROWS	   50
+constexpr int DEFAULT_ROWS = 50;
 #define NO_COMMON_PLATFORM "the versions have no platform in common"
 
 struct compared {

@@ -12,11 +12,11 @@
 #include "deploy/client/import/import.h"
 #include "deploy/client/resources.h"
 
-#define TOKEN_MS    (15 * 60 * 1000LL)
-#define RENEWAL_S   300
-#define IDLE_POLLS  150 /* of two seconds each */
-#define RETRIES	    3
-#define DELAY_MAX_S 300 /* an idle rule expires after 600 */
+constexpr long long TOKEN_MS = 15 * 60 * 1000LL;
+constexpr int RENEWAL_S = 300;
+constexpr int IDLE_POLLS = 150; /* of two seconds each */
+constexpr int RETRIES = 3;
+constexpr int DELAY_MAX_S = 300; /* an idle rule expires after 600 */
 #define OWN_ACCOUNTS_ONLY                                                 \
 	"--allow-private-network applies only to accounts that you own; " \
 	"add the target's address to gateway.remote_networks instead"

@@ -1,7 +1,7 @@
 /* Has the gateways copy a repository's images in batches, in the source's push order. */
 #include "deploy/client/import/import.h"
 
-#define BATCH_SIZE 50
+constexpr int BATCH_SIZE = 50;
 
 /* Returns the entry of a batch for a compared image. */
 static json_t *describe_image(const struct repository *r, const json_t *image)

@@ -11,13 +11,13 @@
 #include "deploy/client/resources.h"
 #include "proto/json/pattern_marks.h"
 
-#define PENDING	   "pending"  /* its request may or may not have been carried out */
-#define OFFERED	   "offered"  /* a configuration file has it; the administrator decides */
-#define IMPORTED   "imported" /* it has existed here because of an import or a file */
-#define KEPT	   "kept"     /* it existed before, or --keep-access has accepted it */
-#define REMOVED	   "removed"  /* --prune has removed it, so the source can grant it again */
+#define PENDING	 "pending"  /* its request may or may not have been carried out */
+#define OFFERED	 "offered"  /* a configuration file has it; the administrator decides */
+#define IMPORTED "imported" /* it has existed here because of an import or a file */
+#define KEPT	 "kept"	    /* it existed before, or --keep-access has accepted it */
+#define REMOVED	 "removed"  /* --prune has removed it, so the source can grant it again */
 
-#define RECORD_MAX 2000 /* bytes of a value in admin/import/state */
+constexpr int RECORD_MAX = 2000; /* bytes of a value in admin/import/state */
 
 static struct entry *entries, **last = &entries;
 static json_t *wanted, *complete_lists; /* sets of keys and of names */

@@ -10,13 +10,13 @@
 #include "proto/http/transfer.h"
 #include "proto/model/base64.h"
 
-#define CONNECT_TIMEOUT_S 30L
-#define PROBE_TIMEOUT_S	  30L
-#define REQUEST_TIMEOUT_S 300L
-#define REDIRECTS_MAX	  10L
-#define PAGE_BYTES_MAX	  (64L << 20)
-#define ELEMENTS_MAX	  1000000
-#define HUB_RENEWAL_S	  300 /* a token of Docker Hub is valid for ten minutes */
+constexpr long CONNECT_TIMEOUT_S = 30L;
+constexpr long PROBE_TIMEOUT_S = 30L;
+constexpr long REQUEST_TIMEOUT_S = 300L;
+constexpr long REDIRECTS_MAX = 10L;
+constexpr long PAGE_BYTES_MAX = 64L << 20;
+constexpr int ELEMENTS_MAX = 1000000;
+constexpr int HUB_RENEWAL_S = 300; /* a token of Docker Hub is valid for ten minutes */
 
 static CURL *connection;
 static struct curl_slist *api_headers;

@@ -6,8 +6,8 @@
 
 /* A search costs one request for each manifest of the source. Unless --signatures names them,
  * the candidates must stay within one of these limits. */
-#define SEARCHED_REPOSITORIES_MAX 3
-#define SEARCH_REQUESTS_MAX	  10000
+constexpr int SEARCHED_REPOSITORIES_MAX = 3;
+constexpr int SEARCH_REQUESTS_MAX = 10000;
 
 /* Precedes the package in the key of a record that has the repository's name. */
 #define SOURCE_KEY "source "

@@ -5,7 +5,7 @@
  */
 #include "deploy/client/import/import.h"
 
-#define TOKEN_DAYS 30
+constexpr int TOKEN_DAYS = 30;
 
 static json_t *owners; /* by name */
 

@@ -8,14 +8,14 @@
 #include "deploy/client/url.h"
 #include "proto/model/name.h"
 
-#define DIGITS		 "0123456789"
-#define ALNUM		 "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
-#define UNIX_TIME_MIN	 1000000000
-#define RECORD_MAX	 2000
-#define WILDCARDS_MAX	 8
-#define PATTERN_MAX	 128
-#define ALTERNATIVES_MAX 20
-#define HASH_DIGITS	 32
+#define DIGITS "0123456789"
+#define ALNUM  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS
+constexpr int UNIX_TIME_MIN = 1000000000;
+constexpr int RECORD_MAX = 2000;
+constexpr int WILDCARDS_MAX = 8;
+constexpr int PATTERN_MAX = 128;
+constexpr int ALTERNATIVES_MAX = 20;
+constexpr int HASH_DIGITS = 32;
 
 static bool is_number(const char *text)
 {

@@ -19,8 +19,8 @@
 #include "deploy/client/credentials.h"
 #include "deploy/client/import/import.h"
 
-#define RECORDS_PER_REQUEST 250
-#define MIGRATED_FILES	    "migrated files"
+constexpr int RECORDS_PER_REQUEST = 250;
+#define MIGRATED_FILES "migrated files"
 
 typedef json_t *line_parser(const char *line);
 

@@ -2,8 +2,8 @@
 #include "deploy/client/import/import.h"
 #include "deploy/client/progress.h"
 
-#define EXAMPLES_MAX 3
-#define ID_DIGITS    12
+constexpr int EXAMPLES_MAX = 3;
+constexpr int ID_DIGITS = 12;
 
 static const char *const NOT_IMPORTED[] = {
 	[KIND_GITHUB] = ("per-package permissions and download counts, "

@@ -10,13 +10,13 @@
 #include "deploy/client/credentials.h"
 #include "deploy/client/import/import.h"
 
-#define STATE_PATH	  "admin/import/state"
-#define RENEWAL_S	  10
-#define RETRY_PAUSE_S	  2
-#define RETRIES		  60
-#define CLEANUP_RETRIES	  2
-#define ANNOUNCED_PAUSE_S 30
-#define EXIT_INTERRUPTED  130
+#define STATE_PATH "admin/import/state"
+constexpr int RENEWAL_S = 10;
+constexpr int RETRY_PAUSE_S = 2;
+constexpr int RETRIES = 60;
+constexpr int CLEANUP_RETRIES = 2;
+constexpr int ANNOUNCED_PAUSE_S = 30;
+constexpr int EXIT_INTERRUPTED = 130;
 
 static volatile sig_atomic_t interrupted;
 static enum { STARTING, RUNNING, ENDING } phase;

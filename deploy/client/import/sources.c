@@ -2,7 +2,7 @@
 #include "deploy/client/import/import.h"
 #include "deploy/client/url.h"
 
-#define PARTS_MAX 1000000
+constexpr int PARTS_MAX = 1000000;
 
 static void select_operand(size_t index)
 {

@@ -5,10 +5,11 @@
  */
 #include "deploy/client/import/import.h"
 
-#define RULE_PATTERN	    "packhouse-import" /* rule_import_expired() looks for it too */
-#define IMAGES_PER_STEP	    100
-#define IDLE_POLLS_MAX	    150
-#define GUESSED_DELAY_MAX_S 60 /* what a gateway reports for a rate limit without an end */
+#define RULE_PATTERN "packhouse-import" /* rule_import_expired() looks for it too */
+constexpr int IMAGES_PER_STEP = 100;
+constexpr int IDLE_POLLS_MAX = 150;
+/* what a gateway reports for a rate limit without an end */
+constexpr int GUESSED_DELAY_MAX_S = 60;
 
 static json_t *rule; /* as the API returns it */
 static json_t *token_service;

@@ -12,8 +12,8 @@
 
 #define PROGRAM	    "packhouse-credential-provider"
 #define API_VERSION "credentialprovider.kubelet.k8s.io/v1"
-#define REQUEST_MAX (1024 * 1024) /* it can include the service account's annotations */
-#define TIMEOUT_S   60
+constexpr int REQUEST_MAX = 1024 * 1024; /* it can include the service account's annotations */
+constexpr int TIMEOUT_S = 60;
 
 /* The kubelet copies standard error into its log. */
 static int fail(const char *message)

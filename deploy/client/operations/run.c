@@ -9,7 +9,7 @@
 #include "proto/json/check_text.h"
 
 #define POLL_MS(polls) ((polls) < 20 ? 500 : 5000)
-#define POLLS_MAX      17280 /* a day */
+constexpr int POLLS_MAX = 17280; /* a day */
 
 static json_t *wait_for_operation(const char *path, json_t *operation)
 {

@@ -15,8 +15,8 @@
 #include "proto/problems/problems.h"
 #include "proto/settings/rows.h"
 
-#define FILE_MAX ((size_t)1024 * 1024)
-#define MARKER	 "<!-- table: "
+constexpr size_t FILE_MAX = 1024 * 1024;
+#define MARKER "<!-- table: "
 
 static const struct metric_row {
 	const char *kind, *name, *label, *help;

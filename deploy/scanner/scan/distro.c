@@ -10,8 +10,8 @@
 #include "deploy/scanner/database.h"
 #include "deploy/scanner/tool_output.h"
 
-#define RESULTS_MAX	 1000
-#define RELEASE_TEXT_MAX 100
+constexpr int RESULTS_MAX = 1000;
+constexpr int RELEASE_TEXT_MAX = 100;
 
 static json_t *results; /* true or false, by the database's build time and grype's argument */
 

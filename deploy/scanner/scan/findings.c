@@ -12,13 +12,13 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/json/json_arena.h"
 
-#define MATCHES_MAX	 200000
-#define ALL_MATCHES_MAX	 ((size_t)128 << 20)
-#define ID_MAX		 200
-#define ALIASES_MAX	 200
-#define VERSION_TEXT_MAX 1024
-#define URL_MAX		 1024
-#define SUMMARY_MAX	 500
+constexpr int MATCHES_MAX = 200000;
+constexpr size_t ALL_MATCHES_MAX = 128 << 20;
+constexpr int ID_MAX = 200;
+constexpr int ALIASES_MAX = 200;
+constexpr int VERSION_TEXT_MAX = 1024;
+constexpr int URL_MAX = 1024;
+constexpr int SUMMARY_MAX = 500;
 
 static const char *const SEVERITIES[] = {"unknown", "negligible", "low",
 					 "medium",  "high",	  "critical"};

@@ -21,7 +21,7 @@
 #include "proto/model/media.h"
 #include "proto/settings/settings.h"
 
-#define CONFIG_MAX	((uint64_t)64 << 20)
+constexpr uint64_t CONFIG_MAX = 64 << 20;
 #define OCI_LAYOUT	"{\"imageLayoutVersion\":\"1.0.0\"}"
 #define CONFIG_TYPE	"application/vnd.oci.image.config.v1+json"
 #define LAYER_TYPE	"application/vnd.oci.image.layer.v1.tar+gzip"

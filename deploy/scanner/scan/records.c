@@ -8,18 +8,18 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/json/json_arena.h"
 
-#define COMPONENTS_MAX	  20000
-#define ARTIFACTS_MAX	  100000 /* with duplicates */
-#define RECORD_MAX	  16384
-#define ALL_RECORDS_MAX	  ((size_t)48 << 20)
-#define METADATA_TEXT_MAX 512
-#define PATH_TEXT_MAX	  4096
-#define ID_MAX		  200
-#define PATHS_MAX	  20 /* of unreadable files */
-#define OWNERSHIP	  "ownership-by-file-overlap"
-#define TOO_MANY	  "the image has more than 20,000 components"
+constexpr int COMPONENTS_MAX = 20000;
+constexpr int ARTIFACTS_MAX = 100000; /* with duplicates */
+constexpr int RECORD_MAX = 16384;
+constexpr size_t ALL_RECORDS_MAX = 48 << 20;
+constexpr int METADATA_TEXT_MAX = 512;
+constexpr int PATH_TEXT_MAX = 4096;
+constexpr int ID_MAX = 200;
+constexpr int PATHS_MAX = 20; /* of unreadable files */
+#define OWNERSHIP  "ownership-by-file-overlap"
+#define TOO_MANY   "the image has more than 20,000 components"
 
-#define NAMES(...)	  ((const char *const[]){__VA_ARGS__, NULL})
+#define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 struct catalog {
 	struct arena *arena;

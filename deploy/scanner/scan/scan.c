@@ -13,7 +13,7 @@
 #include "deploy/scanner/tool_output.h"
 #include "proto/json/json_arena.h"
 
-#define PART_TARGET ((size_t)1 << 20) /* only a part with a single component is larger */
+constexpr size_t PART_TARGET = 1 << 20; /* only a part with a single component is larger */
 
 static bool has_system_package(const json_t *components)
 {

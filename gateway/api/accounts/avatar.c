@@ -14,9 +14,9 @@
 #include "gateway/text/etag.h"
 #include "proto/model/digest.h"
 
-#define ID_DIGITS  18
-#define SIDE	   5  /* squares; the right half mirrors the left */
-#define SQUARE_MAX 16 /* bytes that draw one */
+constexpr int ID_DIGITS = 18;
+constexpr int SIDE = 5;	       /* squares; the right half mirrors the left */
+constexpr int SQUARE_MAX = 16; /* bytes that draw one */
 
 static const char *const colours[] = {"#b42318", "#c4320a", "#93690b", "#4e7a1b",
 				      "#087443", "#0e7a7a", "#1570a6", "#3657c9",

@@ -17,7 +17,7 @@
 #include "metadb/retention/sites.h"
 #include "metadb/retention/stored.h"
 
-#define LARGEST 30 /* packages that are listed */
+constexpr int LARGEST = 30; /* packages that are listed */
 
 static json_t *bytes_json(int64_t n, bool visible)
 {

@@ -32,11 +32,11 @@
 #include "proto/compute/compute.h"
 #include "proto/json/strict_json.h"
 
-#define CHILDREN_MAX  100
-#define CONFIG_MAX    ((size_t)1024 * 1024)
-#define CONFIG_VALUES 65536
-#define JSON_VALUES   200000 /* more than the largest accepted manifest can contain */
-#define SOCI_INDEX    "application/vnd.amazon.soci.index.v2+json"
+constexpr int CHILDREN_MAX = 100;
+constexpr size_t CONFIG_MAX = 1024 * 1024;
+constexpr int CONFIG_VALUES = 65536;
+constexpr int JSON_VALUES = 200000; /* more than the largest accepted manifest can contain */
+#define SOCI_INDEX "application/vnd.amazon.soci.index.v2+json"
 
 /* Loads a live version and its manifest. Returns 0, or the status of an error response. */
 static int await_load_manifest(struct request *rq, int64_t id, struct version *v,

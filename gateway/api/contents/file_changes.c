@@ -22,11 +22,11 @@
 #include "gateway/transfer/layer_read.h"
 #include "proto/compute/compute.h"
 
-#define LAYERS_MAX     256 /* of each image */
-#define ENTRIES_MAX    500000
-#define PATH_BYTES_MAX ((size_t)64 << 20) /* of all paths and link targets */
-#define CHANGES_MAX    10000
-#define READ_BYTES     ((size_t)64 * 1024)
+constexpr int LAYERS_MAX = 256; /* of each image */
+constexpr int ENTRIES_MAX = 500000;
+constexpr size_t PATH_BYTES_MAX = 64 << 20; /* of all paths and link targets */
+constexpr int CHANGES_MAX = 10000;
+constexpr size_t READ_BYTES = 64 * 1024;
 
 static struct api_slots comparisons = {
 	.what = "comparisons of files", .total = 2, .per_caller = 1, .wait_ms = 10000};

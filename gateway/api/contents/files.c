@@ -15,9 +15,9 @@
 #include "gateway/transfer/blob_read.h"
 #include "gateway/transfer/layer_read.h"
 
-#define SEND_BYTES     ((size_t)64 * 1024)
-#define LINE_BYTES_MAX ((size_t)80 * 1024) /* two paths of 4096 bytes, escaped and encoded */
-#define NAME_BYTES_MAX 255
+constexpr size_t SEND_BYTES = 64 * 1024;
+constexpr size_t LINE_BYTES_MAX = 80 * 1024; /* two paths of 4096 bytes, escaped and encoded */
+constexpr int NAME_BYTES_MAX = 255;
 
 static struct api_slots readers = {
 	.what = "reads of layers", .total = 8, .per_caller = 2, .wait_ms = 5000};

@@ -14,7 +14,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/accounts/audit_log.h"
 
-#define DETAIL_BYTES_MAX ((size_t)1024 * 1024) /* bytes of event details read per page */
+constexpr size_t DETAIL_BYTES_MAX = 1024 * 1024; /* bytes of event details read per page */
 
 /* Maps an audit event to its effect on tags, or NULL if it has none. */
 static const char *event_to_change(const char *event)

@@ -26,8 +26,8 @@
 #include "metadb/retention/stored.h"
 #include "proto/json/json_arena.h"
 
-#define WARNINGS_MAX	10
-#define VERDICT_WAIT_MS 10000
+constexpr int WARNINGS_MAX = 10;
+constexpr int VERDICT_WAIT_MS = 10000;
 
 struct copy {
 	struct request *rq; /* its package is the source */

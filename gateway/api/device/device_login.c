@@ -15,11 +15,11 @@
 #include "metadb/credentials/token_text.h"
 #include "proto/json/strict_json.h"
 
-#define FORM_MAX	4096
-#define DEVICE_CODE_LEN 40
-#define SUFFIX_LEN	7
-#define USER_CODE_LEN	8
-#define GRANT_TYPE	"urn:ietf:params:oauth:grant-type:device_code"
+constexpr int FORM_MAX = 4096;
+constexpr int DEVICE_CODE_LEN = 40;
+constexpr int SUFFIX_LEN = 7;
+constexpr int USER_CODE_LEN = 8;
+#define GRANT_TYPE "urn:ietf:params:oauth:grant-type:device_code"
 
 static int reply_oauth_error(struct request *rq, int status, const char *error,
 			     const char *description)

@@ -16,8 +16,8 @@
 #include "proto/async/task.h"
 #include "proto/json/json_arena.h"
 
-#define URL_MAX	   2048
-#define SECRET_MAX 255
+constexpr int URL_MAX = 2048;
+constexpr int SECRET_MAX = 255;
 
 /* The owner that a request refers to and, if the path names one, the webhook. */
 struct subject {

@@ -27,8 +27,8 @@
 
 #define RUN_HEADER "X-Packhouse-Run"
 /* A page ends early after this time, or this many versions and tags. */
-#define PAGE_MS	     10000
-#define PAGE_EFFECTS 10000
+constexpr int PAGE_MS = 10000;
+constexpr int PAGE_EFFECTS = 10000;
 
 int api_deletion_run_check(struct request *rq)
 {

@@ -13,8 +13,8 @@
 #include "gateway/request/worker.h"
 #include "proto/model/name.h"
 
-#define DAYS	 30
-#define DAYS_MAX 366
+constexpr int DAYS = 30;
+constexpr int DAYS_MAX = 366;
 
 /* days=1 to DAYS_MAX. 0, or the status of an error answer. */
 static int read_days(struct request *rq, int *out)

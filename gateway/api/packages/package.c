@@ -12,7 +12,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-#define COUNTED_MAX 1000 /* tags and deleted versions */
+constexpr int COUNTED_MAX = 1000; /* tags and deleted versions */
 
 static const char *owner_path(struct request *rq, const struct account *owner)
 {

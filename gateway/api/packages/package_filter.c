@@ -10,7 +10,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 
-#define ALL_VISIBILITIES 7u
+constexpr unsigned ALL_VISIBILITIES = 7u;
 
 int api_package_filter_scope(struct request *rq)
 {

@@ -24,8 +24,8 @@
 #include "metadb/remotes/remotes.h"
 #include "proto/json/strict_json.h"
 
-#define RELEASES_MAX	 15
-#define TAGS_COUNTED_MAX 1000
+constexpr int RELEASES_MAX = 15;
+constexpr int TAGS_COUNTED_MAX = 1000;
 
 static json_t *package_readme_json(struct request *rq, const json_t *d, const char *text)
 {

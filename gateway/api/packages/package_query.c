@@ -24,7 +24,7 @@
 #include "metadb/accounts/repositories.h"
 #include "proto/model/name.h"
 
-#define ACCOUNTS_MAX 12
+constexpr int ACCOUNTS_MAX = 12;
 
 /* Each page of a sorted list reads all of the caller's packages. */
 static struct api_slots sorted_lists = {

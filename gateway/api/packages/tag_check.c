@@ -6,7 +6,7 @@
 #include "proto/async/loop.h"
 #include "proto/async/task.h"
 
-#define VERDICT_POLL_MS 250
+constexpr int VERDICT_POLL_MS = 250;
 
 static int reply_refusal(struct request *rq, const struct tag_check *check,
 			 const json_t *refusal)

@@ -19,7 +19,7 @@
 #include "proto/json/strict_json.h"
 
 #define CURSOR_PARTS (4 + 2 * RETENTION_GROUPS)
-#define TURN_EFFECTS 500 /* formatted before other tasks run */
+constexpr int TURN_EFFECTS = 500; /* formatted before other tasks run */
 
 static int invalid(struct request *rq, const char *field)
 {

@@ -28,9 +28,9 @@
 
 /* A page of what is about a version ends where the manifests reach this size together: their
  * annotations are read as well. */
-#define ABOUT_BYTES   ((size_t)2 * 1024 * 1024)
+constexpr size_t ABOUT_BYTES = 2 * 1024 * 1024;
 
-#define SMALL_PACKAGE 500 /* versions */
+constexpr int SMALL_PACKAGE = 500; /* versions */
 
 /* Each page of a sorted list reads all versions, so large packages wait for a slot. */
 static struct api_slots sorted_lists = {

@@ -17,8 +17,8 @@
 #include "proto/outgoing/outgoing.h"
 #include "proto/settings/settings.h"
 
-#define USERNAME_MAX 255
-#define PASSWORD_MAX 8192 /* a Google service account key has about 2,400 bytes */
+constexpr int USERNAME_MAX = 255;
+constexpr int PASSWORD_MAX = 8192; /* a Google service account key has about 2,400 bytes */
 
 struct form {
 	struct request *rq;

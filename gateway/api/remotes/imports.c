@@ -14,11 +14,11 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/name.h"
 
-#define RESOURCE       "Import"
-#define IMAGES_MAX     100
-#define LISTING_JOB    "packhouse-import" /* a job needs the name of a package */
-#define WAIT_MS	       2000
-#define RECORD_KEY_MAX 2500 /* an entry of a B-tree holds about 2,700 bytes */
+#define RESOURCE "Import"
+constexpr int IMAGES_MAX = 100;
+#define LISTING_JOB "packhouse-import" /* a job needs the name of a package */
+constexpr int WAIT_MS = 2000;
+constexpr int RECORD_KEY_MAX = 2500; /* an entry of a B-tree holds about 2,700 bytes */
 
 /* In a comparison, a tag needs no digest. */
 static bool image_valid(const json_t *image, bool batch)

@@ -13,7 +13,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/credentials/sso.h"
 
-#define ALL_VISIBILITIES 7u
+constexpr unsigned ALL_VISIBILITIES = 7u;
 #define PUBLIC		 (1u << VISIBILITY_PUBLIC)
 #define NOT_PUBLIC	 (ALL_VISIBILITIES & ~PUBLIC)
 

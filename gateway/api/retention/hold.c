@@ -13,7 +13,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 
-#define DAY 86400
+constexpr int DAY = 86400;
 
 int api_hold_list(struct request *rq)
 {

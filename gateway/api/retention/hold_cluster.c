@@ -15,7 +15,7 @@
 #include "metadb/remotes/mirrors.h"
 #include "metadb/retention/holds.h"
 
-#define DAY 86400
+constexpr int DAY = 86400;
 
 /* Sets *full to the package for HOST/NAME, or to NULL if the host is not ours or mirrored. */
 static int await_mirror_package(struct request *rq, const char *host, const char *name,

@@ -23,10 +23,10 @@
 #include "proto/json/strict_json.h"
 
 /* Every page evaluates all images of a package, so pages are large to keep their number low. */
-#define PAGE_IMAGES    10000 /* listed per response */
-#define PAGE_EVALUATED 10000 /* approximate number evaluated per response */
-#define TURN_IMAGES    500   /* formatted before yielding to the event loop */
-#define PAGE_PACKAGES  300
+constexpr int PAGE_IMAGES = 10000;    /* listed per response */
+constexpr int PAGE_EVALUATED = 10000; /* approximate number evaluated per response */
+constexpr int TURN_IMAGES = 500;      /* formatted before yielding to the event loop */
+constexpr int PAGE_PACKAGES = 300;
 
 /* Concurrent previews per process. Each can use 30 MB and significant PostgreSQL time. */
 static struct api_slots previews = {

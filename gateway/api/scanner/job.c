@@ -13,13 +13,13 @@
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
-#define RESOURCE	 "ScanJob"
-#define PROGRAMS_MAX	 16
-#define PROGRAM_TEXT_MAX 100
-#define OCTETS		 "application/octet-stream"
+#define RESOURCE "ScanJob"
+constexpr int PROGRAMS_MAX = 16;
+constexpr int PROGRAM_TEXT_MAX = 100;
+#define OCTETS "application/octet-stream"
 
 /* Findings are only replaced by newer ones, so a time far ahead would freeze them. */
-#define DATABASE_AHEAD_SECONDS 86400
+constexpr int DATABASE_AHEAD_SECONDS = 86400;
 
 static struct scan_lease lease_of(const struct request *rq)
 {

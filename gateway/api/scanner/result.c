@@ -8,20 +8,20 @@
 #include "proto/base/utf8.h"
 #include "proto/json/strict_json.h"
 
-#define VALUES_MAX   500000
-#define RECORD_MAX   (16 * 1024)
-#define FINDINGS_MAX 20000 /* of one component */
-#define ALIASES_MAX  200
-#define SIGNERS_MAX  100
-#define PATHS_MAX    20 /* of unreadable files */
+constexpr int VALUES_MAX = 500000;
+constexpr int RECORD_MAX = 16 * 1024;
+constexpr int FINDINGS_MAX = 20000; /* of one component */
+constexpr int ALIASES_MAX = 200;
+constexpr int SIGNERS_MAX = 100;
+constexpr int PATHS_MAX = 20; /* of unreadable files */
 
 /* Lengths in bytes, after escaping. */
-#define ID_MAX	     200
-#define LABEL_MAX    1024
-#define TYPE_MAX     100
-#define LOCATION_MAX 4096
-#define SUMMARY_MAX  (16 * 1024)
-#define ERROR_MAX    1000
+constexpr int ID_MAX = 200;
+constexpr int LABEL_MAX = 1024;
+constexpr int TYPE_MAX = 100;
+constexpr int LOCATION_MAX = 4096;
+constexpr int SUMMARY_MAX = 16 * 1024;
+constexpr int ERROR_MAX = 1000;
 
 struct parser {
 	struct arena *arena;   /* of the outcome */

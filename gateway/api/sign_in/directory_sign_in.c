@@ -22,7 +22,7 @@
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 
-#define TEXT_MAX 254 /* of a typed name, a display name and an email address */
+constexpr int TEXT_MAX = 254; /* of a typed name, a display name and an email address */
 
 /* One attempt against the directories. */
 struct login {

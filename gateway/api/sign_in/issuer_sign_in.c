@@ -19,7 +19,7 @@
 #include "proto/oidc/fetch.h"
 
 #define RESOURCE       "Issuer"
-#define CLAIM_NAME_MAX 255
+constexpr int CLAIM_NAME_MAX = 255;
 
 /* 422 with a sentence that says what is wrong. */
 static int refuse_field(struct request *rq, const char *field, const char *why)

@@ -33,12 +33,12 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/groups.h"
 
-#define SALT_DIGITS   32
-#define ID_DIGITS     18
+constexpr int SALT_DIGITS = 32;
+constexpr int ID_DIGITS = 18;
 #define JOIN_PAGE     "/join"
-#define ERROR_MAX     64
-#define DETAIL_MAX    400
-#define LINKED_READ_S 30 /* to read on the page which account was linked */
+constexpr int ERROR_MAX = 64;
+constexpr int DETAIL_MAX = 400;
+constexpr int LINKED_READ_S = 30; /* to read on the page which account was linked */
 
 /* The query in the return path of a sign-in with account=new or account=link. The state carries
  * it to the callback. */

@@ -15,8 +15,8 @@
 #include "metadb/credentials/sign_in_policy.h"
 #include "proto/async/thread_pool.h"
 
-#define SLOTS		 32 /* requests that a worker queues for its hashing thread */
-#define SLOTS_PER_CLIENT 8
+constexpr int SLOTS = 32; /* requests that a worker queues for its hashing thread */
+constexpr int SLOTS_PER_CLIENT = 8;
 
 /* The client of each occupied slot; worker->hashing counts them. */
 static const struct request_client *slots[SLOTS];

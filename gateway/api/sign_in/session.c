@@ -27,7 +27,7 @@
 #include "proto/json/strict_json.h"
 
 #define RESOURCE     "Session"
-#define ELEVATION_MS (15 * 60 * 1000LL)
+constexpr long long ELEVATION_MS = 15 * 60 * 1000LL;
 
 /* The response depends on the site's policy, but not on the account. A NULL login is not
  * audited. */

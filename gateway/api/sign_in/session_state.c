@@ -22,8 +22,8 @@
 #include "proto/async/task.h"
 #include "proto/problems/problems.h"
 
-#define ISSUERS_MAX	  20
-#define ORGANIZATIONS_MAX 100
+constexpr int ISSUERS_MAX = 20;
+constexpr int ORGANIZATIONS_MAX = 100;
 
 static struct account account_at(const struct db_page *l, size_t i)
 {

@@ -29,9 +29,9 @@
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 
-#define RESOURCE	"TwoFactor"
-#define RECOVERY_CODES	10
-#define RECOVERY_DIGITS 20 /* 80 bits, which need no slow hash */
+#define RESOURCE "TwoFactor"
+constexpr int RECOVERY_CODES = 10;
+constexpr int RECOVERY_DIGITS = 20; /* 80 bits, which need no slow hash */
 
 int two_factor_refuse_unenrolled(struct request *rq)
 {

@@ -22,18 +22,18 @@
 #include "metadb/accounts/audit_log.h"
 
 #define LINES	   "application/x-ndjson"
-#define PAGE_SIZE  30
-#define PAGE_MOST  100
-#define LINES_MOST 1000
-#define PAGE_ROOM  ((size_t)1024 * 1024) /* bytes of details */
+constexpr int PAGE_SIZE = 30;
+constexpr int PAGE_MOST = 100;
+constexpr int LINES_MOST = 1000;
+constexpr size_t PAGE_ROOM = 1024 * 1024; /* bytes of details */
 
 /*
  * A stream of JSON lines: rows of a statement, bytes of their details, and streams at a time
  * in a worker.
  */
-#define STREAM_ROWS 500
-#define STREAM_ROOM ((size_t)128 * 1024)
-#define STREAMS_MAX 8
+constexpr int STREAM_ROWS = 500;
+constexpr size_t STREAM_ROOM = 128 * 1024;
+constexpr int STREAMS_MAX = 8;
 
 /* The requested page. */
 struct view {

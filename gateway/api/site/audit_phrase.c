@@ -8,8 +8,8 @@
 #include "proto/model/base64.h"
 #include "proto/model/token_shape.h"
 
-#define DAY	   86400
-#define HASH_BYTES 32
+constexpr int DAY = 86400;
+constexpr int HASH_BYTES = 32;
 
 /* A day or a second: its beginning, and the end, which is no longer part of it. */
 struct moment {

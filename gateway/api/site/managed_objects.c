@@ -19,8 +19,8 @@
 #include "metadb/secrets/secrets.h"
 #include "proto/base/hex.h"
 
-#define RESOURCE       "ManagedObject"
-#define NAME_BYTES_MAX 2400 /* fits an index entry */
+#define RESOURCE "ManagedObject"
+constexpr int NAME_BYTES_MAX = 2400; /* fits an index entry */
 
 /* The organization's ID, or 0 below /admin. */
 static int64_t scope_of(const struct request *rq)

@@ -22,7 +22,7 @@
 #include "metadb/objects/status.h"
 #include "proto/async/thread_pool.h"
 
-#define LARGEST_ACCOUNTS 8
+constexpr int LARGEST_ACCOUNTS = 8;
 
 /* What responses report of the cluster map, which itself is not valid after a wait. Zero until
  * the registry has a map. */

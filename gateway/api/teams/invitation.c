@@ -22,7 +22,7 @@
 #include "metadb/credentials/invitations.h"
 
 #define RESOURCE     "Invitation"
-#define TOKEN_DIGITS 64
+constexpr int TOKEN_DIGITS = 64;
 
 /* Responds to an error, or to an enum invitation_status other than INVITATION_DONE. */
 static int refuse(struct request *rq, int rc)

@@ -26,8 +26,8 @@
 #include "proto/json/strict_json.h"
 #include "proto/settings/value.h"
 
-#define FORM_MAX    (32 * 1024)
-#define VALUES_MAX  64
+constexpr int FORM_MAX = 32 * 1024;
+constexpr int VALUES_MAX = 64;
 #define GRANT	    "urn:ietf:params:oauth:grant-type:token-exchange"
 #define TYPE_ACCESS "urn:ietf:params:oauth:token-type:access_token"
 #define TYPE_JWT    "urn:ietf:params:oauth:token-type:jwt"

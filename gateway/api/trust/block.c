@@ -21,7 +21,7 @@
 #define RESOURCE "Block"
 
 /* For how long one request asks upstream registries about a list of tags. */
-#define UPSTREAM_CHECKS_MS 15000
+constexpr int UPSTREAM_CHECKS_MS = 15000;
 
 static struct api_slots lists = {
 	.what = "block requests", .total = 2, .per_caller = 1, .wait_ms = 30000};

@@ -27,11 +27,11 @@
 #include "proto/settings/settings.h"
 #include "proto/settings/value.h"
 
-#define RESOURCE	     "Inventory"
-#define DIGITS		     "0123456789"
-#define UNSCANNED_MAX	     1000
-#define VERSION_MAX	     128
-#define PULLED_WITHIN_MAX_MS ((int64_t)3650 * 86400 * 1000)
+#define RESOURCE "Inventory"
+#define DIGITS	 "0123456789"
+constexpr int UNSCANNED_MAX = 1000;
+constexpr int VERSION_MAX = 128;
+constexpr int64_t PULLED_WITHIN_MAX_MS = (int64_t)3650 * 86400 * 1000;
 
 static struct api_slots searches = {
 	.what = "inventory searches", .total = 2, .per_caller = 1, .wait_ms = 10000};

@@ -17,20 +17,20 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/value.h"
 
-#define LIST_MAX	20 /* workflows, signers, exempt logins, and patterns in one list */
-#define EXCEPTIONS_MAX	500
-#define PATTERNS_MAX	1000 /* in the whole policy */
-#define WILDCARDS_MAX	8
-#define NAME_BYTES	100 /* of a signer or vulnerability */
-#define REASON_BYTES	500
-#define QUOTED_BYTES	60
-#define DURATION_MAX_MS ((int64_t)3650 * 86400 * 1000)
-#define UNTIL_MAX	((int64_t)253402300799) /* the end of the year 9999 */
+constexpr int LIST_MAX = 20; /* workflows, signers, exempt logins, and patterns in one list */
+constexpr int EXCEPTIONS_MAX = 500;
+constexpr int PATTERNS_MAX = 1000; /* in the whole policy */
+constexpr int WILDCARDS_MAX = 8;
+constexpr int NAME_BYTES = 100; /* of a signer or vulnerability */
+constexpr int REASON_BYTES = 500;
+constexpr int QUOTED_BYTES = 60;
+constexpr int64_t DURATION_MAX_MS = (int64_t)3650 * 86400 * 1000;
+#define UNTIL_MAX    ((int64_t)253402300799) /* the end of the year 9999 */
 
-#define DIGITS		"0123456789"
-#define LOWER_DIGITS	"abcdefghijklmnopqrstuvwxyz" DIGITS
-#define ALNUM		LOWER_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define WORDS(...)	((const char *const[]){__VA_ARGS__, NULL})
+#define DIGITS	     "0123456789"
+#define LOWER_DIGITS "abcdefghijklmnopqrstuvwxyz" DIGITS
+#define ALNUM	     LOWER_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define WORDS(...)   ((const char *const[]){__VA_ARGS__, NULL})
 
 struct reader {
 	struct arena *arena;

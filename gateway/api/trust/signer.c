@@ -21,16 +21,16 @@
 #include "proto/json/json_arena.h"
 #include "proto/model/base64.h"
 
-#define SIGNER_NAME_MAX	  64
-#define KEY_TEXT_MAX	  8192
-#define IDENTITY_MAX	  500
-#define SOURCE_LIST_MAX	  100
-#define ROOT_BYTES_MAX	  65536
-#define ROOT_CERTIFICATES 64
-#define ROOT_TYPE	  "application/vnd.dev.sigstore.trustedroot"
-#define KEY_BEGIN	  "-----BEGIN PUBLIC KEY-----"
-#define KEY_END		  "-----END PUBLIC KEY-----"
-#define SPACE		  " \t\r\n"
+constexpr int SIGNER_NAME_MAX = 64;
+constexpr int KEY_TEXT_MAX = 8192;
+constexpr int IDENTITY_MAX = 500;
+constexpr int SOURCE_LIST_MAX = 100;
+constexpr int ROOT_BYTES_MAX = 65536;
+constexpr int ROOT_CERTIFICATES = 64;
+#define ROOT_TYPE "application/vnd.dev.sigstore.trustedroot"
+#define KEY_BEGIN "-----BEGIN PUBLIC KEY-----"
+#define KEY_END	  "-----END PUBLIC KEY-----"
+#define SPACE	  " \t\r\n"
 #define PRIVATE_KEY_REFUSAL                                                                  \
 	"[private_key_sent] contains a private key, which was not stored. Send only public " \
 	"material, such as the file cosign.pub"

@@ -14,11 +14,11 @@
 #include "proto/base/prefix.h"
 #include "proto/compute/compute.h"
 
-#define REFERRERS_MAX 100
-#define UNTYPED_MAX   10 /* a client waits for these */
+constexpr int REFERRERS_MAX = 100;
+constexpr int UNTYPED_MAX = 10; /* a client waits for these */
 /* Of one attachment. Further layers are fetched when a scanner requests them. */
-#define LAYERS_MAX 100
-#define BYTES_MAX  ((int64_t)32 << 20)
+constexpr int LAYERS_MAX = 100;
+constexpr int64_t BYTES_MAX = 32 << 20;
 
 /* A failed verification is not repeated, so it must not depend on upstream. */
 static int await_fill_blobs(struct lookup *l, struct arena *a, const struct manifest *m)

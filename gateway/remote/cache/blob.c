@@ -6,7 +6,7 @@
 #include "gateway/request/worker.h"
 #include "gateway/text/etag.h"
 
-#define STORE_WAIT_MS 20000
+constexpr int STORE_WAIT_MS = 20000;
 
 /* A response without a body starts no fill. */
 static int await_head(struct blob_miss *m, bool client_has)

@@ -14,12 +14,12 @@
 #include "gateway/transfer/piece_send.h"
 
 /* Headers go with the first bytes, but no later than this: containerd waits 30 s for them. */
-#define HEADERS_MS 15000
+constexpr int HEADERS_MS = 15000;
 /* Chunks that one reader covers. */
-#define READ_CHUNKS 32
+constexpr int READ_CHUNKS = 32;
 
 /* The functions below return 0, an error of the client's connection, or this. */
-#define MUST_RELAY 1
+constexpr int MUST_RELAY = 1;
 
 /* Sends bytes up to `end` from storage. `source` begins at the blob's offset `base`. */
 static int await_send_stored(struct blob_miss *m, const struct blob_source *source,

@@ -7,7 +7,7 @@
 #include "gateway/registry/handlers.h"
 #include "gateway/remote/cache/delay.h"
 
-#define IMMEDIATE_MAX (16 << 20)
+constexpr int IMMEDIATE_MAX = 16 << 20;
 
 int blob_miss_plan(struct blob_miss *m, int64_t size)
 {

@@ -11,11 +11,11 @@
 #include "proto/async/task.h"
 
 /* Images that one lookup examines. The next lookup continues with the others. */
-#define CANDIDATES_MAX 8
+constexpr int CANDIDATES_MAX = 8;
 
-#define CHECK_PREFIX   "check/"
+#define CHECK_PREFIX "check/"
 /* As many images as cache_tag_previous() considers. */
-#define RETURN_TARGETS_MAX 200
+constexpr int RETURN_TARGETS_MAX = 200;
 
 static bool may_hold(const struct lookup *l)
 {

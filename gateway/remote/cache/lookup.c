@@ -9,18 +9,18 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define MISS_WAIT_MS   20000
-#define CONFIG_WAIT_MS (MISS_WAIT_MS / 2)
-#define POLL_MIN_MS    5
-#define POLL_MAX_MS    100
-#define LOOKUPS_MAX    1024 /* of a worker */
+constexpr int MISS_WAIT_MS = 20000;
+constexpr int CONFIG_WAIT_MS = MISS_WAIT_MS / 2;
+constexpr int POLL_MIN_MS = 5;
+constexpr int POLL_MAX_MS = 100;
+constexpr int LOOKUPS_MAX = 1024; /* of a worker */
 /* One cache cannot use up the lookups of the others. */
-#define LOOKUPS_PER_CACHE 256
+constexpr int LOOKUPS_PER_CACHE = 256;
 
 /* A manifest stays in memory while upstream sends its config. Large ones are relayed while the
  * worker's manifests in memory amount to this multiple of gateway.manifest_max. */
-#define STORING_MAX 3
-#define LARGE_BYTES ((size_t)64 * 1024)
+constexpr int STORING_MAX = 3;
+constexpr size_t LARGE_BYTES = 64 * 1024;
 static size_t storing;
 
 struct client {

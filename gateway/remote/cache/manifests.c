@@ -20,13 +20,13 @@
 #include "proto/base/prefix.h"
 
 /* Eviction or a deletion may remove a manifest between its lookup and the response. */
-#define ATTEMPTS 3
+constexpr int ATTEMPTS = 3;
 
 /*
  * The tags that this worker knows to be fresh, so that a hit needs no statement beyond those of
  * an ordinary pull. A new entry replaces the one in its slot.
  */
-#define FRESH_SLOTS 2048
+constexpr int FRESH_SLOTS = 2048;
 static struct fresh_tag {
 	int64_t manifest_id;
 	int64_t version; /* of the remote */

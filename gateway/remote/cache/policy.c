@@ -11,11 +11,11 @@
 #include "gateway/remote/cache/attachments.h"
 #include "proto/async/task.h"
 
-#define FETCH_WAIT_MIN_MS 3000
-#define POLL_MIN_MS	  100
-#define POLL_MAX_MS	  1000
-#define WAITING_MAX	  256 /* requests of a worker */
-#define WAITING_PER_CACHE 64
+constexpr int FETCH_WAIT_MIN_MS = 3000;
+constexpr int POLL_MIN_MS = 100;
+constexpr int POLL_MAX_MS = 1000;
+constexpr int WAITING_MAX = 256; /* requests of a worker */
+constexpr int WAITING_PER_CACHE = 64;
 
 struct waiting_pull {
 	int64_t remote_id;

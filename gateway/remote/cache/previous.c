@@ -16,7 +16,7 @@
 
 /* How long a test is valid once clients have pulled the new version for some platform. The
  * other platforms may never be pulled again. */
-#define PARTIAL_VALID_MS 10000
+constexpr int PARTIAL_VALID_MS = 10000;
 
 static int await_test_gap(struct lookup *l, const struct cache_gap *gap)
 {

@@ -17,9 +17,9 @@
 #include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 
-#define LIST_MAX  ((size_t)1024 * 1024)
-#define PAGES_MAX 32
-#define PREFIX	  "referrers/"
+constexpr size_t LIST_MAX = 1024 * 1024;
+constexpr int PAGES_MAX = 32;
+#define PREFIX "referrers/"
 
 struct index_job {
 	struct arena *arena;

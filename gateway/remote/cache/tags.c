@@ -18,12 +18,12 @@
 #include "gateway/upstream/list.h"
 #include "proto/compute/compute.h"
 
-#define PREFIX	       "tags/" /* followed by N/LAST */
-#define LONG_LIST_MS   10000
-#define LONG_LIST_TAGS (UPSTREAM_LIST_MAX * 9 / 10)
-#define KEEP_SECONDS   60 /* or max_age, if that is shorter */
-#define KEPT_LISTS     32
-#define KEPT_BYTES     ((size_t)32 << 20)
+#define PREFIX "tags/" /* followed by N/LAST */
+constexpr int LONG_LIST_MS = 10000;
+constexpr int LONG_LIST_TAGS = UPSTREAM_LIST_MAX * 9 / 10;
+constexpr int KEEP_SECONDS = 60; /* or max_age, if that is shorter */
+constexpr int KEPT_LISTS = 32;
+constexpr size_t KEPT_BYTES = 32 << 20;
 
 struct tag_list {
 	struct arena *arena;

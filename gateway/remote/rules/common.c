@@ -4,7 +4,7 @@
 
 #include "gateway/remote/rules/rule_private.h"
 
-#define DELAY_MAX 3600
+constexpr int DELAY_MAX = 3600;
 
 int rule_fail(struct rule *r, int rc, const char *fmt, ...)
 {

@@ -14,8 +14,8 @@
 #include "metadb/registry/block_verdicts.h"
 
 /* As for pushes: index_check_limits(). */
-#define DEPTH_MAX     16
-#define MANIFESTS_MAX 20000
+constexpr int DEPTH_MAX = 16;
+constexpr int MANIFESTS_MAX = 20000;
 
 struct copy copy_new(struct rule *r, struct arena *a)
 {

@@ -10,7 +10,7 @@
 #include "gateway/text/json_print.h"
 #include "proto/json/strict_json.h"
 
-#define SLICE_MS 2000
+constexpr int SLICE_MS = 2000;
 
 static int await_export_tag(struct rule *r, struct arena *a, const struct digest *d)
 {

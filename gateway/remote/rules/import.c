@@ -7,7 +7,7 @@
 #include "metadb/registry/quotas.h"
 #include "proto/json/strict_json.h"
 
-#define PLANNED_BLOBS_MAX 100000
+constexpr int PLANNED_BLOBS_MAX = 100000;
 
 void import_describe_failure(json_t *out, const struct rule_failure *f)
 {

@@ -12,7 +12,7 @@
 #include "proto/json/strict_json.h"
 #include "proto/model/access.h"
 
-#define REFERRERS_MAX 100000
+constexpr int REFERRERS_MAX = 100000;
 
 struct comparison {
 	struct import_step *step;

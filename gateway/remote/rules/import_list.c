@@ -4,7 +4,7 @@
 #include "gateway/remote/rules/import.h"
 #include "proto/json/strict_json.h"
 
-#define NAME_BYTES_MAX 512
+constexpr int NAME_BYTES_MAX = 512;
 
 /* A registry may treat a wrong password as an anonymous request, and omit what is private.
  * `ignored`: another request has already gone without the login. */

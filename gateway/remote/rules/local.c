@@ -9,9 +9,9 @@
 #include "metadb/registry/referrers.h"
 #include "metadb/trust/policies.h"
 
-#define TAGS_PAGE	    1000
-#define REFERRERS_MAX	    1000
-#define REFERRERS_BYTES_MAX (4 << 20)
+constexpr int TAGS_PAGE = 1000;
+constexpr int REFERRERS_MAX = 1000;
+constexpr int REFERRERS_BYTES_MAX = 4 << 20;
 
 static int await_find(struct rule *r, struct arena *a, const struct reference *ref,
 		      struct manifest_info *out)

@@ -15,9 +15,9 @@
 #include "proto/json/strict_json.h"
 
 /* 2013, before the first image. Reproducible builds use dates such as 1970, 1980 and 2000. */
-#define EARLIEST_S   1356998400
-#define CLOCK_SKEW_S 60
-#define READS_MAX    16 /* manifests of one image */
+constexpr int EARLIEST_S = 1356998400;
+constexpr int CLOCK_SKEW_S = 60;
+constexpr int READS_MAX = 16; /* manifests of one image */
 
 /* Unix microseconds, or 0 if the text is not a plausible time. */
 static int64_t plausible_time(const char *text)

@@ -7,9 +7,9 @@
 
 #include "gateway/remote/rules/rule_private.h"
 
-#define CLAIM_WAIT_MS	  900000 /* then the run sends its own copy */
-#define CLAIM_POLL_MIN_MS 25
-#define CLAIM_POLL_MAX_MS 2000
+constexpr int CLAIM_WAIT_MS = 900000; /* then the run sends its own copy */
+constexpr int CLAIM_POLL_MIN_MS = 25;
+constexpr int CLAIM_POLL_MAX_MS = 2000;
 
 /*
  * Returns 1 or 0. ECR Public refuses HEAD for every blob, and a redirect may be signed only for

@@ -7,8 +7,8 @@
 #include "proto/compute/compute.h"
 #include "proto/json/strict_json.h"
 
-#define REFERRERS_MAX	   1000
-#define FALLBACK_BYTES_MAX (1 << 20)
+constexpr int REFERRERS_MAX = 1000;
+constexpr int FALLBACK_BYTES_MAX = 1 << 20;
 
 struct parse_job {
 	struct arena *arena;

@@ -20,11 +20,11 @@
 #include "gateway/remote/rules/rule_private.h"
 #include "gateway/transfer/blob_read.h"
 
-#define CHUNK_MIN      (UINT64_C(256) << 10)
-#define CHUNK_MAX      (UINT64_C(64) << 20)
-#define PROGRESS_MIN   65536
-#define TRIES	       5   /* without progress */
-#define RETRY_DELAY_MS 125 /* before the second try; then it doubles */
+constexpr uint64_t CHUNK_MIN = UINT64_C(256) << 10;
+constexpr uint64_t CHUNK_MAX = UINT64_C(64) << 20;
+constexpr int PROGRESS_MIN = 65536;
+constexpr int TRIES = 5;	    /* without progress */
+constexpr int RETRY_DELAY_MS = 125; /* before the second try; then it doubles */
 
 struct peer_upload {
 	struct rule *rule;

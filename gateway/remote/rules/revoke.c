@@ -7,7 +7,7 @@
 
 #include "gateway/remote/rules/rule_private.h"
 
-#define DEPTH_MAX 16
+constexpr int DEPTH_MAX = 16;
 
 /*
  * Returns 1 or 0. A proxy without a backend responds with 404 to everything, so the subject

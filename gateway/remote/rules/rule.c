@@ -8,9 +8,10 @@
 
 #include "gateway/remote/rules/rule_private.h"
 
-#define SLICE_MS     2000
-#define BATCH	     1000 /* names in one statement */
-#define FAILURES_MAX 3	  /* consecutive widespread ones, after which the whole job backs off */
+constexpr int SLICE_MS = 2000;
+constexpr int BATCH = 1000; /* names in one statement */
+/* consecutive widespread ones, after which the whole job backs off */
+constexpr int FAILURES_MAX = 3;
 
 /* Passes the valid names of a page to the database. `arg` counts tags, and is NULL for a
  * catalog. */

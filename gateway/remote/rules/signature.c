@@ -8,8 +8,8 @@
 #include "gateway/remote/rules/rule_private.h"
 
 /* The search for a signature tag is repeated at each comparison; that for a referrer is not. */
-#define SIGNATURE_CANDIDATES_MAX 50
-#define REFERRER_CANDIDATES_MAX	 1000
+constexpr int SIGNATURE_CANDIDATES_MAX = 50;
+constexpr int REFERRER_CANDIDATES_MAX = 1000;
 
 struct candidates {
 	json_t *tags;

@@ -14,8 +14,8 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/value.h"
 
-#define WEIGHT_MAX   10000
-#define PAUSE_MAX_MS (366 * 86400000LL)
+constexpr int WEIGHT_MAX = 10000;
+constexpr long long PAUSE_MAX_MS = 366 * 86400000LL;
 
 struct nodes_command;
 

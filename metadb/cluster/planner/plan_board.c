@@ -8,17 +8,18 @@
 #include <string.h>
 
 /* Planning compares disks pairwise. This limit is ample and keeps it fast. */
-#define DISKS_MAX 4096
+constexpr int DISKS_MAX = 4096;
 
 /*
  * Fill levels in percent. A disk above the first gains no places, and one above the second
  * gives places away.
  */
-#define FILL_TARGET	 85
-#define FILL_SHED	 90
-#define FREE_MIN_PERCENT 1 /* less free space is ignored: usage changes in whole segments */
+constexpr int FILL_TARGET = 85;
+constexpr int FILL_SHED = 90;
+/* less free space is ignored: usage changes in whole segments */
+constexpr int FREE_MIN_PERCENT = 1;
 
-#define NO_DOMAIN	 UINT32_MAX
+#define NO_DOMAIN UINT32_MAX
 
 static bool named(const char *name)
 {

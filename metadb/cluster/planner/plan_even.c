@@ -14,7 +14,7 @@
  * partitions in common with the receiver, which spreads the repair of a lost disk over all
  * others.
  */
-#define CHOICE 8
+constexpr int CHOICE = 8;
 
 struct copy {
 	unsigned part, at;

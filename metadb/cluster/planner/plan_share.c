@@ -11,8 +11,8 @@
 
 #include "metadb/cluster/planner/plan_board.h"
 
-#define LEVEL_STEPS 200
-#define ROUNDING    1e-6
+constexpr int LEVEL_STEPS = 200;
+#define ROUNDING 1e-6
 
 /* A zone, a host or a disk: its disks are order[from … end). */
 struct group {

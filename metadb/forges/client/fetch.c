@@ -12,16 +12,16 @@
 #include "proto/http/headers.h"
 #include "proto/oidc/fetch.h"
 
-#define RESPONSE_MS 60000
-#define REDIRECTS   3
-#define TRIES	    4
+constexpr int RESPONSE_MS = 60000;
+constexpr int REDIRECTS = 3;
+constexpr int TRIES = 4;
 
 /* Times in seconds. */
-#define WAIT_MAX	 60 /* the keeper reschedules the sync instead of waiting longer */
-#define COMMAND_WAIT_MAX (15 * 60)
-#define RESET_WAIT_MAX	 (65 * 60)   /* of a command, for the reset of an hourly limit */
-#define PAUSE_MAX	 (24 * 3600) /* bounds what a server may request */
-#define BACKOFF		 60L	     /* GitHub's minimum after a secondary rate limit */
+constexpr int WAIT_MAX = 60; /* the keeper reschedules the sync instead of waiting longer */
+constexpr int COMMAND_WAIT_MAX = 15 * 60;
+constexpr int RESET_WAIT_MAX = 65 * 60; /* of a command, for the reset of an hourly limit */
+constexpr int PAUSE_MAX = 24 * 3600;	/* bounds what a server may request */
+constexpr long BACKOFF = 60L;		/* GitHub's minimum after a secondary rate limit */
 
 int fetch_fail(struct fetch *f, int rc, const char *fmt, ...)
 {

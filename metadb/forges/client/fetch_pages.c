@@ -14,8 +14,8 @@
 #include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
-#define KEPT_READINGS 5	  /* including reads that failed partway */
-#define NESTING_MAX   100 /* jansson recurses, and a task's stack is small */
+constexpr int KEPT_READINGS = 5; /* including reads that failed partway */
+constexpr int NESTING_MAX = 100; /* jansson recurses, and a task's stack is small */
 
 void fetch_begin(struct fetch *f)
 {

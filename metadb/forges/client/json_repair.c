@@ -9,7 +9,7 @@
 
 #include "proto/base/utf8.h"
 
-#define ESCAPE_LENGTH ((size_t)6) /* \uXXXX */
+constexpr size_t ESCAPE_LENGTH = 6; /* \uXXXX */
 
 /* The UTF-16 code unit of the \uXXXX escape at `text`, or -1 if there is none. */
 static long code_unit(const char *text, size_t left)

@@ -14,10 +14,10 @@
 #include "proto/json/json_arena.h"
 #include "proto/settings/settings.h"
 
-#define READINGS_MAX	     5
-#define REMOVALS_UNCONFIRMED 2 /* this many removals never need confirmation */
-#define LOST_MAX	     20
-#define WARNINGS_MAX	     50
+constexpr int READINGS_MAX = 5;
+constexpr int REMOVALS_UNCONFIRMED = 2; /* this many removals never need confirmation */
+constexpr int LOST_MAX = 20;
+constexpr int WARNINGS_MAX = 50;
 
 /* One read of the forge and its result. */
 struct reading {

@@ -21,8 +21,8 @@
 #include "proto/settings/settings.h"
 
 #define TOKEN_VARIABLE	 "PACKHOUSE_SYNC_TOKEN"
-#define RESULT_LINES_MAX 1000
-#define RESULT_LINE_MAX	 512
+constexpr int RESULT_LINES_MAX = 1000;
+constexpr int RESULT_LINE_MAX = 512;
 
 /* The part of the command that needs the database runs as a task on its own event loop. */
 struct job {

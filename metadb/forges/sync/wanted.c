@@ -12,8 +12,8 @@
 #include "proto/model/name.h"
 #include "proto/model/source_url.h"
 
-#define TEXT_MAX	1024
-#define EMAIL_MAX_BYTES 254
+constexpr int TEXT_MAX = 1024;
+constexpr int EMAIL_MAX_BYTES = 254;
 
 struct reading {
 	struct arena *arena;

@@ -14,7 +14,7 @@
 #include "proto/async/task.h"
 #include "proto/model/name.h"
 
-#define RENEW_MS 1000
+constexpr int RENEW_MS = 1000;
 
 struct operation {
 	struct keeper *keeper;

@@ -6,7 +6,7 @@
 #include "metadb/problems/operations.h"
 #include "proto/json/json_arena.h"
 
-#define STARTUP_MS 6000
+constexpr int STARTUP_MS = 6000;
 
 int await_reports_job(struct job *job)
 {

@@ -8,9 +8,9 @@
 
 #include "proto/async/loop.h"
 
-#define SLOTS	     65521
-#define EXPIRY_MS    1800000 /* several times the longest delay between two attempts */
-#define RETRY_MAX_MS 3600000
+constexpr int SLOTS = 65521;
+constexpr int EXPIRY_MS = 1800000; /* several times the longest delay between two attempts */
+constexpr int RETRY_MAX_MS = 3600000;
 
 static struct doubt {
 	int64_t id; /* 0: the slot is free */

@@ -16,7 +16,7 @@
 #include "proto/async/task.h"
 #include "proto/base/siphash.h"
 
-#define BATCH 1000
+constexpr int BATCH = 1000;
 
 struct layer {
 	int64_t gen, size;

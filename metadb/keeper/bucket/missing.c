@@ -9,7 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
-#define BATCH 200 /* gens per statement */
+constexpr int BATCH = 200; /* gens per statement */
 
 struct search {
 	struct keeper_bucket *bucket;

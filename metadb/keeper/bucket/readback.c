@@ -12,10 +12,10 @@
 #include "proto/async/task.h"
 #include "proto/base/crc32c.h"
 
-#define STORAGE_TIMEOUT_MS 30000
-#define INFLIGHT_MAX	   2  /* chunks without a quorum */
-#define RECORD_CHUNKS	   16 /* per statement */
-#define STRAGGLER_MS	   250
+constexpr int STORAGE_TIMEOUT_MS = 30000;
+constexpr int INFLIGHT_MAX = 2;	  /* chunks without a quorum */
+constexpr int RECORD_CHUNKS = 16; /* per statement */
+constexpr int STRAGGLER_MS = 250;
 
 struct fetch {
 	struct transfer *transfer;

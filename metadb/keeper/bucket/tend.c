@@ -22,10 +22,10 @@
 #include "proto/settings/settings.h"
 
 /* used_at may be an hour older than the last pull. */
-#define RECENT_US    (INT64_C(2) * 3600 * 1000000)
-#define FULL_PERCENT 90 /* the remaining space is for pushes */
-#define STARTING_MS  500
-#define PAUSE_MAX_MS 300000
+constexpr int64_t RECENT_US = INT64_C(2) * 3600 * 1000000;
+constexpr int FULL_PERCENT = 90; /* the remaining space is for pushes */
+constexpr int STARTING_MS = 500;
+constexpr int PAUSE_MAX_MS = 300000;
 
 /* Whether a cold blob belongs on the disks when they are a cache. */
 static bool is_worth_caching(const struct keeper_bucket *b, const struct due_object *o)

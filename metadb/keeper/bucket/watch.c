@@ -9,8 +9,8 @@
 #include "proto/async/task.h"
 #include "proto/settings/settings.h"
 
-#define PROBE_MS      30000 /* two reads of a keeper with the default bucket.watch_time */
-#define PROBE_STEP_MS 2000
+constexpr int PROBE_MS = 30000; /* two reads of a keeper with the default bucket.watch_time */
+constexpr int PROBE_STEP_MS = 2000;
 
 static void read_check(void *out, struct pg_rows *r, int row)
 {

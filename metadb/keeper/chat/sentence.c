@@ -11,7 +11,7 @@
 #include "proto/base/utf8.h"
 #include "proto/json/json_arena.h"
 
-#define LISTED_MAX 3
+constexpr int LISTED_MAX = 3;
 
 extern const unsigned char ui_audit_en[], ui_audit_zh[], ui_problem_text_zh[];
 static json_t *audit_en, *audit_zh, *problem_text_zh;

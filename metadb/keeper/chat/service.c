@@ -10,7 +10,7 @@
 #include "proto/model/base64.h"
 #include "proto/outgoing/outgoing.h"
 
-#define TOKEN_MIN 8 /* shorter parts of a URL are words such as "send" */
+constexpr int TOKEN_MIN = 8; /* shorter parts of a URL are words such as "send" */
 
 static bool is_for(const struct hook_message *m, const char *service)
 {

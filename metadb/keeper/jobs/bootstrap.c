@@ -16,13 +16,14 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define EARLY_MS 500  /* until there is an epoch; while PostgreSQL is down or not adopted */
-#define HEARD_MS 5000 /* enough for a daemon that is up to announce itself */
+/* until there is an epoch; while PostgreSQL is down or not adopted */
+constexpr int EARLY_MS = 500;
+constexpr int HEARD_MS = 5000; /* enough for a daemon that is up to announce itself */
 #define SILENCE_MS                                                                       \
 	10000 /* a few heartbeats; a keeper that is taken for dead by mistake costs only \
 		 double work */
 
-#define DELAY_REPORT_MS 600000
+constexpr int DELAY_REPORT_MS = 600000;
 
 static int await_schema(struct keeper *k)
 {

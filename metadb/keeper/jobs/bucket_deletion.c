@@ -8,8 +8,8 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define BATCH	     256
-#define DELETE_TASKS 16
+constexpr int BATCH = 256;
+constexpr int DELETE_TASKS = 16;
 
 struct deletion {
 	struct keeper *keeper;

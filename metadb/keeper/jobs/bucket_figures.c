@@ -10,7 +10,7 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define STALL_MS 5000
+constexpr int STALL_MS = 5000;
 
 #define NOT_SET_ERROR                                                                    \
 	"the registry has objects in a bucket, but bucket.url is not set. Restore that " \

@@ -12,7 +12,7 @@
 #include "proto/settings/settings.h"
 #include "storage/bucket/probe.h"
 
-#define MARKER_INTERVAL_MS 60000
+constexpr int MARKER_INTERVAL_MS = 60000;
 
 struct marker_job {
 	int64_t read_at_ms;

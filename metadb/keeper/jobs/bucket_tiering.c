@@ -11,12 +11,12 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define QUEUE_MAX	 128
-#define PRESSURE_PERCENT 80
-#define PRESSURE_MS	 60000
-#define HORIZON_MS	 2000
-#define CANCEL_MS	 15000
-#define LISTING_CHECK_MS 60000
+constexpr int QUEUE_MAX = 128;
+constexpr int PRESSURE_PERCENT = 80;
+constexpr int PRESSURE_MS = 60000;
+constexpr int HORIZON_MS = 2000;
+constexpr int CANCEL_MS = 15000;
+constexpr int LISTING_CHECK_MS = 60000;
 
 struct tiering {
 	int64_t size_horizon_us; /* the horizon that the size of the cache last required */

@@ -12,9 +12,10 @@
 #include "proto/base/log.h"
 #include "proto/settings/settings.h"
 
-#define QUEUE_LENGTH	 256 /* objects that wait to be copied and are due */
-#define POLL_MS		 1000
-#define FAILURE_PAUSE_MS 100 /* limits the requests to a bucket that refuses all of them */
+constexpr int QUEUE_LENGTH = 256; /* objects that wait to be copied and are due */
+constexpr int POLL_MS = 1000;
+/* limits the requests to a bucket that refuses all of them */
+constexpr int FAILURE_PAUSE_MS = 100;
 
 struct slot {
 	struct work *work;

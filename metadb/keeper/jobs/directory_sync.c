@@ -17,8 +17,8 @@
 #include "proto/base/log.h"
 #include "proto/json/json_arena.h"
 
-#define BATCH	   200
-#define LISTED_MAX 100 /* removals and warnings that are stored */
+constexpr int BATCH = 200;
+constexpr int LISTED_MAX = 100; /* removals and warnings that are stored */
 
 /* Removals of one kind, which are held or applied together. */
 struct removals {

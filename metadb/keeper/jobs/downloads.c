@@ -14,9 +14,9 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define OLD_MS	     600000 /* interval between deletions of expired daily totals */
-#define BATCH_ROWS   5000
-#define MAX_HALVINGS 6
+constexpr int OLD_MS = 600000; /* interval between deletions of expired daily totals */
+constexpr int BATCH_ROWS = 5000;
+constexpr int MAX_HALVINGS = 6;
 
 struct download_job {
 	int64_t next_expiry_ms;

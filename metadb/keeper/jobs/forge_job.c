@@ -15,8 +15,8 @@
 #include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
-#define IDLE_MS 3600000 /* after this, another keeper has taken over */
-#define WHY_MAX 300
+constexpr int IDLE_MS = 3600000; /* after this, another keeper has taken over */
+constexpr int WHY_MAX = 300;
 
 struct organization {
 	struct organization *next;

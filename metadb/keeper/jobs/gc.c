@@ -24,11 +24,12 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define PURGE_TASKS 8
-#define AGE_MS	    60000 /* how often old comparisons are looked for, and the disks noted */
-#define AGE_BATCH   256
-#define AUDIT_MS    600000   /* between two walks over the beginning of the audit log */
-#define TOKENS_MS   21600000 /* between two passes over all tokens */
+constexpr int PURGE_TASKS = 8;
+/* how often old comparisons are looked for, and the disks noted */
+constexpr int AGE_MS = 60000;
+constexpr int AGE_BATCH = 256;
+constexpr int AUDIT_MS = 600000;    /* between two walks over the beginning of the audit log */
+constexpr int TOKENS_MS = 21600000; /* between two passes over all tokens */
 
 /* What is not done in each round: when the next time is, and where it goes on. */
 struct seldom {

@@ -15,13 +15,13 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define TICK_MS 500
+constexpr int TICK_MS = 500;
 /* A job may retry a failed item minutes later, and succeed in the rounds between. */
-#define MAX_GAP_MS 180000
+constexpr int MAX_GAP_MS = 180000;
 /* README.md describes the quiet state. By default, it begins after a minute. */
 #define QUIET_AFTER_MS (4 * settings()->keeper_heartbeat_timeout)
-#define QUIET_CHECK_MS 2000
-#define QUIET_SKIP_MS  14000
+constexpr int QUIET_CHECK_MS = 2000;
+constexpr int QUIET_SKIP_MS = 14000;
 
 struct job_runner {
 	const char *name;

@@ -26,15 +26,15 @@
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
-#define LIST_MS	  30000
-#define REPLAN_MS 60000
-#define REFILL_MS 10000 /* between plans for one map while moves are in progress */
+constexpr int LIST_MS = 30000;
+constexpr int REPLAN_MS = 60000;
+constexpr int REFILL_MS = 10000; /* between plans for one map while moves are in progress */
 /*
  * The concurrent moves to a disk are limited to this many bytes, but at least this many
  * partitions. Moving data is temporarily stored twice.
  */
-#define INCOMING_BYTES ((uint64_t)4 << 30)
-#define INCOMING_MIN   4
+constexpr uint64_t INCOMING_BYTES = (uint64_t)4 << 30;
+constexpr int INCOMING_MIN = 4;
 
 struct last_plan {
 	int64_t epoch, time_ms;

@@ -13,12 +13,12 @@
 #include "proto/settings/settings.h"
 
 /* The most downtime that one round can add. */
-#define INTERVAL_MS 10000
+constexpr int INTERVAL_MS = 10000;
 /*
  * A marked-out daemon is reactivated once it has been reachable for this long, or for
  * keeper.out_after if that is shorter.
  */
-#define BACK_MS 60000
+constexpr int BACK_MS = 60000;
 
 struct timeout_check {
 	const struct layout *layout;

@@ -15,8 +15,8 @@
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
-#define REMOTES_MS 45000
-#define NOTICES_MS 15000
+constexpr int REMOTES_MS = 45000;
+constexpr int NOTICES_MS = 15000;
 
 struct problems_job {
 	int64_t settled_ms; /* by then, a new keeper has heard from PostgreSQL and the daemons

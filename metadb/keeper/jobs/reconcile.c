@@ -28,16 +28,16 @@
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
-#define CLAIM_MAX  INVENTORY_MAX
-#define LEASE_MS   30000 /* a longer job may be done twice, which does no harm */
-#define IDLE_MS	   500
-#define AWAY_MS	   1000
-#define DROP_MS	   15000 /* then it compares again, before its lease ends */
-#define COLLECT_MS 250
-#define RANK_MS	   2000
-#define RENEW_MS   1000
-#define RETRY_MS   5000 /* if one daemon comes after the other */
-#define CATCH_UP   16	/* factor of keeper.reconcile_rate after `adopt` */
+constexpr int CLAIM_MAX = INVENTORY_MAX;
+constexpr int LEASE_MS = 30000; /* a longer job may be done twice, which does no harm */
+constexpr int IDLE_MS = 500;
+constexpr int AWAY_MS = 1000;
+constexpr int DROP_MS = 15000; /* then it compares again, before its lease ends */
+constexpr int COLLECT_MS = 250;
+constexpr int RANK_MS = 2000;
+constexpr int RENEW_MS = 1000;
+constexpr int RETRY_MS = 5000; /* if one daemon comes after the other */
+constexpr int CATCH_UP = 16;   /* factor of keeper.reconcile_rate after `adopt` */
 
 struct repair_job {
 	struct keeper *keeper;

@@ -20,12 +20,12 @@
 #include "proto/oidc/jwt.h"
 #include "proto/oidc/token_endpoint.h"
 
-#define SLOTS		 256
-#define PER_ISSUER	 32
-#define TIMEOUT_MS	 10000
-#define FAILURE_PAUSE_MS 5000
-#define STORE_MS	 90000 /* less than the claim, which lasts two minutes */
-#define BUSY_POLL_MS	 100
+constexpr int SLOTS = 256;
+constexpr int PER_ISSUER = 32;
+constexpr int TIMEOUT_MS = 10000;
+constexpr int FAILURE_PAUSE_MS = 5000;
+constexpr int STORE_MS = 90000; /* less than the claim, which lasts two minutes */
+constexpr int BUSY_POLL_MS = 100;
 
 struct slot {
 	struct job *job;

@@ -20,8 +20,9 @@
 #include "proto/base/log.h"
 #include "storage/client/admin.h"
 
-#define SUMS_MS		10000
-#define LARGE_PARTITION 64 /* chunks; the rows of a larger partition are slow to read */
+constexpr int SUMS_MS = 10000;
+/* chunks; the rows of a larger partition are slow to read */
+constexpr int LARGE_PARTITION = 64;
 
 struct holder {
 	struct node_life life;

@@ -11,7 +11,7 @@
 #include "proto/settings/settings.h"
 
 /* Gateways need this long to connect to a restarted daemon and to report missed writes. */
-#define STABLE_MS 5000
+constexpr int STABLE_MS = 5000;
 
 struct rollout {
 	char chosen_uid[64]; /* of the pod that the previous rounds chose; "" for none */

@@ -11,8 +11,8 @@
 #include "proto/problems/problems.h"
 #include "proto/settings/settings.h"
 
-#define ROUND_MS 2000
-#define SCAN_MS	 60000
+constexpr int ROUND_MS = 2000;
+constexpr int SCAN_MS = 60000;
 
 struct secrets_job {
 	struct secret_watch *watch;

@@ -7,8 +7,8 @@
 #include "proto/base/log.h"
 
 /* A failed key waits this long, plus ten times as long as the attempt took. */
-#define RETRY_MS     2000
-#define MAX_RETRY_MS 30000
+constexpr int RETRY_MS = 2000;
+constexpr int MAX_RETRY_MS = 30000;
 
 static const char *key_name(struct arena *a, const struct shared_queue *s, int64_t key)
 {

@@ -8,7 +8,7 @@
 #include "proto/async/task.h"
 #include "proto/base/metrics.h"
 
-#define ROUND_MS 5000 /* between updates of quotas and metrics during a backlog */
+constexpr int ROUND_MS = 5000; /* between updates of quotas and metrics during a backlog */
 
 /* The batches are small, so that their row locks are brief. */
 static const struct shared_queue usage = {"SELECT unnest(usage_accounts($1, $2))",

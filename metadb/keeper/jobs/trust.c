@@ -8,9 +8,9 @@
 #include "metadb/trust/verdicts.h"
 
 /* With the pause after each round, a backlog uses at most 90% of one PostgreSQL backend. */
-#define ROUND_MS 400
+constexpr int ROUND_MS = 400;
 /* Every fourth step prefers background work, so that constant pushes cannot starve it. */
-#define BACKGROUND_PERIOD 4
+constexpr int BACKGROUND_PERIOD = 4;
 
 int await_verdicts_job(struct job *job)
 {

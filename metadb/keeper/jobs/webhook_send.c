@@ -14,9 +14,9 @@
 #include "proto/base/utf8.h"
 #include "proto/settings/settings.h"
 
-#define REQUEST_HEADERS_MAX 12
-#define STORED_HEADERS_MAX  50
-#define STORED_HEADER_BYTES 1000
+constexpr int REQUEST_HEADERS_MAX = 12;
+constexpr int STORED_HEADERS_MAX = 50;
+constexpr int STORED_HEADER_BYTES = 1000;
 
 struct sending {
 	struct arena *arena;

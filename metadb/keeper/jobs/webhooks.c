@@ -10,10 +10,10 @@
 #include "proto/async/task.h"
 #include "proto/base/metrics.h"
 
-#define SENDERS		   48
-#define SLOW_MAX	   32
-#define POLL_MS		   2000
-#define EXPIRY_INTERVAL_MS 60000
+constexpr int SENDERS = 48;
+constexpr int SLOW_MAX = 32;
+constexpr int POLL_MS = 2000;
+constexpr int EXPIRY_INTERVAL_MS = 60000;
 
 /* A message in flight. */
 struct sender {

@@ -9,9 +9,9 @@
 #include "proto/json/json_arena.h"
 
 #define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
-#define TIMEOUT_MS	CONNECT_TIMEOUT_MS
-#define RESPONSE_MAX	((size_t)32 * 1024 * 1024)
-#define LINE_MAX_BYTES	16384 /* of a token */
+constexpr long TIMEOUT_MS = CONNECT_TIMEOUT_MS;
+constexpr size_t RESPONSE_MAX = 32 * 1024 * 1024;
+constexpr int LINE_MAX_BYTES = 16384; /* of a token */
 
 static int fail(struct kubernetes *k, const char *subject, const char *reason)
 {

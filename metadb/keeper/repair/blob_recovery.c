@@ -11,7 +11,7 @@
 #include "proto/async/task.h"
 #include "proto/base/log.h"
 
-#define BATCH 16
+constexpr int BATCH = 16;
 
 /* Returns the index at which the first chunk that no node has is stored, or `count` if all are
  * present. */

@@ -15,11 +15,11 @@
 #include "proto/async/task.h"
 #include "proto/settings/settings.h"
 
-#define TASKS	    4
-#define TRIES	    4
-#define AGAIN_MS    1000
-#define NODES_UP_MS 10000
-#define STALLED_MS  60000
+constexpr int TASKS = 4;
+constexpr int TRIES = 4;
+constexpr int AGAIN_MS = 1000;
+constexpr int NODES_UP_MS = 10000;
+constexpr int STALLED_MS = 60000;
 
 struct check {
 	struct check_run *run;

@@ -6,7 +6,7 @@ struct line {
 	int64_t count;
 	bool warning;
 };
-#define LINES_MAX (ROW_CHECKS_MAX + 13)
+constexpr int LINES_MAX = ROW_CHECKS_MAX + 13;
 
 static int collect(const struct check_report *r, struct line line[LINES_MAX])
 {

@@ -10,13 +10,13 @@
 
 #include "storage/client/admin.h"
 
-#define LIST_MS	     10000
-#define DROP_MS	     15000
-#define LOOKUP_PAIRS 64
+constexpr int LIST_MS = 10000;
+constexpr int DROP_MS = 15000;
+constexpr int LOOKUP_PAIRS = 64;
 /* With each so many partitions that are asked for at once, a gap may have one more. */
-#define LIST_SMALL 16
+constexpr int LIST_SMALL = 16;
 /* Sums are short: those between two partitions may come along. */
-#define SUMS_GAP 64
+constexpr int SUMS_GAP = 64;
 
 static void on_map(void *arg, const struct cluster_view *view)
 {

@@ -14,7 +14,7 @@
 #include "proto/base/metrics.h"
 #include "storage/client/admin.h"
 
-#define SUMS_MS 5000
+constexpr int SUMS_MS = 5000;
 
 struct measurement {
 	struct layout layout;

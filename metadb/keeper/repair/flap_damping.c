@@ -4,9 +4,9 @@
  */
 #include "metadb/keeper/repair/flap_damping.h"
 
-#define PAUSE_MIN_MS 5000
-#define PAUSE_MAX_MS 120000
-#define CALM_MS	     (2 * PAUSE_MAX_MS)
+constexpr int PAUSE_MIN_MS = 5000;
+constexpr int PAUSE_MAX_MS = 120000;
+constexpr int CALM_MS = 2 * PAUSE_MAX_MS;
 
 static int64_t next_pause(const struct flap_damping *b, int64_t since_ms)
 {

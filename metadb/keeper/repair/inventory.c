@@ -19,13 +19,14 @@
 #include "proto/settings/settings.h"
 
 /* How long a comparison waits for transactions that began before it. */
-#define SETTLE_TRIES	8
-#define SETTLE_PAUSE_MS 4
+constexpr int SETTLE_TRIES = 8;
+constexpr int SETTLE_PAUSE_MS = 4;
 /* After this time copies come from other nodes. */
-#define TURN_MS	      1000
+constexpr int TURN_MS = 1000;
 
-#define PAGE_ROWS_MIN 16
-#define PAGE_HOLD_MS  600000 /* longer than the delay before a failed comparison is retried */
+constexpr int PAGE_ROWS_MIN = 16;
+/* longer than the delay before a failed comparison is retried */
+constexpr int PAGE_HOLD_MS = 600000;
 
 /* A pass over the partitions that are not compared yet. */
 struct pass {

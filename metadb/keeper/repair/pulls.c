@@ -16,16 +16,17 @@
 #include "proto/settings/settings.h"
 #include "storage/client/admin.h"
 
-#define PULL_MS	     60000
-#define TICK_MS	     20
-#define GRACE_MS     15000 /* copying continues after a failure, or without confirmed claims */
-#define WINDOW_BYTES (10 << 20) /* of one full stream for each disk */
-#define LOOKAHEAD    16		/* streams in which a target looks for an idle source */
+constexpr int PULL_MS = 60000;
+constexpr int TICK_MS = 20;
+/* copying continues after a failure, or without confirmed claims */
+constexpr int GRACE_MS = 15000;
+constexpr int WINDOW_BYTES = 10 << 20; /* of one full stream for each disk */
+constexpr int LOOKAHEAD = 16;	       /* streams in which a target looks for an idle source */
 /* Per disk. Above the throttle's limit, so that other copies wait for those of last replicas.
  */
-#define LAST_TRANSFERS (2 * THROTTLE_TRANSFERS)
+constexpr int LAST_TRANSFERS = 2 * THROTTLE_TRANSFERS;
 /* The size limit of a batch, which equals that of a chunk. */
-#define ORDER_BYTES WIRE_CHUNK_MAX
+constexpr uint32_t ORDER_BYTES = WIRE_CHUNK_MAX;
 
 enum priority { MOVE, DEGRADED, LAST, PRIORITIES };
 

@@ -8,10 +8,11 @@
 
 #include "proto/base/err.h"
 
-#define CHANGE_MS 10000
-#define BURST_MS  250 /* a disk catches up on this much time that it waited for a partner */
+constexpr int CHANGE_MS = 10000;
+/* a disk catches up on this much time that it waited for a partner */
+constexpr int BURST_MS = 250;
 /* Latencies below this never cause a slowdown. */
-#define LATENCY_MIN_US 5000
+constexpr int LATENCY_MIN_US = 5000;
 /* The baseline's change per heartbeat. At one per second, it doubles in two hours. */
 #define DRIFT 1e-4
 

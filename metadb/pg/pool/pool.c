@@ -21,22 +21,23 @@
 #include "proto/base/metrics.h"
 #include "proto/settings/settings.h"
 
-#define TICK_MS	       50
-#define BACKOFF_MIN_MS 50
-#define BACKOFF_MAX_MS 1000
-#define TRIES_MAX      4
-#define YIELD_TICKS    2 /* after a deadlock */
-#define DOWN_TICKS     3 /* a job's wait in the queue once the server is known to be down */
+constexpr int TICK_MS = 50;
+constexpr int BACKOFF_MIN_MS = 50;
+constexpr int BACKOFF_MAX_MS = 1000;
+constexpr int TRIES_MAX = 4;
+constexpr int YIELD_TICKS = 2; /* after a deadlock */
+/* a job's wait in the queue once the server is known to be down */
+constexpr int DOWN_TICKS = 3;
 /* README.md explains when connections are opened and closed. */
-#define READY_MAX     4
-#define LATE_TICKS    2
-#define QUIET_TICKS   10 /* replaces LATE_TICKS in a quiet pool */
-#define STARTUP_MS    1000
-#define STARVED_MS    50  /* in one second */
-#define SPARE_BUSY_MS 25  /* in one period of spare_period_ms() */
-#define CHECK_MS      450 /* between checks for dead connections while jobs run */
-#define SLOW_WRITE_MS 1000
-#define CUT_PAUSE_MS  5000
+constexpr int READY_MAX = 4;
+constexpr int LATE_TICKS = 2;
+constexpr int QUIET_TICKS = 10; /* replaces LATE_TICKS in a quiet pool */
+constexpr int STARTUP_MS = 1000;
+constexpr int STARVED_MS = 50;	  /* in one second */
+constexpr int SPARE_BUSY_MS = 25; /* in one period of spare_period_ms() */
+constexpr int CHECK_MS = 450;	  /* between checks for dead connections while jobs run */
+constexpr int SLOW_WRITE_MS = 1000;
+constexpr int CUT_PAUSE_MS = 5000;
 
 static void dispatch(struct pg_pool *p);
 

@@ -1,7 +1,7 @@
 /* Reports the state of a pool's server. */
 #include "metadb/pg/pool/pool_private.h"
 
-#define ERROR_KEPT_MS 60000
+constexpr int ERROR_KEPT_MS = 60000;
 
 bool pg_pool_up(const struct pg_pool *p, FILE *why)
 {

@@ -6,7 +6,7 @@
  */
 #include "metadb/pg/pool/pool_private.h"
 
-#define INTERVAL_MS 200
+constexpr int INTERVAL_MS = 200;
 
 static void on_done(struct pg_job *job)
 {

@@ -6,8 +6,8 @@
 
 #include "metadb/pg/pool/pool_private.h"
 
-#define YIELD_MS 500 /* how long other work may wait for a sandbox */
-#define CHECK_MS 100
+constexpr int YIELD_MS = 500; /* how long other work may wait for a sandbox */
+constexpr int CHECK_MS = 100;
 
 struct pg_sandbox {
 	struct pg_job *job;

@@ -6,9 +6,9 @@
 #include "proto/base/metrics.h"
 
 /* A job waits for its caller's share for this many times database.timeout. */
-#define THROTTLED_TIMEOUTS 6
+constexpr int THROTTLED_TIMEOUTS = 6;
 /* A write that runs this long is presumably waiting for a lock, and uses no CPU time. */
-#define LOCK_WAIT_MS 500
+constexpr int LOCK_WAIT_MS = 500;
 
 static int running_writes(const struct pg_pool *p)
 {

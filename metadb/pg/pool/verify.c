@@ -11,7 +11,7 @@
 #include "proto/base/log.h"
 
 /* A pooler can change its server at any time, which matters once there has been a failover. */
-#define POOLED_MS 2000
+constexpr int POOLED_MS = 2000;
 
 /* Returns an ID for this session. One that waits for a synchronous standby must stay; see
  * write_gate.c. */

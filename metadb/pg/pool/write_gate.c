@@ -13,7 +13,7 @@
 #include "metadb/pg/pool/pool_private.h"
 #include "proto/base/log.h"
 
-#define PROBE_INTERVAL_MS 250
+constexpr int PROBE_INTERVAL_MS = 250;
 
 /* NULL: no commit is stuck. Otherwise, whether a standby is the cause. */
 static const char probe_sql[] =

@@ -19,11 +19,11 @@
 #include "proto/base/metrics.h"
 #include "proto/base/siphash.h"
 
-#define INTERVAL_US 5000
-#define LEASE_US    50000
-#define BUSY_US	    100000 /* how long the interval applies after an overlap */
-#define TIMEOUT_US  200000
-#define WORDS	    (sizeof(struct position) / sizeof(uint64_t))
+constexpr int INTERVAL_US = 5000;
+constexpr int LEASE_US = 50000;
+constexpr int BUSY_US = 100000; /* how long the interval applies after an overlap */
+constexpr int TIMEOUT_US = 200000;
+#define WORDS (sizeof(struct position) / sizeof(uint64_t))
 
 static struct {
 	_Atomic uint64_t word[WORDS], checksum;

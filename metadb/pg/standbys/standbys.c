@@ -10,12 +10,12 @@
 #include "metadb/pg/standbys/position.h"
 #include "proto/base/log.h"
 
-#define CONNECTIONS	  4 /* a batch uses one at a time */
-#define PROBE_INTERVAL_MS 5000
-#define PROBE_LIMIT_MS	  50
-#define RETRY_MIN_MS	  10
-#define RETRY_MAX_MS	  2000
-#define REPORT_AFTER_MS	  5000
+constexpr int CONNECTIONS = 4; /* a batch uses one at a time */
+constexpr int PROBE_INTERVAL_MS = 5000;
+constexpr int PROBE_LIMIT_MS = 50;
+constexpr int RETRY_MIN_MS = 10;
+constexpr int RETRY_MAX_MS = 2000;
+constexpr int REPORT_AFTER_MS = 5000;
 
 struct read_standby {
 	struct pg_router *router;

@@ -4,9 +4,9 @@
 #include <sys/mman.h>
 #include <sys/param.h>
 
-#define HUGE_PAGE ((size_t)2 << 20)
-#define MAPPED	  (16 * HUGE_PAGE)
-#define SLOTS	  (MAPPED / BUF_SLOT)
+constexpr size_t HUGE_PAGE = 2 << 20;
+constexpr size_t MAPPED = 16 * HUGE_PAGE;
+constexpr size_t SLOTS = MAPPED / BUF_SLOT;
 
 /* The whole huge pages that the first `count` slots need. */
 static size_t bytes_for(size_t count)

@@ -17,8 +17,8 @@
 #include "proto/base/crc32c.h"
 #include "proto/base/file.h"
 
-#define ID_DIGITS 16
-#define SUFFIX	  ".chunk"
+constexpr int ID_DIGITS = 16;
+#define SUFFIX ".chunk"
 
 /* If the path is too long, the result is empty, and every operation on it fails. */
 static const char *path_of(const struct cache_dir *d, uint64_t id, char out[PATH_MAX])

@@ -16,15 +16,15 @@
 #include "proto/base/err.h"
 
 /* Entries that are claimed before a thread has evicted others for them. */
-#define SPARE_SLOTS 1024
+constexpr int SPARE_SLOTS = 1024;
 /* An ID is a serial number, followed by the slot's number. */
-#define SLOT_BITS    25
-#define LOCK_SECONDS 1
+constexpr int SLOT_BITS = 25;
+constexpr int LOCK_SECONDS = 1;
 /* Time for the first client of a rollout to reach its next layer. */
-#define ROLLOUT_MS 5000
+constexpr int ROLLOUT_MS = 5000;
 /* The history is set-associative. Two records per slot cover 32 times the cache's size. */
-#define HISTORY_WAYS  16
-#define SLOTS_PER_SET 8
+constexpr int HISTORY_WAYS = 16;
+constexpr int SLOTS_PER_SET = 8;
 
 enum slot_state { SLOT_FREE, SLOT_FILLING, SLOT_READY, SLOT_DISCARDED };
 /* UNREAD has the pushed chunks that nobody has pulled, and at its end the discarded entries. */

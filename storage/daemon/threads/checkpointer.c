@@ -14,7 +14,7 @@
 #include "proto/settings/settings.h"
 #include "storage/daemon/threads/database_reserve.h"
 
-#define ROUND_MS 1000
+constexpr int ROUND_MS = 1000;
 
 struct checkpointer {
 	struct chunkstore *store;

@@ -13,8 +13,8 @@
 #include "proto/settings/settings.h"
 #include "storage/chunkstore/chunkstore.h"
 
-#define RESERVE_MIN (2ULL << 30) /* twice max_wal_size */
-#define RESERVE_MAX (10ULL << 30)
+constexpr uint64_t RESERVE_MIN = 2ULL << 30; /* twice max_wal_size */
+constexpr uint64_t RESERVE_MAX = 10ULL << 30;
 
 uint64_t database_reserve_size(uint64_t size)
 {

@@ -23,11 +23,11 @@
 #include "proto/settings/settings.h"
 #include "storage/chunkstore/maintenance.h"
 
-#define IDLE_US	   1000000
-#define PUT_OFF_US 10000000
-#define BURST_US   100000
-#define REST_AFTER 5
-#define REST_US	   10000000
+constexpr int IDLE_US = 1000000;
+constexpr int PUT_OFF_US = 10000000;
+constexpr int BURST_US = 100000;
+constexpr int REST_AFTER = 5;
+constexpr int REST_US = 10000000;
 
 struct maintenance_thread {
 	struct chunkstore *store;

@@ -2,8 +2,8 @@
  */
 #include "deploy/client/import/harbor/project.h"
 
-#define PROJECT_ADMIN 1
-#define LIMITED_GUEST 5
+constexpr int PROJECT_ADMIN = 1;
+constexpr int LIMITED_GUEST = 5;
 
 enum { ADMINS, DEVELOPERS, GUESTS, TEAM_COUNT };
 

@@ -9,7 +9,8 @@
 #include "deploy/client/import/harbor/project.h"
 #include "proto/base/file.h"
 
-#define VERSION_DIGITS 8 /* of a hash in a record: they reveal a change, but not the secret */
+/* of a hash in a record: they reveal a change, but not the secret */
+constexpr int VERSION_DIGITS = 8;
 #define OUTDATED                                      \
 	"has changed in Harbor since its secret was " \
 	"exported: export it again for --robot-secrets"

@@ -4,9 +4,9 @@
  */
 #include "deploy/client/import/harbor/project.h"
 
-#define PATTERNS_MAX 20 /* in a list of the retention document */
-#define INEXACT	     "no patterns here match exactly these tags"
-#define DAYS_MAX     3650
+constexpr int PATTERNS_MAX = 20; /* in a list of the retention document */
+#define INEXACT "no patterns here match exactly these tags"
+constexpr int DAYS_MAX = 3650;
 
 static bool excludes(const json_t *selector)
 {

@@ -4,7 +4,7 @@
  */
 #include "deploy/client/import/harbor/project.h"
 
-#define PREFIX_MAX 89 /* a team's slug has at most 100 characters */
+constexpr int PREFIX_MAX = 89; /* a team's slug has at most 100 characters */
 
 static const char *identity(const struct project *p)
 {
