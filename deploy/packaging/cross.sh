@@ -108,8 +108,8 @@ update_sysroot() {
 	local packages wanted file link
 	local install=(in_target timeout 1800 apt-get -qq install --no-install-recommends)
 	update_target_lists
-	mapfile -t packages < <(list_packages build test-basic | grep -e '-dev$' -e '-dev|')
-	mapfile -t packages < <(in_target choose_packages "${packages[@]}" 'libgcc-14-dev|libgcc-12-dev')
+	mapfile -t packages < <(list_packages build test-basic && echo 'libgcc-14-dev|libgcc-12-dev')
+	mapfile -t packages < <(in_target choose_packages "${packages[@]}" | grep -e '-dev$')
 	# apt prints 'URL' FILE SIZE HASH, but only for files that are not in the given directory.
 	wanted=$("${install[@]}" --print-uris -o "Dir::Cache::Archives=$sysroot.apt/lists" "${packages[@]}" |
 		awk '{ print $2 }' | sort) && [ -n "$wanted" ] ||
