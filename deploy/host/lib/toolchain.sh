@@ -15,13 +15,13 @@ install_conda() (
 	say "installing $* from conda-forge (log: $prefix.log)"
 	for _ in 1 2; do # micromamba does not repeat a failed download
 		rm -rf "$prefix"
-		timeout 1800 micromamba create --yes --quiet --prefix "$prefix" --override-channels \
+		timeout 1800 micromamba create --yes --prefix "$prefix" --override-channels \
 			--channel conda-forge "$@" >"$prefix.log" 2>&1 </dev/null &&
 			echo "$*" >"$prefix/installed" && exit
 		sleep 2
 	done
 	rm -rf "$prefix"
-	echo "micromamba failed: $(grep . "$prefix.log" | tail -n 1)"
+	echo "micromamba failed: $(grep -m 1 -E '^(error|critical) ' "$prefix.log" | tr -s ' ') (log: $prefix.log)"
 	exit 1
 )
 
@@ -37,7 +37,7 @@ link_toolchain() {
 	local compiler=$HOSTTYPE-conda-linux-gnu-gcc
 	# That file would give the programs a run path into PREFIX.
 	rm -f "$1"/lib/gcc/*/*/specs && mkdir -p "$1/path" && ln -sf ../bin/{cmake,ctest} "$1/path" &&
-		cat >"$1/path/cc.$$" <<-TEXT && chmod 755 "$1/path/cc.$$" && mv "$1/path/cc.$$" "$1/path/cc"
+		replace_file "$1/path/cc" 0755 <<-TEXT
 			#!/bin/sh
 			prefix=\${0%/path/cc}
 			exec "\$prefix/bin/$compiler" --sysroot=/ "-ffile-prefix-map=\$prefix=" "\$@"
@@ -52,7 +52,8 @@ install_toolchain() {
 		die "the build needs CMake 4.4 and GCC 16 (or clang 22), and could not install them: $reason." \
 			"Put them or micromamba on the PATH, or use the Debian package or Docker Compose instead" \
 			"(see deploy/docs/building.md)"
-	[ -x "$prefix/path/cc" ] || link_toolchain "$prefix" || die "cannot write to $prefix"
+	[ -x "$prefix/path/cc" ] || (flock -w 60 9 && link_toolchain "$prefix") 9<"$prefix" ||
+		die "cannot write to $prefix"
 	export PATH=$prefix/path:$PATH
 	unset CC
 	has_toolchain || die "the tools in $prefix do not run: delete that directory, and run this command again"
