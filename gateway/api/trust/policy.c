@@ -61,6 +61,8 @@ static int reject_reference(struct request *rq, const struct policy_fault *fault
 	case POLICY_UNKNOWN_REPOSITORY:
 		reply_constant(rq, "[workflow_repository_not_found] ");
 		break;
+	default:
+		break;
 	}
 	return api_json_wrong(rq, "Policy", fault->field, "%s", text);
 }
