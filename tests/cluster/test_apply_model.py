@@ -26,8 +26,6 @@ from harness.issuer import Key
 from harness.provider import Browser, Provider
 from harness.registry import Registry, manifest_of, ok
 
-pytestmark = pytest.mark.large
-
 TAKES_LONG = True
 
 SEED = os.environ.get("PACKHOUSE_TEST_SEED")
@@ -200,7 +198,7 @@ def without_leftovers(facts, document):
     return {fact for fact in facts if not is_leftover(*fact)}
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", [SEEDS[0], *(pytest.param(seed, marks=pytest.mark.large) for seed in SEEDS[1:])])
 def test_access_depends_only_on_the_last_file(site, seed, tmp_path):
     print(f"PACKHOUSE_TEST_SEED={seed}")
     dice = random.Random(seed)
@@ -252,6 +250,7 @@ def test_access_depends_only_on_the_last_file(site, seed, tmp_path):
     site.seen.update(f"{fact[0]} {'ended' if fact in before else 'began'}" for fact in before ^ after)
 
 
+@pytest.mark.large
 def test_default_seeds_cover_every_kind_of_change(site):
     if SEED or STEPS or site.seen["seeds"] < len(SEEDS):
         pytest.skip("it needs the results of all default seeds")

@@ -23,8 +23,6 @@ from harness.provider import Browser
 from harness.registry import ok
 from test_sign_in import PASSWORD, set_up
 
-pytestmark = pytest.mark.large
-
 TAKES_LONG = True
 
 DEFAULT_SEED, DEFAULT_STEPS = "1087", 200

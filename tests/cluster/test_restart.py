@@ -1,5 +1,6 @@
 """Two gateways behind a balancer get a new certificate and are restarted, one after the other: no pull fails."""
 
+import os
 import signal
 import socket
 import ssl
@@ -12,7 +13,7 @@ from harness.cluster import is_alive
 from harness.registry import Punctual, digest_of, ok, random_bytes
 from harness.whole import wait_for
 
-pytestmark = [pytest.mark.slow, pytest.mark.large]
+pytestmark = pytest.mark.slow
 
 GATEWAYS = ("gateway-1", "gateway-2")
 PING = b"GET /v2/ HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -43,6 +44,7 @@ class Puller(threading.Thread):
         self.pulled = 0
 
     def run(self):
+        os.setpriority(os.PRIO_PROCESS, self.native_id, 10)  # what the test waits for runs first
         while not self.stop.wait(self.pause):
             try:
                 self.pull(self.registry)
