@@ -8,6 +8,7 @@ import base64
 import json
 
 from harness.layers import gzip_of, push_version, tar_of
+from harness.passwords import set_password
 from harness.people import enroll
 from harness.policy import new_signer
 from harness.registry import CONFIG, INDEX, MANIFEST, Registry, descriptor, digest_of, ok, random_bytes
@@ -108,8 +109,7 @@ class Showcase:
         self.cluster, self.digests, self.components, self.holders = cluster, {}, {}, {}
         for login in (OWNER, MEMBER):
             ok(cluster.admin("POST", "admin/users", {"login": login}), 201)
-            secret = ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
-            ok(cluster.anonymous().call("PUT", "/api/v3/password", json={"setup_token": secret, "password": PASSWORD}))
+            set_password(cluster, login, PASSWORD)
         ok(cluster.admin("PUT", f"users/{OWNER}/site_admin"), 204)
         self.token = cluster.new_token(OWNER, ("repo", "admin:org", "user", "write:packages", "delete:packages"))
         self.registry = Registry(cluster.url(), OWNER, self.token)

@@ -7,6 +7,7 @@ import requests
 
 from harness import slapd
 from harness.issuer import Issuer, Key
+from harness.passwords import set_password
 from harness.people import OWNER_SCOPES, Person
 from harness.provider import Browser
 from harness.registry import ok
@@ -25,15 +26,10 @@ def cluster(start_cluster):
     made.stop()
 
 
-def setup_token(cluster, login):
-    return ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
-
-
 def new_person(cluster, site_admin=False):
     """A user with a password and a token."""
     person = Person(cluster, SCOPES)
-    body = {"setup_token": setup_token(cluster, person.login), "password": PASSWORD}
-    ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
+    set_password(cluster, person.login, PASSWORD)
     if site_admin:
         ok(cluster.admin("PUT", f"users/{person.login}/site_admin"), 204)
     return person

@@ -5,6 +5,7 @@ import datetime
 import pytest
 import requests
 
+from harness.passwords import set_password
 from harness.registry import ok
 from harness.whole import wait_for
 from test_admin_api import refused, rest
@@ -40,9 +41,7 @@ def person(cluster):
 
 
 def set_up(cluster, login, password=PASSWORD):
-    made = ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()
-    ok(rest(cluster, "PUT", "password", json={"setup_token": made["setup_token"], "password": password}), 204)
-    return made["setup_token"]
+    return set_password(cluster, login, password)
 
 
 def signed_in(cluster, person, gateway=1):
