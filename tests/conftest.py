@@ -4,6 +4,7 @@ import collections
 import contextlib
 import faulthandler
 import functools
+import gc
 import os
 import pathlib
 import random
@@ -38,6 +39,7 @@ FAILURES = collections.defaultdict(dict)  # {file: {test: seconds}}
 
 openapi.watch()
 shortcuts.install()
+gc.set_threshold(10_000)  # the default of 700 scans pytest's objects and the API description again and again
 
 
 def pytest_addoption(parser):

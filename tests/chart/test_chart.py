@@ -5,6 +5,7 @@ Tests that run Helm are skipped if tests/runner/get_tools could not install it.
 
 import functools
 import json
+import os
 import pathlib
 import re
 import select
@@ -29,7 +30,7 @@ def run_helm(version, *arguments):
     if not program.exists():
         pytest.skip(f"Helm {version} is not installed")
     return subprocess.run([program, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=120,
-                          check=False, stdin=subprocess.DEVNULL)
+                          check=False, stdin=subprocess.DEVNULL, env={**os.environ, "GOMAXPROCS": "1"})  # less CPU time
 
 
 def render(version, example, *more):

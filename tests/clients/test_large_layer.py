@@ -10,6 +10,7 @@ from harness.image import LAYER_GZIP, Layout
 from harness.registry import CONFIG, MANIFEST, random_bytes
 
 TAKES_LONG = True
+pytestmark = pytest.mark.large
 
 SIZE = (2 << 30) + 12345
 BLOCK = 1 << 20
@@ -31,7 +32,6 @@ def add_large_layer(layout):
     return {"mediaType": LAYER_GZIP, "size": SIZE, "digest": "sha256:" + sha.hexdigest()}
 
 
-@pytest.mark.large
 def test_large_layer(start_cluster, skopeo, work):
     cluster, layout = start_cluster(storage=1, on_disk=True), Layout(work / "large")
     user = cluster.new_user()

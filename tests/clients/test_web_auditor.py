@@ -10,6 +10,7 @@ from harness.run import wait_for
 from test_web_admin import new_person
 
 TAKES_LONG = True
+pytestmark = pytest.mark.large
 
 
 @pytest.fixture(scope="module")
@@ -17,7 +18,6 @@ def cluster(start_cluster):
     return start_cluster(storage=1, workers=1, settings={"keeper.hook_networks": "127.0.0.1"})
 
 
-@pytest.mark.large
 def test_auditor_gets_pages_without_actions(cluster, web_program):
     gone = cluster.new_user()
     gone.registry().push_image(f"{gone.login}/tool", "v1", [b"layer"])

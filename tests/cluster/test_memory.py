@@ -11,12 +11,12 @@ from harness.memory import Watch, digest_of_stream, stream
 from harness.registry import digest_of, ok, random_bytes
 
 TAKES_LONG = True
+pytestmark = pytest.mark.large
 
 MIB = 1 << 20
 LARGE = int(os.environ.get("PACKHOUSE_TEST_LARGE_MIB", "1024")) * MIB
 
 
-@pytest.mark.large
 def test_one_large_blob(start_cluster):
     cluster = start_cluster(storage=1, replicas=1, on_disk=True,
                             settings={"storage.segment_size": "64M", "gateway.blob_max": "100G"})
@@ -45,7 +45,6 @@ def cluster(start_cluster):
     made.stop()
 
 
-@pytest.mark.large
 def test_forty_pushes_and_pulls_at_once(cluster, user):
     name, old = f"{user.login}/crowd", random_bytes(24 * MIB)
     digest = user.registry().push_blob(name, old)

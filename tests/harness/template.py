@@ -30,7 +30,9 @@ ALTER ROLE packhouse PASSWORD '$verifier';
 SELECT 'VACUUM (FREEZE, ANALYZE) ' || relname FROM pg_class
 WHERE relkind = 'r' AND relnamespace = 'pg_catalog'::regnamespace \gexec
 SQL
-pg_ctl stop && [ $status = 0 ] && tar -C "$dir" -cf "$archive" data/postgres
+# pg_resetwal leaves one WAL segment to copy instead of two.
+pg_ctl stop && [ $status = 0 ] && run_logged postgres "$pg_bin/pg_resetwal" "$dir/data/postgres" &&
+    tar -C "$dir" -cf "$archive" data/postgres
 """
 
 

@@ -80,6 +80,10 @@ def has_quick_tests(path):
         re.search("^TAKES_LONG = True", text, flags=re.M) or marks_all(text, "slow"))
 
 
+def has_regular_tests(path):
+    return not marks_all(path.read_text(encoding="utf-8"), "large")
+
+
 def is_sanitized(path):
     """Does the suite asan run this file of tests/cluster? The release build has no failpoints."""
     return (path.name in (RUNNER / "sanitized.txt").read_text(encoding="utf-8").splitlines()
@@ -132,7 +136,8 @@ def unsanitized_cluster_jobs():
     def has_release_tests(path):
         return is_sanitized(path) and "mark.release" in path.read_text(encoding="utf-8")
 
-    return [*ctest_jobs("cluster", "release", "cluster", NOT_LARGE, needs_file=lambda path: not is_sanitized(path)),
+    return [*ctest_jobs("cluster", "release", "cluster", NOT_LARGE,
+                        needs_file=lambda path: has_regular_tests(path) and not is_sanitized(path)),
             *ctest_jobs("cluster", "release", "cluster", {"PYTEST_ADDOPTS": "-m 'release and not large'"}, "release_",
                         needs_file=has_release_tests),
             *(job for job in ctest_jobs("cluster", "release", "net") if not re.fullmatch(LARGE, job.name))]
@@ -253,9 +258,9 @@ def plan(suite, beside_asan):
         case "cluster" if beside_asan:
             return "release", unsanitized_cluster_jobs
         case "cluster":
-            return labels("release", "cluster", "net", omit=LARGE, environment=NOT_LARGE)
+            return labels("release", "cluster", "net", omit=LARGE, environment=NOT_LARGE, needs_file=has_regular_tests)
         case "unit" | "clients" | "chart" | "extended" | "trust" | "power":
-            return labels("release", suite, environment=NOT_LARGE)
+            return labels("release", suite, environment=NOT_LARGE, needs_file=has_regular_tests)
         case "large":
             return "dev", large_jobs
         case "fuzz":

@@ -25,10 +25,10 @@ export const browser = await chromium.launch({
 		"--disable-component-update",
 		"--disable-sync",
 		"--host-resolver-rules=MAP *.test 127.0.0.1", // names of this machine
-		// These save CPU time: fewer messages between processes, less garbage collection, and no optimization of scripts
-		// that run only once.
+		// These save CPU time: fewer messages between processes, no new frame and compositor for each navigation, less
+		// garbage collection, and no optimization of scripts that run only once.
 		"--in-process-gpu",
-		"--enable-features=NetworkServiceInProcess2",
+		"--enable-features=NetworkServiceInProcess2,RenderDocument:level/crashed-frame",
 		"--js-flags=--max-opt=1 --min-semi-space-size=32 --no-flush-bytecode --single-threaded-gc",
 	],
 });
