@@ -14,7 +14,7 @@ from harness.cable import may_lay
 from harness.dockerd import Dockerd
 from harness.image import make_image, make_index
 from harness.nginx import SYSTEM_CAS, certificate
-from harness.registry import ok
+from harness.passwords import set_password
 from harness.run import run
 
 
@@ -72,9 +72,7 @@ def web_program(cluster, chromium):
 
     def call(program, user, **given):
         if user is not None:
-            token = ok(cluster.admin("POST", f"admin/users/{user.login}/password-setup"), 201).json()["setup_token"]
-            body = {"setup_token": token, "password": password}
-            ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
+            set_password(cluster, user.login, password)
         chromium.run(program, {**given, "url": cluster.env["PACKHOUSE_URL"], "login": user and user.login,
                                "password": password})
     return call
@@ -129,7 +127,7 @@ def https_site(start_cluster, work):
     return Site(cluster, address, certificates, limit)
 
 
-@pytest.fixture(params=["production", "http", pytest.param("https", marks=pytest.mark.large)])
+@pytest.fixture(params=["production", *(pytest.param(one, marks=pytest.mark.large) for one in ("http", "https"))])
 def site(request):
     return request.getfixturevalue(f"{request.param}_site")
 

@@ -15,6 +15,7 @@ import yaml
 from harness.cluster import ROOT
 from harness.issuer import Issuer, Key
 from harness.mock import send
+from harness.passwords import set_password
 from harness.people import OWNER_SCOPES, Person
 from harness.policy import Jobs, Project
 from harness.registry import Registry, ok
@@ -165,6 +166,7 @@ def test_gitlab_job_logs_in_with_busybox_and_no_curl(production_site, http_site,
     assert http_site.registry not in (runner.home / ".docker/config.json").read_text()
 
 
+@pytest.mark.large
 def test_login_falls_back_to_pulls_if_the_registry_is_read_only(start_cluster, tmp_path_factory):
     cluster = start_cluster(production=False, storage=1, gateways=1, workers=1)  # BusyBox needs plain HTTP
     with contextlib.closing(Jobs(cluster)) as jobs:
@@ -202,9 +204,7 @@ class Wizard:
         self.folders, self.forge = folders, Forge([Key("ES256", "key of the wizard's forge")])
         self.admin, self.org = Person(cluster, (*OWNER_SCOPES, "repo")), f"ci-{secrets.token_hex(4)}"
         login, self.password = self.admin.login, "correct horse battery"
-        token = ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
-        body = {"setup_token": token, "password": self.password}
-        ok(cluster.anonymous().call("PUT", "/api/v3/password", json=body), 204)
+        set_password(cluster, login, self.password)
         ok(cluster.admin("PUT", f"users/{login}/site_admin"), 204)
         cluster.new_organization(self.org, login)
         # The TLS handshake of Debian's BusyBox fails at nginx.
@@ -257,12 +257,14 @@ class Wizard:
                 ok(self.cluster.admin("DELETE", f"admin/issuers/{issuer['id']}"), 204)
 
 
-@pytest.fixture(name="wizard", params=["GitHub Actions", "GitLab CI"])
+@pytest.fixture(name="wizard")
 def new_wizard(request, production_site, chromium, docker, tmp_path_factory):
     with contextlib.closing(Wizard(production_site.cluster, request.param, chromium, docker, tmp_path_factory)) as made:
         yield made
 
 
+@pytest.mark.parametrize("wizard", ["GitHub Actions", pytest.param("GitLab CI", marks=pytest.mark.large)],
+                         indirect=True)
 def test_first_job_after_the_wizard_pushes(wizard):
     org = wizard.org
     shown = wizard.complete(source=f"{org}/Web", branch="refs/heads/main")

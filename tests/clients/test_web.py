@@ -5,7 +5,6 @@ The scenarios are in web/*.mjs. They drive Debian's Chromium with playwright-cor
 
 import base64
 import contextlib
-import hashlib
 import json
 import re
 import subprocess
@@ -17,6 +16,7 @@ import requests
 from harness.cluster import SHARED_SETTINGS, free_ports
 from harness.issuer import Key
 from harness.nginx import ADDRESS, Nginx, virtual_server
+from harness.passwords import set_password
 from harness.provider import Provider
 from harness.registry import MANIFEST, digest_of, manifest_of, ok
 
@@ -45,17 +45,6 @@ def setup_secret(cluster, login):
     return ok(cluster.admin("POST", f"admin/users/{login}/password-setup"), 201).json()["setup_token"]
 
 
-def set_password(cluster, login):
-    ok(cluster.anonymous().call("PUT", "/api/v3/password", json={"setup_token": setup_secret(cluster, login),
-                                                                 "password": PASSWORD}), 204)
-    # The scenarios sign in about a hundred times, so the hash gets the lowest cost that the gateway accepts.
-    salt = bytes(16)
-    key = hashlib.scrypt(PASSWORD.encode(), salt=salt, n=1024, r=1, p=1, dklen=32)
-    secret = "$".join(["scrypt$10$1$1", *(base64.urlsafe_b64encode(one).decode().rstrip("=") for one in (salt, key))])
-    cluster.query("UPDATE account_password SET secret = %s FROM account WHERE id = account_id AND login = %s",
-                  secret, login)
-
-
 class World:
     """A person with a password, an organization of hers, and packages with good and with hostile texts."""
 
@@ -67,7 +56,7 @@ class World:
         self.stranger, newcomer, admin = (cluster.new_user() for _ in range(3))
         ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
         for user in (self.user, self.stranger, admin):
-            set_password(cluster, user.login)
+            set_password(cluster, user.login, PASSWORD)
         registry = self.user.registry()
         for name, tags in {"web": ["1.0.0", "1.2.0", "1.3.0-rc.1"], "secret": ["v1"], "plain": ["v1"],
                            "guarded": ["held", "next", "pr-1", "pr-2", "pr-3", "stable"],
@@ -224,7 +213,7 @@ def test_every_page_is_accessible_and_within_its_budgets(browser):
 
 def test_identity_linking_and_elevation(browser, cluster):
     member, provider = cluster.new_user(), Provider([Key("ES256", "identities")])
-    set_password(cluster, member.login)
+    set_password(cluster, member.login, PASSWORD)
     provider.person = {"sub": "subject-77", "preferred_username": "<b>name</b>",
                        "email": f"{member.login}@example.org", "email_verified": True, "groups": ["<i>dev</i>"]}
     browser.world.add_issuer(provider.url, {"client_id": provider.client_id, "client_secret": provider.client_secret,
@@ -240,7 +229,7 @@ def test_sign_in_policy_and_invitations(browser, cluster):
     provider.person = {"sub": "subject-78", "preferred_username": "invited-by-provider"}
     browser.world.add_issuer(provider.url, {"client_id": provider.client_id, "client_secret": provider.client_secret})
     admin = cluster.new_user()
-    set_password(cluster, admin.login)
+    set_password(cluster, admin.login, PASSWORD)
     ok(cluster.admin("PUT", f"users/{admin.login}/site_admin"), 204)
     cluster.new_organization("inviting", admin.login)
     for name in "crew", "支付 一组":
@@ -277,6 +266,7 @@ def test_ui_works_over_plain_http_with_a_host_name(browser, cluster):
     browser("transports", url=f"http://registry.test:{cluster.port}")
 
 
+@pytest.mark.large
 def test_ui_works_behind_an_https_proxy(browser, proxied):
     browser("transports", url=proxied)
 
@@ -284,7 +274,7 @@ def test_ui_works_behind_an_https_proxy(browser, proxied):
 def test_ui_works_over_https(browser, https_site):
     cluster = https_site.cluster
     user = cluster.new_user()
-    set_password(cluster, user.login)
+    set_password(cluster, user.login, PASSWORD)
     user.registry().push_image(f"{user.login}/team/app", "v1", [b"own"])
     browser("transports", url=cluster.env["PACKHOUSE_URL"], login=user.login)
 

@@ -138,9 +138,9 @@ def group_of(restore):
     os.killpg(restore.pid, signal.SIGINT)
 
 
-@pytest.mark.parametrize("interrupt", [group_of, *(pytest.param(end, marks=pytest.mark.large) for end in (
-    subprocess.Popen.terminate, subprocess.Popen.kill))],
-    ids=["ctrl-c", "its process is ended", "its process is killed"])
+@pytest.mark.large
+@pytest.mark.parametrize("interrupt", [group_of, subprocess.Popen.terminate, subprocess.Popen.kill],
+                         ids=["ctrl-c", "its process is ended", "its process is killed"])
 def test_interrupted_restore_blocks_no_requests(cluster, folder, interrupt):
     """The restore waits for a reader of the old rows. Pushes and pulls continue meanwhile, and after it is
     interrupted."""

@@ -151,7 +151,7 @@ def empty_database_of_the_other_kind(cluster):
     administer(cluster, "postgres", "DROP DATABASE other WITH (FORCE)")
 
 
-@pytest.mark.parametrize("kind", [Host, Compose, Chart])
+@pytest.mark.parametrize("kind", [Host, pytest.param(Compose, marks=pytest.mark.large), Chart])
 def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluster, kind, tmp_path):
     form, name = kind(cluster, tmp_path), f"{cluster.user.login}/app"
     cluster.query("DELETE FROM last_backup")
@@ -188,7 +188,7 @@ def test_restore_needs_an_intact_dump_and_its_key_and_undoes_later_pushes(cluste
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
-@pytest.mark.parametrize("tool", ["packhouse", "pg_restore"])
+@pytest.mark.parametrize("tool", ["packhouse", pytest.param("pg_restore", marks=pytest.mark.large)])
 def test_dump_restored_on_the_same_server_is_detected_without_disks_or_keeper(cluster, other, tool, tmp_path):
     """No process uses `other`, so nothing can tell it about the later upload."""
     start_upload = "SELECT gen FROM warming_start(1, 1::smallint)"

@@ -344,6 +344,6 @@ def test_blocks_and_delays_hold(cluster, upstream, seed):
     Sequence(cluster, upstream, seed).run(WEIGHTS, STEPS)
 
 
-@seeds(30, in_full_run=[1, 2])
+@seeds(30, in_full_run=[1])
 def test_incidents_never_serve_a_withdrawn_image(cluster, upstream, seed):
     Sequence(cluster, upstream, seed).run(INCIDENT_WEIGHTS, STEPS * 2 // 3)

@@ -54,7 +54,7 @@ def test_a_second_start_rewrites_nothing(cluster):
     assert versions() == before
 
 
-@pytest.mark.parametrize("name", ["options", "env", "ports"])
+@pytest.mark.parametrize("name", ["env", *(pytest.param(one, marks=pytest.mark.large) for one in ("options", "ports"))])
 def test_damage_stops_up_and_is_recovered_from_the_copy(cluster, name):
     file, before, pids = cluster.dir / f"packhouse.{name}", saved(cluster), cluster.pids()
     for damage in DAMAGES.values():
@@ -67,7 +67,7 @@ def test_damage_stops_up_and_is_recovered_from_the_copy(cluster, name):
     assert file.with_name(f"{file.name}.damaged").read_bytes() == damaged
 
 
-@pytest.mark.parametrize("name", ["options", "env"])
+@pytest.mark.parametrize("name", ["options", pytest.param("env", marks=pytest.mark.large)])
 def test_a_missing_file_is_recovered_from_the_copy(cluster, name):
     before = saved(cluster)
     (cluster.dir / f"packhouse.{name}").unlink()

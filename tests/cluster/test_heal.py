@@ -166,29 +166,6 @@ def test_all_copies_damaged_then_pushed_again(cluster, user):
     wait_until_whole(cluster)
 
 
-def test_a_wiped_disk_is_a_new_one(cluster, user):
-    layers = [random_bytes(2 << 20) for _ in range(3)]
-    name = f"{user.login}/wiped"
-    manifest = user.registry().push_image(name, "v1", layers)
-    wait_until_whole(cluster)
-    epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
-    cluster.kill("storage-3")
-    folder = cluster.dir / "data" / "storage-3"
-    for path in folder.iterdir():
-        shutil.rmtree(path) if path.is_dir() else path.unlink()
-    cluster.up()
-    wait_for("no new epoch", lambda: number(cluster, "SELECT max(epoch) FROM cluster_map") > epoch)
-    assert number(cluster, "SELECT count(*) FROM node WHERE starts_with(name, 'storage-3')") == 2
-    wait_until_whole(cluster)
-    wait_for_copies(cluster, *DAEMONS)
-    wait_for_gateways(cluster)
-    with killed(cluster, "storage-1"):  # the new disk counts: with another one gone, reading and writing go on
-        assert user.registry().pull_image(name, "v1") == (manifest, layers)
-        user.registry().push_image(f"{user.login}/after", "v1", layers)
-    wait_until_whole(cluster)
-    assert_clean(cluster)
-
-
 def test_a_disk_that_went_back_in_time(cluster, user):
     folder = cluster.dir / "data" / "storage-2"
     user.registry().push_image(f"{user.login}/old", "v1", [random_bytes(100_000)])
@@ -217,6 +194,7 @@ def test_a_keeper_killed_while_it_mends(cluster, user):
     assert_clean(cluster)
 
 
+@pytest.mark.large
 def test_claims_of_a_killed_keeper(cluster, user):
     """They would last an hour, but another keeper is in its place."""
     user.registry().push_blob(f"{user.login}/claimed", random_bytes(100_000))
@@ -274,6 +252,30 @@ def test_check_finds_what_is_wrong(cluster, user):
         assert status == 1
         assert found == {"live_instance_of_nobody": 1, "blob_and_chunks_disagree": 1, "copy_missing": 3,
                          "chunk_without_any_copy": 1, "copy_without_a_row": 3}
+    wait_until_whole(cluster)
+    assert_clean(cluster)
+
+
+def test_a_wiped_disk_is_a_new_one(cluster, user):
+    """Late in the file, because it leaves an old node with which all processes keep trying to shake hands."""
+    layers = [random_bytes(2 << 20) for _ in range(3)]
+    name = f"{user.login}/wiped"
+    manifest = user.registry().push_image(name, "v1", layers)
+    wait_until_whole(cluster)
+    epoch = number(cluster, "SELECT max(epoch) FROM cluster_map")
+    cluster.kill("storage-3")
+    folder = cluster.dir / "data" / "storage-3"
+    for path in folder.iterdir():
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    cluster.up()
+    wait_for("no new epoch", lambda: number(cluster, "SELECT max(epoch) FROM cluster_map") > epoch)
+    assert number(cluster, "SELECT count(*) FROM node WHERE starts_with(name, 'storage-3')") == 2
+    wait_until_whole(cluster)
+    wait_for_copies(cluster, *DAEMONS)
+    wait_for_gateways(cluster)
+    with killed(cluster, "storage-1"):  # the new disk counts: with another one gone, reading and writing go on
+        assert user.registry().pull_image(name, "v1") == (manifest, layers)
+        user.registry().push_image(f"{user.login}/after", "v1", layers)
     wait_until_whole(cluster)
     assert_clean(cluster)
 

@@ -2,12 +2,15 @@
 
 import os
 
+import pytest
+
 from harness.cluster import ROOT
 from harness.source_registry import DockerRegistry, Front
 from harness.registry import random_bytes
 from harness.run import run
 
 TAKES_LONG = True
+pytestmark = pytest.mark.large
 
 
 def test_import_waits_out_the_local_rate_limit(cluster, tmp_path):

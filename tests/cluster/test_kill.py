@@ -99,6 +99,7 @@ def test_kill_rounds(cluster, user):
         assert_bucket_clean(cluster)
 
 
+@pytest.mark.large
 def test_the_keeper_is_killed_between_batches(cluster):
     """A deleted repository leaves it more packages than it unlinks in one transaction: each is unlinked once."""
     owner = cluster.new_user(scopes=["repo"])

@@ -47,7 +47,8 @@ def commands_of(page):
 
 
 PAGES_WITH_COMMANDS = [page for page in PAGES if any(commands_of(page))]
-LARGE_PAGES = {"quick-start-zh", "configuration", "disks", "networking"}  # other tests run the same commands
+# Other tests run the same commands.
+LARGE_PAGES = {"quick-start-zh", "configuration", "disaster-recovery", "disks", "networking"}
 
 
 @pytest.fixture(name="docker", scope="module")

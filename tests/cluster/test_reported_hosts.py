@@ -74,6 +74,7 @@ def test_host_set_by_an_operator_wins_at_once(cluster):
         cluster, "SELECT min(host_group) > 0 AND count(DISTINCT host_group) = 2 FROM node"))
 
 
+@pytest.mark.large
 def test_primary_bucket_makes_shared_hosts_harmless(start_cluster, start_store):
     made = start_cluster(storage=1, workers=1, settings={"storage.host": "a", **start_store("mock").settings("tier")})
     wait_for_problem(made, "hosts_shared", "a holds all replicas")

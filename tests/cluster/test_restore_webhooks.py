@@ -103,8 +103,8 @@ def test_operator_decides_in_a_rehearsal(cluster, packhouse, tmp_path):
                          "ORDER BY id") == [("registry.problem_fix",), ("registry.problem_dismiss",)]
 
 
-@pytest.mark.parametrize("release", ["0.5.0", *(pytest.param(one, marks=pytest.mark.large)
-                                                for one in ("0.2.0", "0.7.0"))])
+@pytest.mark.large
+@pytest.mark.parametrize("release", ["0.2.0", "0.5.0", "0.7.0"])
 def test_older_dump_gets_removals_and_webhooks_through_its_migration(cluster, release, tmp_path):
     """Dumps before 0.7.0 have no table for blocks. The last restore is repeated as after an interruption."""
     name = f"release{release.replace('.', '')}"

@@ -92,6 +92,7 @@ def test_room(cluster, user):
     assert_clean(cluster)
 
 
+@pytest.mark.large
 def test_room_of_a_deleted_account(cluster):
     """One row is marked when it goes; the keeper takes apart what it had, tags and indexes as well."""
     gone = cluster.new_user()

@@ -305,6 +305,7 @@ class Released(unittest.TestCase):
                              " FROM package_blob l WHERE package_id = -1 ORDER BY 1"),
                          ["deleted|t|f", "purged|t|f", "pushing|f|f", "shared|f|t", "unused|f|t"])
 
+    @pytest.mark.large
     def test_fallback_key_of_0_4_0_becomes_read_only(self):
         released("keys", RELEASED[3])
         sql("keys", "SELECT gateway_key_note(sha256('a'), 'fallback key 1', NULL)")
@@ -534,7 +535,7 @@ class Released(unittest.TestCase):
         self.assertIn("nothing to do", migrate("new", "--dry-run"))
 
     def test_skipped_migration_is_applied(self):
-        create("gap")
+        create("gap", template=PREFIX + "new")
         migrate("gap")
         sql("gap", "DELETE FROM schema_version WHERE version = 134; DROP TABLE repository_alias")
         self.assertIn("0134_former_repositories", migrate("gap", "--dry-run"))
@@ -542,7 +543,7 @@ class Released(unittest.TestCase):
         self.assert_like_new("gap")
 
     def test_manual_schema_changes_are_corrected(self):
-        create("hand")
+        create("hand", template=PREFIX + "new")
         migrate("hand")
         sql("hand", "CREATE OR REPLACE FUNCTION role_word(role smallint) RETURNS text LANGUAGE sql AS 'SELECT ''x'''")
         sql("hand", "ALTER TABLE package DISABLE TRIGGER package_words; ALTER ROLE CURRENT_USER IN DATABASE "
@@ -552,7 +553,7 @@ class Released(unittest.TestCase):
         self.assert_like_new("hand")
 
     def test_newer_schema_is_untouched_and_prerelease_schema_is_rejected(self):
-        create("other")
+        create("other", template=PREFIX + "new")
         migrate("other")
         sql("other", "INSERT INTO schema_version (version, name) VALUES (9999, 'later'); DROP FUNCTION role_word")
         migrate("other")

@@ -33,8 +33,8 @@ def worker(cluster, relay):
         yield made
 
 
-@pytest.mark.parametrize("step", ["syft", "/parts/", *(
-    pytest.param(step, marks=pytest.mark.large) for step in ("/manifests/", "/blobs/", "grype", "/finish"))])
+@pytest.mark.parametrize("step", ["/parts/", *(
+    pytest.param(step, marks=pytest.mark.large) for step in ("/manifests/", "/blobs/", "syft", "grype", "/finish"))])
 def test_job_is_repeated_after_kill(cluster, worker, relay, step):
     is_tool = not step.startswith("/")
     if is_tool:
