@@ -43,7 +43,9 @@ void process_begin(void)
 	sigaddset(&set, SIGINT);
 	sigaction(SIGTERM, &action, NULL);
 	sigaction(SIGINT, &action, NULL);
-	signal(SIGCHLD, SIG_IGN);
+	/* Only process 1 inherits orphans. LeakSanitizer waits for a child, and would warn. */
+	if (getpid() == 1)
+		signal(SIGCHLD, SIG_IGN);
 	/* The parent process may have blocked them. */
 	sigprocmask(SIG_UNBLOCK, &set, NULL);
 }

@@ -70,7 +70,7 @@ def test_changed_and_deleted_embedded_files_reach_the_next_build(tmp_path):
     """In its default mode, ccache 4.7 compares only the C files. The changes keep each file's size."""
     for directory in "gateway/web", "metadb/schema", "deploy/packaging/cmake":
         shutil.copytree(ROOT / directory, tmp_path / directory)
-    lines = ["cmake_minimum_required(VERSION 3.25)", "project(embedded C)", f'include_directories("{ROOT}")',
+    lines = ["cmake_minimum_required(VERSION 4.4)", "project(embedded C)", f'include_directories("{ROOT}")',
              "include(deploy/packaging/cmake/embed.cmake)", "add_compile_definitions(_GNU_SOURCE)"]
     for parent, name in ("metadb", "schema"), ("gateway", "web"):
         [patterns] = re.findall(rf"packhouse_embed\(\S+ {name} (.*)\)", (ROOT / parent / "CMakeLists.txt").read_text())
