@@ -1180,7 +1180,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: packhouse-setup-59f8c2aa # a Job is immutable
+  name: packhouse-setup-84c9f769 # a Job is immutable
   labels:
     app.kubernetes.io/name: packhouse
     app.kubernetes.io/instance: packhouse
@@ -1196,7 +1196,7 @@ spec:
         app.kubernetes.io/instance: packhouse
         app.kubernetes.io/component: setup
       annotations:
-        checksum/database: 3c6f8e81f1eb41c7cd13a54270331156d63e35e8c9399029f942da0135c2ce9e
+        checksum/database: 28f76c3d021d5a1cc8112838e7377c80b88e85aa738ce103512e7888b7f2066f
     spec:
       enableServiceLinks: false
       securityContext:
