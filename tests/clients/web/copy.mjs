@@ -1,6 +1,6 @@
 // A user copies a version to another package.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, tests} from "./client.mjs";
+import {given, go, layoutFaults, open, settled, submitDialog, tests} from "./client.mjs";
 
 const {login, replaced, version} = given;
 
@@ -54,15 +54,15 @@ async function keepLink(page) {
 }
 
 async function rollBack(page) {
-	const submit = async () => {
+	const openDialog = async () => {
 		await go(page, `/users/${login}/packages/container/release%2Fen/versions?tag=latest`);
 		await page.click("details.history summary");
 		await page.click("button:text-is('Roll back')");
-		await page.click("dialog [type=submit]");
 	};
-	await submit();
-	await page.waitForSelector("dialog", {state: "detached"});
-	await submit();
+	await openDialog();
+	await submitDialog(page);
+	await openDialog();
+	await page.click("dialog [type=submit]");
 	await page.click("dialog:has-text('Move tag anyway') >> text=Cancel");
 	await page.waitForSelector("dialog .wrong >> text=its pulls would fail");
 	await page.click("dialog [type=submit]");
