@@ -52,7 +52,7 @@ install_toolchain() {
 		die "the build needs CMake 4.4 and GCC 16 (or clang 22), and could not install them: $reason." \
 			"Put them or micromamba on the PATH, or use the Debian package or Docker Compose instead" \
 			"(see deploy/docs/building.md)"
-	[ -x "$prefix/path/cc" ] || (flock -w 60 9 && link_toolchain "$prefix") 9<"$prefix" ||
+	[ -x "$prefix/path/cc" ] || (flock -w 60 9 && link_toolchain "$prefix") 9>"$prefix.lock" ||
 		die "cannot write to $prefix"
 	export PATH=$prefix/path:$PATH
 	unset CC
