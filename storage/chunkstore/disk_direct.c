@@ -18,8 +18,6 @@
 
 constexpr size_t DIRECT_BUFFER = 4 * 1024 * 1024;
 constexpr size_t HUGE_PAGE = 2 * 1024 * 1024;
-constexpr size_t CACHE_LINE = 64;
-constexpr size_t PREFETCH = 2048; /* bytes ahead of the copy */
 
 struct direct {
 	pthread_mutex_t lock;
@@ -69,6 +67,8 @@ static void copy_uncached(unsigned char *to, const unsigned char *from, size_t l
 	size_t at = 0;
 
 #ifdef __SSE2__
+	constexpr size_t CACHE_LINE = 64;
+	constexpr size_t PREFETCH = 2048; /* bytes ahead of the copy */
 	size_t head = -(uintptr_t)to % CACHE_LINE;
 
 	if (len > head) {
