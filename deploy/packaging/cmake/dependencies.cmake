@@ -1,5 +1,8 @@
 # Finds the libraries and build tools. One error message names everything that is missing or too old.
 # A comment after a minimum version names the feature that requires it.
+if(NOT CMAKE_LIBRARY_ARCHITECTURE) # CMake cannot learn it from a compiler whose path contains a space
+	set(CMAKE_LIBRARY_ARCHITECTURE ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
+endif()
 find_package(Threads REQUIRED)
 find_package(PkgConfig)
 if(NOT PKG_CONFIG_FOUND)
