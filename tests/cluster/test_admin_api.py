@@ -99,6 +99,9 @@ def test_token(cluster, user):
                   {"expires_at": "2001-01-01T00:00:00Z"}, {"note": "x" * 300}, {"expires_at": "2999-02-31T00:00:00Z"},
                   {"expires_at": "2999-03-01T00:00:00+99:99"}, {"expires_at": "2999-03-01T00:00:00+-5:00"}):
         refused(cluster.admin("POST", f"admin/users/{user.login}/authorizations", wrong), 422, "Validation Failed")
+    impossible = cluster.admin("POST", f"admin/users/{user.login}/authorizations",
+                               {"expires_at": "2999-02-30T00:00:00Z"})
+    assert impossible.json()["errors"][0]["message_code"] == "time_invalid"
     refused(cluster.admin("POST", "admin/users/nobody-here/authorizations", {}), 404, "Not Found")
 
 

@@ -67,7 +67,11 @@ static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 	*out = api_token_expiry(rq, 0);
 	if (text == NULL)
 		return 0;
-	if (rfc3339_parse(text, out) < 0 || *out <= now)
+	if (rfc3339_parse(text, out) < 0)
+		return api_json_wrong(rq, RESOURCE, "expires_at",
+				      "[time_invalid] must be a valid date and time, such as %s",
+				      api_json_time(rq->arena, now + 90 * 86400));
+	if (*out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
 				      "[expiry_in_past] must be a time in the future, such "
 				      "as %s; omit it for the longest lifetime allowed",
