@@ -175,8 +175,16 @@ def test_the_toolchain_is_installed_only_if_a_tool_is_too_old(tmp_path, old):
     """tests/fresh runs the real micromamba."""
     command = f"root={tmp_path}; require_toolchain"
     assert call("toolchain", command, PATH=write_commands(tmp_path, micromamba="echo error no network; false")) == ""
-    with pytest.raises(Failed, match="CMake 4.4 and GCC 16.*: error no network.*Debian package or Docker Compose"):
+    with pytest.raises(Failed, match=rf"(?s)build: (CC=)?{old}\n.*CMake 4.4 and GCC 16.*: error no network.*Compose"):
         call("toolchain", command, PATH=write_commands(tmp_path, **{old: "false"}), CC="cc")
+    assert not (tmp_path / "build/toolchain").exists()
+
+
+def test_an_interrupted_installation_of_the_toolchain_is_not_recorded(tmp_path):
+    """Like micromamba after its rollback, the script leaves a directory without packages, and exits with 0."""
+    path = write_commands(tmp_path, cmake="false", micromamba='mkdir -p "$4/conda-meta"')
+    with pytest.raises(Failed, match="micromamba failed"):
+        call("toolchain", f"root={tmp_path}; require_toolchain", PATH=path)
     assert not (tmp_path / "build/toolchain").exists()
 
 

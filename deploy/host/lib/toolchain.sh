@@ -13,10 +13,13 @@ install_conda() (
 	{ mkdir -p "${prefix%/*}" && exec 9>"$prefix.lock" && flock -w 3600 9; } 2>&1 || exit 1
 	[ "$(cat "$prefix/installed" 2>/dev/null)" != "$*" ] || exit 0
 	say "installing $* from conda-forge (log: $prefix.log)"
+	trap 'echo "the installation was interrupted"; exit 1' INT
 	for _ in 1 2; do # micromamba does not repeat a failed download
 		rm -rf "$prefix"
-		timeout 1800 micromamba create --yes --prefix "$prefix" --override-channels \
+		# After an interruption, micromamba rolls back and exits with 0.
+		timeout --foreground 1800 micromamba create --yes --prefix "$prefix" --override-channels \
 			--channel conda-forge "$@" >"$prefix.log" 2>&1 </dev/null &&
+			compgen -G "$prefix/conda-meta/${1%%=*}-*.json" >/dev/null &&
 			echo "$*" >"$prefix/installed" && exit
 		sleep 2
 	done
@@ -25,12 +28,15 @@ install_conda() (
 	exit 1
 )
 
-# has_toolchain: checks the same versions as CMakeLists.txt
-has_toolchain() {
+# list_unusable_tools: prints the commands that are missing, or older than CMakeLists.txt requires
+list_unusable_tools() {
+	local tools=()
+	cmake -P /dev/stdin <<<'cmake_minimum_required(VERSION 4.4)' &>/dev/null || tools+=(cmake)
 	# shellcheck disable=SC2086 # CC may contain a launcher or options
-	cmake -P /dev/stdin <<<'cmake_minimum_required(VERSION 4.4)' &&
-		${CC:-cc} -E - <<<$'#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif'
-} >/dev/null 2>&1
+	${CC:-cc} -E - <<<$'#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif' &>/dev/null ||
+		tools+=("${CC:+CC=}${CC:-cc}")
+	echo "${tools[*]}"
+}
 
 # link_toolchain PREFIX: fills PREFIX/path, because PREFIX/bin would also replace the system's openssl and curl
 link_toolchain() {
@@ -56,9 +62,15 @@ install_toolchain() {
 		die "cannot write to $prefix"
 	export PATH=$prefix/path:$PATH
 	unset CC
-	has_toolchain || die "the tools in $prefix do not run: delete that directory, and run this command again"
+	[ -z "$(list_unusable_tools)" ] ||
+		die "the tools in $prefix do not run: delete that directory, and run this command again"
 }
 
 require_toolchain() {
-	has_toolchain || install_toolchain
+	local tools
+	tools=$(list_unusable_tools)
+	[ -n "$tools" ] || return 0
+	# Once the pinned tools are there, only a choice that they override is worth a line.
+	[[ -z ${CC-} && -e $root/build/toolchain/path/cc ]] || say "missing or too old for the build: $tools"
+	install_toolchain
 }
