@@ -69,7 +69,7 @@ static int read_expiry(struct request *rq, const json_t *body, int64_t *out)
 		return 0;
 	if (rfc3339_parse(text, out) < 0)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
-				      "[time_invalid] must be a valid date and time, such as %s",
+				      "[time_invalid] must be a valid time, such as %s",
 				      api_json_time(rq->arena, now + 90 * 86400));
 	if (*out <= now)
 		return api_json_wrong(rq, RESOURCE, "expires_at",
