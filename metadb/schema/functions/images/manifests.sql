@@ -220,8 +220,10 @@ CREATE OR REPLACE FUNCTION manifest_family(which bigint, is_new boolean, created
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	IF is_new THEN
-		INSERT INTO manifest_child (manifest_id, package_id, algorithm, digest)
-		SELECT which, in_package, c.alg, c.dig FROM unnest(child_algs, child_digs) AS c(alg, dig);
+		IF cardinality(child_algs) > 0 THEN -- the statement's trigger would run even without a row
+			INSERT INTO manifest_child (manifest_id, package_id, algorithm, digest)
+			SELECT which, in_package, c.alg, c.dig FROM unnest(child_algs, child_digs) AS c(alg, dig);
+		END IF;
 		IF EXISTS (SELECT FROM manifest_absent a WHERE a.package_id = in_package AND a.algorithm = alg
 			AND a.digest = dig) THEN
 			PERFORM child_arrives(in_package, alg, dig);
