@@ -175,7 +175,8 @@ def test_the_toolchain_is_installed_only_if_a_tool_is_too_old(tmp_path, old):
     """tests/fresh runs the real micromamba."""
     command = f"root={tmp_path}; require_toolchain"
     assert call("toolchain", command, PATH=write_commands(tmp_path, micromamba="echo error no network; false")) == ""
-    with pytest.raises(Failed, match=rf"(?s)build: (CC=)?{old}\n.*CMake 4.4 and GCC 16.*: error no network.*Compose"):
+    message = "CMake 4.4 and GCC 16.*: error no network.*Debian package or Docker Compose"
+    with pytest.raises(Failed, match=rf"build: (CC=)?{old}\n(?s:.*){message}"):
         call("toolchain", command, PATH=write_commands(tmp_path, **{old: "false"}), CC="cc")
     assert not (tmp_path / "build/toolchain").exists()
 
