@@ -163,7 +163,7 @@ def test_a_directory_that_cannot_be_configured_again_starts_afresh(tmp_path):
     project = "project(hello C)\nadd_executable(hello hello.c)\n"
     (tmp_path / "CMakeLists.txt").write_text(project)
     (tmp_path / "hello.c").write_text("int main(void) { return 0; }\n")
-    run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-GNinja", "-DOLD=ON")
+    run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-GNinja", "-DOLD=ON", "-DPACKHOUSE_TESTS=OFF")
     (tmp_path / "CMakeLists.txt").write_text(f"{project}if(OLD)\nmessage(FATAL_ERROR old)\nendif()\n")
     os.utime(tmp_path / "build/build.ninja", (1, 1))
     call("build", f"root={tmp_path} build_dir={tmp_path}/build program_paths=(hello); build_programs")

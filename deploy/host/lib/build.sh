@@ -54,8 +54,10 @@ build_programs() {
 	mkdir -p "$build_dir" && rm -f "$log" && : >"$log" ||
 		die "cannot write to $build_dir: run this command as its owner, or use --build-dir"
 	say "building the programs, which can take a few minutes (log: $log)"
-	# This fails in a new directory, and in one that was configured with tools that are too old or gone.
-	if ! ninja -C "$build_dir" build.ninja >/dev/null 2>&1; then
+	# A directory without that option would want the tests' packages, too. Ninja fails in one that was configured
+	# with tools that are too old or gone.
+	if ! grep -qs '^PACKHOUSE_TESTS:' "$build_dir/CMakeCache.txt" ||
+		! ninja -C "$build_dir" build.ninja >/dev/null 2>&1; then
 		cmake --fresh -S "$root" -B "$build_dir" -G Ninja -DCMAKE_BUILD_TYPE=Release -DPACKHOUSE_TESTS=OFF \
 			"${configure_options[@]}" >>"$log" 2>&1 ||
 			die_with_tail "$log" "cmake failed: $remedy${compose_advice:+. $compose_advice}"
