@@ -390,11 +390,12 @@ def test_restore_spares_dependent_objects_and_serves_the_role_of_the_gateways(cl
     administer(cluster, "other", "DROP TABLE public.ours CASCADE")
     serving = f"postgresql://serving:serving@{other.partition('@')[2]}"
     with contextlib.closing(psycopg2.connect(serving)) as pooled:
-        form.restore(dump, "--original", PACKHOUSE_DATABASE_URL=serving, PACKHOUSE_DATABASE_DIRECT_URL=other,
-                     POOLED="yes")
+        output = form.restore(dump, "--original", PACKHOUSE_DATABASE_URL=serving, PACKHOUSE_DATABASE_DIRECT_URL=other,
+                              POOLED="yes")
         with pytest.raises(psycopg2.Error):
             pooled.cursor().execute("SELECT pg_sleep(60)")
-    assert query(serving, ACTIVE) == [(True,)]
+    assert query(serving, ACTIVE) == [(False,)]
+    assert "webhooks are disabled until the adoption" in output and "push rules are inactive until the" in output
 
 
 @pytest.mark.parametrize("cluster", ["bundled"], indirect=True)
