@@ -234,8 +234,12 @@ export async function remoteDetails(path, listAddress, isOwner) {
 	remote = await load();
 	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
 	const selects = [remote.packages, remote.tags, remote.delay_tags].some(list => list?.some(one => one !== "*"));
+	const {user, owned_organizations} = await session;
+	const mayCount = !user?.auditor || ["user", ...owned_organizations.map(org => `orgs/${org}`)].some(own => path.startsWith(`${own}/`));
 	const matches =
-		selects && (await (await import("./patterns.js")).storedMatches(path.replace(/\/remotes\/\d+$/, ""), "remote", `${remote.id}`));
+		selects &&
+		mayCount &&
+		(await (await import("./patterns.js")).storedMatches(path.replace(/\/remotes\/\d+$/, ""), "remote", `${remote.id}`));
 	const run = async () => runDialog(path, remote, refresh);
 	const edit = async () => void (await import("./remote_form.js")).editRemote(path, remote.mode, remote).then(() => location.reload());
 	const deactivate = () => api(path, {method: "PATCH", body: {active: false}}).then(() => location.reload());
