@@ -57,3 +57,48 @@ BEGIN
 	RETURN EXISTS (SELECT FROM policies_of(p_package_id) y WHERE y.enforced_since IS NOT NULL)
 		OR blocks_apply((SELECT p.namespace_id FROM package p WHERE p.id = p_package_id));
 END $$;
+
+-- Everything that refuses a reader's pull of a version as p_name in p_namespace, which is the package's name or an
+-- alias. It reads the policies and blocks as they are now, and no verdict, so it sees this transaction's changes.
+-- source: block, owner, package, or alias for the policy of the alias's namespace. `reason` is what a client is told.
+CREATE OR REPLACE FUNCTION pull_refusals_now(p_manifest_id bigint, p_namespace bigint, p_name text)
+RETURNS TABLE (source text, rule text, reason text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+DECLARE
+	m manifest := (SELECT l FROM manifest l WHERE l.id = p_manifest_id);
+	p package := (SELECT l FROM package l WHERE l.id = m.package_id);
+	named_login text := (SELECT a.login FROM account a WHERE a.id = p_namespace);
+	as_attachment boolean := NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id
+		AND t.name NOT LIKE 'sha256-%');
+BEGIN
+	IF blocks_apply(p.namespace_id) OR blocks_apply(p_namespace) THEN
+		RETURN QUERY SELECT 'block', 'block', b FROM block_refusal(m.id, named_login) b WHERE b IS NOT NULL;
+	END IF;
+	IF EXISTS (SELECT FROM policies_for(p) y WHERE y.enforced_since IS NOT NULL) THEN
+		IF NOT as_attachment OR manifest_class(m) <> 'attachment' THEN
+			RETURN QUERY SELECT e.scope, e.rule, format('refused by the policy of %s%s: %s',
+				(SELECT a.login FROM account a WHERE a.id = p.namespace_id),
+				CASE e.scope WHEN 'package' THEN '/' || p.name END, e.message) COLLATE "default"
+			FROM violation_effects(p.id, m.id, version_violations(m.id), NULL) e WHERE e.effect = 'refused';
+		END IF;
+	END IF;
+	IF (p_namespace, p_name) <> (p.namespace_id, p.name) THEN
+		RETURN QUERY SELECT 'alias', r.rule, format('refused by the policy of %s: %s', r.owner, r.message)
+		FROM alias_refusal(m.id, named_login, p_name, NULL, as_attachment) r WHERE r.enforced;
+	END IF;
+END $$;
+
+-- The most definite of those reasons, or NULL if the version would be served.
+CREATE OR REPLACE FUNCTION pull_refusal_now(p_manifest_id bigint, p_namespace bigint, p_name text)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	p package := (SELECT l FROM package l WHERE l.id = (SELECT m.package_id FROM manifest m
+		WHERE m.id = p_manifest_id));
+BEGIN
+	IF NOT EXISTS (SELECT FROM policy y WHERE (y.account_id IN (p.namespace_id, p_namespace) OR y.package_id = p.id)
+			AND y.enforced_since IS NOT NULL)
+	   AND NOT EXISTS (SELECT FROM digest_block b WHERE b.account_id IN (0, p.namespace_id, p_namespace)) THEN
+		RETURN NULL;
+	END IF;
+	RETURN (SELECT r.reason FROM pull_refusals_now(p_manifest_id, p_namespace, p_name) r
+		ORDER BY r.rule = 'waiting', r.source <> 'block', r.source, r.rule LIMIT 1);
+END $$;

@@ -1,0 +1,1 @@
+-- Only functions change: previews of policies and deletions agree with their results.
