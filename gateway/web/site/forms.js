@@ -100,7 +100,7 @@ function helpLink(section) {
 }
 
 /** @param {Element} form */
-function clearErrors(form) {
+export function clearErrors(form) {
 	for (const message of form.querySelectorAll(".at-field")) message.remove();
 	for (const control of form.querySelectorAll("[aria-invalid]")) {
 		// The message of a one-line form follows the form.
@@ -260,6 +260,28 @@ export function confirmDialog(title, content, action, work, {name, errors} = {})
 		{danger: true, errors},
 	);
 }
+
+/** @typedef {{method: string, path: string, body?: any, headers?: Record<string, string>}} Change a request for api() */
+/**
+ * @typedef {{name?: string, errors?: ErrorTexts, call?: typeof api, danger?: boolean, cancelled?: () => void}} ChangeOptions
+ *   With `name`, the user must type that name.
+ */
+
+/** Browsers remember a failed import, so a further attempt needs another URL. @returns {Promise<typeof import("./effect.js")>} */
+const effectModule = () =>
+	import("./effect.js")
+		.catch(() => import(new URL(`effect.js?${Date.now()}`, import.meta.url).href))
+		.catch(() => Promise.reject(new ApiError(t.offline, 0)));
+
+/** @type {typeof import("./effect.js").changeDialog} */
+export const changeDialog = (title, ...rest) =>
+	effectModule().then(
+		module => module.changeDialog(title, ...rest),
+		error => new Promise(() => showInfo(title, el("p", {class: "wrong"}, error.message)).then(rest[3]?.cancelled)),
+	);
+
+/** @type {typeof import("./effect.js").sendChange} */
+export const sendChange = async (...all) => (await effectModule()).sendChange(...all);
 
 /** Can force=true override this refusal of a deletion? @param {any} error */
 export const isForcible = error => ["deletion_held", "deletion_protected"].includes(error.code);
