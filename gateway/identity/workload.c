@@ -12,6 +12,7 @@
 #include "gateway/identity/oidc_job.h"
 #include "gateway/identity/oidc_rules.h"
 #include "gateway/request/worker.h"
+#include "metadb/accounts/former_names.h"
 #include "metadb/credentials/ci_identities.h"
 #include "metadb/credentials/github.h"
 #include "proto/json/json_arena.h"
@@ -130,10 +131,41 @@ static const char *describe_missing(struct arena *a, const struct oidc_grant *g,
 			    g->owner, g->repository, g->owner, g->repository, detail);
 }
 
-static int await_find(struct request *rq, const struct oidc_grant *g, struct repository *out)
+static int await_find(struct request *rq, const struct workload *w, const struct oidc_grant *g,
+		      struct repository *out)
 {
-	return await_repository_find(rq->worker->metadb, rq->arena, 0, g->owner, g->repository,
-				     out);
+	return await_repository_of_job(rq->worker->metadb, rq->arena, w->issuer.url, g->rule,
+				       g->owner, g->repository, w->names, out);
+}
+
+/* Explains why await_find() found nothing, and returns ERR_NOT_FOUND. */
+static int await_explain_missing(struct request *rq, struct workload *w,
+				 const struct oidc_grant *g)
+{
+	struct arena *a = rq->arena;
+	struct current_name current;
+	int rc = await_current_name(rq->worker->metadb, a, g->owner, g->repository, &current);
+
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	if (registers(g))
+		w->why = describe_missing(a, g,
+					  "a token exchange does so automatically, unless the "
+					  "repository was deleted from this registry");
+	else if (rc == 0)
+		w->why = arena_printf(
+			a,
+			"the matching rule selects the repository %s/%s, which was transferred in "
+			"this registry, or was renamed and is not known by this token's IDs; a "
+			"site administrator can enter its current name in Set up CI or in the "
+			"rule, and a different repository needs `packhouse repo add`",
+			g->owner, g->repository);
+	else
+		w->why = describe_missing(a, g,
+					  "a site administrator can let first jobs register their "
+					  "repositories, with Set up CI or the rule's option "
+					  "`register`");
+	return ERR_NOT_FOUND;
 }
 
 /* Creates or renames the repository. ERR_NOT_FOUND: that was refused. */
@@ -150,7 +182,7 @@ static int await_register(struct request *rq, struct workload *w, const struct o
 	else if (rc < 0)
 		return rc;
 	else if (*refusal == '\0')
-		return await_find(rq, g, out);
+		return await_find(rq, w, g, out);
 	w->why = describe_missing(rq->arena, g,
 				  arena_printf(rq->arena,
 					       "it was not registered automatically because %s",
@@ -236,17 +268,11 @@ int await_workload_repository(struct request *rq, struct workload *w, bool may_r
 	if (rc < 0)
 		return rc;
 	*write = grant.write;
-	rc = await_find(rq, &grant, out);
+	rc = await_find(rq, w, &grant, out);
 	if (rc == ERR_NOT_FOUND && may_register && registers(&grant))
 		rc = await_register(rq, w, &grant, out);
 	if (rc == ERR_NOT_FOUND && w->why == NULL)
-		w->why = describe_missing(
-			rq->arena, &grant,
-			registers(&grant) ? "a token exchange does so automatically, unless "
-					    "the repository was deleted from this registry"
-					  : "a site administrator can let first jobs register "
-					    "their repositories, with Set up CI or the rule's "
-					    "option `register`");
+		return await_explain_missing(rq, w, &grant);
 	return rc < 0 || w->names == NULL ? rc : await_check_names(rq, w, out);
 }
 

@@ -53,6 +53,24 @@ int await_repository_find(struct metadb *db, struct arena *a, int64_t person, co
 	return rc;
 }
 
+int await_repository_of_job(struct metadb *db, struct arena *a, const char *issuer,
+			    const json_t *rule, const char *owner, const char *name,
+			    const json_t *names, struct repository *out)
+{
+	json_t *row;
+	int rc = await_db_object(
+		db, a,
+		DB_READ("SELECT " REPOSITORY_COLUMNS ", 0 AS _role "
+			"FROM account o JOIN repository r ON r.owner_id = o.id WHERE r.id = "
+			"(SELECT ci_repository_find($1, $2::jsonb, $3, $4, $5::jsonb))",
+			issuer, rule, owner, name, names),
+		&row);
+
+	if (rc == 0)
+		*out = repository_of(row);
+	return rc;
+}
+
 int await_repository_readme(struct metadb *db, struct arena *a, int64_t id, const char **out)
 {
 	return await_db_text(

@@ -64,6 +64,11 @@ void list_trim(const struct list_part *part, struct db_page *page);
  * none. */
 int await_repository_find(struct metadb *db, struct arena *a, int64_t person, const char *owner,
 			  const char *name, struct repository *out) MUST_CHECK;
+/* The repository that an issuer's rule selects as owner/name, which may be a former name: see
+ * identity/ci_logins.sql. `names` may be NULL. */
+int await_repository_of_job(struct metadb *db, struct arena *a, const char *issuer,
+			    const json_t *rule, const char *owner, const char *name,
+			    const json_t *names, struct repository *out) MUST_CHECK;
 /* "" when there is none. */
 int await_repository_readme(struct metadb *db, struct arena *a, int64_t id,
 			    const char **out) MUST_CHECK;

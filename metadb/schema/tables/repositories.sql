@@ -74,5 +74,8 @@ CREATE TABLE ci_identity (
 	issuer text COLLATE "C" NOT NULL,	-- its URL, so that deleting and adding the issuer again changes nothing
 	name text COLLATE "C" NOT NULL,	-- at the issuer, in lower case; '' if it is the same as here
 	outside_id text COLLATE "C" NOT NULL,
+	-- If `name` is '': the name that the last job stated, which a rename here does not change. NULL: the name here.
+	job_name text COLLATE "C",
 	PRIMARY KEY (kind, target_id, issuer, name)
 );
+CREATE INDEX ci_identity_outside ON ci_identity (outside_id);

@@ -133,6 +133,7 @@ BEGIN
 		RETURN 2;
 	END IF;
 	PERFORM ci_identities_keep_names(which, NULL);
+	PERFORM ci_rules_rename(a.login, new_login);
 	DELETE FROM account_alias WHERE login = new_login;
 	INSERT INTO account_alias (login, account_id) VALUES (a.login, which);
 	UPDATE account SET login = new_login, updated_at = now() WHERE id = which;

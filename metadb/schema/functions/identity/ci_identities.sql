@@ -28,6 +28,17 @@ CREATE OR REPLACE FUNCTION ci_identity_name(c ci_identity, p_repository bigint) 
 	FROM repository r JOIN account o ON o.id = r.owner_id WHERE r.id = p_repository
 $$;
 
+-- Is the name at the issuer the current or a former name here?
+CREATE OR REPLACE FUNCTION ci_identity_is_own(c ci_identity, p_repository bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN c.name = '' OR EXISTS (SELECT FROM repository r
+		WHERE r.id = p_repository AND r.owner_id = (namespace_find(split_part(c.name, '/', 1))).id
+		AND (c.kind = 'owner' AND c.name !~ '/' OR substr(c.name, strpos(c.name, '/') + 1) IN (SELECT r.key
+			UNION ALL SELECT a.key FROM repository_alias a
+			WHERE a.repository_id = r.id AND a.owner_id = r.owner_id)));
+END $$;
+
 -- The host of the forge to which the URL of an API or a CI issuer belongs.
 CREATE OR REPLACE FUNCTION forge_host(p_url text) RETURNS text LANGUAGE sql IMMUTABLE AS $$
 	SELECT regexp_replace(replace(split_part(p_url, '/', 3), '.githubusercontent.com', '.github.com'),
@@ -102,8 +113,10 @@ RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	issuer_url text;
 	c ci_identity;
+	stated text;
 BEGIN
-	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled FOR SHARE;
+	-- token_exchange_for() locks the issuer, after the repository as a rename does.
+	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled;
 	IF NOT FOUND THEN
 		RETURN;	-- token_exchange_for() refuses the token
 	END IF;
@@ -124,6 +137,15 @@ BEGIN
 		IF FOUND THEN
 			PERFORM ci_identity_record(who, 'repo.identity_learn', c, p_repository, '{}');
 		END IF;
+		IF c.outside_id IS NOT NULL AND ci_identity_is_own(c, p_repository) THEN
+			stated := ci_identity_name(c, p_repository);
+			INSERT INTO ci_identity SELECT c.kind, c.target_id, c.issuer, '', c.outside_id WHERE c.name <> ''
+			ON CONFLICT DO NOTHING;
+			UPDATE ci_identity k SET job_name = stated
+			WHERE (k.kind, k.target_id, k.issuer, k.name, k.outside_id)
+				= ('repository', c.target_id, c.issuer, '', c.outside_id)
+			AND c.kind = 'repository' AND k.job_name IS DISTINCT FROM stated;
+		END IF;
 		PERFORM FROM ci_identity k
 		WHERE (k.kind, k.target_id, k.issuer, k.name) = (c.kind, c.target_id, c.issuer, c.name) FOR SHARE;
 	END LOOP;
@@ -140,16 +162,18 @@ CREATE OR REPLACE FUNCTION ci_repository_register(who actor, p_owner text, p_nam
 	p_names jsonb)
 RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-	job_id text := jsonb_path_query_first(p_names, '$[*] ? (@.kind == "repository").id') #>> '{}';
+	job_id text := ci_stated(p_names, 'repository') ->> 'id';
 	fields jsonb := jsonb_build_object('name', p_name);
 	issuer_url text;
 	owner bigint;
+	owner_login text;
 	synced boolean;
 	known repository;
 BEGIN
-	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled FOR SHARE;
+	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled;
 	-- This lock serializes concurrent first jobs.
-	SELECT a.id INTO owner FROM account a WHERE a.login = p_owner AND a.deleted_at IS NULL
+	SELECT a.id, a.login INTO owner, owner_login FROM account a
+	WHERE a.id = (SELECT f.id FROM namespace_find(p_owner) f) AND a.deleted_at IS NULL
 	AND a.kind IN (:ACCOUNT_USER, :ACCOUNT_ORGANIZATION) AND a.suspended_at IS NULL FOR NO KEY UPDATE;
 	IF issuer_url IS NULL THEN
 		RETURN 'the issuer is disabled';
@@ -157,7 +181,10 @@ BEGIN
 		RETURN 'its owner does not exist or is suspended';
 	ELSIF job_id IS NULL THEN
 		RETURN 'the token has no repository ID';
-	ELSIF repository_named(NULL, p_owner, p_name, true) IS NOT NULL THEN
+	ELSIF owner_login <> p_owner AND ci_bound_id('owner', owner, issuer_url, p_owner)
+			<> ci_stated(p_names, 'owner') ->> 'id' THEN
+		RAISE EXCEPTION 'the owner is bound to another ID' USING ERRCODE = 'PH409';
+	ELSIF repository_named(NULL, owner_login, p_name, true) IS NOT NULL THEN
 		RETURN NULL;
 	END IF;
 	synced := ci_issuer_is_synced(owner, issuer_url);
@@ -173,8 +200,8 @@ BEGIN
 		SELECT n.id INTO known.id FROM repository_add(who, owner, fields) n;
 	END IF;
 	-- Forge sync or a transfer, which do not take the lock, may have used the name meanwhile.
-	IF repository_named(NULL, p_owner, p_name, true) = known.id THEN
-		PERFORM ci_identities_bind(who, known.id, p_owner || '/' || p_name, p_issuer_id, p_names);
+	IF repository_named(NULL, owner_login, p_name, true) = known.id THEN
+		PERFORM ci_identities_bind(who, known.id, owner_login || '/' || p_name, p_issuer_id, p_names);
 	END IF;
 	-- The members need their roles. A failing sync keeps its schedule.
 	UPDATE organization_forge SET due_at = least(due_at, now()) WHERE organization_id = owner AND problem = '';
@@ -186,15 +213,35 @@ END $$;
 CREATE OR REPLACE FUNCTION ci_identities_keep_names(p_owner bigint, p_repository repository)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO ci_identity SELECT k.kind, k.target_id, k.issuer, o.login || n.suffix, k.outside_id
-	FROM account o, (SELECT 'owner', p_owner, '' WHERE p_repository.id IS NULL
-		UNION ALL SELECT 'repository', coalesce(r.public_id, r.id), '/' || r.key FROM repository r
-		WHERE p_repository.id IS NULL AND r.owner_id = p_owner AND r.deleted_at IS NULL
-		UNION ALL SELECT 'repository', coalesce(p_repository.public_id, p_repository.id),
-			'/' || p_repository.key
-	) n (kind, target_id, suffix) JOIN ci_identity k ON (k.kind, k.target_id, k.name) = (n.kind, n.target_id, '')
-	WHERE o.id = p_owner
+	WITH former AS (
+		SELECT k.kind, k.target_id, k.issuer, o.login || n.suffix AS name, k.outside_id
+		FROM account o, (SELECT 'owner', p_owner, '' WHERE p_repository.id IS NULL
+			UNION ALL SELECT 'repository', coalesce(r.public_id, r.id), '/' || r.key FROM repository r
+			WHERE p_repository.id IS NULL AND r.owner_id = p_owner AND r.deleted_at IS NULL
+			UNION ALL SELECT 'repository', coalesce(p_repository.public_id, p_repository.id),
+				'/' || p_repository.key
+		) n (kind, target_id, suffix)
+		JOIN ci_identity k ON (k.kind, k.target_id, k.name) = (n.kind, n.target_id, '') WHERE o.id = p_owner
+	), stated AS (
+		UPDATE ci_identity k SET job_name = f.name FROM former f
+		WHERE (k.kind, k.target_id, k.issuer, k.name) = (f.kind, f.target_id, f.issuer, '')
+		AND k.kind = 'repository' AND k.job_name IS NULL)
+	INSERT INTO ci_identity SELECT * FROM former
 	ON CONFLICT (kind, target_id, issuer, name) DO UPDATE SET outside_id = excluded.outside_id;
+END $$;
+
+-- Renames an owner (LOGIN) or a repository (LOGIN/NAME) where an issuer's rule selects it literally, so that the rule
+-- does not pass to the next holder of the name. Conditions are about the issuer's names, and stay as they are.
+CREATE OR REPLACE FUNCTION ci_rules_rename(p_from text, p_to text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE issuer i SET version = version + 1, updated_at = now(), rules = (
+		SELECT jsonb_agg(CASE WHEN starts_with(lower(t.name COLLATE "C") || '/', p_from || '/')
+			THEN jsonb_set(e.rule, '{repository}', to_jsonb(p_to || substr(t.name, length(p_from) + 1)))
+			ELSE e.rule END ORDER BY e.place)::text
+		FROM jsonb_array_elements(i.rules::jsonb) WITH ORDINALITY e (rule, place),
+			LATERAL (SELECT e.rule ->> 'repository') t (name))
+	WHERE EXISTS (SELECT FROM jsonb_array_elements(i.rules::jsonb) e
+		WHERE starts_with(lower((e ->> 'repository') COLLATE "C") || '/', p_from || '/'));
 END $$;
 
 -- Replaces the ID of p_fields {issuer, kind, name, id}, or deletes it if `id` is null. A change revokes the tokens that
@@ -217,7 +264,7 @@ BEGIN
 			THEN 'denied'
 		WHEN FOUND THEN NULL
 		WHEN NOT EXISTS (SELECT FROM issuer i WHERE i.url = c.issuer) THEN 'issuer'
-		WHEN c.name <> '' THEN 'name' END;
+		WHEN NOT ci_identity_is_own(c, r.id) THEN 'name' END;
 	IF refusal IS NOT NULL OR previous_id IS NOT DISTINCT FROM c.outside_id THEN
 		RETURN;
 	ELSIF c.outside_id IS NULL THEN

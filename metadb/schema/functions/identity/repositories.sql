@@ -404,6 +404,8 @@ BEGIN
 		INSERT INTO repository_alias (owner_id, key, repository_id) VALUES (OLD.owner_id, OLD.key, OLD.id)
 		ON CONFLICT (owner_id, key) DO UPDATE SET repository_id = OLD.id, created_at = now();
 		PERFORM ci_identities_keep_names(OLD.owner_id, OLD);
+		PERFORM ci_rules_rename(o.login || '/' || OLD.key, o.login || '/' || NEW.name)
+		FROM account o WHERE o.id = OLD.owner_id AND o.id = NEW.owner_id;
 	END IF;
 	RETURN NULL;
 END $$;
