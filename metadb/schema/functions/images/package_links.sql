@@ -49,13 +49,15 @@ BEGIN
 END $$;
 
 -- Links a package on request. The actor must be an admin of the package and, as for a label, have the write role on the
--- repository. Its workflows get the admin role. Inheritance is turned on separately. An existing link is replaced.
--- Confirming a link that a copy created changes no role.
+-- repository. Its workflows get the admin role. Inheritance is turned on separately. An existing link is replaced, and
+-- a package that inherited access inherits it from the new repository. Confirming a link that a copy created changes no
+-- role.
 CREATE OR REPLACE FUNCTION package_link(who actor, which bigint, its_owner text, its_name text)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package := package_lock(who, which);
 	repo bigint := repository_named(who.account_id, its_owner, its_name, false);
+	inherited boolean := p.inherits;
 BEGIN
 	IF repo IS NULL OR NOT repository_visible(who.account_id, who.token_id, repo) THEN
 		RETURN :SETTINGS_UNKNOWN;
@@ -64,16 +66,18 @@ BEGIN
 	ELSIF repository_role(who.account_id, repo) < :REPOSITORY_WRITE THEN
 		RETURN :SETTINGS_NO_WRITER;
 	ELSIF p.repository_id IS NOT NULL AND p.repository_id <> repo THEN
+		p.inherits := false;	-- the actor gets no direct role
 		p := package_link_end(who, p);
 	END IF;
 	IF p.linked_by IS DISTINCT FROM :LINKED_BY_WORD THEN
-		UPDATE package SET repository_id = repo, linked_by = :LINKED_BY_WORD, linked_at = now()
+		UPDATE package SET repository_id = repo, linked_by = :LINKED_BY_WORD, linked_at = now(),
+			inherits = inherited
 		WHERE id = which;
 		INSERT INTO package_actions (package_id, repository_id, role)
 		SELECT which, repo, :ROLE_ADMIN WHERE NOT link_unconfirmed(p)
 		ON CONFLICT (package_id, repository_id) DO UPDATE SET role = :ROLE_ADMIN;
 		PERFORM record(who, 'package.link', p.namespace_id, which, jsonb_build_object(
-			'name', p.name, 'repository', repo, 'by', 'word'));
+			'name', p.name, 'repository', repo, 'by', 'word', 'inherits', inherited));
 	END IF;
 	RETURN 0;
 END $$;
@@ -105,6 +109,9 @@ BEGIN
 		PERFORM package_unlink(who, p.id);
 	ELSIF p_changes ? 'repository' AND (repo = p.repository_id
 			AND repository_visible(who.account_id, who.token_id, repo)) IS NOT TRUE THEN
+		-- The next steps need the admin role, which the new repository may not give, so inheritance resumes last.
+		PERFORM package_inherit_set(who, p.id, false) WHERE NOT namespace_owned(p.namespace_id, who.account_id);
+		p_changes := jsonb_build_object('inherits', p.inherits) || p_changes;
 		refused := package_link(who, p.id, owner, p_changes ->> 'repository');
 		PERFORM package_actions_set(who, p.id, owner, p_changes ->> 'repository',
 			coalesce(actions_role, :ROLE_NONE::smallint));
