@@ -13,6 +13,7 @@
 #include "gateway/http/uri.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "proto/base/prefix.h"
 
 static struct upload *note_upload(struct request *rq, const struct upload *found)
 {
@@ -104,6 +105,11 @@ static int decide(struct request *rq, const struct package_check *c)
 	    (rq->api_kind == API_REGISTRY ||
 	     (verdict != VERDICT_DENIED && verdict != VERDICT_ABSENT)))
 		return auth_refuse_cache_push(rq);
+	if (access->deleted_package && access->action == ACTION_RESTORE &&
+	    has_prefix(c->found.moved_to, arena_printf(rq->arena, "%s/", rq->repo.namespace))) {
+		rq->package_id = 0; /* a renamed package, whose alias the restore may remove */
+		return 0;
+	}
 	if (access->deleted_package) /* a former name leads to another package */
 		return c->found.moved_to[0] == '\0' ? 0 : reply_package_not_found(rq);
 	if (access->allow_site_admins && auth_site_admin(rq) && rq->permissions.published)

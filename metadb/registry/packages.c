@@ -90,6 +90,17 @@ int await_package_restore(struct metadb *db, const struct actor *who, int64_t pa
 		3);
 }
 
+int await_package_restore_alias(struct metadb *db, struct arena *a, int64_t package_id,
+				const char **name)
+{
+	return await_db_text(db, a,
+			     DB_READ("SELECT p.name FROM package p WHERE p.id = $1 "
+				     "AND (package_aliased(p.namespace_id, p.name) <> p.id "
+				     "OR alias_reserves(p.namespace_id, p.name, p.id))",
+				     package_id),
+			     name);
+}
+
 int await_package_purge(struct metadb *db, const struct actor *who, int64_t package_id,
 			bool force)
 {

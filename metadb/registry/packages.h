@@ -65,9 +65,12 @@ int await_package_delete(struct metadb *db, const struct actor *who, int64_t pac
 			 bool force) MUST_CHECK;
 /* Restores a package with all its tags and manifests; a push of its name that has made no
  * package yet is cancelled. ERR_NOT_FOUND: there is nothing to restore (any more), or the
- * account is gone; ERR_CONFLICT: another package has its name now. */
+ * account is gone; ERR_CONFLICT: another package has its name now, or keeps it as an alias. */
 int await_package_restore(struct metadb *db, const struct actor *who,
 			  int64_t package_id) MUST_CHECK;
+/* The name of a deleted package, if an alias reserves it; otherwise ERR_NOT_FOUND. */
+int await_package_restore_alias(struct metadb *db, struct arena *a, int64_t package_id,
+				const char **name) MUST_CHECK;
 
 /*
  * Deletes a deleted package for good: it cannot be restored, and the collector takes it at

@@ -7,7 +7,6 @@
 #include "gateway/api/owner.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/package_filter.h"
-#include "gateway/api/packages/settings.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/deletion.h"
@@ -74,23 +73,10 @@ static int await_find(struct request *rq, const struct account *owner, enum acti
 
 static int await_restore(struct request *rq, const struct account *owner)
 {
-	struct actor actor = auth_actor(rq);
 	int64_t id;
-	int rc, status = await_find(rq, owner, ACTION_RESTORE, &id);
+	int status = await_find(rq, owner, ACTION_RESTORE, &id);
 
-	if (status != 0)
-		return status;
-	rc = await_package_restore(rq->worker->metadb, &actor, id);
-	if (rc == ERR_NOT_FOUND)
-		return reply_package_not_found(rq);
-	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 409,
-				       "[restore_name_taken] Cannot restore the package "
-				       "because another package uses its name. Delete or "
-				       "rename that package first.");
-	if (rc == ERR_DENIED)
-		return settings_refuse_quota(rq, "package", owner->login);
-	return rc < 0 ? reply_failure(rq, rc, "restoring the package") : reply(rq, 204);
+	return status != 0 ? status : await_api_restore(rq, id, owner->login);
 }
 
 static int await_purge(struct request *rq, const struct account *owner)

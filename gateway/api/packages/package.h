@@ -34,6 +34,8 @@ int await_api_package_reply(struct request *rq) MUST_CHECK;
 /* The URL of a package's web page, or of a version's unless `version` is 0. */
 const char *api_package_html_url(struct request *rq, const struct account *owner,
 				 const char *name, int64_t version);
+/* Restores a deleted package of `owner` that the caller may restore, and responds. */
+int await_api_restore(struct request *rq, int64_t package_id, const char *owner) MUST_CHECK;
 /* 403: only owners of the namespace may purge. */
 int api_refuse_purge(struct request *rq, const char *owner);
 const char *api_purge_words(struct request *rq, const char *owner);

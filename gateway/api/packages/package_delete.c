@@ -98,26 +98,43 @@ static int await_deleted(struct request *rq, enum action action, int64_t *packag
 	return check_role(rq, role, action);
 }
 
-int api_package_restore(struct request *rq)
+static int await_refuse_restore(struct request *rq, int64_t package_id, const char *owner)
+{
+	const char *alias;
+
+	if (await_package_restore_alias(rq->worker->metadb, rq->arena, package_id, &alias) < 0)
+		return reply_api_error(rq, 409,
+				       "[restore_name_taken] Cannot restore the package "
+				       "because another package uses its name. Delete or "
+				       "rename that package first.");
+	return reply_api_error(rq, 409,
+			       "[restore_name_aliased owner name] Cannot restore the package "
+			       "because %s/%s is an alias of another package, and clients may "
+			       "still pull from it. Remove the alias in that package's "
+			       "settings, or ask an owner to do so.",
+			       owner, alias);
+}
+
+int await_api_restore(struct request *rq, int64_t package_id, const char *owner)
 {
 	struct actor who = auth_actor(rq);
-	int64_t package_id = 0;
-	int rc, status = await_deleted(rq, ACTION_RESTORE, &package_id);
+	int rc = await_package_restore(rq->worker->metadb, &who, package_id);
 
-	if (status != 0)
-		return status;
-	rc = await_package_restore(rq->worker->metadb, &who, package_id);
 	if (rc == ERR_NOT_FOUND)
 		return reply_package_not_found(rq);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 409,
-				       "[restore_name_taken] Cannot restore the package "
-				       "because another package uses the name %s. Delete or "
-				       "rename that package first.",
-				       rq->repo.full);
+		return await_refuse_restore(rq, package_id, owner);
 	if (rc == ERR_DENIED)
-		return settings_refuse_quota(rq, "package", rq->repo.namespace);
+		return settings_refuse_quota(rq, "package", owner);
 	return rc < 0 ? reply_failure(rq, rc, "restoring the package") : reply(rq, 204);
+}
+
+int api_package_restore(struct request *rq)
+{
+	int64_t package_id = 0;
+	int status = await_deleted(rq, ACTION_RESTORE, &package_id);
+
+	return status != 0 ? status : await_api_restore(rq, package_id, rq->repo.namespace);
 }
 
 int api_package_purge(struct request *rq)

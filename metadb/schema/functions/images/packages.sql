@@ -165,8 +165,9 @@ CREATE OR REPLACE FUNCTION package_drop(who actor, which bigint) RETURNS boolean
 $$;
 
 -- Restores a package with all its tags and manifests. An unpublished package with the same name holds only the blobs of
--- unfinished pushes, and is deleted; if it is published concurrently, it keeps the name.
--- 0 done, 1 no such restorable package, 2 another package has its name
+-- unfinished pushes, and is deleted; if it is published concurrently, it keeps the name. The alias of a renamed package
+-- is removed if the actor could remove it, unless a cluster runs that package and may pull it by this name.
+-- 0 done, 1 no such restorable package, 2 another package has its name, or has it as an alias
 CREATE OR REPLACE FUNCTION package_restore(who actor, which bigint) RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package;
@@ -187,6 +188,10 @@ BEGIN
 	IF FOUND THEN
 		PERFORM package_drop(who, begun);
 	END IF;
+	PERFORM package_alias_end(who, p.namespace_id, p.name, l.id) FROM package l
+	WHERE l.id = package_aliased(p.namespace_id, p.name) AND l.namespace_id = p.namespace_id
+	AND person_role(who.account_id, l) = :ROLE_ADMIN AND token_reaches(who.token_id, l.namespace_id, l.name)
+	AND NOT cluster_holds(l.id, NULL);
 	UPDATE package SET deleted_at = NULL, deleted_by = NULL, collect_at = NULL, restored_at = now(),
 		covered_at = CASE WHEN (policy_in_scope(p, 'owner')).changed_at > p.deleted_at THEN now()
 			ELSE covered_at END
