@@ -70,6 +70,7 @@ CREATE TABLE package_alias (
 	needs_owner boolean NOT NULL DEFAULT true,	-- false: it is enough that the creator is a member
 	fixed_tags text[] COLLATE "C" NOT NULL DEFAULT '{}',	-- the namespace's rules that followed the package
 	disabled boolean NOT NULL DEFAULT false,	-- revoked; the row only reserves the name
+	exceptions text[] NOT NULL DEFAULT '{}',	-- the subjects of the policy's exceptions that followed it
 	PRIMARY KEY (namespace_id, name)
 );
 CREATE INDEX package_alias_package ON package_alias (package_id);

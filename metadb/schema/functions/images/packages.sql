@@ -265,6 +265,7 @@ CREATE OR REPLACE FUNCTION package_rename(who actor, which bigint, new_name text
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
 	p package := package_lock(who, which);
+	followed text[];
 	refused smallint;
 BEGIN
 	IF p.name = new_name THEN
@@ -279,13 +280,19 @@ BEGIN
 	      AND assigned_role(who.account_id, p.namespace_id, new_name, NULL) < :ROLE_WRITE THEN
 		RETURN :SETTINGS_PATTERN;
 	END IF;
+	followed := policy_follow(who, p, new_name);	-- first, because the move's triggers read the policy
 	refused := package_move(p, p.namespace_id, new_name);
-	IF refused = 0 THEN
-		PERFORM alias_create(who, p);
-		PERFORM protected_tags_follow(who, p);
-		PERFORM record(who, 'package.rename', p.namespace_id, which, jsonb_build_object(
-			'name', new_name, 'before', p.name));
+	IF refused <> 0 THEN
+		RAISE SQLSTATE 'PH422';	-- rolls back the change of the policy
 	END IF;
+	PERFORM alias_create(who, p);
+	UPDATE package_alias a SET exceptions = followed WHERE a.namespace_id = p.namespace_id AND a.name = p.name;
+	PERFORM settings_follow(who, p, new_name);
+	PERFORM protected_tags_follow(who, p);
+	PERFORM record(who, 'package.rename', p.namespace_id, which, jsonb_build_object(
+		'name', new_name, 'before', p.name));
+	RETURN 0;
+EXCEPTION WHEN SQLSTATE 'PH422' THEN
 	RETURN refused;
 END $$;
 
@@ -332,6 +339,7 @@ BEGIN
 	END IF;
 	PERFORM quota_admit(which, NULL);
 	PERFORM aliases_transfer(who, p, namespace);
+	PERFORM policy_follow(who, p, NULL);
 	PERFORM record(who, 'package.transfer', origin, which, jsonb_build_object(
 		'name', p.name, 'from', origin, 'to', namespace));
 	SELECT * INTO p FROM package WHERE id = which;

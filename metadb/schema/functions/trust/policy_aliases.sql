@@ -16,10 +16,26 @@ BEGIN
 	RETURN p;
 END $$;
 
+-- The policy of the alias's namespace, in which the exceptions that followed the package also name the alias.
+CREATE OR REPLACE FUNCTION alias_policy(a package_alias) RETURNS policy LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	y policy := (SELECT l FROM policy l WHERE l.account_id = a.namespace_id);
+BEGIN
+	IF a.exceptions <> '{}' AND y.document -> 'exceptions' <> '[]' THEN
+		y.document := jsonb_set(y.document, '{exceptions}', (SELECT jsonb_agg(CASE
+				WHEN p.namespace_id = a.namespace_id AND e -> 'packages' ? p.name
+					AND exception_subject(e) = ANY (a.exceptions)
+				THEN jsonb_insert(e, '{packages,0}', to_jsonb(a.name)) ELSE e END)
+			FROM package p, jsonb_array_elements(y.document -> 'exceptions') e WHERE p.id = a.package_id));
+	END IF;
+	RETURN y;
+END $$;
+
 -- Whether a policy covers the alias, and is stricter there than it is under the package's current name.
 CREATE OR REPLACE FUNCTION alias_guarded(a package_alias) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN (SELECT p.deleted_at IS NULL AND package_escapes_policy(alias_package(a), p.namespace_id, p.name)
+	RETURN (SELECT p.deleted_at IS NULL
+			AND policy_escaped((alias_policy(a)).document, a.name, p.namespace_id <> a.namespace_id, p.name)
 		FROM package p WHERE p.id = a.package_id);
 END $$;
 
@@ -37,7 +53,7 @@ RETURNS TABLE (effect text, rule text, message text, begins timestamptz)
 LANGUAGE plpgsql STABLE ROWS 2 AS $$
 DECLARE
 	p package := alias_package(a);
-	y policy := policy_in_scope(p, 'owner');
+	y policy := alias_policy(a);
 	document jsonb := y.document;
 	owner_id bigint := (SELECT l.namespace_id FROM package l WHERE l.id = p.id);
 	earliest timestamptz := greatest(y.created_at, digest_excepted_until(p_manifest_id, document, a.name));

@@ -125,14 +125,21 @@ BEGIN
 	RETURN NULL;
 END $$;
 
--- Whether moving a package would take it out of its owner's policy, or under another set of its exceptions.
+-- Whether moving a package would take it out of an owner's policy, or under another set of its exceptions.
+CREATE OR REPLACE FUNCTION policy_escaped(p_document jsonb, p_name text, p_new_owner boolean, p_new_name text)
+RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	RETURN p_document IS NOT NULL AND policy_covers(p_document, p_name)
+		AND (p_new_owner OR NOT policy_covers(p_document, p_new_name)
+			OR EXISTS (SELECT FROM jsonb_array_elements(p_document -> 'exceptions') e
+				WHERE policy_covers(e, p_new_name) AND NOT policy_covers(e, p_name)));
+END $$;
+
 CREATE OR REPLACE FUNCTION package_escapes_policy(p_package package, p_namespace_id bigint, p_name text)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN EXISTS (SELECT FROM policies_for(p_package) y WHERE y.scope = 'owner'
-		AND (p_namespace_id <> p_package.namespace_id OR NOT policy_covers(y.document, p_name)
-			OR EXISTS (SELECT FROM jsonb_array_elements(y.document -> 'exceptions') e
-				WHERE policy_covers(e, p_name) AND NOT policy_covers(e, p_package.name))));
+	RETURN policy_escaped((policy_in_scope(p_package, 'owner')).document, p_package.name,
+		p_namespace_id <> p_package.namespace_id, p_name);
 END $$;
 
 -- Queues a version that is deleted or restored. A restored one is checked at every pull until the keeper arrives.
