@@ -182,6 +182,13 @@ int await_cache_tag_upstream(struct metadb *db, struct arena *a, int64_t package
 			    read_cached_tag, out);
 }
 
+int await_cache_tag_waits_for(struct metadb *db, int64_t package_id, const char *tag,
+			      const char *digest)
+{
+	return await_db_bool(
+		db, DB_READ("SELECT cache_tag_waits_for($1, $2, $3)", package_id, tag, digest));
+}
+
 int await_cache_tag_revert(struct metadb *db, struct arena *a, const struct actor *who,
 			   int64_t package_id, const char *tag, const char **digest)
 {

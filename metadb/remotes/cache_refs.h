@@ -123,6 +123,9 @@ struct cached_tag {
 /* ERR_NOT_FOUND: no cache has stored this tag. */
 int await_cache_tag_upstream(struct metadb *db, struct arena *a, int64_t package_id,
 			     const char *tag, struct cached_tag *out) MUST_CHECK;
+/* Returns 1 if upstream's tag has put the digest into the queue, 0, or an error code. */
+int await_cache_tag_waits_for(struct metadb *db, int64_t package_id, const char *tag,
+			      const char *digest) MUST_CHECK;
 /* *digest is the tag's image afterward. ERR_NOT_FOUND: the tag cannot be returned. */
 int await_cache_tag_revert(struct metadb *db, struct arena *a, const struct actor *who,
 			   int64_t package_id, const char *tag, const char **digest) MUST_CHECK;

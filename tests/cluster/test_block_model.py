@@ -40,6 +40,7 @@ class Tag:
         self.observed, self.order = None, []  # what lookups have found upstream: last, and by first appearance
         self.withdrawn = set()  # the digests from which they have seen the tag return, until it points to them again
         self.once_withdrawn = set()
+        self.excused = set()  # the digests that need not wait
         self.may_return = self.must_return = None  # the served digest to which upstream has moved back
 
     def observe(self, exact):
@@ -125,6 +126,7 @@ class Sequence:
         else:
             tag.seen.setdefault(newest, self.now)
         tag.observe(self.exact and newest and not self.is_blocked(self.cache, tag.upstream))
+        tag.excused |= {tag.released, tag.may_return}  # also after upstream has moved on
         if tag.released != newest or tag.cached == newest:
             tag.released = None
         if tag.cached == newest:
@@ -143,8 +145,9 @@ class Sequence:
         if (before or tag.delay and last) and tag.cached not in (last, None):
             image = self.images[tag.cached]
             if self.now - tag.seen.pop(tag.cached) < tag.delay:
-                assert tag.cached == newest and newest in (tag.released, tag.may_return), "early"
+                assert tag.cached in tag.excused, "early"
                 self.counts["followed back"] += newest == tag.may_return
+            tag.excused.discard(tag.cached)
             assert tag.cached not in self.gone | tag.withdrawn, "withdrawn"
             assert not self.is_blocked(self.cache, image, deep=False)
             self.counts[f"{tag.name} advanced"] += 1

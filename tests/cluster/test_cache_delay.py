@@ -342,16 +342,16 @@ def test_administrator_releases_the_image_that_upstream_has_now(cluster, cache, 
     packhouse("login", cluster.url(), stdin=cache.owner.token)
     ok(cache.owner.ask("PATCH", f"orgs/{cache.org}", {"default_package_visibility": "internal"}), 200)
     release = cache.tag_path() + "/release"
-    old = cache.move()
+    cache.move()
     refused(cache.owner.ask("POST", release), 409, "No image is waiting")
     replaced = cache.move()
     ok(Person(cluster).ask("POST", release), 403)
     fix = upstream.put_image("app", "latest")
     with upstream.fault("/manifests/latest", status=400):
         assert ok(cache.owner.ask("POST", release), 200).json()["waiting"][0]["released"]
-    assert cache.served() == old.digest
+    assert cache.served() == replaced.digest
     cache.update(max_age=DAY)
-    assert cache.served() == cache.served(gateway=2) == old.digest
+    assert cache.served() == cache.served(gateway=2) == replaced.digest
     assert f"{fix.digest[7:19]} until" in packhouse("tag", "list", f"{cache.org}/app")
     typo = packhouse.attempt("tag", "release", f"{cache.org}/app:latest", "sha256:" + "0" * 64, "--dry-run")
     assert "is not waiting for this tag" in typo.stderr
@@ -365,12 +365,31 @@ def test_administrator_releases_the_image_that_upstream_has_now(cluster, cache, 
         (image.digest,) for image in (replaced, fix, unseen)]
 
 
-@pytest.mark.parametrize("how", ["deleted", "replaced"])
-def test_image_that_upstream_no_longer_tags_is_not_released(cache, upstream, how):
+@pytest.mark.parametrize("replaced", [False, True])
+def test_withdrawn_or_unrelated_image_is_not_released(cache, upstream, replaced):
     old, new = cache.move(), cache.move()
-    cache.withdraw(new) if how == "deleted" else upstream.put_image("app", "latest")
-    for body in None, {"digest": new.digest}:
-        refused(cache.owner.ask("POST", cache.tag_path() + "/release", body), 409, "does not point to this image")
+    if replaced:
+        upstream.put_image("app", "latest")
+    cache.withdraw(new)
+    for body in None, {"digest": new.digest}, {"digest": upstream.put_image("app", "other").digest}:
+        refused(cache.owner.ask("POST", cache.tag_path() + "/release", body), 409, "has withdrawn this image")
+    assert cache.served() == old.digest
+
+
+def test_released_image_is_served_although_upstream_moves_on(cache, upstream):
+    _, released = cache.move(), cache.move()
+    for _ in range(2):
+        newest = upstream.put_image("app", "latest")
+        ok(cache.owner.ask("POST", cache.tag_path() + "/release", {"digest": released.digest}), 200)
+    assert cache.served() == released.digest
+    assert cache.waiting()[0]["digest"] == newest.digest and not any(one["released"] for one in cache.waiting())
+
+
+def test_release_of_an_unseen_image_ends_if_upstream_tags_another(cache, upstream):
+    old, other = cache.move(), upstream.put_image("app", "other")
+    upstream.put_image("app", "latest")
+    with upstream.fault("/manifests/latest", status=400):
+        ok(cache.owner.ask("POST", cache.tag_path() + "/release", {"digest": other.digest}), 200)
     assert cache.served() == old.digest
 
 

@@ -249,9 +249,9 @@ void tag_release(void)
 	confirm(tag, "The tag %s:%s will move from %s to %s without its delay.", operand(0),
 		operand(1), text_at(tag, "digest"), or_else(digest, "the waiting image"));
 	show_result(request("POST", path, body),
-		    "released %s for %s:%s; the tag moves at its next pull if upstream's tag "
-		    "points to this image",
-		    or_else(digest, "the waiting image"), operand(0), operand(1));
+		    "released %s for %s:%s; the tag moves at its next pull%s",
+		    or_else(digest, "the waiting image"), operand(0), operand(1),
+		    seen ? "" : " if upstream's tag points to this image");
 }
 
 /* A cache accepts no other change of a tag. */

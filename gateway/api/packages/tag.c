@@ -202,19 +202,20 @@ int api_tag_release(struct request *rq)
 {
 	const char *name = request_param(rq, "tag");
 	struct actor who = auth_actor(rq);
-	const char *digest = strict_json_text(rq->said, "digest");
-	struct tag_report report = {};
+	struct tag_report report = {.image = strict_json_text(rq->said, "digest")};
 	int rc = await_delay_check_tag(rq, rq->package_id, name, &report);
+	const char *digest = report.image; /* not an image that only the check has found */
 
-	if (digest == NULL) /* not an image that only the check has found */
-		digest = report.waiting;
-	if (report.upstream != NULL && *digest != '\0' && strcmp(digest, report.upstream) != 0)
+	if (rc == 0 && report.upstream != NULL && *digest != '\0' &&
+	    strcmp(digest, report.upstream) != 0 &&
+	    (rc = await_cache_tag_waits_for(rq->worker->metadb, rq->package_id, name,
+					    digest)) == 0)
 		return reply_api_error(
 			rq, 409,
-			"[tag_release_outdated] Upstream's tag does not point to "
-			"this image, so a release would not serve it. List the "
-			"tag again to see what is waiting.");
-	if (rc == 0)
+			"[tag_release_outdated] Upstream has withdrawn this image, "
+			"or its tag does not point to it. List the tag again to "
+			"see what is waiting.");
+	if (rc >= 0)
 		rc = await_cache_tag_release(rq->worker->metadb, &who, rq->package_id, name,
 					     digest);
 	switch (rc) {

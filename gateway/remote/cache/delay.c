@@ -155,10 +155,14 @@ static int await_exists(struct lookup *l, const char *text, struct manifest_body
 	return rc < 0 ? rc : 1;
 }
 
-/* Each round that finds an image missing takes it out of the tag's history. */
+/*
+ * The reference is check/TAG@DIGEST, with the digest of a waiting image or none. Each round
+ * that finds an image missing takes it out of the tag's history.
+ */
 static int await_fetch_withdrawals(struct lookup *l)
 {
-	const char *tag = l->query.reference + strlen(CHECK_PREFIX), *target;
+	char *image = arena_strdup(l->source.arena, l->query.reference + strlen(CHECK_PREFIX));
+	const char *tag = strsep(&image, "@"), *target;
 	struct cached_tag cached = {};
 	struct manifest_body m;
 	int rc = await_exists(l, tag, &m);
@@ -166,6 +170,9 @@ static int await_fetch_withdrawals(struct lookup *l)
 	if (rc < 0)
 		return rc;
 	l->result.ref.digest = rc == 1 ? digest_str(l->source.arena, &m.digest) : "";
+	if (*image != '\0' && strcmp(image, l->result.ref.digest) != 0 &&
+	    await_exists(l, image, &m) == 0)
+		cached.previous = image;
 	l->result.package_id = l->query.package_id;
 	for (int i = 0; i <= RETURN_TARGETS_MAX; i++) {
 		rc = await_observe(l, tag, l->result.ref.digest, cached.previous, &target);
@@ -181,7 +188,7 @@ static int await_fetch_withdrawals(struct lookup *l)
 }
 
 int await_delay_check_tag(struct request *rq, int64_t package_id, const char *tag,
-			  struct tag_report *out)
+			  struct tag_report *report)
 {
 	struct change_guard *guard = task_caller()->guard;
 	struct request pull = *rq;
@@ -194,21 +201,24 @@ int await_delay_check_tag(struct request *rq, int64_t package_id, const char *ta
 	rc = await_cache_tag_upstream(rq->worker->metadb, rq->arena, package_id, tag, &cached);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
+	if (report != NULL && report->image == NULL)
+		report->image = cached.waiting;
 	pull.remote_id = cached.remote_id;
 	pull.cache = (typeof(pull.cache)){.name = cached.name};
 	pull.permissions.visibility = cached.visibility;
 	task_caller()->guard = NULL; /* the lookup may outlive the request */
 	rc = await_lookup(&pull,
-			  &(struct lookup_query){
-				  .reference = arena_printf(rq->arena, CHECK_PREFIX "%s", tag),
-				  .stored = cached.previous,
-				  .package_id = package_id,
-				  .unrecorded = true,
-				  .await_fetch = await_fetch_withdrawals},
+			  &(struct lookup_query){.reference = arena_printf(
+							 rq->arena, CHECK_PREFIX "%s@%s", tag,
+							 report != NULL ? report->image : ""),
+						 .stored = cached.previous,
+						 .package_id = package_id,
+						 .unrecorded = true,
+						 .await_fetch = await_fetch_withdrawals},
 			  &result);
 	task_caller()->guard = guard;
-	if (rc == 0 && out != NULL)
-		*out = (struct tag_report){cached.waiting, result.ref.digest};
+	if (rc == 0 && report != NULL)
+		report->upstream = result.ref.digest;
 	return rc < 0 ? rc : result.error;
 }
 

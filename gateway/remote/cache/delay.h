@@ -14,7 +14,8 @@ int await_delay_select(struct lookup *l, const char *tag) MUST_CHECK;
 int await_delay_deletion(struct lookup *l, const char *tag) MUST_CHECK;
 
 struct tag_report {
-	const char *waiting; /* the newest waiting image before the check; empty: none */
+	/* An image to ask about too. NULL becomes the newest waiting one, or empty. */
+	const char *image;
 	const char *
 		upstream; /* where upstream's tag points; empty: it is deleted; NULL: unknown */
 };
@@ -22,11 +23,11 @@ struct tag_report {
 /*
  * Called before a REST request acts on a tag. If it is cached, asks upstream about the tag and
  * the image to which it would return, and records what upstream has moved or withdrawn. If
- * upstream does not respond within 3 seconds, earlier lookups decide. `out` may be NULL,
- * and is set only if upstream was to be asked. Returns 0 or an error code.
+ * upstream does not respond within 3 seconds, earlier lookups decide. `report` may be
+ * NULL, and is set only if upstream was to be asked. Returns 0 or an error code.
  */
 int await_delay_check_tag(struct request *rq, int64_t package_id, const char *tag,
-			  struct tag_report *out) MUST_CHECK;
+			  struct tag_report *report) MUST_CHECK;
 
 /*
  * Responds with 410 if upstream's missing manifest or blob belongs to an image on which a tag

@@ -93,8 +93,10 @@ export async function waitingImages(path, tag, mayRelease) {
 		confirmDialog(texts.releaseTitle(tag), texts.releaseWhy(short(digest)), texts.release, () =>
 			api(`${address}/release`, {method: "POST", body: {digest}}),
 		).then(() => location.reload());
-	const rows = waiting.map(({digest, until}, at) => {
-		const waits = until !== null && Date.parse(until) > Date.now();
+	// The tag advances to the newest image that is due, and skips the older ones.
+	const due = waiting.findIndex(({until, released}) => until !== null && (released || Date.parse(until) <= Date.now()));
+	const rows = waiting.slice(0, due < 0 ? undefined : due + 1).map(({digest, until}, at) => {
+		const waits = until !== null && at !== due;
 		const time = new Date(until ?? 0).toLocaleString(document.documentElement.lang);
 		const state = until === null ? texts.blocked : waits ? texts.until(time) : texts.due;
 		const button = el("button", {type: "button", click: () => release(digest)}, texts.release);

@@ -15,5 +15,5 @@ export const texts = {
 	release: "Release now",
 	releaseTitle: (/** @type {string} */ tag) => `Release ${tag}?`,
 	releaseWhy: (/** @type {string} */ digest) =>
-		`The next pull gets ${digest} without its delay, if upstream's tag still points to it.`,
+		`The next pull gets ${digest} without its delay, unless upstream withdraws it first.`,
 };

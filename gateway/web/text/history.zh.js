@@ -15,5 +15,5 @@ export const texts = {
 	release: "立即放行",
 	releaseTitle: (/** @type {string} */ tag) => `放行 ${tag}？`,
 	releaseWhy: (/** @type {string} */ digest) =>
-		`如果上游的标签仍指向 ${digest}，下次拉取将不经延迟得到该镜像。`,
+		`除非上游先将其撤回，下次拉取将不经延迟得到 ${digest}。`,
 };

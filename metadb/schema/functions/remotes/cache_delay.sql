@@ -65,6 +65,15 @@ BEGIN
 	FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag;
 END $$;
 
+-- Whether the digest is in the tag's queue, and upstream's tag has pointed to it during that time.
+CREATE OR REPLACE FUNCTION cache_tag_waits_for(p_package bigint, p_tag text, p_digest text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN EXISTS (SELECT FROM waiting_image w JOIN upstream_image h USING (package_id, tag, digest)
+		WHERE w.package_id = p_package AND w.tag = p_tag AND w.digest = p_digest
+		AND coalesce(h.until, 'infinity') >= w.seen_at);
+END $$;
+
 -- The field `waiting` of a tag in the REST API.
 CREATE OR REPLACE FUNCTION cache_tag_queue_json(p_package bigint, p_tag text) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
@@ -136,7 +145,8 @@ BEGIN
 	DELETE FROM waiting_image w USING cache_tag_queue(p_package, p_tag) q
 	WHERE w.package_id = p_package AND w.tag = p_tag AND w.id = q.id AND (p_digest = stored
 		OR w.digest = ANY (withdrawn)
-		OR w.digest <> p_digest AND (w.released OR w.digest = '' OR p_digest = '' AND q.due_at IS NOT NULL)
+		OR w.digest <> p_digest AND (w.digest = '' OR p_digest = '' AND q.due_at IS NOT NULL
+			OR w.released AND NOT cache_tag_waits_for(p_package, p_tag, w.digest))
 		OR w.id > (SELECT l.id FROM waiting_image l WHERE l.package_id = p_package AND l.tag = p_tag
 			AND l.digest = p_digest));
 	-- An operator's request also observes tags that nothing holds, and whose queue no pull would empty.
@@ -178,8 +188,8 @@ BEGIN
 	RETURN cache IS NOT NULL;
 END $$;
 
--- Ends the delay of p_digest, or of the newest entry if it is NULL. The digest need not have been seen yet, because the
--- release applies only while upstream's tag points to it. Returns 0 or an enum release_refusal.
+-- Ends the delay of p_digest, or of the newest entry if it is NULL. The release lasts if upstream's tag moves on. That of
+-- a digest that has not been seen yet applies only if the next lookup finds it. Returns 0 or an enum release_refusal.
 CREATE OR REPLACE FUNCTION cache_tag_release(p_who actor, p_package bigint, p_tag text, p_digest text) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -200,7 +210,8 @@ BEGIN
 	ELSIF tag_rule(p_package, p_tag) IS NOT NULL THEN
 		RAISE EXCEPTION 'the tag % of package % is immutable', p_tag, p_package USING ERRCODE = 'PH423';
 	END IF;
-	DELETE FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag AND w.released;
+	DELETE FROM waiting_image w WHERE w.package_id = p_package AND w.tag = p_tag AND w.released
+	AND w.digest <> p_digest;
 	INSERT INTO waiting_image (package_id, tag, digest, released) VALUES (p_package, p_tag, p_digest, true)
 	ON CONFLICT (package_id, tag, digest) DO UPDATE SET released = true;
 	PERFORM record(p_who, 'tag.release', (SELECT p.namespace_id FROM package p WHERE p.id = p_package), p_package,
