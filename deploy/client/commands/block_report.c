@@ -79,7 +79,7 @@ static void print_packages(const json_t *preview, const char *list, const char *
 		      block_total(packages, "image_count"),
 		      COLUMNS(COLUMN("PACKAGE", "package"),
 			      {"DIGEST", "digest", as_short_digest}, COLUMN("TAGS", "tags"),
-			      {"STATE", "", as_state}));
+			      COLUMN("PLATFORMS", "platforms"), {"STATE", "", as_state}));
 	print_section(pullers_heading(preview), block_rows(packages, "pullers", "package"),
 		      block_total(packages, "puller_count"),
 		      COLUMNS(COLUMN("PACKAGE", "package"), PULLER_COLUMNS));

@@ -7,6 +7,7 @@ import {texts} from "../text/blocks";
 
 /** @typedef {string} Scope whose blocks they are: "admin" for the site, "user" or "orgs/NAME" */
 /** @typedef {(digests: string[], label: string) => Node} Offer makes a button that adds digests to the list */
+/** @typedef {{name: string, digest: string}} Platform */
 
 const PAGE_SIZE = 100;
 
@@ -61,7 +62,8 @@ function pullerTable({pullers, puller_count}) {
 function impact(one) {
 	const images = one.images.map(image => el("tr", null,
 		el("td", null, short(image.digest), image.deleted && [" ", badge(texts.deleted)],
-			image.block && [" ", badge(texts.since, "danger", "lock", image.block)]),
+			image.block && [" ", badge(texts.since, "danger", "lock", image.block)],
+			el("span", {class: "detail"}, image.platforms.join(", "))),
 		el("td", {class: "wraps"}, image.tags.join(", "))));
 	return [
 		el("h3", null, one.package),
@@ -123,18 +125,35 @@ function previewContent(preview, offer) {
 	];
 }
 
-/** Asks what to block, shows the effect, and blocks it. @param {Scope[]} scopes the user chooses one */
-export async function addBlocks(scopes, given = "") {
+/**
+ * Chooses between an image and its index, and puts that digest in the list.
+ * @param {HTMLTextAreaElement} list @param {Platform} platform @param {string} index
+ */
+function platformField(list, {name, digest}, index) {
+	const option = (/** @type {string} */ value, /** @type {string} */ label) => el("label", null,
+		el("input", {type: "radio", name: "platform", checked: value === digest, change: () => (list.value = value)}),
+		label);
+	return el("fieldset", null, el("legend", null, texts.platforms), option(digest, texts.onlyPlatform(name)),
+		option(index, texts.allPlatforms), el("p", {class: "quiet"}, texts.platformWhy));
+}
+
+/**
+ * Asks what to block, shows the effect, and blocks it.
+ * @param {Scope[]} scopes the user chooses one @param {Platform} [platform] the selected image of the index `given`
+ */
+export async function addBlocks(scopes, given = "", platform = undefined) {
 	let [scope] = scopes;
 	const scopeField = scopes.length === 1 ? el("p", null, scopeText(scope))
 		: el("fieldset", null, el("legend", null, texts.scope), scopes.map(one => el("label", null,
 			el("input", {type: "radio", name: "scope", value: one, required: true, change: () => (scope = one)}),
 			scopeText(one))));
-	const images = el("textarea", {id: "images", required: true, rows: "6", spellcheck: "false"}, given),
+	const images = el("textarea", {id: "images", required: true, rows: "6", spellcheck: "false"},
+			platform?.digest ?? given),
 		reason = el("input", {id: "reason", required: true, maxlength: "300"});
 	const progress = el("p", {class: "quiet", role: "status"}),
 		review = el("div", {class: "content"});
 	const form = [
+		platform && platformField(images, platform, given),
 		field(texts.images, images, texts.imagesWhy), field(texts.reason, reason, texts.reasonWhy), scopeField, progress,
 	];
 	/** @type {Api.BlockPreview} */

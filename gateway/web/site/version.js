@@ -288,13 +288,15 @@ function copyButton(tag) {
 	return el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.copyTo);
 }
 
-/** Only for the package's owners and site admins. @param {string} digest @param {import("./core.js").Session} state */
-function blockButton(digest, {user, owned_organizations}) {
+/** Only for the package's owners and site admins. @param {View} view */
+function blockButton({contents, image, platform, selected, state: {user, owned_organizations}}) {
+	const part = selected && image && platform ? {name: platform, digest: image.name} : undefined;
+	if ((part && image ? image : contents).block) return false;
 	const scopes = [
 		here.owner === user?.login ? "user" : owned_organizations.includes(here.owner) ? `orgs/${here.owner}` : "",
 		user?.elevation ? "admin" : "",
 	].filter(Boolean);
-	const ask = async () => (await import("./blocks.js")).addBlocks(scopes, digest);
+	const ask = async () => (await import("./blocks.js")).addBlocks(scopes, contents.name, part);
 	return scopes.length > 0 &&
 		el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.block);
 }
@@ -378,8 +380,9 @@ async function viewOf(contents, state) {
 }
 
 /** @param {View} view @param {string} title @param {HTMLElement} marks */
-function titleBar({contents, platform, selected, tag, state}, title, marks) {
-	const {version} = contents;
+function titleBar(view, title, marks) {
+	const {contents, platform, selected, tag, state} = view,
+		{version} = contents;
 	/** @type {[string, string][]} */
 	const choices = choicesOf(contents).map(([name]) => [name, name]);
 	const select = (/** @type {string} */ name) => location.assign(withParameters({tab: asked.has("files") ? tab : asked.get("tab"), platform: name || null, files: null}));
@@ -392,7 +395,7 @@ function titleBar({contents, platform, selected, tag, state}, title, marks) {
 		choices.length > 0 && choice(texts.platform, needsImage ? choices : [["", texts.allPlatforms], ...choices], selected ? (platform ?? "") : "", select),
 		el("a", {class: "button", href: `${below("versions")}?${new URLSearchParams({base: "", head: tag ?? version.name})}`}, texts.compare),
 		state.read_only === null && state.user !== null && copyButton(tag),
-		state.read_only === null && !contents.block && blockButton(version.name, state),
+		state.read_only === null && blockButton(view),
 		state.read_only === null && version.viewer.role === "admin" && deleteButton(version),
 	);
 }

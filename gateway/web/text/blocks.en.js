@@ -6,6 +6,11 @@ export const texts = {
 	add: "Block images",
 	images: "Digests or tags",
 	imagesWhy: "Paste the digests of indexes, images or layers from an advisory, or write one OWNER/NAME:TAG on each line.",
+	platforms: "Platforms",
+	onlyPlatform: (/** @type {string} */ name) => `Only ${name}`,
+	allPlatforms: "All platforms",
+	platformWhy: "Either choice stops pulls by this version's tags, because its index lists the blocked image. " +
+		"If you block only one platform, the others can still be pulled by their own digests.",
 	reason: "Reason",
 	reasonWhy: "Every client whose pull is refused sees it. Characters outside ASCII appear as question marks there.",
 	scope: "Scope",

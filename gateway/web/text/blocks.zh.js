@@ -6,6 +6,11 @@ export const texts = {
 	add: "封禁镜像",
 	images: "摘要或标签",
 	imagesWhy: "粘贴安全公告中索引、镜像或层的摘要，或每行填写一个“所有者/名称:标签”。",
+	platforms: "平台",
+	onlyPlatform: (/** @type {string} */ name) => `仅 ${name}`,
+	allPlatforms: "所有平台",
+	platformWhy: "无论选择哪一项，都将无法再通过此版本的标签拉取，因为其索引列出了被封禁的镜像。" +
+		"如果只封禁一个平台，其他平台仍可通过各自的摘要拉取。",
 	reason: "原因",
 	reasonWhy: "拉取被拒绝的每个客户端都会看到它，其中 ASCII 以外的字符会显示为问号。",
 	scope: "范围",

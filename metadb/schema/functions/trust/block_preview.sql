@@ -136,6 +136,8 @@ BEGIN
 					'block', block_message(block_by_id(p_package.namespace_id, ((SELECT
 						version_blocks(p_package.namespace_id, ARRAY(SELECT l.id FROM version l
 						ORDER BY l.tagged DESC, l.id DESC LIMIT 100))) -> v.id::text)::bigint)),
+					'platforms', report_platforms(v.id
+						|| ARRAY(SELECT index_entries(ARRAY[v.id], 100))),
 					'deleted', v.deleted, 'tags', ARRAY(SELECT t.name FROM tag t
 						WHERE t.manifest_id = v.id ORDER BY t.name LIMIT 20))
 				FROM (SELECT * FROM version l ORDER BY l.tagged DESC, l.id DESC LIMIT 100) v),
