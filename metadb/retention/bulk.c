@@ -272,6 +272,9 @@ static void survey_image(struct survey *s, struct arena *a, const struct retenti
 			       (int64_t[]){rank.sequence, rank.id, unit->id, standing},
 			       ENTRY_NUMBERS);
 	if (!match || image->why != RETENTION_DELETE || !is_requested(s->bulk, image->id)) {
+		/* As in the deletion of a single version, a tag on any kind suffices. */
+		if (s->bulk->named && standing == STANDING_TAGGED)
+			standing = STANDING_TAGGED_IMAGE;
 		s->stays = higher(s->stays, standing);
 		return;
 	}

@@ -31,7 +31,8 @@ struct bulk_request {
 	/*
 	 * If not empty, only these versions are selected. `keep` still ranks all images.
 	 * Without any condition but `kinds`, the request deletes them by name: neither the
-	 * minimum age nor the week after a restore applies.
+	 * minimum age nor the week after a restore applies, and the tagged version that must
+	 * remain can be of any kind.
 	 */
 	struct int64_list ids;
 };

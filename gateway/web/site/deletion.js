@@ -11,7 +11,7 @@ const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
 /** Groups the requests of one deletion, so that they can be undone together. The page reloads after a deletion. */
 const headers = {"X-Packhouse-Run": crypto.getRandomValues(new BigUint64Array(1))[0].toString(16)};
 
-/** @typedef {{id: number, name: string, tags: string[], reason?: string, parts?: Brief[], partCount?: number, attached?: boolean, held?: boolean}} Brief */
+/** @typedef {{id: number, name: string, tags: string[], reason?: string, parts?: Brief[], partCount?: number, attached?: boolean, held?: boolean, last?: boolean}} Brief */
 /** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches, freed?: Freed}} Effects */
 /** @typedef {{bytes: number, at: string}} Freed */
 
@@ -101,35 +101,40 @@ async function listedVersions(path, indexes) {
 }
 
 /**
- * The route for a single version decides whether a version can be deleted. The bulk route adds the parts of `images`.
+ * The route for a single version decides whether a version can be deleted. The bulk route considers the allowed ones
+ * together: it adds the parts of `images`, and says which one must stay as the last tagged version.
  * The `guarded` versions are held or protected: they are deleted only by force, and without their parts.
  * @param {string} path of the package @param {Api.PackageVersion[]} versions
  */
 async function preview(path, versions) {
 	/** @type {Effects} */
 	const effects = {deleted: [], deferred: [], refused: []};
-	const allowed = /** @type {Api.PackageVersion[]} */ ([]),
+	const plans = /** @type {Map<Api.PackageVersion, any>} */ (new Map()),
 		attachments = /** @type {Brief[]} */ ([]),
 		kept = /** @type {Brief[]} */ ([]),
 		guarded = /** @type {Brief[]} */ ([]);
 	for (const version of versions) {
 		try {
-			const {data} = await api(`${path}/versions/${version.id}?dry_run=true`, {method: "DELETE"});
-			add(effects.deleted, data.deleted);
-			add(effects.deferred, data.deferred.map((/** @type {Brief} */ one) =>
-				({...one, attached: Boolean(data.attached_to), held: data.held})));
-			add(attachments, data.about);
-			allowed.push(version);
+			plans.set(version, (await api(`${path}/versions/${version.id}?dry_run=true`, {method: "DELETE"})).data);
 		} catch (error) {
 			if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error;
 			if (!isForcible(error)) effects.refused.push({...briefOf(version), reason: error.message});
 			else guarded.push({...briefOf(version), reason: error.code === "deletion_held" ? texts.reasons.held : t.reasons.protected});
 		}
 	}
-	const bulk = await bulkDeleteVersions(path, {kinds: [...IMAGE_KINDS, "child"], force: true, dry_run: true}, allowed);
+	const bulk = await bulkDeleteVersions(path, {kinds: [...IMAGE_KINDS, "child"], dry_run: true}, [...plans.keys()]);
+	const last = bulk.refused.filter(one => one.last),
+		allowed = [...plans.keys()].filter(version => !last.some(({id}) => id === version.id));
+	effects.refused.push(...last);
+	for (const data of allowed.map(version => plans.get(version))) {
+		add(effects.deleted, data.deleted);
+		add(effects.deferred, data.deferred.map((/** @type {Brief} */ one) =>
+			({...one, attached: Boolean(data.attached_to), held: data.held})));
+		add(attachments, data.about);
+	}
 	const images = bulk.deleted.filter(image => allowed.some(one => one.id === image.id && one.subject === null)),
 		included = idsWithParts(images);
-	if (bulk.refused.length === 0) effects.freed = bulk.freed;
+	if (bulk.refused.length === last.length) effects.freed = bulk.freed;
 	effects.deleted = [...images, ...effects.deleted.filter(one => !included.has(one.id))];
 	effects.deferred = effects.deferred.filter(one => !included.has(one.id));
 
@@ -194,7 +199,7 @@ async function reread(path, versions, {deleted, deferred}) {
 
 /** @param {string} path @param {Api.PackageVersion} image */
 async function deleteWithParts(path, image) {
-	// This dry run protects the last tagged version. Bulk deletion has a stricter rule, which `force` turns off.
+	// This dry run protects the last tagged version, so `force` can spare the bulk route its search for it.
 	await api(`${path}/versions/${image.id}?dry_run=true`, {method: "DELETE"});
 	const {refused} = await bulkDeleteVersions(path, {force: true}, [image]);
 	if (refused.length > 0) throw new ApiError(texts.justRefused(refused[0].reason ?? ""), 409);
@@ -202,14 +207,16 @@ async function deleteWithParts(path, image) {
 
 /**
  * Deletes the versions, and returns those that failed. The images are first, in the order of the preview: a shared part
- * is deleted with the last of its images, and a signature that is deleted before its image counts as revoked.
+ * is deleted with the last of its images, and a signature that is deleted before its image counts as revoked. The
+ * forced ones are last, because the preview has counted on their tags.
  * @param {string} path @param {Api.PackageVersion[]} versions @param {Brief[]} images from preview()
  * @param {number[]} revoked IDs of protected referrers @param {Brief[]} forced
  */
 async function deleteEach(path, versions, images, revoked, forced) {
 	const failed = /** @type {Brief[]} */ ([]);
 	const first = images.flatMap(image => versions.filter(one => one.id === image.id));
-	for (const version of new Set([...first, ...versions])) {
+	const unforced = versions.filter(version => !forced.some(one => one.id === version.id));
+	for (const version of new Set([...first, ...unforced, ...versions])) {
 		const {id} = version,
 			hasParts = images.some(one => one.id === id && one.parts),
 			query = [revoked.includes(id) && "dependents=revoke", forced.some(one => one.id === id) && "force=true"],
@@ -387,6 +394,7 @@ function conditionsOf(form) {
 		return seconds > 0 && new Date(Date.now() - seconds * 1000).toISOString().replace(/\.\d+/, "");
 	};
 	const tags = splitList(String(form.get("tags") ?? ""));
+	if (form.get("which") === "tags" && tags.length === 0) throw new ApiError(texts.noPattern, 0);
 	return Object.fromEntries(
 		Object.entries({
 			older_than: before("older"),
@@ -421,6 +429,7 @@ async function bulkDelete(path, rules, goesOn) {
 			data.refused.map((/** @type {Brief} */ one) => ({
 				...one,
 				reason: t.reasons[one.reason ?? ""],
+				last: one.reason === "last_tagged",
 			})),
 		);
 		effects.freed = addFreed(effects.freed, data);
@@ -444,6 +453,9 @@ async function bulkDeleteVersions(path, rules, versions) {
 	const freed = results.length === 1 ? results[0].freed : undefined;
 	return {deleted: results.flatMap(one => one.deleted), refused: results.flatMap(one => one.refused), freed};
 }
+
+/** Explains the fields that the API has rejected. @param {ApiError} error */
+const conditionError = error => texts.invalid[error.errors?.[0]?.field?.match(/^\w+/)?.[0] ?? ""] ?? error.message;
 
 /** @param {string} name @param {string} label @param {Record<string, any>} attributes */
 function field(name, label, attributes) {
@@ -513,11 +525,14 @@ export function cleanUp(path) {
 							: effectsOf(effects, restorable),
 						el("details", null, el("summary", null, t.asCommand), command(script)),
 					);
-				}).catch(error => fill(seen, el("p", {class: "wrong"}, error.message))),
+				}).catch(error => fill(seen, el("p", {class: "wrong"}, conditionError(error)))),
 		},
 		t.preview,
 	);
-	fields.addEventListener("input", () => {
+	fields.addEventListener("input", (/** @type {any} */ {target}) => {
+		// A pattern in the form always applies.
+		if (target.name === "tags") fields.querySelector("[name=which][value=tags]").checked = true;
+		if (target.name === "which" && target.value === "untagged") fields.querySelector("#tags").value = "";
 		previewed = null;
 		stopped = true; // a preview that is still running is of other conditions
 		fill(seen);

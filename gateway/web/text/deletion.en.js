@@ -33,6 +33,12 @@ export const texts = {
 	overrideTitle: "Delete this held image now?",
 	overrideWhy: "is held by a cluster that runs it. If you delete it before the hold ends, the cluster can no longer pull it.",
 	restoredMeanwhile: "Not deleted: this image has been restored. Reload the page.",
+	noPattern: "Enter a tag pattern, such as pr-*, or select the untagged images.",
+	/** @type {Record<string, string>} */
+	invalid: {
+		tags: "Enter up to 20 tag patterns, separated by commas. A pattern has the characters of a tag, * and ?.",
+		keep: "The number of images to keep must be a whole number from 0 to 1,000,000.",
+	},
 	notDeleted: "Not deleted",
 	partShared: "shared with another image",
 	partTagged: "has its own tag",

@@ -33,6 +33,12 @@ export const texts = {
 	overrideTitle: "立即删除这个被锁定的镜像？",
 	overrideWhy: "已被正在运行它的集群锁定。如果在锁定结束前删除，该集群将无法再拉取它。",
 	restoredMeanwhile: "未删除：此镜像已被恢复。请刷新页面。",
+	noPattern: "请输入通配符（例如 pr-*），或选择没有标签的镜像。",
+	/** @type {Record<string, string>} */
+	invalid: {
+		tags: "最多可输入 20 个通配符，以逗号分隔。其中只能包含标签允许的字符以及 * 和 ?。",
+		keep: "保留的镜像数量必须是 0 到 1,000,000 之间的整数。",
+	},
 	notDeleted: "未删除",
 	partShared: "与其他镜像共用",
 	partTagged: "有自己的标签",
