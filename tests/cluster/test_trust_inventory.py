@@ -212,6 +212,17 @@ def test_a_policy_preview_continues_after_a_page_of_other_packages(cluster, org)
     cluster.query("DELETE FROM package WHERE publisher_id = (SELECT id FROM account WHERE login = %s)", org.login)
 
 
+def test_a_policy_preview_ranks_images_by_severity(org):
+    for number, severity in enumerate(("high", "critical", "low")):
+        org.push("app", severity, [component(f"ranked-{severity}", findings=[finding(f"CVE-2032-{number}", severity)])])
+    body = {"policy": {"mode": "enforce", "workflows": [{"repository": "linked"}]}}
+
+    def ranked():
+        images = org.owner.do("POST", f"{org.path}/policy/preview", body)["images"]
+        return [image["severity"] for image in sorted(images, key=lambda image: -image["priority"])]
+    wait_for("the worst image is not first", lambda: ranked() == ["critical", "high", "low"])
+
+
 def test_invalid_queries_name_the_parameter(org):
     for query, field in (("", "component"), ("component=a&vulnerability=b", "component"), ("component=", "component"),
                          ("vulnerability=b&below=1", "below"), ("vulnerability=b&type=deb", "type"),

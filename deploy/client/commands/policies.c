@@ -48,11 +48,25 @@ static void warn_if_ineffective(const json_t *policy)
 			notice("packhouse: warning: exceptions[%zu] has expired", i);
 }
 
-/* Lists the images that the policy would affect. */
+static int compare_priorities(const void *a, const void *b)
+{
+	return (int)(json_integer_value(member(*(json_t *const *)b, "priority")) -
+		     json_integer_value(member(*(json_t *const *)a, "priority")));
+}
+
+static const char *as_preview_reason(const json_t *image)
+{
+	const char *other = string_at(image, "refused_by.name"),
+		   *reason = text_at(image, "reason");
+
+	return other != NULL ? format("policy of %s: %s", other, reason) : reason;
+}
+
+/* Lists the images that the policy would affect, or that stay refused, the worst first. */
 static void preview_policy(const char *path, json_t *policy)
 {
-	json_t *images = pack("[]"), *page = NULL;
-	size_t pages = 0;
+	json_t *images = pack("[]"), *page = NULL, *image;
+	size_t pages = 0, others = 0, i;
 
 	do {
 		page = request(
@@ -64,12 +78,19 @@ static void preview_policy(const char *path, json_t *policy)
 		json_array_extend(images, member(page, "images"));
 		count_page(&pages);
 	} while (string_at(page, "cursor") != NULL);
-	show_list(images, COLUMNS(COLUMN("ACTION", "action"), COLUMN("PACKAGE", "package"),
-				  {"DIGEST", "name", as_short_digest}, COLUMN("TAGS", "tags"),
-				  {"LAST-PULL", "last_pulled_at", as_time_or_never},
-				  COLUMN("RUNNING", "running"), COLUMN("REASON", "reason")));
+	json_array_foreach(images, i, image)
+		others += json_is_object(member(image, "refused_by"));
+	images = sorted_array(images, compare_priorities);
+	show_list(images,
+		  COLUMNS(COLUMN("ACTION", "action"), COLUMN("PACKAGE", "package"),
+			  {"DIGEST", "name", as_short_digest}, COLUMN("TAGS", "tags"),
+			  {"LAST-PULL", "last_pulled_at", as_time_or_never},
+			  COLUMN("RUNNING", "running"), {"REASON", "", as_preview_reason}));
+	if (others > 0)
+		notice("%s would still be refused by another policy or a block.",
+		       counted(others, "image"));
 	notice("%s would violate the policy. Nothing was saved.",
-	       counted(json_array_size(images), "image"));
+	       counted(json_array_size(images) - others, "image"));
 }
 
 void policy_set(void)

@@ -1,10 +1,12 @@
-// The confirmation before a pull policy is enforced. It shows the images that the policy would refuse.
-import {ago, api, chip, el, fill, notice, showDialog, t, table} from "./core.js";
+// The confirmation before a pull policy is enforced. It shows the images that would be refused, and by what.
+import {ago, api, badge, chip, el, fill, notice, showDialog, t, table} from "./core.js";
 import {matchesNothing, matchNotice} from "./patterns";
 import {violationText} from "./reason";
+import {severityBadge} from "./trust_marks";
 import {texts} from "../text/policy_preview";
 
 const SHOWN = 8;
+const MORE = 500; // rows that one click adds
 const DAY = 86400000;
 
 /** @typedef {Api.PolicyPreview["images"][number]} Image */
@@ -13,20 +15,36 @@ const DAY = 86400000;
 const pulledToday = ({last_pulled_at}) => last_pulled_at !== null && Date.now() - Date.parse(last_pulled_at) < DAY;
 
 /** @param {Image} image */
-function row({package: name, name: digest, tags, reason, running, last_pulled_at}) {
+function row({package: name, name: digest, tags, action, reason, refused_by, severity, running, last_pulled_at}) {
+	const names = tags.length > 0 ? tags.slice(0, 3).map(tag => chip(tag)) : el("code", null, digest.slice(7, 19));
 	return el(
 		"tr",
 		null,
-		el("td", {class: "wide"}, el("bdi", {class: "name"}, name), " ", el("span", {class: "tags"}, tags.length > 0 ? tags.slice(0, 3).map(tag => chip(tag)) : el("code", null, digest.slice(7, 19))), el("span", {class: "detail"}, el("bdi", null, violationText(reason)))),
+		el("td", {class: "wide"}, el("bdi", {class: "name"}, name), " ", el("span", {class: "tags"}, names),
+			severity && [" ", severityBadge(severity)], action === "spare" && [" ", badge(texts.staysAvailable)],
+			el("span", {class: "detail"},
+				refused_by?.name && texts.policyOf(refused_by.name), el("bdi", null, violationText(reason)))),
 		el("td", {class: "time", "data-label": t.lastPull}, last_pulled_at ? ago(last_pulled_at, "short") : t.never, running.length > 0 && el("span", {class: "detail"}, texts.runningIn(running.join(", ")))),
 	);
 }
 
+/** Says what refuses images that the edited policy would let pass. @param {Image[]} refused */
+function otherCauses(refused) {
+	const having = (/** @type {string} */ type) => refused.filter(image => image.refused_by?.type === type);
+	const lines = ["owner", "package"].map(having).filter(images => images.length > 0).map(images => {
+		const names = [...new Set(images.map(image => image.refused_by?.name))];
+		const more = names.length > 3 ? ` ${t.andMore(names.length - 3)}` : "";
+		return texts.stillRefused(images.length, names.slice(0, 3).join(", ") + more);
+	});
+	if (having("block").length > 0) lines.push(texts.blocked(having("block").length));
+	return lines.map(line => el("p", null, line));
+}
+
 /** @param {Image[]} images @param {boolean} complete @param {Api.Pattern[]} patterns */
-function effect(images, complete, patterns) {
+function summary(images, complete, patterns) {
 	const having = (/** @type {string} */ action) => images.filter(image => image.action === action);
-	const urgency = (/** @type {Image} */ image) => (image.already_refused ? 0 : 4) + (image.running.length > 0 ? 2 : 0) + Number(pulledToday(image));
-	const refused = having("refuse").sort((one, other) => urgency(other) - urgency(one));
+	const refused = having("refuse"),
+		waiting = having("wait").length;
 	/** @type {[number, (n: number) => string][]} */
 	const facts = [
 		[refused.filter(pulledToday).length, texts.pulled],
@@ -37,12 +55,11 @@ function effect(images, complete, patterns) {
 		matchNotice(patterns),
 		!complete && el("p", {class: "quiet"}, texts.checking),
 		refused.length > 0
-			? notice("danger", el("strong", null, texts.refused(refused.length, complete)), facts.map(([n, text]) => n > 0 && [" ", text(n)]))
-			: complete && notice(patterns.some(matchesNothing) ? "" : "good", texts.none),
-		having("wait").length > 0 && notice("warning", texts.waiting(having("wait").length)),
+			? notice("danger", el("strong", null, texts.refused(refused.length, complete)),
+				facts.map(([n, text]) => n > 0 && [" ", text(n)]), otherCauses(refused))
+			: complete && waiting === 0 && notice(patterns.some(matchesNothing) ? "" : "good", texts.none),
+		waiting > 0 && notice("warning", texts.waiting(waiting)),
 		having("spare").length > 0 && notice("", texts.spared(having("spare").length)),
-		refused.length > 0 && table([texts.image, [t.lastPull, "time"]], refused.slice(0, SHOWN).map(row)),
-		refused.length > SHOWN && el("p", {class: "quiet"}, t.andMore(refused.length - SHOWN)),
 	];
 }
 
@@ -61,15 +78,33 @@ export async function confirmEnforcement(path, policy) {
 	if (first.incomplete !== null) return true;
 	const images = first.images,
 		patterns = first.patterns ?? [],
-		place = el("div", {class: "tidy"}, effect(images, first.cursor === null, patterns));
+		head = el("div", {class: "tidy"}),
+		rows = el("div", {tabindex: "-1"}),
+		more = el("button", {type: "button", click: () => showMore()}),
+		place = el("div", {class: "tidy"}, head, rows, el("div", null, more));
+	let cursor = first.cursor,
+		shown = SHOWN;
+	const draw = () => {
+		images.sort((one, other) => other.priority - one.priority);
+		fill(head, summary(images, cursor === null, patterns));
+		fill(rows, images.length > 0 && table([texts.image, [t.lastPull, "time"]], images.slice(0, shown).map(row)));
+		fill(more, texts.showMore(Math.min(images.length - shown, MORE)));
+		more.hidden = images.length <= shown;
+	};
+	const showMore = () => {
+		shown += MORE;
+		draw();
+		if (more.hidden) rows.focus({preventScroll: true});
+	};
 	const readRest = async () => {
-		for (let cursor = first.cursor; cursor !== null && place.isConnected; ) {
+		while (cursor !== null && place.isConnected) {
 			const page = await read(cursor);
 			images.push(...page.images);
 			cursor = page.cursor;
-			fill(place, effect(images, cursor === null, patterns));
+			draw();
 		}
 	};
+	draw();
 	return new Promise(resolve => {
 		showDialog(texts.title, place, texts.enforce, async () => resolve(true), {danger: true, cancelled: () => resolve(false)});
 		readRest().catch(error => place.prepend(notice("warning", texts.failed, " ", error.message)));

@@ -16,6 +16,12 @@ export const texts = {
 	already: (/** @type {number} */ n) => `${counted(n, "is", "are")} refused already.`,
 	waiting: (/** @type {number} */ n) => `${counted(n, "image is", "images are")} waiting for a scan or a signature check, and will be refused until it ends.`,
 	spared: (/** @type {number} */ n) => `${counted(n, "running image violates the policy, but stays", "running images violate the policy, but stay")} available.`,
+	stillRefused: (/** @type {number} */ n, /** @type {string} */ names) =>
+		`The policy of ${names} still refuses ${counted(n, "image", "images")}.`,
+	blocked: (/** @type {number} */ n) => `${counted(n, "image is", "images are")} blocked.`,
+	policyOf: (/** @type {string} */ name) => `Policy of ${name}: `,
+	staysAvailable: "Stays available",
+	showMore: (/** @type {number} */ n) => `Show ${count(n)} more`,
 	image: "Image",
 	runningIn: (/** @type {string} */ clusters) => `Running in ${clusters}`,
 };

@@ -13,6 +13,11 @@ export const texts = {
 	already: (/** @type {number} */ n) => `${count(n)} 个目前已被拒绝。`,
 	waiting: (/** @type {number} */ n) => `${count(n)} 个镜像正在等待扫描或签名验证，完成前将被拒绝。`,
 	spared: (/** @type {number} */ n) => `${count(n)} 个运行中的镜像违反策略，但仍可拉取。`,
+	stillRefused: (/** @type {number} */ n, /** @type {string} */ names) => `${names} 的策略仍会拒绝 ${count(n)} 个镜像。`,
+	blocked: (/** @type {number} */ n) => `${count(n)} 个镜像已被封禁。`,
+	policyOf: (/** @type {string} */ name) => `${name} 的策略：`,
+	staysAvailable: "仍可拉取",
+	showMore: (/** @type {number} */ n) => `再显示 ${count(n)} 个`,
 	image: "镜像",
 	runningIn: (/** @type {string} */ clusters) => `运行于 ${clusters}`,
 };

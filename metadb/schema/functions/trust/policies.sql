@@ -242,37 +242,61 @@ BEGIN
 	RETURN CASE WHEN pending THEN d || '{"pending": true}' ELSE d END;
 END $$;
 
--- What a policy that is not stored would do with a version, as an element of the preview; NULL if it passes. A
--- violation that the stored policy has too keeps its start, which decides whether a hold spares the version.
+-- What a pull of a version would get under a policy that is not stored, the other policy and the blocks, as an element
+-- of the preview; NULL if it passes. p_package has the name by which the policy covers it. A violation that the stored
+-- policy has too keeps its start, which decides whether a hold spares the version.
 CREATE OR REPLACE FUNCTION policy_preview_version(p_package package, p_manifest manifest, p_policy policy)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
+	actions CONSTANT text[] := '{spare,warn,wait,refuse}';
+	severities CONSTANT text[] := '{critical,high,medium,low}';
 	scope text := CASE WHEN p_policy.package_id IS NULL THEN 'owner' ELSE 'package' END;
-	stored jsonb := (SELECT t.violations FROM version_trust t WHERE t.manifest_id = p_manifest.id);
+	stored version_trust := (SELECT t FROM version_trust t WHERE t.manifest_id = p_manifest.id);
+	worst integer := (SELECT min(i) FROM generate_series(1, 4) i WHERE stored.counts[i] > 0);
+	v record;
+	already boolean;
+	running jsonb;
+	pulled timestamptz;
 BEGIN
-	IF manifest_class(p_manifest) = 'attachment'
-	   OR digest_excepted_until(p_manifest.id, p_policy.document, p_package.name) > now() THEN
+	IF served_as_attachment(p_manifest) THEN
 		RETURN NULL;
 	END IF;
-	RETURN (SELECT jsonb_build_object('package', p_package.name,
-			'name', digest_text(p_manifest.algorithm, p_manifest.digest),
-			'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = p_manifest.id
-				ORDER BY t.name LIMIT 20),
-			'action', CASE WHEN v.effect = 'audit' THEN 'warn' WHEN v.effect = 'spared' THEN 'spare'
-				WHEN v.rule = 'waiting' THEN 'wait' ELSE 'refuse' END,
-			'reason', coalesce(v.message, 'not checked yet'), 'running', version_clusters(p_manifest.id),
-			'last_pulled_at', rfc3339((versions_used(version_tree(p_manifest.id))).pulled),
-			'already_refused', policy_state(p_manifest.id) = 'refused')
-		FROM (SELECT r.rule, r.message, e.effect
-			FROM rule_violations(p_package, p_manifest.id, p_policy.document) r
-			CROSS JOIN LATERAL effect_of_violation(p_package, p_policy, p_manifest.id, r.rule, least(now(),
-				(SELECT min(CASE WHEN exception_withdrawn(p_package, p_policy, s)
-						AND NOT p_policy.document ? 'hold_account_ids'
-						THEN p_manifest.created_at ELSE (s ->> 'from')::timestamptz END)
-					FROM jsonb_array_elements(stored) s
-					WHERE s ->> 'policy' = scope AND s ->> 'rule' = r.rule))) AS e(effect)
-			WHERE coalesce(r.begins <= now(), true) AND e.effect <> 'grace'
-			ORDER BY e.effect = 'spared', r.rule = 'waiting' LIMIT 1) v);
+	SELECT c.*, bool_or(c.source IS NOT NULL AND c.action = 'refuse') OVER () AS refused_anyway INTO v FROM (
+		SELECT NULL AS source, NULL AS whose, r.message,
+			CASE WHEN e.effect = 'audit' THEN 'warn' WHEN e.effect = 'spared' THEN 'spare'
+				WHEN r.rule = 'waiting' THEN 'wait' ELSE 'refuse' END AS action
+		FROM rule_violations(p_package, p_manifest.id, p_policy.document) r
+		CROSS JOIN LATERAL effect_of_violation(p_package, p_policy, p_manifest.id, r.rule, least(now(),
+			(SELECT min(CASE WHEN exception_withdrawn(p_package, p_policy, s)
+					AND NOT p_policy.document ? 'hold_account_ids'
+					THEN p_manifest.created_at ELSE (s ->> 'from')::timestamptz END)
+				FROM jsonb_array_elements(stored.violations) s
+				WHERE s ->> 'policy' = scope AND s ->> 'rule' = r.rule))) AS e(effect)
+		WHERE coalesce(r.begins <= now(), true) AND e.effect <> 'grace'
+		AND (digest_excepted_until(p_manifest.id, p_policy.document, p_package.name) > now()) IS NOT TRUE
+		UNION ALL SELECT r.source, r.whose, r.message,
+			CASE r.rule WHEN 'waiting' THEN 'wait' ELSE 'refuse' END
+		FROM pull_refusals_now(p_manifest.id, p_package.namespace_id,
+			(SELECT l.name FROM package l WHERE l.id = p_package.id), scope) r) c
+	ORDER BY array_position(actions, c.action) DESC, c.source NULLS FIRST, c.message IS NULL LIMIT 1;
+	IF NOT FOUND THEN
+		RETURN NULL;
+	END IF;
+	already := v.refused_anyway OR policy_state(p_manifest.id) = 'refused';
+	running := to_jsonb(version_clusters(p_manifest.id));
+	pulled := (versions_used(version_tree(p_manifest.id))).pulled;
+	RETURN jsonb_build_object('package', p_package.name,
+		'name', digest_text(p_manifest.algorithm, p_manifest.digest),
+		'tags', ARRAY(SELECT t.name FROM tag t WHERE t.manifest_id = p_manifest.id ORDER BY t.name LIMIT 20),
+		'action', v.action, 'reason', coalesce(v.message, 'not checked yet'),
+		'refused_by', CASE WHEN v.source IS NOT NULL
+			THEN jsonb_build_object('type', v.source, 'name', v.whose) END,
+		'running', running, 'last_pulled_at', rfc3339(pulled), 'already_refused', already,
+		'severity', severities[worst],
+		-- Each criterion is one decimal digit.
+		'priority', concat(array_position(actions, v.action), (NOT already)::integer,
+			(running <> '[]')::integer, 5 - coalesce(worst, 5),
+			((pulled > now() - interval '1 day') IS TRUE)::integer)::integer);
 END $$;
 
 -- The published package of a namespace with the next higher ID. The conditions select the index package_newest.
@@ -285,8 +309,8 @@ BEGIN
 			AND l.published_at IS NOT NULL ORDER BY l.namespace_id, l.visibility, l.id LIMIT 1) n));
 END $$;
 
--- One page of the images that would violate a policy that is not stored, judged by the scans and signatures that exist
--- now. It reads p_most versions after p_cursor, which is PACKAGE_ID.VERSION_ID. An index stands for its parts.
+-- One page of policy_preview_version() for the packages that the policy covers, judged by the scans and signatures that
+-- exist now. It reads p_most versions after p_cursor, which is PACKAGE_ID.VERSION_ID. An index stands for its parts.
 CREATE OR REPLACE FUNCTION policy_preview(p_who actor, p_account_id bigint, p_package_id bigint, p_document jsonb,
 	p_cursor text, p_most integer)
 RETURNS jsonb LANGUAGE plpgsql AS $$
@@ -296,6 +320,7 @@ DECLARE
 	trial record;
 	y policy;
 	p package;
+	covered package;
 	m manifest;
 BEGIN
 	p_account_id := coalesce((SELECT l.namespace_id FROM package l WHERE l.id = p_package_id), p_account_id);
@@ -318,12 +343,15 @@ BEGIN
 		IF p.id IS NULL OR p.id <> p_package_id THEN
 			RETURN jsonb_build_object('images', images, 'cursor', NULL, 'incomplete', NULL);
 		END IF;
-		CONTINUE WHEN NOT policy_covers(p_document, p.name);
+		covered := CASE WHEN policy_covers(p_document, p.name) THEN p ELSE (SELECT alias_package(a)
+			FROM package_alias a WHERE a.package_id = p.id AND a.namespace_id + 0 = p_account_id
+			AND NOT a.disabled AND policy_covers(p_document, a.name) LIMIT 1) END;
+		CONTINUE WHEN covered.id IS NULL;
 		FOR m IN SELECT * FROM manifest l WHERE l.package_id = p.id AND l.deleted_at IS NULL
 			AND l.id > CASE WHEN p.id = after[1] THEN after[2] ELSE 0 END ORDER BY l.id LIMIT p_most
 		LOOP
 			IF inventory_listed(ARRAY[m.id]) <> '{}' THEN
-				images := images || coalesce(policy_preview_version(p, m, y), '[]');
+				images := images || coalesce(policy_preview_version(covered, m, y), '[]');
 			END IF;
 			p_most := p_most - 1;
 			IF p_most = 0 THEN

@@ -60,34 +60,40 @@ END $$;
 
 -- Everything that refuses a reader's pull of a version as p_name in p_namespace, which is the package's name or an
 -- alias. It reads the policies and blocks as they are now, and no verdict, so it sees this transaction's changes.
--- source: block, owner, package, or alias for the policy of the alias's namespace. `reason` is what a client is told.
-CREATE OR REPLACE FUNCTION pull_refusals_now(p_manifest_id bigint, p_namespace bigint, p_name text)
-RETURNS TABLE (source text, rule text, reason text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
+-- source: block, or the scope of a policy, which belongs to `whose`. p_ignored: a scope to leave out, or NULL.
+CREATE OR REPLACE FUNCTION pull_refusals_now(p_manifest_id bigint, p_namespace bigint, p_name text, p_ignored text)
+RETURNS TABLE (source text, whose text, rule text, message text) LANGUAGE plpgsql STABLE ROWS 2 AS $$
 DECLARE
 	m manifest := (SELECT l FROM manifest l WHERE l.id = p_manifest_id);
 	p package := (SELECT l FROM package l WHERE l.id = m.package_id);
 	named_login text := (SELECT a.login FROM account a WHERE a.id = p_namespace);
-	as_attachment boolean := NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id
-		AND t.name NOT LIKE 'sha256-%');
 BEGIN
 	IF blocks_apply(p.namespace_id) OR blocks_apply(p_namespace) THEN
-		RETURN QUERY SELECT 'block', 'block', b FROM block_refusal(m.id, named_login) b WHERE b IS NOT NULL;
+		RETURN QUERY SELECT 'block', NULL, 'block', b FROM block_refusal(m.id, named_login) b
+		WHERE b IS NOT NULL;
 	END IF;
-	IF EXISTS (SELECT FROM policies_for(p) y WHERE y.enforced_since IS NOT NULL) THEN
-		IF NOT as_attachment OR manifest_class(m) <> 'attachment' THEN
-			RETURN QUERY SELECT e.scope, e.rule, format('refused by the policy of %s%s: %s',
-				(SELECT a.login FROM account a WHERE a.id = p.namespace_id),
-				CASE e.scope WHEN 'package' THEN '/' || p.name END, e.message) COLLATE "default"
-			FROM violation_effects(p.id, m.id, version_violations(m.id), NULL) e WHERE e.effect = 'refused';
-		END IF;
+	IF EXISTS (SELECT FROM policies_for(p) y WHERE y.enforced_since IS NOT NULL
+		AND y.scope IS DISTINCT FROM p_ignored) AND NOT served_as_attachment(m)
+	THEN
+		RETURN QUERY SELECT e.scope, concat((SELECT a.login FROM account a WHERE a.id = p.namespace_id),
+			CASE e.scope WHEN 'package' THEN '/' || p.name END) COLLATE "default", e.rule, e.message
+		FROM violation_effects(p.id, m.id, version_violations(m.id), NULL) e
+		WHERE e.effect = 'refused' AND e.scope IS DISTINCT FROM p_ignored;
 	END IF;
 	IF (p_namespace, p_name) <> (p.namespace_id, p.name) THEN
-		RETURN QUERY SELECT 'alias', r.rule, format('refused by the policy of %s: %s', r.owner, r.message)
-		FROM alias_refusal(m.id, named_login, p_name, NULL, as_attachment) r WHERE r.enforced;
+		RETURN QUERY SELECT r.scope, r.owner, r.rule, r.message
+		FROM alias_refusal(m.id, named_login, p_name, NULL, served_as_attachment(m)) r WHERE r.enforced;
 	END IF;
 END $$;
 
--- The most definite of those reasons, or NULL if the version would be served.
+-- Policies do not apply to an attachment, unless it is pulled by an ordinary tag.
+CREATE OR REPLACE FUNCTION served_as_attachment(m manifest) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN NOT EXISTS (SELECT FROM tag t WHERE t.manifest_id = m.id AND t.name NOT LIKE 'sha256-%')
+		AND manifest_class(m) = 'attachment';
+END $$;
+
+-- The most definite of pull_refusals_now(), as a client is told, or NULL if the version would be served.
 CREATE OR REPLACE FUNCTION pull_refusal_now(p_manifest_id bigint, p_namespace bigint, p_name text)
 RETURNS text LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -99,6 +105,7 @@ BEGIN
 	   AND NOT EXISTS (SELECT FROM digest_block b WHERE b.account_id IN (0, p.namespace_id, p_namespace)) THEN
 		RETURN NULL;
 	END IF;
-	RETURN (SELECT r.reason FROM pull_refusals_now(p_manifest_id, p_namespace, p_name) r
-		ORDER BY r.rule = 'waiting', r.source <> 'block', r.source, r.rule LIMIT 1);
+	RETURN (SELECT concat('refused by the policy of ' || r.whose || ': ', r.message)
+		FROM pull_refusals_now(p_manifest_id, p_namespace, p_name, NULL) r
+		ORDER BY r.rule = 'waiting', r.source, r.rule LIMIT 1);
 END $$;
