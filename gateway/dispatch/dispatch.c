@@ -106,17 +106,17 @@ static bool is_text(const struct uri_path *parts, const struct uri_query *query)
 }
 
 /*
- * Turns /api/v3/dry-run/PATH into /api/v3/PATH, or returns false. The marker is part of the
+ * Turns /api/v3/WORD/PATH into /api/v3/PATH, or returns false. The marker is part of the
  * path because a gateway that does not know it then responds with 404. It would ignore a header
  * or a parameter, and make the change.
  */
-static bool strip_dry_run(struct uri_path *path)
+static bool strip_marker(struct uri_path *path, const char *word)
 {
 	enum { MARKER_AT = 2 };
 	struct slice *marker = &path->segment[MARKER_AT];
 
 	if (path->count <= MARKER_AT || strcmp(path->segment[1].data, "v3") != 0 ||
-	    strcmp(marker->data, "dry-run") != 0)
+	    strcmp(marker->data, word) != 0)
 		return false;
 	path->count--;
 	memmove(marker, marker + 1, (path->count - MARKER_AT) * sizeof(*marker));
@@ -145,7 +145,9 @@ static const char *find_route(struct request *rq)
 				    URI_QUERY_MAX);
 	if (rc < 0)
 		return malformed;
-	rq->dry_run = rq->api_kind == API_REST && strip_dry_run(&parts);
+	rq->reports_effect = rq->api_kind == API_REST && strip_marker(&parts, "effect");
+	rq->dry_run = rq->reports_effect ||
+		      (rq->api_kind == API_REST && strip_marker(&parts, "dry-run"));
 	route_find(route_table, rq->arena, rq->head->method, &parts, &rq->match);
 	if (rq->match.allowed == 0 && rq->api_kind == API_WEB &&
 	    (rq->head->method & (METHOD_GET | METHOD_HEAD)) != 0)
@@ -197,9 +199,11 @@ static int await_dry_run(struct request *rq)
 {
 	if (rq->inspects_config)
 		return rq->match.route->handler(rq);
-	if (!has_flag(rq, HAS_DRY_RUN))
-		return reply_api_error(rq, 400,
-				       "This operation has no dry run. Nothing was changed");
+	if (!has_flag(rq, rq->reports_effect ? HAS_EFFECT : HAS_DRY_RUN))
+		return reply_api_error(rq, 400, "This operation %s. Nothing was changed",
+				       rq->reports_effect ? "reports no effect" : "has no dry run");
+	if (rq->reports_effect)
+		return await_dispatch_effect(rq);
 	task_caller()->dry_run = true;
 	return rq->match.route->handler(rq);
 }
@@ -213,7 +217,8 @@ static void await_serve(struct request *rq)
 	task_caller()->hot_path = true; /* the statements of authorization are short, too */
 	task_caller()->waits_for_database = true;
 	task_caller()->may_use_standby = may_use_standby(rq);
-	rq->inspects_config = rq->api_kind == API_REST && has_flag(rq, READS_CONFIG);
+	rq->inspects_config = 
+		rq->api_kind == API_REST && has_flag(rq, READS_CONFIG) && !rq->reports_effect;
 	if (cors_preflight(rq)) {
 		say_allowed(rq);
 		return;

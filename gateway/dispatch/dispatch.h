@@ -21,3 +21,10 @@ bool dispatch_request(void *worker, struct http_stream *s, struct arena *a,
 /* Prepares the response to one request of gateway/dispatch/dry_run_sequence.c, without sending
  * it. */
 void await_dispatch_step(struct request *rq);
+
+/* Waits for one of the worker's few sandboxes, and begins it. Returns 0, or the status of an
+ * error response. */
+int await_dry_run_begin(struct request *rq) MUST_CHECK;
+
+/* Responds with the effect that an authorized request would have. */
+int await_dispatch_effect(struct request *rq);

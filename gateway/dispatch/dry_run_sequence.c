@@ -108,15 +108,24 @@ static const char *await_try_all(struct sequence *s, const json_t *requests)
 	return why;
 }
 
-int api_dry_run_sequence(struct request *rq)
+int await_dry_run_begin(struct request *rq)
 {
 	static struct api_slots slots = {
 		.what = "dry runs", .total = 2, .per_caller = 1, .wait_ms = 15000};
+	int rc = await_api_slot(rq, &slots);
+
+	if (rc == 0 && (rc = await_metadb_sandbox(rq->worker->metadb, rq->arena)) < 0)
+		return reply_failure(rq, rc, "starting a dry run");
+	return rc;
+}
+
+int api_dry_run_sequence(struct request *rq)
+{
 	struct sequence s = {.rq = rq, .results = arena_own_json(rq->arena, json_array())};
 	json_t *body, *requests, *one;
 	const char *why;
 	size_t i;
-	int rc, status = await_api_json_scaled(rq, BODY_SCALE, &body);
+	int status = await_api_json_scaled(rq, BODY_SCALE, &body);
 
 	rq->dry_run = true; /* its success does not show that writes work */
 	if (status != 0)
@@ -129,10 +138,8 @@ int api_dry_run_sequence(struct request *rq)
 			return api_json_wrong(rq, "Request",
 					      arena_printf(rq->arena, "requests[%zu]", i),
 					      "must have a method and a path");
-	if ((status = await_api_slot(rq, &slots)) != 0)
+	if ((status = await_dry_run_begin(rq)) != 0)
 		return status;
-	if ((rc = await_metadb_sandbox(rq->worker->metadb, rq->arena)) < 0)
-		return reply_failure(rq, rc, "starting a dry run");
 	why = await_try_all(&s, requests);
 	await_pg_sandbox_end();
 	return await_api_json_reply(

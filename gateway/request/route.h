@@ -116,6 +116,10 @@ enum route_flag {
 	/* The change is short, and only takes access away. It preempts other changes of its
 	 * accounts (metadb/README.md). */
 	REVOKES = 1 << 7,
+	/* Also served below /api/v3/effect/, in a sandbox. The handler must meet the conditions
+	 * of CHANGES_CONFIG. What it changes must be among the facts of
+	 * metadb/schema/functions/identity/effects.sql, or the effect would wrongly be empty. */
+	HAS_EFFECT = 1 << 8,
 };
 
 struct route {

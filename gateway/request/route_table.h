@@ -97,32 +97,32 @@
 /* Routes of a package, below an organization, a user, and the caller. */
 #define ROUTES_PACKAGE(P) \
 	ROUTE(GET,    P,                                  PACKAGE_READ,    api_package_get, READS_CONFIG | AUDITORS) \
-	ROUTE(DELETE, P,                                  DELETE,          api_package_delete, HAS_DRY_RUN) \
-	ROUTE(PATCH,  P "/settings",                      SETTINGS,        api_package_update, CHANGES_CONFIG) \
+	ROUTE(DELETE, P,                                  DELETE,          api_package_delete, HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(PATCH,  P "/settings",                      SETTINGS,        api_package_update, CHANGES_CONFIG | HAS_EFFECT) \
 	ROUTE(POST,   P "/restore",                       PACKAGE_RESTORE, api_package_restore) \
 	ROUTE(GET,    P "/downloads",                     PACKAGE_READ,    api_package_downloads, AUDITORS) \
 	ROUTE(GET,    P "/tags/{tag}/downloads",          PACKAGE_READ,    api_tag_downloads, AUDITORS) \
 	ROUTE(GET,    P "/pull-records",                  SETTINGS,        api_pull_records, AUDITORS) \
 	ROUTE(GET,    P "/storage",                       SETTINGS,        api_package_usage, AUDITORS) \
 	ROUTE(GET,    P "/retention",                     SETTINGS,        api_retention_get, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/retention",                     SETTINGS,   api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(POST,   P "/retention/preview",             SETTINGS_TRIAL,  api_retention_preview, READS_CONFIG) \
 	ROUTE(GET,    P "/patterns",                      SETTINGS,        api_pattern_list) \
 	ROUTE(POST,   P "/policy/preview",                SETTINGS_TRIAL,  api_policy_preview, READS_CONFIG) \
 	ROUTE(GET,    P "/holds",                         SETTINGS,        api_hold_list, AUDITORS) \
 	ROUTE(PUT,    P "/holds/{cluster}",               PULL,            api_hold_put, UNGUARDED) \
-	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete) \
+	ROUTE(DELETE, P "/holds/{cluster}",               SETTINGS,        api_hold_delete, HAS_EFFECT) \
 	ROUTE(GET,    P "/quota",                         SETTINGS,    api_package_quota_get, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/quota",                         SETTINGS,        api_package_quota_put, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/purge",                         PACKAGE_PURGE,   api_package_purge) \
 	ROUTE(GET,    P "/versions",                      PACKAGE_READ,    api_version_list, AUDITORS) \
-	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN | UNLOCKED) \
+	ROUTE(POST,   P "/versions/delete",               DELETE,          api_version_delete_many, HAS_DRY_RUN | UNLOCKED | HAS_EFFECT) \
 	ROUTE(POST,   P "/versions/restore",              VERSION_RESTORE, api_version_restore_many) \
 	ROUTE(POST,   P "/versions/purge",                DELETE,          api_version_purge_many, UNLOCKED) \
 	ROUTE(GET,    P "/versions/deletion-runs",        SETTINGS,        api_deletion_runs, AUDITORS) \
 	ROUTE(GET,    P "/versions/last-deletion",        PACKAGE_READ,    api_reference_deletion, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}", PACKAGE_READ,    api_version_get, AUDITORS) \
-	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN | UNGUARDED) \
+	ROUTE(DELETE, P "/versions/{package_version_id}", DELETE,          api_version_delete, HAS_DRY_RUN | UNGUARDED | HAS_EFFECT) \
 	ROUTE(POST,   P "/versions/{package_version_id}/restore", VERSION_RESTORE, api_version_restore) \
 	ROUTE(GET,    P "/versions/{package_version_id}/downloads", PACKAGE_READ, api_version_downloads, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/storage", SETTINGS, api_version_usage, AUDITORS) \
@@ -133,8 +133,8 @@
 	ROUTE(GET,    P "/blobs/{digest}/files/{index}",  PACKAGE_READ,    api_layer_file) \
 	ROUTE(POST,   P "/versions/{package_version_id}/purge", DELETE, api_version_purge, UNGUARDED) \
 	ROUTE(GET,    P "/policy",                        SETTINGS,        api_policy_get, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/policy",                        SETTINGS,      api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/policy",                        SETTINGS,        api_policy_delete, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/policy/violations",             SETTINGS,        api_policy_violations, AUDITORS) \
 	ROUTE(GET,    P "/inventory",                     PACKAGE_READ,    api_inventory_get, AUDITORS) \
 	ROUTE(GET,    P "/versions/{package_version_id}/trust", PACKAGE_READ, api_trust_get, AUDITORS) \
@@ -152,44 +152,44 @@
 	ROUTE(POST,   P "/tags/{tag}/release",            SETTINGS,        api_tag_release, HAS_DRY_RUN) \
 	ROUTE(POST,   P "/tags/{tag}/rollback",           SETTINGS,        api_tag_rollback, HAS_DRY_RUN) \
 	ROUTE(GET,    P "/tags/{tag}",                    PACKAGE_READ,    api_tag_get, AUDITORS) \
-	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put, HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete, HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/tags/{tag}",                    TAG,             api_tag_put, HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/tags/{tag}",                    DELETE,          api_tag_delete, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/access",                        SETTINGS,        api_access_get, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/access/explain",                EXPLAIN,         api_access_explain, AUDITORS) \
 	ROUTE(GET,    P "/access/effective",              SETTINGS,        api_effective_access, AUDITORS) \
-	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/access/inherit",                SETTINGS,  api_access_inherit, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/access/users",                  SETTINGS,        api_access_people, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
+	ROUTE(PUT,    P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/access/users/{member}",       SETTINGS, api_access_person_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT) \
 	ROUTE(GET,    P "/access/roles",                  SETTINGS,        api_access_roles, AUDITORS) \
 	ROUTE(GET,    P "/access/teams",                  SETTINGS,        api_access_teams, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
+	ROUTE(PUT,    P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/access/teams/{team_slug}",      SETTINGS, api_access_team_set, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT) \
 	ROUTE(GET,    P "/access/actions",                SETTINGS,       api_access_actions, READS_CONFIG | AUDITORS) \
 	ROUTE(PUT,    P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
-	      CHANGES_CONFIG | HAS_DRY_RUN) \
+	      CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(DELETE, P "/access/actions/{owner}/{repo}", SETTINGS,        api_access_actions_set, \
-	      CHANGES_CONFIG | HAS_DRY_RUN | REVOKES) \
+	      CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT) \
 	ROUTE(GET,    P "/access/codespaces",             SETTINGS,    api_access_codespaces, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG | REVOKES) \
-	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility, HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/access/codespaces/{owner}/{repo}", SETTINGS, api_access_codespaces_set, CHANGES_CONFIG | REVOKES | HAS_EFFECT) \
+	ROUTE(PUT,    P "/visibility",                    SETTINGS,        api_package_visibility, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/repository",                    PACKAGE_READ, api_package_link_get, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put) \
-	ROUTE(DELETE, P "/repository",                    SETTINGS,        api_package_link_delete) \
+	ROUTE(PUT,    P "/repository",                    SETTINGS,        api_package_link_put, HAS_EFFECT) \
+	ROUTE(DELETE, P "/repository",                    SETTINGS,        api_package_link_delete, HAS_EFFECT) \
 	ROUTE(GET,    P "/readme",                        PACKAGE_READ,    api_package_readme_get) \
 	ROUTE(PUT,    P "/readme",                        SETTINGS,        api_package_readme_put) \
-	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename, CHANGES_CONFIG) \
-	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer, HAS_DRY_RUN) \
+	ROUTE(POST,   P "/rename",                        SETTINGS,        api_package_rename, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(POST,   P "/transfer",                      SETTINGS,        api_package_transfer, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/aliases",                       SETTINGS,        api_package_aliases, AUDITORS) \
-	ROUTE(DELETE, P "/aliases/{owner}/{alias}",       SETTINGS,        api_package_alias_delete)
+	ROUTE(DELETE, P "/aliases/{owner}/{alias}",       SETTINGS,        api_package_alias_delete, HAS_EFFECT)
 
 #define ROUTES_HOOKS(P, RIGHT) \
 	ROUTE(GET,    P "/hooks",                         RIGHT,           api_hooks_list, READS_CONFIG | AUDITORS) \
 	ROUTE(POST,   P "/hooks",                         RIGHT,           api_hooks_post, CHANGES_CONFIG) \
 	ROUTE(GET,    P "/hooks/{hook_id}",               RIGHT,           api_hook_get) \
 	ROUTE(PATCH,  P "/hooks/{hook_id}",               RIGHT,           api_hook_patch, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/hooks/{hook_id}",               RIGHT,        api_hook_remove, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(DELETE, P "/hooks/{hook_id}",               RIGHT,        api_hook_remove, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_get) \
 	ROUTE(PATCH,  P "/hooks/{hook_id}/config",        RIGHT,           api_hook_config_patch) \
 	ROUTE(POST,   P "/hooks/{hook_id}/pings",         RIGHT,           api_hook_ping) \
@@ -202,8 +202,8 @@
 	ROUTE(POST,   P "/remotes",                       WRITE,           api_remote_create, CHANGES_CONFIG) \
 	ROUTE(POST,   P "/remotes/test",                  WRITE,           api_remote_test_draft) \
 	ROUTE(GET,    P "/remotes/{remote_id}",           READ,            api_remote_get, AUDITORS) \
-	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,      api_remote_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(PATCH,  P "/remotes/{remote_id}",           WRITE,           api_remote_patch, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/remotes/{remote_id}",           WRITE,      api_remote_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(POST,   P "/remotes/{remote_id}/test",      WRITE,           api_remote_test) \
 	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
 	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export, UNGUARDED) \
@@ -212,23 +212,23 @@
 
 #define ROUTES_TRUST(P, READ, WRITE, SEARCH, REVIEW) \
 	ROUTE(GET,    P "/policy",                        READ,            api_policy_get, READS_CONFIG | AUDITORS) \
-	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN) \
+	ROUTE(PUT,    P "/policy",                        WRITE,         api_policy_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/policy",                        WRITE,           api_policy_delete, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/patterns",                      REVIEW,          api_pattern_list) \
 	ROUTE(GET,    P "/policy/violations",             REVIEW,          api_policy_violations, AUDITORS) \
 	ROUTE(GET,    P "/pull-records",                  REVIEW,          api_pull_records, AUDITORS) \
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \
 	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get, AUDITORS) \
-	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/signers/{signer}",              WRITE,        api_signer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/signers/{signer}",              WRITE,        api_signer_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 
 #define ROUTES_BLOCKS(P, READ, WRITE, WRITE_TAGS, TRIAL) \
 	ROUTE(GET,    P "/policy/blocks",                 READ,            api_block_list, READS_CONFIG | AUDITORS) \
-	ROUTE(POST,   P "/policy/blocks",                 WRITE_TAGS,      api_block_add, HAS_DRY_RUN) \
+	ROUTE(POST,   P "/policy/blocks",                 WRITE_TAGS,      api_block_add, HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(POST,   P "/policy/blocks/preview",         TRIAL,           api_block_preview) \
-	ROUTE(PUT,    P "/policy/blocks/{digest}",        WRITE,           api_block_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/policy/blocks/{digest}",        WRITE,         api_block_lift, CHANGES_CONFIG | HAS_DRY_RUN)
+	ROUTE(PUT,    P "/policy/blocks/{digest}",        WRITE,           api_block_put, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/policy/blocks/{digest}",        WRITE,         api_block_lift, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
 	ROUTE(GET,    P "/group-mappings",                RIGHT,      api_group_mapping_list, READS_CONFIG | AUDITORS) \
@@ -254,19 +254,19 @@
 /* A team, by its name or, as some clients remember it, by its number. */
 #define ROUTES_TEAM(P) \
 	ROUTE(GET,    P,                                  ORG_MEMBER,      api_team_get, AUDITORS) \
-	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch, CHANGES_CONFIG) \
-	ROUTE(DELETE, P,                                  ORG_CHANGE,   api_team_delete, CHANGES_CONFIG | HAS_DRY_RUN) \
+	ROUTE(PATCH,  P,                                  ORG_CHANGE,      api_team_patch, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P,                                  ORG_CHANGE,   api_team_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
 	ROUTE(GET,    P "/teams",                         ORG_MEMBER,      api_team_child_list, AUDITORS) \
 	ROUTE(GET,    P "/members",                       ORG_MEMBER,   api_team_member_list, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/invitations",                   ORG_MEMBER,      api_team_invitation_list) \
 	ROUTE(GET,    P "/memberships/{username}",        ORG_MEMBER,      api_team_membership_get, AUDITORS) \
-	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG | REVOKES) \
+	ROUTE(PUT,    P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_put, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/memberships/{username}",        ORG_CHANGE,      api_team_membership_delete, CHANGES_CONFIG | REVOKES | HAS_EFFECT) \
 	ROUTE(GET,    P "/repos",                         ORG_MEMBER,      api_team_repo_list, AUDITORS) \
 	ROUTE(GET,    P "/packages",                      ORG_MEMBER,      api_team_package_list, AUDITORS) \
 	ROUTE(GET,    P "/repos/{owner}/{repo}",          TEAM_READ,       api_team_repo_get, AUDITORS) \
-	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put, CHANGES_CONFIG) \
-	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG | REVOKES)
+	ROUTE(PUT,    P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_put, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(DELETE, P "/repos/{owner}/{repo}",          TEAM_ADMIN,      api_team_repo_delete, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 
 ROUTE(GET,    "/v2/",                               PING,            v2_base_get, PROBED)
 ROUTE(POST,   "/v2/_probe",                         PROBE,           v2_probe, PROBED)
@@ -423,27 +423,27 @@ ROUTE(DELETE, "/api/v3/user/tokens/{id}/sso/{org}", CALLER,          api_user_to
 ROUTE(GET,    "/api/v3/users",                      CALLER,          api_user_list)
 ROUTE(GET,    "/api/v3/users/{username}",           PROFILE,         api_user_get)
 ROUTE(GET,    "/api/v3/users/{username}/orgs",      CALLER,          api_user_public_org_list, AUDITORS)
-ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG | REVOKES)
-ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend, CHANGES_CONFIG)
-ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG | REVOKES)
-ROUTE(PUT,    "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG | REVOKES)
+ROUTE(PUT,    "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_suspend, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/users/{username}/suspended", SITE_ADMIN,      api_user_unsuspend, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(PUT,    "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_promote, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/users/{username}/site_admin", SITE_ADMIN, api_user_demote, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
+ROUTE(PUT,    "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/users/{username}/auditor",   SITE_ADMIN,      api_user_auditor_set, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 
 ROUTE(GET,    "/api/v3/organizations",              CALLER,          api_org_list, READS_CONFIG)
 ROUTE(GET,    "/api/v3/organizations/{org_id}",     CALLER,          api_org_get, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}",                 CALLER,          api_org_get, READS_CONFIG | AUDITORS)
-ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete, HAS_DRY_RUN)
+ROUTE(PATCH,  "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_patch, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/orgs/{org}",                 ORG_ADMIN,       api_org_delete, HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/members",         ORG_MEMBER,      api_member_list, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/members/{username}", ORG_MEMBER, api_member_get, AUDITORS)
-ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG | REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/members/{username}", ORG_CHANGE, api_membership_delete, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/outside_collaborators", ORG_ADMIN, api_outsider_list, AUDITORS)
-ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put, REVOKES)
-ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete, REVOKES)
+ROUTE(PUT,    "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_put, HAS_EFFECT | REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/outside_collaborators/{username}", ORG_ADMIN, api_outsider_delete, HAS_EFFECT | REVOKES)
 ROUTE(GET,    "/api/v3/orgs/{org}/memberships/{username}", ORG_MEMBER, api_membership_get, READS_CONFIG | AUDITORS)
-ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG | REVOKES)
+ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_put, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list, AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_create)
 ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete, REVOKES)
@@ -461,10 +461,10 @@ ROUTE(GET,    "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_l
 ROUTE(POST,   "/api/v3/orgs/{org}/robots",          ORG_ADMIN,       api_robot_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_patch, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}",  ORG_ADMIN,       api_robot_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/tokens", ORG_ADMIN, api_robot_token_create, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_robot_token_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT)
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/imported-secrets", SITE_ADMIN, api_robot_secret_import)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
@@ -473,9 +473,9 @@ ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_re
 ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get, READS_CONFIG | AUDITORS)
-ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete, CHANGES_CONFIG | HAS_DRY_RUN)
-ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/transfer", REPO_ADMIN, api_repo_transfer)
+ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
+ROUTE(POST,   "/api/v3/repos/{owner}/{repo}/transfer", REPO_ADMIN, api_repo_transfer, HAS_EFFECT)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/readme", README_READ, api_readme_get)
 ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/readme", REPO_WRITE, api_readme_put)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/topics", REPO_READ, api_repo_topics_get)
@@ -486,16 +486,16 @@ ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/invitations/{invitation_id}", REPO_A
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/teams", REPO_READ,       api_repo_team_list, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators", REPO_WRITE, api_collaborator_list, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_WRITE, api_collaborator_get, AUDITORS)
-ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put, CHANGES_CONFIG)
+ROUTE(PUT,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_ADMIN, api_collaborator_put, CHANGES_CONFIG | HAS_EFFECT)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}/collaborators/{username}", REPO_READ, api_collaborator_delete,
-      CHANGES_CONFIG | REVOKES)
+      CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}/collaborators/{username}/permission", REPO_READ, api_collaborator_permission,
       AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_list, READS_CONFIG | AUDITORS)
-ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
-ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete)
-ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete)
+ROUTE(POST,   "/api/v3/orgs/{org}/package-roles",   ORG_ADMIN,       api_package_role_set, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/orgs/{org}/package-roles/{id}", ORG_ADMIN, api_package_role_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/orgs/{org}/package-aliases/{alias}", ORG_ADMIN, api_org_alias_delete, HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/user/package-aliases/{alias}", CALLER, api_user_alias_delete, HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/packages",        CALLER,          api_org_package_list, READS_CONFIG | AUDITORS)
 ROUTE(GET,    "/api/v3/users/{username}/packages",  CALLER,          api_user_package_list, AUDITORS)
 ROUTE(GET,    "/api/v3/user/packages",              CALLER,          api_own_package_list)
@@ -520,11 +520,11 @@ ROUTE(GET,    "/api/v3/holds",                      CALLER,          api_hold_cl
 ROUTE(PUT,    "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_put, UNGUARDED)
 ROUTE(DELETE, "/api/v3/holds/{cluster}",            CALLER,          api_hold_cluster_retire)
 ROUTE(GET,    "/api/v3/orgs/{org}/retention",       ORG_MEMBER,      api_retention_get, READS_CONFIG | AUDITORS)
-ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(PUT,    "/api/v3/orgs/{org}/retention",       ORG_ADMIN,       api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_get, READS_CONFIG | AUDITORS)
-ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get, READS_CONFIG)
-ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/policy/preview",    ORG_TRIAL,     api_policy_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/patterns/preview",  ORG_TRIAL,     api_pattern_preview, READS_CONFIG)
@@ -675,8 +675,8 @@ ROUTE(POST,   "/api/v3/admin/directories/{id}/sync", SITE_ADMIN,      api_direct
 ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create, CHANGES_CONFIG)
 ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get, AUDITORS)
-ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete, CHANGES_CONFIG | HAS_DRY_RUN)
+ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_get, READS_CONFIG | AUDITORS)
 ROUTE(PUT,    "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_put, CHANGES_CONFIG)
 ROUTE(DELETE, "/api/v3/admin/issuers/{id}/sign-in", SITE_ADMIN,      api_issuer_sign_in_delete, CHANGES_CONFIG)
@@ -689,10 +689,10 @@ ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_a
 ROUTE(DELETE, "/api/v3/admin/usernames/{login}",    SITE_ADMIN,      api_username_release)
 ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create, CHANGES_CONFIG)
-ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename, CHANGES_CONFIG)
-ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete, HAS_DRY_RUN)
+ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename, CHANGES_CONFIG | HAS_EFFECT)
+ROUTE(DELETE, "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_delete, HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(POST,   "/api/v3/admin/organizations",        SITE_ADMIN,      api_admin_org_create, CHANGES_CONFIG)
-ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename, CHANGES_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/organizations/{org}",  SITE_ADMIN,      api_admin_org_rename, CHANGES_CONFIG | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_user_token_list, AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users/{username}/authorizations", SITE_ADMIN, api_admin_token_create)
 ROUTE(GET,    "/api/v3/admin/tokens",               SITE_ADMIN,      api_admin_token_list, AUDITORS)

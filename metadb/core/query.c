@@ -252,10 +252,18 @@ int await_db_status_then(struct metadb *db, const struct db_query *q,
 int await_db_status_after(struct metadb *db, const struct db_query *step,
 			  const struct db_query *q, const int *results, int count)
 {
-	struct arena *a = arena_new();
-	struct pg_tx *tx = pg_tx_new(db, a, PG_WRITE);
-	int status = 0, rc = await_pg_begin(tx);
+	struct arena *a;
+	struct pg_tx *tx;
+	int status = 0, rc;
 
+	if (task_caller()->sandbox != NULL) {
+		while ((rc = await_db_bool(db, step)) == 1)
+			;
+		return rc < 0 ? rc : await_db_status(db, q, results, count);
+	}
+	a = arena_new();
+	tx = pg_tx_new(db, a, PG_WRITE);
+	rc = await_pg_begin(tx);
 	for (bool more = rc == 0; more; more = rc == 0 && pg_bool(pg_tx_rows(tx, 0), 0, 0))
 		rc = add(tx, step) == NULL ? -EINVAL : await_pg_tx(tx);
 	if (rc == 0)

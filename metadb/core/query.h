@@ -107,7 +107,7 @@ int await_db_created(struct metadb *db, const struct db_query *q, int count,
 int await_db_status_then(struct metadb *db, const struct db_query *q,
 			 const struct db_query *then, const int *results, int count) MUST_CHECK;
 /* await_db_status() that first repeats `step` in the same transaction until it returns false.
- * Not for dry runs or sandboxes. */
+ */
 int await_db_status_after(struct metadb *db, const struct db_query *step,
 			  const struct db_query *q, const int *results, int count) MUST_CHECK;
 

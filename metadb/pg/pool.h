@@ -119,4 +119,6 @@ int await_pg_sandbox_run(struct pg_work *w) MUST_CHECK;
 /* True if other work has waited for half a second for the sandbox's locks or for a connection.
  */
 bool await_pg_sandbox_must_yield(void);
+/* True if changes_preempt() has canceled one of its statements. */
+bool pg_sandbox_was_preempted(void);
 void await_pg_sandbox_end(void);

@@ -32,6 +32,7 @@ enum site_lock {
 	LOCK_SIGNING_KEYS = 3,
 	LOCK_LOGINS = 4,      /* usernames, site administrators and group mappings */
 	LOCK_SITE_ADMINS = 5, /* their administrative changes */
+	LOCK_EFFECTS = 6,     /* shared; it marks the dry runs that compute an effect */
 	LOCK_DIRECTORIES = 57,
 	LOCK_TWO_FACTOR = 62,
 	LOCK_HOST_REFRESH = 93,

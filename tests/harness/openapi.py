@@ -199,6 +199,11 @@ def description():
 def check(method, url, status, headers, body):
     """For any URL: what is not of /api/v3 is not looked at."""
     path = urlsplit(url).path.replace(f"{PREFIX}/dry-run/", f"{PREFIX}/", 1)
+    if path.startswith(f"{PREFIX}/effect/"):
+        if status in (200, 400):
+            schema = "Effect" if status == 200 else "Error"
+            return description().validate({"$ref": f"#/components/schemas/{schema}"}, json.loads(body), url)
+        path = path.replace("/effect/", "/", 1)
     if path == PREFIX or path.startswith(PREFIX + "/"):
         description().check(method, path[len(PREFIX):] or "/", status, headers, body)
 

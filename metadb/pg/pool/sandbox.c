@@ -16,6 +16,7 @@ struct pg_sandbox {
 	unsigned count;
 	struct waiter waiter;
 	int64_t next_check_ms;
+	bool preempted;
 };
 
 static void on_done(struct pg_job *job)
@@ -63,6 +64,7 @@ int await_pg_sandbox_begin(struct pg_pool *p, struct arena *a)
 	s->job->work = (struct pg_work){.stmt = s->stmt,
 					.effect = PG_WRITE,
 					.open_transaction = true,
+					.preemptible = true,
 					.tentative = true};
 	add(s, "BEGIN");
 	/* The lock timeout precedes deadlock detection, which might abort a real change. */
@@ -98,6 +100,7 @@ int await_pg_sandbox_run(struct pg_work *w)
 	}
 	if (w->rc == 0)
 		return 0;
+	s->preempted |= s->job->work.preempted;
 	add(s, "ROLLBACK TO sandbox");
 	return await_added(s) < 0 ? ERR_UNAVAILABLE : w->rc;
 }
@@ -122,10 +125,16 @@ bool await_pg_sandbox_must_yield(void)
 	       pg_rows_count(&(struct pg_rows){.result = s->job->work.result[0]}) > 0;
 }
 
+bool pg_sandbox_was_preempted(void)
+{
+	return task_caller()->sandbox->preempted;
+}
+
 void await_pg_sandbox_end(void)
 {
 	struct pg_sandbox *s = task_caller()->sandbox;
 
+	add(s, "SELECT change_seal()");
 	add(s, "ROLLBACK");
 	s->job->work.open_transaction = await_added(s) < 0;
 	pg_job_end(s->job);

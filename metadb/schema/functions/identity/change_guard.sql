@@ -75,7 +75,12 @@ CREATE OR REPLACE FUNCTION change_seal() RETURNS void LANGUAGE sql AS $$
 	SELECT pg_advisory_xact_lock(:LOCK_CLASS_COMMIT, pg_backend_pid())
 $$;
 
--- The server processes whose changes have kept a revocation waiting for 400 ms.
+-- The server processes that have kept another one waiting for 100 ms.
+CREATE OR REPLACE FUNCTION transactions_delaying() RETURNS SETOF integer LANGUAGE sql AS $$
+	SELECT unnest(pg_blocking_pids(k.pid)) FROM pg_locks k WHERE k.waitstart < clock_timestamp() - interval '100 ms'
+$$;
+
+-- The server processes whose changes have kept a revocation waiting for 400 ms, or whose effects delay anything.
 CREATE OR REPLACE FUNCTION changes_overdue() RETURNS SETOF integer LANGUAGE sql AS $$
 	WITH l AS MATERIALIZED (
 		SELECT k.pid, k.objid, k.mode, k.granted, k.waitstart FROM pg_locks k
@@ -84,6 +89,9 @@ CREATE OR REPLACE FUNCTION changes_overdue() RETURNS SETOF integer LANGUAGE sql 
 	SELECT DISTINCT holder.pid FROM l holder JOIN l waiter USING (objid)
 	WHERE holder.granted AND holder.mode = 'ShareLock' AND waiter.mode = 'ExclusiveLock'
 	AND waiter.waitstart < clock_timestamp() - interval '400 ms'
+	UNION SELECT k.pid FROM pg_locks k
+	WHERE k.locktype = 'advisory' AND k.classid = :LOCK_CLASS_SITE AND k.objid = :LOCK_EFFECTS
+	AND k.pid IN (SELECT transactions_delaying())
 $$;
 
 -- Cancels those changes, unless they are sealed. Hosts can have different roles, and a role may signal only its own

@@ -242,6 +242,26 @@ CREATE OR REPLACE FUNCTION issuer_repositories() RETURNS jsonb LANGUAGE sql STAB
 	FROM issuer i, json_array_elements(i.rules::json) r WHERE i.enabled
 $$;
 
+-- The type and the name of a team, an account, or a repository's workflows or codespaces.
+CREATE OR REPLACE FUNCTION access_holder_name(p_holder integer, p_id bigint, p_viewer bigint, p_token bigint,
+	OUT type text, OUT name text)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	IF p_holder = :HOLDER_TEAM THEN
+		SELECT 'team', t.slug INTO type, name FROM team t WHERE t.id = p_id;
+	ELSIF p_holder IN (:HOLDER_ACCOUNT, :HOLDER_SITE_ADMIN, :HOLDER_AUDITOR) THEN
+		SELECT CASE WHEN p_holder = :HOLDER_SITE_ADMIN THEN 'site_admin'
+				WHEN p_holder = :HOLDER_AUDITOR THEN 'auditor'
+				WHEN a.kind = :ACCOUNT_ROBOT THEN 'robot' ELSE 'user' END, a.login
+		INTO type, name FROM account a WHERE a.id = p_id AND a.kind <> :ACCOUNT_ORGANIZATION;
+	ELSIF p_holder IN (:HOLDER_WORKFLOW, :HOLDER_CODESPACE) THEN
+		SELECT CASE p_holder WHEN :HOLDER_WORKFLOW THEN 'workflow' ELSE 'codespace' END,
+			CASE WHEN p_viewer IS NULL OR repository_visible(p_viewer, p_token, p_id)
+				THEN o.login || '/' || r.name ELSE '(hidden)' END
+		INTO type, name FROM repository r JOIN account o ON o.id = r.owner_id WHERE r.id = p_id;
+	END IF;
+END $$;
+
 -- What the list shows about an entry's holder. `activity` is only for viewers of the site (p_viewer is NULL) and for
 -- the owners of the holder's namespace; otherwise anyone could watch an account by granting it a role. An owner can
 -- also add a member without consent, so such a membership does not count.
@@ -257,12 +277,12 @@ BEGIN
 			coalesce(r.team_id, r.robot_id)
 		INTO pattern, p_holder, p_id FROM package_role r WHERE r.id = p_id;
 	END IF;
+	SELECT * INTO type, name FROM access_holder_name(p_holder, p_id, p_viewer, p_token);
 	IF p_holder = :HOLDER_EVERYONE THEN
 		type := CASE p.visibility WHEN :VISIBILITY_PUBLIC THEN 'anyone' ELSE 'all_accounts' END;
 	ELSIF p_holder = :HOLDER_TEAM THEN
-		SELECT 'team', t.slug, (SELECT json_agg(w ORDER BY w.role DESC, w.kind, w.slug, w.pattern)
-			FROM (SELECT * FROM team_reasons(p_id, p) r ORDER BY r.role DESC LIMIT 100) w)
-		INTO type, name, reasons FROM team t WHERE t.id = p_id;
+		reasons := (SELECT json_agg(w ORDER BY w.role DESC, w.kind, w.slug, w.pattern)
+			FROM (SELECT * FROM team_reasons(p_id, p) r ORDER BY r.role DESC LIMIT 100) w);
 	ELSIF p_holder = :HOLDER_OWNERS THEN
 		type := 'owners';
 		reasons := (SELECT json_agg(w) FROM (VALUES (:REASON_OWNER, :ROLE_ADMIN, '', '', 0, '', true))
@@ -274,29 +294,23 @@ BEGIN
 		SELECT 'push_rule', CASE WHEN p_viewer IS NULL OR owns THEN r.url || '/' || p.name ELSE '(hidden)' END
 		INTO type, name FROM remote r WHERE r.id = p_id;
 	ELSIF p_holder IN (:HOLDER_ACCOUNT, :HOLDER_SITE_ADMIN, :HOLDER_AUDITOR) THEN
-		SELECT CASE WHEN p_holder = :HOLDER_SITE_ADMIN THEN 'site_admin'
-				WHEN p_holder = :HOLDER_AUDITOR THEN 'auditor'
-				WHEN a.kind = :ACCOUNT_ROBOT THEN 'robot' ELSE 'user' END, a.login,
-			(SELECT json_agg(w) FROM role_reasons(p_id, p) w),
+		SELECT (SELECT json_agg(w) FROM role_reasons(p_id, p) w),
 			CASE WHEN p_viewer IS NULL OR owns AND (p_namespace IN (a.id, a.organization_id) OR EXISTS (
 				SELECT FROM membership m WHERE m.organization_id = p_namespace AND m.account_id = p_id)
 				AND (p_id = p_viewer OR NOT membership_imposed(p_namespace, p_id)))
 			THEN account_activity(p_id) || jsonb_build_object('issuers', ARRAY(
 				SELECT DISTINCT i.url FROM issuer i, robot_rules_of(i.id) r
 				WHERE a.kind = :ACCOUNT_ROBOT AND i.enabled AND r.account_id = p_id)) END
-		INTO type, name, reasons, activity FROM account a WHERE a.id = p_id;
+		INTO reasons, activity FROM account a WHERE a.id = p_id;
 	ELSIF p_holder IS NOT NULL THEN
-		SELECT CASE p_holder WHEN :HOLDER_WORKFLOW THEN 'workflow' ELSE 'codespace' END,
-			CASE WHEN p_viewer IS NULL OR repository_visible(p_viewer, p_token, p_id)
-				THEN o.login || '/' || r.name ELSE '(hidden)' END,
-			CASE WHEN p_viewer IS NULL OR owns AND o.id = p_namespace THEN jsonb_build_object(
+		SELECT CASE WHEN p_viewer IS NULL OR owns AND o.id = p_namespace THEN jsonb_build_object(
 				'last_sign_in_at', NULL,
 				'last_token_use_at', (SELECT rfc3339(max(t.last_used_at)) FROM (SELECT * FROM token
 						WHERE repository_id = p_id ORDER BY expires_at DESC LIMIT 500) t
 					WHERE (t.kind = :TOKEN_WORKFLOW) = (p_holder = :HOLDER_WORKFLOW)),
 				'issuers', ARRAY(SELECT DISTINCT i ->> 0 FROM jsonb_array_elements(p_issuers) i
 					WHERE p_holder = :HOLDER_WORKFLOW AND o.login || '/' || r.key LIKE i ->> 1)) END
-		INTO type, name, activity FROM repository r JOIN account o ON o.id = r.owner_id WHERE r.id = p_id;
+		INTO activity FROM repository r JOIN account o ON o.id = r.owner_id WHERE r.id = p_id;
 	END IF;
 END $$;
 
