@@ -329,7 +329,7 @@ def assert_states(project, **states):
 @pytest.mark.parametrize("start", ["uncovered", "excepted"])
 def test_hold_counts_only_from_the_rename_under_a_policy(cluster, project, start):
     project.hold(project.manual, project.built)
-    exception = {"digest": project.manual, "packages": ["app"], "reason": "an experiment"}
+    exception = {"digest": project.manual, "packages": ["app*"], "reason": "an experiment"}
     fields = {"packages": ["prod/*"]} if start == "uncovered" else {"exceptions": [exception]}
     project.set_policy(**fields)
     with without_keeper(cluster):
