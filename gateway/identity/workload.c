@@ -161,10 +161,11 @@ static int await_explain_missing(struct request *rq, struct workload *w,
 			"rule, and a different repository needs `packhouse repo add`",
 			g->owner, g->repository);
 	else
-		w->why = describe_missing(a, g,
-					  "a site administrator can let first jobs register their "
-					  "repositories, with Set up CI or the rule's option "
-					  "`register`");
+		w->why = describe_missing(
+			a, g,
+			"a site administrator can let first jobs register their "
+			"repositories, with Set up CI or the rule's option "
+			"`register`");
 	return ERR_NOT_FOUND;
 }
 

@@ -250,7 +250,7 @@ static const char *note_of(struct arena *a, const struct jwt *t, const struct is
 		oidc_cut(a, strict_json_text(t->claims, "sub"), TOKEN_NOTE_MAX / 2 - 2));
 }
 
-static int await_exchange(struct request *rq, const struct exchange *x)
+static int await_exchange(struct request *rq, const struct exchange *x, bool may_repeat)
 {
 	struct actor nobody = {.remote = rq->client.remote};
 	struct token_new wanted = {.kind = TOKEN_WORKFLOW};
@@ -282,9 +282,9 @@ static int await_exchange(struct request *rq, const struct exchange *x)
 	wanted.names = w.names;
 	rc = await_token_issue(rq->worker->metadb, rq->arena, &nobody, NULL, &wanted, text,
 			       &id);
-	/* The repository or its IDs have just changed. The repeated lookup says how. */
-	if (rc == ERR_CONFLICT && (status = await_target(rq, &w, &repository, &write)) != 0)
-		return status;
+	/* The repository or its IDs have just changed. */
+	if (rc == ERR_CONFLICT && may_repeat)
+		return await_exchange(rq, x, false);
 	if (rc < 0)
 		return reply_failure(rq, rc, "creating a token");
 	if (rc == TOKEN_NO_ISSUER)
@@ -315,5 +315,5 @@ int api_oidc_token(struct request *rq)
 		status = await_read(rq, &x);
 	if (status == 0)
 		status = check_types(rq, &x);
-	return status != 0 ? status : await_exchange(rq, &x);
+	return status != 0 ? status : await_exchange(rq, &x, true);
 }

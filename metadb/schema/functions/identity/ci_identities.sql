@@ -139,8 +139,8 @@ BEGIN
 		END IF;
 		IF c.outside_id IS NOT NULL AND ci_identity_is_own(c, p_repository) THEN
 			stated := ci_identity_name(c, p_repository);
-			INSERT INTO ci_identity SELECT c.kind, c.target_id, c.issuer, '', c.outside_id WHERE c.name <> ''
-			ON CONFLICT DO NOTHING;
+			INSERT INTO ci_identity SELECT c.kind, c.target_id, c.issuer, '', c.outside_id
+			WHERE c.name <> '' ON CONFLICT DO NOTHING;
 			UPDATE ci_identity k SET job_name = stated
 			WHERE (k.kind, k.target_id, k.issuer, k.name, k.outside_id)
 				= ('repository', c.target_id, c.issuer, '', c.outside_id)
