@@ -276,6 +276,15 @@ static const char *denial(struct request *rq, enum verdict verdict,
 				    "requested access to the resource is denied: no user or "
 				    "organization named %s exists",
 				    rq->repo.namespace);
+	if (c->found.caller.kind == TOKEN_WORKFLOW && c->access->action == ACTION_PUSH &&
+	    c->found.caller.account_id == c->found.namespace_id && !s->may_create)
+		return arena_printf(
+			rq->arena,
+			"requested access to the resource is denied: workflows cannot create "
+			"packages in %s, because its setting Package creation is Owners only. An "
+			"owner can push the first version and give this repository the write role "
+			"(Manage Actions access), or run `packhouse org set %s --members-create on`",
+			rq->repo.namespace, rq->repo.namespace);
 	if (c->found.caller.kind == TOKEN_ROBOT && c->access->action == ACTION_PUSH)
 		return arena_printf(
 			rq->arena,

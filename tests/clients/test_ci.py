@@ -325,3 +325,25 @@ def test_wizard_shows_the_commands_that_only_an_owner_can_run(wizard):
         run(cluster.dir / "bin/packhouse-client", *command.split()[1:],
             env={"PACKHOUSE_URL": wizard.url, "PACKHOUSE_TOKEN": owner.token})
     wizard.assert_pushes(shown, "group/sub/api", f"{org}/my-api")
+
+
+@pytest.mark.large
+@pytest.mark.parametrize("wizard", ["GitLab CI"], indirect=True)
+def test_wizard_follows_a_rename_and_reports_what_stops_the_first_push(wizard):
+    former, org = wizard.org, f"{wizard.org}-new"
+    wizard.admin.registry().push_image(f"{former}/old", "1", [b"by hand"])
+    wizard.admin.do("POST", f"orgs/{former}/packages/container/old/rename", {"name": "moved"})
+    ok(wizard.cluster.admin("PATCH", f"admin/organizations/{former}", {"login": org}), 202)
+    shown = wizard.complete(source=f"{former}/*", names="web, old")
+    assert f"{org}/old has moved to {org}/moved" in shown["text"] and (shown["granted"], shown["commands"]) == (0, [])
+    wizard.assert_pushes(shown, f"{former}/web", f"{org}/web")
+
+
+@pytest.mark.parametrize("wizard", ["GitLab CI"], indirect=True)
+def test_wizard_reports_that_only_owners_create_packages(wizard):
+    cluster, org = wizard.cluster, f"{wizard.org}-other"  # the site administrator is no member
+    cluster.new_organization(org, cluster.new_user().login)
+    ok(cluster.admin("PATCH", f"orgs/{org}", {"members_can_create_packages": False}), 200)
+    shown = wizard.complete(source=f"{org}/billing")
+    assert f"Jobs cannot create {org}/billing, because Package creation" in shown["text"]
+    assert f"packhouse org set {org} --members-create on" in shown["commands"]

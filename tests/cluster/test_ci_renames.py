@@ -1,11 +1,15 @@
 """CI logins follow a rename in the registry, unless that would admit other jobs or widen their access."""
 
+import contextlib
+
 import pytest
 
 from harness.client import new_shell  # noqa: F401 (a fixture)
 from harness.issuer import pod_login
-from harness.registry import ok
-from test_ci_identities import GITLAB, new_ci  # noqa: F401 (a fixture)
+from harness.policy import Jobs, Project, denied
+from harness.registry import Registry, ok
+from harness.signing import Authority
+from test_ci_identities import GITLAB, committed_after_the_request_waits, new_ci  # noqa: F401 (a fixture)
 from test_workflow_tokens import exchange
 
 SHARES_CLUSTER = True
@@ -63,6 +67,13 @@ def test_rename_at_the_forge_follows_a_local_one(ci):
         ci.job(name, number)
         assert acts_for(ci, name, number) == f"{org}/{name}"
     assert logins(ci) == [ci.app, f"{ci.org}/newer"]
+
+
+def test_exchange_survives_a_concurrent_rename(ci):
+    ci.job("app", "1")
+    with committed_after_the_request_waits(ci.cluster, """SELECT repository_edit(NULL, %s, '{"name": "web"}')""",
+                                           ci.owner.get(f"repos/{ci.app}")["id"]) as run:
+        assert ok(run(exchange, ci.cluster, ci.jwt("app", "1")), 200).json()["repository"]["full_name"].endswith("/web")
 
 
 def test_former_name_admits_no_other_job(ci):
@@ -123,3 +134,32 @@ def test_transfer_is_not_followed(ci, literal):
     ok(ci.owner.ask("POST", f"repos/{ci.app}/transfer", {"new_owner": ci.owner.login}), 202)
     assert "was transferred" in ci.error("app", "1")
     assert ci.cluster.query("SELECT FROM ci_logins(NULL, NULL) WHERE issuer = %s", ci.issuer.url) == []
+
+
+def test_policy_keeps_its_workflows_and_signers(cluster, tmp_path):
+    with contextlib.closing(Jobs(cluster)) as jobs:
+        project, claims = Project(cluster, jobs), {"repository_id": "1", "repository_owner_id": "42"}
+        jobs.registry_token(project.repository, **claims)
+        project.set_policy()
+        url = f"https://git.example.org/{project.repository}"
+        signer = Authority(tmp_path).signer(f"{url}/*") | {"source": {"repositories": [url]}}
+        ok(project.owner.ask("PUT", f"orgs/{project.org}/signers/ci", signer), 201)
+        project.owner.do("PATCH", f"repos/{project.repository}", {"name": "web"})
+        org = rename_organization(project)
+        project.name = f"{org}/app"
+        project.push("later", Registry(cluster.url(), "job", jobs.registry_token(project.repository, **claims)))
+        project.push("manual")
+        for tag in "built", "later":
+            ok(project.pull(tag), 200)
+        denied(project.pull("manual"), "workflows")
+        assert project.owner.get(f"orgs/{org}/policy")["workflows"] == [{"repository": f"{org}/web"}]
+        assert project.owner.get(f"orgs/{org}/signers/ci").items() >= signer.items()
+
+
+def test_refused_first_push_names_the_setting(ci):
+    ci.push("private")
+    ok(ci.owner.ask("PATCH", f"orgs/{ci.org}", {"members_can_create_packages": False}), 200)
+    job = ci.job("app", "1")
+    missing, hidden, foreign = (ok(job.call("POST", f"/v2/{name}/blobs/uploads/"), 403).json()["errors"][0]["message"]
+                                for name in (ci.app, f"{ci.org}/private", f"{ci.owner.login}/app"))
+    assert "Package creation is Owners only" in missing and hidden == missing and "Owners only" not in foreign

@@ -157,7 +157,8 @@ def test_connect_sets_up_the_organization_and_its_jobs(cluster, github, packhous
     assert rules() == [own_rule]
     ok(browser.call("GET", "user"), 401)
     ok(Browser(cluster).get("/login/oidc/github"), 404)
-    assert re.search("already exists.*owners: .*--yes", admin(*connect, stdin=CLIENT_SECRET, status=1))
+    cluster.query("UPDATE account SET creators = 0 WHERE login = lower(%s)", github.name)
+    assert re.search("already exists.*owners: .*Owners only.*--yes", admin(*connect, stdin=CLIENT_SECRET, status=1))
     admin(*connect, "--yes", stdin=CLIENT_SECRET)
     assert login_of(github.signed_in(cluster, login)) == login
 

@@ -8,7 +8,10 @@ import {
 import {allPages} from "./paging";
 import {texts} from "../text/ci";
 
-/** @typedef {{audience: string, name: string | null, branch: string}} Job `name`: the package, or null for the job's own */
+/**
+ * @typedef {{audience: string, owner: string, name: string | null, branch: string}} Job
+ * `name`: the package, or null for the name of the job's repository
+ */
 /** @typedef {typeof import("./core.js").api} Call */
 
 /** A JSON string is also a YAML string. */
@@ -22,9 +25,9 @@ const EXCHANGE_FORM = [
 // If the exchange fails, the OIDC token is the password. The job can then still pull, or docker prints the reason.
 const LOGIN = `echo "\${token:-$jwt}" | docker login ${registry} -u ci --password-stdin`;
 
-/** @param {Job["name"]} name @param {string} path the variable with the job's repository @param {string} tag */
-const buildAndPush = (name, path, tag) => [
-	`image=${registry}/${name ?? `$(echo "${path}" | tr A-Z a-z)`}:${tag}`,
+/** @param {Job} job @param {string} path the variable with the job's repository @param {string} tag */
+const buildAndPush = ({owner, name}, path, tag) => [
+	`image=${registry}/${owner}/${name ?? `$(echo "\${${path}#*/}" | tr A-Z a-z)`}:${tag}`,
 	'docker build -t "$image" .',
 	'docker push "$image"',
 ];
@@ -38,9 +41,9 @@ const PLATFORMS = {
 		issuer: "https://token.actions.githubusercontent.com",
 		claims: {id: "repository_owner_id", path: "repository", ref: "ref"},
 		file: ".github/workflows/push.yml",
-		workflow: (/** @type {Job} */ {audience, name, branch}) => [
+		workflow: (/** @type {Job} */ job) => [
 			"on:",
-			`  push: {branches: [${quote(branch)}], tags: ["v*"]}`,
+			`  push: {branches: [${quote(job.branch)}], tags: ["v*"]}`,
 			"permissions: {contents: read, id-token: write}",
 			"jobs:",
 			"  push:",
@@ -51,7 +54,7 @@ const PLATFORMS = {
 			"        run: |",
 			...indent(10, [
 				'jwt=$(curl -fsS -H "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" \\',
-				`  "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=${encodeURIComponent(audience)}" | jq -r .value)`,
+				`  "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=${encodeURIComponent(job.audience)}" | jq -r .value)`,
 				...EXCHANGE_FORM,
 				`token=$(curl -fsS -d "$form" ${EXCHANGE_URL} | jq -r .access_token) || true`,
 				LOGIN,
@@ -61,7 +64,7 @@ const PLATFORMS = {
 			...indent(10, [
 				"tag=sha-$GITHUB_SHA",
 				'[ "$GITHUB_REF_TYPE" != tag ] || tag=$GITHUB_REF_NAME',
-				...buildAndPush(name, "$GITHUB_REPOSITORY", "$tag"),
+				...buildAndPush(job, "GITHUB_REPOSITORY", "$tag"),
 			]),
 		],
 	},
@@ -70,14 +73,14 @@ const PLATFORMS = {
 		issuer: "https://gitlab.com",
 		claims: {id: "namespace_id", path: "project_path", ref: "ref_path"},
 		file: ".gitlab-ci.yml",
-		workflow: (/** @type {Job} */ {audience, name, branch}) => [
+		workflow: (/** @type {Job} */ job) => [
 			"push:",
 			"  image: docker",
 			location.protocol === "https:"
 				? '  services: ["docker:dind"]'
 				: `  services: [{name: "docker:dind", command: ["--insecure-registry=${registry}"]}]`,
-			`  only: [${quote(branch)}, "/^v/"]`,
-			`  id_tokens: {PACKHOUSE_JWT: {aud: ${quote(audience)}}}`,
+			`  only: [${quote(job.branch)}, "/^v/"]`,
+			`  id_tokens: {PACKHOUSE_JWT: {aud: ${quote(job.audience)}}}`,
 			"  script:",
 			"    - |",
 			// The image has neither curl nor jq.
@@ -89,7 +92,7 @@ const PLATFORMS = {
 				LOGIN,
 			]),
 			"    - tag=${CI_COMMIT_TAG:-sha-$CI_COMMIT_SHA}",
-			...indent(4, buildAndPush(name, "$CI_PROJECT_PATH", "$tag").map(line => `- ${line}`)),
+			...indent(4, buildAndPush(job, "CI_PROJECT_PATH", "$tag").map(line => `- ${line}`)),
 		],
 	},
 };
@@ -157,29 +160,33 @@ function ruleWarnings(saved, issuers, claims, first) {
 }
 
 /**
- * Registers a repository unless it exists. Returns false if the user may not, because a site admin has no role in
- * other accounts.
+ * Registers a repository unless it exists, and returns its current name. Returns null if the user may not, because a
+ * site admin has no role in other accounts.
  * @param {Api.Account} owner @param {string} name @param {Call} call
  */
 async function register({login, type}, name, call) {
-	if (await call(`repos/${login}/${name}`).catch(nullIfNotFound)) return true;
-	if (type !== "Organization" && login !== (await session).user?.login) return false;
+	// Jobs follow a rename, but not a transfer.
+	const known = (await call(`repos/${login}/${name}`).catch(nullIfNotFound))?.data;
+	if (known?.owner.login === login) return /** @type {string} */ (known.name);
+	if (type !== "Organization" && login !== (await session).user?.login) return null;
 	await call(type === "Organization" ? `orgs/${login}/repos` : "user/repos", {method: "POST", body: {name}});
-	return true;
+	return name;
 }
 
 /**
  * Registers a repository, and returns a notice if its jobs cannot yet push to the package of the same name.
  * @param {Api.Account} owner @param {string} name @param {Call} call
+ * @param {Set<string>} missing receives the package's name if the first push must create it
  */
-async function prepareRepository(owner, name, call) {
-	const repository = `${owner.login}/${name}`,
-		image = repository.toLowerCase(),
-		packageName = name.toLowerCase(),
-		path = `${owner.type === "Organization" ? "orgs" : "users"}/${owner.login}/packages/container/${packageName}/access/actions`;
+async function prepareRepository(owner, name, call, missing) {
+	const packageName = name.toLowerCase(),
+		image = `${owner.login}/${packageName}`,
+		own = `${owner.type === "Organization" ? "orgs" : "users"}/${owner.login}/packages/container/${packageName}`,
+		path = `${own}/access/actions`;
 	const search = new URLSearchParams({owner: owner.login, q: packageName, per_page: "100"});
-	const [registered, grants, listed] = await Promise.all([
-		register(owner, name, call).catch(() => false),
+	const [registered, current, grants, listed] = await Promise.all([
+		register(owner, name, call).catch(() => null),
+		call(own).then(({data}) => `${data.owner.login}/${data.name}`, () => image),
 		allPages(`${path}?per_page=100`, call).catch(() => null),
 		// This list includes the packages that the user cannot read. If it fails, the package may exist.
 		call(`admin/packages?${search}`).then(
@@ -187,14 +194,17 @@ async function prepareRepository(owner, name, call) {
 			() => true,
 		),
 	]);
-	const mayPush = grants?.some(one => one.repository.full_name.toLowerCase() === image && one.role !== "read") ?? !listed;
+	if (current !== image) return notice("warning", texts.moved(image, current));
+	if (!grants && !listed) missing.add(image);
+	const repository = `${owner.login}/${registered ?? name}`,
+		mayPush = grants?.some(one => one.repository.full_name === repository && one.role !== "read") ?? !listed;
 	if (registered && mayPush) return null;
 	const commands = () =>
 		notice(
 			"warning",
 			el("p", null, texts.askOwner(owner.login, repository)),
 			!registered && command(`packhouse repo add ${repository}`),
-			!mayPush && command(`packhouse access grant ${image} write --actions ${name}`),
+			!mayPush && command(`packhouse access grant ${image} write --actions ${registered ?? name}`),
 		);
 	if (!registered || !grants) return commands();
 	const grant = () =>
@@ -298,16 +308,25 @@ export async function setUpCi(issuers, call) {
 		/** @type {import("./core.js").Child[]} */
 		const notices = [
 			!data.enabled && notice("warning", texts.disabled),
+			Boolean(owner.suspended_at) && notice("warning", texts.suspended(owner.login)),
 			kept.length < stored.length && el("p", null, texts.replaced(stored.length - kept.length)),
 			narrower.length > 0 && notice("warning", texts.narrower(narrower.join(", "))),
 			...ruleWarnings(data, known, claims, position),
 		];
+		const missing = new Set(options.register ? [`${owner.login}/*`] : []);
 		for (const one of isPattern() ? new Set(splitList(names.value)) : [name])
-			notices.push(await prepareRepository(owner, one, call));
+			notices.push(await prepareRepository(owner, one, call, missing));
+		if (missing.size > 0 && owner.type === "Organization" &&
+			(await call(`orgs/${owner.login}`)).data.members_can_create_packages === false)
+			notices.unshift(notice(
+				"warning",
+				el("p", null, texts.ownersOnly(owner.login, [...missing].join(", "))),
+				command(`packhouse org set ${owner.login} --members-create on`),
+			));
 		if (isPattern())
 			notices.push(el("p", null, (options.register ? texts.automatic : texts.others)(owner.login)));
-		const image = isPattern() ? null : `${owner.login}/${name}`.toLowerCase();
-		return {job: {audience: data.audience, name: image, branch: branchName}, notices};
+		const image = isPattern() ? null : name.toLowerCase();
+		return {job: {audience: data.audience, owner: owner.login, name: image, branch: branchName}, notices};
 	};
 	const {job, notices} = await showDialog(
 		texts.title,

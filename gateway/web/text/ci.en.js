@@ -32,6 +32,11 @@ export const texts = {
 		`This registry has no organization or user named ${owner}. Create it first, or enter a repository of another owner here.`,
 	finish: (/** @type {string} */ platform) => `Finish setting up ${platform}`,
 	disabled: "This identity provider is disabled. Jobs cannot log in until you enable it.",
+	suspended: (/** @type {string} */ owner) => `${owner} is suspended, so its jobs cannot log in.`,
+	ownersOnly: (/** @type {string} */ owner, /** @type {string} */ names) =>
+		`Jobs cannot create ${names}, because Package creation in ${owner} is set to “Owners only”. An owner can push the first version and repeat this setup to grant write access, or let members and jobs create packages:`,
+	moved: (/** @type {string} */ name, /** @type {string} */ current) =>
+		`The package ${name} has moved to ${current}, and its former name rejects pushes. Use the new name in the file below.`,
 	exists: (/** @type {string} */ repository, /** @type {string} */ name) =>
 		`The package ${name} already exists, and the jobs of ${repository} cannot push to it.`,
 	grant: "Grant write access",

@@ -29,6 +29,11 @@ export const texts = {
 	noOwner: (/** @type {string} */ owner) => `本镜像仓库中没有名为 ${owner} 的组织或用户。请先创建，或在此输入其他所有者的代码仓库。`,
 	finish: (/** @type {string} */ platform) => `完成 ${platform} 的设置`,
 	disabled: "此身份提供商已禁用。启用之前，作业无法登录。",
+	suspended: (/** @type {string} */ owner) => `${owner} 已被停用，其作业无法登录。`,
+	ownersOnly: (/** @type {string} */ owner, /** @type {string} */ names) =>
+		`作业无法创建 ${names}，因为 ${owner} 的“谁可以创建软件包”设为“仅所有者”。所有者可以先推送第一个版本，再重复此设置以授予写入权限；也可以允许成员和作业创建软件包：`,
+	moved: (/** @type {string} */ name, /** @type {string} */ current) =>
+		`软件包 ${name} 已移至 ${current}，原名称不接受推送。请在下面的文件中使用新名称。`,
 	exists: (/** @type {string} */ repository, /** @type {string} */ name) => `软件包 ${name} 已存在，${repository} 的作业无法向其推送。`,
 	grant: "授予写入权限",
 	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `${repository} 的作业现在可以向 ${name} 推送。`,

@@ -89,6 +89,9 @@ CREATE OR REPLACE FUNCTION github_connect_warnings(p_organizations jsonb) RETURN
 		(SELECT string_agg(u.login, ', ' ORDER BY u.login) FROM membership m
 			JOIN account u ON u.id = m.account_id
 			WHERE m.organization_id = a.id AND m.role = :MEMBERSHIP_OWNER))
+		|| CASE WHEN a.creators = :CREATORS_MEMBERS THEN '' ELSE format(' Its jobs cannot create packages, '
+			'because its setting Package creation is Owners only; an owner can change that with '
+			'`packhouse org set %s --members-create on`.', a.login) END
 	FROM jsonb_to_recordset(p_organizations) w (name text, id bigint)
 	JOIN account a ON a.login = lower(w.name) AND a.deleted_at IS NULL AND a.kind = :ACCOUNT_ORGANIZATION
 	WHERE NOT EXISTS (SELECT FROM github_organization g JOIN account o ON o.id = g.organization_id
