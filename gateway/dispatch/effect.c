@@ -58,7 +58,8 @@ int await_dispatch_effect(struct request *rq)
 		.caller_id = rq->caller->account_id,
 		.token_id = rq->caller->token_id,
 		.site_admin = auth_site_admin(rq),
-		.reads_packages = auth_site_admin(rq) || auth_has_scopes(rq, SCOPE_READ_PACKAGES),
+		.reads_packages =
+			auth_site_admin(rq) || auth_has_scopes(rq, SCOPE_READ_PACKAGES),
 		.package_id = rq->package_id,
 		.route = rq->match.route->pattern,
 		.names = path_parameters(rq),

@@ -1,7 +1,7 @@
 /*
- * The effect of a change, for a dry run in a sandbox (metadb/schema/functions/identity/effects.sql).
- * Call await_effect_before(), make the change, call await_effect_after(), end the sandbox, and
- * call await_effect_compare().
+ * The effect of a change, for a dry run in a sandbox
+ * (metadb/schema/functions/identity/effects.sql). Call await_effect_before(), make the change,
+ * call await_effect_after(), end the sandbox, and call await_effect_compare().
  */
 #pragma once
 

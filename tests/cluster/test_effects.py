@@ -13,6 +13,21 @@ from harness.registry import ok
 
 # {reason: expression for the names of REQUESTS} for those that take something away, but report no effect of it.
 EXEMPT = {
+    "part of the registry protocol, which has no confirmation": r"(blob|manifest)-delete|push-(immutable|move-tag)",
+    "protects images, and takes nothing from anyone": r"hold|cluster-report",
+    "deletes the one object that it names, on which no access depends":
+        r"(dormant-grant|scanner)-delete|invitation-revoke|username-release|cluster-retire|(site-)?delegation-revoke",
+    "removes only what is already deleted, and has its own preview": r"\S+-purge(-by-id)?|orphan-restore",
+    "its dry run lists the tokens that it revokes": r"token-revoke(-any)?|ci-identity-accept",
+    "revokes the credential that it presents": r"(device|workflow)-token-revoke|token-revoke-leaked",
+    "concerns passwords and sessions, not roles": r"password-\S+|two-factor-\S+|recovery-codes|sessions?-end\S*|sign-out",
+    "depends on what an identity provider says, or on each token's authorization":
+        r"issuer-sign-in\S*|directory-delete|github-disconnect|identity-unlink|(site-)?mapping-delete|sso-de\S+"
+        r"|sign-in-policy",
+    "limits only what can be created later": r"(org|robot)-restrict",
+    "concerns names that only an upstream registry knows": r"mirror-delete",
+    "has an effect, but takes nothing away on this site":
+        r"(org|repo|user)-rename|signer-delete|tag-immutable|cache-delete",
 }
 
 
@@ -49,7 +64,7 @@ def test_every_route_that_takes_away_reports_it_and_changes_nothing(runner, site
     for name, request in REQUESTS.items():
         response = site.send(dry(request)) if request.path.startswith("/api/v3/") else None
         if response is not None and "reports no effect" not in response.text:
-            print(name, lines(ok(response, 200).json()))
+            ok(response, 200)
         if request.targets and not (response and response.json()["sections"]):
             silent.add(name)
     assert runner.observe({}).rows == set()
@@ -67,8 +82,8 @@ def test_a_refusal_is_that_of_the_real_request(site):
 
 def test_the_callers_own_loss_comes_first(site):
     effect = effect_of(site, "owner", f"PUT {ORG}/memberships/owner", {"role": "member"})
-    assert effect["takes_away"] and {"access_lost user owner acme owner member",
-                                     "access_lost user owner acme/app admin"} <= lines(effect)
+    assert effect["takes_away"] and lines(effect) == {f"access_lost user owner {change}" for change in (
+        "acme owner member", "acme/app admin write", "acme/lib admin write")}
     effect = effect_of(site, "manager", f"DELETE {APP}/access/users/manager")
     assert lines(effect) == {"access_lost user manager acme/app admin"}
     assert effect_of(site, "owner", f"DELETE {APP}")["sections"][1]["entries"][0]["name"] == "owner"
@@ -104,7 +119,7 @@ def test_it_gives_way_to_a_request_that_waits_for_it(runner, site, stage):
     try:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             running = pool.submit(effect_of, site, "manager", f"POST {APP}/rename", {"name": "slow"})
-            while not runner.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"):
+            while not runner.query("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"):
                 assert not running.done(), running.result()
             ok(site.send(gives("owner", f"POST {APP}/rename", {"name": "real"}), 2), 200)
         assert running.result() == {"takes_away": True, "complete": False, "restricted": False, "sections": []}

@@ -176,7 +176,7 @@ RETURNS TABLE (namespace_id bigint, name text, shown text, current boolean) LANG
 $$;
 
 -- The package itself, its names, and the rules that apply to it.
-CREATE OR REPLACE FUNCTION effect_package_facts(p package, p_shown text, p_admin boolean, p_viewer bigint, p_token bigint)
+CREATE OR REPLACE FUNCTION effect_package_facts(p package, p_shown text, p_admin boolean, p_scope jsonb)
 RETURNS SETOF jsonb LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT effect_fact(k.kind, k.kind, k.rank, k.kind, p_shown, p_value => v.n::text)
@@ -185,7 +185,9 @@ BEGIN
 	UNION ALL SELECT effect_fact('name', n.namespace_id || '/' || n.name, 1, 'alias', n.shown)
 	FROM effect_names(p, p_admin) n
 	UNION ALL SELECT effect_fact('rule', r.type || ' ' || r.key, 1, r.type, r.name, 'package', p_shown)
-	FROM package_references(p, p_viewer, p_token) r WHERE p_admin;
+	FROM package_references(p, (p_scope ->> 'viewer')::bigint, (p_scope ->> 'token')::bigint) r
+	-- A change of the caller's own membership would only hide rules.
+	WHERE p_admin AND p_scope -> 'account' = 'null';
 END $$;
 
 -- The tags after p_after. Each has a fact for each name, and one that follows the package to a new name.
@@ -207,13 +209,14 @@ CREATE OR REPLACE FUNCTION effect_access_facts(p package, p_shown text, p_holder
 RETURNS TABLE (place text, fact jsonb) LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	open integer := (p.visibility <> :VISIBILITY_PRIVATE)::integer;
+	named boolean := cardinality(p_holders) <= 2;
 	key bigint;
 	holder integer;
 	holder_id bigint;
 	role smallint;
 	h record;
 BEGIN
-	FOREACH key IN ARRAY CASE WHEN cardinality(p_holders) <= 2
+	FOREACH key IN ARRAY CASE WHEN named
 		THEN ARRAY(SELECT k FROM unnest(access_key(:HOLDER_EVERYONE, 0) || p_holders) k WHERE k > p_after)
 		ELSE access_candidates(p, p_after, p_limit) END
 	LOOP
@@ -229,7 +232,9 @@ BEGIN
 			role := coalesce(access_role(p, holder, holder_id), :ROLE_NONE);
 			IF holder = :HOLDER_ACCOUNT AND (role > :ROLE_NONE OR open = 1)
 			   AND (account_state(holder_id)).state IS DISTINCT FROM 'active' THEN
-				role := CASE WHEN p.visibility = :VISIBILITY_PUBLIC THEN :ROLE_READ ELSE :ROLE_NONE END;
+				-- It has less than everyone, so it must have a fact in both readings or in neither.
+				role := CASE WHEN named OR holder_id = p.namespace_id
+					THEN (p.visibility = :VISIBILITY_PUBLIC)::integer END;
 			ELSIF role = :ROLE_NONE THEN
 				role := NULL;
 			END IF;
@@ -301,7 +306,7 @@ BEGIN
 				SELECT array_agg(jsonb_build_array(prefix || f.place, f.fact)) FILTER (WHERE f.fact IS NOT NULL),
 					max(f.place COLLATE "C"), count(DISTINCT f.place)
 				INTO more, after, places FROM (
-					SELECT '', x FROM effect_package_facts(p, shown, e.admin, viewer, token) x
+					SELECT '', x FROM effect_package_facts(p, shown, e.admin, p_scope) x
 					WHERE pass = 'objects' AND p.id IS NOT NULL
 					UNION ALL SELECT * FROM effect_tag_facts(p, e.admin, after, slice)
 					WHERE pass = 'tags' AND p.id IS NOT NULL
