@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {
-	ago, api, card, dangerZone, el, field, icon, savedChoice, settingRow, showDialog, t, table,
+	ago, api, card, dangerZone, el, errorFromResponse, field, icon, savedChoice, settingRow, showDialog, t, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {numbered, org, organizationPage, pages} from "./organization";
@@ -76,8 +76,8 @@ function row(robot) {
 }
 
 /**
- * Creates a robot with its role and token, and returns the token if there is one. If either is refused, the robot is
- * deleted, so that the form can be submitted again.
+ * Creates a robot with its role and token, and returns the token if there is one. The role is tried first, so that a
+ * refused pattern changes nothing. After a later failure the robot is deleted, so that the form can be submitted again.
  * @param {FormData} form
  */
 async function createRobot(form) {
@@ -85,9 +85,16 @@ async function createRobot(form) {
 	const post = async (to, body) => (await api(to, {method: "POST", body})).data;
 	const [name, description, role, pattern, ends] = ["name", "about", "role", "pattern", "ends"]
 		.map(key => String(form.get(key)).trim());
-	const robot = await post(path, {name, description, may_create_packages: form.has("makes")});
+	const requests = [
+		{method: "POST", path, body: {name, description, may_create_packages: form.has("makes")}},
+		{method: "POST", path: `orgs/${org}/package-roles`, body: {robot: `${org}+${name}`, role, pattern}},
+	];
+	if (role !== "none")
+		for (const {status, error} of (await post("dry-runs", {requests})).results)
+			if (status === 422) throw await errorFromResponse(new Response(null, {status}), error);
+	const robot = await post(path, requests[0].body);
 	try {
-		if (role !== "none") await post(`orgs/${org}/package-roles`, {robot: robot.login, role, pattern});
+		if (role !== "none") await post(requests[1].path, {...requests[1].body, robot: robot.login});
 		if (ends === "none") return null;
 		form.set("note", robot.login);
 		form.set("may", TOKEN_RIGHTS[role]);

@@ -46,8 +46,10 @@ await tests({
 				await page.click(SUBMIT);
 				assert.equal(await push(await page.inputValue(".secret"), "web/new"), 403);
 				assert.match(await words(page, "tr:has-text('+deploy')"), /读取：web\/\*\s+允许拉取\s[^]*不可以/);
+				await go(page, `/organizations/${org}/settings/audit-log?phrase=action:robot+deploy`);
+				assert.equal(await page.locator("tbody tr").count(), 1);
 			},
-			{login, locale: "zh-CN", refused: response => response.status() === 422},
+			{login, locale: "zh-CN"},
 		);
 	},
 });
