@@ -13,15 +13,16 @@ constexpr int WRITERS_WAIT_MS = 3000;
 /*
  * An event as the REST API shows it, except for `actor_ip`, which still has the port, and
  * `workflow`, which is the repository that the token acted for and the issuer's claims about
- * the CI job. `actor` and `package` are NULL if they were deleted. `names` has the names for
- * the IDs in `data`.
+ * the CI job. `names` has the names for the IDs in `data`.
  */
 #define ENTRY_COLUMNS                                                                      \
 	"at_ms AS \"@timestamp\", id::text AS _document_id, action, at_ms AS created_at, " \
 	"actor, actor_id, remote AS actor_ip, token_id, hint AS token_last_eight, "        \
 	"ROW(repository, claims::json) AS workflow, request_id, package, package_id, "     \
 	"detail::json AS data, coalesce(CASE WHEN action <> 'manifest.push' THEN "         \
-	"audit_detail_names(detail::jsonb, $1) END, '{}') AS names, "                      \
+	"audit_detail_names(detail::jsonb, id, $1) END, '{}') AS names, "                  \
+	"audit_variant(action, detail::jsonb, actor_id, namespace_id) AS variant, "        \
+	"repository IS NOT NULL AND token_of_codespace(token_id) AS codespace, "           \
 	"namespace, namespace_id, namespace_kind, go_on"
 
 /*
@@ -150,7 +151,7 @@ static int64_t id_or_nothing(int64_t id)
 
 int await_audit_login(struct metadb *db, const char *login, int64_t *id)
 {
-	int rc = await_db_int64(db, DB_READ("SELECT id FROM namespace_find($1)", login), id);
+	int rc = await_db_int64(db, DB_READ("SELECT audit_account($1)", login), id);
 
 	*id = id_or_nothing(rc < 0 ? 0 : *id);
 	return rc;

@@ -21,7 +21,7 @@ struct audit_query {
 	const char *tag; /* that was pushed, moved or deleted, also together with its version */
 	const int64_t *token; /* actions with one of these tokens; NULL: any */
 	size_t tokens;
-	const char *const *term; /* words and exclusions, for audit_search() */
+	const char *const *term; /* for audit_conditions() */
 	size_t terms;
 	int64_t since, until; /* Unix seconds, from `since` to before `until`; 0: no bound */
 	int64_t past;	/* only rows after this id in the page's order; 0: from the start */
@@ -48,7 +48,7 @@ int await_audit_has_request(struct metadb *db, int64_t actor_id,
 /* The ID of a row of an audit_list. */
 int64_t audit_id(const json_t *row);
 
-/* Turns names into ids: AUDIT_NOTHING for one that does not exist. */
+/* The account that has or last had a login: AUDIT_NOTHING if there is none. */
 int await_audit_login(struct metadb *db, const char *login, int64_t *id) MUST_CHECK;
 /*
  * Finds tokens by their last eight characters or by their hash (the other one is NULL), also

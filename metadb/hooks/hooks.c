@@ -90,10 +90,14 @@ int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id)
 	return await_db_exec(db, DB_WRITE("SELECT hook_delete(" ACTOR_SQL ", $5)", who, id));
 }
 
-int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, const char *url)
+int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, const char *url,
+		    bool audited)
 {
-	return await_db_exec(
-		db, DB_WRITE("SELECT hook_ping($1, $2, $3)", id, url, who->account_id));
+	return await_db_exec(db,
+			     DB_WRITE("SELECT hook_ping(h.id, $6, $1), CASE WHEN $7 THEN "
+				      "hook_record(" ACTOR_SQL ", 'hook.ping', h, '{}') END "
+				      "FROM hook h WHERE h.id = $5",
+				      who, id, url, audited));
 }
 
 int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
@@ -122,10 +126,12 @@ int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t 
 			     json);
 }
 
-int await_hook_redeliver(struct metadb *db, int64_t id, int64_t delivery)
+int await_hook_redeliver(struct metadb *db, const struct actor *who, int64_t id,
+			 int64_t delivery)
 {
-	return await_db_yes(db, DB_WRITE("SELECT hook_redeliver($1, $2)", id, delivery),
-			    ERR_NOT_FOUND);
+	return await_db_yes(
+		db, DB_WRITE("SELECT hook_redeliver(" ACTOR_SQL ", $5, $6)", who, id, delivery),
+		ERR_NOT_FOUND);
 }
 
 int await_hooks_read(struct metadb *db)

@@ -47,8 +47,9 @@ int await_hook_set(struct metadb *db, struct arena *a, const struct actor *who,
 		   const struct hook_place *at, const json_t *hook, const char *secret,
 		   int64_t *id) MUST_CHECK;
 int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id) MUST_CHECK;
-int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id,
-		    const char *url) MUST_CHECK;
+/* The ping that follows a webhook's creation is not `audited`. */
+int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, const char *url,
+		    bool audited) MUST_CHECK;
 
 /* Returns the deliveries with IDs (`_id`) below `before`, newest first. */
 int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
@@ -58,7 +59,8 @@ int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_
  */
 int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t delivery,
 			const struct actor *viewer, const char **json) MUST_CHECK;
-int await_hook_redeliver(struct metadb *db, int64_t id, int64_t delivery) MUST_CHECK;
+int await_hook_redeliver(struct metadb *db, const struct actor *who, int64_t id,
+			 int64_t delivery) MUST_CHECK;
 
 /* The rest is for keepers. This is a message that is due for delivery. */
 struct hook_message {

@@ -37,6 +37,18 @@ FOR EACH ROW WHEN ((OLD.name, OLD.namespace_id, OLD.description, OLD.published_a
 		NEW.visibility))
 EXECUTE FUNCTION package_words();
 
+-- Former names, for the audit log.
+CREATE OR REPLACE TRIGGER name_ends AFTER UPDATE OF login ON account FOR EACH ROW
+WHEN (OLD.login <> NEW.login AND OLD.kind <> :ACCOUNT_ROBOT) EXECUTE FUNCTION name_ends('login');
+CREATE OR REPLACE TRIGGER name_ends AFTER UPDATE OF name, namespace_id ON package FOR EACH ROW
+WHEN ((OLD.name, OLD.namespace_id) <> (NEW.name, NEW.namespace_id)) EXECUTE FUNCTION name_ends('name', 'namespace_id');
+CREATE OR REPLACE TRIGGER name_ends AFTER UPDATE OF name, owner_id ON repository FOR EACH ROW
+WHEN ((OLD.name, OLD.owner_id) <> (NEW.name, NEW.owner_id)) EXECUTE FUNCTION name_ends('name', 'owner_id');
+CREATE OR REPLACE TRIGGER name_ends AFTER UPDATE OF name OR DELETE ON team FOR EACH ROW
+EXECUTE FUNCTION name_ends('name', 'organization_id');
+CREATE OR REPLACE TRIGGER name_ends AFTER UPDATE OF url OR DELETE ON issuer FOR EACH ROW
+EXECUTE FUNCTION name_ends('url');
+
 -- Links of packages to repositories.
 CREATE OR REPLACE TRIGGER package_link_new BEFORE INSERT ON package
 FOR EACH ROW WHEN (NEW.repository_id IS NOT NULL AND current_setting('search_path') <> '')

@@ -330,8 +330,8 @@ H_TEST(ping_detects_a_recovered_receiver)
 	await_respond(&m, 0);
 	assert_false(await_next(a, &m));
 	await_h_sql("UPDATE hook SET active = false");
-	assert_int_equal(await_hook_ping(h_db, &owner, m.hook_id, "https://registry.test/1"),
-			 0);
+	assert_int_equal(
+		await_hook_ping(h_db, &owner, m.hook_id, "https://registry.test/1", false), 0);
 	assert_true(await_next(a, &m));
 	assert_string_equal(m.event, "ping");
 	await_h_sql("UPDATE hook SET active = true");
@@ -646,7 +646,7 @@ H_TEST(heartbeat_requires_a_healthy_original)
 	await_respond(&m, 503);
 	await_h_sql("UPDATE hook SET database_identity = 'the original'");
 	await_heartbeat(a, "warning", "answer ~ 'restored'");
-	assert_int_equal(await_hook_ping(h_db, &owner, m.hook_id, "url"), 0);
+	assert_int_equal(await_hook_ping(h_db, &owner, m.hook_id, "url", false), 0);
 	assert_true(await_next(a, &m));
 	await_respond(&m, 200);
 	await_heartbeat(a, "warning", "next_at IS NOT NULL");

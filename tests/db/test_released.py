@@ -384,6 +384,35 @@ class Released(unittest.TestCase):
             LEFT JOIN former_identity ON account_id = id WHERE login IN ('leaver', 'bystander') ORDER BY 1
             """), ["bystander|||active", "leaver|https://id.example|old|public"])
 
+    def test_former_names_and_codespaces_come_from_the_audit_log(self):
+        released("names", RELEASED[-1])
+        sql("names", """
+            INSERT INTO account (id, kind, login, organization_id) OVERRIDING SYSTEM VALUE
+            VALUES (-1, 2, 'third', NULL), (-2, 3, 'third+ci', -1), (-3, 2, 'heir', NULL);
+            INSERT INTO package (id, namespace_id, name, publisher_id) OVERRIDING SYSTEM VALUE VALUES (-1, -3, 'c', -3);
+            INSERT INTO repository (id, owner_id, name) OVERRIDING SYSTEM VALUE VALUES (-1, -1, 'later');
+            INSERT INTO audit (action, actor_id, namespace_id, package_id, detail) VALUES
+                ('package.link', -2, -1, -1, '{"repository": -1, "team": -1, "issuer": -1}'),
+                ('org.rename', NULL, -1, NULL, '{"from": "first", "to": "second"}'),
+                ('package.rename', NULL, -1, -1, '{"before": "a", "name": "b"}'),
+                ('repo.rename', NULL, -1, NULL, '{"repository": -1, "before": "early", "name": "later"}'),
+                ('package.link', -2, -1, -1, '{"repository": -1}'),
+                ('org.rename', NULL, -1, NULL, '{"from": "second", "to": "third"}'),
+                ('team.delete', NULL, -1, NULL, '{"team": -1, "slug": "crew"}'),
+                ('issuer.delete', NULL, NULL, NULL, '{"issuer": -1, "url": "https://id.example"}'),
+                ('package.transfer', NULL, -1, -1, '{"name": "b", "from": -1, "to": -3}');
+            SELECT token_record(NULL, -1, jsonb_build_object('token', -kind, 'kind', kind))
+            FROM generate_series(3, 4) kind;
+            INSERT INTO pull_record SELECT -1, -3, -1, -1, -kind, 1, 0, now(), now(), now(), false, 'd', kind, NULL,
+                NULL, '::1' FROM generate_series(3, 4) kind""")
+        migrate("names")
+        self.assertEqual(sql("names", """
+            SELECT actor, namespace, package, audit_detail_names(detail::jsonb, id, NULL) FROM audit_search(
+                jsonb_populate_record(NULL::audit_wish, '{"actor_id": -2}'), '{}', 9, 9999, 99) WHERE id > 0"""), [
+            'second+ci|second|b|{"repository": "second/later"}',
+            'first+ci|first|a|{"team": "crew", "issuer": "https://id.example", "repository": "first/early"}'])
+        self.assertEqual(sql("names", "SELECT token_id FROM pull_record WHERE codespace"), ["-4"])
+
     @pytest.mark.large
     def test_password_links_get_their_creator_from_the_audit_log(self):
         """266 has a link from account 1. 265 has set a password since, 143 was promoted, and 1 has no audit row."""

@@ -21,6 +21,14 @@ static const char *as_time(const json_t *ms)
 	return format_time((time_t)(json_integer_value(ms) / 1000));
 }
 
+static bool is_duration(const char *key, const json_t *value)
+{
+	return json_is_integer(value) &&
+	       strstr(" delay interval max_age max_sign_in_age max_token_lifetime renewal_limit "
+		      "seconds sync_interval ",
+		      format(" %s ", key)) != NULL;
+}
+
 /* The entry's `data` as KEY=VALUE pairs, with names in place of IDs. */
 static const char *as_details(const json_t *entry)
 {
@@ -31,7 +39,8 @@ static const char *as_details(const json_t *entry)
 		const json_t *name = equal(key, "team")
 					     ? member(entry, "data.slug")
 					     : json_object_get(member(entry, "names"), key);
-		const char *shown = equal(key, "digest") ? as_short_digest(value)
+		const char *shown = equal(key, "digest")      ? as_short_digest(value)
+				    : is_duration(key, value) ? as_duration(value)
 				    : json_is_object(value)
 					    ? as_json(value)
 					    : as_text(name != NULL ? name : value);

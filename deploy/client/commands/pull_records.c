@@ -8,6 +8,10 @@
 
 static const char *as_client(const json_t *record)
 {
+	if (json_is_true(member(record, "codespace")))
+		return format("codespace of %s (%s)",
+			      or_else(string_at(record, "repository"), "(hidden)"),
+			      text_at(record, "account.login"));
 	if (string_at(record, "repository") != NULL)
 		return format("workflow of %s", text_at(record, "repository"));
 	if (json_is_true(member(record, "redacted")) &&

@@ -359,12 +359,13 @@ static bool has_ping(const struct subject *s)
 	return strcmp(row_text(json_object_get(s->hook, "config"), "format"), "harbor") != 0;
 }
 
-static int await_send_ping(struct request *rq, const struct subject *s)
+static int await_send_ping(struct request *rq, const struct subject *s, bool audited)
 {
 	struct actor who = auth_actor(rq);
 
 	return await_hook_ping(rq->worker->metadb, &who, s->id,
-			       arena_printf(rq->arena, "%s/%lld", s->base, (long long)s->id));
+			       arena_printf(rq->arena, "%s/%lld", s->base, (long long)s->id),
+			       audited);
 }
 
 int api_hooks_post(struct request *rq)
@@ -383,7 +384,7 @@ int api_hooks_post(struct request *rq)
 	if (status != 0)
 		return status;
 	task_caller()->guard = NULL; /* the ping belongs to the change that was just made */
-	rc = has_ping(&s) ? await_send_ping(rq, &s) : 0;
+	rc = has_ping(&s) ? await_send_ping(rq, &s, false) : 0;
 	if (rc < 0)
 		return reply_failure(rq, rc, "sending a ping to a webhook");
 	reply_header(rq, "Location", "%s/%lld", s.base, (long long)s.id);
@@ -474,7 +475,7 @@ int api_hook_ping(struct request *rq)
 				       "[hook_has_no_ping] the Harbor format has no ping "
 				       "event, and receivers reject unknown events; to test "
 				       "the webhook, push an image or redeliver an event");
-	rc = await_send_ping(rq, &s);
+	rc = await_send_ping(rq, &s, true);
 	return rc < 0 ? reply_failure(rq, rc, "sending a ping to a webhook") : reply(rq, 204);
 }
 
@@ -528,12 +529,13 @@ int api_hook_delivery(struct request *rq)
 
 int api_hook_attempt(struct request *rq)
 {
+	struct actor who = auth_actor(rq);
 	struct subject s;
 	int rc, status = await_find_enabled_hook(rq, &s);
 
 	if (status != 0)
 		return status;
-	rc = await_hook_redeliver(rq->worker->metadb, s.id, delivery_id(rq));
+	rc = await_hook_redeliver(rq->worker->metadb, &who, s.id, delivery_id(rq));
 	return rc < 0 ? api_failure(rq, rc, "redelivering a webhook event")
 		      : api_json_reply(rq, 202, json_object());
 }

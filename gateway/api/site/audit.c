@@ -19,6 +19,7 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
+#include "gateway/web/asset.h"
 #include "metadb/accounts/audit_log.h"
 
 #define LINES	   "application/x-ndjson"
@@ -142,28 +143,54 @@ static const char *name_within(const struct place *at, const char *text)
 
 /*
  * In the log of everything, a package or repository needs its namespace, either before its
- * name or as org:.
+ * name or as org:. That may be a former name.
  */
 static int await_place(struct request *rq, const struct audit_phrase *p, struct place *at,
 		       struct view *v)
 {
 	const char *named = p->package != NULL ? p->package : p->repository;
 	const char *login = p->org;
+	int64_t id;
 	int rc;
 
-	if (at->namespace_id != 0) {
-		if (login != NULL &&
-		    strcmp(login_fold(rq->arena, login, strlen(login)), at->namespace) != 0)
-			v->nothing = true;
-		return 0;
-	}
 	if (login == NULL && named != NULL)
 		login = arena_memdup(rq->arena, named, strcspn(named, "/"));
 	if (login == NULL)
 		return 0;
-	at->namespace = login_fold(rq->arena, login, strlen(login));
-	rc = await_audit_login(rq->worker->metadb, at->namespace, &at->namespace_id);
-	return rc < 0 ? reply_failure(rq, rc, "looking up a namespace") : 0;
+	login = login_fold(rq->arena, login, strlen(login));
+	rc = await_audit_login(rq->worker->metadb, login, &id);
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up a namespace");
+	if (at->namespace_id == 0 || at->namespace_id == id)
+		*at = (struct place){at->path, id, login};
+	else if (p->org != NULL)
+		v->nothing = true;
+	return 0;
+}
+
+/* Words also match the web UI's sentences. Only a phrase beyond ASCII needs the Chinese ones.
+ */
+static void set_terms(struct arena *a, const struct audit_phrase *p, struct audit_query *q)
+{
+	const char **term = arena_alloc(a, (p->terms + 3) * sizeof(*term));
+	bool words = false, chinese = false;
+
+	for (q->terms = 0; q->terms < p->terms; q->terms++) {
+		const char *at = term[q->terms] = p->term[q->terms];
+
+		words |= strncmp(at + (*at == '-'), "word:", 5) == 0;
+		for (; *at != '\0'; at++)
+			chinese |= (unsigned char)*at >= 0x80;
+	}
+	if (p->actor != NULL)
+		term[q->terms++] = arena_printf(a, "actor:%s", p->actor);
+	if (words)
+		term[q->terms++] = arena_printf(
+			a, "texts:%s", web_asset_find(web_assets, "audit.en.json")->plain);
+	if (words && chinese)
+		term[q->terms++] = arena_printf(
+			a, "texts:%s", web_asset_find(web_assets, "audit.zh.json")->plain);
+	q->term = term;
 }
 
 static int await_phrase(struct request *rq, struct place *at, struct view *v)
@@ -183,13 +210,9 @@ static int await_phrase(struct request *rq, struct place *at, struct view *v)
 	v->q.since = p.since;
 	v->q.until = p.until;
 	v->q.tag = p.tag;
-	v->q.terms = p.terms;
-	v->q.term = memcpy(arena_alloc(rq->arena, sizeof(p.term)), p.term, sizeof(p.term));
+	set_terms(rq->arena, &p, &v->q);
 	rc = 0;
-	if (p.actor != NULL)
-		rc = await_audit_login(db, login_fold(rq->arena, p.actor, strlen(p.actor)),
-				       &v->q.actor_id);
-	if (rc == 0 && (p.package != NULL || p.repository != NULL))
+	if (p.package != NULL || p.repository != NULL)
 		rc = await_audit_names(db, rq->arena, at->namespace_id,
 				       p.package == NULL ? NULL : name_within(at, p.package),
 				       p.repository == NULL ? NULL

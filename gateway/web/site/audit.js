@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {accountAddress, ago, api, choice, el, icon, list, pager, showToast, size, table, whileBusy} from "./core.js";
+import {accountAddress, ago, api, choice, el, icon, list, pager, showToast, size, spellDuration, table, whileBusy} from "./core.js";
 import {log} from "../text/audit";
 
 const asked = new URLSearchParams(location.search);
@@ -19,7 +19,7 @@ function valuesOf({action, data, names, org, user, package: name}) {
 	if (/\P{ASCII}/u.test(names?.team ?? "")) values.team = names?.team;
 	for (const key of ["account", "robot", "repository", "issuer", "from", "to"])
 		if (typeof values[key] === "number") values[key] = names?.[key];
-	values.from ??= data.former_owner; // a deleted account has no entry in `names`
+	if (typeof data.seconds === "number") values.seconds = spellDuration(data.seconds);
 	for (const key of ["role", "visibility"]) values[key] = log.values[values[key]] ?? values[key];
 	if (action === "group_mapping.set" && data.role === "admin") values.role = log.values.owner ?? "owner";
 	name ??= action.startsWith("package.") ? values.name : null;
@@ -32,26 +32,14 @@ function valuesOf({action, data, names, org, user, package: name}) {
 	return values;
 }
 
-/** Distinguishes events that share an action. "off" means removed or turned off. @param {Api.AuditEntry} entry */
-function variantOf({action, data, actor_id, user}) {
-	if (action === "user.sign_in_failed" && !user) return "anonymous";
-	if (action.startsWith("remote.")) return data.mode;
-	if (action === "group_mapping.set" && data.team) return "team";
-	if (data.remote_id) return "remote";
-	if (data.retagged) return "retag";
-	if (data.known) return "known";
-	if (action === "org.member_set" && data.role === "none" && data.account === actor_id) return "left";
-	return data.role === "none" || data.inherits === false || data.enabled === false || data.mode === "off" ? "off" : "";
-}
-
 /**
  * The key of a sentence is the action, or the part after the dot if several categories share it. A key with the
- * entry's variant takes precedence.
+ * entry's variant takes precedence. For searches, audit_sentence() builds the same text in the database.
  * @param {Api.AuditEntry} entry
  */
 function sentence(entry) {
 	const {action} = entry,
-		keys = [action, action.split(".")[1]].flatMap(key => [`${key}:${variantOf(entry)}`, key]),
+		keys = [action, action.split(".")[1]].flatMap(key => [`${key}:${entry.variant}`, key]),
 		template = keys.map(key => log.sentences[key]).find(Boolean) ?? log.other,
 		values = valuesOf(entry);
 	const bold = (/** @type {any} */ value) => el("strong", null, el("bdi", null, [value].flat().join(", ")));
@@ -70,11 +58,17 @@ function pageOf({org, user}, key, name) {
 }
 
 const VISIBILITIES = ["private", "internal", "public"];
+const DURATIONS = [
+	"delay", "interval", "max_age", "max_sign_in_age", "max_token_lifetime", "renewal_limit", "seconds", "sync_interval",
+];
 
 /** Converts the fields that are stored as numbers. @type {Record<string, (value: number) => string | string[]>} */
 const NUMBERS = {
 	size,
 	warn_size: size,
+	used_size: size,
+	max_size: size,
+	...Object.fromEntries(DURATIONS.map(key => [key, spellDuration])),
 	base_role: role => ["none", "read", "triage", "write", "maintain", "admin"][role],
 	creators: who => ["owner", "member"][who],
 	default_visibility: visibility => VISIBILITIES[visibility],
@@ -121,7 +115,7 @@ function details(entry) {
 		[log.who, search("actor", actor)],
 		[log.address, actor_ip],
 		[log.token, search("token_last_eight", token_last_eight)],
-		[log.workflow, workflow?.repository],
+		[entry.codespace ? log.codespace : log.workflow, workflow?.repository],
 		[log.request, request_id],
 	];
 	return el("dl", {class: "config"}, facts.map(([name, value]) => value && [el("dt", null, name), el("dd", null, value)]));

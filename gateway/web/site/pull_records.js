@@ -18,7 +18,7 @@ const columns = {
 	...columnsOf(["repository", "subject", "token_id", "token_last_eight", "merged", "redacted", "last_address"]),
 	...columnsOf(["first_at", "last_at", "pull_count", "check_count", "covered_since", "covered_until"]),
 	owner_deleted: (/** @type {Row} */ row) => row.owner?.deleted,
-	...columnsOf(["blob", "warnings"]),
+	...columnsOf(["blob", "warnings", "codespace"]),
 };
 const totalColumns = {
 	...columnsOf(["login", "deleted"], row => row.account),
@@ -54,13 +54,16 @@ function recordRow(one) {
 	const cell = (/** @type {string} */ label, /** @type {any[]} */ ...content) =>
 		el("td", {class: "wraps", "data-label": label}, ...content);
 	const repository = one.repository ?? (one.redacted && one.last_address ? texts.hidden : null);
-	const name = repository ? texts.workflow(repository) : (one.account?.login ?? texts.anonymous);
+	const name = repository
+		? (one.codespace ? texts.codespace : texts.workflow)(repository)
+		: (one.account?.login ?? texts.anonymous);
 	const token = one.token_last_eight && texts.token(one.token_last_eight);
 	return el(
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wraps"}, el("strong", null, name), " ", one.account?.deleted && badge(texts.deleted, ""),
-			detail(one.subject), detail(one.merged ? texts.merged : token), detail(one.redacted && texts.redacted)),
+			detail(one.codespace ? one.account?.login : one.subject), detail(one.merged ? texts.merged : token),
+			detail(one.redacted && texts.redacted)),
 		one.digest === undefined ? cell(texts.records, count(one.record_count)) : [
 			cell(texts.image, one.package, " ", one.tag && chip(one.tag), " ",
 				one.owner?.deleted && badge(texts.deletedOwner, ""), one.blob && badge(texts.layer, ""),

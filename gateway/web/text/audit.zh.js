@@ -1,4 +1,4 @@
-// The Chinese texts of site/audit.js. Chat messages use those in the JSON file too.
+// The Chinese texts of site/audit.js. Chat messages and the search use those in the JSON file too.
 import {words} from "./grammar";
 import shared from "./audit.zh.json";
 
@@ -20,7 +20,8 @@ export const log = {
 		owner: "所有者", package: "软件包", account: "账户", team: "团队", repository: "代码仓库", robot: "机器人", issuer: "身份提供商", role: "角色",
 		name: "名称", login: "用户名", visibility: "可见性", digest: "摘要", tag: "标签", tags: "标签", size: "大小", warn_size: "警告阈值",
 		versions: "版本数", mode: "模式", url: "URL", fixed_tags: "不可变标签", from: "从", to: "到",
-		former_owner: "原所有者", unblocked: "解除封禁",
+		former_owner: "原所有者", unblocked: "解除封禁", hook: "Webhook", url_name: "URL 名称", changed: "更改项", rule: "规则",
+		delay: "延迟", seconds: "时长",
 	}),
 	none: "无",
 	nothingYet: "已搜索的记录中没有匹配项。请点击“下一页”继续搜索更早的记录。",
@@ -32,15 +33,16 @@ export const log = {
 	address: "IP 地址",
 	token: "令牌",
 	workflow: "工作流",
+	codespace: "Codespace",
 	request: "请求 ID",
 	what: "操作",
 	itself: shared.itself,
 	unknown: "（已删除或不可见）",
-	team: (/** @type {string} */ name) => `团队“${name}”`,
+	team: (/** @type {string} */ name) => shared.team.replace("{team}", () => name),
 	account: (/** @type {string} */ login) => ` ${login} `,
 	other: "执行了 {action}",
 	nothing: "没有符合条件的记录。",
-	values: words({read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理", member: "成员", maintainer: "维护者", owner: "所有者", auditor: "审计员", site_admin: "站点管理员", private: "私有", internal: "内部", public: "公开"}),
+	values: words(shared.values),
 	// Each sentence follows the actor's name. site/audit.js explains the keys and fills in the braces.
 	sentences: words(shared.sentences),
 };

@@ -35,6 +35,7 @@ export const texts = {
 	merged: "Several tokens or addresses",
 	redacted: "Ask a site administrator for details",
 	workflow: (/** @type {string} */ name) => `Workflow of ${name}`,
+	codespace: (/** @type {string} */ name) => `Codespace of ${name}`,
 	token: (/** @type {string} */ end) => `Token …${end}`,
 	checks: (/** @type {string} */ n) => `Checks without a download: ${n}`,
 	found: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>

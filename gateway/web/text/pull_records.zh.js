@@ -34,6 +34,7 @@ export const texts = {
 	merged: "多个令牌或地址",
 	redacted: "详情请咨询站点管理员",
 	workflow: (/** @type {string} */ name) => `${name} 的工作流`,
+	codespace: (/** @type {string} */ name) => `${name} 的 Codespace`,
 	token: (/** @type {string} */ end) => `令牌 …${end}`,
 	checks: (/** @type {string} */ n) => `仅检查未下载：${n}`,
 	found: (/** @type {number} */ n, /** @type {boolean} */ orMore) =>

@@ -29,6 +29,18 @@ CREATE INDEX audit_removals ON audit USING gin ((coalesce(detail -> 'tags', deta
 	|| (detail -> 'digest') || package_id::text::jsonb) jsonb_path_ops) WITH (fastupdate = off)
 	WHERE action IN ('manifest.delete', 'manifest.defer', 'tag.delete');
 
+-- The former names of the objects to which events refer by ID. A rename, transfer or deletion writes one row, so events
+-- need no copies of names. A robot's login follows from that of its organization.
+CREATE TABLE name_history (
+	kind text COLLATE "C" NOT NULL,	-- the object's table: account, package, repository, team or issuer
+	object_id bigint NOT NULL,
+	until_id bigint NOT NULL,	-- the name applies to the events below this ID
+	owner_id bigint NOT NULL,	-- 0 for accounts and issuers
+	name text COLLATE "C" NOT NULL,
+	PRIMARY KEY (kind, object_id, until_id)
+) WITH (autovacuum_vacuum_scale_factor = 0.02);
+CREATE INDEX name_history_name ON name_history (owner_id, lower(name));
+
 -- Holds the rows that release 0.1.0 wrote. Never read.
 CREATE TABLE event (
 	id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,

@@ -21,6 +21,7 @@ CREATE TABLE pull_record (
 	address text NOT NULL,
 	tag text,
 	blob boolean NOT NULL DEFAULT false,	-- the digest is that of a layer or config
+	codespace boolean NOT NULL DEFAULT false,
 	PRIMARY KEY (package_id, digest, client)
 ) WITH (fillfactor = 80, autovacuum_vacuum_scale_factor = 0.02, autovacuum_analyze_scale_factor = 0.02);
 CREATE INDEX pull_record_old ON pull_record (day);

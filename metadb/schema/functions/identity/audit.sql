@@ -3,6 +3,8 @@
 -- A query scans one index (by package, by namespace, by actor, or the whole log) in ID order from the start of the
 -- page. It skips rows that fail the other conditions, but at most `within` rows per page. The page is then short or
 -- empty, and returns the position at which to continue.
+--
+-- Events store IDs. They are shown and searched with the names that applied at the time, which name_history keeps.
 
 -- Masks the tokens in the user text of an event's detail. Requiring a capital letter spares names such as ph_ followed
 -- by a commit hash.
@@ -23,6 +25,17 @@ BEGIN
 			   remote, detail)
 	VALUES (what, who.account_id, who.token_id, in_namespace, in_package, who.request_id,
 		who.remote, audit_masked(how));
+END $$;
+
+-- Keeps the name that a row had until now. The arguments are the columns of its name and of its owner.
+CREATE OR REPLACE FUNCTION name_ends() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+DECLARE
+	was jsonb := to_jsonb(OLD);
+BEGIN
+	INSERT INTO name_history (kind, object_id, until_id, owner_id, name)
+	VALUES (TG_TABLE_NAME, OLD.id, nextval('audit_id_seq'), coalesce((was ->> TG_ARGV[1])::bigint, 0),
+		was ->> TG_ARGV[0]);
+	RETURN NULL;
 END $$;
 
 -- Deletes events that are older than `kept` days, among the first `most` rows with IDs above `past`. A pass starts at 0
@@ -47,6 +60,7 @@ BEGIN
 		array_agg((o.detail ->> 'token')::bigint) FILTER (WHERE o.action = 'token.create')
 	INTO gone, upto, tokens FROM old o;
 	DELETE FROM token_made WHERE token_id = ANY (tokens);
+	DELETE FROM name_history WHERE until_id <= upto AND gone < most AND upto > 0;	-- at the end of a pass
 END $$;
 
 -- Finds the first ID at or after this time by binary search. IDs are in time order except among concurrent
@@ -71,15 +85,34 @@ BEGIN
 	RETURN coalesce(low, 1);
 END $$;
 
--- Resolves the names in a search phrase to the newest package and repository with that name, including deleted ones.
+-- The accounts that have or had a login, including deleted ones.
+CREATE OR REPLACE FUNCTION audit_accounts(p_login text) RETURNS bigint[] LANGUAGE sql STABLE AS $$
+	SELECT ARRAY(SELECT unnest(accounts_ever_named(p_login))
+		UNION SELECT a.id FROM name_history h JOIN account a ON h.object_id IN (a.id, a.organization_id)
+		WHERE h.kind = 'account' AND h.owner_id = 0 AND lower(h.name) = split_part(p_login, '+', 1)
+		AND h.name || substr(a.login, strpos(a.login || '+', '+')) = p_login)
+$$;
+
+-- The account that has a login, or else the newest one that had it.
+CREATE OR REPLACE FUNCTION audit_account(p_login text) RETURNS bigint LANGUAGE sql STABLE AS $$
+	SELECT coalesce((namespace_find(p_login)).id, (SELECT max(id) FROM unnest(audit_accounts(p_login)) id))
+$$;
+
+-- Resolves the names in a search phrase to the newest package and repository with that name, including deleted ones,
+-- or else to the last that had it.
 CREATE OR REPLACE FUNCTION audit_named(in_namespace bigint, its_package text, its_repository text,
 	OUT package_id bigint, OUT repository_id bigint)
 LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
-	package_id := (SELECT p.id FROM package p
-		WHERE p.namespace_id = in_namespace AND p.name = its_package ORDER BY p.id DESC LIMIT 1);
-	repository_id := (SELECT r.id FROM repository r WHERE r.owner_id = in_namespace
-		AND r.key = lower(its_repository COLLATE "C") ORDER BY r.id DESC LIMIT 1);
+	SELECT (max(ARRAY[h.until_id, h.object_id]) FILTER (WHERE h.kind = 'package' AND h.name = its_package))[2],
+		(max(ARRAY[h.until_id, h.object_id]) FILTER (WHERE h.kind = 'repository'
+			AND lower(h.name) = lower(its_repository)))[2]
+	INTO package_id, repository_id FROM name_history h
+	WHERE h.owner_id = in_namespace AND lower(h.name) IN (its_package, lower(its_repository));
+	package_id := coalesce((SELECT p.id FROM package p
+		WHERE p.namespace_id = in_namespace AND p.name = its_package ORDER BY p.id DESC LIMIT 1), package_id);
+	repository_id := coalesce((SELECT r.id FROM repository r WHERE r.owner_id = in_namespace
+		AND r.key = lower(its_repository COLLATE "C") ORDER BY r.id DESC LIMIT 1), repository_id);
 END $$;
 
 -- Builds a query's conditions on audit `a` as SQL text: `walk` for the index scan, and `also` for the filter.
@@ -115,20 +148,45 @@ BEGIN
 			format('(a.detail -> ''tags'' ? %1$L OR a.detail ->> ''tag'' = %1$L)', q.tag) END);
 END $$;
 
--- The name of a package in the log of a namespace (NULL: of the site). A former owner sees the name that the package
--- had when it was transferred, because later names may be private.
-CREATE OR REPLACE FUNCTION audit_package_name(p_package bigint, p_namespace bigint)
-RETURNS text LANGUAGE plpgsql STABLE AS $$
+-- The login that an account had at an event.
+CREATE OR REPLACE FUNCTION audit_login(p_id bigint, p_event bigint) RETURNS text LANGUAGE plpgsql STABLE STRICT AS $$
 BEGIN
-	RETURN (SELECT CASE WHEN p.namespace_id <> p_namespace THEN (SELECT a.detail ->> 'name' FROM audit a
-			WHERE a.package_id = p_package AND a.namespace_id = p_namespace
-			AND a.action = 'package.transfer' ORDER BY a.id DESC LIMIT 1) ELSE p.name END
-		FROM package p WHERE p.id = p_package);
+	RETURN (SELECT coalesce((SELECT h.name || substr(a.login, strpos(a.login || '+', '+')) FROM name_history h
+			WHERE h.kind = 'account' AND h.object_id = coalesce(a.organization_id, a.id)
+			AND h.until_id > p_event ORDER BY h.until_id LIMIT 1), a.login)
+		FROM account a WHERE a.id = p_id);
 END $$;
 
--- The names for the IDs in an entry's details, as they appear in the log of a namespace (NULL: of the site). Any
--- signed-in user can look up users and organizations. Non-public repositories are named only to their owner.
-CREATE OR REPLACE FUNCTION audit_detail_names(p_detail jsonb, p_namespace bigint)
+-- The name that a package, repository (OWNER/NAME), team or issuer had at an event. If p_owner is given and did not own
+-- it then, this is the last name that it had there, because later names may be private.
+CREATE OR REPLACE FUNCTION audit_name(p_kind text, p_id bigint, p_event bigint, p_owner bigint)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	owner bigint;
+	result text;
+BEGIN
+	SELECT h.owner_id, h.name INTO owner, result FROM name_history h
+	WHERE h.kind = p_kind AND h.object_id = p_id AND h.until_id > p_event ORDER BY h.until_id LIMIT 1;
+	IF NOT FOUND THEN
+		CASE p_kind
+		WHEN 'package' THEN SELECT p.namespace_id, p.name INTO owner, result FROM package p WHERE p.id = p_id;
+		WHEN 'repository' THEN SELECT r.owner_id, r.name INTO owner, result FROM repository r WHERE r.id = p_id;
+		WHEN 'team' THEN SELECT t.organization_id, t.name INTO owner, result FROM team t WHERE t.id = p_id;
+		ELSE SELECT 0, i.url INTO owner, result FROM issuer i WHERE i.id = p_id;
+		END CASE;
+	END IF;
+	IF result IS NULL OR owner <> p_owner THEN
+		SELECT h.owner_id, h.name INTO owner, result FROM name_history h
+		WHERE h.kind = p_kind AND h.object_id = p_id AND h.until_id <= p_event
+		AND h.owner_id = coalesce(p_owner, h.owner_id) ORDER BY h.until_id DESC LIMIT 1;
+	END IF;
+	RETURN CASE p_kind WHEN 'repository' THEN audit_login(owner, p_event) || '/' ELSE '' END || result;
+END $$;
+
+-- The names for the IDs in an event's details, as they appear in the log of a namespace (NULL: of the site). Any
+-- signed-in user can look up users and organizations. Another owner's repository is named only while it is public, and
+-- by its present name.
+CREATE OR REPLACE FUNCTION audit_detail_names(p_detail jsonb, p_event bigint, p_namespace bigint)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	names jsonb := '{}';
@@ -138,17 +196,54 @@ BEGIN
 	FOREACH field IN ARRAY '{account,robot,from,to,repository,issuer,team}'::text[] LOOP
 		CONTINUE WHEN jsonb_typeof(p_detail -> field) IS DISTINCT FROM 'number';
 		wanted := p_detail ->> field;
-		names := names || jsonb_build_object(field, CASE field
-			WHEN 'repository' THEN (SELECT o.login || '/' || r.name FROM repository r
-				JOIN account o ON o.id = r.owner_id WHERE r.id = wanted
-				AND (r.owner_id = coalesce(p_namespace, r.owner_id)
-				     OR r.visibility = :VISIBILITY_PUBLIC AND r.deleted_at IS NULL))
-			WHEN 'team' THEN (SELECT t.name FROM team t WHERE t.id = wanted
-				AND t.organization_id = coalesce(p_namespace, t.organization_id))
-			WHEN 'issuer' THEN (SELECT i.url FROM issuer i WHERE i.id = wanted AND p_namespace IS NULL)
-			ELSE (SELECT a.login FROM account a WHERE a.id = wanted AND a.deleted_at IS NULL) END);
+		names := names || jsonb_build_object(field, CASE
+			WHEN field = 'repository' THEN coalesce(audit_name(field, wanted, p_event, p_namespace),
+				(SELECT o.login || '/' || r.name FROM repository r JOIN account o ON o.id = r.owner_id
+				WHERE r.id = wanted AND (r.owner_id = p_namespace
+					OR r.visibility = :VISIBILITY_PUBLIC AND r.deleted_at IS NULL)))
+			WHEN field IN ('team', 'issuer') THEN audit_name(field, wanted, p_event, p_namespace)
+			ELSE audit_login(wanted, p_event) END);
 	END LOOP;
 	RETURN jsonb_strip_nulls(names);
+END $$;
+
+-- Distinguishes events that share an action. 'off' means removed or turned off.
+CREATE OR REPLACE FUNCTION audit_variant(p_action text, p_detail jsonb, p_actor bigint, p_namespace bigint)
+RETURNS text LANGUAGE sql IMMUTABLE AS $$
+	SELECT CASE WHEN p_action = 'user.sign_in_failed' AND p_namespace IS NULL THEN 'anonymous'
+		WHEN p_action LIKE 'remote.%' THEN p_detail ->> 'mode'
+		WHEN p_action = 'group_mapping.set' AND p_detail ->> 'team' IS NOT NULL THEN 'team'
+		WHEN p_action LIKE 'token.%' AND p_detail -> 'kind' = (:TOKEN_CODESPACE)::text::jsonb THEN 'codespace'
+		WHEN p_detail ->> 'rule' IS NOT NULL THEN 'rule'
+		WHEN p_detail ? 'remote_id' THEN 'remote'
+		WHEN p_detail -> 'retagged' = 'true' THEN 'retag'
+		WHEN p_detail -> 'known' = 'true' THEN 'known'
+		WHEN p_action = 'org.member_set' AND p_detail ->> 'role' = 'none'
+			AND p_detail ->> 'account' = p_actor::text THEN 'left'
+		WHEN p_detail ->> 'role' = 'none' OR p_detail ->> 'mode' = 'off'
+			OR 'false' IN (p_detail -> 'inherits', p_detail -> 'enabled') THEN 'off' END
+$$;
+
+-- An event as the web UI displays it. p_texts is a file gateway/web/text/audit.LANGUAGE.json, and p_values has the
+-- event's details and names. See sentence() in gateway/web/site/audit.js.
+CREATE OR REPLACE FUNCTION audit_sentence(a audit, p_values jsonb, p_texts jsonb)
+RETURNS text LANGUAGE plpgsql IMMUTABLE STRICT AS $$
+DECLARE
+	variant text := ':' || audit_variant(a.action, a.detail, a.actor_id, a.namespace_id);
+	verb text := split_part(a.action, '.', 2);
+	sentences jsonb := p_texts -> 'sentences';
+	template text := coalesce(sentences ->> (a.action || variant), sentences ->> a.action,
+		sentences ->> (verb || variant), sentences ->> verb, '');
+	parts text[] := string_to_array(replace(replace(template, '{grantee}',
+		CASE WHEN a.detail ? 'slug' THEN p_texts ->> 'team' ELSE ' {account} ' END), '}', '{'), '{');
+BEGIN
+	FOR i IN 2 .. cardinality(parts) BY 2 LOOP
+		parts[i] := coalesce(CASE WHEN parts[i] IN ('role', 'visibility')
+			THEN p_texts -> 'values' ->> (p_values ->> parts[i]) END,
+			translate(p_values ->> parts[i], '[]"', ''));
+	END LOOP;
+	RETURN coalesce(p_values ->> 'actor', p_texts ->> 'itself') || ' '
+		|| replace(array_to_string(parts, ''), '  ', ' ');
 END $$;
 
 -- Folds a text and starts each of its words with a space, so that strpos() finds prefixes of words. In a script
@@ -165,18 +260,37 @@ BEGIN
 	RETURN regexp_replace(regexp_replace(words, ' ?' || single, ' \1', 'g'), single || '([^ ])', '\1 \2', 'g');
 END $$;
 
--- The words of an event: its action, names and string values, as far as the log of p_namespace shows them.
-CREATE OR REPLACE FUNCTION audit_event_words(a audit, p_namespace bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
+-- The words of an event, as far as the log of p_namespace shows them: its action, names and string values, its sentence
+-- in each language of the array p_texts, and with p_pairs its details as the client prints them.
+CREATE OR REPLACE FUNCTION audit_event_words(a audit, p_namespace bigint, p_texts jsonb, p_pairs boolean)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	actor text := audit_login(a.actor_id, a.id);
+	owner text := audit_login(a.namespace_id, a.id);
+	package text := CASE WHEN a.package_id IS NOT NULL
+		THEN owner || '/' || audit_name('package', a.package_id, a.id, a.namespace_id) END;
+	names jsonb := CASE a.action WHEN 'manifest.push' THEN '{}'
+		ELSE audit_detail_names(a.detail, a.id, p_namespace) END;
+	shown jsonb := a.detail || names || jsonb_strip_nulls(jsonb_build_object('team', a.detail -> 'slug'));
+	words text := audit_words(concat_ws(' ', a.action, actor, coalesce(package, owner), jsonb_path_query_array(
+		jsonb_build_array(a.detail, names), 'strict $.** ? (@.type() == "string")')) COLLATE "default");
 BEGIN
-	RETURN audit_words(concat_ws(' ', a.action, (SELECT l.login FROM account l WHERE l.id = a.actor_id),
-		(SELECT l.login FROM account l WHERE l.id = a.namespace_id),
-		CASE WHEN a.package_id IS NOT NULL THEN audit_package_name(a.package_id, p_namespace) END,
-		jsonb_path_query_array(jsonb_build_array(a.detail,
-			CASE WHEN a.action <> 'manifest.push' THEN audit_detail_names(a.detail, p_namespace) END),
-			'strict $.** ? (@.type() == "string")')) COLLATE "default");
+	IF p_pairs THEN
+		words := words || audit_words((SELECT concat(string_agg(d.key || '=' || translate(d.value, '[]" ', ''),
+			' ')) FROM jsonb_each_text(shown) d));
+	END IF;
+	shown := shown || jsonb_build_object('actor', actor, 'owner', owner, 'package', package,
+		'target', coalesce(package, owner), 'digest', left(a.detail ->> 'digest', 19),
+		'holder', coalesce(names ->> 'repository', names ->> 'account', owner),
+		'version', coalesce(nullif(a.detail ->> 'tags', '[]'), left(a.detail ->> 'digest', 19)));
+	FOR i IN 0 .. jsonb_array_length(p_texts) - 1 LOOP
+		words := words || audit_words(audit_sentence(a, shown, p_texts -> i) COLLATE "default");
+	END LOOP;
+	RETURN words;
 END $$;
 
--- Adds words and exclusions (see gateway/api/site/audit_phrase.h) to the conditions of audit_wanted(). Words are
+-- Adds terms (see gateway/api/site/audit_phrase.h) to the conditions of audit_wanted(). `actor:` matches the account of
+-- audit_account(), and others while they had that login. `texts:` adds a language for audit_sentence(). Words are
 -- expensive to match, so `slow` asks the caller to examine fewer rows.
 CREATE OR REPLACE FUNCTION audit_conditions(q audit_wish, p_terms text[], OUT walk text, OUT also text,
 	OUT slow boolean) LANGUAGE plpgsql STABLE AS $$
@@ -184,34 +298,46 @@ DECLARE
 	t record;
 	wanted text[] := '{}';
 	excluded text[] := '{}';
+	texts jsonb := '[]';
+	accounts bigint[];
+	filters text := '';
+	without_pushes boolean := false;
 BEGIN
-	SELECT * INTO walk, also FROM audit_wanted(q);
 	FOR t IN SELECT split_part(x, ':', 1) AS key, substr(x, strpos(x, ':') + 1) AS value FROM unnest(p_terms) x LOOP
 		CASE t.key
 		WHEN 'word' THEN
 			wanted := wanted || audit_words(t.value);
 		WHEN '-word' THEN
 			excluded := excluded || audit_words(t.value);
-		WHEN '-actor' THEN
-			also := concat_ws(' AND ', also,
-				'a.actor_id IS DISTINCT FROM ' || (namespace_find(lower(t.value))).id);
-		WHEN '-action' THEN
-			also := also || format(CASE WHEN t.value LIKE '%.' THEN ' AND NOT starts_with(a.action, %L)'
-				ELSE ' AND a.action <> %L' END, t.value);
-			-- The log and each namespace have an index without pushes.
-			IF t.value IN ('manifest.', 'manifest.push') AND q.package_id IS NULL
-				AND (q.actor_id IS NULL OR q.namespace_id IS NOT NULL AND q.tokens IS NULL)
-			THEN
-				walk := walk || format(' AND a.action <> %L', 'manifest.push');
+		WHEN 'texts' THEN
+			texts := texts || t.value::jsonb;
+		WHEN 'actor', '-actor' THEN
+			accounts := audit_accounts(lower(t.value));
+			filters := filters || format(' AND (a.actor_id = %L OR a.actor_id = ANY (%L::bigint[])'
+				' AND audit_login(a.actor_id, a.id) = %L) IS %s TRUE', audit_account(lower(t.value)),
+				accounts, lower(t.value), CASE t.key WHEN '-actor' THEN 'NOT' END);
+			IF t.key = 'actor' AND cardinality(accounts) <= 1 THEN
+				q.actor_id := coalesce(accounts[1], -1);
 			END IF;
+		WHEN '-action' THEN
+			filters := filters || format(CASE WHEN t.value LIKE '%.'
+				THEN ' AND NOT starts_with(a.action, %L)' ELSE ' AND a.action <> %L' END, t.value);
+			without_pushes := without_pushes OR t.value IN ('manifest.', 'manifest.push');
 		END CASE;
 	END LOOP;
+	SELECT w.walk, w.also || filters INTO walk, also FROM audit_wanted(q) w;
+	-- The log and each namespace have an index without pushes.
+	IF without_pushes AND q.package_id IS NULL
+		AND (q.actor_id IS NULL OR q.namespace_id IS NOT NULL AND q.tokens IS NULL)
+	THEN
+		walk := walk || format(' AND a.action <> %L', 'manifest.push');
+	END IF;
 	slow := wanted || excluded <> '{}';
 	IF slow THEN
 		also := also || format(' AND (SELECT bool_and((strpos(e.words, w) > 0) = (n <= %s))'
-			' FROM audit_event_words(ROW(a.*)::audit, %L) e (words),'
-			' unnest(%L::text[]) WITH ORDINALITY u (w, n))',
-			cardinality(wanted), q.namespace_id, wanted || excluded);
+			' FROM audit_event_words(ROW(a.*)::audit, %L, %L, %L) e (words),'
+			' unnest(%L::text[]) WITH ORDINALITY u (w, n))', cardinality(wanted), q.namespace_id, texts,
+			(wanted || excluded)::text LIKE '%=%', wanted || excluded);
 	END IF;
 END $$;
 
@@ -244,24 +370,25 @@ BEGIN
 				WHERE m.token_id = r.token_id);
 			hint := coalesce((SELECT t.hint FROM token t WHERE t.id = r.token_id AND t.hint <> ''),
 				made ->> 'token_last_eight');
-			repository := (SELECT o.login || '/' || l.name FROM repository l
-				JOIN account o ON o.id = l.owner_id
-				WHERE l.id = (made ->> 'repository')::bigint);
 			claims := made ->> 'claims';
 		END IF;
+		repository := CASE WHEN made ->> 'repository' IS NOT NULL
+			THEN audit_name('repository', (made ->> 'repository')::bigint, r.id, NULL) END;
 		id := r.id;
 		at_ms := extract(epoch FROM r.at) * 1000;
 		action := r.action;
 		actor_id := r.actor_id;
-		actor := (SELECT l.login FROM account l WHERE l.id = r.actor_id);
+		actor := audit_login(r.actor_id, r.id);
 		token_id := r.token_id;
 		remote := r.remote;
 		request_id := r.request_id;
-		namespace_id := r.namespace_id;
-		SELECT l.login, l.kind INTO namespace, namespace_kind FROM account l WHERE l.id = r.namespace_id;
-		IF r.package_id IS DISTINCT FROM package_id THEN
-			package := audit_package_name(r.package_id, q.namespace_id);
+		IF r.namespace_id IS DISTINCT FROM namespace_id THEN
+			namespace_kind := (SELECT l.kind FROM account l WHERE l.id = r.namespace_id);
 		END IF;
+		namespace_id := r.namespace_id;
+		namespace := audit_login(r.namespace_id, r.id);
+		package := CASE WHEN r.package_id IS NOT NULL
+			THEN audit_name('package', r.package_id, r.id, r.namespace_id) END;
 		package_id := r.package_id;
 		detail := r.detail::text;
 		found := found + 1;
@@ -274,6 +401,13 @@ BEGIN
 	END IF;
 	id := NULL;
 	RETURN NEXT;
+END $$;
+
+-- Also works for a deleted token.
+CREATE OR REPLACE FUNCTION token_of_codespace(p_token bigint) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN (SELECT (a.detail ->> 'kind')::integer = :TOKEN_CODESPACE FROM token_made m
+		JOIN audit a ON a.id = m.audit_id WHERE m.token_id = p_token) IS TRUE;
 END $$;
 
 -- Finds tokens by their last characters or their hash. Deleted tokens are found through their creation events. account:

@@ -117,6 +117,7 @@ CREATE OR REPLACE FUNCTION pull_records_add(p_records json, p_allowance integer)
 SET timezone = 'UTC' AS $$
 DECLARE
 	salt uuid := (SELECT s.salt FROM pull_state s);
+	in_codespace boolean;
 	r record;
 BEGIN
 	FOR r IN SELECT j.*, least(to_timestamp(j.first), now()) AS first_at,
@@ -129,11 +130,14 @@ BEGIN
 			AND NOT pull_by_insider(r.account, r.namespace, r.package, r.has_role) THEN
 			r.namespace := 0;
 		END IF;
+		in_codespace := r.repository <> 0
+			AND (SELECT t.kind = :TOKEN_CODESPACE FROM token t WHERE t.id = r.token) IS TRUE;
 		LOOP	-- without a token, the record is a merged one
 			DECLARE
 				key text := least(r.account, 1) || left(encode(sha256(convert_to(concat_ws(' ', salt,
 					r.package, r.digest, r.namespace, r.account, r.repository,
-					r.token || ' ' || r.subject || ' ' || r.network), 'UTF8')), 'hex'), 24);
+					coalesce(r.token || ' ' || r.subject || ' ' || r.network,
+						CASE WHEN in_codespace THEN 'codespace' END)), 'UTF8')), 'hex'), 24);
 				most integer := p_allowance * (1 + (r.token IS NULL)::integer);
 			BEGIN
 				UPDATE pull_record SET pulls = pulls + r.pulls, checks = checks + r.checks,
@@ -149,11 +153,12 @@ BEGIN
 					WHERE a.day <> current_date OR a.used < most RETURNING true)
 				INSERT INTO pull_record (package_id, digest, client, account_id, repository_id, merged,
 					token_id, token_hint, subject, address, tag, first_at, last_at, day, pulls,
-					checks, namespace_id, blob)
+					checks, namespace_id, blob, codespace)
 				SELECT r.package, r.digest, key, r.account, r.repository, r.token IS NULL,
 					nullif(r.token, 0), (SELECT t.hint FROM token t WHERE t.id = r.token),
 					nullif(r.subject, ''), r.address, nullif(r.tag, ''), r.first_at, r.last_at,
-					r.last_at::date, r.pulls, r.checks, r.namespace, r.blob IS TRUE FROM allowed;
+					r.last_at::date, r.pulls, r.checks, r.namespace, r.blob IS TRUE, in_codespace
+				FROM allowed;
 				EXIT WHEN FOUND;
 			END;
 			IF r.token IS NULL THEN
@@ -274,6 +279,7 @@ BEGIN
 	RETURN json_build_object('id', r.client, 'package', package_name, 'owner', pull_account_json(package_owner),
 		'digest', r.digest, 'blob', r.blob, 'tag', r.tag, 'account', pull_account_json(r.account_id),
 		'repository', repository_name, 'redacted', redacted,
+		'codespace', r.codespace AND NOT (outsider AND repository_name IS NULL),
 		'subject', CASE WHEN NOT redacted THEN coalesce(r.subject, token_claims(r.token_id) ->> 'sub') END,
 		'token_id', r.token_id, 'token_last_eight', nullif(r.token_hint, ''), 'merged', r.merged,
 		'last_address', r.address, 'first_at', rfc3339(r.first_at), 'last_at', rfc3339(r.last_at),

@@ -29,12 +29,31 @@ CREATE OR REPLACE FUNCTION hook_url_declared(h hook) RETURNS boolean LANGUAGE sq
 		AND right(m.name, length('webhooks/' || h.url)) = 'webhooks/' || h.url COLLATE "C")
 $$;
 
--- Audits a change without the path and query of the URL, which often contain secrets.
-CREATE OR REPLACE FUNCTION hook_record(who actor, what text, h hook) RETURNS void LANGUAGE plpgsql AS $$
+-- A webhook for the audit log, without the path and query of the URL, which often contain secrets.
+CREATE OR REPLACE FUNCTION hook_audited(h hook) RETURNS jsonb LANGUAGE sql IMMUTABLE AS $$
+	SELECT jsonb_strip_nulls(jsonb_build_object('hook', h.id, 'url', substring(h.url FROM '^[a-z]+://[^/?]*'),
+		'url_name', h.url_name, 'events', h.events, 'active', h.active))
+$$;
+
+CREATE OR REPLACE FUNCTION hook_record(who actor, p_action text, h hook, p_detail jsonb)
+RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM record(who, what, h.account_id, h.package_id, jsonb_build_object('hook', h.id,
-		'url', substring(h.url FROM '^[a-z]+://[^/?]*'), 'events', h.events, 'active', h.active));
+	PERFORM record(who, p_action, h.account_id, h.package_id, hook_audited(h) || p_detail);
 END $$;
+
+-- The names of the settings that an edit changed, and the previous values of those that are no secret.
+CREATE OR REPLACE FUNCTION hook_changes(p_old hook, p_new hook) RETURNS jsonb LANGUAGE sql STABLE AS $$
+	SELECT jsonb_strip_nulls(jsonb_build_object('changed', ARRAY(SELECT c.name FROM (VALUES
+			('url', (p_old.url, p_old.secret_url) <> (p_new.url, p_new.secret_url)),
+			('secret', p_old.secret <> p_new.secret), ('events', p_old.events <> p_new.events),
+			('active', p_old.active <> p_new.active), ('content_type', p_old.form <> p_new.form),
+			('insecure_ssl', p_old.insecure <> p_new.insecure),
+			('format', (p_old.format, p_old.service) IS DISTINCT FROM (p_new.format, p_new.service)),
+			('language', p_old.language IS DISTINCT FROM p_new.language)) c (name, differs)
+			WHERE c.differs),
+		'before', (SELECT jsonb_object_agg(o.key, o.value) FROM jsonb_each(hook_audited(p_old)) o
+			WHERE o.value <> hook_audited(p_new) -> o.key)))
+$$;
 
 -- Queues a ping, which confirms a new webhook to its receiver. A later ping tests whether the receiver has recovered.
 CREATE OR REPLACE FUNCTION hook_ping(which bigint, its_url text, sender bigint) RETURNS void LANGUAGE plpgsql AS $$
@@ -70,10 +89,12 @@ DECLARE
 		'form', config @> '{"content_type": "form", "format": "github"}',
 		'insecure', config @> '{"insecure_ssl": "1"}'));
 	h hook;
+	was hook;
 	by_limited boolean := NOT token_counts(who.token_id, account);
 	moved boolean;
 BEGIN
 	SELECT * INTO h FROM hook l WHERE l.id = n.id FOR NO KEY UPDATE;
+	was := h;
 	moved := h.url <> n.url OR n.secret_url IS NOT NULL;
 	IF h.service IS DISTINCT FROM n.service THEN	-- old messages have another form, and pings contain the URL
 		DELETE FROM hook_delivery d WHERE d.hook_id = h.id;
@@ -113,7 +134,8 @@ BEGIN
 		END IF;
 		INSERT INTO hook_told VALUES (n.id);	-- resume the messages that waited while it was inactive
 	END IF;
-	PERFORM hook_record(who, CASE WHEN n.id IS NULL THEN 'hook.create' ELSE 'hook.update' END, h);
+	PERFORM hook_record(who, CASE WHEN n.id IS NULL THEN 'hook.create' ELSE 'hook.update' END, h,
+		CASE WHEN n.id IS NULL THEN '{}' ELSE hook_changes(was, h) END);
 	RETURN h.id;
 END $$;
 
@@ -123,7 +145,7 @@ DECLARE
 BEGIN
 	DELETE FROM hook l WHERE l.id = its_id RETURNING * INTO h;
 	IF FOUND THEN
-		PERFORM hook_record(who, 'hook.delete', h);
+		PERFORM hook_record(who, 'hook.delete', h, '{}');
 	END IF;
 END $$;
 
@@ -165,18 +187,22 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 $$;
 
 -- Queues a message again with the same guid. Returns false if there is no such message.
-CREATE OR REPLACE FUNCTION hook_redeliver(its_hook bigint, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION hook_redeliver(who actor, its_hook bigint, which bigint)
+RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	h hook := (SELECT l FROM hook l WHERE l.id = its_hook);
 	bytes integer;
+	message jsonb;
 BEGIN
 	INSERT INTO hook_delivery (hook_id, guid, package_id, event, action, payload, redelivery)
 	SELECT d.hook_id, d.guid, NULL, d.event, d.action, d.payload, true FROM hook_delivery d
-	WHERE d.id = which AND d.hook_id = its_hook RETURNING octet_length(payload) INTO bytes;
+	WHERE d.id = which AND d.hook_id = its_hook
+	RETURNING octet_length(payload), jsonb_build_object('delivery', which, 'event', event) INTO bytes, message;
 	IF NOT FOUND THEN
 		RETURN false;
 	END IF;
 	PERFORM hook_log_add(h, bytes), hook_log_trim(coalesce(h.account_id, 0));
 	UPDATE hook l SET rests_until = least(l.rests_until, now()) WHERE l.id = its_hook;
+	PERFORM hook_record(who, 'hook.redeliver', h, message) WHERE who.account_id IS NOT NULL;
 	RETURN true;
 END $$;

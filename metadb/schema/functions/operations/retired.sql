@@ -13,6 +13,33 @@ CREATE OR REPLACE FUNCTION problems_of_retention() RETURNS TABLE (code text, det
 	SELECT '', '' WHERE false
 $$;
 
+CREATE OR REPLACE FUNCTION audit_package_name(p_package bigint, p_namespace bigint)
+RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN audit_name('package', p_package, 9223372036854775807, p_namespace);
+END $$;
+
+CREATE OR REPLACE FUNCTION audit_detail_names(p_detail jsonb, p_namespace bigint)
+RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN audit_detail_names(p_detail, 9223372036854775807, p_namespace);
+END $$;
+
+CREATE OR REPLACE FUNCTION audit_event_words(a audit, p_namespace bigint) RETURNS text LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN audit_event_words(a, p_namespace, '[]', false);
+END $$;
+
+CREATE OR REPLACE FUNCTION hook_record(who actor, what text, h hook) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM hook_record(who, what, h, '{}');
+END $$;
+
+CREATE OR REPLACE FUNCTION hook_redeliver(its_hook bigint, which bigint) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN hook_redeliver(NULL::actor, its_hook, which);
+END $$;
+
 -- Without the selection, no other version counts as a part of it.
 CREATE OR REPLACE FUNCTION deleted_image_apply(p_who actor, p_package bigint, p_image bigint, p_purge boolean,
 	p_force boolean, p_named boolean, p_dry boolean, p_without bigint[])
