@@ -198,8 +198,9 @@ static json_t *format_deletion(struct request *rq, const json_t *row)
 
 	if (!json_is_null(id))
 		by = json_pack("{s:O, s:O}", "id", id, "login", json_array_get(row, 2));
-	return json_pack("{s:s, s:O*, s:o?, s:s?}", "deleted_at", api_json_time(rq->arena, at),
-			 "deferred", deferred, "deleted_by", by, "restorable_until",
+	return json_pack("{s:s, s:O*, s:o?, s:O*, s:s?}", "deleted_at",
+			 api_json_time(rq->arena, at), "deferred", deferred, "deleted_by", by,
+			 "deleted_by_rule", json_array_get(row, 4), "restorable_until",
 			 json_is_true(deferred) ? NULL : api_json_time(rq->arena, until));
 }
 

@@ -25,8 +25,22 @@ int await_visible_deletion(struct request *rq, const char *reference, json_t **r
 		json_object_del(*row, "state");
 		json_object_del(*row, "version_id");
 		json_object_del(*row, "restorable_until");
+		json_object_del(*row, "deleted_by_rule");
 	}
 	return rc;
+}
+
+/* Clients print a message unescaped, so it names a rule only in printable ASCII. */
+static const char *deleting_rule(struct request *rq, const json_t *row)
+{
+	const char *rule = strict_json_text(row, "deleted_by_rule");
+
+	if (rule == NULL)
+		return "";
+	for (const char *c = rule; *c != '\0'; c++)
+		if (*c < ' ' || *c > '~')
+			return " by a retention rule";
+	return arena_printf(rq->arena, " by the retention rule '%s'", rule);
 }
 
 /* Clients search the message for its first two words. */
@@ -56,8 +70,8 @@ const char *await_missing_manifest_message(struct request *rq, const char *refer
 				     "; its image %s still exists, and `packhouse tag rollback "
 				     "%s:%s` restores the tag",
 				     digest, name, reference);
-	return arena_printf(rq->arena, "manifest unknown: %s was deleted at %s%s", reference,
-			    row_text(row, "deleted_at"), remedy);
+	return arena_printf(rq->arena, "manifest unknown: %s was deleted at %s%s%s", reference,
+			    row_text(row, "deleted_at"), deleting_rule(rq, row), remedy);
 }
 
 static const char *await_renamed_message(struct request *rq)

@@ -86,6 +86,10 @@
 #define ACCESS_OWN_TRIAL       {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES, .changes_nothing = true}
 #define ACCESS_OWN_PACKAGES    {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES}
 #define ACCESS_OWN_SETTINGS    {.need = NEED_CALLER, .scopes = SCOPE_WRITE_PACKAGES}
+/* Deleting and restoring in all packages of an owner. */
+#define ACCESS_ORG_CLEANUP     {.need = NEED_ORG_ADMIN, .scopes = SCOPE_ADMIN_ORG | SCOPE_READ_PACKAGES | SCOPE_DELETE_PACKAGES}
+#define ACCESS_OWN_CLEANUP     {.need = NEED_CALLER, .scopes = SCOPE_READ_PACKAGES | SCOPE_DELETE_PACKAGES}
+#define ACCESS_ORG_RESTORE     ACCESS_ORG_REMOTES
 #define ACCESS_SCANNER         {.need = NEED_SCANNER}
 #define ACCESS_EXPLAIN         {.need = NEED_PACKAGE, .action = ACTION_PULL, .allow_site_admins = true}
 
@@ -525,6 +529,15 @@ ROUTE(GET,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retenti
 ROUTE(PUT,    "/api/v3/users/{username}/retention", SITE_ADMIN,      api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/user/retention",             OWN_PACKAGES,    api_retention_get, READS_CONFIG)
 ROUTE(PUT,    "/api/v3/user/retention",             OWN_SETTINGS,    api_retention_put, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
+ROUTE(GET,    "/api/v3/orgs/{org}/retention/runs",       ORG_ADMIN,    api_retention_run_list, AUDITORS)
+ROUTE(POST,   "/api/v3/orgs/{org}/retention/runs",       ORG_CLEANUP,  api_retention_run_request)
+ROUTE(GET,    "/api/v3/users/{username}/retention/runs", SITE_ADMIN,   api_retention_run_list, AUDITORS)
+ROUTE(POST,   "/api/v3/users/{username}/retention/runs", SITE_ADMIN,   api_retention_run_request)
+ROUTE(GET,    "/api/v3/user/retention/runs",             OWN_PACKAGES, api_retention_run_list)
+ROUTE(POST,   "/api/v3/user/retention/runs",             OWN_CLEANUP,  api_retention_run_request)
+ROUTE(POST,   "/api/v3/orgs/{org}/retention/runs/{run}/restore",       ORG_RESTORE,  api_retention_run_undo)
+ROUTE(POST,   "/api/v3/users/{username}/retention/runs/{run}/restore", SITE_ADMIN,   api_retention_run_undo)
+ROUTE(POST,   "/api/v3/user/retention/runs/{run}/restore",             OWN_SETTINGS, api_retention_run_undo)
 ROUTE(POST,   "/api/v3/orgs/{org}/retention/preview", ORG_TRIAL,     api_retention_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/policy/preview",    ORG_TRIAL,     api_policy_preview, READS_CONFIG)
 ROUTE(POST,   "/api/v3/orgs/{org}/patterns/preview",  ORG_TRIAL,     api_pattern_preview, READS_CONFIG)

@@ -48,7 +48,7 @@ const char *const version_kinds[] = {"",	 "image",	"index",
 	"'container' AS \"metadata.package_type\", "                                           \
 	"coalesce(f.tags, '[]') AS \"metadata.container.tags:json_text\", "                    \
 	"CASE WHEN f.deleted_at <> 0 THEN ROW(f.deleted_at, deleter.id, deleter.login, "       \
-	"w.deferred) END AS \":deletion\", pusher.id AS \"pushed_by.id\", "                    \
+	"w.deferred, w.deletion_rule) END AS \":deletion\", pusher.id AS \"pushed_by.id\", "   \
 	"pusher.login AS \"pushed_by.login\", " FACT_COLUMNS ", " PLATFORM_COLUMN              \
 	", f.media_type, f.size, v.alone AS unique_size, "                                     \
 	"v.compressed - v.alone AS shared_size, "                                              \
@@ -58,6 +58,7 @@ const char *const version_kinds[] = {"",	 "image",	"index",
 /* The rest of the row, and who was there. */
 #define VERSION_REST                                                                          \
 	" LEFT JOIN LATERAL (SELECT m.os_details, m.pushed_by, m.deleted_by, k.signed, "      \
+	"m.deletion_rule, "                                                                   \
 	"m.deferred_at IS NOT NULL AS deferred, version_downloads(m.id) AS pulls, "           \
 	"k.has_sbom, k.immutable_tags, version_missing_size(m.id, m.package_id) AS missing, " \
 	"CASE WHEN EXISTS (SELECT FROM digest_block) THEN block_refusal(m.id, NULL) END "     \

@@ -121,8 +121,8 @@ int await_deletion_runs(struct metadb *db, struct arena *a, int64_t package_id, 
 		db, a,
 		DB_READ("SELECT r.id, r.deleted_at, r.deleted_by IS NULL AS automatic, "
 			"p.id AS \"deleted_by.id\", p.login AS \"deleted_by.login\", "
-			"r.versions, to_json(r.tags) AS tags, r.complete "
-			"FROM deletion_runs($1, $2, $3) r "
+			"to_json(r.rules) AS rules, r.versions, to_json(r.tags) AS tags, "
+			"r.complete FROM package_deletion_runs($1, $2, $3) r "
 			"LEFT JOIN LATERAL (SELECT l.id, l.login FROM account l "
 			"WHERE l.id = r.deleted_by AND l.deleted_at IS NULL LIMIT 1) p ON true "
 			"ORDER BY r.deleted_at DESC",
@@ -148,7 +148,9 @@ int await_reference_deletion(struct metadb *db, struct arena *a, int64_t package
 		db, a,
 		DB_READ("SELECT deleted_at, digest, state, version_id, CASE state "
 			"WHEN 'restorable' THEN version_deleted_at + $3 * interval '1 ms' END "
-			"AS restorable_until FROM reference_deletion($1, $2)",
+			"AS restorable_until, (SELECT m.deletion_rule FROM manifest m "
+			"WHERE m.id = d.version_id AND m.deleted_at = d.deleted_at) "
+			"AS deleted_by_rule FROM reference_deletion($1, $2) d",
 			package_id, reference, restore_window_ms),
 		row);
 }

@@ -132,6 +132,10 @@ int await_retention_next(struct metadb *db, int64_t keeper, int64_t pause_ms,
 		out->versions += run.versions;
 		if (rc < 0 && rc != ERR_NOT_FOUND)
 			failure = rc;
+		if (rc < 0 && rc != ERR_NOT_FOUND && rc != -ECANCELED &&
+		    await_db_exec(db, DB_WRITE("SELECT retention_run_failed($1)", package_id)) <
+			    0)
+			return failure;
 		if (rc != -ECANCELED)
 			rc = run.images > 0 ? 0 : await_retention_pause(began);
 		if (rc < 0)

@@ -32,6 +32,7 @@ NO_DELEGATION = {
     "stores nothing": r"(/service)?/token|/api/graphql|markdown/html|.*/preview|.*_?invitations/\S+|credentials/revoke"
                       r"|\S+/managed-objects/comparison|admin/(directories/\{id\}|github)/test|dry-runs|/v2/_probe",
     "stores content, or acts at once": r"/v2/.*|.*/(restore|purge|copy|readme|topics|versions/delete|tags/\{tag\}.*)"
+                                       r"|.*/retention/runs"
                                        r"|.*/delegations/revoke|admin/import/.*|manage/v1/.*",
     "configuration that the owners see, and that stays when its author leaves":
         r"orgs/\{org\}(/(sso|repos|robots(/\{robot\})?|(memberships|outside_collaborators)/\S+))?"

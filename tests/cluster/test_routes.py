@@ -132,6 +132,8 @@ def decide_rest(need, caller, own=False):
         return decide_rest_package(need, caller, own)
     if need in ("read:packages", "write:packages"):
         return None if caller.holds({need}) else 403
+    if need == "own cleanup":
+        return None if caller.holds(SCOPES["delete"]) else 403
     if need == "own profile":
         return None if caller.holds({"user"}) else 403
     if need == "own membership" and caller.membership is None:
@@ -347,7 +349,7 @@ def fill(world, pattern, name="none", session=None):
                           login=world.owner.login, hash="none", language="en", file="none",
                           member=world.people["spare"].login, team_slug="none", alias="none", cluster="none",
                           hook_id=0, remote_id=0, host="none.example", delivery_id=0, index=0,
-                          signer="none", job_id="none", part=1, code="none",
+                          signer="none", job_id="none", part=1, code="none", run="none",
                           owner="nobody-here" if settings else world.namespaces["organization"],
                           repo="none" if settings else "record")
     if pattern.endswith("/security/components"):

@@ -302,6 +302,7 @@ NEUTRAL = {
     "grants nothing until a user approves it": r"POST /login/device/code",
     "queues work, which is authorized when it runs":
         r"POST \S+/(pings|attempts|runs|export|scan|sync)|PUT admin/remotes/\*/import",
+    "restores versions one by one, as versions-restore does": r"POST OWNER/retention/runs/\*/restore",
     "records a client's progress": r"PATCH \S+/managed-objects|POST admin/import/state",
     "reports a scan": r"\w+ scanner/jobs\S*",
     "operates the cluster": r"\w+ manage/v1/\S+|DELETE admin/sites/\*",

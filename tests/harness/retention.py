@@ -20,3 +20,14 @@ def run_rules(cluster, done):
         return False
 
     wait_for("the retention rules are not applied", is_done)
+
+
+RULE = {"name": "old builds", "tags": ["v*"], "keep": {"newest": 0}}
+
+
+def push_old_builds(cluster, pusher, namespace, packages):
+    """Each package gets `latest`, and the images v1 and v2, which RULE deletes."""
+    for name in packages:
+        for tag in ("v1", "v2", "latest"):
+            pusher.registry().push_image(f"{namespace}/{name}", tag, [f"{namespace}/{name}:{tag}".encode()])
+    make_older(cluster, namespace, 3)

@@ -19,6 +19,7 @@
 #include "gateway/request/time.h"
 #include "gateway/request/worker.h"
 #include "metadb/cluster/collect.h"
+#include "metadb/retention/owner_runs.h"
 #include "proto/async/task.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
@@ -140,7 +141,7 @@ static int await_apply(struct request *rq, bool purge)
 	struct deleted_selection s = {.package_id = rq->package_id};
 	struct deleted_action action = {.who = &who, .purge = purge};
 	int64_t before = INT64_MAX;
-	json_t *body, *json;
+	json_t *body, *json, *exemption = NULL;
 	int rc, status = await_api_json(rq, &body);
 
 	if (status == 0)
@@ -158,10 +159,14 @@ static int await_apply(struct request *rq, bool purge)
 		rc = await_apply_page(rq, &s, &action, &before, json);
 	if (rc == 0 && purge && action.dry_run)
 		rc = await_api_freed_into(rq, &action.done, true, json);
+	if (rc == 0 && !purge)
+		rc = await_restore_exemption(rq->worker->metadb, rq->arena, rq->package_id,
+					     &exemption);
 	if (rc == ERR_DENIED && !purge)
 		return settings_refuse_quota(rq, "next version", rq->repo.namespace);
 	if (rc < 0)
 		return reply_failure(rq, rc, purge ? "purging versions" : "restoring versions");
+	json_object_update(json, exemption);
 	json_object_set_new(json, "cursor",
 			    before == 0 ? json_null()
 					: json_sprintf("%lld", (long long)before));

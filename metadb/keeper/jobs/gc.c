@@ -17,6 +17,7 @@
 #include "metadb/cluster/storage_state.h"
 #include "metadb/core/modes.h"
 #include "metadb/keeper/jobs/job.h"
+#include "metadb/retention/owner_runs.h"
 #include "metadb/retention/run.h"
 #include "proto/async/failpoint.h"
 #include "proto/async/task.h"
@@ -258,16 +259,21 @@ int await_permission_changes_job(struct job *job)
 int await_retention_job(struct job *job)
 {
 	struct keeper *k = job->keeper;
+	bool *interval_stored = job_state(job, sizeof(bool));
 	struct retention_run run;
-	int rc = 0;
+	int rc, expiring;
 
-	if (mode_seen(k->db) != MODE_NORMAL || !await_job_has_work(job, WORK_RETENTION))
+	if (mode_seen(k->db) != MODE_NORMAL ||
+	    (*interval_stored && !await_job_has_work(job, WORK_RETENTION)))
 		return 0;
+	expiring = await_owner_runs_maintain(k->db, settings()->keeper_retention_interval,
+					     settings()->keeper_restore_window);
+	*interval_stored |= expiring >= 0;
 	rc = await_retention_next(k->db, k->lease.incarnation,
 				  settings()->keeper_retention_interval, &run);
 	metric_add(M_KEEPER_RETENTION, run.versions);
 	if (run.images > 0)
 		log_info("retention rules deleted versions", "images=%lld versions=%lld",
 			 (long long)run.images, (long long)run.versions);
-	return rc;
+	return rc != 0 ? rc : expiring;
 }

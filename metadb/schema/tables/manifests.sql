@@ -40,6 +40,7 @@ CREATE TABLE manifest (
 	deletion_run text COLLATE "C",		-- with deleted_by: see images/deleted_images.sql
 	restored_at timestamptz,		-- of an index: see index_restored()
 	untagged_at timestamptz,		-- with deleted_at: when its deferral had removed ordinary tags
+	deletion_rule text,			-- with deleted_at: the name of the retention rule that deleted it
 	UNIQUE (package_id, algorithm, digest)
 );
 CREATE INDEX manifest_deleted ON manifest (deleted_at) WHERE deleted_at IS NOT NULL;

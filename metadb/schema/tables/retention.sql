@@ -59,8 +59,39 @@ CREATE TABLE retention_place (
 	seen_at timestamptz NOT NULL DEFAULT '-infinity',
 	account_id bigint,			-- 0: packages with rules of their own; NULL: the round is over
 	package_id bigint NOT NULL DEFAULT 0,
-	name text COLLATE "C" NOT NULL DEFAULT ''
+	name text COLLATE "C" NOT NULL DEFAULT '',
+	round_interval interval NOT NULL DEFAULT '1 hour'	-- the keepers' setting, for gateways
 );
+
+-- An owner's runs of the rules: images/owner_runs.sql. Rows expire, so they need no foreign key.
+CREATE TABLE retention_run (
+	account_id bigint NOT NULL,
+	id text COLLATE "C" NOT NULL,		-- manifest.deletion_run
+	started_at timestamptz NOT NULL DEFAULT now(),
+	requested_by bigint,			-- NULL: it was scheduled
+	after_name text COLLATE "C",		-- the position of a requested run; NULL: it has finished
+	keeper bigint,				-- the incarnation that works on a requested run
+	seen_at timestamptz NOT NULL DEFAULT '-infinity',
+	packages integer NOT NULL DEFAULT 0,	-- in which it deleted images
+	images bigint NOT NULL DEFAULT 0,
+	restored bigint NOT NULL DEFAULT 0,
+	failures integer NOT NULL DEFAULT 0,	-- attempts to process a package
+	PRIMARY KEY (account_id, id)
+);
+CREATE UNIQUE INDEX retention_run_requested ON retention_run (account_id) WHERE after_name IS NOT NULL;
+CREATE INDEX retention_run_started ON retention_run (started_at);
+
+-- The images that a run deleted and that nobody has restored. A row outlives a purge, so that an undo can report it.
+CREATE TABLE retention_run_image (
+	account_id bigint NOT NULL,
+	run text COLLATE "C" NOT NULL,
+	package_id bigint NOT NULL,
+	manifest_id bigint NOT NULL,
+	digest text NOT NULL,
+	tags text[] NOT NULL,			-- the first 20
+	rule text NOT NULL,
+	PRIMARY KEY (account_id, run, package_id, manifest_id)
+) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_insert_scale_factor = 0.02);
 
 -- The patterns that an account has saved with ./ in front, to confirm them. See trust/patterns.sql.
 CREATE TABLE literal_pattern (

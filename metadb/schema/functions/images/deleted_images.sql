@@ -216,17 +216,21 @@ BEGIN
 END $$;
 
 -- The p_most latest runs among the newest p_reach restorable versions, with the first tag of three versions each.
-CREATE OR REPLACE FUNCTION deletion_runs(p_package bigint, p_most integer, p_reach integer)
-RETURNS TABLE (id text, deleted_at timestamptz, deleted_by bigint, versions bigint, tags text[], complete boolean)
+-- An automatic run has no deleted_by, even if it completed a deletion that a user had requested.
+CREATE OR REPLACE FUNCTION package_deletion_runs(p_package bigint, p_most integer, p_reach integer)
+RETURNS TABLE (id text, deleted_at timestamptz, deleted_by bigint, versions bigint, tags text[], complete boolean,
+	rules text[])
 LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
 	page bigint[] := ARRAY(SELECT list_versions(p_package, true, p_reach, 0));
 BEGIN
 	RETURN QUERY SELECT m.deletion_run, max(coalesce(m.deferred_at, m.untagged_at, m.deleted_at)),
-		max(m.deleted_by), count(*), coalesce((array_agg(m.deleted_tags[1] ORDER BY q.id DESC)
-			FILTER (WHERE tag_counts(m.deleted_tags[1])))[1:3], '{}'), cardinality(page) < p_reach
+		CASE WHEN count(m.deleted_by) = count(*) THEN max(m.deleted_by) END,
+		count(*), coalesce((array_agg(m.deleted_tags[1] ORDER BY q.id DESC)
+			FILTER (WHERE tag_counts(m.deleted_tags[1])))[1:3], '{}'), cardinality(page) < p_reach,
+		array_remove(array_agg(DISTINCT m.deletion_rule), NULL)
 	FROM unnest(page) AS q(id) CROSS JOIN LATERAL (SELECT l.deletion_run, l.deleted_at, l.deferred_at, l.deleted_by,
-		l.deleted_tags, l.untagged_at FROM manifest l WHERE l.id = q.id LIMIT 1) m
+		l.deleted_tags, l.untagged_at, l.deletion_rule FROM manifest l WHERE l.id = q.id LIMIT 1) m
 	WHERE m.deletion_run IS NOT NULL GROUP BY m.deletion_run ORDER BY 2 DESC LIMIT p_most;
 END $$;
 

@@ -3,12 +3,16 @@
 -- A hold counts against the account that created it, and stays in force when that account loses access. Other accounts
 -- can extend it but never shorten it.
 
+CREATE OR REPLACE FUNCTION restore_exemption_end() RETURNS timestamptz LANGUAGE sql STABLE AS $$
+	SELECT now() + interval '7 days'
+$$;
+
 -- Holds a restored version for a week. It keeps its age, so rules would otherwise delete it again within the hour.
 CREATE OR REPLACE FUNCTION retention_spares(in_package bigint, alg smallint, dig bytea)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO retention_hold AS h (package_id, algorithm, digest, cluster, until)
-	VALUES (in_package, alg, dig, 'restored', now() + interval '7 days')
+	VALUES (in_package, alg, dig, 'restored', restore_exemption_end())
 	ON CONFLICT (package_id, algorithm, digest, cluster) DO UPDATE SET until = greatest(h.until, excluded.until);
 END $$;
 

@@ -113,6 +113,7 @@ BEGIN
 			END IF;
 			PERFORM versions_take(p_who, p_package, goes, waits,
 				jsonb_strip_nulls(jsonb_build_object('rule', p_rule)));
+			PERFORM retention_run_add(p_image) WHERE p_rule IS NOT NULL;
 			RETURN;
 		END IF;
 		locked := goes || waits;
@@ -213,15 +214,18 @@ END $$;
 CREATE OR REPLACE FUNCTION retention_goes_on(me bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	UPDATE retention_place SET seen_at = now() WHERE keeper = me AND account_id IS NOT NULL;
+	UPDATE retention_run SET seen_at = now() WHERE keeper = me AND after_name IS NOT NULL;
 END $$;
 
 -- Returns the next package whose rules this keeper should apply, or NULL. A round starts every `pause` seconds, after
 -- expired holds have been deleted. The commit is asynchronous: if the position is lost, some packages are only
--- processed again.
+-- processed again. The round and the requested runs take turns, so that none can starve another.
 CREATE OR REPLACE FUNCTION retention_next(me bigint, pause bigint) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
 	place retention_place;
 	next retention_place;
+	requested bigint;
+	owner bigint;
 BEGIN
 	IF deletion_paused() THEN
 		RETURN NULL;
@@ -232,14 +236,15 @@ BEGIN
 	WHERE CASE WHEN p.account_id IS NULL THEN p.began_at <= now() - make_interval(secs => pause)
 		ELSE p.keeper = me OR p.seen_at < now() - interval '10 minutes' END
 	FOR UPDATE SKIP LOCKED;
-	IF NOT FOUND THEN
-		RETURN NULL;
+	requested := retention_next_requested(me, coalesce(place.seen_at, 'infinity'));
+	IF requested IS NOT NULL OR place.one IS NULL THEN
+		RETURN requested;
 	END IF;
 	IF place.account_id IS NULL THEN
 		IF retention_holds_end(2000) = 2000 THEN
 			RETURN NULL;
 		END IF;
-		place := ROW(true, now(), me, now(), 0, 0, '');
+		SELECT now(), 0, 0, '' INTO place.began_at, place.account_id, place.package_id, place.name;
 	END IF;
 	IF place.account_id = 0 THEN
 		SELECT 0, r.package_id, '' INTO next.account_id, next.package_id, next.name FROM package_retention r
@@ -257,6 +262,10 @@ BEGIN
 	UPDATE retention_place SET began_at = place.began_at, keeper = me, seen_at = now(),
 		account_id = next.account_id, package_id = coalesce(next.package_id, 0),
 		name = coalesce(next.name, '');
+	IF next.account_id = 0 OR next.account_id <> place.account_id THEN
+		owner := (SELECT p.namespace_id FROM package p WHERE p.id = next.package_id AND p.deleted_at IS NULL);
+		PERFORM retention_run_open(owner, retention_run_id(owner)) WHERE owner IS NOT NULL;
+	END IF;
 	RETURN next.package_id;
 END $$;
 

@@ -122,7 +122,9 @@ BEGIN
 	INTO names FROM back b;
 	UPDATE manifest l SET deleted_at = NULL, deferred_at = version_untagged_at(l)
 	WHERE l.id = ANY (p_defer) AND l.deleted_at IS NOT NULL;
-	UPDATE manifest l SET deleted_at = NULL, deferred_at = NULL, deleted_by = NULL, deleted_tags = NULL
+	PERFORM retention_runs_note_restore(in_package, ARRAY(SELECT unnest(ids) EXCEPT SELECT unnest(p_defer)));
+	UPDATE manifest l SET deleted_at = NULL, deferred_at = NULL, deleted_by = NULL, deleted_tags = NULL,
+		deletion_rule = NULL
 	WHERE l.id = ANY (ids) AND l.id <> ALL (p_defer) AND (l.deleted_at IS NOT NULL OR l.deferred_at IS NOT NULL);
 	UPDATE version_count c SET counted_at = '-infinity' WHERE c.package_id = in_package;
 	PERFORM quota_admit(in_package, ids);
@@ -365,8 +367,7 @@ DECLARE
 	m record;
 	namespace bigint := (SELECT p.namespace_id FROM package p WHERE p.id = in_package);
 	attached bigint[] := ARRAY(SELECT w FROM unnest(waits) w WHERE referrer_protected_by(w, goes) IS NOT NULL);
-	run text := CASE WHEN who.account_id IS NOT NULL THEN who.request_id ELSE (SELECT 'cleanup-'
-		|| to_char(p.began_at AT TIME ZONE 'UTC', 'YYYYMMDD-HH24MISS') FROM retention_place p) END;
+	run text := CASE WHEN who.account_id IS NOT NULL THEN who.request_id ELSE retention_run_id(namespace) END;
 BEGIN
 	why := why || plan_admit(in_package, goes, waits, p_force);
 	UPDATE version_count c SET versions = c.versions - (SELECT count(*) FROM manifest l
@@ -389,7 +390,8 @@ BEGIN
 		UPDATE manifest l SET deleted_at = CASE WHEN NOT m.waiting THEN now() END,
 			deferred_at = CASE WHEN m.waiting THEN now() END, deleted_by = m.deleted_by,
 			deleted_tags = m.names, deleted_unused = NULL, untagged_at = m.untagged_at,
-			deletion_run = CASE WHEN m.untagged_at IS NULL THEN run ELSE l.deletion_run END
+			deletion_run = CASE WHEN m.untagged_at IS NULL THEN run ELSE l.deletion_run END,
+			deletion_rule = CASE WHEN m.deferred_at IS NULL THEN why ->> 'rule' ELSE l.deletion_rule END
 		WHERE l.id = m.id;
 		PERFORM record(who, CASE WHEN m.waiting THEN 'manifest.defer' ELSE 'manifest.delete' END, namespace,
 			       in_package, why || jsonb_build_object('tags', m.names, 'digest',

@@ -36,7 +36,7 @@ BEGIN
 	WHEN :WORK_RETENTION THEN	-- retention_next()
 		RETURN EXISTS (SELECT FROM retention_place
 			WHERE account_id IS NOT NULL OR began_at <= now() - p_retention_interval)
-		OR EXISTS (SELECT FROM ended_hold);
+		OR EXISTS (SELECT FROM ended_hold) OR EXISTS (SELECT FROM retention_run WHERE after_name IS NOT NULL);
 	WHEN :WORK_QUOTAS THEN	-- quota_step()
 		RETURN EXISTS (SELECT FROM quota_change WHERE bytes IS NOT NULL);
 	WHEN :WORK_WEBHOOK_EVENTS THEN	-- hooks_read()

@@ -40,6 +40,12 @@ BEGIN
 	RETURN hook_redeliver(NULL::actor, its_hook, which);
 END $$;
 
+CREATE OR REPLACE FUNCTION deletion_runs(p_package bigint, p_most integer, p_reach integer)
+RETURNS TABLE (id text, deleted_at timestamptz, deleted_by bigint, versions bigint, tags text[], complete boolean)
+LANGUAGE sql STABLE AS $$
+	SELECT id, deleted_at, deleted_by, versions, tags, complete FROM package_deletion_runs($1, $2, $3)
+$$;
+
 -- Without the selection, no other version counts as a part of it.
 CREATE OR REPLACE FUNCTION deleted_image_apply(p_who actor, p_package bigint, p_image bigint, p_purge boolean,
 	p_force boolean, p_named boolean, p_dry boolean, p_without bigint[])

@@ -20,6 +20,7 @@ LANGUAGE sql IMMUTABLE AS $$
 		pull_source(reported_at missed_at) pull_state(checked_at)
 		rebuild_progress(started_at measured_at copied_at) remote(rests_until reported_at)
 		remote_job(due_at compare_at) remote_ref(checked_at claimed_until) retention_place(began_at seen_at)
+		retention_run(seen_at)
 		rights_change(seen_at) rule_tag(due_at) rule_unsupported(expires_at) scan_job(due_at lease_until)
 		scan_progress(sweep_at) scanner(seen_at) second_site(reported_at) secret_process(since seen_at)
 		self_probe(expires_at checked_at passed_at failing_since) self_probe_attempt(started_at)
@@ -39,7 +40,7 @@ LANGUAGE sql IMMUTABLE AS $$
 		peer_key(made_at) policy(enforced_since created_at changed_at upgraded_at)
 		registry_mode(read_only_since maintenance_since)
 		remote(updated_at succeeded_at) remote_job(succeeded_at) retention_hold(since) scan_rematch(at)
-		session(auth_time) token(last_used_at lifetime_from) token_sso(authorized_at)
+		retention_run(started_at) session(auth_time) token(last_used_at lifetime_from) token_sso(authorized_at)
 		version_scan(scanned_at repeated_at) waiting_image(seen_at)'),
 	-- The end of a lifetime that began at the row's created_at. If it has passed, it stays in the past, unless
 	-- only a fast clock had reached it. If created_at is in the future, both are moved back like a start.
