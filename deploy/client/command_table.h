@@ -359,6 +359,16 @@ COMMAND("retention preview TARGET [--file FILE] [--in DURATION] [--kept]",
 	"--in evaluate the rules as if this period had passed\n"
 	"--kept also list the images that are kept, with the reason\n"
 	"$ retention preview acme --in 7d")
+COMMAND("retention run OWNER [--wait] [--dry-run]",
+	"applies the rules of an owner and its packages now, after a preview", retention_run,
+	"--wait wait for the result, and fail if a package fails\n"
+	"$ retention run acme --wait")
+COMMAND("retention runs OWNER", "lists an owner's runs with their results, and the next run",
+	retention_runs, "$ retention runs acme")
+COMMAND("retention undo OWNER RUN [--dry-run]",
+	"restores the images that a run deleted, in all packages; fails if some cannot be "
+	"restored",
+	retention_undo, "$ retention undo acme cleanup-20270110-090000")
 
 COMMAND("hold renew CLUSTER [--pods FILE] [--days N] [--alias HOST]",
 	"protects the images of a Kubernetes cluster's pods from deletion for N days (default "

@@ -1,4 +1,4 @@
-/* `packhouse version restore`, `version purge` and `version deletions`. */
+/* `packhouse version restore`, `version purge`, `version deletions` and `retention undo`. */
 #include <unistd.h>
 
 #include "deploy/client/handlers.h"
@@ -20,6 +20,8 @@ static json_t *deletion_runs(void)
 
 static const char *as_deleter(const json_t *run)
 {
+	if (json_array_size(member(run, "rules")) > 0)
+		return format("rule %s", as_enumeration(member(run, "rules")));
 	return json_is_true(member(run, "automatic")) ? "(automatic cleanup)"
 						      : text_at(run, "deleted_by.login");
 }
@@ -71,14 +73,15 @@ static json_t *read_conditions(void)
 }
 
 /* Sends a request page by page, and adds the responses to `total`. */
-static void send_pages(const char *verb, json_t *body, json_t *total)
+static void send_pages(const char *below, const char *verb, json_t *body, json_t *total)
 {
-	const char *path = format("%s/versions/%s", package_path(operand(0)), verb);
+	const char *path = format("%s/%s", below, verb);
 	bool dry_run = json_is_true(member(total, "dry_run"));
 	size_t pages = 0;
 
-	json_object_update(body, pack("{sb sb}", "dry_run", dry_run, "force",
-				      equal(verb, "purge") && option("--force") != NULL));
+	json_object_set(body, "dry_run", json_boolean(dry_run));
+	if (equal(verb, "purge"))
+		json_object_set(body, "force", json_boolean(option("--force") != NULL));
 	do {
 		const json_t *page = request("POST", path, body);
 		size_t count = json_array_size(member(page, "images"));
@@ -86,6 +89,8 @@ static void send_pages(const char *verb, json_t *body, json_t *total)
 		json_array_extend(member(total, "images"), member(page, "images"));
 		json_array_extend(member(total, "refused"), member(page, "refused"));
 		add_freed(total, page);
+		if (string_at(page, "exempt_until") != NULL)
+			json_object_set(total, "exempt_until", member(page, "exempt_until"));
 		if (!dry_run && count > 0)
 			record_change(format("%sd %s", verb, counted(count, "image")));
 		json_object_set(body, "cursor", member(page, "cursor"));
@@ -98,16 +103,17 @@ static json_t *send_selection(const char *verb, const json_t *versions, json_t *
 			      bool dry_run)
 {
 	json_t *total = pack("{s[] s[] sb}", "images", "refused", "dry_run", dry_run);
+	const char *path = format("%s/versions", package_path(operand(0)));
 
 	if (json_array_size(versions) == 0)
-		send_pages(verb, conditions, total);
+		send_pages(path, verb, conditions, total);
 	for (size_t i = 0; i < json_array_size(versions);) {
 		json_t *ids = pack("[]");
 
 		for (size_t end = i + IDS_MAX; i < end && i < json_array_size(versions); i++)
 			json_array_append(ids, member(json_array_get(versions, i), "id"));
 		send_pages(
-			verb,
+			path, verb,
 			pack("{sO sO*}", "ids", ids, "run", json_object_get(conditions, "run")),
 			total);
 	}
@@ -137,6 +143,11 @@ static const char *as_remark(const json_t *image)
 		{"held", "a cluster holds it; --force overrides this"},
 		{"protected", "it had a protected tag; --force overrides this"},
 		{"blocked", "a block keeps it; --force overrides this"},
+		{"purged", "it was purged"},
+		{"package_deleted", "its package is deleted; restore that first"},
+		{"transferred", "its package has another owner, who can restore it"},
+		{"pushed_again", "it was pushed again, and keeps the tags of that push"},
+		{"quota", "it would exceed a quota; free space or raise the quota"},
 	};
 
 	for (size_t i = 0; i < countof(reasons); i++)
@@ -158,6 +169,14 @@ static json_t *last_holders_first(const json_t *images)
 		json_array_append(member(image, "tags_in_use") == NULL ? first : last, image);
 	json_array_extend(first, last);
 	return first;
+}
+
+static void mention_exemption(const json_t *result)
+{
+	if (string_at(result, "exempt_until") != NULL)
+		notice("Unless you change the retention rules, they can delete these images "
+		       "again after %s.",
+		       text_at(result, "exempt_until"));
 }
 
 static void apply_to_deleted(const char *verb, const char *warning)
@@ -189,6 +208,7 @@ static void apply_to_deleted(const char *verb, const char *warning)
 		return;
 	}
 	mention_freed(plan);
+	mention_exemption(plan);
 	confirm(plan, "%s of %s will be %sd.%s", counted(count, "image"), operand(0), verb,
 		warning);
 	/* The IDs ensure that only the confirmed images are affected. */
@@ -222,4 +242,49 @@ void version_restore(void)
 void version_purge(void)
 {
 	apply_to_deleted("purge", " This cannot be undone.");
+}
+
+/* Prints the images, or after the real request only those that have a remark. */
+static json_t *send_undo(bool dry_run)
+{
+	json_t *total = pack("{s[] s[] sb}", "images", "refused", "dry_run", dry_run);
+	json_t *rows = pack("[]"), *image;
+	size_t i;
+
+	send_pages(format("%s/retention/runs/%s", target_path(operand(0)), encoded(operand(1))),
+		   "restore", pack("{}"), total);
+	json_array_foreach(member(total, "images"), i, image)
+		if (dry_run || member(image, "tags_in_use") != NULL)
+			json_array_append(rows, image);
+	json_array_extend(rows, member(total, "refused"));
+	if (option("--json") == NULL && json_array_size(rows) > 0)
+		print_table(rows,
+			    COLUMNS(COLUMN("PACKAGE", "package"),
+				    {"DIGEST", "name", as_short_digest}, COLUMN("TAGS", "tags"),
+				    COLUMN("RULE", "rule"), {"REMARK", "", as_remark}));
+	return total;
+}
+
+void retention_undo(void)
+{
+	json_t *result;
+	size_t count;
+
+	if (strchr(operand(0), '/') != NULL)
+		usage_error("give OWNER without a package; `packhouse version restore --run` "
+			    "undoes a run in one package");
+	result = send_undo(true);
+	count = json_array_size(member(result, "images"));
+	mention_exemption(result);
+	if (count > 0 || is_dry_run()) {
+		confirm(result, "%s of %s will be restored.", counted(count, "image"),
+			operand(0));
+		result = send_undo(false);
+	}
+	show_result(result, "restored %s of %s",
+		    counted(json_array_size(member(result, "images")), "image"), operand(0));
+	count = json_array_size(member(result, "refused"));
+	if (count > 0)
+		fail("%s could not be restored; after you remove the cause, repeat the command",
+		     counted(count, "image"));
 }

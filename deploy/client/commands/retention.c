@@ -1,5 +1,6 @@
 /* `packhouse retention`. Every change is previewed and confirmed before it is stored. */
 #include <fnmatch.h>
+#include <poll.h>
 #include <string.h>
 
 #include "deploy/client/handlers.h"
@@ -8,6 +9,8 @@
 #include "proto/settings/value.h"
 
 constexpr long long MINIMUM_AGE_MAX = 3650 * DAY_MS;
+constexpr int RUNS_PAGE = 100;
+constexpr int POLL_MS = 1000;
 
 static const char *retention_path(void)
 {
@@ -86,6 +89,32 @@ static void mention_namespace(const char *owner)
 			   counted(patterns, "protected or immutable tag pattern"), owner);
 }
 
+static const char *as_run_result(const json_t *run)
+{
+	size_t images = (size_t)json_integer_value(member(run, "images"));
+	size_t packages = (size_t)json_integer_value(member(run, "packages"));
+	size_t failures = (size_t)json_integer_value(member(run, "failures"));
+
+	return format("deleted %s%s%s", counted(images, "image"),
+		      images > 0 ? format(" in %s", counted(packages, "package")) : "",
+		      failures > 0 ? format(", and skipped %s after an error",
+					    counted(failures, "package"))
+				   : "");
+}
+
+/* `list` is a page of runs, or NULL if the token may not read it. */
+static void mention_runs(const json_t *list)
+{
+	const json_t *last = json_array_get(member(list, "runs"), 0);
+
+	if (last != NULL)
+		print_line("Last run: %s at %s (%s), %s", text_at(last, "id"),
+			   text_at(last, "started_at"), text_at(last, "state"),
+			   as_run_result(last));
+	if (string_at(list, "next_run_at") != NULL)
+		print_line("Next run: %s", text_at(list, "next_run_at"));
+}
+
 void retention_show(void)
 {
 	const char *path = retention_path();
@@ -111,6 +140,8 @@ void retention_show(void)
 				    COLUMN("PACKAGES", "packages")));
 	if (adds_namespace)
 		mention_namespace(split_package(operand(0)).owner);
+	else if (option("--json") == NULL)
+		mention_runs(try_get(format("%s/runs?per_page=1", path)));
 	mention_cleanup_pause(state);
 }
 
@@ -549,4 +580,82 @@ void retention_add(void)
 void retention_remove(void)
 {
 	change_rule(NULL);
+}
+
+static const char *runs_path(void)
+{
+	if (strchr(operand(0), '/') != NULL)
+		usage_error(
+			"a run covers all packages of an owner; give OWNER without a package");
+	return format("%s/runs", retention_path());
+}
+
+static const char *as_requester(const json_t *run)
+{
+	return json_is_true(member(run, "scheduled")) ? "(schedule)"
+						      : text_at(run, "requested_by.login");
+}
+
+void retention_runs(void)
+{
+	json_t *runs = pack("[]"), *page;
+	size_t pages = 0;
+
+	do {
+		page = get(
+			format("%s?per_page=%d&page=%zu", runs_path(), RUNS_PAGE, pages + 1));
+		json_array_extend(runs, member(page, "runs"));
+		count_page(&pages);
+	} while (json_array_size(member(page, "runs")) == RUNS_PAGE);
+	show_list(runs,
+		  COLUMNS(COLUMN("RUN", "id"), COLUMN("STARTED", "started_at"),
+			  {"BY", "", as_requester}, COLUMN("STATE", "state"),
+			  COLUMN("DELETED", "images"), COLUMN("PACKAGES", "packages"),
+			  COLUMN("RESTORED", "restored"), COLUMN("FAILURES", "failures")));
+	if (string_at(page, "next_run_at") != NULL)
+		notice("Next run: %s", text_at(page, "next_run_at"));
+}
+
+static json_t *wait_for_run(const char *path, json_t *run)
+{
+	const char *deadline = time_from_now(DAY_MS);
+	json_t *one;
+	size_t i;
+
+	while (!equal(string_at(run, "state"), "finished")) {
+		if (strcmp(time_from_now(0), deadline) >= 0)
+			fail("timed out after a day; the run %s continues", text_at(run, "id"));
+		poll(NULL, 0, POLL_MS);
+
+		const json_t *latest = member(get(format("%s?per_page=10", path)), "runs");
+
+		json_array_foreach(latest, i, one)
+			if (json_equal(member(one, "id"), member(run, "id")))
+				run = one;
+	}
+	return run;
+}
+
+void retention_run(void)
+{
+	const char *path = runs_path();
+	json_t *due = preview(retention_path(), pack("{}")).images, *run;
+
+	if (option("--json") == NULL && json_array_size(due) > 0)
+		show_images(due);
+	if (json_array_size(due) > 0 || is_dry_run())
+		confirm(due, "The rules of %s and its packages will delete %s now.", operand(0),
+			counted(json_array_size(due), "image"));
+	run = request("POST", path, NULL);
+	if (option("--wait") == NULL) {
+		show_result(
+			run,
+			"started the run %s; `packhouse retention runs %s` shows its result",
+			text_at(run, "id"), operand(0));
+		return;
+	}
+	run = wait_for_run(path, run);
+	show_result(run, "the run %s %s", text_at(run, "id"), as_run_result(run));
+	if (json_integer_value(member(run, "failures")) > 0)
+		fail("some packages failed; the keeper's log has the cause");
 }

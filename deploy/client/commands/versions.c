@@ -81,6 +81,13 @@ static const char *as_deletion_time(const json_t *version)
 							 : text_at(version, "deleted_at");
 }
 
+static const char *as_deleter(const json_t *version)
+{
+	const char *rule = string_at(version, "deleted_by_rule");
+
+	return rule != NULL ? format("rule %s", rule) : text_at(version, "deleted_by.login");
+}
+
 void version_list(void)
 {
 	bool deleted = option("--deleted") != NULL;
@@ -116,7 +123,7 @@ void version_list(void)
 			  {"KIND", "", as_kind}, {"SIZE", "", version_size},
 			  {deleted ? "DELETED" : "PUSHED", deleted ? "" : "created_at",
 			   deleted ? as_deletion_time : as_text},
-			  COLUMN("TAGS", TAGS)));
+			  COLUMN("TAGS", TAGS), {deleted ? "BY" : NULL, "", as_deleter}));
 }
 
 static const char *as_platforms(const json_t *platforms)
