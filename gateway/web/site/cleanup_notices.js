@@ -1,5 +1,5 @@
 // Explains why retention rules and bulk deletion keep images: only some of their tags match, or cleanup is paused.
-import {el, notice} from "./core.js";
+import {ago, el, notice} from "./core.js";
 import {texts} from "../text/cleanup_notices";
 
 /** Combines the counts of two pages. @param {Api.PartialMatches} [sum] @param {Api.PartialMatches} [more] */
@@ -15,4 +15,9 @@ export function partialMatchNotice(found, warn) {
 /** @param {Api.CleanupPause | undefined} pause */
 export function pauseNotice(pause) {
 	return pause && notice("warning", texts.cleanupPaused(pause.until));
+}
+
+/** Says when rules can delete restored images again. @param {string | null | undefined} until */
+export function exemptionNotice(until) {
+	return until ? notice("warning", el("p", null, texts.deletesAgain(ago(until)))) : null;
 }

@@ -1,7 +1,7 @@
 // The dialogs that delete, restore and purge versions. A dry run first shows which versions will be affected or kept,
 // and why.
 import {ago, api, ApiError, command, confirmDialog, count, deleteOrForce, el, fill, isForcible, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, size, spellDuration, splitList, t, whileBusy} from "./core.js";
-import {addPartialMatches, partialMatchNotice, pauseNotice} from "./cleanup_notices";
+import {addPartialMatches, exemptionNotice, partialMatchNotice, pauseNotice} from "./cleanup_notices";
 import {texts} from "../text/deletion";
 
 const SHOWN = 50;
@@ -314,7 +314,7 @@ export async function deletion(path, versions, matches, done, changed) {
 async function applyToDeleted(address, query) {
 	const images = /** @type {Brief[]} */ ([]),
 		refused = /** @type {Brief[]} */ ([]);
-	let cursor, freed;
+	let cursor, freed, exempt;
 	do {
 		/** @type {Api.DeletedImageResult} */
 		const page = (await api(address, {method: "POST", body: {...query, cursor}})).data;
@@ -322,9 +322,10 @@ async function applyToDeleted(address, query) {
 			images.push({...one, partCount: parts, reason: used && texts.tagsInUse(used.join(", "))});
 		refused.push(...page.refused.map(one => ({...one, reason: texts.reasons[one.reason]})));
 		freed = addFreed(freed, page);
+		exempt = page.exempt_until;
 		cursor = page.cursor;
 	} while (cursor !== null);
-	return {images, refused, freed};
+	return {images, refused, freed, exempt};
 }
 
 /**
@@ -335,8 +336,9 @@ async function applyToDeleted(address, query) {
 export async function restoreOrPurge(path, verb, query, name) {
 	const address = `${path}/versions/${verb}`,
 		{title, heading, action, nothing} = texts[verb];
-	const {images, refused, freed} = await applyToDeleted(address, {...query, dry_run: true});
-	const content = el("div", {class: "content"}, group(heading, images, ""), group(texts.skipped, refused, ""));
+	const {images, refused, freed, exempt} = await applyToDeleted(address, {...query, dry_run: true});
+	const content = el("div", {class: "content"}, group(heading, images, ""), group(texts.skipped, refused, ""),
+		images.length > 0 && exemptionNotice(exempt));
 	if (images.length === 0) return void showInfo(nothing, content).then(() => location.reload());
 	const send = async () => {
 		const late = [];

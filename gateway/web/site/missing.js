@@ -29,7 +29,7 @@ export async function deletionNotice(path, reference, viewer) {
 	return notice(
 		"warning",
 		el("p", null, texts.deleted(isTag ? reference : reference.slice(0, 19), ago(found.deleted_at)),
-			state && texts[state], until && texts.until(ago(until))),
+			found.deleted_by_rule && texts.byRule(found.deleted_by_rule), state && texts[state], until && texts.until(ago(until))),
 		allowed && [el("p", {class: "tags below"}, button), wrong],
 	);
 }

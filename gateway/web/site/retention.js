@@ -93,8 +93,9 @@ async function confirmSave(path, now, previewed, store) {
 
 /**
  * @param {string} path the account or package @param {Rules} now as they are stored @param {boolean} mayChange
+ * @param {() => void} saved
  */
-export function retentionForm(path, now, mayChange) {
+export function retentionForm(path, now, mayChange, saved) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
@@ -178,6 +179,7 @@ export function retentionForm(path, now, mayChange) {
 			fill(conflict);
 			changed();
 			showToast(t.saved);
+			saved();
 			fill(matches, await (await import("./patterns.js")).storedMatches(path, "retention"));
 		};
 		await confirmSave(path, now, previewed, store);

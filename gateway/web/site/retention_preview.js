@@ -11,7 +11,7 @@ const SHOWN = 100; // images of a preview
 
 /**
  * Evaluates the rules at a time in the future, or now if `seconds` is 0. Stops reading pages after one minute.
- * @param {string} path @param {Rules} draft @param {number} seconds
+ * @param {string} path @param {Partial<Rules>} draft @param {number} seconds
  */
 async function previewRules(path, draft, seconds) {
 	const end = Date.now() + 60000;
@@ -103,4 +103,17 @@ export async function previewEffects(path, draft, days, warnings) {
 		later.staying.length > 0 && el("details", null, el("summary", null, texts.keptImages), imageTable(later.staying)),
 	];
 	return {deletes, content};
+}
+
+/** Previews what the stored rules delete now. @param {string} path the account */
+export async function previewNow(path) {
+	const {gone, bytes, going, cursor, pause} = await previewRules(path, {}, 0);
+	const content = [
+		pauseNotice(pause),
+		notice(gone > 0 ? "warning" : "", el("p", null, texts.goes(gone, size(bytes))),
+			cursor !== null && el("p", null, texts.andMore)),
+		gone > 0 && imageTable(going),
+		gone > SHOWN && el("p", {class: "quiet"}, texts.notShown(count(gone - SHOWN))),
+	];
+	return {deletes: gone > 0, content};
 }

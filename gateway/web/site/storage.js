@@ -110,8 +110,10 @@ function draw(used, mayChange, inherited) {
 	const usage = card(texts.storage, usageSummary(used), mayChange && quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
 		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
-	const form = retentionForm(path, used.retention, mayChange);
-	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form];
+	const runs = el("div", {"aria-busy": "true"}),
+		shown = OF_PACKAGE ? null : import("./retention_runs.js").then(({showRuns}) => showRuns(runs, path, mayChange));
+	const form = retentionForm(path, used.retention, mayChange, () => shown?.then(refresh => refresh()));
+	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form, shown && runs];
 	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }
 

@@ -153,8 +153,9 @@ function deletedButton(verb, label, query) {
 const deletedButtons = (restoreLabel, purgeLabel, query) =>
 	[deletedButton("restore", restoreLabel, query), " ", purges && deletedButton("purge", purgeLabel, query)];
 
-/** The latest commands and cleanup runs, each of which can be undone as a whole. */
-async function recentDeletions() {
+/** The latest commands and cleanup runs, each of which can be undone. @param {string} viewer */
+async function recentDeletions(viewer) {
+	const ownerRuns = owner === viewer ? "/settings/retention" : `/organizations/${owner}/settings/retention`;
 	/** @type {Api.DeletionRun[]} */
 	const runs = (await api(`${path}/versions/deletion-runs`)).data;
 	const rows = runs.slice(0, RUNS).map(run =>
@@ -164,9 +165,10 @@ async function recentDeletions() {
 			el("span", null,
 				el("strong", null, texts.runOf(count(run.versions) + (run.complete ? "" : "+"))),
 				run.tags.length > 0 && ` (${run.tags.join(", ")}${run.versions > run.tags.length ? ", …" : ""})`,
-				el("span", {class: "quiet"}, " · ", run.automatic ? texts.automatic : run.deleted_by?.login, " · ",
-					ago(run.deleted_at))),
-			el("span", null, deletedButtons(texts.undo, texts.purgeRun, () => ({run: run.id}))),
+				el("span", {class: "quiet"}, " · ", run.automatic ? texts.automatic : run.deleted_by?.login,
+					run.rules.map(rule => [" · ", el("bdi", null, texts.rule(rule))]), " · ", ago(run.deleted_at))),
+			el("span", null, purges && run.rules.length > 0 && [el("a", {href: ownerRuns}, texts.undoEverywhere), " "],
+				deletedButtons(texts.undo, texts.purgeRun, () => ({run: run.id}))),
 		));
 	return rows.length > 0 && el("section", {class: "runs"}, el("h2", null, texts.runs), el("ul", null, rows));
 }
@@ -198,7 +200,8 @@ function lastCell(version) {
 }
 
 /** The API names the account only to people with a role on the package. @param {Version} version */
-const actorOf = version => (version.deleted_by ?? version.pushed_by)?.login;
+const actorOf = version => version.deleted_by_rule ? texts.rule(version.deleted_by_rule) :
+	(version.deleted_at ? version.deleted_by : version.pushed_by)?.login;
 
 /** @param {Version[]} versions */
 const showsTrust = versions => view !== "deleted" && versions.some(hasTrust);
@@ -431,7 +434,7 @@ page(`${full} · ${t.versions}`, async state => {
 				el("button", {type: "button", click: async () => (await deleting()).cleanUp(path)}, t.cleanUp),
 			undoes && deletedButtons(texts.restoreAll, texts.purgeAll, () => ({all: true})),
 		),
-		undoes && [await recentDeletions(), el("p", {class: "quiet"}, texts.withParts)],
+		undoes && [await recentDeletions(state.user?.login ?? ""), el("p", {class: "quiet"}, texts.withParts)],
 		sought + tag !== "" && !data.some(one => [one.name, ...tagsOf(one)].includes(sought || tag)) &&
 			(await deletionNotice(path, sought || tag, (await about)?.viewer)),
 		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) :

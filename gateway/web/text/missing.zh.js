@@ -1,6 +1,7 @@
 // The Chinese texts of site/missing.js.
 export const texts = {
 	deleted: (/** @type {string} */ reference, /** @type {Node} */ time) => [`“${reference}”已删除（`, time, "）。"],
+	byRule: (/** @type {string} */ name) => `它是被保留规则“${name}”删除的。`,
 	live: "它的镜像仍然存在。",
 	restorable: "软件包管理员可以恢复它。",
 	gone: "已无法恢复。",

@@ -16,6 +16,8 @@ export const texts = {
 	deleteNow: "Delete now…",
 	runs: "Recent deletions",
 	automatic: "Automatic cleanup",
+	rule: (/** @type {string} */ name) => `Rule “${name}”`,
+	undoEverywhere: "Undo in all packages",
 	runOf: (/** @type {string} */ number) => `${number} ${number === "1" ? "version" : "versions"}`,
 	undo: "Undo…",
 	purgeRun: "Purge…",

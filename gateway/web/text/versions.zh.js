@@ -16,6 +16,8 @@ export const texts = {
 	deleteNow: "立即删除…",
 	runs: "最近的删除操作",
 	automatic: "自动清理",
+	rule: (/** @type {string} */ name) => `规则“${name}”`,
+	undoEverywhere: "在所有软件包中撤回",
 	runOf: (/** @type {string} */ number) => `${number} 个版本`,
 	undo: "撤回…",
 	purgeRun: "清除…",
