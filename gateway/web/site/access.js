@@ -1,8 +1,10 @@
 // The access sections of a package's settings: users, teams, Actions, Codespaces and the access check.
 import {
-	api, autocompleteField, choice, el, fieldError, fill, nullIfNotFound, onSubmit, savedChoice, showDialog,
-	showInfo, t,
+	api, autocompleteField, changeDialog, choice, el, fieldError, fill, nullIfNotFound, onSubmit, savedChoice,
+	sendChange, showInfo, t,
 } from "./core.js";
+import {refuseExisting} from "./grants";
+import {allPages} from "./paging";
 import {reasonText} from "./reason";
 import {repositoryIn} from "./repository";
 import {about, button, draw, owner, path, repositoryFinder, save} from "./settings";
@@ -13,12 +15,23 @@ const ROLES = ["read", "write", "admin"].map(role => /** @type {[string, string]
 /** @typedef {{name: string, note?: any, role: string | null, path: string}} Grant `path`: below that of the package */
 
 /** @param {string} where @param {string | null} role null: there is only one */
-function grant(where, role) {
-	return api(`${path}/${where}`, {method: "PUT", ...(role !== null && {body: {role}})});
+const grant = (where, role) => ({method: "PUT", path: `${path}/${where}`, ...(role !== null && {body: {role}})});
+
+/** @param {string} field @param {string} where access/KIND/NAME @param {string | null} role */
+async function addGrant(field, where, role) {
+	const [, kind, ...rest] = where.split("/"),
+		who = decodeURIComponent(rest.join("/"));
+	const current = (await allPages(`${path}/access/${kind}?per_page=100`))
+		.find(({user, team, repository}) => (user?.login ?? team?.slug ?? repository.full_name) === who);
+	refuseExisting(field, who, ROLES, current && (current.role ?? "read"), role ?? "read");
+	const change = grant(where, role);
+	return api(change.path, change);
 }
 
 /** @param {Grant} grant */
 function grantRow({name: who, note, role, path: where}) {
+	const change = (/** @type {string} */ wanted) => save(() => sendChange(s.roleOf(who), grant(where, wanted)));
+	const remove = () => sendChange(`${s.removeFrom(who)}?`, {method: "DELETE", path: `${path}/${where}`}, {action: t.remove});
 	return el(
 		"li",
 		null,
@@ -27,11 +40,9 @@ function grantRow({name: who, note, role, path: where}) {
 			el(
 				"span",
 				null,
-				savedChoice(s.roleOf(who), ROLES, role, wanted => grant(where, wanted)),
+				savedChoice(s.roleOf(who), ROLES, role, change),
 			),
-		button(t.remove, () => save(() => api(`${path}/${where}`, {method: "DELETE"})), {
-			"aria-label": s.removeFrom(who),
-		}),
+		button(t.remove, () => save(remove), {"aria-label": s.removeFrom(who)}),
 	);
 }
 
@@ -44,7 +55,7 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	const role = choice(s.role, ROLES, "read", () => undefined),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		submit = el("button", {type: "submit"}, s.add);
-	const add = () => save(async () => grant(await pathOf(input.value.trim()), withRole ? role.value : null));
+	const add = () => save(async () => addGrant(input.id, await pathOf(input.value.trim()), withRole ? role.value : null));
 	const unknown = (/** @type {string} */ text) =>
 		input.id !== "grantee" ? t.noSuchRepository(text) : unknownGrantee(text);
 	return [
@@ -151,11 +162,12 @@ export function access() {
 	/** @param {boolean} inherit */
 	const turn = inherit => {
 		draw(); // as it is, until it is changed
-		showDialog(
+		changeDialog(
 			inherit ? s.asIn(repository.full_name) : s.ownList,
-			el("p", null, inherit ? s.inheritWhy(repository.full_name) : s.ownWhy),
+			inherit && s.inheritWhy,
 			t.save,
-			() => api(`${path}/access/inherit`, {method: "PUT", body: {inherit}}),
+			{method: "PUT", path: `${path}/access/inherit`, body: {inherit}},
+			{danger: false},
 		).then(() => save());
 	};
 	/** @param {boolean} inherit @param {string} text */
@@ -218,7 +230,7 @@ function repositories(kind) {
 			grants,
 			about.access[`${kind}_count`],
 			finder,
-			() => `access/${kind}/${repositoryIn(finder[0], owner)}`,
+			async () => `access/${kind}/${await repositoryIn(finder[0], owner)}`,
 			kind === "actions",
 		),
 	];

@@ -1,6 +1,6 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time. An auditor gets the same pages without their actions.
-import {api, ApiError, badge, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
+import {api, ApiError, badge, changeDialog, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
 import {a} from "../text/admin";
 
 export {a};
@@ -145,12 +145,12 @@ export function menuItem(text, work) {
 export async function renameAccount(kind, login) {
 	const [maxlength, rule] = kind === "users" ? ["39", t.loginRule] : ["255", t.organizationRule];
 	const input = el("input", {id: "new-login", name: "login", required: true, maxlength, spellcheck: "false", value: login});
-	await showDialog(
+	await changeDialog(
 		a.renameTitle(login),
-		[el("p", null, a.renameWhy), field(a.newName, input)],
-		t.save,
-		() => admin(`admin/${kind}/${login}`, {method: "PATCH", body: {login: input.value.trim()}}),
-		{errors: {"login.already_exists": t.nameTaken, login: rule}},
+		field(a.newName, input, a.renameWhy),
+		a.renameIt,
+		() => ({method: "PATCH", path: `admin/${kind}/${login}`, body: {login: input.value.trim()}}),
+		{call: admin, errors: {"login.already_exists": t.nameTaken, login: rule}},
 	);
 	location.assign(address({q: input.value.trim()}));
 }

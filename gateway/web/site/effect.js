@@ -6,12 +6,7 @@ import {
 import {texts} from "../text/effect";
 
 /** @import {Change, ChangeOptions, Child} from "./core.js" */
-/**
- * @typedef {{type: string, name: string, target_type: string, target: string, before: string | null,
- *   after: string | null, reason: string | null}} Entry
- * @typedef {{kind: string, count: number, entries: Entry[]}} Section
- * @typedef {{takes_away: boolean, complete: boolean, restricted: boolean, sections: Section[], failure?: string}} Effect
- */
+/** @typedef {Api.Effect & {failure?: string}} Effect */
 
 const FIRST_ENTRIES = 5;
 const TEXT_FIELD = "input:not([type], #confirm)";
@@ -29,7 +24,7 @@ export async function loadEffect({path, ...request}, call = api) {
 	}
 }
 
-/** @param {Section} section @param {boolean} complete @param {string | undefined} viewer */
+/** @param {Api.EffectSection} section @param {boolean} complete @param {string | undefined} viewer */
 function sectionView({kind, count, entries}, complete, viewer) {
 	const [heading, sentence] = texts.sections[kind];
 	const items = entries.map(entry => el("li", null, sentence(entry, entry.type === "user" && entry.name === viewer)));

@@ -49,7 +49,9 @@ export function savedChoice(label, choices, now, save) {
 			fill(wrong, /** @type {Error} */ (error).message);
 		}
 		select.disabled = false;
-		select.focus();
+		// `save` may have redrawn the page.
+		const redrawn = [...document.querySelectorAll("select")].find(one => one.ariaLabel === label);
+		(select.isConnected ? select : redrawn)?.focus();
 	});
 	return [select, wrong];
 }

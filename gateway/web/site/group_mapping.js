@@ -48,7 +48,8 @@ async function addMapping(place) {
 /** @param {Api.GroupMapping} mapping @param {Place} place */
 function mappingRow({id, issuer, group, team, team_name, role, users_count}, place) {
 	const remove = () =>
-		confirmDialog(texts.removeTitle(group), texts.removeWhy, t.remove, () => place.call(`${pathOf(place)}/${id}`, {method: "DELETE"})).then(place.again);
+		confirmDialog(texts.removeTitle(group), texts.removeWhy, t.remove, () => place.call(`${pathOf(place)}/${id}`, {method: "DELETE"}))
+			.then(() => location.reload()); // the viewer's own role may have come from it
 	return el(
 		"tr",
 		{"data-row": true},

@@ -1,5 +1,5 @@
 // The dialogs that list a package's holds and the clusters that report images. retention.js loads them on demand.
-import {ago, api, badge, count, el, showInfo, showToast, table} from "./core.js";
+import {ago, api, badge, changeDialog, count, el, showInfo, showToast, table} from "./core.js";
 import {texts} from "../text/holds";
 
 const RESTORED = "restored"; // the name under which the registry holds a restored version
@@ -7,13 +7,9 @@ const RESTORED = "restored"; // the name under which the registry holds a restor
 /** It takes the initial focus, so that Enter does not press the first row's button. @param {string} text */
 const introduction = text => el("p", {class: "quiet", tabindex: "-1", autofocus: true}, text);
 
-/** @param {string} label @param {string} path of the object to delete */
-function endButton(label, path) {
-	const click = () =>
-		api(path, {method: "DELETE"}).then(
-			() => location.reload(),
-			error => showToast(error.message),
-		);
+/** @param {string} label @param {() => Promise<unknown>} end */
+function endButton(label, end) {
+	const click = () => end().then(() => location.reload(), error => showToast(error.message));
 	return el("td", {class: "act"}, el("button", {type: "button", click}, label));
 }
 
@@ -39,7 +35,8 @@ export async function showHolds(path) {
 			name === RESTORED ? el("td", {class: "wide"}, texts.restored) : clusterCell(name, hold),
 			el("td", {class: "number", "data-label": texts.images}, count(hold.images)),
 			el("td", {class: "time", "data-label": texts.until}, ago(hold.until, "short")),
-			endButton(texts.endHold, `${path}/holds/${encodeURIComponent(name)}`),
+			endButton(texts.endHold, () =>
+				changeDialog(texts.endTitle, texts.endWhy, texts.endHold, {method: "DELETE", path: `${path}/holds/${encodeURIComponent(name)}`})),
 		),
 	);
 	return showInfo(texts.title, [
@@ -60,7 +57,7 @@ export async function showClusters() {
 			clusterCell(one.name, one),
 			el("td", {"data-label": texts.account}, one.account),
 			el("td", {class: "number", "data-label": texts.images}, count(one.held), one.unprotected > 0 && el("p", {class: "soon"}, texts.unprotected(one.unprotected))),
-			endButton(texts.retire, `holds/${encodeURIComponent(one.name)}`),
+			endButton(texts.retire, () => api(`holds/${encodeURIComponent(one.name)}`, {method: "DELETE"})),
 		),
 	);
 	return showInfo(texts.clustersTitle, [

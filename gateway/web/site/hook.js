@@ -1,5 +1,5 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
-import {ago, api, badge, count, el, icon, session, showDialog, showToast, t, table, whileBusy} from "./core.js";
+import {ago, api, badge, changeDialog, count, el, icon, session, showDialog, showToast, t, table, whileBusy} from "./core.js";
 import {firstPageNote} from "./paging";
 import {texts} from "../text/hook";
 
@@ -241,9 +241,8 @@ function hookDetails(place, hook, told, mayChange, call) {
 		texts.ping,
 	);
 	const remove = () =>
-		showDialog(texts.deleteTitle, el("p", null, el("bdi", null, hook.config.url)), texts.delete, () => call(own, {method: "DELETE"}), {
-			danger: true,
-		}).then(() => location.assign(location.pathname));
+		changeDialog(texts.deleteTitle, el("p", null, el("bdi", null, hook.config.url)), texts.delete, {method: "DELETE", path: own}, {call})
+			.then(() => location.assign(location.pathname));
 	return [
 		mayChange &&
 			el("button", {type: "button", click: () => edit(place, hook, call).then(() => location.reload())}, texts.change),

@@ -2,8 +2,8 @@
 import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor} from "./admin";
 import {setUpCi} from "./ci";
 import {
-	api, ApiError, choice, command, el, normalizeDuration, nullIfNotFound, showDialog, showToast, splitList,
-	table,
+	api, ApiError, changeDialog, choice, command, el, normalizeDuration, nullIfNotFound, sendChange, showDialog,
+	showToast, splitList, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {i} from "../text/issuers";
@@ -96,7 +96,7 @@ function edit(issuer) {
 		const {data: stored} = await admin(`admin/issuers/${issuer.id}`);
 		if (stored.audience !== issuer.audience || JSON.stringify(stored.rules) !== JSON.stringify(issuer.rules))
 			throw new ApiError(i.changed, 409);
-		return admin(`admin/issuers/${issuer.id}`, {method: "PATCH", body});
+		return sendChange(issuer.issuer, {method: "PATCH", path: `admin/issuers/${issuer.id}`, body}, {call: admin});
 	}).then(() => location.reload());
 }
 
@@ -237,9 +237,10 @@ async function editSignIn(issuer) {
 /** @param {Api.Issuer} issuer @param {boolean} signsIn */
 function menu(issuer, signsIn) {
 	const path = `admin/issuers/${issuer.id}`;
-	/** @param {string} text @param {string} why @param {() => Promise<any>} work @param {boolean} danger */
-	const sure = (text, why, work, danger) => () =>
-		showDialog(i.confirm(text), [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, work, {
+	/** @param {string} text @param {string} why @param {{method: string, body?: object}} request @param {boolean} danger */
+	const sure = (text, why, request, danger) => () =>
+		changeDialog(i.confirm(text), [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, {path, ...request}, {
+			call: admin,
 			danger,
 		}).then(() => location.reload());
 	/** @type {[string, () => any][]} */
@@ -247,25 +248,9 @@ function menu(issuer, signsIn) {
 		[i.editIssuer, () => edit(issuer)],
 		[signsIn ? i.editSignIn : i.addSignIn, () => editSignIn(issuer).catch(error => showToast(error.message))],
 		issuer.enabled
-			? [
-					i.disable,
-					sure(
-						i.disable,
-						i.disableWhy,
-						() => admin(path, {method: "PATCH", body: {enabled: false}}),
-						true,
-					),
-				]
-			: [
-					i.enable,
-					sure(
-						i.enable,
-						i.enableWhy,
-						() => admin(path, {method: "PATCH", body: {enabled: true}}),
-						false,
-					),
-				],
-		[i.deleteIssuer, sure(i.deleteIssuer, i.deleteWhy, () => admin(path, {method: "DELETE"}), true)],
+			? [i.disable, sure(i.disable, i.disableWhy, {method: "PATCH", body: {enabled: false}}, true)]
+			: [i.enable, sure(i.enable, i.enableWhy, {method: "PATCH", body: {enabled: true}}, false)],
+		[i.deleteIssuer, sure(i.deleteIssuer, i.deleteWhy, {method: "DELETE"}, true)],
 	];
 	const settings = async () => ({...issuer, sign_in: (await admin(`${path}/sign-in`).catch(nullIfNotFound))?.data});
 	return [

@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {accountAddress, api, autocompleteField, avatar, badge, confirmDialog, deleteOrForce, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
+import {accountAddress, api, autocompleteField, avatar, badge, changeDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sendChange, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
 import {allPages} from "./paging";
 import {newLoginOf} from "./renamed";
 import {texts} from "../text/organization";
@@ -194,9 +194,8 @@ export function organizationPage(here, load, draw, nameOf) {
 
 /** @param {string} login @param {typeof api} call */
 export function deleteOrganization(login, call) {
-	return confirmDialog(texts.deleteTitle(login), texts.deleteWhy, texts.delete, () => deleteOrForce(call, `orgs/${login}`), {
-		name: login,
-	});
+	const change = {method: "DELETE", path: `orgs/${login}`};
+	return changeDialog(texts.deleteTitle(login), texts.deleteWhy, texts.delete, change, {name: login, call});
 }
 
 const asked = new URLSearchParams(location.search);
@@ -295,6 +294,6 @@ export function limitChoice(title, field, now) {
 	};
 	const limits = [...new Set([...presets, now ?? 3600])].sort((one, other) => one - other);
 	return savedChoice(title, [["", texts.noLimit], ...limits.map(option)], String(now ?? ""), value =>
-		api(`orgs/${org}`, {method: "PATCH", body: {[field]: value === "" ? null : Number(value)}}),
+		sendChange(title, {method: "PATCH", path: `orgs/${org}`, body: {[field]: value === "" ? null : Number(value)}}),
 	);
 }

@@ -1,18 +1,18 @@
 // /organizations/ORG/settings/packages: an organization's defaults and policies for packages. Each change is saved
 // immediately.
-import {api, el, fill, savedChoice, showToast, t} from "./core.js";
+import {api, el, fill, savedChoice, sendChange, showToast, t} from "./core.js";
 import {limitChoice, org, organizationPage, rule} from "./organization";
 import {texts} from "../text/package_defaults";
 
 const VISIBILITIES = ["private", "internal", "public"];
 
-/** @param {Record<string, unknown>} body */
-const save = body => api(`orgs/${org}`, {method: "PATCH", body});
+/** @param {string} title @param {Record<string, unknown>} body */
+const save = (title, body) => sendChange(title, {method: "PATCH", path: `orgs/${org}`, body});
 
 /** @param {string} title @param {Record<string, string>} choices @param {string} field @param {string | boolean} now */
 function select(title, choices, field, now) {
 	return savedChoice(title, Object.entries(choices), String(now), value =>
-		save({[field]: typeof now === "boolean" ? value === "true" : value}),
+		save(title, {[field]: typeof now === "boolean" ? value === "true" : value}),
 	);
 }
 
@@ -25,7 +25,7 @@ function visibilities(about, again) {
 			box => /** @type {HTMLInputElement} */ (box).value,
 		);
 		try {
-			await save({package_visibilities: chosen});
+			await save(texts.visibilities, {package_visibilities: chosen});
 			showToast(t.saved);
 			await again();
 		} catch (error) {

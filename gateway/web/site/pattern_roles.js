@@ -1,6 +1,8 @@
 // The roles of teams and robots on all packages that match a pattern, for the pages of roles, teams and robots.
-import {api, confirmDialog, el, field, icon, savedChoice, showDialog, showToast, t, table} from "./core.js";
+import {api, changeDialog, el, field, icon, savedChoice, sendChange, showDialog, showToast, t, table} from "./core.js";
+import {refuseExisting} from "./grants";
 import {org, teamField, teamSlug} from "./organization";
+import {allPages} from "./paging";
 import {texts} from "../text/pattern_roles";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -12,9 +14,9 @@ const path = `orgs/${org}/package-roles`;
 function row({id, team, team_name, robot, role, pattern}, {manages, again}) {
 	const grantee = robot ?? `${org}/${team_name ?? team}`,
 		label = texts.roleOf(grantee, pattern);
-	const change = (/** @type {string} */ wanted) => api(path, {method: "POST", body: {team, robot, pattern, role: wanted}});
-	const remove = () =>
-		confirmDialog(texts.removeTitle, label, t.remove, () => api(`${path}/${id}`, {method: "DELETE"})).then(again);
+	const change = (/** @type {string} */ wanted) =>
+		sendChange(label, {method: "POST", path, body: {team, robot, pattern, role: wanted}}).then(again);
+	const remove = () => changeDialog(texts.removeTitle, label, t.remove, {method: "DELETE", path: `${path}/${id}`}).then(again);
 	return el(
 		"tr",
 		{"data-row": true},
@@ -42,6 +44,14 @@ function add(grantee) {
 		role: role.value,
 		...grantee,
 	});
+	const send = async () => {
+		const wanted = await body(),
+			name = (wanted.team ?? wanted.robot ?? "").toLowerCase();
+		const current = (await allPages(`${path}?per_page=100`))
+			.find(one => (wanted.team ? one.team : one.robot) === name && one.pattern === wanted.pattern);
+		refuseExisting("pattern", name, Object.entries(texts.roles), current?.role, wanted.role);
+		return api(path, {method: "POST", body: wanted});
+	};
 	return showDialog(
 		texts.add,
 		[
@@ -51,7 +61,7 @@ function add(grantee) {
 			field(texts.role, role, texts.roleHint),
 		],
 		texts.add,
-		async () => api(path, {method: "POST", body: await body()}),
+		send,
 	);
 }
 

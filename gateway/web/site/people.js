@@ -1,7 +1,8 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators
 // and the invitations.
 import {stateBadge} from "./account_state";
-import {ago, api, badge, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
+import {ago, api, badge, changeDialog, choice, command, confirmDialog, el, field, icon, list, notice, nullIfNotFound, savedChoice, sendChange, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
+import {refuseExisting} from "./grants";
 import {
 	loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
 } from "./organization";
@@ -42,15 +43,11 @@ function nameOf(person) {
 /** @param {Api.OrganizationMember} person @param {Scene} scene */
 function remove(person, {mine, again}) {
 	const own = person.login === mine;
-	return showDialog(
+	return changeDialog(
 		own ? texts.leaveTitle(org) : texts.removeTitle(person.login, org),
-		[el("p", null, own ? texts.leaveWhy : texts.removeWhy), person.mapped && el("p", null, t.byGroupWhy)],
+		person.mapped && t.byGroupWhy,
 		own ? texts.leave : texts.remove,
-		() =>
-			api(`orgs/${org}/${outside ? "outside_collaborators" : "members"}/${person.login}`, {
-				method: "DELETE",
-			}),
-		{danger: true},
+		{method: "DELETE", path: `orgs/${org}/${outside ? "outside_collaborators" : "members"}/${person.login}`},
 	).then(() => (own ? location.assign("/") : again()));
 }
 
@@ -58,8 +55,11 @@ function remove(person, {mine, again}) {
 function row(person, scene) {
 	const manages = scene.manages,
 		own = person.login === scene.mine;
-	const change = (/** @type {string} */ value) =>
-		api(`orgs/${org}/memberships/${person.login}`, {method: "PUT", body: {role: value}});
+	const change = async (/** @type {string} */ value) => {
+		const path = `orgs/${org}/memberships/${person.login}`;
+		await sendChange(texts.roleOf(person.login), {method: "PUT", path, body: {role: value}});
+		if (own) location.reload();
+	};
 	return el(
 		"tr",
 		{"data-row": true},
@@ -166,21 +166,25 @@ function invitationTable(invitations, {manages, again}) {
 
 /** @param {Scene} scene */
 function add(scene) {
-	const [login, found] = personField("login");
+	const [login, found] = personField("login"),
+		roles = roleChoice();
 	const inviteInstead = () => {
 		login.closest("dialog")?.close();
 		invite(scene);
 	};
 	const alternative = el("p", null, el("button", {type: "button", class: "wraps", click: inviteInstead}, texts.inviteInstead));
+	const send = async () => {
+		const name = login.value.trim(),
+			path = `orgs/${org}/memberships/${encodeURIComponent(name)}`,
+			wanted = roles.querySelector(":checked").value;
+		refuseExisting("login", name, ROLES, (await api(path).catch(nullIfNotFound))?.data.role, wanted);
+		return api(path, {method: "PUT", body: {role: wanted}});
+	};
 	return showDialog(
 		texts.addTitle(org),
-		[field(texts.login, login, found), roleChoice(), el("p", {class: "quiet"}, texts.addWhy), accessNotice(), alternative],
+		[field(texts.login, login, found), roles, el("p", {class: "quiet"}, texts.addWhy), accessNotice(), alternative],
 		texts.add,
-		() =>
-			api(`orgs/${org}/memberships/${encodeURIComponent(login.value.trim())}`, {
-				method: "PUT",
-				body: {role: login.form?.querySelector("[name=role]:checked")?.getAttribute("value")},
-			}),
+		send,
 		{errors: {"login.404": name => `${t.noSuchUser(name)} ${texts.inviteHint}`}},
 	).then(scene.again);
 }

@@ -4,12 +4,11 @@ import {
 	api,
 	badge,
 	card,
+	changeDialog,
 	chip,
 	choice,
-	confirmDialog,
 	count,
 	dangerZone,
-	deleteOrForce,
 	el,
 	field,
 	fill,
@@ -179,9 +178,9 @@ function stoppedNotice(path, {active, disabled, creator, mode, url}, mayChange) 
 function deletion(path, {mode, owner}, listAddress) {
 	const cache = mode === "cache",
 		[action, why] = cache ? [texts.deleteCache, texts.deleteCacheWhy(owner.login)] : [texts.deleteRule, texts.deleteRuleWhy];
-	const remove = () => deleteOrForce(api, cache ? `${path}?purge=true` : path);
+	const change = {method: "DELETE", path: cache ? `${path}?purge=true` : path};
 	const click = () =>
-		confirmDialog(texts.deleteTitle, why, action, remove, cache ? {name: owner.login} : {}).then(() => location.assign(listAddress));
+		changeDialog(texts.deleteTitle, why, action, change, cache ? {name: owner.login} : {}).then(() => location.assign(listAddress));
 	return dangerZone(settingRow(action, why, el("button", {type: "button", class: "danger", click}, action)));
 }
 

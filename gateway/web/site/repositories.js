@@ -1,10 +1,11 @@
 // /orgs/ORG/repositories[/NAME] and /settings/repositories[/NAME]: the source repositories of an organization or of
 // the user, and the roles that users and teams have on each.
 import {
-	accountHeader, api, badge, card, choice, confirmDialog, dangerZone, el, field, fill, icon, list, loadInto, page,
-	pager, redirectTo, savedChoice, session, settingRow, showDialog, signInAddress, t, table,
+	accountHeader, api, badge, card, changeDialog, choice, dangerZone, el, field, fill, icon, list, loadInto, page,
+	pager, redirectTo, savedChoice, sendChange, session, settingRow, showDialog, signInAddress, t, table,
 } from "./core.js";
-import {firstPageNote} from "./paging";
+import {refuseExisting} from "./grants";
+import {allPages, firstPageNote} from "./paging";
 import {
 	numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
 } from "./organization";
@@ -72,17 +73,19 @@ function drawList({owner, data, last, next}, {mayChange}) {
 	];
 }
 
-/** @param {string} path @param {string} permission */
-const grant = (path, permission) => api(path, {method: "PUT", body: {permission}});
+/** @param {Api.Collaborator} user */
+const permissionOf = ({role_name, direct_role}) => PERMISSIONS[direct_role ?? role_name] ?? direct_role ?? role_name;
 
 /** @param {Grant} one @param {boolean} manages @param {Scene} scene */
 function grantRow({name, href, role, path}, manages, {again}) {
-	const click = () => confirmDialog(texts.removeTitle(name), texts.removeWhy, t.remove, () => api(path, {method: "DELETE"})).then(again);
+	const click = () => changeDialog(texts.removeTitle(name), null, t.remove, {method: "DELETE", path}).then(again);
+	const change = (/** @type {string} */ permission) =>
+		sendChange(texts.roleOf(name), {method: "PUT", path, body: {permission}}).then(again);
 	return el(
 		"li",
 		null,
 		el(href ? "a" : "span", {class: "name", href}, el("bdi", null, name)),
-		el("span", null, manages ? savedChoice(texts.roleOf(name), ROLES, role, wanted => grant(path, wanted)) : texts.roles[role]),
+		el("span", null, manages ? savedChoice(texts.roleOf(name), ROLES, role, change) : texts.roles[role]),
 		manages && el("button", {type: "button", "aria-label": texts.remove(name), click}, t.remove),
 	);
 }
@@ -106,7 +109,11 @@ function grantCard(kind, repository, grants, manages, scene) {
 			labels.add,
 			async () => {
 				const name = kind === "user" ? input.value.trim() : await teamSlug(input.value);
-				return grant(grantPath(kind, repository, name), role.value);
+				const list = kind === "user" ? "collaborators?affiliation=direct&" : "teams?";
+				const current = (await allPages(`repos/${repository}/${list}per_page=100`))
+					.find(one => (one.login ?? one.slug) === name.toLowerCase());
+				refuseExisting("grantee", name, ROLES, current && (current.permission ?? permissionOf(current)), role.value);
+				return api(grantPath(kind, repository, name), {method: "PUT", body: {permission: role.value}});
 			},
 			{errors: {"grantee.404": kind === "user" ? t.noSuchUser : t.noSuchTeam}},
 		).then(scene.again);
@@ -177,14 +184,13 @@ function drawRepository({owner, repository, users, teams, packages, identities},
 		manages = scene.mayChange && repository.permissions.admin;
 	const edit = () => editRepository(owner, repository).then(changed => location.replace(`${LIST}/${changed.name}`));
 	const remove = () =>
-		confirmDialog(texts.deleteTitle(full), texts.deleteWhy, texts.delete, () => api(`repos/${full}`, {method: "DELETE"}), {
-			name,
-		}).then(() => location.assign(LIST));
-	const userGrants = users?.data.map((/** @type {Api.Collaborator} */ {login, type, role_name, direct_role}) => ({
-		name: login,
-		href: type === "Bot" ? null : `/${login}`,
-		role: PERMISSIONS[direct_role ?? role_name] ?? direct_role ?? role_name,
-		path: grantPath("user", full, login),
+		changeDialog(texts.deleteTitle(full), texts.deleteWhy, texts.delete, {method: "DELETE", path: `repos/${full}`}, {name})
+			.then(() => location.assign(LIST));
+	const userGrants = users?.data.map((/** @type {Api.Collaborator} */ user) => ({
+		name: user.login,
+		href: user.type === "Bot" ? null : `/${user.login}`,
+		role: permissionOf(user),
+		path: grantPath("user", full, user.login),
 	}));
 	const teamGrants = teams?.data.map((/** @type {Api.Team} */ team) => ({
 		name: team.name,

@@ -1,5 +1,5 @@
 // The dialogs that register or edit a source repository, and that link a package to one.
-import {api, ApiError, choice, el, field, fieldError, session, showDialog, t} from "./core.js";
+import {api, ApiError, changeDialog, choice, el, field, fieldError, nullIfNotFound, sendChange, session, showDialog, t} from "./core.js";
 import {allValues, editedValues} from "./edits";
 import {texts} from "../text/repository";
 
@@ -42,12 +42,11 @@ export async function editRepository(owner, draft) {
 		],
 		draft.id ? t.save : texts.register,
 		() =>
-			api(draft.id ? `repos/${draft.full_name}` : personal ? "user/repos" : `orgs/${owner}/repos`, {
-				method: draft.id ? "PATCH" : "POST",
-				body: body(),
-			}).catch(error => {
-				throw error.status === 404 && !draft.id ? new ApiError(texts.notMember(owner), 404) : error;
-			}),
+			draft.id
+				? sendChange(texts.edit, {method: "PATCH", path: `repos/${draft.full_name}`, body: body()})
+				: api(personal ? "user/repos" : `orgs/${owner}/repos`, {method: "POST", body: body()}).catch(error => {
+						throw error.status === 404 ? new ApiError(texts.notMember(owner), 404) : error;
+					}),
 		{
 			errors: {
 				"name.already_exists": t.nameTaken,
@@ -66,13 +65,29 @@ function parseRepository(text) {
 	return {name, source_url: text.includes(":") ? text : null};
 }
 
-/** Returns OWNER/NAME for the text of a repository field. @param {HTMLInputElement} input @param {string} owner the default */
-export function repositoryIn(input, owner) {
+/** HOST/PATH, which is the same for the usual ways to write the URL of one repository. @param {string} url */
+function sourceKey(url) {
+	const address = url.toLowerCase().replace(/^([a-z+]+:\/\/)?([^@/]*@)?|[?#].*/g, "");
+	return address.replace(/:(22|80|443)\/|:(?!\d+\/)/, "/").replace(/(\.git)?\/*$/, "");
+}
+
+/**
+ * Returns the current OWNER/NAME of the repository that a field names. A URL means the repository that has it as its
+ * source, or one without a source URL that has both its owner and its name.
+ * @param {HTMLInputElement} input @param {string} owner the default @param {(text: string) => string} [unknown] the error
+ */
+export async function repositoryIn(input, owner, unknown = t.noSuchRepository) {
 	const text = input.value.trim(),
-		{name, source_url} = parseRepository(text),
-		full = source_url === null && text.includes("/") ? text : `${owner}/${name}`;
-	if (!/^[\w-]+\/(?!\.\.?$)[\w.-]+$/.test(full)) throw fieldError(input.id, t.noSuchRepository(text));
-	return full;
+		key = text.includes(":") ? sourceKey(text) : null,
+		written = key?.replace(/^[^/]*\//, "") ?? (text.includes("/") ? text : `${owner}/${text}`);
+	for (const full of new Set([written, ...(key ? [`${owner}/${parseRepository(key).name}`] : [])])) {
+		if (!/^\w[\w.-]*\/(?!\.\.?$)[\w.-]+$/.test(full)) continue;
+		/** @type {Api.Repository | undefined} */
+		const found = (await api(`repos/${full}`).catch(nullIfNotFound))?.data;
+		if (!found) continue;
+		if (key === null || (found.source_url ? sourceKey(found.source_url) === key : full === written)) return found.full_name;
+	}
+	throw fieldError(input.id, unknown(text));
 }
 
 /**
@@ -82,14 +97,15 @@ export function repositoryIn(input, owner) {
 export function linkRepository({owner, path}, [input, found]) {
 	const register = async () => {
 		input.value = (await editRepository(owner, parseRepository(input.value.trim()))).full_name;
+		input.dispatchEvent(new Event("input", {bubbles: true}));
 		input.form?.requestSubmit();
 	};
-	const link = () => {
-		const repository = repositoryIn(input, owner);
+	const link = async () => {
+		const repository = await repositoryIn(input, owner, texts.unknown);
 		if (!repository.toLowerCase().startsWith(`${owner}/`)) throw fieldError(input.id, texts.otherOwner(owner));
-		return api(`${path}/repository`, {method: "PUT", body: {repository}});
+		return {method: "PUT", path: `${path}/repository`, body: {repository}};
 	};
-	return showDialog(
+	return changeDialog(
 		texts.link,
 		[
 			el("p", null, texts.linkWhy),
@@ -98,6 +114,6 @@ export function linkRepository({owner, path}, [input, found]) {
 		],
 		t.save,
 		link,
-		{errors: {repository: texts.unknown}},
+		{errors: {repository: texts.unknown}, danger: false},
 	);
 }

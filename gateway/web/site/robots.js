@@ -1,6 +1,7 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {
-	ago, api, card, dangerZone, el, errorFromResponse, field, icon, savedChoice, settingRow, showDialog, t, table,
+	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, savedChoice, settingRow, showDialog, t,
+	table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {numbered, org, organizationPage, pages} from "./organization";
@@ -138,13 +139,8 @@ async function add(reload) {
 
 /** @param {Api.Robot} robot */
 function remove(robot) {
-	return showDialog(
-		texts.deleteTitle(robot.login),
-		el("p", null, texts.deleteWhy),
-		texts.deleteIt,
-		() => api(own, {method: "DELETE"}),
-		{danger: true},
-	).then(() => location.assign(location.pathname));
+	return changeDialog(texts.deleteTitle(robot.login), texts.deleteWhy, texts.deleteIt, {method: "DELETE", path: own})
+		.then(() => location.assign(location.pathname));
 }
 
 if (name === null)

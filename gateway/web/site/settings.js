@@ -5,13 +5,10 @@ import {
 	api,
 	autocompleteField,
 	card,
-	choice,
-	confirmDialog,
+	changeDialog,
 	dangerZone,
-	deleteOrForce,
 	el,
 	field,
-	fieldError,
 	fill,
 	icon,
 	manualLink,
@@ -21,7 +18,6 @@ import {
 	page,
 	redirectTo,
 	settingRow,
-	showDialog,
 	showToast,
 	signInAddress,
 	t,
@@ -70,7 +66,9 @@ export async function draw() {
 export async function save(work) {
 	const focused = document.activeElement?.id;
 	await work?.();
-	about = await withReasons((await api(SHOWN)).data);
+	const found = await api(SHOWN).catch(nullIfNotFound);
+	if (found === null) return location.assign(accountAddress(owner)); // the caller has lost all access
+	about = await withReasons(found.data);
 	if (about.access === null) return location.reload(); // the caller has lost the admin role
 	await draw();
 	document.getElementById(focused || "")?.focus();
@@ -90,20 +88,6 @@ export function button(text, work, attributes = {}) {
 	return made;
 }
 
-/**
- * Requires the user to type the package's name.
- * @returns {[HTMLElement, () => void]} the field, and a function that validates it
- */
-function confirmation() {
-	const input = el("input", {id: "confirm", required: true, autocomplete: "off", spellcheck: "false"});
-	return [
-		field(t.typeName(name), input),
-		() => {
-			if (input.value.trim() !== name) throw fieldError("confirm", t.wrongName);
-		},
-	];
-}
-
 /** @param {string} id */
 export function repositoryFinder(id) {
 	const inOrganization = about.owner.type === "Organization";
@@ -118,17 +102,11 @@ function source() {
 	const {repository} = about;
 	const connect = () => linkRepository(here, repositoryFinder("repository")).then(() => save());
 	const disconnect = () =>
-		showDialog(
-			`${s.disconnect}?`,
-			el("p", null, s.disconnectWhy(repository.full_name)),
-			s.disconnect,
-			() => api(`${path}/repository`, {method: "DELETE"}),
-			{danger: true},
-		).then(() => save());
-	const keep = () =>
-		showDialog(`${s.keepLink}?`, el("p", null, s.keepLinkWhy), s.keepLink, () =>
-			api(`${path}/repository`, {method: "PUT", body: {repository: repository.full_name}}),
-		).then(() => save());
+		changeDialog(`${s.disconnect}?`, null, s.disconnect, {method: "DELETE", path: `${path}/repository`}).then(() => save());
+	const keep = () => {
+		const change = {method: "PUT", path: `${path}/repository`, body: {repository: repository.full_name}};
+		changeDialog(`${s.keepLink}?`, null, s.keepLink, change, {danger: false}).then(() => save());
+	};
 	const line = el(
 		"div",
 		{class: "line"},
@@ -152,11 +130,11 @@ function names() {
 			value: name,
 			spellcheck: "false",
 		});
-		showDialog(
+		changeDialog(
 			s.name,
-			[el("p", null, s.renameWhy), field(s.newName, input)],
-			t.save,
-			() => api(`${path}/rename`, {method: "POST", body: {name: input.value.trim()}}),
+			field(s.newName, input, s.renameWhy),
+			s.renameIt,
+			() => ({method: "POST", path: `${path}/rename`, body: {name: input.value.trim()}}),
 			{errors: {"name.already_exists": t.nameTaken, "name.invalid": s.nameRule}},
 		).then(({data}) => {
 			// only names that begin with `package` have settings below /package/
@@ -165,13 +143,10 @@ function names() {
 		});
 	};
 	const end = (/** @type {Api.PackageAlias} */ alias) =>
-		showDialog(
-			`${s.end(`${alias.owner}/${alias.name}`)}?`,
-			el("p", null, s.endWhy),
-			s.endIt,
-			() => api(`${path}/aliases/${alias.owner}/${encodeURIComponent(encodeURIComponent(alias.name))}`, {method: "DELETE"}),
-			{danger: true},
-		).then(() => save());
+		changeDialog(`${s.end(`${alias.owner}/${alias.name}`)}?`, s.endWhy, s.endIt, {
+			method: "DELETE",
+			path: `${path}/aliases/${alias.owner}/${encodeURIComponent(encodeURIComponent(alias.name))}`,
+		}).then(() => save());
 	const aliases = about.aliases.map((/** @type {Api.PackageAlias} */ alias) => {
 		const text = `${alias.owner}/${alias.name}`;
 		return el("li", null, text, el("button", {type: "button", "aria-label": s.end(text), click: () => end(alias)}, "×"));
@@ -185,7 +160,6 @@ function names() {
 
 function visibility() {
 	const change = () => {
-		const [typed, check] = confirmation();
 		const wanted = () => /** @type {HTMLInputElement} */ (choices.querySelector("input:checked"))?.value;
 		const whyOf = (/** @type {string} */ word) =>
 			word === "public" && about.visibility !== word ? s.publicWhy(owner) : t.visibilityWhy[word];
@@ -209,10 +183,8 @@ function visibility() {
 				);
 			}),
 		);
-		showDialog(t.visibility, [choices, typed], t.save, async () => {
-			check();
-			await api(`${path}/visibility`, {method: "PUT", body: {visibility: wanted()}});
-		}).then(() => save());
+		const request = () => ({method: "PUT", path: `${path}/visibility`, body: {visibility: wanted()}});
+		changeDialog(t.visibility, choices, t.save, request, {name, danger: false}).then(() => save());
 	};
 	return el(
 		"div",
@@ -229,23 +201,11 @@ let owners = [];
 function ownership() {
 	const others = owners.filter(login => login !== owner);
 	const transfer = () => {
-		const [typed, check] = confirmation();
-		const select = choice(
-			s.newOwner,
-			others.map(login => [login, login]),
-			others[0],
-			() => undefined,
-		);
-		select.id = "new-owner";
-		showDialog(
-			s.owner,
-			[el("p", null, s.transferWhy), field(s.newOwner, select), typed],
-			t.save,
-			async () => {
-				check();
-				return api(`${path}/transfer`, {method: "POST", body: {new_owner: select.value}});
-			},
-		).then(({data}) => location.replace(new URL(data.html_url).pathname));
+		const select = el("select", {id: "new-owner", name: "new_owner", required: true},
+			el("option", {value: ""}, s.chooseOwner), others.map(login => el("option", null, login)));
+		const request = () => ({method: "POST", path: `${path}/transfer`, body: {new_owner: select.value}});
+		changeDialog(s.owner, field(s.newOwner, select), s.transferIt, request, {name})
+			.then(({data}) => location.replace(new URL(data.html_url).pathname));
 	};
 	return settingRow(
 		s.owner,
@@ -294,11 +254,11 @@ function deletion() {
 		about.last_downloaded_at && [" ", s.lastPulled, ago(about.last_downloaded_at)],
 	];
 	const remove = () =>
-		confirmDialog(
+		changeDialog(
 			`${s.deleteIt}?`,
 			[el("p", null, facts), el("p", null, s.deleteWhy), reason && el("p", {class: "soon"}, reason)],
 			s.deleteIt,
-			() => deleteOrForce(api, `${path}${parameters ? `?${parameters}` : ""}`),
+			{method: "DELETE", path: `${path}${parameters ? `?${parameters}` : ""}`},
 			{name},
 		).then(gone);
 	const refused = !allowed && !parameters;

@@ -1,5 +1,5 @@
 // The keys and identities whose signatures an account trusts. policy.js loads it on demand.
-import {api, ApiError, confirmDialog, el, field, fieldError, icon, showDialog, showToast, splitList, t, table} from "./core.js";
+import {api, changeDialog, el, field, fieldError, icon, showDialog, showToast, splitList, t, table} from "./core.js";
 import {texts} from "../text/signers";
 
 /** The fields of a keyless signer's source, and a function that reads them. @param {Record<string, string[]>} stored */
@@ -69,11 +69,8 @@ async function editSigner(path, taken, old) {
 
 /** @param {string} path of the list @param {string} name */
 async function deleteSigner(path, name) {
-	await confirmDialog(texts.deleteTitle(name), texts.deleteWhy, texts.delete, () =>
-		api(`${path}/${encodeURIComponent(name)}`, {method: "DELETE"}).catch(error => {
-			throw error.status === 409 ? new ApiError(texts.inUse, 409) : error;
-		}),
-	);
+	const change = {method: "DELETE", path: `${path}/${encodeURIComponent(name)}`};
+	await changeDialog(texts.deleteTitle(name), texts.deleteWhy, texts.delete, change, {errors: {".409": texts.inUse}});
 	location.reload();
 }
 

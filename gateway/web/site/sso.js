@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/sso: an organization's identity provider, single sign-on requirement and authorized
 // tokens.
-import {ago, api, command, el, nullIfNotFound, providersOf, savedChoice, session, t, table} from "./core.js";
+import {ago, api, ApiError, command, confirmDialog, el, nullIfNotFound, providersOf, savedChoice, session, showDialog, t, table} from "./core.js";
 import {limitChoice, numbered, org, organizationPage, pages, rule} from "./organization";
 import {texts} from "../text/sso";
 
@@ -20,6 +20,17 @@ const load = async () => {
 	return {named, tokens: later?.data ?? named?.authorized_tokens, issuers: providersOf(sign_in)};
 };
 
+/**
+ * Asks before a change for which the server reports no effect. If the user cancels, it rejects with an empty message.
+ * @param {string} title @param {string} why @param {() => Promise<unknown>} send
+ */
+function ask(title, why, send) {
+	return new Promise((resolve, reject) => {
+		const cancelled = () => reject(new ApiError("", 0));
+		showDialog(title, el("p", null, why), t.save, send, {danger: true, cancelled}).then(resolve);
+	});
+}
+
 /** @param {Api.OrganizationSso | null} named @param {{name: string, issuer: string}[]} issuers @param {Scene} scene */
 function issuerChoice(named, issuers, {again}) {
 	if (issuers.length === 0 && !named) return texts.noIssuers;
@@ -27,14 +38,16 @@ function issuerChoice(named, issuers, {again}) {
 	const choices = issuers.map(one => [one.issuer, one.name]);
 	if (named && !issuers.some(one => one.issuer === named.issuer)) choices.push([named.issuer, named.issuer]);
 	return savedChoice(texts.issuer, [["", texts.noIssuer], ...choices], named?.issuer ?? "", async issuer => {
-		await (issuer === "" ? api(path, {method: "DELETE"}) : api(path, {method: "PUT", body: {issuer}}));
+		const send = () => (issuer === "" ? api(path, {method: "DELETE"}) : api(path, {method: "PUT", body: {issuer}}));
+		await (named?.authorized_tokens_count ? ask(texts.issuer, texts.issuerWhy, send) : send());
 		await again();
 	});
 }
 
 /** @param {Api.CredentialAuthorization} token @param {Scene} scene */
 function row(token, {mayChange, again}) {
-	const withdraw = () => api(`${authorizations}/${token.credential_id}`, {method: "DELETE"}).then(again, again);
+	const send = () => api(`${authorizations}/${token.credential_id}`, {method: "DELETE"});
+	const withdraw = () => confirmDialog(`${texts.withdraw}?`, texts.withdrawWhy(token.login), texts.withdraw, send).then(again);
 	return el(
 		"tr",
 		{"data-row": true},
@@ -67,9 +80,10 @@ organizationPage("sso", load, ({named, tokens, issuers}, scene) => [
 		rule(
 			texts.required,
 			texts.requiredWhy,
-			savedChoice(texts.required, Object.entries(texts.requiredChoices), String(named.required), value =>
-				api(`orgs/${org}`, {method: "PATCH", body: {sso_required: value === "true"}}),
-			),
+			savedChoice(texts.required, Object.entries(texts.requiredChoices), String(named.required), value => {
+				const send = () => api(`orgs/${org}`, {method: "PATCH", body: {sso_required: value === "true"}});
+				return value === "true" ? ask(texts.required, texts.requiredWhy, send) : send();
+			}),
 		),
 		rule(texts.age, texts.ageWhy, limitChoice(texts.age, "max_sign_in_age", named.max_sign_in_age)),
 		rule(texts.address, "", command(named.login_url)),

@@ -1,10 +1,13 @@
 // /orgs/ORG/teams/SLUG: the members of a team, and the repositories and packages that it has access to.
 import {stateBadge} from "./account_state";
-import {api, ApiError, autocompleteField, badge, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, settingRow, showDialog, t, table, withAvatar} from "./core.js";
+import {api, ApiError, autocompleteField, badge, changeDialog, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, sendChange, settingRow, showDialog, t, table, withAvatar} from "./core.js";
 import {editedValues} from "./edits";
 import {accessSection} from "./effective_access";
+import {refuseExisting} from "./grants";
+import {allPages} from "./paging";
 import {rolesSection} from "./pattern_roles";
 import {numbered, org, organizationPage, pages, personField} from "./organization";
+import {repositoryIn} from "./repository";
 import {texts} from "../text/team";
 
 /** @typedef {import("./organization.js").Scene} Scene */
@@ -31,13 +34,7 @@ const load = async () => {
  */
 function removeButton(what, team, address, {again}) {
 	const remove = () =>
-		showDialog(
-			texts.removeTitle(what, team.name),
-			el("p", null, texts.removeWhy),
-			texts.remove,
-			() => api(path + address, {method: "DELETE"}),
-			{danger: true},
-		).then(again);
+		changeDialog(texts.removeTitle(what, team.name), null, texts.remove, {method: "DELETE", path: path + address}).then(again);
 	return el("button", {type: "button", click: remove}, texts.remove);
 }
 
@@ -46,8 +43,9 @@ function memberRow(member, team, scene) {
 	const manages = team.viewer.actions.manage.allowed && !member.inherited,
 		address = `/memberships/${encodeURIComponent(member.login)}`;
 	const change = async (/** @type {string} */ role) => {
-		const {data} = await api(path + address, {method: "PUT", body: {role}});
+		const {data} = await sendChange(texts.roleOf(member.login), {method: "PUT", path: path + address, body: {role}});
 		if (data.role !== role) throw new ApiError(texts.ownerMaintains, 0);
+		if (member.login === scene.mine) await scene.again();
 	};
 	return el(
 		"tr",
@@ -148,7 +146,11 @@ function addMember(team, {again, manages}) {
 			consent.hidden = false;
 			throw fieldError("login", texts.outsider(name, org));
 		}
-		return api(`${path}/memberships/${quoted}`, {method: "PUT", body: {role: role.querySelector(":checked").value}});
+		const address = `${path}/memberships/${quoted}`,
+			wanted = role.querySelector(":checked").value;
+		if (!team.members.some(one => one.inherited && one.login === name.toLowerCase()))
+			refuseExisting("login", name, ROLES, (await api(address).catch(nullIfNotFound))?.data.role, wanted);
+		return api(address, {method: "PUT", body: {role: wanted}});
 	};
 	return showDialog(
 		texts.addTitle(team.name),
@@ -166,21 +168,23 @@ function addMember(team, {again, manages}) {
 
 /** @param {Scene} scene */
 function addRepository({again}) {
-	const role = roleChoices(texts.role, PERMISSIONS);
-	const [name, found] = autocompleteField({id: "repository", required: true, maxlength: "100"}, async (words, read) => {
+	const role = roleChoices(texts.role, PERMISSIONS.filter(([value]) => value !== "triage" && value !== "maintain"));
+	const [name, found] = autocompleteField({id: "repository", required: true}, async (words, read) => {
 		const repositories = await read(`orgs/${org}/repos?per_page=8${words && `&q=${words}`}`);
 		return repositories.map((/** @type {Api.Repository} */ one) => [one.name, one.description ?? ""]);
 	});
+	const add = async () => {
+		const repository = await repositoryIn(name, org),
+			permission = role.querySelector(":checked").value;
+		const current = (await allPages(`repos/${repository}/teams?per_page=100`)).find(one => one.slug === slug);
+		refuseExisting("repository", repository, PERMISSIONS, current?.permission, permission);
+		return api(`${path}/repos/${repository}`, {method: "PUT", body: {permission}});
+	};
 	return showDialog(
 		texts.addRepository,
 		[el("div", {class: "field"}, el("label", {for: "repository"}, texts.repository), name, found), role],
 		texts.save,
-		() =>
-			api(`${path}/repos/${org}/${encodeURIComponent(name.value.trim())}`, {
-				method: "PUT",
-				body: {permission: role.querySelector(":checked").value},
-			}),
-		{errors: {"repository.404": t.noSuchRepository}},
+		add,
 	).then(again);
 }
 
@@ -197,19 +201,14 @@ function change(team) {
 			field(texts.about, about),
 		],
 		texts.save,
-		() => api(path, {method: "PATCH", body: editedValues({name, slug: newSlug, description: about})}),
+		() => sendChange(texts.changeTitle, {method: "PATCH", path, body: editedValues({name, slug: newSlug, description: about})}),
 	).then(({data}) => location.replace(`/orgs/${org}/teams/${data.slug}`));
 }
 
 /** @param {Team} team */
 function remove(team) {
-	return showDialog(
-		texts.deleteTitle(team.name),
-		el("p", null, texts.deleteWhy),
-		texts.deleteIt,
-		() => api(path, {method: "DELETE"}),
-		{danger: true},
-	).then(() => location.assign(`/orgs/${org}/teams`));
+	return changeDialog(texts.deleteTitle(team.name), texts.deleteWhy, texts.deleteIt, {method: "DELETE", path})
+		.then(() => location.assign(`/orgs/${org}/teams`));
 }
 
 /** @param {Team} team */

@@ -2,7 +2,7 @@
 import {stateBadge} from "./account_state";
 import {accountPage, sortHeading, usageCells, usageHeadings} from "./account_usage";
 import {a, admin, adminPage, changeMenu, findField, menuItem, openedBy, renameAccount} from "./admin";
-import {ago, badge, choice, command, confirmDialog, deleteOrForce, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
+import {ago, badge, changeDialog, choice, command, confirmDialog, el, field, loadInto, providersOf, session, showDialog, showToast, t, table, withAvatar} from "./core.js";
 import {groupsOf} from "./identity_groups";
 import {askQuota} from "./quota";
 import {u} from "../text/users";
@@ -45,9 +45,8 @@ function newUser() {
 
 /** @param {string} login */
 async function deleteUser(login) {
-	await confirmDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, () => deleteOrForce(admin, `admin/users/${login}`), {
-		name: login,
-	});
+	const change = {method: "DELETE", path: `admin/users/${login}`};
+	await changeDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, change, {name: login, call: admin});
 	location.reload();
 }
 
@@ -55,6 +54,13 @@ async function deleteUser(login) {
 async function resetTwoFactor(login) {
 	const reset = () => admin(`admin/users/${login}/two-factor`, {method: "DELETE"});
 	await confirmDialog(u.resetTwoFactor, u.resetTwoFactorWhy(login), u.resetTwoFactor, reset);
+	location.reload();
+}
+
+/** @param {string} login */
+async function signOut(login) {
+	const send = () => admin(`admin/users/${login}/sessions`, {method: "DELETE"});
+	await showDialog(u.signOutQuestion(login), el("p", null, u.signOutWhy), u.signOut, send);
 	location.reload();
 }
 
@@ -113,18 +119,17 @@ async function editIdentities(login) {
 	return showToast(t.saved);
 }
 
-/** @param {Api.AccountUsage} user @returns {[text: string, question: string, why: string, method: string, path: string, danger?: boolean][]} */
+/** @param {Api.AccountUsage} user @returns {[text: string, question: string, why: string | null, method: string, path: string, danger?: boolean][]} */
 function userActions({login, suspended_at, site_admin, auditor}) {
 	return [
-		[u.signOut, u.signOutQuestion(login), u.signOutWhy, "DELETE", `admin/users/${login}/sessions`],
 		suspended_at === null
 			? [u.suspend, u.suspendQuestion(login), u.suspendWhy, "PUT", `users/${login}/suspended`, true]
 			: [u.letIn, u.letInQuestion(login), u.letInWhy, "DELETE", `users/${login}/suspended`],
 		site_admin
-			? [u.demote, u.demoteQuestion(login), u.demoteWhy, "DELETE", `users/${login}/site_admin`]
+			? [u.demote, u.demoteQuestion(login), null, "DELETE", `users/${login}/site_admin`]
 			: [u.promote, u.promoteQuestion(login), u.promoteWhy, "PUT", `users/${login}/site_admin`],
 		auditor
-			? [u.removeAuditor, u.removeAuditorQuestion(login), u.demoteWhy, "DELETE", `users/${login}/auditor`]
+			? [u.removeAuditor, u.removeAuditorQuestion(login), null, "DELETE", `users/${login}/auditor`]
 			: [u.addAuditor, u.addAuditorQuestion(login), u.addAuditorWhy, "PUT", `users/${login}/auditor`],
 	];
 }
@@ -140,11 +145,11 @@ function menu(user, self) {
 		menuItem(u.identities, () => editIdentities(login)),
 		menuItem(a.rename, () => renameAccount("users", login)),
 		menuItem(u.release, () => releaseUsername(login)),
-		userActions(user)
-			.filter(([text]) => !self || text === u.signOut)
-			.map(([text, question, why, method, path, danger]) =>
+		menuItem(u.signOut, () => signOut(login)),
+		!self &&
+			userActions(user).map(([text, question, why, method, path, danger = false]) =>
 				menuItem(text, async () => {
-					await showDialog(question, el("p", null, why), text, () => admin(path, {method, body: {}}), {danger});
+					await changeDialog(question, why, text, {method, path, body: {}}, {call: admin, danger});
 					location.reload();
 				}),
 			),

@@ -35,8 +35,9 @@ export const a = {
 	quota: "Quota",
 	storage: "Storage",
 	rename: "Rename…",
+	renameIt: "Rename",
 	renameTitle: (/** @type {string} */ login) => `Rename ${login}`,
-	renameWhy: "Image references will use the new name. The old name redirects to this account, and no other account can take it.",
+	renameWhy: "No other account can take the old name.",
 	newName: "New name",
 	delete: "Delete…",
 };

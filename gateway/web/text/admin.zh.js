@@ -35,8 +35,9 @@ export const a = {
 	quota: "配额",
 	storage: "存储",
 	rename: "重命名…",
+	renameIt: "重命名",
 	renameTitle: (/** @type {string} */ login) => `重命名 ${login}`,
-	renameWhy: "镜像地址中的名称将随之更改。旧名称会重定向到此账户，其他账户不能使用。",
+	renameWhy: "其他账户不能使用旧名称。",
 	newName: "新名称",
 	delete: "删除…",
 };

@@ -1,7 +1,7 @@
 // The English texts of site/effect.js.
 import {count, plural, words} from "./grammar";
 
-/** @typedef {import("../site/effect.js").Entry} Entry */
+/** @typedef {Api.EffectEntry} Entry */
 
 /** @param {Entry} entry @param {boolean} own */
 function accessSentence({type, name, target_type, target, before, after}, own) {
@@ -18,7 +18,7 @@ function accessSentence({type, name, target_type, target, before, after}, own) {
 		team: `in the team ${target}`,
 		organization: `in the organization ${target}`,
 		site: "on this registry",
-	})[target_type] ?? `on ${target}`;
+	})[target_type ?? ""] ?? `on ${target}`;
 	if (before && after) return `${who} goes from ${before} to ${after} ${where}.`;
 	return `${who} ${before ? "loses" : "gets"} the ${before ?? after} role ${where}.`;
 }
@@ -59,7 +59,7 @@ const heading = (one, more) => (/** @type {number} */ n, /** @type {string} */ p
 	`${prefix}${count(n)} ${n === 1 ? one : more}:`;
 
 export const texts = {
-	/** @type {Record<string, [(n: number, prefix: string) => string, (entry: Entry, own: boolean) => string]>} */
+	/** @type {Record<string, [(n: number, prefix: string) => string, (entry: Entry, own: boolean) => string | null]>} */
 	sections: {
 		access_lost: [heading("role is removed or lowered", "roles are removed or lowered"), accessSentence],
 		access_gained: [heading("role is granted or raised", "roles are granted or raised"), accessSentence],

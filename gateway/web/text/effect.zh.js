@@ -1,7 +1,7 @@
 // The Chinese texts of site/effect.js.
 import {count, words} from "./grammar";
 
-/** @typedef {import("../site/effect.js").Entry} Entry */
+/** @typedef {Api.EffectEntry} Entry */
 
 const ROLES = words({
 	read: "读取", triage: "分类", write: "写入", maintain: "维护", admin: "管理",
@@ -23,7 +23,7 @@ function accessSentence({type, name, target_type, target, before, after}, own) {
 		team: `在团队 ${target} 中`,
 		organization: `在组织 ${target} 中`,
 		site: "在本站点",
-	})[target_type] ?? `在 ${target} 上`;
+	})[target_type ?? ""] ?? `在 ${target} 上`;
 	if (before && after) return `${who}${where}的角色从${ROLES[before]}变为${ROLES[after]}。`;
 	return `${who}${before ? "失去" : "获得"}${where}的${ROLES[before ?? after ?? ""]}角色。`;
 }
@@ -68,7 +68,7 @@ const short = digest => digest?.slice(0, 19);
 const heading = text => (/** @type {number} */ n, /** @type {string} */ prefix) => `${prefix}${count(n)} ${text}：`;
 
 export const texts = {
-	/** @type {Record<string, [(n: number, prefix: string) => string, (entry: Entry, own: boolean) => string]>} */
+	/** @type {Record<string, [(n: number, prefix: string) => string, (entry: Entry, own: boolean) => string | null]>} */
 	sections: {
 		access_lost: [heading("个角色将被移除或降低"), accessSentence],
 		access_gained: [heading("个角色将被授予或提升"), accessSentence],

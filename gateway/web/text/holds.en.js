@@ -18,4 +18,6 @@ export const texts = {
 	images: "Images",
 	until: "Expires",
 	endHold: "Release",
+	endTitle: "Release this hold?",
+	endWhy: "The next cleanup can delete the images that it protects.",
 };

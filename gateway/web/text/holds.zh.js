@@ -18,4 +18,6 @@ export const texts = {
 	images: "镜像",
 	until: "截止",
 	endHold: "结束",
+	endTitle: "结束此锁定？",
+	endWhy: "下一次清理可能会删除它所保护的镜像。",
 };

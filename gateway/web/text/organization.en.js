@@ -24,5 +24,5 @@ export const texts = {
 	placesOf: "Organization navigation",
 	delete: "Delete organization",
 	deleteTitle: (/** @type {string} */ login) => `Delete the organization ${login}?`,
-	deleteWhy: "Its packages, repositories, teams and robots are deleted immediately. Only the packages can be restored: a site administrator can give them to another owner during the restore window. The members keep their accounts. If it has ever had public packages, its name can never be used again.",
+	deleteWhy: "Only its packages can be restored: a site administrator can give them to another owner during the restore window. The members keep their accounts. If it has ever had public packages, its name can never be used again.",
 };

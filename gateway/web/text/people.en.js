@@ -16,11 +16,8 @@ export const texts = {
 	anyRole: "All roles",
 	remove: "Remove",
 	removeTitle: (/** @type {string} */ login, /** @type {string} */ org) => `Remove ${login} from ${org}?`,
-	removeWhy: "They immediately lose their team memberships and their roles on the organization's repositories and packages.",
 	leave: "Leave",
 	leaveTitle: (/** @type {string} */ org) => `Leave ${org}?`,
-	leaveWhy:
-		"You immediately lose your team memberships and your roles on the organization's repositories and packages. An owner can add you again.",
 	nobody: (/** @type {string} */ part) => `No members match “${part}”`,
 	inviteInstead: "Invite a person without an account",
 	inviteHint: "An invitation link lets a new person create an account and join.",

@@ -19,7 +19,6 @@ export const texts = {
 	roleOf: (/** @type {string} */ name) => `Role of ${name}`,
 	remove: (/** @type {string} */ name) => `Remove ${name}`,
 	removeTitle: (/** @type {string} */ name) => `Remove ${name} from this repository?`,
-	removeWhy: "They also lose this role on all packages that inherit access from this repository.",
 	identities: {
 		title: "CI identities",
 		why: "CI jobs are refused if their repository or its owner has one of these names with another ID.",
@@ -33,5 +32,5 @@ export const texts = {
 	},
 	delete: "Delete repository",
 	deleteTitle: (/** @type {string} */ name) => `Delete the repository ${name}?`,
-	deleteWhy: "Linked packages are kept, but are unlinked and no longer inherit access. The repository's workflow tokens are revoked. This cannot be undone.",
+	deleteWhy: "Linked packages are kept. This cannot be undone.",
 };

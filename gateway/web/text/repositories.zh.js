@@ -19,7 +19,6 @@ export const texts = {
 	roleOf: (/** @type {string} */ name) => `${name} 的角色`,
 	remove: (/** @type {string} */ name) => `移除 ${name}`,
 	removeTitle: (/** @type {string} */ name) => `从此代码仓库移除 ${name}？`,
-	removeWhy: "该角色在所有继承此代码仓库权限的软件包上也将失效。",
 	identities: {
 		title: "CI 身份",
 		why: "如果 CI 作业的代码仓库或其所有者使用这些名称但 ID 不同，该作业将被拒绝。",
@@ -33,5 +32,5 @@ export const texts = {
 	},
 	delete: "删除代码仓库",
 	deleteTitle: (/** @type {string} */ name) => `删除代码仓库 ${name}？`,
-	deleteWhy: "关联的软件包将保留，但会解除关联且不再继承权限。该代码仓库的工作流令牌将被撤销。此操作无法撤销。",
+	deleteWhy: "关联的软件包将保留。此操作无法撤销。",
 };

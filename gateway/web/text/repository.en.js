@@ -14,8 +14,7 @@ export const texts = {
 	sourceRule: "Enter a URL such as https://github.com/acme/web.",
 	visibilityWhy: "Who can see the repository. Packages do not inherit this setting.",
 	link: "Link a repository",
-	linkWhy:
-		"The package will show the repository's description and README, and the repository's workflows will be able to push to it. You need the write role on the repository.",
+	linkWhy: "The package will show the repository's description and README. You need the write role on the repository.",
 	repository: "Repository name or URL",
 	registerThis: "Register this repository…",
 	unknown: (/** @type {string} */ name) => `“${name}” is not registered, or you do not have access to it. You can register it below.`,

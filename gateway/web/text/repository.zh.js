@@ -14,7 +14,7 @@ export const texts = {
 	sourceRule: "请输入 URL，例如 https://github.com/acme/web。",
 	visibilityWhy: "决定谁能看到该代码仓库。软件包不继承此设置。",
 	link: "关联代码仓库",
-	linkWhy: "软件包将显示代码仓库的说明和 README，该仓库的工作流也可以向其推送。您需要拥有该代码仓库的写入角色。",
+	linkWhy: "软件包将显示代码仓库的说明和 README。您需要拥有该代码仓库的写入角色。",
 	repository: "代码仓库名称或 URL",
 	registerThis: "注册此代码仓库…",
 	unknown: (/** @type {string} */ name) => `“${name}”尚未注册，或您无权访问。您可以在下方注册。`,

@@ -47,7 +47,7 @@ export const texts = {
 	noTokens: "This robot has no tokens. It needs one to authenticate.",
 	delete: "Delete robot…",
 	deleteTitle: (/** @type {string} */ login) => `Delete ${login}?`,
-	deleteWhy: "The robot's tokens are revoked immediately. The images that it pushed are kept. This cannot be undone.",
+	deleteWhy: "The images that it pushed are kept. This cannot be undone.",
 	deleteThis: "Delete this robot",
 	deleteIt: "Delete robot",
 };

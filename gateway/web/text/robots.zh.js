@@ -45,7 +45,7 @@ export const texts = {
 	noTokens: "没有令牌，它还什么也做不了。",
 	delete: "删除机器人…",
 	deleteTitle: (/** @type {string} */ login) => `删除 ${login}？`,
-	deleteWhy: "其令牌立即失效。它推送的内容保留。此操作无法撤销。",
+	deleteWhy: "它推送的内容保留。此操作无法撤销。",
 	deleteThis: "删除此机器人",
 	deleteIt: "删除机器人",
 };

@@ -13,20 +13,15 @@ export const s = {
 	noSource: "No repository is linked.",
 	copiedLink: "The label of a copied image created this link, which gave the repository access to the package.",
 	keepLink: "Keep link",
-	keepLinkWhy: "The repository keeps its current access.",
 	connect: "Link repository…",
 	disconnect: "Unlink repository",
-	disconnectWhy: (/** @type {string} */ repository) =>
-		`The package will no longer show the README of ${repository} or inherit access from it, and the repository's workflows will no longer be able to push.`,
 	repository: "Repository",
 
 	access: "Manage access",
 	asIn: (/** @type {string} */ repository) => `Inherit access from ${repository}`,
 	asInWhy: "Users and teams have the same role on this package as on the repository. By default, all members of an organization can read its repositories.",
 	ownList: "Manage access separately",
-	inheritWhy: (/** @type {string} */ repository) =>
-		`Users and teams will have the same role on this package as on ${repository}, including any base permission that an organization gives all its members. The package's own access list will be deleted.`,
-	ownWhy: "The package gets its own access list, with you as its only admin. You can then add users and teams.",
+	inheritWhy: "The package's own access list will be deleted.",
 	onlyOwners: (/** @type {string} */ owner) => `No users or teams have been added. Only owners of ${owner} have access.`,
 	onlyOwner: (/** @type {string} */ owner) => `No users have been added. Only ${owner} has access.`,
 	who: "User or team",
@@ -52,11 +47,12 @@ export const s = {
 	name: "Rename this package",
 	nameRule: "Use lowercase letters and digits, separated by periods, underscores, hyphens or slashes.",
 	rename: "Rename…",
-	renameWhy: "The old name becomes an alias. Pulls that use it continue to work, but pushes are rejected.",
+	renameIt: "Rename",
+	renameWhy: "The old name becomes an alias, which does not accept pushes.",
 	newName: "New name",
 	former: "Aliases (previous names of this package)",
 	end: (/** @type {string} */ name) => `Remove alias ${name}`,
-	endWhy: "Pulls that use this name will fail, and the name becomes available for another package.",
+	endWhy: "The name becomes available for another package.",
 	endIt: "Remove alias",
 
 	publicWhy: (/** @type {string} */ owner) =>
@@ -65,10 +61,9 @@ export const s = {
 	owner: "Transfer this package",
 	transferWhat: "Move the package to another user or organization.",
 	transfer: "Transfer…",
-	transferWhy:
-		"The repository is unlinked, and permissions that do not apply under the new owner are removed. " +
-		"Pulls that use the old name keep working as long as you remain an owner of the old namespace.",
+	transferIt: "Transfer",
 	newOwner: "New owner",
+	chooseOwner: "Choose an owner",
 	noOtherOwner: "You do not belong to an organization that this package could be transferred to.",
 
 	deletePackage: "Delete package…",
@@ -76,7 +71,7 @@ export const s = {
 	contents: (/** @type {number} */ versions, /** @type {number} */ pulls) =>
 		`${plural(versions, "version", "versions")}, pulled ${plural(pulls, "time", "times")}.`,
 	lastPulled: "Last pulled ",
-	deleteWhy: "All versions and tags are deleted, and pulls fail immediately. You can restore the package until it is purged (after 30 days by default).",
+	deleteWhy: "You can restore the package until it is purged (after 30 days by default).",
 	deleted: (/** @type {string} */ name) => `${name} was deleted`,
 	restorableUntil: "You can restore it until it is permanently deleted ",
 	restore: "Restore package",

@@ -13,20 +13,15 @@ export const s = {
 	noSource: "没有关联代码仓库。",
 	copiedLink: "此关联由复制的镜像中的标注创建，该代码仓库因此获得了软件包的访问权限。",
 	keepLink: "保留关联",
-	keepLinkWhy: "该代码仓库将保留现有的访问权限。",
 	connect: "关联…",
 	disconnect: "取消关联",
-	disconnectWhy: (/** @type {string} */ repository) =>
-		`来自 ${repository} 的内容都会结束：此处的 README、通过它获得的访问权限，以及其工作流的推送。`,
 	repository: "代码仓库",
 
 	access: "访问权限",
 	asIn: (/** @type {string} */ repository) => `继承 ${repository} 的访问权限`,
 	asInWhy: "人员和团队在此处的角色与在该仓库中相同。默认情况下，组织的所有成员都可以读取其代码仓库。",
 	ownList: "单独设置权限",
-	inheritWhy: (/** @type {string} */ repository) =>
-		`在 ${repository} 中拥有角色的人在此处拥有相同角色，包括组织授予所有成员的基础权限。此软件包的列表将被删除。`,
-	ownWhy: "起初您是唯一的管理员，之后可以添加其他人。",
+	inheritWhy: "此软件包自己的访问列表将被删除。",
 	onlyOwners: (/** @type {string} */ owner) => `列表为空：只有 ${owner} 的所有者可以访问。`,
 	onlyOwner: (/** @type {string} */ owner) => `列表为空：只有 ${owner} 可以访问。`,
 	who: "人员或团队",
@@ -52,11 +47,12 @@ export const s = {
 	name: "重命名软件包",
 	nameRule: "请使用小写字母和数字，可用点、下划线、连字符或斜杠分隔。",
 	rename: "重命名…",
-	renameWhy: "用旧名称仍可拉取，但不能推送。",
+	renameIt: "重命名",
+	renameWhy: "旧名称将成为别名，不能向其推送。",
 	newName: "新名称",
 	former: "仍指向此处的旧名称",
 	end: (/** @type {string} */ name) => `停用 ${name}`,
-	endWhy: "不能再用此名称拉取，该名称可以重新使用。",
+	endWhy: "该名称可以由其他软件包使用。",
 	endIt: "停用",
 
 	publicWhy: (/** @type {string} */ owner) =>
@@ -65,8 +61,9 @@ export const s = {
 	owner: "转移软件包",
 	transferWhat: "将软件包转移给其他用户或组织。",
 	transfer: "转移…",
-	transferWhy: "将取消与代码仓库的关联，不适用于新所有者的访问权限会结束。仅当您是当前命名空间的所有者时，旧名称才仍可拉取。",
+	transferIt: "转移",
 	newOwner: "新所有者",
+	chooseOwner: "请选择所有者",
 	noOtherOwner: "没有可以接收它的组织。",
 
 	deletePackage: "删除软件包…",
@@ -74,7 +71,7 @@ export const s = {
 	contents: (/** @type {number} */ versions, /** @type {number} */ pulls) =>
 		`${versions} 个版本，已拉取 ${pulls} 次。`,
 	lastPulled: "最近拉取：",
-	deleteWhy: "所有版本和标签都会删除，立即不能拉取。在永久清除之前（默认 30 天）可以恢复。",
+	deleteWhy: "在永久清除之前（默认 30 天）可以恢复。",
 	deleted: (/** @type {string} */ name) => `${name} 已删除`,
 	restorableUntil: "在清理之前可以恢复，期限：",
 	restore: "恢复",

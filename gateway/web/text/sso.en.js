@@ -18,4 +18,5 @@ export const texts = {
 	token: "Token",
 	authorized: "Authorized",
 	withdraw: "Deauthorize",
+	withdrawWhy: (/** @type {string} */ login) => `The token cannot access this organization until ${login} authorizes it again.`,
 };

@@ -16,4 +16,5 @@ export const texts = {
 	token: "令牌",
 	authorized: "授权时间",
 	withdraw: "撤回",
+	withdrawWhy: (/** @type {string} */ login) => `在 ${login} 重新授权之前，该令牌无法访问此组织。`,
 };

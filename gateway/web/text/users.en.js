@@ -51,8 +51,7 @@ export const u = {
 	promoteWhy: "Site admins manage the whole registry. They can create users and suspend any user, including you.",
 	demote: "Remove site admin role",
 	demoteQuestion: (/** @type {string} */ login) => `Remove the site admin role from ${login}?`,
-	demoteWhy: "Their packages and organization memberships are not affected.",
 	delete: "Delete user",
 	deleteQuestion: (/** @type {string} */ login) => `Delete the user ${login}?`,
-	deleteWhy: "Their packages, repositories, tokens and memberships are deleted immediately. Only the packages can be restored: a site administrator can give them to another owner during the restore window. If the user has ever had public packages, the name can never be used again. To block access and keep the data, suspend the user instead.",
+	deleteWhy: "Only the user's packages can be restored: a site administrator can give them to another owner during the restore window. If the user has ever had public packages, the name can never be used again. To block access and keep the data, suspend the user instead.",
 };

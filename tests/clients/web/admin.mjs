@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import {createServer} from "node:http";
-import {given, go, open, reloadUntil, settled, tests, words} from "./client.mjs";
+import {given, go, open, reloadUntil, review, settled, tests, words} from "./client.mjs";
 
 const {admin, login, org, stranger} = given;
 const SUBMIT = "dialog[open]:last-of-type [type=submit]";
@@ -53,6 +53,7 @@ await tests({
 					await go(page, `/admin/${kind}?q=${before}`);
 					await manage(page, "Rename…");
 					await page.fill("#new-login", after);
+					await review(page);
 					await submitAndLoad(page);
 					assert.equal(await words(page, "tbody .name"), after);
 					for (const address of kind === "users" ? ["/NAME"] : ["/NAME", "/orgs/NAME/people"]) {
@@ -185,6 +186,8 @@ await tests({
 				assert.match(await words(page, "#repository-error"), /is not registered/);
 				await page.click("text=Register this repository");
 				assert.equal(await page.inputValue("#repo-name"), "site");
+				await page.click(SUBMIT);
+				await page.waitForSelector("dialog .effect");
 				await page.click(SUBMIT);
 				await page.waitForSelector(`#source >> text=${org}/site`);
 

@@ -146,6 +146,12 @@ export async function submitDialog(page) {
 	await settled(page);
 }
 
+/** Asks the dialog for the effect of what was typed, and returns its text. */
+export async function review(page) {
+	await page.click("dialog [type=submit] >> nth=-1");
+	return words(page, "dialog .effect");
+}
+
 /** Reloads a page until it shows the result of background work. */
 export async function reloadUntil(page, address, pattern) {
 	for (let loads = 0; loads < 200; loads++) {

@@ -1,6 +1,6 @@
 // A new registry's first users. They click from page to page, and run the commands that the pages show.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, PASSWORD, review, settled, tests, words} from "./client.mjs";
 import {Terminal} from "./terminal.mjs";
 
 const {admin, language} = given;
@@ -160,11 +160,13 @@ if (language === "en") await tests({
 				await tab(page, "Settings");
 				await page.click("#source button");
 				await page.fill("#repository", "shop");
+				await review(page);
 				await page.click(SUBMIT);
 				await page.click("text=Inherit access from acme/shop");
 				await page.click(SUBMIT);
 				await page.waitForSelector("#access >> text=have the same role on this package");
 				await page.selectOption("#actions li:has-text('acme/shop') select", "write");
+				await page.click(SUBMIT);
 				await page.waitForSelector("#actions li select:enabled");
 
 				assert.equal(await canPullAnonymously(), false);

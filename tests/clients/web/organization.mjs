@@ -8,6 +8,8 @@ const PEOPLE = `/orgs/${house}/people`,
 	TEAMS = `/orgs/${house}/teams`,
 	SETTINGS = `/organizations/${house}/settings`;
 
+const isNoMember = response => response.status() === 404 && response.url().includes("/memberships/");
+
 /** Performs the action, and waits until the list is redrawn. */
 async function andAgain(page, act) {
 	await act();
@@ -68,9 +70,10 @@ async function managePackageRole(page) {
 	await page.fill("#robot", `${house}+ci`);
 	await page.click("dialog button[type=submit]");
 	await page.waitForSelector("td >> text=All packages");
-	const saved = page.waitForResponse(response => response.request().method() === "POST");
+	const saved = page.waitForResponse(response => response.url().endsWith(`/v3/orgs/${house}/package-roles`));
 	await page.selectOption("td select", "write");
 	assert.equal((await (await saved).json()).role, "write");
+	await page.waitForSelector(".live >> text=Saved");
 	await page.click("td button");
 	await page.click("dialog button[type=submit]");
 	await page.waitForSelector("text=No package roles yet");
@@ -97,9 +100,10 @@ await tests({
 				await settled(page);
 				assert.equal(await page.inputValue(`${row} select`), "admin");
 				await page.selectOption(`${row} select`, "member");
+				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("text=Saved");
 			},
-			{login},
+			{login, refused: isNoMember},
 		);
 	},
 
@@ -136,7 +140,7 @@ await tests({
 				await andAgain(page, () => page.click("dialog button[type=submit]"));
 				assert.match(await words(page), /shop\s[^]*Write/);
 			},
-			{login},
+			{login, refused: isNoMember},
 		);
 	},
 
@@ -304,7 +308,8 @@ await tests({
 				assert.match(await words(page, "dialog tr:has-text('edge')"), /Renewed/);
 				assert.match(await words(page, "dialog"), /Restored; protected for 7 days/);
 				assert.deepEqual(await layoutFaults(page), []);
-				await Promise.all([page.waitForEvent("load"), page.click("dialog tr:has-text('edge') button")]);
+				await page.click("dialog tr:has-text('edge') button");
+				await Promise.all([page.waitForEvent("load"), page.click("dialog:has-text('Release this hold?') [type=submit]")]);
 				await call("DELETE", `${many}/holds/restored`); // other programs clean up this package
 				await go(page, "/settings/retention");
 				await page.click("text=Clusters that hold images");
@@ -321,6 +326,7 @@ await tests({
 			async page => {
 				await go(page, `/orgs/${given.house}/packages/container/kept/settings`);
 				await page.click("#access .grants li:has-text('Harmless') button");
+				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("#access .grants li:has-text('Harmless')", {state: "detached"});
 				await page.fill("#grantee", `${given.org}/${given.team}`);
 				await page.press("#grantee", "Enter");

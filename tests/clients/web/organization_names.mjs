@@ -27,7 +27,7 @@ await tests({
 				await go(page, `/organizations/${retired}/settings/profile`);
 				await page.click("text=Delete organization…");
 				assert.match(await words(page, "dialog"), /name can never be used again/);
-				await page.fill("dialog input", retired);
+				await page.fill("#confirm", retired);
 				await page.click("dialog [type=submit]");
 				await page.waitForURL("/");
 				await go(page, "/admin/organizations");

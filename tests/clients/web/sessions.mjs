@@ -146,7 +146,7 @@ await tests({
 					`/api/v3/orgs/${house}/members/${stranger}`,
 				);
 			},
-			{login, refused: unauthorized},
+			{login, refused: response => unauthorized(response) || response.status() === 404},
 		);
 	},
 

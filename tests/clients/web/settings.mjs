@@ -1,6 +1,6 @@
 // Package settings: each section saves its change, shows the API's error message on failure, and can be undone.
 import assert from "node:assert/strict";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, open, review, settled, tests, words} from "./client.mjs";
 
 const {login, org, stranger} = given;
 const at = name => `/orgs/${org}/packages/container/${name}/settings`;
@@ -9,6 +9,7 @@ const saved = page => page.waitForSelector(".live >> text=Saved");
 /** Fills the dialog that a button of a section has opened, and sends it. */
 async function confirm(page, fields) {
 	for (const [field, text] of Object.entries(fields)) await page.fill(`dialog ${field}`, text);
+	if (!("#confirm" in fields)) await review(page);
 	await page.click("dialog [type=submit]");
 }
 
@@ -118,6 +119,7 @@ await tests({
 				await page.selectOption(`#access li:has-text('${stranger}') select`, "write");
 				await page.waitForFunction(() => document.querySelector("#access select[disabled]") === null);
 				await page.click(`[aria-label='Remove ${stranger}']`);
+				await page.click("dialog [type=submit]");
 				await page.waitForSelector(`#access li:has-text('${stranger}')`, {state: "detached"});
 				await page.click("#name button");
 				await confirm(page, {"#new-name": "team/plain"});

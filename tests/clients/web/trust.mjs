@@ -158,7 +158,6 @@ const asOwner = {
 
 			await go(page, `${POLICY}?view=signers`);
 			await press(page, "Delete");
-			await page.click("dialog [type=submit]");
 			await page.waitForSelector("text=A policy uses this signer");
 		}, refusing(409, 422)),
 
